@@ -57,8 +57,9 @@ const (
 )
 
 // catalogueMemory is Pebble's memtable, and what it allocates for its log ahead of
-// writing. A larger batch is sorted apart, and becomes a table of its own.
-const catalogueMemory = 8 << 20
+// writing. A larger batch is sorted apart, and becomes a table of its own. Those of
+// a busy store are larger anyway, so more would only be memory that fills up for hours.
+const catalogueMemory = 4 << 20
 
 type catalogue struct {
 	db *pebble.DB

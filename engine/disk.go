@@ -38,7 +38,7 @@ func (e *Engine) lookAtRoom() bool {
 // catalogueRoom is what Pebble may need at once: a log of its own, a table, and the
 // merge of some. It ends the process when a write of its own fails, so it is not
 // asked for one when there is less.
-const catalogueRoom = 4 * catalogueMemory
+const catalogueRoom = 8 * catalogueMemory
 
 func (e *Engine) roomForCatalogue() error {
 	usage, err := e.fs.GetDiskUsage(e.dir)
