@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"syscall"
 	"time"
 
@@ -58,6 +59,7 @@ func serve(cmd *cobra.Command, c node.Config, supervised bool) error {
 	outliveReaders()
 	raiseDescriptors()
 	addProcessor()
+	collectSooner()
 	ctx := untilTold(supervised)
 	c.Chat.Engine.Progress = longStart()
 	n, err := node.Open(c)
@@ -98,6 +100,14 @@ func longStart() func(phase string, done, total int64) {
 func addProcessor() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
+	}
+}
+
+// collectSooner lets garbage be half of what is in use, where Go lets it be as much again. Most of
+// that are blocks and indexes of segments: they grow with the store, and hold no pointers to follow.
+func collectSooner() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(50)
 	}
 }
 
