@@ -242,7 +242,7 @@ func TestNoPushBeforeWordOfALostOne(t *testing.T) {
 		p.out.wroteLocked(b)
 		return first
 	}
-	if !push() || !push() || push() {
+	if taken := [...]bool{push(), push(), push()}; taken != [...]bool{true, true, false} {
 		t.Fatal("the third push is the first for which there is no room")
 	}
 	write()
