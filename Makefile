@@ -2,6 +2,8 @@
 GO ?= go
 # Binaries are static. Only the race detector and bench/peers (SQLite) need a C compiler.
 export CGO_ENABLED := 0
+# Without paths in the objects, all checkouts share the build cache.
+export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 # scripts/tools.sh installs a newer Node.js here if the system's is too old.
 export PATH := $(CURDIR)/bin/node/node_modules/.bin:$(PATH)
 
@@ -113,7 +115,7 @@ web-check: $(WEB_DEPS) ## type-check the messenger, and fail if web/dist is stal
 	cd web && node check.mjs
 
 cross-compile: ## check that the server compiles for macOS
-	GOOS=darwin GOARCH=arm64 $(GO) build -trimpath -o /dev/null ./cmd/parley
+	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/parley
 
 ##@ Long tests
 .PHONY: test-go-long test-race-long test-peers-long test-years released-clients dist-check scenarios mutants frame-mutants fuzz
