@@ -26,6 +26,7 @@ import (
 // that they sort:
 //
 //	"m"                                          the store: format, partitions
+//	"v"                                          the rules version, in format 4
 //	"c"                                          the cut
 //	"d" minute(4) partition(2) conversation(16)  a line of the agenda
 //	"e" partition(2) conversation(16) from(8)    messages whose bodies are to leave the disk
@@ -41,6 +42,7 @@ import (
 // Its values are little-endian; docs/format/keyspace.md draws them.
 const (
 	keyStore   = 'm'
+	keyRules   = 'v'
 	keyCut     = 'c'
 	keyDue     = 'd'
 	keyErasure = 'e'
@@ -54,6 +56,7 @@ const (
 	keyHand    = 'h'
 
 	storeFormat = 3
+	rulesFormat = 4 // format 3 with a rules version; see RequireRules
 )
 
 // catalogueMemory is Pebble's memtable, and what it allocates for its log ahead of
@@ -155,8 +158,8 @@ func (c *catalogue) store() (partitions int, err error) {
 	if len(v) != 8 {
 		return 0, fmt.Errorf("%w: invalid store record (%d bytes)", ErrCorrupt, len(v))
 	}
-	if f := binary.LittleEndian.Uint32(v); f != storeFormat {
-		return 0, fmt.Errorf("engine: the store has format version %d, but this build supports version %d", f, storeFormat)
+	if f := binary.LittleEndian.Uint32(v); f != storeFormat && f != rulesFormat {
+		return 0, fmt.Errorf("engine: the store has format version %d, but this build supports versions %d and %d", f, storeFormat, rulesFormat)
 	}
 	return int(binary.LittleEndian.Uint32(v[4:])), nil
 }

@@ -123,6 +123,9 @@ func (e *Engine) load() error {
 			return err
 		}
 	}
+	if err := e.checkRules(); err != nil {
+		return err
+	}
 	e.partitions = make([]*partition, partitions)
 	if e.replay.cut, err = e.catalogue.cut(partitions); err != nil {
 		return err

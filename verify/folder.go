@@ -250,7 +250,7 @@ func (f *folder) readStore() error {
 	if err != nil || v == nil {
 		return err
 	}
-	if len(v) != 8 || binary.LittleEndian.Uint32(v) != 3 {
+	if len(v) != 8 || binary.LittleEndian.Uint32(v) != 3 && binary.LittleEndian.Uint32(v) != 4 {
 		return fmt.Errorf("store record % x: unknown format", v)
 	}
 	n := int(binary.LittleEndian.Uint32(v[4:]))

@@ -201,7 +201,7 @@ func (f *folder) readObjects() error {
 
 // readUnknown names keys of the catalogue that the format does not know.
 func (f *folder) readUnknown() error {
-	known := []byte("cdehlmprsuwx")
+	known := []byte("cdehlmprsuvwx")
 	for i := range len(known) + 1 {
 		var o pebble.IterOptions
 		if i > 0 {
