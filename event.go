@@ -16,7 +16,7 @@ const (
 	EventRole    EventType = 5 // From gave Users the Role
 	EventRenamed EventType = 6 // From named it Title
 
-	EventDescribed EventType = 7 // From gave it another description or picture
+	EventDescribed EventType = 7 // From gave it another description, picture or metadata
 	EventPolicy    EventType = 8 // From gave it the Policy
 	EventJoined    EventType = 9 // From came by an invitation
 

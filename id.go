@@ -79,9 +79,12 @@ func (id ConversationID) IsZero() bool { return id == ConversationID{} }
 // IsZero reports whether the id names nobody.
 func (id UserID) IsZero() bool { return id == UserID{} }
 
-// ParseConversationID reads what String wrote. It returns ErrBadID for
-// anything else.
+// ParseConversationID reads what String wrote, or the same 32 digits without hyphens,
+// as the JavaScript SDK writes them. It returns ErrBadID for anything else.
 func ParseConversationID(s string) (ConversationID, error) {
+	if b, err := hex.DecodeString(s); err == nil && len(b) == len(ConversationID{}) {
+		return ConversationID(b), nil
+	}
 	id, err := parseUUID(s)
 	return ConversationID(id), err
 }

@@ -12,6 +12,10 @@ func TestIDsSurviveTheirText(t *testing.T) {
 	if err != nil || got != id {
 		t.Fatalf("parse %s = %s, %v", id, got, err)
 	}
+	digits := strings.ToUpper(strings.ReplaceAll(id.String(), "-", ""))
+	if got, err := ParseConversationID(digits); err != nil || got != id {
+		t.Fatalf("parse %s = %s, %v", digits, got, err)
+	}
 	if v := id[6] >> 4; v != 8 {
 		t.Fatalf("UUID version = %d, want 8", v)
 	}

@@ -71,17 +71,25 @@ type Extras struct {
 	Mentions  []UserID  // at most MentionsMax
 	Media     []MediaID // what Body tells of, at most MediaMax
 	Imported  time.Time // when it was sent elsewhere, for one that was brought here
+
+	// Metadata is the application's JSON object of at most MetadataMax bytes, or empty.
+	Metadata string
+	// Quiet marks an imported message that is not pushed, and that is already read for
+	// members who had nothing unread. It requires Imported.
+	Quiet bool
 }
 
 // What a message may have of them.
 const (
 	MentionsMax = 50
 	MediaMax    = 10
+	MetadataMax = 2048 // bytes, also of a conversation's metadata
 )
 
 // Empty reports whether there are none.
 func (x *Extras) Empty() bool {
-	return x.ReplyTo == 0 && !x.Forwarded && len(x.Mentions) == 0 && len(x.Media) == 0 && x.Imported.IsZero()
+	return x.ReplyTo == 0 && !x.Forwarded && len(x.Mentions) == 0 && len(x.Media) == 0 && x.Imported.IsZero() &&
+		x.Metadata == "" && !x.Quiet
 }
 
 // Message is what a user sent, once it has a sequence.

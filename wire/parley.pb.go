@@ -217,7 +217,7 @@ const (
 	EventType_EVENT_LEFT        EventType = 4  // from left
 	EventType_EVENT_ROLE        EventType = 5  // from gave users the role
 	EventType_EVENT_RENAMED     EventType = 6  // from named it title
-	EventType_EVENT_DESCRIBED   EventType = 7  // from gave it another description or picture
+	EventType_EVENT_DESCRIBED   EventType = 7  // from gave it another description, picture or metadata
 	EventType_EVENT_POLICY      EventType = 8  // from gave it the policy
 	EventType_EVENT_JOINED      EventType = 9  // from came by an invitation
 	EventType_EVENT_TIMER       EventType = 10 // from has messages disappear after timer; 0 for never
@@ -381,7 +381,7 @@ func (x Withheld_Reason) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Withheld_Reason.Descriptor instead.
 func (Withheld_Reason) EnumDescriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{61, 0}
+	return file_wire_parley_proto_rawDescGZIP(), []int{62, 0}
 }
 
 // Request asks for one thing. Its id comes back in the reply; with id 0 only a
@@ -425,6 +425,7 @@ type Request struct {
 	Report         *Report                `protobuf:"bytes,35,opt,name=report,proto3" json:"report,omitempty"`
 	Upload         *Upload                `protobuf:"bytes,36,opt,name=upload,proto3" json:"upload,omitempty"`
 	Download       *Download              `protobuf:"bytes,37,opt,name=download,proto3" json:"download,omitempty"`
+	SearchUsers    *SearchUsers           `protobuf:"bytes,38,opt,name=search_users,json=searchUsers,proto3" json:"search_users,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -718,6 +719,13 @@ func (x *Request) GetDownload() *Download {
 	return nil
 }
 
+func (x *Request) GetSearchUsers() *SearchUsers {
+	if x != nil {
+		return x.SearchUsers
+	}
+	return nil
+}
+
 // Send sends a message. The reply is Sent.
 //
 // stream is the client's outbox, number its position there and in the
@@ -733,8 +741,9 @@ type Send struct {
 	Data          []byte                 `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`                       // of every other kind
 	ReplyTo       uint64                 `protobuf:"varint,7,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"` // the sequence of the message that this one answers
 	Forwarded     bool                   `protobuf:"varint,8,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	Mentions      []string               `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"` // up to 50 members, who are told though they muted it
-	Media         [][]byte               `protobuf:"bytes,10,rep,name=media,proto3" json:"media,omitempty"`      // up to 10 files that were uploaded; see Upload
+	Mentions      []string               `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`  // up to 50 members, who are told though they muted it
+	Media         [][]byte               `protobuf:"bytes,10,rep,name=media,proto3" json:"media,omitempty"`       // up to 10 files that were uploaded; see Upload
+	Metadata      string                 `protobuf:"bytes,11,opt,name=metadata,proto3" json:"metadata,omitempty"` // the application's JSON object, up to 2,048 bytes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -837,6 +846,13 @@ func (x *Send) GetMedia() [][]byte {
 		return x.Media
 	}
 	return nil
+}
+
+func (x *Send) GetMetadata() string {
+	if x != nil {
+		return x.Metadata
+	}
+	return ""
 }
 
 // Edit gives one of the user's own messages another body. The reply is Done.
@@ -1024,7 +1040,7 @@ func (x *SeqRange) GetTo() uint64 {
 	return 0
 }
 
-// React answers a message with an emoji, up to 32 bytes, in place of the one before; an
+// React answers a message with an emoji, up to 64 bytes, in place of the one before; an
 // empty one takes it back. The reply is Done.
 type React struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1454,8 +1470,10 @@ type Create struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
 	Title         string                 `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"`
-	Members       []string               `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`  // of a group, besides the maker
-	Channel       bool                   `protobuf:"varint,4,opt,name=channel,proto3" json:"channel,omitempty"` // in place of a group; without members, who follow it later
+	Members       []string               `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`   // of a group, besides the maker
+	Channel       bool                   `protobuf:"varint,4,opt,name=channel,proto3" json:"channel,omitempty"`  // in place of a group; without members, who follow it later
+	Key           string                 `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`           // idempotency key, up to 128 bytes: the same user and key get the same group or channel
+	Metadata      string                 `protobuf:"bytes,6,opt,name=metadata,proto3" json:"metadata,omitempty"` // the application's JSON object, up to 2,048 bytes; ignored if the conversation exists
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1516,6 +1534,20 @@ func (x *Create) GetChannel() bool {
 		return x.Channel
 	}
 	return false
+}
+
+func (x *Create) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Create) GetMetadata() string {
+	if x != nil {
+		return x.Metadata
+	}
+	return ""
 }
 
 // ListMembers asks who belongs to a conversation. The reply is Members.
@@ -1768,10 +1800,11 @@ func (x *Prefer) GetPin() bool {
 type Describe struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	Description   *string                `protobuf:"bytes,2,opt,name=description,proto3,oneof" json:"description,omitempty"` // up to 2,000 bytes
+	Description   *string                `protobuf:"bytes,2,opt,name=description,proto3,oneof" json:"description,omitempty"` // up to 2,000 characters
 	Picture       *string                `protobuf:"bytes,3,opt,name=picture,proto3,oneof" json:"picture,omitempty"`         // a reference of up to 512 bytes
 	Policy        *Policy                `protobuf:"bytes,4,opt,name=policy,proto3,oneof" json:"policy,omitempty"`           // of a group
 	Timer         *uint32                `protobuf:"varint,5,opt,name=timer,proto3,oneof" json:"timer,omitempty"`            // seconds after which messages disappear that are sent from now on: an hour to a year, or 0 for never
+	Metadata      *string                `protobuf:"bytes,6,opt,name=metadata,proto3,oneof" json:"metadata,omitempty"`       // replaces the application's JSON object, up to 2,048 bytes; empty removes it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1839,6 +1872,13 @@ func (x *Describe) GetTimer() uint32 {
 		return *x.Timer
 	}
 	return 0
+}
+
+func (x *Describe) GetMetadata() string {
+	if x != nil && x.Metadata != nil {
+		return *x.Metadata
+	}
+	return ""
 }
 
 // Policy is what a group allows beyond the roles.
@@ -2310,7 +2350,7 @@ type Report struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	Seqs          []uint64               `protobuf:"varint,2,rep,packed,name=seqs,proto3" json:"seqs,omitempty"`
-	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // up to 1,000 bytes
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // up to 1,000 characters
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2370,7 +2410,7 @@ func (x *Report) GetReason() string {
 // is Ticket.
 type Upload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"` // empty for a profile picture; see SetProfile
 	Size          uint64                 `protobuf:"varint,2,opt,name=size,proto3" json:"size,omitempty"`
 	Type          string                 `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"` // such as image/jpeg
 	Sha256        []byte                 `protobuf:"bytes,4,opt,name=sha256,proto3" json:"sha256,omitempty"`
@@ -2440,7 +2480,7 @@ func (x *Upload) GetSha256() []byte {
 // Ticket.
 type Download struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"` // empty for a profile picture
 	Media         []byte                 `protobuf:"bytes,2,opt,name=media,proto3" json:"media,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2494,6 +2534,7 @@ func (x *Download) GetMedia() []byte {
 type GetState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	ExternalId    string                 `protobuf:"bytes,2,opt,name=external_id,json=externalId,proto3" json:"external_id,omitempty"` // instead of conversation: the ID that the application's backend gave it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2533,6 +2574,13 @@ func (x *GetState) GetConversation() []byte {
 		return x.Conversation
 	}
 	return nil
+}
+
+func (x *GetState) GetExternalId() string {
+	if x != nil {
+		return x.ExternalId
+	}
+	return ""
 }
 
 // FindSent looks for the user's own message of a stream and number, after
@@ -2936,12 +2984,66 @@ func (x *GetProfiles) GetUsers() []string {
 	return nil
 }
 
+// SearchUsers finds users of the same tenant by display name. The reply is Profiles, best
+// match first, or the error unsupported unless the operator has enabled user search.
+type SearchUsers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Query         string                 `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`  // 1 to 100 characters
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"` // 0 means 20, more than 50 means 50
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchUsers) Reset() {
+	*x = SearchUsers{}
+	mi := &file_wire_parley_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchUsers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchUsers) ProtoMessage() {}
+
+func (x *SearchUsers) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchUsers.ProtoReflect.Descriptor instead.
+func (*SearchUsers) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *SearchUsers) GetQuery() string {
+	if x != nil {
+		return x.Query
+	}
+	return ""
+}
+
+func (x *SearchUsers) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
 // SetProfile changes what others see of the user. The reply is Profiles, with
 // his own.
 type SetProfile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`       // up to 100 bytes; empty is none
-	Picture       *string                `protobuf:"bytes,2,opt,name=picture,proto3,oneof" json:"picture,omitempty"` // a reference of up to 512 bytes; empty is none
+	Name          *string                `protobuf:"bytes,1,opt,name=name,proto3,oneof" json:"name,omitempty"`       // up to 100 characters; empty is none
+	Picture       *string                `protobuf:"bytes,2,opt,name=picture,proto3,oneof" json:"picture,omitempty"` // a reference of up to 512 bytes, or "media:" and the UUID of an Upload; empty is none
 	LastSeenTo    *Audience              `protobuf:"varint,3,opt,name=last_seen_to,json=lastSeenTo,proto3,enum=parley.v1.Audience,oneof" json:"last_seen_to,omitempty"`
 	HideReads     *bool                  `protobuf:"varint,4,opt,name=hide_reads,json=hideReads,proto3,oneof" json:"hide_reads,omitempty"` // in direct conversations nobody sees what the user has read, nor he what they have
 	unknownFields protoimpl.UnknownFields
@@ -2950,7 +3052,7 @@ type SetProfile struct {
 
 func (x *SetProfile) Reset() {
 	*x = SetProfile{}
-	mi := &file_wire_parley_proto_msgTypes[39]
+	mi := &file_wire_parley_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2962,7 +3064,7 @@ func (x *SetProfile) String() string {
 func (*SetProfile) ProtoMessage() {}
 
 func (x *SetProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[39]
+	mi := &file_wire_parley_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2975,7 +3077,7 @@ func (x *SetProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetProfile.ProtoReflect.Descriptor instead.
 func (*SetProfile) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{39}
+	return file_wire_parley_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SetProfile) GetName() string {
@@ -3049,7 +3151,7 @@ type ServerMessage struct {
 
 func (x *ServerMessage) Reset() {
 	*x = ServerMessage{}
-	mi := &file_wire_parley_proto_msgTypes[40]
+	mi := &file_wire_parley_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3061,7 +3163,7 @@ func (x *ServerMessage) String() string {
 func (*ServerMessage) ProtoMessage() {}
 
 func (x *ServerMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[40]
+	mi := &file_wire_parley_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3074,7 +3176,7 @@ func (x *ServerMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerMessage.ProtoReflect.Descriptor instead.
 func (*ServerMessage) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{40}
+	return file_wire_parley_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ServerMessage) GetReplyTo() uint32 {
@@ -3281,7 +3383,7 @@ type Error struct {
 
 func (x *Error) Reset() {
 	*x = Error{}
-	mi := &file_wire_parley_proto_msgTypes[41]
+	mi := &file_wire_parley_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3293,7 +3395,7 @@ func (x *Error) String() string {
 func (*Error) ProtoMessage() {}
 
 func (x *Error) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[41]
+	mi := &file_wire_parley_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3306,7 +3408,7 @@ func (x *Error) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Error.ProtoReflect.Descriptor instead.
 func (*Error) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{41}
+	return file_wire_parley_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Error) GetCode() uint32 {
@@ -3357,7 +3459,7 @@ type Sent struct {
 
 func (x *Sent) Reset() {
 	*x = Sent{}
-	mi := &file_wire_parley_proto_msgTypes[42]
+	mi := &file_wire_parley_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3369,7 +3471,7 @@ func (x *Sent) String() string {
 func (*Sent) ProtoMessage() {}
 
 func (x *Sent) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[42]
+	mi := &file_wire_parley_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3382,7 +3484,7 @@ func (x *Sent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sent.ProtoReflect.Descriptor instead.
 func (*Sent) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{42}
+	return file_wire_parley_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Sent) GetSeq() uint64 {
@@ -3415,7 +3517,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_wire_parley_proto_msgTypes[43]
+	mi := &file_wire_parley_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3427,7 +3529,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[43]
+	mi := &file_wire_parley_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3440,7 +3542,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{43}
+	return file_wire_parley_proto_rawDescGZIP(), []int{44}
 }
 
 // Message is one message of a conversation.
@@ -3463,6 +3565,7 @@ type Message struct {
 	Mentions     []string               `protobuf:"bytes,15,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	Media        [][]byte               `protobuf:"bytes,16,rep,name=media,proto3" json:"media,omitempty"`
 	Imported     int64                  `protobuf:"varint,17,opt,name=imported,proto3" json:"imported,omitempty"` // when it was sent elsewhere, if it was brought here
+	Metadata     string                 `protobuf:"bytes,22,opt,name=metadata,proto3" json:"metadata,omitempty"`  // the application's JSON object, if any
 	// What was changed since it was sent.
 	Amended       uint64      `protobuf:"varint,18,opt,name=amended,proto3" json:"amended,omitempty"` // version with the newest change, 0 for none
 	EditedAt      int64       `protobuf:"varint,19,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
@@ -3474,7 +3577,7 @@ type Message struct {
 
 func (x *Message) Reset() {
 	*x = Message{}
-	mi := &file_wire_parley_proto_msgTypes[44]
+	mi := &file_wire_parley_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3486,7 +3589,7 @@ func (x *Message) String() string {
 func (*Message) ProtoMessage() {}
 
 func (x *Message) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[44]
+	mi := &file_wire_parley_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3499,7 +3602,7 @@ func (x *Message) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Message.ProtoReflect.Descriptor instead.
 func (*Message) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{44}
+	return file_wire_parley_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Message) GetConversation() []byte {
@@ -3621,6 +3724,13 @@ func (x *Message) GetImported() int64 {
 	return 0
 }
 
+func (x *Message) GetMetadata() string {
+	if x != nil {
+		return x.Metadata
+	}
+	return ""
+}
+
 func (x *Message) GetAmended() uint64 {
 	if x != nil {
 		return x.Amended
@@ -3662,7 +3772,7 @@ type Reaction struct {
 
 func (x *Reaction) Reset() {
 	*x = Reaction{}
-	mi := &file_wire_parley_proto_msgTypes[45]
+	mi := &file_wire_parley_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3674,7 +3784,7 @@ func (x *Reaction) String() string {
 func (*Reaction) ProtoMessage() {}
 
 func (x *Reaction) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[45]
+	mi := &file_wire_parley_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3687,7 +3797,7 @@ func (x *Reaction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reaction.ProtoReflect.Descriptor instead.
 func (*Reaction) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{45}
+	return file_wire_parley_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Reaction) GetEmoji() string {
@@ -3737,7 +3847,7 @@ type Amendment struct {
 
 func (x *Amendment) Reset() {
 	*x = Amendment{}
-	mi := &file_wire_parley_proto_msgTypes[46]
+	mi := &file_wire_parley_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3749,7 +3859,7 @@ func (x *Amendment) String() string {
 func (*Amendment) ProtoMessage() {}
 
 func (x *Amendment) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[46]
+	mi := &file_wire_parley_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3762,7 +3872,7 @@ func (x *Amendment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amendment.ProtoReflect.Descriptor instead.
 func (*Amendment) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{46}
+	return file_wire_parley_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Amendment) GetConversation() []byte {
@@ -3839,7 +3949,7 @@ type Body struct {
 
 func (x *Body) Reset() {
 	*x = Body{}
-	mi := &file_wire_parley_proto_msgTypes[47]
+	mi := &file_wire_parley_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3851,7 +3961,7 @@ func (x *Body) String() string {
 func (*Body) ProtoMessage() {}
 
 func (x *Body) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[47]
+	mi := &file_wire_parley_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3864,7 +3974,7 @@ func (x *Body) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Body.ProtoReflect.Descriptor instead.
 func (*Body) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{47}
+	return file_wire_parley_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Body) GetText() string {
@@ -3904,7 +4014,7 @@ type Amendments struct {
 
 func (x *Amendments) Reset() {
 	*x = Amendments{}
-	mi := &file_wire_parley_proto_msgTypes[48]
+	mi := &file_wire_parley_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3916,7 +4026,7 @@ func (x *Amendments) String() string {
 func (*Amendments) ProtoMessage() {}
 
 func (x *Amendments) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[48]
+	mi := &file_wire_parley_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3929,7 +4039,7 @@ func (x *Amendments) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amendments.ProtoReflect.Descriptor instead.
 func (*Amendments) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{48}
+	return file_wire_parley_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Amendments) GetConversation() []byte {
@@ -3986,7 +4096,7 @@ type Expired struct {
 
 func (x *Expired) Reset() {
 	*x = Expired{}
-	mi := &file_wire_parley_proto_msgTypes[49]
+	mi := &file_wire_parley_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3998,7 +4108,7 @@ func (x *Expired) String() string {
 func (*Expired) ProtoMessage() {}
 
 func (x *Expired) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[49]
+	mi := &file_wire_parley_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4011,7 +4121,7 @@ func (x *Expired) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expired.ProtoReflect.Descriptor instead.
 func (*Expired) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{49}
+	return file_wire_parley_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Expired) GetConversation() []byte {
@@ -4045,7 +4155,7 @@ type Edits struct {
 
 func (x *Edits) Reset() {
 	*x = Edits{}
-	mi := &file_wire_parley_proto_msgTypes[50]
+	mi := &file_wire_parley_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4057,7 +4167,7 @@ func (x *Edits) String() string {
 func (*Edits) ProtoMessage() {}
 
 func (x *Edits) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[50]
+	mi := &file_wire_parley_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4070,7 +4180,7 @@ func (x *Edits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Edits.ProtoReflect.Descriptor instead.
 func (*Edits) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{50}
+	return file_wire_parley_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Edits) GetBodies() []*Body {
@@ -4092,7 +4202,7 @@ type InviteCode struct {
 
 func (x *InviteCode) Reset() {
 	*x = InviteCode{}
-	mi := &file_wire_parley_proto_msgTypes[51]
+	mi := &file_wire_parley_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4104,7 +4214,7 @@ func (x *InviteCode) String() string {
 func (*InviteCode) ProtoMessage() {}
 
 func (x *InviteCode) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[51]
+	mi := &file_wire_parley_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4117,7 +4227,7 @@ func (x *InviteCode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteCode.ProtoReflect.Descriptor instead.
 func (*InviteCode) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{51}
+	return file_wire_parley_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *InviteCode) GetCode() string {
@@ -4157,7 +4267,7 @@ type Invites struct {
 
 func (x *Invites) Reset() {
 	*x = Invites{}
-	mi := &file_wire_parley_proto_msgTypes[52]
+	mi := &file_wire_parley_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4169,7 +4279,7 @@ func (x *Invites) String() string {
 func (*Invites) ProtoMessage() {}
 
 func (x *Invites) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[52]
+	mi := &file_wire_parley_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4182,7 +4292,7 @@ func (x *Invites) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invites.ProtoReflect.Descriptor instead.
 func (*Invites) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{52}
+	return file_wire_parley_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Invites) GetInvites() []*InviteCode {
@@ -4207,7 +4317,7 @@ type Invited struct {
 
 func (x *Invited) Reset() {
 	*x = Invited{}
-	mi := &file_wire_parley_proto_msgTypes[53]
+	mi := &file_wire_parley_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4219,7 +4329,7 @@ func (x *Invited) String() string {
 func (*Invited) ProtoMessage() {}
 
 func (x *Invited) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[53]
+	mi := &file_wire_parley_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4232,7 +4342,7 @@ func (x *Invited) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invited.ProtoReflect.Descriptor instead.
 func (*Invited) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{53}
+	return file_wire_parley_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Invited) GetConversation() []byte {
@@ -4289,7 +4399,7 @@ type ListPage struct {
 
 func (x *ListPage) Reset() {
 	*x = ListPage{}
-	mi := &file_wire_parley_proto_msgTypes[54]
+	mi := &file_wire_parley_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4301,7 +4411,7 @@ func (x *ListPage) String() string {
 func (*ListPage) ProtoMessage() {}
 
 func (x *ListPage) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[54]
+	mi := &file_wire_parley_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4314,7 +4424,7 @@ func (x *ListPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPage.ProtoReflect.Descriptor instead.
 func (*ListPage) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{54}
+	return file_wire_parley_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ListPage) GetPinned() []*State {
@@ -4351,7 +4461,7 @@ type Badge struct {
 
 func (x *Badge) Reset() {
 	*x = Badge{}
-	mi := &file_wire_parley_proto_msgTypes[55]
+	mi := &file_wire_parley_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4363,7 +4473,7 @@ func (x *Badge) String() string {
 func (*Badge) ProtoMessage() {}
 
 func (x *Badge) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[55]
+	mi := &file_wire_parley_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4376,7 +4486,7 @@ func (x *Badge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Badge.ProtoReflect.Descriptor instead.
 func (*Badge) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{55}
+	return file_wire_parley_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Badge) GetUnread() uint64 {
@@ -4412,7 +4522,7 @@ type Ticket struct {
 
 func (x *Ticket) Reset() {
 	*x = Ticket{}
-	mi := &file_wire_parley_proto_msgTypes[56]
+	mi := &file_wire_parley_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4424,7 +4534,7 @@ func (x *Ticket) String() string {
 func (*Ticket) ProtoMessage() {}
 
 func (x *Ticket) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[56]
+	mi := &file_wire_parley_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4437,7 +4547,7 @@ func (x *Ticket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ticket.ProtoReflect.Descriptor instead.
 func (*Ticket) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{56}
+	return file_wire_parley_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Ticket) GetMedia() []byte {
@@ -4469,14 +4579,15 @@ type Event struct {
 	Role          Role                   `protobuf:"varint,3,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
 	Title         string                 `protobuf:"bytes,4,opt,name=title,proto3" json:"title,omitempty"`
 	Policy        *Policy                `protobuf:"bytes,5,opt,name=policy,proto3" json:"policy,omitempty"`
-	Timer         uint32                 `protobuf:"varint,6,opt,name=timer,proto3" json:"timer,omitempty"` // seconds
+	Timer         uint32                 `protobuf:"varint,6,opt,name=timer,proto3" json:"timer,omitempty"`                             // seconds
+	ByOperator    bool                   `protobuf:"varint,7,opt,name=by_operator,json=byOperator,proto3" json:"by_operator,omitempty"` // the application's backend did it; from is empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_wire_parley_proto_msgTypes[57]
+	mi := &file_wire_parley_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4488,7 +4599,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[57]
+	mi := &file_wire_parley_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4501,7 +4612,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{57}
+	return file_wire_parley_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Event) GetType() EventType {
@@ -4546,6 +4657,13 @@ func (x *Event) GetTimer() uint32 {
 	return 0
 }
 
+func (x *Event) GetByOperator() bool {
+	if x != nil {
+		return x.ByOperator
+	}
+	return false
+}
+
 // MarksChanged says that another member's watermarks rose.
 type MarksChanged struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4560,7 +4678,7 @@ type MarksChanged struct {
 
 func (x *MarksChanged) Reset() {
 	*x = MarksChanged{}
-	mi := &file_wire_parley_proto_msgTypes[58]
+	mi := &file_wire_parley_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4572,7 +4690,7 @@ func (x *MarksChanged) String() string {
 func (*MarksChanged) ProtoMessage() {}
 
 func (x *MarksChanged) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[58]
+	mi := &file_wire_parley_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4585,7 +4703,7 @@ func (x *MarksChanged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MarksChanged.ProtoReflect.Descriptor instead.
 func (*MarksChanged) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{58}
+	return file_wire_parley_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MarksChanged) GetConversation() []byte {
@@ -4639,7 +4757,7 @@ type Page struct {
 
 func (x *Page) Reset() {
 	*x = Page{}
-	mi := &file_wire_parley_proto_msgTypes[59]
+	mi := &file_wire_parley_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4651,7 +4769,7 @@ func (x *Page) String() string {
 func (*Page) ProtoMessage() {}
 
 func (x *Page) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[59]
+	mi := &file_wire_parley_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4664,7 +4782,7 @@ func (x *Page) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Page.ProtoReflect.Descriptor instead.
 func (*Page) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{59}
+	return file_wire_parley_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Page) GetConversation() []byte {
@@ -4720,7 +4838,7 @@ type Item struct {
 
 func (x *Item) Reset() {
 	*x = Item{}
-	mi := &file_wire_parley_proto_msgTypes[60]
+	mi := &file_wire_parley_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4732,7 +4850,7 @@ func (x *Item) String() string {
 func (*Item) ProtoMessage() {}
 
 func (x *Item) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[60]
+	mi := &file_wire_parley_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4745,7 +4863,7 @@ func (x *Item) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Item.ProtoReflect.Descriptor instead.
 func (*Item) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{60}
+	return file_wire_parley_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Item) GetMessage() *Message {
@@ -4773,7 +4891,7 @@ type Withheld struct {
 
 func (x *Withheld) Reset() {
 	*x = Withheld{}
-	mi := &file_wire_parley_proto_msgTypes[61]
+	mi := &file_wire_parley_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4785,7 +4903,7 @@ func (x *Withheld) String() string {
 func (*Withheld) ProtoMessage() {}
 
 func (x *Withheld) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[61]
+	mi := &file_wire_parley_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4798,7 +4916,7 @@ func (x *Withheld) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Withheld.ProtoReflect.Descriptor instead.
 func (*Withheld) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{61}
+	return file_wire_parley_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Withheld) GetFrom() uint64 {
@@ -4841,7 +4959,7 @@ type State struct {
 	OwnAtRead     uint64                 `protobuf:"varint,14,opt,name=own_at_read,json=ownAtRead,proto3" json:"own_at_read,omitempty"`
 	MarkedUnread  bool                   `protobuf:"varint,15,opt,name=marked_unread,json=markedUnread,proto3" json:"marked_unread,omitempty"`
 	MutedUntil    int64                  `protobuf:"varint,16,opt,name=muted_until,json=mutedUntil,proto3" json:"muted_until,omitempty"`
-	Peer          *Member                `protobuf:"bytes,17,opt,name=peer,proto3" json:"peer,omitempty"`          // the other one of a direct conversation
+	Peer          *Member                `protobuf:"bytes,17,opt,name=peer,proto3" json:"peer,omitempty"`          // the other one of a direct conversation; user is empty once that user is erased
 	Left          bool                   `protobuf:"varint,18,opt,name=left,proto3" json:"left,omitempty"`         // the user belongs no longer; only conversation, version and changed are set
 	Gone          uint64                 `protobuf:"varint,19,opt,name=gone,proto3" json:"gone,omitempty"`         // others' messages behind the read watermark that were deleted
 	Amended       uint64                 `protobuf:"varint,20,opt,name=amended,proto3" json:"amended,omitempty"`   // version with which a message was changed last; see GetAmendments
@@ -4853,16 +4971,18 @@ type State struct {
 	Picture       string                 `protobuf:"bytes,26,opt,name=picture,proto3" json:"picture,omitempty"`
 	Policy        *Policy                `protobuf:"bytes,27,opt,name=policy,proto3" json:"policy,omitempty"`
 	Members       uint32                 `protobuf:"varint,28,opt,name=members,proto3" json:"members,omitempty"`
-	Description   string                 `protobuf:"bytes,29,opt,name=description,proto3" json:"description,omitempty"` // in the answer to GetState, Create and Join alone
-	Preview       *Message               `protobuf:"bytes,30,opt,name=preview,proto3" json:"preview,omitempty"`         // in ListPage: the newest message that the user can see
-	Timer         uint32                 `protobuf:"varint,31,opt,name=timer,proto3" json:"timer,omitempty"`            // seconds after which messages disappear that are sent now; 0 for never
+	Description   string                 `protobuf:"bytes,29,opt,name=description,proto3" json:"description,omitempty"`                 // in the answer to GetState, Create and Join alone
+	Preview       *Message               `protobuf:"bytes,30,opt,name=preview,proto3" json:"preview,omitempty"`                         // in ListPage: the newest message that the user can see
+	Timer         uint32                 `protobuf:"varint,31,opt,name=timer,proto3" json:"timer,omitempty"`                            // seconds after which messages disappear that are sent now; 0 for never
+	Metadata      string                 `protobuf:"bytes,32,opt,name=metadata,proto3" json:"metadata,omitempty"`                       // the application's JSON object, if any
+	ExternalId    string                 `protobuf:"bytes,33,opt,name=external_id,json=externalId,proto3" json:"external_id,omitempty"` // the ID that the application's backend gave it, if any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *State) Reset() {
 	*x = State{}
-	mi := &file_wire_parley_proto_msgTypes[62]
+	mi := &file_wire_parley_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4874,7 +4994,7 @@ func (x *State) String() string {
 func (*State) ProtoMessage() {}
 
 func (x *State) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[62]
+	mi := &file_wire_parley_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4887,7 +5007,7 @@ func (x *State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use State.ProtoReflect.Descriptor instead.
 func (*State) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{62}
+	return file_wire_parley_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *State) GetConversation() []byte {
@@ -5107,6 +5227,20 @@ func (x *State) GetTimer() uint32 {
 	return 0
 }
 
+func (x *State) GetMetadata() string {
+	if x != nil {
+		return x.Metadata
+	}
+	return ""
+}
+
+func (x *State) GetExternalId() string {
+	if x != nil {
+		return x.ExternalId
+	}
+	return ""
+}
+
 // Member is what members see of each other.
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5122,7 +5256,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_wire_parley_proto_msgTypes[63]
+	mi := &file_wire_parley_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5134,7 +5268,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[63]
+	mi := &file_wire_parley_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5147,7 +5281,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{63}
+	return file_wire_parley_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Member) GetUser() string {
@@ -5201,7 +5335,7 @@ type Members struct {
 
 func (x *Members) Reset() {
 	*x = Members{}
-	mi := &file_wire_parley_proto_msgTypes[64]
+	mi := &file_wire_parley_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5213,7 +5347,7 @@ func (x *Members) String() string {
 func (*Members) ProtoMessage() {}
 
 func (x *Members) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[64]
+	mi := &file_wire_parley_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5226,7 +5360,7 @@ func (x *Members) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Members.ProtoReflect.Descriptor instead.
 func (*Members) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{64}
+	return file_wire_parley_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Members) GetMembers() []*Member {
@@ -5249,7 +5383,7 @@ type Presence struct {
 
 func (x *Presence) Reset() {
 	*x = Presence{}
-	mi := &file_wire_parley_proto_msgTypes[65]
+	mi := &file_wire_parley_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5261,7 +5395,7 @@ func (x *Presence) String() string {
 func (*Presence) ProtoMessage() {}
 
 func (x *Presence) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[65]
+	mi := &file_wire_parley_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5274,7 +5408,7 @@ func (x *Presence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presence.ProtoReflect.Descriptor instead.
 func (*Presence) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{65}
+	return file_wire_parley_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Presence) GetUser() string {
@@ -5315,7 +5449,7 @@ type Presences struct {
 
 func (x *Presences) Reset() {
 	*x = Presences{}
-	mi := &file_wire_parley_proto_msgTypes[66]
+	mi := &file_wire_parley_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5327,7 +5461,7 @@ func (x *Presences) String() string {
 func (*Presences) ProtoMessage() {}
 
 func (x *Presences) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[66]
+	mi := &file_wire_parley_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5340,7 +5474,7 @@ func (x *Presences) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Presences.ProtoReflect.Descriptor instead.
 func (*Presences) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{66}
+	return file_wire_parley_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Presences) GetPresences() []*Presence {
@@ -5373,7 +5507,7 @@ type Device struct {
 
 func (x *Device) Reset() {
 	*x = Device{}
-	mi := &file_wire_parley_proto_msgTypes[67]
+	mi := &file_wire_parley_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5385,7 +5519,7 @@ func (x *Device) String() string {
 func (*Device) ProtoMessage() {}
 
 func (x *Device) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[67]
+	mi := &file_wire_parley_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5398,7 +5532,7 @@ func (x *Device) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Device.ProtoReflect.Descriptor instead.
 func (*Device) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{67}
+	return file_wire_parley_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Device) GetDevice() []byte {
@@ -5459,7 +5593,7 @@ type Devices struct {
 
 func (x *Devices) Reset() {
 	*x = Devices{}
-	mi := &file_wire_parley_proto_msgTypes[68]
+	mi := &file_wire_parley_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5471,7 +5605,7 @@ func (x *Devices) String() string {
 func (*Devices) ProtoMessage() {}
 
 func (x *Devices) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[68]
+	mi := &file_wire_parley_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5484,7 +5618,7 @@ func (x *Devices) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Devices.ProtoReflect.Descriptor instead.
 func (*Devices) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{68}
+	return file_wire_parley_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Devices) GetDevices() []*Device {
@@ -5508,7 +5642,7 @@ type Profile struct {
 
 func (x *Profile) Reset() {
 	*x = Profile{}
-	mi := &file_wire_parley_proto_msgTypes[69]
+	mi := &file_wire_parley_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5520,7 +5654,7 @@ func (x *Profile) String() string {
 func (*Profile) ProtoMessage() {}
 
 func (x *Profile) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[69]
+	mi := &file_wire_parley_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5533,7 +5667,7 @@ func (x *Profile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Profile.ProtoReflect.Descriptor instead.
 func (*Profile) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{69}
+	return file_wire_parley_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Profile) GetUser() string {
@@ -5580,7 +5714,7 @@ type Profiles struct {
 
 func (x *Profiles) Reset() {
 	*x = Profiles{}
-	mi := &file_wire_parley_proto_msgTypes[70]
+	mi := &file_wire_parley_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5592,7 +5726,7 @@ func (x *Profiles) String() string {
 func (*Profiles) ProtoMessage() {}
 
 func (x *Profiles) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[70]
+	mi := &file_wire_parley_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5605,7 +5739,7 @@ func (x *Profiles) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Profiles.ProtoReflect.Descriptor instead.
 func (*Profiles) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{70}
+	return file_wire_parley_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Profiles) GetProfiles() []*Profile {
@@ -5631,7 +5765,7 @@ type SyncPage struct {
 
 func (x *SyncPage) Reset() {
 	*x = SyncPage{}
-	mi := &file_wire_parley_proto_msgTypes[71]
+	mi := &file_wire_parley_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5643,7 +5777,7 @@ func (x *SyncPage) String() string {
 func (*SyncPage) ProtoMessage() {}
 
 func (x *SyncPage) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[71]
+	mi := &file_wire_parley_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5656,7 +5790,7 @@ func (x *SyncPage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SyncPage.ProtoReflect.Descriptor instead.
 func (*SyncPage) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{71}
+	return file_wire_parley_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *SyncPage) GetStates() []*State {
@@ -5721,7 +5855,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_wire_parley_proto_msgTypes[72]
+	mi := &file_wire_parley_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5733,7 +5867,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[72]
+	mi := &file_wire_parley_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5746,7 +5880,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{72}
+	return file_wire_parley_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Welcome) GetUser() string {
@@ -5823,7 +5957,7 @@ type Check struct {
 
 func (x *Check) Reset() {
 	*x = Check{}
-	mi := &file_wire_parley_proto_msgTypes[73]
+	mi := &file_wire_parley_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5835,7 +5969,7 @@ func (x *Check) String() string {
 func (*Check) ProtoMessage() {}
 
 func (x *Check) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[73]
+	mi := &file_wire_parley_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5848,7 +5982,7 @@ func (x *Check) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Check.ProtoReflect.Descriptor instead.
 func (*Check) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{73}
+	return file_wire_parley_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Check) GetPushes() uint64 {
@@ -5868,7 +6002,7 @@ type GoingAway struct {
 
 func (x *GoingAway) Reset() {
 	*x = GoingAway{}
-	mi := &file_wire_parley_proto_msgTypes[74]
+	mi := &file_wire_parley_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5880,7 +6014,7 @@ func (x *GoingAway) String() string {
 func (*GoingAway) ProtoMessage() {}
 
 func (x *GoingAway) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[74]
+	mi := &file_wire_parley_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5893,7 +6027,7 @@ func (x *GoingAway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GoingAway.ProtoReflect.Descriptor instead.
 func (*GoingAway) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{74}
+	return file_wire_parley_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *GoingAway) GetRetryAfterMs() uint32 {
@@ -5914,7 +6048,7 @@ type TokenExpiring struct {
 
 func (x *TokenExpiring) Reset() {
 	*x = TokenExpiring{}
-	mi := &file_wire_parley_proto_msgTypes[75]
+	mi := &file_wire_parley_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5926,7 +6060,7 @@ func (x *TokenExpiring) String() string {
 func (*TokenExpiring) ProtoMessage() {}
 
 func (x *TokenExpiring) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[75]
+	mi := &file_wire_parley_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5939,7 +6073,7 @@ func (x *TokenExpiring) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenExpiring.ProtoReflect.Descriptor instead.
 func (*TokenExpiring) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{75}
+	return file_wire_parley_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *TokenExpiring) GetExpiresInMs() uint32 {
@@ -5953,7 +6087,7 @@ var File_wire_parley_proto protoreflect.FileDescriptor
 
 const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
-	"\x11wire/parley.proto\x12\tparley.v1\"\xc4\r\n" +
+	"\x11wire/parley.proto\x12\tparley.v1\"\xff\r\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12#\n" +
 	"\x04send\x18\x02 \x01(\v2\x0f.parley.v1.SendR\x04send\x128\n" +
@@ -5995,7 +6129,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x05block\x18\" \x01(\v2\x10.parley.v1.BlockR\x05block\x12)\n" +
 	"\x06report\x18# \x01(\v2\x11.parley.v1.ReportR\x06report\x12)\n" +
 	"\x06upload\x18$ \x01(\v2\x11.parley.v1.UploadR\x06upload\x12/\n" +
-	"\bdownload\x18% \x01(\v2\x13.parley.v1.DownloadR\bdownload\"\x92\x02\n" +
+	"\bdownload\x18% \x01(\v2\x13.parley.v1.DownloadR\bdownload\x129\n" +
+	"\fsearch_users\x18& \x01(\v2\x16.parley.v1.SearchUsersR\vsearchUsers\"\xae\x02\n" +
 	"\x04Send\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12\x16\n" +
@@ -6007,7 +6142,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tforwarded\x18\b \x01(\bR\tforwarded\x12\x1a\n" +
 	"\bmentions\x18\t \x03(\tR\bmentions\x12\x14\n" +
 	"\x05media\x18\n" +
-	" \x03(\fR\x05media\"d\n" +
+	" \x03(\fR\x05media\x12\x1a\n" +
+	"\bmetadata\x18\v \x01(\tR\bmetadata\"d\n" +
 	"\x04Edit\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -6046,12 +6182,14 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x05limit\x18\x05 \x01(\rR\x05limit\"4\n" +
 	"\x04Sync\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\fR\x06cursor\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\rR\x05limit\"f\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"\x94\x01\n" +
 	"\x06Create\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x18\n" +
 	"\amembers\x18\x03 \x03(\tR\amembers\x12\x18\n" +
-	"\achannel\x18\x04 \x01(\bR\achannel\"1\n" +
+	"\achannel\x18\x04 \x01(\bR\achannel\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\tR\x03key\x12\x1a\n" +
+	"\bmetadata\x18\x06 \x01(\tR\bmetadata\"1\n" +
 	"\vListMembers\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\"]\n" +
 	"\rChangeMembers\x12\"\n" +
@@ -6074,18 +6212,20 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\f_mark_unreadB\n" +
 	"\n" +
 	"\b_archiveB\x06\n" +
-	"\x04_pin\"\xf0\x01\n" +
+	"\x04_pin\"\x9e\x02\n" +
 	"\bDescribe\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12%\n" +
 	"\vdescription\x18\x02 \x01(\tH\x00R\vdescription\x88\x01\x01\x12\x1d\n" +
 	"\apicture\x18\x03 \x01(\tH\x01R\apicture\x88\x01\x01\x12.\n" +
 	"\x06policy\x18\x04 \x01(\v2\x11.parley.v1.PolicyH\x02R\x06policy\x88\x01\x01\x12\x19\n" +
-	"\x05timer\x18\x05 \x01(\rH\x03R\x05timer\x88\x01\x01B\x0e\n" +
+	"\x05timer\x18\x05 \x01(\rH\x03R\x05timer\x88\x01\x01\x12\x1f\n" +
+	"\bmetadata\x18\x06 \x01(\tH\x04R\bmetadata\x88\x01\x01B\x0e\n" +
 	"\f_descriptionB\n" +
 	"\n" +
 	"\b_pictureB\t\n" +
 	"\a_policyB\b\n" +
-	"\x06_timer\"\x90\x01\n" +
+	"\x06_timerB\v\n" +
+	"\t_metadata\"\x90\x01\n" +
 	"\x06Policy\x12\x1f\n" +
 	"\vadmins_send\x18\x01 \x01(\bR\n" +
 	"adminsSend\x12\x1f\n" +
@@ -6125,9 +6265,11 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06sha256\x18\x04 \x01(\fR\x06sha256\"D\n" +
 	"\bDownload\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x14\n" +
-	"\x05media\x18\x02 \x01(\fR\x05media\".\n" +
+	"\x05media\x18\x02 \x01(\fR\x05media\"O\n" +
 	"\bGetState\x12\"\n" +
-	"\fconversation\x18\x01 \x01(\fR\fconversation\"^\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x1f\n" +
+	"\vexternal_id\x18\x02 \x01(\tR\n" +
+	"externalId\"^\n" +
 	"\bFindSent\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12\x16\n" +
@@ -6147,7 +6289,10 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\fRevokeDevice\x12\x16\n" +
 	"\x06device\x18\x01 \x01(\fR\x06device\"#\n" +
 	"\vGetProfiles\x12\x14\n" +
-	"\x05users\x18\x01 \x03(\tR\x05users\"\xd9\x01\n" +
+	"\x05users\x18\x01 \x03(\tR\x05users\"9\n" +
+	"\vSearchUsers\x12\x14\n" +
+	"\x05query\x18\x01 \x01(\tR\x05query\x12\x14\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"\xd9\x01\n" +
 	"\n" +
 	"SetProfile\x12\x17\n" +
 	"\x04name\x18\x01 \x01(\tH\x00R\x04name\x88\x01\x01\x12\x1d\n" +
@@ -6203,7 +6348,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x0e\n" +
 	"\x02at\x18\x03 \x01(\x03R\x02at\"\x06\n" +
-	"\x04Done\"\xc7\x04\n" +
+	"\x04Done\"\xe3\x04\n" +
 	"\aMessage\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -6222,7 +6367,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tforwarded\x18\x0e \x01(\bR\tforwarded\x12\x1a\n" +
 	"\bmentions\x18\x0f \x03(\tR\bmentions\x12\x14\n" +
 	"\x05media\x18\x10 \x03(\fR\x05media\x12\x1a\n" +
-	"\bimported\x18\x11 \x01(\x03R\bimported\x12\x18\n" +
+	"\bimported\x18\x11 \x01(\x03R\bimported\x12\x1a\n" +
+	"\bmetadata\x18\x16 \x01(\tR\bmetadata\x12\x18\n" +
 	"\aamended\x18\x12 \x01(\x04R\aamended\x12\x1b\n" +
 	"\tedited_at\x18\x13 \x01(\x03R\beditedAt\x12\x18\n" +
 	"\adeleted\x18\x14 \x01(\bR\adeleted\x121\n" +
@@ -6288,14 +6434,16 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06Ticket\x12\x14\n" +
 	"\x05media\x18\x01 \x01(\fR\x05media\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
-	"\aexpires\x18\x03 \x01(\x03R\aexpires\"\xc3\x01\n" +
+	"\aexpires\x18\x03 \x01(\x03R\aexpires\"\xe4\x01\n" +
 	"\x05Event\x12(\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x14.parley.v1.EventTypeR\x04type\x12\x14\n" +
 	"\x05users\x18\x02 \x03(\tR\x05users\x12#\n" +
 	"\x04role\x18\x03 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x14\n" +
 	"\x05title\x18\x04 \x01(\tR\x05title\x12)\n" +
 	"\x06policy\x18\x05 \x01(\v2\x11.parley.v1.PolicyR\x06policy\x12\x14\n" +
-	"\x05timer\x18\x06 \x01(\rR\x05timer\"\x92\x01\n" +
+	"\x05timer\x18\x06 \x01(\rR\x05timer\x12\x1f\n" +
+	"\vby_operator\x18\a \x01(\bR\n" +
+	"byOperator\"\x92\x01\n" +
 	"\fMarksChanged\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x12\n" +
@@ -6321,7 +6469,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tNOT_YOURS\x10\x01\x12\n" +
 	"\n" +
 	"\x06HIDDEN\x10\x02\x12\v\n" +
-	"\aEXPIRED\x10\x03\"\x8e\a\n" +
+	"\aEXPIRED\x10\x03\"\xcb\a\n" +
 	"\x05State\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12/\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1b.parley.v1.ConversationKindR\x04kind\x12\x14\n" +
@@ -6355,7 +6503,10 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\amembers\x18\x1c \x01(\rR\amembers\x12 \n" +
 	"\vdescription\x18\x1d \x01(\tR\vdescription\x12,\n" +
 	"\apreview\x18\x1e \x01(\v2\x12.parley.v1.MessageR\apreview\x12\x14\n" +
-	"\x05timer\x18\x1f \x01(\rR\x05timer\"\xa1\x01\n" +
+	"\x05timer\x18\x1f \x01(\rR\x05timer\x12\x1a\n" +
+	"\bmetadata\x18  \x01(\tR\bmetadata\x12\x1f\n" +
+	"\vexternal_id\x18! \x01(\tR\n" +
+	"externalId\"\xa1\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12#\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x1c\n" +
@@ -6473,7 +6624,7 @@ func file_wire_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 76)
+var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
 var file_wire_parley_proto_goTypes = []any{
 	(Kind)(0),              // 0: parley.v1.Kind
 	(Role)(0),              // 1: parley.v1.Role
@@ -6520,43 +6671,44 @@ var file_wire_parley_proto_goTypes = []any{
 	(*ListDevices)(nil),    // 42: parley.v1.ListDevices
 	(*RevokeDevice)(nil),   // 43: parley.v1.RevokeDevice
 	(*GetProfiles)(nil),    // 44: parley.v1.GetProfiles
-	(*SetProfile)(nil),     // 45: parley.v1.SetProfile
-	(*ServerMessage)(nil),  // 46: parley.v1.ServerMessage
-	(*Error)(nil),          // 47: parley.v1.Error
-	(*Sent)(nil),           // 48: parley.v1.Sent
-	(*Done)(nil),           // 49: parley.v1.Done
-	(*Message)(nil),        // 50: parley.v1.Message
-	(*Reaction)(nil),       // 51: parley.v1.Reaction
-	(*Amendment)(nil),      // 52: parley.v1.Amendment
-	(*Body)(nil),           // 53: parley.v1.Body
-	(*Amendments)(nil),     // 54: parley.v1.Amendments
-	(*Expired)(nil),        // 55: parley.v1.Expired
-	(*Edits)(nil),          // 56: parley.v1.Edits
-	(*InviteCode)(nil),     // 57: parley.v1.InviteCode
-	(*Invites)(nil),        // 58: parley.v1.Invites
-	(*Invited)(nil),        // 59: parley.v1.Invited
-	(*ListPage)(nil),       // 60: parley.v1.ListPage
-	(*Badge)(nil),          // 61: parley.v1.Badge
-	(*Ticket)(nil),         // 62: parley.v1.Ticket
-	(*Event)(nil),          // 63: parley.v1.Event
-	(*MarksChanged)(nil),   // 64: parley.v1.MarksChanged
-	(*Page)(nil),           // 65: parley.v1.Page
-	(*Item)(nil),           // 66: parley.v1.Item
-	(*Withheld)(nil),       // 67: parley.v1.Withheld
-	(*State)(nil),          // 68: parley.v1.State
-	(*Member)(nil),         // 69: parley.v1.Member
-	(*Members)(nil),        // 70: parley.v1.Members
-	(*Presence)(nil),       // 71: parley.v1.Presence
-	(*Presences)(nil),      // 72: parley.v1.Presences
-	(*Device)(nil),         // 73: parley.v1.Device
-	(*Devices)(nil),        // 74: parley.v1.Devices
-	(*Profile)(nil),        // 75: parley.v1.Profile
-	(*Profiles)(nil),       // 76: parley.v1.Profiles
-	(*SyncPage)(nil),       // 77: parley.v1.SyncPage
-	(*Welcome)(nil),        // 78: parley.v1.Welcome
-	(*Check)(nil),          // 79: parley.v1.Check
-	(*GoingAway)(nil),      // 80: parley.v1.GoingAway
-	(*TokenExpiring)(nil),  // 81: parley.v1.TokenExpiring
+	(*SearchUsers)(nil),    // 45: parley.v1.SearchUsers
+	(*SetProfile)(nil),     // 46: parley.v1.SetProfile
+	(*ServerMessage)(nil),  // 47: parley.v1.ServerMessage
+	(*Error)(nil),          // 48: parley.v1.Error
+	(*Sent)(nil),           // 49: parley.v1.Sent
+	(*Done)(nil),           // 50: parley.v1.Done
+	(*Message)(nil),        // 51: parley.v1.Message
+	(*Reaction)(nil),       // 52: parley.v1.Reaction
+	(*Amendment)(nil),      // 53: parley.v1.Amendment
+	(*Body)(nil),           // 54: parley.v1.Body
+	(*Amendments)(nil),     // 55: parley.v1.Amendments
+	(*Expired)(nil),        // 56: parley.v1.Expired
+	(*Edits)(nil),          // 57: parley.v1.Edits
+	(*InviteCode)(nil),     // 58: parley.v1.InviteCode
+	(*Invites)(nil),        // 59: parley.v1.Invites
+	(*Invited)(nil),        // 60: parley.v1.Invited
+	(*ListPage)(nil),       // 61: parley.v1.ListPage
+	(*Badge)(nil),          // 62: parley.v1.Badge
+	(*Ticket)(nil),         // 63: parley.v1.Ticket
+	(*Event)(nil),          // 64: parley.v1.Event
+	(*MarksChanged)(nil),   // 65: parley.v1.MarksChanged
+	(*Page)(nil),           // 66: parley.v1.Page
+	(*Item)(nil),           // 67: parley.v1.Item
+	(*Withheld)(nil),       // 68: parley.v1.Withheld
+	(*State)(nil),          // 69: parley.v1.State
+	(*Member)(nil),         // 70: parley.v1.Member
+	(*Members)(nil),        // 71: parley.v1.Members
+	(*Presence)(nil),       // 72: parley.v1.Presence
+	(*Presences)(nil),      // 73: parley.v1.Presences
+	(*Device)(nil),         // 74: parley.v1.Device
+	(*Devices)(nil),        // 75: parley.v1.Devices
+	(*Profile)(nil),        // 76: parley.v1.Profile
+	(*Profiles)(nil),       // 77: parley.v1.Profiles
+	(*SyncPage)(nil),       // 78: parley.v1.SyncPage
+	(*Welcome)(nil),        // 79: parley.v1.Welcome
+	(*Check)(nil),          // 80: parley.v1.Check
+	(*GoingAway)(nil),      // 81: parley.v1.GoingAway
+	(*TokenExpiring)(nil),  // 82: parley.v1.TokenExpiring
 }
 var file_wire_parley_proto_depIdxs = []int32{
 	7,   // 0: parley.v1.Request.send:type_name -> parley.v1.Send
@@ -6577,7 +6729,7 @@ var file_wire_parley_proto_depIdxs = []int32{
 	42,  // 15: parley.v1.Request.devices:type_name -> parley.v1.ListDevices
 	43,  // 16: parley.v1.Request.revoke_device:type_name -> parley.v1.RevokeDevice
 	44,  // 17: parley.v1.Request.profiles:type_name -> parley.v1.GetProfiles
-	45,  // 18: parley.v1.Request.set_profile:type_name -> parley.v1.SetProfile
+	46,  // 18: parley.v1.Request.set_profile:type_name -> parley.v1.SetProfile
 	8,   // 19: parley.v1.Request.edit:type_name -> parley.v1.Edit
 	9,   // 20: parley.v1.Request.delete:type_name -> parley.v1.Delete
 	11,  // 21: parley.v1.Request.react:type_name -> parley.v1.React
@@ -6595,75 +6747,76 @@ var file_wire_parley_proto_depIdxs = []int32{
 	33,  // 33: parley.v1.Request.report:type_name -> parley.v1.Report
 	34,  // 34: parley.v1.Request.upload:type_name -> parley.v1.Upload
 	35,  // 35: parley.v1.Request.download:type_name -> parley.v1.Download
-	0,   // 36: parley.v1.Send.kind:type_name -> parley.v1.Kind
-	10,  // 37: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
-	15,  // 38: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
-	1,   // 39: parley.v1.SetRole.role:type_name -> parley.v1.Role
-	24,  // 40: parley.v1.Describe.policy:type_name -> parley.v1.Policy
-	2,   // 41: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
-	47,  // 42: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
-	48,  // 43: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
-	49,  // 44: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
-	65,  // 45: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
-	77,  // 46: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
-	68,  // 47: parley.v1.ServerMessage.state:type_name -> parley.v1.State
-	70,  // 48: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
-	72,  // 49: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
-	74,  // 50: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
-	76,  // 51: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
-	54,  // 52: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
-	56,  // 53: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
-	58,  // 54: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
-	59,  // 55: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
-	60,  // 56: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
-	61,  // 57: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
-	62,  // 58: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
-	50,  // 59: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
-	64,  // 60: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
-	52,  // 61: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
-	55,  // 62: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
-	41,  // 63: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
-	78,  // 64: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
-	79,  // 65: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
-	80,  // 66: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
-	81,  // 67: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
-	0,   // 68: parley.v1.Message.kind:type_name -> parley.v1.Kind
-	63,  // 69: parley.v1.Message.event:type_name -> parley.v1.Event
-	51,  // 70: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
-	53,  // 71: parley.v1.Amendment.body:type_name -> parley.v1.Body
-	51,  // 72: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
-	52,  // 73: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
-	10,  // 74: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
-	10,  // 75: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
-	53,  // 76: parley.v1.Edits.bodies:type_name -> parley.v1.Body
-	57,  // 77: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
-	4,   // 78: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
-	68,  // 79: parley.v1.ListPage.pinned:type_name -> parley.v1.State
-	68,  // 80: parley.v1.ListPage.states:type_name -> parley.v1.State
-	3,   // 81: parley.v1.Event.type:type_name -> parley.v1.EventType
-	1,   // 82: parley.v1.Event.role:type_name -> parley.v1.Role
-	24,  // 83: parley.v1.Event.policy:type_name -> parley.v1.Policy
-	66,  // 84: parley.v1.Page.items:type_name -> parley.v1.Item
-	50,  // 85: parley.v1.Item.message:type_name -> parley.v1.Message
-	67,  // 86: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
-	5,   // 87: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
-	4,   // 88: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
-	1,   // 89: parley.v1.State.role:type_name -> parley.v1.Role
-	69,  // 90: parley.v1.State.peer:type_name -> parley.v1.Member
-	24,  // 91: parley.v1.State.policy:type_name -> parley.v1.Policy
-	50,  // 92: parley.v1.State.preview:type_name -> parley.v1.Message
-	1,   // 93: parley.v1.Member.role:type_name -> parley.v1.Role
-	69,  // 94: parley.v1.Members.members:type_name -> parley.v1.Member
-	71,  // 95: parley.v1.Presences.presences:type_name -> parley.v1.Presence
-	73,  // 96: parley.v1.Devices.devices:type_name -> parley.v1.Device
-	2,   // 97: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
-	75,  // 98: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
-	68,  // 99: parley.v1.SyncPage.states:type_name -> parley.v1.State
-	100, // [100:100] is the sub-list for method output_type
-	100, // [100:100] is the sub-list for method input_type
-	100, // [100:100] is the sub-list for extension type_name
-	100, // [100:100] is the sub-list for extension extendee
-	0,   // [0:100] is the sub-list for field type_name
+	45,  // 36: parley.v1.Request.search_users:type_name -> parley.v1.SearchUsers
+	0,   // 37: parley.v1.Send.kind:type_name -> parley.v1.Kind
+	10,  // 38: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
+	15,  // 39: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
+	1,   // 40: parley.v1.SetRole.role:type_name -> parley.v1.Role
+	24,  // 41: parley.v1.Describe.policy:type_name -> parley.v1.Policy
+	2,   // 42: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
+	48,  // 43: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
+	49,  // 44: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
+	50,  // 45: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
+	66,  // 46: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
+	78,  // 47: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
+	69,  // 48: parley.v1.ServerMessage.state:type_name -> parley.v1.State
+	71,  // 49: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
+	73,  // 50: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
+	75,  // 51: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
+	77,  // 52: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
+	55,  // 53: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
+	57,  // 54: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
+	59,  // 55: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
+	60,  // 56: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
+	61,  // 57: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
+	62,  // 58: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
+	63,  // 59: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
+	51,  // 60: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
+	65,  // 61: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
+	53,  // 62: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
+	56,  // 63: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
+	41,  // 64: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
+	79,  // 65: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
+	80,  // 66: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
+	81,  // 67: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
+	82,  // 68: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
+	0,   // 69: parley.v1.Message.kind:type_name -> parley.v1.Kind
+	64,  // 70: parley.v1.Message.event:type_name -> parley.v1.Event
+	52,  // 71: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
+	54,  // 72: parley.v1.Amendment.body:type_name -> parley.v1.Body
+	52,  // 73: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
+	53,  // 74: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
+	10,  // 75: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
+	10,  // 76: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
+	54,  // 77: parley.v1.Edits.bodies:type_name -> parley.v1.Body
+	58,  // 78: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
+	4,   // 79: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
+	69,  // 80: parley.v1.ListPage.pinned:type_name -> parley.v1.State
+	69,  // 81: parley.v1.ListPage.states:type_name -> parley.v1.State
+	3,   // 82: parley.v1.Event.type:type_name -> parley.v1.EventType
+	1,   // 83: parley.v1.Event.role:type_name -> parley.v1.Role
+	24,  // 84: parley.v1.Event.policy:type_name -> parley.v1.Policy
+	67,  // 85: parley.v1.Page.items:type_name -> parley.v1.Item
+	51,  // 86: parley.v1.Item.message:type_name -> parley.v1.Message
+	68,  // 87: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
+	5,   // 88: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
+	4,   // 89: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
+	1,   // 90: parley.v1.State.role:type_name -> parley.v1.Role
+	70,  // 91: parley.v1.State.peer:type_name -> parley.v1.Member
+	24,  // 92: parley.v1.State.policy:type_name -> parley.v1.Policy
+	51,  // 93: parley.v1.State.preview:type_name -> parley.v1.Message
+	1,   // 94: parley.v1.Member.role:type_name -> parley.v1.Role
+	70,  // 95: parley.v1.Members.members:type_name -> parley.v1.Member
+	72,  // 96: parley.v1.Presences.presences:type_name -> parley.v1.Presence
+	74,  // 97: parley.v1.Devices.devices:type_name -> parley.v1.Device
+	2,   // 98: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
+	76,  // 99: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
+	69,  // 100: parley.v1.SyncPage.states:type_name -> parley.v1.State
+	101, // [101:101] is the sub-list for method output_type
+	101, // [101:101] is the sub-list for method input_type
+	101, // [101:101] is the sub-list for extension type_name
+	101, // [101:101] is the sub-list for extension extendee
+	0,   // [0:101] is the sub-list for field type_name
 }
 
 func init() { file_wire_parley_proto_init() }
@@ -6673,14 +6826,14 @@ func file_wire_parley_proto_init() {
 	}
 	file_wire_parley_proto_msgTypes[16].OneofWrappers = []any{}
 	file_wire_parley_proto_msgTypes[17].OneofWrappers = []any{}
-	file_wire_parley_proto_msgTypes[39].OneofWrappers = []any{}
+	file_wire_parley_proto_msgTypes[40].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_parley_proto_rawDesc), len(file_wire_parley_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   76,
+			NumMessages:   77,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -218,8 +218,10 @@ func (r *Request) Check() error {
 	if b := r.Prefer; b != nil {
 		note(checkConversation(b.Conversation))
 	}
-	if b := r.State; b != nil {
-		note(checkConversation(b.Conversation))
+	if b := r.State; b != nil && b.ExternalId != "" && len(b.Conversation) == 0 {
+		note(checkText(b.ExternalId))
+	} else if b != nil {
+		note(either(checkConversation(b.Conversation), checkText(b.ExternalId)))
 	}
 	if b := r.FindSent; b != nil {
 		note(checkConversation(b.Conversation))
@@ -261,6 +263,9 @@ func (r *Request) checkPeople() (bodies int, err error) {
 	if b := r.Profiles; b != nil {
 		note(checkList(b.Users))
 	}
+	if b := r.SearchUsers; b != nil {
+		note(checkText(b.Query))
+	}
 	if b := r.SetProfile; b != nil {
 		note(either(checkText(b.GetName()), checkText(b.GetPicture())))
 	}
@@ -291,7 +296,7 @@ func (r *Request) checkMore() (bodies int, err error) {
 		note(b.Conversation)
 	}
 	if b := r.Describe; b != nil {
-		note(b.Conversation, b.GetDescription(), b.GetPicture())
+		note(b.Conversation, b.GetDescription(), b.GetPicture(), b.GetMetadata())
 	}
 	if b := r.Invite; b != nil {
 		note(b.Conversation)
@@ -321,17 +326,26 @@ func (r *Request) checkMore() (bodies int, err error) {
 		note(b.Conversation, b.Reason)
 		err = either(err, checkLength(len(b.Seqs)))
 	}
+	orNone := func(conversation []byte) []byte { // a profile picture has no conversation
+		if len(conversation) == 0 {
+			return none[:]
+		}
+		return conversation
+	}
 	if b := r.Upload; b != nil {
-		note(b.Conversation, b.Type)
+		note(orNone(b.Conversation), b.Type)
 	}
 	if b := r.Download; b != nil {
-		note(b.Conversation)
+		note(orNone(b.Conversation))
 	}
 	return bodies, err
 }
 
 func (s *Send) check() error {
 	err := either(checkConversation(s.Conversation), checkText(s.Text))
+	if s.Metadata != "" {
+		err = either(err, checkText(s.Metadata))
+	}
 	return either(err, either(checkList(s.Mentions), checkLength(len(s.Media))))
 }
 
@@ -348,7 +362,7 @@ func (a *Acknowledge) check() error {
 }
 
 func (c *Create) check() error {
-	return either(either(checkText(c.Peer), checkText(c.Title)), checkList(c.Members))
+	return either(checkList([]string{c.Peer, c.Title, c.Key, c.Metadata}), checkList(c.Members))
 }
 
 func (c *ChangeMembers) check() error {

@@ -90,6 +90,7 @@ export interface Request {
   report?: Report | undefined;
   upload?: Upload | undefined;
   download?: Download | undefined;
+  searchUsers?: SearchUsers | undefined;
 }
 
 /**
@@ -115,6 +116,8 @@ export interface Send {
   mentions: string[];
   /** up to 10 files that were uploaded; see Upload */
   media: Uint8Array[];
+  /** the application's JSON object, up to 2,048 bytes */
+  metadata: string;
 }
 
 /** Edit gives one of the user's own messages another body. The reply is Done. */
@@ -146,7 +149,7 @@ export interface SeqRange {
 }
 
 /**
- * React answers a message with an emoji, up to 32 bytes, in place of the one before; an
+ * React answers a message with an emoji, up to 64 bytes, in place of the one before; an
  * empty one takes it back. The reply is Done.
  */
 export interface React {
@@ -222,6 +225,10 @@ export interface Create {
   members: string[];
   /** in place of a group; without members, who follow it later */
   channel: boolean;
+  /** idempotency key, up to 128 bytes: the same user and key get the same group or channel */
+  key: string;
+  /** the application's JSON object, up to 2,048 bytes; ignored if the conversation exists */
+  metadata: string;
 }
 
 /** ListMembers asks who belongs to a conversation. The reply is Members. */
@@ -262,7 +269,7 @@ export interface Prefer {
  */
 export interface Describe {
   conversation: Uint8Array;
-  /** up to 2,000 bytes */
+  /** up to 2,000 characters */
   description?: string | undefined;
   /** a reference of up to 512 bytes */
   picture?: string | undefined;
@@ -270,6 +277,8 @@ export interface Describe {
   policy?: Policy | undefined;
   /** seconds after which messages disappear that are sent from now on: an hour to a year, or 0 for never */
   timer?: number | undefined;
+  /** replaces the application's JSON object, up to 2,048 bytes; empty removes it */
+  metadata?: string | undefined;
 }
 
 /** Policy is what a group allows beyond the roles. */
@@ -347,7 +356,7 @@ export interface Block {
 export interface Report {
   conversation: Uint8Array;
   seqs: number[];
-  /** up to 1,000 bytes */
+  /** up to 1,000 characters */
   reason: string;
 }
 
@@ -356,6 +365,7 @@ export interface Report {
  * is Ticket.
  */
 export interface Upload {
+  /** empty for a profile picture; see SetProfile */
   conversation: Uint8Array;
   size: number;
   /** such as image/jpeg */
@@ -368,6 +378,7 @@ export interface Upload {
  * Ticket.
  */
 export interface Download {
+  /** empty for a profile picture */
   conversation: Uint8Array;
   media: Uint8Array;
 }
@@ -375,6 +386,8 @@ export interface Download {
 /** GetState asks for one conversation. The reply is State. */
 export interface GetState {
   conversation: Uint8Array;
+  /** instead of conversation: the ID that the application's backend gave it */
+  externalId: string;
 }
 
 /**
@@ -440,13 +453,24 @@ export interface GetProfiles {
 }
 
 /**
+ * SearchUsers finds users of the same tenant by display name. The reply is Profiles, best
+ * match first, or the error unsupported unless the operator has enabled user search.
+ */
+export interface SearchUsers {
+  /** 1 to 100 characters */
+  query: string;
+  /** 0 means 20, more than 50 means 50 */
+  limit: number;
+}
+
+/**
  * SetProfile changes what others see of the user. The reply is Profiles, with
  * his own.
  */
 export interface SetProfile {
-  /** up to 100 bytes; empty is none */
+  /** up to 100 characters; empty is none */
   name?: string | undefined;
-  /** a reference of up to 512 bytes; empty is none */
+  /** a reference of up to 512 bytes, or "media:" and the UUID of an Upload; empty is none */
   picture?: string | undefined;
   lastSeenTo?: Audience | undefined;
   /** in direct conversations nobody sees what the user has read, nor he what they have */
@@ -546,6 +570,8 @@ export interface Message {
   media: Uint8Array[];
   /** when it was sent elsewhere, if it was brought here */
   imported: number;
+  /** the application's JSON object, if any */
+  metadata: string;
   /** version with the newest change, 0 for none */
   amended: number;
   editedAt: number;
@@ -677,6 +703,8 @@ export interface Event {
   policy?: Policy | undefined;
   /** seconds */
   timer: number;
+  /** the application's backend did it; from is empty */
+  byOperator: boolean;
 }
 
 /** MarksChanged says that another member's watermarks rose. */
@@ -736,7 +764,7 @@ export interface State {
   ownAtRead: number;
   markedUnread: boolean;
   mutedUntil: number;
-  /** the other one of a direct conversation */
+  /** the other one of a direct conversation; user is empty once that user is erased */
   peer?: Member | undefined;
   /** the user belongs no longer; only conversation, version and changed are set */
   left: boolean;
@@ -761,6 +789,10 @@ export interface State {
   preview?: Message | undefined;
   /** seconds after which messages disappear that are sent now; 0 for never */
   timer: number;
+  /** the application's JSON object, if any */
+  metadata: string;
+  /** the ID that the application's backend gave it, if any */
+  externalId: string;
 }
 
 /** Member is what members see of each other. */
@@ -905,8 +937,8 @@ export const WITHHELDREASON = 5;
 
 /** The fields of each message; see codec.ts. */
 export const messages: readonly string[] = [
-  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m30,findSent ?m31,rename ?m32,presence ?m33,watch ?m34,typing ?m35,devices ?m36,revokeDevice ?m37,profiles ?m38,setProfile ?m39,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m29", // 0 Request
-  "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y", // 1 Send
+  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m30,findSent ?m31,rename ?m32,presence ?m33,watch ?m34,typing ?m35,devices ?m36,revokeDevice ?m37,profiles ?m38,setProfile ?m40,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m29,searchUsers ?m39", // 0 Request
+  "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s", // 1 Send
   "conversation y,seq l,text s,data y", // 2 Edit
   "conversation y,ranges *m4,forEveryone b", // 3 Delete
   "from l,to l", // 4 SeqRange
@@ -917,12 +949,12 @@ export const messages: readonly string[] = [
   "conversation y,delivered l,read l", // 9 Mark
   "conversation y,from l,to l,backward b,limit u", // 10 History
   "cursor y,limit u", // 11 Sync
-  "peer s,title s,members *s,channel b", // 12 Create
+  "peer s,title s,members *s,channel b,key s,metadata s", // 12 Create
   "conversation y", // 13 ListMembers
   "conversation y,add *s,remove *s", // 14 ChangeMembers
   "conversation y,user s,role e1", // 15 SetRole
   "conversation y,muteUntil ?l,markUnread ?b,archive ?b,pin ?b", // 16 Prefer
-  "conversation y,description ?s,picture ?s,policy ?m18,timer ?u", // 17 Describe
+  "conversation y,description ?s,picture ?s,policy ?m18,timer ?u,metadata ?s", // 17 Describe
   "adminsSend b,membersAdd b,membersEdit b,openHistory b", // 18 Policy
   "conversation y,expires l,uses u", // 19 Invite
   "code s", // 20 TakeBackInvite
@@ -935,7 +967,7 @@ export const messages: readonly string[] = [
   "conversation y,seqs *l,reason s", // 27 Report
   "conversation y,size l,type s,sha256 y", // 28 Upload
   "conversation y,media y", // 29 Download
-  "conversation y", // 30 GetState
+  "conversation y,externalId s", // 30 GetState
   "conversation y,stream f,number u", // 31 FindSent
   "conversation y,title s", // 32 Rename
   "users *s", // 33 GetPresence
@@ -944,49 +976,50 @@ export const messages: readonly string[] = [
   "", // 36 ListDevices
   "device y", // 37 RevokeDevice
   "users *s", // 38 GetProfiles
-  "name ?s,picture ?s,lastSeenTo ?e2,hideReads ?b", // 39 SetProfile
-  "replyTo u,error ?m41,sent ?m42,done ?m43,page ?m59,syncPage ?m71,state ?m62,members ?m64,presences ?m66,15 devices ?m68,profiles ?m70,20 amendments ?m48,edits ?m50,invites ?m52,invited ?m53,listPage ?m54,badge ?m55,ticket ?m56,10 message ?m44,marks ?m58,19 amendment ?m46,27 expired ?m49,17 typing ?m35,12 welcome ?m72,check ?m73,goingAway ?m74,18 tokenExpiring ?m75", // 40 ServerMessage
-  "code u,name s,message s,expected u,retryAfterMs u", // 41 Error
-  "seq l,version l,at l", // 42 Sent
-  "", // 43 Done
-  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m57,replyTo l,forwarded b,mentions *s,media *y,imported l,amended l,editedAt l,deleted b,reactions *m45", // 44 Message
-  "emoji s,count u,mine b,users *s", // 45 Reaction
-  "conversation y,seq l,version l,deleted b,editedAt l,body ?m47,reactions *m45,by s,emoji s", // 46 Amendment
-  "text s,data y,at l", // 47 Body
-  "conversation y,version l,from l,to l,amendments *m46,hidden *m4", // 48 Amendments
-  "conversation y,version l,ranges *m4", // 49 Expired
-  "bodies *m47", // 50 Edits
-  "code s,expires l,left u,by s", // 51 InviteCode
-  "invites *m51", // 52 Invites
-  "conversation y,kind e4,title s,description s,picture s,members u", // 53 Invited
-  "pinned *m62,states *m62,cursor y", // 54 ListPage
-  "unread l,conversations u,mentions u", // 55 Badge
-  "media y,url s,expires l", // 56 Ticket
-  "type e3,users *s,role e1,title s,policy ?m18,timer u", // 57 Event
-  "conversation y,version l,user s,delivered l,read l", // 58 MarksChanged
-  "conversation y,last l,version l,from l,to l,items *m60", // 59 Page
-  "message ?m44,withheld ?m61", // 60 Item
-  "from l,to l,reason e5", // 61 Withheld
-  "conversation y,kind e4,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m63,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m44,timer u", // 62 State
-  "user s,role e1,delivered l,read l,name s,picture s", // 63 Member
-  "members *m63", // 64 Members
-  "user s,online b,lastSeen l,hidden b", // 65 Presence
-  "presences *m65,degraded b", // 66 Presences
-  "device y,name s,platform s,created l,lastSeen l,online b,current b", // 67 Device
-  "devices *m67", // 68 Devices
-  "user s,name s,picture s,lastSeenTo e2,hideReads b", // 69 Profile
-  "profiles *m69", // 70 Profiles
-  "states *m62,cursor y,more b,authoritative b,unavailable b,incarnation f", // 71 SyncPage
-  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l", // 72 Welcome
-  "pushes l", // 73 Check
-  "retryAfterMs u", // 74 GoingAway
-  "expiresInMs u", // 75 TokenExpiring
+  "query s,limit u", // 39 SearchUsers
+  "name ?s,picture ?s,lastSeenTo ?e2,hideReads ?b", // 40 SetProfile
+  "replyTo u,error ?m42,sent ?m43,done ?m44,page ?m60,syncPage ?m72,state ?m63,members ?m65,presences ?m67,15 devices ?m69,profiles ?m71,20 amendments ?m49,edits ?m51,invites ?m53,invited ?m54,listPage ?m55,badge ?m56,ticket ?m57,10 message ?m45,marks ?m59,19 amendment ?m47,27 expired ?m50,17 typing ?m35,12 welcome ?m73,check ?m74,goingAway ?m75,18 tokenExpiring ?m76", // 41 ServerMessage
+  "code u,name s,message s,expected u,retryAfterMs u", // 42 Error
+  "seq l,version l,at l", // 43 Sent
+  "", // 44 Done
+  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m58,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,18 amended l,editedAt l,deleted b,reactions *m46", // 45 Message
+  "emoji s,count u,mine b,users *s", // 46 Reaction
+  "conversation y,seq l,version l,deleted b,editedAt l,body ?m48,reactions *m46,by s,emoji s", // 47 Amendment
+  "text s,data y,at l", // 48 Body
+  "conversation y,version l,from l,to l,amendments *m47,hidden *m4", // 49 Amendments
+  "conversation y,version l,ranges *m4", // 50 Expired
+  "bodies *m48", // 51 Edits
+  "code s,expires l,left u,by s", // 52 InviteCode
+  "invites *m52", // 53 Invites
+  "conversation y,kind e4,title s,description s,picture s,members u", // 54 Invited
+  "pinned *m63,states *m63,cursor y", // 55 ListPage
+  "unread l,conversations u,mentions u", // 56 Badge
+  "media y,url s,expires l", // 57 Ticket
+  "type e3,users *s,role e1,title s,policy ?m18,timer u,byOperator b", // 58 Event
+  "conversation y,version l,user s,delivered l,read l", // 59 MarksChanged
+  "conversation y,last l,version l,from l,to l,items *m61", // 60 Page
+  "message ?m45,withheld ?m62", // 61 Item
+  "from l,to l,reason e5", // 62 Withheld
+  "conversation y,kind e4,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m64,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m45,timer u,metadata s,externalId s", // 63 State
+  "user s,role e1,delivered l,read l,name s,picture s", // 64 Member
+  "members *m64", // 65 Members
+  "user s,online b,lastSeen l,hidden b", // 66 Presence
+  "presences *m66,degraded b", // 67 Presences
+  "device y,name s,platform s,created l,lastSeen l,online b,current b", // 68 Device
+  "devices *m68", // 69 Devices
+  "user s,name s,picture s,lastSeenTo e2,hideReads b", // 70 Profile
+  "profiles *m70", // 71 Profiles
+  "states *m63,cursor y,more b,authoritative b,unavailable b,incarnation f", // 72 SyncPage
+  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l", // 73 Welcome
+  "pushes l", // 74 Check
+  "retryAfterMs u", // 75 GoingAway
+  "expiresInMs u", // 76 TokenExpiring
 ];
 
 /** The messages that stand in no other, by their place above. */
 export const roots = {
   Request: 0,
-  ServerMessage: 40,
+  ServerMessage: 41,
 } as const;
 
 export interface Roots {
