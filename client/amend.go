@@ -63,7 +63,7 @@ func (c *Client) Hide(ctx context.Context, id parley.ConversationID, messages ..
 	return nil
 }
 
-// React answers a message with an emoji, up to 32 bytes, in place of the one before. An
+// React answers a message with an emoji, up to 64 bytes, in place of the one before. An
 // empty one takes it back.
 func (c *Client) React(ctx context.Context, id parley.ConversationID, seq parley.Seq, emoji string) error {
 	return c.amend(ctx, id, &wire.Request{React: &wire.React{Conversation: id[:], Seq: uint64(seq), Emoji: emoji}}, seq)

@@ -90,18 +90,18 @@ func (c *Client) callOnce(ctx context.Context, request func() *wire.Request, tak
 
 // CreateDirect makes the conversation with another user, or finds it.
 func (c *Client) CreateDirect(ctx context.Context, peer string) (Conversation, error) {
-	return c.create(ctx, &wire.Request{Create: &wire.Create{Peer: peer}}, true)
+	return c.Create(ctx, NewConversation{Peer: peer})
 }
 
-// CreateGroup makes a group. After ErrInterrupted it may be there.
+// CreateGroup makes a group. See Create.
 func (c *Client) CreateGroup(ctx context.Context, title string, members ...string) (Conversation, error) {
-	return c.create(ctx, &wire.Request{Create: &wire.Create{Title: title, Members: members}}, false)
+	return c.Create(ctx, NewConversation{Title: title, Members: members})
 }
 
 // create asks for something that is answered with the state of a conversation.
-func (c *Client) create(ctx context.Context, q *wire.Request, repeat bool) (made Conversation, err error) {
+func (c *Client) create(ctx context.Context, q *wire.Request) (made Conversation, err error) {
 	found := false
-	err = c.call(ctx, q, repeat, func(m *wire.ServerMessage) {
+	err = c.call(ctx, q, true, func(m *wire.ServerMessage) {
 		if m.State == nil {
 			return
 		}
@@ -115,7 +115,7 @@ func (c *Client) create(ctx context.Context, q *wire.Request, repeat bool) (made
 		}
 	})
 	if err == nil && !found {
-		err = fmt.Errorf("client: reply does not name the created conversation: %w", parley.Unavailable)
+		err = fmt.Errorf("client: reply does not name the conversation: %w", parley.Unavailable)
 	}
 	return made, err
 }
@@ -146,9 +146,9 @@ func (c *Client) Rename(ctx context.Context, id parley.ConversationID, title str
 }
 
 // Mute mutes a conversation until a time, on all devices of the user; the zero
-// time ends it.
+// time ends it. A time after the year 9999 counts as the end of that year.
 func (c *Client) Mute(ctx context.Context, id parley.ConversationID, until time.Time) error {
-	micros := microsOf(until)
+	micros := max(microsOf(until), 0)
 	return c.done(ctx, &wire.Request{Prefer: &wire.Prefer{Conversation: id[:], MuteUntil: &micros}}, true)
 }
 

@@ -66,6 +66,7 @@ type pending struct {
 	lanes         map[*lane]bool
 	drafts        map[uint64]*draft
 	meta          bool
+	erasures      []erasure
 	notes         []note        // told once it is applied
 	done          chan struct{} // closed when it is applied, or never will be
 }
@@ -130,8 +131,8 @@ func (c *Client) load(saved *Saved) error {
 		}
 		c.conversations[v.ID] = v
 	}
-	if !c.meta.Amends { // one sync of all there is tells what was missed
-		c.meta.Amends, c.meta.Cursor = true, nil
+	if !c.meta.Amends || !c.meta.Metadata { // one sync of all there is tells what was missed
+		c.meta.Amends, c.meta.Metadata, c.meta.Cursor = true, true, nil
 		c.putMeta()
 	}
 	for _, l := range saved.Lanes {
@@ -145,7 +146,7 @@ func (c *Client) load(saved *Saved) error {
 			continue
 		}
 		c.waiting++
-		c.waitingBytes += len(d.Body)
+		c.waitingBytes += d.size()
 		if d.Status == Queued {
 			// Whether the last process had written it, nobody knows.
 			d.written = true
@@ -225,6 +226,9 @@ func (c *Client) apply() {
 	c.fill(p)
 	ready := c.readied(p)
 	c.mu.Unlock()
+	for i := 0; failed == nil && i < len(p.erasures); i++ {
+		failed = p.erasures[i].apply(c.store, &p.changes)
+	}
 	if failed == nil && !p.changes.empty() {
 		failed = c.store.Apply(&p.changes)
 	}

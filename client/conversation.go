@@ -197,6 +197,7 @@ func (v *conversation) adopt(w *wire.State) {
 	v.Kind, v.Role = parley.ConversationKind(w.Kind), parley.Role(w.Role)
 	v.Picture, v.Policy, v.Present = strings.Clone(w.Picture), policyOf(w.Policy), int(w.Members)
 	v.Timer = time.Duration(w.Timer) * time.Second
+	v.Metadata, v.ExternalID = strings.Clone(w.Metadata), strings.Clone(w.ExternalId)
 	v.Archived, v.Pinned, v.Blocked = w.Archived, w.Pinned, w.Blocked
 	if parley.Seq(w.Last) >= v.named {
 		v.Title = strings.Clone(w.Title)
@@ -215,6 +216,9 @@ func (v *conversation) changed(micros int64) {
 
 // raise takes over what is heard of a member. Marks only rise.
 func (v *conversation) raise(m Member) {
+	if v.peerErased() { // late news must not bring the name back
+		m.User, m.Name, m.Picture = "", "", ""
+	}
 	i, found := v.member(m.User)
 	if !found {
 		v.Members = slices.Insert(v.Members, i, m)

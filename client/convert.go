@@ -13,17 +13,28 @@ import (
 // What a connection reads is borrowed. These functions make it the client's
 // own.
 
+// The years 1 to 9999 in microseconds. JSON, and so a FileStore, cannot hold later times.
+const (
+	microsMin = -62_135_596_800_000_000
+	microsMax = 253_402_300_799_999_999
+)
+
 // timeOf is a time of the wire; 0 is the zero time.
 func timeOf(micros int64) time.Time {
 	if micros == 0 {
 		return time.Time{}
 	}
-	return time.UnixMicro(micros).UTC()
+	return time.UnixMicro(min(max(micros, microsMin), microsMax)).UTC()
 }
 
 func microsOf(t time.Time) int64 {
-	if t.IsZero() {
+	switch {
+	case t.IsZero():
 		return 0
+	case t.Unix() > microsMax/1_000_000: // UnixMicro would overflow
+		return microsMax
+	case t.Unix() < microsMin/1_000_000:
+		return microsMin
 	}
 	return t.UnixMicro()
 }
@@ -44,6 +55,7 @@ func messageOf(c parley.ConversationID, w *wire.Message) Message {
 		Extras:  Extras{ReplyTo: parley.Seq(w.ReplyTo), Forwarded: w.Forwarded, Mentions: textsOf(w.Mentions), Media: mediaOf(w.Media)},
 		Amended: parley.Version(w.Amended), EditedAt: timeOf(w.EditedAt), Deleted: w.Deleted, Reactions: reactionsOf(w.Reactions),
 	}
+	m.Metadata = strings.Clone(w.Metadata)
 	if m.Kind == parley.KindText {
 		m.Body = []byte(w.Text)
 	} else if len(w.Data) > 0 {
@@ -53,6 +65,7 @@ func messageOf(c parley.ConversationID, w *wire.Message) Message {
 		m.Event = &SystemEvent{
 			Type: parley.EventType(e.Type), Role: parley.Role(e.Role), Title: strings.Clone(e.Title),
 			Users: textsOf(e.Users), Policy: policyOf(e.Policy), Timer: time.Duration(e.Timer) * time.Second,
+			ByOperator: e.ByOperator,
 		}
 	}
 	return m
@@ -135,7 +148,7 @@ func wireOf(m *Message) *wire.Message {
 	w := &wire.Message{
 		Seq: uint64(m.Seq), From: m.From, Stream: uint64(m.Stream), Number: uint32(m.Number),
 		Kind: wire.Kind(m.Kind), At: microsOf(m.At), Imported: microsOf(m.Imported),
-		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: m.Mentions, Media: wireMedia(m.Media),
+		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: m.Mentions, Media: wireMedia(m.Media), Metadata: m.Metadata,
 		Amended: uint64(m.Amended), EditedAt: microsOf(m.EditedAt), Deleted: m.Deleted, Reactions: wireReactions(m.Reactions),
 	}
 	if m.Kind == parley.KindText {
@@ -145,6 +158,7 @@ func wireOf(m *Message) *wire.Message {
 	}
 	if e := m.Event; e != nil {
 		w.Event = &wire.Event{Type: wire.EventType(e.Type), Users: e.Users, Role: wire.Role(e.Role), Title: e.Title, Timer: uint32(e.Timer / time.Second)}
+		w.Event.ByOperator = e.ByOperator
 		if e.Policy != 0 {
 			w.Event.Policy = wirePolicy(e.Policy)
 		}
@@ -171,7 +185,7 @@ func (c *Conversation) clone() Conversation {
 func sendOf(d *Draft) *wire.Request {
 	s := &wire.Send{
 		Conversation: bytes.Clone(d.Conversation[:]), Stream: uint64(d.Stream), Number: uint32(d.Number), Kind: wire.Kind(d.Kind),
-		ReplyTo: uint64(d.ReplyTo), Forwarded: d.Forwarded, Mentions: d.Mentions, Media: wireMedia(d.Media),
+		ReplyTo: uint64(d.ReplyTo), Forwarded: d.Forwarded, Mentions: d.Mentions, Media: wireMedia(d.Media), Metadata: d.Metadata,
 	}
 	if d.Kind == parley.KindText {
 		s.Text = string(d.Body)

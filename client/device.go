@@ -17,8 +17,8 @@ import (
 
 // Device is what the user's list of devices calls one of them.
 type Device struct {
-	Name     string // up to 64 bytes
-	Platform string // up to 32 bytes
+	Name     string // truncated to 64 bytes
+	Platform string // truncated to 32 bytes
 }
 
 // DeviceState is a device in the user's own list.
@@ -39,16 +39,16 @@ const (
 
 // check refuses what the server would.
 func (d Device) check() error {
-	if !plain(d.Name, deviceNameMax) || !plain(d.Platform, devicePlatformMax) {
-		return fmt.Errorf("client: device name %.80q, platform %.80q: %w: must be plain text of at most %d and %d bytes",
-			d.Name, d.Platform, parley.BadRequest, deviceNameMax, devicePlatformMax)
+	if !plain(d.Name) || !plain(d.Platform) {
+		return fmt.Errorf("client: device name %.80q, platform %.80q: %w: must be valid UTF-8 without control characters",
+			d.Name, d.Platform, parley.BadRequest)
 	}
 	return nil
 }
 
 // plain reports whether text is UTF-8 without control characters and line ends.
-func plain(s string, size int) bool {
-	if len(s) > size || !utf8.ValidString(s) {
+func plain(s string) bool {
+	if !utf8.ValidString(s) {
 		return false
 	}
 	for _, r := range s {
@@ -59,11 +59,22 @@ func plain(s string, size int) bool {
 	return true
 }
 
+// truncate shortens text to at most size bytes, between two characters.
+func truncate(s string, size int) string {
+	if len(s) <= size {
+		return s
+	}
+	for size > 0 && !utf8.RuneStart(s[size]) {
+		size--
+	}
+	return s[:size]
+}
+
 // addTo names the device in the query of a URL, beside what stands there.
 func (d Device) addTo(u *url.URL, id parley.DeviceID) {
 	query := u.Query()
 	query.Set("device", hex.EncodeToString(id[:]))
-	for key, value := range map[string]string{"name": d.Name, "platform": d.Platform} {
+	for key, value := range map[string]string{"name": truncate(d.Name, deviceNameMax), "platform": truncate(d.Platform, devicePlatformMax)} {
 		query.Del(key)
 		if value != "" {
 			query.Set(key, value)

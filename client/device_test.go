@@ -100,7 +100,7 @@ func TestDeviceStaysTheSame(t *testing.T) {
 }
 
 func TestDeviceIsNamedPlainly(t *testing.T) {
-	for _, d := range []Device{{Name: strings.Repeat("x", 65)}, {Name: "a\nb"}, {Platform: strings.Repeat("x", 33)}, {Platform: "\xff"}} {
+	for _, d := range []Device{{Name: "a\nb"}, {Platform: "\xff"}} {
 		_, err := Open(Options{URL: "ws://127.0.0.1:1", Token: func(context.Context) (string, error) { return "", nil }, Device: d})
 		if !errors.Is(err, parley.BadRequest) {
 			t.Errorf("%q: %v", d, err)

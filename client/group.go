@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -11,14 +13,18 @@ import (
 
 // GroupChange changes what is not nil.
 type GroupChange struct {
-	Description *string // up to 2,000 bytes
+	Description *string // up to 2,000 characters
 	Picture     *string // a reference of up to 512 bytes; empty for none
 	Policy      *parley.Policy
+	Metadata    *string // a JSON object of up to parley.MetadataMax bytes; empty for none
 }
 
 // Describe changes what a group or channel says of itself, and the policy of a group.
 func (c *Client) Describe(ctx context.Context, id parley.ConversationID, change GroupChange) error {
-	q := &wire.Describe{Conversation: id[:], Description: change.Description, Picture: change.Picture}
+	q := &wire.Describe{Conversation: id[:], Description: change.Description, Picture: change.Picture, Metadata: change.Metadata}
+	if err := checkMetadata(q.GetMetadata()); err != nil {
+		return err
+	}
 	if change.Policy != nil {
 		q.Policy = wirePolicy(*change.Policy)
 	}
@@ -29,6 +35,9 @@ func (c *Client) Describe(ctx context.Context, id parley.ConversationID, change 
 // sent, an hour at least and a year at most; 0 ends that. It holds for those that are sent
 // from now on.
 func (c *Client) SetTimer(ctx context.Context, id parley.ConversationID, d time.Duration) error {
+	if d < 0 || d > math.MaxUint32*time.Second {
+		return fmt.Errorf("client: timer is %v, must be 0 or between an hour and a year: %w", d, parley.BadRequest)
+	}
 	seconds := uint32((d + time.Second - 1) / time.Second) // less than one is refused, and not for ever
 	return c.done(ctx, &wire.Request{Describe: &wire.Describe{Conversation: id[:], Timer: &seconds}}, true)
 }
@@ -44,9 +53,9 @@ func (c *Client) Description(ctx context.Context, id parley.ConversationID) (tex
 }
 
 // CreateChannel makes a channel, in which those with a role send, and others follow who
-// were added or came by an invitation. After ErrInterrupted it may be there.
+// were added or came by an invitation. See Create.
 func (c *Client) CreateChannel(ctx context.Context, title string) (Conversation, error) {
-	return c.create(ctx, &wire.Request{Create: &wire.Create{Title: title, Channel: true}}, false)
+	return c.Create(ctx, NewConversation{Title: title, Channel: true})
 }
 
 // Invitation lets strangers join a group, or follow a channel.
@@ -60,7 +69,13 @@ type Invitation struct {
 // Invite makes a code by which so many may join until a time; 0 and the zero time are no
 // bounds. After ErrInterrupted it may be there; see Invitations.
 func (c *Client) Invite(ctx context.Context, id parley.ConversationID, expires time.Time, uses int) (Invitation, error) {
-	q := &wire.Invite{Conversation: id[:], Expires: microsOf(expires), Uses: uint32(uses)}
+	if uses < 0 || int64(uses) > math.MaxUint32 {
+		return Invitation{}, fmt.Errorf("client: invitation uses is %d, must be between 0 and %d: %w", uses, uint32(math.MaxUint32), parley.BadRequest)
+	}
+	q := &wire.Invite{Conversation: id[:], Uses: uint32(uses)}
+	if !expires.IsZero() {
+		q.Expires = max(microsOf(expires), 1) // 0 would never expire
+	}
 	list, err := c.invitations(ctx, &wire.Request{Invite: q}, false)
 	if err != nil || len(list) == 0 {
 		return Invitation{}, err
@@ -116,5 +131,5 @@ func (c *Client) LookAtInvitation(ctx context.Context, code string) (to Invited,
 
 // Join makes the user a member by a code, or has him follow a channel.
 func (c *Client) Join(ctx context.Context, code string) (Conversation, error) {
-	return c.create(ctx, &wire.Request{Join: &wire.Join{Code: code}}, true)
+	return c.create(ctx, &wire.Request{Join: &wire.Join{Code: code}})
 }

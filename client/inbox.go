@@ -95,6 +95,9 @@ func (c *Client) takeState(id parley.ConversationID, w *wire.State) *conversatio
 		}
 		v.told, v.tellable = v.Tail, v.Tail
 	}
+	if w.Kind == wire.ConversationKind_CONVERSATION_DIRECT && w.Peer != nil && w.Peer.User == "" {
+		c.forgetPeer(v, timeOf(w.Changed))
+	}
 	left := v.Left
 	v.adopt(w)
 	if left && !v.Left && slices.Contains(c.people.watched, id) {
@@ -111,6 +114,9 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 		return false
 	}
 	c.own(&m)
+	if v.peerErased() && m.From != c.meta.User {
+		m.From = "" // it was read before the erasure
+	}
 	if ranges(v.Held).contains(m.Seq) {
 		return false
 	}

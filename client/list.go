@@ -23,12 +23,12 @@ func (c *Client) Pin(ctx context.Context, id parley.ConversationID, pinned bool)
 // Block has the user take nothing of another one any more, who does not learn of it. It
 // returns their conversation.
 func (c *Client) Block(ctx context.Context, user string) (Conversation, error) {
-	return c.create(ctx, &wire.Request{Block: &wire.Block{User: user}}, true)
+	return c.create(ctx, &wire.Request{Block: &wire.Block{User: user}})
 }
 
 // Unblock ends a Block. What was sent meanwhile stays away.
 func (c *Client) Unblock(ctx context.Context, user string) (Conversation, error) {
-	return c.create(ctx, &wire.Request{Block: &wire.Block{User: user, Off: true}}, true)
+	return c.create(ctx, &wire.Request{Block: &wire.Block{User: user, Off: true}})
 }
 
 // Listed is a conversation in the list, with the newest message that the user can see: its

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -16,7 +17,11 @@ import (
 // Upload puts a file where the members of a conversation can get it, and returns what names
 // it in Extras.Media. Its type is one like image/jpeg. The file is read twice from its start,
 // first for its digest. An upload does not go through the outbox: if it fails, call it again.
+//
+// With the zero conversation ID, the file is a profile picture; see PictureRef. An empty type
+// means application/octet-stream.
 func (c *Client) Upload(ctx context.Context, id parley.ConversationID, mediaType string, file io.ReadSeeker) (parley.MediaID, error) {
+	mediaType = cmp.Or(mediaType, "application/octet-stream")
 	digest := sha256.New()
 	_, err := file.Seek(0, io.SeekStart)
 	size := int64(0)
@@ -29,7 +34,7 @@ func (c *Client) Upload(ctx context.Context, id parley.ConversationID, mediaType
 	if err != nil {
 		return parley.MediaID{}, fmt.Errorf("client: upload: %w", err)
 	}
-	q := &wire.Upload{Conversation: id[:], Size: uint64(size), Type: mediaType, Sha256: digest.Sum(nil)}
+	q := &wire.Upload{Conversation: mediaScope(id), Size: uint64(size), Type: mediaType, Sha256: digest.Sum(nil)}
 	media, to, err := c.ticket(ctx, &wire.Request{Upload: q})
 	if err != nil {
 		return media, err
@@ -38,10 +43,19 @@ func (c *Client) Upload(ctx context.Context, id parley.ConversationID, mediaType
 }
 
 // MediaURL asks where a file is that a message of the conversation shows. Whoever has the
-// URL can fetch it, for an hour at least.
+// URL can fetch it, for an hour at least. With the zero conversation ID, the file is a profile
+// picture; see ParsePictureRef.
 func (c *Client) MediaURL(ctx context.Context, id parley.ConversationID, media parley.MediaID) (string, error) {
-	_, at, err := c.ticket(ctx, &wire.Request{Download: &wire.Download{Conversation: id[:], Media: media[:]}})
+	_, at, err := c.ticket(ctx, &wire.Request{Download: &wire.Download{Conversation: mediaScope(id), Media: media[:]}})
 	return at, err
+}
+
+// mediaScope is the conversation of a ticket request: none for a profile picture.
+func mediaScope(id parley.ConversationID) []byte {
+	if id.IsZero() {
+		return nil
+	}
+	return id[:]
 }
 
 // ticket asks for one. Its URL may be relative to that of the server.

@@ -102,14 +102,18 @@ func (c *Client) Send(id parley.ConversationID, kind parley.Kind, body []byte) (
 }
 
 // SendWith is Send of a message that answers another, was forwarded, mentions members or
-// shows files.
+// shows files, or carries metadata. Metadata above parley.MetadataMax is parley.TooLarge, and
+// metadata that is not a JSON object parley.BadRequest.
 func (c *Client) SendWith(id parley.ConversationID, kind parley.Kind, body []byte, extras Extras) (Draft, error) {
 	if !kind.BySender() {
 		return Draft{}, fmt.Errorf("client: %w: clients cannot send messages of kind %v", parley.BadRequest, kind)
 	}
+	if err := checkExtras(extras); err != nil {
+		return Draft{}, err
+	}
 	c.mu.Lock()
 	err := c.usable()
-	if err == nil && (c.waiting >= c.o.OutboxMax || c.waitingBytes+len(body) > c.o.OutboxBytesMax) {
+	if err == nil && (c.waiting >= c.o.OutboxMax || c.waitingBytes+len(body)+len(extras.Metadata) > c.o.OutboxBytesMax) {
 		err = fmt.Errorf("client: outbox is full (%d drafts): %w", c.waiting, parley.Overloaded)
 	}
 	if err == nil {
@@ -141,7 +145,7 @@ func (c *Client) enter(id parley.ConversationID, kind parley.Kind, body []byte, 
 	l.drafts = append(l.drafts, d)
 	c.drafts[d.ID] = d
 	c.waiting++
-	c.waitingBytes += len(body)
+	c.waitingBytes += d.size()
 	delete(c.people.typed, id) // the message itself ends it
 	c.storeLane(l, d)
 	c.enqueue(l)
@@ -241,7 +245,7 @@ func (c *Client) failed(id uint64) (*draft, error) {
 func (c *Client) drop(d *draft) {
 	delete(c.drafts, d.ID)
 	c.waiting--
-	c.waitingBytes -= len(d.Body)
+	c.waitingBytes -= d.size()
 	p := c.change()
 	p.changes.Dropped = append(p.changes.Dropped, d.ID)
 	c.notes.forget(note{kind: noteDraft, draft: d.ID})
@@ -470,9 +474,9 @@ func (c *Client) arrived(l *lane, d *draft, w *wire.Sent) {
 // sentAs takes a draft out of its lane: it is the message seq now.
 func (c *Client) sentAs(l *lane, d *draft, seq parley.Seq, at time.Time) {
 	c.leave(l, d)
-	c.waitingBytes -= len(d.Body)
+	c.waitingBytes -= d.size()
 	c.waiting--
-	d.Status, d.Seq, d.At, d.Body = Sent, seq, at, nil
+	d.Status, d.Seq, d.At, d.Body, d.Metadata = Sent, seq, at, nil, ""
 	c.storeLane(l, d)
 	c.tell(note{kind: noteDraft, draft: d.ID})
 	c.sent = append(c.sent, d.ID)

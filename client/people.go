@@ -36,8 +36,8 @@ type Profile struct {
 
 // ProfileChange changes what is not nil.
 type ProfileChange struct {
-	Name       *string // up to 100 bytes; empty for none
-	Picture    *string // a reference of up to 512 bytes; empty for none
+	Name       *string // up to 100 characters; empty for none
+	Picture    *string // a reference of up to 512 bytes, such as a PictureRef; empty for none
 	LastSeenTo *parley.Privacy
 	HideReads  *bool
 }
@@ -378,6 +378,22 @@ func (c *Client) Profiles(ctx context.Context, users ...string) (profiles []Prof
 		}
 	}
 	return profiles, nil
+}
+
+// searchMax is how many users the server returns for one search.
+const searchMax = 50
+
+// SearchUsers finds users of the same tenant by display name, best match first. A limit of 0
+// means 20, and more than 50 means 50. It returns parley.Unsupported unless the operator has
+// enabled user search.
+func (c *Client) SearchUsers(ctx context.Context, query string, limit int) (profiles []Profile, err error) {
+	q := &wire.SearchUsers{Query: query, Limit: uint32(min(max(limit, 0), searchMax))}
+	err = c.call(ctx, &wire.Request{SearchUsers: q}, true, func(m *wire.ServerMessage) {
+		for _, w := range m.GetProfiles().GetProfiles() {
+			profiles = append(profiles, profileOf(w))
+		}
+	})
+	return profiles, err
 }
 
 // SetProfile changes what others see of the user, and returns all of it.

@@ -538,13 +538,13 @@ func TestLostAnswersOfPeopleAreAskedForAgain(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	go func() { _, err := d.CreateGroup(t.Context(), "park"); done <- err }()
-	q := e.expect("create", func(q *wire.Request) bool { return q.Create != nil })
-	if q.Create.Title != "park" {
+	go func() { done <- d.Report(t.Context(), room(1), "spam", 1) }()
+	q := e.expect("report", func(q *wire.Request) bool { return q.Report != nil })
+	if q.Report.Reason != "spam" {
 		t.Errorf("asked for %v", q)
 	}
 	e.cut()
 	if err := <-done; !errors.Is(err, ErrInterrupted) {
-		t.Errorf("create: %v", err)
+		t.Errorf("report: %v", err)
 	}
 }

@@ -118,7 +118,7 @@ func (c *Client) unsend(m *Message) {
 	d.Draft = Draft{ID: d.ID, Conversation: m.Conversation, Stream: m.Stream, Number: m.Number, Kind: m.Kind, Body: m.Body, Extras: m.Extras, Status: Failed}
 	c.drafts[d.ID] = d
 	c.waiting++
-	c.waitingBytes += len(d.Body)
+	c.waitingBytes += d.size()
 	c.change().drafts[d.ID] = d
 	c.tell(note{kind: noteDraft, draft: d.ID})
 }
@@ -220,7 +220,8 @@ func (c *Client) sameUpTo(id parley.ConversationID, page *wire.Page, r parley.Se
 
 // same reports whether two messages are one, whatever was changed about them.
 func (m *Message) same(o *Message) bool {
-	return m.Seq == o.Seq && m.From == o.From && m.Stream == o.Stream && m.Number == o.Number &&
+	author := m.From == o.From || m.From == "" || o.From == "" // one side may know of an erasure
+	return m.Seq == o.Seq && author && m.Stream == o.Stream && m.Number == o.Number &&
 		m.Kind == o.Kind && m.At.Equal(o.At) && (bytes.Equal(m.Body, o.Body) || m.Amended+o.Amended > 0)
 }
 

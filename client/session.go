@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -226,7 +227,7 @@ func (s *session) writeSome(out []*wire.Request) bool {
 func (s *session) isBad(q *wire.Request) bool {
 	err := q.Check()
 	if err != nil {
-		s.refuse(q, parley.BadRequest, err)
+		s.refuse(q, parley.BadRequest, cmp.Or(checkUTF8(q.ProtoReflect()), err))
 	}
 	return err != nil
 }

@@ -348,17 +348,18 @@ func TestCalls(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		go func() { _, err := d.CreateGroup(t.Context(), "garden", "bob", "cat"); made <- err }()
-		e.expect("create", isCreate)
+		isChange := func(q *wire.Request) bool { return q.ChangeMembers != nil }
+		go func() { made <- d.AddMembers(t.Context(), room(1), "cat") }()
+		e.expect("change", isChange)
 		e.cut()
 		if err := <-made; !errors.Is(err, ErrInterrupted) {
-			t.Fatalf("a group whose answer was lost: %v", err)
+			t.Fatalf("a change whose answer was lost: %v", err)
 		}
 		e = s.greetSynced(79, 5, state(1, 0, 1, 0, 0, 0))
-		go func() { _, err := d.CreateGroup(t.Context(), "garden", "bob", "cat"); made <- err }()
-		e.refuse(e.expect("create", isCreate), parley.Unavailable, 0)
+		go func() { made <- d.AddMembers(t.Context(), room(1), "cat") }()
+		e.refuse(e.expect("change", isChange), parley.Unavailable, 0)
 		if err := <-made; !errors.Is(err, ErrInterrupted) || !errors.Is(err, parley.Unavailable) {
-			t.Fatalf("a group that may be made: %v", err)
+			t.Fatalf("a change that may be made: %v", err)
 		}
 		go func() { made <- d.AddMembers(t.Context(), room(1), "dan") }()
 		q = e.expect("change", func(q *wire.Request) bool { return q.ChangeMembers != nil })

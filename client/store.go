@@ -42,6 +42,8 @@ type Meta struct {
 	Cursor    []byte // of the next sync
 	// Amends is false in a file from before messages could be changed.
 	Amends bool
+	// Metadata is false in a file from before conversations had metadata and external IDs.
+	Metadata bool
 	// Stream is given to conversations that begin; Streams are all that this
 	// device has used, the newest last.
 	Stream    parley.StreamID

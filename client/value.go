@@ -13,7 +13,7 @@ import (
 type Message struct {
 	Conversation parley.ConversationID
 	Seq          parley.Seq
-	From         string // empty for a user who was erased
+	From         string // empty for a user who was erased, and with Event.ByOperator
 	Stream       parley.StreamID
 	Number       parley.Number
 	Kind         parley.Kind
@@ -36,7 +36,13 @@ type Extras struct {
 	Forwarded bool
 	Mentions  []string         // members who are told though they muted it, up to 50
 	Media     []parley.MediaID // files that were uploaded, up to 10
+
+	// Metadata is the application's JSON object of at most parley.MetadataMax bytes, or empty.
+	Metadata string
 }
+
+// ID identifies the message among all conversations. The REST API calls it message_id.
+func (m Message) ID() parley.MessageID { return parley.MessageIDOf(m.Conversation, m.Seq) }
 
 // Reaction is one emoji, and who answered a message with it.
 type Reaction struct {
@@ -67,6 +73,8 @@ type SystemEvent struct {
 
 	Policy parley.Policy
 	Timer  time.Duration // of parley.EventTimer; 0: messages stay
+
+	ByOperator bool // the application's backend made the change, not a user
 }
 
 // Member is what members see of each other.
@@ -98,6 +106,9 @@ type Conversation struct {
 	Blocked      bool      // the user takes nothing of the other one
 	MutedUntil   time.Time // zero if not muted
 	Left         bool      // the user belongs no longer; what is held stays readable
+
+	Metadata   string // the application's JSON object, or empty
+	ExternalID string // the ID that the application's backend gave it, or empty
 
 	// Last is the last sequence that the device has heard of, Held what it has,
 	// and Tail the end of what it has told: above it, messages come as events.
@@ -144,7 +155,7 @@ func (c Conversation) Unread() uint64 {
 	return c.Counts.Unread()
 }
 
-// Peer is the other one of a direct conversation.
+// Peer is the other one of a direct conversation. It is empty once that user is erased.
 func (c Conversation) Peer() string {
 	if c.Kind != parley.Direct || len(c.Members) == 0 {
 		return ""
@@ -197,7 +208,7 @@ type Draft struct {
 	Stream       parley.StreamID // 0 before the first login
 	Number       parley.Number
 	Kind         parley.Kind
-	Body         []byte // empty once it is sent
+	Body         []byte // empty once it is sent, and so is Metadata
 	Extras
 	Status Status
 	Seq    parley.Seq // once it is sent
@@ -207,6 +218,9 @@ type Draft struct {
 	Code   parley.Code
 	Reason string
 }
+
+// size is what a draft counts against Options.OutboxBytesMax.
+func (d Draft) size() int { return len(d.Body) + len(d.Metadata) }
 
 // Err says why a draft failed: a parley.Code, or ErrRestored. It is nil for
 // every other.

@@ -1,0 +1,51 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/wire"
+)
+
+// NewConversation describes a conversation to create: a direct one if Peer is set, a channel
+// if Channel is set, and otherwise a group.
+type NewConversation struct {
+	Peer    string
+	Title   string   // up to 200 characters
+	Members []string // of a group, besides the user
+	Channel bool
+
+	// Metadata is the application's JSON object of at most parley.MetadataMax bytes. It is
+	// ignored if the conversation exists.
+	Metadata string
+
+	// Key is an idempotency key of up to 128 bytes: the same user and key get the same group
+	// or channel. The default is random and covers the retries of one call. Set it to repeat a
+	// call safely after its context has ended or the program has restarted.
+	Key string
+}
+
+// Create creates a conversation, or returns the one that exists for the peer or key. If the
+// reply is lost, it retries until the context is done.
+func (c *Client) Create(ctx context.Context, n NewConversation) (Conversation, error) {
+	if err := checkMetadata(n.Metadata); err != nil {
+		return Conversation{}, err
+	}
+	if n.Key == "" && n.Peer == "" {
+		n.Key = rand.Text()
+	}
+	return c.create(ctx, &wire.Request{Create: &wire.Create{
+		Peer: n.Peer, Title: n.Title, Members: n.Members, Channel: n.Channel, Key: n.Key, Metadata: n.Metadata,
+	}})
+}
+
+// FindConversation asks for the conversation to which the application's backend gave an
+// external ID. It returns parley.NotMember if there is none or the user is not a member.
+func (c *Client) FindConversation(ctx context.Context, externalID string) (Conversation, error) {
+	if externalID == "" {
+		return Conversation{}, fmt.Errorf("client: external ID is empty: %w", parley.BadRequest)
+	}
+	return c.create(ctx, &wire.Request{State: &wire.GetState{ExternalId: externalID}})
+}

@@ -1,0 +1,140 @@
+package client
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+)
+
+// erasure removes an erased user's name from the messages on this device.
+//
+// A new user can take the same name later. So outside the direct conversation that reported
+// the erasure, only messages up to the time of that report are changed.
+type erasure struct {
+	user   string
+	direct parley.ConversationID
+	others []parley.ConversationID // groups and channels
+	at     time.Time
+}
+
+// peerErased reports whether v is a direct conversation whose other user was erased.
+func (v *conversation) peerErased() bool {
+	return v.Kind == parley.Direct && len(v.Members) == 1 && v.Members[0].User == ""
+}
+
+// forgetPeer drops the name and profile of the erased peer of a direct conversation, there
+// and in groups and channels. The next write to the store changes the messages. c.mu is held.
+func (c *Client) forgetPeer(direct *conversation, at time.Time) {
+	i := slices.IndexFunc(direct.Members, func(m Member) bool { return m.User != "" })
+	if i < 0 {
+		return
+	}
+	peer := direct.Members[i]
+	direct.Members = []Member{{Role: peer.Role, Watermarks: peer.Watermarks}}
+	delete(c.people.presences, peer.User)
+	delete(c.people.profiles, peer.User)
+
+	e := erasure{user: peer.User, direct: direct.ID, at: at}
+	for _, v := range c.conversations {
+		if v.ID.IsDirect() || v.Kind == parley.Direct {
+			continue
+		}
+		e.others = append(e.others, v.ID)
+		i, found := v.member(peer.User)
+		if !found {
+			continue
+		}
+		if v.Kind == parley.Group && v.Members[i].Role != 0 { // possibly a new user of that name
+			v.membersKnown, v.membersStale = false, true
+		}
+		v.Members = slices.Delete(v.Members, i, i+1)
+		c.put(v)
+		c.wantPull(v)
+	}
+	p := c.change()
+	p.erasures = append(p.erasures, e)
+}
+
+// apply rewrites the stored messages, and those in next, which the caller stores afterwards.
+// Because next holds the state that reported the erasure, a crash in between makes the
+// following sync report it again. Only the goroutine that writes to the store may call it.
+func (e *erasure) apply(store Store, next *Changes) error {
+	for _, id := range append(e.others, e.direct) {
+		if err := e.rewrite(store, id); err != nil {
+			return err
+		}
+	}
+	for i := range next.Messages {
+		e.anonymize(&next.Messages[i])
+	}
+	for i := range next.Amendments {
+		if a := &next.Amendments[i]; a.Conversation == e.direct || slices.Contains(e.others, a.Conversation) {
+			a.Reactions = e.reactions(a.Reactions)
+		}
+	}
+	return nil
+}
+
+// rewrite changes the stored messages of one conversation, a page at a time.
+func (e *erasure) rewrite(store Store, id parley.ConversationID) error {
+	for from := parley.Seq(1); ; {
+		page, err := store.Messages(id, parley.SeqRange{From: from, To: math.MaxInt64}, MessagesMax)
+		if err != nil || len(page) == 0 {
+			return err
+		}
+		from = page[len(page)-1].Seq + 1
+		var changes Changes
+		for i := range page {
+			if m := page[i]; e.anonymize(&m) {
+				changes.Messages = append(changes.Messages, m)
+			}
+		}
+		if changes.empty() {
+			continue
+		}
+		if err := store.Apply(&changes); err != nil {
+			return err
+		}
+	}
+}
+
+// anonymize replaces the name in a message with the empty string, as the server does, and
+// reports whether it did. It copies lists, because the application may hold the same ones.
+func (e *erasure) anonymize(m *Message) bool {
+	named := m.From == e.user || slices.Contains(m.Mentions, e.user) ||
+		m.Event != nil && slices.Contains(m.Event.Users, e.user) ||
+		slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return slices.Contains(r.Users, e.user) })
+	if !named || m.Conversation != e.direct && (m.At.After(e.at) || !slices.Contains(e.others, m.Conversation)) {
+		return false
+	}
+	if m.From == e.user {
+		m.From = ""
+	}
+	m.Mentions, m.Reactions = e.users(m.Mentions), e.reactions(m.Reactions)
+	if m.Event != nil {
+		event := *m.Event
+		event.Users = e.users(event.Users)
+		m.Event = &event
+	}
+	return true
+}
+
+func (e *erasure) reactions(list []Reaction) []Reaction {
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].Users = e.users(list[i].Users)
+	}
+	return list
+}
+
+func (e *erasure) users(list []string) []string {
+	list = slices.Clone(list)
+	for i := range list {
+		if list[i] == e.user {
+			list[i] = ""
+		}
+	}
+	return list
+}
