@@ -30,15 +30,8 @@ type chatFlags struct {
 	wait                                time.Duration
 }
 
-func chatCommand() *cobra.Command {
-	var f chatFlags
-	c := &cobra.Command{
-		Use:   "chat --as USER",
-		Short: "Chat from a terminal or a script",
-		Long: `A small chat client. Each line that you type is sent to the open conversation, and its
-incoming messages are marked as read. Lines that start with / are commands:
-
-  /to NAME               open the direct conversation with a user, or a group by title
+// chatCommands is shown by --help and /help.
+const chatCommands = `  /to NAME               open the direct conversation with a user, or a group by title or ID
   /group TITLE USER...   create a group and open it
   /add USER...           add users to the open group
   /invite                create an invite code for the open group
@@ -55,7 +48,23 @@ incoming messages are marked as read. Lines that start with / are commands:
   /retry                 resend failed messages
   /devices               list your devices
   /revoke DEVICE         revoke a device, by a prefix of its ID
+  /help                  list the commands
   /quit                  exit
+  //TEXT                 send a message that starts with /`
+
+func chatCommand() *cobra.Command {
+	var f chatFlags
+	c := &cobra.Command{
+		Use:   "chat --as USER",
+		Short: "Chat from a terminal or a script",
+		Long: `A small chat client. Each line that you type is sent to the open conversation, and its
+incoming messages are marked as read. Lines that start with / are commands:
+
+` + chatCommands + `
+
+Until you open a conversation, a line answers the messages on the screen, provided that they
+all belong to one conversation. Scripts should always name the conversation with --to or /to.
+If /to, /group or /join fails, no conversation is open.
 
 The token is read from --token-file, signed with the development key in --data, or
 requested from a server that runs with --dev. If the first sign-in is rejected, or the
@@ -69,6 +78,8 @@ For scripts, each event is one line, with the conversation's name in brackets:
   [bob] 4 ✓✓ delivered         your messages up to 4 were delivered
   [bob] 4 ✓✓ read              your messages up to 4 were read
   [bob] 3 bob: hi (edited)     a changed message; also (deleted), or reactions
+  [garden] 2 (operator): added cat
+                               a change made by the application's backend
   [bob] 5-200 not held         messages that are not loaded; use /history
   [bob] not sent: REASON: hi   a message that was rejected permanently
   [bob] 2 unread               from /list, or for a conversation that is not open
@@ -101,7 +112,7 @@ For scripts, each event is one line, with the conversation's name in brackets:
 	flags.StringVar(&f.tokenFile, "token-file", "", "`file` that contains a token; read again at every sign-in")
 	flags.StringVar(&f.store, "store", "", "`directory` that keeps received and unsent messages between runs (default: memory only)")
 	flags.BoolVar(&f.newDevice, "new-device", false, "register as a new device, after the one in --store was revoked")
-	flags.StringVar(&f.to, "to", "", "`name` of a user or group whose conversation to open at the start")
+	flags.StringVar(&f.to, "to", "", "`name` of a user or group, or ID of a conversation, to open at the start")
 	flags.DurationVar(&f.wait, "wait", 10*time.Second, "how long to wait for pending messages at the end of the input")
 	return c
 }

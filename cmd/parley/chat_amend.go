@@ -14,6 +14,11 @@ import (
 
 // amend changes a message of what is open: the first word is its sequence.
 func (s *chatSession) amend(ctx context.Context, command string, words []string) error {
+	if command == "/reply" || command == "/react" {
+		if err := s.openToAnswer(); err != nil {
+			return err
+		}
+	}
 	if s.open.IsZero() {
 		return errNothingOpen
 	}
@@ -46,6 +51,7 @@ func (s *chatSession) amend(ctx context.Context, command string, words []string)
 func (s *chatSession) amended(v client.Conversation, e client.Amended) {
 	for i := range e.Messages {
 		m := &e.Messages[i]
+		s.of(v.ID).onScreen = true
 		s.print(fmt.Sprintf("[%s] %d %s: %s", chatName(v), m.Seq, chatFrom(m), chatClean(chatText(m))))
 	}
 }

@@ -45,7 +45,7 @@ func (s *chatSession) who(ctx context.Context) error {
 	}
 	var users []string
 	for _, m := range members {
-		if m.User != s.c.User() {
+		if m.User != s.c.User() && m.User != "" {
 			users = append(users, m.User)
 		}
 	}

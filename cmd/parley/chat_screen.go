@@ -43,8 +43,9 @@ func newChatScreen(in io.Reader, out io.Writer) (*chatScreen, error) {
 	return s, nil
 }
 
-// print shows a line.
+// print shows a line, without anything that a terminal would obey.
 func (s *chatScreen) print(line string) {
+	line = chatClean(line)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.tty != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,8 @@ type chatSession struct {
 	tty   bool         // a person looks on
 	open  parley.ConversationID
 	shown map[parley.ConversationID]*chatShown
+
+	explicit bool // only a command may open a conversation; see openToAnswer
 }
 
 // chatShown is what was said of a conversation last, so that it is said once.
@@ -36,6 +39,8 @@ type chatShown struct {
 	own    []parley.Seq // own messages that not all have read, as far as they were shown
 	ticks  parley.Watermarks
 	unread uint64
+
+	onScreen bool // one of its messages was printed
 }
 
 // chatOwnMax bounds the own messages that a tick is still shown for.
@@ -103,9 +108,13 @@ func (s *chatSession) talk(ctx context.Context, to string, in io.Reader, out io.
 	}()
 	defer func() { cancel(nil); <-ended }()
 	lines := screen.lines(ctx)
+	if s.tty {
+		s.print("* type /help for the commands")
+	}
 	if to != "" {
+		s.closeOpen()
 		err := s.to(to)
-		if errors.Is(err, parley.UnknownUser) { // it may be a group, which is not known yet
+		if errors.Is(err, parley.UnknownUser) || errors.Is(err, parley.NotAllowed) { // it may be a group, which is not known yet
 			if err := s.awaitSync(events); err != nil {
 				return err
 			}
@@ -230,6 +239,19 @@ func (s *chatSession) do(line string) error {
 	defer cancel()
 	rest := words[1:]
 	switch words[0] {
+	case "/to", "/group", "/join":
+		s.closeOpen()
+	case "/add", "/leave", "/history", "/retry", "/rename":
+		if s.open.IsZero() {
+			return errNothingOpen
+		}
+	}
+	switch words[0] {
+	case "/help":
+		for line := range strings.SplitSeq(chatCommands, "\n") {
+			s.print("* " + strings.TrimSpace(line))
+		}
+		return nil
 	case "/quit":
 		return errQuit
 	case "/to":
@@ -269,39 +291,16 @@ func (s *chatSession) do(line string) error {
 	case "/join":
 		return s.join(ctx, strings.Join(rest, ""))
 	}
-	return fmt.Errorf("unknown command %s; the commands are /to /group /add /invite /join /leave /rename /who /list /history /reply /edit /delete /react /retry /devices /revoke /quit", words[0])
+	return fmt.Errorf("unknown command %s; /help lists the commands", words[0])
 }
 
 func (s *chatSession) send(text string) error {
-	if s.open.IsZero() {
-		return errNothingOpen
+	if err := s.openToAnswer(); err != nil {
+		return err
 	}
 	s.of(s.open)
 	_, err := s.c.SendText(s.open, text)
 	return err
-}
-
-// to opens a conversation by its name.
-func (s *chatSession) to(name string) error {
-	if name == "" {
-		return errors.New("usage: /to NAME")
-	}
-	all := slices.DeleteFunc(s.c.Conversations(), func(v client.Conversation) bool { return v.Left })
-	// The user first: anybody may give a group his name.
-	i := slices.IndexFunc(all, func(v client.Conversation) bool { return v.Kind == parley.Direct && v.Peer() == name })
-	if i < 0 {
-		ctx, cancel := context.WithTimeout(s.ctx, chatCallMax)
-		defer cancel()
-		v, err := s.c.CreateDirect(ctx, name)
-		if err == nil {
-			return s.enter(v)
-		}
-		i = slices.IndexFunc(all, func(v client.Conversation) bool { return v.Kind != parley.Direct && v.Title == name })
-		if i < 0 || !errors.Is(err, parley.UnknownUser) && !errors.Is(err, context.DeadlineExceeded) {
-			return err
-		}
-	}
-	return s.enter(all[i])
 }
 
 // enter shows a conversation, and takes what is typed to it.
@@ -432,7 +431,7 @@ func (s *chatSession) message(v client.Conversation, m *client.Message) {
 		s.noteOwn(v, m.Seq)
 	}
 	x := s.of(v.ID)
-	x.newest = max(x.newest, m.Seq)
+	x.newest, x.onScreen = max(x.newest, m.Seq), true
 	s.print(fmt.Sprintf("[%s] %d %s: %s%s", chatName(v), m.Seq, chatFrom(m), chatClean(chatText(m)), tick))
 }
 
@@ -487,21 +486,30 @@ func chatName(v client.Conversation) string {
 		return chatClean(v.Title)
 	case v.Peer() != "":
 		return chatClean(v.Peer())
+	case v.Kind == parley.Direct:
+		return chatErased
 	}
 	return v.ID.String()
 }
 
+// chatErased is shown for a user who was erased.
+const chatErased = "(erased)"
+
 func chatFrom(m *client.Message) string {
-	if m.From == "" {
-		return "(erased)"
+	if m.Event != nil && m.Event.ByOperator {
+		return "(operator)"
 	}
-	return chatClean(m.From)
+	return chatClean(cmp.Or(m.From, chatErased))
 }
 
 // chatText is what a message says.
 func chatText(m *client.Message) string {
 	if e := m.Event; e != nil {
-		users := strings.Join(e.Users, ", ")
+		var names []string
+		for _, user := range e.Users {
+			names = append(names, cmp.Or(user, chatErased))
+		}
+		users := strings.Join(names, ", ")
 		switch e.Type {
 		case parley.EventCreated:
 			return strings.TrimSpace("made " + e.Title)
@@ -516,7 +524,7 @@ func chatText(m *client.Message) string {
 		case parley.EventRenamed:
 			return "named it " + e.Title
 		case parley.EventDescribed:
-			return "changed the description"
+			return "changed the description, picture or metadata"
 		case parley.EventPolicy:
 			return "changed the member permissions"
 		case parley.EventJoined:

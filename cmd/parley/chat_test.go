@@ -163,7 +163,7 @@ func TestChat(t *testing.T) {
 	bob.types("/leave")
 	ann.sees("[garden] 4 bob: left")
 	bob.types("/nonsense")
-	bob.sees("* error: unknown command /nonsense; the commands are /to /group /add /invite /join /leave /rename /who /list /history /reply /edit /delete /react /retry /devices /revoke /quit")
+	bob.sees("* error: unknown command /nonsense; /help lists the commands")
 	bob.types("/quit")
 	if err := <-bob.done; err != nil {
 		t.Error(err)
