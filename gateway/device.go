@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"net/http"
 	"net/url"
+	"strings"
 	"sync"
 	"unicode"
 	"unicode/utf8"
@@ -12,7 +13,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// The limits of what a client says of its device, in bytes.
+// The limits of what a client says of its device, in bytes. Longer text is truncated.
 const (
 	deviceNameMax     = 64
 	devicePlatformMax = 32
@@ -41,16 +42,27 @@ func readDevice(query string) (*wire.Device, *refusal) {
 		return d, refuseDevice("device must be 32 hexadecimal digits")
 	case len(id) > 0 && parley.DeviceID(id).IsZero():
 		return d, refuseDevice("device must not be all zeros; use 16 random bytes")
-	case !plain(values.Get("name"), deviceNameMax):
-		return d, refuseDevice("name must be at most 64 bytes of plain text")
-	case !plain(values.Get("platform"), devicePlatformMax):
-		return d, refuseDevice("platform must be at most 32 bytes of plain text")
+	case !plain(values.Get("name")):
+		return d, refuseDevice("name must be UTF-8 without control characters or line breaks")
+	case !plain(values.Get("platform")):
+		return d, refuseDevice("platform must be UTF-8 without control characters or line breaks")
 	}
 	if len(id) == 0 {
 		return d, nil
 	}
-	d.Device, d.Name, d.Platform = id, values.Get("name"), values.Get("platform")
+	d.Device, d.Name, d.Platform = id, truncate(values.Get("name"), deviceNameMax), truncate(values.Get("platform"), devicePlatformMax)
 	return d, nil
+}
+
+// truncate shortens valid UTF-8 to at most size bytes, at a character boundary.
+func truncate(s string, size int) string {
+	if len(s) <= size {
+		return s
+	}
+	for !utf8.RuneStart(s[size]) {
+		size--
+	}
+	return strings.Clone(s[:size]) // do not keep the long original in memory
 }
 
 func refuseDevice(reason string) *refusal {
@@ -58,8 +70,8 @@ func refuseDevice(reason string) *refusal {
 }
 
 // plain reports whether text is UTF-8 without control characters and line ends.
-func plain(s string, size int) bool {
-	if len(s) > size || !utf8.ValidString(s) {
+func plain(s string) bool {
+	if !utf8.ValidString(s) {
 		return false
 	}
 	for _, c := range s {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -29,6 +30,19 @@ func onDevice(token, query string) string {
 	return handshakeOf(token, wire.JSON, change("GET", "GET /ws?"+query+" HTTP/1.1"))
 }
 
+func TestLongDeviceLabelsAreTruncated(t *testing.T) {
+	for _, c := range []struct {
+		letter         string
+		name, platform int // letters that are kept
+	}{{"x", 64, 32}, {"ü", 32, 16}, {"ก", 21, 10}, {"📱", 16, 8}} {
+		long := url.QueryEscape(strings.Repeat(c.letter, 81))
+		d, no := readDevice("device=" + phoneHex + "&name=" + long + "&platform=" + long)
+		if no != nil || d.Name != strings.Repeat(c.letter, c.name) || d.Platform != strings.Repeat(c.letter, c.platform) {
+			t.Errorf("%s: got %v, refusal %v", c.letter, d, no)
+		}
+	}
+}
+
 func TestDevicesAreJudged(t *testing.T) {
 	s, b, addr := newServer(t, Options{})
 	long := strings.Repeat("x", 65)
@@ -44,16 +58,16 @@ func TestDevicesAreJudged(t *testing.T) {
 		"device=" + phoneHex[:31] + "g":                 400,
 		"device=" + strings.Repeat("0", 32):             400,
 		"device=" + phoneHex + "&device=" + phoneHex:    400,
-		"device=" + phoneHex + "&name=" + long:          400,
+		"device=" + phoneHex + "&name=" + long:          101,
 		"device=" + phoneHex + "&name=" + long[1:]:      101,
-		"device=" + phoneHex + "&platform=" + long[:33]: 400,
+		"device=" + phoneHex + "&platform=" + long[:33]: 101,
 		"device=" + phoneHex + "&platform=" + long[:32]: 101,
 		"device=" + phoneHex + "&name=a%0Ab":            400,
 		"device=" + phoneHex + "&name=%FF":              400,
 		"device=" + phoneHex + "&name=a%E2%80%A8b":      400,
 		"device=" + phoneHex + "&name=%zz":              400,
 		"device=" + phoneHex + "&name=a;b":              400,
-		"platform=" + long:                              400,
+		"platform=" + long:                              101,
 	} {
 		c, response := dialRaw(t, addr, onDevice("ann", query))
 		if response.StatusCode != status {
@@ -68,7 +82,7 @@ func TestDevicesAreJudged(t *testing.T) {
 		}
 		c.conn.Close()
 	}
-	if n := s.Stats().Refused.Handshakes; n != 13 {
+	if n := s.Stats().Refused.Handshakes; n != 10 {
 		t.Errorf("%d were counted", n)
 	}
 	b.mu.Lock()

@@ -118,9 +118,12 @@ func fields(h http.Header) (n int) {
 // URL, for those are kept in logs.
 func (h handshake) choose(r *http.Request, offered []string) (handshake, *refusal) {
 	tokens := 0
-	if values := r.Header.Values("Authorization"); len(values) > 0 {
-		scheme, token, ok := strings.Cut(values[0], " ")
-		if len(values) > 1 || !ok || !strings.EqualFold(scheme, "Bearer") {
+	for _, value := range r.Header.Values("Authorization") {
+		scheme, token, ok := strings.Cut(value, " ")
+		if !strings.EqualFold(scheme, "Bearer") {
+			continue // credentials for a proxy, such as Basic, which browsers add by themselves
+		}
+		if tokens > 0 || !ok {
 			return h, refuse(http.StatusUnauthorized, "Authorization must contain exactly one Bearer token").with("WWW-Authenticate", "Bearer")
 		}
 		h.token = strings.TrimSpace(token)

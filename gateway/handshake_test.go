@@ -86,6 +86,8 @@ func TestHandshakesAreJudged(t *testing.T) {
 		{"no token", change("Authorization", ""), 401, "WWW-Authenticate"},
 		{"empty token", change("Authorization", "Authorization: Bearer "), 401, "WWW-Authenticate"},
 		{"basic authorization", change("Authorization", "Authorization: Basic YW5uOmFubg=="), 401, "WWW-Authenticate"},
+		{"basic authorization and a token in the subprotocol", change("Authorization", "Authorization: Basic YW5uOmFubg==\r\nSec-WebSocket-Protocol: parley.token.ann"), 101, ""},
+		{"basic authorization and a bearer token", change("Authorization", "Authorization: Basic YW5uOmFubg==\r\n"+bearer), 101, ""},
 		{"two authorizations", change("Authorization", bearer+"\r\n"+bearer), 401, "WWW-Authenticate"},
 		{"two tokens", change("Sec-WebSocket-Protocol", "Sec-WebSocket-Protocol: parley.v1.json, parley.token.ann"), 400, ""},
 		{"a token in the URL", func(l string) string {
