@@ -92,6 +92,8 @@ type Listener struct {
 	closeOnce sync.Once
 
 	complained time.Time // owned by collect: when trouble was logged last
+
+	proxyLogged atomic.Int64 // Unix time of the last warning about a PROXY header
 }
 
 // ListenerStats are counters since the start, and levels of now.
@@ -101,7 +103,7 @@ type ListenerStats struct {
 	Addresses           int // client addresses with a connection
 
 	AcceptErrors uint64 // accepts that failed for want of descriptors or memory
-	Proxy        uint64 // connections closed because a load balancer sent no right header
+	Proxy        uint64 // connections refused for a missing, invalid or unexpected PROXY header
 	Address      uint64 // connections refused for AddressMax
 	Descriptors  uint64 // connections refused for DescriptorReserve
 	Silent       uint64 // connections closed to make room, for they asked for nothing

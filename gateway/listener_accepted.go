@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
 	"sync"
@@ -24,6 +25,7 @@ type accepted struct {
 
 	proxied bool      // a load balancer is to say who the client is
 	header  sync.Once // reads that
+	started bool      // the first bytes have been read
 
 	secured *secured // set with the takeover, if there is TLS
 }
@@ -59,7 +61,15 @@ func (c *accepted) Read(b []byte) (int, error) {
 		return c.secured.read(b)
 	}
 	c.greet()
-	return c.TCPConn.Read(b)
+	n, err := c.TCPConn.Read(b)
+	if !c.started && n > 0 {
+		c.started = true
+		if !c.proxied && startsProxyHeader(b[:n]) { // HTTP or TLS then rejects the bytes
+			c.listener.refuseProxy(c.client, "PROXY protocol header from an address that is not in --proxy-from; "+
+				"list the load balancer there, and turn off its client IP preservation")
+		}
+	}
+	return n, err
 }
 
 // Write writes to the socket, or has the poller do it.
@@ -109,8 +119,13 @@ func (c *accepted) greet() {
 		_ = c.TCPConn.SetReadDeadline(time.Now().Add(l.options.HeaderTimeout))
 		client, err := readProxyHeader(c.TCPConn)
 		if err != nil {
-			l.counters.proxy.Add(1)
-			l.options.Logger.Debug("missing or invalid PROXY protocol header", "from", c.client, "err", err)
+			if errors.Is(err, errProxy) {
+				l.refuseProxy(c.client, "no valid PROXY protocol v2 header from an address in --proxy-from; "+
+					"enable version 2 on the load balancer, or remove the address")
+			} else { // a TCP health check connects and sends nothing, so this is no warning
+				l.counters.proxy.Add(1)
+				l.options.Logger.Debug("incomplete PROXY protocol header", "from", c.client, "err", err)
+			}
 			_ = c.Close()
 			return
 		}

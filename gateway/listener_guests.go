@@ -101,10 +101,14 @@ func (g *guests) belong(c *accepted, most int) bool {
 	return true
 }
 
+// sharedAddresses (RFC 6598) are not routed on the internet. Kubernetes clusters, cloud
+// load balancers and VPNs use them as a private range.
+var sharedAddresses = netip.MustParsePrefix("100.64.0.0/10")
+
 // bounded is the address that counts for a client's, false if none does.
 func bounded(a netip.Addr) (netip.Addr, bool) {
 	a = a.Unmap().WithZone("")
-	if !a.IsValid() || a.IsLoopback() || a.IsPrivate() || a.IsLinkLocalUnicast() {
+	if !a.IsValid() || a.IsLoopback() || a.IsPrivate() || a.IsLinkLocalUnicast() || sharedAddresses.Contains(a) {
 		return a, false
 	}
 	if a.Is6() {

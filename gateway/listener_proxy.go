@@ -1,11 +1,14 @@
 package gateway
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
 	"net"
 	"net/netip"
+	"strings"
+	"time"
 )
 
 // The header of the PROXY protocol, version 2, all numbers in network order:
@@ -27,6 +30,12 @@ const (
 	proxyProxy = 0x21
 	proxyTCP4  = 0x11
 	proxyTCP6  = 0x21
+
+	// The other valid families: unspecified, UDP over IPv4 and IPv6, and Unix sockets.
+	// The specification has a receiver accept them and ignore their addresses.
+	proxyOtherFamilies = "\x00\x12\x22\x31\x32"
+
+	proxyV1Signature = "PROXY "
 )
 
 var errProxy = errors.New("gateway: missing or unsupported PROXY protocol header")
@@ -43,8 +52,22 @@ func (l *Listener) isProxy(a *net.TCPAddr) bool {
 	return false
 }
 
+// startsProxyHeader reports whether b starts with a PROXY header of either version.
+func startsProxyHeader(b []byte) bool {
+	return bytes.HasPrefix(b, []byte(proxySignature)) || bytes.HasPrefix(b, []byte(proxyV1Signature))
+}
+
+// refuseProxy counts a connection whose PROXY header does not match the configuration.
+// It logs at most one warning a second, because any client can cause one.
+func (l *Listener) refuseProxy(from net.Addr, warning string) {
+	n := l.counters.proxy.Add(1)
+	if now := time.Now().Unix(); l.proxyLogged.Swap(now) != now {
+		l.options.Logger.Warn(warning, "from", from, "times", n)
+	}
+}
+
 // readProxyHeader reads the header and not a byte more. The client is invalid if
-// the connection is the load balancer's own.
+// the connection is the load balancer's own, or the header names no TCP client.
 func readProxyHeader(r io.Reader) (client netip.AddrPort, err error) {
 	var b [proxyFixed + proxyMax]byte
 	if _, err := io.ReadFull(r, b[:proxyFixed]); err != nil {
@@ -59,7 +82,7 @@ func readProxyHeader(r io.Reader) (client netip.AddrPort, err error) {
 		return client, err
 	}
 	switch {
-	case b[12] == proxyLocal:
+	case b[12] == proxyLocal, b[12] == proxyProxy && strings.IndexByte(proxyOtherFamilies, b[13]) >= 0:
 		return client, nil
 	case b[12] == proxyProxy && b[13] == proxyTCP4 && length >= 12:
 		return netip.AddrPortFrom(netip.AddrFrom4([4]byte(rest)), binary.BigEndian.Uint16(rest[8:])), nil

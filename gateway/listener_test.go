@@ -69,6 +69,10 @@ func TestLoadBalancersSayWhoTheClientIs(t *testing.T) {
 		{"IPv6", proxyHeader("[2001:db8::7]:4000"), "2001:db8::"},
 		{"with more fields", string(withMore), "198.51.100.7"},
 		{"its own", string(ownCheck), ""},
+		{"family UNSPEC", proxySignature + "\x21\x00\x00\x00", ""},
+		{"a Unix socket", proxySignature + "\x21\x31\x00\xd8" + strings.Repeat("\x00", 216), ""},
+		{"shared address space", proxyHeader("100.127.255.254:4000"), ""},
+		{"just above it", proxyHeader("100.128.0.1:4000"), "100.128.0.1"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			eventually(t, "the last to leave", func() bool { return l.Stats().Addresses == 0 })
@@ -85,7 +89,7 @@ func TestLoadBalancersSayWhoTheClientIs(t *testing.T) {
 	}
 	v1 := "PROXY TCP4 198.51.100.7 127.0.0.1 4000 80\r\n"
 	for name, header := range map[string]string{
-		"none": "", "version 1": v1, "a Unix socket": strings.Replace(proxyHeader("198.51.100.7:4000"), "\x21\x11", "\x21\x31", 1),
+		"none": "", "version 1": v1, "an unknown family": strings.Replace(proxyHeader("198.51.100.7:4000"), "\x21\x11", "\x21\x41", 1),
 		"too long": proxySignature + "\x21\x11\x04\x01", "too short for its family": proxySignature + "\x21\x11\x00\x04\x01\x02\x03\x04",
 	} {
 		t.Run(name, func(t *testing.T) {
