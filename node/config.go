@@ -81,7 +81,7 @@ type Config struct {
 
 	// TraceShare is the share of messages that become spans for a collector, which the
 	// variables of OpenTelemetry name (OTEL_EXPORTER_OTLP_ENDPOINT). 0, or no collector:
-	// none do.
+	// none do. If the variables cannot be used, the node logs a warning and exports nothing.
 	TraceShare float64
 
 	// Chat, Gateway and Cluster tune the layers. Deliverer, Media, Logger, Failed,
@@ -95,7 +95,7 @@ type Config struct {
 	Media media.Options
 
 	// Presence is for knowing who is online. With Addresses it is kept in that
-	// Redis Cluster, for all gateways that share it; without, in memory. Gateway is
+	// Redis, for all gateways that share it; without, in memory. Gateway is
 	// made of the machine's name and the data folder where it is empty. Changed and
 	// Logger belong to the node.
 	Presence presence.RedisOptions

@@ -2,8 +2,10 @@ package node
 
 import (
 	"errors"
+	"log/slog"
 	"net"
 	"os"
+	"runtime"
 	"sync"
 	"time"
 
@@ -15,7 +17,8 @@ import (
 // left to another process that has the same socket.
 type door struct {
 	*net.TCPListener
-	empty chan struct{} // closed when nobody waits any more
+	empty  chan struct{} // closed when nobody waits any more
+	logger *slog.Logger
 
 	mu   sync.Mutex // guards below, and the deadline of the listener
 	mode mode
@@ -30,8 +33,8 @@ const (
 	left                // nobody; another process may
 )
 
-func newDoor(l *net.TCPListener) *door {
-	return &door{TCPListener: l, empty: make(chan struct{})}
+func newDoor(l *net.TCPListener, logger *slog.Logger) *door {
+	return &door{TCPListener: l, empty: make(chan struct{}), logger: logger}
 }
 
 // lastCall is how long a door that closes waits for the next one: what had begun to
@@ -118,7 +121,9 @@ func (d *door) clear() {
 	if !d.turn(closing) {
 		return
 	}
-	_ = d.control(dropNewConnections) // it would only be busier
+	if err := d.control(dropNewConnections); err != nil && runtime.GOOS == "linux" { // macOS has no socket filters
+		d.logger.Warn("cannot hold back new connections during shutdown; some may be reset", "err", err)
+	}
 	select {
 	case <-d.empty:
 	case <-time.After(clearTimeout):

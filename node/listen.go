@@ -26,7 +26,7 @@ func newFront(open net.Listener, o gateway.ListenerOptions, logger *slog.Logger)
 	if !ok {
 		return nil, errors.Join(fmt.Errorf("node: the public listener must be TCP, not %v", open.Addr().Network()), open.Close())
 	}
-	l, err := gateway.NewListener(newDoor(tcp), o)
+	l, err := gateway.NewListener(newDoor(tcp, logger), o)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), open.Close())
 	}
@@ -36,9 +36,16 @@ func newFront(open net.Listener, o gateway.ListenerOptions, logger *slog.Logger)
 // ListenShared opens a public port that others have open, too: the kernel gives
 // each of them its share of the connections. They must be of one user.
 func ListenShared(address string) (net.Listener, error) {
-	config := net.ListenConfig{KeepAlive: noProbes, Control: func(_, _ string, c syscall.RawConn) error {
+	return listenPublic(address, func(_, _ string, c syscall.RawConn) error {
 		return control(c, func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) })
-	}}
+	})
+}
+
+// listenPublic opens a port for clients. It uses plain TCP, because a Multipath TCP
+// socket, which is Go's default, rejects the filter that a graceful shutdown attaches.
+func listenPublic(address string, prepare func(network, address string, c syscall.RawConn) error) (net.Listener, error) {
+	config := net.ListenConfig{KeepAlive: noProbes, Control: prepare}
+	config.SetMultipathTCP(false)
 	l, err := config.Listen(context.Background(), "tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("node: %w", err)

@@ -57,7 +57,8 @@ func Open(config Config) (*Node, error) {
 	}
 	n := &Node{config: config, ports: newPorts(config.Logger)}
 	if n.sampler, err = openSampler(n); err != nil {
-		return nil, fmt.Errorf("node: %w", err)
+		// OTEL_* variables are often set for a whole cluster, and tracing is optional.
+		config.Logger.Warn("tracing is disabled; check the OTEL_EXPORTER_OTLP_* variables", "err", err)
 	}
 	if err := n.listen(); err != nil {
 		return nil, errors.Join(err, n.sampler.close())
@@ -98,10 +99,9 @@ func (n *Node) listen() (err error) {
 }
 
 func (n *Node) listenToClients() error {
-	config := net.ListenConfig{KeepAlive: noProbes}
-	open, err := config.Listen(context.Background(), "tcp", n.config.Listen)
+	open, err := listenPublic(n.config.Listen, nil)
 	if err != nil {
-		return fmt.Errorf("node: %w", err)
+		return err
 	}
 	n.front, err = newFront(open, n.config.Front, n.config.Logger)
 	return err

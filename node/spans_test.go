@@ -3,11 +3,33 @@ package node
 import (
 	"bytes"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 )
+
+func TestUnusableTracingSettingsOnlyWarn(t *testing.T) {
+	for name, value := range map[string]string{"PROTOCOL": "grpc", "ENDPOINT": "collector:4317"} {
+		t.Run(name, func(t *testing.T) {
+			collector := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("spans were exported") }))
+			t.Cleanup(collector.Close)
+			t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", collector.URL)
+			t.Setenv("OTEL_EXPORTER_OTLP_"+name, value)
+			var log bytes.Buffer
+			n := start(t, t.TempDir(), func(c *Config) { c.TraceShare, c.Logger = 1, slog.New(slog.NewTextHandler(&log, nil)) })
+			talk(t, n, n)
+			if err := n.Close(); err != nil {
+				t.Fatal(err)
+			}
+			if text := log.String(); !strings.Contains(text, "tracing is disabled") || !strings.Contains(text, value) {
+				t.Errorf("no warning that names %q in:\n%s", value, text)
+			}
+		})
+	}
+}
 
 // A message becomes spans, which name the conversation and nobody.
 func TestMessagesBecomeSpans(t *testing.T) {
