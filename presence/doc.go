@@ -1,7 +1,7 @@
 // Package presence knows who is online.
 //
 // A Registry counts the sessions of this process and answers for all processes:
-// NewMemory where there is one, OpenRedis where several share a Redis Cluster.
+// NewMemory where there is one, OpenRedis where several share a Redis server or cluster.
 // The two behave alike; one suite of tests runs over both.
 //
 //	registry := presence.NewMemory(presence.Options{Changed: tell})

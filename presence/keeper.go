@@ -3,6 +3,7 @@ package presence
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -452,6 +453,9 @@ func (k *keeper) readMasters() (string, error) {
 
 // readPlan asks one node after another until one says who serves which slots.
 func (k *keeper) readPlan(nodes map[string]rueidis.Client) (masters []string, err error) {
+	if (*k.client.Load()).Mode() == rueidis.ClientModeStandalone {
+		return slices.Collect(maps.Keys(nodes)), nil
+	}
 	err = errNoClient
 	for address, node := range nodes {
 		var slots []rueidis.RedisMessage

@@ -32,7 +32,7 @@ type RedisOptions struct {
 	Options
 
 	// Addresses are some of the cluster's nodes, as host:port. The others are
-	// found through them.
+	// found through them. A single address may also name a standalone server.
 	Addresses []string
 
 	// Username and Password are those of the cluster, empty for none.
@@ -71,7 +71,7 @@ type RedisOptions struct {
 	CacheBytes int
 }
 
-// Redis is a Registry for the processes that share a Redis Cluster.
+// Redis is a Registry for the processes that share a Redis server or cluster.
 //
 // Two goroutines serve it. The keeper holds the lease and writes; the watcher
 // looks after those who are watched. Online asks for itself.
@@ -150,7 +150,7 @@ func (o RedisOptions) withDefaults() (RedisOptions, error) {
 	o.Prefix = orDefault(o.Prefix, defaultPrefix)
 	switch {
 	case len(o.Addresses) == 0:
-		return o, errors.New("presence: no Redis Cluster address is configured")
+		return o, errors.New("presence: no Redis address is configured")
 	case o.Gateway == "" || len(o.Gateway) > gatewayMax || strings.ContainsAny(o.Gateway, "{} \t\r\n"):
 		return o, fmt.Errorf("presence: invalid gateway name %.80q: must be 1 to %d bytes without braces or whitespace", o.Gateway, gatewayMax)
 	case strings.ContainsAny(o.Prefix, "{}"):
@@ -189,11 +189,16 @@ func (r *Redis) dial() (rueidis.Client, error) {
 		WriteBufferEachConn: 64 << 10,
 		ConnWriteTimeout:    2 * time.Second,
 		OnInvalidations:     r.invalidated,
+		PipelineMultiplex:   -1, // one connection and one cache, also for a standalone server
 	}
 	o.Dialer.Timeout = time.Second
 	o.Dialer.KeepAlive = 5 * time.Second
 	o.ClusterOption.ShardsRefreshInterval = r.options.Heartbeat // masters come and go
-	return rueidis.NewClient(o)
+	client, err := rueidis.NewClient(o)
+	if err != nil && strings.Contains(err.Error(), "cluster support disabled") {
+		return nil, fmt.Errorf("%d addresses are configured, but a standalone Redis server must be the only one: %w", len(o.InitAddress), err)
+	}
+	return client, err
 }
 
 // invalidated hears which keys changed that this process has read; nil says that a

@@ -38,6 +38,8 @@ type Cluster struct {
 	dir   string
 	roots *x509.CertPool // nil: plain
 	nodes []node         // the masters, then replicas
+
+	standalone bool // one server without cluster support
 }
 
 type node struct {
@@ -47,9 +49,13 @@ type node struct {
 }
 
 // Start starts a cluster and returns when it serves. Close ends it.
-func Start() (*Cluster, error) { return start(false) }
+func Start() (*Cluster, error) { return start(false, false) }
 
-func start(encrypted bool) (*Cluster, error) {
+// StartStandalone starts one server without cluster support, which is master 0. If it
+// is encrypted, it requires a client certificate: see CertFile and KeyFile.
+func StartStandalone(encrypted bool) (*Cluster, error) { return start(encrypted, true) }
+
+func start(encrypted, standalone bool) (*Cluster, error) {
 	for _, tool := range []string{"redis-server", "redis-cli"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			return nil, fmt.Errorf("%s is missing, run: make tools: %w", tool, err)
@@ -59,7 +65,10 @@ func start(encrypted bool) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{dir: dir, nodes: make([]node, Masters)}
+	c := &Cluster{dir: dir, nodes: make([]node, Masters), standalone: standalone}
+	if standalone {
+		c.nodes = c.nodes[:1]
+	}
 	if encrypted {
 		err = c.makeCertificate()
 	}
@@ -77,6 +86,9 @@ func (c *Cluster) create() error {
 		if err := c.startOnFreePorts(i); err != nil {
 			return err
 		}
+	}
+	if c.standalone {
+		return nil
 	}
 	args := append(c.clientArgs(), "--cluster", "create")
 	args = append(args, c.Addresses()...)
@@ -106,7 +118,7 @@ func (c *Cluster) startOnFreePorts(i int) (err error) {
 
 // Addresses are the masters', as host:port.
 func (c *Cluster) Addresses() []string {
-	list := make([]string, Masters)
+	list := make([]string, min(Masters, len(c.nodes)))
 	for i := range list {
 		list[i] = "127.0.0.1:" + strconv.Itoa(c.nodes[i].port)
 	}
@@ -139,9 +151,11 @@ func (c *Cluster) Restart(i int) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	args := append(c.serverArgs(strconv.Itoa(n.port)), "--cluster-port", strconv.Itoa(n.busPort), "--bind", "127.0.0.1",
-		"--cluster-enabled", "yes", "--cluster-node-timeout", "2000",
+	args := append(c.serverArgs(strconv.Itoa(n.port)), "--bind", "127.0.0.1",
 		"--dir", dir, "--logfile", "redis.log", "--save", "", "--appendonly", "no")
+	if !c.standalone {
+		args = append(args, "--cluster-port", strconv.Itoa(n.busPort), "--cluster-enabled", "yes", "--cluster-node-timeout", "2000")
+	}
 	p := exec.Command("redis-server", args...)
 	ended, err := child.Start(p)
 	if err != nil {

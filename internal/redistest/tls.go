@@ -16,7 +16,7 @@ import (
 
 // StartTLS is Start with servers that speak TLS alone, also among themselves. TLS
 // says how to reach them.
-func StartTLS() (*Cluster, error) { return start(true) }
+func StartTLS() (*Cluster, error) { return start(true, false) }
 
 // TLS is what a client of the cluster needs; nil if the cluster speaks plainly.
 func (c *Cluster) TLS() *tls.Config {
@@ -26,9 +26,11 @@ func (c *Cluster) TLS() *tls.Config {
 	return &tls.Config{RootCAs: c.roots}
 }
 
-func (c *Cluster) certFile() string { return filepath.Join(c.dir, "cert.pem") }
+// CertFile is a self-signed certificate that serves as CA, server and client certificate.
+func (c *Cluster) CertFile() string { return filepath.Join(c.dir, "cert.pem") }
 
-func (c *Cluster) keyFile() string { return filepath.Join(c.dir, "key.pem") }
+// KeyFile is the private key for CertFile.
+func (c *Cluster) KeyFile() string { return filepath.Join(c.dir, "key.pem") }
 
 // makeCertificate makes one for the loopback address, that vouches for itself.
 func (c *Cluster) makeCertificate() error {
@@ -54,10 +56,10 @@ func (c *Cluster) makeCertificate() error {
 	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
 	c.roots = x509.NewCertPool()
 	c.roots.AppendCertsFromPEM(certPEM)
-	if err := os.WriteFile(c.certFile(), certPEM, 0o600); err != nil {
+	if err := os.WriteFile(c.CertFile(), certPEM, 0o600); err != nil {
 		return err
 	}
-	return os.WriteFile(c.keyFile(), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600)
+	return os.WriteFile(c.KeyFile(), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600)
 }
 
 // serverArgs are those that say how a server listens.
@@ -65,9 +67,13 @@ func (c *Cluster) serverArgs(port string) []string {
 	if c.roots == nil {
 		return []string{"--port", port}
 	}
+	authClients := "no"
+	if c.standalone {
+		authClients = "yes"
+	}
 	return []string{
-		"--port", "0", "--tls-port", port, "--tls-cluster", "yes", "--tls-auth-clients", "no",
-		"--tls-cert-file", c.certFile(), "--tls-key-file", c.keyFile(), "--tls-ca-cert-file", c.certFile(),
+		"--port", "0", "--tls-port", port, "--tls-cluster", "yes", "--tls-auth-clients", authClients,
+		"--tls-cert-file", c.CertFile(), "--tls-key-file", c.KeyFile(), "--tls-ca-cert-file", c.CertFile(),
 	}
 }
 
@@ -76,5 +82,5 @@ func (c *Cluster) clientArgs() []string {
 	if c.roots == nil {
 		return nil
 	}
-	return []string{"--tls", "--cacert", c.certFile()}
+	return []string{"--tls", "--cacert", c.CertFile(), "--cert", c.CertFile(), "--key", c.KeyFile()}
 }
