@@ -78,16 +78,16 @@ func Scenarios() []string {
 }
 
 // LoadScenario reads a scenario of Scenarios by its name, or else a file, whose name
-// ends in .yaml.
+// ends in .yaml or .yml.
 func LoadScenario(name string) (Scenario, error) {
-	read := os.ReadFile
-	file := name
-	if path.Ext(name) != ".yaml" {
-		read, file = ownScenarios.ReadFile, "scenarios/"+name+".yaml"
-	}
-	b, err := read(file)
-	if err != nil {
-		return Scenario{}, fmt.Errorf("%w: unknown scenario %q; use one of %s, or a file ending in .yaml", ErrOptions, name, strings.Join(Scenarios(), ", "))
+	var b []byte
+	var err error
+	if ext := strings.ToLower(path.Ext(name)); ext == ".yaml" || ext == ".yml" {
+		if b, err = os.ReadFile(name); err != nil {
+			return Scenario{}, fmt.Errorf("%w: read scenario: %w", ErrOptions, err)
+		}
+	} else if b, err = ownScenarios.ReadFile("scenarios/" + name + ".yaml"); err != nil {
+		return Scenario{}, fmt.Errorf("%w: unknown scenario %q; use one of %s, or a file ending in .yaml or .yml", ErrOptions, name, strings.Join(Scenarios(), ", "))
 	}
 	s, err := ParseScenario(b)
 	if err != nil {

@@ -3,6 +3,7 @@ package bench
 import (
 	"errors"
 	"math"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +21,21 @@ func TestOwnScenariosMakeSense(t *testing.T) {
 	}
 	if _, err := LoadScenario("nothing"); !errors.Is(err, ErrOptions) || !strings.Contains(err.Error(), "seed-day") {
 		t.Errorf("a scenario that is not there: %v", err)
+	}
+}
+
+func TestScenarioFileNames(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, name := range []string{"x.yaml", "x.yml", "Y.YML"} {
+		if _, err := LoadScenario(name); !errors.Is(err, ErrOptions) || !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("%s is missing: got %v", name, err)
+		}
+		if err := os.WriteFile(name, []byte(goodScenario), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if s, err := LoadScenario(name); err != nil || s.Users != 4 {
+			t.Errorf("%s: %d users, %v", name, s.Users, err)
+		}
 	}
 }
 
