@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/parleychat/parley/bench"
+	"github.com/parleychat/parley/internal/config"
 )
 
 // secretVariable has the secret that all processes of a run know.
@@ -132,7 +133,7 @@ processes must run the same build.`,
 				return fmt.Errorf("%w: set %s to the secret that the coordinator printed", errUsage, secretVariable)
 			}
 			o.Progress = terminalOnly()
-			return bench.Join(ctx, args[0], secret, o)
+			return bench.Join(ctx, config.Address(args[0]), secret, o)
 		},
 	}
 	addSourceFlag(c, &o.Sources)

@@ -81,7 +81,7 @@ only to the store are ignored.`,
 	cmd.Flags().StringVar(&c.Name, "name", "gateway", "`name` of this process in metrics and logs")
 	group(cmd.Flags(), groupGeneral)
 	addSocketFlags(cmd.Flags(), &c)
-	cmd.Flags().Lookup("listen").Usage = "`address` for client connections, as HOST:PORT, or fd:3 for an inherited socket (systemd socket activation)"
+	cmd.Flags().Lookup("listen").Usage = "`address` for client connections, as HOST:PORT, PORT for loopback, or fd:3 for an inherited socket (systemd socket activation)"
 	addSupervised(cmd, &supervised)
 	return configurable(cmd)
 }
@@ -114,6 +114,7 @@ func runGateway(cmd *cobra.Command, c node.GatewayConfig, supervised bool) error
 	raiseDescriptors()
 	slog.SetDefault(slog.Default().With("process", c.Name))
 	logStart(cmd)
+	fitSocketMemory(&c.Gateway, memoryLimit())
 	ctx := untilTold(supervised)
 	g, err := node.OpenGateway(c)
 	if err != nil {

@@ -60,7 +60,7 @@ func flagGroups(flags *pflag.FlagSet) []flagGroup {
 		members := pflag.NewFlagSet(title, pflag.ContinueOnError)
 		flags.VisitAll(func(f *pflag.Flag) {
 			if groupOf(f) == title {
-				members.AddFlag(f)
+				members.AddFlag(config.ForHelp(f))
 			}
 		})
 		if members.HasAvailableFlags() {

@@ -10,6 +10,8 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/parleychat/parley/internal/config"
 )
 
 func main() {
@@ -44,7 +46,17 @@ standard output; logs and errors go to standard error.`,
 	addCommands(root, "Administer", adminCommand(), backupCommand(), tierCommand())
 	addCommands(root, "Diagnose", verifyCommand(), traceCommand(), walCommand(), segmentCommand())
 	root.AddCommand(versionCommand())
+	acceptShorthands(root)
 	return root
+}
+
+// acceptShorthands lets the flags of cmd and its subcommands take values such as 30d.
+func acceptShorthands(cmd *cobra.Command) {
+	cmd.Flags().VisitAll(config.AcceptShorthands)
+	cmd.PersistentFlags().VisitAll(config.AcceptShorthands)
+	for _, sub := range cmd.Commands() {
+		acceptShorthands(sub)
+	}
 }
 
 func run(args []string) int {

@@ -27,8 +27,9 @@ func running() (binary, error) {
 	return binary{f}, err
 }
 
-// path names the file for a child, which does not inherit it.
-func (b binary) path() string { return fmt.Sprintf("/proc/%d/fd/%d", os.Getpid(), b.Fd()) }
+// childBinary is where a child finds its binary: the second of its extra files. It cannot
+// use the supervisor's /proc/PID/fd, which only root may read after setcap or setuid.
+const childBinary = "/proc/self/fd/4"
 
 // binaryPath is where this program was started from, links and all: they may lead
 // elsewhere by the next upgrade.
@@ -49,12 +50,10 @@ type process struct {
 }
 
 func startProcess(b binary, args []string, socket *os.File) (*process, error) {
-	cmd := exec.Command(b.path(), args...)
+	cmd := exec.Command(childBinary, args...)
 	cmd.Args[0] = os.Args[0]
 	cmd.Stderr = os.Stderr
-	if socket != nil {
-		cmd.ExtraFiles = []*os.File{socket}
-	}
+	cmd.ExtraFiles = []*os.File{socket, b.File} // a nil socket leaves descriptor 3 closed
 	alive, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err

@@ -79,6 +79,7 @@ func serve(cmd *cobra.Command, c node.Config, supervised bool) error {
 	raiseDescriptors()
 	addProcessor()
 	collectSooner()
+	fitStoreMemory(&c, cmd.Flags(), memoryLimit(), slog.Default())
 	ctx := untilTold(supervised)
 	c.Chat.Engine.Progress = longStart()
 	n, err := node.Open(c)

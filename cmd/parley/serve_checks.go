@@ -99,7 +99,7 @@ func preflight(f *pflag.FlagSet) error {
 				_, err = net.LookupPort("tcp", port)
 			}
 			if err != nil {
-				return fmt.Errorf("--%s (%q) must be HOST:PORT, such as 127.0.0.1:8080", name, address)
+				return fmt.Errorf("--%s (%q) must be HOST:PORT or PORT, such as 127.0.0.1:8080", name, address)
 			}
 		}
 	}

@@ -2,12 +2,9 @@ package main
 
 import (
 	"cmp"
-	"crypto/tls"
 	"fmt"
 	"net/url"
-	"os"
 	"regexp"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -25,8 +22,7 @@ type storeFlags struct {
 	media                                           mediaSizes
 	mediaStore                                      string
 	compress                                        bool
-	redisPassword                                   string // a file
-	redisTLS                                        bool
+	redis                                           redisFlags
 }
 
 // mediaSizes are the bounds of files that are numbers of bytes.
@@ -76,11 +72,11 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.Var(&s.reserve, "disk-reserve", "reject sends when free disk space falls below this")
 	group(f, groupStorage)
 
-	f.Var(&s.head, "head-size", "size of each head (memtable) and its log file, up to 1GiB; larger heads mean fewer row writes but slower starts")
+	f.Var(&s.head, "head-size", "size of each head (memtable) and its log file, up to 1GiB; larger heads mean fewer row writes but slower starts; a container memory limit can lower the default")
 	f.IntVar(&c.Chat.Engine.HeadsMax, "heads", 4, "maximum heads (memtables) in memory, each of --head-size; at least 2, and more absorb longer disk stalls")
-	f.Var(&s.rowMemory, "row-memory", "memory for conversation state; conversations that do not fit are loaded from disk on demand")
+	f.Var(&s.rowMemory, "row-memory", "memory for conversation state; conversations that do not fit are loaded from disk on demand; a container memory limit can lower the default")
 	f.IntVar(&c.Chat.Engine.RowsMax, "rows-max", 20_000_000, "maximum user, account and token rows, which all stay in memory (three per user); at the limit, new users are rejected")
-	f.Var(&s.blockCache, "block-cache", "memory for caching recently read message blocks")
+	f.Var(&s.blockCache, "block-cache", "memory for caching recently read message blocks; a container memory limit can lower the default")
 	group(f, groupMemory)
 
 	f.StringVar(&s.archive, "archive", "", "`location` to move old messages to: s3://BUCKET/PREFIX or a directory (default: keep them in the data directory)")
@@ -91,15 +87,12 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.BoolVar(&c.Chat.Engine.ArchiveAlone, "archive-alone", false, "let a restored store delete archive objects left by the original store; set only if the original is permanently gone")
 	group(f, groupArchive)
 
-	f.StringSliceVar(&c.Presence.Addresses, "redis", nil, "`addresses` (HOST:PORT) of Redis Cluster nodes for sharing presence between servers (default: presence is kept in memory)")
-	f.StringVar(&c.Presence.Username, "redis-user", "", "user `name` for the Redis Cluster")
-	f.StringVar(&s.redisPassword, "redis-password-file", "", "`file` that contains the Redis Cluster password")
-	f.BoolVar(&s.redisTLS, "redis-tls", false, "connect to the Redis Cluster over TLS")
+	s.redis.add(f, c)
 	f.StringVar(&c.Presence.Prefix, "redis-prefix", "parley:presence:", "prefix of all Redis keys, so that installations can share a cluster")
 	f.StringVar(&c.Presence.Gateway, "gateway", "", "unique `name` of this server among those that share Redis (default: derived from the host name and data directory)")
 	group(f, groupPresence)
 
-	f.StringVar(&c.AdminListen, "admin-listen", "", "`address` (HOST:PORT) for /metrics and /debug/pprof/; it has no authentication, so keep it private (default: disabled)")
+	f.StringVar(&c.AdminListen, "admin-listen", "", "`address` (HOST:PORT, or PORT for loopback) for /metrics and /debug/pprof/; it has no authentication, so keep it private (default: disabled)")
 	f.DurationVar(&c.SlowSync, "slow-sync", time.Second, "log write latency above which health checks report a slow disk")
 	f.Float64Var(&c.TraceShare, "trace-share", 0.001, "`fraction` of messages, from 0 to 1, exported as OpenTelemetry traces if OTEL_EXPORTER_OTLP_ENDPOINT is set")
 	group(f, groupMonitoring)
@@ -134,12 +127,7 @@ func (s *storeFlags) config(f *pflag.FlagSet) (node.Config, error) {
 		return c, fmt.Errorf("%w: --archive-local requires --archive", errUsage)
 	}
 	c.Chat.Engine.ArchiveRate, c.Chat.Engine.ArchiveLocal = int(s.archiveRate), int64(s.archiveLocal)
-	for _, name := range []string{"redis-prefix", "gateway"} {
-		if len(c.Presence.Addresses) == 0 && f.Changed(name) {
-			return c, usagef("--%s requires --redis", name)
-		}
-	}
-	return c, s.redis(&c)
+	return c, s.redis.apply(f, &c)
 }
 
 // loginForm is that of --login: nothing, an address on the web, or a path. The host becomes a part of
@@ -160,37 +148,9 @@ func (s *storeFlags) openMediaStore(c *node.Config) (err error) {
 	return nil
 }
 
-// redis completes the options of the Redis Cluster, if there is one.
-func (s *storeFlags) redis(c *node.Config) error {
-	o := &c.Presence
-	if len(o.Addresses) == 0 {
-		switch {
-		case s.redisPassword != "":
-			return usagef("--redis-password-file requires --redis")
-		case s.redisTLS:
-			return usagef("--redis-tls requires --redis")
-		case o.Username != "":
-			return usagef("--redis-user requires --redis")
-		}
-		return nil
-	}
-	if s.redisTLS {
-		o.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
-	}
-	if s.redisPassword == "" {
-		return nil
-	}
-	text, err := os.ReadFile(s.redisPassword)
-	if err != nil {
-		return fmt.Errorf("--redis-password-file: %w", err)
-	}
-	o.Password = strings.TrimRight(string(text), "\r\n")
-	return nil
-}
-
 // addSocketFlags adds those of a process that holds the sockets of clients.
 func addSocketFlags(f *pflag.FlagSet, c *node.GatewayConfig) {
-	f.StringVar(&c.Listen, "listen", "127.0.0.1:8080", "`address` for client connections, as HOST:PORT; use 0.0.0.0:8080 for all interfaces")
+	f.StringVar(&c.Listen, "listen", "127.0.0.1:8080", "`address` for client connections, as HOST:PORT, or PORT for loopback; use 0.0.0.0:8080 for all interfaces")
 	addFrontFlags(f, c)
 	f.StringSliceVar(&c.Gateway.Origins, "origin", nil, "browser `origins` allowed to connect in addition to the server's own, such as https://app.example.com; * allows all")
 	f.BoolVar(&c.Gateway.Compression, "compression", false, "enable WebSocket compression (permessage-deflate) for clients that support it")

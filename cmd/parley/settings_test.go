@@ -67,7 +67,7 @@ func TestSettingsErrorsNameTheirSource(t *testing.T) {
 		{"serve", "jwks-url: https://127.0.0.1/keys", "--jwks-url requires --issuer", true},
 		{"serve", "dev: true\njwks-url: https://127.0.0.1/keys", "--dev cannot be combined with --jwks-url", true},
 		{"serve", "issuer: a\njwks-url: keys.json", "jwks-url is set by FILE:2", true},
-		{"serve", "dev: true\nlisten: 8080", "listen is set by FILE:2", false},
+		{"serve", "dev: true\nlisten: 80800", "listen is set by FILE:2", false},
 		{"serve", "keys: missing.json", "keys is set by FILE:1", false},
 		{"store", "dev: true\nsessions: 5\nstore: x\nheads: 1", "heads is set by FILE:4", true},
 		{"gateway", "heads: 5\nstore: x\nsessions: 0", "sessions is set by FILE:3", true},
@@ -83,8 +83,8 @@ func TestSettingsErrorsNameTheirSource(t *testing.T) {
 func TestFlagErrors(t *testing.T) {
 	for flag, want := range map[string]string{
 		"--lisen=x":        "the nearest valid flag is --listen",
-		"--retention=30d":  `invalid value "30d" for --retention: expected a duration`,
-		"--head-size=64MB": "expected a size such as 64MiB",
+		"--retention=30x":  `invalid value "30x" for --retention: expected a duration`,
+		"--head-size=64XB": "expected a size such as 64MiB",
 	} {
 		if _, err := execute("serve", flag); !errors.Is(err, errUsage) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", flag, err, want)

@@ -105,8 +105,12 @@ func set(flags *pflag.FlagSet, f *pflag.Flag, value string) error {
 }
 
 // normalize translates the spellings that are usual in config files, but that pflag
-// rejects or misreads: yes and no, and decimal numbers with a leading zero.
+// rejects or misreads: yes and no, and decimal numbers with a leading zero. It also
+// applies the shorthands that the command line accepts.
 func normalize(f *pflag.Flag, value string) string {
+	if expand := shorthandsOf(f); expand != nil {
+		return expand(value)
+	}
 	switch f.Value.Type() {
 	case "bool":
 		words := map[string]string{"yes": "true", "on": "true", "no": "false", "off": "false"}
@@ -132,7 +136,7 @@ func Expected(f *pflag.Flag, err error) string {
 	case "float64":
 		return "expected a number such as 0.5"
 	case "duration":
-		return "expected a duration such as 30s, 15m or 720h (the largest unit is h)"
+		return "expected a duration such as 30s, 15m, 12h or 30d"
 	}
 	return err.Error()
 }

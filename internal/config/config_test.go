@@ -89,6 +89,8 @@ func TestFileForms(t *testing.T) {
 		{"heads: 010", "heads=10"},
 		{"heads: 1_000", "heads=1000"},
 		{"data: no", "data=no"},
+		{"seal-after: 30d", "seal-after=720h0m0s"},
+		{"data: 8080\nlisten: 8080", "data=8080 listen=127.0.0.1:8080"},
 		{"data: &d x\nlisten: *d", "data=x listen=x"},
 	} {
 		if got, _, err := load(t, c[0]); got != c[1] || err != nil {
@@ -106,7 +108,7 @@ func TestFileErrors(t *testing.T) {
 		{"heads: 2\n\nheads: 3", `p.yaml:3: duplicate key "heads", first set on line 1`},
 		{"heads: many", `p.yaml:1: invalid value "many" for heads: expected a whole number`},
 		{"sessions: many", `p.yaml:1: invalid value "many" for sessions`},
-		{"dev: maybe\nseal-after: 30d", `p.yaml:2: invalid value "30d" for seal-after: expected a duration`},
+		{"dev: maybe\nseal-after: 30 days", `p.yaml:2: invalid value "30 days" for seal-after: expected a duration`},
 		{"data:", "p.yaml:1: data has no value"},
 		{"data: [a]", "p.yaml:1: invalid value for data: expected a single value"},
 		{"origin:\n - a\n - b: c", "p.yaml:3: invalid value for origin"},

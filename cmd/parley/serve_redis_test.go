@@ -1,0 +1,62 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/parleychat/parley/internal/redistest"
+	"github.com/parleychat/parley/internal/testenv"
+	"github.com/parleychat/parley/presence"
+)
+
+func TestRedisAddresses(t *testing.T) {
+	c, _ := storeConfig(t, "--redis", "7000, redis.example,[::1]:7001,")
+	if got, want := fmt.Sprint(c.Presence.Addresses), "[127.0.0.1:7000 redis.example:6379 [::1]:7001]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// The server has a certificate from a private CA, and requires one from its clients.
+func TestRedisTLSFlags(t *testing.T) {
+	testenv.SkipIfShort(t, "a Redis server")
+	server, err := redistest.StartStandalone(true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := server.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	ca, cert, key := "--redis-tls-ca="+server.CertFile(), "--redis-tls-cert="+server.CertFile(), "--redis-tls-key="+server.KeyFile()
+	for _, test := range []struct {
+		flags   []string
+		failure string // in the log
+	}{
+		{[]string{ca, cert, key}, ""},
+		{[]string{ca}, "presence is degraded"},
+		{[]string{cert, key}, "unknown authority"},
+		{[]string{ca, cert, key, "--redis-tls-server-name=other.example"}, "other.example"},
+	} {
+		c, _ := storeConfig(t, append(test.flags, "--gateway=a", "--redis", server.Addresses()[0])...)
+		var log bytes.Buffer
+		c.Presence.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		r, err := presence.OpenRedis(t.Context(), c.Presence)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for deadline := time.Now().Add(time.Minute); test.failure == "" && r.Stats().Beats == 0 && time.Now().Before(deadline); {
+			time.Sleep(10 * time.Millisecond)
+		}
+		if err := r.Close(); err != nil {
+			t.Error(err)
+		}
+		if connected := r.Stats().Beats > 0; connected != (test.failure == "") || !strings.Contains(log.String(), test.failure) {
+			t.Errorf("%v: connected is %v, and the log has %q; want %q", test.flags, connected, &log, test.failure)
+		}
+	}
+}

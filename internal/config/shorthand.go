@@ -1,0 +1,77 @@
+package config
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// AcceptShorthands makes f accept on the command line what Load accepts from the
+// environment and the file: the units d, w and y if it is a duration, and a bare port if
+// it is named listen or ends in -listen. The flag's type and default do not change.
+func AcceptShorthands(f *pflag.Flag) {
+	if _, done := f.Value.(expanding); done {
+		return
+	}
+	if expand := shorthandsOf(f); expand != nil {
+		f.Value = expanding{f.Value, expand}
+	}
+}
+
+// ForHelp returns f as it was before AcceptShorthands. pflag omits a zero default from
+// help only for its own value types.
+func ForHelp(f *pflag.Flag) *pflag.Flag {
+	original := *f
+	if v, ok := f.Value.(expanding); ok {
+		original.Value = v.Value
+	}
+	return &original
+}
+
+// expanding is a flag value that expands shorthands before it parses them.
+type expanding struct {
+	pflag.Value
+	expand func(string) string
+}
+
+// Set implements pflag.Value.
+func (v expanding) Set(text string) error { return v.Value.Set(v.expand(text)) }
+
+// shorthandsOf returns the function that expands the shorthands of f, or nil.
+func shorthandsOf(f *pflag.Flag) func(string) string {
+	switch {
+	case f.Value.Type() == "duration":
+		return inHours
+	case f.Value.Type() == "string" && strings.HasSuffix("-"+f.Name, "-listen"):
+		return Address
+	}
+	return nil
+}
+
+// Address expands a bare port to an address on loopback, so that leaving out the host
+// never exposes a server. It returns any other text unchanged.
+func Address(text string) string {
+	if _, err := strconv.ParseUint(text, 10, 16); err == nil {
+		return "127.0.0.1:" + text
+	}
+	return text
+}
+
+var (
+	longUnit     = regexp.MustCompile(`[0-9.]+[dwy]`)
+	hoursPerUnit = map[byte]float64{'d': 24, 'w': 7 * 24, 'y': 365 * 24}
+)
+
+// inHours rewrites days, weeks and years as hours, for time.ParseDuration.
+func inHours(text string) string {
+	return longUnit.ReplaceAllStringFunc(text, func(part string) string {
+		last := len(part) - 1
+		n, err := strconv.ParseFloat(part[:last], 64)
+		if err != nil {
+			return part // the flag's parser rejects it
+		}
+		return strconv.FormatFloat(n*hoursPerUnit[part[last]], 'f', -1, 64) + "h"
+	})
+}
