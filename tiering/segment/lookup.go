@@ -3,6 +3,7 @@ package segment
 import (
 	"bytes"
 	"encoding/binary"
+	"iter"
 	"sync"
 
 	"github.com/parleychat/parley"
@@ -179,6 +180,31 @@ func (b *rowBlock) find(k Key) (image []byte, ok bool, err error) {
 			return image, true, nil
 		case 1:
 			return nil, false, nil
+		}
+	}
+}
+
+// RowsFrom yields the rows whose keys are at least from, in order. It reads one block at a time and stops at
+// the first error. An image is valid until the next row is requested.
+func (r *Reader) RowsFrom(from Key) iter.Seq2[RowEntry, error] {
+	return func(yield func(RowEntry, error) bool) {
+		s := rowSpan{r: r}
+		for j := max(r.findRow(from), 0); j < r.rowBlocks(); j++ {
+			err := s.read(j, nil)
+			for err == nil {
+				var key, image []byte
+				var ok bool
+				if key, image, ok, err = s.rows.next(); !ok {
+					break
+				}
+				if k := parseKey(key); k.Compare(from) >= 0 && !yield(RowEntry{Key: k, Image: image}, nil) {
+					return
+				}
+			}
+			if err != nil {
+				yield(RowEntry{}, err)
+				return
+			}
 		}
 	}
 }
