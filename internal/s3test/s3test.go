@@ -54,15 +54,22 @@ type Server struct {
 	address string
 	process *exec.Cmd       // nil: killed
 	ended   <-chan struct{} // closed when the process is gone
+
+	versioned bool
 }
 
 // Start starts a server over a folder and returns when it serves.
-func Start(dir string, kind Kind) (*Server, error) {
+func Start(dir string, kind Kind) (*Server, error) { return start(dir, kind, false) }
+
+// StartVersioned is like Start, with versioning enabled on the bucket.
+func StartVersioned(dir string, kind Kind) (*Server, error) { return start(dir, kind, true) }
+
+func start(dir string, kind Kind, versioned bool) (*Server, error) {
 	program, err := find(string(kind))
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{kind: kind, program: program, dir: dir}
+	s := &Server{kind: kind, program: program, dir: dir, versioned: versioned}
 	for range 10 { // others take ports, too
 		var port int
 		if port, err = child.FreePort(); err != nil {
@@ -130,6 +137,12 @@ func (s *Server) Close() error { return s.Kill() }
 // Restart starts a server that was killed, at its place and with what it had.
 func (s *Server) Restart() error {
 	args := []string{"--port", s.address, "--virtual-domain", Domain, "--quiet", "posix", s.dir}
+	if s.versioned {
+		if err := os.MkdirAll(s.dir+".versions", 0o700); err != nil {
+			return err
+		}
+		args = append(args[:len(args)-1], "--versioning-dir", s.dir+".versions", s.dir)
+	}
 	if s.kind == MinIO {
 		args = []string{"server", "--quiet", "--address", s.address, s.dir}
 	}
@@ -173,6 +186,9 @@ func (s *Server) waitReady() error {
 		is, err := client.BucketExists(ctx, Bucket)
 		if err == nil && !is {
 			err = client.MakeBucket(ctx, Bucket, minio.MakeBucketOptions{})
+		}
+		if err == nil && s.versioned {
+			err = client.EnableVersioning(ctx, Bucket)
 		}
 		if err == nil {
 			return nil

@@ -18,27 +18,43 @@ type DirectOptions struct {
 
 // direct is a store that serves objects itself.
 type direct interface {
-	direct(ctx context.Context, name string, o DirectOptions) (string, error)
+	direct(ctx context.Context, name string, o DirectOptions) (string, time.Duration, error)
 }
 
 // Direct is a URL by which anybody can fetch an object past this process, whole or in ranges. It
 // is errors.ErrUnsupported of a store that clients do not reach, as of a folder. It asks nothing
 // of the store: the object may not be there.
 func Direct(ctx context.Context, s Store, name string, o DirectOptions) (string, error) {
-	if r, ok := s.(*retrying); ok {
-		s = r.Store
-	}
+	signed, _, err := SignURL(ctx, s, name, o)
+	return signed, err
+}
+
+// SignURL is like Direct, and also returns how long the URL is certain to work. That is less than
+// o.For if the credentials expire sooner, and 0 if they are temporary and their expiry is unknown.
+func SignURL(ctx context.Context, s Store, name string, o DirectOptions) (signed string, valid time.Duration, err error) {
+	s = unwrap(s)
 	d, ok := s.(direct)
 	if !ok {
-		return "", fmt.Errorf("signed URLs for a store of type %T: %w", s, errors.ErrUnsupported)
+		return "", 0, fmt.Errorf("signed URLs for a store of type %T: %w", s, errors.ErrUnsupported)
 	}
 	if err := checkName(name); err != nil {
-		return "", err
+		return "", 0, err
 	}
 	return d.direct(ctx, name, o)
 }
 
-func (s *S3) direct(ctx context.Context, name string, o DirectOptions) (string, error) {
+func (s *S3) direct(ctx context.Context, name string, o DirectOptions) (string, time.Duration, error) {
+	// If Presign renews the credentials, the URL only lasts longer than reported.
+	cc := s.core.CredContext()
+	cc.Context = ctx
+	keys, err := s.credentials.GetWithContext(cc)
+	if err != nil {
+		return "", 0, s.failed(ctx, "sign", name, err)
+	}
+	valid := o.For
+	if keys.SessionToken != "" || !keys.Expiration.IsZero() {
+		valid = min(valid, max(time.Until(keys.Expiration), 0))
+	}
 	say := url.Values{}
 	for header, value := range map[string]string{
 		"response-content-type": o.Type, "response-content-disposition": o.Disposition, "response-cache-control": o.CacheControl,
@@ -49,7 +65,7 @@ func (s *S3) direct(ctx context.Context, name string, o DirectOptions) (string, 
 	}
 	u, err := s.core.Presign(ctx, http.MethodGet, s.bucket, s.prefix+name, o.For, say)
 	if err != nil {
-		return "", s.failed(ctx, "sign", name, err)
+		return "", 0, s.failed(ctx, "sign", name, err)
 	}
-	return u.String(), nil
+	return u.String(), valid, nil
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 )
 
@@ -26,6 +27,9 @@ type S3 struct {
 	bucket    string
 	prefix    string // of all names; empty, or ends with "/"
 	sse       encrypt.ServerSide
+
+	credentials *credentials.Credentials
+	version     string // that Get reads; empty except for an OldVersion
 }
 
 const (
@@ -53,13 +57,14 @@ func newS3(o s3Options) (*S3, error) {
 	if err != nil {
 		return nil, err
 	}
+	keys := newCredentials(o.endpoint)
 	core, err := minio.NewCore(o.endpoint, &minio.Options{
-		Creds: newCredentials(), Secure: o.secure, Region: o.region, BucketLookup: o.lookup, Transport: transport, MaxRetries: requestTries,
+		Creds: keys, Secure: o.secure, Region: o.region, BucketLookup: o.lookup, Transport: transport, MaxRetries: requestTries,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &S3{core: *core, transport: transport, bucket: o.bucket, prefix: o.prefix, sse: o.sse}, nil
+	return &S3{core: *core, transport: transport, bucket: o.bucket, prefix: o.prefix, sse: o.sse, credentials: keys}, nil
 }
 
 // Get implements Store.
@@ -75,7 +80,7 @@ func (s *S3) Get(ctx context.Context, name string, offset, length int64) (io.Rea
 		_, err := s.Stat(ctx, name)
 		return none, err
 	}
-	var o minio.GetObjectOptions
+	o := minio.GetObjectOptions{VersionID: s.version}
 	if offset > 0 || length > 0 {
 		o.Set("Range", rangeOf(offset, length))
 	}

@@ -70,7 +70,7 @@ func TestS3Refused(t *testing.T) {
 			t.Setenv("AWS_SECRET_ACCESS_KEY", name)
 		case "no secret":
 			t.Setenv("AWS_SECRET_ACCESS_KEY", "")
-			t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", "http://127.0.0.1:1") // it refuses at once
+			t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 		}
 		s, began := openS3(t, url), time.Now()
 		_, put := s.Put(t.Context(), "a", strings.NewReader("x"), 1, object.PutOptions{})

@@ -1,0 +1,54 @@
+package object
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestMonitor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var fault, calls atomic.Int32
+		memory := NewMemory(time.Now)
+		m := NewMonitor(Retry(&Faulty{Store: memory, StallTime: time.Hour, Fault: func(string, string) Fault {
+			calls.Add(1)
+			return Fault(fault.Load())
+		}}, RetryOptions{}))
+		expect := func(when, want string) {
+			t.Helper()
+			time.Sleep(3 * probeInterval)
+			if got := m.Fault(); got != want {
+				t.Errorf("%s: fault is %q, want %q", when, got, want)
+			}
+		}
+		var log bytes.Buffer
+		ctx, cancel := context.WithCancel(t.Context())
+		fault.Store(int32(Refused))
+		go m.Run(ctx, slog.New(slog.NewTextHandler(&log, nil)))
+		expect("down at the start", "unreachable")
+		fault.Store(int32(None))
+		expect("repaired", "")
+		for info := range memory.List(ctx, "") {
+			t.Errorf("the probe left %s behind", info.Name)
+		}
+		before := calls.Load()
+		if expect("idle", ""); calls.Load() != before {
+			t.Error("a working store was probed again")
+		}
+		fault.Store(int32(Stalled))
+		if err := m.Delete(ctx, "a"); err == nil {
+			t.Error("a store that hangs deleted an object")
+		}
+		expect("after a failed call", "unreachable")
+		cancel()
+		synctest.Wait()
+		if got := log.String(); strings.Count(got, "check failed") != 2 || strings.Count(got, "works again") != 1 {
+			t.Errorf("want one line for each change:\n%s", got)
+		}
+	})
+}
