@@ -19,6 +19,23 @@ import (
 
 var errNoStore = errors.New("attachment is in an object store, but none is configured; set --media-store")
 
+var errStore = errors.New("attachment store failed")
+
+// storeFailed counts an error of the store, logs at most one a second, and wraps it in errStore. A
+// request that the client cancelled is not counted.
+func (f *Folder) storeFailed(err error) error {
+	if err == nil {
+		return nil
+	}
+	if !errors.Is(err, context.Canceled) {
+		f.counters.storeFailed.Add(1)
+		if now := f.now(); f.storeLogged.Swap(now) != now {
+			f.opts.Logger.Error("attachment store request failed; check --media-store", "cause", object.Cause(err), "err", err)
+		}
+	}
+	return fmt.Errorf("%w: %w", errStore, err)
+}
+
 // nameOf is a file's in the store: as in the folder.
 func (r *Record) nameOf() string {
 	name, _ := Names(r.Media)
@@ -50,7 +67,7 @@ func (f *Folder) putAway(ctx context.Context, partial string, r *Record) error {
 	}
 	defer file.Close()
 	_, err = f.opts.Store.Put(ctx, r.nameOf(), file, r.Size, object.PutOptions{})
-	return err
+	return f.storeFailed(err)
 }
 
 // leave notes that a file is on its way out of the store, where it is for nobody any more.
@@ -67,10 +84,10 @@ func (f *Folder) leave(r *Record) error {
 // deleteAway removes a file that is moving from the store, and then its record.
 func (f *Folder) deleteAway(ctx context.Context, r *Record) error {
 	if f.opts.Store == nil {
-		return errNoStore
+		return f.storeFailed(errNoStore)
 	}
 	if err := f.opts.Store.Delete(ctx, r.nameOf()); err != nil {
-		return err
+		return f.storeFailed(err)
 	}
 	return f.removeRecord(r.Media)
 }
@@ -98,32 +115,32 @@ func (f *Folder) releaseAway(ctx context.Context, r *Record) error {
 }
 
 // A client that is sent to the store is to go there for directTime, and may then fetch for as
-// long again: who winds a film does.
+// long again: who winds a film does. Both halves shrink if the credentials expire sooner.
 const directTime = time.Hour
 
 // direct is where a client fetches a file from the store itself; empty where it can not.
-func (f *Folder) direct(ctx context.Context, r *Record, h http.Header) (string, error) {
+func (f *Folder) direct(ctx context.Context, r *Record, h http.Header) (to string, valid time.Duration, err error) {
 	if f.opts.Relay {
-		return "", nil
+		return "", 0, nil
 	}
-	to, err := object.Direct(ctx, f.opts.Store, r.nameOf(), object.DirectOptions{
+	to, valid, err = object.SignURL(ctx, f.opts.Store, r.nameOf(), object.DirectOptions{
 		For: 2 * directTime, Type: h.Get("Content-Type"), Disposition: h.Get("Content-Disposition"), CacheControl: h.Get("Cache-Control"),
 	})
 	if errors.Is(err, errors.ErrUnsupported) {
-		return "", nil
+		return "", 0, nil
 	}
-	return to, err
+	return to, valid, f.storeFailed(err)
 }
 
 // fetchAway serves a file of the store, or says where it is.
 func (f *Folder) fetchAway(w http.ResponseWriter, r *http.Request, record *Record) *problem {
 	if f.opts.Store == nil {
-		return f.problem(errNoStore)
+		return f.problem(f.storeFailed(errNoStore))
 	}
-	to := ""
+	to, valid := "", time.Duration(0)
 	if r.Method == http.MethodGet { // a URL is signed for one method
 		var err error
-		if to, err = f.direct(r.Context(), record, w.Header()); err != nil {
+		if to, valid, err = f.direct(r.Context(), record, w.Header()); err != nil {
 			return f.problem(err)
 		}
 	}
@@ -135,7 +152,7 @@ func (f *Folder) fetchAway(w http.ResponseWriter, r *http.Request, record *Recor
 	for _, name := range []string{"Content-Type", "Content-Disposition", "ETag"} { // they are the file's
 		h.Del(name)
 	}
-	h.Set("Cache-Control", fmt.Sprintf("private, max-age=%d", directTime/time.Second))
+	h.Set("Cache-Control", fmt.Sprintf("private, max-age=%d", valid/2/time.Second))
 	h.Set("Location", to)
 	w.WriteHeader(http.StatusTemporaryRedirect)
 	f.counters.directed.Add(1)
@@ -152,7 +169,7 @@ func (f *Folder) relay(w http.ResponseWriter, r *http.Request, record *Record) {
 	defer file.Close()
 	f.serveContent(w, r, file)
 	if file.failed != nil && r.Context().Err() == nil {
-		_ = f.problem(file.failed) // counts it; the client sees that the answer breaks off
+		_ = f.storeFailed(file.failed) // the client sees that the answer breaks off
 	}
 }
 

@@ -330,12 +330,12 @@ func TestDirect(t *testing.T) {
 	for _, c := range []struct{ kind, as, disposition string }{
 		{"image/png", "image/png", "inline"}, {"text/html", "application/octet-stream", "attachment"},
 	} {
-		url := h.Download(h.upload(b, c.kind)).URL
+		url := h.Download(h.upload(b, c.kind)).URL + "?name=%C3%A4%201.png"
 		a, text := h.do("GET", url, nil)
 		if a.StatusCode != http.StatusOK || text != string(b) || a.Request.URL.Host == h.url[len("http://"):] {
 			t.Errorf("%s: %v with %d bytes from %s", c.kind, a.Status, len(text), a.Request.URL.Host)
 		}
-		if got := a.Header; got.Get("Content-Type") != c.as || got.Get("Content-Disposition") != c.disposition || got.Get("Cache-Control") != "private, max-age=31536000, immutable" {
+		if got := a.Header; got.Get("Content-Type") != c.as || got.Get("Content-Disposition") != c.disposition+`; filename="_ 1.png"; filename*=UTF-8''%C3%A4%201.png` || got.Get("Cache-Control") != "private, max-age=31536000, immutable" {
 			t.Errorf("%s: %v", c.kind, got)
 		}
 		if a, text := h.do("GET", url, nil, "Range", "bytes=10-20"); a.StatusCode != http.StatusPartialContent || text != string(b[10:21]) {

@@ -41,6 +41,7 @@ type Folder struct {
 
 	counters      counters
 	releaseFailed atomic.Int64 // when the store last failed to delete a file, in seconds since 1970
+	storeLogged   atomic.Int64 // when a store failure was last logged, likewise
 }
 
 // day is how much is there of a day.
@@ -59,6 +60,8 @@ type quota struct {
 type counters struct {
 	taken, takenBytes, served, servedBytes, directed, storeFailed, swept atomic.Uint64
 	refusedSize, refusedQuota, refusedRoom, refusedUploads, refusedBytes atomic.Uint64
+
+	diskFailed atomic.Uint64
 }
 
 // New makes a folder that is not open yet.
@@ -183,7 +186,7 @@ func (f *Folder) Stats() Stats {
 		BytesMax: f.opts.BytesMax, UploadsMax: f.opts.UploadsMax,
 		Taken: c.taken.Load(), TakenBytes: c.takenBytes.Load(), Served: c.served.Load(), ServedBytes: c.servedBytes.Load(), Directed: c.directed.Load(), StoreFailed: c.storeFailed.Load(), Swept: c.swept.Load(),
 		RefusedSize: c.refusedSize.Load(), RefusedQuota: c.refusedQuota.Load(), RefusedRoom: c.refusedRoom.Load(),
-		RefusedUploads: c.refusedUploads.Load(), RefusedBytes: c.refusedBytes.Load(),
+		RefusedUploads: c.refusedUploads.Load(), RefusedBytes: c.refusedBytes.Load(), DiskFailed: c.diskFailed.Load(),
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/tiering/object"
 )
 
 // ServeHTTP puts and serves files, for whoever has a ticket. It sets no deadlines: TimeFor
@@ -18,6 +17,7 @@ func (f *Folder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Access-Control-Allow-Origin", "*") // a ticket is all that counts; there are no cookies
 	h.Set("Cross-Origin-Resource-Policy", "cross-origin")
+	h.Set("Access-Control-Expose-Headers", "Content-Disposition, Content-Range, Retry-After")
 	if r.Method == http.MethodOptions {
 		h.Set("Access-Control-Allow-Methods", "GET, HEAD, PUT")
 		h.Set("Access-Control-Allow-Headers", "Content-Type, Range")
@@ -51,10 +51,9 @@ func (f *Folder) fetch(w http.ResponseWriter, r *http.Request, id parley.MediaID
 	}
 	h := w.Header()
 	h.Set("Content-Type", "application/octet-stream")
-	h.Set("Content-Disposition", "attachment")
+	h.Set("Content-Disposition", disposition(record, r.URL.Query().Get("name")))
 	if shown[record.Type] != nil {
 		h.Set("Content-Type", record.Type)
-		h.Set("Content-Disposition", "inline")
 	}
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
@@ -99,11 +98,10 @@ func (f *Folder) problem(err error) *problem {
 		return problemGone
 	case errors.Is(err, parley.DiskFull):
 		return problemFull
-	case errors.Is(err, object.ErrUnavailable):
-		f.counters.storeFailed.Add(1)
-		f.opts.Logger.Warn("attachment store is unavailable", "err", err)
+	case errors.Is(err, errStore): // storeFailed has counted and logged it
 		return problemStore
 	}
+	f.counters.diskFailed.Add(1)
 	f.opts.Logger.Error("cannot store or serve attachment", "err", err)
 	return problemFailed
 }
@@ -118,6 +116,18 @@ const (
 // TimeFor is how long so many bytes of a file may take to come or to go.
 func TimeFor(length int64) time.Duration {
 	return min(time.Duration(max(length, 0)/rateMin)*time.Second, timeMax)
+}
+
+// wrongLength is the response to a Content-Length other than the ticket's.
+func (f *Folder) wrongLength(length int64, file *File) *problem {
+	limit := f.opts.SizeMax
+	if file.IsPicture() {
+		limit = min(limit, PictureSizeMax)
+	}
+	if length <= limit {
+		return problemLength
+	}
+	return refuse(http.StatusRequestEntityTooLarge, parley.TooLarge, fmt.Sprintf("content length is %d bytes, the limit is %d", length, limit))
 }
 
 func wrongType(t string) *problem {

@@ -32,7 +32,7 @@ func TestPutAndFetch(t *testing.T) {
 		t.Fatalf("%v with %d bytes, want %d", a.Status, len(text), len(b))
 	}
 	for name, want := range map[string]string{
-		"Content-Type": "image/png", "Content-Disposition": "inline", "X-Content-Type-Options": "nosniff",
+		"Content-Type": "image/png", "X-Content-Type-Options": "nosniff",
 		"Content-Security-Policy": "default-src 'none'; sandbox", "Cache-Control": "private, max-age=31536000, immutable",
 	} {
 		if got := a.Header.Get(name); got != want {
@@ -78,7 +78,7 @@ func TestDocumentsRunNowhere(t *testing.T) {
 	page := []byte("<html><script>alert(1)</script></html>")
 	for _, kind := range []string{"text/html", "application/pdf", "application/octet-stream"} {
 		a, _ := h.do("GET", h.Download(h.upload(page, kind)).URL, nil)
-		if got := a.Header.Get("Content-Type"); got != "application/octet-stream" || a.Header.Get("Content-Disposition") != "attachment" {
+		if got := a.Header.Get("Content-Type"); got != "application/octet-stream" || !strings.HasPrefix(a.Header.Get("Content-Disposition"), "attachment;") {
 			t.Errorf("%s is served as %s, %s", kind, got, a.Header.Get("Content-Disposition"))
 		}
 	}
@@ -102,7 +102,6 @@ func TestTicketsThatAreRefused(t *testing.T) {
 		{1001, "image/png", parley.TooLarge},
 		{10, "", parley.BadRequest},
 		{10, "png", parley.BadRequest},
-		{10, "image/svg+xml", parley.BadRequest},
 		{10, "a/" + strings.Repeat("b", typeMax), parley.BadRequest},
 		{1000, "image/png", nil},
 		{1000, "image/png", nil},

@@ -70,7 +70,8 @@ type Stats struct {
 	Taken, TakenBytes   uint64 // files that were uploaded
 	Served, ServedBytes uint64 // answers with a file, or a part of one
 	Directed            uint64 // answers that sent a client to the store
-	StoreFailed         uint64 // answers that a file can not come or go, since the store does not answer
+	StoreFailed         uint64 // uploads, downloads and deletions that the store failed or refused
+	DiskFailed          uint64 // uploads and downloads that failed on the local disk
 	Swept               uint64 // files that were deleted, for no message shows them
 
 	RefusedSize    uint64 // tickets refused at SizeMax

@@ -39,6 +39,7 @@ func (p *problem) answer(w http.ResponseWriter) {
 	h := w.Header()
 	h.Set("Content-Type", "application/problem+json")
 	h.Set("Cache-Control", "no-store")
+	h.Del("Content-Disposition") // or a browser would save the error as the file
 	if p.Status == http.StatusServiceUnavailable || p.Status == http.StatusConflict {
 		h.Set("Retry-After", strconv.Itoa(again))
 	}

@@ -16,7 +16,7 @@ import (
 func (f *Folder) put(w http.ResponseWriter, r *http.Request, g *grant) *problem {
 	if r.ContentLength != g.file.Size {
 		f.counters.refusedBytes.Add(1)
-		return problemLength
+		return f.wrongLength(r.ContentLength, &g.file)
 	}
 	if p := f.begin(g); p != nil {
 		return p

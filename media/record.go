@@ -71,7 +71,7 @@ func (f *Folder) Claim(id parley.MediaID, c Claim) error {
 	switch {
 	case err != nil:
 		return err
-	case r.Tenant != c.Tenant || r.Conversation != c.Conversation:
+	case r.Tenant != c.Tenant || r.Conversation != c.Conversation || r.IsPicture() && r.By != c.By:
 		return parley.NoMedia
 	}
 	news := c.Seq == 0
@@ -128,6 +128,9 @@ const (
 // Upload lets a file come. Of what it is only By may be another's business.
 func (f *Folder) Upload(file *File) (Ticket, error) {
 	t, err := cleanType(file.Type)
+	if err == nil && file.IsPicture() {
+		err = checkPicture(t, file.Size)
+	}
 	switch {
 	case err != nil:
 		return Ticket{}, err

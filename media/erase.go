@@ -1,0 +1,69 @@
+package media
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/parleychat/parley"
+)
+
+// Erase deletes the files that an erased user uploaded and that nothing refers to, without the
+// grace periods of Release and Sweep. Call it once the user can no longer send, and after Release
+// for the files of their deleted messages and their profile picture. It reads the record of every
+// file that still awaits a sweep, normally those of the last two days. It returns the first error;
+// a later Sweep deletes what it could not.
+func (f *Folder) Erase(ctx context.Context, tenant parley.TenantID, user parley.UserID, shown Shown) error {
+	f.mu.Lock()
+	var days []uint32
+	for d, at := range f.days {
+		if !at.settled {
+			days = append(days, d)
+		}
+	}
+	f.mu.Unlock()
+	var first error
+	for _, d := range days {
+		names, err := f.fs.List(f.path(dayName(d)))
+		first = cmp.Or(first, err)
+		for _, name := range names {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			text, isRecord := strings.CutSuffix(name, recordSuffix)
+			if id, err := parley.ParseMediaID(text); isRecord && err == nil {
+				first = cmp.Or(first, f.eraseFile(ctx, id, tenant, user, shown))
+			}
+		}
+	}
+	if first != nil {
+		return fmt.Errorf("media: erase the uploads of user %v: %w", user, first)
+	}
+	return nil
+}
+
+func (f *Folder) eraseFile(ctx context.Context, id parley.MediaID, tenant parley.TenantID, user parley.UserID, shown Shown) error {
+	r, err := f.Find(id)
+	if errors.Is(err, parley.NoMedia) {
+		return nil
+	}
+	if err != nil || r.Tenant != tenant || r.By != user {
+		return err
+	}
+	if f.now()-r.claimed < undecidedTime && slices.ContainsFunc(r.Claims, func(c Claim) bool { return c.By != user && c.Seq == 0 }) {
+		return nil // another member's message with this file may be in flight
+	}
+	if len(r.Claims) > 0 {
+		if is, err := shown(ctx, r); is || err != nil {
+			return err
+		}
+	}
+	if r.away {
+		return f.releaseAway(ctx, r)
+	}
+	_, err = f.remove(ctx, r)
+	return err
+}
