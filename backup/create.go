@@ -98,7 +98,8 @@ func (r *run) create(ctx context.Context, from Source, tell func(done, total int
 	}
 	if err == nil {
 		slices.SortFunc(r.backup.Files, func(a, b File) int { return cmp.Compare(a.Path, b.Path) })
-		err = r.backup.write(ctx, r.store, backups, object.PutOptions{IfAbsent: true})
+		// The ID is unique, so this needs no conditional put, which stores such as Backblaze B2 lack.
+		err = r.backup.write(ctx, r.store, backups)
 	}
 	if err != nil {
 		r.saveLast(ctx)
@@ -194,7 +195,7 @@ func (r *run) saveDue(ctx context.Context) error {
 	b := r.backup
 	b.Files = slices.Clone(b.Files)
 	r.saves.Go(func() {
-		err := b.write(ctx, r.store, partials, object.PutOptions{})
+		err := b.write(ctx, r.store, partials)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.saving, r.failed = false, err
@@ -206,7 +207,7 @@ func (r *run) saveDue(ctx context.Context) error {
 // Nobody else may change that meanwhile.
 func (r *run) save(ctx context.Context) error {
 	r.saved = r.now()
-	return r.backup.write(ctx, r.store, partials, object.PutOptions{})
+	return r.backup.write(ctx, r.store, partials)
 }
 
 // lastTimeout is how long a run that has failed may take to write down what it has.

@@ -205,12 +205,12 @@ func (b *Backup) check(id string) error {
 	return nil
 }
 
-func (b *Backup) write(ctx context.Context, s object.Store, prefix string, o object.PutOptions) error {
+func (b *Backup) write(ctx context.Context, s object.Store, prefix string) error {
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
 	if err := errors.Join(json.NewEncoder(z).Encode(b), z.Close()); err != nil {
 		return err
 	}
-	_, err := s.Put(ctx, prefix+b.ID, bytes.NewReader(packed.Bytes()), int64(packed.Len()), o)
+	_, err := s.Put(ctx, prefix+b.ID, bytes.NewReader(packed.Bytes()), int64(packed.Len()), object.PutOptions{})
 	return err
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/tiering/object"
 )
 
 // A restore breaks off at each call in turn, and the power goes. No server opens what there
@@ -64,7 +63,7 @@ func TestRestoreRefuses(t *testing.T) {
 	outside := *b
 	outside.Files = append([]File{}, b.Files...)
 	outside.Files[0].Path = "../outside"
-	if err := outside.write(t.Context(), s.place, backups, object.PutOptions{}); err != nil {
+	if err := outside.write(t.Context(), s.place, backups); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Restore(t.Context(), s.place, "", vfs.NewMem(), "new", RestoreOptions{}); !errors.Is(err, ErrDamaged) {

@@ -1,6 +1,11 @@
 package backup
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,7 +24,17 @@ func TestS3(t *testing.T) {
 	defer func() { _ = server.Close() }()
 	t.Setenv("AWS_ACCESS_KEY_ID", s3test.AccessKey)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", s3test.SecretKey)
-	place, err := object.Open(server.URL("some/backups"))
+	// Like Backblaze B2, this front end does not implement conditional puts.
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: server.Address()})
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("If-None-Match") != "" {
+			w.WriteHeader(http.StatusNotImplemented)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	defer front.Close()
+	place, err := object.Open(strings.Replace(server.URL("some/backups"), "http://"+server.Address(), front.URL, 1))
 	if err != nil {
 		t.Fatal(err)
 	}
