@@ -49,6 +49,11 @@ func withBackups(cmd *cobra.Command, at string, do func(ctx context.Context, s o
 	}
 	ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
+	if err := object.ProbeList(ctx, s); errors.Is(err, object.ErrUnavailable) {
+		slog.Warn("backup location is unavailable; retrying", "err", err)
+	} else if err != nil {
+		return errors.Join(fmt.Errorf("cannot use the backup location: %w", err), s.Close())
+	}
 	return errors.Join(do(ctx, s), s.Close())
 }
 

@@ -23,13 +23,14 @@ import (
 )
 
 func tierVerifyCommand(data *string) *cobra.Command {
-	text, archive, backups := "", "", ""
+	text, archive, backups, attachments := "", "", "", ""
 	cmd := &cobra.Command{
 		Use:   "verify --deep TEXT",
 		Short: "Check that erased text is gone from storage",
 		Long: `Search every file in the data directory, including compressed blocks, for a text such
-as a deleted message or an erased user's name. With --archive and --backups, search
-those too. If the server is running, also report when pending erasures will complete.
+as a deleted message or an erased user's name. With --archive, --backups and
+--media-store, search those too, including old versions in versioned buckets. If the
+server is running, also report when pending erasures will complete.
 
 The output shows the SHA-256 of the text instead of the text, so you can keep it as a
 record. The exit status is 1 if the text was found or something could not be read.`,
@@ -47,7 +48,7 @@ record. The exit status is 1 if the text was found or something could not be rea
 			}
 			_, _ = fmt.Fprintf(x.out, "sought    SHA-256 %x\nat        %s\n", sha256.Sum256([]byte(text)), time.Now().UTC().Format(time.RFC3339))
 			err := x.folder(ctx, *data)
-			for _, place := range []struct{ name, at string }{{"archive", archive}, {"backups", backups}} {
+			for _, place := range []struct{ name, at string }{{"archive", archive}, {"backups", backups}, {"media-store", attachments}} {
 				if place.at != "" {
 					err = errors.Join(err, x.objects(ctx, place.name, place.at))
 				}
@@ -55,7 +56,11 @@ record. The exit status is 1 if the text was found or something could not be rea
 			if end := x.end(); end != nil || err != nil {
 				return errors.Join(err, end)
 			}
-			_, err = fmt.Fprintln(x.out, "gone      the text was not found")
+			result := "gone      the text was not found"
+			if x.skippedVersions {
+				result = "partial   the text was not found, but old versions were not searched"
+			}
+			_, err = fmt.Fprintln(x.out, result)
 			return err
 		},
 	}
@@ -63,6 +68,7 @@ record. The exit status is 1 if the text was found or something could not be rea
 	f.StringVar(&text, "deep", "", "`text` to search for, at least 4 bytes")
 	f.StringVar(&archive, "archive", "", "also search this `location`, the server's --archive")
 	f.StringVar(&backups, "backups", "", "also search the backups in this `location`")
+	f.StringVar(&attachments, "media-store", "", "also search the attachments in this `location`, the server's --media-store")
 	return cmd
 }
 
@@ -76,6 +82,8 @@ type search struct {
 	eraseBy time.Time
 	until   map[string]time.Time // objects of the archive that will go
 	found   int
+
+	skippedVersions bool // a bucket did not list them
 }
 
 func (x *search) end() error {
@@ -195,8 +203,29 @@ func (x *search) objects(ctx context.Context, place, at string) error {
 			break
 		}
 	}
+	if err == nil {
+		err = x.oldVersions(ctx, place, store, &s)
+	}
 	x.tell(place, &s)
 	return errors.Join(err, nothingRead(at, &s), store.Close())
+}
+
+// oldVersions searches the deleted and overwritten objects that a versioned bucket keeps.
+func (x *search) oldVersions(ctx context.Context, place string, store object.Store, s *verify.Search) error {
+	for v, err := range object.OldVersions(ctx, store) {
+		if errors.Is(err, object.ErrVersionsHidden) {
+			x.skippedVersions = true
+			_, err = fmt.Fprintf(x.out, "skipped   %s: %v (a versioned bucket must allow s3:ListBucketVersions)\n", place, err)
+			return err
+		}
+		if err == nil {
+			err = s.File(ctx, fmt.Sprintf("%s (old version %s)", v.Name, v.ID), v, v.Size)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // opened reads a file here.
