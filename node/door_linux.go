@@ -3,6 +3,7 @@ package node
 import "golang.org/x/sys/unix"
 
 // dropNewConnections attaches a filter to a listening socket that drops SYN packets.
+// Recent kernels return EPERM unless the process has CAP_NET_ADMIN.
 func dropNewConnections(fd int) error {
 	const flags, syn = 13, 0x02 // offset and bit in the TCP header
 	drop := []unix.SockFilter{
