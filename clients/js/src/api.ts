@@ -1,7 +1,7 @@
 // What an app sees of this package: the options that it gives, the values that it
 // gets, and the events that it hears. docs/CLIENT-JS.md says how to use them.
 
-/** A conversation's 16 bytes as 32 hexadecimal digits. */
+/** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case. */
 export type ConversationId = string;
 
 /** A user, named by the `sub` of his token. */
@@ -12,6 +12,9 @@ export type DeviceId = string;
 
 /** An uploaded file, as 32 or more hexadecimal digits. */
 export type MediaId = string;
+
+/** The app's own JSON object on a message or conversation: at most 2,048 bytes when serialized. */
+export type Metadata = { readonly [key: string]: unknown };
 
 /** What a message carries. `unknown` is one that only newer clients know. */
 export type Kind = "text" | "image" | "video" | "audio" | "document" | "ciphertext" | "system" | "unknown";
@@ -117,12 +120,15 @@ export interface Conversation {
   readonly title: string;
   /** A reference to the picture of a group or channel; empty if it has none. */
   readonly picture: string;
+  readonly metadata?: Metadata;
+  /** The ID that the app's backend gave it; see `Client.findConversation`. */
+  readonly externalId?: string;
   readonly policy: Policy;
   /** Seconds after which messages disappear for everybody that are sent now; 0 for never. */
   readonly timer: number;
   /** How many belong to it; of a channel also those who follow it. */
   readonly size: number;
-  /** The other one of a direct conversation. */
+  /** The other one of a direct conversation. Its `user` is empty once that user is erased. */
   readonly peer?: Member;
   /** The last sequence that the device has heard of. */
   readonly last: number;
@@ -167,6 +173,8 @@ export interface SystemEvent {
   readonly policy?: Policy;
   /** Of `timer`: as in a conversation. */
   readonly timer?: number;
+  /** Set if the app's backend made the change. The message's `from` is empty then. */
+  readonly byOperator?: boolean;
 }
 
 /** One emoji, and who answered a message with it. */
@@ -184,6 +192,8 @@ export interface Message {
   readonly type: "message";
   readonly conversation: ConversationId;
   readonly seq: number;
+  /** A globally unique UUID for apps to store: `message_id` in the REST API. */
+  readonly messageId: string;
   /** Who sent it; empty for a user who was erased. */
   readonly from: UserId;
   /** By the server's clock. For showing, never for order: that is `seq`. */
@@ -202,6 +212,7 @@ export interface Message {
   readonly mentions: readonly UserId[];
   /** The files that it shows; `Client.url` says where they are. */
   readonly media: readonly MediaId[];
+  readonly metadata?: Metadata;
   /** When it was sent elsewhere, if it was brought here. */
   readonly importedAt?: Date;
   /** Set when its body is not the first one; `Client.edits` has all. */
@@ -241,6 +252,24 @@ export interface Extras {
   readonly mentions?: readonly UserId[];
   /** Up to 10 files that `Client.upload` has put there. */
   readonly media?: readonly MediaId[];
+  /** Every member can read it. Edits keep it, and deletion removes it. */
+  readonly metadata?: Metadata;
+}
+
+/** Options of `Client.send`. */
+export interface SendOptions extends Extras {
+  /** An idempotency key, for apps with a queue of their own. A send with the same conversation and
+   * key returns the first draft, while that is in the outbox or among this device's last 1,000 sent. */
+  readonly key?: string;
+}
+
+/** Options for creating a conversation. */
+export interface CreateOptions {
+  /** An idempotency key of up to 128 bytes: the same user and key get the same group or channel.
+   * Default: a random key, which covers the SDK's own retries. */
+  readonly key?: string;
+  /** Ignored if the conversation exists. */
+  readonly metadata?: Metadata;
 }
 
 /** A message on its way. */
@@ -510,7 +539,7 @@ export interface ClientApi {
   /** Puts a message into the outbox; resolves when it is durable there, connected or
    * not. Rejects with `outbox_full`, `too_large` or `store_full`: then nothing was
    * stored. */
-  send(id: ConversationId, body: Body, extras?: Extras): Promise<Draft>;
+  send(id: ConversationId, body: Body, extras?: SendOptions): Promise<Draft>;
   /** The drafts of a conversation that are queued, failed, or just sent and not yet
    * among its messages; the oldest first. */
   drafts(id: ConversationId): readonly Draft[];
@@ -547,8 +576,12 @@ export interface ClientApi {
    * it in `Extras.media`. It needs a connection, and is not tried again by itself. */
   upload(id: ConversationId, file: Blob | Uint8Array, options?: UploadOptions): Promise<MediaId>;
   /** Where a file is that a message of the conversation shows: for `src` and `href`. It is
-   * good for a while; ask again when you show it again. */
-  url(id: ConversationId, media: MediaId): Promise<string>;
+   * good for a while; ask again when you show it again. With `name`, a download is saved under that name. */
+  url(id: ConversationId, media: MediaId, name?: string): Promise<string>;
+  /** Uploads a profile picture, and resolves with the `media:` reference to pass to `setProfile`. */
+  uploadPicture(file: Blob | Uint8Array, options?: UploadOptions): Promise<string>;
+  /** Resolves a `media:` reference to a temporary URL. Any other `picture` is returned unchanged and unchecked. */
+  pictureUrl(picture: string): Promise<string>;
 
   /** Says that the user has seen everything up to `seq` (default: all). Works offline. */
   markRead(id: ConversationId, seq?: number): Promise<void>;
@@ -566,14 +599,17 @@ export interface ClientApi {
   list(query?: ListQuery): Promise<ListPage>;
   badge(): Promise<Badge>;
 
-  createDirect(user: UserId): Promise<Conversation>;
-  createGroup(title: string, users: readonly UserId[]): Promise<Conversation>;
+  createDirect(user: UserId, options?: Pick<CreateOptions, "metadata">): Promise<Conversation>;
+  createGroup(title: string, users: readonly UserId[], options?: CreateOptions): Promise<Conversation>;
   /** Makes a channel: its staff sends, and whoever follows it reads. */
-  createChannel(title: string): Promise<Conversation>;
+  createChannel(title: string, options?: CreateOptions): Promise<Conversation>;
+  /** Finds the user's conversation with this external ID, on the device or else on the server. */
+  findConversation(externalId: string): Promise<Conversation | undefined>;
   rename(id: ConversationId, title: string): Promise<void>;
   /** What a group or channel says of itself. */
   description(id: ConversationId): Promise<string>;
-  describe(id: ConversationId, change: { readonly description?: string; readonly picture?: string }): Promise<void>;
+  /** `metadata` replaces the whole object, and `null` removes it. */
+  describe(id: ConversationId, change: { readonly description?: string; readonly picture?: string; readonly metadata?: Metadata | null }): Promise<void>;
   /** Sets what a group allows; what is not named stays. */
   govern(id: ConversationId, policy: Partial<Policy>): Promise<void>;
   /** Has messages that are sent from now on disappear for everybody after so many seconds: an
@@ -605,6 +641,9 @@ export interface ClientApi {
   revoke(device: DeviceId): Promise<void>;
   /** Profiles of users, from memory where they are known. */
   profiles(users: readonly UserId[]): Promise<readonly Profile[]>;
+  /** Finds users by display name, best match first: 20 by default and at most 50. Rejects with
+   * `unsupported` unless the server runs with `--user-search`. */
+  searchUsers(query: string, limit?: number): Promise<readonly Profile[]>;
   setProfile(change: { readonly name?: string; readonly picture?: string; readonly lastSeenTo?: Audience; readonly hideReads?: boolean }): Promise<Profile>;
 
   /** Calls `listener` at each event of a name; returns what ends that. */

@@ -1,19 +1,21 @@
 import type {
-  AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationId, Device, DeviceId, Draft, Edit, EventName, Events, Extras,
-  Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Options, Page, Policy, Presence, Profile, Range, Role, UploadOptions, UserId,
+  AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events,
+  Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, Range, Role, SendOptions, UploadOptions, UserId,
 } from "./api.js";
 import { fetchToken } from "./core/connect.js";
 import { stoppedPatch, type CoreOptions, type Patch } from "./core/core.js";
 import { Emitter } from "./emitter.js";
 import { closedError, erasedError, ParleyError } from "./errors.js";
+import { plainId, uuidOf } from "./ids.js";
 import { IndexedDBStore } from "./indexeddb-store.js";
 import { put, sha256, Tickets } from "./media.js";
 import { MemoryStore } from "./memory-store.js";
+import { encodeMetadata } from "./metadata.js";
 import { Mirror } from "./mirror.js";
 import { ownerOf, storeName } from "./owner.js";
 import { Alone, Tabs, type Link } from "./tabs.js";
 import { ConversationView, kindNumber } from "./views.js";
-import { randomHex, textOf, utf8 } from "./wire/bytes.js";
+import { randomHex, utf8, wellFormed } from "./wire/bytes.js";
 import * as wire from "./wire/schema.js";
 
 const messagesMax = 100_000;
@@ -105,24 +107,24 @@ export class Client implements ClientApi {
   }
 
   conversation(id: ConversationId): Conversation | undefined {
-    return this.#mirror.conversation(id);
+    return this.#mirror.conversation(plainId(id));
   }
 
   previews(ids: readonly ConversationId[]): void {
-    this.#link.call("previews", [...ids]).catch(() => {});
+    this.#link.call("previews", [...ids].map(plainId)).catch(() => {});
   }
 
-  async send(id: ConversationId, body: Body, extras: Extras = {}): Promise<Draft> {
-    check(id);
-    const draft = randomHex(16);
-    const { replyTo = 0, forwarded = false, mentions = [], media = [] } = extras;
-    const also = { replyTo, forwarded, mentions: [...mentions], media: [...media] };
+  async send(id: ConversationId, body: Body, extras: SendOptions = {}): Promise<Draft> {
+    id = checked(id);
+    const { replyTo = 0, forwarded = false, mentions = [], media = [], key } = extras;
+    const draft = key ? id + key : randomHex(16);
+    const also = { replyTo, forwarded, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(extras.metadata) };
     if (typeof body === "string") return this.#link.call("send", draft, id, wire.KIND_TEXT, wellFormed(body), undefined, also);
     return this.#link.call("send", draft, id, kindNumber(body.kind), undefined, copyOf(body.data), also);
   }
 
   drafts(id: ConversationId): readonly Draft[] {
-    return this.#mirror.drafts(id);
+    return this.#mirror.drafts(plainId(id));
   }
 
   async resend(draft: Draft | string): Promise<Draft> {
@@ -134,45 +136,48 @@ export class Client implements ClientApi {
   }
 
   async messages(id: ConversationId, range: Partial<Range> = {}): Promise<Held> {
-    return this.#link.call("messages", id, range.from ?? 1, range.to ?? Infinity);
+    return this.#link.call("messages", plainId(id), range.from ?? 1, range.to ?? Infinity);
   }
 
   async history(id: ConversationId, query: HistoryQuery = {}): Promise<Page> {
-    return this.#link.call("history", id, { ...query });
+    return this.#link.call("history", plainId(id), { ...query });
   }
 
   async edit(id: ConversationId, seq: number, body: string | Uint8Array): Promise<void> {
-    check(id);
-    if (typeof body === "string") return this.#link.call("edit", id, seq, wellFormed(body), undefined);
+    id = checked(id);
+    if (typeof body === "string") return this.#link.call("edit", id, seq, body, undefined);
     return this.#link.call("edit", id, seq, undefined, copyOf(body));
   }
 
   async edits(id: ConversationId, seq: number): Promise<readonly Edit[]> {
-    check(id);
-    return this.#link.call("edits", id, seq);
+    return this.#link.call("edits", checked(id), seq);
   }
 
   async deleteForEveryone(id: ConversationId, seqs: readonly number[]): Promise<void> {
-    check(id);
-    return this.#link.call("deleteForEveryone", id, [...seqs]);
+    return this.#link.call("deleteForEveryone", checked(id), [...seqs]);
   }
 
   async deleteForMe(id: ConversationId, which: readonly number[] | Range): Promise<void> {
-    return this.#link.call("deleteForMe", id, "from" in which ? { from: which.from, to: which.to } : [...which]);
+    return this.#link.call("deleteForMe", plainId(id), "from" in which ? { from: which.from, to: which.to } : [...which]);
   }
 
   async react(id: ConversationId, seq: number, emoji: string): Promise<void> {
-    check(id);
-    return this.#link.call("react", id, seq, wellFormed(emoji));
+    return this.#link.call("react", checked(id), seq, emoji);
   }
 
   async report(id: ConversationId, seqs: readonly number[], reason: string): Promise<void> {
-    check(id);
-    return this.#link.call("report", id, [...seqs], wellFormed(reason));
+    return this.#link.call("report", checked(id), [...seqs], reason);
   }
 
   async upload(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions = {}): Promise<MediaId> {
-    check(id);
+    return this.#upload(checked(id), file, options);
+  }
+
+  async uploadPicture(file: Blob | Uint8Array, options: UploadOptions = {}): Promise<string> {
+    return "media:" + uuidOf(await this.#upload("", file, options));
+  }
+
+  async #upload(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions): Promise<MediaId> {
     const blob = file instanceof Blob ? file : new Blob([file.slice()]);
     const type = options.type || blob.type || "application/octet-stream";
     const ticket = await this.#link.call("upload", id, blob.size, type, await sha256(blob));
@@ -181,8 +186,16 @@ export class Client implements ClientApi {
     return ticket.media;
   }
 
-  async url(id: ConversationId, media: MediaId): Promise<string> {
-    check(id);
+  async url(id: ConversationId, media: MediaId, name?: string): Promise<string> {
+    const url = await this.#url(checked(id), plainId(media));
+    return name ? `${url}?name=${encodeURIComponent(wellFormed(name))}` : url;
+  }
+
+  async pictureUrl(picture: string): Promise<string> {
+    return picture.startsWith("media:") ? this.#url("", plainId(picture.slice(6))) : picture;
+  }
+
+  async #url(id: ConversationId, media: MediaId): Promise<string> {
     return this.#address(await this.#tickets.get(media, () => this.#link.call("download", id, media)));
   }
 
@@ -192,27 +205,23 @@ export class Client implements ClientApi {
   }
 
   async markRead(id: ConversationId, seq = Infinity): Promise<void> {
-    return this.#link.call("markRead", id, seq);
+    return this.#link.call("markRead", plainId(id), seq);
   }
 
   async mute(id: ConversationId, until: Date | null): Promise<void> {
-    check(id);
-    return this.#link.call("prefer", id, { muteUntil: until === null ? 0 : Math.max(until.getTime(), 0) * 1000 });
+    return this.#link.call("prefer", checked(id), { muteUntil: until === null ? 0 : Math.max(until.getTime(), 0) * 1000 });
   }
 
   async markUnread(id: ConversationId, unread: boolean): Promise<void> {
-    check(id);
-    return this.#link.call("markUnread", id, unread);
+    return this.#link.call("markUnread", checked(id), unread);
   }
 
   async archive(id: ConversationId, archive: boolean): Promise<void> {
-    check(id);
-    return this.#link.call("prefer", id, { archive });
+    return this.#link.call("prefer", checked(id), { archive });
   }
 
   async pin(id: ConversationId, pin: boolean): Promise<void> {
-    check(id);
-    return this.#link.call("prefer", id, { pin });
+    return this.#link.call("prefer", checked(id), { pin });
   }
 
   async block(user: UserId, blocked: boolean): Promise<Conversation> {
@@ -228,16 +237,26 @@ export class Client implements ClientApi {
     return this.#link.call("badge");
   }
 
-  async createDirect(user: UserId): Promise<Conversation> {
-    return this.#made(await this.#link.call("createDirect", user));
+  async createDirect(user: UserId, options: Pick<CreateOptions, "metadata"> = {}): Promise<Conversation> {
+    return this.#made(await this.#link.call("createDirect", user, encodeMetadata(options.metadata)));
   }
 
-  async createGroup(title: string, users: readonly UserId[]): Promise<Conversation> {
-    return this.#made(await this.#link.call("createGroup", wellFormed(title), [...users]));
+  async createGroup(title: string, users: readonly UserId[], options: CreateOptions = {}): Promise<Conversation> {
+    return this.#made(await this.#link.call("createGroup", title, [...users], options.key || randomHex(16), encodeMetadata(options.metadata)));
   }
 
-  async createChannel(title: string): Promise<Conversation> {
-    return this.#made(await this.#link.call("createChannel", wellFormed(title)));
+  async createChannel(title: string, options: CreateOptions = {}): Promise<Conversation> {
+    return this.#made(await this.#link.call("createChannel", title, options.key || randomHex(16), encodeMetadata(options.metadata)));
+  }
+
+  async findConversation(externalId: string): Promise<Conversation | undefined> {
+    if (!externalId) throw new ParleyError("bad_request", "externalId is required");
+    try {
+      return this.conversations().find((c) => c.externalId === externalId && !c.left) ?? this.#made(await this.#link.call("findConversation", externalId));
+    } catch (e) {
+      if ((e as ParleyError).code === "not_member") return undefined;
+      throw e;
+    }
   }
 
   #made(id: ConversationId): Conversation {
@@ -247,63 +266,52 @@ export class Client implements ClientApi {
   }
 
   async rename(id: ConversationId, title: string): Promise<void> {
-    check(id);
-    return this.#link.call("rename", id, wellFormed(title));
+    return this.#link.call("rename", checked(id), title);
   }
 
   async description(id: ConversationId): Promise<string> {
-    check(id);
-    return this.#link.call("description", id);
+    return this.#link.call("description", checked(id));
   }
 
-  async describe(id: ConversationId, change: { readonly description?: string; readonly picture?: string }): Promise<void> {
-    check(id);
-    return this.#link.call("describe", id, texts(change));
+  async describe(id: ConversationId, change: { readonly description?: string; readonly picture?: string; readonly metadata?: Metadata | null }): Promise<void> {
+    const { metadata } = change;
+    return this.#link.call("describe", checked(id), { ...change, metadata: metadata === undefined ? metadata : encodeMetadata(metadata) });
   }
 
   async govern(id: ConversationId, policy: Partial<Policy>): Promise<void> {
-    check(id);
-    return this.#link.call("govern", id, { ...policy });
+    return this.#link.call("govern", checked(id), { ...policy });
   }
 
   async setTimer(id: ConversationId, seconds: number): Promise<void> {
-    check(id);
-    return this.#link.call("setTimer", id, seconds);
+    return this.#link.call("setTimer", checked(id), seconds);
   }
 
   async addMembers(id: ConversationId, users: readonly UserId[]): Promise<void> {
-    check(id);
-    return this.#link.call("changeMembers", id, [...users], []);
+    return this.#link.call("changeMembers", checked(id), [...users], []);
   }
 
   async removeMembers(id: ConversationId, users: readonly UserId[]): Promise<void> {
-    check(id);
-    return this.#link.call("changeMembers", id, [], [...users]);
+    return this.#link.call("changeMembers", checked(id), [], [...users]);
   }
 
   async leave(id: ConversationId): Promise<void> {
-    check(id);
-    return this.#link.call("leave", id);
+    return this.#link.call("leave", checked(id));
   }
 
   async setRole(id: ConversationId, user: UserId, role: Exclude<Role, "none">): Promise<void> {
-    check(id);
-    return this.#link.call("setRole", id, user, role);
+    return this.#link.call("setRole", checked(id), user, role);
   }
 
   async members(id: ConversationId): Promise<readonly Member[]> {
-    check(id);
-    return this.#link.call("members", id);
+    return this.#link.call("members", checked(id));
   }
 
   async invite(id: ConversationId, limits: { readonly expires?: Date; readonly uses?: number } = {}): Promise<Invitation> {
-    check(id);
-    return this.#link.call("invite", id, (limits.expires?.getTime() ?? 0) * 1000, limits.uses ?? 0);
+    return this.#link.call("invite", checked(id), (limits.expires?.getTime() ?? 0) * 1000, limits.uses ?? 0);
   }
 
   async invitations(id: ConversationId): Promise<readonly Invitation[]> {
-    check(id);
-    return this.#link.call("invitations", id);
+    return this.#link.call("invitations", checked(id));
   }
 
   async takeBackInvitation(code: string): Promise<void> {
@@ -323,13 +331,11 @@ export class Client implements ClientApi {
   }
 
   watch(ids: readonly ConversationId[]): void {
-    ids.forEach(check);
-    this.#link.watch([...ids]);
+    this.#link.watch([...ids].map(checked));
   }
 
   typing(id: ConversationId, active: boolean): void {
-    check(id);
-    this.#link.call("typing", id, active).catch(() => {});
+    this.#link.call("typing", checked(id), active).catch(() => {});
   }
 
   async devices(): Promise<readonly Device[]> {
@@ -337,15 +343,19 @@ export class Client implements ClientApi {
   }
 
   async revoke(device: DeviceId): Promise<void> {
-    return this.#link.call("revoke", device);
+    return this.#link.call("revoke", plainId(device));
   }
 
   async profiles(users: readonly UserId[]): Promise<readonly Profile[]> {
     return this.#link.call("profiles", [...users]);
   }
 
+  async searchUsers(query: string, limit = 0): Promise<readonly Profile[]> {
+    return this.#link.call("searchUsers", query, limit);
+  }
+
   async setProfile(change: { readonly name?: string; readonly picture?: string; readonly lastSeenTo?: Audience; readonly hideReads?: boolean }): Promise<Profile> {
-    return this.#link.call("setProfile", texts(change));
+    return this.#link.call("setProfile", { ...change });
   }
 
   on<N extends EventName>(name: N, listener: (event: Events[N]) => void): () => void {
@@ -416,19 +426,14 @@ function deviceName(): string {
   return found.filter(Boolean).join(" on ").replace("Edg", "Edge");
 }
 
-/** Text of so many bytes at most, without a character cut in two. */
+/** Text of so many bytes at most, without a character cut in two, and without the control characters that servers refuse. */
 function atMost(text: string, bytes: number): string {
   let out = "";
-  for (const c of wellFormed(text)) {
+  for (const c of text.replace(/[\p{Cc}\u2028\u2029]/gu, " ")) {
     if (utf8(out + c).length > bytes) break;
     out += c;
   }
   return out;
-}
-
-/** Text that has a form in UTF-8: half a character becomes the sign for that. */
-function wellFormed(text: string): string {
-  return /[\ud800-\udfff]/.test(text) ? textOf(utf8(text)) : text;
 }
 
 /** The app's bytes as they are now. Anything else, such as a text, would be sent as zeros. */
@@ -437,13 +442,11 @@ function copyOf(data: Uint8Array): Uint8Array {
   throw new ParleyError("bad_request", "data must be a Uint8Array");
 }
 
-/** What is to be changed, with all text well-formed. */
-function texts<T extends object>(change: T): T {
-  return Object.fromEntries(Object.entries(change).map(([k, v]) => [k, typeof v === "string" ? wellFormed(v) : v])) as T;
-}
-
-function check(id: ConversationId): void {
-  if (!/^[0-9a-f]{32}$/.test(id)) throw new ParleyError("unknown", `unknown conversation ${id}`);
+/** Returns a conversation ID as the SDK spells it, or throws if it is not one. */
+function checked(id: ConversationId): ConversationId {
+  const plain = plainId(id);
+  if (/^[0-9a-f]{32}$/.test(plain)) return plain;
+  throw new ParleyError("unknown", `unknown conversation ${id}`);
 }
 
 function idOf(draft: Draft | string): string {

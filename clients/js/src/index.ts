@@ -6,6 +6,7 @@ export type {
 } from "./store.js";
 export { amend, byMessage } from "./amend.js";
 export { ParleyError, StoreError } from "./errors.js";
+export { messageIdOf } from "./ids.js";
 export { Client } from "./client.js";
 export { MemoryStore } from "./memory-store.js";
 export { IndexedDBStore } from "./indexeddb-store.js";

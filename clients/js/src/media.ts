@@ -42,7 +42,7 @@ export async function put(url: string, file: Blob, type: string, o: UploadOption
     o.signal?.throwIfAborted();
     throw new ParleyError("network", "upload failed: " + reasonOf(e), { cause: e });
   }
-  if (status >= 300) throw new ParleyError(status === 413 ? "too_large" : status >= 500 ? "unavailable" : "refused", `upload failed: HTTP ${status}`);
+  if (status >= 300) throw new ParleyError(status === 413 ? "too_large" : status === 429 ? "overloaded" : status >= 500 || status === 408 ? "unavailable" : "refused", `upload failed: HTTP ${status}`);
   o.progress?.(file.size, file.size);
 }
 

@@ -10,6 +10,8 @@ export interface ExtrasRecord {
   readonly forwarded?: boolean;
   readonly mentions?: readonly string[];
   readonly media?: readonly string[];
+  /** A JSON object, as text. */
+  metadata?: string | undefined;
 }
 
 export interface PolicyRecord {
@@ -35,7 +37,7 @@ export interface MessageRecord extends ExtrasRecord {
   readonly kind: number;
   readonly text?: string;
   readonly data?: Uint8Array;
-  readonly event?: { readonly type: number; readonly users: readonly string[]; readonly role: number; readonly title: string; readonly policy?: PolicyRecord | undefined; readonly timer?: number };
+  readonly event?: { readonly type: number; readonly users: readonly string[]; readonly role: number; readonly title: string; readonly policy?: PolicyRecord | undefined; readonly timer?: number; readonly byOperator?: boolean };
   readonly stream: bigint;
   readonly number: number;
   /** When it was sent elsewhere, if it was brought here. */
@@ -82,6 +84,9 @@ export interface ConversationRecord {
   policy: PolicyRecord | undefined;
   /** Not there in records of before there were timers. */
   timer?: number;
+  /** The app's JSON object as text, and its ID for the conversation. Empty or absent if there is none. */
+  metadata?: string;
+  externalId?: string;
   size: number;
   changed: number;
   active: number;

@@ -1,9 +1,11 @@
 // What an app gets, made of what is stored. All of it is plain, so that it can be
 // posted to another tab; `ConversationView` gets its method back there.
 
-import type { Audience, Conversation, ConversationKind, DataKind, Device, Draft, Edit, Failure, FailureCode, Invitation, Invited, Item, Kind, Member, Message, Policy, Presence, Profile, Role, SystemEvent, Tick } from "./api.js";
+import type { Audience, Conversation, ConversationKind, DataKind, Device, Draft, Edit, Failure, FailureCode, Invitation, Invited, Item, Kind, Member, Message, Metadata, Policy, Presence, Profile, Role, SystemEvent, Tick } from "./api.js";
 import type { Conv } from "./core/conversation.js";
 import { ParleyError } from "./errors.js";
+import { messageIdOf } from "./ids.js";
+import { metadataView } from "./metadata.js";
 import * as ranges from "./ranges.js";
 import type { DraftRecord, MemberRecord, MessageRecord, Span } from "./store.js";
 import { toHex } from "./wire/bytes.js";
@@ -28,6 +30,7 @@ export const UNAVAILABLE = 1003;
 export const RETRY_IN_ORDER = 1005;
 export const RESEND_UNKNOWN = 1006;
 export const TOO_LARGE = 2003;
+export const BAD_REQUEST = 2004;
 export const NUMBER_REUSED = 2005;
 
 /** Whether the same, asked again later, may be taken. */
@@ -51,8 +54,11 @@ export const audienceNumber = (audience: Audience): number => audiences.indexOf(
 
 const kindOf = (kind: number): ConversationKind => conversationKinds[kind || wire.CONVERSATION_GROUP] ?? "group";
 
-/** A time of the wire, in microseconds. */
-export const dateOf = (micros: number): Date => new Date(micros / 1000);
+/** The last millisecond of the year 9999. */
+const timeMax = 253_402_300_799_999;
+
+/** A time of the wire, in microseconds. Older servers store times that no Date can hold. */
+export const dateOf = (micros: number): Date => new Date(Math.min(micros / 1000, timeMax));
 
 export function refusal(w: wire.Error): ParleyError {
   const text = w.message.replace(w.name + ": ", ""); // which often begins it
@@ -72,25 +78,25 @@ export function draftView(d: DraftRecord): Draft {
     ...(d.text !== undefined && { text: d.text }), ...(d.data !== undefined && { data: d.data }),
     ...(d.status === "sent" && { seq: d.seq }), ...(error && { error }),
     ...(d.replyTo && { replyTo: d.replyTo }), ...(d.forwarded && { forwarded: true }),
-    ...(d.mentions && { mentions: d.mentions }), ...(d.media && { media: d.media }),
+    ...(d.mentions && { mentions: d.mentions }), ...(d.media && { media: d.media }), ...metadataView(d.metadata),
   };
 }
 
 export function messageView(m: MessageRecord, user: string): Message {
   return {
-    type: "message", conversation: m.conversation, seq: m.seq, from: m.from, at: dateOf(m.at), kind: kinds[m.kind] ?? "unknown",
+    type: "message", conversation: m.conversation, seq: m.seq, messageId: messageIdOf(m.conversation, m.seq), from: m.from, at: dateOf(m.at), kind: kinds[m.kind] ?? "unknown",
     stream: m.stream, number: m.number, own: m.from !== "" && m.from === user,
     forwarded: m.forwarded === true, mentions: m.deleted ? [] : m.mentions ?? [], media: m.media ?? [],
     deleted: m.deleted === true, reactions: m.reactions ?? [],
     ...(m.replyTo && { replyTo: m.replyTo }), ...(m.imported && { importedAt: dateOf(m.imported) }), ...(m.editedAt && { editedAt: dateOf(m.editedAt) }),
     ...(m.text !== undefined && { text: m.text }), ...(m.data !== undefined && { data: m.data }),
-    ...(m.event && { event: eventView(m.event) }),
+    ...(m.event && { event: eventView(m.event) }), ...metadataView(m.metadata),
   };
 }
 
 function eventView(e: NonNullable<MessageRecord["event"]>): SystemEvent {
   const type = eventTypes[e.type] ?? "unknown";
-  return { type, users: e.users, role: roles[e.role] ?? "none", title: e.title, ...(type === "policy" && { policy: e.policy ?? noPolicy }), ...(type === "timer" && { timer: e.timer ?? 0 }) };
+  return { type, users: e.users, role: roles[e.role] ?? "none", title: e.title, ...(type === "policy" && { policy: e.policy ?? noPolicy }), ...(type === "timer" && { timer: e.timer ?? 0 }), ...(e.byOperator && { byOperator: true }) };
 }
 
 /** The items of a range that is held: where no message is, there is none to show. */
@@ -168,7 +174,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
     unread: waiting.unread, mentions: waiting.mentions, markedUnread: r.markedUnread,
     pinned: r.pinned, archived: r.archived, blocked: r.blocked, left: r.left,
     tickDelivered: r.tickDelivered, tickRead: r.tickRead, told: v.told, amended: r.amended,
-    ...v.memberViews,
+    ...v.memberViews, ...(v.metadataView ??= metadataView(r.metadata)), ...(r.externalId && { externalId: r.externalId }),
     ...(r.mutedUntil > 0 && { mutedUntil: dateOf(r.mutedUntil) }),
     ...(preview && v.previewView && { preview: v.previewView.view }),
   };
@@ -189,6 +195,8 @@ export class ConversationView implements Conversation {
   declare readonly kind: ConversationKind;
   declare readonly title: string;
   declare readonly picture: string;
+  declare readonly metadata?: Metadata;
+  declare readonly externalId?: string;
   declare readonly policy: Policy;
   declare readonly timer: number;
   declare readonly size: number;

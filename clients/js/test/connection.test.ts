@@ -320,14 +320,14 @@ test("a clock that is wrong by a day does no harm", withFake(async (fake) => {
 test("calls wait for a connection, survive it, and say when they may have been done", withFake(async (fake) => {
   const c = await fake.open();
   const direct = c.createDirect("bob");
-  const group = c.createGroup("team", ["bob"]);
+  const added = c.addMembers(room(), ["bob"]);
   const s = await fake.accept();
   s.welcome();
   const rs = [await s.request(), await s.request()];
-  assert.deepEqual(rs.map((r) => [r.create!.peer, r.create!.title]), [["bob", ""], ["", "team"]]);
+  assert.deepEqual(rs.map((r) => r.create?.peer ?? r.changeMembers!.add), ["bob", ["bob"]]);
   s.reply(rs[0]!, { error: { code: 1001, name: "overloaded", retryAfterMs: 20 } });
   assert.equal((await s.request()).create!.peer, "bob");
-  const interrupted = assert.rejects(group, (e) => e instanceof ParleyError && e.code === "interrupted");
+  const interrupted = assert.rejects(added, (e) => e instanceof ParleyError && e.code === "interrupted");
   s.cut();
   await interrupted;
   const s2 = await fake.accept();
@@ -336,7 +336,7 @@ test("calls wait for a connection, survive it, and say when they may have been d
   s2.reply(again, { state: state() });
   assert.equal((await direct).id, room());
   await s2.silent(30);
-  const lost = assert.rejects(c.createGroup("team", ["bob"]), (e) => e instanceof ParleyError && e.code === "interrupted");
+  const lost = assert.rejects(c.addMembers(room(), ["bob"]), (e) => e instanceof ParleyError && e.code === "interrupted");
   s2.reply(await s2.request(), { error: { code: 1003, name: "unavailable" } });
   await lost;
   await s2.silent(30);

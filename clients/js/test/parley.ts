@@ -6,7 +6,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
 import { Client, type Options } from "../src/index.js";
-import { until, webSocket } from "./fake.js";
+import { sleep, until, webSocket } from "./fake.js";
 
 const root = process.env.PARLEY_JS + "../../";
 
@@ -19,7 +19,7 @@ export function build(dir: string): string {
 }
 
 /** A port below those that the system gives away, so that a server which comes back finds it free. */
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   for (;;) {
     const port = 20_000 + Math.floor(Math.random() * 12_000);
     const s = createServer();
@@ -32,6 +32,7 @@ async function freePort(): Promise<number> {
 
 export class Parley {
   private process: ChildProcess | undefined;
+  private key: string | undefined;
   private readonly clients: Client[] = [];
 
   private constructor(readonly dir: string, private readonly binary: string, readonly address: string) {}
@@ -68,6 +69,19 @@ export class Parley {
 
   token(user: string, ttl = "1h"): string {
     return execFileSync(this.binary, ["token", user, "--data", this.dir + "/data", "--ttl", ttl], { encoding: "utf8" }).trim();
+  }
+
+  /** Calls the admin API, and returns the response's body. */
+  async admin(method: string, path: string, body?: unknown): Promise<Record<string, unknown>> {
+    this.key ??= execFileSync(this.binary, ["key", "create", "test", "--scope", "users,conversations,read", "--data", this.dir + "/data"], { encoding: "utf8", stdio: "pipe" }).trim();
+    for (const end = performance.now() + 30_000; ; await sleep(50)) {
+      const headers = { Authorization: `Bearer ${this.key}`, "Content-Type": "application/json" };
+      const r = await fetch(`http://${this.address}/v1/admin/${path}`, { method, headers, body: JSON.stringify(body) });
+      const text = await r.text();
+      if (r.status === 401 && performance.now() < end) continue; // a new key takes effect within a second
+      assert.ok(r.ok, text);
+      return JSON.parse(text || "{}") as Record<string, unknown>;
+    }
   }
 
   async open(user: string, o: Partial<Options> = {}): Promise<Client> {

@@ -237,3 +237,49 @@ test("the largest message there may be, and one that is larger", async () => {
     await assert.rejects(ann.send(id, text + "x"), (e) => e instanceof ParleyError && e.code === "too_large");
   }
 });
+
+test("metadata, idempotency keys, external IDs and changes by the backend", async () => {
+  const [ann, bob] = [await parley.online("ann-app"), await parley.online("bob-app", { subprotocol: "json" })];
+  const options = { key: "team", metadata: { plan: "pro" } };
+  const { id, metadata } = await ann.createGroup("ก".repeat(200), [bob.user], options);
+  assert.deepEqual(metadata, { plan: "pro" });
+  assert.equal((await ann.createGroup("ก".repeat(200), [bob.user], options)).id, id);
+  await bob.send(id, "half \ud83d", { metadata: { half: "\ud83d" } });
+  await until("received", () => ann.conversation(id)!.preview?.text === "half \ufffd");
+  const m = ann.conversation(id)!.preview!;
+  assert.deepEqual(m.metadata, { half: "\ufffd" });
+  const { messages } = await parley.admin("GET", `conversations/${id}/messages?limit=1`);
+  assert.equal((messages as { message_id: string }[])[0]!.message_id, m.messageId);
+  await assert.rejects(bob.createDirect("half \ud83d"), { code: "unknown_user" });
+  await ann.describe(id, { metadata: { plan: "free" } });
+  await until("replaced", () => bob.conversation(id)!.metadata?.plan === "free");
+  await ann.describe(id, { metadata: null });
+  await until("removed", () => bob.conversation(id)!.metadata === undefined);
+  await bob.mute(id, new Date(8.64e15));
+  await until("muted", () => bob.conversation(id)!.mutedUntil?.getUTCFullYear() === 9999);
+
+  const order = await parley.admin("POST", "conversations", { as: ann.user, kind: "group", title: "Order 17", external_id: "order-17" });
+  assert.equal(await bob.findConversation("order-17"), undefined);
+  assert.equal(await bob.findConversation("order-18"), undefined);
+  await parley.admin("POST", `conversations/${String(order.id)}/members`, { users: [bob.user] });
+  const found = (await bob.findConversation("order-17"))!;
+  assert.equal(bob.conversation(String(order.id))!.externalId, "order-17");
+  const added = (await bob.history(found.id)).items.at(-1)!;
+  assert.ok(added.type === "message" && added.from === "" && added.event!.byOperator);
+});
+
+test("a user is found by name, shows an uploaded picture, and is erased", async () => {
+  const [ann, cem] = [await parley.online("ann-search"), await parley.online("u55")];
+  const gif = Buffer.from("R0lGODlhAQABAIAAAP///wAAACwAAAAAAQABAAACAkQBADs=", "base64");
+  const picture = await cem.uploadPicture(new Blob([gif], { type: "image/gif" }));
+  await cem.setProfile({ name: "Cemal Yılmaz", picture });
+  assert.deepEqual(await ann.searchUsers("cemal"), [{ user: "u55", name: "Cemal Yılmaz", picture }]);
+  assert.deepEqual(Buffer.from(await (await fetch(await ann.pictureUrl(picture))).arrayBuffer()), gif);
+
+  const { id } = await ann.createDirect("u55");
+  await parley.admin("DELETE", "users/u55");
+  await until("erased", () => ann.conversation(id)!.peer!.user === "");
+  assert.deepEqual(ann.conversation(id)!.members!.map((m) => m.name + m.picture), [""]);
+  await ann.send(id, "anyone there?");
+  await until("refused", () => ann.drafts(id)[0]?.error?.code === "unknown_user");
+});

@@ -2,7 +2,7 @@ import type { Audience, Badge, Device, Draft, Edit, Held, HistoryQuery, Item, Li
 import { ParleyError, StoreError } from "../errors.js";
 import * as ranges from "../ranges.js";
 import type { ExtrasRecord, Span } from "../store.js";
-import { audienceNumber, conversationData, deviceView, draftView, editView, itemsOf, messageView, presenceView, type ConversationData } from "../views.js";
+import { audienceNumber, conversationData, deviceView, draftView, editView, itemsOf, messageView, presenceView, profileView, type ConversationData } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
@@ -275,6 +275,12 @@ export class Calls extends GovernCalls {
     return users.flatMap((u) => found.get(u) ?? []);
   }
 
+  /** The results are not cached: they lack the user's own privacy settings. */
+  async searchUsers(query: string, limit: number): Promise<Profile[]> {
+    const m = await this.ask({ searchUsers: { query, limit } }, true);
+    return (m.profiles?.profiles ?? []).map((p) => profileView(p, false));
+  }
+
   async setProfile(change: { name?: string; picture?: string; lastSeenTo?: Audience; hideReads?: boolean }): Promise<Profile> {
     const { name, picture, lastSeenTo, hideReads } = change;
     const m = await this.ask({ setProfile: { name, picture, hideReads, lastSeenTo: lastSeenTo && audienceNumber(lastSeenTo) } }, true);
@@ -322,7 +328,7 @@ export type CallName = keyof Calls;
 
 /** Those that may have been carried out when their answer is lost, and then must not
  * be made again. */
-export const once: ReadonlySet<CallName> = new Set(["createGroup", "createChannel", "changeMembers", "leave", "invite", "report"]);
+export const once: ReadonlySet<CallName> = new Set(["changeMembers", "leave", "invite", "report"]);
 
 interface Stretch {
   readonly from: number;

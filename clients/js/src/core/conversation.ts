@@ -75,6 +75,7 @@ export class Conv {
    * have not changed. */
   shown: ConversationData | undefined;
   memberViews: Pick<ConversationData, "peer" | "members"> | undefined;
+  metadataView: Pick<ConversationData, "metadata"> | undefined;
   previewView: { readonly of: MessageRecord; readonly view: Message } | undefined;
 
   constructor(public r: ConversationRecord) {
@@ -97,7 +98,7 @@ export class Conv {
     this.sure = r.known;
     this.reread = undefined;
     this.membersStale = this.stateDue = false;
-    this.memberViews = this.previewView = undefined;
+    this.memberViews = this.metadataView = this.previewView = undefined;
   }
 
   /** Whether a state of the server was heard. Before, the device does not know what
@@ -234,7 +235,9 @@ export class Conv {
     // Large groups keep no delivered mark; what was read was delivered.
     r.confirmedDelivered = Math.max(r.confirmedDelivered, w.delivered, w.read);
     r.confirmedRead = Math.max(r.confirmedRead, w.read);
-    if (w.peer) this.raise(memberOf(w.peer));
+    // An erased peer has no user ID, and an older state does not bring it back.
+    if (w.peer?.user === "") r.members = r.members.filter((m) => !m.user);
+    if (w.peer && !(w.peer.user && this.member(""))) this.raise(memberOf(w.peer));
     if (w.version < r.version) return;
     r.version = w.version;
     r.left = false;
@@ -244,6 +247,9 @@ export class Conv {
     if (JSON.stringify(w.policy) !== JSON.stringify(r.policy)) r.policy = w.policy; // or it looks new
     r.size = w.members;
     r.timer = w.timer;
+    if (w.metadata !== r.metadata) this.metadataView = undefined;
+    r.metadata = w.metadata;
+    r.externalId = w.externalId;
     r.archived = w.archived;
     r.pinned = w.pinned;
     r.blocked = w.blocked;
@@ -321,7 +327,7 @@ export function messageOf(conversation: string, w: wire.Message): MessageRecord 
     ...(!w.event ? {} : { event: w.event }),
     ...(w.replyTo > 0 && { replyTo: w.replyTo }), ...(w.forwarded && { forwarded: true }),
     ...(w.mentions.length > 0 && { mentions: w.mentions }), ...(w.media.length > 0 && { media: w.media.map(toHex) }),
-    ...(w.imported > 0 && { imported: w.imported }),
+    ...(w.imported > 0 && { imported: w.imported }), ...(w.metadata && { metadata: w.metadata }),
     amended: w.amended, ...(w.editedAt > 0 && { editedAt: w.editedAt }), ...(w.deleted && { deleted: true }),
     ...(w.reactions.length > 0 && { reactions: w.reactions }),
   };

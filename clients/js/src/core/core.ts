@@ -213,7 +213,7 @@ export class Core {
     c.conversations = [...p.conversations].filter((v) => this.#isHere(v)).map((v) => v.snapshot());
     c.lanes = [...p.lanes].map((l) => ({ ...l }));
     c.drafts = [...p.drafts].filter((d) => this.outbox.drafts.get(d.r.id) === d)
-      .map(({ r }) => (r.status === "sent" ? { ...r, text: undefined, data: undefined } : { ...r }));
+      .map(({ r }) => (r.status === "sent" ? { ...r, text: undefined, data: undefined, metadata: undefined } : { ...r }));
     return isEmpty(c) ? undefined : c;
   }
 
@@ -355,7 +355,7 @@ export class Core {
         const d = this.outbox.drafts.get(id);
         if (!d) continue;
         settled.push(draftView(d.r));
-        d.r.text = d.r.data = undefined;
+        d.r.text = d.r.data = d.r.metadata = undefined;
       }
     }
     this.emit({

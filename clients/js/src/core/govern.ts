@@ -8,17 +8,21 @@ import { Asker } from "./ask.js";
 
 /** What a tab may ask for to make conversations, and to change who belongs and what they are. */
 export class GovernCalls extends Asker {
-  async createDirect(peer: string): Promise<string> {
-    return this.#made(await this.ask({ create: { peer } }, true));
+  async createDirect(peer: string, metadata?: string): Promise<string> {
+    return this.#made(await this.ask({ create: { peer, metadata } }, true));
   }
 
-  /** After "interrupted" the group may be there; so may the channel. */
-  async createGroup(title: string, members: readonly string[]): Promise<string> {
-    return this.#made(await this.ask({ create: { title, members } }, false));
+  /** The key makes a retry safe. A tab that runs an older SDK sends none. */
+  async createGroup(title: string, members: readonly string[], key?: string, metadata?: string): Promise<string> {
+    return this.#made(await this.ask({ create: { title, members, key, metadata } }, !!key));
   }
 
-  async createChannel(title: string): Promise<string> {
-    return this.#made(await this.ask({ create: { title, channel: true } }, false));
+  async createChannel(title: string, key?: string, metadata?: string): Promise<string> {
+    return this.#made(await this.ask({ create: { title, channel: true, key, metadata } }, !!key));
+  }
+
+  async findConversation(externalId: string): Promise<string> {
+    return this.#made(await this.ask({ state: { externalId } }, true));
   }
 
   async join(code: string): Promise<string> {
@@ -50,7 +54,7 @@ export class GovernCalls extends Asker {
     return m.state?.description ?? "";
   }
 
-  async describe(id: string, change: { readonly description?: string; readonly picture?: string }): Promise<void> {
+  async describe(id: string, change: { readonly description?: string; readonly picture?: string; readonly metadata?: string | undefined }): Promise<void> {
     await this.#describe(id, change);
   }
 

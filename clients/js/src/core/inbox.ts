@@ -65,8 +65,9 @@ export class Inbox {
       const first = v.r.held[0]?.[0] ?? Infinity;
       v.r.tail = v.told = v.tellable = Math.min(Math.max(w.delivered, w.read), w.last, first - 1);
     }
-    const { left } = v.r;
+    const { left, members: [peer] } = v.r;
     v.adopt(w);
+    if (w.peer?.user === "" && peer?.user) this.#core.live.erased(peer.user);
     // The server's watch ends with the membership.
     if (left && !v.r.left && this.#core.session) this.#core.live.watchAgain(this.#core.session);
     this.grown(v);
@@ -132,7 +133,7 @@ export class Inbox {
     v.membersStale = false;
     v.r.membersKnown = true;
     v.memberViews = undefined;
-    for (const m of v.r.members) m.role = wire.ROLE_NONE;
+    for (const m of v.r.members) [m.role, m.name, m.picture] = [wire.ROLE_NONE, "", ""]; // a former member may have been erased
     for (const m of w.members) if (m.user !== this.#core.meta.user) v.raise(memberOf(m));
     v.tick();
     this.#core.put(v);

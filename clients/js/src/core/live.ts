@@ -1,7 +1,7 @@
 import type { AnyEvent, Presence, Profile } from "../api.js";
 import { isRetry, presenceView, profileView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
-import type * as wire from "../wire/schema.js";
+import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Core } from "./core.js";
 import type { Session } from "./session.js";
@@ -134,6 +134,21 @@ export class Live {
     return p && now() < p.at + profileLasts ? p.profile : undefined;
   }
 
+  /** Drops the name and picture of an erased user, in groups too. The ID may have a new user since,
+   * so direct conversations are left to their own states, and members are read again. */
+  erased(user: string): void {
+    this.#profiles.delete(user);
+    for (const v of this.#core.conversations.values()) {
+      const m = v.member(user);
+      if (!m || v.r.kind === wire.CONVERSATION_DIRECT) continue;
+      v.raise({ ...m, name: "", picture: "" });
+      v.membersStale = true;
+      this.#core.put(v);
+      this.#core.pulls.want(v);
+    }
+    this.#core.note({ type: "profile", profile: { user, name: "", picture: "" } });
+  }
+
   /** Takes over profiles, and shows them wherever their users are members. */
   profiled(w: wire.Profiles): Profile[] {
     const all = w.profiles.map((p) => profileView(p, p.user === this.#core.meta.user));
@@ -143,7 +158,7 @@ export class Live {
       if (this.#profiles.size > profilesMax) this.#profiles.delete(this.#profiles.keys().next().value!);
       for (const v of this.#core.conversations.values()) {
         const m = v.member(profile.user);
-        if (!m || m.name === profile.name && m.picture === profile.picture) continue;
+        if (!m?.role || m.name === profile.name && m.picture === profile.picture) continue;
         v.raise({ ...m, name: profile.name, picture: profile.picture });
         this.#core.put(v);
       }

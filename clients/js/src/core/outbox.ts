@@ -578,7 +578,7 @@ export class Outbox {
       d = { r, generation: 0, written: false, earlier: false, stored: true };
       this.#core.putMeta();
     }
-    Object.assign(d.r, { status: "failed", seq: 0, code: 0, reason: "", text: m.text, data: m.data });
+    Object.assign(d.r, { status: "failed", seq: 0, code: 0, reason: "", text: m.text, data: m.data, metadata: m.metadata });
     this.drafts.set(d.r.id, d);
     this.#waiting++;
     this.#waitingBytes += sizeOf(d.r);
@@ -595,11 +595,11 @@ function sizeOf(d: { text?: string | undefined; data?: Uint8Array | undefined })
 }
 
 /** What a message has besides its body, without the rest. */
-function extrasOf({ replyTo, forwarded, mentions, media }: ExtrasRecord): ExtrasRecord {
-  return { ...(replyTo && { replyTo }), ...(forwarded && { forwarded }), ...(mentions?.length && { mentions }), ...(media?.length && { media }) };
+function extrasOf({ replyTo, forwarded, mentions, media, metadata }: ExtrasRecord): ExtrasRecord {
+  return { ...(replyTo && { replyTo }), ...(forwarded && { forwarded }), ...(mentions?.length && { mentions }), ...(media?.length && { media }), ...(metadata && { metadata }) };
 }
 
 function sendOf(d: DraftRecord): Init<wire.Request> {
-  const { stream, number, kind, text, data, replyTo, forwarded, mentions, media } = d;
-  return { send: { conversation: fromHex(d.conversation), stream, number, kind, text, data, replyTo, forwarded, mentions, media: media?.map(fromHex) } };
+  const { stream, number, kind, text, data, replyTo, forwarded, mentions, media, metadata } = d;
+  return { send: { conversation: fromHex(d.conversation), stream, number, kind, text, data, replyTo, forwarded, mentions, media: media?.map(fromHex), metadata } };
 }

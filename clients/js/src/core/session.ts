@@ -1,5 +1,5 @@
 import { ParleyError, reasonOf } from "../errors.js";
-import { TOO_LARGE } from "../views.js";
+import { BAD_REQUEST, TOO_LARGE } from "../views.js";
 import { decodeServer, encodeRequest, join, type Init, type Subprotocol } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import type { WebSocketConstructor, WebSocketLike } from "../api.js";
@@ -234,10 +234,16 @@ export class Session {
     };
     while (this.#out.length > 0 && !this.#over && (this.#unanswered < most || !this.#out[0]!.id)) {
       const request = this.#out.shift()!;
-      const part = encodeRequest(this.o.subprotocol, request);
       if (request.id) this.#unanswered++;
+      let part: Uint8Array;
+      try {
+        part = encodeRequest(this.o.subprotocol, request);
+      } catch (e) {
+        this.#refuse(request.id, BAD_REQUEST, "bad_request", reasonOf(e));
+        continue;
+      }
       if (part.length > limit || hasLongList(request)) {
-        this.#tooLarge(request.id ?? 0);
+        this.#refuse(request.id, TOO_LARGE, "too_large", "request too large");
         continue;
       }
       if (size + part.length > limit || parts.length === perFrameMax) write();
@@ -248,9 +254,9 @@ export class Session {
   }
 
   /** Answers a request for which the server would end the session. */
-  #tooLarge(id: number): void {
-    if (id === 0) return;
-    const error: wire.Error = { code: TOO_LARGE, name: "too_large", message: "request too large", expected: 0, retryAfterMs: 0 };
+  #refuse(id: number | undefined, code: number, name: string, message: string): void {
+    if (!id) return;
+    const error: wire.Error = { code, name, message, expected: 0, retryAfterMs: 0 };
     queueMicrotask(() => this.reply({ replyTo: id, error }));
   }
 

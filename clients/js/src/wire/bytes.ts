@@ -1,11 +1,14 @@
 // Bytes as text.
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true }); // keeps a leading U+FEFF
 
 /** The bytes of a text in UTF-8, and the text that they stand for. */
 export const utf8 = (text: string): Uint8Array<ArrayBuffer> => encoder.encode(text);
 export const textOf = (bytes: Uint8Array): string => decoder.decode(bytes);
+
+/** Replaces unpaired surrogates, which UTF-8 cannot encode, with U+FFFD. */
+export const wellFormed = (text: string): string => text.replace(/\p{Cs}/gu, "\ufffd");
 
 const hexDigits = Array.from({ length: 256 }, (_, i) => i.toString(16).padStart(2, "0"));
 

@@ -3,7 +3,7 @@
 // What is read is strict where it matters and lenient where the protocol says so:
 // fields that are not known are read over, what is cut off is an error.
 
-import { fromBase64, textOf, toBase64, utf8 } from "./bytes.js";
+import { fromBase64, textOf, toBase64, utf8, wellFormed } from "./bytes.js";
 import { enums, messages, roots, type Request, type Roots, type ServerMessage } from "./schema.js";
 
 type Name = keyof Roots;
@@ -81,11 +81,20 @@ function blank(shape: Shape): Loose {
   return m;
 }
 
+/** Returns a value that the server can decode, or throws. The server closes the connection at any other. */
+function checked(f: Field, v: unknown): unknown {
+  if (f.type === "s") return wellFormed(String(v));
+  if (!"ule".includes(f.type)) return v;
+  const n = Math.floor(v as number);
+  if (n >= 0 && n < 2 ** (f.type === "l" ? 63 : 32)) return n;
+  throw new RangeError(`${f.name} is out of range: ${v}`);
+}
+
 /** The values of a field that are to be written. */
 function present(f: Field, m: Loose): readonly unknown[] {
-  const v = m[f.name];
-  if (v === undefined) return [];
-  if (f.many) return v as unknown[];
+  if (m[f.name] == null) return [];
+  if (f.many) return (m[f.name] as unknown[]).map((v) => checked(f, v));
+  const v = checked(f, m[f.name]);
   if (f.optional) return [v];
   return v === false || v === "" || v === 0 || v === 0n || (v as Uint8Array).length === 0 ? [] : [v];
 }
@@ -165,7 +174,7 @@ class Reader {
       if (this.at >= this.#end) throw new DecodeError("truncated message");
       const b = this.#bytes[this.at++]!;
       n += (b & 0x7f) * scale;
-      if (b < 0x80) return n < 2 ** 63 ? n : n - 2 ** 64;
+      if (b < 0x80) return i < 9 ? n : n - 2 ** 64; // the tenth byte holds the sign
     }
     throw new DecodeError("invalid varint");
   }
