@@ -12,7 +12,7 @@ export function AboutPerson({ conversation: c }: { conversation: Conversation })
     <div class="panel-head">
       <Avatar {...face} size="huge" />
       <h3 dir="auto">{face.name}</h3>
-      {face.name !== face.id && <p dir="auto">{face.id}</p>}
+      {face.id && face.name !== face.id && <p dir="auto">{face.id}</p>}
       {presence && !presence.hidden && <p>{presence.online ? "online" : presence.lastSeen ? seenTime(presence.lastSeen.getTime()) : ""}</p>}
     </div>
   );

@@ -3,7 +3,7 @@ import type { Conversation, Failure } from "@parleychat/client";
 import { Dialog } from "./Dialog.tsx";
 import { useLive } from "./live.ts";
 import { PeoplePicker } from "./PeoplePicker.tsx";
-import { explain } from "./Toasts.tsx";
+import { explain, refusals } from "./Toasts.tsx";
 
 /** AddMembersDialog adds people to a group. */
 export function AddMembersDialog({ conversation: c, close }: { conversation: Conversation; close: () => void }) {
@@ -19,7 +19,7 @@ export function AddMembersDialog({ conversation: c, close }: { conversation: Con
       await live.client.addMembers(c.id, chosen);
       close();
     } catch (e) {
-      setError((e as Failure).code === "unknown_user" ? "One of these users was not found. Check the names and try again." : explain(e as Failure));
+      setError(explain(e as Failure, refusals.add));
       setBusy(false);
     }
   }

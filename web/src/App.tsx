@@ -7,7 +7,8 @@ import { Messenger } from "./Messenger.tsx";
 import { StoppedScreen } from "./StoppedScreen.tsx";
 import { deviceName, platform } from "./device.ts";
 import { tabKept } from "./kept.ts";
-import { appAt, forget, LoggedOut, nameOf, remember, remembered, tokenOf, type Login } from "./login.ts";
+import { appAt, forget, keyOf, LoggedOut, nameOf, remember, remembered, tokenOf, type Login } from "./login.ts";
+import { UploadStore } from "./upload-store.ts";
 
 /** App is the login, the messenger, or why it stopped. */
 export function App() {
@@ -33,7 +34,9 @@ export function App() {
     opened.then((client) => {
       if (newDevice) tabKept.remove("shutOut");
       if (over) return void client.close();
-      current = new Live(client);
+      current = new Live(client, new UploadStore(keyOf(login)));
+      // Browsers, Safari above all, may otherwise evict the outbox.
+      if (client.durable) navigator.storage?.persist?.().catch(() => undefined);
       client.on("stopped", (e) => { if (e.error.code !== "closed") setStopped(e.error); });
       client.on("connection", ({ connection: { error } }) => {
         if (!("token" in login) || error?.code !== "bad_token") return;
@@ -63,6 +66,7 @@ export function App() {
     if (erase && login) {
       live?.forget();
       await (live ? live.client.erase() : Client.erase({ token: () => tokenOf(login) })).catch(() => undefined);
+      await new UploadStore(keyOf(login)).erase().catch(() => undefined);
     }
     if (login && stopped?.code === "revoked") tabKept.set("shutOut", nameOf(login)); // his next login makes another device
     history.replaceState(null, "", location.pathname);

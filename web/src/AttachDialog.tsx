@@ -7,6 +7,7 @@ import type { Live } from "./live.ts";
 import { mentioned } from "./mentions.ts";
 import { membersOf } from "./people.ts";
 import { prepare, type Prepared } from "./prepare.ts";
+import { attempt } from "./Toasts.tsx";
 
 export const filesMost = 10; // sent at once
 
@@ -44,7 +45,8 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
     const text = caption.trim();
     const mentions = c.kind === "direct" ? [] : mentioned(text, membersOf(c, live));
     live.answer(c.id, undefined);
-    live.uploads.start(c.id, ready, text, { mentions, ...(answers && { replyTo: answers.seq }) });
+    const prepared = ready.map(({ blob, about }) => ({ blob, about }));
+    void attempt(live.uploads.send(c.id, prepared, text, { mentions, ...(answers && { replyTo: answers.seq }) }));
     close();
     sent();
   }

@@ -1,7 +1,8 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { hueOf, initials } from "./format.ts";
 import { Icon } from "./Icon.tsx";
 import { picture as pictureOf } from "./links.ts";
+import { useLive } from "./live.ts";
 
 interface Props {
   /** What the colour is made of: it stays when the name changes. */
@@ -17,7 +18,7 @@ interface Props {
  * colour of its own. It says nothing to screen readers: the name stands beside it. */
 export function Avatar({ id, name, picture, group, online, size }: Props) {
   const [broken, setBroken] = useState("");
-  const src = pictureOf(picture);
+  const src = usePicture(picture);
   return (
     <span class={`avatar hue-${hueOf(id)} ${size ?? ""}`} aria-hidden="true">
       {initials(name) || <Icon name={group ? "people" : "person"} />}
@@ -25,4 +26,19 @@ export function Avatar({ id, name, picture, group, online, size }: Props) {
       {online && <span class="online" />}
     </span>
   );
+}
+
+/** usePicture is the URL of a picture. That of an uploaded one comes from the server. */
+function usePicture(picture = ""): string | null {
+  const uploaded = picture.startsWith("media:");
+  const live = useLive(...(uploaded ? ["connection"] : [])); // the login screen has none, and no pictures
+  const online = uploaded && live.client.connection.status === "online";
+  const [found, setFound] = useState({ picture: "", url: "" });
+  useEffect(() => {
+    if (!uploaded) return;
+    let stale = false;
+    live.client.pictureUrl(picture).then((url) => { if (!stale) setFound({ picture, url }); }, () => undefined); // the initials remain
+    return () => { stale = true; };
+  }, [picture, online]);
+  return uploaded && found.picture === picture ? found.url : pictureOf(picture);
 }

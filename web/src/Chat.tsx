@@ -8,7 +8,7 @@ import { Composer } from "./Composer.tsx";
 import { covered } from "./device.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
-import { may } from "./may.ts";
+import { may, peerErased } from "./may.ts";
 import { MessageDialog } from "./MessageDialog.tsx";
 import { MessageList } from "./MessageList.tsx";
 import { firstUnread, Timeline } from "./timeline.ts";
@@ -124,6 +124,7 @@ export function Chat({ id, back, details, setDetails }: Props) {
 function Closed({ conversation: c, live }: { conversation: Conversation; live: Live }) {
   const { peer } = c;
   if (c.left) return <div class="composer closed">You are no longer a member of this {c.kind}.</div>;
+  if (peerErased(c)) return <div class="composer closed">This account was deleted.</div>;
   if (c.blocked && peer) return <div class="composer closed">You have blocked {live.name(peer.user)}.<button class="button plain small" onClick={() => attempt(live.client.block(peer.user, false))}>Unblock</button></div>;
   return <div class="composer closed">Only admins can send messages.</div>;
 }

@@ -40,7 +40,7 @@ export function ConversationRows({ rows, open, go, live }: Props) {
   }, [wanted.join()]);
 
   // Whether they are here is told of the members of what is open; of the others it is asked.
-  const peers = visible.flatMap((c) => c.peer?.user ?? []).sort();
+  const peers = visible.flatMap((c) => c.peer?.user || []).sort();
   const online = live.client.connection.status === "online";
   useEffect(() => {
     if (peers.length === 0 || !online) return;

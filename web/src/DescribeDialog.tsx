@@ -2,12 +2,12 @@ import { useState } from "preact/hooks";
 import type { Conversation, Failure } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
-import { bytesOf } from "./format.ts";
+import { bytesOf, charactersOf } from "./format.ts";
 import { picture as pictureOf } from "./links.ts";
 import { useLive } from "./live.ts";
 import { explain } from "./Toasts.tsx";
 
-const descriptionMax = 2000; // bytes, as docs/PROTOCOL.md says
+const descriptionMax = 2000; // characters, as docs/PROTOCOL.md says
 
 /** DescribeDialog changes what a group or channel says of itself. */
 export function DescribeDialog({ conversation: c, description: before, close }: { conversation: Conversation; description: string; close: () => void }) {
@@ -20,8 +20,8 @@ export function DescribeDialog({ conversation: c, description: before, close }: 
   async function save(e: Event) {
     e.preventDefault();
     const change = { picture: picture.trim(), description: description.trim() };
-    if (change.picture && (bytesOf(change.picture) > 512 || !pictureOf(change.picture))) return setError("The picture must be an HTTPS URL of up to 512 characters.");
-    if (bytesOf(change.description) > descriptionMax) return setError("The description is too long.");
+    if (change.picture && change.picture !== c.picture && (bytesOf(change.picture) > 512 || !pictureOf(change.picture))) return setError("The picture must be an HTTPS URL of up to 512 characters.");
+    if (charactersOf(change.description) > descriptionMax) return setError("The description is too long.");
     setBusy(true);
     try {
       await live.client.describe(c.id, { ...(change.picture !== c.picture && { picture: change.picture }), ...(change.description !== before && { description: change.description }) });

@@ -8,13 +8,13 @@ import { Confirm } from "./Dialog.tsx";
 import { Icon } from "./Icon.tsx";
 import { InvitationsDialog } from "./InvitationsDialog.tsx";
 import { useLive } from "./live.ts";
-import { isAdmin, may } from "./may.ts";
+import { isAdmin, may, peerErased } from "./may.ts";
 import { MemberRow } from "./MemberRow.tsx";
 import { MuteChoice } from "./MuteChoice.tsx";
 import { PolicyDialog } from "./PolicyDialog.tsx";
 import { ReportDialog } from "./ReportDialog.tsx";
 import { TimerChoice } from "./TimerChoice.tsx";
-import { attempt } from "./Toasts.tsx";
+import { attempt, refusals } from "./Toasts.tsx";
 
 interface Props {
   id: ConversationId;
@@ -54,7 +54,7 @@ export function Details({ id, close, go, left }: Props) {
         {!c.left && (
           <div class="section">
             {may.time(c) && <TimerChoice conversation={c} />}
-            {!many && (c.blocked
+            {!many && !peerErased(c) && (c.blocked
               ? <button class="option" onClick={() => attempt(live.client.block(c.peer!.user, false))}><Icon name="block" /><span>Unblock</span></button>
               : <button class="option danger" onClick={() => ask("block")}><Icon name="block" /><span>Block</span></button>)}
             {c.last > 0 && <button class="option danger" onClick={() => ask("report")}><Icon name="flag" /><span>Report</span></button>}
@@ -97,7 +97,7 @@ function Ask({ what, conversation: c, close, left }: { what: Asking; conversatio
     case "leave":
       return (
         <Confirm title={`Leave ${c.kind}?`} text={`You will no longer receive messages from “${name}”. To rejoin, ${c.kind === "group" ? "a member must add you" : "you need an invite link"}.`} action="Leave" close={close}
-          act={() => attempt(live.client.leave(c.id)).then((done) => { if (done) left(); })} />
+          act={() => attempt(live.client.leave(c.id), refusals.leave).then((done) => { if (done) left(); })} />
       );
   }
 }

@@ -21,8 +21,11 @@ export function Download({ live, id, media, url, name, label }: Props) {
     live.files.expired(media);
     const fresh = await live.files.url(id, media).catch(() => "");
     if (!fresh) return;
-    link.href = fresh;
+    link.href = named(fresh, name);
     link.click(); // which is not old now
   }
-  return <a class="icon-button" href={url} download={name} target="_blank" rel="noopener" aria-label={label} onClick={follow}><Icon name="download" /></a>;
+  return <a class="icon-button" href={named(url, name)} download={name} target="_blank" rel="noopener" aria-label={label} onClick={follow}><Icon name="download" /></a>;
 }
+
+/** named asks the server to send the file name: browsers ignore `download` after a redirect to another origin. */
+const named = (url: string, name: string): string => (url.startsWith("blob:") ? url : `${url}?${new URLSearchParams({ name })}`);

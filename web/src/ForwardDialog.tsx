@@ -20,7 +20,7 @@ export function ForwardDialog({ message: m, live, close }: { message: Message; l
 
   async function send() {
     close();
-    const all = chosen.map((id) => live.client.send(id, m.text ?? "", { forwarded: true }));
+    const all = chosen.map((id) => live.uploads.send(id, [], m.text ?? "", { forwarded: true }));
     if (await attempt(Promise.all(all))) toast(chosen.length === 1 ? "Forwarded" : `Forwarded to ${chosen.length} conversations`);
   }
 

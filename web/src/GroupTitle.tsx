@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Conversation } from "@parleychat/client";
-import { bytesOf } from "./format.ts";
+import { charactersOf } from "./format.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { titleMax } from "./NewGroupDialog.tsx";
@@ -27,7 +27,7 @@ export function GroupTitle({ conversation: c, may }: { conversation: Conversatio
   function save(e: Event) {
     e.preventDefault();
     const title = text!.trim();
-    if (bytesOf(title) > titleMax) return toast("The name is too long.");
+    if (charactersOf(title) > titleMax) return toast("The name is too long.");
     setText(null);
     if (title && title !== c.title) void attempt(live.client.rename(c.id, title));
   }

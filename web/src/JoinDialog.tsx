@@ -4,7 +4,7 @@ import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { useLive } from "./live.ts";
 import { Text } from "./Text.tsx";
-import { explain } from "./Toasts.tsx";
+import { explain, refusals } from "./Toasts.tsx";
 
 /** JoinDialog shows where an invitation leads to, and has the user join. */
 export function JoinDialog({ code, close, go }: { code: string; close: () => void; go: (id: ConversationId) => void }) {
@@ -12,7 +12,7 @@ export function JoinDialog({ code, close, go }: { code: string; close: () => voi
   const [to, setTo] = useState<Invited | null>(null);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
-  useEffect(() => { live.client.lookAtInvitation(code).then(setTo, (e: Failure) => setError(explain(e))); }, [live, code]);
+  useEffect(() => { live.client.lookAtInvitation(code).then(setTo, (e: Failure) => setError(explain(e, refusals.join))); }, [live, code]);
   const known = to && live.client.conversation(to.conversation);
   const there = !!known && !known.left;
 
@@ -21,7 +21,7 @@ export function JoinDialog({ code, close, go }: { code: string; close: () => voi
     try {
       go((there ? known : await live.client.join(code)).id);
     } catch (e) {
-      setError(explain(e as Failure));
+      setError(explain(e as Failure, refusals.join));
       setBusy(false);
     }
   }

@@ -5,7 +5,7 @@ import { Confirm } from "./Dialog.tsx";
 import { useLive } from "./live.ts";
 import { rank } from "./may.ts";
 import { Menu, MenuItem } from "./Menu.tsx";
-import { attempt } from "./Toasts.tsx";
+import { attempt, refusals } from "./Toasts.tsx";
 
 /** MemberRow is a member of a group, and what the user may do about him. */
 export function MemberRow({ conversation: c, member: m, go }: { conversation: Conversation; member: Member; go: (id: ConversationId) => void }) {
@@ -16,7 +16,7 @@ export function MemberRow({ conversation: c, member: m, go }: { conversation: Co
   const presence = live.presence(m.user);
   const mayRemove = !me && rank[c.role] >= rank.admin && rank[m.role] < rank[c.role];
   const mayRole = !me && c.role === "owner";
-  const give = (role: Exclude<Role, "none">) => attempt(live.client.setRole(c.id, m.user, role));
+  const give = (role: Exclude<Role, "none">) => attempt(live.client.setRole(c.id, m.user, role), refusals.role);
 
   return (
     <li class="person">
@@ -30,7 +30,7 @@ export function MemberRow({ conversation: c, member: m, go }: { conversation: Co
         <Menu label={`Options for ${p.name}`}>
           {(close) => (
             <>
-              <MenuItem icon="chat" act={() => { close(); void attempt(live.client.createDirect(m.user).then((d) => go(d.id))); }}>Message {p.name}</MenuItem>
+              <MenuItem icon="chat" act={() => { close(); void attempt(live.client.createDirect(m.user).then((d) => go(d.id)), refusals.create); }}>Message {p.name}</MenuItem>
               {mayRole && m.role !== "admin" && <MenuItem icon="key" act={() => { close(); void give("admin"); }}>Make admin</MenuItem>}
               {mayRole && m.role !== "owner" && <MenuItem icon="key" act={() => { close(); void give("owner"); }}>Make owner</MenuItem>}
               {mayRole && m.role !== "member" && <MenuItem icon="person" act={() => { close(); void give("member"); }}>Change to member</MenuItem>}

@@ -305,7 +305,7 @@ export class MessageList extends Component<Props, State> {
           {empty && <div class="empty chat-empty"><Icon name="chat" /><h2>No messages yet</h2><p>Say hello.</p></div>}
           <ol ref={this.list} role="list" onContextMenu={this.rightButton} {...this.fingers.handlers}>
             {this.rows.map((r) => this.row(r, live, c, opened, lastOwn))}
-            {uploads.map((u) => <li key={`u${u.id}`} data-key={`u${u.id}`}><UploadBubble upload={u} id={c.id} live={live} /></li>)}
+            {uploads.map((u) => <li key={`u${u.id}`} data-key={`u${u.id}`}><UploadBubble upload={u} timeline={timeline} live={live} /></li>)}
           </ol>
           {!timeline.after && <TypingLine conversation={c} grown={() => { if (this.following) this.follow(); }} />}
         </div>

@@ -56,9 +56,9 @@ export function Messenger({ login, leave }: { login: Login; leave: () => void })
     return () => removeEventListener("keydown", keys);
   });
 
-  // A file on its way goes when the page goes: a text does not.
+  // Uploads that could not be stored are lost with the page.
   useEffect(() => {
-    const ask = (e: BeforeUnloadEvent) => { if (live.uploads.some) e.preventDefault(); };
+    const ask = (e: BeforeUnloadEvent) => { if (live.uploads.volatile) e.preventDefault(); };
     addEventListener("beforeunload", ask);
     return () => removeEventListener("beforeunload", ask);
   }, [live]);

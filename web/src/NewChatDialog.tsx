@@ -1,11 +1,11 @@
-import { useMemo, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { ConversationId, Failure } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
-import { acquainted, matching } from "./people.ts";
-import { explain } from "./Toasts.tsx";
+import { explain, refusals } from "./Toasts.tsx";
+import { searchUsers, usePeople } from "./user-search.ts";
 
 /** NewChatDialog begins a conversation with one person, known or named. */
 export function NewChatDialog({ close, go, group }: { close: () => void; go: (id: ConversationId) => void; group: () => void }) {
@@ -13,23 +13,39 @@ export function NewChatDialog({ close, go, group }: { close: () => void; go: (id
   const [text, setText] = useState("");
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
-  const known = useMemo(() => acquainted(live), [live, live.client.conversations()]);
-  const found = matching(known, text);
   const named = text.trim();
-  const other = named !== "" && named !== live.client.user && !found.some((p) => p.user === named);
+  const { found, other, byName } = usePeople(live, named);
+
+  /** create takes a text as a user ID, or else as a display name, which anyone can choose. It returns null if that is ambiguous. */
+  async function create(user: string) {
+    try {
+      return await live.client.createDirect(user);
+    } catch (e) {
+      const people = (e as Failure).code === "unknown_user" && user === named ? await searchUsers(live.client, user) : [];
+      if (people.length === 0) throw e;
+      return people.length === 1 ? live.client.createDirect(people[0]!.user) : null;
+    }
+  }
 
   async function begin(user: string) {
     if (busy) return;
     setBusy(true);
     setError("");
     try {
-      go((await live.client.createDirect(user)).id);
+      const conversation = await create(user);
+      if (conversation) return go(conversation.id);
+      setError("Several users have this name. Choose one from the list.");
     } catch (e) {
-      setError((e as Failure).code === "unknown_user" ? `No user named “${user}”.` : explain(e as Failure));
-      setBusy(false);
+      setError(explain(e as Failure, { ...refusals.create, unknown_user: `No user named “${user}”.` }));
     }
+    setBusy(false);
   }
 
+  const byId = other && (
+    <button class="option" disabled={busy} onClick={() => begin(named)}>
+      <Avatar id={named} name={named} size="medium" /><span class="one-line">Message <b><bdi>{named}</bdi></b></span>
+    </button>
+  );
   return (
     <Dialog title="New conversation" close={close} tall flush>
       <form class="dialog-search" onSubmit={(e) => { e.preventDefault(); if (other) void begin(named); else if (found[0]) void begin(found[0].user); }}>
@@ -37,11 +53,7 @@ export function NewChatDialog({ close, go, group }: { close: () => void; go: (id
         <p class="error-text" role="alert">{error}</p>
       </form>
       <button class="option accent" onClick={group}><Icon name="people" /><span>New group</span></button>
-      {other && (
-        <button class="option" disabled={busy} onClick={() => begin(named)}>
-          <Avatar id={named} name={named} size="medium" /><span class="one-line">Message <b><bdi>{named}</bdi></b></span>
-        </button>
-      )}
+      {!byName && byId}
       <ul>
         {found.map((p) => (
           <li key={p.user}>
@@ -52,6 +64,7 @@ export function NewChatDialog({ close, go, group }: { close: () => void; go: (id
           </li>
         ))}
       </ul>
+      {byName && byId}
     </Dialog>
   );
 }

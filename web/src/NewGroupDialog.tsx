@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
 import type { ConversationId, Failure } from "@parleychat/client";
 import { Dialog } from "./Dialog.tsx";
-import { bytesOf } from "./format.ts";
+import { charactersOf } from "./format.ts";
 import { useLive } from "./live.ts";
 import { PeoplePicker } from "./PeoplePicker.tsx";
-import { explain } from "./Toasts.tsx";
+import { explain, refusals } from "./Toasts.tsx";
 
-export const titleMax = 200; // bytes, as docs/PROTOCOL.md says
+export const titleMax = 200; // characters, as docs/PROTOCOL.md says
 
 interface Props {
   kind: "group" | "channel";
@@ -27,13 +27,13 @@ export function NewGroupDialog({ kind, close, go }: Props) {
     e.preventDefault();
     const name = title.trim();
     if (!name || busy) return;
-    if (bytesOf(name) > titleMax) return setError("The name is too long.");
+    if (charactersOf(name) > titleMax) return setError("The name is too long.");
     setBusy(true);
     setError("");
     try {
       go((await (kind === "group" ? live.client.createGroup(name, chosen) : live.client.createChannel(name))).id);
     } catch (e) {
-      setError((e as Failure).code === "unknown_user" ? "One of these users was not found. Check the names and try again." : explain(e as Failure));
+      setError(explain(e as Failure, refusals.create));
       setBusy(false);
     }
   }

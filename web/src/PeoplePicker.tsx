@@ -1,9 +1,9 @@
-import { useMemo, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { Avatar } from "./Avatar.tsx";
 import { composing } from "./device.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
-import { acquainted, matching } from "./people.ts";
+import { usePeople } from "./user-search.ts";
 
 interface Props {
   chosen: readonly string[];
@@ -16,16 +16,18 @@ interface Props {
 export function PeoplePicker({ chosen, choose, without, first }: Props) {
   const live = useLive("list", "people");
   const [text, setText] = useState("");
-  const known = useMemo(() => acquainted(live), [live, live.client.conversations()]);
-  const found = matching(known.filter((p) => !without?.has(p.user)), text);
   const named = text.trim();
-  const other = named !== "" && named !== live.client.user && !without?.has(named) && !chosen.includes(named) && !found.some((p) => p.user === named);
+  const people = usePeople(live, named);
+  const found = people.found.filter((p) => !without?.has(p.user));
+  const other = people.other && !without?.has(named) && !chosen.includes(named);
+  const idFirst = other && !people.byName; // Enter chooses the first row
 
   const toggle = (user: string) => {
     choose(chosen.includes(user) ? chosen.filter((u) => u !== user) : [...chosen, user]);
     setText("");
   };
 
+  const byId = <li><button type="button" class="option" onClick={() => toggle(named)}><Avatar id={named} name={named} size="medium" /><span class="one-line">Add <b><bdi>{named}</bdi></b></span></button></li>;
   return (
     <div class="picker">
       <div class="chips">
@@ -44,21 +46,22 @@ export function PeoplePicker({ chosen, choose, without, first }: Props) {
         onInput={(e) => setText(e.currentTarget.value)}
         onKeyDown={(e) => {
           if (composing(e)) return;
-          if (e.key === "Enter" && named) { e.preventDefault(); if (other) toggle(named); else if (found[0]) toggle(found[0].user); }
+          if (e.key === "Enter" && named) { e.preventDefault(); if (idFirst) toggle(named); else if (found[0]) toggle(found[0].user); }
           if (e.key === "Backspace" && !text && chosen.length > 0) choose(chosen.slice(0, -1));
         }}
       />
       <ul class="picker-list">
-        {other && <li><button type="button" class="option" onClick={() => toggle(named)}><Avatar id={named} name={named} size="medium" /><span class="one-line">Add <b><bdi>{named}</bdi></b></span></button></li>}
+        {idFirst && byId}
         {found.map((p) => (
           <li key={p.user}>
             <button type="button" class="option" role="checkbox" aria-checked={chosen.includes(p.user)} onClick={() => toggle(p.user)}>
               <Avatar id={p.user} name={p.name} picture={p.picture} size="medium" />
-              <bdi class="one-line picker-name">{p.name}</bdi>
+              <span class="one-line picker-name"><bdi>{p.name}</bdi>{p.name !== p.user && <small class="one-line">{p.user}</small>}</span>
               <span class="box">{chosen.includes(p.user) && <Icon name="check" />}</span>
             </button>
           </li>
         ))}
+        {other && !idFirst && byId}
       </ul>
     </div>
   );

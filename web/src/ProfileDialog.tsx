@@ -1,12 +1,13 @@
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { Audience, Failure, Profile } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
-import { bytesOf } from "./format.ts";
-import { picture as pictureOf } from "./links.ts";
+import { charactersOf } from "./format.ts";
 import { useLive } from "./live.ts";
+import { portrait } from "./prepare.ts";
 import { explain } from "./Toasts.tsx";
 
+const nameMax = 100; // characters
 const audiences: Record<Audience, string> = { shared: "People I share a conversation with", everybody: "Everyone", nobody: "Nobody" };
 
 /** ProfileDialog is what the user shows of himself. */
@@ -14,6 +15,8 @@ export function ProfileDialog({ close }: { close: () => void }) {
   const live = useLive();
   const me = live.client.user;
   const [own, setOwn] = useState<Profile | null>(null);
+  const [photo, setPhoto] = useState<Blob | null>(null); // uploaded on save; own.picture is its preview
+  const chooser = useRef<HTMLInputElement>(null);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
 
@@ -28,11 +31,10 @@ export function ProfileDialog({ close }: { close: () => void }) {
     e.preventDefault();
     if (!own || busy) return;
     const name = own.name.trim();
-    const picture = own.picture.trim();
-    if (bytesOf(name) > 100) return setError("The name is too long.");
-    if (picture && (bytesOf(picture) > 512 || !pictureOf(picture))) return setError("The picture must be an HTTPS URL of up to 512 characters.");
+    if (charactersOf(name) > nameMax) return setError("The name is too long.");
     setBusy(true);
     try {
+      const picture = photo ? await live.client.uploadPicture(photo) : own.picture;
       await live.client.setProfile({ name, picture, ...(own.lastSeenTo ? { lastSeenTo: own.lastSeenTo } : {}), hideReads: !!own.hideReads });
       close();
     } catch (e) {
@@ -41,7 +43,18 @@ export function ProfileDialog({ close }: { close: () => void }) {
     }
   }
 
-  const change = (c: Partial<Profile>) => { setOwn({ ...own!, ...c }); setError(""); };
+  const change = (c: Partial<Profile>) => { setOwn((now) => ({ ...now!, ...c })); setError(""); };
+
+  async function choose(input: HTMLInputElement) {
+    const file = input.files?.[0];
+    input.value = "";
+    if (!file) return;
+    const made = await portrait(file).catch(() => null);
+    if (!made) return setError("This file is not a picture that your browser can read.");
+    setPhoto(made.blob);
+    change({ picture: made.preview });
+  }
+
   return (
     <Dialog title="Your profile" close={close} footer={
       <>
@@ -50,9 +63,15 @@ export function ProfileDialog({ close }: { close: () => void }) {
       </>
     }>
       <form id="own-profile" class="field-stack" onSubmit={save}>
-        <div class="profile-face"><Avatar id={me} name={own?.name || me} picture={own?.picture} size="huge" /><p>{me}</p></div>
+        <div class="profile-face">
+          <Avatar id={me} name={own?.name || me} picture={own?.picture} size="huge" /><p>{me}</p>
+          <div>
+            <button class="button plain small" type="button" disabled={!own} onClick={() => chooser.current!.click()}>Upload picture</button>
+            {own?.picture && <button class="button plain small" type="button" onClick={() => { setPhoto(null); change({ picture: "" }); }}>Remove picture</button>}
+          </div>
+          <input ref={chooser} type="file" accept="image/*" hidden aria-label="Picture" disabled={!own} onChange={(e) => choose(e.currentTarget)} />
+        </div>
         <label class="field"><span>Name</span><input class="input" data-first disabled={!own} autocomplete="name" dir="auto" placeholder={me} value={own?.name ?? ""} onInput={(e) => change({ name: e.currentTarget.value })} /></label>
-        <label class="field"><span>Picture</span><input class="input" disabled={!own} type="text" inputMode="url" autocomplete="off" spellcheck={false} placeholder="https://…" value={own?.picture ?? ""} onInput={(e) => change({ picture: e.currentTarget.value })} /><small>An image URL. Anyone who sees your profile loads the image from that site.</small></label>
         <fieldset class="choices" disabled={!own}>
           <legend>Who can see my last seen and online status</legend>
           {(Object.keys(audiences) as Audience[]).map((a) => (

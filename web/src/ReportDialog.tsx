@@ -1,9 +1,11 @@
 import { useState } from "preact/hooks";
 import type { Conversation, ConversationId, Failure } from "@parleychat/client";
 import { Dialog } from "./Dialog.tsx";
+import { charactersOf } from "./format.ts";
 import type { Live } from "./live.ts";
 import { explain, toast } from "./Toasts.tsx";
 
+const reasonMax = 1000; // characters
 const reasons = ["Spam", "Harassment or threats", "Impersonation", "Other"];
 
 interface Props {
@@ -20,10 +22,12 @@ export function ReportDialog({ conversation: c, seqs, live, close }: Props) {
   const [block, setBlock] = useState(false);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
-  const peer = c.kind === "direct" && !c.blocked ? c.peer : undefined;
+  const peer = c.kind === "direct" && !c.blocked && c.peer?.user ? c.peer : undefined;
 
   async function report(e: Event) {
     e.preventDefault();
+    const text = [reason, more.trim()].filter(Boolean).join(": ");
+    if (charactersOf(text) > reasonMax) return setError("The details are too long.");
     setBusy(true);
     try {
       const named = seqs ?? (await newest(live, c.id));
@@ -31,7 +35,7 @@ export function ReportDialog({ conversation: c, seqs, live, close }: Props) {
         setBusy(false);
         return setError("There are no recent messages to report.");
       }
-      await live.client.report(c.id, named, [reason, more.trim()].filter(Boolean).join(": ").slice(0, 300));
+      await live.client.report(c.id, named, text);
       if (block && peer) await live.client.block(peer.user, true);
       toast("Report submitted. Thank you.");
       close();
@@ -53,7 +57,7 @@ export function ReportDialog({ conversation: c, seqs, live, close }: Props) {
           <legend>The server’s administrators will see {seqs?.length === 1 ? "this message" : "the most recent messages"} and your reason. No one else will be notified.</legend>
           {reasons.map((r, i) => <label key={r}><input type="radio" name="reason" data-first={i === 0 || undefined} checked={r === reason} onChange={() => setReason(r)} />{r}</label>)}
         </fieldset>
-        <label class="field"><span>Additional details (optional)</span><input class="input" dir="auto" autocomplete="off" maxLength={250} value={more} onInput={(e) => setMore(e.currentTarget.value)} /></label>
+        <label class="field"><span>Additional details (optional)</span><input class="input" dir="auto" autocomplete="off" value={more} onInput={(e) => setMore(e.currentTarget.value)} /></label>
         {peer && <div class="choices"><label><input type="checkbox" checked={block} onChange={() => setBlock(!block)} />Also block {live.name(peer.user)}</label></div>}
         <p class="error-text" role="alert">{error}</p>
       </form>

@@ -25,8 +25,21 @@ const says: Record<string, string> = {
   store_full: "Browser storage is full.",
 };
 
+type Texts = Partial<Record<Failure["code"], string>>;
+
+const unknownUsers = "One of these users was not found. Check the names and try again.";
+
+/** refusals are the texts for actions where an error code has a more specific cause. */
+export const refusals = {
+  create: { not_allowed: "You can’t start conversations on this server. The app creates them for you.", unknown_user: unknownUsers },
+  add: { not_allowed: "You can’t add these people. You may lack permission, or one of them may be banned.", unknown_user: unknownUsers },
+  join: { not_allowed: "You can’t join this conversation. You may have been banned from it." },
+  role: { not_allowed: "Only owners can change roles, and there must always be at least one owner." },
+  leave: { not_allowed: "Make someone else an owner before you leave." },
+} satisfies Record<string, Texts>;
+
 /** explain says to the user why something failed. */
-export const explain = (e: Failure): string => says[e.code] ?? `Something went wrong (${e.code ?? e.message}).`;
+export const explain = (e: Failure, texts?: Texts): string => texts?.[e.code] ?? says[e.code] ?? `Something went wrong (${e.code ?? e.message}).`;
 
 type Toast = { id: number; text: string };
 let toasts: Toast[] = [];
@@ -41,8 +54,8 @@ export function toast(text: string): void {
 }
 
 /** attempt says so when something that the user asked for failed. */
-export function attempt(work: Promise<unknown>): Promise<boolean> {
-  return work.then(() => true, (e: Failure) => { toast(explain(e)); return false; });
+export function attempt(work: Promise<unknown>, texts?: Texts): Promise<boolean> {
+  return work.then(() => true, (e: Failure) => { toast(explain(e, texts)); return false; });
 }
 
 export function Toasts() {

@@ -1,35 +1,53 @@
-import type { ConversationId } from "@parleychat/client";
+import { DraftBubble } from "./DraftBubble.tsx";
 import { sizeOf } from "./format.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
+import type { Timeline } from "./timeline.ts";
 import { explain } from "./Toasts.tsx";
 import { topic, type Upload } from "./uploads.ts";
 
-/** UploadBubble is files on their way: how far they have come, and what to do when they stopped. */
-export function UploadBubble({ upload: u, id, live }: { upload: Upload; id: ConversationId; live: Live }) {
-  useLive(topic(u));
-  const name = u.files.length === 1 ? u.files[0]!.about.name : `${u.files.length} files`;
+/** UploadBubble is a message in the upload queue: its progress, and what to do if it was refused. */
+export function UploadBubble({ upload: u, timeline, live }: { upload: Upload; timeline: Timeline; live: Live }) {
+  useLive(topic(u), "connection");
+  const { replyTo } = u.extras;
   return (
     <>
-      <div class="message own first last">
-        <div class="bubble upload">
-          {u.picture ? <img src={u.picture} alt={name} /> : <bdi class="one-line">{name}</bdi>}
-          {!u.error && (
-            <div class="progress">
-              <progress max={u.size || 1} value={u.sent} aria-label={`Sending ${name}`} />
-              <small>{sizeOf(u.sent) || "0 kB"} of {sizeOf(u.size)}</small>
-              <button class="icon-button" aria-label="Cancel upload" onClick={() => live.uploads.discard(id, u)}><Icon name="close" /></button>
-            </div>
-          )}
-        </div>
-      </div>
+      {u.files.length > 0
+        ? <Files upload={u} live={live} />
+        : (
+          <DraftBubble
+            live={live} answered={replyTo ? timeline.message(replyTo) : undefined} first last
+            draft={{ ...u.extras, id: u.id, conversation: u.conversation, kind: "text", text: u.caption, status: "queued", createdAt: new Date(u.at) }}
+          />
+        )}
       {u.error && (
         <div class="failed-line" role="alert">
           <span>Not sent. {explain(u.error)}</span>
-          <button class="button plain small" onClick={() => live.uploads.again(id, u)}>Resend</button>
-          <button class="button danger small" onClick={() => live.uploads.discard(id, u)}>Discard</button>
+          <button class="button plain small" onClick={() => live.uploads.again(u)}>Resend</button>
+          <button class="button danger small" onClick={() => live.uploads.discard(u)}>Discard</button>
         </div>
       )}
     </>
+  );
+}
+
+function Files({ upload: u, live }: { upload: Upload; live: Live }) {
+  const name = u.files.length === 1 ? u.files[0]!.about.name : `${u.files.length} files`;
+  const { status } = live.client.connection;
+  const state = status === "offline" || status === "connecting" ? "Waiting for connection"
+    : u.failures > 0 && u.sent === 0 ? "Upload failed. Retrying…" : `${sizeOf(u.sent) || "0 kB"} of ${sizeOf(u.size)}`;
+  return (
+    <div class="message own first last">
+      <div class="bubble upload">
+        {u.picture ? <img src={u.picture} alt={name} /> : <bdi class="one-line">{name}</bdi>}
+        {!u.error && (
+          <div class="progress">
+            <progress max={u.size || 1} value={u.sent} aria-label={`Sending ${name}`} />
+            <small>{state}</small>
+            <button class="icon-button" aria-label="Cancel upload" onClick={() => live.uploads.discard(u)}><Icon name="close" /></button>
+          </div>
+        )}
+      </div>
+    </div>
   );
 }

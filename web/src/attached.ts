@@ -80,7 +80,7 @@ export const thumbnailOf = (f: AttachedFile | undefined): string =>
 /** kindOf is as what a file of a type is sent: as a document unless browsers show it. */
 export function kindOf(type: string): DataKind {
   if (/^image\/(jpeg|png|gif|webp|avif)$/.test(type)) return "image";
-  if (/^video\/(mp4|webm|quicktime)$/.test(type)) return "video";
-  if (/^audio\/(mpeg|mp4|aac|ogg|webm|wav)$/.test(type)) return "audio";
+  if (/^video\/(mp4|webm|quicktime)(;|$)/.test(type)) return "video";
+  if (/^audio\/(mpeg|mp3|mp4|x-m4a|aac|ogg|webm|wav|x-wav)(;|$)/.test(type)) return "audio";
   return "document";
 }

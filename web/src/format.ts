@@ -93,6 +93,9 @@ const encoder = new TextEncoder();
 /** bytesOf is how long a text is in UTF-8, as the server counts. */
 export const bytesOf = (text: string): number => encoder.encode(text).length;
 
+/** charactersOf is the length of a text in code points, as the server counts names and titles. */
+export const charactersOf = (text: string): number => [...text].length;
+
 /** sizeOf is the length of a file as people read it. */
 export function sizeOf(bytes: number): string {
   if (!bytes) return "";

@@ -3,6 +3,7 @@ import { useContext, useEffect, useState } from "preact/hooks";
 import type { Client, Conversation, ConversationId, Extras, Message, Presence, Profile, UserId } from "@parleychat/client";
 import { Files } from "./files.ts";
 import { kept } from "./kept.ts";
+import type { UploadStore } from "./upload-store.ts";
 import { Uploads } from "./uploads.ts";
 
 /** Person is what a user is shown as. */
@@ -48,9 +49,12 @@ export class Live {
   private readonly named = new WeakSet<Conversation>();
   private listed: { of: readonly Conversation[]; chats: readonly Conversation[]; archive: readonly Conversation[] } | null = null;
 
-  constructor(readonly client: Client) {
+  constructor(readonly client: Client, store: UploadStore) {
     this.files = new Files(client);
-    this.uploads = new Uploads(client, this.files, (...topics) => this.changed(...topics));
+    this.uploads = new Uploads(client, this.files, store, (...topics) => {
+      if (topics.includes("list")) this.listed = null;
+      this.changed(...topics);
+    });
     const { on } = { on: client.on.bind(client) };
     this.ends.push(
       on("connection", () => this.changed("connection")),
@@ -74,6 +78,7 @@ export class Live {
 
   close(): void {
     for (const end of this.ends) end();
+    this.uploads.close();
     this.listeners.clear();
   }
 
@@ -106,7 +111,7 @@ export class Live {
   list(archived = false): readonly Conversation[] {
     const all = this.client.conversations();
     if (this.listed?.of !== all) {
-      const shown = all.filter((c) => !c.left || this.client.drafts(c.id).length > 0);
+      const shown = all.filter((c) => !c.left || this.client.drafts(c.id).length > 0 || this.uploads.of(c.id).length > 0);
       this.listed = { of: all, chats: shown.filter((c) => !c.archived), archive: shown.filter((c) => c.archived) };
     }
     return archived ? this.listed.archive : this.listed.chats;
@@ -120,7 +125,7 @@ export class Live {
       this.wanted.add(user);
       if (this.wanted.size === 1) setTimeout(() => this.ask(), 20);
     }
-    return { user, name: user || "Unknown user", picture: "" };
+    return { user, name: user || erasedName, picture: "" };
   }
 
   private async ask(): Promise<void> {
@@ -133,6 +138,7 @@ export class Live {
   }
 
   private learn(p: Pick<Profile, "user" | "name" | "picture">): void {
+    if (!p.user) return;
     const before = this.people.get(p.user);
     if (before && before.picture === p.picture && before.name === (p.name || p.user)) return;
     this.people.set(p.user, { user: p.user, name: p.name || p.user, picture: p.picture });
@@ -152,7 +158,7 @@ export class Live {
     if (c.kind !== "direct") return { id: c.id, name: c.title || (c.kind === "group" ? "Group" : "Channel"), picture: c.picture, group: true };
     const user = c.peer?.user ?? "";
     const known = this.people.get(user);
-    return { id: user, name: known?.name || c.peer?.name || user || "Unknown user", picture: known?.picture ?? c.peer?.picture ?? "", group: false };
+    return { id: user, name: known?.name || c.peer?.name || user || erasedName, picture: known?.picture ?? c.peer?.picture ?? "", group: false };
   }
 
   presence(user: UserId): Presence | undefined {
@@ -223,7 +229,7 @@ export class Live {
     leaving.push(text);
     this.begin(id, "");
     try {
-      await this.client.send(id, text, extras);
+      await this.uploads.send(id, [], text, extras);
     } finally {
       leaving.splice(leaving.indexOf(text), 1);
       this.keepBegun(id);
@@ -246,6 +252,7 @@ export class Live {
   /** forget takes away what was begun, when the user logs out. */
   forget(): void {
     const own = this.begunKey("");
+    this.uploads.close();
     for (const key of kept.keys()) if (key.startsWith(own) && key.length === own.length + 32) kept.remove(key);
   }
 
@@ -253,6 +260,8 @@ export class Live {
     return `begun.${this.client.user}.${id}`;
   }
 }
+
+const erasedName = "Deleted user";
 
 const troubles: Record<string, News> = {
   store_full: { id: "store_full", tone: "danger", text: "Browser storage is full. Your message was not sent. Free up some space and try again." },

@@ -53,7 +53,7 @@ export function forget(login: Login, loggedOut: boolean): void {
 }
 
 /** keyOf tells users apart who have the same name in two tenants. */
-function keyOf(login: Login): string {
+export function keyOf(login: Login): string {
   const tenant = "demo" in login ? 0 : claimsOf(tokenIn(login)).tenant;
   return `login${tenant ? `/${tenant}` : ""}.${nameOf(login)}`;
 }

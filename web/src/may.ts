@@ -5,12 +5,14 @@ export const rank: Record<Role, number> = { none: 0, member: 1, admin: 2, owner:
 
 export const isAdmin = (c: Conversation): boolean => rank[c.role] >= rank.admin && !c.left;
 
+export const peerErased = (c: Conversation): boolean => c.peer?.user === "";
+
 /** may is what the page offers in a conversation. The server decides, by the same rules. */
 export const may = {
-  write: (c: Conversation): boolean => !c.left && !c.blocked && (c.kind === "direct" || isAdmin(c) || (c.kind === "group" && !c.policy.adminsSend)),
+  write: (c: Conversation): boolean => !c.left && !c.blocked && !peerErased(c) && (c.kind === "direct" || isAdmin(c) || (c.kind === "group" && !c.policy.adminsSend)),
   add: (c: Conversation): boolean => c.kind !== "direct" && !c.left && (isAdmin(c) || (c.kind === "group" && c.policy.membersAdd)),
   describe: (c: Conversation): boolean => c.kind !== "direct" && !c.left && (isAdmin(c) || (c.kind === "group" && c.policy.membersEdit)),
-  time: (c: Conversation): boolean => (c.kind === "direct" ? !c.left && !c.blocked : may.describe(c)),
+  time: (c: Conversation): boolean => (c.kind === "direct" ? may.write(c) : may.describe(c)),
   govern: (c: Conversation): boolean => c.kind === "group" && isAdmin(c),
   react: (c: Conversation, m: Message): boolean => !c.left && !c.blocked && !m.deleted,
   edit: (c: Conversation, m: Message): boolean => m.own && !c.left && !m.deleted && (m.kind === "text" || m.media.length > 0),

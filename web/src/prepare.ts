@@ -7,6 +7,7 @@ export interface Prepared {
 }
 
 const sideMax = 2048; // pixels of a picture's longer side
+const portraitSide = 512;
 const thumbnailSide = 48;
 const plentiful = 1 << 20; // bytes: pictures of more are made anew
 const nameMax = 80; // characters
@@ -32,10 +33,20 @@ export async function prepare(file: File): Promise<Prepared> {
   return { blob: file, about: { ...about, kind: "document", type: "application/octet-stream" } };
 }
 
+/** portrait makes a profile picture: the centre square of an image as a small JPEG, without the camera's metadata. */
+export async function portrait(file: File): Promise<{ blob: Blob; preview: string }> {
+  const whole = await createImageBitmap(file);
+  const side = Math.min(whole.width, whole.height);
+  const square = await createImageBitmap(whole, (whole.width - side) >> 1, (whole.height - side) >> 1, side, side).finally(() => whole.close());
+  const canvas = drawn(square, portraitSide, "image/jpeg");
+  square.close();
+  return { blob: await encoded(canvas, "image/jpeg"), preview: canvas.toDataURL("image/jpeg") };
+}
+
 /** short is a name that is cut before its extension where it is too long. */
 function short(name: string): string {
   const end = /\.\w{1,9}$/.exec(name)?.[0] ?? "";
-  return name.slice(0, Math.min(name.length, nameMax) - end.length) + end;
+  return [...name].slice(0, nameMax).slice(0, end ? -end.length : undefined).join("") + end;
 }
 
 /** typeOf is what a picture is by its first bytes, as the server sees it: its name may say

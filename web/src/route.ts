@@ -19,7 +19,7 @@ interface Route {
   setDetails: (on: boolean) => void;
 }
 
-const here = (): ConversationId | null => /^#([0-9a-f]{32})$/.exec(location.hash)?.[1] ?? null;
+const here = (): ConversationId | null => /^#([0-9a-f]{32})$/.exec(location.hash.replaceAll("-", "").toLowerCase())?.[1] ?? null;
 /** linkOf is the address by which an invitation is followed. */
 export const linkOf = (code: string): string => `${location.origin}${location.pathname}#join-${encodeURIComponent(code)}`;
 

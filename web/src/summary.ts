@@ -30,6 +30,19 @@ export function eventText(from: UserId, e: SystemEvent | undefined, live: Live, 
   const whom = (users: readonly UserId[]) =>
     users.length > 8 ? `${users.length} people` : listed(users.map((u) => (u === me ? (u === from ? "yourself" : "you") : live.name(u))));
   const what = of === "channel" ? "channel" : "group";
+  if (e?.byOperator) {
+    const who = whom(e.users).replace(/^you\b/, (you) => (e.users[0] === me ? "You" : you));
+    const one = e.users.length === 1 && e.users[0] !== me;
+    switch (e.type) {
+      case "created": return e.title ? `The ${what} “${e.title}” was created` : "The conversation was started";
+      case "added": case "removed": return `${who} ${one ? "was" : "were"} ${e.type}`;
+      case "renamed": return `The ${what} was renamed to “${e.title}”`;
+      case "role": return `${who} ${one ? "is" : "are"} now ${roles[e.role]}`;
+      case "described": return `The ${what} info was updated`;
+      case "policy": return "Member permissions were changed";
+      case "timer": return e.timer ? `Messages now disappear after ${spanText(e.timer)}` : "Disappearing messages were turned off";
+    }
+  }
   switch (e?.type) {
     case "created":
       return e.title ? `${by} created the ${what} “${e.title}”` : `${by} started the conversation`;

@@ -1,6 +1,6 @@
 // Pictures and documents: chosen, shown, seen by the other, and not by strangers.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, mark, open, photo, row, until } from "./browser.mjs";
+import { begin, bubble, launch, logIn, mark, open, photo, row, until, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -66,7 +66,7 @@ test("a document is dropped, and comes as it was", async () => {
   await link.waitFor();
   const answer = await fetch(new URL(await link.getAttribute("href"), server.url));
   assert.equal(await answer.text(), text);
-  assert.match(answer.headers.get("content-disposition"), /attachment/);
+  assert.match(answer.headers.get("content-disposition"), /^attachment; filename="notes.txt"/);
   const [download] = await Promise.all([bob.page.waitForEvent("download"), link.click()]);
   assert.equal(download.suggestedFilename(), "notes.txt");
 });
@@ -118,12 +118,16 @@ test("copied cells are pasted as text, though a picture comes with them", async 
   assert.ok(left, "it is the browser's");
 });
 
-test("an upload that is refused says so, and can be tried again", async () => {
-  const refuse = (r) => r.abort();
-  await ann.context.route((url) => url.pathname.startsWith("/v1/media/"), refuse);
+test("an interrupted upload is retried, and a refused one can be sent again", async () => {
+  let respond = (r) => r.abort();
+  await ann.context.route((url) => url.pathname.startsWith("/v1/media/"), (r) => respond(r));
   await ann.page.locator("input[type=file]").setInputFiles(await photo(ann.page, 300, 200));
   await ann.page.getByRole("dialog", { name: "Send file" }).getByRole("button", { name: "Send" }).click();
-  await ann.page.getByText("Not sent.").waitFor();
+  await ann.page.getByText("Upload failed. Retrying…").waitFor();
+  await write(ann.page, "not held up");
+  respond = (r) => r.fulfill({ status: 413 });
+  await ann.page.getByText("Not sent. That exceeds the size limit.").waitFor();
+  await bubble(bob.page, "not held up").waitFor();
   await ann.context.unrouteAll();
   const before = await bob.page.locator(".picture").count();
   await ann.page.getByRole("button", { name: "Resend" }).click();

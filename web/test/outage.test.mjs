@@ -1,7 +1,7 @@
 // The connection goes, the server is killed: everything arrives, once and in order.
 // With LONG=1 the outage lasts a minute and the server is killed five times.
 import assert from "node:assert/strict";
-import { begin, launch, logIn, long, mark, open, reconnect, row, texts, until, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, long, longOnly, mark, open, photo, reconnect, row, texts, until, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -50,6 +50,49 @@ test("offline: what is written waits in sight, and goes out in order", async () 
   await both("after the outage", sent);
   await mark(ann.page, "offline 5", "read");
   await until("no banner", () => banner(ann.page).count(), (n) => n === 0);
+});
+
+async function attach(page, caption) {
+  await page.locator("input[type=file]").setInputFiles(await photo(page, 60, 40));
+  await page.getByLabel("Caption").fill(caption);
+  await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
+}
+
+/** stored waits until the page could be closed without losing an upload. */
+const stored = (page) => page.waitForFunction(() => dispatchEvent(new Event("beforeunload", { cancelable: true })), null, { polling: 50 });
+
+test("photos attached offline are sent in order with the texts, also after a reload", async () => {
+  await server.kill();
+  await attach(ann.page, "first photo");
+  await write(ann.page, "between the photos");
+  await attach(ann.page, "second photo");
+  await ann.page.getByText("Waiting for connection").nth(1).waitFor();
+  await stored(ann.page);
+  const address = ann.page.url();
+  await ann.page.goto("about:blank");
+  await server.start();
+  await ann.page.goto(address);
+  await reconnect(bob.page);
+  await both("after the reload", ["first photo", "between the photos", "second photo"]);
+  await bob.page.waitForFunction(() => document.querySelector(".picture img:not(.blurred)")?.naturalWidth === 60);
+});
+
+test("tabs share the upload queue: each photo is sent once, and a cancelled one never", longOnly, async () => {
+  const second = await ann.tab(new URL(ann.page.url()).hash);
+  await bubble(second, "second photo").waitFor();
+  await server.kill();
+  await attach(second, "cancelled");
+  await attach(second, "from the second tab");
+  await ann.page.getByText("Waiting for connection").nth(1).waitFor();
+  await ann.page.getByRole("button", { name: "Cancel upload" }).first().click();
+  await until("one is left", () => second.locator(".upload").count(), (n) => n === 1);
+  await write(ann.page, "from the first tab");
+  await server.start();
+  await Promise.all([reconnect(ann.page), reconnect(bob.page)]);
+  await both("from two tabs", ["from the second tab", "from the first tab"]);
+  assert.ok(!(await texts(bob.page)).includes("cancelled"));
+  await until("none is left", () => second.locator(".upload").count(), (n) => n === 0);
+  await second.close();
 });
 
 test("the browser offline: the banner says so, and it comes back by itself", async () => {

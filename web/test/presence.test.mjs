@@ -1,6 +1,6 @@
 // Who is here, who writes, and what people show of themselves.
 import assert from "node:assert/strict";
-import { begin, launch, logIn, menu, open, row, title, until, write } from "./browser.mjs";
+import { begin, launch, logIn, menu, open, photo, row, title, until, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -48,13 +48,14 @@ test("a name and a picture show for the others", async () => {
   await menu(bob.page, "Your profile");
   const dialog = bob.page.getByRole("dialog", { name: "Your profile" });
   await dialog.getByLabel("Name").fill("Robert <b>Tables</b>");
-  await dialog.getByLabel("Picture").fill("javascript:alert(1)");
-  await dialog.getByRole("button", { name: "Save" }).click();
-  await dialog.getByText("The picture must be an HTTPS URL").waitFor();
-  await dialog.getByLabel("Picture").fill("https://example.invalid/bob.png");
+  await dialog.getByLabel("Picture").setInputFiles({ name: "bob.png", mimeType: "image/png", buffer: Buffer.from("not a picture") });
+  await dialog.getByText("This file is not a picture").waitFor();
+  await dialog.getByLabel("Picture").setInputFiles(await photo(bob.page, 90, 60));
+  await dialog.locator("img.face").waitFor();
   await dialog.getByRole("button", { name: "Save" }).click();
   await title(ann.page, "Robert <b>Tables</b>");
   await row(ann.page, "Robert <b>Tables</b>").waitFor();
+  await ann.page.waitForFunction(() => document.querySelector(".chat-bar img.face")?.naturalWidth === 60);
 });
 
 test("who shows it to nobody is not seen", async () => {

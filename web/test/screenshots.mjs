@@ -139,7 +139,7 @@ const screens = {
     await dialog.getByRole("checkbox").nth(1).click();
     await dialog.getByRole("checkbox").nth(3).click();
   },
-  profile: async (page) => { await home(page); await menu(page, "Your profile"); await page.getByLabel("Picture").waitFor(); },
+  profile: async (page) => { await home(page); await menu(page, "Your profile"); await page.getByRole("button", { name: "Upload picture" }).waitFor(); },
   devices: async (page) => { await home(page); await menu(page, "Your devices"); await page.getByText("This device").waitFor(); },
 };
 

@@ -1,0 +1,109 @@
+// Finding users, and what the messenger shows when an app's backend runs the chat.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { begin, Device, launch, logIn, longOnly, menu, online, open, title, until } from "./browser.mjs";
+import { binary, startServer } from "./server.mjs";
+import { after, before, test } from "./suite.mjs";
+
+let server, browser, ann, admin;
+
+/** adminOf returns a function that calls a server's admin API. */
+async function adminOf(s) {
+  const key = execFileSync(binary, ["key", "create", "test", "--scope", "users,conversations", "--data", s.data], { encoding: "utf8", stdio: "pipe" }).trim();
+  const headers = { Authorization: `Bearer ${key}`, "Content-Type": "application/json" };
+  return async (method, path, body) => {
+    const call = () => fetch(`${s.url}/v1/admin/${path}`, { method, headers, body: JSON.stringify(body) });
+    const response = await until("the key works", call, (r) => r.status !== 401);
+    const text = await response.text();
+    assert.ok(response.ok, text);
+    return JSON.parse(text || "{}");
+  };
+}
+
+before(async () => {
+  server = await startServer();
+  admin = await adminOf(server);
+  browser = await launch();
+  ann = await logIn(browser, server, "ann");
+  await admin("POST", "users", { users: [{ user: "u55", name: "Cemal" }, { user: "u56", name: "Maya Roth" }, { user: "u57", name: "Maya Lind" }] });
+});
+
+after(async () => {
+  await browser?.close();
+  await server?.stop();
+});
+
+const shows = (page, text) => page.getByText(text).first().waitFor();
+
+async function recipient(page, text) {
+  await page.getByRole("button", { name: "New conversation" }).first().click();
+  await page.getByLabel("Recipient").fill(text);
+  await page.keyboard.press("Enter");
+}
+
+test("an offered development user exists before logging in", async () => {
+  await begin(ann.page, "dora");
+});
+
+test("a user is found by display name, and shown as deleted once erased", async () => {
+  await recipient(ann.page, "Cemal");
+  await title(ann.page, "Cemal");
+  await admin("DELETE", "users/u55");
+  await title(ann.page, "Deleted user");
+  await shows(ann.page, "This account was deleted.");
+  assert.equal(await ann.page.getByText("Cemal").count(), 0);
+});
+
+test("an ambiguous name lists the users", longOnly, async () => {
+  await recipient(ann.page, "Maya");
+  await shows(ann.page, "Several users have this name.");
+  await ann.page.getByRole("button", { name: "Maya Lind u57" }).click();
+  await title(ann.page, "Maya Lind");
+});
+
+test("limits count characters, and members are found by display name", longOnly, async () => {
+  await menu(ann.page, "New group");
+  const dialog = ann.page.getByRole("dialog");
+  await dialog.getByLabel("Add people by name").fill("Maya R");
+  await dialog.getByRole("checkbox", { name: "Maya Roth" }).click();
+  await dialog.getByLabel("Group name").fill("𐐷".repeat(201));
+  await dialog.getByRole("button", { name: "Create group" }).click();
+  await shows(dialog, "The name is too long.");
+  await dialog.getByLabel("Group name").fill("𐐷".repeat(200));
+  await dialog.getByRole("button", { name: "Create group" }).click();
+  await shows(ann.page, "Maya Roth, you");
+  await menu(ann.page, "Your profile");
+  await dialog.getByLabel("Name").fill("ก".repeat(100));
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await dialog.waitFor({ state: "detached" });
+});
+
+test("changes by the backend have no author", longOnly, async () => {
+  const { id } = await admin("POST", "conversations", { as: "u56", kind: "group", title: "Order 17" });
+  await admin("POST", `conversations/${id}/members`, { users: ["ann"] });
+  await admin("POST", `conversations/${id}/members`, { users: ["u57"] });
+  await open(ann.page, "Order 17");
+  await shows(ann.page, "You were added");
+  await shows(ann.page, "Maya Lind was added");
+});
+
+test("the page asks for persistent storage", longOnly, async () => {
+  await ann.page.addInitScript(() => { navigator.storage.persist = async () => (globalThis.persisted = true); });
+  await ann.page.reload();
+  await ann.page.waitForFunction(() => globalThis.persisted);
+});
+
+test("a server on which only the backend creates conversations says so", longOnly, async (t) => {
+  const strict = await startServer(["serve", "--dev", "--create-conversations", "backend"]);
+  t.after(() => strict.stop());
+  const { page } = await Device.open(browser, strict);
+  await page.getByRole("button", { name: "ann" }).click();
+  await page.getByRole("heading", { name: "Chats" }).waitFor();
+  await online(page);
+  await recipient(page, "bob");
+  await shows(page, "You can’t start conversations on this server.");
+});
+
+test("the page reported no errors", () => {
+  assert.deepEqual(ann.errors, []);
+});
