@@ -7,7 +7,7 @@ import { Messenger } from "./Messenger.tsx";
 import { StoppedScreen } from "./StoppedScreen.tsx";
 import { deviceName, platform } from "./device.ts";
 import { tabKept } from "./kept.ts";
-import { appAt, forget, keyOf, LoggedOut, nameOf, remember, remembered, tokenOf, type Login } from "./login.ts";
+import { appAt, demoUsers, forget, keyOf, LoggedOut, nameOf, remember, remembered, tokenOf, type Login } from "./login.ts";
 import { UploadStore } from "./upload-store.ts";
 
 /** App is the login, the messenger, or why it stopped. */
@@ -20,6 +20,7 @@ export function App() {
 
   useEffect(() => {
     if (!login) return;
+    if ("demo" in login && !entered.current) demoUsers().catch(() => undefined); // creates them if the data directory is new
     let over = false;
     let current: Live | null = null;
     const newDevice = entered.current && tabKept.get("shutOut") === nameOf(login);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryStore, messageIdOf, type Metadata } from "../src/index.js";
+import { noChanges } from "../src/store.js";
 import { fromHex, toHex } from "../src/wire/bytes.js";
 import { decode } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
@@ -157,16 +158,38 @@ await test("an erased peer's name and picture leave the device", withFake(async 
   const members = c.members(room(2));
   s.reply(await s.request(), { members: { members: [bob, dora] } });
   await members;
+  const reactions = [{ emoji: "👍", count: 1, users: ["bob"] }];
+  s.say({ message: message(1) }, { message: message(1, { n: 2, from: "dora", mentions: ["bob"], reactions }) });
+  s.say({ message: message(2, { n: 2, at: 9e9 }) }); // from a new user with the same ID
+  await until("stored", () => c.conversation(room(2))!.last === 2);
 
-  const profile = next(c, "profile");
+  const [profile, amended] = [next(c, "profile"), next(c, "amended")];
   s.say({ state: state({ version: 3, peer: { role: wire.ROLE_MEMBER } }) }, { state: state({ version: 2, peer: bob }) });
   assert.deepEqual((await profile).profile, { user: "bob", name: "", picture: "" });
   assert.deepEqual(c.conversation(room())!.members!.map((m) => m.user), [""]);
   assert.equal(c.conversation(room())!.peer!.user, "");
   assert.doesNotMatch(dump(await store.load()), /robert/i);
+  assert.deepEqual((await amended).again, { from: 1, to: 1 });
+  assert.doesNotMatch(dump([c.conversation(room()), await store.messages(room(), 1, 1, 1), await store.messages(room(2), 1, 1, 1)]), /bob/);
+  assert.equal((await store.messages(room(2), 2, 2, 1))[0]!.from, "bob");
 
   // Dora has no direct conversation: the device learns only that she is no longer a member.
   s.reply(await s.request(), { members: {} });
   await until("members", () => c.conversation(room(2))!.members!.length === 0);
   assert.doesNotMatch(dump(await store.load()), /Dorothea/);
+}));
+
+await test("a store of the first release is synced in full, to get its metadata", withFake(async (fake) => {
+  const store = new MemoryStore();
+  const cursorOfNextSync = async () => {
+    const { c, s } = await fake.online([state({ metadata: '{"a":1}' })], { store });
+    assert.deepEqual(c.conversation(room())!.metadata, { a: 1 });
+    await c.close();
+    return s.seen.find((r) => r.sync)!.sync!.cursor.length;
+  };
+  assert.deepEqual([await cursorOfNextSync(), await cursorOfNextSync()], [0, 1]);
+  const { conversations } = await store.load();
+  delete conversations[0]!.metadata;
+  await store.apply({ ...noChanges(), conversations });
+  assert.equal(await cursorOfNextSync(), 0);
 }));

@@ -112,6 +112,8 @@ export class Core {
   async #takeOver(saved: Saved): Promise<void> {
     for (const r of saved.conversations) {
       const v = new Conv(r);
+      // An older SDK stored it without its metadata: sync everything once.
+      if (v.stated && !r.left && r.metadata === undefined) this.meta.cursor = new Uint8Array();
       this.conversations.set(r.id, v);
       this.#held += ranges.size(r.held);
       // Finds the messages again that were not folded into the counts.
@@ -177,7 +179,10 @@ export class Core {
     const ready = [...p.conversations].filter((v) => this.#isHere(v)).map((v) => ({ v, r: v.r, tail: v.r.tail, prefix: v.prefix() }));
     let amended: MessageRecord[] = [];
     try {
-      if (changes !== undefined) amended = await this.store.apply(changes);
+      if (changes !== undefined) {
+        for (const erasure of p.erasures) await erasure.apply(changes);
+        amended = await this.store.apply(changes);
+      }
     } catch (e) {
       await this.#storeFailed(p, asStoreError(e));
       return;

@@ -6,6 +6,7 @@ import { fromHex, toHex } from "../wire/bytes.js";
 import { backoff, now } from "./clock.js";
 import { memberOf, messageOf, type Conv, type Tally } from "./conversation.js";
 import type { Core } from "./core.js";
+import { Erasure } from "./erasure.js";
 import type { Session } from "./session.js";
 
 /** Takes over what the server pushes and answers about conversations. */
@@ -67,7 +68,7 @@ export class Inbox {
     }
     const { left, members: [peer] } = v.r;
     v.adopt(w);
-    if (w.peer?.user === "" && peer?.user) this.#core.live.erased(peer.user);
+    if (w.peer?.user === "" && peer?.user) this.#core.change().erasures.push(new Erasure(this.#core, peer.user, v));
     // The server's watch ends with the membership.
     if (left && !v.r.left && this.#core.session) this.#core.live.watchAgain(this.#core.session);
     this.grown(v);

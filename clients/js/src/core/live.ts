@@ -1,7 +1,7 @@
 import type { AnyEvent, Presence, Profile } from "../api.js";
 import { isRetry, presenceView, profileView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
-import * as wire from "../wire/schema.js";
+import type * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Core } from "./core.js";
 import type { Session } from "./session.js";
@@ -134,18 +134,9 @@ export class Live {
     return p && now() < p.at + profileLasts ? p.profile : undefined;
   }
 
-  /** Drops the name and picture of an erased user, in groups too. The ID may have a new user since,
-   * so direct conversations are left to their own states, and members are read again. */
+  /** Drops the profile of an erased user, and has the app drop it. */
   erased(user: string): void {
     this.#profiles.delete(user);
-    for (const v of this.#core.conversations.values()) {
-      const m = v.member(user);
-      if (!m || v.r.kind === wire.CONVERSATION_DIRECT) continue;
-      v.raise({ ...m, name: "", picture: "" });
-      v.membersStale = true;
-      this.#core.put(v);
-      this.#core.pulls.want(v);
-    }
     this.#core.note({ type: "profile", profile: { user, name: "", picture: "" } });
   }
 

@@ -1,6 +1,7 @@
 import type { AnyEvent } from "../api.js";
 import { isEmpty, noChanges, type Changes, type LaneRecord } from "../store.js";
 import type { Conv } from "./conversation.js";
+import type { Erasure } from "./erasure.js";
 import type { Entry } from "./outbox.js";
 
 /** What happened since the last change of the store, so that all of it costs one
@@ -17,6 +18,8 @@ export class Pending {
   readonly events: AnyEvent[] = [];
   /** Ranges that a restore took: own messages in them become failed drafts. */
   readonly lost: { conversation: string; from: number; to: number }[] = [];
+  /** Users to remove from the stored messages first. Each comes with a conversation to store. */
+  readonly erasures: Erasure[] = [];
   /** Resolves once it is applied, and rejects if it never will be. */
   readonly done: Promise<void>;
   #resolve!: () => void;
@@ -72,6 +75,7 @@ export class Pending {
     for (const l of p.lanes) this.lanes.add(l);
     for (const d of p.drafts) this.drafts.add(d);
     this.dropped.unshift(...p.dropped);
+    this.erasures.unshift(...p.erasures);
     this.meta ||= p.meta;
     this.events.unshift(...p.events);
     this.done.then(() => p.settle(), (e: unknown) => p.settle(e));
