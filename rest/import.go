@@ -13,22 +13,27 @@ import (
 
 func (a *API) registerImport() {
 	history := operation(http.MethodPost, "/admin/conversations/{conversation}/messages", "import-messages", "Import messages from another system")
-	history.Description = "The authors must be members. The messages are written in one batch, in the order given."
+	history.Description = "The authors must be current or former members. The messages are stored in the order given. " +
+		"To make retries safe, set the `Idempotency-Key` header or `after`."
 	forOperators(a, history, auth.ScopeMessages, a.importMessages)
+	a.registerImportRecords()
 }
 
 type importInput struct {
 	OfConversation
-	Key  string `header:"Idempotency-Key" required:"true" minLength:"1" maxLength:"128" doc:"Any string that is unique to this request. Retrying with the same key stores nothing twice."`
+	Key  string `header:"Idempotency-Key" minLength:"1" maxLength:"128" doc:"Any string that is unique to this request. Retrying with the same key stores nothing twice. Required unless the body has after."`
 	Body struct {
 		Messages []Imported `json:"messages" minItems:"1" maxItems:"1000"`
+		After    *uint64    `json:"after,omitempty" doc:"Store the messages only if the conversation has no imported message after this sequence number. Otherwise the request fails with already_exists."`
+		Partial  bool       `json:"partial,omitempty" doc:"Report an unknown author or an invalid message in that message's outcome and store the others, instead of failing the request."`
+		Quiet    bool       `json:"quiet,omitempty" doc:"Do not push the messages, and mark them as read for members who had nothing unread."`
 	}
 }
 
 // Imported is a message that was sent elsewhere.
 type Imported struct {
 	From string    `json:"from" minLength:"1" maxLength:"128" example:"ann"`
-	At   time.Time `json:"at" doc:"When the message was sent in the original system."`
+	At   time.Time `json:"at" doc:"When the message was sent in the original system, in the years 1 to 9999 (UTC)."`
 	Draft
 }
 
@@ -37,21 +42,72 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 	if err != nil {
 		return nil, err
 	}
+	if in.Key == "" && in.Body.After == nil {
+		return nil, fmt.Errorf("%w: set the Idempotency-Key header or after, so that a retry stores nothing twice", parley.BadRequest)
+	}
 	all := make([]letter, len(in.Body.Messages))
 	for i := range all {
-		m := &in.Body.Messages[i]
-		if all[i].from, err = a.known(tenant, m.From); err != nil {
-			return nil, err
+		l := &all[i]
+		l.from, l.draft, l.err = a.importedDraft(tenant, c, &in.Body.Messages[i], in.Body.Quiet)
+		if l.err != nil && !in.Body.Partial {
+			return nil, fmt.Errorf("message %d: %w", i+1, l.err)
 		}
-		if all[i].draft, err = a.draft(tenant, c, &m.Draft); err != nil {
-			return nil, fmt.Errorf("message %d: %w", i+1, err)
-		}
-		all[i].draft.Imported = m.At
+		l.draft.Conversation, l.imported = c, true
 	}
+
+	// One import at a time writes to a conversation. An outbox without a user is the lock.
+	turn := a.outboxes.take(place{from: parley.Identity{Tenant: tenant}, conversation: c})
+	defer a.outboxes.put(turn)
+	turn.mu.Lock()
+	defer turn.mu.Unlock()
+
 	if err := a.refuseAnswersToNothing(ctx, tenant, c, all); err != nil {
 		return nil, err
 	}
+	if in.Body.After != nil {
+		if err := a.checkNoImportAfter(ctx, tenant, c, *in.Body.After); err != nil {
+			return nil, err
+		}
+		// The next request's check must see these messages, so the lock is held until the
+		// log has applied them, even if the caller has gone.
+		ctx = a.closing
+	}
 	return a.sendAll(ctx, in.Key, "import", all)
+}
+
+// importedDraft validates one message of an import.
+func (a *API) importedDraft(tenant parley.TenantID, c parley.ConversationID, m *Imported, quiet bool) (from parley.Identity, d parley.Draft, err error) {
+	if year := m.At.UTC().Year(); year < 1 || year > 9999 {
+		return from, d, fmt.Errorf("%w: at is in the year %d (UTC); it must be in the years 1 to 9999", parley.BadRequest, year)
+	}
+	at := m.At.Truncate(time.Microsecond)
+	if quiet && at.IsZero() {
+		return from, d, fmt.Errorf("%w: at is the zero time, which means that it is not set", parley.BadRequest)
+	}
+	if from, err = a.known(tenant, m.From); err != nil {
+		return from, d, err
+	}
+	d, err = a.draft(tenant, c, &m.Draft)
+	d.Imported, d.Quiet = at, quiet
+	return from, d, err
+}
+
+// checkNoImportAfter fails if the conversation has an imported message after a sequence.
+func (a *API) checkNoImportAfter(ctx context.Context, tenant parley.TenantID, c parley.ConversationID, after uint64) error {
+	for {
+		page, err := a.importRecords(ctx, tenant, c, after)
+		switch {
+		case err != nil:
+			return err
+		case after > page.Last:
+			return fmt.Errorf("%w: after is %d, but the last message is %d", parley.BadRequest, after, page.Last)
+		case len(page.Messages) > 0:
+			return fmt.Errorf("%w: another request has imported message %d", parley.AlreadyExists, page.Messages[0].Seq)
+		case page.To == page.Last:
+			return nil
+		}
+		after = page.To
+	}
 }
 
 // refuseAnswersToNothing refuses those that answer a message which is not there before them. The
@@ -63,6 +119,9 @@ func (a *API) refuseAnswersToNothing(ctx context.Context, tenant parley.TenantID
 	}
 	last := at.Last
 	for i := range all {
+		if all[i].err != nil {
+			continue
+		}
 		if to := all[i].draft.ReplyTo; to > last {
 			all[i].err = fmt.Errorf("%w: reply_to is %d, but the last message is %d", parley.BadRequest, to, last)
 			continue

@@ -32,6 +32,7 @@ type outboxes struct {
 type place struct {
 	from         parley.Identity
 	conversation parley.ConversationID
+	imported     bool // imports have their own streams; see importMark
 }
 
 // outbox is a stream with its next number.
@@ -41,7 +42,11 @@ type outbox struct {
 	mu     sync.Mutex // held while a message is on its way
 	stream parley.StreamID
 	next   parley.Number
+	used   time.Time // when a message was last numbered
 }
+
+// streamTrusted is how long after its last use a stream is assumed to be known to the log.
+const streamTrusted = 10 * time.Second
 
 // outboxesMax bounds the outboxes. One that nobody uses makes room for another, whose
 // author begins a new stream when he comes again.
@@ -89,13 +94,15 @@ type letter struct {
 	draft parley.Draft // its stream and number are filled in here
 	key   keyID        // of the same message when it is sent again; zero for none
 
+	imported bool // it comes from an import request
+
 	known   bool           // it has had its stream and number since it was sent first
 	again   bool           // it has to be sent once more, under another number
 	receipt parley.Receipt // once it is stored
 	err     error          // why it was not
 }
 
-func (l *letter) place() place { return place{l.from, l.draft.Conversation} }
+func (l *letter) place() place { return place{l.from, l.draft.Conversation, l.imported} }
 
 // send sends one message.
 func (o *outboxes) send(ctx context.Context, l letter) (parley.Receipt, error) {
@@ -195,7 +202,7 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 	arrived := make(chan struct{})
 	batch := o.service.NewBatch(func(*chat.Batch) { close(arrived) })
 	var sent []*letter
-	full := false
+	full, now := false, time.Now()
 	for _, l := range todo {
 		if l.again = full; full {
 			l.err = parley.Overloaded // until the next round
@@ -204,7 +211,10 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 		b := boxes[l.place()]
 		if !l.known {
 			if b.stream == 0 {
-				b.stream, b.next = o.service.NewStream(), 1
+				b.stream, b.next, b.used = o.service.NewStream(), 1, now
+				if l.imported {
+					b.stream = b.stream&^importMask | importMark
+				}
 			}
 			l.draft.Stream, l.draft.Number = b.stream, b.next
 		}
@@ -216,6 +226,9 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 			sent = append(sent, l)
 			if !l.known {
 				b.next++
+				// If the log has forgotten the stream, the message is sent again in the next
+				// round. The rest of an import waits for that, to stay in order.
+				full, b.used = l.imported && now.Sub(b.used) > streamTrusted, now
 			}
 		case errors.Is(l.err, parley.Overloaded): // so many bytes do not go at once
 			full, l.again = true, true
@@ -224,7 +237,6 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 	if len(sent) == 0 {
 		return nil
 	}
-	now := time.Now()
 	if err := o.keys.put(sent, now); err != nil {
 		return err
 	}

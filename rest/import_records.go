@@ -1,0 +1,85 @@
+package rest
+
+import (
+	"context"
+	"crypto/sha256"
+	"math"
+	"net/http"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
+)
+
+// The low bits of an import's stream ID are importMark instead of random. Deleting a message
+// removes its original timestamp but keeps its stream, so the mark is what identifies a deleted
+// message as imported, and keeps a repeated import from bringing it back.
+const (
+	importMask parley.StreamID = 0xffff
+	importMark parley.StreamID = 0x1d7a
+)
+
+// importScanPages limits the history pages that one list of import records covers.
+const importScanPages = 25
+
+func (a *API) registerImportRecords() {
+	op := operation(http.MethodGet, "/admin/conversations/{conversation}/imports", "list-imports", "List a conversation's imported messages, without their content")
+	op.Description = "An importer uses this to skip what is already stored. Repeat the request with `after` set to `to` until `to` equals `last`."
+	forOperators(a, op, auth.ScopeMessages, a.listImports)
+}
+
+type importRecordsInput struct {
+	OfConversation
+	After uint64 `query:"after" doc:"List the imported messages after this sequence number."`
+}
+
+// ImportRecords lists the imported messages in a range of a conversation.
+type ImportRecords struct {
+	To       uint64         `json:"to" doc:"Last sequence number that this response covers."`
+	Last     uint64         `json:"last" doc:"Sequence number of the conversation's last message."`
+	Messages []ImportRecord `json:"messages"`
+}
+
+// ImportRecord identifies an imported message.
+type ImportRecord struct {
+	Seq     uint64    `json:"seq"`
+	From    string    `json:"from" doc:"The author. Empty if the user was erased."`
+	At      time.Time `json:"at,omitzero" doc:"When the message was originally sent. Absent if it was deleted."`
+	Digest  []byte    `json:"digest,omitempty" doc:"First 16 bytes of the SHA-256 of the text or data, in base64. Absent if the message was edited or deleted."`
+	Deleted bool      `json:"deleted,omitempty"`
+}
+
+func (a *API) listImports(ctx context.Context, tenant parley.TenantID, in *importRecordsInput) (*content[ImportRecords], error) {
+	c, err := conversationOf(in.Conversation)
+	if err != nil {
+		return nil, err
+	}
+	return answer(a.importRecords(ctx, tenant, c, in.After))
+}
+
+func (a *API) importRecords(ctx context.Context, tenant parley.TenantID, c parley.ConversationID, after uint64) (ImportRecords, error) {
+	out := ImportRecords{To: min(after, math.MaxInt64), Messages: []ImportRecord{}}
+	for range importScanPages {
+		page, err := a.service.InspectMessages(ctx, tenant, c, parley.SeqRange{From: parley.Seq(out.To) + 1, To: math.MaxInt64}, chat.PageMax, false)
+		if err != nil {
+			return out, err
+		}
+		for i := range page.Items {
+			m := &page.Items[i].Message
+			if m.Imported.IsZero() && (!m.Deleted || m.Stream&importMask != importMark) {
+				continue
+			}
+			r := ImportRecord{Seq: uint64(m.Seq), From: a.subject(m.From), At: m.Imported, Deleted: m.Deleted}
+			if !m.Deleted && m.EditedAt.IsZero() {
+				sum := sha256.Sum256(m.Body)
+				r.Digest = sum[:16]
+			}
+			out.Messages = append(out.Messages, r)
+		}
+		if out.To, out.Last = uint64(page.Range.To), uint64(page.Last); out.To == out.Last {
+			break
+		}
+	}
+	return out, nil
+}
