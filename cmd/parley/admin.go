@@ -6,10 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,8 +17,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-
-	"github.com/parleychat/parley"
 )
 
 // operator is a client of the interface over HTTP.
@@ -42,7 +37,8 @@ func adminCommand() *cobra.Command {
 		Long: `Call the admin REST API of a running server and print the response as JSON.
 
 Pass an API key in PARLEY_KEY or --key; "parley key create" creates one. docs/REST.md
-lists the scope that each operation needs.`,
+lists the scope that each operation needs. A command exits with status 1 if the request,
+or any item in it, fails.`,
 		Example: `  export PARLEY_KEY=$(parley key create ops --scope users,tokens --data /var/lib/parley)
   parley admin token ann
   parley admin user ann`,
@@ -65,6 +61,7 @@ lists the scope that each operation needs.`,
 		o.getCommand("conversation ID", "Show a conversation, without its messages", "a conversation ID", "/conversations/%s"),
 		o.exportCommand(), o.reportsCommand(),
 	)
+	cmd.AddCommand(o.manageCommands()...)
 	return cmd
 }
 
@@ -73,11 +70,13 @@ lists the scope that each operation needs.`,
 func (o *operator) request(ctx context.Context, method, path string, body any, key string) (*http.Response, error) {
 	var content io.Reader
 	if body != nil {
-		text, err := json.Marshal(body)
-		if err != nil {
+		text := new(bytes.Buffer)
+		encoder := json.NewEncoder(text)
+		encoder.SetEscapeHTML(false) // escapes would count against the server's size limits
+		if err := encoder.Encode(body); err != nil {
 			return nil, err
 		}
-		content = bytes.NewReader(text)
+		content = text
 	}
 	q, err := http.NewRequestWithContext(ctx, method, strings.TrimRight(o.url, "/")+"/v1/admin"+path, content)
 	if err != nil {
@@ -101,12 +100,25 @@ func (o *operator) request(ctx context.Context, method, path string, body any, k
 	if to := r.Header.Get("Location"); to != "" {
 		return nil, fmt.Errorf("%s: the server redirects to %s; change --url", r.Status, to)
 	}
-	var problem struct{ Name, Detail string }
-	_ = json.NewDecoder(io.LimitReader(r.Body, 64<<10)).Decode(&problem) // the status says enough
-	if strings.HasPrefix(problem.Detail, problem.Name) {
-		return nil, fmt.Errorf("%s: %s", r.Status, problem.Detail)
+	problem := &apiProblem{}
+	if json.NewDecoder(io.LimitReader(r.Body, 64<<10)).Decode(problem) != nil || problem.Name == "" {
+		return nil, fmt.Errorf("%s: the response is not from a Parley server; check --url and any proxy", r.Status)
 	}
-	return nil, fmt.Errorf("%s: %s: %s", r.Status, problem.Name, problem.Detail)
+	return nil, fmt.Errorf("%s: %w", r.Status, problem)
+}
+
+// fetch makes a request and decodes its JSON response.
+func (o *operator) fetch(ctx context.Context, method, path string, body any, key string, response any) error {
+	r, err := o.request(ctx, method, path, body, key)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = r.Body.Close() }()
+	text, err := io.ReadAll(r.Body) // to the end, so that the connection is reused
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, response)
 }
 
 // call prints the answer.
@@ -157,109 +169,20 @@ func (o *operator) sendCommand() *cobra.Command {
 			if len(users) > 0 {
 				body["users"] = users
 			}
-			return o.call(cmd.Context(), http.MethodPost, "/messages", body, rand.Text())
+			var response json.RawMessage
+			if err := o.fetch(cmd.Context(), http.MethodPost, "/messages", body, rand.Text(), &response); err != nil {
+				return err
+			}
+			if _, err := fmt.Fprintf(o.out, "%s\n", response); err != nil {
+				return err
+			}
+			return failedSends(response, users)
 		},
 	}
 	cmd.Flags().StringVar(&from, "from", "", "service `account` that sends the message")
 	cmd.Flags().StringVar(&conversation, "conversation", "", "`ID` of the conversation to send to")
 	cmd.Flags().StringSliceVar(&users, "to", nil, "`users` who each get the message in their direct conversation with the sender")
 	return cmd
-}
-
-func (o *operator) importCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: "import CONVERSATION <FILE", Short: "Import messages from JSON Lines", Args: exactly(1, "a conversation ID"),
-		Long: `Read one message per line from standard input and store them in that order:
-
-  {"from": "ann", "at": "2024-05-01T12:00:00Z", "text": "hello"}
-
-Repeating an import with the same lines within a day creates no duplicates. Rejected
-lines are listed at the end, and all others are stored: fix the rejected lines and
-import only those.`,
-		Example: `  parley admin import "$CONVERSATION" < messages.jsonl`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.importLines(cmd.Context(), cmd.InOrStdin(), "/conversations/"+url.PathEscape(args[0])+"/messages")
-		},
-	}
-}
-
-// What one request imports, at most: so many messages, and not many more bytes.
-const (
-	importMax      = 250
-	importBytesMax = 512 << 10
-)
-
-func (o *operator) importLines(ctx context.Context, in io.Reader, path string) error {
-	lines := bufio.NewScanner(in)
-	lines.Buffer(nil, importBytesMax)
-	batch, size, count, refused := []json.RawMessage(nil), 0, 0, []string(nil)
-	send := func() error {
-		if len(batch) == 0 {
-			return nil
-		}
-		hash := sha256.New() // the same lines at the same place have the same key
-		_, _ = hash.Write(strconv.AppendInt(nil, int64(count), 10))
-		for _, m := range batch {
-			_, _ = hash.Write(m)
-		}
-		names, err := o.importBatch(ctx, path, batch, hex.EncodeToString(hash.Sum(nil)))
-		if err != nil {
-			return fmt.Errorf("after message %d: %w", count, err)
-		}
-		for _, name := range names {
-			if count++; name != "" {
-				refused = append(refused, fmt.Sprintf("message %d: %s", count, name))
-			}
-		}
-		batch, size = nil, 0
-		return nil
-	}
-	for lines.Scan() {
-		if len(bytes.TrimSpace(lines.Bytes())) == 0 {
-			continue
-		}
-		if len(batch) == importMax || size+len(lines.Bytes()) > importBytesMax {
-			if err := send(); err != nil {
-				return err
-			}
-		}
-		batch, size = append(batch, bytes.Clone(lines.Bytes())), size+len(lines.Bytes())
-	}
-	if err := errors.Join(lines.Err(), send()); err != nil {
-		return err
-	}
-	_, err := fmt.Fprintf(o.out, "{\"imported\":%d}\n", count-len(refused))
-	if len(refused) > 0 {
-		return fmt.Errorf("rejected %d of the messages and stored the rest: %s", len(refused), strings.Join(refused, ", "))
-	}
-	return err
-}
-
-// importBatch returns for each message why it was refused for good, "" if it is stored.
-func (o *operator) importBatch(ctx context.Context, path string, batch []json.RawMessage, key string) (refused []string, err error) {
-	r, err := o.request(ctx, http.MethodPost, path, map[string]any{"messages": batch}, key)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = r.Body.Close() }()
-	var answer struct {
-		Messages []struct {
-			Problem struct {
-				Code parley.Code
-				Name string
-			}
-		}
-	}
-	if err := json.NewDecoder(r.Body).Decode(&answer); err != nil {
-		return nil, err
-	}
-	for _, m := range answer.Messages {
-		if m.Problem.Code.Retry() {
-			return nil, fmt.Errorf("%w: run the import again with the same lines", m.Problem.Code)
-		}
-		refused = append(refused, m.Problem.Name)
-	}
-	return refused, nil
 }
 
 // erased is how far the erasure of a user is.
@@ -279,9 +202,13 @@ func (o *operator) eraseCommand() *cobra.Command {
 				return err
 			}
 			all = erased{part.Cursor, all.Deleted + part.Deleted, all.Kept + part.Kept}
-			if all.Cursor == "" {
-				return json.NewEncoder(o.out).Encode(all)
+			if all.Cursor != "" {
+				continue
 			}
+			if err := json.NewEncoder(o.out).Encode(all); err != nil || !messages || all.Kept == 0 {
+				return err
+			}
+			return fmt.Errorf("the user was erased, but %d of their messages could not be deleted", all.Kept)
 		}
 	}}
 	cmd.Flags().BoolVar(&messages, "messages", false, "also delete the user's messages for everyone")
@@ -290,12 +217,8 @@ func (o *operator) eraseCommand() *cobra.Command {
 
 func (o *operator) erase(ctx context.Context, user string, messages bool, cursor string) (part erased, err error) {
 	path := "/users/" + url.PathEscape(user) + "?messages=" + strconv.FormatBool(messages) + "&cursor=" + cursor
-	r, err := o.request(ctx, http.MethodDelete, path, nil, "")
-	if err != nil {
-		return part, err
-	}
-	defer func() { _ = r.Body.Close() }()
-	return part, json.NewDecoder(r.Body).Decode(&part)
+	err = o.fetch(ctx, http.MethodDelete, path, nil, "", &part)
+	return part, err
 }
 
 func (o *operator) exportCommand() *cobra.Command {
@@ -325,7 +248,7 @@ func (o *operator) printLines(in io.Reader) (cursor string, err error) {
 		var last struct {
 			Cursor   string
 			Complete bool
-			Problem  *struct{ Name string }
+			Problem  *apiProblem
 		}
 		if len(line) < 4<<10 { // the last lines are short
 			if err := json.Unmarshal(line, &last); err != nil {
@@ -334,7 +257,7 @@ func (o *operator) printLines(in io.Reader) (cursor string, err error) {
 		}
 		switch {
 		case last.Problem != nil:
-			return "", errors.New(last.Problem.Name)
+			return "", fmt.Errorf("the export is incomplete: %w", last.Problem)
 		case last.Cursor != "" || last.Complete:
 			return last.Cursor, nil
 		}

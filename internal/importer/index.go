@@ -1,0 +1,231 @@
+package importer
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// The tables of the index. A key is the table's byte and the listed fields. Numbers are
+// big-endian, so they sort by value.
+const (
+	tableLines   = 'l' // origin, digest, position
+	tableStored  = 's' // origin, digest, sequence
+	tableEdited  = 'e' // origin, sequence
+	tableOrigins = 'o' // position → origin
+	tableRecords = 'r' // sequence → origin, or only the author if the message was deleted
+	tableSeqs    = 'q' // position → sequence
+	tableClaimed = 'c' // sequence → position
+	tableMatches = 'm' // position → how it matched, if not by content
+	tableIDs     = 'i' // the file's ID → position
+)
+
+// The values of tableMatches.
+const (
+	matchDeleted = 1 + iota // the stored message was deleted
+	matchChanged            // the stored message has other content
+)
+
+// An origin is the hash of a message's author, followed by its original timestamp.
+const (
+	authorSize = 12
+	originSize = authorSize + 8
+	digestSize = 16
+)
+
+func originOf(from string, at time.Time) []byte {
+	sum := sha256.Sum256([]byte(from))
+	return binary.BigEndian.AppendUint64(sum[:authorSize], uint64(at.UnixMicro()))
+}
+
+// index is a temporary on-disk database that maps the messages of the input, by position, to
+// those of the conversation. After a failure, its methods do nothing and err is set.
+type index struct {
+	db  *pebble.DB
+	err error
+
+	records uint64 // imported messages in the conversation
+	matched uint64 // those that belong to a position
+	first   uint64 // lowest matched sequence, or 0
+	aligned bool   // tableMatches is not empty
+}
+
+type silentLogger struct{ pebble.Logger }
+
+// Infof drops Pebble's progress messages.
+func (silentLogger) Infof(string, ...any) {}
+
+func openIndex(dir string) (*index, error) {
+	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true, MemTableSize: 8 << 20, Logger: silentLogger{pebble.DefaultLogger}})
+	return &index{db: db}, err
+}
+
+func uint64Bytes(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
+
+func numberKey(table byte, n uint64) []byte { return binary.BigEndian.AppendUint64([]byte{table}, n) }
+
+// lastNumber is the number at the end of a key.
+func lastNumber(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }
+
+func (x *index) set(key, value []byte) {
+	if x.err == nil {
+		x.err = x.db.Set(key, value, pebble.NoSync)
+	}
+}
+
+// get returns the number stored under a key, or 0.
+func (x *index) get(key []byte) uint64 {
+	if x.err != nil {
+		return 0
+	}
+	value, closer, err := x.db.Get(key)
+	if err != nil {
+		if !errors.Is(err, pebble.ErrNotFound) {
+			x.err = err
+		}
+		return 0
+	}
+	n := lastNumber(value)
+	x.err = closer.Close()
+	return n
+}
+
+// scan calls f with an iterator over a table.
+func (x *index) scan(table byte, f func(*pebble.Iterator)) {
+	if x.err != nil {
+		return
+	}
+	it, err := x.db.NewIter(&pebble.IterOptions{LowerBound: []byte{table}, UpperBound: []byte{table + 1}})
+	if err == nil {
+		f(it)
+		err = it.Close()
+	}
+	x.err = errors.Join(x.err, err)
+}
+
+func (x *index) addID(id string, position uint64) {
+	x.set(append([]byte{tableIDs}, id...), uint64Bytes(position))
+}
+
+// positionOf is the position of the latest message with an ID, or 0.
+func (x *index) positionOf(id string) uint64 { return x.get(append([]byte{tableIDs}, id...)) }
+
+func (x *index) addLine(position uint64, origin, digest []byte) {
+	x.set(slices.Concat([]byte{tableLines}, origin, digest, uint64Bytes(position)), nil)
+	x.set(numberKey(tableOrigins, position), origin)
+}
+
+func (x *index) addRecord(r *record) {
+	x.records++
+	origin := originOf(r.From, r.At)
+	switch {
+	case r.Deleted:
+		origin = origin[:authorSize]
+	case len(r.Digest) != digestSize:
+		x.set(slices.Concat([]byte{tableEdited}, origin, uint64Bytes(r.Seq)), nil)
+	default:
+		x.set(slices.Concat([]byte{tableStored}, origin, r.Digest, uint64Bytes(r.Seq)), nil)
+	}
+	x.set(numberKey(tableRecords, r.Seq), origin)
+}
+
+// seqOf is the sequence of the message at a position, or 0 if it is not stored.
+func (x *index) seqOf(position uint64) uint64 { return x.get(numberKey(tableSeqs, position)) }
+
+func (x *index) setSeq(position, seq uint64) {
+	x.set(numberKey(tableSeqs, position), uint64Bytes(seq))
+}
+
+// match finds which of the input's messages the conversation already has. Each stored message
+// accounts for at most one, so identical lines are counted.
+func (x *index) match(count uint64) error {
+	x.join(tableStored, originSize+digestSize)
+	x.join(tableEdited, originSize)
+	for _, forward := range []bool{true, false} {
+		if x.matched > 0 && x.matched < min(count, x.records) {
+			x.align(forward)
+		}
+	}
+	return x.err
+}
+
+func (x *index) claim(position, seq uint64) {
+	x.setSeq(position, seq)
+	x.set(numberKey(tableClaimed, seq), uint64Bytes(position))
+	x.matched++
+	if x.first == 0 || seq < x.first {
+		x.first = seq
+	}
+}
+
+// join pairs unmatched lines with the stored messages of a table whose keys agree in the first
+// width bytes. It is a merge join.
+func (x *index) join(table byte, width int) {
+	fresh := x.matched == 0
+	x.scan(tableLines, func(line *pebble.Iterator) {
+		x.scan(table, func(stored *pebble.Iterator) {
+			for more := stored.First() && line.First(); more; {
+				order := bytes.Compare(line.Key()[1:1+width], stored.Key()[1:1+width])
+				switch position := lastNumber(line.Key()); {
+				case order > 0:
+					more = stored.Next()
+				case order < 0, !fresh && x.seqOf(position) != 0:
+					more = line.Next()
+				default:
+					x.claim(position, lastNumber(stored.Key()))
+					more = line.Next() && stored.Next()
+				}
+			}
+		})
+	})
+}
+
+// align matches a line whose content the conversation does not have, because the message was
+// deleted or the line was changed. The line's neighbour must be matched, and the imported message
+// next to that neighbour must be unclaimed and have the line's author and, if known, timestamp.
+func (x *index) align(forward bool) {
+	start, step := (*pebble.Iterator).First, (*pebble.Iterator).Next
+	if !forward {
+		start, step = (*pebble.Iterator).Last, (*pebble.Iterator).Prev
+	}
+	x.scan(tableOrigins, func(line *pebble.Iterator) {
+		x.scan(tableRecords, func(stored *pebble.Iterator) {
+			var neighbour uint64
+			for more := start(line); more; more = step(line) {
+				position := lastNumber(line.Key())
+				seq := x.seqOf(position)
+				if seq == 0 && neighbour != 0 && stored.SeekGE(numberKey(tableRecords, neighbour)) && step(stored) {
+					next := lastNumber(stored.Key())
+					if bytes.HasPrefix(line.Value(), stored.Value()) && x.get(numberKey(tableClaimed, next)) == 0 {
+						seq = next
+						x.claim(position, seq)
+						x.noteAligned(position, len(stored.Value()) == authorSize)
+					}
+				}
+				neighbour = seq
+			}
+		})
+	})
+}
+
+func (x *index) noteAligned(position uint64, deleted bool) {
+	how := uint64(matchChanged)
+	if deleted {
+		how = matchDeleted
+	}
+	x.aligned = true
+	x.set(numberKey(tableMatches, position), uint64Bytes(how))
+}
+
+// howMatched is matchDeleted or matchChanged for a position that align matched, and otherwise 0.
+func (x *index) howMatched(position uint64) uint64 {
+	if !x.aligned {
+		return 0
+	}
+	return x.get(numberKey(tableMatches, position))
+}

@@ -1,0 +1,133 @@
+package importer
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/gob"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"time"
+)
+
+// entry is a parsed message in the spool file.
+type entry struct {
+	Line   int
+	From   string
+	JSON   []byte // a draft
+	Seq    uint64 // reply_to as a sequence number, or 0
+	Target uint64 // position of the message that reply_to names by ID, or 0
+}
+
+// Limits on what the first phase reports.
+const (
+	invalidMax  = 20
+	warningsMax = 20
+)
+
+// parser is the first phase of an import. Positions count messages from 1.
+type parser struct {
+	*Options
+	index *index
+
+	count  uint64
+	hasIDs bool
+	latest time.Time
+	warned map[string]bool
+}
+
+// run parses all of in, writes the entries to spool and adds them to the index.
+func (p *parser) run(in io.Reader, spool io.Writer) error {
+	objects, err := newSplitter(in, p.Encoding)
+	if err != nil {
+		return err
+	}
+	buffer := bufio.NewWriterSize(spool, 64<<10)
+	entries := gob.NewEncoder(buffer)
+	var invalid []error
+	for len(invalid) < invalidMax {
+		object, line, err := objects.next()
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			invalid = append(invalid, err)
+			break
+		}
+		if objects.transcoded && bytes.Contains(object, []byte("\ufffd")) {
+			p.warn(line, "a character could not be decoded and became U+FFFD; check the file's encoding")
+		}
+		e, err := p.add(object, line)
+		if err != nil {
+			invalid = append(invalid, err)
+		} else if err := errors.Join(p.index.err, entries.Encode(e)); err != nil {
+			return fmt.Errorf("write temporary file: %w", err)
+		}
+		p.Progress("reading", p.count, 0)
+	}
+	if len(invalid) == invalidMax {
+		invalid = append(invalid, fmt.Errorf("stopped after %d invalid messages", invalidMax))
+	}
+	return errors.Join(append(invalid, buffer.Flush())...)
+}
+
+func (p *parser) add(object []byte, line int) (*entry, error) {
+	p.count++
+	m, err := parseMessage(object, line, p.Dates)
+	if err != nil {
+		return nil, err
+	}
+	e := &entry{Line: line, From: m.From}
+	p.hasIDs = p.hasIDs || m.id != ""
+	err = p.resolveReply(m, e)
+	if m.id != "" {
+		p.index.addID(m.id, p.count)
+		p.warn(line, `"id" is not stored; "reply_to" is read as the "id" of an earlier message`)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("line %d: %w", line, err)
+	}
+	for _, name := range m.unknown {
+		p.warn(line, fmt.Sprintf("ignoring the unknown field %.60q", name))
+	}
+	if m.Text == "" && len(m.Data) == 0 && len(m.Media) == 0 {
+		p.warn(line, "the message is empty")
+	}
+	if m.At.Before(p.latest) {
+		p.warn(line, "the message is older than the one before it; messages are stored in file order")
+	}
+	p.latest = m.At
+	p.index.addLine(p.count, originOf(m.From, m.At), m.digest())
+
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false) // escaping could take a message past the server's limits
+	err = encoder.Encode(&m.draft)
+	e.JSON = out.Bytes()
+	return e, err
+}
+
+func (p *parser) resolveReply(m *message, e *entry) (err error) {
+	switch {
+	case m.replyTo == "":
+	case p.hasIDs:
+		if e.Target = p.index.positionOf(m.replyTo); e.Target == 0 && m.replyTo != "0" {
+			return fmt.Errorf(`"reply_to" is %.60q, but no earlier message has that "id"`, m.replyTo)
+		}
+	default:
+		if e.Seq, err = strconv.ParseUint(m.replyTo, 10, 64); err != nil {
+			return fmt.Errorf(`"reply_to" is %.60q: expected a sequence number, because the messages have no "id"`, m.replyTo)
+		}
+	}
+	return nil
+}
+
+// warn reports each warning once, for the first line that it applies to.
+func (p *parser) warn(line int, text string) {
+	if !p.warned[text] && len(p.warned) < warningsMax {
+		p.warned[text] = true
+		p.Report(fmt.Sprintf("line %d: warning: %s", line, text))
+	}
+}

@@ -1,0 +1,134 @@
+package importer
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding/unicode/utf32"
+	"golang.org/x/text/transform"
+)
+
+// objectMax limits the JSON of one message in the input.
+const objectMax = 512 << 10
+
+// splitter reads the top-level JSON objects of JSON Lines, of a JSON array, or of several of
+// either in a row, and tracks line numbers.
+type splitter struct {
+	in         *bufio.Reader
+	transcoded bool // the input is not UTF-8
+	line       int
+	afterCR    bool
+	array      int // line of the open "[", or 0
+	object     []byte
+}
+
+// newSplitter detects Unicode encodings from the first bytes. Other input is decoded with
+// fallback, or is UTF-8 if that is nil.
+func newSplitter(in io.Reader, fallback encoding.Encoding) (*splitter, error) {
+	r := bufio.NewReaderSize(in, 64<<10)
+	head, err := r.Peek(4)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	enc := fallback
+	switch h := append(bytes.Clone(head), 1, 1, 1, 1); { // JSON starts with an ASCII character
+	case bytes.HasPrefix(h, []byte("\xef\xbb\xbf")):
+		enc = nil
+	case bytes.HasPrefix(h, []byte("\x1f\x8b")), bytes.HasPrefix(h, []byte("PK\x03\x04")):
+		return nil, errors.New("the input is a gzip or ZIP file; extract it first")
+	case h[0] == 0 && h[1] == 0:
+		enc = utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)
+	case h[2] == 0 && h[3] == 0:
+		enc = utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)
+	case h[0] == 0, h[0] == 0xfe && h[1] == 0xff:
+		enc = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
+	case h[1] == 0, h[0] == 0xff && h[1] == 0xfe:
+		enc = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
+	}
+	if enc == nil || enc == unicode.UTF8 { // the UTF-8 decoder would replace invalid bytes
+		return &splitter{in: r, line: 1}, nil
+	}
+	return &splitter{in: bufio.NewReader(transform.NewReader(r, enc.NewDecoder())), line: 1, transcoded: true}, nil
+}
+
+// next returns the next object, which is valid until the next call, and the line on which it
+// starts. It returns io.EOF at the end. After any error, the rest cannot be read.
+func (s *splitter) next() ([]byte, int, error) {
+	for {
+		r, _, err := s.in.ReadRune()
+		switch {
+		case errors.Is(err, io.EOF) && s.array != 0:
+			return nil, 0, fmt.Errorf(`line %d: the array has no closing "]"; the file may be truncated`, s.array)
+		case err != nil:
+			return nil, 0, err
+		}
+		s.count(r)
+		switch {
+		case r == '{':
+			line := s.line
+			err := s.readObject()
+			return s.object, line, err
+		case r == '[' && s.array == 0:
+			s.array = s.line
+		case r == ']' && s.array != 0:
+			s.array = 0
+		case !isSeparator(r):
+			return nil, 0, fmt.Errorf(`line %d: found %q where a message should start with "{"; the input must be JSON Lines or a JSON array of objects`, s.line, r)
+		}
+	}
+}
+
+// isSeparator reports whether r may appear between messages. That includes the byte order marks
+// of concatenated files, DOS's end-of-file mark, and the record separator of RFC 7464.
+func isSeparator(r rune) bool {
+	switch r {
+	case ' ', '\t', '\r', '\n', ',', '\u00a0', '\ufeff', '\x1a', '\x1e':
+		return true
+	}
+	return false
+}
+
+// count counts LF, CRLF and CR as one line ending each.
+func (s *splitter) count(r rune) {
+	if r == '\r' || r == '\n' && !s.afterCR {
+		s.line++
+	}
+	s.afterCR = r == '\r'
+}
+
+// readObject reads up to the brace that closes the one just read.
+func (s *splitter) readObject() error {
+	s.object = append(s.object[:0], '{')
+	start, quoted, escaped := s.line, false, false
+	for depth := 1; depth > 0; {
+		b, err := s.in.ReadByte()
+		switch {
+		case errors.Is(err, io.EOF):
+			return fmt.Errorf(`line %d: the message has no closing "}"; the file may be truncated`, start)
+		case err != nil:
+			return err
+		case len(s.object) == objectMax:
+			return fmt.Errorf(`line %d: the message is longer than %d KiB, or has no closing "}"`, start, objectMax>>10)
+		case quoted && (b == '\n' || b == '\r'):
+			return fmt.Errorf(`line %d: a string has no closing quote; inside strings, write a line break as \n and a quote as \"`, s.line)
+		case escaped:
+			escaped = false
+		case quoted:
+			quoted, escaped = b != '"', b == '\\'
+		case b == '"':
+			quoted = true
+		case b == '{':
+			depth++
+		case b == '}':
+			depth--
+		}
+		s.count(rune(b))
+		s.object = append(s.object, b)
+	}
+	return nil
+}
