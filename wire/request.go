@@ -77,6 +77,9 @@ func (d *RequestDecoder) DecodeMore(p Subprotocol, payload []byte) ([]*Request, 
 		if err == nil {
 			r, err = d.decode(item)
 		}
+		if errors.Is(err, errNotUTF8) {
+			err = fmt.Errorf("%s: %w", invalidText(r.ProtoReflect()), err)
+		}
 		if err != nil {
 			return nil, badMessage(len(d.out)-first, err)
 		}
@@ -158,7 +161,7 @@ func decodeJSONRequests(payload []byte) ([]*Request, error) {
 			err = r.Check()
 		}
 		if err != nil {
-			return nil, badMessage(len(requests), err)
+			return nil, badMessage(len(requests), explainJSON(line, err))
 		}
 		requests = append(requests, r)
 	}
