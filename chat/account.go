@@ -12,10 +12,10 @@ import (
 
 // The bounds of an account.
 const (
-	devicesMax      = 16 // beside the nameless one; the one seen longest ago makes room
-	revokedMax      = 32 // the one revoked longest ago makes room
-	epochsMax       = 64 // of which the last beat is kept
-	nameMax         = 100
+	devicesMax      = 16  // beside the nameless one; the one seen longest ago makes room
+	revokedMax      = 32  // the one revoked longest ago makes room
+	epochsMax       = 64  // of which the last beat is kept
+	nameMax         = 100 // characters
 	pictureMax      = 512
 	deviceNameMax   = 64
 	platformNameMax = 32
@@ -210,7 +210,7 @@ func (m *Machine) connect(tx *engine.Tx, c *engine.Command, d *decoder) engine.R
 	if !d.whole() || epoch == 0 || len(name) > deviceNameMax || len(platform) > platformNameMax || !known(tx, c, u) {
 		return refuse(parley.BadRequest)
 	}
-	if slot := tx.Find(accountKey(u)); slot != nil && slot.Row().(*account).barred(id, token, tx.Time()) {
+	if slot := tx.Find(accountKey(u)); retired(tx, u) || slot != nil && slot.Row().(*account).barred(id, token, tx.Time()) {
 		return refuse(parley.Revoked)
 	}
 	a := changeAccount(tx, u)
@@ -293,13 +293,17 @@ const (
 func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d *decoder) engine.Result {
 	u, what, bits, name, picture := d.user(), d.u8(), d.u8(), d.text(), d.longText()
 	privacy := parley.Privacy(bits &^ hideReadsBit)
-	if !d.whole() || len(name) > nameMax || len(picture) > pictureMax || privacy > parley.Nobody ||
+	if !d.whole() || len(name) > textLimit(tx, nameMax) || len(picture) > pictureMax || privacy > parley.Nobody ||
 		what&^(changeName|changePicture|changePrivacy|changeHideReads) != 0 || !known(tx, c, u) {
 		return refuse(parley.BadRequest)
+	}
+	if retired(tx, u) && name+picture != "" {
+		return refuse(parley.Revoked)
 	}
 	a := changeAccount(tx, u)
 	if what&changeName != 0 {
 		a.name = name
+		m.renamed.of(c.Partition).Add(1)
 	}
 	if what&changePicture != 0 {
 		a.picture = picture

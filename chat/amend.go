@@ -102,11 +102,14 @@ func (s *Service) Delete(ctx context.Context, by parley.Identity, c parley.Conve
 	return s.amendFound(ctx, by, &f, kindDelete, func(b []byte) []byte { return b })
 }
 
-// React answers a message with an emoji, of up to 32 bytes, in place of the one that the
+// React answers a message with an emoji, of up to 64 bytes, in place of the one that the
 // user gave before. An empty one takes it back.
 func (s *Service) React(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, emoji string) error {
 	if len(emoji) > emojiMax || !utf8.ValidString(emoji) {
 		return fmt.Errorf("%w: invalid emoji (%d bytes): must be valid UTF-8 of at most %d bytes", parley.BadRequest, len(emoji), emojiMax)
+	}
+	if len(emoji) > emojiMax1 && !s.has(rules2) {
+		return s.require(rules2, "an emoji of more than 32 bytes")
 	}
 	f, err := s.targetOf(ctx, by, c, seq)
 	if err != nil {

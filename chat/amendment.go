@@ -96,7 +96,8 @@ const (
 
 // The bounds of what may be changed.
 const (
-	emojiMax  = 32 // bytes
+	emojiMax  = 64 // bytes; the longest standard emoji has 35
+	emojiMax1 = 32 // under rules version 1
 	emojisMax = 64 // different ones, for a message of a channel
 
 	// amendmentsMax bounds a row that takes edits or reactions, in bytes. Deletions always
@@ -446,7 +447,7 @@ func uncount(tx *engine.Tx, at *engine.Conversation, t *target) {
 // it back.
 func (m *Machine) react(tx *engine.Tx, c *engine.Command, d *decoder) engine.Result {
 	t, emoji := d.target(), d.text()
-	if !d.whole() || len(emoji) > emojiMax {
+	if !d.whole() || len(emoji) > emojiMax || len(emoji) > emojiMax1 && !enabled(tx, rules2) {
 		return refuse(parley.BadRequest)
 	}
 	if t.conversation.IsChannel() {
@@ -484,6 +485,9 @@ func (m *Machine) amended(tx *engine.Tx, at *engine.Conversation, x *change, c *
 	row.setAmended(row.version())
 	x.version, x.kind = row.version(), t.kind
 	x.store(tx, link)
+	if x.flags&flagDeleted != 0 {
+		row = showBlockers(tx, at, t.seq)
+	}
 	m.tellAmended(tx, t, x, c, row)
 	return engine.Result{Version: row.version()}
 }

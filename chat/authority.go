@@ -63,20 +63,39 @@ func (c conversation) least(o operation) parley.Role {
 }
 
 // may reports whether a member may do it.
-func (m member) may(o operation) bool { return m.role() >= m.row.least(o) }
+func (m member) may(o operation) bool { return m.rank() >= m.row.least(o) }
+
+// rank is the role of an actor. The backend, which has no place, is above all roles.
+func (m member) rank() parley.Role {
+	if m.none() {
+		return nobody
+	}
+	return m.role()
+}
+
+// actorIn finds the conversation of a command and its actor. The zero actor is the backend,
+// for which it returns the row without a place.
+func actorIn(tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID) (at *engine.Conversation, by member, ok bool) {
+	if actor.IsZero() && enabled(tx, rules2) {
+		at, by.row = conversationIn(tx, c, id)
+		return at, by, at != nil
+	}
+	at, by = conversationOf(tx, c, id, actor)
+	return at, by, !by.none()
+}
 
 // sends reports whether a message of a member would be taken.
-func (m member) sends() bool { return m.may(toSend) && !m.flag(flagBlocks) }
+func (m member) sends() bool { return m.may(toSend) && !m.flag(flagBlocks) && !m.row.closed() }
 
 // authorized finds the conversation of a command and its actor, if he may do it and the
 // conversation can count another change. A stranger is told parley.NotMember, also
 // where there is no conversation.
 func authorized(tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID, o operation) (*engine.Conversation, member, parley.Code) {
-	at, by := conversationOf(tx, c, id, actor)
+	at, by, ok := actorIn(tx, c, id, actor)
 	switch {
-	case by.none():
+	case !ok:
 		return nil, member{}, parley.NotMember
-	case !by.may(o) || by.row.full():
+	case !by.may(o) || by.row.full() || by.row.kind() == parley.Direct && o != toTime && o != toInform:
 		return nil, member{}, parley.NotAllowed
 	}
 	return at, by, parley.OK

@@ -149,8 +149,12 @@ func (b *Batch) prepare(_ *engine.Batch, i int, v *engine.View, at *engine.Conve
 	c, it := &b.batch.Commands[i], &b.items[i]
 	user := parley.UserID(c.Body[16:32])
 	if c.Kind == kindSend {
-		if row, ok := rowOf(at, c.Tenant); !ok || row.member(user).none() {
+		row, ok := rowOf(at, c.Tenant)
+		if !ok || row.member(user).none() && importedAuthor(row, c.Body).none() {
 			return refuse(parley.NotMember)
+		}
+		if row.dormant() && b.service.opts.BackendCreates { // it exists only to hold a block
+			return refuse(parley.NotAllowed)
 		}
 		if b.Allows != nil && !b.Allows(parley.ConversationID(c.Body)) {
 			return refuse(parley.Overloaded)

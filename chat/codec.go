@@ -47,8 +47,18 @@ func (d *decoder) device() parley.DeviceID             { return parley.DeviceID(
 func (d *decoder) digest() [16]byte                    { return [16]byte(d.take(16)) }
 func (d *decoder) conversation() parley.ConversationID { return parley.ConversationID(d.take(16)) }
 
-// text is a length in one byte and as many bytes.
-func (d *decoder) text() string { return string(d.take(int(d.u8()))) }
+// text is a length in one byte and as many bytes, or longMark and a long text.
+func (d *decoder) text() string {
+	if n := d.u8(); n != longMark {
+		return string(d.take(int(n)))
+	}
+	s := d.longText()
+	d.bad = d.bad || len(s) < longMark
+	return s
+}
+
+// longMark is longer than any text that rules version 1 accepts.
+const longMark = 255
 
 // longText is a length in two bytes and as many bytes.
 func (d *decoder) longText() string { return string(d.take(int(d.u16()))) }
@@ -84,6 +94,9 @@ func appendLongText(b []byte, s string) []byte {
 }
 
 func appendText(b []byte, s string) []byte {
+	if len(s) >= longMark {
+		return appendLongText(append(b, longMark), s)
+	}
 	return append(append(b, byte(len(s))), s...)
 }
 

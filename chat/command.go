@@ -43,7 +43,16 @@ const (
 	kindTimer    uint8 = 29 // how long messages stay that are sent from now on
 	kindExpire   uint8 = 30 // messages whose time is over
 
-	kinds = 31 // those below are known
+	kindRules uint8 = 31 // enables a rules version in this partition
+
+	// From rules version 2 on.
+	kindRetire  uint8 = 32 // locks out a user who is being erased
+	kindEvict   uint8 = 33 // marks an erased user's place in a conversation
+	kindUnreact uint8 = 34 // removes an erased user's reaction
+	kindRetract uint8 = 35 // erases the reason of an erased user's report
+	kindBan     uint8 = 36 // bans a user from a conversation, or lifts the ban
+
+	kinds = 37 // those below are known
 )
 
 // commandVersion is that of every body below.
@@ -91,6 +100,8 @@ const commandVersion = 1
 //	timer     conversation (16) actor (16) seconds (4)
 //	expire    see expiry
 //
+// docs/format/rules.md has the commands and fields that rules version 2 adds.
+//
 // In each of a conversation's the id stands first. The two facts of a mark are
 // about messages that stand already and so never change; the proposer looks
 // them up, for apply reads no disk. A mark that does not raise read leaves it
@@ -110,6 +121,8 @@ const (
 	preferArchive uint8 = 3 // shows it apart
 	preferPin     uint8 = 4 // shows it first
 	preferBlock   uint8 = 5 // takes nothing of the other one any more
+
+	preferConceal uint8 = 6 // hides the read watermark from the peer until it rises; rules version 2
 )
 
 type mark struct {
@@ -287,6 +300,7 @@ func view(c parley.ConversationID, m *engine.Message) (parley.Message, bool) {
 		e.Type = parley.EventCreated
 		d.u8()
 		e.Title, e.Users = d.text(), d.users()
+		d.createExtras()
 	case kindAdd:
 		e.Type, e.Users = parley.EventAdded, d.users()
 	case kindRemove:

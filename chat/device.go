@@ -55,9 +55,7 @@ func (s *Service) connect(ctx context.Context, by parley.Identity, d *Device) er
 
 // Admits is parley.Revoked for a device that is shut out, and for any of a user who was erased.
 func (s *Service) Admits(by parley.Identity, d parley.DeviceID) error {
-	known := false
-	s.engine.View(s.place(by.User), func(v *engine.View) { known = v.Find(userKey(by.User)) != nil })
-	if !known {
+	if _, known := s.Subject(by.User); !known || s.isRetired(by.User) {
 		return parley.Revoked
 	}
 	return s.admit(by, &Device{ID: d})
@@ -191,12 +189,4 @@ func (s *Service) LastSeen(u parley.UserID) time.Time {
 // caller's to end, afterwards. A device that is not known is parley.BadRequest.
 func (s *Service) Revoke(ctx context.Context, by parley.Identity, d parley.DeviceID) error {
 	return s.appendAccount(ctx, by, kindRevoke, appendDevice(nil, by.User, d))
-}
-
-// micros is a time in a command; the zero time is 0.
-func micros(t time.Time) int64 {
-	if t.IsZero() {
-		return 0
-	}
-	return max(t.UnixMicro(), 0)
 }

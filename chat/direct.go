@@ -2,6 +2,7 @@ package chat
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -17,15 +18,17 @@ func (s *Service) CreateDirects(ctx context.Context, tenant parley.TenantID, pai
 		return nil
 	}
 	cmds := make([]engine.Command, len(pairs))
+	var users []parley.UserID
 	for i, pair := range pairs {
 		if pair[0] == pair[1] || pair[0].IsZero() || pair[1].IsZero() {
-			return parley.BadRequest
+			return fmt.Errorf("%w: a direct conversation needs two different users", parley.BadRequest)
 		}
+		users = append(users, pair[:]...)
 		id := parley.DirectConversation(tenant, pair[0], pair[1])
 		cmds[i] = engine.Command{
 			Partition: s.engine.Partition(tenant, id), Kind: kindCreate, Version: commandVersion, Tenant: tenant,
 			Body: appendCreate(nil, id, pair[0], parley.Direct, "", pair[1:]),
 		}
 	}
-	return s.appendAll(ctx, cmds)
+	return s.fence.pass(users, func() error { return s.appendAll(ctx, cmds) })
 }

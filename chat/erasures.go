@@ -18,7 +18,7 @@ import (
 // stays as that of nobody, and his places in conversations stay, unless he left them, or it was
 // deleted, before. Who logs in with the subject again is another user. His sockets are the
 // caller's to end, afterwards. A store that is restored from a backup with him forgets him
-// again, and with messages all that he wrote.
+// again, and with messages all that he wrote. An Eraser does everything that comes before.
 func (s *Service) Erase(ctx context.Context, who parley.Identity, messages bool) error {
 	if err := s.list(parley.Erasure{At: s.now(), Tenant: who.Tenant, User: who.User, Messages: messages}); err != nil {
 		return fmt.Errorf("chat: read erasure list: %w", err)
@@ -78,42 +78,15 @@ func (s *Service) EraseAgain(ctx context.Context, users []parley.Erasure, deleti
 }
 
 func (s *Service) eraseAgain(ctx context.Context, who parley.Identity, messages bool) error {
-	all, err := s.Conversations(ctx, who)
+	e := Eraser{Service: s, User: who, Messages: messages}
+	err := e.Begin(ctx)
+	for done := false; !done && err == nil; {
+		done, err = e.Step(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	for _, c := range all {
-		if messages {
-			if err := s.deleteAllOf(ctx, who, c); err != nil {
-				return err
-			}
-		}
-		err := s.Leave(ctx, who, c)
-		if err != nil && !errors.Is(err, parley.NotMember) && !errors.Is(err, parley.NotAllowed) { // he has left, or it is a direct one
-			return err
-		}
-	}
 	return s.forget(ctx, who)
-}
-
-// deleteAllOf deletes what a user wrote in a conversation.
-func (s *Service) deleteAllOf(ctx context.Context, who parley.Identity, c parley.ConversationID) error {
-	p, deletions := s.engine.Partition(who.Tenant, c), []engine.Command(nil)
-	for m, err := range s.engine.Read(ctx, p, c, parley.SeqRange{From: 1, To: ^parley.Seq(0)}) {
-		if err != nil {
-			return err
-		}
-		if v, ok := view(c, &m); ok && v.From == who.User && v.Kind.BySender() {
-			t := target{conversation: c, actor: who.User, seq: m.Seq, author: who.User, at: m.Time, kind: v.Kind}
-			deletions = append(deletions, engine.Command{Partition: p, Kind: kindDelete, Version: commandVersion, Tenant: who.Tenant, Body: appendTarget(nil, &t)})
-		}
-	}
-	if len(deletions) == 0 {
-		return nil
-	}
-	// Who blocks the other one of a direct conversation can not delete there.
-	unblock := engine.Command{Partition: p, Kind: kindPrefer, Version: commandVersion, Tenant: who.Tenant, Body: appendPrefer(nil, c, who.User, preferBlock, 0)}
-	return s.appendSome(ctx, slices.Insert(deletions, 0, unblock))
 }
 
 // appendTogether is how many commands appendSome gives to the log at once.
@@ -121,11 +94,16 @@ const appendTogether = 256
 
 // appendSome applies commands of which the rules may refuse any.
 func (s *Service) appendSome(ctx context.Context, all []engine.Command) error {
+	return s.appendEach(ctx, all, func(*engine.Result) {})
+}
+
+// appendEach is appendSome that shows each result to f. The commands must be idempotent.
+func (s *Service) appendEach(ctx context.Context, all []engine.Command, f func(r *engine.Result)) error {
 	for some := range slices.Chunk(all, appendTogether) {
-		err := s.appendOnce(ctx, some)
+		err := s.appendOnce(ctx, some, f)
 		for errors.Is(err, parley.Overloaded) && ctx.Err() == nil { // heads wait for their flush
 			time.Sleep(time.Millisecond)
-			err = s.appendOnce(ctx, some)
+			err = s.appendOnce(ctx, some, f)
 		}
 		if err != nil {
 			return err
@@ -136,9 +114,10 @@ func (s *Service) appendSome(ctx context.Context, all []engine.Command) error {
 
 // appendOnce returns why some of the commands were not judged by the rules: before all else that
 // they have to wait.
-func (s *Service) appendOnce(ctx context.Context, some []engine.Command) error {
+func (s *Service) appendOnce(ctx context.Context, some []engine.Command, f func(r *engine.Result)) error {
 	results, err := s.engine.AppendWait(ctx, some...)
 	for i := range results {
+		f(&results[i])
 		if code := results[i].Code; code.Retry() && !errors.Is(err, parley.Overloaded) {
 			err = code
 		}

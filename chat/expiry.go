@@ -102,7 +102,8 @@ func (m *Machine) expire(tx *engine.Tx, c *engine.Command, d *decoder) engine.Re
 	m.changed(tx, x.conversation, row)
 	row.setAmended(row.version())
 	y.store(tx, false)
-	m.tell(tx, Told{Conversation: x.conversation, Version: row.version(), command: c, Expired: fresh}, row)
+	row = showBlockers(tx, at, 0)
+	m.tell(tx, Told{Conversation: x.conversation, Version: row.version(), command: c, Expired: fresh, blockers: true}, row)
 	return engine.Result{Version: row.version()}
 }
 

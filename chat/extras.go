@@ -2,7 +2,6 @@ package chat
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/parleychat/parley"
 )
@@ -11,9 +10,9 @@ import (
 // body:
 //
 //	what (1)  reply to (varint)  mentions: count (1) and users
-//	media: count (1) and ids  imported (8)
+//	media: count (1) and ids  imported (8)  metadata (long text)
 //
-// Each is there if its bit of what is set; what is forwarded has its bit alone.
+// Each is there if its bit of what is set; what is forwarded or quiet has its bit alone.
 const extrasBit = 0x80
 
 const (
@@ -22,12 +21,14 @@ const (
 	extraMentions
 	extraMedia
 	extraImported
+	extraQuiet
+	extraMetadata
 
-	extrasAll = extraReply | extraForwarded | extraMentions | extraMedia | extraImported
+	extrasAll = extraReply | extraForwarded | extraMentions | extraMedia | extraImported | extraQuiet | extraMetadata
 )
 
 // extrasMax is the most bytes that they take.
-const extrasMax = 1 + 10 + 1 + 16*parley.MentionsMax + 1 + 16*parley.MediaMax + 8
+const extrasMax = 1 + 10 + 1 + 16*parley.MentionsMax + 1 + 16*parley.MediaMax + 8 + 2 + parley.MetadataMax
 
 func appendExtras(b []byte, x *parley.Extras) []byte {
 	at := len(b)
@@ -55,7 +56,14 @@ func appendExtras(b []byte, x *parley.Extras) []byte {
 	}
 	if !x.Imported.IsZero() {
 		b[at] |= extraImported
-		b = appendU64(b, uint64(micros(x.Imported)))
+		b = appendU64(b, uint64(x.Imported.UnixMicro()))
+	}
+	if x.Quiet {
+		b[at] |= extraQuiet
+	}
+	if x.Metadata != "" {
+		b[at] |= extraMetadata
+		b = appendLongText(b, x.Metadata)
 	}
 	return b
 }
@@ -83,7 +91,13 @@ func (d *decoder) extras() (x parley.Extras) {
 		}
 	}
 	if what&extraImported != 0 {
-		x.Imported = time.UnixMicro(int64(d.u64())).UTC()
+		x.Imported = timeOf(int64(d.u64()))
+	}
+	x.Quiet = what&extraQuiet != 0
+	d.bad = d.bad || x.Quiet && what&extraImported == 0
+	if what&extraMetadata != 0 {
+		x.Metadata = d.longText()
+		d.bad = d.bad || x.Metadata == "" || len(x.Metadata) > parley.MetadataMax
 	}
 	return x
 }

@@ -115,6 +115,9 @@ func (m *Machine) follow(tx *engine.Tx, c *engine.Command, d *decoder) engine.Re
 	if !by.row.member(who).none() {
 		return engine.Result{Repeat: true, Version: by.row.version()}
 	}
+	if anyBanned(tx, id, who) {
+		return refuse(parley.NotAllowed)
+	}
 	return m.begin(tx, c, at, by.row, who)
 }
 
@@ -125,9 +128,9 @@ func (m *Machine) joinChannel(tx *engine.Tx, c *engine.Command, at *engine.Conve
 	switch {
 	case f.follows():
 		return engine.Result{Repeat: true, Version: row.version() + f.version}
-	case n < 0:
+	case n < 0, row.present() == 0 && enabled(tx, rules2): // it has no owner
 		return refuse(parley.BadInvite)
-	case row.full():
+	case row.full() || anyBanned(tx, at.ID(), who):
 		return refuse(parley.NotAllowed)
 	}
 	return m.begin(tx, c, at, replace(tx, at, row.used(n)), who)
@@ -176,9 +179,8 @@ func (m *Machine) unfollow(tx *engine.Tx, c *engine.Command, id parley.Conversat
 	}
 	f := followingOf(tx, id, who)
 	if actor != who {
-		by := row.member(actor)
-		switch {
-		case by.none():
+		switch _, by, ok := actorIn(tx, c, id, actor); {
+		case !ok:
 			return refuse(parley.NotMember), true
 		case !by.may(toRemove):
 			return refuse(parley.NotAllowed), true
@@ -224,6 +226,9 @@ func (m *Machine) staff(tx *engine.Tx, c *engine.Command, at *engine.Conversatio
 		target.setMuted(f.muted)
 		target.setRole(role)
 		target.setFlag(f.flags&flagsKept, true)
+		if row.present() == 1 { // the backend repairs a channel without an owner
+			row.handOver()
+		}
 		row.setFollowers(row.followers() - 1)
 		row.setVersion(row.version() + f.version) // his own does not fall
 		f.flags, f.version = 0, 0

@@ -2,6 +2,7 @@ package chat
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,44 +14,18 @@ import (
 
 // CreateDirect makes the conversation between two users, or finds it.
 func (s *Service) CreateDirect(ctx context.Context, by parley.Identity, other parley.UserID) (parley.ConversationID, error) {
-	if other == by.User || other.IsZero() {
-		return parley.ConversationID{}, parley.BadRequest
-	}
-	id := parley.DirectConversation(by.Tenant, by.User, other)
-	return id, s.create(ctx, by, id, parley.Direct, "", []parley.UserID{other})
+	return Create(ctx, s, by, Creation{Kind: parley.Direct, Users: []parley.UserID{other}})
 }
 
 // CreateGroup makes a group whose owner is the caller. Who has blocked him is not to be in it.
 func (s *Service) CreateGroup(ctx context.Context, by parley.Identity, title string, members []parley.UserID) (parley.ConversationID, error) {
-	if err := checkText("title", title, titleMax); err != nil {
-		return parley.ConversationID{}, err
-	}
-	if s.anyBlocks(members, by.User) {
-		return parley.ConversationID{}, parley.Blocked
-	}
-	id := parley.ConversationID(s.randomUUID())
-	return id, s.create(ctx, by, id, parley.Group, title, members)
+	return Create(ctx, s, by, Creation{Kind: parley.Group, Title: title, Users: members})
 }
 
 // CreateChannel makes a channel whose owner is the caller. Who follows it is added, or
 // joins by an invite.
 func (s *Service) CreateChannel(ctx context.Context, by parley.Identity, title string) (parley.ConversationID, error) {
-	if err := checkText("title", title, titleMax); err != nil {
-		return parley.ConversationID{}, err
-	}
-	id := parley.ConversationID(s.randomUUID())
-	id[6] = id[6]&0x0f | 0x70 // see parley.ConversationID.IsChannel
-	return id, s.create(ctx, by, id, parley.Channel, title, nil)
-}
-
-// usersMax bounds the users named in one command.
-const usersMax = 1000
-
-func (s *Service) create(ctx context.Context, by parley.Identity, id parley.ConversationID, kind parley.ConversationKind, title string, users []parley.UserID) error {
-	if len(users) > usersMax {
-		return fmt.Errorf("%w: %d users in one request, the limit is %d", parley.GroupFull, len(users), usersMax)
-	}
-	return s.appendTo(ctx, by, id, kindCreate, appendCreate(nil, id, by.User, kind, title, distinct(users)))
+	return Create(ctx, s, by, Creation{Kind: parley.Channel, Title: title})
 }
 
 // distinct names each of the users once, where he stands first: the message that tells of
@@ -73,14 +48,14 @@ func (s *Service) Add(ctx context.Context, by parley.Identity, c parley.Conversa
 		return fmt.Errorf("%w: %d users in one request, the limit is %d", parley.GroupFull, len(users), usersMax)
 	}
 	if c.IsChannel() {
-		return s.follow(ctx, by, c, users)
+		return s.fence.pass(users, func() error { return s.follow(ctx, by, c, users) })
 	}
 	fresh := distinct(users)
-	if err := s.lookPlace(ctx, by, c, func(m member, _ parley.Seq) {
-		if m.role() != 0 {
-			fresh = slices.DeleteFunc(fresh, func(u parley.UserID) bool { return !m.row.member(u).none() })
+	if err := s.lookRow(ctx, by.Tenant, c, func(row conversation, _ parley.Seq) {
+		if by.User.IsZero() || !row.member(by.User).none() {
+			fresh = slices.DeleteFunc(fresh, func(u parley.UserID) bool { return !row.member(u).none() })
 		}
-	}); err != nil {
+	}); err != nil && !errors.Is(err, parley.NotMember) {
 		return err
 	}
 	if s.anyBlocks(fresh, by.User) {
@@ -89,13 +64,16 @@ func (s *Service) Add(ctx context.Context, by parley.Identity, c parley.Conversa
 	if len(fresh) == 0 {
 		fresh = users // it changes nothing, if the user may at all
 	}
-	return s.appendTo(ctx, by, c, kindAdd, appendAdd(nil, c, by.User, fresh))
+	return s.fence.pass(fresh, func() error { return s.appendTo(ctx, by, c, kindAdd, appendAdd(nil, c, by.User, fresh)) })
 }
 
 // follow has users follow a channel, each by a command of his own.
 func (s *Service) follow(ctx context.Context, by parley.Identity, c parley.ConversationID, users []parley.UserID) error {
 	if s.anyBlocks(users, by.User) {
 		return parley.Blocked
+	}
+	if err := s.checkActor(by); err != nil {
+		return err
 	}
 	p, cmds := s.engine.Partition(by.Tenant, c), make([]engine.Command, len(users))
 	for i, u := range users {
@@ -122,15 +100,15 @@ func (s *Service) SetRole(ctx context.Context, by parley.Identity, c parley.Conv
 
 // Rename gives a group another title. Only an admin or the owner may.
 func (s *Service) Rename(ctx context.Context, by parley.Identity, c parley.ConversationID, title string) error {
-	if err := checkText("title", title, titleMax); err != nil {
+	if err := s.checkChars("title", title, titleMax); err != nil {
 		return err
 	}
 	return s.appendTo(ctx, by, c, kindRename, appendRename(nil, c, by.User, title))
 }
 
-// Describe gives a group or channel another description, of up to 2,000 bytes.
+// Describe gives a group or channel another description, of up to 2,000 characters.
 func (s *Service) Describe(ctx context.Context, by parley.Identity, c parley.ConversationID, text string) error {
-	if err := checkText("description", text, descriptionMax); err != nil {
+	if err := s.checkChars("description", text, descriptionMax); err != nil {
 		return err
 	}
 	return s.appendTo(ctx, by, c, kindDescribe, appendLongText(append(appendActor(nil, c, by.User), describeText), text))
@@ -180,11 +158,7 @@ func checkText(what, text string, bytesMax int) error {
 // Mute silences a conversation for its member until a time; the zero time ends
 // it.
 func (s *Service) Mute(ctx context.Context, by parley.Identity, c parley.ConversationID, until time.Time) error {
-	value := uint64(0)
-	if !until.IsZero() {
-		value = uint64(max(until.UnixMicro(), 0))
-	}
-	return s.prefer(ctx, by, c, preferMute, value)
+	return s.prefer(ctx, by, c, preferMute, uint64(micros(until)))
 }
 
 // MarkUnread shows a conversation as unread to its member until he reads on. No
@@ -208,8 +182,11 @@ func (s *Service) Pin(ctx context.Context, by parley.Identity, c parley.Conversa
 // other one does not learn of it: to him it was sent, and is never read; or with
 // Options.RefuseBlocked he is refused. See also Apart.
 func (s *Service) Block(ctx context.Context, by parley.Identity, other parley.UserID, on bool) error {
-	c, err := s.CreateDirect(ctx, by, other)
-	if err != nil {
+	n, c := Creation{Kind: parley.Direct, Users: []parley.UserID{other}}, parley.DirectConversation(by.Tenant, by.User, other)
+	if err := n.check(s, by); err != nil {
+		return err
+	}
+	if err := n.create(ctx, s, by, c, createDormant); err != nil {
 		return err
 	}
 	if err := s.noteBlock(ctx, by, other, on); err != nil {
@@ -255,10 +232,12 @@ func membersOf(m member) (list []Member) {
 	}
 	for i := range m.row.members() {
 		o := m.row.place(i)
-		if o.role() == 0 {
+		shown := memberOf(o)
+		if m.row.kind() == parley.Direct && o.at != m.at {
+			shown = m.shownPeer()
+		} else if o.role() == 0 {
 			continue
 		}
-		shown := memberOf(o)
 		if m.flag(flagBlocks) && o.at != m.at {
 			shown.Watermarks = parley.Watermarks{} // as in his state
 		}
@@ -268,3 +247,13 @@ func membersOf(m member) (list []Member) {
 }
 
 func memberOf(m member) Member { return Member{m.user(), m.role(), m.marks()} }
+
+// shownPeer is the peer of a direct conversation as the member sees them. An erased peer has no ID.
+func (m member) shownPeer() Member {
+	peer := m.peer()
+	shown := Member{peer.user(), parley.RoleMember, peer.shownMarks()}
+	if peer.flag(flagErased) {
+		shown.User, shown.Read = parley.UserID{}, 0 // whether reads were hidden is no longer known
+	}
+	return shown
+}

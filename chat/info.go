@@ -1,29 +1,65 @@
 package chat
 
 import (
+	"unicode/utf8"
+
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 )
 
-// info is what a group or channel says of itself.
-type info struct{ title, description, picture string }
+// info is what a conversation says of itself. A direct one has only metadata and cutoffs.
+type info struct {
+	title, description, picture string
 
-// The bounds of the texts, in bytes. A picture is a reference.
+	// These are stored only if one of them is set.
+	metadata, externalID string
+	cutoffs              [2]parley.Version // by place; see cutoff.go
+}
+
+// The bounds of the texts, in characters. A picture is a reference.
 const (
 	titleMax       = 200
 	descriptionMax = 2000
 
-	infoMax = 3*2 + titleMax + descriptionMax + pictureMax
+	infoTailSize = 2*2 + 2*5
+	infoMax      = 3*2 + utf8.UTFMax*(titleMax+descriptionMax) + pictureMax + infoTailSize + parley.MetadataMax + keyMax
 )
 
-func (i *info) size() int { return 3*2 + len(i.title) + len(i.description) + len(i.picture) }
+func (i *info) hasTail() bool {
+	return i.metadata != "" || i.externalID != "" || i.cutoffs != [2]parley.Version{}
+}
 
-func (i *info) fits() bool {
-	return len(i.title) <= titleMax && len(i.description) <= descriptionMax && len(i.picture) <= pictureMax
+func (i *info) size() int {
+	n := 3*2 + len(i.title) + len(i.description) + len(i.picture)
+	if i.hasTail() {
+		n += infoTailSize + len(i.metadata) + len(i.externalID)
+	}
+	return n
+}
+
+// fits checks the limits, for characters of up to width bytes.
+func (i *info) fits(width int) bool {
+	return len(i.title) <= width*titleMax && len(i.description) <= width*descriptionMax && len(i.picture) <= pictureMax &&
+		len(i.metadata) <= parley.MetadataMax && len(i.externalID) <= keyMax
 }
 
 func (i *info) appendTo(b []byte) []byte {
-	return appendLongText(appendLongText(appendLongText(b, i.title), i.description), i.picture)
+	b = appendLongText(appendLongText(appendLongText(b, i.title), i.description), i.picture)
+	if !i.hasTail() {
+		return b
+	}
+	b = appendLongText(appendLongText(b, i.metadata), i.externalID)
+	return append40(append40(b, uint64(i.cutoffs[0])), uint64(i.cutoffs[1]))
+}
+
+func (d *decoder) info() info {
+	i := info{title: d.longText(), description: d.longText(), picture: d.longText()}
+	if len(d.b) > 0 {
+		i.metadata, i.externalID = d.longText(), d.longText()
+		i.cutoffs = [2]parley.Version{parley.Version(d.u40()), parley.Version(d.u40())}
+		d.bad = d.bad || !i.hasTail()
+	}
+	return i
 }
 
 // said are the texts without the timers.
@@ -35,11 +71,11 @@ func (c conversation) said() []byte {
 	return b
 }
 
-// info is what the row says; nothing in a direct conversation.
+// info is what the row says.
 func (c conversation) info() (i info) {
 	if said := c.said(); len(said) > 0 {
 		d := decoder{b: said}
-		i = info{title: d.longText(), description: d.longText(), picture: d.longText()}
+		i = d.info()
 	}
 	return i
 }
@@ -51,14 +87,16 @@ func (c conversation) hasInfo() bool {
 		return c.kind() == parley.Direct
 	}
 	d := decoder{b: said}
-	i := info{title: d.longText(), description: d.longText(), picture: d.longText()}
-	return d.whole() && i.fits() && c.kind() != parley.Direct
+	i := d.info()
+	return d.whole() && i.fits(utf8.UTFMax) && (c.kind() != parley.Direct || i.hasTail())
 }
 
 // What a describe command changes.
 const (
 	describeText    uint8 = 1
 	describePicture uint8 = 2
+
+	describeMetadata uint8 = 3 // rules version 2
 )
 
 // rename gives a group or channel another title.
@@ -73,14 +111,17 @@ func (m *Machine) rename(tx *engine.Tx, c *engine.Command, d *decoder) engine.Re
 // describe gives a group or channel another description, or another picture.
 func (m *Machine) describe(tx *engine.Tx, c *engine.Command, d *decoder) engine.Result {
 	id, actor, what, text := d.conversation(), d.user(), d.u8(), d.longText()
-	if !d.whole() || what != describeText && what != describePicture {
+	if !d.whole() || what != describeText && what != describePicture && (what != describeMetadata || !enabled(tx, rules2)) {
 		return refuse(parley.BadRequest)
 	}
 	return m.inform(tx, c, id, actor, func(i *info) {
-		if what == describeText {
+		switch what {
+		case describeText:
 			i.description = text
-		} else {
+		case describePicture:
 			i.picture = text
+		default:
+			i.metadata = text
 		}
 	})
 }
@@ -95,8 +136,10 @@ func (m *Machine) inform(tx *engine.Tx, c *engine.Command, id parley.Conversatio
 	now := before
 	change(&now)
 	switch {
-	case !now.fits():
+	case !now.fits(textLimit(tx, 1)):
 		return refuse(parley.BadRequest)
+	case by.row.kind() == parley.Direct && now.title+now.description+now.picture != "":
+		return refuse(parley.NotAllowed)
 	case now == before:
 		return engine.Result{Repeat: true, Version: by.row.version()}
 	}

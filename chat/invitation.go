@@ -3,6 +3,7 @@ package chat
 import (
 	"context"
 	"encoding/base64"
+	"fmt"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -37,13 +38,21 @@ func parseCode(code string) (c parley.ConversationID, secret [16]byte, err error
 // at most 16 for a conversation.
 func (s *Service) Invite(ctx context.Context, by parley.Identity, c parley.ConversationID, expires time.Time, uses int) (Invitation, error) {
 	if uses < 0 || uses > 1<<31-1 {
-		return Invitation{}, parley.BadRequest
+		return Invitation{}, fmt.Errorf("%w: uses is %d, must be from 0 to %d", parley.BadRequest, uses, 1<<31-1)
+	}
+	if !expires.IsZero() {
+		if micros(expires) == 0 { // which would mean never
+			return Invitation{}, explain(kindInvite, parley.BadRequest)
+		}
+		if expires.After(lastTime) {
+			expires = lastTime
+		}
 	}
 	var secret [16]byte
 	s.drawBytes(secret[:])
 	b := append(appendActor(nil, c, by.User), secret[:]...)
 	b = appendU32(appendU64(b, uint64(micros(expires))), uint32(uses))
-	i := Invitation{codeOf(c, secret), expires, uses, by.User}
+	i := Invitation{codeOf(c, secret), expires.UTC(), uses, by.User}
 	return i, s.appendTo(ctx, by, c, kindInvite, b)
 }
 
@@ -121,5 +130,7 @@ func (s *Service) Join(ctx context.Context, by parley.Identity, code string) (pa
 	if err != nil {
 		return c, err
 	}
-	return c, s.appendTo(ctx, by, c, kindJoin, append(appendActor(nil, c, by.User), secret[:]...))
+	return c, s.fence.pass([]parley.UserID{by.User}, func() error {
+		return s.appendTo(ctx, by, c, kindJoin, append(appendActor(nil, c, by.User), secret[:]...))
+	})
 }

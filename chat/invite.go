@@ -122,9 +122,9 @@ func (m *Machine) join(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 		return engine.Result{Repeat: true, Version: row.version()}
 	case row.kind() == parley.Channel:
 		return m.joinChannel(tx, c, at, user, n)
-	case n < 0:
+	case n < 0, row.present() == 0 && enabled(tx, rules2): // it would have no owner
 		return refuse(parley.BadInvite)
-	case row.full():
+	case row.full() || anyBanned(tx, id, user):
 		return refuse(parley.NotAllowed)
 	}
 	fresh, refused := m.room(tx, row, []parley.UserID{user})
@@ -133,6 +133,9 @@ func (m *Machine) join(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 	}
 	seq := tx.Link(at, row.ordinal())
 	row = replace(tx, at, conversation(at.Row()).used(n).joined(fresh, seq))
+	if enabled(tx, rules2) {
+		row.takePart(user)
+	}
 	touchSome(tx, id, row, fresh)
 	return m.altered(tx, row, Told{Conversation: id, Seq: seq, command: c, regrouped: true})
 }

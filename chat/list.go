@@ -159,7 +159,7 @@ func (s *Service) complete(ctx context.Context, by parley.Identity, list []Entry
 				if errs[w] = s.settle(ctx, by, &e.State); errs[w] == nil {
 					e.Preview, errs[w] = s.preview(ctx, by, e.Conversation, e.Last)
 				}
-				s.veil(by, &e.Peer)
+				s.veilState(by, &e.State)
 			}
 		})
 	}

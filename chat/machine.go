@@ -15,6 +15,7 @@ type Machine struct {
 	// effects takes what a live apply has to tell; nil tells nobody.
 	effects *effects
 	hiders  hiders
+	renamed nameChanges
 	// options are the Service's. Apply must not obey them; they are here so
 	// that a test can prove that it would be noticed.
 	options Options
@@ -40,6 +41,8 @@ func (m *Machine) DecodeRow(k engine.Key, b []byte) (engine.Row, error) {
 		return a, nil
 	case tableBeats:
 		return decodeBeats(b)
+	case tableRules:
+		return decodeRules(b)
 	}
 	return nil, fmt.Errorf("%w: row belongs to unknown table %d", engine.ErrCorrupt, k.Table)
 }
@@ -59,6 +62,8 @@ func (*Machine) CheckConversation(row []byte) error {
 		_, err = decodeFollower(row)
 	case rowReports:
 		err = checkReports(row)
+	case rowBans:
+		_, err = decodeBans(row)
 	default:
 		err = checkConversation(row)
 	}
@@ -69,7 +74,7 @@ func (*Machine) CheckConversation(row []byte) error {
 // bodies of its commands.
 func (*Machine) Conversation(c *engine.Command) (id parley.ConversationID, ok bool) {
 	switch c.Kind {
-	case kindSettings, kindUser, kindConnect, kindSeen, kindRevoke, kindProfile, kindBeat, kindBlock, kindErase:
+	case kindSettings, kindUser, kindConnect, kindSeen, kindRevoke, kindProfile, kindBeat, kindBlock, kindErase, kindRules, kindRetire:
 		return id, false
 	}
 	if c.Kind == 0 || c.Kind >= kinds || len(c.Body) < len(id) {
@@ -91,12 +96,12 @@ func (*Machine) Companions(c *engine.Command, ids *[engine.CompanionsMax]parley.
 		if from := parley.Seq(binary.LittleEndian.Uint64(c.Body[16:])); from > 0 {
 			add(amendmentsOf(id, from))
 		}
-	case kindEdit, kindDelete, kindReact:
+	case kindEdit, kindDelete, kindReact, kindUnreact:
 		if len(c.Body) < targetSize {
 			return 0
 		}
 		add(amendmentsOf(id, parley.Seq(binary.LittleEndian.Uint64(c.Body[32:]))))
-		if c.Kind == kindReact && id.IsChannel() {
+		if (c.Kind == kindReact || c.Kind == kindUnreact) && id.IsChannel() {
 			add(followerOf(id, actor))
 		}
 	case kindHide:
@@ -109,6 +114,10 @@ func (*Machine) Companions(c *engine.Command, ids *[engine.CompanionsMax]parley.
 		if id.IsChannel() && len(c.Body) >= 48 {
 			add(followerOf(id, parley.UserID(c.Body[32:])))
 		}
+	}
+	switch c.Kind {
+	case kindAdd, kindJoin, kindFollow, kindBan:
+		add(bansOf(id))
 	}
 	return n
 }
@@ -130,6 +139,8 @@ func (*Machine) Stays(c *engine.Command) int {
 		return sendHeaderSize
 	case kindEdit:
 		return targetSize
+	case kindReport:
+		return reportHeaderSize
 	}
 	return len(c.Body)
 }
@@ -161,6 +172,11 @@ func (m *Machine) Apply(tx *engine.Tx, c *engine.Command) engine.Result {
 		return m.erase(tx, c, &d)
 	case kindSettings:
 		return m.settings(tx, &d)
+	case kindRules:
+		return applyRules(tx, &d)
+	}
+	if c.Kind > kindRules {
+		return m.applyRules2(tx, c, &d)
 	}
 	if c.Kind >= kindDescribe && c.Kind != kindBlock || c.Kind == kindRename {
 		return m.applyMore(tx, c, &d)
@@ -201,6 +217,26 @@ func (m *Machine) applyMore(tx *engine.Tx, c *engine.Command, d *decoder) engine
 		return m.expire(tx, c, d)
 	}
 	return engine.Result{Code: parley.Unsupported}
+}
+
+// applyRules2 decides the commands that rules version 2 adds.
+func (m *Machine) applyRules2(tx *engine.Tx, c *engine.Command, d *decoder) engine.Result {
+	if !enabled(tx, rules2) {
+		return refuse(parley.Unsupported)
+	}
+	switch c.Kind {
+	case kindRetire:
+		return applyRetire(tx, c, d)
+	case kindEvict:
+		return m.evict(tx, c, d)
+	case kindUnreact:
+		return m.unreact(tx, c, d)
+	case kindRetract:
+		return applyRetract(tx, c, d)
+	case kindBan:
+		return applyBan(tx, c, d)
+	}
+	return refuse(parley.Unsupported)
 }
 
 // applyAccount decides the commands about users and their devices.
@@ -287,11 +323,14 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command) engine.Result {
 	id := parley.ConversationID(c.Body[:16])
 	from, stream, number, kind := sendOf(c.Body)
 	at, sender := conversationOf(tx, c, id, from)
+	if sender.none() && at != nil && enabled(tx, rules2) {
+		sender = importedAuthor(at.Row(), c.Body)
+	}
 	if sender.none() {
 		return refuse(parley.NotMember)
 	}
 	extras, content, ok := contentOf(c.Body)
-	if !kind.BySender() || number == 0 || !ok || extras.ReplyTo > at.Last() {
+	if !kind.BySender() || number == 0 || !ok || extras.ReplyTo > at.Last() || (extras.Quiet || extras.Metadata != "") && !enabled(tx, rules2) {
 		return refuse(parley.BadRequest)
 	}
 	hash := sendHash(c.Body)
@@ -304,7 +343,9 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command) engine.Result {
 	switch {
 	case len(content) > int(obeyed.bodyMax):
 		return refuse(parley.TooLarge)
-	case sender.row.full() || !sender.sends():
+	case sender.row.closed():
+		return refuse(parley.UnknownUser)
+	case sender.row.full() || sender.role() != 0 && !sender.sends():
 		return refuse(parley.NotAllowed)
 	case obeyed.refuseBlocked && sender.isBlocked():
 		return refuse(parley.Blocked)
@@ -323,6 +364,13 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command) engine.Result {
 	row.setActive(tx.Time())
 	sender.sent(seq)
 	streams.Accept(stream, number, seq, hash)
+	if row.dormant() {
+		row.wake(tx, id)
+	}
+	first := sender.own() == 1 && !sender.flag(flagTookPart) && !m.options.PresenceToMembers // for the hint only
+	if extras.Quiet {
+		readQuietly(tx, at, from, seq)
+	}
 	if len(extras.Mentions) > 0 {
 		row = mention(tx, at, from, seq, extras.Mentions)
 	}
@@ -331,7 +379,11 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command) engine.Result {
 	if mutant.On(mutant.DiskInApply) && tx.OnDisk(at) {
 		row.setVersion(row.version() + 1)
 	}
-	m.tell(tx, Told{Conversation: id, Seq: seq, Ordinal: ordinal, Version: row.version(), command: c}, row)
+	if extras.Quiet {
+		m.tell(tx, Told{Conversation: id, Version: row.version(), command: c}, row)
+	} else {
+		m.tell(tx, Told{Conversation: id, Seq: seq, Ordinal: ordinal, Version: row.version(), First: first, command: c}, row)
+	}
 	return engine.Result{Seq: seq, Version: row.version()}
 }
 
@@ -344,7 +396,7 @@ func mention(tx *engine.Tx, at *engine.Conversation, from parley.UserID, seq par
 	row := conversation(tx.Alter(at))
 	for i, u := range whom {
 		who := row.member(u)
-		if who.none() || u == from || who.flag(flagBlocks) || who.mentions() == mentionsMax || len(row) > growMax || slices.Contains(whom[:i], u) {
+		if who.none() || u == from || who.read() >= seq || who.flag(flagBlocks) || who.mentions() == mentionsMax || len(row) > growMax || slices.Contains(whom[:i], u) {
 			continue
 		}
 		who = who.in(tx.Resize(at, len(row)+mentionSize))
@@ -406,62 +458,4 @@ func touch(tx *engine.Tx, id parley.ConversationID, who member) {
 // for each of them.
 func (m *Machine) large(tx *engine.Tx, row conversation) bool {
 	return row.kind() == parley.Channel || row.present() >= int(m.obeyed(tx).fanoutMax)
-}
-
-// create makes a conversation. A direct one made twice is one.
-func (m *Machine) create(tx *engine.Tx, c *engine.Command, d *decoder) engine.Result {
-	id, actor, kind := d.conversation(), d.user(), parley.ConversationKind(d.u8())
-	title, users := d.text(), d.users()
-	if !d.whole() || len(title) > titleMax || !creatable(c, id, actor, kind, users) {
-		return refuse(parley.BadRequest)
-	}
-	direct := kind == parley.Direct
-	if at := tx.Conversation(id); at != nil {
-		if direct {
-			return engine.Result{Repeat: true, Version: conversation(at.Row()).version()}
-		}
-		return refuse(parley.AlreadyExists)
-	}
-	if len(users)+1 > int(m.obeyed(tx).groupMax) {
-		return refuse(parley.GroupFull)
-	}
-	var seq parley.Seq
-	if !direct {
-		seq = 1
-	}
-	row := newConversation(c.Tenant, kind, info{title: title}, tx.Time())
-	if kind == parley.Channel {
-		row.setPolicy(parley.OpenHistory)
-	}
-	fresh, _, _ := newcomers(row, append(users, actor))
-	row = row.joined(fresh, seq)
-	if !direct {
-		row.member(actor).setRole(parley.RoleOwner)
-	}
-	row.setActive(tx.Time())
-	at := tx.Create(id, row)
-	if !direct {
-		tx.Link(at, 0)
-	}
-	row = tx.Alter(at)
-	m.changed(tx, id, row)
-	m.tell(tx, Told{Conversation: id, Seq: seq, Ordinal: row.ordinal(), Version: row.version(), command: c}, row)
-	return engine.Result{Seq: seq, Version: row.version()}
-}
-
-// creatable reports whether a conversation can be made up like this. Its id says what
-// kind it is of. Who follows a channel comes later.
-func creatable(c *engine.Command, id parley.ConversationID, actor parley.UserID, kind parley.ConversationKind, users []parley.UserID) bool {
-	if slices.Contains(users, actor) {
-		return false
-	}
-	switch kind {
-	case parley.Direct:
-		return len(users) == 1 && id == parley.DirectConversation(c.Tenant, actor, users[0])
-	case parley.Group:
-		return !id.IsChannel()
-	case parley.Channel:
-		return id.IsChannel() && len(users) == 0
-	}
-	return false
 }

@@ -61,7 +61,7 @@ func (m *Machine) mark(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 	if rose {
 		who.setRead(k.read, k.ordinal, k.own)
 		who.setGone(gone)
-		who.setFlag(flagUnread, false)
+		who.setFlag(flagUnread|flagConcealed, false)
 		if n := who.mentionsUpTo(k.read); n > 0 {
 			free := who.forgetMentions(0, n)
 			who = who.in(tx.Resize(at, len(row)-free))
@@ -71,7 +71,7 @@ func (m *Machine) mark(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 	m.changed(tx, k.conversation, row)
 	t := Told{
 		Conversation: k.conversation, Version: row.version(), command: c,
-		Marker: k.user, Marks: who.marks(), ReadRose: rose, Delivered: delivered > before, Last: last,
+		Marker: k.user, Marks: who.shownMarks(), ReadRose: rose, Delivered: delivered > before, Last: last,
 	}
 	if large {
 		t.only = k.user // the others ask: each telling all would be the square of the members

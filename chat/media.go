@@ -10,9 +10,12 @@ import (
 // MaySend is nil for who may send messages in a conversation, else the refusal that a
 // message would get.
 func (s *Service) MaySend(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
-	may := false
-	if err := s.ask(ctx, by, c, func(m member) { may = m.sends() }); err != nil {
+	may, closed := false, false
+	if err := s.ask(ctx, by, c, func(m member) { may, closed = m.sends(), m.row.closed() }); err != nil {
 		return err
+	}
+	if closed {
+		return errErased
 	}
 	if !may {
 		return parley.NotAllowed

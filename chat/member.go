@@ -40,9 +40,15 @@ func (m *Machine) add(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resul
 		return refuse(code)
 	case len(fresh) == 0:
 		return engine.Result{Repeat: true, Version: row.version()}
+	case anyBanned(tx, id, fresh...):
+		return refuse(parley.NotAllowed)
 	}
 	seq := tx.Link(at, row.ordinal())
 	row = replace(tx, at, conversation(at.Row()).joined(fresh, seq))
+	if by.none() { // the backend
+		row.takePart(fresh...)
+		row.handOver()
+	}
 	touchSome(tx, id, row, fresh)
 	return m.altered(tx, row, Told{Conversation: id, Seq: seq, command: c, regrouped: true})
 }
@@ -97,9 +103,9 @@ func (m *Machine) remove(tx *engine.Tx, c *engine.Command, d *decoder) engine.Re
 			return r
 		}
 	}
-	at, by := conversationOf(tx, c, id, actor)
+	at, by, ok := actorIn(tx, c, id, actor)
 	switch {
-	case by.none():
+	case !ok:
 		return refuse(parley.NotMember)
 	case by.row.kind() == parley.Direct || by.row.full():
 		return refuse(parley.NotAllowed)
@@ -108,7 +114,7 @@ func (m *Machine) remove(tx *engine.Tx, c *engine.Command, d *decoder) engine.Re
 	if gone.none() {
 		return refuse(parley.NotMember)
 	}
-	if actor != who && (!by.may(toRemove) || gone.role() >= by.role()) {
+	if actor != who && (!by.may(toRemove) || gone.role() >= by.rank()) || by.row.needs(who) && enabled(tx, rules2) {
 		return refuse(parley.NotAllowed)
 	}
 	seq := tx.Link(at, by.row.ordinal())
@@ -153,9 +159,9 @@ func (m *Machine) role(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 	if !d.whole() || role < parley.RoleMember || role > parley.RoleOwner {
 		return refuse(parley.BadRequest)
 	}
-	at, by := conversationOf(tx, c, id, actor)
+	at, by, ok := actorIn(tx, c, id, actor)
 	switch {
-	case by.none():
+	case !ok:
 		return refuse(parley.NotMember)
 	case by.row.kind() == parley.Direct || by.row.full():
 		return refuse(parley.NotAllowed)
@@ -164,7 +170,7 @@ func (m *Machine) role(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 	switch {
 	case target.none() && !id.IsChannel():
 		return refuse(parley.NotMember)
-	case !by.may(toPromote):
+	case !by.may(toPromote), role != parley.RoleOwner && !target.none() && target.onlyOwner() && enabled(tx, rules2):
 		return refuse(parley.NotAllowed)
 	case id.IsChannel():
 		return m.staff(tx, c, at, by.row, who, role)
@@ -182,6 +188,9 @@ func (m *Machine) role(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 func (m *Machine) prefer(tx *engine.Tx, c *engine.Command, d *decoder) engine.Result {
 	id, who, what, value := d.conversation(), d.user(), d.u8(), d.u64()
 	p := preference{what, value}
+	if d.whole() && p == (preference{preferConceal, 1}) && enabled(tx, rules2) {
+		return conceal(tx, c, id, who)
+	}
 	if !d.whole() || !p.valid() {
 		return refuse(parley.BadRequest)
 	}
@@ -235,8 +244,16 @@ func (p preference) held(muted int64, flags uint8) bool {
 
 // preferred ends a change that one member alone sees.
 func (m *Machine) preferred(tx *engine.Tx, id parley.ConversationID, by member, c *engine.Command) engine.Result {
+	if by.flag(flagBlocks) {
+		by = by.keepCutoff(tx, tx.Conversation(id))
+	}
+	return m.shownTo(tx, id, by, c, c.Kind == kindHide || by.flag(flagBlocks))
+}
+
+// shownTo counts a change and tells one member. With amends, their devices then ask for amendments.
+func (m *Machine) shownTo(tx *engine.Tx, id parley.ConversationID, by member, c *engine.Command, amends bool) engine.Result {
 	m.changed(tx, id, by.row)
-	if c.Kind == kindHide || by.flag(flagBlocks) {
+	if amends {
 		by.setLeft(by.row.version())
 	}
 	touch(tx, id, by)
@@ -254,7 +271,7 @@ func (m *Machine) block(tx *engine.Tx, c *engine.Command, at *engine.Conversatio
 		by.setFlag(flagUnread, false)
 		by.shut(last)
 		free := by.forgetMentions(0, by.mentions())
-		return m.preferred(tx, id, by.in(tx.Resize(at, len(by.row)-free)), c)
+		return m.shownTo(tx, id, by.in(tx.Resize(at, len(by.row)-free)), c, true)
 	}
 	if by.intervals() >= intervalsMax {
 		return refuse(parley.NotAllowed)
@@ -270,5 +287,9 @@ func (m *Machine) block(tx *engine.Tx, c *engine.Command, at *engine.Conversatio
 	by.setRead(last, by.row.ordinal(), by.own())
 	by.setDelivered(max(by.delivered(), last))
 	by.setGone(0)
-	return m.preferred(tx, id, by, c)
+	skipped := by.cutoff() != 0
+	if skipped {
+		by = by.withCutoff(tx, at, cutoffLifted)
+	}
+	return m.shownTo(tx, id, by, c, skipped)
 }

@@ -14,7 +14,10 @@ type Inspected struct {
 	Title       string
 	Description string
 	Picture     string
+	Metadata    string
+	ExternalID  string
 	Policy      parley.Policy
+	Timer       time.Duration
 	Last        parley.Seq
 	Version     parley.Version
 	Changed     time.Time
@@ -33,13 +36,15 @@ func (s *Service) Inspect(ctx context.Context, tenant parley.TenantID, c parley.
 		}
 		i := row.info()
 		shown = Inspected{
-			Kind: row.kind(), Title: i.title, Description: i.description, Picture: i.picture, Policy: row.policy(),
+			Kind: row.kind(), Title: i.title, Description: i.description, Picture: i.picture, Policy: row.policy(), Metadata: i.metadata, ExternalID: i.externalID,
 			Last: at.Last(), Version: row.version(), Changed: timeOf(row.changed()), Active: timeOf(row.active()),
-			Followers: int(row.followers()),
+			Followers: int(row.followers()), Timer: time.Duration(row.timer()) * time.Second,
 		}
 		for n := range row.members() {
 			if m := row.place(n); m.role() != 0 {
 				shown.Members = append(shown.Members, memberOf(m))
+			} else if row.kind() == parley.Direct {
+				shown.Members = append(shown.Members, Member{m.user(), parley.RoleMember, m.marks()})
 			}
 		}
 	})
@@ -122,5 +127,6 @@ func (m *Machine) erase(tx *engine.Tx, c *engine.Command, d *decoder) engine.Res
 		tx.Remove(s)
 	}
 	tx.Remove(at)
+	m.renamed.of(c.Partition).Add(1)
 	return engine.Result{}
 }

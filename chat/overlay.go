@@ -16,13 +16,14 @@ type sight struct {
 	version parley.Version // with which he sees it; of a channel that he follows its own
 	amended bool           // some message was changed
 	hides   bool
-	former  bool // he belongs no longer, since version
-	blocker bool // he has blocked the other one, and changed nothing for himself since version
+	former  bool           // he belongs no longer, since version
+	blocker bool           // he has blocked the other one, and changed nothing for himself since version
+	cutoff  parley.Version // see cutoff.go
 	timers  timers
 }
 
 func sightOf(m member, last parley.Seq) sight {
-	s := sight{belongs: m.belongs(), last: last, version: m.row.version(), amended: m.row.amends(), hides: m.flag(flagHides), former: m.role() == 0, blocker: m.flag(flagBlocks), timers: m.row.timers()}
+	s := sight{belongs: m.belongs(), last: last, version: m.row.version(), amended: m.row.amends(), hides: m.flag(flagHides), former: m.role() == 0, blocker: m.flag(flagBlocks), cutoff: m.cutoff(), timers: m.row.timers()}
 	switch {
 	case s.former || s.blocker: // what came after is not his to know
 		s.last, s.version = m.newest().To, m.left()
@@ -56,6 +57,9 @@ func (s *Service) overlay(ctx context.Context, by parley.Identity, c parley.Conv
 	o := &overlay{service: s, reader: by.User, p: s.engine.Partition(by.Tenant, c), c: c, until: most, first: over.From / amendedTogether, timers: sees.timers, now: s.now().UnixMicro()}
 	if sees.former || sees.blocker {
 		o.until, o.blocker = sees.version, sees.blocker
+	}
+	if sees.blocker && sees.cutoff != 0 {
+		o.until = min(o.until, sees.cutoff)
 	}
 	if over.Empty() {
 		return o, nil
@@ -245,6 +249,9 @@ func (s *Service) Amendments(ctx context.Context, by parley.Identity, c parley.C
 	sees, err := s.sight(ctx, by, c)
 	if err != nil {
 		return AmendmentsPage{}, err
+	}
+	if sees.cutoff != 0 {
+		since = 0
 	}
 	want.From, want.To = max(want.From, 1), min(want.To, sees.last)
 	if most := want.From + amendmentBlocksMax*amendedTogether - 1; want.To > most {

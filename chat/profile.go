@@ -2,6 +2,7 @@ package chat
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -9,7 +10,7 @@ import (
 
 // Profile is what a user shows of himself.
 type Profile struct {
-	Name    string // up to 100 bytes; empty is none
+	Name    string // up to 100 characters; empty is none
 	Picture string // a reference of up to 512 bytes, into which nothing looks
 	// LastSeenTo is to whom he shows whether he is online, and when he was.
 	LastSeenTo parley.Privacy
@@ -23,6 +24,22 @@ type ProfileChange struct {
 	Name, Picture *string
 	LastSeenTo    *parley.Privacy
 	HideReads     *bool
+}
+
+// Check returns the error with which SetProfile would reject the change.
+func (c ProfileChange) Check(s *Service) error {
+	if c.Name != nil {
+		if err := s.checkChars("name", *c.Name, nameMax); err != nil {
+			return err
+		}
+	}
+	if c.LastSeenTo != nil && *c.LastSeenTo > parley.Nobody {
+		return fmt.Errorf("%w: last_seen_to has the unknown value %d", parley.BadRequest, *c.LastSeenTo)
+	}
+	if c.Picture != nil {
+		return checkText("picture", *c.Picture, pictureMax)
+	}
+	return nil
 }
 
 // Profile is a user's, and whether he is known. It reads memory alone.
@@ -70,14 +87,13 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 	if to.HideReads != nil {
 		what, p.HideReads = what|changeHideReads, *to.HideReads
 	}
-	if err := checkText("name", p.Name, nameMax); err != nil {
+	if err := to.Check(s); err != nil {
 		return Profile{}, err
 	}
-	if err := checkText("picture", p.Picture, pictureMax); err != nil {
-		return Profile{}, err
-	}
-	if p.LastSeenTo > parley.Nobody {
-		return Profile{}, parley.BadRequest
+	if to.HideReads != nil && !p.HideReads && s.hidesReads(by.User) {
+		if err := s.concealReads(ctx, by); err != nil {
+			return Profile{}, err
+		}
 	}
 	if what != 0 {
 		err := s.appendAccount(ctx, by, kindProfile, appendProfile(nil, by.User, what, p))
@@ -92,7 +108,8 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 // sharedMax bounds the lines of a list that are looked through for a common one.
 const sharedMax = 1000
 
-// Share reports whether two users belong to a conversation together now. Beside
+// Share reports whether two users belong to a conversation together now, in which b has
+// taken part (see SharesIn). Beside
 // the direct one it looks through the list of the one who has fewer conversations,
 // and no further than a thousand of them. It may wait for lists and rows.
 func (s *Service) Share(ctx context.Context, a, b parley.Identity) (bool, error) {
@@ -102,7 +119,7 @@ func (s *Service) Share(ctx context.Context, a, b parley.Identity) (bool, error)
 	if a.User == b.User {
 		return true, nil
 	}
-	if ok, err := s.together(ctx, a, b, parley.DirectConversation(a.Tenant, a.User, b.User)); ok || err != nil {
+	if ok, err := SharesIn(ctx, s, a, b.User, parley.DirectConversation(a.Tenant, a.User, b.User)); ok || err != nil {
 		return ok, err
 	}
 	common, err := s.engine.Common(ctx, a.User, b.User, sharedMax)
@@ -110,18 +127,9 @@ func (s *Service) Share(ctx context.Context, a, b parley.Identity) (bool, error)
 		return false, err
 	}
 	for _, c := range common {
-		if ok, err := s.together(ctx, a, b, c); ok || err != nil {
+		if ok, err := SharesIn(ctx, s, a, b.User, c); ok || err != nil {
 			return ok, err
 		}
 	}
 	return false, nil
-}
-
-// together reports whether both belong to a conversation now.
-func (s *Service) together(ctx context.Context, a, b parley.Identity, c parley.ConversationID) (ok bool, err error) {
-	err = s.engine.Look(ctx, s.engine.Partition(a.Tenant, c), c, func(_ *engine.View, at *engine.Conversation) {
-		row, known := rowOf(at, a.Tenant)
-		ok = known && !row.member(a.User).none() && !row.member(b.User).none()
-	})
-	return ok, err
 }

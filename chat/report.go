@@ -17,13 +17,22 @@ type Report struct {
 	By           parley.UserID
 	Conversation parley.ConversationID
 	Messages     []parley.Seq
-	Reason       string
+	Reason       string // empty once the reporter is erased
+
+	// Copies are the reported messages as they were at the time, for ReportKeeps or until
+	// their author is erased with their messages. Only Conversation, Seq, From, Kind and Body are set.
+	Copies []parley.Message
+
+	refs []copyRef // none, or one for each of Messages
 }
 
 // The bounds of a report.
 const (
 	reportedMax = 20
-	reasonMax   = 1000 // bytes
+	reasonMax   = 1000 // characters
+
+	// reportHeaderSize is what stays of a report whose reason is erased.
+	reportHeaderSize = 3 * 16
 )
 
 // rowReports is the first and only byte of a row: that of the conversation in which the
@@ -46,7 +55,7 @@ func checkReports(row []byte) error {
 // report writes a report down.
 func (m *Machine) report(tx *engine.Tx, c *engine.Command, d *decoder) engine.Result {
 	id := d.conversation()
-	if _, ok := d.report(); !ok || id != reportsOf(c.Tenant) {
+	if r, ok := d.report(); !ok || len(r.Reason) > textLimit(tx, reasonMax) || r.refs != nil && !enabled(tx, rules2) || id != reportsOf(c.Tenant) {
 		return refuse(parley.BadRequest)
 	}
 	at := tx.Conversation(id)
@@ -63,6 +72,9 @@ func appendReport(b []byte, t parley.TenantID, r *Report) []byte {
 	for _, s := range r.Messages {
 		b = appendVarint(b, uint64(s))
 	}
+	for _, ref := range r.refs {
+		b = append(appendVarint(b, uint64(ref.seq)), ref.author[:]...)
+	}
 	return b
 }
 
@@ -70,11 +82,16 @@ func appendReport(b []byte, t parley.TenantID, r *Report) []byte {
 func (d *decoder) report() (r Report, ok bool) {
 	r = Report{By: d.user(), Conversation: d.conversation(), Reason: d.longText()}
 	n := int(d.u8())
-	if n == 0 || n > reportedMax || len(r.Reason) > reasonMax {
+	if n == 0 || n > reportedMax {
 		return r, false
 	}
 	for range n {
 		r.Messages = append(r.Messages, parley.Seq(d.varint()))
+	}
+	if len(d.b) > 0 {
+		for range n {
+			r.refs = append(r.refs, copyRef{parley.Seq(d.varint()), d.user()})
+		}
 	}
 	return r, d.whole()
 }
@@ -85,20 +102,30 @@ func (s *Service) Report(ctx context.Context, by parley.Identity, c parley.Conve
 	if len(messages) == 0 || len(messages) > reportedMax {
 		return fmt.Errorf("%w: report lists %d messages, expected 1 to %d", parley.BadRequest, len(messages), reportedMax)
 	}
-	if err := checkText("reason", reason, reasonMax); err != nil {
+	if err := s.checkChars("reason", reason, reasonMax); err != nil {
 		return err
 	}
-	for _, seq := range messages {
-		if _, err := s.targetOf(ctx, by, c, seq); err != nil {
+	reported := make([]parley.Message, len(messages))
+	for i, seq := range messages {
+		f, err := s.targetOf(ctx, by, c, seq)
+		if err != nil {
 			return err
 		}
+		reported[i] = f.Message
 	}
-	r := Report{By: by.User, Conversation: c, Messages: messages, Reason: reason}
-	return s.appendTo(ctx, by, reportsOf(by.Tenant), kindReport, appendReport(nil, by.Tenant, &r))
+	return s.fence.pass([]parley.UserID{by.User}, func() (err error) {
+		r := Report{By: by.User, Conversation: c, Messages: messages, Reason: reason}
+		if s.has(rules2) {
+			if r.refs, err = storeCopies(ctx, s, by.Tenant, reported); err != nil {
+				return err
+			}
+		}
+		return s.appendTo(ctx, by, reportsOf(by.Tenant), kindReport, appendReport(nil, by.Tenant, &r))
+	})
 }
 
 // Reports are those of a tenant's users from a sequence on, at most so many, for the
-// operator. They stay for ever.
+// operator. They stay for ever. Large copies end the list early.
 func (s *Service) Reports(ctx context.Context, tenant parley.TenantID, from parley.Seq, limit int) (list []Report, err error) {
 	id := reportsOf(tenant)
 	from = max(from, 1)
@@ -110,11 +137,24 @@ func (s *Service) Reports(ctx context.Context, tenant parley.TenantID, from parl
 		d := decoder{b: m.Body}
 		d.conversation()
 		r, ok := d.report()
-		if !ok {
+		if !ok && !m.Erased {
 			return nil, fmt.Errorf("%w: cannot decode report %d", engine.ErrCorrupt, m.Seq)
 		}
 		r.Seq, r.At = m.Seq, timeOf(m.Time)
 		list = append(list, r)
 	}
+	room := reportsBytesMax
+	for i := range list {
+		if _, known := s.Subject(list[i].By); !known {
+			list[i].Reason = ""
+		}
+		size, err := readCopies(ctx, s, tenant, &list[i])
+		if room -= size; err != nil || room < 0 {
+			return list[:i+1], err
+		}
+	}
 	return list, nil
 }
+
+// reportsBytesMax is the size of copies at which a list of reports ends.
+const reportsBytesMax = 4 << 20

@@ -117,17 +117,27 @@ const flagAnswered = 1 << 1
 // flagTimed says that the texts begin with timers.
 const flagTimed = 1 << 2
 
+// flagDormant and flagClosed are set in direct conversations; see dormant.go and evict.go.
+const (
+	flagDormant = 1 << 3
+	flagClosed  = 1 << 4
+)
+
 // flagAlone is of a row that readers make of a channel's and one who follows it.
 const flagAlone = 1 << 7
 
 // The flags of a member.
 const (
-	flagUnread   = 1 << iota // he marked the conversation as unread
-	flagArchived             // his list shows it apart
-	flagPinned               // his list shows it first
-	flagBlocks               // he has blocked the other one, of a direct conversation
-	flagHides                // he has deleted messages for himself
+	flagUnread    = 1 << iota // he marked the conversation as unread
+	flagArchived              // his list shows it apart
+	flagPinned                // his list shows it first
+	flagBlocks                // he has blocked the other one, of a direct conversation
+	flagHides                 // he has deleted messages for himself
+	flagConcealed             // the peer is not shown the read watermark until it rises
+	flagTookPart              // see tookPart
+	flagErased                // the user was erased
 
+	// memberFlags are those that followers have too.
 	memberFlags = flagUnread | flagArchived | flagPinned | flagBlocks | flagHides
 )
 
@@ -384,7 +394,7 @@ func newConversation(tenant parley.TenantID, kind parley.ConversationKind, i inf
 	c[0], c[atKind] = conversationVersion, byte(kind)
 	binary.LittleEndian.PutUint32(c[atTenant:], uint32(tenant))
 	binary.LittleEndian.PutUint64(c[atCreated:], uint64(created))
-	if kind == parley.Direct {
+	if kind == parley.Direct && i == (info{}) {
 		return c
 	}
 	binary.LittleEndian.PutUint16(c[atTexts:], uint16(i.size()))
@@ -394,11 +404,12 @@ func newConversation(tenant parley.TenantID, kind parley.ConversationKind, i inf
 // described is the row with other texts.
 func (c conversation) described(i info) conversation {
 	said := len(c.said())
-	texts := c.texts() - said + i.size()
-	out := make(conversation, 0, len(c)-said+i.size())
-	out = append(i.appendTo(append(out, c[:conversationSize+c.texts()-said]...)), c[conversationSize+c.texts():]...)
-	binary.LittleEndian.PutUint16(out[atTexts:], uint16(texts))
-	return out
+	out := append(make(conversation, 0, len(c)-said+i.size()), c[:conversationSize+c.texts()-said]...)
+	if c.kind() != parley.Direct || i != (info{}) {
+		out = i.appendTo(out)
+	}
+	binary.LittleEndian.PutUint16(out[atTexts:], uint16(len(out)-conversationSize))
+	return append(out, c[conversationSize+c.texts():]...)
 }
 
 // joined is the row with users who are no members now as members from the message
@@ -593,7 +604,8 @@ func checkConversation(c conversation) error {
 	switch {
 	case len(c) < conversationSize || c[0] != conversationVersion:
 		return fmt.Errorf("%w: invalid conversation row (%d bytes, version %d)", engine.ErrCorrupt, len(c), c[:min(len(c), 1)])
-	case c.kind() < parley.Direct || c.kind() > parley.Channel || c.policy()&^parley.Policies != 0 || c[atRowFlags]&^(flagAsks|flagAnswered|flagTimed) != 0:
+	case c.kind() < parley.Direct || c.kind() > parley.Channel || c.policy()&^parley.Policies != 0 || c[atRowFlags]&^(flagAsks|flagAnswered|flagTimed|flagDormant|flagClosed) != 0,
+		(c.dormant() || c.closed()) && c.kind() != parley.Direct, c.kind() == parley.Direct && c.members() != 2:
 		return fmt.Errorf("%w: invalid conversation row (kind %d, policy %x, flags %x)", engine.ErrCorrupt, c[atKind], c[atPolicy], c[atRowFlags])
 	case c.members() > placesMax || c.invites() > invitesMax || len(c) < c.parts() || !c.hasTimers() || !c.hasInfo():
 		return fmt.Errorf("%w: invalid conversation row (%d bytes, %d members)", engine.ErrCorrupt, len(c), c.members())
@@ -623,7 +635,7 @@ func (m member) check(part int) error {
 	streams := int(m.row[m.at+atStreams])
 	size := m.intervals()*intervalSize + engine.StreamsSize(min(streams, engine.StreamsMax)) + m.mentions()*mentionSize
 	switch {
-	case m.role() > parley.RoleOwner || m.row[m.at+atFlags]&^memberFlags != 0:
+	case m.role() > parley.RoleOwner || m.role() != 0 && m.flag(flagErased):
 		return fmt.Errorf("%w: invalid member (role %d, flags %x)", engine.ErrCorrupt, m.role(), m.row[m.at+atFlags])
 	case m.intervals() < 1 || m.intervals() > intervalsMax || streams > engine.StreamsMax || m.mentions() > mentionsMax:
 		return fmt.Errorf("%w: invalid member (%d intervals, %d streams)", engine.ErrCorrupt, m.intervals(), streams)

@@ -14,6 +14,7 @@ const (
 	tableUser     uint8 = 4
 	tableAccount  uint8 = 5
 	tableBeats    uint8 = 6
+	tableRules    uint8 = 7
 )
 
 // rowVersion is that of every row below.
@@ -43,23 +44,31 @@ func decodeSubject(b []byte) (engine.Row, error) {
 // user is the row of a user, by his id, and the only place where his subject
 // stands: without it nothing says who he is.
 //
-//	version (1) tenant (4) created (8) subject (text)
+//	version (1) tenant (4) created (8) subject (text) [retired (1)]
 type user struct {
 	tenant  parley.TenantID
 	created int64
 	subject string
+	retired bool // the user is being erased
 }
 
 // AppendTo implements engine.Row.
 func (u *user) AppendTo(b []byte) []byte {
 	b = appendU32(append(b, rowVersion), uint32(u.tenant))
-	return appendText(appendU64(b, uint64(u.created)), u.subject)
+	b = appendText(appendU64(b, uint64(u.created)), u.subject)
+	if u.retired {
+		b = append(b, 1)
+	}
+	return b
 }
 
 func decodeUser(b []byte) (engine.Row, error) {
 	d := decoder{b: b}
 	v := d.u8()
 	u := &user{tenant: parley.TenantID(d.u32()), created: int64(d.u64()), subject: d.text()}
+	if u.retired = len(d.b) == 1 && d.b[0] == 1; u.retired {
+		d.u8()
+	}
 	if v != rowVersion || !d.whole() {
 		return nil, fmt.Errorf("%w: invalid user row (%d bytes, version %d)", engine.ErrCorrupt, len(b), v)
 	}

@@ -16,14 +16,20 @@ const birthSlack = 300 // seconds
 // for the body. The check that counts is apply's.
 func (s *Service) check(from parley.Identity, d *parley.Draft, now int64) (engine.Command, error) {
 	switch {
-	case !d.Kind.BySender() || d.Number == 0 || d.Stream == 0:
-		return engine.Command{}, parley.BadRequest
+	case !d.Kind.BySender():
+		return engine.Command{}, fmt.Errorf("%w: kind %v cannot be sent", parley.BadRequest, d.Kind)
+	case d.Number == 0 || d.Stream == 0:
+		return engine.Command{}, fmt.Errorf("%w: stream and number must both be set, and not 0", parley.BadRequest)
 	case int64(d.Stream.Birth()) > now+birthSlack:
 		return engine.Command{}, fmt.Errorf("%w: the stream's creation time is ahead of the server's clock", parley.Unavailable)
 	case len(d.Body) > s.bodyMax:
 		return engine.Command{}, fmt.Errorf("%w: message body is %d bytes, the limit is %d", parley.TooLarge, len(d.Body), s.bodyMax)
 	}
-	return sendCommand(s.engine.Partition(from.Tenant, d.Conversation), from, nil), CheckExtras(len(d.Mentions), len(d.Media))
+	c := sendCommand(s.engine.Partition(from.Tenant, d.Conversation), from, nil)
+	if d.Extras.Empty() {
+		return c, nil
+	}
+	return c, s.checkExtras(&d.Extras)
 }
 
 // rowOf is the row of a conversation, if it is one of the tenant: whoever asks may name
@@ -56,6 +62,8 @@ func (s *Service) Send(ctx context.Context, from parley.Identity, d parley.Draft
 	}
 	o := b.Outcome(0)
 	switch {
+	case o.Code == parley.BadRequest:
+		return parley.Receipt{}, ErrReplyTo
 	case o.Code != parley.OK:
 		return parley.Receipt{}, refusal(&b.batch.Results[0])
 	case o.Repeat:

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -51,6 +52,21 @@ type Options struct {
 	// ever.
 	Retention time.Duration
 
+	// Rules is the rules version to enable in the store. Default NewestRules, or for a store
+	// that is being restored the version that it has. A lower one keeps the store readable by
+	// the releases that know only that version. The version of a store never decreases.
+	Rules int
+
+	// BackendCreates allows only the backend to create conversations; see Creation.Backend.
+	BackendCreates bool
+
+	// UserSearch enables SearchUsers.
+	UserSearch bool
+
+	// PresenceToMembers lets a conversation count as shared for presence as soon as both
+	// users are members. Default: once the watched user has taken part in it.
+	PresenceToMembers bool
+
 	// Deliverer passes on what was applied to those who are online. Nil: nobody
 	// is.
 	Deliverer Deliverer
@@ -75,6 +91,12 @@ type Service struct {
 	wantLock sync.Mutex // guards below
 	taken    bool       // the log says it
 
+	rules atomic.Uint32 // the version that all partitions have
+
+	fence             fence
+	creating, copying idLocks
+	names             nameIndex
+
 	listings listings
 	searches chan struct{} // a place for each repeat that reads much of a conversation
 
@@ -85,6 +107,12 @@ type Service struct {
 
 // Open opens the store in a folder with the rules of chat.
 func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
+	if opts.Rules < 0 || opts.Rules > NewestRules {
+		return nil, fmt.Errorf("chat: rules version %d is unknown; this build has versions 1 to %d", opts.Rules, NewestRules)
+	}
+	if opts.Rules == 0 && !opts.Engine.Restoring {
+		opts.Rules = NewestRules
+	}
 	s := &Service{fs: fs, dir: dir, machine: &Machine{options: opts}, opts: opts, random: opts.Engine.Random, lost: make(map[engine.Due]int64)}
 	s.searches = make(chan struct{}, searchesMax)
 	if s.random == nil {
@@ -164,7 +192,10 @@ func (s *Service) proposeWanted() error {
 	if s.taken {
 		return nil
 	}
-	err := s.propose(s.want)
+	err := s.enableRules()
+	if err == nil {
+		err = s.propose(s.want)
+	}
 	s.taken = err == nil
 	return err
 }
@@ -200,8 +231,6 @@ func (s *Service) propose(want settings) error {
 func seconds(d time.Duration) uint32 {
 	return uint32(min((max(d, 0)+time.Second-1)/time.Second, math.MaxUint32))
 }
-
-func timeOf(micros int64) time.Time { return time.UnixMicro(micros).UTC() }
 
 // refusal is an error that says all a refusal has to say, nil where there is
 // none.
@@ -245,12 +274,23 @@ func (s *Service) append(ctx context.Context, p parley.PartitionID, tenant parle
 	if b.Err != nil {
 		return b.Err
 	}
-	return refusal(&b.Results[0])
+	return explain(kind, b.Results[0].Code)
 }
 
 // appendTo applies one command of a conversation.
 func (s *Service) appendTo(ctx context.Context, by parley.Identity, c parley.ConversationID, kind uint8, body []byte) error {
+	if err := s.checkActor(by); err != nil && kind != kindDelete {
+		return err
+	}
 	return s.append(ctx, s.engine.Partition(by.Tenant, c), by.Tenant, kind, body)
+}
+
+// checkActor rejects the backend as an actor under rules that do not know it.
+func (s *Service) checkActor(by parley.Identity) error {
+	if by.User.IsZero() {
+		return s.require(rules2, "managing a conversation as the backend")
+	}
+	return nil
 }
 
 // appendAll applies commands in one batch. Where some are refused, the others stand and
@@ -261,7 +301,7 @@ func (s *Service) appendAll(ctx context.Context, cmds []engine.Command) error {
 		return err
 	}
 	for i := range results {
-		if err := refusal(&results[i]); err != nil {
+		if err := explain(cmds[i].Kind, results[i].Code); err != nil {
 			return err
 		}
 	}

@@ -21,6 +21,8 @@ type State struct {
 	Kind         parley.ConversationKind
 	Title        string
 	Picture      string
+	Metadata     string // the application's JSON object, or empty
+	ExternalID   string // the backend's ID, or empty
 	Policy       parley.Policy
 	Timer        time.Duration // after which messages disappear that are sent now; 0 for never
 	Members      int           // of a channel also those who follow it
@@ -225,7 +227,7 @@ func (s *Service) SyncLive(ctx context.Context, by parley.Identity, from Cursor,
 		if err == nil {
 			err = s.settle(ctx, by, &page.Conversations[i])
 		}
-		s.veil(by, &page.Conversations[i].Peer)
+		s.veilState(by, &page.Conversations[i])
 	}
 	return page, err
 }
@@ -336,8 +338,12 @@ func (s *Service) changedAt(ctx context.Context, by parley.Identity, at *cursor,
 			at.note(d, c.version)
 		}
 		newest := c.at
-		if c.at < 0 { // he left, or has blocked the other one: known by the hour
+		switch {
+		case c.at < 0: // he left, or has blocked the other one: known by the hour
 			c.at, newest = d.from(), d.from()+hourMicros-1
+		case c.concealed || !c.peer.IsZero() && s.ReadsHidden(by.User, c.peer): // cursors must not show the time of a read
+			c.at -= c.at % hourMicros
+			newest = c.at + hourMicros - 1
 		}
 		if newest >= at.since {
 			places[i] = place{c.at, d.Conversation}
@@ -350,6 +356,9 @@ func (s *Service) changedAt(ctx context.Context, by parley.Identity, at *cursor,
 type lastChange struct {
 	at      int64 // -1 where that is the hour alone
 	version parley.Version
+
+	peer      parley.UserID // of a direct conversation
+	concealed bool          // the peer's read watermark
 }
 
 // changed asks some conversations when they changed last.
@@ -360,7 +369,10 @@ func (s *Service) changed(ctx context.Context, by parley.Identity, some []due) (
 	}
 	err := s.lookAt(ctx, by, some, func(i int, m member) {
 		if m.role() != 0 && !m.flag(flagBlocks) && !some[i].Left {
-			changed[i] = lastChange{m.row.changed(), m.row.version()}
+			changed[i] = lastChange{at: m.row.changed(), version: m.row.version()}
+			if m.row.kind() == parley.Direct {
+				changed[i].peer, changed[i].concealed = m.peer().user(), m.peer().flag(flagConcealed)
+			}
 		} else {
 			changed[i].version = m.left()
 		}
@@ -404,7 +416,7 @@ func (s *Service) lookAll(ctx context.Context, by parley.Identity, n int, id fun
 func stateOf(c parley.ConversationID, m member, last parley.Seq) State {
 	row, info := m.row, m.row.info()
 	st := State{
-		Conversation: c, Kind: row.kind(), Title: info.title, Picture: info.picture, Policy: row.policy(),
+		Conversation: c, Kind: row.kind(), Title: info.title, Picture: info.picture, Policy: row.policy(), Metadata: info.metadata, ExternalID: info.externalID,
 		Members: row.present() + int(row.followers()), Timer: time.Duration(row.timer()) * time.Second,
 		Last: last, Version: row.version(), Amended: max(row.amended(), m.left()),
 		Changed: timeOf(row.changed()), Active: timeOf(row.active()), Counts: m.counts(), Mentions: m.mentions(),
@@ -415,10 +427,9 @@ func stateOf(c parley.ConversationID, m member, last parley.Seq) State {
 		st.MutedUntil = timeOf(until)
 	}
 	if row.kind() == parley.Direct {
-		for i := range row.members() {
-			if o := row.place(i); o.at != m.at {
-				st.Peer = memberOf(o)
-			}
+		st.Peer, st.Members = m.shownPeer(), 2
+		if m.peer().flag(flagConcealed) {
+			st.Changed = st.Active
 		}
 	}
 	switch {
@@ -462,7 +473,7 @@ func (s *Service) State(ctx context.Context, by parley.Identity, c parley.Conver
 	if err == nil {
 		err = s.settle(ctx, by, &st)
 	}
-	s.veil(by, &st.Peer)
+	s.veilState(by, &st)
 	return st, err
 }
 
@@ -477,7 +488,7 @@ func (s *Service) StateNow(by parley.Identity, c parley.ConversationID) (st Stat
 	if err == nil && st.recount.From != 0 {
 		err = ErrOnDisk
 	}
-	s.veil(by, &st.Peer)
+	s.veilState(by, &st)
 	return st, err
 }
 

@@ -22,6 +22,9 @@ type Told struct {
 	Delivered    bool       // with Marker: that one rose too
 	Last         parley.Seq // with Marker: of the conversation
 
+	// First says that with this message its author begins to take part; see SharesIn.
+	First bool
+
 	// Origin is that of the Batch that brought it, 0 for other calls.
 	Origin uint64
 
@@ -45,6 +48,7 @@ type Told struct {
 	also      parley.UserID   // told, though no member any longer
 	only      parley.UserID   // told alone
 	regrouped bool            // members joined or left with it
+	blockers  bool            // also told to members who block the peer
 	from, to  int             // of To, in effects.users
 }
 
@@ -123,7 +127,7 @@ func (m *Machine) tellAmended(tx *engine.Tx, t *target, x *change, c *engine.Com
 		d := decoder{b: c.Body[targetSize:]}
 		a.Emoji = d.text()
 	}
-	m.tell(tx, Told{Conversation: t.conversation, Version: row.version(), command: c, Amendment: a}, row)
+	m.tell(tx, Told{Conversation: t.conversation, Version: row.version(), command: c, Amendment: a, blockers: a.Deleted}, row)
 }
 
 // amended is what a reader sees of it.
@@ -159,7 +163,7 @@ func (x *effects) members(t *Told, row conversation) (from, to int) {
 	}
 	from = len(x.users)
 	for i := range row.members() {
-		if who := row.place(i); who.role() != 0 && (!who.flag(flagBlocks) || t.Expired != nil) && (t.Amendment == nil || who.belongsAt(t.Amendment.Seq)) {
+		if who := row.place(i); who.role() != 0 && (!who.flag(flagBlocks) || t.blockers) && (t.Amendment == nil || who.belongsAt(t.Amendment.Seq)) {
 			x.users = append(x.users, who.user())
 		}
 	}

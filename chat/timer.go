@@ -213,9 +213,9 @@ func (m *Machine) setTimer(tx *engine.Tx, c *engine.Command, d *decoder) engine.
 	switch {
 	case code != parley.OK:
 		return refuse(code)
-	case by.flag(flagBlocks):
+	case !by.none() && by.flag(flagBlocks):
 		return refuse(parley.NotAllowed)
-	case m.obeyed(tx).refuseBlocked && by.isBlocked():
+	case !by.none() && m.obeyed(tx).refuseBlocked && by.isBlocked():
 		return refuse(parley.Blocked)
 	case by.row.timer() == seconds:
 		return engine.Result{Repeat: true, Version: by.row.version()}

@@ -98,7 +98,10 @@ func (s *Service) identify(ctx context.Context, tenant parley.TenantID, subject 
 	if subject == "" || len(subject) > subjectMax || !utf8.ValidString(subject) {
 		return parley.Identity{}, fmt.Errorf("%w: invalid subject (%d bytes): it is empty, too long or not valid UTF-8", parley.BadRequest, len(subject))
 	}
-	id, ok := s.User(tenant, subject)
+	id, ok, retired := s.findUser(tenant, subject)
+	if retired {
+		return parley.Identity{}, fmt.Errorf("%w: the user is being erased", parley.Revoked)
+	}
 	if !ok {
 		p := s.place(subjectKey(tenant, subject).A)
 		fresh := s.drawUser(p)
@@ -122,8 +125,21 @@ func (s *Service) drawUser(p parley.PartitionID) parley.UserID {
 	}
 }
 
-// User finds a user by the subject of his token.
+// User finds a user by the subject of his token, unless he is being erased.
 func (s *Service) User(tenant parley.TenantID, text string) (id parley.UserID, ok bool) {
+	id, ok, retired := s.findUser(tenant, text)
+	return id, ok && !retired
+}
+
+func (s *Service) isRetired(u parley.UserID) (retired bool) {
+	s.engine.View(s.place(u), func(v *engine.View) {
+		slot := v.Find(userKey(u))
+		retired = slot != nil && slot.Row().(*user).retired
+	})
+	return retired
+}
+
+func (s *Service) findUser(tenant parley.TenantID, text string) (id parley.UserID, ok, retired bool) {
 	key := subjectKey(tenant, text)
 	s.engine.View(s.place(key.A), func(v *engine.View) {
 		slot := v.Find(key)
@@ -134,9 +150,10 @@ func (s *Service) User(tenant parley.TenantID, text string) (id parley.UserID, o
 		if back := v.Find(userKey(found)); back != nil {
 			u := back.Row().(*user)
 			id, ok = found, u.subject == text && u.tenant == tenant
+			retired = ok && u.retired
 		}
 	})
-	return id, ok
+	return id, ok, retired
 }
 
 // Users finds users by their subjects, in the same order. The error matches

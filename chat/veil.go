@@ -1,7 +1,9 @@
 package chat
 
 import (
+	"context"
 	"encoding/binary"
+	"slices"
 	"sync/atomic"
 
 	"github.com/parleychat/parley"
@@ -53,6 +55,13 @@ func (s *Service) veil(by parley.Identity, other *Member) {
 	}
 }
 
+// veilState also hides the time of the last change, which may be that of a read.
+func (s *Service) veilState(by parley.Identity, st *State) {
+	if st.Kind == parley.Direct && s.ReadsHidden(by.User, st.Peer.User) {
+		st.Peer.Read, st.Changed = 0, st.Active
+	}
+}
+
 // veilAll does so for the members of a conversation, if it is a direct one.
 func (s *Service) veilAll(by parley.Identity, c parley.ConversationID, list []Member) {
 	for i := range list {
@@ -60,4 +69,51 @@ func (s *Service) veilAll(by parley.Identity, c parley.ConversationID, list []Me
 			s.veil(by, &list[i])
 		}
 	}
+}
+
+// shownMarks are a member's watermarks as other members see them.
+func (m member) shownMarks() parley.Watermarks {
+	marks := m.marks()
+	if m.flag(flagConcealed) {
+		marks.Read = 0
+	}
+	return marks
+}
+
+// conceal keeps a read watermark hidden until it next rises. It is no visible change.
+func conceal(tx *engine.Tx, c *engine.Command, id parley.ConversationID, u parley.UserID) engine.Result {
+	at, who := conversationOf(tx, c, id, u)
+	switch {
+	case who.none():
+		return refuse(parley.NotMember)
+	case who.row.kind() != parley.Direct:
+		return refuse(parley.BadRequest)
+	case who.flag(flagConcealed):
+		return engine.Result{Repeat: true}
+	}
+	who.in(tx.Alter(at)).setFlag(flagConcealed, true)
+	return engine.Result{}
+}
+
+// concealReads must precede turning HideReads off, which would otherwise reveal what the
+// user read while it was on.
+func (s *Service) concealReads(ctx context.Context, by parley.Identity) error {
+	ids, err := s.Conversations(ctx, by)
+	if err != nil || !s.has(rules2) {
+		return err
+	}
+	ids = slices.DeleteFunc(ids, func(c parley.ConversationID) bool { return !c.IsDirect() })
+	cmds := make([]engine.Command, len(ids))
+	err = s.lookAll(ctx, by, len(ids), func(i int) parley.ConversationID { return ids[i] }, func(i int, m member, _ parley.Seq) {
+		if m.shownMarks().Read > 0 {
+			cmds[i] = engine.Command{
+				Partition: s.engine.Partition(by.Tenant, ids[i]), Kind: kindPrefer, Version: commandVersion, Tenant: by.Tenant,
+				Body: appendPrefer(nil, ids[i], by.User, preferConceal, 1),
+			}
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return s.appendSome(ctx, slices.DeleteFunc(cmds, func(c engine.Command) bool { return c.Body == nil }))
 }

@@ -1,0 +1,122 @@
+package chat
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// Admin manages the users and conversations of one tenant for the application's backend.
+type Admin struct {
+	Service *Service
+	Tenant  parley.TenantID
+}
+
+// Identity is the backend as an actor. With it, the Service methods that change a
+// conversation's members, roles, texts, policy or timer need no membership and no role.
+func (a Admin) Identity() parley.Identity { return parley.Identity{Tenant: a.Tenant} }
+
+// Add adds members or followers. In a conversation without an owner, one of them becomes the owner.
+func (a Admin) Add(ctx context.Context, c parley.ConversationID, users ...parley.UserID) error {
+	s, ownerless := a.Service, false
+	if err := s.Add(ctx, a.Identity(), c, users...); err != nil || len(users) == 0 {
+		return err
+	}
+	if err := s.lookRow(ctx, a.Tenant, c, func(row conversation, _ parley.Seq) { ownerless = row.present() == 0 }); err != nil || !ownerless {
+		return err
+	}
+	return s.SetRole(ctx, a.Identity(), c, users[0], parley.RoleOwner)
+}
+
+// ListedUser is an entry of Admin.Users.
+type ListedUser struct {
+	ID      parley.UserID
+	Subject string
+	Created time.Time
+	Profile Profile
+}
+
+// Users lists up to limit users after the given one, or from the start for the zero ID.
+// The order is stable but has no meaning. A short page is the last one.
+func (a Admin) Users(after parley.UserID, limit int) (page []ListedUser) {
+	s, first := a.Service, 0
+	if !after.IsZero() {
+		first = int(s.place(after))
+	}
+	for p := first; p < s.engine.Partitions() && len(page) < limit; p++ {
+		var found []ListedUser
+		s.engine.View(parley.PartitionID(p), func(v *engine.View) {
+			v.Each(tableUser, func(k engine.Key, slot *engine.Slot) {
+				if u := slot.Row().(*user); u.tenant == a.Tenant && (p != first || compareUsers(k.A, after) > 0) {
+					found = append(found, ListedUser{ID: k.A, Subject: u.subject, Created: timeOf(u.created)})
+				}
+			})
+		})
+		slices.SortFunc(found, func(a, b ListedUser) int { return compareUsers(a.ID, b.ID) })
+		page = append(page, found[:min(len(found), limit-len(page))]...)
+	}
+	for i := range page {
+		page[i].Profile, _ = s.Profile(page[i].ID)
+	}
+	return page
+}
+
+// Conversations lists up to limit conversations from a cursor, which is empty at the start
+// and at the end. The order is stable but has no meaning. Any page can be short or empty.
+func (a Admin) Conversations(ctx context.Context, cursor []byte, limit int) (page []parley.ConversationID, next []byte, err error) {
+	var after *engine.Position
+	if len(cursor) > 0 {
+		d := decoder{b: cursor}
+		after = &engine.Position{Partition: parley.PartitionID(d.u16()), Conversation: d.conversation()}
+		if !d.whole() || int(after.Partition) >= a.Service.engine.Partitions() {
+			return nil, nil, fmt.Errorf("%w: invalid cursor; use one returned by this endpoint", parley.BadRequest)
+		}
+	}
+	found, end, err := engine.Scan(ctx, a.Service.engine, after, limit, func(row []byte) bool {
+		return row[0] == conversationVersion && conversation(row).tenant() == a.Tenant
+	})
+	for _, p := range found {
+		if !holdsCopies(p.Conversation) {
+			page = append(page, p.Conversation)
+		}
+	}
+	if end != nil {
+		next = append(appendU16(nil, uint16(end.Partition)), end.Conversation[:]...)
+	}
+	return page, next, err
+}
+
+// lookRow shows a conversation's row to f. If the tenant has no such conversation, it
+// returns parley.NotMember.
+func (s *Service) lookRow(ctx context.Context, tenant parley.TenantID, c parley.ConversationID, f func(row conversation, last parley.Seq)) error {
+	found := false
+	err := s.engine.Look(ctx, s.engine.Partition(tenant, c), c, func(_ *engine.View, at *engine.Conversation) {
+		var row conversation
+		if row, found = rowOf(at, tenant); found {
+			f(row, at.Last())
+		}
+	})
+	if err == nil && !found {
+		return parley.NotMember
+	}
+	return err
+}
+
+// SetMetadata replaces a conversation's metadata; an empty text removes it. Whoever can
+// rename a group or channel can do this. In a direct conversation only the backend can.
+func SetMetadata(ctx context.Context, s *Service, by parley.Identity, c parley.ConversationID, metadata string) error {
+	if metadata == "{}" {
+		metadata = ""
+	}
+	if err := s.checkMetadata(metadata); err != nil {
+		return err
+	}
+	if err := s.require(rules2, "metadata"); err != nil {
+		return err
+	}
+	return s.appendTo(ctx, by, c, kindDescribe, appendLongText(append(appendActor(nil, c, by.User), describeMetadata), metadata))
+}

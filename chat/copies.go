@@ -1,0 +1,114 @@
+package chat
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// A report keeps a copy of each reported message, so that its author cannot hide it from the
+// operator by editing or deleting it. The copies of one author's messages are the messages
+// of an internal group with a timer, so expiry, retention and erasure apply to them as to
+// any message. The group's only member is a pseudo-user with the group's own ID.
+
+// ReportKeeps is how long a report keeps its copies of the reported messages.
+const ReportKeeps = 30 * 24 * time.Hour
+
+// copyMax is how many bytes of a message's body are copied.
+const copyMax = 8 << 10
+
+// copiesOf returns the group for an author. Only these groups have UUIDs of version 5.
+func copiesOf(author parley.UserID) parley.ConversationID {
+	id := companion('c', parley.ConversationID{}, author)
+	id[6] = id[6]&0x0f | 0x50
+	return id
+}
+
+func holdsCopies(c parley.ConversationID) bool { return c[6]>>4 == 5 }
+
+// copyRef says where the copy of a reported message is. Its sequence is 0 if there is none.
+type copyRef struct {
+	seq    parley.Seq
+	author parley.UserID
+}
+
+// storeCopies copies messages, but not deleted ones and not those of authors who are being
+// erased. It must be called inside the fence.
+func storeCopies(ctx context.Context, s *Service, tenant parley.TenantID, messages []parley.Message) ([]copyRef, error) {
+	refs := make([]copyRef, len(messages))
+	for i := range messages {
+		m := &messages[i]
+		if m.Deleted || s.fence.bars(m.From) || s.isRetired(m.From) {
+			continue
+		}
+		seq, err := storeCopy(ctx, s, tenant, m)
+		if err != nil {
+			return nil, err
+		}
+		refs[i] = copyRef{seq, m.From}
+	}
+	return refs, nil
+}
+
+func storeCopy(ctx context.Context, s *Service, tenant parley.TenantID, m *parley.Message) (parley.Seq, error) {
+	c := copiesOf(m.From)
+	keeper := parley.UserID(c)
+	defer s.copying.lock(c)()
+	d := parley.Draft{Conversation: c, Stream: 1, Number: 1, Kind: m.Kind, Body: m.Body[:min(len(m.Body), copyMax, s.bodyMax)]}
+	if m.Kind == parley.KindText {
+		d.Body = []byte(strings.ToValidUTF8(string(d.Body), ""))
+	}
+	var cmds []engine.Command
+	add := func(kind uint8, body []byte) {
+		cmds = append(cmds, engine.Command{Partition: s.engine.Partition(tenant, c), Kind: kind, Version: commandVersion, Tenant: tenant, Body: body})
+	}
+	timed := false
+	err := s.lookRow(ctx, tenant, c, func(row conversation, _ parley.Seq) {
+		d.Number, timed = parley.Number(row.member(keeper).own()+1), row.timer() != 0
+	})
+	if errors.Is(err, parley.NotMember) {
+		add(kindCreate, appendCreate(nil, c, keeper, parley.Group, "", nil))
+	} else if err != nil {
+		return 0, err
+	}
+	if !timed {
+		add(kindTimer, appendU32(appendActor(nil, c, keeper), uint32(ReportKeeps/time.Second)))
+	}
+	add(kindSend, appendSend(nil, keeper, &d))
+	results, err := s.engine.AppendWait(ctx, cmds...)
+	if err != nil {
+		return 0, err
+	}
+	switch r := results[len(results)-1]; {
+	case r.Code == parley.OK && r.Seq != 0:
+		return r.Seq, nil
+	case r.Code.Retry() && r.Code != parley.RetryInOrder:
+		return 0, r.Code
+	}
+	return 0, parley.Unavailable // a request that timed out has taken the number
+}
+
+// readCopies fills in the copies that a report still has, and returns their size.
+func readCopies(ctx context.Context, s *Service, tenant parley.TenantID, r *Report) (size int, err error) {
+	for i, ref := range r.refs {
+		if ref.seq == 0 {
+			continue
+		}
+		page, err := s.InspectMessages(ctx, tenant, copiesOf(ref.author), parley.SeqRange{From: ref.seq, To: ref.seq}, 1, false)
+		if err != nil {
+			return 0, err
+		}
+		for _, item := range page.Items {
+			if m := &item.Message; item.Withheld == 0 && !m.Deleted {
+				r.Copies = append(r.Copies, parley.Message{Conversation: r.Conversation, Seq: r.Messages[i], From: ref.author, Kind: m.Kind, Body: m.Body})
+				size += len(m.Body)
+			}
+		}
+	}
+	r.refs = nil
+	return size, nil
+}

@@ -1,0 +1,260 @@
+package chat
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// Eraser erases a user in bounded steps: Begin, then Step until it is done, then
+// Service.Erase. Every step is idempotent, so an interrupted erasure is resumed by a new
+// Eraser with the same position, or from the start.
+//
+// In each conversation the user is removed first and their messages are deleted afterwards.
+// A concurrent send is therefore either rejected or found.
+type Eraser struct {
+	Service  *Service
+	User     parley.Identity
+	Messages bool // also delete the user's messages, reactions and reports
+
+	// Release deletes the attachments of a deleted message. It may be nil.
+	Release func(ctx context.Context, t parley.TenantID, c parley.ConversationID, seq parley.Seq) error
+
+	// The position: the current conversation and its next message, or 0 before it is left.
+	Conversation parley.ConversationID
+	Seq          parley.Seq
+
+	// Deleted counts the messages that this Eraser has deleted. Kept counts those that it
+	// could not delete because their conversation has reached its limit of changes.
+	Deleted, Kept int
+
+	todo []parley.ConversationID
+}
+
+// eraseTogether is how many sequences one step covers.
+const eraseTogether = 1024
+
+// FindUser is Service.User, but also finds a user whose erasure has begun.
+func FindUser(s *Service, tenant parley.TenantID, subject string) (parley.Identity, error) {
+	if id, found, _ := s.findUser(tenant, subject); found {
+		return parley.Identity{Tenant: tenant, User: id}, nil
+	}
+	return parley.Identity{}, fmt.Errorf("%w: %.128q", parley.UnknownUser, subject)
+}
+
+// Begin locks the user out: they cannot sign in, and nobody can add them to a conversation.
+// The caller then closes their sockets.
+func (e *Eraser) Begin(ctx context.Context) error {
+	s := e.Service
+	if s.has(rules2) {
+		if err := s.appendAccount(ctx, e.User, kindRetire, e.User.User[:]); err != nil {
+			return err
+		}
+	}
+	s.fence.bar(e.User.User, s.now())
+	e.todo = []parley.ConversationID{copiesOf(e.User.User)}
+	for _, list := range []parley.UserID{e.User.User, dormantListOf(e.User.User)} {
+		ids, err := s.Conversations(ctx, parley.Identity{User: list})
+		if err != nil {
+			return err
+		}
+		e.todo = append(e.todo, ids...)
+	}
+	e.todo = slices.DeleteFunc(e.todo, func(c parley.ConversationID) bool { return bytes.Compare(c[:], e.Conversation[:]) < 0 })
+	slices.SortFunc(e.todo, func(a, b parley.ConversationID) int { return bytes.Compare(a[:], b[:]) })
+	e.todo = slices.Compact(e.todo)
+	return nil
+}
+
+// Step does the next piece of work, and reports whether it was the last.
+func (e *Eraser) Step(ctx context.Context) (done bool, err error) {
+	if len(e.todo) == 0 {
+		return true, e.retractReports(ctx)
+	}
+	if e.Conversation != e.todo[0] {
+		e.Conversation, e.Seq = e.todo[0], 0
+	}
+	if e.Seq == 0 {
+		if err := e.leave(ctx); err != nil {
+			return false, err
+		}
+		e.Seq = 1
+	}
+	more := false
+	if e.Messages {
+		if more, err = e.deleteNext(ctx); err != nil && !errors.Is(err, parley.NotMember) {
+			return false, err
+		}
+	}
+	if !more {
+		e.todo = e.todo[1:]
+	}
+	return false, nil
+}
+
+// leave ends the user's membership of the current conversation for good.
+func (e *Eraser) leave(ctx context.Context) error {
+	s, c := e.Service, e.Conversation
+	if holdsCopies(c) {
+		return nil
+	}
+	var err error
+	if !c.IsDirect() {
+		err = s.Leave(ctx, e.User, c)
+	}
+	for tries := 0; c.IsChannel() && errors.Is(err, parley.NotAllowed) && tries < 3; tries++ {
+		if err = e.handOver(ctx); err == nil {
+			err = s.Leave(ctx, e.User, c)
+		}
+	}
+	if err != nil && !errors.Is(err, parley.NotMember) {
+		return fmt.Errorf("leave conversation %v: %w", c, err)
+	}
+	if !s.has(rules2) {
+		return nil
+	}
+	if err := s.appendTo(ctx, e.User, c, kindEvict, appendActor(nil, c, e.User.User)); !errors.Is(err, parley.NotMember) {
+		return err
+	}
+	return nil
+}
+
+// handOver makes a follower the owner of a channel whose only owner is being erased. If that
+// follower has just left, the next attempt to leave fails again.
+func (e *Eraser) handOver(ctx context.Context) error {
+	followers, err := e.Service.engine.Conversations(ctx, parley.UserID(e.Conversation))
+	i := slices.IndexFunc(followers, func(l engine.Listed) bool { return !l.Left })
+	if err != nil || i < 0 {
+		return err
+	}
+	backend := parley.Identity{Tenant: e.User.Tenant}
+	if err := e.Service.SetRole(ctx, backend, e.Conversation, parley.UserID(followers[i].Conversation), parley.RoleOwner); !errors.Is(err, parley.NotMember) {
+		return err
+	}
+	return nil
+}
+
+// deleteNext deletes the user's messages and reactions in the next range of the current conversation.
+func (e *Eraser) deleteNext(ctx context.Context) (more bool, err error) {
+	s, c, author := e.Service, e.Conversation, e.User.User
+	if holdsCopies(c) {
+		author = parley.UserID(c)
+	}
+	var lastOwn, lastReacted parley.Seq
+	err = s.lookRow(ctx, e.User.Tenant, c, func(row conversation, last parley.Seq) {
+		if m, _, ok := row.find(author); ok {
+			lastOwn = m.lastOwn()
+		}
+		if row.amends() && s.has(rules2) {
+			lastReacted = last
+		}
+	})
+	if err != nil {
+		return false, err
+	}
+	to := e.Seq + eraseTogether - 1
+	if err := e.deleteMessages(ctx, author, parley.SeqRange{From: e.Seq, To: min(to, lastOwn)}); err != nil {
+		return false, err
+	}
+	if err := e.deleteReactions(ctx, parley.SeqRange{From: e.Seq, To: min(to, lastReacted)}); err != nil {
+		return false, err
+	}
+	e.Seq = to + 1
+	return to < max(lastOwn, lastReacted), nil
+}
+
+func (e *Eraser) command(c parley.ConversationID, kind uint8, body []byte) engine.Command {
+	return engine.Command{Partition: e.Service.engine.Partition(e.User.Tenant, c), Kind: kind, Version: commandVersion, Tenant: e.User.Tenant, Body: body}
+}
+
+func (e *Eraser) deleteMessages(ctx context.Context, author parley.UserID, r parley.SeqRange) error {
+	s, c := e.Service, e.Conversation
+	if r.Empty() {
+		return nil
+	}
+	var deletions []engine.Command
+	var withFiles []parley.Seq
+	for m, err := range s.engine.Read(ctx, s.engine.Partition(e.User.Tenant, c), c, r) {
+		if err != nil {
+			return err
+		}
+		if m.Kind != kindSend || m.Erased {
+			continue
+		}
+		if v, _ := view(c, &m); v.From == author {
+			// Without an actor, no delete window, block or membership applies.
+			deletions = append(deletions, e.command(c, kindDelete, appendTarget(nil, &target{conversation: c, seq: m.Seq, author: author, at: m.Time, kind: v.Kind})))
+			if len(v.Media) > 0 && e.Release != nil {
+				withFiles = append(withFiles, m.Seq)
+			}
+		}
+	}
+	err := s.appendEach(ctx, deletions, func(r *engine.Result) {
+		switch {
+		case holdsCopies(c) || r.Repeat:
+		case r.Code == parley.OK:
+			e.Deleted++
+		case r.Code == parley.NotAllowed:
+			e.Kept++
+		}
+	})
+	for _, seq := range withFiles {
+		if err == nil {
+			if err = e.Release(ctx, e.User.Tenant, c, seq); errors.Is(err, parley.TooLate) { // expiry deletes them
+				err = nil
+			}
+		}
+	}
+	return err
+}
+
+func (e *Eraser) deleteReactions(ctx context.Context, r parley.SeqRange) error {
+	s, c, u := e.Service, e.Conversation, e.User.User
+	if r.Empty() {
+		return nil
+	}
+	o, err := s.overlay(ctx, e.User, c, &sight{amended: true}, r)
+	if err != nil {
+		return err
+	}
+	var cmds []engine.Command
+	remove := func(seq parley.Seq) {
+		if r.Contains(seq) {
+			cmds = append(cmds, e.command(c, kindUnreact, appendTarget(nil, &target{conversation: c, actor: u, seq: seq})))
+		}
+	}
+	for _, own := range o.reacted {
+		remove(own.seq)
+	}
+	for i, block := range o.blocks {
+		for k := range block {
+			if slices.ContainsFunc(block[k].reactions, func(r reaction) bool { return r.user == u }) {
+				remove((o.first+parley.Seq(i))*amendedTogether + parley.Seq(block[k].place))
+			}
+		}
+	}
+	return s.appendSome(ctx, cmds)
+}
+
+// retractReports erases the reasons of the reports that the user has made.
+func (e *Eraser) retractReports(ctx context.Context) error {
+	s, id := e.Service, reportsOf(e.User.Tenant)
+	if !e.Messages || !s.has(rules2) {
+		return nil
+	}
+	var cmds []engine.Command
+	for m, err := range s.engine.Read(ctx, s.engine.Partition(e.User.Tenant, id), id, parley.SeqRange{From: 1, To: most}) {
+		if err != nil {
+			return err
+		}
+		if !m.Erased && parley.UserID(m.Body[16:]) == e.User.User {
+			cmds = append(cmds, e.command(id, kindRetract, appendU64(id[:], uint64(m.Seq))))
+		}
+	}
+	return s.appendSome(ctx, cmds)
+}

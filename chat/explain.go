@@ -1,0 +1,46 @@
+package chat
+
+import (
+	"fmt"
+
+	"github.com/parleychat/parley"
+)
+
+// explanations names the cause of a refusal by apply, which returns only a code. It covers
+// the causes that the Service cannot rule out before it appends the command.
+var explanations = map[refused]string{
+	{kindAdd, parley.BadRequest}:    "users is empty",
+	{kindRole, parley.BadRequest}:   "role must be member, admin or owner",
+	{kindPrefer, parley.BadRequest}: "only a direct conversation can be blocked",
+	{kindInvite, parley.BadRequest}: "expires is in the past",
+	{kindHide, parley.BadRequest}:   "a range must start at 1 or later, and must not end before it starts",
+	{kindRevoke, parley.BadRequest}: "device is not one of the user's devices",
+	{kindEdit, parley.TooLarge}:     "the edits and reactions of this message and its neighbours have reached their size limit",
+	{kindReact, parley.TooLarge}:    "the message has reached its limit of reactions",
+	{kindHide, parley.TooLarge}:     fmt.Sprintf("the limit of %d separate deleted ranges is reached", hiddenMax),
+	{kindBlock, parley.TooLarge}:    fmt.Sprintf("the limit of %d blocked users is reached", blockedMax),
+	{kindTimer, parley.TooLarge}:    fmt.Sprintf("the timer was changed %d times while messages were waiting to expire", termsMax),
+	{kindBan, parley.TooLarge}:      fmt.Sprintf("the limit of %d bans is reached", bansMax),
+	{kindBan, parley.NotAllowed}:    "direct conversations have no bans, and a channel's only owner must be replaced first",
+	{kindRole, parley.NotAllowed}:   "only an owner can set roles, and the only owner must first make another member an owner",
+	{kindRemove, parley.NotAllowed}: "nobody can leave a direct conversation or remove an equal or higher role, and a channel's only owner must be replaced first",
+	{kindAdd, parley.NotAllowed}:    "the role does not allow adding members, or one of the users is banned or has rejoined too often",
+	{kindFollow, parley.NotAllowed}: "the role does not allow adding followers, or one of the users is banned",
+	{kindJoin, parley.NotAllowed}:   "the user is banned from the conversation, or has rejoined too often",
+}
+
+type refused struct {
+	kind uint8
+	code parley.Code
+}
+
+// explain returns the error for the result of a command, or nil.
+func explain(kind uint8, code parley.Code) error {
+	if text, ok := explanations[refused{kind, code}]; ok {
+		return fmt.Errorf("%w: %s", code, text)
+	}
+	if code == parley.OK {
+		return nil
+	}
+	return code
+}

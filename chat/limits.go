@@ -1,0 +1,121 @@
+package chat
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+	"unicode/utf8"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// textLimit is how many bytes apply accepts for a text of at most chars characters.
+// Rules version 1 has one byte per character, which is too few for most scripts.
+func textLimit(tx *engine.Tx, chars int) int {
+	if enabled(tx, rules2) {
+		return chars * utf8.UTFMax
+	}
+	return chars
+}
+
+// checkChars checks a text that people write, and whose limit is therefore in characters.
+func (s *Service) checkChars(field, text string, chars int) error {
+	switch n := utf8.RuneCountInString(text); {
+	case !utf8.ValidString(text):
+		return fmt.Errorf("%w: %s is not valid UTF-8", parley.BadRequest, field)
+	case n > chars:
+		return fmt.Errorf("%w: %s has %d characters, the limit is %d", parley.BadRequest, field, n, chars)
+	case len(text) > chars:
+		return s.require(rules2, fmt.Sprintf("a %s of more than %d bytes", field, chars))
+	}
+	return nil
+}
+
+// metadataDepthMax keeps metadata readable for JSON parsers that limit nesting.
+const metadataDepthMax = 16
+
+// checkMetadata accepts a JSON object, or nothing.
+func (s *Service) checkMetadata(text string) error {
+	if text == "" {
+		return nil
+	}
+	if len(text) > parley.MetadataMax {
+		return fmt.Errorf("%w: metadata is %d bytes, the limit is %d", parley.TooLarge, len(text), parley.MetadataMax)
+	}
+	var value any
+	err := json.Unmarshal([]byte(text), &value)
+	switch _, object := value.(map[string]any); {
+	case err != nil:
+		return fmt.Errorf("%w: metadata is not valid JSON: %w", parley.BadRequest, err)
+	case !object || !utf8.ValidString(text):
+		return fmt.Errorf("%w: metadata must be a JSON object in UTF-8", parley.BadRequest)
+	case depth(text) > metadataDepthMax:
+		return fmt.Errorf("%w: metadata is nested more than %d levels deep", parley.BadRequest, metadataDepthMax)
+	}
+	return s.require(rules2, "metadata")
+}
+
+// depth returns how deeply valid JSON is nested.
+func depth(text string) (deepest int) {
+	quoted, level := false, 0
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '{' || c == '[':
+			level++
+			deepest = max(deepest, level)
+		case c == '}' || c == ']':
+			level--
+		}
+	}
+	return deepest
+}
+
+// RFC 3339, and therefore JSON, has no notation for times outside this range.
+var (
+	firstTime = time.Date(1, 1, 1, 0, 0, 0, 0, time.UTC)
+	lastTime  = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
+
+	firstMicros, lastMicros = firstTime.UnixMicro(), lastTime.UnixMicro()
+)
+
+// timeOf converts a stored time. It clamps, because the first release stored any value.
+func timeOf(micros int64) time.Time {
+	return time.UnixMicro(min(max(micros, firstMicros), lastMicros)).UTC()
+}
+
+// micros converts a time for a command. Times before 1970, and the zero time, become 0.
+func micros(t time.Time) int64 {
+	switch {
+	case t.Before(time.UnixMicro(0)):
+		return 0
+	case t.After(lastTime):
+		return lastMicros
+	}
+	return t.UnixMicro()
+}
+
+// checkExtras checks the rarer parts of a draft.
+func (s *Service) checkExtras(x *parley.Extras) error {
+	switch imported := !x.Imported.IsZero(); {
+	case imported && (x.Imported.Before(firstTime) || x.Imported.Truncate(time.Second).After(lastTime)):
+		return fmt.Errorf("%w: the time of an imported message must be in the years 1 to 9999 (UTC)", parley.BadRequest)
+	case x.Quiet && !imported:
+		return fmt.Errorf("%w: only an imported message can be quiet", parley.BadRequest)
+	case x.Quiet && !s.has(rules2):
+		return s.require(rules2, "a quiet import")
+	}
+	if err := s.checkMetadata(x.Metadata); err != nil {
+		return err
+	}
+	return CheckExtras(len(x.Mentions), len(x.Media))
+}
+
+// ErrReplyTo explains parley.BadRequest in the outcome of a send. Every other cause of that
+// code is found before the send reaches the log.
+var ErrReplyTo = fmt.Errorf("%w: reply_to is beyond the last message of the conversation", parley.BadRequest)

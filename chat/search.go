@@ -1,0 +1,151 @@
+package chat
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/cases"
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// Limits of a user search.
+const (
+	searchUsual = 20
+	searchMax   = 50
+)
+
+// nameChanges counts the changes of display names, by partition modulo its length.
+type nameChanges [256]atomic.Uint64
+
+func (n *nameChanges) of(p parley.PartitionID) *atomic.Uint64 { return &n[int(p)%len(n)] }
+
+// nameIndex is a copy of the display names in the form in which they are compared. A search
+// refreshes the partitions that have changed, and then scans without blocking apply.
+type nameIndex struct {
+	mu         sync.Mutex // held by the one search that runs
+	waiting    atomic.Int32
+	partitions []indexedNames
+}
+
+// searchesWaitingMax is how many searches may run or wait.
+const searchesWaitingMax = 32
+
+type indexedNames struct {
+	changes uint64 // plus one, so that 0 is never current
+	names   []indexedName
+}
+
+type indexedName struct {
+	user   parley.UserID
+	tenant parley.TenantID
+	name   string
+}
+
+// SearchUsers finds users of the searcher's tenant whose display name contains the query,
+// ignoring case and accents. Equal names come first, then matches at the start of a word.
+// It omits users who have blocked the searcher, and needs Options.UserSearch.
+func SearchUsers(ctx context.Context, s *Service, by parley.Identity, query string, limit int) ([]parley.UserID, error) {
+	if !s.opts.UserSearch {
+		return nil, fmt.Errorf("%w: user search is disabled on this server", parley.Unsupported)
+	}
+	if utf8.RuneCountInString(query) > nameMax || !utf8.ValidString(query) || fold(query) == "" {
+		return nil, fmt.Errorf("%w: query must be 1 to %d characters of UTF-8, and not only spaces", parley.BadRequest, nameMax)
+	}
+	query, limit = fold(query), min(cmp.Or(max(limit, 0), searchUsual), searchMax)
+	x := &s.names
+	defer x.waiting.Add(-1)
+	if x.waiting.Add(1) > searchesWaitingMax {
+		return nil, fmt.Errorf("%w: too many user searches at once; retry later", parley.Overloaded)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	var best []match
+	for p := range s.engine.Partitions() {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		names := x.current(s, parley.PartitionID(p))
+		for i := range names {
+			n := &names[i]
+			if n.tenant != by.Tenant || !strings.Contains(n.name, query) {
+				continue
+			}
+			m := match{n, rank(n.name, query)}
+			if at, _ := slices.BinarySearchFunc(best, m, match.compare); at < limit && !s.hasBlocked(n.user, by.User) {
+				best = slices.Insert(best[:min(len(best), limit-1)], at, m)
+			}
+		}
+	}
+	users := make([]parley.UserID, len(best))
+	for i := range best {
+		users[i] = best[i].user
+	}
+	return users, nil
+}
+
+type match struct {
+	*indexedName
+	rank int
+}
+
+func (m match) compare(o match) int {
+	return cmp.Or(cmp.Compare(m.rank, o.rank), strings.Compare(m.name, o.name), compareUsers(m.user, o.user))
+}
+
+func rank(name, query string) int {
+	switch at := strings.Index(name, query); {
+	case name == query:
+		return 0
+	case at == 0 || name[at-1] == ' ':
+		return 1
+	}
+	return 2
+}
+
+func (x *nameIndex) current(s *Service, p parley.PartitionID) []indexedName {
+	if x.partitions == nil {
+		x.partitions = make([]indexedNames, s.engine.Partitions())
+	}
+	cached, changes := &x.partitions[p], s.machine.renamed.of(p).Load()+1
+	if cached.changes == changes {
+		return cached.names
+	}
+	names := make([]indexedName, 0, len(cached.names))
+	s.engine.View(p, func(v *engine.View) {
+		v.Each(tableAccount, func(k engine.Key, slot *engine.Slot) {
+			if a, u := slot.Row().(*account), v.Find(userKey(k.A)); a.name != "" && u != nil {
+				names = append(names, indexedName{k.A, u.Row().(*user).tenant, a.name})
+			}
+		})
+	})
+	for i := range names {
+		names[i].name = fold(names[i].name)
+	}
+	*cached = indexedNames{changes, names}
+	return names
+}
+
+// fold removes case, extra spaces, and the accents of Latin, Greek and Cyrillic letters.
+// Combining marks of other scripts are vowels or tones, and stay.
+func fold(text string) string {
+	text = strings.Map(func(r rune) rune {
+		switch {
+		case r >= 0x300 && r <= 0x36f:
+			return -1
+		case r == 'ı': // the Turkish lower case of I
+			return 'i'
+		}
+		return r
+	}, norm.NFKD.String(cases.Fold().String(text)))
+	return strings.Join(strings.FieldsFunc(norm.NFC.String(text), unicode.IsSpace), " ")
+}

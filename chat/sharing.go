@@ -1,0 +1,34 @@
+package chat
+
+import (
+	"context"
+	"errors"
+
+	"github.com/parleychat/parley"
+)
+
+// takePart marks members who chose to be in the conversation, or whom the backend put there.
+func (c conversation) takePart(users ...parley.UserID) {
+	for _, u := range users {
+		c.member(u).setFlag(flagTookPart, true)
+	}
+}
+
+// tookPart reports whether a member has done more than being added by another user.
+func (m member) tookPart() bool {
+	return m.flag(flagTookPart) || m.own() > 0 && (m.row.kind() == parley.Direct || m.lastOwn() >= m.newest().From)
+}
+
+// SharesIn reports whether a conversation lets viewer see u's presence: both are members,
+// and u has taken part in it. Otherwise anybody could watch a stranger by creating a
+// conversation with them. See also Options.PresenceToMembers.
+func SharesIn(ctx context.Context, s *Service, viewer parley.Identity, u parley.UserID, c parley.ConversationID) (shares bool, err error) {
+	err = s.lookRow(ctx, viewer.Tenant, c, func(row conversation, _ parley.Seq) {
+		m := row.member(u)
+		shares = !m.none() && !row.member(viewer.User).none() && (s.opts.PresenceToMembers || m.tookPart())
+	})
+	if errors.Is(err, parley.NotMember) {
+		return false, nil
+	}
+	return shares, err
+}
