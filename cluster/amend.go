@@ -52,7 +52,7 @@ func (r *Router) delete(ctx context.Context, who parley.Identity, q *wire.Delete
 		return nil, err
 	}
 	if len(q.Ranges) == 0 || len(q.Ranges) > deletedRangesMax {
-		return nil, fmt.Errorf("%w: %d ranges, the limit is %d", parley.BadRequest, len(q.Ranges), deletedRangesMax)
+		return nil, fmt.Errorf("%w: ranges has %d items, must have 1 to %d", parley.BadRequest, len(q.Ranges), deletedRangesMax)
 	}
 	all := uint64(0)
 	for _, w := range q.Ranges {

@@ -51,6 +51,9 @@ func (r *Router) describe(ctx context.Context, who parley.Identity, q *wire.Desc
 	if err == nil && q.Picture != nil {
 		err = r.service.SetPicture(ctx, who, c, *q.Picture)
 	}
+	if err == nil && q.Metadata != nil {
+		err = chat.SetMetadata(ctx, r.service, who, c, *q.Metadata)
+	}
 	if err == nil && q.Policy != nil {
 		err = r.service.Govern(ctx, who, c, policyOf(q.Policy))
 	}
@@ -144,13 +147,15 @@ func (r *Router) list(ctx context.Context, who parley.Identity, q *wire.GetList)
 	if limit == 0 {
 		limit = chat.ListUsual
 	}
-	page, err := r.service.List(ctx, who, q.Cursor, limit, q.Archived)
-	if err != nil {
-		return nil, err
-	}
-	return &wire.ServerMessage{ListPage: &wire.ListPage{
-		Pinned: r.entries(page.Pinned), States: r.entries(page.Entries), Cursor: page.Cursor,
-	}}, nil
+	return fitted(limit, func(limit int) (*wire.ServerMessage, error) {
+		page, err := r.service.List(ctx, who, q.Cursor, limit, q.Archived)
+		if err != nil {
+			return nil, err
+		}
+		return &wire.ServerMessage{ListPage: &wire.ListPage{
+			Pinned: r.entries(page.Pinned), States: r.entries(page.Entries), Cursor: page.Cursor,
+		}}, nil
+	})
 }
 
 func (r *Router) entries(list []chat.Entry) []*wire.State {
@@ -162,7 +167,7 @@ func (r *Router) entries(list []chat.Entry) []*wire.State {
 		if e.Preview.Seq > 0 {
 			w.Preview = &wire.Message{}
 			r.fillMessage(w.Preview, &e.Preview, r.subject(e.Preview.From))
-			w.Preview.Data = nil
+			w.Preview.Data, w.Preview.Metadata = nil, ""
 			if v := w.Preview.Event; v != nil {
 				v.Users = v.Users[:min(len(v.Users), previewUsers)]
 			}

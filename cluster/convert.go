@@ -37,6 +37,7 @@ func (r *Router) fillMessage(w *wire.Message, m *parley.Message, from string) {
 	switch {
 	case m.Event != nil:
 		w.Event = r.wireEvent(m.Event)
+		w.Event.ByOperator = m.From.IsZero()
 	case m.Kind != parley.KindText: // a text's body is copied or not, as the caller can
 		w.Data = m.Body
 	}
@@ -44,7 +45,7 @@ func (r *Router) fillMessage(w *wire.Message, m *parley.Message, from string) {
 
 func (r *Router) fillExtras(w *wire.Message, x *parley.Extras) {
 	w.ReplyTo, w.Forwarded, w.Imported = uint64(x.ReplyTo), x.Forwarded, micros(x.Imported)
-	w.Mentions, w.Media = nil, nil
+	w.Mentions, w.Media, w.Metadata = nil, nil, x.Metadata
 	for _, u := range x.Mentions {
 		w.Mentions = append(w.Mentions, r.subject(u))
 	}
@@ -85,6 +86,7 @@ func (r *Router) fillState(w *wire.State, peer *wire.Member, st *chat.State) {
 	w.Archived, w.Pinned, w.Blocked = st.Archived, st.Pinned, st.Blocked
 	w.Picture, w.Policy, w.Members = st.Picture, wirePolicy(st.Policy), uint32(st.Members)
 	w.Timer = uint32(st.Timer / time.Second)
+	w.Metadata, w.ExternalId = st.Metadata, st.ExternalID
 	w.Peer, w.Left = nil, st.Left
 	if st.Kind == parley.Direct {
 		r.fillMember(peer, &st.Peer)

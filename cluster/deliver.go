@@ -70,6 +70,9 @@ func (r *Router) Deliver(told []chat.Told) {
 		switch {
 		case t.Seq > 0:
 			r.pushMessage(t, to)
+			if t.First {
+				r.introduce(parley.Identity{Tenant: t.Tenant, User: t.Message.From}, t.Conversation)
+			}
 			if e := t.Message.Event; e != nil {
 				r.due(t, 0, t.To...)
 				d.dueFirst(t, came(t, e))

@@ -49,7 +49,7 @@ func (r *Router) carryOutMedia(ctx context.Context, who parley.Identity, q *wire
 }
 
 func (r *Router) upload(ctx context.Context, who parley.Identity, q *wire.Upload) (t media.Ticket, err error) {
-	c, err := conversationOf(q.Conversation)
+	c, err := conversationOrNone(q.Conversation)
 	if err != nil {
 		return t, err
 	}
@@ -65,14 +65,16 @@ func (r *Router) Upload(ctx context.Context, who parley.Identity, f *media.File)
 	if r.opts.Media == nil {
 		return t, errNoMedia
 	}
-	if err := r.service.MaySend(ctx, who, f.Conversation); err != nil {
-		return t, err
+	if !f.Conversation.IsZero() { // else it is a profile picture
+		if err := r.service.MaySend(ctx, who, f.Conversation); err != nil {
+			return t, err
+		}
 	}
 	return r.opts.Media.Upload(f)
 }
 
 func (r *Router) download(ctx context.Context, who parley.Identity, q *wire.Download) (t media.Ticket, err error) {
-	c, err := conversationOf(q.Conversation)
+	c, err := conversationOrNone(q.Conversation)
 	if err != nil {
 		return t, err
 	}
@@ -87,6 +89,9 @@ func (r *Router) download(ctx context.Context, who parley.Identity, q *wire.Down
 func (r *Router) Download(ctx context.Context, who parley.Identity, c parley.ConversationID, id parley.MediaID) (t media.Ticket, err error) {
 	if r.opts.Media == nil {
 		return t, errNoMedia
+	}
+	if c.IsZero() {
+		return downloadPicture(r.opts.Media, r.service, who, id)
 	}
 	if _, err := r.service.History(ctx, who, c, parley.SeqRange{From: 1}, false); err != nil {
 		return t, err // a stranger learns nothing of files
@@ -147,6 +152,9 @@ func (r *Router) shown(ctx context.Context, f *media.Record) (bool, error) {
 	if r.isStopping() {
 		return false, parley.Stopping
 	}
+	if f.Conversation.IsZero() {
+		return isPicture(r.service, f), nil
+	}
 	for i := range f.Claims {
 		seq, err := r.claimant(ctx, f, i, true)
 		if err != nil {
@@ -202,4 +210,16 @@ func mediaOf(b []byte) (parley.MediaID, error) {
 		return parley.MediaID{}, fmt.Errorf("%w: attachment ID is %d bytes, must be 16", parley.BadRequest, len(b))
 	}
 	return parley.MediaID(b), nil
+}
+
+// EraseFiles deletes at once the files that a user who is being erased has uploaded and
+// that no message shows. Release and Sweep would keep recent ones for a while.
+func (r *Router) EraseFiles(ctx context.Context, who parley.Identity) error {
+	folder, ok := r.opts.Media.(interface {
+		Erase(ctx context.Context, tenant parley.TenantID, user parley.UserID, shown media.Shown) error
+	})
+	if !ok {
+		return nil
+	}
+	return folder.Erase(ctx, who.Tenant, who.User, r.shown)
 }

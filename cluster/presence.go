@@ -201,17 +201,22 @@ func (r *Router) watch(ctx context.Context, j *job) (*wire.ServerMessage, error)
 		return nil, err
 	}
 	var of []standing
-	known := make(map[parley.UserID]bool)
+	known := make(map[parley.UserID]int) // in of
 	for _, p := range places {
 		users, err := r.openFor(ctx, j, p)
 		if err != nil {
 			return nil, err
 		}
 		for _, u := range users {
-			if !known[u] {
-				known[u] = true
-				shown, _ := r.shows(u, j.who, func() (bool, error) { return true, nil })
-				of = append(of, standing{r.subject(u), u, shown})
+			i, ok := known[u]
+			if !ok {
+				i, known[u] = len(of), len(of)
+				of = append(of, standing{subject: r.subject(u), user: u})
+			}
+			if !of[i].shown {
+				if of[i].shown, err = r.shows(u, j.who, func() (bool, error) { return chat.SharesIn(ctx, r.service, j.who, u, p.conversation) }); err != nil {
+					return nil, err
+				}
 			}
 		}
 	}
@@ -285,6 +290,22 @@ func (r *Router) tellPresence(u parley.UserID, online, privacy bool) {
 	r.tellSeers(u, r.watches.seers(u), online, privacy)
 }
 
+// introduce tells those who watch a conversation the presence of a user whose first message
+// there has made it visible. The hint is dropped if no worker has time.
+func (r *Router) introduce(who parley.Identity, c parley.ConversationID) {
+	if !r.watches.isOpen(place{who.Tenant, c}) {
+		return
+	}
+	_ = r.enqueue(job{who: who, hint: true, then: func() {
+		r.telling.Lock()
+		defer r.telling.Unlock()
+		var online [1]bool
+		_ = r.presence.Online(r.context, []parley.UserID{who.User}, online[:]) // local users are always known
+		seers := slices.DeleteFunc(r.watches.seers(who.User), func(s seer) bool { return s.conversation != c || s.who.User == who.User })
+		r.tellSeers(who.User, seers, online[0], false)
+	}})
+}
+
 // tellApart has two users see how they stand to each other, of whom one has blocked the
 // other, or does so no longer.
 func (r *Router) tellApart(ctx context.Context, a, b parley.UserID) {
@@ -340,11 +361,7 @@ func (r *Router) judge(u parley.UserID, seers []seer) (shown, hidden []wire.Sess
 // conversations by which he does.
 func (r *Router) together(u parley.UserID, by []seer) (bool, error) {
 	for _, s := range by {
-		ok, err := r.belongs(r.context, s.who, s.conversation)
-		if ok {
-			ok, err = r.belongs(r.context, parley.Identity{Tenant: s.who.Tenant, User: u}, s.conversation)
-		}
-		if ok || err != nil {
+		if ok, err := chat.SharesIn(r.context, r.service, s.who, u, s.conversation); ok || err != nil {
 			return ok, err
 		}
 	}

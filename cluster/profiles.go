@@ -73,8 +73,14 @@ func (r *Router) SetProfile(ctx context.Context, who parley.Identity, to chat.Pr
 func (r *Router) changeProfile(ctx context.Context, j *job, change chat.ProfileChange) (chat.Profile, error) {
 	who := j.who
 	before, _ := r.service.Profile(who.User)
+	if err := claimPicture(r.opts.Media, who, change.Picture); err != nil {
+		return chat.Profile{}, err
+	}
 	if _, err := r.service.SetProfile(ctx, who, change); err != nil {
 		return chat.Profile{}, err
+	}
+	if old, ok := uploadedPicture(r.opts.Media, who, before.Picture); ok && change.Picture != nil {
+		r.release([]parley.MediaID{old}) // unless it is still the picture
 	}
 	r.telling.Lock()
 	j.then = r.telling.Unlock
@@ -118,4 +124,14 @@ func (r *Router) tellProfile(ctx context.Context, j *job, subject string, p chat
 	if len(others) > 0 {
 		r.hint(others, profiles(wireProfile(subject, p, false)))
 	}
+}
+
+func searchUsers(ctx context.Context, s *chat.Service, who parley.Identity, q *wire.SearchUsers) (*wire.ServerMessage, error) {
+	users, err := chat.SearchUsers(ctx, s, who, q.Query, int(q.Limit))
+	out := make([]*wire.Profile, len(users))
+	for i, u := range users {
+		subject, p := s.Person(u)
+		out[i] = wireProfile(subject, p, false)
+	}
+	return profiles(out...), err
 }

@@ -162,8 +162,8 @@ func (s *submission) addSend(q *wire.Request) error {
 		return err
 	}
 	at, err := s.batch.Send(s.who, &s.draft)
-	s.bytes += len(s.draft.Body)
-	s.draft.Body = nil
+	s.bytes += len(s.draft.Body) + len(s.draft.Metadata)
+	s.draft.Body, s.draft.Metadata = nil, ""
 	if err != nil {
 		return err
 	}
@@ -271,6 +271,8 @@ func (s *submission) answerSend(e *entry) {
 	switch {
 	case o.Code == parley.RetryInOrder:
 		r.refuse(s.session, e.id, &chat.OrderError{Expected: o.Expected})
+	case o.Code == parley.BadRequest:
+		r.refuse(s.session, e.id, chat.ErrReplyTo)
 	case o.Code != parley.OK:
 		r.refuse(s.session, e.id, o.Code)
 	case o.Repeat:
@@ -321,7 +323,7 @@ func (r *Router) extrasOf(x *parley.Extras, who parley.Identity, s *wire.Send) (
 	if err := chat.CheckExtras(len(s.Mentions), len(s.Media)); err != nil { // before each is looked up
 		return err
 	}
-	*x = parley.Extras{ReplyTo: parley.Seq(s.ReplyTo), Forwarded: s.Forwarded}
+	*x = parley.Extras{ReplyTo: parley.Seq(s.ReplyTo), Forwarded: s.Forwarded, Metadata: s.Metadata}
 	if len(s.Mentions) > 0 {
 		if x.Mentions, err = r.service.Users(who.Tenant, s.Mentions); err != nil {
 			return err

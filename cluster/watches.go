@@ -169,6 +169,12 @@ func (w *watches) fill(p place, read func() ([]parley.UserID, error)) ([]parley.
 	return users, err
 }
 
+func (w *watches) isOpen(p place) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.open[p] != nil
+}
+
 // end ends what a session watches of one conversation.
 func (w *watches) end(session wire.SessionID, p place) {
 	w.mu.Lock()

@@ -171,6 +171,12 @@ func (r *Router) carryOut(ctx context.Context, j *job) (*wire.ServerMessage, err
 		return r.setRole(ctx, who, q.SetRole)
 	case q.Prefer != nil:
 		return r.prefer(ctx, who, q.Prefer)
+	case q.State != nil && len(q.State.Conversation) == 0:
+		c, err := chat.FindExternal(ctx, r.service, who.Tenant, q.State.ExternalId)
+		if err != nil {
+			return nil, err
+		}
+		return r.getState(ctx, who, c[:])
 	case q.State != nil:
 		return r.getState(ctx, who, q.State.Conversation)
 	case q.FindSent != nil:
@@ -201,6 +207,8 @@ func (r *Router) carryOutPeople(ctx context.Context, j *job) (*wire.ServerMessag
 		return r.getProfiles(who, q.Profiles)
 	case q.SetProfile != nil:
 		return r.setProfile(ctx, j)
+	case q.SearchUsers != nil:
+		return searchUsers(ctx, r.service, who, q.SearchUsers)
 	}
 	return nil, fmt.Errorf("%w: request is empty or of an unknown type", parley.BadRequest)
 }
@@ -296,8 +304,25 @@ func (r *Router) sync(ctx context.Context, who parley.Identity, q *wire.Sync) (*
 	if limit <= 0 || limit > chat.SyncMax {
 		limit = chat.SyncMax
 	}
+	return fitted(limit, func(limit int) (*wire.ServerMessage, error) { return r.syncPage(ctx, who, q.Cursor, limit) })
+}
+
+// statesBytesMax keeps a page of conversations within a session's outbox, even if the JSON
+// subprotocol spells every byte with six.
+const statesBytesMax = 160 << 10
+
+// fitted reads a page again with a lower limit while it is too large.
+func fitted(limit int, page func(limit int) (*wire.ServerMessage, error)) (*wire.ServerMessage, error) {
+	for ; ; limit /= 2 {
+		if m, err := page(limit); err != nil || limit == 1 || m.SizeVT() <= statesBytesMax {
+			return m, err
+		}
+	}
+}
+
+func (r *Router) syncPage(ctx context.Context, who parley.Identity, cursor []byte, limit int) (*wire.ServerMessage, error) {
 	listener := r.audience.begin(who.User)
-	page, err := r.service.SyncLive(ctx, who, q.Cursor, limit, func(channels []parley.ConversationID) {
+	page, err := r.service.SyncLive(ctx, who, cursor, limit, func(channels []parley.ConversationID) {
 		r.audience.take(who.User, listener, channels)
 	})
 	r.audience.end(who.User, listener)
@@ -316,31 +341,22 @@ func (r *Router) sync(ctx context.Context, who parley.Identity, q *wire.Sync) (*
 }
 
 func (r *Router) create(ctx context.Context, who parley.Identity, q *wire.Create) (*wire.ServerMessage, error) {
-	var c parley.ConversationID
+	n, names := chat.Creation{Kind: parley.Group, Title: q.Title, Metadata: q.Metadata, Key: q.Key}, q.Members
 	switch {
 	case q.Peer != "" && (q.Title != "" || len(q.Members) > 0 || q.Channel) || q.Channel && len(q.Members) > 0:
 		return nil, fmt.Errorf("%w: set peer for a direct conversation, title and members for a group, or title for a channel", parley.BadRequest)
 	case q.Channel:
-		var err error
-		if c, err = r.service.CreateChannel(ctx, who, q.Title); err != nil {
-			return nil, err
-		}
+		n.Kind = parley.Channel
 	case q.Peer != "":
-		users, err := r.service.Users(who.Tenant, []string{q.Peer})
-		if err != nil {
-			return nil, err
-		}
-		if c, err = r.service.CreateDirect(ctx, who, users[0]); err != nil {
-			return nil, err
-		}
-	default:
-		users, err := r.service.Users(who.Tenant, q.Members)
-		if err != nil {
-			return nil, err
-		}
-		if c, err = r.service.CreateGroup(ctx, who, q.Title, users); err != nil {
-			return nil, err
-		}
+		n.Kind, names = parley.Direct, []string{q.Peer}
+	}
+	var err error
+	if n.Users, err = r.service.Users(who.Tenant, names); err != nil {
+		return nil, err
+	}
+	c, err := chat.Create(ctx, r.service, who, n)
+	if err != nil {
+		return nil, err
 	}
 	return r.getState(ctx, who, c[:])
 }
