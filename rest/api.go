@@ -205,6 +205,11 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(w, r)
 		return
 	}
+	if r.ContentLength > bodyMax {
+		w.Header().Set("Connection", "close") // or the server would wait for the body
+		problem(parley.TooLarge, fmt.Sprintf("request body is %d bytes, the limit is %d", r.ContentLength, bodyMax)).answer(w)
+		return
+	}
 	select {
 	case a.places <- struct{}{}:
 		defer func() { <-a.places }()
@@ -216,7 +221,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(a.closing, cancel)()
-	a.mux.ServeHTTP(w, r.WithContext(ctx))
+	recovering(w, a.failed, func(w http.ResponseWriter) { a.mux.ServeHTTP(w, r.WithContext(ctx)) })
 }
 
 // unrouted turns the text that a mux answers with into a problem.
@@ -302,6 +307,8 @@ func conversationOf(id string) (parley.ConversationID, error) {
 	c, err := parley.ParseConversationID(id)
 	if errors.Is(err, parley.ErrBadID) {
 		err = errConversation
+	} else if c.IsZero() { // it stands for no conversation, as of a profile picture
+		err = parley.NotMember
 	}
 	return c, err
 }

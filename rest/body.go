@@ -2,6 +2,7 @@ package rest
 
 import (
 	"fmt"
+	"io"
 
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -20,6 +21,15 @@ func formats() map[string]huma.Format {
 			return fmt.Errorf("request body has %d JSON values, the limit is %d", n, valuesMax)
 		}
 		return read(text, into)
+	}
+	write := f.Marshal
+	f.Marshal = func(w io.Writer, v any) error {
+		tracked := trackedWriter{Writer: w}
+		err := write(&tracked, v)
+		if err != nil && !tracked.used { // the library would answer 200 with plain text
+			panic(fmt.Errorf("encode response: %w", err))
+		}
+		return nil // a failed write means that the client has gone
 	}
 	return map[string]huma.Format{"application/json": f, "json": f}
 }

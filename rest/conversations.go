@@ -14,7 +14,8 @@ func (a *API) registerConversations() {
 	forUsers(a, operation(http.MethodGet, "/conversations", "list-conversations", "List conversations, most recently active first"), a.list)
 	forUsers(a, operation(http.MethodPost, "/conversations", "create-conversation", "Create a conversation"), a.create)
 	forUsers(a, operation(http.MethodGet, "/conversations/{conversation}", "get-conversation", "Get a conversation"), a.show)
-	forUsers(a, operation(http.MethodPatch, "/conversations/{conversation}", "describe-conversation", "Update a conversation's title, description, picture, policy or timer"), a.describe)
+	forUsers(a, operation(http.MethodGet, "/external-conversations/{external_id}", "find-conversation", "Get a conversation by its external ID"), a.findExternal)
+	forUsers(a, operation(http.MethodPatch, "/conversations/{conversation}", "describe-conversation", "Update a conversation's title, description, picture, metadata, policy or timer"), a.describe)
 	forUsers(a, operation(http.MethodPatch, "/conversations/{conversation}/preferences", "prefer", "Mute, archive or pin a conversation, or mark it as unread"), a.prefer)
 	forUsers(a, operation(http.MethodPut, "/conversations/{conversation}/marks", "mark", "Mark messages as delivered or read"), a.mark)
 	forUsers(a, operation(http.MethodGet, "/sync", "sync", "List changes since a cursor"), a.sync)
@@ -23,7 +24,7 @@ func (a *API) registerConversations() {
 
 // OfConversation names one in the path.
 type OfConversation struct {
-	Conversation string `path:"conversation" format:"uuid"`
+	Conversation string `path:"conversation" format:"uuid" doc:"Conversation ID, with or without hyphens."`
 }
 
 type listInput struct {
@@ -66,17 +67,27 @@ type NewConversation struct {
 	Peer    string   `json:"peer,omitempty" doc:"The other user in a direct conversation. If the conversation already exists, it is returned." example:"bob"`
 	Title   string   `json:"title,omitempty" maxLength:"200" doc:"Title of a group or channel."`
 	Members []string `json:"members,omitempty" maxItems:"1000" doc:"Initial members of a group, in addition to its creator."`
+
+	Metadata Metadata `json:"metadata,omitempty"`
 }
 
-func (a *API) create(ctx context.Context, who parley.Identity, in *struct{ Body NewConversation }) (*content[Conversation], error) {
-	id, err := a.createFor(ctx, who, &in.Body)
+type createInput struct {
+	Key  string `header:"Idempotency-Key" maxLength:"128" doc:"At most 128 bytes. Repeating the request with the same key returns the same group or channel, however much later."`
+	Body NewConversation
+}
+
+func (a *API) create(ctx context.Context, who parley.Identity, in *createInput) (*content[Conversation], error) {
+	id, err := a.createFor(ctx, who, &in.Body, chat.Creation{Key: in.Key})
 	if err != nil {
 		return nil, err
 	}
 	return a.showOne(ctx, who, id)
 }
 
-func (a *API) createFor(ctx context.Context, who parley.Identity, in *NewConversation) (id parley.ConversationID, err error) {
+var conversationKinds = map[string]parley.ConversationKind{"direct": parley.Direct, "group": parley.Group, "channel": parley.Channel}
+
+// createFor completes n from the request's body, and creates the conversation.
+func (a *API) createFor(ctx context.Context, who parley.Identity, in *NewConversation, n chat.Creation) (id parley.ConversationID, err error) {
 	names := in.Members
 	switch {
 	case in.Kind == "direct" && (in.Title != "" || len(in.Members) > 0), in.Kind == "channel" && len(in.Members) > 0, in.Kind != "direct" && in.Peer != "":
@@ -84,17 +95,11 @@ func (a *API) createFor(ctx context.Context, who parley.Identity, in *NewConvers
 	case in.Kind == "direct":
 		names = []string{in.Peer}
 	}
-	users, err := a.service.Users(who.Tenant, names)
-	if err != nil {
+	n.Kind, n.Title, n.Metadata = conversationKinds[in.Kind], in.Title, string(in.Metadata)
+	if n.Users, err = a.service.Users(who.Tenant, names); err != nil {
 		return id, err
 	}
-	switch in.Kind {
-	case "direct":
-		return a.service.CreateDirect(ctx, who, users[0])
-	case "channel":
-		return a.service.CreateChannel(ctx, who, in.Title)
-	}
-	return a.service.CreateGroup(ctx, who, in.Title, users)
+	return chat.Create(ctx, a.service, who, n)
 }
 
 // showOne is a conversation with its description.
@@ -116,14 +121,26 @@ func (a *API) show(ctx context.Context, who parley.Identity, in *OfConversation)
 	return a.showOne(ctx, who, c)
 }
 
+func (a *API) findExternal(ctx context.Context, who parley.Identity, in *struct {
+	ID string `path:"external_id" minLength:"1" maxLength:"128" example:"order-1042"`
+}) (*content[Conversation], error) {
+	c, err := chat.FindExternal(ctx, a.service, who.Tenant, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	return a.showOne(ctx, who, c)
+}
+
 type describeInput struct {
 	OfConversation
 	Body struct {
 		Title       *string `json:"title,omitempty" maxLength:"200"`
 		Description *string `json:"description,omitempty" maxLength:"2000"`
-		Picture     *string `json:"picture,omitempty" maxLength:"512" doc:"Reference to a picture. The server stores it without interpreting it."`
+		Picture     *string `json:"picture,omitempty" maxLength:"512" doc:"Reference to a picture, at most 512 bytes. The server stores it without interpreting it."`
 		Policy      *Policy `json:"policy,omitempty" doc:"Permissions of a group."`
 		Timer       *uint32 `json:"timer,omitempty" maximum:"31622400" doc:"Disappearing-message timer in seconds, for messages sent from now on: one hour to one year, or 0 to turn it off."`
+
+		Metadata Metadata `json:"metadata,omitempty" doc:"Replaces the metadata. An empty object removes it."`
 	}
 }
 
@@ -137,6 +154,9 @@ func (a *API) describe(ctx context.Context, who parley.Identity, in *describeInp
 	}
 	if err == nil && in.Body.Picture != nil {
 		err = a.service.SetPicture(ctx, who, c, *in.Body.Picture)
+	}
+	if err == nil && in.Body.Metadata != "" {
+		err = chat.SetMetadata(ctx, a.service, who, c, string(in.Body.Metadata))
 	}
 	if err == nil && in.Body.Policy != nil {
 		err = a.service.Govern(ctx, who, c, in.Body.Policy.bits())

@@ -59,13 +59,10 @@ func (p *progress) in(c parley.ConversationID) progress {
 	return progress{conversation: c}
 }
 
-// reader is chat.Service.History, or HistoryWithHidden.
-type reader func(ctx context.Context, by parley.Identity, c parley.ConversationID, want parley.SeqRange, backward bool) (chat.Page, error)
-
 // next reads the next page of the conversation.
-func (p *progress) next(ctx context.Context, read reader, who parley.Identity) (chat.Page, error) {
+func (p *progress) next(ctx context.Context, s *chat.Service, who parley.Identity) (chat.Page, error) {
 	p.seq = max(p.seq, 1)
-	page, err := read(ctx, who, p.conversation, parley.SeqRange{From: p.seq, To: ^parley.Seq(0)}, false)
+	page, err := s.History(ctx, who, p.conversation, parley.SeqRange{From: p.seq, To: ^parley.Seq(0)}, false)
 	if errors.Is(err, parley.NotMember) { // the list is of a moment before
 		p.over = true
 		return page, nil
@@ -90,6 +87,9 @@ type ExportedMessage struct {
 	Conversation string `json:"conversation" format:"uuid"`
 	Message
 }
+
+// patience is how long a request works that may have to be asked again.
+const patience = 5 * time.Second
 
 type exportInput struct {
 	OfUser
@@ -155,7 +155,7 @@ func (a *API) exportLines(ctx context.Context, who parley.Identity, at progress,
 			if time.Now().After(until) {
 				return Exported{Cursor: at.text()}, nil
 			}
-			page, err := at.next(ctx, a.service.History, who)
+			page, err := at.next(ctx, a.service, who)
 			if err != nil {
 				return Exported{}, err
 			}

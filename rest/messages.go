@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"reflect"
@@ -133,6 +134,19 @@ type sendInput struct {
 type Sent struct {
 	Seq uint64    `json:"seq"`
 	At  time.Time `json:"at"`
+	ID  string    `json:"message_id" format:"uuid" doc:"Globally unique ID, derived from the conversation and the sequence number."`
+}
+
+func sent(r parley.Receipt, err error) (*content[Sent], error) {
+	return answer(Sent{uint64(r.Seq), r.At, parley.MessageIDOf(r.Conversation, r.Seq).String()}, explainSend(err))
+}
+
+// explainSend names the cause of a refusal that the log gives as a bare code.
+func explainSend(err error) error {
+	if errors.Is(err, parley.BadRequest) && err.Error() == parley.BadRequest.String() {
+		return chat.ErrReplyTo
+	}
+	return err
 }
 
 func (a *API) send(ctx context.Context, who parley.Identity, in *sendInput) (*content[Sent], error) {
@@ -153,8 +167,7 @@ func (a *API) send(ctx context.Context, who parley.Identity, in *sendInput) (*co
 		if in.Key != "" {
 			l.key = newKeyID(in.Key, []byte("send"), who.User[:], c[:])
 		}
-		r, err := a.outboxes.send(ctx, l)
-		return answer(Sent{uint64(r.Seq), r.At}, err)
+		return sent(a.outboxes.send(ctx, l))
 	}
 	stream, err := strconv.ParseUint(in.Body.Stream, 10, 64)
 	if err != nil {
@@ -164,8 +177,7 @@ func (a *API) send(ctx context.Context, who parley.Identity, in *sendInput) (*co
 	if err := a.sessions.Claim(ctx, who, &d); err != nil {
 		return nil, err
 	}
-	r, err := a.service.Send(ctx, who, d)
-	return answer(Sent{uint64(r.Seq), r.At}, err)
+	return sent(a.service.Send(ctx, who, d))
 }
 
 // OfMessage names a message in the path.
@@ -239,7 +251,7 @@ func (a *API) edits(ctx context.Context, who parley.Identity, in *OfMessage) (*c
 type reactInput struct {
 	OfMessage
 	Body struct {
-		Emoji string `json:"emoji" minLength:"1" maxLength:"32" example:"👍"`
+		Emoji string `json:"emoji" minLength:"1" maxLength:"64" doc:"At most 64 bytes of UTF-8, which holds every standard emoji." example:"👍"`
 	}
 }
 

@@ -2,7 +2,6 @@ package rest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -22,10 +21,12 @@ func (a *API) registerOperators() {
 	a.registerExport()
 	a.registerWay()
 	a.registerModeration()
-	erase := operation(http.MethodDelete, users+"/{user}", "erase-user", "Erase a user")
-	erase.Description = "Deletes the user's subject, profile and devices, and removes the user from their groups. If the response has a cursor, repeat the request with it."
-	forOperators(a, erase, auth.ScopeUsers, a.eraseUser)
-	forOperators(a, operation(http.MethodPost, conversations, "create-conversation-as", "Create a conversation on behalf of a user"), auth.ScopeConversations, a.createAs)
+	a.registerErasure()
+	a.registerAdminUsers()
+	a.registerAdminConversations()
+	create := operation(http.MethodPost, conversations, "create-conversation-as", "Create a conversation on behalf of a user")
+	create.Description = "With an `external_id` or an `Idempotency-Key`, a repeated request returns the existing conversation unchanged."
+	forOperators(a, create, auth.ScopeConversations, a.createAs)
 	forOperators(a, operation(http.MethodGet, conversations+"/{conversation}", "inspect-conversation", "Get any conversation, without its messages"), auth.ScopeConversations, a.inspect)
 	a.registerImport()
 	send := operation(http.MethodPost, "/admin/messages", "send-as", "Send a message as a service account")
@@ -35,7 +36,7 @@ func (a *API) registerOperators() {
 
 type tokenInput struct {
 	Body struct {
-		User string `json:"user" minLength:"1" maxLength:"128" example:"ann"`
+		User string `json:"user" minLength:"1" maxLength:"128" doc:"The subject of the user's tokens, at most 128 bytes." example:"ann"`
 		TTL  int    `json:"ttl,omitempty" minimum:"1" maximum:"2592000" default:"86400" doc:"Token lifetime in seconds."`
 	}
 }
@@ -82,29 +83,9 @@ type usersInput struct {
 
 // NewUser is one to make. One who is there keeps what is not said.
 type NewUser struct {
-	User    string  `json:"user" minLength:"1" maxLength:"128" example:"ann"`
+	User    string  `json:"user" minLength:"1" maxLength:"128" doc:"The subject of the user's tokens, at most 128 bytes." example:"ann"`
 	Name    *string `json:"name,omitempty" maxLength:"100" example:"Ann"`
-	Picture *string `json:"picture,omitempty" maxLength:"512"`
-}
-
-// changes reports whether what is said is not so yet. Else nothing need be written, and who brings
-// many again goes on where he was interrupted.
-func (u *NewUser) changes(p *chat.Profile) bool {
-	return u.Name != nil && *u.Name != p.Name || u.Picture != nil && *u.Picture != p.Picture
-}
-
-func (a *API) importUsers(ctx context.Context, tenant parley.TenantID, in *usersInput) (*nothing, error) {
-	for _, u := range in.Body.Users {
-		who, err := a.enter(ctx, tenant, u.User)
-		now, _ := a.service.Profile(who.User)
-		if err == nil && u.changes(&now) {
-			_, err = a.sessions.SetProfile(ctx, who, chat.ProfileChange{Name: u.Name, Picture: u.Picture})
-		}
-		if err != nil {
-			return nil, fmt.Errorf("user %.128q: %w", u.User, err)
-		}
-	}
-	return done(nil)
+	Picture *string `json:"picture,omitempty" maxLength:"512" doc:"At most 512 bytes."`
 }
 
 // User is what an operator sees of one.
@@ -141,8 +122,10 @@ func (a *API) inspectList(ctx context.Context, tenant parley.TenantID, in *inspe
 }
 
 type createAsInput struct {
+	Key  string `header:"Idempotency-Key" maxLength:"128" doc:"Idempotency key, as in create-conversation."`
 	Body struct {
-		As string `json:"as" minLength:"1" maxLength:"128" doc:"The user who creates and owns the conversation." example:"ann"`
+		As         string `json:"as" minLength:"1" maxLength:"128" doc:"The user who creates and owns the conversation." example:"ann"`
+		ExternalID string `json:"external_id,omitempty" maxLength:"128" doc:"The application's own ID for a group or channel, at most 128 bytes. It is unique in the tenant and never changes." example:"order-1042"`
 		NewConversation
 	}
 }
@@ -152,7 +135,7 @@ func (a *API) createAs(ctx context.Context, tenant parley.TenantID, in *createAs
 	if err != nil {
 		return nil, err
 	}
-	c, err := a.createFor(ctx, who, &in.Body.NewConversation)
+	c, err := a.createFor(ctx, who, &in.Body.NewConversation, chat.Creation{Backend: true, Key: in.Key, ExternalID: in.Body.ExternalID})
 	if err != nil {
 		return nil, err
 	}
@@ -171,8 +154,11 @@ type Inspected struct {
 	Version     uint64    `json:"version"`
 	Changed     time.Time `json:"changed"`
 	Active      time.Time `json:"active,omitzero"`
-	Members     []Member  `json:"members" doc:"The members. For a channel, only users who have a role."`
+	Members     []Member  `json:"members" doc:"The members. For a channel, only users who have a role. In a list, at most 100."`
 	Followers   int       `json:"followers,omitempty" doc:"Number of followers of a channel."`
+	Timer       int       `json:"timer,omitempty" doc:"Disappearing-message timer in seconds."`
+	Metadata    Metadata  `json:"metadata,omitempty"`
+	ExternalID  string    `json:"external_id,omitempty"`
 }
 
 func (a *API) inspect(ctx context.Context, tenant parley.TenantID, in *OfConversation) (*content[Inspected], error) {
@@ -188,6 +174,7 @@ func (a *API) inspectOne(ctx context.Context, tenant parley.TenantID, c parley.C
 	return answer(Inspected{
 		c.String(), i.Kind.String(), i.Title, i.Description, i.Picture, policyOf(i.Policy),
 		uint64(i.Last), uint64(i.Version), i.Changed, i.Active, a.members(i.Members), i.Followers,
+		int(i.Timer / time.Second), Metadata(i.Metadata), i.ExternalID,
 	}, err)
 }
 
@@ -200,6 +187,7 @@ type Outcomes struct {
 type Outcome struct {
 	Conversation string   `json:"conversation" format:"uuid"`
 	Seq          uint64   `json:"seq,omitempty"`
+	ID           string   `json:"message_id,omitempty" format:"uuid"`
 	Problem      *Problem `json:"problem,omitempty" doc:"Why the message was not stored."`
 }
 
@@ -217,7 +205,9 @@ func (a *API) sendAll(ctx context.Context, key, what string, all []letter) (*con
 	for i := range all {
 		out.Messages[i] = Outcome{Conversation: all[i].draft.Conversation.String(), Seq: uint64(all[i].receipt.Seq)}
 		if all[i].err != nil {
-			out.Messages[i].Problem = a.problemOf(all[i].err)
+			out.Messages[i].Problem = a.problemOf(explainSend(all[i].err))
+		} else {
+			out.Messages[i].ID = parley.MessageIDOf(all[i].draft.Conversation, all[i].receipt.Seq).String()
 		}
 	}
 	return answer(out, err)
@@ -284,103 +274,4 @@ func (a *API) recipients(ctx context.Context, from parley.Identity, conversation
 		pairs[i], to[i] = [2]parley.UserID{from.User, u}, parley.DirectConversation(from.Tenant, from.User, u)
 	}
 	return to, a.service.CreateDirects(ctx, from.Tenant, pairs...)
-}
-
-type eraseInput struct {
-	OfUser
-	Messages bool   `query:"messages" doc:"Also delete the user's messages for everyone. Otherwise they remain, without an author."`
-	Cursor   string `query:"cursor" doc:"Cursor from the previous response."`
-}
-
-// Erased says how far the erasure of a user is.
-type Erased struct {
-	Cursor  string `json:"cursor,omitempty" doc:"Present if the erasure is not finished. Repeat the request with this cursor."`
-	Deleted int    `json:"deleted" doc:"Number of messages that this request deleted."`
-	Kept    int    `json:"kept" doc:"Number of messages that could not be deleted, because the delete window has passed or the user had left the conversation. They remain, without an author."`
-}
-
-// patience is how long a request works that may have to be asked again.
-const patience = 5 * time.Second
-
-func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseInput) (*content[Erased], error) {
-	who, err := a.known(tenant, in.User)
-	if err != nil {
-		return nil, err
-	}
-	at, err := progressOf(in.Cursor)
-	if err != nil {
-		return nil, err
-	}
-	ids, err := a.service.Conversations(ctx, who)
-	if err != nil {
-		return nil, err
-	}
-	out, until := Erased{}, time.Now().Add(patience)
-	for _, c := range at.rest(ids) {
-		at = at.in(c)
-		for {
-			if time.Now().After(until) {
-				out.Cursor = at.text()
-				return answer(out, nil)
-			}
-			if !in.Messages || at.over {
-				break
-			}
-			if err := a.deleteOwn(ctx, who, &at, &out); err != nil {
-				return nil, err
-			}
-		}
-		if err := a.leave(ctx, who, c); err != nil {
-			return nil, err
-		}
-	}
-	if err := a.service.Erase(ctx, who, in.Messages); err != nil {
-		return nil, err
-	}
-	a.sessions.Dismiss(who.User)
-	return answer(out, nil)
-}
-
-// deleteOwn deletes what a user wrote on the next page of a conversation.
-func (a *API) deleteOwn(ctx context.Context, who parley.Identity, at *progress, out *Erased) error {
-	page, err := at.next(ctx, a.service.HistoryWithHidden, who)
-	if err != nil {
-		return err
-	}
-	for i := range page.Items {
-		m := &page.Items[i].Message
-		if m.From != who.User || m.Deleted || !m.Kind.BySender() {
-			continue
-		}
-		err := a.sessions.Delete(ctx, who, at.conversation, m.Seq)
-		if errors.Is(err, parley.NotAllowed) { // he may have blocked the other one, who reads it
-			if err = a.service.Unblock(ctx, who, at.conversation); err == nil {
-				err = a.sessions.Delete(ctx, who, at.conversation, m.Seq)
-			}
-		}
-		switch {
-		case err == nil:
-			out.Deleted++
-		case refusedForGood(err):
-			out.Kept++
-		default:
-			return err
-		}
-	}
-	return nil
-}
-
-// refusedForGood reports whether the log refuses something now and ever.
-func refusedForGood(err error) bool {
-	c, ok := errors.AsType[parley.Code](err)
-	return ok && !c.Retry()
-}
-
-// leave ends a membership, if there is one to end.
-func (a *API) leave(ctx context.Context, who parley.Identity, c parley.ConversationID) error {
-	err := a.service.Leave(ctx, who, c)
-	if errors.Is(err, parley.NotMember) || errors.Is(err, parley.NotAllowed) { // he has left, or it is a direct one
-		return nil
-	}
-	return err
 }

@@ -14,6 +14,9 @@ func (a *API) registerPeople() {
 	forUsers(a, operation(http.MethodGet, "/profile", "get-profile", "Get the user's own profile"), a.ownProfile)
 	forUsers(a, operation(http.MethodPatch, "/profile", "set-profile", "Update the user's own profile"), a.setProfile)
 	forUsers(a, operation(http.MethodGet, "/profiles", "list-profiles", "Get the public profiles of users"), a.profiles)
+	search := operation(http.MethodGet, "/users", "search-users", "Search users by display name")
+	search.Description = "Ignores case and accents, and returns the best matches first. Fails with `unsupported` unless the server runs with `--user-search`."
+	forUsers(a, search, a.searchUsers)
 	forUsers(a, operation(http.MethodGet, "/devices", "list-devices", "List the user's own devices"), a.devices)
 	forUsers(a, operation(http.MethodDelete, "/devices/{device}", "revoke-device", "Revoke a device and the token that it connected with"), a.revokeDevice)
 	forUsers(a, operation(http.MethodPut, "/blocks/{user}", "block", "Block a user"), a.block)
@@ -43,7 +46,7 @@ func (a *API) ownProfile(_ context.Context, who parley.Identity, _ *struct{}) (*
 type profileInput struct {
 	Body struct {
 		Name       *string `json:"name,omitempty" maxLength:"100" doc:"Display name. An empty string clears it."`
-		Picture    *string `json:"picture,omitempty" maxLength:"512" doc:"Reference to a picture. The server stores it without interpreting it. An empty string clears it."`
+		Picture    *string `json:"picture,omitempty" maxLength:"512" doc:"Reference to a picture, at most 512 bytes: a URL, or media: and the ID from upload-picture. An empty string clears it."`
 		LastSeenTo *string `json:"last_seen_to,omitempty" enum:"shared,everybody,nobody"`
 		HideReads  *bool   `json:"hide_reads,omitempty"`
 	}
@@ -84,6 +87,21 @@ func (a *API) profiles(_ context.Context, who parley.Identity, in *profilesInput
 	return answer(out, nil)
 }
 
+type searchInput struct {
+	Query string `query:"q" required:"true" minLength:"1" maxLength:"100" doc:"Part of a display name." example:"ann"`
+	Limit int    `query:"limit" minimum:"1" maximum:"50" default:"20"`
+}
+
+func (a *API) searchUsers(ctx context.Context, who parley.Identity, in *searchInput) (*content[Profiles], error) {
+	users, err := chat.SearchUsers(ctx, a.service, who, in.Query, in.Limit)
+	out := Profiles{make([]Profile, len(users))}
+	for i, u := range users {
+		subject, p := a.service.Person(u)
+		out.Profiles[i] = Profile{User: subject, Name: p.Name, Picture: p.Picture}
+	}
+	return answer(out, err)
+}
+
 // Device is one of a user's own.
 type Device struct {
 	ID       string    `json:"id" format:"uuid"`
@@ -112,9 +130,7 @@ func (a *API) devices(_ context.Context, who parley.Identity, _ *struct{}) (*con
 	return answer(Devices{a.devicesOf(who)}, nil)
 }
 
-func (a *API) revokeDevice(ctx context.Context, who parley.Identity, in *struct {
-	Device string `path:"device" format:"uuid"`
-}) (*nothing, error) {
+func (a *API) revokeDevice(ctx context.Context, who parley.Identity, in *OfDevice) (*nothing, error) {
 	id, err := parley.ParseConversationID(in.Device) // all ids are written alike
 	if err != nil {
 		return nil, fmt.Errorf("%w: invalid device ID", parley.BadRequest)

@@ -53,7 +53,7 @@ var statuses = map[parley.Code]int{
 // refusals are the statuses that every operation may answer with, besides those of a
 // request that can not be read.
 var refusals = []int{
-	http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusConflict,
+	http.StatusInternalServerError, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusConflict,
 	http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity, http.StatusTooManyRequests, http.StatusServiceUnavailable,
 }
 

@@ -51,7 +51,17 @@ type Report struct {
 	By           string    `json:"by"`
 	Conversation string    `json:"conversation" format:"uuid"`
 	Messages     []uint64  `json:"messages" doc:"Sequence numbers of the reported messages."`
-	Reason       string    `json:"reason,omitempty"`
+	Reason       string    `json:"reason,omitempty" doc:"Absent once the reporter is erased."`
+	Copies       []Copy    `json:"copies,omitempty" doc:"The messages as they were when reported, even if edited or deleted since. Kept for 30 days."`
+}
+
+// Copy is a reported message.
+type Copy struct {
+	Seq  uint64 `json:"seq"`
+	From string `json:"from"`
+	Kind string `json:"kind" enum:"text,image,video,audio,document,ciphertext"`
+	Text string `json:"text,omitempty" doc:"The first 8 KiB of a text message."`
+	Data []byte `json:"data,omitempty" doc:"The first 8 KiB of any other kind of message, in base64."`
 }
 
 func (a *API) reports(ctx context.Context, tenant parley.TenantID, in *reportsInput) (*content[Reports], error) {
@@ -62,6 +72,10 @@ func (a *API) reports(ctx context.Context, tenant parley.TenantID, in *reportsIn
 		out.Reports[i] = Report{Seq: uint64(r.Seq), At: r.At, By: a.subject(r.By), Conversation: r.Conversation.String(), Reason: r.Reason, Messages: []uint64{}}
 		for _, seq := range r.Messages {
 			out.Reports[i].Messages = append(out.Reports[i].Messages, uint64(seq))
+		}
+		for _, m := range r.Copies {
+			text, data := textOrData(m.Kind, m.Body)
+			out.Reports[i].Copies = append(out.Reports[i].Copies, Copy{uint64(m.Seq), a.subject(m.From), m.Kind.String(), text, data})
 		}
 	}
 	return answer(out, err)

@@ -17,6 +17,8 @@ type Conversation struct {
 	Title       string    `json:"title,omitempty"`
 	Description string    `json:"description,omitempty" doc:"Returned only when a single conversation is requested."`
 	Picture     string    `json:"picture,omitempty"`
+	Metadata    Metadata  `json:"metadata,omitempty"`
+	ExternalID  string    `json:"external_id,omitempty" doc:"The ID that the application's backend gave the conversation."`
 	Policy      *Policy   `json:"policy,omitempty"`
 	Timer       int       `json:"timer,omitempty" doc:"Disappearing-message timer in seconds, for new messages. Absent if messages do not disappear."`
 	Members     int       `json:"members,omitempty" doc:"Number of members. For a channel, this includes followers."`
@@ -62,6 +64,7 @@ type Member struct {
 
 // Message is one of a conversation.
 type Message struct {
+	ID   string    `json:"message_id" format:"uuid" doc:"Globally unique ID, derived from the conversation and the sequence number."`
 	Seq  uint64    `json:"seq"`
 	From string    `json:"from" doc:"The author. Empty if the user was erased."`
 	At   time.Time `json:"at"`
@@ -73,6 +76,7 @@ type Message struct {
 	Forwarded bool      `json:"forwarded,omitempty"`
 	Mentions  []string  `json:"mentions,omitempty"`
 	Media     []string  `json:"media,omitempty"`
+	Metadata  Metadata  `json:"metadata,omitempty"`
 	Imported  time.Time `json:"imported,omitzero" doc:"For an imported message, when it was originally sent."`
 	Event     *Event    `json:"event,omitempty" doc:"The event that a system message describes."`
 
@@ -92,6 +96,8 @@ type Event struct {
 	Title  string   `json:"title,omitempty"`
 	Policy *Policy  `json:"policy,omitempty"`
 	Timer  int      `json:"timer,omitempty" doc:"Disappearing-message timer in seconds."`
+
+	ByOperator bool `json:"by_operator,omitempty" doc:"The application's backend made the change. The message's author is then empty."`
 }
 
 var eventNames = map[parley.EventType]string{
@@ -156,7 +162,7 @@ func (a *API) conversation(st *chat.State) Conversation {
 	out.Role, out.Last, out.Amended, out.Active = st.Role.String(), uint64(st.Last), uint64(st.Amended), st.Active
 	out.Delivered, out.Read, out.Unread, out.Mentions = uint64(st.Marks.Delivered), uint64(st.Marks.Read), st.Unread(), st.Mentions
 	out.MarkedUnread, out.Archived, out.Pinned, out.Blocked, out.MutedUntil = st.MarkedUnread, st.Archived, st.Pinned, st.Blocked, st.MutedUntil
-	out.Timer = int(st.Timer / time.Second)
+	out.Timer, out.Metadata, out.ExternalID = int(st.Timer/time.Second), Metadata(st.Metadata), st.ExternalID
 	if st.Kind == parley.Direct {
 		peer := a.member(&st.Peer)
 		out.Peer = &peer
@@ -189,7 +195,7 @@ func (a *API) message(m *parley.Message) Message {
 	out := Message{
 		Seq: uint64(m.Seq), From: a.subject(m.From), At: m.At, Kind: m.Kind.String(),
 		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: a.subjects(m.Mentions), Imported: m.Imported,
-		Edited: m.EditedAt, Deleted: m.Deleted,
+		Edited: m.EditedAt, Deleted: m.Deleted, Metadata: Metadata(m.Metadata), ID: parley.MessageIDOf(m.Conversation, m.Seq).String(),
 	}
 	for _, f := range m.Media {
 		out.Media = append(out.Media, f.String())
@@ -199,6 +205,7 @@ func (a *API) message(m *parley.Message) Message {
 	}
 	if e := m.Event; e != nil {
 		out.Event = &Event{Type: eventNames[e.Type], Users: a.subjects(e.Users), Title: e.Title, Policy: policyOf(e.Policy), Timer: int(e.Timer / time.Second)}
+		out.Event.ByOperator = m.From.IsZero()
 		if e.Role != 0 {
 			out.Event.Role = e.Role.String()
 		}
@@ -225,6 +232,7 @@ type Draft struct {
 	Forwarded bool     `json:"forwarded,omitempty"`
 	Mentions  []string `json:"mentions,omitempty" maxItems:"50" doc:"Members to mention. They are notified even if they muted the conversation."`
 	Media     []string `json:"media,omitempty" maxItems:"10" doc:"IDs of uploaded attachments."`
+	Metadata  Metadata `json:"metadata,omitempty"`
 }
 
 var kindsByName = map[string]parley.Kind{
@@ -235,7 +243,7 @@ var kindsByName = map[string]parley.Kind{
 // draft reads one.
 func (a *API) draft(tenant parley.TenantID, c parley.ConversationID, in *Draft) (d parley.Draft, err error) {
 	d = parley.Draft{Conversation: c, Kind: kindsByName[in.Kind]}
-	d.ReplyTo, d.Forwarded = parley.Seq(in.ReplyTo), in.Forwarded
+	d.ReplyTo, d.Forwarded, d.Metadata = parley.Seq(in.ReplyTo), in.Forwarded, string(in.Metadata)
 	if d.Body, err = bodyOf(d.Kind, in.Text, in.Data); err != nil {
 		return d, err
 	}

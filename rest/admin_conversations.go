@@ -1,0 +1,129 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
+)
+
+func (a *API) registerAdminConversations() {
+	const one = "/admin/conversations/{conversation}"
+	list := operation(http.MethodGet, "/admin/conversations", "list-all-conversations", "List conversations, or find one by its external ID")
+	list.Description = "The order is stable but arbitrary. A page can be short or empty before the end."
+	forOperators(a, list, auth.ScopeConversations, a.listAll)
+	asBackend(a, operation(http.MethodPatch, one, "update-conversation", "Update any conversation"), a.describe)
+	add := operation(http.MethodPost, one+"/members", "admin-add-members", "Add members to any group, or followers to any channel")
+	add.Description = "If the conversation has no owner, one of the users becomes its owner."
+	asBackend(a, add, a.adminAdd)
+	asBackend(a, operation(http.MethodDelete, one+"/members/{user}", "admin-remove-member", "Remove any member"), a.removeMember)
+	asBackend(a, operation(http.MethodPut, one+"/members/{user}/role", "admin-set-role", "Set any member's role"), a.setRole)
+	asBackend(a, operation(http.MethodGet, one+"/bans", "list-bans", "List the users who are banned from a conversation"), a.listBans)
+	ban := operation(http.MethodPut, one+"/bans/{user}", "ban", "Ban a user from a group or channel")
+	ban.Description = "Removes the user, who cannot join or be added until the ban is lifted."
+	asBackend(a, ban, a.ban(true))
+	asBackend(a, operation(http.MethodDelete, one+"/bans/{user}", "unban", "Lift a ban"), a.ban(false))
+}
+
+// asBackend registers a handler that acts with the backend's identity.
+func asBackend[I, O any](a *API, op huma.Operation, f func(ctx context.Context, backend parley.Identity, in *I) (*O, error)) {
+	forOperators(a, op, auth.ScopeConversations, func(ctx context.Context, tenant parley.TenantID, in *I) (*O, error) {
+		return f(ctx, a.admin(tenant).Identity(), in)
+	})
+}
+
+func (a *API) admin(tenant parley.TenantID) chat.Admin {
+	return chat.Admin{Service: a.service, Tenant: tenant}
+}
+
+type listAllInput struct {
+	Paging
+	ExternalID string `query:"external_id" maxLength:"128" doc:"Return only the conversation with this external ID, if there is one."`
+}
+
+// ConversationList is a page of a tenant's conversations.
+type ConversationList struct {
+	Conversations []Inspected `json:"conversations"`
+	Cursor        string      `json:"cursor,omitempty" doc:"Cursor for the next page. Absent on the last page."`
+}
+
+// listedMembersMax keeps a page of large groups small.
+const listedMembersMax = 100
+
+func (a *API) listAll(ctx context.Context, tenant parley.TenantID, in *listAllInput) (*content[ConversationList], error) {
+	ids, next, err := a.pageOf(ctx, tenant, in)
+	if err != nil {
+		return nil, err
+	}
+	out := ConversationList{make([]Inspected, len(ids)), cursorText(next)}
+	for i, c := range ids {
+		one, err := a.inspectOne(ctx, tenant, c)
+		if err != nil {
+			return nil, err
+		}
+		out.Conversations[i] = one.Body
+		if members := one.Body.Members; in.ExternalID == "" && len(members) > listedMembersMax {
+			out.Conversations[i].Members = slices.Clone(members[:listedMembersMax])
+		}
+	}
+	return answer(out, nil)
+}
+
+func (a *API) pageOf(ctx context.Context, tenant parley.TenantID, in *listAllInput) (ids []parley.ConversationID, next []byte, err error) {
+	if in.ExternalID != "" {
+		c, err := chat.FindExternal(ctx, a.service, tenant, in.ExternalID)
+		if errors.Is(err, parley.NotMember) {
+			return nil, nil, nil
+		}
+		return []parley.ConversationID{c}, nil, err
+	}
+	cursor, err := cursorOf(in.Cursor)
+	if err != nil {
+		return nil, nil, err
+	}
+	return a.admin(tenant).Conversations(ctx, cursor, in.Limit)
+}
+
+func (a *API) adminAdd(ctx context.Context, backend parley.Identity, in *addInput) (*nothing, error) {
+	c, err := conversationOf(in.Conversation)
+	if err != nil {
+		return nil, err
+	}
+	users, err := a.service.Users(backend.Tenant, in.Body.Users)
+	if err != nil {
+		return nil, err
+	}
+	return done(a.admin(backend.Tenant).Add(ctx, c, users...))
+}
+
+// Bans lists the users who are banned from a conversation.
+type Bans struct {
+	Users []string `json:"users"`
+}
+
+func (a *API) listBans(ctx context.Context, backend parley.Identity, in *OfConversation) (*content[Bans], error) {
+	c, err := conversationOf(in.Conversation)
+	if err != nil {
+		return nil, err
+	}
+	users, err := a.admin(backend.Tenant).Bans(ctx, c)
+	names := slices.DeleteFunc(append([]string{}, a.subjects(users)...), func(s string) bool { return s == "" }) // erased since
+	slices.Sort(names)
+	return answer(Bans{names}, err)
+}
+
+func (a *API) ban(on bool) func(context.Context, parley.Identity, *OfMember) (*nothing, error) {
+	return func(ctx context.Context, backend parley.Identity, in *OfMember) (*nothing, error) {
+		c, u, err := a.memberOf(backend, in)
+		if err != nil {
+			return nil, err
+		}
+		return done(a.admin(backend.Tenant).Ban(ctx, c, u, on))
+	}
+}

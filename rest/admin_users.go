@@ -1,0 +1,144 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
+)
+
+func (a *API) registerAdminUsers() {
+	const devices = "/admin/users/{user}/devices"
+	forOperators(a, operation(http.MethodGet, "/admin/users", "list-users", "List users"), auth.ScopeRead, a.listUsers)
+	all := operation(http.MethodDelete, devices, "revoke-user-devices", "Revoke all devices of a user")
+	all.Description = "Closes their connections, and rejects each device and the token that it last connected with. The user can sign in with another token."
+	forOperators(a, all, auth.ScopeUsers, a.revokeDevices)
+	forOperators(a, operation(http.MethodDelete, devices+"/{device}", "revoke-user-device", "Revoke one device of a user"), auth.ScopeUsers, a.revokeOneDevice)
+}
+
+// Paging selects a page of an admin list.
+type Paging struct {
+	Cursor string `query:"cursor" doc:"Cursor from the previous page. Omit it for the first page."`
+	Limit  int    `query:"limit" minimum:"1" maximum:"200" default:"100"`
+}
+
+// UserList is a page of a tenant's users, in a stable but arbitrary order.
+type UserList struct {
+	Users  []ListedUser `json:"users"`
+	Cursor string       `json:"cursor,omitempty" doc:"Cursor for the next page. Absent on the last page."`
+}
+
+// ListedUser is an entry of a UserList.
+type ListedUser struct {
+	User    string    `json:"user"`
+	Name    string    `json:"name,omitempty"`
+	Picture string    `json:"picture,omitempty"`
+	Created time.Time `json:"created"`
+}
+
+func (a *API) listUsers(_ context.Context, tenant parley.TenantID, in *Paging) (*content[UserList], error) {
+	var after parley.UserID
+	b, err := cursorOf(in.Cursor)
+	if err != nil || len(b) != 0 && len(b) != len(after) {
+		return nil, fmt.Errorf("%w: invalid cursor; use one returned by this endpoint", parley.BadRequest)
+	}
+	copy(after[:], b)
+	page, out := a.admin(tenant).Users(after, in.Limit+1), UserList{Users: []ListedUser{}}
+	if len(page) > in.Limit {
+		page = page[:in.Limit]
+		out.Cursor = cursorText(page[in.Limit-1].ID[:])
+	}
+	for _, u := range page {
+		out.Users = append(out.Users, ListedUser{u.Subject, u.Profile.Name, u.Profile.Picture, u.Created})
+	}
+	return answer(out, nil)
+}
+
+// usersTogether is how many users are written concurrently, so that they share log writes.
+const usersTogether = 250
+
+// importUsers checks all users before it stores any.
+func (a *API) importUsers(ctx context.Context, tenant parley.TenantID, in *usersInput) (*nothing, error) {
+	changes := make(map[string]chat.ProfileChange, len(in.Body.Users))
+	for i, u := range in.Body.Users {
+		earlier := changes[u.User]
+		change := chat.ProfileChange{Name: cmp.Or(u.Name, earlier.Name), Picture: cmp.Or(u.Picture, earlier.Picture)}
+		err := change.Check(a.service)
+		if !auth.ValidSubject(u.User) {
+			err = errSubject
+		}
+		if err != nil {
+			return nil, fmt.Errorf("users[%d], user %.128q: %w", i, u.User, err)
+		}
+		changes[u.User] = change
+	}
+	for subjects := range slices.Chunk(slices.Sorted(maps.Keys(changes)), usersTogether) {
+		errs := make([]error, len(subjects))
+		var writes sync.WaitGroup
+		for i, subject := range subjects {
+			writes.Go(func() {
+				if err := a.putUser(ctx, tenant, subject, changes[subject]); err != nil {
+					errs[i] = fmt.Errorf("user %q: %w", subject, err)
+				}
+			})
+		}
+		writes.Wait()
+		if err := cmp.Or(errs...); err != nil {
+			return nil, err
+		}
+	}
+	return done(nil)
+}
+
+// putUser writes nothing if nothing changes, so repeating an interrupted request is cheap.
+func (a *API) putUser(ctx context.Context, tenant parley.TenantID, subject string, change chat.ProfileChange) error {
+	who, err := a.enter(ctx, tenant, subject)
+	if err != nil {
+		return err
+	}
+	now, _ := a.service.Profile(who.User)
+	if change.Name != nil && *change.Name != now.Name || change.Picture != nil && *change.Picture != now.Picture {
+		_, err = a.sessions.SetProfile(ctx, who, change)
+	}
+	return err
+}
+
+func (a *API) revokeDevices(ctx context.Context, tenant parley.TenantID, in *OfUser) (*nothing, error) {
+	who, err := a.known(tenant, in.User)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range a.service.Devices(who) {
+		if err := a.sessions.RevokeDevice(ctx, who, d.ID); err != nil {
+			return nil, err
+		}
+	}
+	a.sessions.Dismiss(who.User) // also devices beyond the number that an account lists
+	return done(nil)
+}
+
+// OfDevice names a device in the path.
+type OfDevice struct {
+	Device string `path:"device" format:"uuid"`
+}
+
+type userDeviceInput struct {
+	OfUser
+	OfDevice
+}
+
+func (a *API) revokeOneDevice(ctx context.Context, tenant parley.TenantID, in *userDeviceInput) (*nothing, error) {
+	who, err := a.known(tenant, in.User)
+	if err != nil {
+		return nil, err
+	}
+	return a.revokeDevice(ctx, who, &in.OfDevice)
+}

@@ -1,0 +1,79 @@
+package rest
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
+)
+
+func (a *API) registerErasure() {
+	erase := operation(http.MethodDelete, "/admin/users/{user}", "erase-user", "Erase a user")
+	erase.Description = "Locks the user out, removes them from their conversations, and deletes their subject, profile and devices. " +
+		"If the response has a cursor, repeat the request with it. After an error, repeat it with the same cursor."
+	forOperators(a, erase, auth.ScopeUsers, a.eraseUser)
+}
+
+type eraseInput struct {
+	OfUser
+	Messages bool   `query:"messages" doc:"Also delete the user's messages, attachments and reactions for everyone. Otherwise they remain, without an author."`
+	Cursor   string `query:"cursor" doc:"Cursor from the previous response."`
+}
+
+// Erased says how far the erasure of a user is.
+type Erased struct {
+	Cursor  string `json:"cursor,omitempty" doc:"Present if the erasure is not finished. Repeat the request with this cursor."`
+	Deleted int    `json:"deleted" doc:"Number of messages that this request deleted."`
+	Kept    int    `json:"kept" doc:"Number of messages that could not be deleted, because their conversation has reached its limit of changes. Normally 0."`
+}
+
+// fileEraser is implemented by Sessions that can delete a user's remaining uploads.
+type fileEraser interface {
+	EraseFiles(ctx context.Context, who parley.Identity) error
+}
+
+func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseInput) (*content[Erased], error) {
+	who, err := chat.FindUser(a.service, tenant, in.User)
+	if err != nil {
+		return nil, err
+	}
+	at, err := progressOf(in.Cursor)
+	if err != nil {
+		return nil, err
+	}
+	e := chat.Eraser{Service: a.service, User: who, Messages: in.Messages, Release: a.sessions.DeleteAny, Conversation: at.conversation, Seq: at.seq}
+	if err := e.Begin(ctx); err != nil {
+		return nil, err
+	}
+	a.sessions.Dismiss(who.User)
+	// This tells those who are watching the user, and deletes an uploaded picture.
+	if _, err := a.sessions.SetProfile(ctx, who, chat.ProfileChange{Name: new(""), Picture: new("")}); err != nil {
+		return nil, err
+	}
+	for until := time.Now().Add(patience); ; {
+		done, err := e.Step(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if done {
+			break
+		}
+		if time.Now().After(until) {
+			at = progress{conversation: e.Conversation, seq: e.Seq}
+			return answer(Erased{at.text(), e.Deleted, e.Kept}, nil)
+		}
+	}
+	if files, ok := a.sessions.(fileEraser); ok {
+		if err := files.EraseFiles(ctx, who); err != nil {
+			return nil, err
+		}
+	}
+	if err := a.service.Erase(ctx, who, in.Messages); err != nil {
+		return nil, err
+	}
+	a.sessions.Dismiss(who.User) // a handshake may have been under way
+	return answer(Erased{Deleted: e.Deleted, Kept: e.Kept}, nil)
+}
