@@ -32,6 +32,7 @@ var layers = map[string][]string{
 	"internal/tokenid":   {},
 	"internal/durable":   {},
 	"internal/config":    {},
+	"internal/cgroup":    {},
 	"wal":                {"internal/durable", "internal/timing"},
 	"internal/direct":    {},
 	"internal/offheap":   {},
@@ -60,7 +61,7 @@ var layers = map[string][]string{
 	"node":               {"backup", "tiering/object", "client", "gateway", "link", "cluster", "rest", "presence", "media", "chat", "engine", "auth", "wire", "web", "spans", "internal/timing"},
 	"verify":             {"wal", "tiering/segment"},
 	"demo":               {"chat", "engine", "client", "media"},
-	"cmd/parley":         {"node", "internal/config", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
+	"cmd/parley":         {"node", "internal/config", "internal/cgroup", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
 
 	"clients/js/generate": {},
 
@@ -96,7 +97,7 @@ var testLayers = map[string][]string{
 	"backup":         {"internal/s3test"}, // a place to keep them
 	"tiering/object": {"internal/s3test"}, // servers to lose
 	"media":          {"internal/s3test"},
-	"cmd/parley":     {"chat", "internal/compat"}, // a store of last year; the released flags
+	"cmd/parley":     {"chat", "internal/compat", "presence", "internal/redistest", "internal/s3test"}, // a store of last year; the released flags
 
 	"internal/compat": {"wire", "internal/child"}, // the protocol schema; a server process
 }

@@ -26,6 +26,9 @@ import (
 	"github.com/parleychat/parley/spans"
 )
 
+// NewestRules is the highest value of Config.Chat.Rules.
+const NewestRules = chat.NewestRules
+
 // Config is a node's. Data must be set, and either Dev or at least one of Keys and JWKSURL.
 type Config struct {
 	// Data is the folder of the store. It is made where it is missing.
@@ -195,6 +198,7 @@ type Stats struct {
 	Spans   spans.Stats // zero without a collector
 
 	Backups backup.Notes
+	Stores  StoreStats
 
 	Presence presence.Stats
 	Link     link.HubStats // zero but with Config.Gateways
@@ -216,6 +220,7 @@ func (n *Node) Stats() Stats {
 		Engine: n.service.Engine().Stats(), Cluster: n.router.Stats(), Auth: n.verifier.Stats(), REST: n.rest.Stats(), Media: n.media.Stats(),
 		Backups: backup.ReadNotes(vfs.Default, n.config.Data), Spans: n.sampler.stats(), Presence: n.presence.Stats(), SocketStats: n.ports.stats(),
 	}
+	s.Stores = n.stores.stats()
 	if n.hub != nil {
 		s.Link = n.hub.Stats()
 	} else {

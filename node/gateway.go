@@ -194,7 +194,7 @@ func (g *Gateway) routes() http.Handler {
 	mux.Handle("/v1/", g.proxy(g.api))
 	mux.Handle(rest.SpecPath, g.proxy(g.pages))
 	mux.Handle("/", g.proxy(g.pages))
-	return deadlines(mux)
+	return deadlines(allowOrigins(g.config.Gateway.Origins, mux))
 }
 
 // health is what this process knows by itself.

@@ -40,7 +40,7 @@ func (n *Node) health() health {
 	case n.service.Engine().Err() != nil:
 		return because(reason{"store_failed", "a write to the store failed; the node is shutting down", true})
 	}
-	return because(diskReasons(n.service.Engine().Health(), n.config.SlowSync)...)
+	return because(append(diskReasons(n.service.Engine().Health(), n.config.SlowSync), n.stores.stats().reasons()...)...)
 }
 
 // diskReasons says what is wrong with a disk. Where it only is full, or slow,

@@ -45,7 +45,11 @@ func (n *Node) routes() http.Handler {
 	mux.HandleFunc("/v1/", func(w http.ResponseWriter, r *http.Request) { n.rest.ServeHTTP(w, r) }) // is there once the store is
 	mux.Handle(media.Path, paced(n.media))
 	mux.Handle("/", newPage(web.Files(), n.config.Login))
-	return deadlines(safeHeaders(n.config.Login, n.whenOpen(mux)))
+	routes := n.whenOpen(mux)
+	if n.hub == nil { // else the gateways do it
+		routes = allowOrigins(n.config.Gateway.Origins, routes)
+	}
+	return deadlines(safeHeaders(n.config.Login, routes))
 }
 
 // whenOpen answers for a node whose store is still being replayed. Only its
@@ -139,8 +143,17 @@ func (n *Node) developmentToken(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(map[string]string{"token": token})
 }
 
-// developmentUsers says as whom the page may offer to log in.
-func (n *Node) developmentUsers(w http.ResponseWriter, _ *http.Request) {
+// developmentUsers lists the users that the page offers. It creates them, so
+// that they can be written to before they have logged in.
+func (n *Node) developmentUsers(w http.ResponseWriter, r *http.Request) {
+	for _, user := range n.config.DevUsers {
+		if _, ok := n.service.User(0, user); ok {
+			continue
+		}
+		if _, err := n.service.Enter(r.Context(), 0, user, [16]byte{}); err != nil {
+			n.config.Logger.Warn("cannot create development user", "user", user, "error", err)
+		}
+	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(map[string][]string{"users": n.config.DevUsers})
 }

@@ -34,6 +34,7 @@ type Node struct {
 	presence    presence.Registry
 	rest        *rest.API
 	media       *media.Folder
+	stores      storeMonitors
 	sampler     *sampler        // nil where nobody wants spans
 	gateway     *gateway.Server // nil with Config.Gateways
 	hub         *link.Hub       // nil without
@@ -74,6 +75,7 @@ func Open(config Config) (*Node, error) {
 		return nil, errors.Join(err, n.ports.close(), n.sampler.close())
 	}
 	n.sampler.start()
+	n.stores.start(config.Logger)
 	n.openTools()
 	n.opened.Store(true)
 	return n, nil
@@ -123,6 +125,7 @@ const mediaDir = "media"
 
 // build makes what needs no store.
 func (n *Node) build() {
+	n.stores.wrap(&n.config)
 	n.media = media.New(vfs.Default, filepath.Join(n.config.Data, mediaDir), n.config.Media)
 	n.config.Cluster.Media = n.media
 	if n.config.Gateways {
@@ -230,6 +233,7 @@ func (n *Node) Close() error {
 		return nil
 	}
 	n.verifier.Close() // first, so that no handshake waits for a JWKS refresh
+	n.stores.stop()
 	return errors.Join(n.closeSockets(), n.rest.Close(), n.sampler.close(), n.closeStore())
 }
 

@@ -75,7 +75,9 @@ func demoRun(cmd *cobra.Command, o demo.Options, f demoFlags) error {
 	}
 	outliveReaders()
 	raiseDescriptors()
-	n, err := node.Open(node.Config{Data: f.data, Listen: f.listen, Dev: true, DevUsers: []string{world.Main, world.Second}})
+	config := node.Config{Data: f.data, Listen: f.listen, Dev: true, DevUsers: []string{world.Main, world.Second}}
+	config.Chat.UserSearch, config.Chat.PresenceToMembers = true, true
+	n, err := node.Open(config)
 	if err != nil {
 		return err
 	}

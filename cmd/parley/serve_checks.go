@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/node"
 )
 
 // checkAuth checks the flags that choose how tokens are verified.
@@ -40,6 +41,8 @@ func (s *storeFlags) checkRanges() error {
 		return usagef("--trace-share (%v) must be between 0 and 1", c.TraceShare)
 	case e.SealAfter > 0 && e.ArchiveAfter < e.SealAfter:
 		return usagef("--archive-after (%s) must be at least --seal-after (%s)", formatValue(e.ArchiveAfter), formatValue(e.SealAfter))
+	case c.Chat.Rules < 0 || c.Chat.Rules > node.NewestRules:
+		return usagef("--rules-version (%d) must be between 1 and %d", c.Chat.Rules, node.NewestRules)
 	case c.Chat.Retention != 0 && c.Chat.Retention < time.Hour:
 		return usagef("--retention (%s) must be at least 1h, or 0 to keep messages forever", formatValue(c.Chat.Retention))
 	}

@@ -50,6 +50,9 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.DurationVar(&c.Chat.Retention, "retention", 0, "delete messages older than this in all conversations; at least 1h (default: keep forever)")
 	f.BoolVar(&c.Chat.RefuseBlocked, "refuse-blocked", false, "return a \"blocked\" error to blocked senders instead of a normal receipt")
 	f.IntVar(&c.Cluster.ConversationRate, "conversation-rate", 0, "maximum WebSocket sends per second to one conversation; clients retry the excess (default: only the per-user rate limit)")
+	f.Var(choice{&c.Chat.BackendCreates, "anyone", "backend"}, "create-conversations", "`who` can create conversations: anyone, or only your backend, with an API key")
+	f.BoolVar(&c.Chat.UserSearch, "user-search", false, "let users find the other users of their tenant by display name (default: only with --dev)")
+	f.Var(choice{&c.Chat.PresenceToMembers, "participants", "members"}, "shared-presence", "`whose` presence a shared conversation shows: participants, who have taken part in it, or all members, even if a stranger added them")
 	group(f, groupMessages)
 
 	f.Var(&s.media.file, "media-size", "maximum size of one attachment")
@@ -70,6 +73,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.Var(&s.scrubRate, "scrub-rate", "maximum bytes per second that scrubbing reads")
 	f.DurationVar(&c.Chat.Engine.EraseWithin, "erase-within", 7*24*time.Hour, "deadline for removing deleted and expired messages from disk; at least 1m, and shorter values cause more writes")
 	f.Var(&s.reserve, "disk-reserve", "reject sends when free disk space falls below this")
+	f.IntVar(&c.Chat.Rules, "rules-version", 0, "highest rules `version` to enable in the store; keep the current one to allow a rollback after an upgrade (default: the newest)")
 	group(f, groupStorage)
 
 	f.Var(&s.head, "head-size", "size of each head (memtable) and its log file, up to 1GiB; larger heads mean fewer row writes but slower starts; a container memory limit can lower the default")
@@ -107,6 +111,7 @@ func (s *storeFlags) config(f *pflag.FlagSet) (node.Config, error) {
 	if _, err := url.Parse(c.Login); err != nil || !loginForm.MatchString(c.Login) {
 		return c, usagef("--login (%q) must be a URL such as https://app.example.com/chat-token or a path such as /chat-token", c.Login)
 	}
+	c.Chat.UserSearch = c.Chat.UserSearch || c.Dev && !f.Changed("user-search")
 	c.Chat.Engine.HeadSize, c.Chat.Engine.ReserveBytes = int(s.head), uint64(s.reserve)
 	if c.Chat.Engine.ScrubRate = int(s.scrubRate); c.Chat.Engine.ScrubEvery == 0 {
 		c.Chat.Engine.ScrubEvery = -1 // the engine's 0 is its default
@@ -152,7 +157,7 @@ func (s *storeFlags) openMediaStore(c *node.Config) (err error) {
 func addSocketFlags(f *pflag.FlagSet, c *node.GatewayConfig) {
 	f.StringVar(&c.Listen, "listen", "127.0.0.1:8080", "`address` for client connections, as HOST:PORT, or PORT for loopback; use 0.0.0.0:8080 for all interfaces")
 	addFrontFlags(f, c)
-	f.StringSliceVar(&c.Gateway.Origins, "origin", nil, "browser `origins` allowed to connect in addition to the server's own, such as https://app.example.com; * allows all")
+	f.StringSliceVar(&c.Gateway.Origins, "origin", nil, "browser `origins` allowed to connect and to call the REST API, in addition to the server's own, such as https://app.example.com; * allows all")
 	f.BoolVar(&c.Gateway.Compression, "compression", false, "enable WebSocket compression (permessage-deflate) for clients that support it")
 	f.IntVar(&c.Gateway.SessionsMax, "sessions", 16_000, "maximum WebSocket sessions per process; each uses a file descriptor")
 	f.DurationVar(&c.Gateway.Heartbeat, "heartbeat", 30*time.Second, "interval between pings; a session that is silent for two intervals is closed")

@@ -190,20 +190,27 @@ groups:
           description: Messages are still delivered. Presence covers only users connected to this server.
 
       - alert: ParleyArchiveAway
-        expr: rate(parley_archive_reads_failed_total[5m]) > 0 or increase(parley_archive_sends_failed_total[1h]) > 2
+        expr: parley_archive_failing == 1 or rate(parley_archive_reads_failed_total[5m]) > 0 or increase(parley_archive_sends_failed_total[1h]) > 2
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} cannot reach its archive."
-          description: Messages are still delivered. Archived history is unreadable, and segments due for upload accumulate on disk.
+          summary: "{{ $labels.instance }} cannot use its archive."
+          description: Messages are still delivered. Archived history is unreadable, and segments due for upload accumulate on disk. The log and /readyz name the cause.
 
       - alert: ParleyMediaStoreAway
-        expr: rate(parley_media_store_failed_total[5m]) > 0
+        expr: parley_media_store_failing == 1 or rate(parley_media_store_failed_total[5m]) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} cannot reach its attachment object store."
-          description: Messages are still delivered. Uploads and relayed downloads fail.
+          summary: "{{ $labels.instance }} cannot use its attachment object store."
+          description: Messages are still delivered. Uploads, downloads or deletions fail. The log and /readyz name the cause.
+
+      - alert: ParleyMediaDiskFails
+        expr: increase(parley_media_disk_failed_total[10m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read or write attachments on its disk."
+          description: Messages are still delivered. Check that media/ in the data directory is mounted and writable. The log names the file.
 
       - alert: ParleyBackupOld
         expr: time() - parley_backup_newest_seconds > 36 * 3600

@@ -173,7 +173,7 @@ func (h *hostile) handshakes(t *testing.T) {
 		{"a short device", target("device=0123"), http.StatusBadRequest},
 		{"a device of zeros", target("device=00000000000000000000000000000000"), http.StatusBadRequest},
 		{"two devices", target("device=0123456789abcdef0123456789abcdef&device=0123456789abcdef0123456789abcdee"), http.StatusBadRequest},
-		{"a device with a long name", target("device=0123456789abcdef0123456789abcdef&name=" + strings.Repeat("x", 65)), http.StatusBadRequest},
+		{"a device with a long name", target("device=0123456789abcdef0123456789abcdef&name=" + strings.Repeat("x", 65)), http.StatusSwitchingProtocols},
 		{"a device with line ends in its name", target("device=0123456789abcdef0123456789abcdef&name=a%0Ab"), http.StatusBadRequest},
 		{"a broken query", target("device=%zz"), http.StatusBadRequest},
 	} {

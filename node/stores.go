@@ -1,0 +1,70 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+
+	"github.com/parleychat/parley/tiering/object"
+)
+
+// StoreStats say why each object store failed its last check. They are empty for a store that
+// works or is not configured.
+type StoreStats struct{ MediaFault, ArchiveFault string }
+
+// storeMonitors check the object stores of a node. A failing store degrades the node but does not
+// stop it, because messaging needs neither.
+type storeMonitors struct {
+	media, archive *object.Monitor // nil if not configured
+
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+// wrap replaces the stores in c with monitored ones.
+func (s *storeMonitors) wrap(c *Config) {
+	if c.Media.Store != nil {
+		s.media = object.NewMonitor(c.Media.Store)
+		c.Media.Store = s.media
+	}
+	if c.Chat.Engine.Archive != nil {
+		s.archive = object.NewMonitor(c.Chat.Engine.Archive)
+		c.Chat.Engine.Archive = s.archive
+	}
+}
+
+func (s *storeMonitors) start(logger *slog.Logger) {
+	ctx, cancel := context.WithCancel(context.Background())
+	s.cancel = cancel
+	for flag, m := range map[string]*object.Monitor{"--media-store": s.media, "--archive": s.archive} {
+		if m != nil {
+			s.running.Go(func() { m.Run(ctx, logger.With("store", flag)) })
+		}
+	}
+}
+
+func (s *storeMonitors) stop() {
+	s.cancel()
+	s.running.Wait()
+}
+
+func (s *storeMonitors) stats() (stats StoreStats) {
+	if s.media != nil {
+		stats.MediaFault = s.media.Fault()
+	}
+	if s.archive != nil {
+		stats.ArchiveFault = s.archive.Fault()
+	}
+	return stats
+}
+
+// reasons lists the failing stores for /healthz and /readyz.
+func (s StoreStats) reasons() (why []reason) {
+	if s.MediaFault != "" {
+		why = append(why, reason{"media_store_failing", "the attachment store is failing (" + s.MediaFault + "); messaging is unaffected; see the log", false})
+	}
+	if s.ArchiveFault != "" {
+		why = append(why, reason{"archive_failing", "the archive is failing (" + s.ArchiveFault + "); recent messages are unaffected; see the log", false})
+	}
+	return why
+}
