@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -50,10 +50,17 @@ func (s *importServer) kill() {
 	<-s.ended
 }
 
-// usageOf returns a finished process's peak resident memory in MiB, and its CPU time.
-func usageOf(p *exec.Cmd) (int64, time.Duration) {
-	s := p.ProcessState
-	return s.SysUsage().(*syscall.Rusage).Maxrss >> 10, (s.UserTime() + s.SystemTime()).Round(time.Millisecond)
+// peakMiB returns a running process's peak resident memory, or 0 if it has exited. The value
+// that wait4 reports would include the memory of the test process.
+func peakMiB(p *exec.Cmd) (peak int) {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Process.Pid))
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	_, _ = fmt.Sscan(rest, &peak)
+	return peak >> 10
+}
+
+func cpuTime(p *exec.Cmd) time.Duration {
+	return (p.ProcessState.UserTime() + p.ProcessState.SystemTime()).Round(time.Millisecond)
 }
 
 // A large import resumes after the server was killed, and its memory does not depend on its size.
@@ -85,15 +92,27 @@ func TestImportResumesAfterServerKill(t *testing.T) {
 	group := a.group()
 	run := func(name, url, want string) {
 		t.Helper()
-		p := exec.CommandContext(t.Context(), server.binary, "admin", "import", group, file.Name(), "--url", url, "--key", a.key, "--progress")
-		began := time.Now()
-		out, err := p.CombinedOutput()
-		if !strings.Contains(string(out), want) {
-			t.Fatalf("%s: %v: %q, want %q", name, err, out[max(len(out)-500, 0):], want)
+		var out bytes.Buffer
+		p := exec.Command(server.binary, "admin", "import", group, file.Name(), "--url", url, "--key", a.key, "--progress")
+		p.Stdout, p.Stderr = &out, &out
+		began, peak := time.Now(), 0
+		ended, err := child.Start(p)
+		if err != nil {
+			t.Fatal(err)
 		}
-		peak, cpu := usageOf(p)
-		t.Logf("%s: %v, %v of CPU, %d MiB", name, time.Since(began).Round(time.Millisecond), cpu, peak)
-		if peak > clientMiBMax && testenv.Long() { // the peak includes that of the test process, which is only small when this test runs alone
+		for running := true; running; {
+			select {
+			case <-ended:
+				running = false
+			case <-time.After(20 * time.Millisecond):
+				peak = max(peak, peakMiB(p))
+			}
+		}
+		if !strings.Contains(out.String(), want) {
+			t.Fatalf("%s: %v: %q, want %q", name, p.ProcessState, out.Bytes()[max(out.Len()-500, 0):], want)
+		}
+		t.Logf("%s: %v, %v of CPU, %d MiB", name, time.Since(began).Round(time.Millisecond), cpuTime(p), peak)
+		if peak > clientMiBMax {
 			t.Errorf("%s used %d MiB, want at most %d", name, peak, clientMiBMax)
 		}
 	}
@@ -106,6 +125,7 @@ func TestImportResumesAfterServerKill(t *testing.T) {
 		forward(w)
 	}).url, "run it again")
 	server.start()
+	t.Logf("server at start: %d MiB", peakMiB(server.process))
 	run("resumed", a.url, fmt.Sprintf(`{"imported":%d}`, count))
 	run("repeated", a.url, fmt.Sprintf("0 stored, %d already", count))
 
@@ -123,7 +143,7 @@ func TestImportResumesAfterServerKill(t *testing.T) {
 	if i != count {
 		t.Errorf("the conversation has %d messages, want %d", i, count)
 	}
+	peak := peakMiB(server.process)
 	server.kill()
-	peak, cpu := usageOf(server.process)
-	t.Logf("server: %v of CPU, %d MiB", cpu, peak)
+	t.Logf("server: %v of CPU, %d MiB", cpuTime(server.process), peak)
 }

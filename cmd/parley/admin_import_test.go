@@ -106,6 +106,7 @@ func TestImportChecksEverythingFirst(t *testing.T) {
 	broken := slices.Clone(lines)
 	broken[1099] = `{"from":"ann","at":"2024-13-01T00:00:00Z","text":"x"}` + "\n"
 	a.imports(group, strings.Join(broken, ""), "error: nothing was imported", `line 1100: "at" is "2024-13-01T00:00:00Z"`)
+	a.imports(group, "", `{"imported":0}`, "warning: the input has no messages")
 	a.wantMessages(group)
 	a.imports(group, strings.Join(lines, ""), `{"imported":1200}`)
 	a.imports(group, "["+strings.ReplaceAll(strings.Join(lines, ","), `":`, "\":\r\n ")+"]", `{"imported":1200}`, "0 stored, 1200 already")
@@ -155,7 +156,7 @@ func TestImportRepliesQuoteTheirLine(t *testing.T) {
 	group = a.group()
 	a.ok("send", "live", "--from", "bob", "--conversation", group)
 	a.imports(group, importLine("ann", 0, "a", `"reply_to":2`)+importLine("ann", 1, "b", `"reply_to":4`), `line 2: rejected: "reply_to" is 4`, "error: rejected 1")
-	a.imports(group, importLine("ann", 2, "c", `"id":2`)+importLine("bob", 3, "d", `"id":3`, `"reply_to":2`), `"id" is not stored`)
+	a.imports(group, importLine("ann", 2, "c", `"id":2`)+importLine("bob", 3, "d", `"id":3`, `"reply_to":2.0`), `"id" is not stored`)
 	a.wantMessages(group, "live", "a>live", "c", "d>c")
 }
 

@@ -145,10 +145,11 @@ func (m *message) set(field string, value json.RawMessage, dates Dates) (known b
 	return true, err
 }
 
-// scalar returns a JSON string, or a number as it is written.
+// scalar returns a JSON string, or a number as it is written. It drops the ".0" that tools
+// such as pandas add to whole numbers.
 func scalar(value json.RawMessage) (text string, err error) {
 	if value[0] == '-' || value[0] >= '0' && value[0] <= '9' {
-		return string(value), nil
+		return strings.TrimSuffix(string(value), ".0"), nil
 	}
 	err = decode(value, &text, "a string or a number")
 	return text, err

@@ -67,6 +67,9 @@ func (p *parser) run(in io.Reader, spool io.Writer) error {
 		}
 		p.Progress("reading", p.count, 0)
 	}
+	if p.count == 0 && len(invalid) == 0 {
+		p.Report("warning: the input has no messages")
+	}
 	if len(invalid) == invalidMax {
 		invalid = append(invalid, fmt.Errorf("stopped after %d invalid messages", invalidMax))
 	}

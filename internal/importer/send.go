@@ -172,5 +172,5 @@ func (p *problem) explain(from string) string {
 	if p.Code == parley.NotMember && p.Detail == "" {
 		return fmt.Sprintf("%s: %q has never been a member of the conversation", p.Name, from)
 	}
-	return fmt.Sprintf("%s (from %q)", cmp.Or(p.Detail, p.Name), from)
+	return cmp.Or(p.Detail, fmt.Sprintf("%s (from %q)", p.Name, from))
 }
