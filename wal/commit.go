@@ -21,10 +21,17 @@ const (
 
 // commitLoop writes one frame after another.
 func (l *Log) commitLoop() {
+	s := sealer{log: l, timer: time.NewTimer(0), due: l.Durable() > 0}
+	defer s.timer.Stop()
 	for {
 		switch l.commitNext() {
+		case stepDone:
+			s.due, s.written = true, true
 		case stepIdle:
-			<-l.wake
+			if err := s.wait(); err != nil {
+				l.fail(err)
+				return
+			}
 		case stepEnd:
 			return
 		}

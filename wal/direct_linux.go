@@ -53,6 +53,14 @@ func createDirect(name string) (vfs.File, bool) {
 	return directFile{f}, true
 }
 
+// writeMode says how frames are written to the file.
+func writeMode(f vfs.File) string {
+	if _, ok := f.(directFile); ok {
+		return "direct"
+	}
+	return "buffered"
+}
+
 // directFile is an *os.File whose writes of frames are synced already.
 type directFile struct{ *os.File }
 

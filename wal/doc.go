@@ -30,7 +30,8 @@
 //   - LSNs are dense: n+1 follows n, across files and restarts.
 //   - One frame is one write and one sync, and one is in flight at a time. So a
 //     valid frame of the same epoch behind a bad one is corruption, and never a
-//     torn tail.
+//     torn tail. An idle log writes an empty frame (Options.SealAfter), so that
+//     this also holds for its last records.
 //   - Every use of a file has its own random epoch, and a log that was opened
 //     goes on in a new file. A stale frame, or a body that imitates one, is
 //     never taken for a frame.

@@ -44,6 +44,8 @@ type CorruptError struct {
 	Offset int64
 	Next   LSN // the first record that cannot be read
 	Reason string
+
+	Missing bool // the frames are valid, but records between them are gone
 }
 
 // Error names the place, the damage and what to do.

@@ -43,7 +43,7 @@ const (
 //
 // crc is CRC-32C of everything after it up to the end of the records; length
 // is that of the records in bytes. Each record is its length in 4 bytes and its
-// bytes. A frame of no records ends a log that was closed in good order; its
+// bytes. A frame of no records seals a log that is idle or was closed gracefully; its
 // first LSN is the next one that would have been given.
 const (
 	frameHeaderSize  = 32

@@ -42,6 +42,9 @@ const testDir = "wal"
 func small(opts Options) Options {
 	opts.FileSize = fileSizeMin
 	opts.Logger = slog.New(slog.DiscardHandler)
+	if opts.SealAfter == 0 { // tests expect frames at fixed offsets
+		opts.SealAfter = -1
+	}
 	return opts
 }
 

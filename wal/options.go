@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"io"
 	"log/slog"
+	"time"
 )
 
 // Options tune a log. The zero value is ready for production, but for From: whoever calls
@@ -36,6 +37,17 @@ type Options struct {
 	// Progress is called during Open, from its goroutine, every 16 MiB or so with
 	// the bytes of log files that were replayed and those that there are.
 	Progress func(done, total int64)
+
+	// Checked is called once during Open, after the files were read and found usable and
+	// before any is changed. If torn is set, an invalid last frame is about to be dropped and
+	// its LSNs will be used again. Usually a crash interrupted its write, but it may have
+	// been committed and damaged later. An error ends Open.
+	Checked func(torn bool) error
+
+	// SealAfter is the idle time after which an empty frame is written, at the latest after
+	// twice that. Damage to the frame before it is then reported as corruption and not dropped
+	// as a torn write. Default 100 ms; negative: never. A log in manual mode is not sealed.
+	SealAfter time.Duration
 
 	// Commit receives, in order and from one goroutine, every group that has
 	// become durable since Open. While it runs nothing else is written.
@@ -83,6 +95,9 @@ func (o Options) withDefaults() Options {
 		o.BatchMax = 4 << 20
 	}
 	o.BatchMax = min(o.BatchMax, o.FileSize/4)
+	if o.SealAfter == 0 {
+		o.SealAfter = 100 * time.Millisecond
+	}
 	o.From = max(o.From, 1)
 	if o.Random == nil {
 		o.Random = rand.Reader

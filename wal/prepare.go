@@ -294,6 +294,9 @@ func (l *Log) fill(h vfs.File, p pace) error {
 func (l *Log) Trim(lsn LSN) {
 	l.mu.Lock()
 	for len(l.full) > 0 && l.full[0].last <= lsn && l.full[0].last < l.Durable() {
+		if l.writing != nil && l.writing.file == l.full[0] { // an empty file that is being sealed
+			break
+		}
 		l.free = append(l.free, l.full[0])
 		l.full = l.full[1:]
 	}

@@ -34,8 +34,8 @@ func Lock(fs vfs.FS, dir, name string) (io.Closer, error) {
 }
 
 // Open locks the folder, makes it where it is missing, replays what is durable
-// from Options.From on, and begins a new file. A torn record at the very end,
-// which nobody was told was safe, is dropped with a word in the log. A folder that
+// from Options.From on, and begins a new file. An invalid frame at the very end
+// is dropped with a warning (see Options.Checked). A folder that
 // is open already is refused with ErrLocked.
 func Open(fs vfs.FS, dir string, opts Options) (*Log, error) {
 	l := &Log{
@@ -93,8 +93,13 @@ func (l *Log) recover() error {
 	if s.next < l.opts.From {
 		return fmt.Errorf("%w: next record is %d, expected at least %d; the log directory was lost or replaced by an older copy", ErrShort, s.next, l.opts.From)
 	}
+	if l.opts.Checked != nil {
+		if err := l.opts.Checked(s.torn != nil); err != nil {
+			return err
+		}
+	}
 	if s.torn != nil {
-		l.opts.Logger.Warn("dropped a torn write at the end of the log; nothing in it was acknowledged",
+		l.opts.Logger.Warn("dropped a torn write at the end of the log; if it was damaged after it was written, acknowledged messages may be lost",
 			"file", s.torn.name, "offset", s.tornAt, "next", s.next)
 		if err := l.clearTail(s.torn, s.tornAt); err != nil {
 			return err
@@ -117,7 +122,13 @@ func (l *Log) beginFirst() (err error) {
 	}
 	l.number++
 	if l.current, err = l.newFile(l.number, old, nil, hurry); err != nil {
+		if old == nil { // a partial file would take the rest of a nearly full disk
+			l.takeBack(l.number, nil)
+		}
 		return err
+	}
+	if l.fs == vfs.Default {
+		l.opts.Logger.Info("write-ahead log opened", "dir", l.dir, "mode", writeMode(l.current.handle))
 	}
 	l.open = l.newFrame(l.current, blockSize)
 	return nil

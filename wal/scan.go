@@ -35,7 +35,7 @@ type FileReport struct {
 	Frames, Records int
 	First, Last     LSN   // of its records; 0 where it has none
 	Torn            int64 // the offset of a write that was not finished, 0 where there is none
-	Closed          bool  // it ends with the frame of a log closed in good order
+	Closed          bool  // it ends with an empty frame: the log was closed gracefully, or sealed when idle
 }
 
 // Inspect is Scan for people who look at a log: it begins at the oldest record
@@ -222,7 +222,7 @@ func (s *scanner) frame(f *file, off int, h frameHeader) error {
 
 // missing names the place of durable records that are gone.
 func (s *scanner) missing(f *file, off int, found LSN) error {
-	e := &CorruptError{File: f.name, Offset: int64(off), Next: s.next,
+	e := &CorruptError{File: f.name, Offset: int64(off), Next: s.next, Missing: found > s.next,
 		Reason: fmt.Sprintf("found record %d, expected %d", found, s.next)}
 	if s.end != nil && s.end != f {
 		e.File, e.Offset = s.end.name, int64(s.endAt)
