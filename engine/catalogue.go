@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/pebblecheck"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -65,7 +66,14 @@ const (
 const catalogueMemory = 4 << 20
 
 type catalogue struct {
-	db *pebble.DB
+	db     *pebble.DB
+	fs     vfs.FS
+	dir    string
+	logger *slog.Logger
+
+	readOnly bool                      // until makeWritable
+	dropped  *pebblecheck.CorruptError // the unreadable end of Pebble's log, until makeWritable
+	damaged  sync.Map                  // paths of corrupt tables
 
 	erasing  atomic.Int64 // messages whose bodies are to go
 	erasures sync.Mutex   // held by who changes their lines; guards log
@@ -89,29 +97,6 @@ func (c *cut) time() (t int64) {
 		t = max(t, p.time)
 	}
 	return t
-}
-
-func openCatalogue(fs vfs.FS, dir string, logger *slog.Logger) (*catalogue, error) {
-	opts := &pebble.Options{
-		FS:                    markerFS{fs},
-		FormatMajorVersion:    pebble.FormatNewest,
-		MemTableSize:          catalogueMemory,
-		L0CompactionThreshold: 4,
-		L0StopWritesThreshold: 40,
-		Logger:                pebbleLogger{logger},
-		Cleaner:               deleter{},
-	}
-	// Most of it are the lines of users' lists, which are read whole: large blocks make for
-	// few reads. And they are ids, which do not compress.
-	for i := range opts.Levels {
-		opts.Levels[i].BlockSize = 32 << 10
-	}
-	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
-	db, err := pebble.Open(dir, opts)
-	if err != nil {
-		return nil, fmt.Errorf("catalogue: %w", err)
-	}
-	return &catalogue{db: db}, nil
 }
 
 // markerFS syncs a folder before Pebble makes a marker in it. A marker names the
@@ -165,6 +150,9 @@ func (c *catalogue) store() (partitions int, err error) {
 }
 
 func (c *catalogue) makeStore(partitions int) error {
+	if err := c.makeWritable(); err != nil {
+		return err
+	}
 	v := binary.LittleEndian.AppendUint32(nil, storeFormat)
 	v = binary.LittleEndian.AppendUint32(v, uint32(partitions))
 	return c.db.Set([]byte{keyStore}, v, pebble.Sync)
@@ -470,7 +458,7 @@ type pebbleLogger struct{ to *slog.Logger }
 func (pebbleLogger) Infof(string, ...any) {}
 
 func (l pebbleLogger) Errorf(format string, args ...any) {
-	l.to.Error("catalogue: " + fmt.Sprintf(format, args...))
+	l.to.Error("catalogue error", "err", fmt.Sprintf(format, args...))
 }
 
 // Fatalf is called when Pebble cannot write its own log, and must not return.

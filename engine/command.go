@@ -125,6 +125,8 @@ type Log interface {
 type Sink struct {
 	// Replay takes the groups found at opening, before the log takes proposals.
 	Replay func(wal.Group) error
+	// Checked is wal.Options.Checked. It is optional for a log that never drops records.
+	Checked func(torn bool) error
 	// Indexes is the newest index of each partition, after the replay.
 	Indexes func() []uint64
 	// Commit takes each durable group, in order, from one goroutine. Buffers

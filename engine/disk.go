@@ -63,8 +63,11 @@ func (e *Engine) roomToMake() uint64 {
 // mayAwaitRoom has a flush that found the disk full tried again. Until then the
 // head stays in memory and its records in the log: nothing is lost, and sends are
 // refused. It reports false once the engine is to end: the log has what is not
-// flushed.
+// flushed. Open does not wait either, because nothing could interrupt it.
 func (e *Engine) mayAwaitRoom(err error) bool {
+	if e.opening && !e.opts.Manual {
+		return false
+	}
 	if !e.diskLow.Swap(true) {
 		e.opts.Logger.Warn("disk is full; rejecting sends until space is freed", "dir", e.dir, "err", err)
 	}

@@ -27,7 +27,8 @@ type Engine struct {
 	lock        io.Closer
 	catalogue   *catalogue
 	log         Log
-	incarnation parley.Incarnation
+	incarnation parley.Incarnation // names the store in backups and in the archive
+	tear        parley.Incarnation // see tearFile
 	partitions  []*partition
 
 	memory    memory
@@ -112,8 +113,9 @@ type commit struct {
 	end    bool                 // nothing follows
 }
 
-// Incarnation changes when the store was put back from a copy.
-func (e *Engine) Incarnation() parley.Incarnation { return e.incarnation }
+// Incarnation changes when the store was put back from a copy, and when a start has dropped a torn
+// write: in both cases, sequences that clients have seen may be given to other messages.
+func (e *Engine) Incarnation() parley.Incarnation { return e.incarnation ^ e.tear }
 
 // Floor is a stamp below which nothing will be applied any more: whoever has
 // seen the rows after asking for it has seen every change stamped before it.

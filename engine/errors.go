@@ -36,6 +36,9 @@ var (
 	ErrLost = errors.New("engine: batch lost by the log")
 )
 
+// errMissing marks an ErrCorrupt that a catalogue without its newest writes can cause.
+var errMissing = errors.New("is missing")
+
 // errStalled ends a wait in manual mode that would be for ever: no step works,
 // mostly because the disk is full.
 var errStalled = errors.New("engine: stalled: no remaining step can make progress; the disk may be full")

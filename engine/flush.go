@@ -80,6 +80,9 @@ func (e *Engine) flushStep(h *head) bool {
 // flush makes a closed head durable: its segment, then the batch that names it.
 // Only then are its log and its memory given back.
 func (e *Engine) flush(h *head) error {
+	if err := e.catalogue.makeWritable(); err != nil {
+		return err
+	}
 	for i := range h.slots {
 		p := e.partitions[h.slots[i].partition]
 		p.mu.Lock()

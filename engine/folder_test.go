@@ -433,8 +433,8 @@ func TestIncarnationDamaged(t *testing.T) {
 // the cut is said.
 func TestDamagedLog(t *testing.T) {
 	mem := vfs.NewCrashableMem()
-	e := open(t, mem, testDir, Plain{}, Options{})
-	for n := range 5 { // a frame each, of one block
+	e := open(t, mem, testDir, Plain{}, Options{Manual: true}) // the log is not sealed
+	for n := range 5 {                                         // a frame each, of one block
 		send(t, e, room(1), 1, parley.Number(n+1), fmt.Sprint(n))
 	}
 	left := mem.CrashClone(vfs.CrashCloneCfg{})

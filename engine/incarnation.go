@@ -33,6 +33,11 @@ const (
 	incarnationSize    = 40
 )
 
+// tearFile has the format of incarnationFile, and gets a new random value whenever a start drops a torn write.
+// Clients see both values combined. The store's own incarnation stays, because changing it would end log
+// shipping and leave the archived segments to a store that no longer exists.
+const tearFile = "TORN"
+
 type fileIdentity struct{ inode, birth uint64 }
 
 // openIncarnation reads the incarnation, or begins a new one in a new folder
@@ -43,7 +48,7 @@ func openIncarnation(fs vfs.FS, dir string, opts Options) (parley.Incarnation, e
 	short := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return newIncarnation(fs, dir, opts.Random)
+		return newIncarnation(fs, dir, incarnationFile, opts.Random)
 	case err != nil && !short:
 		return 0, err
 	}
@@ -56,14 +61,31 @@ func openIncarnation(fs vfs.FS, dir string, opts Options) (parley.Incarnation, e
 	made := fileIdentity{binary.LittleEndian.Uint64(b[24:]), binary.LittleEndian.Uint64(b[32:])}
 	if opts.Restored || made != identify(fs, path) {
 		opts.Logger.Warn("data directory was restored from a copy; starting a new incarnation", "dir", dir)
-		return newIncarnation(fs, dir, opts.Random)
+		return newIncarnation(fs, dir, incarnationFile, opts.Random)
 	}
 	return parley.Incarnation(binary.LittleEndian.Uint64(b[16:])), nil
 }
 
-// ReadIncarnation is that of the store in a folder, which may be in use.
+// ReadIncarnation is that of the store in a folder, which may be in use. Like Snapshot.Incarnation, and
+// unlike Engine.Incarnation, it does not change after a torn write.
 func ReadIncarnation(fs vfs.FS, dir string) (parley.Incarnation, error) {
-	path := fs.PathJoin(dir, incarnationFile)
+	return readIncarnation(fs, fs.PathJoin(dir, incarnationFile))
+}
+
+// readTear returns the value in tearFile, or 0 if there is no such file.
+func readTear(fs vfs.FS, dir string) (parley.Incarnation, error) {
+	path := fs.PathJoin(dir, tearFile)
+	tear, err := readIncarnation(fs, path)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return 0, nil
+	case errors.Is(err, ErrCorrupt), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return 0, fmt.Errorf("%w: cannot decode %s; remove it together with %s", ErrCorrupt, path, incarnationFile)
+	}
+	return tear, err
+}
+
+func readIncarnation(fs vfs.FS, path string) (parley.Incarnation, error) {
 	b, err := readSmall(fs, path, incarnationSize)
 	if err != nil {
 		return 0, err
@@ -85,8 +107,8 @@ func IncarnationBegan(fs vfs.FS, dir string) (time.Time, error) {
 
 // newIncarnation makes the file under another name, for its identity stays when
 // it is renamed, and puts it in place at once.
-func newIncarnation(fs vfs.FS, dir string, random io.Reader) (parley.Incarnation, error) {
-	path := fs.PathJoin(dir, incarnationFile)
+func newIncarnation(fs vfs.FS, dir, name string, random io.Reader) (parley.Incarnation, error) {
+	path := fs.PathJoin(dir, name)
 	f, err := fs.Create(path+".new", vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return 0, err

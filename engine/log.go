@@ -18,7 +18,7 @@ func openLocalLog(fs vfs.FS, dir string, opts Options) OpenLog {
 	return func(from wal.LSN, sink Sink) (Log, error) {
 		w, err := wal.Open(fs, dir, wal.Options{
 			FileSize: opts.HeadSize, FilesMax: opts.HeadsMax + 2, From: from,
-			Replay: sink.Replay, Commit: sink.Commit, Failed: sink.Failed,
+			Replay: sink.Replay, Checked: sink.Checked, Commit: sink.Commit, Failed: sink.Failed,
 			Retain: true, Buffered: opts.Buffered, Logger: opts.Logger,
 			Manual: opts.Manual, Random: opts.Random,
 			Progress: opts.progress("log"),

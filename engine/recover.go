@@ -94,7 +94,7 @@ func (e *Engine) open() error {
 	}
 	e.catalogue = c
 	if err := e.load(); err != nil {
-		return errors.Join(err, c.close())
+		return errors.Join(c.explain(err, 0), c.close())
 	}
 	e.opening = true
 	e.replay.init(e)
@@ -104,7 +104,7 @@ func (e *Engine) open() error {
 			e.log.Release()
 		}
 		e.memory.release()
-		return errors.Join(err, e.segments.close(), c.close())
+		return errors.Join(c.explain(err, e.replay.cut.lsn), e.segments.close(), c.close())
 	}
 	e.opening = false
 	e.replay.replayers = nil
@@ -118,6 +118,10 @@ func (e *Engine) load() error {
 		return err
 	}
 	if partitions == 0 {
+		// The store record is synced before the incarnation is written.
+		if _, err := e.fs.Stat(e.fs.PathJoin(e.dir, incarnationFile)); err == nil && e.catalogue.dropped != nil {
+			return fmt.Errorf("%w: the store record %w", ErrCorrupt, errMissing)
+		}
 		partitions = e.opts.Partitions
 		if err := e.catalogue.makeStore(partitions); err != nil {
 			return err
@@ -136,7 +140,10 @@ func (e *Engine) load() error {
 	if err := errors.Join(e.catalogue.each(keyRow, e.loadSlot), e.catalogue.countErasures(), e.catalogue.loadRenewal()); err != nil {
 		return err
 	}
-	e.incarnation, err = openIncarnation(e.fs, e.dir, e.opts)
+	if e.incarnation, err = openIncarnation(e.fs, e.dir, e.opts); err != nil {
+		return err
+	}
+	e.tear, err = readTear(e.fs, e.dir)
 	return err
 }
 
@@ -216,7 +223,7 @@ func (e *Engine) unnamed(named []listed) (paths []string, err error) {
 		if !needed {
 			continue
 		}
-		return nil, fmt.Errorf("%w: segment %s is missing; restore the data directory from a backup", ErrCorrupt, path)
+		return nil, fmt.Errorf("%w: segment %s %w; restore the data directory from a backup", ErrCorrupt, path, errMissing)
 	}
 	return paths, nil
 }

@@ -78,11 +78,14 @@ func (e *Engine) replayLog() error {
 	open := e.opts.OpenLog
 	if open == nil {
 		open = openLocalLog(e.fs, e.fs.PathJoin(e.dir, logDir), e.opts)
+	} else if err := e.catalogue.makeWritable(); err != nil { // that log need not call Checked
+		return err
 	}
 	var late error // of what was gathered last
 	var named sync.Once
 	l, err := open(from, Sink{
 		Replay:  e.gather,
+		Checked: e.logChecked,
 		Indexes: func() []uint64 { late = e.replayGathered(); return e.indexes() },
 		Commit: func(g wal.Group) {
 			named.Do(func() { stage("commit") })
@@ -116,6 +119,17 @@ func (e *Engine) replayLog() error {
 	}
 	e.trim(max(e.replay.cut.lsn, wal.LSN(e.trimmed.Load())))
 	return nil
+}
+
+// logChecked runs when the log has been found usable, before it changes any file.
+func (e *Engine) logChecked(torn bool) (err error) {
+	if err := e.catalogue.makeWritable(); err != nil || !torn {
+		return err
+	}
+	if e.tear, err = newIncarnation(e.fs, e.dir, tearFile, e.opts.Random); err == nil {
+		e.opts.Logger.Warn("starting a new incarnation, so that clients compare their messages with the server's", "dir", e.dir)
+	}
+	return err
 }
 
 // gather takes a group that was found at opening. It goes on to apply what it has

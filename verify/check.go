@@ -2,6 +2,7 @@ package verify
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -303,7 +304,10 @@ func (f *folder) readLog() {
 		return nil
 	})
 	f.report.Next, f.report.Torn = next, torn
+	var gap *wal.CorruptError
 	switch {
+	case f.dropped != nil && errors.As(err, &gap) && gap.Missing && gap.Next <= f.report.Cut+1:
+		f.report.flaw("catalogue: the checkpoint at record %d is older than the log", f.report.Cut)
 	case err != nil:
 		f.report.flaw("log: %v", err)
 	case next <= f.report.Cut:

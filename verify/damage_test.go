@@ -359,7 +359,7 @@ func flipLog(t *testing.T, fs vfs.FS) {
 		var frames []int // each begins with its magic at a multiple of 512 bytes
 		b := read(t, fs, path)
 		for at := 512; at+4 <= len(b); at += 512 {
-			if string(b[at:at+4]) == "PWF1" {
+			if string(b[at:at+4]) == "PWF1" && b[at+12] != 0 { // not the empty frame of an idle log
 				frames = append(frames, at)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/pebblecheck"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/wal"
 )
@@ -63,6 +64,8 @@ type folder struct {
 	dir    string
 	db     *pebble.DB
 	report Report
+
+	dropped *pebblecheck.CorruptError // the unreadable end of the catalogue's log, if any
 
 	archive func(name string) segment.Source
 
@@ -126,7 +129,7 @@ func Folder(fs vfs.FS, dir string, archive func(name string) segment.Source) (re
 	if _, err := fs.Stat(fs.PathJoin(dir, "RESTORING")); err == nil {
 		return nil, fmt.Errorf("verify: a restore into %s did not finish; run it again", dir)
 	}
-	if err := f.checkIncarnation(); err != nil {
+	if err := errors.Join(f.checkIncarnation(incarnationFile), f.checkIncarnation(tearFile)); err != nil {
 		return nil, fmt.Errorf("verify: %w", err)
 	}
 	if err := f.read(); err != nil {
@@ -145,17 +148,27 @@ func (f *folder) lock() (io.Closer, error) {
 	return f.fs.Lock(path)
 }
 
-// unlocked is a file system for Pebble, which would make a lock of its own also where it only reads.
-type unlocked struct{ vfs.FS }
-
-// Lock implements vfs.FS.
-func (unlocked) Lock(string) (io.Closer, error) { return io.NopCloser(nil), nil }
-
-func (f *folder) read() error {
-	if err := f.open(); err != nil {
+func (f *folder) read() (err error) {
+	dir := f.fs.PathJoin(f.dir, "catalogue")
+	if _, err := pebblecheck.Manifest(f.fs, dir); err != nil {
 		return err
 	}
-	return errors.Join(f.run(), f.db.Close())
+	if f.dropped, err = pebblecheck.Logs(f.fs, dir); err != nil {
+		return err
+	}
+	if err = f.open(); err == nil {
+		err = errors.Join(f.run(), f.db.Close())
+	}
+	switch {
+	case f.dropped == nil:
+	case pebble.IsCorruptionError(err) && pebble.ExtractDataCorruptionInfo(err) == nil:
+		return f.dropped
+	case len(f.report.Flaws) > 0:
+		f.report.Flaws = slices.Insert(f.report.Flaws, 0, fmt.Sprintf("%v; the following problems may result from this", f.dropped))
+	default:
+		f.report.note("%s ends with a torn or damaged write (%s); the store does not depend on it", f.dropped.Path, f.dropped.Reason)
+	}
+	return pebblecheck.Named(err)
 }
 
 // open opens the catalogue. Pebble gives up by a panic on some damage to its own
@@ -166,7 +179,10 @@ func (f *folder) open() (err error) {
 			err = fmt.Errorf("corrupt: %v", p)
 		}
 	}()
-	f.db, err = pebble.Open(f.fs.PathJoin(f.dir, "catalogue"), &pebble.Options{FS: unlocked{f.fs}, ReadOnly: true, Logger: quiet{}})
+	f.db, err = pebble.Open(f.fs.PathJoin(f.dir, "catalogue"), &pebble.Options{
+		FS: pebblecheck.Unlocked{FS: f.fs}, ReadOnly: true, Logger: quiet{},
+		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // the read returns an error
+	})
 	return err
 }
 

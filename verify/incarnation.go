@@ -8,12 +8,15 @@ import (
 	"os"
 )
 
-const incarnationFile = "INCARNATION"
+const (
+	incarnationFile = "INCARNATION"
+	tearFile        = "TORN"
+)
 
 // checkIncarnation holds the file to docs/format/incarnation.md. A folder may be
 // without it: then a new incarnation begins.
-func (f *folder) checkIncarnation() error {
-	file, err := f.fs.Open(f.fs.PathJoin(f.dir, incarnationFile))
+func (f *folder) checkIncarnation(name string) error {
+	file, err := f.fs.Open(f.fs.PathJoin(f.dir, name))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -24,13 +27,13 @@ func (f *folder) checkIncarnation() error {
 	_, err = io.ReadFull(file, b[:])
 	switch {
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-		f.report.flaw("%s: too short", incarnationFile)
+		f.report.flaw("%s: too short", name)
 		err = nil
 	case err != nil:
 	case string(b[:8]) != "PARLYINC" || crc32.Update(crc32.Checksum(b[:12], castagnoli), castagnoli, b[16:]) != binary.LittleEndian.Uint32(b[12:]):
-		f.report.flaw("%s: corrupt; if the data directory was restored, remove this file", incarnationFile)
+		f.report.flaw("%s: corrupt; if the data directory was restored, remove this file", name)
 	case binary.LittleEndian.Uint32(b[8:]) != 1:
-		f.report.flaw("%s: unknown version %d", incarnationFile, binary.LittleEndian.Uint32(b[8:]))
+		f.report.flaw("%s: unknown version %d", name, binary.LittleEndian.Uint32(b[8:]))
 	}
 	return errors.Join(err, file.Close())
 }

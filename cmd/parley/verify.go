@@ -50,7 +50,7 @@ line is "sound" and the exit status is 0; otherwise it is 1.`,
 				_, _ = fmt.Fprintf(out, "erasing        %d messages, waiting to be removed from disk\n", r.Erasing)
 			}
 			if r.Torn != "" {
-				_, _ = fmt.Fprintf(out, "torn           %s: an interrupted final write; nothing in it was acknowledged\n", r.Torn)
+				_, _ = fmt.Fprintf(out, "torn           %s: %s\n", r.Torn, tornMeaning)
 			}
 			for _, note := range r.Notes {
 				_, _ = fmt.Fprintln(out, "note           "+note)

@@ -138,8 +138,8 @@ func walVerifyCommand() *cobra.Command {
 file, print its epoch, its frame and record counts, its first and last log sequence
 number (LSN), and its end offset. The last line is "sound" if the log is intact.
 
-A torn write at the end of the log is reported but is not corruption: it was never
-acknowledged. Use "parley verify" to check the log together with the segments.`,
+An invalid last frame is reported as torn, not as corruption, because a power failure can
+leave one. Use "parley verify" to check the log together with the segments.`,
 		Args: exactly(1, "a directory"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir, err := logFolder(args[0])
@@ -168,12 +168,14 @@ func verifyLog(out io.Writer, dir string) error {
 	return nil
 }
 
+const tornMeaning = "the last write was interrupted or damaged later; if damaged, acknowledged messages may be affected"
+
 func ending(r wal.FileReport) string {
 	switch {
 	case r.Torn > 0:
-		return fmt.Sprintf(" torn at %d: an interrupted write; nothing in it was acknowledged", r.Torn)
+		return fmt.Sprintf(" torn at %d: %s", r.Torn, tornMeaning)
 	case r.Closed:
-		return " closed cleanly"
+		return " closed cleanly or idle"
 	}
 	return ""
 }

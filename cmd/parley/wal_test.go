@@ -18,7 +18,7 @@ import (
 func logOfThree(t *testing.T) (dir, file string) {
 	t.Helper()
 	dir = t.TempDir()
-	l, err := wal.Open(vfs.Default, filepath.Join(dir, "wal"), wal.Options{FileSize: 64 << 10})
+	l, err := wal.Open(vfs.Default, filepath.Join(dir, "wal"), wal.Options{FileSize: 64 << 10, SealAfter: -1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +88,7 @@ func TestWALVerify(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err = runWAL(t, "verify", dir)
-	if err != nil || !strings.Contains(out, "torn at 1024") || !strings.HasSuffix(out, "next record 3\nsound\n") {
+	if err != nil || !strings.Contains(out, "torn at 1024") || !strings.Contains(out, "acknowledged messages may be affected") || !strings.HasSuffix(out, "next record 3\nsound\n") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

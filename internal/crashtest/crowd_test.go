@@ -111,7 +111,7 @@ func (c *crowd) part() {
 // connect brings everybody in, and then has nothing said before all have looked.
 func (c *crowd) connect(url string, judged *verify.Report) error {
 	for _, u := range c.users {
-		if err := u.connect(url); err != nil {
+		if err := u.connect(url, judged != nil && judged.Torn != ""); err != nil {
 			return err
 		}
 	}

@@ -306,7 +306,7 @@ func TestTornTailIsCut(t *testing.T) {
 	t.Parallel()
 	dir, room := filled(t, 8)
 	file, content, at := logFile(t, dir, longText(8))
-	clear(content[at+1000 : at+len(longText(8))+512])
+	clear(content[at+1000 : at+len(longText(8))+4096]) // and the seal, if there was time for one
 	if err := os.WriteFile(file, content, 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -108,8 +108,8 @@ func (b *box) send(number int) *wire.Request {
 	}}
 }
 
-// connect begins a run.
-func (u *user) connect(url string) error {
+// connect begins a run. The incarnation changes only after a torn write.
+func (u *user) connect(url string, torn bool) error {
 	conn, err := client.Dial(context.Background(), url, client.DialOptions{Token: u.token, Subprotocol: u.crowd.subprotocol})
 	if err != nil {
 		return err
@@ -119,6 +119,9 @@ func (u *user) connect(url string) error {
 	w := conn.Welcome()
 	if u.stream == 0 {
 		u.stream, u.incarnation = w.Stream, w.Incarnation
+	}
+	if torn {
+		u.incarnation = w.Incarnation
 	}
 	if u.incarnation != w.Incarnation {
 		return fmt.Errorf("incarnation %d was %d before the crash", w.Incarnation, u.incarnation)
