@@ -25,19 +25,19 @@ func (l *logFlags) add(f *pflag.FlagSet) {
 // apply configures the default logger.
 func (l *logFlags) apply() {
 	level := slog.Level(l.level)
-	if l.format == "text" {
-		slog.SetLogLoggerLevel(level)
-		return
+	var h slog.Handler = newTextHandler(os.Stderr, level)
+	if l.format != "text" {
+		h = slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: level})
 	}
 	// With a handler installed, this sets the level of the lines that libraries write
 	// with the standard log package. They only do so to report errors.
 	slog.SetLogLoggerLevel(slog.LevelError)
-	slog.SetDefault(slog.New(slog.NewJSONHandler(os.Stderr, &slog.HandlerOptions{Level: level})))
+	slog.SetDefault(slog.New(limitRepeats(h)))
 }
 
 // reportError prints the error that ends the program, as JSON if the log is JSON.
 func reportError(err error) {
-	if _, ok := slog.Default().Handler().(*slog.JSONHandler); ok {
+	if _, ok := unlimitedHandler().(*slog.JSONHandler); ok {
 		slog.Error("exiting", "err", err)
 		return
 	}
