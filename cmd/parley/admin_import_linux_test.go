@@ -28,7 +28,8 @@ type importServer struct {
 
 func (s *importServer) start() {
 	s.t.Helper()
-	s.process = exec.Command(s.binary, "serve", "--dev", "--data", s.data, "--listen", s.address, "--disk-reserve", "1MiB")
+	s.process = exec.Command(s.binary, "serve", "--dev", "--data", s.data, "--listen", s.address, "--disk-reserve", "1MiB",
+		"--head-size", "8MiB", "--block-cache", "8MiB") // small, so that they are full early
 	var err error
 	if s.ended, err = child.Start(s.process); err != nil {
 		s.t.Fatal(err)
@@ -66,7 +67,7 @@ func cpuTime(p *exec.Cmd) time.Duration {
 // A large import resumes after the server was killed, and its memory does not depend on its size.
 func TestImportResumesAfterServerKill(t *testing.T) {
 	testenv.SkipIfShort(t, "the server binary")
-	const replyEvery, clientMiBMax = 500, 200
+	const replyEvery, peakMiBMax = 500, 200
 	count, dir := testenv.Size(2500, 2500, 1_000_000), t.TempDir()
 	text := func(i int) string { return fmt.Sprint("message ", i, ", which is as long as a typical sentence") }
 	file, err := os.Create(filepath.Join(dir, "messages.jsonl"))
@@ -112,8 +113,8 @@ func TestImportResumesAfterServerKill(t *testing.T) {
 			t.Fatalf("%s: %v: %q, want %q", name, p.ProcessState, out.Bytes()[max(out.Len()-500, 0):], want)
 		}
 		t.Logf("%s: %v, %v of CPU, %d MiB", name, time.Since(began).Round(time.Millisecond), cpuTime(p), peak)
-		if peak > clientMiBMax {
-			t.Errorf("%s used %d MiB, want at most %d", name, peak, clientMiBMax)
+		if peak > peakMiBMax {
+			t.Errorf("%s used %d MiB, want at most %d", name, peak, peakMiBMax)
 		}
 	}
 
@@ -146,4 +147,7 @@ func TestImportResumesAfterServerKill(t *testing.T) {
 	peak := peakMiB(server.process)
 	server.kill()
 	t.Logf("server: %v of CPU, %d MiB", cpuTime(server.process), peak)
+	if peak > peakMiBMax {
+		t.Errorf("the server used %d MiB, want at most %d", peak, peakMiBMax)
+	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -199,4 +200,37 @@ func TestImportFileWithFlags(t *testing.T) {
 	}
 	a.imports(group, importLine("ann", 12*3600, "Grüße"), "0 stored, 1 already")
 	a.wantMessages(group, "Grüße")
+}
+
+func TestImportIsQuietAndKeepsFormerMembers(t *testing.T) {
+	a := newAdminClient(t)
+	group, ann, bob := a.group(), a.token("ann"), a.token("bob")
+	wantUnread := func(token string, want int) {
+		t.Helper()
+		var badge struct{ Unread int }
+		if a.request(token, "GET /badge", "", &badge); badge.Unread != want {
+			t.Errorf("%d unread, want %d", badge.Unread, want)
+		}
+	}
+	a.ok("remove", group, "u55")
+	a.request(bob, "POST /conversations/"+group+"/messages", `{"text":"live"}`, nil)
+	a.imports(group, importLine("u55", 0, "a", `"metadata":{"n": 12345678901234567890}`)+
+		importLine("u55", 1, "x", `"metadata":{"n":"`+strings.Repeat("x", parley.MetadataMax)+`"}`)+importLine("u55", 2, "b")+importLine("ann", 3, "c"),
+		"line 2: rejected: too_large", "error: rejected 1")
+	a.wantMessages(group, "live", "a", "b", "c")
+	wantUnread(bob, 0)
+	var page json.RawMessage
+	if a.request(bob, "GET /conversations/"+group+"/messages", "", &page); !strings.Contains(string(page), `"metadata":{"n":12345678901234567890}`) {
+		t.Errorf("no metadata in %s", page)
+	}
+
+	// The REST default and --notify leave messages unread, and a quiet import does not hide them.
+	a.request(a.key, "POST /admin/conversations/"+group+"/messages", `{"after":6,"messages":[{"from":"ann","at":"2024-05-02T00:00:00Z","text":"d"}]}`, nil)
+	if _, _, err := a.run(importLine("ann", 4, "e"), "import", group, "--notify"); err != nil {
+		t.Fatal(err)
+	}
+	wantUnread(bob, 2)
+	a.imports(group, importLine("u55", 5, "f"))
+	wantUnread(bob, 3)
+	wantUnread(ann, 0)
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"time"
 
 	"golang.org/x/text/encoding"
@@ -61,11 +60,11 @@ func Run(ctx context.Context, in io.Reader, o Options) (result Result, err error
 	}
 	defer func() { err = errors.Join(err, spool.Close()) }()
 	_ = os.Remove(spool.Name()) // where the system allows it, a killed process then leaves no text behind
-	x, err := openIndex(filepath.Join(dir, "index"))
+	x, err := openIndex(dir)
 	if err != nil {
 		return result, err
 	}
-	defer func() { err = errors.Join(err, x.db.Close()) }()
+	defer func() { err = errors.Join(err, x.close()) }()
 
 	p := parser{Options: &o, index: x, warned: make(map[string]bool)}
 	input := cancelable(ctx, in)

@@ -2,9 +2,13 @@ package importer
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -19,7 +23,6 @@ const (
 	tableEdited  = 'e' // origin, sequence
 	tableOrigins = 'o' // position → origin
 	tableRecords = 'r' // sequence → origin, or only the author if the message was deleted
-	tableSeqs    = 'q' // position → sequence
 	tableClaimed = 'c' // sequence → position
 	tableMatches = 'm' // position → how it matched, if not by content
 	tableIDs     = 'i' // the file's ID → position
@@ -44,10 +47,11 @@ func originOf(from string, at time.Time) []byte {
 }
 
 // index is a temporary on-disk database that maps the messages of the input, by position, to
-// those of the conversation. After a failure, its methods do nothing and err is set.
+// those of the conversation. Its first failure is kept in err; later results are void.
 type index struct {
-	db  *pebble.DB
-	err error
+	db   *pebble.DB
+	seqs *os.File // the sequence of each position, 8 bytes each; the most frequent lookup
+	err  error
 
 	records uint64 // imported messages in the conversation
 	matched uint64 // those that belong to a position
@@ -61,9 +65,18 @@ type silentLogger struct{ pebble.Logger }
 func (silentLogger) Infof(string, ...any) {}
 
 func openIndex(dir string) (*index, error) {
-	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true, MemTableSize: 8 << 20, Logger: silentLogger{pebble.DefaultLogger}})
-	return &index{db: db}, err
+	seqs, err := os.CreateTemp(dir, "sequences-")
+	if err != nil {
+		return nil, err
+	}
+	db, err := pebble.Open(filepath.Join(dir, "index"), &pebble.Options{DisableWAL: true, MemTableSize: 8 << 20, Logger: silentLogger{pebble.DefaultLogger}})
+	if err != nil {
+		return nil, errors.Join(err, seqs.Close())
+	}
+	return &index{db: db, seqs: seqs}, nil
 }
+
+func (x *index) close() error { return errors.Join(x.db.Close(), x.seqs.Close()) }
 
 func uint64Bytes(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
@@ -135,10 +148,17 @@ func (x *index) addRecord(r *record) {
 }
 
 // seqOf is the sequence of the message at a position, or 0 if it is not stored.
-func (x *index) seqOf(position uint64) uint64 { return x.get(numberKey(tableSeqs, position)) }
+func (x *index) seqOf(position uint64) uint64 {
+	var seq [8]byte
+	if _, err := x.seqs.ReadAt(seq[:], int64(position)*8); !errors.Is(err, io.EOF) {
+		x.err = cmp.Or(x.err, err)
+	}
+	return lastNumber(seq[:])
+}
 
 func (x *index) setSeq(position, seq uint64) {
-	x.set(numberKey(tableSeqs, position), uint64Bytes(seq))
+	_, err := x.seqs.WriteAt(uint64Bytes(seq), int64(position)*8)
+	x.err = cmp.Or(x.err, err)
 }
 
 // match finds which of the input's messages the conversation already has. Each stored message

@@ -40,7 +40,7 @@ func testIndex(t *testing.T) *index {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := x.db.Close(); err != nil {
+		if err := x.close(); err != nil {
 			t.Error(err)
 		}
 	})

@@ -170,7 +170,7 @@ type problem struct {
 
 func (p *problem) explain(from string) string {
 	if p.Code == parley.NotMember && p.Detail == "" {
-		return fmt.Sprintf("%s: %q has never been a member of the conversation", p.Name, from)
+		return fmt.Sprintf("%s: %q is not a current or former member of the conversation", p.Name, from)
 	}
 	return cmp.Or(p.Detail, fmt.Sprintf("%s (from %q)", p.Name, from))
 }
