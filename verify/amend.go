@@ -114,11 +114,11 @@ func (t *Target) late(now int64, seconds uint32) bool {
 }
 
 func (b *Edit) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, _, code := m.amends(c, &b.Target)
+	conv, by, code := m.amends(c, &b.Target)
 	switch {
 	case code != parley.OK:
 		return 0, code
-	case b.Author != b.Actor:
+	case b.Author != b.Actor || !conv.may(by, toSend):
 		return 0, parley.NotAllowed
 	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked():
 		return 0, parley.Blocked
@@ -184,7 +184,7 @@ func (conv *Conversation) delete(s parley.Seq) {
 }
 
 func (b *React) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	if len(b.Emoji) > 32 {
+	if len(b.Emoji) > 64 || len(b.Emoji) > 32 && !m.allows(c, rules2) {
 		return 0, parley.BadRequest
 	}
 	if b.Conversation.IsChannel() {

@@ -44,13 +44,13 @@ func (conv *Conversation) follow(u parley.UserID) {
 }
 
 func (b *Follow) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.conversation(c, b.Conversation, b.Actor)
+	conv, by := m.actor(c, b.Conversation, b.Actor)
 	switch {
 	case !b.Conversation.IsChannel():
 		return 0, parley.BadRequest
 	case conv == nil:
 		return 0, parley.NotMember
-	case !conv.may(by, toAdd):
+	case !conv.may(by, toAdd), conv.Banned[b.User] && conv.member(b.User) == nil:
 		return 0, parley.NotAllowed
 	}
 	if conv.member(b.User) == nil && !conv.follows(b.User) {
@@ -59,9 +59,9 @@ func (b *Follow) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	return 0, parley.OK
 }
 
-func (conv *Conversation) unfollow(b *Remove) parley.Code {
+func (m *Model) unfollow(c *Command, conv *Conversation, b *Remove) parley.Code {
 	if b.Actor != b.Member {
-		by := conv.member(b.Actor)
+		_, by := m.actor(c, b.Conversation, b.Actor)
 		switch {
 		case by == nil:
 			return parley.NotMember
@@ -84,6 +84,8 @@ func (m *Model) staff(c *Command, conv *Conversation, b *Role) (parley.Seq, parl
 		return 0, parley.NotMember
 	case target == nil && b.Role == parley.RoleMember, target != nil && target.Role == b.Role:
 		return 0, parley.OK
+	case b.Role == parley.RoleMember && conv.size() == 1:
+		return 0, parley.NotAllowed
 	case target == nil:
 		if _, code := m.room(c, conv, []parley.UserID{b.Member}); code != parley.OK {
 			return 0, code
@@ -91,10 +93,14 @@ func (m *Model) staff(c *Command, conv *Conversation, b *Role) (parley.Seq, parl
 		seq, w := conv.system(c, b.Actor), conv.follower(b.Member)
 		conv.join(b.Member, b.Role, seq)
 		conv.Members[b.Member].Muted, w.flags = w.Muted, 0
+		if conv.size() == 1 {
+			conv.handOver()
+		}
 		return seq, parley.OK
 	case b.Role == parley.RoleMember:
 		seq := conv.system(c, b.Actor)
 		conv.end(target, seq)
+		conv.handOver()
 		conv.follow(b.Member)
 		conv.Followers[b.Member].Muted = target.Muted
 		return seq, parley.OK

@@ -23,7 +23,7 @@ func (f *folder) checkImage(n int, e *segment.RowEntry) bool {
 	at.row = n
 	f.at[id] = at
 	i, err := decodeImage(e.Image)
-	if err == nil && (i.row[0] == isAmendments || i.row[0] == isFollower || i.row[0] == isHidden || i.row[0] == isReports) {
+	if err == nil && (i.row[0] == isAmendments || i.row[0] == isFollower || i.row[0] == isHidden || i.row[0] == isReports || i.row[0] == isBans) {
 		f.keepCompanion(e, i)
 		return at.run == n
 	}
@@ -64,6 +64,8 @@ func (conv *Conversation) line(u parley.UserID) (note uint8, ok bool) {
 	who, w := conv.Members[u], conv.Followers[u]
 	flags := uint8(0)
 	switch {
+	case who != nil && who.Role == 0 && conv.Dormant && !who.Erased:
+		return 0, false // the stranger
 	case who != nil && who.Role != 0:
 		flags = who.claims.flags
 	case w != nil && w.Follows():
@@ -86,6 +88,9 @@ func (conv *Conversation) line(u parley.UserID) (note uint8, ok bool) {
 // checkLists holds the members of conversations and the users' lists together.
 func (f *folder) checkLists() {
 	for line, note := range f.lists {
+		if f.isDormantEntry(line) && note == 0 {
+			continue
+		}
 		if f.report.Model.isChannel(parley.ConversationID(line.user)) {
 			continue // it is a list of who follows it
 		}
@@ -106,6 +111,10 @@ func (f *folder) checkLists() {
 	}
 	for id, conv := range f.report.Model.Conversations {
 		for _, u := range slices.AppendSeq(slices.Collect(maps.Keys(conv.Members)), maps.Keys(conv.Followers)) {
+			if conv.Dormant && conv.member(u) == nil {
+				f.checkStranger(id, u)
+				continue
+			}
 			if _, ok := f.lists[listKey{u, id}]; !ok && !f.at[id].broken {
 				f.report.flaw("%v is missing from the conversation list of %v", id, u)
 			}
@@ -132,6 +141,13 @@ func (f *folder) checkRow(id parley.ConversationID, r *row, conv *Conversation, 
 	if n := len(conv.Messages); n > 0 {
 		active = conv.Messages[n-1].At
 	}
+	if conv.Kind == parley.Direct {
+		f.takeDirect(id, r, conv)
+	}
+	if f.mayHaveWoken(id, r) && r.active > active && r.active <= r.changed {
+		active = r.active
+	}
+	f.checkRules2(id, r, conv)
 	same("ordinal", r.ordinal, at.ordinal)
 	same("tenant", r.tenant, conv.Tenant)
 	same("kind", r.kind, conv.Kind)
@@ -139,6 +155,8 @@ func (f *folder) checkRow(id parley.ConversationID, r *row, conv *Conversation, 
 	same("title", r.title, conv.Title)
 	same("description", r.description, conv.Description)
 	same("picture", r.picture, conv.Picture)
+	same("metadata", r.metadata, conv.Metadata)
+	same("external ID", r.externalID, conv.ExternalID)
 	same("timer", r.timer, conv.Timer)
 	same("active", r.active, active)
 	same("members", len(r.members), len(conv.Members))
@@ -168,7 +186,10 @@ func (f *folder) checkRow(id parley.ConversationID, r *row, conv *Conversation, 
 func (who *Member) take(m *rowMember, kind parley.ConversationKind) {
 	who.Delivered, who.Read, who.Muted = m.delivered, m.read, m.muted
 	who.Unread, who.Archived, who.Pinned = m.flags&flagUnread != 0, m.flags&flagArchived != 0, m.flags&flagPinned != 0
-	who.Blocked = m.flags&flagBlocks != 0
+	who.Blocked, who.Concealed, who.Erased = m.flags&flagBlocks != 0, m.flags&flagConcealed != 0, m.flags&flagErased != 0
+	if who.partUnknown || kind == parley.Direct {
+		who.TookPart, who.partUnknown = m.flags&flagTookPart != 0, false
+	}
 	who.claims = memberClaims{m.flags, m.gone, m.mentions}
 	if kind == parley.Direct { // who blocks the other one, and when, is no message
 		who.Belongs = m.belongs
@@ -184,6 +205,7 @@ func (f *folder) checkMember(id parley.ConversationID, same func(string, any, an
 	}
 	name := func(what string) string { return fmt.Sprintf("%s of %v", what, m.user) }
 	same(name("role"), m.role, who.Role)
+	same(name("took-part flag"), m.flags&flagTookPart != 0, who.TookPart)
 	same(name("own"), m.own, own)
 	same(name("last own message"), m.lastOwn, lastOwn)
 	same(name("own messages at the read mark"), m.ownAtRead, ownAtRead)
@@ -199,13 +221,13 @@ func (f *folder) checkMember(id parley.ConversationID, same func(string, any, an
 	if m.read > conv.last() || m.delivered > conv.last() {
 		f.report.flaw("watermarks %d/%d of %v are past the last message", m.delivered, m.read, m.user)
 	}
-	if m.left > r.version || m.role == 0 && m.left == 0 && conv.Kind != parley.Channel {
+	if m.left > r.version || m.role == 0 && m.left == 0 && conv.Kind == parley.Group {
 		f.report.flaw("%v: %v has invalid leave version %d (conversation version %d)", id, m.user, m.left, r.version)
 	}
 	if conv.Kind == parley.Direct {
 		f.checkIntervals(id, conv, m)
 	}
-	if m.flags&^flagsOfMember != 0 || m.flags&flagBlocks != 0 && conv.Kind != parley.Direct {
+	if m.flags&flagErased != 0 && m.role != 0 || m.flags&(flagBlocks|flagConcealed) != 0 && conv.Kind != parley.Direct {
 		f.report.flaw("%v: %v has invalid flags %x", id, m.user, m.flags)
 	}
 }
@@ -351,6 +373,10 @@ func (f *folder) checkFacts(lsn wal.LSN, c *Command) {
 		f.checkTarget(lsn, c, &b.Target)
 	case *Expire:
 		f.checkExpire(lsn, c, b)
+	case *Rules:
+		if recorded := f.report.Model.recorded; b.Version > recorded {
+			f.report.flaw("log record %d: enables rules version %d, but the catalogue records version %d", lsn, b.Version, recorded)
+		}
 	}
 }
 

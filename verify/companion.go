@@ -70,6 +70,7 @@ func (f *folder) checkCompanions() {
 		j.amendments()
 		j.timers()
 		j.members()
+		j.bans()
 		if conv.Kind == parley.Channel {
 			j.followers(followers[id])
 			j.reactions()

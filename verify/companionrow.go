@@ -12,6 +12,7 @@ import (
 // What a companion is, by the first byte of its row.
 const (
 	isAmendments = 'a'
+	isBans       = 'b'
 	isFollower   = 'f'
 	isHidden     = 'h'
 	isReports    = 'r'

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/verify"
@@ -26,7 +27,8 @@ func TestSoundFolder(t *testing.T) {
 	if err != nil || len(r.Flaws) > 0 {
 		t.Fatalf("%v, %q", err, r.Flaws)
 	}
-	if r.Segments < 2 || r.Replayed == 0 || r.Messages == 0 || len(r.Model.Conversations) != 4 || len(r.Model.Users) != 4 || r.Torn != "" {
+	// The fifth conversation holds the copies of reported messages.
+	if r.Segments < 2 || r.Replayed == 0 || r.Messages == 0 || len(r.Model.Conversations) != 5 || len(r.Model.Users) != 4 || r.Torn != "" {
 		t.Fatalf("%+v", r)
 	}
 	if conv := r.Model.Conversations[x.direct]; len(conv.Messages) != 60 || conv.CountUnread(x.users[1].User) != 15 {
@@ -223,7 +225,9 @@ func TestDamageIsNamed(t *testing.T) {
 		{"the time of the newest message is another", direct(add(rowAt+23, 1)), "row has active"},
 		{"the policy is another", group(func(v []byte) []byte { v[rowAt+6] ^= 4; return v }), "row has policy"},
 		{"the description is another", group(func(v []byte) []byte { v[rowAt+rowSize+2+5+2] ^= 1; return v }), "row has description"},
-		{"a member's flags are unknown", group(of(bob, 17, 0x40)), "has invalid flags"},
+		{"a current member is erased", group(of(bob, 17, 0x80)), "has invalid flags"},
+		{"a member conceals reads in a group", group(of(bob, 17, 0x20)), "has invalid flags"},
+		{"an added member took part", group(of(bob, 17, 0x40)), "row has took-part flag"},
 		{"a member blocks a group", group(of(bob, 17, 8)), "has invalid flags"},
 
 		{"the count of deletions is higher", group(add(rowAt+50, 1)), "row has deletions 3"},
@@ -402,6 +406,7 @@ type liar struct{}
 func (liar) Apply(*engine.Tx, *engine.Command) engine.Result { return engine.Result{} }
 
 func (liar) Conversation(*engine.Command) (id parley.ConversationID, ok bool) { return id, false }
+func (liar) NewestRules() uint32                                              { return chat.NewestRules }
 func (liar) Repeats(*engine.Command) int                                      { return 0 }
 func (liar) Stays(c *engine.Command) int                                      { return len(c.Body) }
 func (liar) CheckConversation([]byte) error                                   { return nil }

@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley/tiering/segment"
 )
 
-// Command is a record of the log, by docs/format/record.md and chat.md.
+// Command is a record of the log, by docs/format/record.md, chat.md and rules.md.
 type Command struct {
 	Partition parley.PartitionID
 	Kind      uint8
@@ -42,6 +42,10 @@ type (
 		Kind         parley.ConversationKind
 		Title        string
 		Users        []parley.UserID
+
+		// From rules version 2 on.
+		Backend, Dormant     bool
+		Metadata, ExternalID string
 	}
 	// Add makes users members.
 	Add struct {
@@ -71,6 +75,9 @@ type (
 		Size         int    // of the body
 		ReplyTo      parley.Seq
 		Mentions     []parley.UserID
+		Imported     bool // also true for an erased message that had extras
+		Quiet        bool
+		Metadata     string
 	}
 	// Mark raises watermarks.
 	Mark struct {
@@ -207,8 +214,17 @@ func (f *fields) varint() uint64 {
 func (f *fields) user() parley.UserID         { return parley.UserID(f.next(16)) }
 func (f *fields) conv() parley.ConversationID { return parley.ConversationID(f.next(16)) }
 func (f *fields) code() [16]byte              { return [16]byte(f.next(16)) }
-func (f *fields) text() string                { return string(f.next(int(f.num(1)))) }
 func (f *fields) longText() string            { return string(f.next(int(f.num(2)))) }
+
+// text has a one-byte length, or from 255 bytes on the byte 255 and a long text.
+func (f *fields) text() string {
+	if n := f.num(1); n < 255 {
+		return string(f.next(int(n)))
+	}
+	s := f.longText()
+	f.short = f.short || len(s) < 255
+	return s
+}
 
 func (f *fields) users() (list []parley.UserID) {
 	for range f.num(2) {
@@ -250,6 +266,10 @@ func decodeStored(m *segment.Placed) *Command {
 		c.Body = f.erasedSend()
 		return c
 	}
+	if m.Erased && m.Kind == 27 && c.Version == 1 {
+		c.Body = f.retractedReport()
+		return c
+	}
 	c.decodeBody(f)
 	return c
 }
@@ -271,7 +291,7 @@ func (f *fields) body(kind uint8) any {
 	case 2:
 		return &User{f.user(), f.text()}
 	case 3:
-		return &Create{f.conv(), f.user(), parley.ConversationKind(f.num(1)), f.text(), f.users()}
+		return f.create()
 	case 4:
 		return &Add{f.conv(), f.user(), f.users()}
 	case 5:
@@ -327,7 +347,17 @@ func (f *fields) amendment(kind uint8) any {
 	case 30:
 		return f.expire()
 	}
-	return nil
+	return f.rulesBody(kind)
+}
+
+func (f *fields) create() *Create {
+	c := &Create{Conversation: f.conv(), Actor: f.user(), Kind: parley.ConversationKind(f.num(1)), Title: f.text(), Users: f.users()}
+	if len(f.b) > 0 {
+		flags := f.num(1)
+		c.Backend, c.Dormant, c.Metadata, c.ExternalID = flags == 1, flags == 2, f.longText(), f.text()
+		f.short = f.short || flags > 2 || !c.extended()
+	}
+	return c
 }
 
 func (f *fields) target() Target {
@@ -363,7 +393,8 @@ func (f *fields) send() *Send {
 // erasedSend is what stays of a send: all but extras and body.
 func (f *fields) erasedSend() any {
 	s := &Send{Conversation: f.conv(), From: f.user(), Stream: parley.StreamID(f.num(8)), Number: parley.Number(f.num(4))}
-	if s.Kind = parley.Kind(f.num(1) & 0x7f); f.short || len(f.b) > 0 {
+	kind := f.num(1)
+	if s.Kind, s.Imported = parley.Kind(kind&0x7f), kind&0x80 != 0; f.short || len(f.b) > 0 {
 		return nil
 	}
 	return s
@@ -387,10 +418,14 @@ func (f *fields) extras(s *Send) {
 		f.next(16 * int(n))
 		f.short = f.short || n < 1 || n > 10
 	}
-	if what&16 != 0 {
+	if s.Imported, s.Quiet = what&16 != 0, what&32 != 0; s.Imported {
 		f.num(8) // when it was sent elsewhere
 	}
-	f.short = f.short || what < 1 || what > 31 || what&1 != 0 && s.ReplyTo == 0
+	if what&64 != 0 {
+		s.Metadata = f.longText()
+		f.short = f.short || s.Metadata == "" || len(s.Metadata) > metadataMax
+	}
+	f.short = f.short || what < 1 || what > 127 || s.Quiet && !s.Imported || what&1 != 0 && s.ReplyTo == 0
 }
 
 func (f *fields) mark() *Mark {

@@ -56,12 +56,12 @@ func TestGoldenCommands(t *testing.T) {
 		{1, "settings", &Settings{1 << 16, 300, 20, 900, 172800, true, 0, 0}},
 		{1, "settings-with-retention", &Settings{1 << 16, 300, 20, 900, 172800, true, 31536000, 7776000}},
 		{2, "user", &User{ann, "ann"}},
-		{3, "create", &Create{room, ann, parley.Group, "títle", []parley.UserID{bob}}},
+		{3, "create", &Create{room, ann, parley.Group, "títle", []parley.UserID{bob}, false, false, "", ""}},
 		{4, "add", &Add{room, ann, []parley.UserID{bob, {15: 3}}}},
 		{5, "remove", &Remove{room, ann, bob}},
 		{6, "role", &Role{room, ann, bob, parley.RoleAdmin}},
-		{7, "send", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum([]byte("\x02body")), 4, 0, nil}},
-		{7, "send-with-extras", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum(g["command send-with-extras"][44:]), 4, 300, []parley.UserID{bob}}},
+		{7, "send", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum([]byte("\x02body")), 4, 0, nil, false, false, ""}},
+		{7, "send-with-extras", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum(g["command send-with-extras"][44:]), 4, 300, []parley.UserID{bob}, true, false, ""}},
 		{8, "mark", &Mark{room, bob, 12, 11, 10, 4, 0, 0}},
 		{8, "mark-with-deleted", &Mark{room, bob, 12, 11, 10, 4, 2, 3}},
 		{9, "prefer", &Prefer{room, bob, 1, 1767225600000000}},
@@ -78,7 +78,7 @@ func TestGoldenCommands(t *testing.T) {
 		{25, "follow", &Follow{room, ann, bob}},
 		{29, "timer", &Timer{room, ann, 86400}},
 		{30, "expire", &Expire{room, 70, []expired{{bob, 0b1000110}, {ann, 0b10000}}}},
-		{27, "report", &Reported{reportsID(3), ann, room, "späm", []parley.Seq{7, 300}}},
+		{27, "report", &Reported{reportsID(3), ann, room, "späm", []parley.Seq{7, 300}, nil, false}},
 	} {
 		r, err := DecodeRecord(record(c.kind, g["command "+c.name]))
 		if err != nil || r.Partition != 3 || r.Tenant != 7 || r.Index != 11 || r.Time != 12 || !reflect.DeepEqual(r.Body, c.want) {
@@ -202,7 +202,7 @@ func TestGoldenCompanions(t *testing.T) {
 // Nothing makes the judge's decoders panic, or read a row in part.
 func FuzzDecode(f *testing.F) {
 	for name, b := range golden(f) {
-		f.Add(record(uint8(len(name)%26), b))
+		f.Add(record(uint8(len(name)%37), b))
 		f.Add(append(make([]byte, 16), b...))
 	}
 	f.Fuzz(func(_ *testing.T, b []byte) {
@@ -215,6 +215,7 @@ func FuzzDecode(f *testing.F) {
 			_, _ = decodeConversationRow(i)
 			_, _, _ = decodeAmendments(i.row)
 			_, _ = decodeHidden(i.row)
+			_, _ = decodeBans(i.row)
 			_, _ = decodeFollower(i.row)
 		}
 		_, _ = decodeSettingsRow(b)

@@ -23,6 +23,8 @@
 //   - what was edited, deleted, hidden and answered in companions fits the messages, and
 //     what the newest row counts of it (deletions, mentions, followers) is what a recount
 //     gives, and so is unread;
+//   - commands and rows use only what the rules version of their partition allows, and the
+//     catalogue records that version;
 //   - no companion is without its conversation;
 //   - every member and follower has the conversation in his list, with the right notes, and
 //     a channel has its followers in its own.

@@ -46,7 +46,7 @@ func (f *fields) expire() *Expire {
 }
 
 func (b *Timer) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.conversation(c, b.Conversation, b.Actor)
+	conv, by := m.actor(c, b.Conversation, b.Actor)
 	switch {
 	case b.Seconds != 0 && (b.Seconds < 3600 || b.Seconds > 366*24*3600):
 		return 0, parley.BadRequest
@@ -54,7 +54,7 @@ func (b *Timer) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.NotMember
 	case conv.Kind != parley.Direct && !conv.may(by, toInform), by.Blocked && !m.past:
 		return 0, parley.NotAllowed
-	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked():
+	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked() && !by.isBackend():
 		return 0, parley.Blocked
 	case conv.Timer == b.Seconds:
 		return 0, parley.OK

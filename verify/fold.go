@@ -108,6 +108,9 @@ func (f *folder) seedDirect(e *segment.RowEntry) {
 		Partition: partitionOf(f.report.Partitions, r.tenant, id), Tenant: r.tenant,
 		Body: &Create{Conversation: id, Actor: r.members[0].user, Kind: parley.Direct, Users: []parley.UserID{r.members[1].user}},
 	})
+	if conv := f.report.Model.Conversations[id]; conv != nil {
+		conv.metadataUnknown = true
+	}
 }
 
 // foldStored folds one message of a segment and holds its place to the promises.

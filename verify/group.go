@@ -24,7 +24,7 @@ func (conv *Conversation) may(who *Member, o operation) bool {
 	least := parley.RoleAdmin
 	switch group := conv.Kind == parley.Group; {
 	case conv.Kind == parley.Direct:
-		return o == toSend
+		return o == toSend || o == toInform && who.isBackend()
 	case o == toPromote:
 		least = parley.RoleOwner
 	case o == toSend && group && conv.Policy&parley.AdminsSend == 0,
@@ -54,6 +54,7 @@ func (conv *Conversation) join(u parley.UserID, r parley.Role, seq parley.Seq) {
 	}
 	who.Delivered, who.Read = max(who.Delivered, seq), max(who.Read, seq)
 	who.Unread, who.Archived, who.Pinned = false, false, false
+	who.TookPart, who.partUnknown, who.Erased = false, false, false
 }
 
 func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
@@ -62,20 +63,26 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		b.Kind < parley.Direct || b.Kind > parley.Channel,
 		b.Kind == parley.Direct && (len(b.Users) != 1 || b.Conversation != parley.DirectConversation(c.Tenant, b.Actor, b.Users[0])),
 		b.Kind == parley.Group && channel,
+		len(b.Title) > m.textMax(c, 200), len(b.Metadata) > metadataMax, len(b.ExternalID) > externalIDMax,
+		b.extended() && !m.allows(c, rules2),
+		b.Kind == parley.Direct && b.ExternalID != "", b.Kind != parley.Direct && b.Dormant,
 		b.Kind == parley.Channel && (!channel || len(b.Users) > 0):
 		return 0, parley.BadRequest
 	}
-	if m.Conversations[b.Conversation] != nil {
-		if b.Kind == parley.Direct {
-			return 0, parley.OK
+	if conv := m.Conversations[b.Conversation]; conv != nil {
+		if b.Kind != parley.Direct {
+			return 0, parley.AlreadyExists
 		}
-		return 0, parley.AlreadyExists
+		if m.allows(c, rules2) {
+			conv.reopen(b)
+		}
+		return 0, parley.OK
 	}
 	if len(b.Users)+1 > int(m.obeyed(c.Partition).GroupMax) {
 		return 0, parley.GroupFull
 	}
 	conv := &Conversation{
-		Tenant: c.Tenant, Kind: b.Kind, Title: b.Title,
+		Tenant: c.Tenant, Kind: b.Kind, Metadata: b.Metadata, ExternalID: b.ExternalID,
 		Members: make(map[parley.UserID]*Member), own: make(map[parley.UserID][]parley.Seq), mentions: make(map[parley.UserID][]parley.Seq), erased: make(map[parley.Seq]bool),
 		Amendments: make(map[parley.Seq]*Amendment), edits: make(map[parley.Seq]parley.Seq),
 	}
@@ -83,11 +90,13 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if b.Kind == parley.Direct {
 		conv.join(b.Actor, parley.RoleMember, 0)
 		conv.join(b.Users[0], parley.RoleMember, 0)
+		m.created(c, conv, b)
 		return 0, parley.OK
 	}
 	if b.Kind == parley.Channel {
 		conv.Policy, conv.Followers = parley.OpenHistory, make(map[parley.UserID]*Follower)
 	}
+	conv.Title = b.Title
 	seq := conv.system(c, b.Actor)
 	conv.join(b.Actor, parley.RoleOwner, seq)
 	for _, u := range b.Users {
@@ -95,11 +104,12 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 			conv.join(u, parley.RoleMember, seq)
 		}
 	}
+	m.created(c, conv, b)
 	return seq, parley.OK
 }
 
 func (b *Add) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.conversation(c, b.Conversation, b.Actor)
+	conv, by := m.actor(c, b.Conversation, b.Actor)
 	switch {
 	case len(b.Users) == 0:
 		return 0, parley.BadRequest
@@ -114,9 +124,18 @@ func (b *Add) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if code != parley.OK || len(fresh) == 0 {
 		return 0, code
 	}
+	for u := range fresh {
+		if conv.Banned[u] {
+			return 0, parley.NotAllowed
+		}
+	}
 	seq := conv.system(c, b.Actor)
 	for u := range fresh {
 		conv.join(u, parley.RoleMember, seq)
+		conv.Members[u].TookPart = by.isBackend()
+	}
+	if by.isBackend() {
+		conv.handOver()
 	}
 	return seq, parley.OK
 }
@@ -163,9 +182,9 @@ func (conv *Conversation) size() int {
 
 func (b *Remove) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if conv := m.of(c, b.Conversation); conv != nil && conv.Kind == parley.Channel && conv.member(b.Member) == nil {
-		return 0, conv.unfollow(b)
+		return 0, m.unfollow(c, conv, b)
 	}
-	conv, by := m.conversation(c, b.Conversation, b.Actor)
+	conv, by := m.actor(c, b.Conversation, b.Actor)
 	if conv == nil {
 		return 0, parley.NotMember
 	}
@@ -176,7 +195,7 @@ func (b *Remove) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if gone == nil {
 		return 0, parley.NotMember
 	}
-	if b.Actor != b.Member && (!conv.may(by, toRemove) || gone.Role >= by.Role) {
+	if b.Actor != b.Member && (!conv.may(by, toRemove) || gone.Role >= by.Role) || m.enforces(c, rules2) && conv.needs(b.Member) {
 		return 0, parley.NotAllowed
 	}
 	seq := conv.system(c, b.Actor)
@@ -186,9 +205,12 @@ func (b *Remove) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 
 // end ends a membership with the message at seq.
 func (conv *Conversation) end(gone *Member, seq parley.Seq) {
+	owned := gone.Role == parley.RoleOwner
 	gone.Role = 0
 	gone.Belongs[len(gone.Belongs)-1].To = seq
-	conv.handOver()
+	if owned {
+		conv.handOver()
+	}
 }
 
 // handOver gives an ownerless group to the member of the highest role, among
@@ -223,7 +245,7 @@ func (b *Role) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if b.Role < parley.RoleMember || b.Role > parley.RoleOwner {
 		return 0, parley.BadRequest
 	}
-	conv, by := m.conversation(c, b.Conversation, b.Actor)
+	conv, by := m.actor(c, b.Conversation, b.Actor)
 	if conv == nil {
 		return 0, parley.NotMember
 	}
@@ -234,7 +256,7 @@ func (b *Role) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	switch {
 	case target == nil && conv.Kind != parley.Channel:
 		return 0, parley.NotMember
-	case !conv.may(by, toPromote):
+	case !conv.may(by, toPromote), m.enforces(c, rules2) && b.Role != parley.RoleOwner && conv.onlyOwner(target):
 		return 0, parley.NotAllowed
 	case conv.Kind == parley.Channel:
 		return m.staff(c, conv, b)
@@ -247,22 +269,26 @@ func (b *Role) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 }
 
 func (b *Rename) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	return m.inform(c, b.Conversation, b.Actor, func(conv *Conversation) *string { return &conv.Title }, b.Title, 200)
+	return m.inform(c, b.Conversation, b.Actor, func(conv *Conversation) *string { return &conv.Title }, b.Title, m.textMax(c, 200))
 }
 
 func (b *Describe) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	switch b.What {
 	case 1:
-		return m.inform(c, b.Conversation, b.Actor, func(conv *Conversation) *string { return &conv.Description }, b.Text, 2000)
+		return m.inform(c, b.Conversation, b.Actor, func(conv *Conversation) *string { return &conv.Description }, b.Text, m.textMax(c, 2000))
 	case 2:
 		return m.inform(c, b.Conversation, b.Actor, func(conv *Conversation) *string { return &conv.Picture }, b.Text, 512)
+	case 3:
+		if m.allows(c, rules2) {
+			return m.inform(c, b.Conversation, b.Actor, func(conv *Conversation) *string { return &conv.Metadata }, b.Text, metadataMax)
+		}
 	}
 	return 0, parley.BadRequest
 }
 
 // inform changes one of the texts of a group or channel.
 func (m *Model) inform(c *Command, id parley.ConversationID, actor parley.UserID, which func(*Conversation) *string, text string, most int) (parley.Seq, parley.Code) {
-	conv, by := m.conversation(c, id, actor)
+	conv, by := m.actor(c, id, actor)
 	switch {
 	case conv == nil:
 		return 0, parley.NotMember
@@ -270,15 +296,17 @@ func (m *Model) inform(c *Command, id parley.ConversationID, actor parley.UserID
 		return 0, parley.NotAllowed
 	case len(text) > most:
 		return 0, parley.BadRequest
-	case *which(conv) == text:
+	case conv.Kind == parley.Direct && which(conv) != &conv.Metadata && text != "":
+		return 0, parley.NotAllowed
+	case *which(conv) == text && (!conv.metadataUnknown || which(conv) != &conv.Metadata):
 		return 0, parley.OK
 	}
-	*which(conv) = text
+	*which(conv), conv.metadataUnknown = text, false
 	return conv.system(c, actor), parley.OK
 }
 
 func (b *Govern) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.conversation(c, b.Conversation, b.Actor)
+	conv, by := m.actor(c, b.Conversation, b.Actor)
 	switch {
 	case b.Policy > 15:
 		return 0, parley.BadRequest
@@ -309,7 +337,7 @@ func (conv *Conversation) invitation(code [16]byte, now int64) int {
 }
 
 func (b *Invite) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.conversation(c, b.Conversation, b.Actor)
+	conv, by := m.actor(c, b.Conversation, b.Actor)
 	switch {
 	case b.Expires < 0 || b.over(c.Time) || b.Code == [16]byte{}:
 		return 0, parley.BadRequest
@@ -331,7 +359,7 @@ func (b *Invite) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 }
 
 func (b *Uninvite) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.conversation(c, b.Conversation, b.Actor)
+	conv, by := m.actor(c, b.Conversation, b.Actor)
 	switch {
 	case conv == nil:
 		return 0, parley.NotMember
@@ -351,15 +379,15 @@ func (b *Join) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	}
 	at := conv.invitation(b.Code, c.Time)
 	switch {
-	case conv.member(b.User) != nil:
+	case conv.member(b.User) != nil, conv.Kind == parley.Channel && conv.follows(b.User):
 		return 0, parley.OK
-	case at < 0 && !m.past:
+	case at < 0 && !m.past, m.enforces(c, rules2) && conv.size() == 0:
 		return 0, parley.BadInvite
+	case conv.Banned[b.User]:
+		return 0, parley.NotAllowed
 	case conv.Kind == parley.Channel:
-		if !conv.follows(b.User) {
-			conv.use(at)
-			conv.follow(b.User)
-		}
+		conv.use(at)
+		conv.follow(b.User)
 		return 0, parley.OK
 	}
 	if _, code := m.room(c, conv, []parley.UserID{b.User}); code != parley.OK {
@@ -368,6 +396,7 @@ func (b *Join) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	conv.use(at)
 	seq := conv.system(c, b.User)
 	conv.join(b.User, parley.RoleMember, seq)
+	m.takePart(c, conv.Members[b.User])
 	return seq, parley.OK
 }
 

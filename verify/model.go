@@ -3,10 +3,8 @@ package verify
 import (
 	"fmt"
 	"hash/crc32"
-	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/parleychat/parley"
 )
@@ -16,7 +14,10 @@ import (
 type Model struct {
 	Conversations map[parley.ConversationID]*Conversation
 	Users         map[string]parley.UserID // by tenant and subject
+	Retired       map[parley.UserID]bool   // users whose erasure has begun and not ended
 	settings      map[parley.PartitionID]Settings
+	rules         map[parley.PartitionID]uint32  // the rules version, if it is above 1
+	recorded      uint32                         // the rules version in the catalogue
 	reports       map[parley.TenantID]parley.Seq // how many there are
 	taken         map[parley.UserID]bool
 	partitions    int // of the store; 0: not known
@@ -34,18 +35,25 @@ type Conversation struct {
 	Title       string
 	Description string
 	Picture     string
+	Metadata    string
+	ExternalID  string
+	Dormant     bool      // a direct conversation that exists only to hold a block
+	Closed      bool      // a direct conversation with an erased user
 	Timer       uint32    // seconds after which messages disappear that are sent now; 0: never
 	Messages    []Message // of sequence 1, 2, 3, …
 	Members     map[parley.UserID]*Member
 	Amendments  map[parley.Seq]*Amendment
 	Followers   map[parley.UserID]*Follower // of a channel, those too who do no longer
 	Invitations []Invitation
+	Banned      map[parley.UserID]bool
 
 	own      map[parley.UserID][]parley.Seq // who sent which of those that count
 	mentions map[parley.UserID][]parley.Seq // which mention him
 	edits    map[parley.Seq]parley.Seq      // how many there were, by block of messages
 	deleted  []parley.Seq                   // or expired, in the order in which they did
 	erased   map[parley.Seq]bool            // whose bodies have left the disk
+
+	metadataUnknown bool // the creation of a direct conversation is not stored in segments
 
 	claims claims
 }
@@ -75,11 +83,16 @@ type Member struct {
 	Archived  bool
 	Pinned    bool
 	Blocked   bool // by him: the other one
+	Concealed bool // the peer is not shown the read watermark
+	TookPart  bool // the flag only; sending a message does not set it
+	Erased    bool
 	Muted     int64
 	Hidden    []parley.SeqRange // that he has deleted for himself
 
 	streams   []stream // the longest unused first
 	forgotten uint32
+
+	partUnknown bool // TookPart depends on the rules version of a stored message
 
 	claims memberClaims
 }
@@ -101,6 +114,8 @@ func NewModel() *Model {
 	return &Model{
 		Conversations: make(map[parley.ConversationID]*Conversation),
 		Users:         make(map[string]parley.UserID),
+		Retired:       make(map[parley.UserID]bool),
+		rules:         make(map[parley.PartitionID]uint32),
 		settings:      make(map[parley.PartitionID]Settings),
 		taken:         make(map[parley.UserID]bool),
 		reports:       make(map[parley.TenantID]parley.Seq),
@@ -177,6 +192,9 @@ func (m *Model) conversation(c *Command, id parley.ConversationID, u parley.User
 	if conv == nil {
 		return nil, nil
 	}
+	if m.past && conv.Dormant { // commands that are not stored can have admitted the stranger
+		conv.admit(u)
+	}
 	who := conv.member(u)
 	if who == nil {
 		return nil, nil
@@ -214,11 +232,11 @@ func (conv *Conversation) last() parley.Seq { return parley.Seq(len(conv.Message
 const streamsMax = 8
 
 func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, from := m.conversation(c, b.Conversation, b.From)
+	conv, from := m.sender(c, b)
 	if conv == nil {
 		return 0, parley.NotMember
 	}
-	if !b.Kind.BySender() || b.Number == 0 || b.ReplyTo > conv.last() {
+	if !b.Kind.BySender() || b.Number == 0 || b.ReplyTo > conv.last() || (b.Quiet || b.Metadata != "") && !m.allows(c, rules2) {
 		return 0, parley.BadRequest
 	}
 	at := slices.IndexFunc(from.streams, func(s stream) bool { return s.id == b.Stream })
@@ -235,7 +253,9 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.OK
 	case b.Size > int(m.obeyed(c.Partition).BodyMax):
 		return 0, parley.TooLarge
-	case !conv.may(from, toSend) || from.Blocked && !m.past:
+	case conv.Closed:
+		return 0, parley.UnknownUser
+	case from.Role != 0 && !conv.may(from, toSend) || from.Blocked && !m.past:
 		return 0, parley.NotAllowed
 	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked():
 		return 0, parley.Blocked
@@ -249,6 +269,10 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	}
 	from.streams = append(from.streams, stream{b.Stream, b.Number, conv.last(), b.Hash})
 	conv.mention(b)
+	conv.wake()
+	if b.Quiet && !m.past { // the rows of segments have the watermarks
+		conv.readQuietly()
+	}
 	return conv.last(), parley.OK
 }
 
@@ -294,7 +318,7 @@ func (k *Mark) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	}
 	who.Delivered = max(who.Delivered, k.Read)
 	if rose {
-		who.Read, who.Unread = k.Read, false
+		who.Read, who.Unread, who.Concealed = k.Read, false, false
 	}
 	return 0, parley.OK
 }
@@ -310,6 +334,9 @@ func (conv *Conversation) count(u parley.UserID, to parley.Seq) (ordinal parley.
 }
 
 func (b *Prefer) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
+	if b.What == 6 && b.Value == 1 && m.allows(c, rules2) {
+		return 0, m.conceal(c, b)
+	}
 	valid := b.What == 1 && int64(b.Value) >= 0 || b.What >= 2 && b.What <= 5 && b.Value <= 1
 	conv, who := m.conversation(c, b.Conversation, b.User)
 	switch {
@@ -419,8 +446,9 @@ func (conv *Conversation) Find(from parley.UserID, s parley.StreamID, n parley.N
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func (b *Erase) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	maps.DeleteFunc(m.Users, func(key string, u parley.UserID) bool {
-		return u == b.User && strings.HasPrefix(key, userKey(c.Tenant, ""))
-	})
+	if key, ok := m.keyOf(c.Tenant, b.User); ok {
+		delete(m.Users, key)
+		delete(m.Retired, b.User)
+	}
 	return 0, parley.OK
 }

@@ -15,6 +15,15 @@ type Reported struct {
 	Conversation parley.ConversationID
 	Reason       string
 	Messages     []parley.Seq
+	Copies       []Copy // none, or one for each of Messages
+
+	retracted bool // only the three ids are left
+}
+
+// Copy says where a reported message was copied to.
+type Copy struct {
+	Seq    parley.Seq // in the author's group of copies; 0: there is no copy
+	Author parley.UserID
 }
 
 // reportsID is where the reports of a tenant stand.
@@ -29,11 +38,26 @@ func (f *fields) report() *Reported {
 	for range f.num(1) {
 		r.Messages = append(r.Messages, parley.Seq(f.varint()))
 	}
+	if len(f.b) > 0 {
+		for range r.Messages {
+			r.Copies = append(r.Copies, Copy{parley.Seq(f.varint()), f.user()})
+		}
+	}
+	return r
+}
+
+// retractedReport decodes what is left of a report whose body was erased.
+func (f *fields) retractedReport() any {
+	r := &Reported{Reports: f.conv(), By: f.user(), Conversation: f.conv(), retracted: true}
+	if f.short || len(f.b) > 0 {
+		return nil
+	}
 	return r
 }
 
 func (r *Reported) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	if r.Reports != reportsID(c.Tenant) || len(r.Messages) == 0 || len(r.Messages) > 20 || len(r.Reason) > 1000 {
+	if r.Reports != reportsID(c.Tenant) || len(r.Messages) == 0 && !r.retracted || len(r.Messages) > 20 || len(r.Reason) > m.textMax(c, 1000) ||
+		(r.Copies != nil || r.retracted) && !m.allows(c, rules2) {
 		return 0, parley.BadRequest
 	}
 	m.reports[c.Tenant]++

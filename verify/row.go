@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/parleychat/parley"
@@ -31,6 +32,9 @@ type row struct {
 	kind                        parley.ConversationKind
 	policy                      parley.Policy
 	title, description, picture string
+	metadata, externalID        string
+	cutoffs                     [2]uint64 // by place
+	dormant, closed             bool
 	created, changed, active    int64
 	hour                        uint32
 	ordinal                     parley.Ordinal
@@ -76,6 +80,13 @@ const (
 	flagFollows   uint8 = 1 << 7
 )
 
+// The flags that rules version 2 adds to a place.
+const (
+	flagConcealed uint8 = 1 << (5 + iota)
+	flagTookPart
+	flagErased
+)
+
 const conversationVersion = 3
 
 func decodeConversationRow(i image) (*row, error) {
@@ -93,7 +104,8 @@ func decodeConversationRow(i image) (*row, error) {
 	flags, texts, invites := f.num(1), f.num(2), f.num(1)
 	r.followers = uint32(f.num(4))
 	r.asks, r.answered = flags&1 != 0, flags&2 != 0
-	if flags > 7 || r.answered && r.kind != parley.Channel || r.policy > 15 {
+	r.dormant, r.closed = flags&8 != 0, flags&16 != 0
+	if flags > 31 || flags > 7 && r.kind != parley.Direct || r.answered && r.kind != parley.Channel || r.policy > 15 {
 		return nil, fmt.Errorf("invalid flags %d or policy %d", flags, r.policy)
 	}
 	if err := r.texts(f.next(int(texts)), flags&4 != 0); err != nil {
@@ -120,7 +132,7 @@ func decodeConversationRow(i image) (*row, error) {
 }
 
 // texts are the timers, if it has some, and what a group or channel says of itself; of that a
-// direct conversation has nothing.
+// direct conversation has nothing, unless a tail follows.
 func (r *row) texts(b []byte, timed bool) error {
 	f := &fields{b: b}
 	r.terms = []term{{SeqRange: parley.SeqRange{From: 1}}}
@@ -134,10 +146,21 @@ func (r *row) texts(b []byte, timed bool) error {
 		return nil
 	}
 	r.title, r.description, r.picture = f.longText(), f.longText(), f.longText()
+	tail := len(f.b) > 0
+	if tail {
+		r.metadata, r.externalID, r.cutoffs = f.longText(), f.longText(), [2]uint64{f.num(5), f.num(5)}
+	}
 	if err := f.left(b); err != nil {
 		return fmt.Errorf("text fields: %w", err)
 	}
+	if (tail || r.kind == parley.Direct) && !r.hasTail() {
+		return errors.New("text fields: metadata, external ID and cutoffs are all empty")
+	}
 	return nil
+}
+
+func (r *row) hasTail() bool {
+	return r.metadata != "" || r.externalID != "" || r.cutoffs != [2]uint64{}
 }
 
 // place is what of a member has one size.

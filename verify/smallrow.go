@@ -14,12 +14,16 @@ type userRow struct {
 	tenant    parley.TenantID
 	created   int64
 	subject   string
+	retired   bool
 }
 
 func decodeUserRow(b []byte) (userRow, error) {
 	f := &fields{b: b}
 	v := f.num(1)
 	u := userRow{tenant: parley.TenantID(f.num(4)), created: int64(f.num(8)), subject: f.text()}
+	if u.retired = len(f.b) == 1 && f.b[0] == 1; u.retired {
+		f.b = nil
+	}
 	return u, f.end(b, v)
 }
 
@@ -71,7 +75,7 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	for range shut {
 		f.next(16 + 16 + 8)
 	}
-	if privacy > 2 || len(name) > 100 || len(picture) > 512 || named > 16 || shut > 32 {
+	if privacy > 2 || len(name) > 400 || len(picture) > 512 || named > 16 || shut > 32 {
 		return accountRow{}, fmt.Errorf("account exceeds a limit (privacy %d, %d-byte name, %d-byte picture, %d devices, %d revoked)", privacy, len(name), len(picture), named, shut)
 	}
 	f.next(8) // when a device that is forgotten was there last

@@ -37,6 +37,9 @@ func subjectHash(t parley.TenantID, subject string) [16]byte {
 }
 
 func (f *folder) readRows() error {
+	if err := f.readRules(); err != nil {
+		return err
+	}
 	return f.each('r', func(k, v []byte) {
 		if len(k) != 35 {
 			f.report.flaw("invalid row key (%d bytes)", len(k))
@@ -77,6 +80,9 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 		}
 		u.partition = p
 		f.users[id] = u
+		if u.retired {
+			f.report.Model.Retired[id] = true
+		}
 	case 5:
 		a, err := decodeAccountRow(v)
 		if err != nil {
@@ -91,6 +97,8 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 		if id != [16]byte{} {
 			return errors.New("heartbeat row has a non-zero ID")
 		}
+	case 7:
+		return f.readRulesRow(p, id, v)
 	default:
 		return errors.New("unknown table")
 	}
