@@ -6,8 +6,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"google.golang.org/protobuf/reflect/protoreflect"
-
 	"github.com/parleychat/parley"
 )
 
@@ -35,29 +33,4 @@ func checkMetadata(s string) error {
 		return fmt.Errorf("client: metadata %.80q is not a JSON object: %w", s, parley.BadRequest)
 	}
 	return nil
-}
-
-// checkUTF8 names a field of a request that holds invalid UTF-8. It uses reflection, so call
-// it only to explain a request that has failed wire.Request.Check.
-func checkUTF8(m protoreflect.Message) (err error) {
-	m.Range(func(field protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		check := func(v protoreflect.Value) {
-			switch x := v.Interface().(type) {
-			case protoreflect.Message:
-				err = checkUTF8(x)
-			case string:
-				if !utf8.ValidString(x) {
-					err = fmt.Errorf("%s is not valid UTF-8", field.Name())
-				}
-			}
-		}
-		if !field.IsList() {
-			check(v)
-		}
-		for i := 0; err == nil && field.IsList() && i < v.List().Len(); i++ {
-			check(v.List().Get(i))
-		}
-		return err == nil
-	})
-	return err
 }

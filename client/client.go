@@ -66,7 +66,7 @@ type pending struct {
 	lanes         map[*lane]bool
 	drafts        map[uint64]*draft
 	meta          bool
-	erasures      []erasure
+	erasures      []*erasure
 	notes         []note        // told once it is applied
 	done          chan struct{} // closed when it is applied, or never will be
 }

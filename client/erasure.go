@@ -19,6 +19,10 @@ type erasure struct {
 	at     time.Time
 }
 
+// departureMax is how long after that report a "left" event is still taken for the erased
+// user's: the server works through the user's conversations one by one.
+const departureMax = 10 * time.Minute
+
 // peerErased reports whether v is a direct conversation whose other user was erased.
 func (v *conversation) peerErased() bool {
 	return v.Kind == parley.Direct && len(v.Members) == 1 && v.Members[0].User == ""
@@ -36,7 +40,7 @@ func (c *Client) forgetPeer(direct *conversation, at time.Time) {
 	delete(c.people.presences, peer.User)
 	delete(c.people.profiles, peer.User)
 
-	e := erasure{user: peer.User, direct: direct.ID, at: at}
+	e := &erasure{user: peer.User, direct: direct.ID, at: at}
 	for _, v := range c.conversations {
 		if v.ID.IsDirect() || v.Kind == parley.Direct {
 			continue
@@ -53,6 +57,7 @@ func (c *Client) forgetPeer(direct *conversation, at time.Time) {
 		c.put(v)
 		c.wantPull(v)
 	}
+	c.people.erased[e.user] = e
 	p := c.change()
 	p.erasures = append(p.erasures, e)
 }
@@ -106,7 +111,11 @@ func (e *erasure) anonymize(m *Message) bool {
 	named := m.From == e.user || slices.Contains(m.Mentions, e.user) ||
 		m.Event != nil && slices.Contains(m.Event.Users, e.user) ||
 		slices.ContainsFunc(m.Reactions, func(r Reaction) bool { return slices.Contains(r.Users, e.user) })
-	if !named || m.Conversation != e.direct && (m.At.After(e.at) || !slices.Contains(e.others, m.Conversation)) {
+	until := e.at
+	if m.Event != nil && m.Event.Type == parley.EventLeft {
+		until = until.Add(departureMax)
+	}
+	if !named || m.Conversation != e.direct && (m.At.After(until) || !slices.Contains(e.others, m.Conversation)) {
 		return false
 	}
 	if m.From == e.user {

@@ -31,7 +31,8 @@ func TestErasedPeerLeavesNoName(t *testing.T) {
 					{Conversation: group, Seq: 2, From: "bob", Kind: parley.KindText, Body: []byte("kept")},
 					{Conversation: group, Seq: 3, From: "cat", Kind: parley.KindText, Extras: Extras{Mentions: []string{"bob"}}},
 					{Conversation: group, Seq: 4, From: "cat", Kind: parley.KindText, Reactions: []Reaction{{Emoji: "👍", Count: 1, Users: []string{"bob"}}}},
-					{Conversation: group, Seq: 5, From: "bob", Kind: parley.KindText, At: timeOf(99_000_000)}, // a new user of that name
+					{Conversation: group, Seq: 5, From: "bob", Kind: parley.KindSystem, At: timeOf(10_000_000), Event: &SystemEvent{Type: parley.EventLeft}},
+					{Conversation: group, Seq: 6, From: "bob", Kind: parley.KindText, At: timeOf(99_000_000)}, // a new user of that name
 				},
 			})
 			if err != nil {
@@ -61,10 +62,10 @@ func TestErasedPeerLeavesNoName(t *testing.T) {
 				t.Fatalf("direct messages %+v, %v", one, err)
 			}
 			two, err := store.Messages(group, parley.SeqRange{From: 1, To: 9}, 9)
-			if err != nil || len(two) != 5 || two[0].From != "cat" || two[1].Text() != "kept" || two[4].From != "bob" {
+			if err != nil || len(two) != 6 || two[0].From != "cat" || two[1].Text() != "kept" || two[5].From != "bob" {
 				t.Fatalf("group messages %+v, %v", two, err)
 			}
-			all, err := json.Marshal([]any{saved, one, two[:4], d.Conversations()})
+			all, err := json.Marshal([]any{saved, one, two[:5], d.Conversations()})
 			if err != nil || strings.Contains(string(all), "bob") {
 				t.Errorf("the device holds %s, %v", all, err)
 			}

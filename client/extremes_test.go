@@ -112,7 +112,7 @@ func TestInvalidUTF8IsNamedAndNeverSent(t *testing.T) {
 		}{
 			{"text", second(d.SendText(id, bad))},
 			{"mention", second(d.SendWith(id, parley.KindText, []byte("x"), Extras{Mentions: []string{bad}}))},
-			{"text", d.EditText(ctx, id, 1, bad)},
+			{"edit.text", d.EditText(ctx, id, 1, bad)},
 			{"emoji", d.React(ctx, id, 1, bad)},
 			{"peer", second(d.CreateDirect(ctx, bad))},
 			{"title", second(d.CreateChannel(ctx, bad))},
@@ -133,7 +133,7 @@ func TestInvalidUTF8IsNamedAndNeverSent(t *testing.T) {
 			{"reason", d.Report(ctx, id, bad, 1)},
 			{"type", second(d.Upload(ctx, id, bad, strings.NewReader("x")))},
 		} {
-			if !errors.Is(c.err, parley.BadRequest) || !strings.Contains(c.err.Error(), ": "+c.field+" ") || !strings.Contains(c.err.Error(), "UTF-8") {
+			if !errors.Is(c.err, parley.BadRequest) || !strings.Contains(c.err.Error(), c.field) || !strings.Contains(c.err.Error(), "UTF-8") {
 				t.Errorf("%s: %v", c.field, c.err)
 			}
 		}

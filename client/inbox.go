@@ -114,8 +114,8 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 		return false
 	}
 	c.own(&m)
-	if v.peerErased() && m.From != c.meta.User {
-		m.From = "" // it was read before the erasure
+	if e := c.people.erased[m.From]; e != nil {
+		e.anonymize(&m)
 	}
 	if ranges(v.Held).contains(m.Seq) {
 		return false

@@ -60,6 +60,7 @@ type people struct {
 	typing    map[parley.ConversationID]map[string]time.Time // who writes there, until
 	typed     map[parley.ConversationID]time.Time            // when it was told that the user writes
 	profiles  map[string]Profile                             // that changed, and were not told yet
+	erased    map[string]*erasure                            // for news that arrives late; at most one per direct conversation
 }
 
 func newPeople() people {
@@ -68,6 +69,7 @@ func newPeople() people {
 		typing:    make(map[parley.ConversationID]map[string]time.Time),
 		typed:     make(map[parley.ConversationID]time.Time),
 		profiles:  make(map[string]Profile),
+		erased:    make(map[string]*erasure),
 	}
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -156,6 +157,7 @@ func (c *Client) takeMembers(v *conversation, w *wire.Members) {
 			v.raise(memberOf(m))
 		}
 	}
+	v.Members = slices.DeleteFunc(v.Members, func(m Member) bool { return m.Role == 0 && c.people.erased[m.User] != nil })
 	v.tick()
 	c.put(v)
 }

@@ -227,7 +227,9 @@ func (s *session) writeSome(out []*wire.Request) bool {
 func (s *session) isBad(q *wire.Request) bool {
 	err := q.Check()
 	if err != nil {
-		s.refuse(q, parley.BadRequest, cmp.Or(checkUTF8(q.ProtoReflect()), err))
+		// Unlike Check, the server's decoder names the field.
+		_, named := new(wire.RequestDecoder).Decode(wire.Binary, wire.AppendRequest(nil, wire.Binary, q))
+		s.refuse(q, parley.BadRequest, cmp.Or(named, err))
 	}
 	return err != nil
 }

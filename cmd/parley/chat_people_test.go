@@ -44,12 +44,16 @@ func TestChatKnowsWhoIsThere(t *testing.T) {
 	ann.types("/group garden bob cat")
 	ann.sees("[garden] open")
 	cat.sees("[garden] 1 ann: made garden")
+	cat.types("here") // presence is shown once a member has taken part
+	ann.sees("[garden] 2 cat: here")
 	cat.leaves()
 	ann.types("/rename the park")
-	bob.sees("[the park] 2 ann: named it the park")
-	ann.sees("[the park] 2 ann: named it the park")
+	bob.sees("[the park] 3 ann: named it the park")
+	ann.sees("[the park] 3 ann: named it the park")
 	bob.types("/to the park")
 	bob.sees("[the park] open")
+	bob.types("me too")
+	ann.sees("[the park] 4 bob: me too")
 	bob.types("/rename mine")
 	bob.matches(`\* error: .*`)
 	for range 1000 { // cat's socket may be open still
@@ -161,6 +165,8 @@ func TestPeopleOfTheSDK(t *testing.T) {
 		t.Fatal(err)
 	}
 	bob.until("the conversation", func(e client.Event) bool { x, ok := e.(client.Changed); return ok && x.Conversation.ID == room.ID })
+	chatMust(bob.SendText(room.ID, "here"))(t) // presence is shown once a member has taken part
+	ann.untilText("here")
 	here, err := ann.Watch(ctx, room.ID)
 	if err != nil || len(here) != 1 || here[0] != (client.Presence{User: "bob", Online: true}) {
 		t.Fatalf("there are %+v, %v", here, err)

@@ -30,6 +30,7 @@ func newChatServer(t *testing.T) *chatServer {
 	s := &chatServer{t: t, config: node.Config{
 		Dev: true, Listen: "127.0.0.1:0", Data: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 	}}
+	s.config.Chat.UserSearch = true
 	e := &s.config.Chat.Engine
 	e.HeadSize, e.ReserveBytes, e.Partitions = 1<<20, 1<<20, 4
 	s.start()
