@@ -15,7 +15,7 @@ func BenchmarkCrowded(b *testing.B) {
 		ann := w.user("ann")
 		for i := range n {
 			id := parley.DirectConversation(0, ann.User, parley.UserID{1, byte(i), byte(i >> 8)})
-			w.check(w.create(b.Context(), ann.Identity, id, parley.Direct, "", []parley.UserID{{1, byte(i), byte(i >> 8)}}))
+			w.check(w.appendTo(b.Context(), ann.Identity, id, kindCreate, appendCreate(nil, id, ann.User, parley.Direct, "", []parley.UserID{{1, byte(i), byte(i >> 8)}})))
 		}
 		each := func(b *testing.B) {
 			b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*n), "µs/conversation")

@@ -111,7 +111,7 @@ func goldenCompanions() map[string][]byte {
 // goldenConversation is a row of a group with an owner, and somebody who came twice
 // and left.
 func goldenConversation() conversation {
-	row := newConversation(3, parley.Group, info{"títle", "änd more", "picture"}, 1767225600000000)
+	row := newConversation(3, parley.Group, info{title: "títle", description: "änd more", picture: "picture"}, 1767225600000000)
 	row = row.joined([]parley.UserID{goldenBob, goldenAnn}, 1)
 	row.member(goldenBob).end(5)
 	row.setOrdinal(16)

@@ -353,7 +353,7 @@ func BenchmarkSync(b *testing.B) {
 		ann := w.user("ann")
 		for i := range n {
 			id := parley.DirectConversation(0, ann.User, parley.UserID{1, byte(i), byte(i >> 8)})
-			w.check(w.create(b.Context(), ann.Identity, id, parley.Direct, "", []parley.UserID{{1, byte(i), byte(i >> 8)}}))
+			w.check(w.appendTo(b.Context(), ann.Identity, id, kindCreate, appendCreate(nil, id, ann.User, parley.Direct, "", []parley.UserID{{1, byte(i), byte(i >> 8)}})))
 		}
 		_, last := w.list(ann, nil, SyncMax, nil)
 		for name, from := range map[string]Cursor{"first page": nil, "nothing new": last.Cursor} {
