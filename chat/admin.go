@@ -1,7 +1,9 @@
 package chat
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -23,13 +25,13 @@ func (a Admin) Identity() parley.Identity { return parley.Identity{Tenant: a.Ten
 // Add adds members or followers. In a conversation without an owner, one of them becomes the owner.
 func (a Admin) Add(ctx context.Context, c parley.ConversationID, users ...parley.UserID) error {
 	s, ownerless := a.Service, false
-	if err := s.Add(ctx, a.Identity(), c, users...); err != nil || len(users) == 0 {
-		return err
+	added := s.Add(ctx, a.Identity(), c, users...) // a channel may have taken some of them despite an error
+	err := s.lookRow(ctx, a.Tenant, c, func(row conversation, _ parley.Seq) { ownerless = row.present() == 0 && row.followers() > 0 })
+	for i := 0; ownerless && i < len(users); i++ {
+		err = s.SetRole(ctx, a.Identity(), c, users[i], parley.RoleOwner)
+		ownerless = errors.Is(err, parley.NotMember)
 	}
-	if err := s.lookRow(ctx, a.Tenant, c, func(row conversation, _ parley.Seq) { ownerless = row.present() == 0 }); err != nil || !ownerless {
-		return err
-	}
-	return s.SetRole(ctx, a.Identity(), c, users[0], parley.RoleOwner)
+	return cmp.Or(added, err)
 }
 
 // ListedUser is an entry of Admin.Users.

@@ -165,7 +165,8 @@ var notInMatrix = map[uint8]string{
 	kindSettings: "the server's own", kindUser: "a login", kindCreate: "nobody belongs yet",
 	kindConnect: "one's own device", kindSeen: "one's own device", kindRevoke: "one's own device",
 	kindProfile: "one's own profile", kindBeat: "the server's own", kindBlock: "one's own account",
-	kindErase: "the operator's", kindExpire: "the server's own",
+	kindErase: "the operator's", kindExpire: "the server's own", kindRules: "the server's own",
+	kindRetire: "the operator's", kindEvict: "the operator's", kindUnreact: "the operator's", kindRetract: "the operator's", kindBan: "the operator's",
 }
 
 func TestEveryCommandIsInTheMatrix(t *testing.T) {

@@ -335,7 +335,7 @@ func TestProfiles(t *testing.T) {
 }
 
 func TestShare(t *testing.T) {
-	w := open(t, Options{Engine: engine.Options{HeadSize: 8 << 20}}) // all of it in one file of the log: none need be ready in time
+	w := open(t, Options{PresenceToMembers: true, Engine: engine.Options{HeadSize: 8 << 20}}) // all of it in one file of the log: none need be ready in time
 	u := w.users(4)
 	share := func(a, b int, want bool) {
 		t.Helper()

@@ -111,7 +111,7 @@ func (s *Service) LookAt(ctx context.Context, by parley.Identity, code string) (
 	now := s.now().UnixMicro()
 	err = s.engine.Look(ctx, s.engine.Partition(by.Tenant, c), c, func(_ *engine.View, at *engine.Conversation) {
 		row, ok := rowOf(at, by.Tenant)
-		if !ok || row.findInvite(secret, now) < 0 {
+		if !ok || row.findInvite(secret, now) < 0 || row.present() == 0 && s.has(rules2) {
 			return
 		}
 		i := row.info()

@@ -367,7 +367,10 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command) engine.Result {
 	if row.dormant() {
 		row.wake(tx, id)
 	}
-	first := sender.own() == 1 && !sender.flag(flagTookPart) && !m.options.PresenceToMembers // for the hint only
+	first := !sender.flag(flagTookPart) && enabled(tx, rules2)
+	if first {
+		sender.setFlag(flagTookPart, true)
+	}
 	if extras.Quiet {
 		readQuietly(tx, at, from, seq)
 	}

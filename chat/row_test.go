@@ -171,6 +171,9 @@ func TestRowsRefused(t *testing.T) {
 	} {
 		bad := bytes.Clone(row)
 		bad[at] ^= 0x7f
+		if what == "flags" {
+			bad[at] |= flagErased // all others are valid for a member
+		}
 		if checkConversation(bad) == nil {
 			t.Errorf("%s: a row with another is taken", what)
 		}

@@ -513,8 +513,8 @@ func TestPlacesAreBounded(t *testing.T) {
 
 // New users are refused when memory is full of them; what stands goes on.
 func TestRowsAreBounded(t *testing.T) {
-	w := open(t, Options{Engine: engine.Options{RowsMax: 9}})
-	u := w.users(3) // three rows each
+	w := open(t, Options{Engine: engine.Options{RowsMax: 3 + 9}}) // and a rules row in each partition
+	u := w.users(3)                                               // three rows each
 	c := w.direct(u[0], u[1])
 	_, err := w.Login(t.Context(), 0, "one too many", Device{})
 	want(t, err, parley.Overloaded)
@@ -560,7 +560,7 @@ func TestRoles(t *testing.T) {
 	if st := w.state(u[2], c); st.Role != parley.RoleOwner {
 		t.Errorf("the admin is %v", st.Role)
 	}
-	w.check(w.SetRole(ctx, u[2].Identity, c, u[2].User, parley.RoleMember)) // and cannot leave it without an owner
+	want(t, w.SetRole(ctx, u[2].Identity, c, u[2].User, parley.RoleMember), parley.NotAllowed) // and cannot leave it without an owner
 	list, err := w.Members(t.Context(), u[2].Identity, c)
 	w.check(err)
 	owners := 0

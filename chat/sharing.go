@@ -16,7 +16,12 @@ func (c conversation) takePart(users ...parley.UserID) {
 
 // tookPart reports whether a member has done more than being added by another user.
 func (m member) tookPart() bool {
-	return m.flag(flagTookPart) || m.own() > 0 && (m.row.kind() == parley.Direct || m.lastOwn() >= m.newest().From)
+	if m.flag(flagTookPart) {
+		return true
+	}
+	// Sends under rules version 1 set no flag. Open history hides when a membership began.
+	from := m.newest().From
+	return m.own() > 0 && (m.row.kind() == parley.Direct || m.lastOwn() >= from && (from > 1 || m.left() == 0))
 }
 
 // SharesIn reports whether a conversation lets viewer see u's presence: both are members,

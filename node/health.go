@@ -59,7 +59,7 @@ func diskReasons(h engine.Health, slow time.Duration) (why []reason) {
 		why = append(why, reason{"disk_full", "the disk is nearly full: sends are rejected until space is freed; other requests still work", false})
 	}
 	if h.Damaged > 0 {
-		why = append(why, reason{"store_damaged", fmt.Sprintf("%d segments are corrupt: data in the corrupt blocks is unreadable; other data is unaffected", h.Damaged), false})
+		why = append(why, reason{"store_damaged", fmt.Sprintf("%d data files are corrupt: data in the corrupt blocks is unreadable; other data is unaffected", h.Damaged), false})
 	}
 	return why
 }

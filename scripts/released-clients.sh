@@ -51,6 +51,10 @@ if [ -z "${RELEASED_CLIENTS_SERVER-}" ]; then
 	go build -o "$RELEASED_CLIENTS_SERVER" ./cmd/parley
 fi
 
+# Six released scenarios expect the presence of users who have not taken part in the
+# conversation, which the server hides by default.
+export PARLEY_SHARED_PRESENCE=members
+
 status=0
 echo "Go SDK of ${released:0:7}:"
 (cd "$dir/internal/scenario" && ./scenario.test -test.timeout 30m -test.run "^TestScenarios$/$only") || status=1
