@@ -24,6 +24,9 @@ type conversation struct {
 	foreign      parley.Seq // the newest message of somebody else that came, as far as known
 	restoredFrom parley.Seq // of a Restored that waits, or 0
 
+	// backfill is closed once the messages that filled holes below Tail are in the store.
+	backfill <-chan struct{}
+
 	sentMarks    parley.Watermarks // on their way to the server in this session
 	pulling      bool              // a History is on its way, or waits for its turn
 	membersStale bool              // a change may have been missed

@@ -323,7 +323,11 @@ func (c *Client) received(id parley.ConversationID) (Event, error) {
 	if v.told < v.tellable {
 		c.notes.add(note{kind: noteReceived, conversation: id})
 	}
+	backfill := v.backfill
 	c.mu.Unlock()
+	if backfill != nil {
+		<-backfill
+	}
 	var err error
 	e.Messages, err = c.store.Messages(id, next, eventMessagesMax)
 	if err != nil || len(e.Messages) == 0 && e.Hole.Empty() {

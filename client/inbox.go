@@ -143,6 +143,9 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 	}
 	p := c.change()
 	p.changes.Messages = append(p.changes.Messages, m)
+	if m.Seq <= v.Tail {
+		v.backfill = p.done
+	}
 	return true
 }
 
