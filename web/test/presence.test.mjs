@@ -14,6 +14,7 @@ before(async () => {
   await begin(ann.page, "bob");
   await write(ann.page, "hello");
   await open(bob.page, "ann");
+  await write(bob.page, "hi"); // presence is shared once bob has taken part
 });
 
 after(async () => {

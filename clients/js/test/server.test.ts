@@ -176,6 +176,8 @@ test("groups that govern themselves, codes that lead there, channels, and who is
 test("presence, typing and profiles", async () => {
   const [ann, bob] = [await parley.online("ann-live"), await parley.online("bob-live")];
   const { id } = await ann.createDirect(bob.user);
+  await bob.send(id, "hello"); // presence is shared once bob has taken part
+  await until("received", () => ann.conversation(id)!.last === 1);
   await bob.setProfile({ name: "Bob <b>", picture: "https://example.com/b.png" });
   assert.equal((await ann.profiles([bob.user]))[0]!.name, "Bob <b>");
   await until("named", () => ann.conversation(id)!.peer!.name === "Bob <b>");
