@@ -232,5 +232,5 @@ func TestImportIsQuietAndKeepsFormerMembers(t *testing.T) {
 	wantUnread(bob, 2)
 	a.imports(group, importLine("u55", 5, "f"))
 	wantUnread(bob, 3)
-	wantUnread(ann, 0)
+	wantUnread(ann, 4) // ann never read "live", so a, b and f are unread too
 }
