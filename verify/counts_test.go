@@ -191,6 +191,9 @@ func (x *town) talk(rng *rand.Rand, first, step int) error {
 		if rng.IntN(20) == 0 && len(r.members) > 3 {
 			d.Mentions = []parley.UserID{insider(3)}
 		}
+		if rng.IntN(10) == 0 {
+			d.Imported, d.Quiet, d.Metadata = time.Unix(-1, 0), rng.IntN(2) == 0, `{"source":"import"}`
+		}
 		if _, err := b.Send(parley.Identity{User: r.members[k]}, &d); err != nil {
 			return err
 		}

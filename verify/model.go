@@ -268,8 +268,8 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		from.streams = from.streams[1:]
 	}
 	from.streams = append(from.streams, stream{b.Stream, b.Number, conv.last(), b.Hash})
-	conv.mention(b)
 	conv.wake()
+	conv.mention(b)
 	if b.Quiet && !m.past { // the rows of segments have the watermarks
 		conv.readQuietly()
 	}
