@@ -26,6 +26,10 @@
 // copy of the disk: it is named or refused, or passes for the torn end of the log,
 // or nothing that can be read is another.
 //
+// A fifth of the steps belong to guests and the backend, who use what rules version 2 adds:
+// metadata, bans, imports, blocks of strangers and erasure. Every third seed begins with
+// rules version 1 and is upgraded at a restart.
+//
 // RunFree is the same clients on a node whose goroutines run freely, over a disk
 // that only loses power and is slow, with Pebble on the same disk. A seed of it that
 // failed fails again often, not always.

@@ -145,6 +145,14 @@ func (s *simulation) judge() error {
 			r.last = lastOf(c)
 		}
 	}
+	if err := s.guests.check(s.model); err != nil {
+		return err
+	}
+	if s.checkRows {
+		if err := s.compareCheckpointed(); err != nil {
+			return err
+		}
+	}
 	if s.state, err = s.twins(s.disk); err != nil {
 		return err
 	}

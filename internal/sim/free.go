@@ -23,6 +23,7 @@ func RunFree(o Options) (f Figures, err error) {
 	disk := vfs.NewCrashableMem()
 	for gen := range o.Generations {
 		var left *vfs.MemFS
+		w.chooseRules(o, gen)
 		if left, err = w.live(disk, o.Steps); err != nil {
 			return w.figures, fmt.Errorf("seed %d, generation %d: %w", o.Seed, gen, err)
 		}

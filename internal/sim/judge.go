@@ -36,7 +36,7 @@ func (w *world) compare(s *chat.Service, m *verify.Model) error {
 	ctx := context.Background()
 	for _, id := range sortedIDs(m.Conversations) {
 		conv := m.Conversations[id]
-		for _, u := range w.users {
+		for _, u := range slices.Concat(w.users, w.guests.users[:]) {
 			marks, reads := marksOf(conv, u.User)
 			if !reads {
 				continue
@@ -56,7 +56,7 @@ func (w *world) compare(s *chat.Service, m *verify.Model) error {
 			return err
 		}
 	}
-	return nil
+	return w.guests.compare(ctx, s, m)
 }
 
 // marksOf are the watermarks of a member, or of who follows the channel.

@@ -7,6 +7,10 @@ type Options struct {
 	Seed        uint64
 	Generations int // lives of the node, each of which ends; default 3
 	Steps       int // of work in each; default 120
+
+	// Guests makes most steps of Run use rules version 2, and checks the model against the
+	// rows of a checkpoint after each life.
+	Guests bool
 }
 
 func (o Options) withDefaults() Options {
@@ -30,6 +34,8 @@ type Figures struct {
 	Open, Closed, Below               int // and of the others: with records in the open head, in a closed one, below the cut
 	Erased                            int // messages that were found without their bodies, once for each look
 	Flushes, Merges, Loads, Evictions uint64
+	Upgrades                          int // stores that began with rules version 1
+	Erasures, Resumed                 int // users who were erased, and restarts during an erasure
 
 	// Of Run alone.
 	Kills, Closings       int // lives that ended so, the disk's power staying on
@@ -46,12 +52,14 @@ func (f Figures) String() string {
 lives: %d power cuts (%d while the node was opened, %d with records in the open head, %d with a closed head, %d above a cut), %d kills, %d closed in good order
 disk: %d changes, of which %d failed (%d syncs, %d writes); %d times full; %d syncs of seconds
 bits flipped on what was left: %d, of which %d named or refused, %d taken for a torn end, %d without a difference
-work: %d pieces; %d flushes, %d merges, %d rows loaded, %d evicted`,
+work: %d pieces; %d flushes, %d merges, %d rows loaded, %d evicted
+rules: %d upgrades; %d users erased, %d erasures resumed`,
 		f.Acknowledged, f.Repeated, f.Refused, f.Erased,
 		f.Cuts, f.Opening, f.Open, f.Closed, f.Below, f.Kills, f.Closings,
 		f.Changes, f.Failed, f.Syncs, f.Writes, f.Full, f.Slow,
 		f.Flips, f.Named, f.Dropped, f.Equal,
-		f.Pieces, f.Flushes, f.Merges, f.Loads, f.Evictions)
+		f.Pieces, f.Flushes, f.Merges, f.Loads, f.Evictions,
+		f.Upgrades, f.Erasures, f.Resumed)
 }
 
 // Add adds the figures of another run.
@@ -66,6 +74,7 @@ func (f *Figures) Add(g Figures) {
 		{&f.Syncs, g.Syncs}, {&f.Writes, g.Writes},
 		{&f.Flips, g.Flips}, {&f.Named, g.Named}, {&f.Dropped, g.Dropped}, {&f.Equal, g.Equal},
 		{&f.Changes, g.Changes}, {&f.Pieces, g.Pieces},
+		{&f.Upgrades, g.Upgrades}, {&f.Erasures, g.Erasures}, {&f.Resumed, g.Resumed},
 	} {
 		*x.to += x.n
 	}

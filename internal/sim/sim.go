@@ -33,22 +33,20 @@ func Run(o Options) (Figures, error) {
 
 // runOnce runs a seed and writes down what happens.
 func runOnce(o Options, said *trace) (f Figures, err error) {
-	s := &simulation{world: newWorld(o.Seed), disk: newDisk(), durable: make(map[uint32]bool)}
-	s.trace = said
-	s.world.node = s
+	s, err := newSimulation(o, said)
+	if err != nil {
+		return f, err
+	}
 	defer func() {
 		if p := recover(); p != nil {
 			f, err = s.figures, fmt.Errorf("panic: %v\n%s", p, debug.Stack())
 		}
 	}()
-	if s.catalogue, err = newCatalogue(); err != nil {
-		return f, err
-	}
-	s.model = verify.NewModel()
 	o = o.withDefaults()
 	for life := range o.Generations {
 		s.trace.add("life %d", life+1)
-		if err := s.live(o.Steps); err != nil {
+		s.chooseRules(o, life)
+		if err := s.live(drawPlan(s.rng), o.Steps); err != nil {
 			return s.figures, fmt.Errorf("life %d: %w", life+1, err)
 		}
 		if err := s.judge(); err != nil {
@@ -58,6 +56,16 @@ func runOnce(o Options, said *trace) (f Figures, err error) {
 	return s.figures, nil
 }
 
+func newSimulation(o Options, said *trace) (s *simulation, err error) {
+	s = &simulation{world: newWorld(o.Seed), disk: newDisk(), durable: make(map[uint32]bool), model: verify.NewModel(), checkRows: o.Guests}
+	s.trace, s.world.node = said, s
+	if o.Guests {
+		s.guestShare = 90
+	}
+	s.catalogue, err = newCatalogue()
+	return s, err
+}
+
 // simulation is one run: the clients, and the node that serves them, a life after
 // the other, on one disk.
 type simulation struct {
@@ -65,6 +73,7 @@ type simulation struct {
 	disk      *disk
 	catalogue *vfs.MemFS      // as a power cut leaves it
 	durable   map[uint32]bool // tokens of drafts in the log, on the disk
+	checkRows bool            // see Options.Guests
 
 	mount   *mount
 	plan    *plan
@@ -141,8 +150,8 @@ func (s *simulation) byHand() chat.Options {
 }
 
 // live is one life of the node: it is opened, works, and ends.
-func (s *simulation) live(steps int) error {
-	s.plan = drawPlan(s.rng)
+func (s *simulation) live(p *plan, steps int) error {
+	s.plan = p
 	s.plan.clock, s.plan.trace = func(µs int64) { s.world.clock.Add(µs) }, s.trace
 	s.starved = engine.Piece(s.rng.IntN(engine.Pieces + 1))
 	s.trace.add("disk: %v", s.plan)

@@ -23,6 +23,10 @@ type world struct {
 	clock   atomic.Int64 // microseconds
 	figures Figures
 	bodyMax int // of the node that runs
+	rules   int // the version that it is started with
+
+	guests     *guests
+	guestShare int // percent of the steps
 
 	users  []parley.Identity
 	rooms  []*room
@@ -89,14 +93,16 @@ type outbox struct {
 }
 
 type sent struct {
-	body  string
-	to    int        // the user whom it mentions, and his index plus one; 0: nobody
-	token uint32     // in body, and in no other
-	seq   parley.Seq // once acknowledged
+	body   string
+	to     int        // the user whom it mentions, and his index plus one; 0: nobody
+	extras bool       // it is a quiet import with metadata
+	token  uint32     // in body, and in no other
+	seq    parley.Seq // once acknowledged
 }
 
 func newWorld(seed uint64) *world {
-	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), trace: &trace{}}
+	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), trace: &trace{}, rules: chat.NewestRules, guestShare: 20}
+	w.guests = newGuests(w)
 	w.quiet.L = &w.mu
 	w.clock.Store(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro())
 	return w
@@ -112,13 +118,26 @@ func (w *world) options() chat.Options {
 	if w.bodyMax == 300 { // not drawn, so that seeds stay what they are
 		sealAfter, eraseWithin = time.Millisecond, 100*time.Millisecond
 	}
-	return chat.Options{BodyMax: w.bodyMax, Engine: engine.Options{
+	return chat.Options{BodyMax: w.bodyMax, Rules: w.rules, Engine: engine.Options{
 		SealAfter: sealAfter, SealEvery: 100 * time.Millisecond, EraseWithin: eraseWithin,
-		Partitions: 8, HeadSize: (64 << w.rng.IntN(3)) << 10, HeadsMax: 2 + w.rng.IntN(3),
+		Partitions: partitions, HeadSize: (64 << w.rng.IntN(3)) << 10, HeadsMax: 2 + w.rng.IntN(3),
 		HeadRowsMax: 5 + w.rng.IntN(200), RowMemory: []int{0, 3000, 20_000}[w.rng.IntN(3)],
 		MergeRaw: w.rng.IntN(2) == 0, ScrubEvery: time.Hour,
 		Now: w.now, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	}}
+}
+
+// chooseRules sets the rules version of a life, counted from 0. Every third seed begins
+// with version 1 and is upgraded in a later life.
+func (w *world) chooseRules(o Options, life int) {
+	w.rules = chat.NewestRules
+	switch upgrade := 1 + int(o.Seed/3%2); {
+	case o.Seed%3 != 0:
+	case life < upgrade:
+		w.rules = 1
+	case life == upgrade:
+		w.figures.Upgrades++
+	}
 }
 
 // work makes the clients busy until the power is off or all is done.
@@ -176,8 +195,9 @@ func (w *world) fail(format string, args ...any) {
 
 // How many of them there are.
 const (
-	usersMost = 6
-	roomsMost = 8
+	usersMost  = 6
+	roomsMost  = 8
+	partitions = 8
 )
 
 // settle makes what the clients need: users, conversations, and everything
@@ -274,6 +294,9 @@ func (w *world) resend(s *chat.Service, r *room, u int) {
 
 // step does one thing that a client might.
 func (w *world) step(s *chat.Service) error {
+	if w.rng.IntN(100) < w.guestShare {
+		return w.guests.step(s)
+	}
 	ctx := context.Background()
 	r := w.rooms[w.rng.IntN(len(w.rooms))]
 	u := r.members[w.rng.IntN(len(r.members))]
@@ -368,7 +391,7 @@ func (w *world) send(s *chat.Service, r *room, u int) {
 		fresh = append(fresh, len(box.drafts))
 		w.tokens++
 		to := max(0, w.rng.IntN(40)-33) // now and then one of the users
-		box.drafts = append(box.drafts, sent{body: fmt.Sprintf("%s%08x:%s", tokenMark, w.tokens, body), to: to, token: w.tokens})
+		box.drafts = append(box.drafts, sent{body: fmt.Sprintf("%s%08x:%s", tokenMark, w.tokens, body), to: to, token: w.tokens, extras: w.rules > 1 && w.tokens%16 == 0})
 	}
 	w.mu.Unlock()
 	w.append(s, r, u, box, fresh)
@@ -384,6 +407,9 @@ func (w *world) append(s *chat.Service, r *room, u int, box *outbox, which []int
 		}
 		if to := box.drafts[i].to; to > 0 {
 			d.Mentions = []parley.UserID{w.users[to-1].User}
+		}
+		if box.drafts[i].extras {
+			d.Imported, d.Quiet, d.Metadata = time.Unix(-1, 0), true, `{"source":"import"}`
 		}
 		if _, err := b.Send(w.users[u], d); err != nil {
 			w.lock(func() { box.gap = true })
