@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -65,7 +66,7 @@ func walDumpCommand() *cobra.Command {
 		Use:   "dump DIR",
 		Short: "List the records in the log",
 		Long: `List the records in order, with their log sequence number (LSN), length in bytes,
-partition, kind, version, index and timestamp.`,
+partition, kind, version, index, timestamp and command name.`,
 		Args: exactly(1, "a directory"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if d.limit < 0 {
@@ -102,7 +103,7 @@ func (d *walDump) group(g wal.Group) error {
 		}
 		if d.file != g.File {
 			d.file = g.File
-			if _, err := fmt.Fprintf(d.out, "file %d\n%12s %7s %9s %4s %7s %12s  %s\n", g.File, "lsn", "length", "partition", "kind", "version", "index", "time"); err != nil {
+			if _, err := fmt.Fprintf(d.out, "file %d\n%12s %7s %9s %4s %7s %12s  %-27s  %s\n", g.File, "lsn", "length", "partition", "kind", "version", "index", "time", "command"); err != nil {
 				return err
 			}
 		}
@@ -122,12 +123,26 @@ func (d *walDump) record(lsn wal.LSN, record []byte) error {
 	if c, bad := engine.ParseRecord(record); bad != nil {
 		_, err = fmt.Fprintln(d.out, "not an engine record")
 	} else {
-		_, err = fmt.Fprintf(d.out, "%9d %4d %7d %12d  %s\n", c.Partition, c.Kind, c.Version, c.Index, time.UnixMicro(c.Time).UTC().Format("2006-01-02T15:04:05.000000Z"))
+		_, err = fmt.Fprintf(d.out, "%9d %4d %7d %12d  %s%s\n", c.Partition, c.Kind, c.Version, c.Index, time.UnixMicro(c.Time).UTC().Format("2006-01-02T15:04:05.000000Z"), commandColumn(c.Kind, c.Version))
 	}
 	if d.hex && err == nil {
 		_, err = io.WriteString(d.out, hex.Dump(record))
 	}
 	return err
+}
+
+// commandNames are those of docs/format/chat.md and rules.md, for the kinds from 1 on.
+var commandNames = strings.Fields(`settings user create add remove role send mark prefer rename
+	connect seen revoke profile beat describe govern invite uninvite join
+	edit delete react hide follow block report erase timer expire
+	rules retire evict unreact retract ban`)
+
+// commandColumn is empty for a command that this build does not know.
+func commandColumn(kind, version uint8) string {
+	if version != 1 || kind == 0 || int(kind) > len(commandNames) {
+		return ""
+	}
+	return "  " + commandNames[kind-1]
 }
 
 func walVerifyCommand() *cobra.Command {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -67,6 +69,48 @@ func TestWALDump(t *testing.T) {
 	out, err = runWAL(t, "dump", "--from", "2", "--limit", "1", "--hex", filepath.Join(dir, "wal"))
 	if err != nil || strings.Count(out, "2023-") != 1 || !strings.Contains(out, "|.two|") || strings.Contains(out, "one|") {
 		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// Every command in the format pages has its name in a dump.
+func TestWALDumpNamesCommands(t *testing.T) {
+	var pages []byte
+	for _, name := range []string{"chat.md", "rules.md"} {
+		b, err := os.ReadFile("../../docs/format/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages = append(pages, b...)
+	}
+	dir := t.TempDir()
+	l, err := wal.Open(vfs.Default, dir, wal.Options{FileSize: 64 << 10, SealAfter: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var records []wal.Record
+	for i := range commandNames {
+		records = append(records, wal.Record{Body: engine.AppendRecord(nil, &engine.Command{Kind: uint8(i + 1), Version: 1, Index: uint64(i + 1)})})
+	}
+	_, err = l.AppendWait(t.Context(), records...)
+	if err := errors.Join(err, l.Close()); err != nil {
+		t.Fatal(err)
+	}
+	out, err := runWAL(t, "dump", dir)
+	lines := strings.Split(strings.TrimSpace(out), "\n")
+	if err != nil || len(lines) != 2+len(records) {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	documented := regexp.MustCompile(`(?m)^(?:\| (\d+) \| |(\d\d)  )([a-z]+)(?: \| [A-Z]| +[a-z]+ \(\d+\))`).FindAllSubmatch(pages, -1)
+	if len(documented) != len(records)-1 { // rules is in no table
+		t.Fatalf("the format pages list %d commands, the dump knows %d", len(documented)+1, len(records))
+	}
+	for _, m := range documented {
+		if kind, _ := strconv.Atoi(string(m[1]) + string(m[2])); !strings.HasSuffix(lines[1+kind], "Z  "+string(m[3])) {
+			t.Errorf("kind %d is not named %s: %s", kind, m[3], lines[1+kind])
+		}
+	}
+	if !strings.HasSuffix(lines[1+31], "Z  rules") {
+		t.Errorf("kind 31 is not named rules: %s", lines[1+31])
 	}
 }
 
