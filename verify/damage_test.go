@@ -227,7 +227,7 @@ func TestDamageIsNamed(t *testing.T) {
 		{"the description is another", group(func(v []byte) []byte { v[rowAt+rowSize+2+5+2] ^= 1; return v }), "row has description"},
 		{"a current member is erased", group(of(bob, 17, 0x80)), "has invalid flags"},
 		{"a member conceals reads in a group", group(of(bob, 17, 0x20)), "has invalid flags"},
-		{"an added member took part", group(of(bob, 17, 0x40)), "row has took-part flag"},
+		{"a silent member took part", group(of(x.users[3].User, 17, 0x40)), "row has took-part flag"},
 		{"a member blocks a group", group(of(bob, 17, 8)), "has invalid flags"},
 
 		{"the count of deletions is higher", group(add(rowAt+50, 1)), "row has deletions 3"},

@@ -21,9 +21,11 @@ func (m *Model) created(c *Command, conv *Conversation, b *Create) {
 	}
 }
 
-// takePart records that a user created or joined a conversation.
+// takePart records that a user created or joined a conversation, or sent to it.
 func (m *Model) takePart(c *Command, who *Member) {
-	who.TookPart, who.partUnknown = m.allows(c, rules2), m.past
+	if !who.TookPart && m.allows(c, rules2) {
+		who.TookPart, who.partUnknown = true, m.past
+	}
 }
 
 // reopen applies the creation of a direct conversation that exists.

@@ -84,7 +84,7 @@ type Member struct {
 	Pinned    bool
 	Blocked   bool // by him: the other one
 	Concealed bool // the peer is not shown the read watermark
-	TookPart  bool // the flag only; sending a message does not set it
+	TookPart  bool // the flag only, which version 1 never sets
 	Erased    bool
 	Muted     int64
 	Hidden    []parley.SeqRange // that he has deleted for himself
@@ -268,6 +268,7 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		from.streams = from.streams[1:]
 	}
 	from.streams = append(from.streams, stream{b.Stream, b.Number, conv.last(), b.Hash})
+	m.takePart(c, from)
 	conv.wake()
 	conv.mention(b)
 	if b.Quiet && !m.past { // the rows of segments have the watermarks
@@ -395,23 +396,24 @@ func (conv *Conversation) block(who *Member, on bool) parley.Code {
 
 // CountUnread counts again: messages after the read watermark, by others, that
 // count, inside the present interval, and were not deleted. Of those whom a user has
-// blocked there are none.
+// blocked there are none. A follower's own imported messages count, because the follower's
+// row cannot record them.
 func (conv *Conversation) CountUnread(u parley.UserID) uint64 {
-	read, since := parley.Seq(0), parley.Seq(0)
+	read, since, follower := parley.Seq(0), parley.Seq(0), false
 	if who := conv.member(u); who != nil {
 		if who.Blocked {
 			return 0
 		}
 		read, since = who.Read, who.Belongs[len(who.Belongs)-1].From
 	} else if w := conv.Followers[u]; w != nil && w.Follows() {
-		read = w.Read
+		read, follower = w.Read, true
 	} else {
 		return 0
 	}
 	n := uint64(0)
 	for i, m := range conv.Messages {
 		seq := parley.Seq(i + 1)
-		if seq > read && seq >= since && m.Counts && m.From != u && !conv.IsGone(seq) {
+		if seq > read && seq >= since && m.Counts && (m.From != u && !conv.IsGone(seq) || m.From == u && follower) {
 			n++
 		}
 	}
