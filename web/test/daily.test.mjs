@@ -236,6 +236,7 @@ test("who has gone is not shown as here, in the list either", longOnly, async ()
   const nil = await logIn(browser, server, "nil");
   const { page } = lea;
   await page.clock.install();
+  await begin(max.page, "lea"); // presence is shared once max has taken part
   await begin(page, "max");
   await row(page, "max").locator(".online").waitFor({ state: "attached" });
   await begin(page, "nil");
