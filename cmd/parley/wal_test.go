@@ -80,7 +80,8 @@ func TestWALDumpNamesCommands(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		pages = append(pages, b...)
+		kinds, _, _ := bytes.Cut(b, []byte("Bodies, in field order")) // other numbered tables follow
+		pages = append(pages, kinds...)
 	}
 	dir := t.TempDir()
 	l, err := wal.Open(vfs.Default, dir, wal.Options{FileSize: 64 << 10, SealAfter: -1})
