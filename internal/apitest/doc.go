@@ -1,0 +1,6 @@
+// Package apitest tests a server binary from the outside, over WebSockets and the REST API.
+//
+// It covers erasure, privacy, ownership and the backend's routes, and puts extreme values into
+// every field of both APIs. Tests with the same flags share a server, each in its own tenant.
+// Set PARLEY_TEST_BINARY to test another build.
+package apitest

@@ -1,0 +1,206 @@
+package apitest
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/testenv"
+)
+
+// patience limits every wait. Only a failing test waits that long.
+const patience = 10 * time.Second
+
+// appOrigin is the origin that all servers allow.
+const appOrigin = "https://app.example.com"
+
+// devFlags are those of the shared development server, which has user search.
+var devFlags = []string{"--dev", "--shared-presence", "members"}
+
+var (
+	workDir, binary, keyFile string
+
+	sharedMu sync.Mutex
+	shared   = map[string]*server{} // by flags
+)
+
+func TestMain(m *testing.M) {
+	code, err := run(m)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		code = 1
+	}
+	os.Exit(code)
+}
+
+func run(m *testing.M) (code int, err error) {
+	if workDir, err = os.MkdirTemp("", "parley-apitest"); err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(workDir)) }()
+	binary, keyFile = filepath.Join(workDir, "parley"), filepath.Join(workDir, "keys.json")
+	if err := testenv.BuildServer(binary); err != nil {
+		return 0, err
+	}
+	if out, err := exec.Command(binary, "keygen", keyFile).CombinedOutput(); err != nil {
+		return 0, fmt.Errorf("keygen: %w\n%s", err, out)
+	}
+	code = m.Run()
+	for _, s := range shared {
+		err = errors.Join(err, s.stop())
+	}
+	return code, err
+}
+
+// server is a `parley serve` process and its data directory.
+type server struct {
+	dir, url, adminURL string
+	flags              []string
+	cmd                *exec.Cmd
+	ended              <-chan struct{}
+	tenants            atomic.Uint32
+}
+
+// sharedServer returns the server with these flags, which runs until all tests have ended.
+func sharedServer(t *testing.T, flags ...string) *server {
+	t.Helper()
+	sharedMu.Lock()
+	defer sharedMu.Unlock()
+	key := strings.Join(flags, " ")
+	if shared[key] == nil {
+		shared[key] = newServer(t, flags)
+	}
+	return shared[key]
+}
+
+// ownServer starts a server for a test that restarts it or reads its metrics.
+func ownServer(t *testing.T, flags ...string) *server {
+	t.Helper()
+	s := newServer(t, flags)
+	t.Cleanup(func() { check(t, s.stop()) })
+	return s
+}
+
+func newServer(t *testing.T, flags []string) *server {
+	t.Helper()
+	dir, err := os.MkdirTemp(workDir, "data")
+	check(t, err)
+	s := &server{dir: dir, flags: flags}
+	s.start(t)
+	return s
+}
+
+func (s *server) start(t *testing.T) {
+	t.Helper()
+	port, err := child.FreePort()
+	check(t, err)
+	admin := "127.0.0.1:" + strconv.Itoa(port)
+	args := append([]string{
+		"serve", "--data", s.dir, "--listen", "127.0.0.1:0", "--admin-listen", admin, "--origin", appOrigin, "--log-level", "warn",
+		"--partitions", "8", "--head-size", "8MiB", "--disk-reserve", "1MiB", "--media-reserve", "2MiB", "--drain-timeout", "1s",
+	}, s.flags...)
+	if !strings.Contains(strings.Join(s.flags, " "), "--dev") {
+		args = append(args, "--keys", keyFile)
+	}
+	log, err := os.OpenFile(s.dir+".log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	check(t, err)
+	stdout, w, err := os.Pipe()
+	check(t, err)
+	s.cmd = exec.Command(binary, args...)
+	s.cmd.Stdout, s.cmd.Stderr = w, log
+	s.ended, err = child.Start(s.cmd)
+	check(t, errors.Join(err, w.Close(), log.Close()))
+	line, err := bufio.NewReader(stdout).ReadString('\n')
+	url, ok := strings.CutPrefix(strings.TrimSpace(line), "listening on ")
+	if err != nil || !ok {
+		t.Fatalf("the server did not start with %q: %q, %v\n%s", s.flags, line, err, s.log())
+	}
+	go func(ended <-chan struct{}) {
+		<-ended
+		_ = stdout.Close()
+	}(s.ended)
+	s.url, s.adminURL = url, "http://"+admin
+}
+
+func (s *server) log() string {
+	b, err := os.ReadFile(s.dir + ".log")
+	if err != nil {
+		return err.Error()
+	}
+	return string(b)
+}
+
+// stop shuts the server down, and fails if it has crashed or a request handler has failed.
+func (s *server) stop() error {
+	if err := s.cmd.Process.Signal(os.Interrupt); err != nil {
+		return fmt.Errorf("stop the server with %q: %w\n%s", s.flags, err, s.log())
+	}
+	<-s.ended
+	if log := s.log(); !s.cmd.ProcessState.Success() || strings.Contains(log, "panic") || strings.Contains(log, "request failed") {
+		return fmt.Errorf("the server with %q ended with %v; its log:\n%.4000s", s.flags, s.cmd.ProcessState, log)
+	}
+	return nil
+}
+
+// crash kills the server and starts it again, on another port.
+func (s *server) crash(t *testing.T) {
+	t.Helper()
+	check(t, s.cmd.Process.Kill())
+	<-s.ended
+	s.start(t)
+}
+
+// restart shuts the server down and starts it with other flags, on another port.
+func (s *server) restart(t *testing.T, flags ...string) {
+	t.Helper()
+	check(t, s.stop())
+	s.flags = flags
+	s.start(t)
+}
+
+func (s *server) metric(t *testing.T, name string) float64 {
+	t.Helper()
+	for line := range strings.Lines(string(fetch(t, "GET", s.adminURL+"/metrics", nil).ok().body)) {
+		if text, ok := strings.CutPrefix(line, name+" "); ok {
+			value, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+			check(t, err)
+			return value
+		}
+	}
+	t.Fatalf("no metric %s", name)
+	return 0
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// equal compares values by how they print, so that JSON numbers and lists need no conversion.
+func equal(t *testing.T, what string, got, want any) {
+	t.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("%s: got %.300q, want %.300q", what, fmt.Sprint(got), fmt.Sprint(want))
+	}
+}
+
+func eventually(t *testing.T, what string, f func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); !f(); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}
