@@ -99,7 +99,8 @@ func TestErasureReachesFormerConversations(t *testing.T) {
 	ann.must("PUT "+channel.path("members/bob/role"), object{"role": "admin"})
 	var tickets []string
 	for _, c := range []conversation{removed, left, rejoined, channel} {
-		bob.must("PATCH "+c.path("messages", bob.say(c, secret+" first")), object{"text": secret + " edited"})
+		seq := bob.say(c, secret+" first")
+		bob.must("PATCH "+c.path("messages", seq), object{"text": secret + " edited"})
 		bob.must("PUT "+c.path("messages", ann.say(c, "stays"), "reaction"), object{"emoji": secretEmoji})
 		tickets = append(tickets, cem.downloadURL(c.path("media", bob.attach(c, secret))))
 	}
@@ -209,7 +210,7 @@ func eraseWhileWriting(b backend) {
 		accepted(bob.caller, "PUT "+group.path("messages", target, "reaction"), object{"emoji": secretEmoji})
 		accepted(bob.caller, "PATCH /profile", object{"name": secret + " again"})
 		accepted(bob.caller, "POST "+group.path("reports"), object{"messages": list{target}, "reason": secret})
-		r := accepted(bob.caller, "POST "+direct.path("messages"), object{"text": secret})
+		r := accepted(bob.caller, "POST "+direct.path("messages"), object{"text": secret, "metadata": object{"note": secret}})
 		if r != nil {
 			accepted(ann.caller, "POST "+direct.path("reports"), object{"messages": list{r.number("seq")}})
 		}
@@ -360,4 +361,17 @@ func TestReportKeepsCopies(t *testing.T) {
 	equal(t, "conversations", b.get("/admin/conversations").get("conversations.id"), list{c})
 	b.erase(bob, true)
 	equal(t, "copies after the author's erasure", b.get("/admin/reports").text("reports.0.copies"), "")
+}
+
+func TestErasureDeletesFilesThatOthersAttached(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, sharedServer(t))
+	ann, bob, _ := b.trio()
+	c := ann.group(bob)
+	id := bob.attach(c, secret)
+	ann.must("POST "+c.path("messages"), object{"kind": "image", "media": list{id}})
+	ticket := ann.downloadURL(c.path("media", id))
+	b.erase(bob, true)
+	expectGone(t, ticket)
+	ann.call("GET "+c.path("media", id), nil).fails("no_media")
 }

@@ -2,6 +2,7 @@ package apitest
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"math"
 	"net"
@@ -109,5 +110,32 @@ func TestOversizedBodyIsRefusedFromItsHeader(t *testing.T) {
 		}
 		equal(t, fmt.Sprint("status with flags ", flags), r.StatusCode, http.StatusRequestEntityTooLarge)
 		check(t, r.Body.Close())
+	}
+}
+
+// JavaScript spells half a surrogate pair, which cutting a string can leave, as an escape.
+func TestHalfASurrogatePairIsExplained(t *testing.T) {
+	t.Parallel()
+	ann := newBackend(t, sharedServer(t)).user("ann")
+	conn, err := net.Dial("tcp", strings.TrimPrefix(ann.server.url, "http://"))
+	check(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	check(t, conn.SetDeadline(time.Now().Add(patience)))
+	_, err = fmt.Fprintf(conn, "GET /ws HTTP/1.1\r\nHost: parley\r\nAuthorization: Bearer %s\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"+
+		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: parley.v1.json\r\n\r\n", ann.bearer)
+	check(t, err)
+	in := bufio.NewReader(conn)
+	r, err := http.ReadResponse(in, nil)
+	check(t, err)
+	check(t, r.Body.Close())
+	request := `{"id":1,"setProfile":{"name":"Ann \ud83d"}}` + "\n"
+	_, err = conn.Write(append(wire.AppendHeader(nil, wire.Header{Fin: true, Opcode: wire.OpText, Masked: true, Length: len(request)}), request...))
+	check(t, err)
+	for got := []byte{}; !bytes.Contains(got, []byte("surrogate")); {
+		b, err := in.ReadByte()
+		if err != nil {
+			t.Fatalf("the cause is not named in %q: %v", got, err)
+		}
+		got = append(got, b)
 	}
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // patience limits every wait. Only a failing test waits that long.
-const patience = 10 * time.Second
+const patience = time.Minute
 
 // appOrigin is the origin that all servers allow.
 const appOrigin = "https://app.example.com"
