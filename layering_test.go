@@ -33,6 +33,7 @@ var layers = map[string][]string{
 	"internal/durable":     {},
 	"internal/config":      {},
 	"internal/cgroup":      {},
+	"internal/importer":    {},
 	"internal/pebblecheck": {},
 	"wal":                  {"internal/durable", "internal/timing"},
 	"internal/direct":      {},
@@ -62,7 +63,7 @@ var layers = map[string][]string{
 	"node":                 {"backup", "tiering/object", "client", "gateway", "link", "cluster", "rest", "presence", "media", "chat", "engine", "auth", "wire", "web", "spans", "internal/timing"},
 	"verify":               {"internal/pebblecheck", "wal", "tiering/segment"},
 	"demo":                 {"chat", "engine", "client", "media"},
-	"cmd/parley":           {"node", "internal/config", "internal/cgroup", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
+	"cmd/parley":           {"node", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
 
 	"clients/js/generate": {},
 
@@ -98,7 +99,7 @@ var testLayers = map[string][]string{
 	"backup":         {"internal/s3test"}, // a place to keep them
 	"tiering/object": {"internal/s3test"}, // servers to lose
 	"media":          {"internal/s3test"},
-	"cmd/parley":     {"chat", "internal/compat", "presence", "internal/redistest", "internal/s3test"}, // a store of last year; the released flags
+	"cmd/parley":     {"chat", "internal/child", "internal/compat", "presence", "internal/redistest", "internal/s3test"}, // a store of last year; the released flags
 
 	"internal/compat": {"wire", "internal/child"}, // the protocol schema; a server process
 }
@@ -115,7 +116,7 @@ var foreign = map[string]struct {
 	"github.com/danielgtaylor/huma/v2": {[]string{"rest"}, "what derives the specification reads requests, and nothing else"},
 	"github.com/minio/minio-go/v7":     {[]string{"tiering/object", "internal/s3test"}, "a store is an interface; who uses one knows nothing of S3"},
 	"github.com/redis/rueidis":         {[]string{"presence"}, "a registry is an interface; who uses one knows nothing of Redis"},
-	"github.com/cockroachdb/pebble/v2": {[]string{"engine", "verify", "internal/pebblecheck", "bench"}, "the catalogue is the engine's; its judge reads it alone, and bench compares itself with it"},
+	"github.com/cockroachdb/pebble/v2": {[]string{"engine", "verify", "internal/pebblecheck", "internal/importer", "bench"}, "the catalogue is the engine's; its judge reads it alone, and bench compares itself with it"},
 	"go.opentelemetry.io":              {[]string{"spans"}, "a collector is told of messages in one place, where it is seen what of them"},
 	"github.com/klauspost/compress":    {[]string{"tiering/segment", "gateway"}, "what is packed is a matter of the segment's format, and of the sockets"},
 	simulatedDisk:                      {[]string{"wal", "internal/pebblecheck", "internal/direct", "internal/durable", "tiering/segment", "media", "engine", "chat", "node", "backup", "verify", "demo", "internal/sim", "internal/crashtest", "cmd/parley", "examples/embedded", "bench"}, "the one file system, so that tests can cut its power"},

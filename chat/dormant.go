@@ -50,6 +50,7 @@ func (m *Machine) reopen(tx *engine.Tx, c *engine.Command, at *engine.Conversati
 		return unchanged
 	case flags == createDormant && by.role() == 0: // the stranger blocks too
 		by.in(tx.Alter(at)).admit(tx, id)
+		m.tell(tx, Told{Conversation: id, Version: unchanged.Version, command: c, only: actor}, at.Row())
 		return engine.Result{Version: unchanged.Version}
 	case flags == createDormant, flags == 0 && by.flag(flagBlocks):
 		return unchanged

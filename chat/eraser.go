@@ -2,6 +2,7 @@ package chat
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,8 +23,8 @@ type Eraser struct {
 	User     parley.Identity
 	Messages bool // also delete the user's messages, reactions and reports
 
-	// Release deletes the attachments of a deleted message. It may be nil.
-	Release func(ctx context.Context, t parley.TenantID, c parley.ConversationID, seq parley.Seq) error
+	// Release is given the attachments of deleted messages. It may be nil.
+	Release func(ctx context.Context, c parley.ConversationID, seq parley.Seq, files []parley.MediaID) error
 
 	// The position: the current conversation and its next message, or 0 before it is left.
 	Conversation parley.ConversationID
@@ -65,10 +66,16 @@ func (e *Eraser) Begin(ctx context.Context) error {
 		}
 		e.todo = append(e.todo, ids...)
 	}
-	e.todo = slices.DeleteFunc(e.todo, func(c parley.ConversationID) bool { return bytes.Compare(c[:], e.Conversation[:]) < 0 })
-	slices.SortFunc(e.todo, func(a, b parley.ConversationID) int { return bytes.Compare(a[:], b[:]) })
+	e.todo = slices.DeleteFunc(e.todo, func(c parley.ConversationID) bool { return erasureOrder(c, e.Conversation) < 0 })
+	slices.SortFunc(e.todo, erasureOrder)
 	e.todo = slices.Compact(e.todo)
 	return nil
+}
+
+// erasureOrder puts direct conversations last. Closing one tells the peer's devices to forget
+// the user's name, which the pushes about groups still carry.
+func erasureOrder(a, b parley.ConversationID) int {
+	return cmp.Or(cmp.Compare(one(a.IsDirect()), one(b.IsDirect())), bytes.Compare(a[:], b[:]))
 }
 
 // Step does the next piece of work, and reports whether it was the last.
@@ -178,7 +185,7 @@ func (e *Eraser) deleteMessages(ctx context.Context, author parley.UserID, r par
 		return nil
 	}
 	var deletions []engine.Command
-	var withFiles []parley.Seq
+	var withFiles []parley.Message
 	for m, err := range s.engine.Read(ctx, s.engine.Partition(e.User.Tenant, c), c, r) {
 		if err != nil {
 			return err
@@ -190,7 +197,7 @@ func (e *Eraser) deleteMessages(ctx context.Context, author parley.UserID, r par
 			// Without an actor, no delete window, block or membership applies.
 			deletions = append(deletions, e.command(c, kindDelete, appendTarget(nil, &target{conversation: c, seq: m.Seq, author: author, at: m.Time, kind: v.Kind})))
 			if len(v.Media) > 0 && e.Release != nil {
-				withFiles = append(withFiles, m.Seq)
+				withFiles = append(withFiles, parley.Message{Seq: m.Seq, Extras: parley.Extras{Media: v.Media}})
 			}
 		}
 	}
@@ -203,12 +210,8 @@ func (e *Eraser) deleteMessages(ctx context.Context, author parley.UserID, r par
 			e.Kept++
 		}
 	})
-	for _, seq := range withFiles {
-		if err == nil {
-			if err = e.Release(ctx, e.User.Tenant, c, seq); errors.Is(err, parley.TooLate) { // expiry deletes them
-				err = nil
-			}
-		}
+	for i := 0; i < len(withFiles) && err == nil; i++ {
+		err = e.Release(ctx, c, withFiles[i].Seq, withFiles[i].Media)
 	}
 	return err
 }

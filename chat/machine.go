@@ -364,7 +364,8 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command) engine.Result {
 	row.setActive(tx.Time())
 	sender.sent(seq)
 	streams.Accept(stream, number, seq, hash)
-	if row.dormant() {
+	woke := row.dormant()
+	if woke {
 		row.wake(tx, id)
 	}
 	first := !sender.flag(flagTookPart) && enabled(tx, rules2)
@@ -382,9 +383,10 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command) engine.Result {
 	if mutant.On(mutant.DiskInApply) && tx.OnDisk(at) {
 		row.setVersion(row.version() + 1)
 	}
-	if extras.Quiet {
+	if woke || extras.Quiet { // the state alone
 		m.tell(tx, Told{Conversation: id, Version: row.version(), command: c}, row)
-	} else {
+	}
+	if !extras.Quiet {
 		m.tell(tx, Told{Conversation: id, Seq: seq, Ordinal: ordinal, Version: row.version(), First: first, command: c}, row)
 	}
 	return engine.Result{Seq: seq, Version: row.version()}

@@ -130,7 +130,13 @@ func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
 	s.engine = e
 	s.earlier = s.beats()
 	s.epoch = s.newEpoch()
-	if err := s.proposeSettings(); errors.Is(err, parley.DiskFull) {
+	err = s.proposeSettings()
+	if errors.Is(err, parley.Overloaded) { // the replay has filled the row memory
+		if err = e.Checkpoint(context.Background()); err == nil {
+			err = s.proposeSettings()
+		}
+	}
+	if errors.Is(err, parley.DiskFull) {
 		cmp.Or(opts.Engine.Logger, slog.Default()).Warn("disk is nearly full; changed settings take effect once space is freed")
 	} else if err != nil {
 		return nil, errors.Join(err, e.Close())

@@ -212,14 +212,26 @@ func mediaOf(b []byte) (parley.MediaID, error) {
 	return parley.MediaID(b), nil
 }
 
-// EraseFiles deletes at once the files that a user who is being erased has uploaded and
-// that no message shows. Release and Sweep would keep recent ones for a while.
-func (r *Router) EraseFiles(ctx context.Context, who parley.Identity) error {
+// EraseFiles deletes the uploads of a user who is being erased, without the grace periods of
+// Release and Sweep. Given the files of the user's deleted messages, it deletes those that the
+// user uploaded, even if others have attached them too. Given none, it deletes the user's
+// recent uploads that no message shows.
+func (r *Router) EraseFiles(ctx context.Context, who parley.Identity, files ...parley.MediaID) error {
+	defer r.release(files) // others' uploads
 	folder, ok := r.opts.Media.(interface {
 		Erase(ctx context.Context, tenant parley.TenantID, user parley.UserID, shown media.Shown) error
+		EraseFile(ctx context.Context, id parley.MediaID, tenant parley.TenantID, user parley.UserID) error
 	})
 	if !ok {
 		return nil
 	}
-	return folder.Erase(ctx, who.Tenant, who.User, r.shown)
+	if len(files) == 0 {
+		return folder.Erase(ctx, who.Tenant, who.User, r.shown)
+	}
+	for _, id := range files {
+		if err := folder.EraseFile(ctx, id, who.Tenant, who.User); err != nil {
+			return err
+		}
+	}
+	return nil
 }

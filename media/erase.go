@@ -45,6 +45,11 @@ func (f *Folder) Erase(ctx context.Context, tenant parley.TenantID, user parley.
 	return nil
 }
 
+// EraseFile deletes a file if the user uploaded it, whichever messages refer to it.
+func (f *Folder) EraseFile(ctx context.Context, id parley.MediaID, tenant parley.TenantID, user parley.UserID) error {
+	return f.eraseFile(ctx, id, tenant, user, nil)
+}
+
 func (f *Folder) eraseFile(ctx context.Context, id parley.MediaID, tenant parley.TenantID, user parley.UserID, shown Shown) error {
 	r, err := f.Find(id)
 	if errors.Is(err, parley.NoMedia) {
@@ -53,10 +58,10 @@ func (f *Folder) eraseFile(ctx context.Context, id parley.MediaID, tenant parley
 	if err != nil || r.Tenant != tenant || r.By != user {
 		return err
 	}
-	if f.now()-r.claimed < undecidedTime && slices.ContainsFunc(r.Claims, func(c Claim) bool { return c.By != user && c.Seq == 0 }) {
+	if shown != nil && f.now()-r.claimed < undecidedTime && slices.ContainsFunc(r.Claims, func(c Claim) bool { return c.By != user && c.Seq == 0 }) {
 		return nil // another member's message with this file may be in flight
 	}
-	if len(r.Claims) > 0 {
+	if shown != nil && len(r.Claims) > 0 {
 		if is, err := shown(ctx, r); is || err != nil {
 			return err
 		}

@@ -243,6 +243,13 @@ func (g *Gateway) proxy(t *http.Transport) http.Handler {
 			r.SetXForwarded()
 		},
 		ErrorLog: slog.NewLogLogger(g.config.Logger.Handler(), slog.LevelDebug), // the link says it better
+		ModifyResponse: func(r *http.Response) error {
+			if r.StatusCode == http.StatusRequestEntityTooLarge { // flush it without waiting for the request's body
+				r.Header.Set("Connection", "close")
+				r.ContentLength = -1
+			}
+			return nil
+		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
 			w.Header().Set("Retry-After", "1")
 			http.Error(w, "the store is unreachable", http.StatusServiceUnavailable)

@@ -2,6 +2,7 @@ package rest
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -30,9 +31,9 @@ type Erased struct {
 	Kept    int    `json:"kept" doc:"Number of messages that could not be deleted, because their conversation has reached its limit of changes. Normally 0."`
 }
 
-// fileEraser is implemented by Sessions that can delete a user's remaining uploads.
+// fileEraser is implemented by Sessions that can delete a user's uploads; see cluster.Router.
 type fileEraser interface {
-	EraseFiles(ctx context.Context, who parley.Identity) error
+	EraseFiles(ctx context.Context, who parley.Identity, files ...parley.MediaID) error
 }
 
 func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseInput) (*content[Erased], error) {
@@ -44,7 +45,17 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 	if err != nil {
 		return nil, err
 	}
-	e := chat.Eraser{Service: a.service, User: who, Messages: in.Messages, Release: a.sessions.DeleteAny, Conversation: at.conversation, Seq: at.seq}
+	e := chat.Eraser{Service: a.service, User: who, Messages: in.Messages, Conversation: at.conversation, Seq: at.seq}
+	eraser, erasesFiles := a.sessions.(fileEraser)
+	e.Release = func(ctx context.Context, c parley.ConversationID, seq parley.Seq, files []parley.MediaID) error {
+		if erasesFiles {
+			return eraser.EraseFiles(ctx, who, files...)
+		}
+		if err := a.sessions.DeleteAny(ctx, tenant, c, seq); !errors.Is(err, parley.TooLate) { // else expiry deletes them
+			return err
+		}
+		return nil
+	}
 	if err := e.Begin(ctx); err != nil {
 		return nil, err
 	}
@@ -66,8 +77,8 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 			return answer(Erased{at.text(), e.Deleted, e.Kept}, nil)
 		}
 	}
-	if files, ok := a.sessions.(fileEraser); ok {
-		if err := files.EraseFiles(ctx, who); err != nil {
+	if erasesFiles {
+		if err := eraser.EraseFiles(ctx, who); err != nil {
 			return nil, err
 		}
 	}

@@ -49,10 +49,13 @@ var bodies = map[string]string{
 	"report":       `{"messages":[2]}`, "edit-message": `{"text":"x"}`, "react": `{"emoji":"x"}`, "set-profile": `{}`, "create-token": `{"user":"ann"}`, "import-users": `{"users":[{"user":"ann"}]}`,
 	"create-conversation-as": `{"as":"ann","kind":"channel"}`, "import-messages": `{"messages":[{"from":"ann","at":"2024-01-01T00:00:00Z"}]}`,
 	"send-as": `{"from":"bot","users":["ann"],"text":"x"}`,
+
+	"update-conversation": `{"title":"x"}`, "admin-add-members": `{"users":["ann"]}`, "admin-set-role": `{"role":"admin"}`,
+	"upload-picture": `{"size":1,"type":"image/png","sha256":"` + strings.Repeat("0", 64) + `"}`,
 }
 
 // bodiless are the operations that change something and want no body.
-var bodiless = []string{"join", "create-stream", "block"}
+var bodiless = []string{"join", "create-stream", "block", "ban"}
 
 // operations calls f with each operation of the specification, with its path filled in.
 func operations(t *testing.T, s *server, conversation string, f func(id, what, body string, admin bool)) {
@@ -66,7 +69,7 @@ func operations(t *testing.T, s *server, conversation string, f func(id, what, b
 	if err := json.Unmarshal(Specification(), &spec); err != nil {
 		t.Fatal(err)
 	}
-	fill := strings.NewReplacer("{conversation}", conversation, "{user}", "ann", "{seq}", "2", "{code}", "x", "{device}", conversation, "{media}", conversation)
+	fill := strings.NewReplacer("{conversation}", conversation, "{user}", "ann", "{seq}", "2", "{code}", "x", "{external_id}", "x", "{device}", conversation, "{media}", conversation)
 	for _, path := range slices.Sorted(maps.Keys(spec.Paths)) {
 		for method, op := range spec.Paths[path] {
 			body, ok := bodies[op.OperationID]

@@ -36,6 +36,8 @@ func main() {
 	log.Fatalf("run RELEASED_CLIENTS_SERVER=%q: %v", server, err)
 }
 GO
+	# This scenario expects a name of 51 characters in 101 bytes to be too long. The limit is 100 characters.
+	sed -i -E 's/"((é)+)x", "fails"/"\1\1x", "fails"/' "$dir/clients/scenarios/profiles.json"
 	(cd "$dir/internal/scenario" && go test -c)
 	(cd "$dir/clients/js" && npm ci --loglevel error >/dev/null && npm run --silent build)
 	echo "$released" >"$dir/built"
@@ -51,7 +53,7 @@ if [ -z "${RELEASED_CLIENTS_SERVER-}" ]; then
 	go build -o "$RELEASED_CLIENTS_SERVER" ./cmd/parley
 fi
 
-# Six released scenarios expect the presence of users who have not taken part in the
+# Eight released scenarios expect the presence of users who have not taken part in the
 # conversation, which the server hides by default.
 export PARLEY_SHARED_PRESENCE=members
 
