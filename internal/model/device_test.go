@@ -43,6 +43,8 @@ type device struct {
 	numbers map[string]uint32         // by conversation: the last one that was taken
 	hears   func(*wire.ServerMessage) // is told of each push, where somebody wants to know
 	last    *wire.Send                // that was taken
+	seen    []string                  // users whose presence was pushed to it
+	secrets *secrets                  // what it must never receive
 	shows   map[string]*held
 }
 
@@ -231,6 +233,9 @@ func (d *device) take(m *wire.ServerMessage) error {
 	if d.hears != nil {
 		d.hears(m)
 	}
+	if err := d.secrets.check(d.user, d.asked[m.ReplyTo], m); err != nil {
+		return err
+	}
 	if m.ReplyTo != 0 {
 		q := d.asked[m.ReplyTo]
 		if q == nil {
@@ -238,6 +243,11 @@ func (d *device) take(m *wire.ServerMessage) error {
 		}
 		delete(d.asked, m.ReplyTo)
 		return d.answered(q, m)
+	}
+	for _, x := range m.GetPresences().GetPresences() {
+		if !x.Hidden && x.User != "" { // the user was erased while the hint was being made
+			d.seen = append(d.seen, x.User)
+		}
 	}
 	if m.Message != nil || m.Amendment != nil || m.Marks != nil || m.Expired != nil || m.State != nil {
 		d.pushes++
@@ -371,7 +381,7 @@ func (d *device) state(s *wire.State, synced bool) error {
 		h = &held{amended: s.Amended}
 		d.shows[string(s.Conversation)] = h
 	}
-	h.outdated = h.outdated || synced || h.state == nil
+	h.outdated = h.outdated || synced || h.state == nil || h.state.Peer.GetUser() != s.Peer.GetUser()
 	h.state = s
 	err := d.fill(h, s.Last)
 	if err == nil {
@@ -474,7 +484,7 @@ func (d *device) sent(q *wire.Send, s *wire.Sent) error {
 		return nil // it came long ago
 	}
 	m := &wire.Message{Conversation: q.Conversation, Seq: s.Seq, Version: s.Version, From: d.user, Kind: q.Kind, At: s.At, Text: q.Text, Data: q.Data,
-		ReplyTo: q.ReplyTo, Forwarded: q.Forwarded, Mentions: q.Mentions, Media: q.Media}
+		ReplyTo: q.ReplyTo, Forwarded: q.Forwarded, Mentions: q.Mentions, Media: q.Media, Metadata: q.Metadata}
 	return d.message(m)
 }
 

@@ -11,6 +11,16 @@
 // is quiet, what each device has come to show by its pushes (device_test.go), and what a new
 // device is told, must be what the model shows.
 //
+// The backend manages conversations (backend_test.go) and erases users, also while they send
+// (erasure_test.go). privacy_test.go has the rules for presence and hidden reads, and
+// episodes_test.go steers users into rare states. Three checks do not depend on the model's
+// rules, so they also find a mistake that both sides share:
+//
+//   - A group or channel with members has an owner (backend_test.go).
+//   - Nobody receives an erased user's name or deleted texts, and a blocker receives nothing that
+//     the peer wrote during the block (secrets_test.go).
+//   - A block or a hidden read changes nothing that the other user receives (observer_test.go).
+//
 // Settings by environment: PARLEY_SEEDS says how many worlds there are, PARLEY_SEED
 // chooses one and tells all that happened in it.
 package model

@@ -24,6 +24,7 @@ type conversationJSON struct {
 	MutedUntil                    time.Time `json:"muted_until"`
 	Peer                          *memberJSON
 	Policy                        *wire.Policy
+	Metadata                      json.RawMessage
 }
 
 type memberJSON struct {
@@ -41,11 +42,13 @@ type messageJSON struct {
 		Users             []string
 		Policy            *wire.Policy
 		Timer             uint32
+		ByOperator        bool `json:"by_operator"`
 	}
 	ReplyTo   uint64 `json:"reply_to"`
 	Forwarded bool
 	Mentions  []string
 	Media     []string
+	Metadata  json.RawMessage
 	Edited    time.Time
 	Deleted   bool
 	Reactions []*wire.Reaction
@@ -91,10 +94,12 @@ func answerOf(q *wire.Request, status int, b []byte) (*wire.ServerMessage, error
 		return &wire.ServerMessage{Page: a.wire(q.History.Conversation)}, err
 	case q.SetProfile != nil:
 		p := &wire.Profile{}
-		err := json.Unmarshal(b, &struct {
+		a := struct {
 			*wire.Profile
 			LastSeenTo string `json:"last_seen_to"`
-		}{Profile: p})
+		}{Profile: p}
+		err := json.Unmarshal(b, &a)
+		p.LastSeenTo = wire.Audience(slices.Index(audiences, a.LastSeenTo))
 		return &wire.ServerMessage{Profiles: &wire.Profiles{Profiles: []*wire.Profile{p}}}, err
 	}
 	return answerOfLists(q, b)
@@ -153,7 +158,7 @@ func (c *conversationJSON) wire() *wire.State {
 	s := &wire.State{Conversation: idOf(c.ID), Kind: wire.ConversationKind(slices.Index(types, c.Kind)), Title: c.Title, Picture: c.Picture,
 		Description: c.Description, Role: roleOf(c.Role), Last: c.Last, Delivered: c.Delivered, Read: c.Read, Unread: c.Unread,
 		Mentions: c.Mentions, Members: c.Members, Archived: c.Archived, Pinned: c.Pinned, Blocked: c.Blocked,
-		MarkedUnread: c.MarkedUnread, Policy: c.Policy, Timer: c.Timer}
+		MarkedUnread: c.MarkedUnread, Policy: c.Policy, Timer: c.Timer, Metadata: string(c.Metadata)}
 	if !c.MutedUntil.IsZero() {
 		s.MutedUntil = c.MutedUntil.UnixMicro()
 	}
@@ -182,7 +187,7 @@ var events = []string{"", "created", "added", "removed", "left", "role", "rename
 
 func (m *messageJSON) wire() *wire.Message {
 	w := &wire.Message{Seq: m.Seq, From: m.From, Kind: wire.Kind(slices.Index(kinds, cmp.Or(m.Kind, "text"))), Text: m.Text, Data: m.Data,
-		ReplyTo: m.ReplyTo, Forwarded: m.Forwarded, Mentions: m.Mentions, Deleted: m.Deleted, Reactions: m.Reactions}
+		ReplyTo: m.ReplyTo, Forwarded: m.Forwarded, Mentions: m.Mentions, Deleted: m.Deleted, Reactions: m.Reactions, Metadata: string(m.Metadata)}
 	for _, f := range m.Media {
 		w.Media = append(w.Media, idOf(f))
 	}
@@ -190,7 +195,7 @@ func (m *messageJSON) wire() *wire.Message {
 		w.EditedAt = 1
 	}
 	if e := m.Event; e != nil {
-		w.Event = &wire.Event{Type: wire.EventType(slices.Index(events, e.Type)), Title: e.Title, Role: roleOf(e.Role), Users: e.Users, Policy: e.Policy, Timer: e.Timer}
+		w.Event = &wire.Event{Type: wire.EventType(slices.Index(events, e.Type)), Title: e.Title, Role: roleOf(e.Role), Users: e.Users, Policy: e.Policy, Timer: e.Timer, ByOperator: e.ByOperator}
 	}
 	return w
 }

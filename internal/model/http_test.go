@@ -2,6 +2,7 @@ package model
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -25,27 +26,81 @@ type call struct {
 // object is one in JSON.
 type object map[string]any
 
+// withMetadata adds metadata, unless it is empty.
+func (o object) withMetadata(text string) object {
+	if text != "" {
+		o["metadata"] = json.RawMessage(text)
+	}
+	return o
+}
+
 // overHTTP asks for the same as a request on a socket, if HTTP has it; else it returns nil.
 func (s *server) overHTTP(user string, q *wire.Request) (*wire.ServerMessage, error) {
 	c := callOf(q)
 	if c == nil {
 		return nil, nil
 	}
-	token, err := s.token(user)
+	status, b, err := s.call(user, c)
 	if err != nil {
 		return nil, err
+	}
+	if q.Block != nil && status < 300 { // which says nothing; the socket has the conversation
+		return s.stateWith(user, q.Block.User)
+	}
+	m, err := answerOf(q, status, b)
+	if err != nil {
+		return nil, fmt.Errorf("%s over HTTP: %d %s: %w", text(q), status, b, err)
+	}
+	return m, nil
+}
+
+// stateWith finds a direct conversation by a sync. Creating it would show it to the peer.
+func (s *server) stateWith(user, peer string) (*wire.ServerMessage, error) {
+	var all struct{ Conversations []conversationJSON }
+	if err := s.decode(user, &call{method: "GET", path: "/sync"}, &all); err != nil {
+		return nil, err
+	}
+	for _, c := range all.Conversations {
+		if c.Peer != nil && c.Peer.User == peer {
+			return &wire.ServerMessage{State: c.wire()}, nil
+		}
+	}
+	return nil, fmt.Errorf("%s has no conversation with %s", user, peer)
+}
+
+// decode makes a call that must succeed, and decodes the response.
+func (s *server) decode(user string, c *call, into any) error {
+	status, b, err := s.call(user, c)
+	if err != nil {
+		return err
+	}
+	if status >= 300 {
+		return fmt.Errorf("%s %s: %d %s", c.method, c.path, status, b)
+	}
+	return json.Unmarshal(b, into)
+}
+
+// call returns the status and body of the response. The backend calls the admin routes.
+func (s *server) call(user string, c *call) (int, []byte, error) {
+	token, err := s.token(user)
+	if err != nil {
+		return 0, nil, err
 	}
 	var body io.Reader
 	if c.body != nil {
 		b, err := json.Marshal(c.body)
 		if err != nil {
-			return nil, err
+			return 0, nil, err
 		}
 		body = bytes.NewReader(b)
 	}
-	r, err := http.NewRequest(c.method, s.url+"/v1"+c.path, body)
+	base := s.url + "/v1"
+	if user == backend {
+		base += "/admin"
+	}
+	r, err := http.NewRequest(c.method, base+c.path, body)
 	if err != nil {
-		return nil, err
+		return 0, nil, err
 	}
 	r.Header.Set("Authorization", "Bearer "+token)
 	if c.key != "" {
@@ -53,21 +108,11 @@ func (s *server) overHTTP(user string, q *wire.Request) (*wire.ServerMessage, er
 	}
 	a, err := http.DefaultClient.Do(r)
 	if err != nil {
-		return nil, err
+		return 0, nil, err
 	}
 	defer func() { _ = a.Body.Close() }()
 	b, err := io.ReadAll(a.Body)
-	if err != nil {
-		return nil, err
-	}
-	if q.Block != nil && a.StatusCode < 300 { // which says nothing; the socket has the conversation
-		return s.overHTTP(user, &wire.Request{Create: &wire.Create{Peer: q.Block.User}})
-	}
-	m, err := answerOf(q, a.StatusCode, b)
-	if err != nil {
-		return nil, fmt.Errorf("%s over HTTP: %d %s: %w", text(q), a.StatusCode, b, err)
-	}
-	return m, nil
+	return a.StatusCode, b, err
 }
 
 // put brings a file to where a ticket says.
@@ -187,6 +232,8 @@ var (
 	roles = []string{"none", "member", "admin", "owner"}
 	kinds = []string{"", "text", "image", "video", "audio", "document", "ciphertext", "system"}
 	types = []string{"", "direct", "group", "channel"}
+
+	audiences = []string{"shared", "everybody", "nobody"}
 )
 
 func sendCall(q *wire.Send) *call {
@@ -202,7 +249,7 @@ func sendCall(q *wire.Send) *call {
 		media = append(media, id(m))
 	}
 	body["media"] = media
-	c := &call{method: "POST", path: in(q.Conversation, "/messages"), body: body}
+	c := &call{method: "POST", path: in(q.Conversation, "/messages"), body: body.withMetadata(q.Metadata)}
 	if q.Stream == 0 {
 		c.key = fmt.Sprint("key ", q.Number)
 	} else {
@@ -214,11 +261,11 @@ func sendCall(q *wire.Send) *call {
 func newConversation(q *wire.Create) object {
 	switch {
 	case q.Peer != "":
-		return object{"kind": "direct", "peer": q.Peer}
+		return object{"kind": "direct", "peer": q.Peer}.withMetadata(q.Metadata)
 	case q.Channel:
-		return object{"kind": "channel", "title": q.Title}
+		return object{"kind": "channel", "title": q.Title}.withMetadata(q.Metadata)
 	}
-	return object{"kind": "group", "title": q.Title, "members": q.Members}
+	return object{"kind": "group", "title": q.Title, "members": q.Members}.withMetadata(q.Metadata)
 }
 
 func preferences(q *wire.Prefer) object {
@@ -246,6 +293,9 @@ func description(q *wire.Describe) object {
 	if q.Picture != nil {
 		o["picture"] = *q.Picture
 	}
+	if q.Metadata != nil {
+		o.withMetadata(cmp.Or(*q.Metadata, "{}"))
+	}
 	if q.Timer != nil {
 		o["timer"] = *q.Timer
 	}
@@ -262,6 +312,9 @@ func profile(q *wire.SetProfile) object {
 	}
 	if q.Picture != nil {
 		o["picture"] = *q.Picture
+	}
+	if q.LastSeenTo != nil {
+		o["last_seen_to"] = audiences[*q.LastSeenTo]
 	}
 	if q.HideReads != nil {
 		o["hide_reads"] = *q.HideReads

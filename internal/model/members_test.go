@@ -18,7 +18,7 @@ func (c *conversation) enter(name string, role wire.Role) {
 		m = &member{hidden: map[uint64]bool{}, outboxes: map[uint64][]sent{}, keys: map[uint32]sent{}}
 		c.members[name] = m
 	}
-	m.role, m.then = role, nil
+	m.role, m.then, m.tookPart = role, nil, false
 	m.read, m.delivered = c.last(), c.last()
 	from := max(c.last(), 1)
 	if c.policy.GetOpenHistory() {
@@ -87,24 +87,46 @@ func (w *world) add(by string, c *conversation, m *member, names []string) reaso
 	no.when(c.isFollower(by), parley.NotMember)
 	no.when(!c.isChannel() && c.count()+len(others) > w.limits.GroupMax, parley.GroupFull)
 	no.when(w.anyBlocks(others, by) || c.isChannel() && w.anyBlocks(names, by), parley.Blocked)
+	no.when(!c.isChannel() && slices.ContainsFunc(others, c.isBanned), parley.NotAllowed)
 	if len(no) > 0 || len(others) == 0 {
 		return no
 	}
-	if !c.isChannel() {
-		w.tell(c, by, &wire.Event{Type: wire.EventType_EVENT_ADDED, Users: others})
+	if c.isChannel() {
+		return w.follow(c, names)
 	}
-	for _, u := range others {
-		c.enter(u, wire.Role_ROLE_MEMBER)
-	}
+	w.tell(c, by, &wire.Event{Type: wire.EventType_EVENT_ADDED, Users: others})
+	w.regroup(c, func() {
+		for _, u := range others {
+			c.enter(u, wire.Role_ROLE_MEMBER)
+			c.members[u].tookPart = by == backend
+		}
+	})
 	return nil
+}
+
+// follow adds followers one by one, so a refusal does not affect the others. In a channel
+// that everybody has left, the first one becomes the owner.
+func (w *world) follow(c *conversation, names []string) reasons {
+	var no reasons
+	for _, u := range names {
+		no.when(c.isBanned(u), parley.NotAllowed)
+		if !c.isBanned(u) && !c.has(u) {
+			c.enter(u, wire.Role_ROLE_MEMBER)
+		}
+	}
+	if i := slices.IndexFunc(names, c.has); i >= 0 && c.staff() == 0 {
+		w.setRole(backend, &wire.SetRole{Conversation: c.id, User: names[i], Role: wire.Role_ROLE_OWNER})
+	}
+	return no
 }
 
 // remove ends memberships, one after the other, up to a refusal.
 func (w *world) remove(by string, c *conversation, m *member, names []string) reasons {
 	for _, u := range names {
 		var no reasons
-		no.when(!c.has(by) || !c.has(u) || c.isFollower(by) && u != by, parley.NotMember)
+		no.when(by != backend && !c.has(by) || !c.has(u) || c.isFollower(by) && u != by, parley.NotMember)
 		no.when(u != by && (m.role < wire.Role_ROLE_ADMIN || c.has(u) && c.members[u].role >= m.role), parley.NotAllowed)
+		no.when(c.needs(u), parley.NotAllowed)
 		if len(no) > 0 {
 			return no
 		}
@@ -131,6 +153,21 @@ func (c *conversation) staff() int {
 		}
 	}
 	return n
+}
+
+// needs reports whether a user is the only staff member of a channel with followers.
+func (c *conversation) needs(name string) bool {
+	return c.isChannel() && c.has(name) && !c.isFollower(name) && c.staff() == 1 && c.count() > 1
+}
+
+// isOnlyOwner reports whether a user is an owner, and nobody else is.
+func (c *conversation) isOnlyOwner(name string) bool {
+	for u, m := range c.members {
+		if (m.role == wire.Role_ROLE_OWNER) != (u == name) {
+			return false
+		}
+	}
+	return c.has(name)
 }
 
 // isFollower reports whether a member only follows, in a channel.
@@ -178,10 +215,11 @@ func (w *world) setRole(by string, q *wire.SetRole) reasons {
 		return append(no, parley.NotMember)
 	}
 	no.when(c.isDirect(), parley.NotAllowed)
-	no.when(m.role != wire.Role_ROLE_OWNER, parley.NotAllowed)
+	no.when(m.role < wire.Role_ROLE_OWNER, parley.NotAllowed)
 	no.when(c.isFollower(by), parley.NotMember)
 	no.when(!c.has(q.User), parley.NotMember)
-	no.when(c.isChannel() && q.Role == wire.Role_ROLE_MEMBER && c.staff() == 1 && !c.isFollower(q.User), parley.NotAllowed)
+	no.when(q.Role != wire.Role_ROLE_OWNER && c.isOnlyOwner(q.User), parley.NotAllowed)
+	no.when(q.Role > wire.Role_ROLE_MEMBER && c.isFollower(q.User) && c.staff() == w.limits.GroupMax, parley.GroupFull)
 	if len(no) > 0 || c.members[q.User].role == q.Role {
 		return no
 	}
@@ -189,7 +227,7 @@ func (w *world) setRole(by string, q *wire.SetRole) reasons {
 	w.regroup(c, func() {
 		x := c.members[q.User]
 		if c.isChannel() && (x.role == wire.Role_ROLE_MEMBER || q.Role == wire.Role_ROLE_MEMBER) { // into the staff, or out of it
-			x.read, x.delivered, x.markedUnread = c.last(), c.last(), false
+			x.read, x.delivered, x.markedUnread, x.tookPart = c.last(), c.last(), false, false
 		}
 		x.role = q.Role
 	})
@@ -198,7 +236,7 @@ func (w *world) setRole(by string, q *wire.SetRole) reasons {
 
 func (w *world) rename(by string, q *wire.Rename) reasons {
 	var no reasons
-	no.when(q.Title == "" || len(q.Title) > 200, parley.BadRequest)
+	no.when(q.Title == "" || chars(q.Title) > 200, parley.BadRequest)
 	c, m := w.place(by, q.Conversation)
 	if m == nil {
 		return append(no, parley.NotMember)
@@ -237,16 +275,19 @@ func (w *world) describe(by string, q *wire.Describe) reasons {
 	if q.Timer != nil {
 		return w.setTimer(by, q)
 	}
+	if q.Metadata != nil {
+		return w.setMetadata(by, q)
+	}
 	if q.Description == nil && q.Picture == nil && q.Policy == nil {
 		return nil
 	}
 	var no reasons
-	no.when(len(q.GetDescription()) > 2000 || len(q.GetPicture()) > 512, parley.BadRequest)
+	no.when(chars(q.GetDescription()) > 2000 || len(q.GetPicture()) > 512, parley.BadRequest)
 	c, m := w.place(by, q.Conversation)
 	if m == nil {
 		return append(no, parley.NotMember)
 	}
-	no.when(c.isDirect(), parley.NotAllowed)
+	no.when(c.isDirect() && (by != backend || q.GetDescription()+q.GetPicture() != "" || q.Policy != nil), parley.NotAllowed)
 	no.when((q.Description != nil || q.Picture != nil) && !c.mayEdit(m), parley.NotAllowed)
 	no.when(c.isFollower(by), parley.NotMember)
 	if len(no) > 0 {
@@ -303,7 +344,7 @@ func (w *world) invite(by string, q *wire.Invite, got *wire.ServerMessage) *wire
 func (w *world) invited(code string) (*conversation, *wire.InviteCode) {
 	for _, c := range w.conversations {
 		for _, i := range c.invites {
-			if i.Code == code {
+			if i.Code == code && c.count() > 0 {
 				return c, i
 			}
 		}
@@ -339,13 +380,17 @@ func (w *world) join(by string, q *wire.Join) *wire.ServerMessage {
 	if c == nil {
 		return w.answer(reasons{parley.BadInvite})
 	}
+	var no reasons
+	no.when(c.isBanned(by), parley.NotAllowed)
+	no.when(!c.isChannel() && c.count() == w.limits.GroupMax, parley.GroupFull)
+	if len(no) > 0 {
+		return w.answer(no)
+	}
 	if !c.isChannel() {
-		if c.count() == w.limits.GroupMax {
-			return w.answer(reasons{parley.GroupFull})
-		}
 		w.tell(c, by, &wire.Event{Type: wire.EventType_EVENT_JOINED})
 	}
 	c.enter(by, wire.Role_ROLE_MEMBER)
+	w.takePart(c, by)
 	if i.Left == 1 {
 		c.end(i)
 	} else if i.Left > 1 {

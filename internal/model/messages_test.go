@@ -17,6 +17,7 @@ type message struct {
 	forwarded bool
 	mentions  []string
 	media     [][]byte
+	metadata  string
 	deleted   bool
 	reactions map[string]string // user → emoji
 	changes   int
@@ -65,10 +66,11 @@ func (w *world) send(by string, q *wire.Send) *wire.ServerMessage {
 		return w.answer(no)
 	}
 	x := &message{from: by, kind: q.Kind, bodies: []string{bodyOf(q)}, replyTo: q.ReplyTo,
-		forwarded: q.Forwarded, mentions: q.Mentions, media: q.Media, reactions: map[string]string{}}
+		forwarded: q.Forwarded, mentions: q.Mentions, media: q.Media, metadata: q.Metadata, reactions: map[string]string{}}
 	if c.timer > 0 {
 		x.ends = w.hour + int(c.timer)/3600
 	}
+	w.takePart(c, by)
 	w.say(c, x)
 	s := sent{seq: c.last(), what: what}
 	if q.Stream == 0 {
@@ -89,13 +91,13 @@ func (w *world) receipt(s sent, what string, no reasons) *wire.ServerMessage {
 
 // describeSend is all that belongs to a message.
 func describeSend(q *wire.Send) string {
-	own := &wire.Send{Kind: q.Kind, Text: q.Text, Data: q.Data, ReplyTo: q.ReplyTo, Forwarded: q.Forwarded, Mentions: q.Mentions, Media: q.Media}
+	own := &wire.Send{Kind: q.Kind, Text: q.Text, Data: q.Data, ReplyTo: q.ReplyTo, Forwarded: q.Forwarded, Mentions: q.Mentions, Media: q.Media, Metadata: q.Metadata}
 	return own.String()
 }
 
 // flaws are what speaks against a message whoever sends it, and wherever.
 func (w *world) flaws(q *wire.Send) reasons {
-	var no reasons
+	no := metadataFaults(q.Metadata)
 	no.when(q.Kind == wire.Kind_KIND_SYSTEM || q.Kind == wire.Kind_KIND_UNSPECIFIED, parley.BadRequest)
 	no.when(q.Kind == wire.Kind_KIND_TEXT && len(q.Data) > 0 || q.Kind != wire.Kind_KIND_TEXT && q.Text != "", parley.BadRequest)
 	no.when(len(bodyOf(q)) > w.limits.BodyMax, parley.TooLarge)
@@ -127,6 +129,9 @@ func (w *world) refused(by string, c *conversation) bool {
 
 // obstacles are what speaks against it in this conversation.
 func (w *world) obstacles(by string, c *conversation, m *member) reasons {
+	if isErased(c.peer(by)) {
+		return reasons{parley.UnknownUser}
+	}
 	var no reasons
 	no.when(!c.maySend(m) || w.blocks(by, c), parley.NotAllowed)
 	no.when(m.role == wire.Role_ROLE_MEMBER && c.isChannel(), parley.NotMember) // a follower is told either
@@ -249,7 +254,7 @@ func (w *world) hide(by string, q *wire.Delete) reasons {
 
 func (w *world) react(by string, q *wire.React) reasons {
 	var no reasons
-	no.when(q.Seq == 0 || len(q.Emoji) > 32, parley.BadRequest)
+	no.when(q.Seq == 0 || len(q.Emoji) > 64, parley.BadRequest)
 	c, m := w.place(by, q.Conversation)
 	if m == nil {
 		return append(no, w.absent(by, q.Conversation)...)
@@ -277,7 +282,7 @@ func (w *world) react(by string, q *wire.React) reasons {
 
 func (w *world) report(by string, q *wire.Report) reasons {
 	var no reasons
-	no.when(len(q.Seqs) == 0 || len(q.Seqs) > 20 || len(q.Reason) > 1000, parley.BadRequest)
+	no.when(len(q.Seqs) == 0 || len(q.Seqs) > 20 || chars(q.Reason) > 1000, parley.BadRequest)
 	c, m := w.reader(by, q.Conversation)
 	if m == nil {
 		return append(no, w.absent(by, q.Conversation)...)
@@ -295,6 +300,9 @@ func (w *world) upload(by string, q *wire.Upload, got *wire.ServerMessage) *wire
 	c, m := w.place(by, q.Conversation)
 	if m == nil {
 		return w.answer(reasons{parley.NotMember})
+	}
+	if isErased(c.peer(by)) {
+		return w.answer(reasons{parley.UnknownUser})
 	}
 	if !c.maySend(m) || w.blocks(by, c) {
 		return w.answer(reasons{parley.NotAllowed, parley.NotMember})

@@ -60,14 +60,16 @@ func TestModel(t *testing.T) {
 
 // figures are what happened in all worlds.
 type figures struct {
-	failed, worlds, done, refused, overHTTP, together, kills, compared, lost atomic.Int64
+	failed, worlds, done, refused, overHTTP, together, kills, compared, lost, backend, erased, hidden atomic.Int64
 }
 
 // String tells them.
 func (f *figures) String() string {
 	return fmt.Sprintf("%d worlds: %d requests were granted and %d refused, %d of them over HTTP; %d times several users at once; "+
-		"%d servers killed; %d devices compared, old and new; %d times pushes were lost",
-		f.worlds.Load(), f.done.Load(), f.refused.Load(), f.overHTTP.Load(), f.together.Load(), f.kills.Load(), f.compared.Load(), f.lost.Load())
+		"%d servers killed; %d devices compared, old and new; %d times pushes were lost; "+
+		"%d requests by the backend; %d users erased; %d hidden actions observed",
+		f.worlds.Load(), f.done.Load(), f.refused.Load(), f.overHTTP.Load(), f.together.Load(), f.kills.Load(), f.compared.Load(), f.lost.Load(),
+		f.backend.Load(), f.erased.Load(), f.hidden.Load())
 }
 
 // failuresMax is after how many worlds that went wrong no more are begun.

@@ -41,7 +41,19 @@ func (n names) plain(m *wire.ServerMessage) *wire.ServerMessage {
 // strip takes away what is unknowable, gives short names, and sorts what has no order that
 // is promised.
 func (n names) strip(m protoreflect.Message) {
+	replaceUsers(m.Interface(), func(u string) string {
+		if isErased(u) {
+			return ""
+		}
+		return u
+	})
 	switch x := m.Interface().(type) {
+	case *wire.Presences:
+		slices.SortFunc(x.Presences, func(a, b *wire.Presence) int { return strings.Compare(a.User, b.User) })
+	case *wire.Presence:
+		if !x.Hidden {
+			x.Online, x.LastSeen = false, 0 // the server notices a closed socket a little later
+		}
 	case *wire.Event:
 		slices.Sort(x.Users)
 	case *wire.Message:

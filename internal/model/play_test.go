@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -24,13 +25,16 @@ type play struct {
 	files   [][]byte // that no message has named yet
 	codes   []string // of invitations, also those that ended
 	keys    uint32   // that were used over HTTP
+	texts   int      // how many were written
+	secrets secrets
+	visible map[[2]string]bool // viewer and user, if the user's presence was ever visible
 
 	aloud bool // the log has all pushes, too
 	sum   *figures
 }
 
 func newPlay(s *server, seed uint64) *play {
-	p := &play{server: s, seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), names: names{}}
+	p := &play{server: s, seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), names: names{}, visible: map[[2]string]bool{}}
 	for _, n := range []string{"ann", "bob", "cem", "dora", "eve", "finn"} {
 		p.people = append(p.people, fmt.Sprintf("%s%d", n, seed))
 	}
@@ -64,7 +68,7 @@ func (p *play) run() error {
 }
 
 // steps are in a world.
-const steps = 100
+const steps = 90
 
 // arrive has a device connect for the first time.
 func (p *play) arrive(d *device) error {
@@ -73,6 +77,8 @@ func (p *play) arrive(d *device) error {
 			p.log = append(p.log, fmt.Sprintf("    %s on %d hears %s", d.user, d.id[0], clip(text(m))))
 		}
 	}
+	d.secrets = &p.secrets
+	p.secrets.lift(d.user) // the name of an erased user is in use again
 	p.devices = append(p.devices, d)
 	return p.comeBack(d)
 }
@@ -118,6 +124,14 @@ func (p *play) step() error {
 		return p.together(true)
 	case n < 100:
 		return p.pass()
+	case n < 170:
+		return p.backendActs()
+	case n < 178:
+		return p.erase(p.devices[p.rng.IntN(len(p.devices))])
+	case n < 195:
+		return p.actUnobserved()
+	case n < 230:
+		return p.playEpisode()
 	}
 	here := p.present()
 	d := here[p.rng.IntN(len(here))]
@@ -164,13 +178,13 @@ func (p *play) isLate() (string, error) {
 	return "", nil
 }
 
-// comeOrGo has a device vanish, or come back. One that nobody has seen yet may come, too.
+// comeOrGo has a device vanish, or come back. A new or erased user may sign in, too.
 func (p *play) comeOrGo() error {
 	d := p.devices[p.rng.IntN(len(p.devices))]
-	last := p.people[len(p.people)-1]
+	absent := slices.DeleteFunc(slices.Clone(p.people), p.world.known)
 	switch {
-	case !p.world.known(last) && p.oneIn(3):
-		return p.arrive(newDevice(last, 90))
+	case len(absent) > 0 && p.oneIn(2):
+		return p.arrive(newDevice(absent[p.rng.IntN(len(absent))], 90))
 	case d.conn == nil:
 		return p.comeBack(d)
 	case len(p.present()) > 3:
@@ -181,6 +195,9 @@ func (p *play) comeOrGo() error {
 
 // does has a device ask for something, and judges the answer.
 func (p *play) does(d *device, q *wire.Request) error {
+	if q.Block.GetOff() {
+		p.secrets.lift(blockOf(d.user, q.Block.User))
+	}
 	if p.oneIn(6) {
 		if q.Send != nil && callOf(q) != nil && p.oneIn(2) { // by a key, in place of an outbox, and now and then by one that was used
 			p.keys += uint32(min(1, p.rng.IntN(5)))
@@ -205,6 +222,10 @@ func (p *play) judge(d *device, q *wire.Request, got *wire.ServerMessage, err er
 	if err != nil {
 		return err
 	}
+	if err := p.secrets.check(d.user, q, got); err != nil {
+		return err
+	}
+	p.keepFromBlocker(d.user, q, got)
 	want, by := p.world.do(d.user, q, got), fmt.Sprint("on ", d.id[0])
 	if http {
 		want, by = fromHTTP(want), "over HTTP"
@@ -216,10 +237,11 @@ func (p *play) judge(d *device, q *wire.Request, got *wire.ServerMessage, err er
 		p.sum.refused.Add(1)
 	}
 	p.names = p.world.names()
+	p.notePresence()
 	if err := p.findHeirs(); err != nil {
 		return err
 	}
-	p.log = append(p.log, fmt.Sprintf("%s %s: %s → %s", d.user, by, p.names.request(q), clip(text(p.names.plain(got)))))
+	p.log = append(p.log, fmt.Sprintf("%s %s: %s → %s", cmp.Or(d.user, "the backend"), by, p.names.request(q), clip(text(p.names.plain(got)))))
 	if got.Ticket != nil && q.Upload != nil {
 		if err := p.server.put(got.Ticket.Url, p.aFileFor(d)); err != nil {
 			return err
@@ -280,6 +302,14 @@ func (p *play) check(all bool) error {
 			if err := p.comesToShow(d); err != nil {
 				return err
 			}
+		}
+		if err := p.checkPresence(d); err != nil {
+			return err
+		}
+	}
+	for _, c := range p.world.conversations {
+		if _, err := p.inspect(c); err != nil {
+			return err
 		}
 	}
 	for _, user := range p.people {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/wire"
@@ -41,11 +42,15 @@ func (r *reasons) when(holds bool, c parley.Code) {
 	}
 }
 
+// chars is the length of a text that people write.
+func chars(text string) int { return utf8.RuneCountInString(text) }
+
 // user is somebody who has connected, or will.
 type user struct {
 	known   bool // he has connected
 	profile *wire.Profile
 	blocks  map[string]bool
+	serial  int // distinguishes the user from an erased one with the same name
 }
 
 // conversation is a direct one, a group or a channel.
@@ -54,6 +59,9 @@ type conversation struct {
 	id                          []byte
 	kind                        wire.ConversationKind
 	title, description, picture string
+	metadata                    string
+	bans                        []string
+	dormant                     bool // created by a block, and not used since
 	policy                      *wire.Policy
 	timer                       uint32     // seconds after which messages disappear that are sent now
 	messages                    []*message // sequence 1 first
@@ -76,6 +84,9 @@ type member struct {
 	hidden          map[uint64]bool
 	then            []int // of who has left: how often each message had been changed
 
+	tookPart  bool // in this membership; see privacy_test.go
+	concealed bool // the read watermark dates from when the user hid it
+
 	markedUnread, archived, pinned bool
 	mutedUntil                     int64
 
@@ -91,10 +102,15 @@ const open = math.MaxUint64
 
 func newWorld(l limits, names []string) *world {
 	w := &world{limits: l, users: map[string]*user{}, codes: map[string]*conversation{}, files: map[string]*conversation{}}
+	w.addUser(backend)
 	for _, n := range names {
-		w.users[n] = &user{profile: &wire.Profile{User: n}, blocks: map[string]bool{}}
+		w.addUser(n)
 	}
 	return w
+}
+
+func (w *world) addUser(name string) {
+	w.users[name] = &user{profile: &wire.Profile{User: name}, blocks: map[string]bool{}, serial: len(w.users)}
 }
 
 // do carries out a request of a user, and returns the answer that he must get. From the
@@ -113,6 +129,8 @@ func (w *world) change(by string, q *wire.Request, got *wire.ServerMessage) *wir
 		return w.send(by, q.Send)
 	case q.Edit != nil:
 		return w.answer(w.edit(by, q.Edit))
+	case q.Delete != nil && by == backend:
+		return w.answer(w.deleteAny(q.Delete))
 	case q.Delete != nil && q.Delete.ForEveryone:
 		return w.answer(w.deleteForEveryone(by, q.Delete))
 	case q.Delete != nil:
@@ -172,6 +190,9 @@ func (w *world) find(id []byte) *conversation {
 // place is a conversation, and a user's place in it; nil for somebody who does not belong.
 func (w *world) place(by string, id []byte) (*conversation, *member) {
 	c := w.find(id)
+	if c != nil && by == backend {
+		return c, &member{role: wire.Role_ROLE_OWNER + 1}
+	}
 	if c == nil || !c.has(by) {
 		return nil, nil
 	}
@@ -196,6 +217,9 @@ func (c *conversation) last() uint64 { return uint64(len(c.messages)) }
 
 // count is how many belong.
 func (c *conversation) count() int {
+	if c.isDirect() {
+		return 2
+	}
 	n := 0
 	for _, m := range c.members {
 		if m.role != wire.Role_ROLE_NONE {
@@ -214,15 +238,16 @@ func (w *world) say(c *conversation, m *message) {
 
 // tell adds a system message.
 func (w *world) tell(c *conversation, by string, e *wire.Event) {
+	e.ByOperator = by == backend
 	w.say(c, &message{from: by, kind: wire.Kind_KIND_SYSTEM, event: e})
 }
 
 func (w *world) create(by string, q *wire.Create, got *wire.ServerMessage) *wire.ServerMessage {
 	if q.Peer != "" {
-		return w.createDirect(by, q.Peer, got)
+		return w.createDirect(by, q, got)
 	}
-	var no reasons
-	no.when(q.Title == "" || len(q.Title) > 200 || q.Channel && len(q.Members) > 0, parley.BadRequest)
+	no := metadataFaults(q.Metadata)
+	no.when(q.Title == "" || chars(q.Title) > 200 || q.Channel && len(q.Members) > 0, parley.BadRequest)
 	no.when(!w.allKnown(q.Members), parley.UnknownUser)
 	no.when(w.anyBlocks(q.Members, by), parley.Blocked)
 	no.when(slices.Contains(q.Members, by), parley.BadRequest)
@@ -231,13 +256,14 @@ func (w *world) create(by string, q *wire.Create, got *wire.ServerMessage) *wire
 	if len(no) > 0 {
 		return w.answer(no)
 	}
-	c := &conversation{kind: wire.ConversationKind_CONVERSATION_GROUP, title: q.Title, policy: &wire.Policy{}, members: map[string]*member{}}
+	c := &conversation{kind: wire.ConversationKind_CONVERSATION_GROUP, title: q.Title, metadata: q.Metadata, policy: &wire.Policy{}, members: map[string]*member{}}
 	if q.Channel {
 		c.kind, c.policy = wire.ConversationKind_CONVERSATION_CHANNEL, &wire.Policy{OpenHistory: true}
 	}
 	w.conversations = append(w.conversations, c)
 	w.tell(c, by, &wire.Event{Type: wire.EventType_EVENT_CREATED, Users: others, Title: q.Title})
 	c.enter(by, wire.Role_ROLE_OWNER)
+	c.members[by].tookPart = true
 	for _, u := range others {
 		c.enter(u, wire.Role_ROLE_MEMBER)
 	}
@@ -245,26 +271,43 @@ func (w *world) create(by string, q *wire.Create, got *wire.ServerMessage) *wire
 	return w.described(c, by)
 }
 
-func (w *world) createDirect(by, peer string, got *wire.ServerMessage) *wire.ServerMessage {
-	if peer == by {
-		return w.answer(reasons{parley.BadRequest})
+func (w *world) createDirect(by string, q *wire.Create, got *wire.ServerMessage) *wire.ServerMessage {
+	no := metadataFaults(q.Metadata)
+	no.when(q.Peer == by, parley.BadRequest)
+	no.when(!w.known(q.Peer), parley.UnknownUser)
+	if len(no) > 0 {
+		return w.answer(no)
 	}
-	if !w.known(peer) {
-		return w.answer(reasons{parley.UnknownUser})
+	fresh := w.between(by, q.Peer) == nil
+	c := w.direct(by, q.Peer, got)
+	if fresh {
+		c.metadata = q.Metadata
 	}
-	return w.described(w.direct(by, peer, got), by)
+	if !w.blocks(by, c) {
+		w.takePart(c, by)
+	}
+	return w.described(c, by)
 }
 
-// direct is the conversation of two users, which is made if it is not there.
-func (w *world) direct(by, peer string, got *wire.ServerMessage) *conversation {
+// between returns the direct conversation of two users, or nil.
+func (w *world) between(a, b string) *conversation {
 	for _, c := range w.conversations {
-		if c.kind == wire.ConversationKind_CONVERSATION_DIRECT && c.members[by] != nil && c.members[peer] != nil {
+		if c.isDirect() && c.members[a] != nil && c.peer(a) == b {
 			return c
 		}
 	}
-	c := &conversation{kind: wire.ConversationKind_CONVERSATION_DIRECT, members: map[string]*member{}}
+	return nil
+}
+
+// direct is the conversation of two users. A new one is dormant: only its creator has it.
+func (w *world) direct(by, peer string, got *wire.ServerMessage) *conversation {
+	if c := w.between(by, peer); c != nil {
+		c.members[by].role = wire.Role_ROLE_MEMBER
+		return c
+	}
+	c := &conversation{kind: wire.ConversationKind_CONVERSATION_DIRECT, dormant: true, members: map[string]*member{}}
 	c.enter(by, wire.Role_ROLE_MEMBER)
-	c.enter(peer, wire.Role_ROLE_MEMBER)
+	c.enter(peer, wire.Role_ROLE_NONE)
 	c.id = got.GetState().GetConversation()
 	w.moment++
 	c.made, c.active = w.moment, w.moment
@@ -293,7 +336,7 @@ func (w *world) acknowledge(by string, q *wire.Acknowledge) reasons {
 		read, delivered := min(mark.Read, c.last()), min(mark.Delivered, c.last())
 		if read > m.read {
 			m.read = read
-			m.markedUnread = false
+			m.markedUnread, m.concealed = false, false
 		}
 		if w.isLarge(c) {
 			delivered = 0
@@ -330,7 +373,7 @@ func (w *world) prefer(by string, q *wire.Prefer) reasons {
 }
 
 func (w *world) setProfile(by string, q *wire.SetProfile) *wire.ServerMessage {
-	if len(q.GetName()) > 100 || len(q.GetPicture()) > 512 {
+	if chars(q.GetName()) > 100 || len(q.GetPicture()) > 512 {
 		return w.answer(reasons{parley.BadRequest})
 	}
 	p := w.users[by].profile
@@ -344,6 +387,9 @@ func (w *world) setProfile(by string, q *wire.SetProfile) *wire.ServerMessage {
 		p.LastSeenTo = *q.LastSeenTo
 	}
 	if q.HideReads != nil {
+		if p.HideReads && !*q.HideReads {
+			w.concealReads(by)
+		}
 		p.HideReads = *q.HideReads
 		for _, c := range w.conversations {
 			c.untold = c.untold || c.isDirect() && c.has(by)

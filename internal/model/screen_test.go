@@ -63,7 +63,7 @@ func (w *world) lasting(user string, s screen) {
 		channel := c.State.Kind == wire.ConversationKind_CONVERSATION_CHANNEL
 		c.State.Delivered, c.State.Description = 0, ""
 		if c.State.Blocked {
-			c.Page = nil // what is changed about the messages that he has he does not hear
+			c.State.Metadata = "" // the system message that announces it is not pushed to a blocker
 		}
 		peer := c.State.Peer
 		quiet := c.State.Blocked || int(c.State.Members) >= w.limits.FanoutMax ||
@@ -182,6 +182,7 @@ const settleMax = 25 * time.Second
 func (p *play) isShownTo(user string) error {
 	p.sum.compared.Add(1)
 	d := newDevice(user, 100)
+	d.secrets = &p.secrets
 	if err := d.connect(p.server); err != nil {
 		return err
 	}
@@ -196,7 +197,20 @@ func (p *play) isShownTo(user string) error {
 	if diff := p.compareScreens(user, got, p.world.screen(user), false); diff != "" {
 		return fmt.Errorf("a new device of %s: %s", user, diff)
 	}
-	return p.listsAll(d)
+	for _, c := range got {
+		if s := c.State; p.world.hidesRead(p.world.find(s.Conversation), user) && s.Changed != s.Active {
+			return fmt.Errorf("%s can see the time of a hidden read: %s", user, text(s))
+		}
+	}
+	if err := p.listsAll(d); err != nil {
+		return err
+	}
+	for _, m := range d.waiting {
+		if err := p.secrets.check(user, d.asked[m.ReplyTo], m); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // listsAll compares the list, page by page, and the badge.

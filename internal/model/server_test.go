@@ -83,6 +83,7 @@ type server struct {
 	errors *strings.Builder // what it wrote to standard error; to be read when it has ended
 	url    string           // http://host:port
 	tokens map[string]string
+	key    string // the backend's API key
 }
 
 // start runs a process and waits until it is ready.
@@ -90,6 +91,11 @@ func (s *server) start() error {
 	chosen, err := json.Marshal(s.limits)
 	if err != nil {
 		return err
+	}
+	if s.key == "" {
+		if s.key, err = auth.CreateAPIKey(s.dir, "backend", parley.DefaultTenant, auth.Scopes...); err != nil {
+			return err
+		}
 	}
 	s.errors = &strings.Builder{}
 	s.cmd = exec.Command(os.Args[0])
@@ -144,6 +150,9 @@ func (s *server) stop() error {
 
 // token is for a user.
 func (s *server) token(user string) (string, error) {
+	if user == backend {
+		return s.key, nil
+	}
 	if t := s.tokens[user]; t != "" {
 		return t, nil
 	}

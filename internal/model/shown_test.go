@@ -43,6 +43,10 @@ func (w *world) show(by string, q *wire.Request, got *wire.ServerMessage) *wire.
 		return w.download(by, q.Download, got)
 	case q.Profiles != nil:
 		return w.profiles(by, q.Profiles)
+	case q.Presence != nil:
+		return w.presences(by, q.Presence.Users, w.conversations)
+	case q.Watch != nil:
+		return w.watch(by, q.Watch)
 	}
 	panic("the model does not know " + q.String())
 }
@@ -64,7 +68,7 @@ func (w *world) state(c *conversation, by string) *wire.State {
 	m := c.members[by]
 	s := &wire.State{Conversation: c.id, Kind: c.kind, Title: c.title, Last: w.last(c, by), Role: m.role,
 		Delivered: m.delivered, Read: m.read, MarkedUnread: m.markedUnread, MutedUntil: m.mutedUntil,
-		Archived: m.archived, Pinned: m.pinned, Picture: c.picture, Policy: c.policy, Members: uint32(c.count()), Timer: c.timer}
+		Archived: m.archived, Pinned: m.pinned, Picture: c.picture, Policy: c.policy, Members: uint32(c.count()), Timer: c.timer, Metadata: c.metadata}
 	if proto.Size(c.policy) == 0 {
 		s.Policy = nil // there is nothing to say
 	}
@@ -131,7 +135,10 @@ func (w *world) member(c *conversation, name, by string) *wire.Member {
 	if name != by && w.users[by].blocks[name] && c.isDirect() {
 		s.Delivered, s.Read = 0, 0
 	}
-	if name != by && c.isDirect() && (p.HideReads || w.users[by].profile.HideReads) {
+	if c.isDirect() {
+		s.Role = wire.Role_ROLE_MEMBER // also of a stranger, and of an erased user
+	}
+	if name != by && (w.hidesRead(c, by) || isErased(name)) {
 		s.Read = 0
 	}
 	return s
@@ -141,7 +148,7 @@ func (w *world) member(c *conversation, name, by string) *wire.Member {
 func (w *world) membersOf(c *conversation, by string) *wire.Members {
 	all := &wire.Members{}
 	for _, name := range slices.Sorted(maps.Keys(c.members)) {
-		if c.members[name].role == wire.Role_ROLE_NONE {
+		if c.members[name].role == wire.Role_ROLE_NONE && !c.isDirect() {
 			continue
 		}
 		if c.isChannel() && c.members[name].role == wire.Role_ROLE_MEMBER && name != by {
@@ -216,7 +223,7 @@ func (c *conversation) shown(by string, seq uint64) *wire.Message {
 	if x.deleted || !x.counts() {
 		return s
 	}
-	s.ReplyTo, s.Forwarded, s.Mentions, s.Media = x.replyTo, x.forwarded, x.mentions, x.media
+	s.ReplyTo, s.Forwarded, s.Mentions, s.Media, s.Metadata = x.replyTo, x.forwarded, x.mentions, x.media, x.metadata
 	bodies := x.bodiesFor(c.members[by], seq)
 	if body := bodies[len(bodies)-1]; x.kind == wire.Kind_KIND_TEXT {
 		s.Text = body
@@ -293,7 +300,7 @@ func (w *world) preview(c *conversation, by string) *wire.Message {
 	items := w.items(c, by, 1, w.last(c, by))
 	for _, i := range slices.Backward(items) {
 		if i.Message != nil {
-			i.Message.Data = nil
+			i.Message.Data, i.Message.Metadata = nil, ""
 			i.Message.Text = i.Message.Text[:min(len(i.Message.Text), 400)]
 			return i.Message
 		}

@@ -36,8 +36,10 @@ var acts = []act{
 	{12, (*play).anInvite},
 	{5, (*play).anInviteTakenBack},
 	{20, (*play).aJoin},
-	{12, (*play).aProfile},
-	{12, (*play).aBlock},
+	{20, (*play).aProfile},
+	{20, (*play).aBlock},
+	{12, (*play).aMetadata},
+	{25, (*play).aPresence},
 	{5, (*play).aReport},
 	{15, (*play).anUpload},
 	{70, (*play).aLook},
@@ -82,7 +84,10 @@ func (p *play) some(n int) []string {
 
 // somewhere is a conversation of the user's, most of the time.
 func (p *play) somewhere(d *device) *conversation {
-	all := p.world.conversations
+	// A stranger has no way to learn the ID of a dormant conversation.
+	all := slices.DeleteFunc(slices.Clone(p.world.conversations), func(c *conversation) bool {
+		return c.dormant && c.members[d.user] != nil && !c.has(d.user)
+	})
 	if mine := p.world.mineByNews(d.user); len(mine) > 0 && !p.oneIn(15) {
 		all = mine
 	}
@@ -94,19 +99,27 @@ func (p *play) somewhere(d *device) *conversation {
 
 func (p *play) word() string { return []string{"", "sun", "moon", "ü😀"}[p.rng.IntN(4)] }
 
+// orLong returns the text, or sometimes one at or just above a limit in characters.
+func (p *play) orLong(text string, limit int) string {
+	if p.oneIn(8) {
+		return strings.Repeat([]string{"ก", "😀"}[p.rng.IntN(2)], limit+p.rng.IntN(2))
+	}
+	return text
+}
+
 // words are a body.
-func (p *play) words() string {
+func (p *play) words(d *device) string {
 	if p.oneIn(50) {
 		return strings.Repeat("x", p.world.limits.BodyMax+p.rng.IntN(2))
 	}
-	return fmt.Sprintf("%s %d", []string{"hello", "yes", "where?", "at noon", "ü😀"}[p.rng.IntN(5)], p.rng.IntN(1000))
+	return []string{"hello", "yes", "where?", "at noon", "ü😀"}[p.rng.IntN(5)] + p.signature(d.user)
 }
 
 func (p *play) aSend(d *device) *wire.Request {
 	c := p.somewhere(d)
-	q := &wire.Send{Conversation: c.id, Stream: d.stream, Number: d.numbers[string(c.id)] + 1, Kind: wire.Kind_KIND_TEXT, Text: p.words()}
+	q := &wire.Send{Conversation: c.id, Stream: d.stream, Number: d.numbers[string(c.id)] + 1, Kind: wire.Kind_KIND_TEXT, Text: p.words(d)}
 	if p.oneIn(8) {
-		q.Kind, q.Text, q.Data = wire.Kind(p.rng.IntN(8)), "", []byte(p.words())
+		q.Kind, q.Text, q.Data = wire.Kind(p.rng.IntN(8)), "", []byte(p.words(d))
 	}
 	if p.oneIn(6) {
 		q.ReplyTo = p.aSeq(c)
@@ -114,7 +127,7 @@ func (p *play) aSend(d *device) *wire.Request {
 	if p.oneIn(5) {
 		q.Mentions = p.some(1 + p.rng.IntN(3))
 	}
-	q.Forwarded = p.oneIn(10)
+	q.Forwarded, q.Metadata = p.oneIn(10), p.metadata(8, p.signature(d.user))
 	if file := p.aFile(c); file != nil {
 		q.Media = [][]byte{file}
 	}
@@ -167,9 +180,9 @@ func (p *play) aMessage(d *device) (*conversation, uint64) {
 
 func (p *play) anEdit(d *device) *wire.Request {
 	c, seq := p.aMessage(d)
-	q := &wire.Edit{Conversation: c.id, Seq: seq, Text: p.words()}
+	q := &wire.Edit{Conversation: c.id, Seq: seq, Text: p.words(d)}
 	if seq > 0 && seq <= c.last() && c.messages[seq-1].kind != wire.Kind_KIND_TEXT && !p.oneIn(5) {
-		q.Text, q.Data = "", []byte(p.words())
+		q.Text, q.Data = "", []byte(p.words(d))
 	}
 	return &wire.Request{Edit: q}
 }
@@ -195,7 +208,8 @@ func (p *play) aHide(d *device) *wire.Request {
 
 func (p *play) aReaction(d *device) *wire.Request {
 	c := p.somewhere(d)
-	return &wire.Request{React: &wire.React{Conversation: c.id, Seq: p.aSeq(c), Emoji: []string{"👍", "❤️", "😂", ""}[p.rng.IntN(4)]}}
+	emoji := []string{"👍", "❤️", "👩🏻‍❤️‍💋‍👨🏿", "👍" + p.signature(d.user), ""}[p.rng.IntN(5)]
+	return &wire.Request{React: &wire.React{Conversation: c.id, Seq: p.aSeq(c), Emoji: emoji}}
 }
 
 // aMark is for what the device holds: who says more than he knows misses what he has not seen.
@@ -257,7 +271,7 @@ func (p *play) aPreference(d *device) *wire.Request {
 }
 
 func (p *play) aTitle(d *device) *wire.Request {
-	return &wire.Request{Rename: &wire.Rename{Conversation: p.somewhere(d).id, Title: fmt.Sprintf("title %d", p.rng.IntN(100))}}
+	return &wire.Request{Rename: &wire.Rename{Conversation: p.somewhere(d).id, Title: p.orLong(fmt.Sprintf("title %d", p.rng.IntN(100)), 200)}}
 }
 
 func (p *play) aDescription(d *device) *wire.Request {
@@ -268,7 +282,7 @@ func (p *play) aDescription(d *device) *wire.Request {
 	}
 	word := p.word()
 	if p.oneIn(3) {
-		q.Description = &word
+		q.Description = new(p.orLong(word, 2000))
 	}
 	if p.oneIn(3) {
 		q.Picture = &word
@@ -301,13 +315,15 @@ func (p *play) aJoin(*device) *wire.Request {
 
 func (p *play) aProfile(d *device) *wire.Request {
 	q := &wire.SetProfile{}
-	switch name, yes := p.word(), p.oneIn(2); p.rng.IntN(3) {
+	switch name, yes := p.word(), p.oneIn(2); p.rng.IntN(4) {
 	case 0:
-		q.Name = &name
+		q.Name = new(p.orLong(name+p.world.users[d.user].nameMark(), 100))
 	case 1:
 		q.Picture = &name
 	case 2:
 		q.HideReads = &yes
+	case 3:
+		q.LastSeenTo = new(wire.Audience(p.rng.IntN(3)))
 	}
 	return &wire.Request{SetProfile: q}
 }
@@ -318,7 +334,7 @@ func (p *play) aBlock(*device) *wire.Request {
 
 func (p *play) aReport(d *device) *wire.Request {
 	c := p.somewhere(d)
-	return &wire.Request{Report: &wire.Report{Conversation: c.id, Seqs: []uint64{p.aSeq(c)}, Reason: "rude"}}
+	return &wire.Request{Report: &wire.Report{Conversation: c.id, Seqs: []uint64{p.aSeq(c)}, Reason: p.orLong("rude", 1000)}}
 }
 
 // anUpload is of a file that does not come again: who names it first has it.
@@ -381,17 +397,17 @@ func (p *play) aLook(d *device) *wire.Request {
 }
 
 func (p *play) aGroup(*device) *wire.Request {
-	q := &wire.Create{Title: fmt.Sprintf("group %d", p.rng.IntN(100))}
+	q := &wire.Create{Title: p.orLong(fmt.Sprintf("group %d", p.rng.IntN(100)), 200), Metadata: p.metadata(3, "group")}
 	q.Members = p.some(p.rng.IntN(4))
 	return &wire.Request{Create: q}
 }
 
 func (p *play) aChannel(*device) *wire.Request {
-	return &wire.Request{Create: &wire.Create{Title: fmt.Sprintf("channel %d", p.rng.IntN(100)), Channel: true}}
+	return &wire.Request{Create: &wire.Create{Title: fmt.Sprintf("channel %d", p.rng.IntN(100)), Channel: true, Metadata: p.metadata(3, "channel")}}
 }
 
 func (p *play) aDirect(*device) *wire.Request {
-	return &wire.Request{Create: &wire.Create{Peer: p.somebody()}}
+	return &wire.Request{Create: &wire.Create{Peer: p.somebody(), Metadata: p.metadata(3, "direct")}}
 }
 
 func (p *play) aHistory(d *device) *wire.Request {
