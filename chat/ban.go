@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -36,9 +37,13 @@ func bansIn(at *engine.Conversation) (users []parley.UserID) {
 
 // anyBanned reports whether one of the users is banned from the command's conversation.
 func anyBanned(tx *engine.Tx, c parley.ConversationID, users ...parley.UserID) bool {
-	banned := bansIn(tx.Conversation(bansOf(c)))
+	list := tx.Conversation(bansOf(c))
+	if list == nil {
+		return false
+	}
+	banned := list.Row()[1+2:] // searched in place, because decoding would copy it for every follower
 	return slices.ContainsFunc(users, func(u parley.UserID) bool {
-		_, is := slices.BinarySearchFunc(banned, u, compareUsers)
+		_, is := sort.Find(len(banned)/len(u), func(i int) int { return compareUsers(u, parley.UserID(banned[i*len(u):])) })
 		return is
 	})
 }

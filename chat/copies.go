@@ -1,9 +1,10 @@
 package chat
 
 import (
+	"bytes"
 	"context"
 	"errors"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -39,57 +40,71 @@ type copyRef struct {
 // storeCopies copies messages, but not deleted ones and not those of authors who are being
 // erased. It must be called inside the fence.
 func storeCopies(ctx context.Context, s *Service, tenant parley.TenantID, messages []parley.Message) ([]copyRef, error) {
-	refs := make([]copyRef, len(messages))
+	byAuthor := make(map[parley.UserID][]*parley.Message)
+	var authors []parley.UserID
 	for i := range messages {
 		m := &messages[i]
-		if m.Deleted || s.fence.bars(m.From) || s.isRetired(m.From) {
+		if m.Deleted || s.fence.bars(m.From) || s.isRetired(m.From) || slices.ContainsFunc(byAuthor[m.From], func(o *parley.Message) bool { return o.Seq == m.Seq }) {
 			continue
 		}
-		seq, err := storeCopy(ctx, s, tenant, m)
+		if byAuthor[m.From] == nil {
+			authors = append(authors, m.From)
+		}
+		byAuthor[m.From] = append(byAuthor[m.From], m)
+	}
+	copied := make(map[parley.Seq]copyRef)
+	for _, author := range authors {
+		results, err := appendCopies(ctx, s, tenant, byAuthor[author])
 		if err != nil {
 			return nil, err
 		}
-		refs[i] = copyRef{seq, m.From}
+		for i, r := range results {
+			if r.Code != parley.OK || r.Seq == 0 || r.Repeat { // the log is busy, or a request that timed out has taken the number
+				return nil, parley.Unavailable
+			}
+			copied[byAuthor[author][i].Seq] = copyRef{r.Seq, author}
+		}
+	}
+	refs := make([]copyRef, len(messages))
+	for i := range messages {
+		refs[i] = copied[messages[i].Seq]
 	}
 	return refs, nil
 }
 
-func storeCopy(ctx context.Context, s *Service, tenant parley.TenantID, m *parley.Message) (parley.Seq, error) {
-	c := copiesOf(m.From)
+// appendCopies appends copies of one author's messages in one batch, and returns their results.
+func appendCopies(ctx context.Context, s *Service, tenant parley.TenantID, messages []*parley.Message) ([]engine.Result, error) {
+	c := copiesOf(messages[0].From)
 	keeper := parley.UserID(c)
 	defer s.copying.lock(c)()
-	d := parley.Draft{Conversation: c, Stream: 1, Number: 1, Kind: m.Kind, Body: m.Body[:min(len(m.Body), copyMax, s.bodyMax)]}
-	if m.Kind == parley.KindText {
-		d.Body = []byte(strings.ToValidUTF8(string(d.Body), ""))
-	}
 	var cmds []engine.Command
 	add := func(kind uint8, body []byte) {
 		cmds = append(cmds, engine.Command{Partition: s.engine.Partition(tenant, c), Kind: kind, Version: commandVersion, Tenant: tenant, Body: body})
 	}
-	timed := false
+	d, timed := parley.Draft{Conversation: c, Stream: 1}, false
 	err := s.lookRow(ctx, tenant, c, func(row conversation, _ parley.Seq) {
-		d.Number, timed = parley.Number(row.member(keeper).own()+1), row.timer() != 0
+		d.Number, timed = parley.Number(row.member(keeper).own()), row.timer() != 0
 	})
 	if errors.Is(err, parley.NotMember) {
 		add(kindCreate, appendCreate(nil, c, keeper, parley.Group, "", nil))
 	} else if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if !timed {
 		add(kindTimer, appendU32(appendActor(nil, c, keeper), uint32(ReportKeeps/time.Second)))
 	}
-	add(kindSend, appendSend(nil, keeper, &d))
+	for _, m := range messages {
+		d.Number, d.Kind, d.Body = d.Number+1, m.Kind, m.Body[:min(len(m.Body), copyMax, s.bodyMax)]
+		if m.Kind == parley.KindText {
+			d.Body = bytes.ToValidUTF8(d.Body, nil)
+		}
+		add(kindSend, appendSend(nil, keeper, &d))
+	}
 	results, err := s.engine.AppendWait(ctx, cmds...)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	switch r := results[len(results)-1]; {
-	case r.Code == parley.OK && r.Seq != 0:
-		return r.Seq, nil
-	case r.Code.Retry() && r.Code != parley.RetryInOrder:
-		return 0, r.Code
-	}
-	return 0, parley.Unavailable // a request that timed out has taken the number
+	return results[len(results)-len(messages):], nil
 }
 
 // readCopies fills in the copies that a report still has, and returns their size.

@@ -48,9 +48,11 @@ func Create(ctx context.Context, s *Service, by parley.Identity, n Creation) (pa
 	case n.Kind == parley.Direct:
 		id = parley.DirectConversation(by.Tenant, by.User, n.Users[0])
 	case n.ExternalID != "":
-		return n.createOnce(ctx, s, by, derivedID(by.Tenant, parley.UserID{}, n.ExternalID))
+		return n.createOnce(ctx, s, by, derivedID('K', by.Tenant, parley.UserID{}, n.ExternalID))
+	case n.Key != "" && n.Backend: // a user must not be able to take the backend's key
+		return n.createOnce(ctx, s, by, derivedID('K', by.Tenant, by.User, n.Key))
 	case n.Key != "":
-		return n.createOnce(ctx, s, by, derivedID(by.Tenant, by.User, n.Key))
+		return n.createOnce(ctx, s, by, derivedID('k', by.Tenant, by.User, n.Key))
 	default:
 		id = withKind(s.randomUUID(), n.Kind)
 	}
@@ -81,9 +83,10 @@ func (n *Creation) check(s *Service, by parley.Identity) error {
 		checkText("key", n.Key, keyMax), checkText("external_id", n.ExternalID, keyMax))
 }
 
-// derivedID returns the group ID for a user's key, or with the zero user for an external ID.
-func derivedID(tenant parley.TenantID, u parley.UserID, key string) parley.ConversationID {
-	sum := sha256.Sum256(append(append(appendU32([]byte{'k'}, uint32(tenant)), u[:]...), key...))
+// derivedID returns the group ID for a key. The prefix is 'k' for users and 'K' for the backend,
+// whose external IDs have the zero user.
+func derivedID(prefix byte, tenant parley.TenantID, u parley.UserID, key string) parley.ConversationID {
+	sum := sha256.Sum256(append(append(appendU32([]byte{prefix}, uint32(tenant)), u[:]...), key...))
 	id := parley.ConversationID(sum[:16])
 	id[8] = id[8]&0x3f | 0x80
 	return withKind(id, parley.Group)
@@ -104,7 +107,7 @@ func FindExternal(ctx context.Context, s *Service, tenant parley.TenantID, exter
 	if err := checkText("external_id", externalID, keyMax); err != nil {
 		return parley.ConversationID{}, err
 	}
-	return findDerived(ctx, s, tenant, derivedID(tenant, parley.UserID{}, externalID))
+	return findDerived(ctx, s, tenant, derivedID('K', tenant, parley.UserID{}, externalID))
 }
 
 // findDerived returns the group or the channel with a derived ID, or parley.NotMember.
@@ -135,7 +138,7 @@ func (n *Creation) createOnce(ctx context.Context, s *Service, by parley.Identit
 }
 
 func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, id parley.ConversationID, flags uint8) error {
-	if s.opts.BackendCreates && !n.Backend && flags&createDormant == 0 {
+	if s.opts.BackendCreates && !n.Backend && (flags&createDormant == 0 || !s.has(rules2)) {
 		open := false
 		err := s.lookRow(ctx, by.Tenant, id, func(row conversation, _ parley.Seq) { open = !row.dormant() })
 		if errors.Is(err, parley.NotMember) || err == nil && !open {

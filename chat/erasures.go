@@ -78,6 +78,12 @@ func (s *Service) EraseAgain(ctx context.Context, users []parley.Erasure, deleti
 }
 
 func (s *Service) eraseAgain(ctx context.Context, who parley.Identity, messages bool) error {
+	if s.opts.Rules == 0 { // a store that is being restored; erasure is incomplete under version 1
+		s.opts.Rules = NewestRules
+		if err := s.enableRules(); err != nil {
+			return err
+		}
+	}
 	e := Eraser{Service: s, User: who, Messages: messages}
 	err := e.Begin(ctx)
 	for done := false; !done && err == nil; {

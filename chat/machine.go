@@ -362,15 +362,16 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command) engine.Result {
 	row := sender.row
 	row.setOrdinal(ordinal)
 	row.setActive(tx.Time())
+	first := false
+	if !sender.flag(flagTookPart) {
+		first = !sender.tookPart()
+		sender.setFlag(flagTookPart, enabled(tx, rules2))
+	}
 	sender.sent(seq)
 	streams.Accept(stream, number, seq, hash)
 	woke := row.dormant()
 	if woke {
 		row.wake(tx, id)
-	}
-	first := !sender.flag(flagTookPart) && enabled(tx, rules2)
-	if first {
-		sender.setFlag(flagTookPart, true)
 	}
 	if extras.Quiet {
 		readQuietly(tx, at, from, seq)

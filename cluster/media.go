@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,6 +104,9 @@ func (r *Router) Download(ctx context.Context, who parley.Identity, c parley.Con
 	if f.Tenant != who.Tenant || f.Conversation != c {
 		return t, parley.NoMedia
 	}
+	if orphaned, err := r.orphaned(ctx, f); orphaned || err != nil {
+		return t, cmp.Or(err, error(parley.NoMedia))
+	}
 	for i := range slices.Backward(f.Claims) { // what was refused was sent again, and is behind
 		seq, err := r.claimant(ctx, f, i, false)
 		if err != nil {
@@ -155,7 +159,11 @@ func (r *Router) shown(ctx context.Context, f *media.Record) (bool, error) {
 	if f.Conversation.IsZero() {
 		return isPicture(r.service, f), nil
 	}
+	_, uploaderExists := r.service.Subject(f.By)
 	for i := range f.Claims {
+		if !uploaderExists && f.Claims[i].By != f.By { // others cannot keep an erased user's file
+			continue
+		}
 		seq, err := r.claimant(ctx, f, i, true)
 		if err != nil {
 			return false, err
@@ -169,6 +177,15 @@ func (r *Router) shown(ctx context.Context, f *media.Record) (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// orphaned reports whether a file's uploader is erased and none of their own messages shows it.
+func (r *Router) orphaned(ctx context.Context, f *media.Record) (bool, error) {
+	if _, exists := r.service.Subject(f.By); exists {
+		return false, nil
+	}
+	shown, err := r.shown(ctx, f)
+	return !shown, err
 }
 
 // sweepEvery is how often files are looked for that no message shows, and sweepFirst how long

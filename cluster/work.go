@@ -208,6 +208,10 @@ func (r *Router) carryOutPeople(ctx context.Context, j *job) (*wire.ServerMessag
 	case q.SetProfile != nil:
 		return r.setProfile(ctx, j)
 	case q.SearchUsers != nil:
+		if err := r.beginSearch(ctx, false); err != nil {
+			return nil, err
+		}
+		defer func() { <-r.searches }()
 		return searchUsers(ctx, r.service, who, q.SearchUsers)
 	}
 	return nil, fmt.Errorf("%w: request is empty or of an unknown type", parley.BadRequest)

@@ -78,8 +78,11 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 		}
 	}
 	if erasesFiles {
-		if err := eraser.EraseFiles(ctx, who); err != nil {
-			return nil, err
+		// Nobody can download what is left, and the sweep deletes it, so this must not hold up the erasure.
+		limited, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		if err := eraser.EraseFiles(limited, who); err != nil {
+			a.opts.Logger.Warn("cannot delete all unsent uploads of an erased user; the next sweep will", "err", err)
 		}
 	}
 	if err := a.service.Erase(ctx, who, in.Messages); err != nil {
