@@ -71,6 +71,7 @@ var layers = map[string][]string{
 
 	"internal/sim":               {"chat", "engine", "wal", "verify"},
 	"internal/crashtest":         {"verify", "client", "auth", "wire"},
+	"internal/apitest":           {},
 	"internal/model":             {"node", "client", "auth", "wire"},
 	"internal/wsconform":         {"auth", "wire"},
 	"internal/wsconform/mutants": {},
@@ -101,7 +102,8 @@ var testLayers = map[string][]string{
 	"media":          {"internal/s3test"},
 	"cmd/parley":     {"chat", "internal/child", "internal/compat", "presence", "internal/redistest", "internal/s3test"}, // a store of last year; the released flags
 
-	"internal/compat": {"wire", "internal/child"}, // the protocol schema; a server process
+	"internal/apitest": {"client", "wire", "internal/child"}, // raw connections to a server process
+	"internal/compat":  {"wire", "internal/child"},           // the protocol schema; a server process
 }
 
 const simulatedDisk = "github.com/cockroachdb/pebble/v2/vfs"

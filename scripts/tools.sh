@@ -48,6 +48,7 @@ for tool in "$@"; do
 	[ -z "${s3[$tool]-}" ] || { s3_server "$tool"; continue; }
 	command -v "$tool" >/dev/null || missing+=("${package[$tool]}")
 done
+[ -z "$all" ] || [ -f /usr/share/unicode/emoji/emoji-test.txt ] || missing+=(unicode-data)
 [ ${#missing[@]} -eq 0 ] || scripts/apt.sh "${missing[@]}"
 node_of_npm "$@"
 libraries
