@@ -74,10 +74,10 @@ func (m *Monitor) report(err error, logger *slog.Logger) {
 	}
 }
 
-// observe requests a probe if a call failed. One that was cancelled counts too: its caller may have
-// given up on a store that hangs.
-func (m *Monitor) observe(err error) error {
-	if err != nil && !errors.Is(err, ErrExists) {
+// observe requests a probe if a call failed or timed out. A missing object and a cancelled call do
+// not count, because any client can cause them on a working store.
+func (m *Monitor) observe(ctx context.Context, err error) error {
+	if err != nil && !errors.Is(err, ErrExists) && !errors.Is(err, ErrNotFound) && !errors.Is(ctx.Err(), context.Canceled) {
 		select {
 		case m.suspect <- struct{}{}:
 		default:
@@ -89,16 +89,16 @@ func (m *Monitor) observe(err error) error {
 // Put implements Store.
 func (m *Monitor) Put(ctx context.Context, name string, body io.ReaderAt, size int64, o PutOptions) (Info, error) {
 	info, err := m.Store.Put(ctx, name, body, size, o)
-	return info, m.observe(err)
+	return info, m.observe(ctx, err)
 }
 
 // Get implements Store.
 func (m *Monitor) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {
 	r, err := m.Store.Get(ctx, name, offset, length)
-	return r, m.observe(err)
+	return r, m.observe(ctx, err)
 }
 
 // Delete implements Store.
 func (m *Monitor) Delete(ctx context.Context, name string) error {
-	return m.observe(m.Store.Delete(ctx, name))
+	return m.observe(ctx, m.Store.Delete(ctx, name))
 }

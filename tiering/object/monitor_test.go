@@ -3,6 +3,7 @@ package object
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -39,6 +40,24 @@ func TestMonitor(t *testing.T) {
 		before := calls.Load()
 		if expect("idle", ""); calls.Load() != before {
 			t.Error("a working store was probed again")
+		}
+		if _, err := m.Get(ctx, "missing", 0, 1); !errors.Is(err, ErrNotFound) {
+			t.Errorf("reading a missing object: %v", err)
+		}
+		before = calls.Load()
+		if expect("missing object", ""); calls.Load() != before {
+			t.Error("a missing object started a probe")
+		}
+		fault.Store(int32(Stalled))
+		download, abort := context.WithCancel(ctx)
+		time.AfterFunc(time.Second, abort)
+		if _, err := m.Get(download, "a", 0, 1); err == nil {
+			t.Error("a cancelled download succeeded")
+		}
+		fault.Store(int32(None))
+		before = calls.Load()
+		if expect("cancelled download", ""); calls.Load() != before {
+			t.Error("a cancelled download started a probe")
 		}
 		fault.Store(int32(Stalled))
 		if err := m.Delete(ctx, "a"); err == nil {
