@@ -21,7 +21,7 @@ import (
 // restore begins the life with a new incarnation. c.mu is held, and everything
 // is in the store.
 func (c *Client) restore(s *session, incarnation parley.Incarnation) {
-	c.log.Warn("the server was restored from a backup", "incarnation", uint64(incarnation))
+	c.log.Warn("the server was restored from a backup or recovered from a power failure", "incarnation", uint64(incarnation))
 	c.meta.Incarnation, c.meta.Restoring, c.meta.Cursor = incarnation, true, nil
 	c.useStream(parley.StreamID(s.welcome.Stream))
 	for _, l := range c.lanes {

@@ -147,7 +147,8 @@ func (c *Client) tellSynced() {
 // gone forgets a conversation. Drafts for it stay: the server says what becomes
 // of them.
 func (c *Client) gone(v *conversation) {
-	if v.Incarnation != c.meta.Incarnation {
+	// A full sync omits conversations that were left long ago, so their absence shows no loss.
+	if v.Incarnation != c.meta.Incarnation && !v.Left {
 		c.lose(v, ranges(v.Held), 1)
 	}
 	delete(c.conversations, v.ID)

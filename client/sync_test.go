@@ -455,6 +455,27 @@ func TestRestoredServer(t *testing.T) {
 	})
 }
 
+// A full sync omits conversations that were left long ago. Their messages were not lost.
+func TestRestoreDoesNotFailMessagesOfLeftConversation(t *testing.T) {
+	s := newServer(t)
+	d := start(t, testOptions(s, wire.Binary, nil))
+	e := s.greetSynced(77, 5, state(1, 0, 1, 0, 0, 0))
+	d.untilSynced()
+	id := room(1)
+	own := d.send(id, "a1")
+	e.sent(e.expectSend(77, 1, "a1"), 1)
+	d.untilReceived(id, "1:a1")
+	e.push(&wire.ServerMessage{State: &wire.State{Conversation: id[:], Version: 5, Left: true}})
+	d.until("the conversation is left", func() bool { return d.conversation(id).Left })
+	e.cut()
+
+	s.greetSynced(99, 6)
+	event(d, func(x Gone) bool { return x.Conversation == id })
+	if got, err := d.Draft(own.ID); err != nil || got.Status != Sent {
+		t.Errorf("the delivered message is %+v, %v", got, err)
+	}
+}
+
 func texts(messages []Message) string {
 	var all []string
 	for i := range messages {

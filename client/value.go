@@ -197,8 +197,9 @@ func (s Status) String() string {
 }
 
 // ErrRestored reports an own message that was acknowledged, and is no longer
-// there since the server was restored from an older copy.
-var ErrRestored = errors.New("client: message lost because the server was restored from a backup")
+// there since the server was restored from an older copy or recovered from a
+// power failure.
+var ErrRestored = errors.New("client: message lost because the server was restored from a backup or recovered from a power failure")
 
 // Draft is a message on its way. ID names it on this device for ever; stream and
 // number name it to the server, and may change until it is sent.

@@ -74,7 +74,8 @@ export type FailureCode =
   | "erased"
   /** The conversation or the draft is not held here. */
   | "unknown"
-  /** The draft was sent, and is gone since the server was restored from a backup. */
+  /** The draft was sent, and is gone since the server was restored from a backup or
+   * recovered from a power failure. */
   | "restored"
   /** The client was closed. */
   | "closed";

@@ -67,7 +67,7 @@ export function refusal(w: wire.Error): ParleyError {
 
 export function failureOf(d: DraftRecord): Failure | undefined {
   if (d.status !== "failed") return undefined;
-  if (d.code === 0) return { code: "restored", message: "the server was restored from a backup" };
+  if (d.code === 0) return { code: "restored", message: "the server was restored from a backup or recovered from a power failure" };
   return { code: (d.name || "refused") as FailureCode, message: d.reason };
 }
 

@@ -420,6 +420,22 @@ test("a server that went back in time: messages of two conversations with one nu
   assert.deepEqual(rooms.map((n) => c.drafts(room(n))[0]!.text), ["mine 1", "mine 2"]);
 }));
 
+test("a new incarnation does not fail the messages of a conversation that was left long ago", withFake(async (fake) => {
+  const { c, s } = await fake.online([state()]);
+  await c.send(room(), "mine");
+  s.reply((await s.sends(1))[0]!, sent(1));
+  await until("sent", () => c.drafts(room()).length === 0);
+  s.say({ state: { conversation: fromHex(room()), version: 4, left: true } });
+  await until("left", () => c.conversation(room())!.left);
+  s.cut();
+  const gone = next(c, "gone");
+  const s2 = await fake.accept();
+  s2.states = [];
+  s2.welcome({ incarnation: 2n, stream: 20n });
+  await gone;
+  assert.deepEqual(c.drafts(room()), []);
+}));
+
 test("a server that went back in time: drafts that were not answered are looked for", withFake(async (fake) => {
   const { c, s } = await fake.online([state()]);
   await c.send(room(), "one");

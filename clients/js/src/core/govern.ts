@@ -41,7 +41,7 @@ export class GovernCalls extends Asker {
     const id = toHex(m.state.conversation);
     core.inbox.state(s, m.state);
     await core.committed();
-    if (core.conversations.get(id)?.stated !== true) throw new ParleyError("unavailable", "the server was restored from a backup");
+    if (core.conversations.get(id)?.stated !== true) throw new ParleyError("unavailable", "the server was restored from a backup or recovered from a power failure");
     return id;
   }
 

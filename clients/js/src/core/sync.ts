@@ -119,7 +119,8 @@ export class Syncer {
 
   /** Forgets a conversation. Drafts for it stay: the server says what becomes of them. */
   gone(v: Conv): void {
-    if (v.r.incarnation !== this.#core.meta.incarnation) this.#core.restorer.lose(v, v.r.held, 1);
+    // A full sync omits conversations that were left long ago, so their absence shows no loss.
+    if (v.r.incarnation !== this.#core.meta.incarnation && !v.r.left) this.#core.restorer.lose(v, v.r.held, 1);
     else this.#core.dropped(ranges.size(v.r.held));
     this.#core.conversations.delete(v.r.id);
     this.#core.change().gone(v);
