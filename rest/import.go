@@ -48,7 +48,7 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 	all := make([]letter, len(in.Body.Messages))
 	for i := range all {
 		l := &all[i]
-		l.from, l.draft, l.err = a.importedDraft(tenant, c, &in.Body.Messages[i], in.Body.Quiet)
+		l.from, l.draft, l.err = a.importedDraft(tenant, c, &in.Body.Messages[i], in.Body.Quiet, in.Body.After != nil)
 		if l.err != nil && !in.Body.Partial {
 			return nil, fmt.Errorf("message %d: %w", i+1, l.err)
 		}
@@ -75,13 +75,14 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 	return a.sendAll(ctx, in.Key, "import", all)
 }
 
-// importedDraft validates one message of an import.
-func (a *API) importedDraft(tenant parley.TenantID, c parley.ConversationID, m *Imported, quiet bool) (from parley.Identity, d parley.Draft, err error) {
+// importedDraft validates one message of an import. A message with the zero time is stored as not
+// imported, so it can be neither quiet nor found by the check of a request that has after.
+func (a *API) importedDraft(tenant parley.TenantID, c parley.ConversationID, m *Imported, quiet, hasAfter bool) (from parley.Identity, d parley.Draft, err error) {
 	if year := m.At.UTC().Year(); year < 1 || year > 9999 {
 		return from, d, fmt.Errorf("%w: at is in the year %d (UTC); it must be in the years 1 to 9999", parley.BadRequest, year)
 	}
 	at := m.At.Truncate(time.Microsecond)
-	if quiet && at.IsZero() {
+	if (quiet || hasAfter) && at.IsZero() {
 		return from, d, fmt.Errorf("%w: at is the zero time, which means that it is not set", parley.BadRequest)
 	}
 	if from, err = a.known(tenant, m.From); err != nil {

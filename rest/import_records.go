@@ -2,7 +2,6 @@ package rest
 
 import (
 	"context"
-	"crypto/sha256"
 	"math"
 	"net/http"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/importer/digest"
 )
 
 // The low bits of an import's stream ID are importMark instead of random. Deleting a message
@@ -46,7 +46,7 @@ type ImportRecord struct {
 	Seq     uint64    `json:"seq"`
 	From    string    `json:"from" doc:"The author. Empty if the user was erased."`
 	At      time.Time `json:"at,omitzero" doc:"When the message was originally sent. Absent if it was deleted."`
-	Digest  []byte    `json:"digest,omitempty" doc:"First 16 bytes of the SHA-256 of the text or data, in base64. Absent if the message was edited or deleted."`
+	Digest  []byte    `json:"digest,omitempty" doc:"A 16-byte hash of the kind, text or data, attachment IDs and metadata, in base64. Absent if the message was edited or deleted."`
 	Deleted bool      `json:"deleted,omitempty"`
 }
 
@@ -72,8 +72,11 @@ func (a *API) importRecords(ctx context.Context, tenant parley.TenantID, c parle
 			}
 			r := ImportRecord{Seq: uint64(m.Seq), From: a.subject(m.From), At: m.Imported, Deleted: m.Deleted}
 			if !m.Deleted && m.EditedAt.IsZero() {
-				sum := sha256.Sum256(m.Body)
-				r.Digest = sum[:16]
+				media := make([]string, len(m.Media))
+				for j, id := range m.Media {
+					media[j] = id.String()
+				}
+				r.Digest = digest.Of(m.Kind.String(), m.Body, media, m.Metadata)
 			}
 			out.Messages = append(out.Messages, r)
 		}

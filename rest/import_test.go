@@ -56,6 +56,15 @@ func TestImportRejectsUnservableDates(t *testing.T) {
 	}
 }
 
+// A message without an original timestamp is not listed as imported, so after could not detect a retry.
+func TestImportAfterRejectsZeroTime(t *testing.T) {
+	s := start(t, Options{})
+	post := "POST /admin/conversations/" + s.group("ann", "bob") + "/messages"
+	const messages = `"messages":[{"from":"ann","at":"0001-01-01T00:00:00Z","text":"a"}]}`
+	s.ask(s.operator, post, `{"after":1,`+messages).refused(parley.BadRequest)
+	s.ask(s.operator, post, `{`+messages, "Idempotency-Key", "k").into(nil)
+}
+
 func TestImportRecords(t *testing.T) {
 	s := start(t, Options{})
 	group, ann := s.group("ann", "bob"), s.as("ann")
@@ -66,7 +75,7 @@ func TestImportRecords(t *testing.T) {
 	s.ask(ann, "POST "+own, `{"text":"live"}`).into(nil)
 	var got ImportRecords
 	s.ask(s.operator, "GET "+admin+"/imports", "").into(&got)
-	at, sum := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), sha256.Sum256([]byte("kept"))
+	at, sum := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), sha256.Sum256([]byte("\x00\x00\x00\x00\x00\x00\x00\x04text\x00\x00\x00\x00\x00\x00\x00\x04kept"+strings.Repeat("\x00", 16)))
 	want := ImportRecords{To: 5, Last: 5, Messages: []ImportRecord{
 		{Seq: 2, From: "ann", At: at, Digest: sum[:16]}, {Seq: 3, From: "ann", At: at}, {Seq: 4, From: "ann", Deleted: true},
 	}}

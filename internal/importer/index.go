@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/parleychat/parley/internal/importer/digest"
 )
 
 // The tables of the index. A key is the table's byte and the listed fields. Numbers are
@@ -20,7 +22,8 @@ import (
 const (
 	tableLines   = 'l' // origin, digest, position
 	tableStored  = 's' // origin, digest, sequence
-	tableEdited  = 'e' // origin, sequence
+	tableEdited  = 'e' // origin, sequence → sequence
+	tableRest    = 'u' // origin, position; the lines that are unmatched before joinEdited
 	tableOrigins = 'o' // position → origin
 	tableRecords = 'r' // sequence → origin, or only the author if the message was deleted
 	tableClaimed = 'c' // sequence → position
@@ -38,7 +41,7 @@ const (
 const (
 	authorSize = 12
 	originSize = authorSize + 8
-	digestSize = 16
+	digestSize = digest.Size
 )
 
 func originOf(from string, at time.Time) []byte {
@@ -55,6 +58,7 @@ type index struct {
 
 	records uint64 // imported messages in the conversation
 	matched uint64 // those that belong to a position
+	edited  bool   // tableEdited is not empty
 	first   uint64 // lowest matched sequence, or 0
 	aligned bool   // tableMatches is not empty
 }
@@ -81,6 +85,10 @@ func (x *index) close() error { return errors.Join(x.db.Close(), x.seqs.Close())
 func uint64Bytes(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
 func numberKey(table byte, n uint64) []byte { return binary.BigEndian.AppendUint64([]byte{table}, n) }
+
+func editedKey(origin []byte, seq uint64) []byte {
+	return slices.Concat([]byte{tableEdited}, origin, uint64Bytes(seq))
+}
 
 // lastNumber is the number at the end of a key.
 func lastNumber(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }
@@ -128,8 +136,8 @@ func (x *index) addID(id string, position uint64) {
 // positionOf is the position of the latest message with an ID, or 0.
 func (x *index) positionOf(id string) uint64 { return x.get(append([]byte{tableIDs}, id...)) }
 
-func (x *index) addLine(position uint64, origin, digest []byte) {
-	x.set(slices.Concat([]byte{tableLines}, origin, digest, uint64Bytes(position)), nil)
+func (x *index) addLine(position uint64, origin, sum []byte) {
+	x.set(slices.Concat([]byte{tableLines}, origin, sum, uint64Bytes(position)), nil)
 	x.set(numberKey(tableOrigins, position), origin)
 }
 
@@ -140,7 +148,8 @@ func (x *index) addRecord(r *record) {
 	case r.Deleted:
 		origin = origin[:authorSize]
 	case len(r.Digest) != digestSize:
-		x.set(slices.Concat([]byte{tableEdited}, origin, uint64Bytes(r.Seq)), nil)
+		x.edited = true
+		x.set(editedKey(origin, r.Seq), uint64Bytes(r.Seq))
 	default:
 		x.set(slices.Concat([]byte{tableStored}, origin, r.Digest, uint64Bytes(r.Seq)), nil)
 	}
@@ -164,15 +173,37 @@ func (x *index) setSeq(position, seq uint64) {
 // match finds which of the input's messages the conversation already has. Each stored message
 // accounts for at most one, so identical lines are counted.
 func (x *index) match(count uint64) error {
-	x.join(tableStored, originSize+digestSize)
-	x.join(tableEdited, originSize)
-	for _, forward := range []bool{true, false} {
-		if x.matched > 0 && x.matched < min(count, x.records) {
-			x.align(forward)
+	incomplete := func() bool { return x.matched < min(count, x.records) }
+	align := func() {
+		for _, forward := range []bool{true, false} {
+			if x.matched > 0 && incomplete() {
+				x.align(forward)
+			}
 		}
+	}
+	x.join(tableLines, tableStored, originSize+digestSize)
+	align()
+	if x.edited && incomplete() {
+		x.joinEdited()
+		align() // from the new matches
 	}
 	return x.err
 }
+
+// joinEdited pairs the edited messages that align could not reach with the unmatched lines of
+// the same origin, in file order.
+func (x *index) joinEdited() {
+	x.scan(tableOrigins, func(line *pebble.Iterator) {
+		for more := line.First(); more; more = line.Next() {
+			if position := lastNumber(line.Key()); x.seqOf(position) == 0 {
+				x.set(slices.Concat([]byte{tableRest}, line.Value(), uint64Bytes(position)), nil)
+			}
+		}
+	})
+	x.join(tableRest, tableEdited, originSize)
+}
+
+func (x *index) claimed(seq uint64) bool { return x.get(numberKey(tableClaimed, seq)) != 0 }
 
 func (x *index) claim(position, seq uint64) {
 	x.setSeq(position, seq)
@@ -183,21 +214,21 @@ func (x *index) claim(position, seq uint64) {
 	}
 }
 
-// join pairs unmatched lines with the stored messages of a table whose keys agree in the first
-// width bytes. It is a merge join.
-func (x *index) join(table byte, width int) {
+// join pairs a table of unmatched lines with the unclaimed messages of another table whose keys
+// agree in the first width bytes. It is a merge join.
+func (x *index) join(lines, messages byte, width int) {
 	fresh := x.matched == 0
-	x.scan(tableLines, func(line *pebble.Iterator) {
-		x.scan(table, func(stored *pebble.Iterator) {
+	x.scan(lines, func(line *pebble.Iterator) {
+		x.scan(messages, func(stored *pebble.Iterator) {
 			for more := stored.First() && line.First(); more; {
 				order := bytes.Compare(line.Key()[1:1+width], stored.Key()[1:1+width])
-				switch position := lastNumber(line.Key()); {
-				case order > 0:
-					more = stored.Next()
-				case order < 0, !fresh && x.seqOf(position) != 0:
+				switch seq := lastNumber(stored.Key()); {
+				case order < 0:
 					more = line.Next()
+				case order > 0, !fresh && x.claimed(seq):
+					more = stored.Next()
 				default:
-					x.claim(position, lastNumber(stored.Key()))
+					x.claim(lastNumber(line.Key()), seq)
 					more = line.Next() && stored.Next()
 				}
 			}
@@ -206,8 +237,8 @@ func (x *index) join(table byte, width int) {
 }
 
 // align matches a line whose content the conversation does not have, because the message was
-// deleted or the line was changed. The line's neighbour must be matched, and the imported message
-// next to that neighbour must be unclaimed and have the line's author and, if known, timestamp.
+// edited or deleted or the line was changed. The line's neighbour must be matched, and the imported
+// message next to that neighbour must be unclaimed and have the line's author and, if known, timestamp.
 func (x *index) align(forward bool) {
 	start, step := (*pebble.Iterator).First, (*pebble.Iterator).Next
 	if !forward {
@@ -221,10 +252,12 @@ func (x *index) align(forward bool) {
 				seq := x.seqOf(position)
 				if seq == 0 && neighbour != 0 && stored.SeekGE(numberKey(tableRecords, neighbour)) && step(stored) {
 					next := lastNumber(stored.Key())
-					if bytes.HasPrefix(line.Value(), stored.Value()) && x.get(numberKey(tableClaimed, next)) == 0 {
+					if bytes.HasPrefix(line.Value(), stored.Value()) && !x.claimed(next) {
 						seq = next
 						x.claim(position, seq)
-						x.noteAligned(position, len(stored.Value()) == authorSize)
+						if x.get(editedKey(line.Value(), seq)) == 0 {
+							x.noteAligned(position, len(stored.Value()) == authorSize)
+						}
 					}
 				}
 				neighbour = seq
@@ -242,7 +275,7 @@ func (x *index) noteAligned(position uint64, deleted bool) {
 	x.set(numberKey(tableMatches, position), uint64Bytes(how))
 }
 
-// howMatched is matchDeleted or matchChanged for a position that align matched, and otherwise 0.
+// howMatched is matchDeleted or matchChanged for a position that needs a warning, and otherwise 0.
 func (x *index) howMatched(position uint64) uint64 {
 	if !x.aligned {
 		return 0

@@ -2,7 +2,7 @@ package importer
 
 import (
 	"bytes"
-	"crypto/sha256"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/importer/digest"
 )
 
 // draft is a message as the REST API takes it, without reply_to.
@@ -39,8 +40,7 @@ type message struct {
 
 // digest matches the digest in the server's list of imported messages.
 func (d *draft) digest() []byte {
-	sum := sha256.Sum256(append([]byte(d.Text), d.Data...))
-	return sum[:digestSize]
+	return digest.Of(cmp.Or(d.Kind, "text"), append([]byte(d.Text), d.Data...), d.Media, string(d.Metadata))
 }
 
 const fromMax = 128 // characters

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/parleychat/parley"
 )
@@ -142,6 +143,13 @@ func (s *sender) flush(ctx context.Context) error {
 	if len(response.Messages) != len(s.batch) {
 		return fmt.Errorf("the server returned %d outcomes for %d messages", len(response.Messages), len(s.batch))
 	}
+	for _, m := range response.Messages {
+		if !s.Notify && m.Problem.refusesQuiet() { // then the server has stored none of the batch
+			s.Notify = true
+			s.Report("warning: a quiet import needs rules version 2, so the messages are pushed and left unread, as with --notify")
+			return s.flush(ctx)
+		}
+	}
 	var temporary error
 	for i, m := range response.Messages {
 		switch p := s.pending[i]; {
@@ -166,6 +174,11 @@ func (s *sender) flush(ctx context.Context) error {
 type problem struct {
 	Code         parley.Code
 	Name, Detail string
+}
+
+// refusesQuiet reports whether the server's rules version is too old for quiet imports.
+func (p *problem) refusesQuiet() bool {
+	return p != nil && p.Code == parley.Unsupported && strings.Contains(p.Detail, "quiet")
 }
 
 func (p *problem) explain(from string) string {
