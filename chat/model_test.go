@@ -357,8 +357,10 @@ func (m *model) role(id parley.ConversationID, by, who parley.UserID, role parle
 	case target.role == role:
 		return parley.OK
 	}
+	if target.role == parley.RoleOwner && r.owners() == 1 {
+		return parley.NotAllowed
+	}
 	target.role = role
-	r.inherit()
 	r.system(by)
 	return parley.OK
 }
@@ -715,4 +717,13 @@ func shownItem(it *Item) (lines []string) {
 		text += fmt.Sprint(" ", reactions)
 	}
 	return []string{text}
+}
+
+func (r *modelRoom) owners() (n int) {
+	for _, p := range r.places {
+		if p.role == parley.RoleOwner {
+			n++
+		}
+	}
+	return n
 }

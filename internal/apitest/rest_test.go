@@ -54,7 +54,7 @@ func roundTrip(t *testing.T, method, target string, body any, header ...string) 
 		}
 		got, err := httpClient.Do(q)
 		if err != nil {
-			return nil, fmt.Errorf("%.300s", err)
+			return nil, fmt.Errorf("%.300w", err)
 		}
 		r := &response{t: t, request: fmt.Sprintf("%s %.200s %.200q", method, q.URL.RequestURI(), payload), status: got.StatusCode, header: got.Header}
 		r.body, err = io.ReadAll(got.Body)

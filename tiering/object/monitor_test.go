@@ -34,8 +34,8 @@ func TestMonitor(t *testing.T) {
 		expect("down at the start", "unreachable")
 		fault.Store(int32(None))
 		expect("repaired", "")
-		for info := range memory.List(ctx, "") {
-			t.Errorf("the probe left %s behind", info.Name)
+		for info, err := range memory.List(ctx, "") {
+			t.Errorf("the probe left %s behind: %v", info.Name, err)
 		}
 		before := calls.Load()
 		if expect("idle", ""); calls.Load() != before {

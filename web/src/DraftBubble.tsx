@@ -15,7 +15,7 @@ const refusals: Record<string, string> = {
   not_allowed: "Not sent: only admins can send messages.",
   blocked: "Not sent: you can’t message this person.",
   unknown_user: "Not sent: this account was deleted.",
-  restored: "Message lost: the server was restored from a backup.",
+  restored: "Message lost: the server was restored from a backup, or lost power.",
   number_reused: "Not sent.",
 };
 

@@ -66,7 +66,7 @@ export class Live {
       on("presence", (e) => { this.presences.set(e.presence.user, e.presence); this.changed("presence"); }),
       on("profile", (e) => this.learn(e.profile)),
       on("typing", (e) => this.typed(e.id, e.user, e.active)),
-      on("restored", () => this.tell({ id: "restored", tone: "calm", text: "The server was restored from a backup. Some recent messages may be missing. Any that you sent are marked as not sent." })),
+      on("restored", () => this.tell({ id: "restored", tone: "calm", text: "The server was restored from a backup, or lost power. Some recent messages may be missing. Any that you sent are marked as not sent." })),
       on("trouble", (e) => this.tell(troubles[e.error.code] ?? { id: e.error.code, tone: "danger", text: `Something went wrong: ${e.error.message}` })),
     );
     const draw = () => this.draw(); // a page that was hidden meanwhile gets no frame
