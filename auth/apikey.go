@@ -89,7 +89,7 @@ func CreateAPIKey(dir, name string, tenant parley.TenantID, scopes ...Scope) (te
 		if len(keys) >= apiKeysMax {
 			return nil, fmt.Errorf("auth: the limit of %d API keys is reached; revoke an unused key first", len(keys))
 		}
-		slices.Sort(scopes)
+		scopes := slices.Sorted(slices.Values(scopes)) // the caller may have passed Scopes
 		return append(keys, APIKey{
 			ID: id, Name: name, Tenant: tenant, Scopes: slices.Compact(scopes), Created: time.Now().UTC().Truncate(time.Second), Hash: hashOf(secret),
 		}), nil

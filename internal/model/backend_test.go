@@ -143,7 +143,7 @@ func (p *play) backendGot(what string, got *wire.ServerMessage, no reasons) erro
 	p.notePresence()
 	p.log = append(p.log, fmt.Sprintf("the backend %s → %s", what, text(p.names.plain(got))))
 	if code := parley.Code(got.Error.GetCode()); (code != parley.OK || len(no) > 0) && !slices.Contains(no, code) {
-		return fmt.Errorf("got the code %v, want one of %v", code, no)
+		return fmt.Errorf("got the code %w, want one of %v", code, []parley.Code(no))
 	}
 	return p.findHeirs()
 }
