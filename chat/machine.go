@@ -388,7 +388,10 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command) engine.Result {
 		m.tell(tx, Told{Conversation: id, Version: row.version(), command: c}, row)
 	}
 	if !extras.Quiet {
-		m.tell(tx, Told{Conversation: id, Seq: seq, Ordinal: ordinal, Version: row.version(), First: first, command: c}, row)
+		if t := m.next(tx); t != nil {
+			t.Conversation, t.Seq, t.Ordinal, t.Version, t.First, t.command = id, seq, ordinal, row.version(), first, c
+			m.effects.complete(tx, t, row)
+		}
 	}
 	return engine.Result{Seq: seq, Version: row.version()}
 }

@@ -69,14 +69,14 @@ func (m *Machine) mark(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 		}
 	}
 	m.changed(tx, k.conversation, row)
-	t := Told{
-		Conversation: k.conversation, Version: row.version(), command: c,
-		Marker: k.user, Marks: who.shownMarks(), ReadRose: rose, Delivered: delivered > before, Last: last,
+	if t := m.next(tx); t != nil {
+		t.Conversation, t.Version, t.command = k.conversation, row.version(), c
+		t.Marker, t.Marks, t.ReadRose, t.Delivered, t.Last = k.user, who.shownMarks(), rose, delivered > before, last
+		if large {
+			t.only = k.user // the others ask: each telling all would be the square of the members
+		}
+		m.effects.complete(tx, t, row)
 	}
-	if large {
-		t.only = k.user // the others ask: each telling all would be the square of the members
-	}
-	m.tell(tx, t, row)
 	return engine.Result{Version: row.version()}
 }
 

@@ -83,12 +83,27 @@ const (
 
 // tell notes something for the recipients at this point of the log.
 func (m *Machine) tell(tx *engine.Tx, t Told, row conversation) {
-	if m.effects == nil || !tx.Live() {
-		return
+	if told := m.next(tx); told != nil {
+		*told = t
+		m.effects.complete(tx, told, row)
 	}
+}
+
+// next adds an empty Told, or returns nil if nobody listens. Sends and marks fill it in
+// place, because it is too large to copy for each of them.
+func (m *Machine) next(tx *engine.Tx) *Told {
 	x := m.effects
+	if x == nil || !tx.Live() {
+		return nil
+	}
+	x.told = slices.Grow(x.told, 1)[:len(x.told)+1] // deliver has cleared it
+	return &x.told[len(x.told)-1]
+}
+
+// complete adds the recipients and the message.
+func (x *effects) complete(tx *engine.Tx, t *Told, row conversation) {
 	if t.only.IsZero() {
-		t.from, t.to = x.members(&t, row)
+		t.from, t.to = x.members(t, row)
 	} else {
 		t.from = len(x.users)
 		x.users = append(x.users, t.only)
@@ -100,7 +115,6 @@ func (m *Machine) tell(tx *engine.Tx, t Told, row conversation) {
 	}
 	t.Public = t.only.IsZero() && row.kind() == parley.Channel
 	t.Tenant, t.Origin, t.command = row.tenant(), tx.Origin(), nil
-	x.told = append(x.told, t)
 }
 
 // Amendment is what was changed about a message, and by whom.

@@ -13,21 +13,25 @@ import (
 // hiders says of most users who do not hide what they have read that they do not: each mark
 // in a direct conversation asks it of both. A bit stands for all users whose ids end alike; it
 // is set before the row of one of them says so, and stays set.
-type hiders [1 << 14]atomic.Uint64
+type hiders struct {
+	some  atomic.Bool // any bit is set; spares the cache miss where nobody hides
+	words [1 << 14]atomic.Uint64
+}
 
 func (h *hiders) bit(u parley.UserID) (word *atomic.Uint64, bit uint64) {
 	end := binary.LittleEndian.Uint32(u[12:])
-	return &h[end/64%uint32(len(h))], 1 << (end % 64)
+	return &h.words[end/64%uint32(len(h.words))], 1 << (end % 64)
 }
 
 func (h *hiders) add(u parley.UserID) {
 	word, bit := h.bit(u)
 	word.Or(bit)
+	h.some.Store(true)
 }
 
 func (h *hiders) may(u parley.UserID) bool {
 	word, bit := h.bit(u)
-	return word.Load()&bit != 0
+	return h.some.Load() && word.Load()&bit != 0
 }
 
 // ReadsHidden reports whether two users do not see in their direct conversation what the
