@@ -104,7 +104,7 @@ func (e *Eraser) Step(ctx context.Context) (done bool, err error) {
 	return false, nil
 }
 
-// leave ends the user's membership of the current conversation for good.
+// leave ends the user's membership of the current conversation permanently.
 func (e *Eraser) leave(ctx context.Context) error {
 	s, c := e.Service, e.Conversation
 	if holdsCopies(c) {

@@ -398,7 +398,11 @@ func (s *Service) lookAll(ctx context.Context, by parley.Identity, n int, id fun
 		})
 	}
 	errs := make([]error, loadsTogether)
-	for some := range slices.Chunk(onDisk, loadsTogether) {
+	together := loadsTogether
+	if s.opts.Engine.Manual { // such an engine is stepped by one goroutine at a time
+		together = 1
+	}
+	for some := range slices.Chunk(onDisk, together) {
 		var loads sync.WaitGroup
 		for k, i := range some {
 			loads.Go(func() {

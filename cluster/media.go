@@ -159,9 +159,9 @@ func (r *Router) shown(ctx context.Context, f *media.Record) (bool, error) {
 	if f.Conversation.IsZero() {
 		return isPicture(r.service, f), nil
 	}
-	_, uploaderExists := r.service.Subject(f.By)
+	sentByErased := r.sentByErased(f)
 	for i := range f.Claims {
-		if !uploaderExists && f.Claims[i].By != f.By { // others cannot keep an erased user's file
+		if sentByErased && f.Claims[i].By != f.By { // others cannot keep an erased user's file
 			continue
 		}
 		seq, err := r.claimant(ctx, f, i, true)
@@ -179,9 +179,16 @@ func (r *Router) shown(ctx context.Context, f *media.Record) (bool, error) {
 	return false, nil
 }
 
-// orphaned reports whether a file's uploader is erased and none of their own messages shows it.
+// sentByErased reports whether a file's uploader sent it, and has been erased since. A file
+// that only others have sent is theirs.
+func (r *Router) sentByErased(f *media.Record) bool {
+	_, exists := r.service.Subject(f.By)
+	return !exists && slices.ContainsFunc(f.Claims, func(c media.Claim) bool { return c.By == f.By })
+}
+
+// orphaned reports whether an erased user sent a file and none of their own messages shows it.
 func (r *Router) orphaned(ctx context.Context, f *media.Record) (bool, error) {
-	if _, exists := r.service.Subject(f.By); exists {
+	if !r.sentByErased(f) {
 		return false, nil
 	}
 	shown, err := r.shown(ctx, f)
