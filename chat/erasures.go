@@ -18,7 +18,9 @@ import (
 // stays as that of nobody, and his places in conversations stay, unless he left them, or it was
 // deleted, before. Who logs in with the subject again is another user. His sockets are the
 // caller's to end, afterwards. A store that is restored from a backup with him forgets him
-// again, and with messages all that he wrote. An Eraser does everything that comes before.
+// again, and with messages all that he wrote.
+//
+// Run an Eraser first to remove the user from their conversations and delete their messages.
 func (s *Service) Erase(ctx context.Context, who parley.Identity, messages bool) error {
 	if err := s.list(parley.Erasure{At: s.now(), Tenant: who.Tenant, User: who.User, Messages: messages}); err != nil {
 		return fmt.Errorf("chat: read erasure list: %w", err)

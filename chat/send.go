@@ -62,8 +62,6 @@ func (s *Service) Send(ctx context.Context, from parley.Identity, d parley.Draft
 	}
 	o := b.Outcome(0)
 	switch {
-	case o.Code == parley.BadRequest:
-		return parley.Receipt{}, ErrReplyTo
 	case o.Code != parley.OK:
 		return parley.Receipt{}, refusal(&b.batch.Results[0])
 	case o.Repeat:

@@ -125,7 +125,7 @@ func (s *Service) drawUser(p parley.PartitionID) parley.UserID {
 	}
 }
 
-// User finds a user by the subject of his token, unless he is being erased.
+// User finds a user by token subject. It does not find a user who is being erased.
 func (s *Service) User(tenant parley.TenantID, text string) (id parley.UserID, ok bool) {
 	id, ok, retired := s.findUser(tenant, text)
 	return id, ok && !retired
