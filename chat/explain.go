@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/parleychat/parley"
@@ -34,9 +35,17 @@ type refused struct {
 	code parley.Code
 }
 
+type explainKey struct{}
+
+// WithExplanations makes refusals by apply name their cause. They then wrap their
+// parley.Code; otherwise they are the bare code, which callers may compare with ==.
+func WithExplanations(ctx context.Context) context.Context {
+	return context.WithValue(ctx, explainKey{}, true)
+}
+
 // explain returns the error for the result of a command, or nil.
-func explain(kind uint8, code parley.Code) error {
-	if text, ok := explanations[refused{kind, code}]; ok {
+func explain(ctx context.Context, kind uint8, code parley.Code) error {
+	if text, ok := explanations[refused{kind, code}]; ok && ctx.Value(explainKey{}) != nil {
 		return fmt.Errorf("%w: %s", code, text)
 	}
 	if code == parley.OK {

@@ -42,7 +42,7 @@ func (s *Service) Invite(ctx context.Context, by parley.Identity, c parley.Conve
 	}
 	if !expires.IsZero() {
 		if micros(expires) == 0 { // which would mean never
-			return Invitation{}, explain(kindInvite, parley.BadRequest)
+			return Invitation{}, explain(ctx, kindInvite, parley.BadRequest)
 		}
 		if expires.After(lastTime) {
 			expires = lastTime

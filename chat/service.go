@@ -280,7 +280,7 @@ func (s *Service) append(ctx context.Context, p parley.PartitionID, tenant parle
 	if b.Err != nil {
 		return b.Err
 	}
-	return explain(kind, b.Results[0].Code)
+	return explain(ctx, kind, b.Results[0].Code)
 }
 
 // appendTo applies one command of a conversation.
@@ -307,7 +307,7 @@ func (s *Service) appendAll(ctx context.Context, cmds []engine.Command) error {
 		return err
 	}
 	for i := range results {
-		if err := explain(cmds[i].Kind, results[i].Code); err != nil {
+		if err := explain(ctx, cmds[i].Kind, results[i].Code); err != nil {
 			return err
 		}
 	}

@@ -105,7 +105,7 @@ func New(sockets Sockets, verify Verify, opts Options) *Router {
 	r.expecter, _ = sockets.(expecter)
 	r.held.lines = make(map[wire.SessionID]*line)
 	r.closed = make(chan struct{})
-	r.context, r.cancel = context.WithCancel(context.Background())
+	r.context, r.cancel = context.WithCancel(chat.WithExplanations(context.Background()))
 	return r
 }
 

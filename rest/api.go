@@ -281,7 +281,7 @@ func register[I, O any](a *API, op huma.Operation, f func(ctx context.Context, i
 		op.Errors = append(op.Errors, ofBodies...)
 	}
 	huma.Register(a.huma, op, func(ctx context.Context, in *I) (*O, error) {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
+		ctx, cancel := context.WithTimeout(chat.WithExplanations(ctx), timeout)
 		defer cancel()
 		out, err := f(ctx, in)
 		if err != nil {
