@@ -115,6 +115,8 @@ func addRatios(m map[string]float64, ours, theirs []*Report) {
 	add("ratio", "msgs_per_s", divide)
 	add("cpu_ratio", "cpu_us_per_msg", divide)
 	add("cpu_more_us", "cpu_us_per_msg", func(our, their float64) float64 { return our - their })
+	add("ack_p50_ratio", "ack_ms_p50", divide)
+	add("p50_ratio", "deliver_ms_p50", divide)
 	add("p99_ratio", "deliver_ms_p99", divide)
 	add("return_cpu_ratio", "cpu_us_per_return", divide)
 }
@@ -125,6 +127,9 @@ func (o *GatewayOptions) params() map[string]any {
 	}
 	if o.Gateways > 0 {
 		p["gateways"] = o.Gateways
+	}
+	if o.Replicas > 0 {
+		p["replicas"] = o.Replicas
 	}
 	if o.Heedless {
 		p["heedless"] = true

@@ -56,6 +56,7 @@ type GatewayOptions struct {
 	Heedless bool          // who is lost or refused comes back at once, whatever he was told
 	Clients  int           // processes of clients; 0 is as many as are needed
 	Gateways int           // processes with sockets of the whole server; 0 is one for all
+	Replicas int           // nodes of a cluster; 0 is a standalone server
 	Rounds   int           // how often each is run, in turns; at least 1
 	Serve    []string      // more arguments of the server
 	Seed     uint64
@@ -89,7 +90,7 @@ func (o GatewayOptions) withDefaults() GatewayOptions {
 		o.Size = 200
 	}
 	if o.Clients == 0 {
-		o.Clients = (o.Users + 16_000 - 1) / 16_000
+		o.Clients = max((o.Users+16_000-1)/16_000, o.Replicas)
 	}
 	o.Rounds = max(o.Rounds, 1)
 	return o
@@ -122,6 +123,10 @@ func (o GatewayOptions) Check() error {
 		return fmt.Errorf("%w: --share must be positive, and cannot be combined with --rate or the idle and connect shapes", ErrOptions)
 	case o.Gateways > 0 && o.Backend != BackendServer:
 		return fmt.Errorf("%w: --gateways requires --backend server", ErrOptions)
+	case o.Replicas != 0 && (o.Replicas != 3 && o.Replicas != 5 || o.Backend != BackendServer || o.Gateways > 0 || o.Trouble != ""):
+		return fmt.Errorf("%w: --replicas must be 3 or 5, requires --backend server, and cannot be combined with --gateways or --trouble", ErrOptions)
+	case o.Replicas == 0 && slices.Contains(o.Baselines, baselineSingle):
+		return fmt.Errorf("%w: --baseline single requires --replicas", ErrOptions)
 	case o.Deaf > 0 && (o.Shape != ShapeFanout || o.Backend != BackendServer):
 		return fmt.Errorf("%w: --deaf requires --shape fanout and --backend server", ErrOptions)
 	case o.Marks < 0 || o.Marks > 0 && (o.Shape != ShapeFanout || o.Backend != BackendServer):
@@ -134,7 +139,7 @@ func (o GatewayOptions) Check() error {
 		return fmt.Errorf("%w: --clients (%d) must be between 1 and 200", ErrOptions, o.Clients)
 	}
 	for _, name := range o.Baselines {
-		if !slices.Contains(GatewayBaselines, name) {
+		if name != baselineSingle && !slices.Contains(GatewayBaselines, name) {
 			return fmt.Errorf("%w: unknown baseline %q", ErrOptions, name)
 		}
 	}

@@ -19,7 +19,9 @@ type gatewayRun struct {
 	*GatewayOptions
 	target  string
 	away    bool // the deaf ones are
+	single  bool // the standalone baseline of a cluster
 	server  *Server
+	nodes   nodes // the server, or all nodes of a cluster
 	crews   crews
 	metrics map[string]float64
 	flaws   []string // seen from here
@@ -47,14 +49,14 @@ func (o *GatewayOptions) run(ctx context.Context, target string) (*Report, error
 	if target == deafAway {
 		r.target, r.away = BackendServer, true
 	}
+	if target == baselineSingle {
+		r.target, r.single = BackendServer, true
+	}
 	err := r.start(ctx)
 	if err == nil {
 		err = r.load(ctx)
 	}
-	err = errors.Join(err, r.crews.end())
-	if r.server != nil {
-		err = errors.Join(err, r.server.Stop())
-	}
+	err = errors.Join(err, r.crews.end(), r.nodes.stop())
 	if err != nil {
 		return nil, err
 	}
@@ -76,6 +78,8 @@ func (o *GatewayOptions) dataParent() string {
 func (r *gatewayRun) start(ctx context.Context) (err error) {
 	members := strconv.Itoa(r.members())
 	switch {
+	case r.target == BackendServer && r.Replicas > 0 && !r.single:
+		r.nodes, err = startCluster(ctx, ServerOptions{Executable: r.Executable, Parent: r.Data, Arguments: r.Serve}, r.Replicas)
 	case r.target == BackendServer:
 		arguments := r.Serve
 		if r.Gateways > 0 {
@@ -95,9 +99,13 @@ func (r *gatewayRun) start(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if r.server != nil {
+		r.nodes = nodes{r.server}
+	}
+	r.server = r.nodes[0]
 	options := r.GatewayOptions.crews(r.target)
 	for i := range options {
-		options[i].Address, options[i].Away = r.server.address, r.away
+		options[i].Address, options[i].Away = r.nodes[i%len(r.nodes)].address, r.away
 		if r.target == BackendServer {
 			options[i].Keys = filepath.Join(r.server.Data(), auth.DevelopmentKeyFile)
 		}
@@ -118,8 +126,8 @@ type glance struct {
 func (r *gatewayRun) read(ctx context.Context) glance {
 	machine, _ := machineCPU()
 	return glance{
-		server: footprintOf(family(r.server.pid())), clients: footprintOf(r.crews.pids()),
-		gateways: footprintOf(r.processes("gateway")), machine: machine, kernel: kernelMemory(), told: r.server.metrics(ctx),
+		server: footprintOf(r.nodes.pids()), clients: footprintOf(r.crews.pids()),
+		gateways: footprintOf(r.processes("gateway")), machine: machine, kernel: kernelMemory(), told: r.nodes.metrics(ctx),
 	}
 }
 
@@ -307,10 +315,10 @@ func (r *gatewayRun) watch(ctx context.Context, start *glance) (*heard, error) {
 		interval := GatewayInterval{
 			At: now.Sub(start.server.at).Seconds(), Messages: float64(r.messages(h)) / now.Sub(last).Seconds(), Connected: h.Connected,
 			P50: millis(h, 50), P99: millis(h, 99), Max: millis(h, 100),
-			Resident: float64(footprintOf(family(r.server.pid())).resident) / (1 << 20),
+			Resident: float64(footprintOf(r.nodes.pids()).resident) / (1 << 20),
 		}
 		last = now
-		r.outbox = max(r.outbox, r.server.metrics(ctx)["parley_gateway_outbox_bytes"])
+		r.outbox = max(r.outbox, r.nodes.metrics(ctx)["parley_gateway_outbox_bytes"])
 		if parts > 1 {
 			r.series = append(r.series, interval)
 			r.say("  %3.0f s: %.0f messages/s, delivery p50 %.3g, p99 %.3g, max %.3g ms, %d connected, %.0f MiB",

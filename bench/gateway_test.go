@@ -62,6 +62,7 @@ func testShapes(t *testing.T, executable string) {
 		{"spread", GatewayOptions{Shape: ShapeSpread, Backend: BackendEcho, Baselines: []string{"relay"}, Users: 20}, []string{"msgs_per_s", "frames_per_write"}},
 		{"pipelined", GatewayOptions{Shape: ShapePipelined, Backend: BackendServer, Baselines: []string{"relay-ack"}, Users: 10, Rounds: 2, Clients: 2}, []string{"msgs_per_s", "ack_ms_p50"}},
 		{"together", GatewayOptions{Shape: ShapePipelined, Backend: BackendServer, Users: 10, Together: true, Gateways: 2}, []string{"msgs_per_s", "frames_per_write"}},
+		{"cluster", GatewayOptions{Shape: ShapePipelined, Backend: BackendServer, Baselines: []string{baselineSingle}, Users: 12, Replicas: 3}, []string{"msgs_per_s", "ack_ms_p50"}},
 		{"open", GatewayOptions{Shape: ShapeSpread, Backend: BackendServer, Users: 50, Rate: 200, Duration: seldom}, []string{"late_ms_p50", "deliver_ms_p99"}},
 		{"marks", GatewayOptions{Shape: ShapeFanout, Backend: BackendServer, Users: 500, Rate: 20, Marks: 100 * time.Millisecond, Duration: seldom}, []string{"spread_ms_p50"}},
 		{"channel", GatewayOptions{Shape: ShapeChannel, Backend: BackendServer, Users: 700, Duration: seldom}, []string{"spread_ms_p50", "deliver_ms_p99"}},

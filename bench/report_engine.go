@@ -58,6 +58,8 @@ var comparisons = []column{
 	{"max", "cpu_ratio_max", "%.2f"},
 	{"extra µs", "cpu_more_us", "%.2f"},
 	{"CPU ratio", "return_cpu_ratio", "%.2f"},
+	{"ack p50 ratio", "ack_p50_ratio", "%.2f"},
+	{"p50 ratio", "p50_ratio", "%.2f"},
 	{"p99 ratio", "p99_ratio", "%.2f"},
 }
 

@@ -42,6 +42,7 @@ Exits with status 1 if an acknowledged message was not delivered exactly once an
 in order, or if a connection was lost unexpectedly.`,
 		Example: `  parley bench gateway --shape idle --users 15000
   parley bench gateway --shape spread --baseline relay-ack --pairs 5
+  parley bench gateway --shape pipelined --replicas 3 --baseline single --pairs 5
   parley bench gateway --shape spread --gateways 3 --rate 5000 --trouble store`,
 		Args: exactly(0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return benchGateway(cmd, o, f) },
@@ -49,7 +50,7 @@ in order, or if a connection was lost unexpectedly.`,
 	flags := c.Flags()
 	flags.StringVar(&o.Shape, "shape", "", "load shape: "+strings.Join(bench.Shapes, ", "))
 	flags.StringVar(&o.Backend, "backend", bench.BackendServer, "what to measure: server, or echo for the gateway alone")
-	flags.StringSliceVar(&o.Baselines, "baseline", nil, "compare with these relays: "+strings.Join(bench.GatewayBaselines, ", "))
+	flags.StringSliceVar(&o.Baselines, "baseline", nil, "compare with these relays: "+strings.Join(bench.GatewayBaselines, ", ")+"; or, with --replicas, with a standalone server: single")
 	flags.IntVar(&o.Users, "users", 0, "number of connections (default 10,000 for idle and connect, 200 for pipelined, 2,000 for channel, otherwise 1,000)")
 	flags.IntVar(&o.InFlight, "inflight", 0, "messages in flight per conversation (default 32 for pipelined, otherwise 1)")
 	flags.Float64Var(&o.Rate, "rate", 0, "offer this many messages per second in total (open loop)")
@@ -62,8 +63,9 @@ in order, or if a connection was lost unexpectedly.`,
 	flags.DurationVar(&o.Marks, "marks", 0, "group members send receipts about this long after a message (default: never)")
 	flags.StringVar(&o.Trouble, "trouble", "", "fault to inject after the warm-up: "+strings.Join(bench.Troubles, ", "))
 	flags.BoolVar(&o.Heedless, "heedless", false, "clients reconnect without backoff, ignoring retry delays")
-	flags.IntVar(&o.Clients, "clients", 0, "number of client processes (default: one per 16,000 users)")
+	flags.IntVar(&o.Clients, "clients", 0, "number of client processes (default: one per 16,000 users, and at least one per node)")
 	flags.IntVar(&o.Gateways, "gateways", 0, "number of gateway processes (default: a single-process server)")
+	flags.IntVar(&o.Replicas, "replicas", 0, "run a cluster of 3 or 5 nodes, with the clients spread over them (default: a standalone server)")
 	flags.IntVar(&o.Rounds, "pairs", 1, "number of interleaved rounds")
 	flags.StringArrayVar(&o.Serve, "serve", nil, "extra argument for parley serve (repeatable)")
 	flags.StringVar(&o.Peers, "peers", "", "path of parley-peers, needed for the gws, nbhttp and coder baselines (default: next to this program)")

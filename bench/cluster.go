@@ -1,0 +1,86 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	ports "github.com/parleychat/parley/internal/child"
+)
+
+// baselineSingle is the baseline that a cluster is compared with: a standalone server.
+const baselineSingle = "single"
+
+// nodes are the server processes of one run. There are several only in a cluster.
+type nodes []*Server
+
+// startCluster starts a development cluster on loopback and waits until every node is a voter.
+// The caller stops the returned nodes, also after an error.
+func startCluster(ctx context.Context, o ServerOptions, size int) (started nodes, err error) {
+	var peers []string
+	for len(peers) < size {
+		port, err := ports.FreePort()
+		if err != nil {
+			return nil, err
+		}
+		if address := fmt.Sprint("127.0.0.1:", port); !slices.Contains(peers, address) {
+			peers = append(peers, address)
+		}
+	}
+	common := o.Arguments
+	for _, address := range peers {
+		o.Arguments = append(slices.Clone(common), "--peers", strings.Join(peers, ","), "--cluster-listen", address)
+		s, err := StartServer(ctx, o)
+		if err != nil {
+			return started, err
+		}
+		started = append(started, s)
+	}
+	ctx, cancel := context.WithTimeout(ctx, startMax)
+	defer cancel()
+	for _, s := range started {
+		for !s.votes(ctx, size) {
+			if err := sleep(ctx, 100*time.Millisecond); err != nil {
+				return started, fmt.Errorf("the cluster is not ready: %w: %s", err, s.errors)
+			}
+		}
+	}
+	return started, nil
+}
+
+// votes reports whether the node serves clients in a cluster with that many voters.
+func (s *Server) votes(ctx context.Context, voters int) bool {
+	_, err := get(ctx, http.MethodGet, "http://"+s.address+"/readyz", nil)
+	return err == nil && int(s.metrics(ctx)["parley_replica_voters_reachable"]) == voters
+}
+
+// pids returns the processes of all nodes, with their children.
+func (n nodes) pids() (pids []int) {
+	for _, s := range n {
+		pids = append(pids, family(s.pid())...)
+	}
+	return pids
+}
+
+// metrics returns the sum of each metric over all nodes.
+func (n nodes) metrics(ctx context.Context) map[string]float64 {
+	sum := map[string]float64{}
+	for _, s := range n {
+		for name, value := range s.metrics(ctx) {
+			sum[name] += value
+		}
+	}
+	return sum
+}
+
+func (n nodes) stop() error {
+	var err error
+	for _, s := range n {
+		err = errors.Join(err, s.Stop())
+	}
+	return err
+}
