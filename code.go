@@ -19,6 +19,7 @@ const (
 	DiskFull      Code = 1004 // the reserve is reached; reading goes on
 	RetryInOrder  Code = 1005 // a number was skipped; the result says which is expected
 	ResendUnknown Code = 1006 // the stream is forgotten; look for the message first
+	StaleEpoch    Code = 1007 // the MLS group has changed or needs a commit; catch up and encrypt again
 
 	// Fix the request.
 	NotMember     Code = 2001 // also where there is no such conversation
@@ -36,6 +37,7 @@ const (
 	NoMedia       Code = 2013 // the conversation has no such file: upload it again
 	OverQuota     Code = 2014 // the user has uploaded as much as he may today
 	Rejected      Code = 2015 // the moderation hook did not allow the send or edit
+	Encrypted     Code = 2016 // the conversation is end-to-end encrypted and takes no plaintext
 
 	// Log in again.
 	BadToken Code = 3001
@@ -50,6 +52,7 @@ var codeNames = map[Code]string{
 	GroupFull: "group_full", UnknownUser: "unknown_user", Unsupported: "unsupported",
 	TooLate: "too_late", BadInvite: "bad_invite", Blocked: "blocked",
 	NoMedia: "no_media", OverQuota: "over_quota", Rejected: "rejected",
+	StaleEpoch: "stale_epoch", Encrypted: "encrypted",
 	BadToken: "bad_token", Revoked: "revoked",
 }
 

@@ -21,6 +21,9 @@ const (
 	EventJoined    EventType = 9 // From came by an invitation
 
 	EventTimer EventType = 10 // From had messages disappear after Timer, or stay
+
+	EventEncrypted       EventType = 11 // From turned on end-to-end encryption
+	EventEncryptionReset EventType = 12 // From replaced the MLS group with a new one
 )
 
 // Event is what a message of KindSystem tells.

@@ -269,17 +269,19 @@ func (Audience) EnumDescriptor() ([]byte, []int) {
 type EventType int32
 
 const (
-	EventType_EVENT_UNSPECIFIED EventType = 0
-	EventType_EVENT_CREATED     EventType = 1  // from made the conversation with users, named title
-	EventType_EVENT_ADDED       EventType = 2  // from added users
-	EventType_EVENT_REMOVED     EventType = 3  // from removed users
-	EventType_EVENT_LEFT        EventType = 4  // from left
-	EventType_EVENT_ROLE        EventType = 5  // from gave users the role
-	EventType_EVENT_RENAMED     EventType = 6  // from named it title
-	EventType_EVENT_DESCRIBED   EventType = 7  // from gave it another description, picture or metadata
-	EventType_EVENT_POLICY      EventType = 8  // from gave it the policy
-	EventType_EVENT_JOINED      EventType = 9  // from came by an invitation
-	EventType_EVENT_TIMER       EventType = 10 // from has messages disappear after timer; 0 for never
+	EventType_EVENT_UNSPECIFIED      EventType = 0
+	EventType_EVENT_CREATED          EventType = 1  // from made the conversation with users, named title
+	EventType_EVENT_ADDED            EventType = 2  // from added users
+	EventType_EVENT_REMOVED          EventType = 3  // from removed users
+	EventType_EVENT_LEFT             EventType = 4  // from left
+	EventType_EVENT_ROLE             EventType = 5  // from gave users the role
+	EventType_EVENT_RENAMED          EventType = 6  // from named it title
+	EventType_EVENT_DESCRIBED        EventType = 7  // from gave it another description, picture or metadata
+	EventType_EVENT_POLICY           EventType = 8  // from gave it the policy
+	EventType_EVENT_JOINED           EventType = 9  // from came by an invitation
+	EventType_EVENT_TIMER            EventType = 10 // from has messages disappear after timer; 0 for never
+	EventType_EVENT_ENCRYPTED        EventType = 11 // from turned on end-to-end encryption
+	EventType_EVENT_ENCRYPTION_RESET EventType = 12 // from replaced the MLS group with a new one
 )
 
 // Enum value maps for EventType.
@@ -296,19 +298,23 @@ var (
 		8:  "EVENT_POLICY",
 		9:  "EVENT_JOINED",
 		10: "EVENT_TIMER",
+		11: "EVENT_ENCRYPTED",
+		12: "EVENT_ENCRYPTION_RESET",
 	}
 	EventType_value = map[string]int32{
-		"EVENT_UNSPECIFIED": 0,
-		"EVENT_CREATED":     1,
-		"EVENT_ADDED":       2,
-		"EVENT_REMOVED":     3,
-		"EVENT_LEFT":        4,
-		"EVENT_ROLE":        5,
-		"EVENT_RENAMED":     6,
-		"EVENT_DESCRIBED":   7,
-		"EVENT_POLICY":      8,
-		"EVENT_JOINED":      9,
-		"EVENT_TIMER":       10,
+		"EVENT_UNSPECIFIED":      0,
+		"EVENT_CREATED":          1,
+		"EVENT_ADDED":            2,
+		"EVENT_REMOVED":          3,
+		"EVENT_LEFT":             4,
+		"EVENT_ROLE":             5,
+		"EVENT_RENAMED":          6,
+		"EVENT_DESCRIBED":        7,
+		"EVENT_POLICY":           8,
+		"EVENT_JOINED":           9,
+		"EVENT_TIMER":            10,
+		"EVENT_ENCRYPTED":        11,
+		"EVENT_ENCRYPTION_RESET": 12,
 	}
 )
 
@@ -391,6 +397,107 @@ func (ConversationKind) EnumDescriptor() ([]byte, []int) {
 	return file_wire_parley_proto_rawDescGZIP(), []int{5}
 }
 
+type HandshakeType int32
+
+const (
+	HandshakeType_HANDSHAKE_UNSPECIFIED HandshakeType = 0
+	HandshakeType_HANDSHAKE_CREATE      HandshakeType = 1 // a new group, which replaces the previous one
+	HandshakeType_HANDSHAKE_COMMIT      HandshakeType = 2 // a commit by a device in the group
+	HandshakeType_HANDSHAKE_JOIN        HandshakeType = 3 // an external commit, by which a device joins or rejoins
+)
+
+// Enum value maps for HandshakeType.
+var (
+	HandshakeType_name = map[int32]string{
+		0: "HANDSHAKE_UNSPECIFIED",
+		1: "HANDSHAKE_CREATE",
+		2: "HANDSHAKE_COMMIT",
+		3: "HANDSHAKE_JOIN",
+	}
+	HandshakeType_value = map[string]int32{
+		"HANDSHAKE_UNSPECIFIED": 0,
+		"HANDSHAKE_CREATE":      1,
+		"HANDSHAKE_COMMIT":      2,
+		"HANDSHAKE_JOIN":        3,
+	}
+)
+
+func (x HandshakeType) Enum() *HandshakeType {
+	p := new(HandshakeType)
+	*p = x
+	return p
+}
+
+func (x HandshakeType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (HandshakeType) Descriptor() protoreflect.EnumDescriptor {
+	return file_wire_parley_proto_enumTypes[6].Descriptor()
+}
+
+func (HandshakeType) Type() protoreflect.EnumType {
+	return &file_wire_parley_proto_enumTypes[6]
+}
+
+func (x HandshakeType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use HandshakeType.Descriptor instead.
+func (HandshakeType) EnumDescriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{6}
+}
+
+type ContentType int32
+
+const (
+	ContentType_CONTENT_MESSAGE  ContentType = 0
+	ContentType_CONTENT_EDIT     ContentType = 1
+	ContentType_CONTENT_REACTION ContentType = 2
+)
+
+// Enum value maps for ContentType.
+var (
+	ContentType_name = map[int32]string{
+		0: "CONTENT_MESSAGE",
+		1: "CONTENT_EDIT",
+		2: "CONTENT_REACTION",
+	}
+	ContentType_value = map[string]int32{
+		"CONTENT_MESSAGE":  0,
+		"CONTENT_EDIT":     1,
+		"CONTENT_REACTION": 2,
+	}
+)
+
+func (x ContentType) Enum() *ContentType {
+	p := new(ContentType)
+	*p = x
+	return p
+}
+
+func (x ContentType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ContentType) Descriptor() protoreflect.EnumDescriptor {
+	return file_wire_parley_proto_enumTypes[7].Descriptor()
+}
+
+func (ContentType) Type() protoreflect.EnumType {
+	return &file_wire_parley_proto_enumTypes[7]
+}
+
+func (x ContentType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ContentType.Descriptor instead.
+func (ContentType) EnumDescriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{7}
+}
+
 type Withheld_Reason int32
 
 const (
@@ -427,11 +534,11 @@ func (x Withheld_Reason) String() string {
 }
 
 func (Withheld_Reason) Descriptor() protoreflect.EnumDescriptor {
-	return file_wire_parley_proto_enumTypes[6].Descriptor()
+	return file_wire_parley_proto_enumTypes[8].Descriptor()
 }
 
 func (Withheld_Reason) Type() protoreflect.EnumType {
-	return &file_wire_parley_proto_enumTypes[6]
+	return &file_wire_parley_proto_enumTypes[8]
 }
 
 func (x Withheld_Reason) Number() protoreflect.EnumNumber {
@@ -487,6 +594,11 @@ type Request struct {
 	SearchUsers    *SearchUsers           `protobuf:"bytes,38,opt,name=search_users,json=searchUsers,proto3" json:"search_users,omitempty"`
 	SetPush        *SetPush               `protobuf:"bytes,39,opt,name=set_push,json=setPush,proto3" json:"set_push,omitempty"`
 	Push           *GetPush               `protobuf:"bytes,40,opt,name=push,proto3" json:"push,omitempty"`
+	PublishKeys    *PublishKeys           `protobuf:"bytes,41,opt,name=publish_keys,json=publishKeys,proto3" json:"publish_keys,omitempty"`
+	ClaimKeys      *ClaimKeys             `protobuf:"bytes,42,opt,name=claim_keys,json=claimKeys,proto3" json:"claim_keys,omitempty"`
+	Group          *GetGroup              `protobuf:"bytes,43,opt,name=group,proto3" json:"group,omitempty"`
+	Commit         *Commit                `protobuf:"bytes,44,opt,name=commit,proto3" json:"commit,omitempty"`
+	GroupLog       *GetGroupLog           `protobuf:"bytes,45,opt,name=group_log,json=groupLog,proto3" json:"group_log,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -797,6 +909,41 @@ func (x *Request) GetSetPush() *SetPush {
 func (x *Request) GetPush() *GetPush {
 	if x != nil {
 		return x.Push
+	}
+	return nil
+}
+
+func (x *Request) GetPublishKeys() *PublishKeys {
+	if x != nil {
+		return x.PublishKeys
+	}
+	return nil
+}
+
+func (x *Request) GetClaimKeys() *ClaimKeys {
+	if x != nil {
+		return x.ClaimKeys
+	}
+	return nil
+}
+
+func (x *Request) GetGroup() *GetGroup {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+func (x *Request) GetCommit() *Commit {
+	if x != nil {
+		return x.Commit
+	}
+	return nil
+}
+
+func (x *Request) GetGroupLog() *GetGroupLog {
+	if x != nil {
+		return x.GroupLog
 	}
 	return nil
 }
@@ -1122,6 +1269,7 @@ type React struct {
 	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	Emoji         string                 `protobuf:"bytes,3,opt,name=emoji,proto3" json:"emoji,omitempty"`
+	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"` // instead of emoji in an encrypted conversation: an MLS private message
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1175,6 +1323,13 @@ func (x *React) GetEmoji() string {
 		return x.Emoji
 	}
 	return ""
+}
+
+func (x *React) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
 }
 
 // GetAmendments asks what was changed about the messages from..to since a version of the
@@ -1880,6 +2035,7 @@ type Describe struct {
 	Policy        *Policy                `protobuf:"bytes,4,opt,name=policy,proto3,oneof" json:"policy,omitempty"`           // of a group
 	Timer         *uint32                `protobuf:"varint,5,opt,name=timer,proto3,oneof" json:"timer,omitempty"`            // seconds after which messages disappear that are sent from now on: an hour to a year, or 0 for never
 	Metadata      *string                `protobuf:"bytes,6,opt,name=metadata,proto3,oneof" json:"metadata,omitempty"`       // replaces the application's JSON object, up to 2,048 bytes; empty removes it
+	Encrypt       bool                   `protobuf:"varint,7,opt,name=encrypt,proto3" json:"encrypt,omitempty"`              // turns on end-to-end encryption, permanently; not in a channel
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1954,6 +2110,13 @@ func (x *Describe) GetMetadata() string {
 		return *x.Metadata
 	}
 	return ""
+}
+
+func (x *Describe) GetEncrypt() bool {
+	if x != nil {
+		return x.Encrypt
+	}
+	return false
 }
 
 // Policy is what a group allows beyond the roles.
@@ -3418,6 +3581,10 @@ type ServerMessage struct {
 	Badge        *Badge        `protobuf:"bytes,25,opt,name=badge,proto3" json:"badge,omitempty"`
 	Ticket       *Ticket       `protobuf:"bytes,26,opt,name=ticket,proto3" json:"ticket,omitempty"`
 	PushSettings *PushSettings `protobuf:"bytes,28,opt,name=push_settings,json=pushSettings,proto3" json:"push_settings,omitempty"`
+	KeyStatus    *KeyStatus    `protobuf:"bytes,29,opt,name=key_status,json=keyStatus,proto3" json:"key_status,omitempty"` // also a hint: few key packages are left
+	KeyPackages  *KeyPackages  `protobuf:"bytes,30,opt,name=key_packages,json=keyPackages,proto3" json:"key_packages,omitempty"`
+	Group        *Group        `protobuf:"bytes,31,opt,name=group,proto3" json:"group,omitempty"`
+	GroupLog     *GroupLog     `protobuf:"bytes,32,opt,name=group_log,json=groupLog,proto3" json:"group_log,omitempty"`
 	// Pushes.
 	Message   *Message      `protobuf:"bytes,10,opt,name=message,proto3" json:"message,omitempty"`
 	Marks     *MarksChanged `protobuf:"bytes,11,opt,name=marks,proto3" json:"marks,omitempty"`
@@ -3593,6 +3760,34 @@ func (x *ServerMessage) GetTicket() *Ticket {
 func (x *ServerMessage) GetPushSettings() *PushSettings {
 	if x != nil {
 		return x.PushSettings
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetKeyStatus() *KeyStatus {
+	if x != nil {
+		return x.KeyStatus
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetKeyPackages() *KeyPackages {
+	if x != nil {
+		return x.KeyPackages
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetGroup() *Group {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetGroupLog() *GroupLog {
+	if x != nil {
+		return x.GroupLog
 	}
 	return nil
 }
@@ -5234,42 +5429,44 @@ func (x *Withheld) GetReason() Withheld_Reason {
 
 // State is what a list shows of a conversation, for one user.
 type State struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	Kind          ConversationKind       `protobuf:"varint,2,opt,name=kind,proto3,enum=parley.v1.ConversationKind" json:"kind,omitempty"`
-	Title         string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`
-	Last          uint64                 `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"` // its last sequence
-	Version       uint64                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
-	Changed       int64                  `protobuf:"varint,6,opt,name=changed,proto3" json:"changed,omitempty"`
-	Role          Role                   `protobuf:"varint,7,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
-	Delivered     uint64                 `protobuf:"varint,8,opt,name=delivered,proto3" json:"delivered,omitempty"` // the user's own watermarks
-	Read          uint64                 `protobuf:"varint,9,opt,name=read,proto3" json:"read,omitempty"`
-	Unread        uint64                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"` // (ordinal - read_ordinal) - (own - own_at_read) - gone
-	Ordinal       uint64                 `protobuf:"varint,11,opt,name=ordinal,proto3" json:"ordinal,omitempty"`
-	ReadOrdinal   uint64                 `protobuf:"varint,12,opt,name=read_ordinal,json=readOrdinal,proto3" json:"read_ordinal,omitempty"`
-	Own           uint64                 `protobuf:"varint,13,opt,name=own,proto3" json:"own,omitempty"`
-	OwnAtRead     uint64                 `protobuf:"varint,14,opt,name=own_at_read,json=ownAtRead,proto3" json:"own_at_read,omitempty"`
-	MarkedUnread  bool                   `protobuf:"varint,15,opt,name=marked_unread,json=markedUnread,proto3" json:"marked_unread,omitempty"`
-	MutedUntil    int64                  `protobuf:"varint,16,opt,name=muted_until,json=mutedUntil,proto3" json:"muted_until,omitempty"`
-	Peer          *Member                `protobuf:"bytes,17,opt,name=peer,proto3" json:"peer,omitempty"`          // the other one of a direct conversation; user is empty once that user is erased
-	Left          bool                   `protobuf:"varint,18,opt,name=left,proto3" json:"left,omitempty"`         // the user belongs no longer; only conversation, version and changed are set
-	Gone          uint64                 `protobuf:"varint,19,opt,name=gone,proto3" json:"gone,omitempty"`         // others' messages behind the read watermark that were deleted
-	Amended       uint64                 `protobuf:"varint,20,opt,name=amended,proto3" json:"amended,omitempty"`   // version with which a message was changed last; see GetAmendments
-	Active        int64                  `protobuf:"varint,21,opt,name=active,proto3" json:"active,omitempty"`     // when the newest message came
-	Mentions      uint32                 `protobuf:"varint,22,opt,name=mentions,proto3" json:"mentions,omitempty"` // unread messages that mention the user, up to 100
-	Archived      bool                   `protobuf:"varint,23,opt,name=archived,proto3" json:"archived,omitempty"`
-	Pinned        bool                   `protobuf:"varint,24,opt,name=pinned,proto3" json:"pinned,omitempty"`
-	Blocked       bool                   `protobuf:"varint,25,opt,name=blocked,proto3" json:"blocked,omitempty"` // the user takes nothing of the other one
-	Picture       string                 `protobuf:"bytes,26,opt,name=picture,proto3" json:"picture,omitempty"`
-	Policy        *Policy                `protobuf:"bytes,27,opt,name=policy,proto3" json:"policy,omitempty"`
-	Members       uint32                 `protobuf:"varint,28,opt,name=members,proto3" json:"members,omitempty"`
-	Description   string                 `protobuf:"bytes,29,opt,name=description,proto3" json:"description,omitempty"`                 // in the answer to GetState, Create and Join alone
-	Preview       *Message               `protobuf:"bytes,30,opt,name=preview,proto3" json:"preview,omitempty"`                         // in ListPage: the newest message that the user can see
-	Timer         uint32                 `protobuf:"varint,31,opt,name=timer,proto3" json:"timer,omitempty"`                            // seconds after which messages disappear that are sent now; 0 for never
-	Metadata      string                 `protobuf:"bytes,32,opt,name=metadata,proto3" json:"metadata,omitempty"`                       // the application's JSON object, if any
-	ExternalId    string                 `protobuf:"bytes,33,opt,name=external_id,json=externalId,proto3" json:"external_id,omitempty"` // the ID that the application's backend gave it, if any
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Conversation   []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Kind           ConversationKind       `protobuf:"varint,2,opt,name=kind,proto3,enum=parley.v1.ConversationKind" json:"kind,omitempty"`
+	Title          string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`
+	Last           uint64                 `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"` // its last sequence
+	Version        uint64                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
+	Changed        int64                  `protobuf:"varint,6,opt,name=changed,proto3" json:"changed,omitempty"`
+	Role           Role                   `protobuf:"varint,7,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
+	Delivered      uint64                 `protobuf:"varint,8,opt,name=delivered,proto3" json:"delivered,omitempty"` // the user's own watermarks
+	Read           uint64                 `protobuf:"varint,9,opt,name=read,proto3" json:"read,omitempty"`
+	Unread         uint64                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"` // (ordinal - read_ordinal) - (own - own_at_read) - gone
+	Ordinal        uint64                 `protobuf:"varint,11,opt,name=ordinal,proto3" json:"ordinal,omitempty"`
+	ReadOrdinal    uint64                 `protobuf:"varint,12,opt,name=read_ordinal,json=readOrdinal,proto3" json:"read_ordinal,omitempty"`
+	Own            uint64                 `protobuf:"varint,13,opt,name=own,proto3" json:"own,omitempty"`
+	OwnAtRead      uint64                 `protobuf:"varint,14,opt,name=own_at_read,json=ownAtRead,proto3" json:"own_at_read,omitempty"`
+	MarkedUnread   bool                   `protobuf:"varint,15,opt,name=marked_unread,json=markedUnread,proto3" json:"marked_unread,omitempty"`
+	MutedUntil     int64                  `protobuf:"varint,16,opt,name=muted_until,json=mutedUntil,proto3" json:"muted_until,omitempty"`
+	Peer           *Member                `protobuf:"bytes,17,opt,name=peer,proto3" json:"peer,omitempty"`          // the other one of a direct conversation; user is empty once that user is erased
+	Left           bool                   `protobuf:"varint,18,opt,name=left,proto3" json:"left,omitempty"`         // the user belongs no longer; only conversation, version and changed are set
+	Gone           uint64                 `protobuf:"varint,19,opt,name=gone,proto3" json:"gone,omitempty"`         // others' messages behind the read watermark that were deleted
+	Amended        uint64                 `protobuf:"varint,20,opt,name=amended,proto3" json:"amended,omitempty"`   // version with which a message was changed last; see GetAmendments
+	Active         int64                  `protobuf:"varint,21,opt,name=active,proto3" json:"active,omitempty"`     // when the newest message came
+	Mentions       uint32                 `protobuf:"varint,22,opt,name=mentions,proto3" json:"mentions,omitempty"` // unread messages that mention the user, up to 100
+	Archived       bool                   `protobuf:"varint,23,opt,name=archived,proto3" json:"archived,omitempty"`
+	Pinned         bool                   `protobuf:"varint,24,opt,name=pinned,proto3" json:"pinned,omitempty"`
+	Blocked        bool                   `protobuf:"varint,25,opt,name=blocked,proto3" json:"blocked,omitempty"` // the user takes nothing of the other one
+	Picture        string                 `protobuf:"bytes,26,opt,name=picture,proto3" json:"picture,omitempty"`
+	Policy         *Policy                `protobuf:"bytes,27,opt,name=policy,proto3" json:"policy,omitempty"`
+	Members        uint32                 `protobuf:"varint,28,opt,name=members,proto3" json:"members,omitempty"`
+	Description    string                 `protobuf:"bytes,29,opt,name=description,proto3" json:"description,omitempty"`                              // in the answer to GetState, Create and Join alone
+	Preview        *Message               `protobuf:"bytes,30,opt,name=preview,proto3" json:"preview,omitempty"`                                      // in ListPage: the newest message that the user can see
+	Timer          uint32                 `protobuf:"varint,31,opt,name=timer,proto3" json:"timer,omitempty"`                                         // seconds after which messages disappear that are sent now; 0 for never
+	Metadata       string                 `protobuf:"bytes,32,opt,name=metadata,proto3" json:"metadata,omitempty"`                                    // the application's JSON object, if any
+	ExternalId     string                 `protobuf:"bytes,33,opt,name=external_id,json=externalId,proto3" json:"external_id,omitempty"`              // the ID that the application's backend gave it, if any
+	EncryptedSince uint64                 `protobuf:"varint,34,opt,name=encrypted_since,json=encryptedSince,proto3" json:"encrypted_since,omitempty"` // the sequence of EVENT_ENCRYPTED; 0 if the conversation is not encrypted
+	GroupEntries   uint64                 `protobuf:"varint,35,opt,name=group_entries,json=groupEntries,proto3" json:"group_entries,omitempty"`       // the number of the last entry of its group log
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *State) Reset() {
@@ -5531,6 +5728,20 @@ func (x *State) GetExternalId() string {
 		return x.ExternalId
 	}
 	return ""
+}
+
+func (x *State) GetEncryptedSince() uint64 {
+	if x != nil {
+		return x.EncryptedSince
+	}
+	return 0
+}
+
+func (x *State) GetGroupEntries() uint64 {
+	if x != nil {
+		return x.GroupEntries
+	}
+	return 0
 }
 
 // Member is what members see of each other.
@@ -6383,11 +6594,1124 @@ func (x *TokenExpiring) GetExpiresInMs() uint32 {
 	return 0
 }
 
+// PublishKeys adds key packages for this session's device. Each is an MLSMessage. Without
+// any, it only asks for the status. The reply is KeyStatus.
+type PublishKeys struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Serial        uint64                 `protobuf:"varint,1,opt,name=serial,proto3" json:"serial,omitempty"`                          // the request changes nothing unless this is above KeyStatus.serial
+	OneTime       [][]byte               `protobuf:"bytes,2,rep,name=one_time,json=oneTime,proto3" json:"one_time,omitempty"`          // up to 100
+	LastResort    []byte                 `protobuf:"bytes,3,opt,name=last_resort,json=lastResort,proto3" json:"last_resort,omitempty"` // replaces the previous one; required with a new signature key
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PublishKeys) Reset() {
+	*x = PublishKeys{}
+	mi := &file_wire_parley_proto_msgTypes[80]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PublishKeys) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PublishKeys) ProtoMessage() {}
+
+func (x *PublishKeys) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[80]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PublishKeys.ProtoReflect.Descriptor instead.
+func (*PublishKeys) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{80}
+}
+
+func (x *PublishKeys) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *PublishKeys) GetOneTime() [][]byte {
+	if x != nil {
+		return x.OneTime
+	}
+	return nil
+}
+
+func (x *PublishKeys) GetLastResort() []byte {
+	if x != nil {
+		return x.LastResort
+	}
+	return nil
+}
+
+// KeyStatus describes what the server holds for this session's device.
+type KeyStatus struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	SignatureKey  []byte                 `protobuf:"bytes,1,opt,name=signature_key,json=signatureKey,proto3" json:"signature_key,omitempty"` // empty if the device has published nothing
+	Serial        uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
+	OneTime       uint32                 `protobuf:"varint,3,opt,name=one_time,json=oneTime,proto3" json:"one_time,omitempty"` // usable one-time packages
+	Expires       int64                  `protobuf:"varint,4,opt,name=expires,proto3" json:"expires,omitempty"`                // of the last-resort package, and with it the device's keys
+	Now           int64                  `protobuf:"varint,5,opt,name=now,proto3" json:"now,omitempty"`                        // the server's clock
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyStatus) Reset() {
+	*x = KeyStatus{}
+	mi := &file_wire_parley_proto_msgTypes[81]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyStatus) ProtoMessage() {}
+
+func (x *KeyStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[81]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyStatus.ProtoReflect.Descriptor instead.
+func (*KeyStatus) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{81}
+}
+
+func (x *KeyStatus) GetSignatureKey() []byte {
+	if x != nil {
+		return x.SignatureKey
+	}
+	return nil
+}
+
+func (x *KeyStatus) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *KeyStatus) GetOneTime() uint32 {
+	if x != nil {
+		return x.OneTime
+	}
+	return 0
+}
+
+func (x *KeyStatus) GetExpires() int64 {
+	if x != nil {
+		return x.Expires
+	}
+	return 0
+}
+
+func (x *KeyStatus) GetNow() int64 {
+	if x != nil {
+		return x.Now
+	}
+	return 0
+}
+
+// DeviceKey names a device and its Ed25519 signature key.
+type DeviceKey struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	Device        []byte                 `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"`
+	SignatureKey  []byte                 `protobuf:"bytes,3,opt,name=signature_key,json=signatureKey,proto3" json:"signature_key,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeviceKey) Reset() {
+	*x = DeviceKey{}
+	mi := &file_wire_parley_proto_msgTypes[82]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeviceKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeviceKey) ProtoMessage() {}
+
+func (x *DeviceKey) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[82]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeviceKey.ProtoReflect.Descriptor instead.
+func (*DeviceKey) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{82}
+}
+
+func (x *DeviceKey) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *DeviceKey) GetDevice() []byte {
+	if x != nil {
+		return x.Device
+	}
+	return nil
+}
+
+func (x *DeviceKey) GetSignatureKey() []byte {
+	if x != nil {
+		return x.SignatureKey
+	}
+	return nil
+}
+
+// ClaimKeys takes one key package of each device, up to 100. They must belong to members of
+// an encrypted conversation of the user. The reply is KeyPackages.
+type ClaimKeys struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Devices       []*DeviceKey           `protobuf:"bytes,2,rep,name=devices,proto3" json:"devices,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClaimKeys) Reset() {
+	*x = ClaimKeys{}
+	mi := &file_wire_parley_proto_msgTypes[83]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClaimKeys) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClaimKeys) ProtoMessage() {}
+
+func (x *ClaimKeys) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[83]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClaimKeys.ProtoReflect.Descriptor instead.
+func (*ClaimKeys) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{83}
+}
+
+func (x *ClaimKeys) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *ClaimKeys) GetDevices() []*DeviceKey {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+// KeyPackages has one package for each device of ClaimKeys, in order. It is empty for a
+// device that has none with that signature key.
+type KeyPackages struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Packages      [][]byte               `protobuf:"bytes,1,rep,name=packages,proto3" json:"packages,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeyPackages) Reset() {
+	*x = KeyPackages{}
+	mi := &file_wire_parley_proto_msgTypes[84]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeyPackages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeyPackages) ProtoMessage() {}
+
+func (x *KeyPackages) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[84]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeyPackages.ProtoReflect.Descriptor instead.
+func (*KeyPackages) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{84}
+}
+
+func (x *KeyPackages) GetPackages() [][]byte {
+	if x != nil {
+		return x.Packages
+	}
+	return nil
+}
+
+// GetGroup asks for the MLS group of an encrypted conversation, and what the next commit
+// must change. The reply is Group.
+type GetGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetGroup) Reset() {
+	*x = GetGroup{}
+	mi := &file_wire_parley_proto_msgTypes[85]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetGroup) ProtoMessage() {}
+
+func (x *GetGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[85]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetGroup.ProtoReflect.Descriptor instead.
+func (*GetGroup) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{85}
+}
+
+func (x *GetGroup) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+// Group is the state of a conversation's MLS group.
+type Group struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Version       uint64                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // rises with each handshake, and each change of members or device keys
+	Stale         bool                   `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"`     // messages are refused until a member commits
+	Latest        *Entry                 `protobuf:"bytes,3,opt,name=latest,proto3" json:"latest,omitempty"`    // the newest handshake, without commit and welcome; absent before the first
+	Devices       []*DeviceKey           `protobuf:"bytes,4,rep,name=devices,proto3" json:"devices,omitempty"`  // the members' devices that have keys
+	Remove        [][]byte               `protobuf:"bytes,5,rep,name=remove,proto3" json:"remove,omitempty"`    // signature keys in the group that are not among devices
+	Now           int64                  `protobuf:"varint,6,opt,name=now,proto3" json:"now,omitempty"`         // the server's clock
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Group) Reset() {
+	*x = Group{}
+	mi := &file_wire_parley_proto_msgTypes[86]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Group) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Group) ProtoMessage() {}
+
+func (x *Group) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[86]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Group.ProtoReflect.Descriptor instead.
+func (*Group) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{86}
+}
+
+func (x *Group) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Group) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
+}
+
+func (x *Group) GetLatest() *Entry {
+	if x != nil {
+		return x.Latest
+	}
+	return nil
+}
+
+func (x *Group) GetDevices() []*DeviceKey {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
+func (x *Group) GetRemove() [][]byte {
+	if x != nil {
+		return x.Remove
+	}
+	return nil
+}
+
+func (x *Group) GetNow() int64 {
+	if x != nil {
+		return x.Now
+	}
+	return 0
+}
+
+// Part is the bytes of an MLS message, or the uploaded file that holds them.
+type Part struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
+	Media         []byte                 `protobuf:"bytes,2,opt,name=media,proto3" json:"media,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Part) Reset() {
+	*x = Part{}
+	mi := &file_wire_parley_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Part) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Part) ProtoMessage() {}
+
+func (x *Part) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Part.ProtoReflect.Descriptor instead.
+func (*Part) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *Part) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *Part) GetMedia() []byte {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
+// Handshake starts an epoch.
+type Handshake struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Type      HandshakeType          `protobuf:"varint,1,opt,name=type,proto3,enum=parley.v1.HandshakeType" json:"type,omitempty"`
+	Version   uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`                     // Group.version that it was made for
+	Group     []byte                 `protobuf:"bytes,3,opt,name=group,proto3" json:"group,omitempty"`                          // the MLS group ID: the conversation's ID and 16 random bytes
+	Epoch     uint64                 `protobuf:"varint,4,opt,name=epoch,proto3" json:"epoch,omitempty"`                         // that it starts
+	Commit    *Part                  `protobuf:"bytes,5,opt,name=commit,proto3" json:"commit,omitempty"`                        // a public message; absent with HANDSHAKE_CREATE
+	Welcome   *Part                  `protobuf:"bytes,6,opt,name=welcome,proto3" json:"welcome,omitempty"`                      // in a group log, only for the devices that it adds
+	Tree      *Part                  `protobuf:"bytes,7,opt,name=tree,proto3" json:"tree,omitempty"`                            // the new ratchet tree; in a group log, only with a welcome
+	GroupInfo []byte                 `protobuf:"bytes,8,opt,name=group_info,json=groupInfo,proto3" json:"group_info,omitempty"` // without the tree; in a group log, absent
+	// Set by the server.
+	SignatureKey  []byte `protobuf:"bytes,9,opt,name=signature_key,json=signatureKey,proto3" json:"signature_key,omitempty"` // of the device that committed
+	Roster        []byte `protobuf:"bytes,10,opt,name=roster,proto3" json:"roster,omitempty"`                                // a digest of the devices in the new epoch
+	Count         uint64 `protobuf:"varint,11,opt,name=count,proto3" json:"count,omitempty"`                                 // handshakes in the conversation, including this one
+	Incarnation   uint64 `protobuf:"fixed64,12,opt,name=incarnation,proto3" json:"incarnation,omitempty"`                    // in which the group was created
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Handshake) Reset() {
+	*x = Handshake{}
+	mi := &file_wire_parley_proto_msgTypes[88]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Handshake) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Handshake) ProtoMessage() {}
+
+func (x *Handshake) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[88]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Handshake.ProtoReflect.Descriptor instead.
+func (*Handshake) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{88}
+}
+
+func (x *Handshake) GetType() HandshakeType {
+	if x != nil {
+		return x.Type
+	}
+	return HandshakeType_HANDSHAKE_UNSPECIFIED
+}
+
+func (x *Handshake) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *Handshake) GetGroup() []byte {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+func (x *Handshake) GetEpoch() uint64 {
+	if x != nil {
+		return x.Epoch
+	}
+	return 0
+}
+
+func (x *Handshake) GetCommit() *Part {
+	if x != nil {
+		return x.Commit
+	}
+	return nil
+}
+
+func (x *Handshake) GetWelcome() *Part {
+	if x != nil {
+		return x.Welcome
+	}
+	return nil
+}
+
+func (x *Handshake) GetTree() *Part {
+	if x != nil {
+		return x.Tree
+	}
+	return nil
+}
+
+func (x *Handshake) GetGroupInfo() []byte {
+	if x != nil {
+		return x.GroupInfo
+	}
+	return nil
+}
+
+func (x *Handshake) GetSignatureKey() []byte {
+	if x != nil {
+		return x.SignatureKey
+	}
+	return nil
+}
+
+func (x *Handshake) GetRoster() []byte {
+	if x != nil {
+		return x.Roster
+	}
+	return nil
+}
+
+func (x *Handshake) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Handshake) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+// Commit stores a handshake if its version is current, and fails with stale_epoch otherwise.
+// The reply is Done.
+type Commit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Handshake     *Handshake             `protobuf:"bytes,2,opt,name=handshake,proto3" json:"handshake,omitempty"`
+	Add           [][]byte               `protobuf:"bytes,3,rep,name=add,proto3" json:"add,omitempty"`       // up to 500 signature keys, of Group.devices
+	Remove        [][]byte               `protobuf:"bytes,4,rep,name=remove,proto3" json:"remove,omitempty"` // up to 500 signature keys, of Group.remove
+	More          bool                   `protobuf:"varint,5,opt,name=more,proto3" json:"more,omitempty"`    // another commit follows, so the group stays stale
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Commit) Reset() {
+	*x = Commit{}
+	mi := &file_wire_parley_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Commit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Commit) ProtoMessage() {}
+
+func (x *Commit) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Commit.ProtoReflect.Descriptor instead.
+func (*Commit) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *Commit) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *Commit) GetHandshake() *Handshake {
+	if x != nil {
+		return x.Handshake
+	}
+	return nil
+}
+
+func (x *Commit) GetAdd() [][]byte {
+	if x != nil {
+		return x.Add
+	}
+	return nil
+}
+
+func (x *Commit) GetRemove() [][]byte {
+	if x != nil {
+		return x.Remove
+	}
+	return nil
+}
+
+func (x *Commit) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+// GetGroupLog asks for a page of a conversation's group log. The reply is GroupLog.
+type GetGroupLog struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`       // the number of the first entry
+	Welcome       bool                   `protobuf:"varint,3,opt,name=welcome,proto3" json:"welcome,omitempty"` // skip to the first handshake that adds this session's device
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetGroupLog) Reset() {
+	*x = GetGroupLog{}
+	mi := &file_wire_parley_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetGroupLog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetGroupLog) ProtoMessage() {}
+
+func (x *GetGroupLog) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetGroupLog.ProtoReflect.Descriptor instead.
+func (*GetGroupLog) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{90}
+}
+
+func (x *GetGroupLog) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *GetGroupLog) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *GetGroupLog) GetWelcome() bool {
+	if x != nil {
+		return x.Welcome
+	}
+	return false
+}
+
+// GroupLog is a page of a group log. It omits what is erased or not for this user.
+type GroupLog struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Entries       []*Entry               `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
+	Next          uint64                 `protobuf:"varint,2,opt,name=next,proto3" json:"next,omitempty"` // the number to continue from
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"`
+	Last          uint64                 `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"`             // the conversation's last sequence; without more, no entry before it is left to read
+	Handshakes    uint64                 `protobuf:"varint,5,opt,name=handshakes,proto3" json:"handshakes,omitempty"` // Handshake.count of the newest handshake
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupLog) Reset() {
+	*x = GroupLog{}
+	mi := &file_wire_parley_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupLog) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupLog) ProtoMessage() {}
+
+func (x *GroupLog) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupLog.ProtoReflect.Descriptor instead.
+func (*GroupLog) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *GroupLog) GetEntries() []*Entry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *GroupLog) GetNext() uint64 {
+	if x != nil {
+		return x.Next
+	}
+	return 0
+}
+
+func (x *GroupLog) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *GroupLog) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *GroupLog) GetHandshakes() uint64 {
+	if x != nil {
+		return x.Handshakes
+	}
+	return 0
+}
+
+// Entry is a handshake, or an encrypted edit or reaction. Entries are numbered from 1.
+type Entry struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	After         uint64                 `protobuf:"varint,2,opt,name=after,proto3" json:"after,omitempty"` // the conversation's last sequence when it was stored
+	At            int64                  `protobuf:"varint,3,opt,name=at,proto3" json:"at,omitempty"`
+	From          string                 `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	Handshake     *Handshake             `protobuf:"bytes,5,opt,name=handshake,proto3" json:"handshake,omitempty"`
+	Seq           uint64                 `protobuf:"varint,6,opt,name=seq,proto3" json:"seq,omitempty"`  // of the message that is edited or reacted to
+	Data          []byte                 `protobuf:"bytes,7,opt,name=data,proto3" json:"data,omitempty"` // the edit or reaction: an MLS private message
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Entry) Reset() {
+	*x = Entry{}
+	mi := &file_wire_parley_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Entry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Entry) ProtoMessage() {}
+
+func (x *Entry) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Entry.ProtoReflect.Descriptor instead.
+func (*Entry) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{92}
+}
+
+func (x *Entry) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Entry) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *Entry) GetAt() int64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+func (x *Entry) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Entry) GetHandshake() *Handshake {
+	if x != nil {
+		return x.Handshake
+	}
+	return nil
+}
+
+func (x *Entry) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Entry) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+// Content is the plaintext of an MLS private message. The server never sees it.
+type Content struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Type          ContentType            `protobuf:"varint,1,opt,name=type,proto3,enum=parley.v1.ContentType" json:"type,omitempty"`
+	Kind          Kind                   `protobuf:"varint,2,opt,name=kind,proto3,enum=parley.v1.Kind" json:"kind,omitempty"`
+	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"` // of KIND_TEXT, or the emoji of a reaction
+	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	Metadata      string                 `protobuf:"bytes,5,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	ReplyTo       uint64                 `protobuf:"varint,6,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	Forwarded     bool                   `protobuf:"varint,7,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
+	Mentions      []string               `protobuf:"bytes,8,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	Files         []*FileKey             `protobuf:"bytes,9,rep,name=files,proto3" json:"files,omitempty"`
+	Target        []byte                 `protobuf:"bytes,10,opt,name=target,proto3" json:"target,omitempty"` // of an edit or reaction: the digest of the ciphertext of its message
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Content) Reset() {
+	*x = Content{}
+	mi := &file_wire_parley_proto_msgTypes[93]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Content) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Content) ProtoMessage() {}
+
+func (x *Content) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[93]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Content.ProtoReflect.Descriptor instead.
+func (*Content) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{93}
+}
+
+func (x *Content) GetType() ContentType {
+	if x != nil {
+		return x.Type
+	}
+	return ContentType_CONTENT_MESSAGE
+}
+
+func (x *Content) GetKind() Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return Kind_KIND_UNSPECIFIED
+}
+
+func (x *Content) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Content) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+func (x *Content) GetMetadata() string {
+	if x != nil {
+		return x.Metadata
+	}
+	return ""
+}
+
+func (x *Content) GetReplyTo() uint64 {
+	if x != nil {
+		return x.ReplyTo
+	}
+	return 0
+}
+
+func (x *Content) GetForwarded() bool {
+	if x != nil {
+		return x.Forwarded
+	}
+	return false
+}
+
+func (x *Content) GetMentions() []string {
+	if x != nil {
+		return x.Mentions
+	}
+	return nil
+}
+
+func (x *Content) GetFiles() []*FileKey {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *Content) GetTarget() []byte {
+	if x != nil {
+		return x.Target
+	}
+	return nil
+}
+
+// FileKey decrypts an attachment: AES-256-GCM with a zero nonce and a key that is used once.
+type FileKey struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Media         []byte                 `protobuf:"bytes,1,opt,name=media,proto3" json:"media,omitempty"`
+	Key           []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Sha256        []byte                 `protobuf:"bytes,3,opt,name=sha256,proto3" json:"sha256,omitempty"` // of the uploaded ciphertext
+	Type          string                 `protobuf:"bytes,4,opt,name=type,proto3" json:"type,omitempty"`     // of the plaintext, such as image/jpeg
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileKey) Reset() {
+	*x = FileKey{}
+	mi := &file_wire_parley_proto_msgTypes[94]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileKey) ProtoMessage() {}
+
+func (x *FileKey) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[94]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileKey.ProtoReflect.Descriptor instead.
+func (*FileKey) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{94}
+}
+
+func (x *FileKey) GetMedia() []byte {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
+func (x *FileKey) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *FileKey) GetSha256() []byte {
+	if x != nil {
+		return x.Sha256
+	}
+	return nil
+}
+
+func (x *FileKey) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
 var File_wire_parley_proto protoreflect.FileDescriptor
 
 const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
-	"\x11wire/parley.proto\x12\tparley.v1\"\xd6\x0e\n" +
+	"\x11wire/parley.proto\x12\tparley.v1\"\xd1\x10\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12#\n" +
 	"\x04send\x18\x02 \x01(\v2\x0f.parley.v1.SendR\x04send\x128\n" +
@@ -6432,7 +7756,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bdownload\x18% \x01(\v2\x13.parley.v1.DownloadR\bdownload\x129\n" +
 	"\fsearch_users\x18& \x01(\v2\x16.parley.v1.SearchUsersR\vsearchUsers\x12-\n" +
 	"\bset_push\x18' \x01(\v2\x12.parley.v1.SetPushR\asetPush\x12&\n" +
-	"\x04push\x18( \x01(\v2\x12.parley.v1.GetPushR\x04push\"\xae\x02\n" +
+	"\x04push\x18( \x01(\v2\x12.parley.v1.GetPushR\x04push\x129\n" +
+	"\fpublish_keys\x18) \x01(\v2\x16.parley.v1.PublishKeysR\vpublishKeys\x123\n" +
+	"\n" +
+	"claim_keys\x18* \x01(\v2\x14.parley.v1.ClaimKeysR\tclaimKeys\x12)\n" +
+	"\x05group\x18+ \x01(\v2\x13.parley.v1.GetGroupR\x05group\x12)\n" +
+	"\x06commit\x18, \x01(\v2\x11.parley.v1.CommitR\x06commit\x123\n" +
+	"\tgroup_log\x18- \x01(\v2\x16.parley.v1.GetGroupLogR\bgroupLog\"\xae\x02\n" +
 	"\x04Send\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12\x16\n" +
@@ -6457,11 +7787,12 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\ffor_everyone\x18\x03 \x01(\bR\vforEveryone\".\n" +
 	"\bSeqRange\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x04R\x04from\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\x04R\x02to\"S\n" +
+	"\x02to\x18\x02 \x01(\x04R\x02to\"g\n" +
 	"\x05React\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x14\n" +
-	"\x05emoji\x18\x03 \x01(\tR\x05emoji\"m\n" +
+	"\x05emoji\x18\x03 \x01(\tR\x05emoji\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\"m\n" +
 	"\rGetAmendments\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x0e\n" +
@@ -6514,14 +7845,15 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\f_mark_unreadB\n" +
 	"\n" +
 	"\b_archiveB\x06\n" +
-	"\x04_pin\"\x9e\x02\n" +
+	"\x04_pin\"\xb8\x02\n" +
 	"\bDescribe\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12%\n" +
 	"\vdescription\x18\x02 \x01(\tH\x00R\vdescription\x88\x01\x01\x12\x1d\n" +
 	"\apicture\x18\x03 \x01(\tH\x01R\apicture\x88\x01\x01\x12.\n" +
 	"\x06policy\x18\x04 \x01(\v2\x11.parley.v1.PolicyH\x02R\x06policy\x88\x01\x01\x12\x19\n" +
 	"\x05timer\x18\x05 \x01(\rH\x03R\x05timer\x88\x01\x01\x12\x1f\n" +
-	"\bmetadata\x18\x06 \x01(\tH\x04R\bmetadata\x88\x01\x01B\x0e\n" +
+	"\bmetadata\x18\x06 \x01(\tH\x04R\bmetadata\x88\x01\x01\x12\x18\n" +
+	"\aencrypt\x18\a \x01(\bR\aencryptB\x0e\n" +
 	"\f_descriptionB\n" +
 	"\n" +
 	"\b_pictureB\t\n" +
@@ -6622,8 +7954,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
 	"\b_pictureB\x0f\n" +
 	"\r_last_seen_toB\r\n" +
-	"\v_hide_reads\"\x90\n" +
-	"\n" +
+	"\v_hide_reads\"\xda\v\n" +
 	"\rServerMessage\x12\x19\n" +
 	"\breply_to\x18\x01 \x01(\rR\areplyTo\x12&\n" +
 	"\x05error\x18\x02 \x01(\v2\x10.parley.v1.ErrorR\x05error\x12#\n" +
@@ -6645,7 +7976,12 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tlist_page\x18\x18 \x01(\v2\x13.parley.v1.ListPageR\blistPage\x12&\n" +
 	"\x05badge\x18\x19 \x01(\v2\x10.parley.v1.BadgeR\x05badge\x12)\n" +
 	"\x06ticket\x18\x1a \x01(\v2\x11.parley.v1.TicketR\x06ticket\x12<\n" +
-	"\rpush_settings\x18\x1c \x01(\v2\x17.parley.v1.PushSettingsR\fpushSettings\x12,\n" +
+	"\rpush_settings\x18\x1c \x01(\v2\x17.parley.v1.PushSettingsR\fpushSettings\x123\n" +
+	"\n" +
+	"key_status\x18\x1d \x01(\v2\x14.parley.v1.KeyStatusR\tkeyStatus\x129\n" +
+	"\fkey_packages\x18\x1e \x01(\v2\x16.parley.v1.KeyPackagesR\vkeyPackages\x12&\n" +
+	"\x05group\x18\x1f \x01(\v2\x10.parley.v1.GroupR\x05group\x120\n" +
+	"\tgroup_log\x18  \x01(\v2\x13.parley.v1.GroupLogR\bgroupLog\x12,\n" +
 	"\amessage\x18\n" +
 	" \x01(\v2\x12.parley.v1.MessageR\amessage\x12-\n" +
 	"\x05marks\x18\v \x01(\v2\x17.parley.v1.MarksChangedR\x05marks\x122\n" +
@@ -6788,7 +8124,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tNOT_YOURS\x10\x01\x12\n" +
 	"\n" +
 	"\x06HIDDEN\x10\x02\x12\v\n" +
-	"\aEXPIRED\x10\x03\"\xcb\a\n" +
+	"\aEXPIRED\x10\x03\"\x99\b\n" +
 	"\x05State\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12/\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1b.parley.v1.ConversationKindR\x04kind\x12\x14\n" +
@@ -6825,7 +8161,9 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x05timer\x18\x1f \x01(\rR\x05timer\x12\x1a\n" +
 	"\bmetadata\x18  \x01(\tR\bmetadata\x12\x1f\n" +
 	"\vexternal_id\x18! \x01(\tR\n" +
-	"externalId\"\xa1\x01\n" +
+	"externalId\x12'\n" +
+	"\x0fencrypted_since\x18\" \x01(\x04R\x0eencryptedSince\x12#\n" +
+	"\rgroup_entries\x18# \x01(\x04R\fgroupEntries\"\xa1\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12#\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x1c\n" +
@@ -6886,7 +8224,97 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tGoingAway\x12$\n" +
 	"\x0eretry_after_ms\x18\x01 \x01(\rR\fretryAfterMs\"3\n" +
 	"\rTokenExpiring\x12\"\n" +
-	"\rexpires_in_ms\x18\x01 \x01(\rR\vexpiresInMs*\x94\x01\n" +
+	"\rexpires_in_ms\x18\x01 \x01(\rR\vexpiresInMs\"a\n" +
+	"\vPublishKeys\x12\x16\n" +
+	"\x06serial\x18\x01 \x01(\x04R\x06serial\x12\x19\n" +
+	"\bone_time\x18\x02 \x03(\fR\aoneTime\x12\x1f\n" +
+	"\vlast_resort\x18\x03 \x01(\fR\n" +
+	"lastResort\"\x8f\x01\n" +
+	"\tKeyStatus\x12#\n" +
+	"\rsignature_key\x18\x01 \x01(\fR\fsignatureKey\x12\x16\n" +
+	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x19\n" +
+	"\bone_time\x18\x03 \x01(\rR\aoneTime\x12\x18\n" +
+	"\aexpires\x18\x04 \x01(\x03R\aexpires\x12\x10\n" +
+	"\x03now\x18\x05 \x01(\x03R\x03now\"\\\n" +
+	"\tDeviceKey\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
+	"\x06device\x18\x02 \x01(\fR\x06device\x12#\n" +
+	"\rsignature_key\x18\x03 \x01(\fR\fsignatureKey\"_\n" +
+	"\tClaimKeys\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12.\n" +
+	"\adevices\x18\x02 \x03(\v2\x14.parley.v1.DeviceKeyR\adevices\")\n" +
+	"\vKeyPackages\x12\x1a\n" +
+	"\bpackages\x18\x01 \x03(\fR\bpackages\".\n" +
+	"\bGetGroup\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\"\xbb\x01\n" +
+	"\x05Group\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\x04R\aversion\x12\x14\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\x12(\n" +
+	"\x06latest\x18\x03 \x01(\v2\x10.parley.v1.EntryR\x06latest\x12.\n" +
+	"\adevices\x18\x04 \x03(\v2\x14.parley.v1.DeviceKeyR\adevices\x12\x16\n" +
+	"\x06remove\x18\x05 \x03(\fR\x06remove\x12\x10\n" +
+	"\x03now\x18\x06 \x01(\x03R\x03now\"0\n" +
+	"\x04Part\x12\x12\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\x12\x14\n" +
+	"\x05media\x18\x02 \x01(\fR\x05media\"\x8c\x03\n" +
+	"\tHandshake\x12,\n" +
+	"\x04type\x18\x01 \x01(\x0e2\x18.parley.v1.HandshakeTypeR\x04type\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x14\n" +
+	"\x05group\x18\x03 \x01(\fR\x05group\x12\x14\n" +
+	"\x05epoch\x18\x04 \x01(\x04R\x05epoch\x12'\n" +
+	"\x06commit\x18\x05 \x01(\v2\x0f.parley.v1.PartR\x06commit\x12)\n" +
+	"\awelcome\x18\x06 \x01(\v2\x0f.parley.v1.PartR\awelcome\x12#\n" +
+	"\x04tree\x18\a \x01(\v2\x0f.parley.v1.PartR\x04tree\x12\x1d\n" +
+	"\n" +
+	"group_info\x18\b \x01(\fR\tgroupInfo\x12#\n" +
+	"\rsignature_key\x18\t \x01(\fR\fsignatureKey\x12\x16\n" +
+	"\x06roster\x18\n" +
+	" \x01(\fR\x06roster\x12\x14\n" +
+	"\x05count\x18\v \x01(\x04R\x05count\x12 \n" +
+	"\vincarnation\x18\f \x01(\x06R\vincarnation\"\x9e\x01\n" +
+	"\x06Commit\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x122\n" +
+	"\thandshake\x18\x02 \x01(\v2\x14.parley.v1.HandshakeR\thandshake\x12\x10\n" +
+	"\x03add\x18\x03 \x03(\fR\x03add\x12\x16\n" +
+	"\x06remove\x18\x04 \x03(\fR\x06remove\x12\x12\n" +
+	"\x04more\x18\x05 \x01(\bR\x04more\"_\n" +
+	"\vGetGroupLog\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x18\n" +
+	"\awelcome\x18\x03 \x01(\bR\awelcome\"\x92\x01\n" +
+	"\bGroupLog\x12*\n" +
+	"\aentries\x18\x01 \x03(\v2\x10.parley.v1.EntryR\aentries\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x12\n" +
+	"\x04more\x18\x03 \x01(\bR\x04more\x12\x12\n" +
+	"\x04last\x18\x04 \x01(\x04R\x04last\x12\x1e\n" +
+	"\n" +
+	"handshakes\x18\x05 \x01(\x04R\n" +
+	"handshakes\"\xb3\x01\n" +
+	"\x05Entry\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x14\n" +
+	"\x05after\x18\x02 \x01(\x04R\x05after\x12\x0e\n" +
+	"\x02at\x18\x03 \x01(\x03R\x02at\x12\x12\n" +
+	"\x04from\x18\x04 \x01(\tR\x04from\x122\n" +
+	"\thandshake\x18\x05 \x01(\v2\x14.parley.v1.HandshakeR\thandshake\x12\x10\n" +
+	"\x03seq\x18\x06 \x01(\x04R\x03seq\x12\x12\n" +
+	"\x04data\x18\a \x01(\fR\x04data\"\xb5\x02\n" +
+	"\aContent\x12*\n" +
+	"\x04type\x18\x01 \x01(\x0e2\x16.parley.v1.ContentTypeR\x04type\x12#\n" +
+	"\x04kind\x18\x02 \x01(\x0e2\x0f.parley.v1.KindR\x04kind\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\x12\x1a\n" +
+	"\bmetadata\x18\x05 \x01(\tR\bmetadata\x12\x19\n" +
+	"\breply_to\x18\x06 \x01(\x04R\areplyTo\x12\x1c\n" +
+	"\tforwarded\x18\a \x01(\bR\tforwarded\x12\x1a\n" +
+	"\bmentions\x18\b \x03(\tR\bmentions\x12(\n" +
+	"\x05files\x18\t \x03(\v2\x12.parley.v1.FileKeyR\x05files\x12\x16\n" +
+	"\x06target\x18\n" +
+	" \x01(\fR\x06target\"]\n" +
+	"\aFileKey\x12\x14\n" +
+	"\x05media\x18\x01 \x01(\fR\x05media\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12\x16\n" +
+	"\x06sha256\x18\x03 \x01(\fR\x06sha256\x12\x12\n" +
+	"\x04type\x18\x04 \x01(\tR\x04type*\x94\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tKIND_TEXT\x10\x01\x12\x0e\n" +
@@ -6916,7 +8344,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bAudience\x12\x13\n" +
 	"\x0fAUDIENCE_SHARED\x10\x00\x12\x16\n" +
 	"\x12AUDIENCE_EVERYBODY\x10\x01\x12\x13\n" +
-	"\x0fAUDIENCE_NOBODY\x10\x02*\xd6\x01\n" +
+	"\x0fAUDIENCE_NOBODY\x10\x02*\x87\x02\n" +
 	"\tEventType\x12\x15\n" +
 	"\x11EVENT_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rEVENT_CREATED\x10\x01\x12\x0f\n" +
@@ -6931,12 +8359,23 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\fEVENT_POLICY\x10\b\x12\x10\n" +
 	"\fEVENT_JOINED\x10\t\x12\x0f\n" +
 	"\vEVENT_TIMER\x10\n" +
-	"*{\n" +
+	"\x12\x13\n" +
+	"\x0fEVENT_ENCRYPTED\x10\v\x12\x1a\n" +
+	"\x16EVENT_ENCRYPTION_RESET\x10\f*{\n" +
 	"\x10ConversationKind\x12\x1c\n" +
 	"\x18CONVERSATION_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13CONVERSATION_DIRECT\x10\x01\x12\x16\n" +
 	"\x12CONVERSATION_GROUP\x10\x02\x12\x18\n" +
-	"\x14CONVERSATION_CHANNEL\x10\x03B#Z!github.com/parleychat/parley/wireb\x06proto3"
+	"\x14CONVERSATION_CHANNEL\x10\x03*j\n" +
+	"\rHandshakeType\x12\x19\n" +
+	"\x15HANDSHAKE_UNSPECIFIED\x10\x00\x12\x14\n" +
+	"\x10HANDSHAKE_CREATE\x10\x01\x12\x14\n" +
+	"\x10HANDSHAKE_COMMIT\x10\x02\x12\x12\n" +
+	"\x0eHANDSHAKE_JOIN\x10\x03*J\n" +
+	"\vContentType\x12\x13\n" +
+	"\x0fCONTENT_MESSAGE\x10\x00\x12\x10\n" +
+	"\fCONTENT_EDIT\x10\x01\x12\x14\n" +
+	"\x10CONTENT_REACTION\x10\x02B#Z!github.com/parleychat/parley/wireb\x06proto3"
 
 var (
 	file_wire_parley_proto_rawDescOnce sync.Once
@@ -6950,8 +8389,8 @@ func file_wire_parley_proto_rawDescGZIP() []byte {
 	return file_wire_parley_proto_rawDescData
 }
 
-var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 7)
-var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 80)
+var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
+var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 95)
 var file_wire_parley_proto_goTypes = []any{
 	(Kind)(0),              // 0: parley.v1.Kind
 	(Role)(0),              // 1: parley.v1.Role
@@ -6959,201 +8398,240 @@ var file_wire_parley_proto_goTypes = []any{
 	(Audience)(0),          // 3: parley.v1.Audience
 	(EventType)(0),         // 4: parley.v1.EventType
 	(ConversationKind)(0),  // 5: parley.v1.ConversationKind
-	(Withheld_Reason)(0),   // 6: parley.v1.Withheld.Reason
-	(*Request)(nil),        // 7: parley.v1.Request
-	(*Send)(nil),           // 8: parley.v1.Send
-	(*Edit)(nil),           // 9: parley.v1.Edit
-	(*Delete)(nil),         // 10: parley.v1.Delete
-	(*SeqRange)(nil),       // 11: parley.v1.SeqRange
-	(*React)(nil),          // 12: parley.v1.React
-	(*GetAmendments)(nil),  // 13: parley.v1.GetAmendments
-	(*GetEdits)(nil),       // 14: parley.v1.GetEdits
-	(*Acknowledge)(nil),    // 15: parley.v1.Acknowledge
-	(*Mark)(nil),           // 16: parley.v1.Mark
-	(*History)(nil),        // 17: parley.v1.History
-	(*Sync)(nil),           // 18: parley.v1.Sync
-	(*Create)(nil),         // 19: parley.v1.Create
-	(*ListMembers)(nil),    // 20: parley.v1.ListMembers
-	(*ChangeMembers)(nil),  // 21: parley.v1.ChangeMembers
-	(*SetRole)(nil),        // 22: parley.v1.SetRole
-	(*Prefer)(nil),         // 23: parley.v1.Prefer
-	(*Describe)(nil),       // 24: parley.v1.Describe
-	(*Policy)(nil),         // 25: parley.v1.Policy
-	(*Invite)(nil),         // 26: parley.v1.Invite
-	(*TakeBackInvite)(nil), // 27: parley.v1.TakeBackInvite
-	(*ListInvites)(nil),    // 28: parley.v1.ListInvites
-	(*LookAtInvite)(nil),   // 29: parley.v1.LookAtInvite
-	(*Join)(nil),           // 30: parley.v1.Join
-	(*GetList)(nil),        // 31: parley.v1.GetList
-	(*GetBadge)(nil),       // 32: parley.v1.GetBadge
-	(*Block)(nil),          // 33: parley.v1.Block
-	(*Report)(nil),         // 34: parley.v1.Report
-	(*Upload)(nil),         // 35: parley.v1.Upload
-	(*Download)(nil),       // 36: parley.v1.Download
-	(*GetState)(nil),       // 37: parley.v1.GetState
-	(*FindSent)(nil),       // 38: parley.v1.FindSent
-	(*Rename)(nil),         // 39: parley.v1.Rename
-	(*GetPresence)(nil),    // 40: parley.v1.GetPresence
-	(*Watch)(nil),          // 41: parley.v1.Watch
-	(*Typing)(nil),         // 42: parley.v1.Typing
-	(*ListDevices)(nil),    // 43: parley.v1.ListDevices
-	(*RevokeDevice)(nil),   // 44: parley.v1.RevokeDevice
-	(*SetPush)(nil),        // 45: parley.v1.SetPush
-	(*GetPush)(nil),        // 46: parley.v1.GetPush
-	(*PushSettings)(nil),   // 47: parley.v1.PushSettings
-	(*GetProfiles)(nil),    // 48: parley.v1.GetProfiles
-	(*SearchUsers)(nil),    // 49: parley.v1.SearchUsers
-	(*SetProfile)(nil),     // 50: parley.v1.SetProfile
-	(*ServerMessage)(nil),  // 51: parley.v1.ServerMessage
-	(*Error)(nil),          // 52: parley.v1.Error
-	(*Sent)(nil),           // 53: parley.v1.Sent
-	(*Done)(nil),           // 54: parley.v1.Done
-	(*Message)(nil),        // 55: parley.v1.Message
-	(*Reaction)(nil),       // 56: parley.v1.Reaction
-	(*Amendment)(nil),      // 57: parley.v1.Amendment
-	(*Body)(nil),           // 58: parley.v1.Body
-	(*Amendments)(nil),     // 59: parley.v1.Amendments
-	(*Expired)(nil),        // 60: parley.v1.Expired
-	(*Edits)(nil),          // 61: parley.v1.Edits
-	(*InviteCode)(nil),     // 62: parley.v1.InviteCode
-	(*Invites)(nil),        // 63: parley.v1.Invites
-	(*Invited)(nil),        // 64: parley.v1.Invited
-	(*ListPage)(nil),       // 65: parley.v1.ListPage
-	(*Badge)(nil),          // 66: parley.v1.Badge
-	(*Ticket)(nil),         // 67: parley.v1.Ticket
-	(*Event)(nil),          // 68: parley.v1.Event
-	(*MarksChanged)(nil),   // 69: parley.v1.MarksChanged
-	(*Page)(nil),           // 70: parley.v1.Page
-	(*Item)(nil),           // 71: parley.v1.Item
-	(*Withheld)(nil),       // 72: parley.v1.Withheld
-	(*State)(nil),          // 73: parley.v1.State
-	(*Member)(nil),         // 74: parley.v1.Member
-	(*Members)(nil),        // 75: parley.v1.Members
-	(*Presence)(nil),       // 76: parley.v1.Presence
-	(*Presences)(nil),      // 77: parley.v1.Presences
-	(*Device)(nil),         // 78: parley.v1.Device
-	(*Devices)(nil),        // 79: parley.v1.Devices
-	(*Profile)(nil),        // 80: parley.v1.Profile
-	(*Profiles)(nil),       // 81: parley.v1.Profiles
-	(*SyncPage)(nil),       // 82: parley.v1.SyncPage
-	(*Welcome)(nil),        // 83: parley.v1.Welcome
-	(*Check)(nil),          // 84: parley.v1.Check
-	(*GoingAway)(nil),      // 85: parley.v1.GoingAway
-	(*TokenExpiring)(nil),  // 86: parley.v1.TokenExpiring
+	(HandshakeType)(0),     // 6: parley.v1.HandshakeType
+	(ContentType)(0),       // 7: parley.v1.ContentType
+	(Withheld_Reason)(0),   // 8: parley.v1.Withheld.Reason
+	(*Request)(nil),        // 9: parley.v1.Request
+	(*Send)(nil),           // 10: parley.v1.Send
+	(*Edit)(nil),           // 11: parley.v1.Edit
+	(*Delete)(nil),         // 12: parley.v1.Delete
+	(*SeqRange)(nil),       // 13: parley.v1.SeqRange
+	(*React)(nil),          // 14: parley.v1.React
+	(*GetAmendments)(nil),  // 15: parley.v1.GetAmendments
+	(*GetEdits)(nil),       // 16: parley.v1.GetEdits
+	(*Acknowledge)(nil),    // 17: parley.v1.Acknowledge
+	(*Mark)(nil),           // 18: parley.v1.Mark
+	(*History)(nil),        // 19: parley.v1.History
+	(*Sync)(nil),           // 20: parley.v1.Sync
+	(*Create)(nil),         // 21: parley.v1.Create
+	(*ListMembers)(nil),    // 22: parley.v1.ListMembers
+	(*ChangeMembers)(nil),  // 23: parley.v1.ChangeMembers
+	(*SetRole)(nil),        // 24: parley.v1.SetRole
+	(*Prefer)(nil),         // 25: parley.v1.Prefer
+	(*Describe)(nil),       // 26: parley.v1.Describe
+	(*Policy)(nil),         // 27: parley.v1.Policy
+	(*Invite)(nil),         // 28: parley.v1.Invite
+	(*TakeBackInvite)(nil), // 29: parley.v1.TakeBackInvite
+	(*ListInvites)(nil),    // 30: parley.v1.ListInvites
+	(*LookAtInvite)(nil),   // 31: parley.v1.LookAtInvite
+	(*Join)(nil),           // 32: parley.v1.Join
+	(*GetList)(nil),        // 33: parley.v1.GetList
+	(*GetBadge)(nil),       // 34: parley.v1.GetBadge
+	(*Block)(nil),          // 35: parley.v1.Block
+	(*Report)(nil),         // 36: parley.v1.Report
+	(*Upload)(nil),         // 37: parley.v1.Upload
+	(*Download)(nil),       // 38: parley.v1.Download
+	(*GetState)(nil),       // 39: parley.v1.GetState
+	(*FindSent)(nil),       // 40: parley.v1.FindSent
+	(*Rename)(nil),         // 41: parley.v1.Rename
+	(*GetPresence)(nil),    // 42: parley.v1.GetPresence
+	(*Watch)(nil),          // 43: parley.v1.Watch
+	(*Typing)(nil),         // 44: parley.v1.Typing
+	(*ListDevices)(nil),    // 45: parley.v1.ListDevices
+	(*RevokeDevice)(nil),   // 46: parley.v1.RevokeDevice
+	(*SetPush)(nil),        // 47: parley.v1.SetPush
+	(*GetPush)(nil),        // 48: parley.v1.GetPush
+	(*PushSettings)(nil),   // 49: parley.v1.PushSettings
+	(*GetProfiles)(nil),    // 50: parley.v1.GetProfiles
+	(*SearchUsers)(nil),    // 51: parley.v1.SearchUsers
+	(*SetProfile)(nil),     // 52: parley.v1.SetProfile
+	(*ServerMessage)(nil),  // 53: parley.v1.ServerMessage
+	(*Error)(nil),          // 54: parley.v1.Error
+	(*Sent)(nil),           // 55: parley.v1.Sent
+	(*Done)(nil),           // 56: parley.v1.Done
+	(*Message)(nil),        // 57: parley.v1.Message
+	(*Reaction)(nil),       // 58: parley.v1.Reaction
+	(*Amendment)(nil),      // 59: parley.v1.Amendment
+	(*Body)(nil),           // 60: parley.v1.Body
+	(*Amendments)(nil),     // 61: parley.v1.Amendments
+	(*Expired)(nil),        // 62: parley.v1.Expired
+	(*Edits)(nil),          // 63: parley.v1.Edits
+	(*InviteCode)(nil),     // 64: parley.v1.InviteCode
+	(*Invites)(nil),        // 65: parley.v1.Invites
+	(*Invited)(nil),        // 66: parley.v1.Invited
+	(*ListPage)(nil),       // 67: parley.v1.ListPage
+	(*Badge)(nil),          // 68: parley.v1.Badge
+	(*Ticket)(nil),         // 69: parley.v1.Ticket
+	(*Event)(nil),          // 70: parley.v1.Event
+	(*MarksChanged)(nil),   // 71: parley.v1.MarksChanged
+	(*Page)(nil),           // 72: parley.v1.Page
+	(*Item)(nil),           // 73: parley.v1.Item
+	(*Withheld)(nil),       // 74: parley.v1.Withheld
+	(*State)(nil),          // 75: parley.v1.State
+	(*Member)(nil),         // 76: parley.v1.Member
+	(*Members)(nil),        // 77: parley.v1.Members
+	(*Presence)(nil),       // 78: parley.v1.Presence
+	(*Presences)(nil),      // 79: parley.v1.Presences
+	(*Device)(nil),         // 80: parley.v1.Device
+	(*Devices)(nil),        // 81: parley.v1.Devices
+	(*Profile)(nil),        // 82: parley.v1.Profile
+	(*Profiles)(nil),       // 83: parley.v1.Profiles
+	(*SyncPage)(nil),       // 84: parley.v1.SyncPage
+	(*Welcome)(nil),        // 85: parley.v1.Welcome
+	(*Check)(nil),          // 86: parley.v1.Check
+	(*GoingAway)(nil),      // 87: parley.v1.GoingAway
+	(*TokenExpiring)(nil),  // 88: parley.v1.TokenExpiring
+	(*PublishKeys)(nil),    // 89: parley.v1.PublishKeys
+	(*KeyStatus)(nil),      // 90: parley.v1.KeyStatus
+	(*DeviceKey)(nil),      // 91: parley.v1.DeviceKey
+	(*ClaimKeys)(nil),      // 92: parley.v1.ClaimKeys
+	(*KeyPackages)(nil),    // 93: parley.v1.KeyPackages
+	(*GetGroup)(nil),       // 94: parley.v1.GetGroup
+	(*Group)(nil),          // 95: parley.v1.Group
+	(*Part)(nil),           // 96: parley.v1.Part
+	(*Handshake)(nil),      // 97: parley.v1.Handshake
+	(*Commit)(nil),         // 98: parley.v1.Commit
+	(*GetGroupLog)(nil),    // 99: parley.v1.GetGroupLog
+	(*GroupLog)(nil),       // 100: parley.v1.GroupLog
+	(*Entry)(nil),          // 101: parley.v1.Entry
+	(*Content)(nil),        // 102: parley.v1.Content
+	(*FileKey)(nil),        // 103: parley.v1.FileKey
 }
 var file_wire_parley_proto_depIdxs = []int32{
-	8,   // 0: parley.v1.Request.send:type_name -> parley.v1.Send
-	15,  // 1: parley.v1.Request.acknowledge:type_name -> parley.v1.Acknowledge
-	17,  // 2: parley.v1.Request.history:type_name -> parley.v1.History
-	18,  // 3: parley.v1.Request.sync:type_name -> parley.v1.Sync
-	19,  // 4: parley.v1.Request.create:type_name -> parley.v1.Create
-	20,  // 5: parley.v1.Request.members:type_name -> parley.v1.ListMembers
-	21,  // 6: parley.v1.Request.change_members:type_name -> parley.v1.ChangeMembers
-	22,  // 7: parley.v1.Request.set_role:type_name -> parley.v1.SetRole
-	23,  // 8: parley.v1.Request.prefer:type_name -> parley.v1.Prefer
-	37,  // 9: parley.v1.Request.state:type_name -> parley.v1.GetState
-	38,  // 10: parley.v1.Request.find_sent:type_name -> parley.v1.FindSent
-	39,  // 11: parley.v1.Request.rename:type_name -> parley.v1.Rename
-	40,  // 12: parley.v1.Request.presence:type_name -> parley.v1.GetPresence
-	41,  // 13: parley.v1.Request.watch:type_name -> parley.v1.Watch
-	42,  // 14: parley.v1.Request.typing:type_name -> parley.v1.Typing
-	43,  // 15: parley.v1.Request.devices:type_name -> parley.v1.ListDevices
-	44,  // 16: parley.v1.Request.revoke_device:type_name -> parley.v1.RevokeDevice
-	48,  // 17: parley.v1.Request.profiles:type_name -> parley.v1.GetProfiles
-	50,  // 18: parley.v1.Request.set_profile:type_name -> parley.v1.SetProfile
-	9,   // 19: parley.v1.Request.edit:type_name -> parley.v1.Edit
-	10,  // 20: parley.v1.Request.delete:type_name -> parley.v1.Delete
-	12,  // 21: parley.v1.Request.react:type_name -> parley.v1.React
-	13,  // 22: parley.v1.Request.amendments:type_name -> parley.v1.GetAmendments
-	14,  // 23: parley.v1.Request.edits:type_name -> parley.v1.GetEdits
-	24,  // 24: parley.v1.Request.describe:type_name -> parley.v1.Describe
-	26,  // 25: parley.v1.Request.invite:type_name -> parley.v1.Invite
-	27,  // 26: parley.v1.Request.take_back_invite:type_name -> parley.v1.TakeBackInvite
-	28,  // 27: parley.v1.Request.invites:type_name -> parley.v1.ListInvites
-	29,  // 28: parley.v1.Request.look_at_invite:type_name -> parley.v1.LookAtInvite
-	30,  // 29: parley.v1.Request.join:type_name -> parley.v1.Join
-	31,  // 30: parley.v1.Request.list:type_name -> parley.v1.GetList
-	32,  // 31: parley.v1.Request.badge:type_name -> parley.v1.GetBadge
-	33,  // 32: parley.v1.Request.block:type_name -> parley.v1.Block
-	34,  // 33: parley.v1.Request.report:type_name -> parley.v1.Report
-	35,  // 34: parley.v1.Request.upload:type_name -> parley.v1.Upload
-	36,  // 35: parley.v1.Request.download:type_name -> parley.v1.Download
-	49,  // 36: parley.v1.Request.search_users:type_name -> parley.v1.SearchUsers
-	45,  // 37: parley.v1.Request.set_push:type_name -> parley.v1.SetPush
-	46,  // 38: parley.v1.Request.push:type_name -> parley.v1.GetPush
-	0,   // 39: parley.v1.Send.kind:type_name -> parley.v1.Kind
-	11,  // 40: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
-	16,  // 41: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
-	1,   // 42: parley.v1.SetRole.role:type_name -> parley.v1.Role
-	25,  // 43: parley.v1.Describe.policy:type_name -> parley.v1.Policy
-	2,   // 44: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
-	2,   // 45: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
-	3,   // 46: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
-	52,  // 47: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
-	53,  // 48: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
-	54,  // 49: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
-	70,  // 50: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
-	82,  // 51: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
-	73,  // 52: parley.v1.ServerMessage.state:type_name -> parley.v1.State
-	75,  // 53: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
-	77,  // 54: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
-	79,  // 55: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
-	81,  // 56: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
-	59,  // 57: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
-	61,  // 58: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
-	63,  // 59: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
-	64,  // 60: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
-	65,  // 61: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
-	66,  // 62: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
-	67,  // 63: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
-	47,  // 64: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
-	55,  // 65: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
-	69,  // 66: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
-	57,  // 67: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
-	60,  // 68: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
-	42,  // 69: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
-	83,  // 70: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
-	84,  // 71: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
-	85,  // 72: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
-	86,  // 73: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
-	0,   // 74: parley.v1.Message.kind:type_name -> parley.v1.Kind
-	68,  // 75: parley.v1.Message.event:type_name -> parley.v1.Event
-	56,  // 76: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
-	58,  // 77: parley.v1.Amendment.body:type_name -> parley.v1.Body
-	56,  // 78: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
-	57,  // 79: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
-	11,  // 80: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
-	11,  // 81: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
-	58,  // 82: parley.v1.Edits.bodies:type_name -> parley.v1.Body
-	62,  // 83: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
-	5,   // 84: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
-	73,  // 85: parley.v1.ListPage.pinned:type_name -> parley.v1.State
-	73,  // 86: parley.v1.ListPage.states:type_name -> parley.v1.State
-	4,   // 87: parley.v1.Event.type:type_name -> parley.v1.EventType
-	1,   // 88: parley.v1.Event.role:type_name -> parley.v1.Role
-	25,  // 89: parley.v1.Event.policy:type_name -> parley.v1.Policy
-	71,  // 90: parley.v1.Page.items:type_name -> parley.v1.Item
-	55,  // 91: parley.v1.Item.message:type_name -> parley.v1.Message
-	72,  // 92: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
-	6,   // 93: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
-	5,   // 94: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
-	1,   // 95: parley.v1.State.role:type_name -> parley.v1.Role
-	74,  // 96: parley.v1.State.peer:type_name -> parley.v1.Member
-	25,  // 97: parley.v1.State.policy:type_name -> parley.v1.Policy
-	55,  // 98: parley.v1.State.preview:type_name -> parley.v1.Message
-	1,   // 99: parley.v1.Member.role:type_name -> parley.v1.Role
-	74,  // 100: parley.v1.Members.members:type_name -> parley.v1.Member
-	76,  // 101: parley.v1.Presences.presences:type_name -> parley.v1.Presence
-	2,   // 102: parley.v1.Device.push:type_name -> parley.v1.PushProvider
-	78,  // 103: parley.v1.Devices.devices:type_name -> parley.v1.Device
-	3,   // 104: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
-	80,  // 105: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
-	73,  // 106: parley.v1.SyncPage.states:type_name -> parley.v1.State
-	107, // [107:107] is the sub-list for method output_type
-	107, // [107:107] is the sub-list for method input_type
-	107, // [107:107] is the sub-list for extension type_name
-	107, // [107:107] is the sub-list for extension extendee
-	0,   // [0:107] is the sub-list for field type_name
+	10,  // 0: parley.v1.Request.send:type_name -> parley.v1.Send
+	17,  // 1: parley.v1.Request.acknowledge:type_name -> parley.v1.Acknowledge
+	19,  // 2: parley.v1.Request.history:type_name -> parley.v1.History
+	20,  // 3: parley.v1.Request.sync:type_name -> parley.v1.Sync
+	21,  // 4: parley.v1.Request.create:type_name -> parley.v1.Create
+	22,  // 5: parley.v1.Request.members:type_name -> parley.v1.ListMembers
+	23,  // 6: parley.v1.Request.change_members:type_name -> parley.v1.ChangeMembers
+	24,  // 7: parley.v1.Request.set_role:type_name -> parley.v1.SetRole
+	25,  // 8: parley.v1.Request.prefer:type_name -> parley.v1.Prefer
+	39,  // 9: parley.v1.Request.state:type_name -> parley.v1.GetState
+	40,  // 10: parley.v1.Request.find_sent:type_name -> parley.v1.FindSent
+	41,  // 11: parley.v1.Request.rename:type_name -> parley.v1.Rename
+	42,  // 12: parley.v1.Request.presence:type_name -> parley.v1.GetPresence
+	43,  // 13: parley.v1.Request.watch:type_name -> parley.v1.Watch
+	44,  // 14: parley.v1.Request.typing:type_name -> parley.v1.Typing
+	45,  // 15: parley.v1.Request.devices:type_name -> parley.v1.ListDevices
+	46,  // 16: parley.v1.Request.revoke_device:type_name -> parley.v1.RevokeDevice
+	50,  // 17: parley.v1.Request.profiles:type_name -> parley.v1.GetProfiles
+	52,  // 18: parley.v1.Request.set_profile:type_name -> parley.v1.SetProfile
+	11,  // 19: parley.v1.Request.edit:type_name -> parley.v1.Edit
+	12,  // 20: parley.v1.Request.delete:type_name -> parley.v1.Delete
+	14,  // 21: parley.v1.Request.react:type_name -> parley.v1.React
+	15,  // 22: parley.v1.Request.amendments:type_name -> parley.v1.GetAmendments
+	16,  // 23: parley.v1.Request.edits:type_name -> parley.v1.GetEdits
+	26,  // 24: parley.v1.Request.describe:type_name -> parley.v1.Describe
+	28,  // 25: parley.v1.Request.invite:type_name -> parley.v1.Invite
+	29,  // 26: parley.v1.Request.take_back_invite:type_name -> parley.v1.TakeBackInvite
+	30,  // 27: parley.v1.Request.invites:type_name -> parley.v1.ListInvites
+	31,  // 28: parley.v1.Request.look_at_invite:type_name -> parley.v1.LookAtInvite
+	32,  // 29: parley.v1.Request.join:type_name -> parley.v1.Join
+	33,  // 30: parley.v1.Request.list:type_name -> parley.v1.GetList
+	34,  // 31: parley.v1.Request.badge:type_name -> parley.v1.GetBadge
+	35,  // 32: parley.v1.Request.block:type_name -> parley.v1.Block
+	36,  // 33: parley.v1.Request.report:type_name -> parley.v1.Report
+	37,  // 34: parley.v1.Request.upload:type_name -> parley.v1.Upload
+	38,  // 35: parley.v1.Request.download:type_name -> parley.v1.Download
+	51,  // 36: parley.v1.Request.search_users:type_name -> parley.v1.SearchUsers
+	47,  // 37: parley.v1.Request.set_push:type_name -> parley.v1.SetPush
+	48,  // 38: parley.v1.Request.push:type_name -> parley.v1.GetPush
+	89,  // 39: parley.v1.Request.publish_keys:type_name -> parley.v1.PublishKeys
+	92,  // 40: parley.v1.Request.claim_keys:type_name -> parley.v1.ClaimKeys
+	94,  // 41: parley.v1.Request.group:type_name -> parley.v1.GetGroup
+	98,  // 42: parley.v1.Request.commit:type_name -> parley.v1.Commit
+	99,  // 43: parley.v1.Request.group_log:type_name -> parley.v1.GetGroupLog
+	0,   // 44: parley.v1.Send.kind:type_name -> parley.v1.Kind
+	13,  // 45: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
+	18,  // 46: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
+	1,   // 47: parley.v1.SetRole.role:type_name -> parley.v1.Role
+	27,  // 48: parley.v1.Describe.policy:type_name -> parley.v1.Policy
+	2,   // 49: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
+	2,   // 50: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
+	3,   // 51: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
+	54,  // 52: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
+	55,  // 53: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
+	56,  // 54: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
+	72,  // 55: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
+	84,  // 56: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
+	75,  // 57: parley.v1.ServerMessage.state:type_name -> parley.v1.State
+	77,  // 58: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
+	79,  // 59: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
+	81,  // 60: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
+	83,  // 61: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
+	61,  // 62: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
+	63,  // 63: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
+	65,  // 64: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
+	66,  // 65: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
+	67,  // 66: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
+	68,  // 67: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
+	69,  // 68: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
+	49,  // 69: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
+	90,  // 70: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
+	93,  // 71: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
+	95,  // 72: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
+	100, // 73: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
+	57,  // 74: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
+	71,  // 75: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
+	59,  // 76: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
+	62,  // 77: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
+	44,  // 78: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
+	85,  // 79: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
+	86,  // 80: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
+	87,  // 81: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
+	88,  // 82: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
+	0,   // 83: parley.v1.Message.kind:type_name -> parley.v1.Kind
+	70,  // 84: parley.v1.Message.event:type_name -> parley.v1.Event
+	58,  // 85: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
+	60,  // 86: parley.v1.Amendment.body:type_name -> parley.v1.Body
+	58,  // 87: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
+	59,  // 88: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
+	13,  // 89: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
+	13,  // 90: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
+	60,  // 91: parley.v1.Edits.bodies:type_name -> parley.v1.Body
+	64,  // 92: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
+	5,   // 93: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
+	75,  // 94: parley.v1.ListPage.pinned:type_name -> parley.v1.State
+	75,  // 95: parley.v1.ListPage.states:type_name -> parley.v1.State
+	4,   // 96: parley.v1.Event.type:type_name -> parley.v1.EventType
+	1,   // 97: parley.v1.Event.role:type_name -> parley.v1.Role
+	27,  // 98: parley.v1.Event.policy:type_name -> parley.v1.Policy
+	73,  // 99: parley.v1.Page.items:type_name -> parley.v1.Item
+	57,  // 100: parley.v1.Item.message:type_name -> parley.v1.Message
+	74,  // 101: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
+	8,   // 102: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
+	5,   // 103: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
+	1,   // 104: parley.v1.State.role:type_name -> parley.v1.Role
+	76,  // 105: parley.v1.State.peer:type_name -> parley.v1.Member
+	27,  // 106: parley.v1.State.policy:type_name -> parley.v1.Policy
+	57,  // 107: parley.v1.State.preview:type_name -> parley.v1.Message
+	1,   // 108: parley.v1.Member.role:type_name -> parley.v1.Role
+	76,  // 109: parley.v1.Members.members:type_name -> parley.v1.Member
+	78,  // 110: parley.v1.Presences.presences:type_name -> parley.v1.Presence
+	2,   // 111: parley.v1.Device.push:type_name -> parley.v1.PushProvider
+	80,  // 112: parley.v1.Devices.devices:type_name -> parley.v1.Device
+	3,   // 113: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
+	82,  // 114: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
+	75,  // 115: parley.v1.SyncPage.states:type_name -> parley.v1.State
+	91,  // 116: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
+	101, // 117: parley.v1.Group.latest:type_name -> parley.v1.Entry
+	91,  // 118: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
+	6,   // 119: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
+	96,  // 120: parley.v1.Handshake.commit:type_name -> parley.v1.Part
+	96,  // 121: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
+	96,  // 122: parley.v1.Handshake.tree:type_name -> parley.v1.Part
+	97,  // 123: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
+	101, // 124: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
+	97,  // 125: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
+	7,   // 126: parley.v1.Content.type:type_name -> parley.v1.ContentType
+	0,   // 127: parley.v1.Content.kind:type_name -> parley.v1.Kind
+	103, // 128: parley.v1.Content.files:type_name -> parley.v1.FileKey
+	129, // [129:129] is the sub-list for method output_type
+	129, // [129:129] is the sub-list for method input_type
+	129, // [129:129] is the sub-list for extension type_name
+	129, // [129:129] is the sub-list for extension extendee
+	0,   // [0:129] is the sub-list for field type_name
 }
 
 func init() { file_wire_parley_proto_init() }
@@ -7169,8 +8647,8 @@ func file_wire_parley_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_parley_proto_rawDesc), len(file_wire_parley_proto_rawDesc)),
-			NumEnums:      7,
-			NumMessages:   80,
+			NumEnums:      9,
+			NumMessages:   95,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -234,7 +234,8 @@ func (r *Request) Check() error {
 	}
 	live, e := r.checkPeople()
 	more, f := r.checkMore()
-	bodies, e = bodies+live+more, either(e, f)
+	encryption, g := r.checkEncryption()
+	bodies, e = bodies+live+more+encryption, either(e, either(f, g))
 	if bodies > 1 {
 		return errBodies
 	}

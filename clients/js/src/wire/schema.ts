@@ -44,12 +44,25 @@ export const EVENT_DESCRIBED = 7;
 export const EVENT_POLICY = 8;
 export const EVENT_JOINED = 9;
 export const EVENT_TIMER = 10;
+export const EVENT_ENCRYPTED = 11;
+export const EVENT_ENCRYPTION_RESET = 12;
 
 export type ConversationKind = number;
 export const CONVERSATION_UNSPECIFIED = 0;
 export const CONVERSATION_DIRECT = 1;
 export const CONVERSATION_GROUP = 2;
 export const CONVERSATION_CHANNEL = 3;
+
+export type HandshakeType = number;
+export const HANDSHAKE_UNSPECIFIED = 0;
+export const HANDSHAKE_CREATE = 1;
+export const HANDSHAKE_COMMIT = 2;
+export const HANDSHAKE_JOIN = 3;
+
+export type ContentType = number;
+export const CONTENT_MESSAGE = 0;
+export const CONTENT_EDIT = 1;
+export const CONTENT_REACTION = 2;
 
 export type WithheldReason = number;
 export const REASON_UNSPECIFIED = 0;
@@ -102,6 +115,11 @@ export interface Request {
   searchUsers?: SearchUsers | undefined;
   setPush?: SetPush | undefined;
   push?: GetPush | undefined;
+  publishKeys?: PublishKeys | undefined;
+  claimKeys?: ClaimKeys | undefined;
+  group?: GetGroup | undefined;
+  commit?: Commit | undefined;
+  groupLog?: GetGroupLog | undefined;
 }
 
 /**
@@ -167,6 +185,8 @@ export interface React {
   conversation: Uint8Array;
   seq: number;
   emoji: string;
+  /** instead of emoji in an encrypted conversation: an MLS private message */
+  data: Uint8Array;
 }
 
 /**
@@ -290,6 +310,8 @@ export interface Describe {
   timer?: number | undefined;
   /** replaces the application's JSON object, up to 2,048 bytes; empty removes it */
   metadata?: string | undefined;
+  /** turns on end-to-end encryption, permanently; not in a channel */
+  encrypt: boolean;
 }
 
 /** Policy is what a group allows beyond the roles. */
@@ -554,6 +576,11 @@ export interface ServerMessage {
   badge?: Badge | undefined;
   ticket?: Ticket | undefined;
   pushSettings?: PushSettings | undefined;
+  /** also a hint: few key packages are left */
+  keyStatus?: KeyStatus | undefined;
+  keyPackages?: KeyPackages | undefined;
+  group?: Group | undefined;
+  groupLog?: GroupLog | undefined;
   message?: Message | undefined;
   marks?: MarksChanged | undefined;
   amendment?: Amendment | undefined;
@@ -842,6 +869,10 @@ export interface State {
   metadata: string;
   /** the ID that the application's backend gave it, if any */
   externalId: string;
+  /** the sequence of EVENT_ENCRYPTED; 0 if the conversation is not encrypted */
+  encryptedSince: number;
+  /** the number of the last entry of its group log */
+  groupEntries: number;
 }
 
 /** Member is what members see of each other. */
@@ -970,15 +1001,200 @@ export interface TokenExpiring {
   expiresInMs: number;
 }
 
+/**
+ * PublishKeys adds key packages for this session's device. Each is an MLSMessage. Without
+ * any, it only asks for the status. The reply is KeyStatus.
+ */
+export interface PublishKeys {
+  /** the request changes nothing unless this is above KeyStatus.serial */
+  serial: number;
+  /** up to 100 */
+  oneTime: Uint8Array[];
+  /** replaces the previous one; required with a new signature key */
+  lastResort: Uint8Array;
+}
+
+/** KeyStatus describes what the server holds for this session's device. */
+export interface KeyStatus {
+  /** empty if the device has published nothing */
+  signatureKey: Uint8Array;
+  serial: number;
+  /** usable one-time packages */
+  oneTime: number;
+  /** of the last-resort package, and with it the device's keys */
+  expires: number;
+  /** the server's clock */
+  now: number;
+}
+
+/** DeviceKey names a device and its Ed25519 signature key. */
+export interface DeviceKey {
+  user: string;
+  device: Uint8Array;
+  signatureKey: Uint8Array;
+}
+
+/**
+ * ClaimKeys takes one key package of each device, up to 100. They must belong to members of
+ * an encrypted conversation of the user. The reply is KeyPackages.
+ */
+export interface ClaimKeys {
+  conversation: Uint8Array;
+  devices: DeviceKey[];
+}
+
+/**
+ * KeyPackages has one package for each device of ClaimKeys, in order. It is empty for a
+ * device that has none with that signature key.
+ */
+export interface KeyPackages {
+  packages: Uint8Array[];
+}
+
+/**
+ * GetGroup asks for the MLS group of an encrypted conversation, and what the next commit
+ * must change. The reply is Group.
+ */
+export interface GetGroup {
+  conversation: Uint8Array;
+}
+
+/** Group is the state of a conversation's MLS group. */
+export interface Group {
+  /** rises with each handshake, and each change of members or device keys */
+  version: number;
+  /** messages are refused until a member commits */
+  stale: boolean;
+  /** the newest handshake, without commit and welcome; absent before the first */
+  latest?: Entry | undefined;
+  /** the members' devices that have keys */
+  devices: DeviceKey[];
+  /** signature keys in the group that are not among devices */
+  remove: Uint8Array[];
+  /** the server's clock */
+  now: number;
+}
+
+/** Part is the bytes of an MLS message, or the uploaded file that holds them. */
+export interface Part {
+  data: Uint8Array;
+  media: Uint8Array;
+}
+
+/** Handshake starts an epoch. */
+export interface Handshake {
+  type: HandshakeType;
+  /** Group.version that it was made for */
+  version: number;
+  /** the MLS group ID: the conversation's ID and 16 random bytes */
+  group: Uint8Array;
+  /** that it starts */
+  epoch: number;
+  /** a public message; absent with HANDSHAKE_CREATE */
+  commit?: Part | undefined;
+  /** in a group log, only for the devices that it adds */
+  welcome?: Part | undefined;
+  /** the new ratchet tree; in a group log, only with a welcome */
+  tree?: Part | undefined;
+  /** without the tree; in a group log, absent */
+  groupInfo: Uint8Array;
+  /** of the device that committed */
+  signatureKey: Uint8Array;
+  /** a digest of the devices in the new epoch */
+  roster: Uint8Array;
+  /** handshakes in the conversation, including this one */
+  count: number;
+  /** in which the group was created */
+  incarnation: bigint;
+}
+
+/**
+ * Commit stores a handshake if its version is current, and fails with stale_epoch otherwise.
+ * The reply is Done.
+ */
+export interface Commit {
+  conversation: Uint8Array;
+  handshake?: Handshake | undefined;
+  /** up to 500 signature keys, of Group.devices */
+  add: Uint8Array[];
+  /** up to 500 signature keys, of Group.remove */
+  remove: Uint8Array[];
+  /** another commit follows, so the group stays stale */
+  more: boolean;
+}
+
+/** GetGroupLog asks for a page of a conversation's group log. The reply is GroupLog. */
+export interface GetGroupLog {
+  conversation: Uint8Array;
+  /** the number of the first entry */
+  from: number;
+  /** skip to the first handshake that adds this session's device */
+  welcome: boolean;
+}
+
+/** GroupLog is a page of a group log. It omits what is erased or not for this user. */
+export interface GroupLog {
+  entries: Entry[];
+  /** the number to continue from */
+  next: number;
+  more: boolean;
+  /** the conversation's last sequence; without more, no entry before it is left to read */
+  last: number;
+  /** Handshake.count of the newest handshake */
+  handshakes: number;
+}
+
+/** Entry is a handshake, or an encrypted edit or reaction. Entries are numbered from 1. */
+export interface Entry {
+  number: number;
+  /** the conversation's last sequence when it was stored */
+  after: number;
+  at: number;
+  from: string;
+  handshake?: Handshake | undefined;
+  /** of the message that is edited or reacted to */
+  seq: number;
+  /** the edit or reaction: an MLS private message */
+  data: Uint8Array;
+}
+
+/** Content is the plaintext of an MLS private message. The server never sees it. */
+export interface Content {
+  type: ContentType;
+  kind: Kind;
+  /** of KIND_TEXT, or the emoji of a reaction */
+  text: string;
+  data: Uint8Array;
+  metadata: string;
+  replyTo: number;
+  forwarded: boolean;
+  mentions: string[];
+  files: FileKey[];
+  /** of an edit or reaction: the digest of the ciphertext of its message */
+  target: Uint8Array;
+}
+
+/** FileKey decrypts an attachment: AES-256-GCM with a zero nonce and a key that is used once. */
+export interface FileKey {
+  media: Uint8Array;
+  key: Uint8Array;
+  /** of the uploaded ciphertext */
+  sha256: Uint8Array;
+  /** of the plaintext, such as image/jpeg */
+  type: string;
+}
+
 /** The values of each enum by number, as JSON names them. */
 export const enums: readonly string[] = [
   "KIND_UNSPECIFIED,KIND_TEXT,KIND_IMAGE,KIND_VIDEO,KIND_AUDIO,KIND_DOCUMENT,KIND_CIPHERTEXT,KIND_SYSTEM", // 0 Kind
   "ROLE_NONE,ROLE_MEMBER,ROLE_ADMIN,ROLE_OWNER", // 1 Role
   "PUSH_PROVIDER_NONE,PUSH_PROVIDER_WEB,PUSH_PROVIDER_APNS,PUSH_PROVIDER_APNS_SANDBOX,PUSH_PROVIDER_FCM,PUSH_PROVIDER_FCM_INSTALLATION", // 2 PushProvider
   "AUDIENCE_SHARED,AUDIENCE_EVERYBODY,AUDIENCE_NOBODY", // 3 Audience
-  "EVENT_UNSPECIFIED,EVENT_CREATED,EVENT_ADDED,EVENT_REMOVED,EVENT_LEFT,EVENT_ROLE,EVENT_RENAMED,EVENT_DESCRIBED,EVENT_POLICY,EVENT_JOINED,EVENT_TIMER", // 4 EventType
+  "EVENT_UNSPECIFIED,EVENT_CREATED,EVENT_ADDED,EVENT_REMOVED,EVENT_LEFT,EVENT_ROLE,EVENT_RENAMED,EVENT_DESCRIBED,EVENT_POLICY,EVENT_JOINED,EVENT_TIMER,EVENT_ENCRYPTED,EVENT_ENCRYPTION_RESET", // 4 EventType
   "CONVERSATION_UNSPECIFIED,CONVERSATION_DIRECT,CONVERSATION_GROUP,CONVERSATION_CHANNEL", // 5 ConversationKind
-  "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED", // 6 WithheldReason
+  "HANDSHAKE_UNSPECIFIED,HANDSHAKE_CREATE,HANDSHAKE_COMMIT,HANDSHAKE_JOIN", // 6 HandshakeType
+  "CONTENT_MESSAGE,CONTENT_EDIT,CONTENT_REACTION", // 7 ContentType
+  "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED", // 8 WithheldReason
 ];
 export const KIND = 0;
 export const ROLE = 1;
@@ -986,16 +1202,18 @@ export const PUSHPROVIDER = 2;
 export const AUDIENCE = 3;
 export const EVENTTYPE = 4;
 export const CONVERSATIONKIND = 5;
-export const WITHHELDREASON = 6;
+export const HANDSHAKETYPE = 6;
+export const CONTENTTYPE = 7;
+export const WITHHELDREASON = 8;
 
 /** The fields of each message; see codec.ts. */
 export const messages: readonly string[] = [
-  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m30,findSent ?m31,rename ?m32,presence ?m33,watch ?m34,typing ?m35,devices ?m36,revokeDevice ?m37,profiles ?m41,setProfile ?m43,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m29,searchUsers ?m42,setPush ?m38,push ?m39", // 0 Request
+  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m30,findSent ?m31,rename ?m32,presence ?m33,watch ?m34,typing ?m35,devices ?m36,revokeDevice ?m37,profiles ?m41,setProfile ?m43,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m29,searchUsers ?m42,setPush ?m38,push ?m39,publishKeys ?m80,claimKeys ?m83,group ?m85,commit ?m89,groupLog ?m90", // 0 Request
   "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s", // 1 Send
   "conversation y,seq l,text s,data y", // 2 Edit
   "conversation y,ranges *m4,forEveryone b", // 3 Delete
   "from l,to l", // 4 SeqRange
-  "conversation y,seq l,emoji s", // 5 React
+  "conversation y,seq l,emoji s,data y", // 5 React
   "conversation y,from l,to l,since l", // 6 GetAmendments
   "conversation y,seq l", // 7 GetEdits
   "marks *m9", // 8 Acknowledge
@@ -1007,7 +1225,7 @@ export const messages: readonly string[] = [
   "conversation y,add *s,remove *s", // 14 ChangeMembers
   "conversation y,user s,role e1", // 15 SetRole
   "conversation y,muteUntil ?l,markUnread ?b,archive ?b,pin ?b", // 16 Prefer
-  "conversation y,description ?s,picture ?s,policy ?m18,timer ?u,metadata ?s", // 17 Describe
+  "conversation y,description ?s,picture ?s,policy ?m18,timer ?u,metadata ?s,encrypt b", // 17 Describe
   "adminsSend b,membersAdd b,membersEdit b,openHistory b", // 18 Policy
   "conversation y,expires l,uses u", // 19 Invite
   "code s", // 20 TakeBackInvite
@@ -1034,7 +1252,7 @@ export const messages: readonly string[] = [
   "users *s", // 41 GetProfiles
   "query s,limit u", // 42 SearchUsers
   "name ?s,picture ?s,lastSeenTo ?e3,hideReads ?b", // 43 SetProfile
-  "replyTo u,error ?m45,sent ?m46,done ?m47,page ?m63,syncPage ?m75,state ?m66,members ?m68,presences ?m70,15 devices ?m72,profiles ?m74,20 amendments ?m52,edits ?m54,invites ?m56,invited ?m57,listPage ?m58,badge ?m59,ticket ?m60,28 pushSettings ?m40,10 message ?m48,marks ?m62,19 amendment ?m50,27 expired ?m53,17 typing ?m35,12 welcome ?m76,check ?m77,goingAway ?m78,18 tokenExpiring ?m79", // 44 ServerMessage
+  "replyTo u,error ?m45,sent ?m46,done ?m47,page ?m63,syncPage ?m75,state ?m66,members ?m68,presences ?m70,15 devices ?m72,profiles ?m74,20 amendments ?m52,edits ?m54,invites ?m56,invited ?m57,listPage ?m58,badge ?m59,ticket ?m60,28 pushSettings ?m40,keyStatus ?m81,keyPackages ?m84,group ?m86,groupLog ?m91,10 message ?m48,marks ?m62,19 amendment ?m50,27 expired ?m53,17 typing ?m35,12 welcome ?m76,check ?m77,goingAway ?m78,18 tokenExpiring ?m79", // 44 ServerMessage
   "code u,name s,message s,expected u,retryAfterMs u", // 45 Error
   "seq l,version l,at l", // 46 Sent
   "", // 47 Done
@@ -1055,8 +1273,8 @@ export const messages: readonly string[] = [
   "conversation y,version l,user s,delivered l,read l", // 62 MarksChanged
   "conversation y,last l,version l,from l,to l,items *m64", // 63 Page
   "message ?m48,withheld ?m65", // 64 Item
-  "from l,to l,reason e6", // 65 Withheld
-  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m67,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m48,timer u,metadata s,externalId s", // 66 State
+  "from l,to l,reason e8", // 65 Withheld
+  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m67,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m48,timer u,metadata s,externalId s,encryptedSince l,groupEntries l", // 66 State
   "user s,role e1,delivered l,read l,name s,picture s", // 67 Member
   "members *m67", // 68 Members
   "user s,online b,lastSeen l,hidden b", // 69 Presence
@@ -1070,15 +1288,32 @@ export const messages: readonly string[] = [
   "pushes l", // 77 Check
   "retryAfterMs u", // 78 GoingAway
   "expiresInMs u", // 79 TokenExpiring
+  "serial l,oneTime *y,lastResort y", // 80 PublishKeys
+  "signatureKey y,serial l,oneTime u,expires l,now l", // 81 KeyStatus
+  "user s,device y,signatureKey y", // 82 DeviceKey
+  "conversation y,devices *m82", // 83 ClaimKeys
+  "packages *y", // 84 KeyPackages
+  "conversation y", // 85 GetGroup
+  "version l,stale b,latest ?m92,devices *m82,remove *y,now l", // 86 Group
+  "data y,media y", // 87 Part
+  "type e6,version l,group y,epoch l,commit ?m87,welcome ?m87,tree ?m87,groupInfo y,signatureKey y,roster y,count l,incarnation f", // 88 Handshake
+  "conversation y,handshake ?m88,add *y,remove *y,more b", // 89 Commit
+  "conversation y,from l,welcome b", // 90 GetGroupLog
+  "entries *m92,next l,more b,last l,handshakes l", // 91 GroupLog
+  "number l,after l,at l,from s,handshake ?m88,seq l,data y", // 92 Entry
+  "type e7,kind e0,text s,data y,metadata s,replyTo l,forwarded b,mentions *s,files *m94,target y", // 93 Content
+  "media y,key y,sha256 y,type s", // 94 FileKey
 ];
 
 /** The messages that stand in no other, by their place above. */
 export const roots = {
   Request: 0,
   ServerMessage: 44,
+  Content: 93,
 } as const;
 
 export interface Roots {
   Request: Request;
   ServerMessage: ServerMessage;
+  Content: Content;
 }
