@@ -14,6 +14,10 @@ type found struct {
 	first []byte     // its first body
 	edit  parley.Seq // of the newest, in the companion; 0 where it was not edited
 	edits int        // of it and its neighbours, whose changes stand in one row
+
+	editsIn        parley.ConversationID // the companion of edit
+	encryptedSince parley.Seq            // of the conversation, as far as the user may know
+	blocker        bool                  // the user blocks the peer
 }
 
 // editsMax bounds the edits of amendedTogether messages: each change of one of them reads and writes what is known
@@ -54,8 +58,9 @@ func (s *Service) targetIn(ctx context.Context, by parley.Identity, c parley.Con
 		return f, fmt.Errorf("%w: message %d not found, or is a system message", parley.BadRequest, seq)
 	}
 	if a := o.of(&f.Message); a != nil {
-		f.edit = a.edit
+		f.edit, f.editsIn = a.edit, a.editsIn(c, seq)
 	}
+	f.encryptedSince, f.blocker = sees.encryptedSince, sees.blocker
 	for _, list := range o.blocks {
 		f.edits += list.edits()
 	}
@@ -64,6 +69,9 @@ func (s *Service) targetIn(ctx context.Context, by parley.Identity, c parley.Con
 
 // amendFound changes a message. The facts about it stand, so that they are looked up before.
 func (s *Service) amendFound(ctx context.Context, by parley.Identity, f *found, kind uint8, rest func(b []byte) []byte) error {
+	if f.blocker && kind != kindDelete { // as apply would; but the peer may have turned encryption on
+		return parley.NotAllowed
+	}
 	t := target{conversation: f.Conversation, actor: by.User, seq: f.Seq, author: f.From, at: f.At.UnixMicro(), kind: f.Kind}
 	return s.appendTo(ctx, by, f.Conversation, kind, rest(appendTarget(nil, &t)))
 }
@@ -78,13 +86,17 @@ func (s *Service) Edit(ctx context.Context, by parley.Identity, c parley.Convers
 	if err != nil {
 		return err
 	}
+	kind, err := f.editKind(by.User, body)
+	if kind == 0 {
+		return err
+	}
 	if f.edits >= editsMax {
 		return fmt.Errorf("%w: edit limit reached: message %d and the messages stored with it were edited %d times", parley.TooLarge, seq, f.edits)
 	}
 	if f.Kind == parley.KindText && !utf8.Valid(body) { // no client could read the page that has it
 		return fmt.Errorf("%w: text is not valid UTF-8", parley.BadRequest)
 	}
-	return s.amendFound(ctx, by, &f, kindEdit, func(b []byte) []byte { return append(b, body...) })
+	return s.amendFound(ctx, by, &f, kind, func(b []byte) []byte { return append(b, body...) })
 }
 
 // Delete takes a message away for everyone, also one that the user has hidden from himself. It
@@ -114,6 +126,9 @@ func (s *Service) React(ctx context.Context, by parley.Identity, c parley.Conver
 	f, err := s.targetOf(ctx, by, c, seq)
 	if err != nil {
 		return err
+	}
+	if f.encryptedSince != 0 {
+		return Groups{s}.reactInPlaintext(ctx, by, &f, emoji)
 	}
 	return s.amendFound(ctx, by, &f, kindReact, func(b []byte) []byte { return appendText(b, emoji) })
 }

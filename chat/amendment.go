@@ -85,6 +85,7 @@ const placeExpired = amendedTogether
 type reaction struct {
 	user  parley.UserID
 	emoji string
+	entry parley.Seq // of the group log; 0 unless the reaction is encrypted
 }
 
 // The flags of an amendment.
@@ -92,6 +93,9 @@ const (
 	flagDeleted uint8 = 1 << iota
 	flagCounted       // it counted as unread before it was deleted
 	flagEarlier       // there are edits before the newest
+
+	flagEncryptedEdits     // the edits are entries of the group log
+	flagEncryptedReactions // each reaction is stored with its entry
 )
 
 // The bounds of what may be changed.
@@ -137,6 +141,9 @@ func (list amendments) encode() []byte {
 		b = appendU16(b, uint16(len(a.reactions)))
 		for _, r := range a.reactions {
 			b = appendText(append(b, r.user[:]...), r.emoji)
+			if a.flags&flagEncryptedReactions != 0 {
+				b = append40(b, uint64(r.entry))
+			}
 		}
 		b = append(b, byte(len(a.counts)))
 		for _, r := range a.counts {
@@ -164,7 +171,11 @@ func decodeAmendments(b []byte) (list amendments, err error) {
 			if d.bad {
 				break
 			}
-			a.reactions = append(a.reactions, reaction{d.user(), d.text()})
+			r := reaction{user: d.user(), emoji: d.text()}
+			if a.flags&flagEncryptedReactions != 0 {
+				r.entry = parley.Seq(d.u40())
+			}
+			a.reactions = append(a.reactions, r)
 		}
 		for range d.u8() {
 			a.counts = append(a.counts, parley.Reaction{Emoji: d.text(), Count: int(d.u32())})
@@ -246,14 +257,26 @@ func (x *change) store(tx *engine.Tx, link bool) {
 		x.at = tx.Create(x.id, []byte{rowAmendments})
 	}
 	if link {
-		if x.edit != 0 {
-			x.flags |= flagEarlier
-			x.earlier = append(x.earlier, x.edit)
-		}
-		x.edit = tx.Link(x.at, 0)
+		x.addEdit(tx.Link(x.at, 0))
 	}
 	row := x.list.encode()
 	copy(tx.Resize(x.at, len(row)), row)
+}
+
+func (a *amendment) addEdit(edit parley.Seq) {
+	if a.edit != 0 {
+		a.flags |= flagEarlier
+		a.earlier = append(a.earlier, a.edit)
+	}
+	a.edit = edit
+}
+
+// editsIn is the companion whose messages are the edits of message s.
+func (a *amendment) editsIn(c parley.ConversationID, s parley.Seq) parley.ConversationID {
+	if a.flags&flagEncryptedEdits != 0 {
+		return groupLogOf(c)
+	}
+	return amendmentsOf(c, s)
 }
 
 // target is what a command says of the message that it is about: facts that stand, so
@@ -341,11 +364,18 @@ func (m *Machine) edit(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 	if x.edit != 0 && x.hash == hash {
 		return engine.Result{Repeat: true, Version: by.row.version()}
 	}
+	if code := by.row.checkAmendment(c.Kind, &t, d.b); code != parley.OK {
+		return refuse(code)
+	}
 	if !x.fits(amendedTogether) {
 		return refuse(parley.TooLarge)
 	}
 	x.hash, x.amendment.at = hash, tx.Time()
-	return m.amended(tx, at, &x, c, &t, true)
+	if c.Kind == kindEncryptedEdit {
+		x.flags |= flagEncryptedEdits
+		x.addEdit(appendEntry(tx, at))
+	}
+	return m.amended(tx, at, &x, c, &t, c.Kind == kindEdit)
 }
 
 // over reports whether the time for changing a message is over; 0 seconds are for ever.
@@ -402,7 +432,7 @@ func (m *Machine) deleteAny(tx *engine.Tx, c *engine.Command, t *target) engine.
 // deleted ends a deletion that is allowed.
 func (m *Machine) deleted(tx *engine.Tx, at *engine.Conversation, x *change, c *engine.Command, t *target) engine.Result {
 	tx.Erase(at, parley.SeqRange{From: t.seq, To: t.seq})
-	x.eraseEdits(tx)
+	x.eraseEdits(tx, t.conversation, t.seq)
 	*x.amendment = amendment{place: x.place, flags: flagDeleted, at: tx.Time()}
 	if t.kind.Counts() {
 		x.flags, x.author = flagDeleted|flagCounted, t.author
@@ -411,13 +441,18 @@ func (m *Machine) deleted(tx *engine.Tx, at *engine.Conversation, x *change, c *
 	return m.amended(tx, at, x, c, t, false)
 }
 
-// eraseEdits has the bodies that a message was given leave the disk. The first one is not among them.
-func (x *change) eraseEdits(tx *engine.Tx) {
+// eraseEdits has the bodies that a message was given leave the disk, and its encrypted reactions. The
+// first body is not among them.
+func (x *change) eraseEdits(tx *engine.Tx, c parley.ConversationID, s parley.Seq) {
+	for _, r := range x.reactions {
+		eraseEntry(tx, c, r.entry)
+	}
 	if x.edit == 0 {
 		return
 	}
+	edits := tx.Conversation(x.editsIn(c, s))
 	for _, edit := range append(x.earlier, x.edit) {
-		tx.Erase(x.at, parley.SeqRange{From: edit, To: edit})
+		tx.Erase(edits, parley.SeqRange{From: edit, To: edit})
 	}
 }
 
@@ -453,7 +488,12 @@ func (m *Machine) react(tx *engine.Tx, c *engine.Command, d *decoder) engine.Res
 	if t.conversation.IsChannel() {
 		return m.reactInChannel(tx, c, &t, emoji)
 	}
-	at, by, x, code := amends(tx, c, &t)
+	return m.setReaction(tx, c, &t, emoji)
+}
+
+// setReaction is react in a direct conversation or a group.
+func (m *Machine) setReaction(tx *engine.Tx, c *engine.Command, t *target, emoji string) engine.Result {
+	at, by, x, code := amends(tx, c, t)
 	switch {
 	case code != parley.OK:
 		return refuse(code)
@@ -465,17 +505,29 @@ func (m *Machine) react(tx *engine.Tx, c *engine.Command, d *decoder) engine.Res
 		return refuse(parley.TooLarge)
 	}
 	i := slices.IndexFunc(x.reactions, func(r reaction) bool { return r.user == t.actor })
-	switch {
-	case i < 0 && emoji == "", i >= 0 && x.reactions[i].emoji == emoji:
+	if i < 0 && emoji == "" || i >= 0 && x.reactions[i].emoji == emoji {
 		return engine.Result{Repeat: true, Version: by.row.version()}
+	}
+	if code := by.row.checkAmendment(c.Kind, t, c.Body[targetSize:]); code != parley.OK {
+		return refuse(code)
+	}
+	now := reaction{user: t.actor, emoji: emoji}
+	if c.Kind == kindEncryptedReact && emoji != "" {
+		x.flags |= flagEncryptedReactions
+		now.entry = appendEntry(tx, at)
+	}
+	if i >= 0 {
+		eraseEntry(tx, t.conversation, x.reactions[i].entry)
+	}
+	switch {
 	case i < 0:
-		x.reactions = append(x.reactions, reaction{t.actor, emoji})
+		x.reactions = append(x.reactions, now)
 	case emoji == "":
 		x.reactions = slices.Delete(x.reactions, i, i+1)
 	default:
-		x.reactions[i].emoji = emoji
+		x.reactions[i] = now
 	}
-	return m.amended(tx, at, &x, c, &t, false)
+	return m.amended(tx, at, &x, c, t, false)
 }
 
 // amended ends a change of a message.

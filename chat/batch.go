@@ -156,6 +156,11 @@ func (b *Batch) prepare(_ *engine.Batch, i int, v *engine.View, at *engine.Conve
 		if row.dormant() && b.service.opts.BackendCreates { // it exists only to hold a block
 			return refuse(parley.NotAllowed)
 		}
+		if row.encrypted() {
+			if r := screenPlaintext(row, c.Body); r.Code != parley.OK || r.Repeat {
+				return r
+			}
+		}
 		if b.Allows != nil && !b.Allows(parley.ConversationID(c.Body)) {
 			return refuse(parley.Overloaded)
 		}

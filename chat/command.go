@@ -60,7 +60,15 @@ const (
 	kindSetPush  uint8 = 41 // sets or removes a device's push address
 	kindDropPush uint8 = 42 // removes a push address unless it was registered again
 
-	kinds = 43 // those below are known
+	// From rules version 4 on. The key directory has the kinds 43 to 49.
+	kindEncrypt        uint8 = 50 // turns on end-to-end encryption
+	kindKeyRemoved     uint8 = 51 // a member's signature key was revoked or replaced
+	kindHandshake      uint8 = 52 // starts an MLS epoch
+	kindReset          uint8 = 53 // the system message for a replaced MLS group
+	kindEncryptedEdit  uint8 = 54 // an edit that is an entry of the group log
+	kindEncryptedReact uint8 = 55 // the same for a reaction
+
+	kinds = 56 // those below are known
 )
 
 // commandVersion is that of every body below.
@@ -273,8 +281,12 @@ func contentOf(body []byte) (x parley.Extras, content []byte, ok bool) {
 	return x, d.b, !d.bad
 }
 
-// FilesOf are the files that the message shows which a command sends.
+// FilesOf are the files that the message shows which a command sends, or the parts of a handshake.
 func FilesOf(c *engine.Command) []parley.MediaID {
+	if c.Kind == kindHandshake {
+		d := decoder{b: c.Body}
+		return d.handshake().files()
+	}
 	if c.Kind != kindSend || len(c.Body) < sendHeaderSize {
 		return nil
 	}
@@ -332,6 +344,11 @@ func view(c parley.ConversationID, m *engine.Message) (parley.Message, bool) {
 		d.digest()
 	case kindTimer:
 		e.Type, e.Timer = parley.EventTimer, time.Duration(d.u32())*time.Second
+	case kindEncrypt:
+		e.Type = parley.EventEncrypted
+	case kindReset:
+		e.Type = parley.EventEncryptionReset
+		d.digest()
 	default:
 		return out, false
 	}

@@ -72,9 +72,9 @@ func (x *Change) describe(tx *engine.Tx, c *engine.Command, row conversation, wa
 		if x.Type, x.Size = ConversationCreated, len(c.Body); row.kind() == parley.Direct {
 			x.User = row.member(x.Actor).peer().user()
 		}
-	case kindRename, kindDescribe, kindGovern, kindTimer:
+	case kindRename, kindDescribe, kindGovern, kindTimer, kindEncrypt, kindReset:
 		x.Type, x.Size = ConversationUpdated, len(c.Body)
-	case kindEdit, kindDelete, kindReact, kindUnreact:
+	case kindEdit, kindDelete, kindReact, kindUnreact, kindEncryptedEdit, kindEncryptedReact:
 		x.describeAmendment(tx, c)
 	case kindExpire:
 		x.describeExpiry(c)
@@ -90,6 +90,12 @@ func (x *Change) describeAmendment(tx *engine.Tx, c *engine.Command) {
 	switch c.Kind {
 	case kindEdit:
 		x.Type, x.Size, x.value = MessageEdited, len(c.Body), uint64(tx.Conversation(amendmentsOf(t.conversation, t.seq)).Last())
+	case kindEncryptedEdit:
+		x.Type, x.Size, x.value = MessageEdited, len(c.Body), uint64(tx.Conversation(groupLogOf(t.conversation)).Last())
+	case kindEncryptedReact:
+		if x.Emoji = lockedEmoji(d.b); x.Emoji != "" {
+			x.Type = ReactionAdded
+		}
 	case kindDelete:
 		x.Type, x.User = MessageDeleted, t.author
 	case kindReact:

@@ -57,6 +57,7 @@ func (m *Machine) evict(tx *engine.Tx, c *engine.Command, d *decoder) engine.Res
 		tx.Leave(u, id)
 	}
 	row[atRowFlags] |= flagClosed
+	row.membersChanged()
 	m.changed(tx, id, row)
 	row = showBlockers(tx, at, 0)
 	m.tell(tx, Told{Conversation: id, Version: row.version(), command: c, blockers: true}, row)
@@ -82,6 +83,7 @@ func (m *Machine) unreact(tx *engine.Tx, c *engine.Command, d *decoder) engine.R
 		if i < 0 {
 			return unchanged
 		}
+		eraseEntry(tx, t.conversation, x.reactions[i].entry)
 		x.reactions, t.kind = slices.Delete(x.reactions, i, i+1), x.kind
 		return m.amended(tx, at, &x, c, &t, false)
 	}

@@ -122,7 +122,7 @@ func (x *change) expire(tx *engine.Tx, at *engine.Conversation, e *expiry) []par
 			}
 			if changed {
 				x.amendment = &x.list[i]
-				x.eraseEdits(tx)
+				x.eraseEdits(tx, e.conversation, seq)
 				x.list = slices.Delete(x.list, i, i+1)
 			}
 		}

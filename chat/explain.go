@@ -28,6 +28,11 @@ var explanations = map[refused]string{
 	{kindAdd, parley.NotAllowed}:    "the role does not allow adding members, or one of the users is banned or has rejoined too often",
 	{kindFollow, parley.NotAllowed}: "the role does not allow adding followers, or one of the users is banned",
 	{kindJoin, parley.NotAllowed}:   "the user is banned from the conversation, or has rejoined too often",
+
+	{kindEncrypt, parley.NotAllowed}:      "a channel cannot be encrypted, a group only by an admin, and a direct conversation not while the user blocks the peer",
+	{kindHandshake, parley.StaleEpoch}:    "the group has changed; get it again and build a new commit",
+	{kindEncryptedEdit, parley.TooLarge}:  "the edits and reactions of this message and its neighbours have reached their size limit",
+	{kindEncryptedReact, parley.TooLarge}: "the message has reached its limit of reactions",
 }
 
 type refused struct {

@@ -64,7 +64,7 @@ func (d *decoder) info() info {
 
 // said are the texts without the timers.
 func (c conversation) said() []byte {
-	b := c[conversationSize : conversationSize+c.texts()]
+	b := c[c.timersAt() : conversationSize+c.texts()]
 	if t := c.timerBytes(); t != nil {
 		b = b[2+len(t):]
 	}

@@ -68,6 +68,10 @@ func (*Machine) CheckConversation(row []byte) error {
 		err = checkReports(row)
 	case rowBans:
 		_, err = decodeBans(row)
+	case rowGroupLog:
+		err = checkGroupLog(row)
+	case rowRoster:
+		_, err = decodeRoster(row)
 	default:
 		err = checkConversation(row)
 	}
@@ -81,7 +85,7 @@ func (*Machine) Conversation(c *engine.Command) (id parley.ConversationID, ok bo
 	case kindSettings, kindUser, kindConnect, kindSeen, kindRevoke, kindProfile, kindBeat, kindBlock, kindErase, kindRules, kindRetire:
 		return id, false
 	}
-	if c.Kind == 0 || c.Kind >= kindOutbox || len(c.Body) < len(id) {
+	if c.Kind == 0 || c.Kind >= kindOutbox && c.Kind < kindEncrypt || c.Kind >= kinds || len(c.Body) < len(id) {
 		return id, false
 	}
 	return parley.ConversationID(c.Body), true
@@ -99,15 +103,23 @@ func (*Machine) Companions(c *engine.Command, ids *[engine.CompanionsMax]parley.
 	case kindExpire:
 		if from := parley.Seq(binary.LittleEndian.Uint64(c.Body[16:])); from > 0 {
 			add(amendmentsOf(id, from))
+			add(groupLogOf(id))
 		}
-	case kindEdit, kindDelete, kindReact, kindUnreact:
+	case kindEdit, kindDelete, kindReact, kindUnreact, kindEncryptedEdit, kindEncryptedReact:
 		if len(c.Body) < targetSize {
 			return 0
 		}
 		add(amendmentsOf(id, parley.Seq(binary.LittleEndian.Uint64(c.Body[32:]))))
 		if (c.Kind == kindReact || c.Kind == kindUnreact) && id.IsChannel() {
 			add(followerOf(id, actor))
+		} else if c.Kind != kindEdit && c.Kind != kindReact {
+			add(groupLogOf(id))
 		}
+	case kindHandshake:
+		add(rosterOf(id))
+		add(groupLogOf(id))
+	case kindKeyRemoved:
+		add(rosterOf(id))
 	case kindHide:
 		add(hiddenOf(id, actor))
 	case kindMark, kindPrefer, kindJoin:
@@ -141,8 +153,10 @@ func (*Machine) Stays(c *engine.Command) int {
 	switch c.Kind {
 	case kindSend:
 		return sendHeaderSize
-	case kindEdit:
+	case kindEdit, kindEncryptedEdit, kindEncryptedReact:
 		return targetSize
+	case kindHandshake:
+		return handshakeStays
 	case kindReport:
 		return reportHeaderSize
 	}
@@ -185,6 +199,9 @@ func (m *Machine) apply(tx *engine.Tx, c *engine.Command) engine.Result {
 		return m.settings(tx, &d)
 	case kindRules:
 		return applyRules(tx, &d)
+	}
+	if c.Kind >= kindEncrypt {
+		return m.applyGroup(tx, c, &d)
 	}
 	if c.Kind >= kindOutbox {
 		return applyRules3(tx, c, &d)
@@ -385,6 +402,10 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command) engine.Result {
 		return refuse(parley.NotAllowed)
 	case obeyed.refuseBlocked && sender.isBlocked():
 		return refuse(parley.Blocked)
+	case sender.row.encrypted():
+		if code := sender.row.group().checkSend(c.Body); code != parley.OK {
+			return refuse(code)
+		}
 	}
 	ordinal := sender.row.ordinal() + 1
 	seq := tx.Link(at, ordinal)

@@ -7,6 +7,9 @@ import (
 
 // altered ends a change of a group that is a message: row is as it is since.
 func (m *Machine) altered(tx *engine.Tx, row conversation, t Told) engine.Result {
+	if t.regrouped {
+		row.membersChanged()
+	}
 	row.setActive(tx.Time())
 	m.changed(tx, t.Conversation, row)
 	t.Ordinal, t.Version = row.ordinal(), row.version()
@@ -270,6 +273,7 @@ func (m *Machine) block(tx *engine.Tx, c *engine.Command, at *engine.Conversatio
 		by.setFlag(flagBlocks, true)
 		by.setFlag(flagUnread, false)
 		by.shut(last)
+		by.freezeGroupLog()
 		free := by.forgetMentions(0, by.mentions())
 		return m.shownTo(tx, id, by.in(tx.Resize(at, len(by.row)-free)), c, true)
 	}

@@ -20,10 +20,14 @@ type sight struct {
 	blocker bool           // he has blocked the other one, and changed nothing for himself since version
 	cutoff  parley.Version // see cutoff.go
 	timers  timers
+
+	encryptedSince parley.Seq // 0 if the conversation is not encrypted
+	logEnd         logEnd
 }
 
 func sightOf(m member, last parley.Seq) sight {
 	s := sight{belongs: m.belongs(), last: last, version: m.row.version(), amended: m.row.amends(), hides: m.flag(flagHides), former: m.role() == 0, blocker: m.flag(flagBlocks), cutoff: m.cutoff(), timers: m.row.timers()}
+	s.encryptedSince, s.logEnd = m.encryption()
 	switch {
 	case s.former || s.blocker: // what came after is not his to know
 		s.last, s.version = m.newest().To, m.left()
@@ -196,7 +200,7 @@ func (o *overlay) lay(ctx context.Context, m *parley.Message) error {
 	case m.Deleted:
 		m.Body, m.Extras = nil, parley.Extras{}
 	case a.edit != 0:
-		body, _, err := o.edited(ctx, m.Seq, a.edit)
+		body, _, err := o.edited(ctx, a, m.Seq, a.edit)
 		m.Body = body
 		return err
 	}
@@ -218,18 +222,20 @@ func (o *overlay) amended(a *amendment, s parley.Seq) parley.Amended {
 
 // edited is the body of an edit, which is a message of the companion, and when the message was
 // sent that it is about.
-func (o *overlay) edited(ctx context.Context, s, edit parley.Seq) (body []byte, sent int64, err error) {
-	for m, err := range o.service.engine.Read(ctx, o.p, amendmentsOf(o.c, s), parley.SeqRange{From: edit, To: edit}) {
+func (o *overlay) edited(ctx context.Context, a *amendment, s, edit parley.Seq) (body []byte, sent int64, err error) {
+	for m, err := range o.service.engine.Read(ctx, o.p, a.editsIn(o.c, s), parley.SeqRange{From: edit, To: edit}) {
 		if err != nil {
 			return nil, 0, err
 		}
-		if d := (decoder{b: m.Body}); m.Kind == kindEdit && len(m.Body) >= targetSize {
+		if d := (decoder{b: m.Body}); isEdit(m.Kind) && len(m.Body) >= targetSize {
 			sent = d.target().at
 			return append([]byte{}, d.b...), sent, nil
 		}
 	}
 	return nil, 0, fmt.Errorf("%w: cannot decode edit %d of message %d in conversation %v", engine.ErrCorrupt, edit, s, o.c)
 }
+
+func isEdit(kind uint8) bool { return kind == kindEdit || kind == kindEncryptedEdit }
 
 // AmendmentsPage is what was changed about the messages of a stretch.
 type AmendmentsPage struct {
@@ -273,7 +279,7 @@ func (s *Service) Amendments(ctx context.Context, by parley.Identity, c parley.C
 			out := Amendment{Seq: seq, Amended: o.amended(a, seq), Kind: a.kind, Edited: a.edit != 0}
 			if out.Edited {
 				var sent int64
-				if out.Body, sent, err = o.edited(ctx, seq, a.edit); err != nil {
+				if out.Body, sent, err = o.edited(ctx, a, seq, a.edit); err != nil {
 					return page, err
 				}
 				if o.timers.over(seq, sent, o.now, s.retention) {
@@ -345,7 +351,7 @@ func (s *Service) Edits(ctx context.Context, by parley.Identity, c parley.Conver
 	if t.Deleted {
 		return 0, nil, parley.TooLate
 	}
-	p, id := s.engine.Partition(by.Tenant, c), amendmentsOf(c, seq)
+	p, id := s.engine.Partition(by.Tenant, c), t.editsIn
 	edits, room := []Edit{{At: t.At.UnixMicro(), Body: t.first}}, pageBytesMax
 	look := parley.SeqRange{From: t.edit - min(t.edit, editsLookMax) + 1, To: t.edit} // empty where it was not edited
 	for m, err := range s.engine.Read(ctx, p, id, look) {
@@ -353,7 +359,7 @@ func (s *Service) Edits(ctx context.Context, by parley.Identity, c parley.Conver
 			return 0, nil, err
 		}
 		d := decoder{b: m.Body}
-		if m.Kind != kindEdit || d.target().seq != seq || d.bad {
+		if !isEdit(m.Kind) || d.target().seq != seq || d.bad {
 			continue
 		}
 		edits = append(edits, Edit{m.Time, append([]byte{}, d.b...)})

@@ -287,8 +287,12 @@ func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error
 	if out.Redacted = o.redaction(c.Seq, 0); err != nil || o == nil || out.Redacted != 0 || c.Type != MessageEdited {
 		return err
 	}
-	body, sent, err := o.edited(ctx, c.Seq, parley.Seq(c.value))
-	if a := o.of(&parley.Message{Seq: c.Seq}); err == nil && a != nil {
+	a := o.of(&parley.Message{Seq: c.Seq})
+	if a == nil {
+		return nil
+	}
+	body, sent, err := o.edited(ctx, a, c.Seq, parley.Seq(c.value))
+	if err == nil {
 		if out.Redacted = o.redaction(c.Seq, sent); out.Redacted == 0 {
 			out.Kind, out.Body = a.kind, body
 		}

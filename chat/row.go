@@ -27,7 +27,7 @@ import (
 //	| members | present | flags | texts | invites | followers |
 //	+---------+---------+-------+-------+---------+-----------+
 //
-// Behind that stand the texts, so many bytes: the timers, if there are some (see timers),
+// Behind that stand the texts, so many bytes: the groupState and the timers, if there are some,
 // then title, description and picture, each a length (2) and bytes; of those a direct
 // conversation has none. Then the invites, 44
 // bytes each (see invite), the members' places, 72 bytes each, and the parts of them
@@ -381,7 +381,7 @@ const placesMax = 10_000
 // the row always fits what a segment can hold. The log was decided by it, so it never changes.
 const growMax = 1 << 20
 
-const _ = uint(engine.RowMax - growMax - placesMax*(engine.StreamsMax*engine.StreamSize+4) - timersMaxLen - infoMax - invitesMax*inviteSize)
+const _ = uint(engine.RowMax - growMax - placesMax*(engine.StreamsMax*engine.StreamSize+4) - groupStateSize - timersMaxLen - infoMax - invitesMax*inviteSize)
 
 // mayGrow reports whether there is room for newcomers, so many of whom need a place.
 func (c conversation) mayGrow(newcomers, places int) bool {
@@ -604,10 +604,10 @@ func checkConversation(c conversation) error {
 	switch {
 	case len(c) < conversationSize || c[0] != conversationVersion:
 		return fmt.Errorf("%w: invalid conversation row (%d bytes, version %d)", engine.ErrCorrupt, len(c), c[:min(len(c), 1)])
-	case c.kind() < parley.Direct || c.kind() > parley.Channel || c.policy()&^parley.Policies != 0 || c[atRowFlags]&^(flagAsks|flagAnswered|flagTimed|flagDormant|flagClosed) != 0,
+	case c.kind() < parley.Direct || c.kind() > parley.Channel || c.policy()&^parley.Policies != 0 || c[atRowFlags]&^(flagAsks|flagAnswered|flagTimed|flagDormant|flagClosed|flagEncrypted) != 0,
 		(c.dormant() || c.closed()) && c.kind() != parley.Direct, c.kind() == parley.Direct && c.members() != 2:
 		return fmt.Errorf("%w: invalid conversation row (kind %d, policy %x, flags %x)", engine.ErrCorrupt, c[atKind], c[atPolicy], c[atRowFlags])
-	case c.members() > placesMax || c.invites() > invitesMax || len(c) < c.parts() || !c.hasTimers() || !c.hasInfo():
+	case c.members() > placesMax || c.invites() > invitesMax || len(c) < c.parts() || !c.hasGroupState() || !c.hasTimers() || !c.hasInfo():
 		return fmt.Errorf("%w: invalid conversation row (%d bytes, %d members)", engine.ErrCorrupt, len(c), c.members())
 	}
 	present, end := 0, c.parts()

@@ -16,12 +16,13 @@ import (
 // for existing logs. A release that changes apply adds a version, and uses the new
 // behaviour only in partitions where a rules command has enabled it. Version 1 needs no
 // command. docs/format/rules.md lists what each version changes.
-const NewestRules = rules3
+const NewestRules = rules4
 
 const (
 	rules1 = 1
 	rules2 = 2
 	rules3 = 3
+	rules4 = 4
 )
 
 // NewestRules implements engine.Versioned.

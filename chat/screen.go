@@ -37,7 +37,7 @@ func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft,
 	if err != nil {
 		return false, err
 	}
-	hash := sendHash(appendSend(nil, from.User, d))
+	body := appendSend(nil, from.User, d)
 	var r engine.Result
 	err = s.engine.Look(ctx, c.Partition, d.Conversation, func(v *engine.View, at *engine.Conversation) {
 		row, ok := rowOf(at, from.Tenant)
@@ -52,7 +52,7 @@ func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft,
 		case d.ReplyTo > at.Last():
 			r.Code = parley.BadRequest
 		case numbered:
-			r = sender.streams().Decide(d.Stream, d.Number, hash)
+			r = sender.streams().Decide(d.Stream, d.Number, sendHash(body))
 		}
 		switch {
 		case r.Code != parley.OK || r.Repeat:
@@ -62,13 +62,15 @@ func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft,
 			r.Code = parley.NotAllowed
 		case obeyedBy(v).refuseBlocked && sender.isBlocked():
 			r.Code = parley.Blocked
+		case row.encrypted():
+			r.Code = row.group().checkSend(body)
 		}
 	})
 	switch {
 	case err != nil:
 		return false, err
 	case r.Code == parley.BadRequest:
-		return false, ErrReplyTo
+		return false, ExplainBadSend(d)
 	case r.Code != parley.OK:
 		return false, refusal(&r)
 	}
@@ -85,6 +87,10 @@ func (x Screen) Edit(ctx context.Context, by parley.Identity, c parley.Conversat
 	f, err := s.targetOf(ctx, by, c, seq)
 	if err != nil {
 		return 0, false, err
+	}
+	command, err := f.editKind(by.User, body)
+	if command == 0 {
+		return f.Kind, err == nil, err
 	}
 	var may, blocked bool
 	err = s.ask(ctx, by, c, func(m member) {

@@ -43,6 +43,9 @@ type State struct {
 	Marks        parley.Watermarks // the user's own
 	Peer         Member            // the other one of a direct conversation
 
+	EncryptedSince parley.Seq // the sequence of parley.EventEncrypted; 0 if it is not encrypted
+	GroupEntries   uint64     // the number of the last entry of its group log
+
 	// Left says that the user belongs no longer. What is older stays readable
 	// by History; of the other fields only Conversation, Version, of the moment
 	// he left, and Changed, by the hour, are set.
@@ -427,6 +430,8 @@ func stateOf(c parley.ConversationID, m member, last parley.Seq) State {
 		MarkedUnread: m.flag(flagUnread), Archived: m.flag(flagArchived), Pinned: m.flag(flagPinned), Blocked: m.flag(flagBlocks),
 		Role: m.role(), Marks: m.marks(), Sends: m.sends(), recount: m.recount(),
 	}
+	since, end := m.encryption()
+	st.EncryptedSince, st.GroupEntries = since, end.entries
 	if until := m.muted(); until > 0 {
 		st.MutedUntil = timeOf(until)
 	}

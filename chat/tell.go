@@ -137,7 +137,9 @@ func (m *Machine) tellAmended(tx *engine.Tx, t *target, x *change, c *engine.Com
 	}
 	a := &Amendment{Seq: t.seq, Amended: x.amended(parley.UserID{}), Kind: t.kind, By: t.actor}
 	switch c.Kind {
-	case kindEdit:
+	case kindEncryptedReact:
+		a.Emoji = lockedEmoji(c.Body[targetSize:])
+	case kindEdit, kindEncryptedEdit:
 		a.Edited, a.Body = true, c.Body[targetSize:]
 	case kindReact:
 		d := decoder{b: c.Body[targetSize:]}

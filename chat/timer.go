@@ -53,7 +53,7 @@ func (c conversation) timerBytes() []byte {
 	if c[atRowFlags]&flagTimed == 0 {
 		return nil
 	}
-	b := c[conversationSize:]
+	b := c[c.timersAt():]
 	return b[2 : 2+binary.LittleEndian.Uint16(b)]
 }
 
@@ -81,7 +81,7 @@ func (c conversation) timers() (t timers) {
 // withTimers is the row with other timers.
 func (c conversation) withTimers(t timers) conversation {
 	said := c.said()
-	out := append(make(conversation, 0, len(c)+timersMaxLen), c[:conversationSize]...)
+	out := append(make(conversation, 0, len(c)+timersMaxLen), c[:c.timersAt()]...)
 	out[atRowFlags] &^= flagTimed
 	if t.due != 0 || !slices.Equal(t.terms, noTimers().terms) {
 		out[atRowFlags] |= flagTimed
@@ -99,11 +99,12 @@ func (c conversation) hasTimers() bool {
 	if c[atRowFlags]&flagTimed == 0 {
 		return true
 	}
-	if c.texts() < 2+timersSize {
+	texts := conversationSize + c.texts() - c.timersAt()
+	if texts < 2+timersSize {
 		return false
 	}
-	n := int(binary.LittleEndian.Uint16(c[conversationSize:]))
-	if n < timersSize || (n-timersSize)%termSize != 0 || n+2 > min(c.texts(), timersMaxLen) {
+	n := int(binary.LittleEndian.Uint16(c[c.timersAt():]))
+	if n < timersSize || (n-timersSize)%termSize != 0 || n+2 > min(texts, timersMaxLen) {
 		return false
 	}
 	t, next := c.timers(), parley.Seq(1)

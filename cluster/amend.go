@@ -120,6 +120,12 @@ func (r *Router) react(ctx context.Context, who parley.Identity, q *wire.React) 
 	if err != nil {
 		return nil, err
 	}
+	switch {
+	case len(q.Data) > 0 && q.Emoji != "":
+		return nil, fmt.Errorf("%w: a reaction has either emoji or data", parley.BadRequest)
+	case len(q.Data) > 0:
+		return done(chat.Groups{Service: r.service}.React(ctx, who, c, parley.Seq(q.Seq), q.Data))
+	}
 	return done(r.service.React(ctx, who, c, parley.Seq(q.Seq), q.Emoji))
 }
 

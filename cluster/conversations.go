@@ -60,6 +60,9 @@ func (r *Router) describe(ctx context.Context, who parley.Identity, q *wire.Desc
 	if err == nil && q.Timer != nil {
 		err = r.service.SetTimer(ctx, who, c, time.Duration(*q.Timer)*time.Second)
 	}
+	if err == nil && q.Encrypt {
+		err = chat.Groups{Service: r.service}.Encrypt(ctx, who, c)
+	}
 	return done(err)
 }
 

@@ -87,6 +87,7 @@ func (r *Router) fillState(w *wire.State, peer *wire.Member, st *chat.State) {
 	w.Picture, w.Policy, w.Members = st.Picture, wirePolicy(st.Policy), uint32(st.Members)
 	w.Timer = uint32(st.Timer / time.Second)
 	w.Metadata, w.ExternalId = st.Metadata, st.ExternalID
+	w.EncryptedSince, w.GroupEntries = uint64(st.EncryptedSince), st.GroupEntries
 	w.Peer, w.Left = nil, st.Left
 	if st.Kind == parley.Direct {
 		r.fillMember(peer, &st.Peer)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/wire"
 )
@@ -67,7 +68,7 @@ func (r *Router) Upload(ctx context.Context, who parley.Identity, f *media.File)
 		return t, errNoMedia
 	}
 	if !f.Conversation.IsZero() { // else it is a profile picture
-		if err := r.service.MaySend(ctx, who, f.Conversation); err != nil {
+		if err := (chat.Groups{Service: r.service}).MayUpload(ctx, who, f.Conversation, f.Type); err != nil {
 			return t, err
 		}
 	}

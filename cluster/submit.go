@@ -290,7 +290,8 @@ func (s *submission) answerSend(e *entry) {
 	case o.Code == parley.RetryInOrder:
 		r.refuse(s.session, e.id, &chat.OrderError{Expected: o.Expected})
 	case o.Code == parley.BadRequest:
-		r.refuse(s.session, e.id, chat.ErrReplyTo)
+		d := s.batch.Draft(e.first)
+		r.refuse(s.session, e.id, chat.ExplainBadSend(&d))
 	case o.Code != parley.OK:
 		r.refuse(s.session, e.id, o.Code)
 	case o.Repeat:

@@ -57,7 +57,8 @@ func repeatable(r *wire.Request) bool {
 	return r.Send != nil || r.Acknowledge != nil || r.Typing != nil || r.Watch != nil ||
 		r.History != nil || r.Sync != nil || r.FindSent != nil || r.State != nil || r.List != nil || r.Badge != nil ||
 		r.Members != nil || r.Amendments != nil || r.Edits != nil || r.Invites != nil || r.LookAtInvite != nil ||
-		r.Presence != nil || r.Profiles != nil || r.SearchUsers != nil || r.Devices != nil || r.Push != nil || r.Download != nil
+		r.Presence != nil || r.Profiles != nil || r.SearchUsers != nil || r.Devices != nil || r.Push != nil || r.Download != nil ||
+		r.Group != nil || r.GroupLog != nil || r.Commit != nil
 }
 
 // add appends a waiting request.

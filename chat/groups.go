@@ -1,0 +1,110 @@
+package chat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// Groups is the MLS delivery service: it orders the handshakes of encrypted conversations and
+// keeps their group logs. docs/PROTOCOL-ENCRYPTION.md describes the protocol.
+type Groups struct{ Service *Service }
+
+var errNotEncrypted = fmt.Errorf("%w: the conversation is not end-to-end encrypted", parley.BadRequest)
+
+// Encrypt turns on end-to-end encryption, permanently. Either member of a direct conversation
+// can do this, and in a group whoever can change the policy. It is idempotent.
+func (g Groups) Encrypt(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
+	s := g.Service
+	if err := s.require(rules4, "end-to-end encryption"); err != nil {
+		return err
+	}
+	var stranger parley.UserID
+	err := s.lookPlace(ctx, by, c, func(m member, _ parley.Seq) {
+		if m.row.dormant() && m.role() != 0 && !m.flag(flagBlocks) {
+			stranger = m.peer().user()
+		}
+	})
+	if err == nil && !stranger.IsZero() { // the peer must be a member for their devices to be added
+		_, err = s.CreateDirect(ctx, by, stranger)
+	}
+	if err != nil {
+		return err
+	}
+	return s.appendTo(ctx, by, c, kindEncrypt, appendActor(nil, c, by.User))
+}
+
+// member calls f for a member of an encrypted conversation who may change its group.
+func (g Groups) member(ctx context.Context, by parley.Identity, c parley.ConversationID, f func(m member)) error {
+	code := parley.NotMember
+	err := g.Service.lookPlace(ctx, by, c, func(m member, _ parley.Seq) {
+		if code = m.commits(); code == parley.OK {
+			f(m)
+		}
+	})
+	switch {
+	case err != nil || code == parley.OK:
+		return err
+	case code == parley.BadRequest:
+		return errNotEncrypted
+	case code == parley.UnknownUser:
+		return errErased
+	}
+	return code
+}
+
+// Members reports which of the users belong to an encrypted conversation. It returns an error
+// unless the caller is a member who may commit.
+func (g Groups) Members(ctx context.Context, by parley.Identity, c parley.ConversationID, users []parley.UserID) (belongs []bool, err error) {
+	belongs = make([]bool, len(users))
+	return belongs, g.member(ctx, by, c, func(m member) {
+		for i, u := range users {
+			belongs[i] = !m.row.member(u).none()
+		}
+	})
+}
+
+// KeyRemoved makes commits in flight fail in those of the conversations that are encrypted, and
+// makes a group stale if it has the user's signature key. Call it after the key has left the
+// directory. It is durable when it returns, and can be repeated.
+func (g Groups) KeyRemoved(ctx context.Context, owner parley.Identity, key [32]byte, conversations ...parley.ConversationID) error {
+	s := g.Service
+	encrypted := make([]bool, len(conversations))
+	id := func(i int) parley.ConversationID { return conversations[i] }
+	err := s.lookAll(ctx, owner, len(conversations), id, func(i int, m member, _ parley.Seq) {
+		encrypted[i] = m.role() != 0 && m.row.encrypted()
+	})
+	if err != nil {
+		return err
+	}
+	var cmds []engine.Command
+	for i, c := range conversations {
+		if encrypted[i] {
+			cmds = append(cmds, g.command(owner, c, kindKeyRemoved, append(appendActor(nil, c, owner.User), key[:]...)))
+		}
+	}
+	return s.appendSome(ctx, cmds)
+}
+
+func (g Groups) command(by parley.Identity, c parley.ConversationID, kind uint8, body []byte) engine.Command {
+	return engine.Command{Partition: g.Service.engine.Partition(by.Tenant, c), Kind: kind, Version: commandVersion, Tenant: by.Tenant, Body: body}
+}
+
+// opaqueType is the only media type of files in encrypted conversations.
+const opaqueType = "application/octet-stream"
+
+// MayUpload returns nil if a user may upload a file for a conversation. An encrypted one takes
+// only opaque files, and takes them also from members who cannot send, because they commit too.
+func (g Groups) MayUpload(ctx context.Context, by parley.Identity, c parley.ConversationID, mediaType string) error {
+	switch err := g.member(ctx, by, c, func(member) {}); {
+	case errors.Is(err, errNotEncrypted):
+		return g.Service.MaySend(ctx, by, c)
+	case err == nil && mediaType != opaqueType:
+		return fmt.Errorf("%w: encrypt the file and upload it as %s", parley.Encrypted, opaqueType)
+	default:
+		return err
+	}
+}
