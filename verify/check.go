@@ -23,7 +23,7 @@ func (f *folder) checkImage(n int, e *segment.RowEntry) bool {
 	at.row = n
 	f.at[id] = at
 	i, err := decodeImage(e.Image)
-	if err == nil && (i.row[0] == isAmendments || i.row[0] == isFollower || i.row[0] == isHidden || i.row[0] == isReports || i.row[0] == isBans) {
+	if err == nil && (i.row[0] == isAmendments || i.row[0] == isFollower || i.row[0] == isHidden || i.row[0] == isReports || i.row[0] == isBans || i.row[0] == isKeyLog) {
 		f.keepCompanion(e, i)
 		return at.run == n
 	}

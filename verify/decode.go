@@ -272,6 +272,10 @@ func decodeStored(m *segment.Placed) *Command {
 		c.Body = f.retractedReport()
 		return c
 	}
+	if m.Erased && m.Kind == 43 && c.Version == 1 {
+		c.Body = f.erasedKeys()
+		return c
+	}
 	c.decodeBody(f)
 	return c
 }

@@ -142,6 +142,8 @@ func (f *folder) foldStored(n int, m *segment.Placed) {
 		f.foldEdit(n, m, c, b)
 	case *Reported:
 		f.foldReport(n, m, c)
+	case *publishKeys:
+		f.foldKeys(n, m, b)
 	default:
 		if !before.broken {
 			f.foldMessage(&before, n, m, c)

@@ -85,6 +85,7 @@ type folder struct {
 	at       map[parley.ConversationID]placement // from segments
 
 	companions map[parley.ConversationID]*companion
+	keys       keyDirectory
 }
 
 type cutPartition struct {
@@ -121,6 +122,7 @@ func Folder(fs vfs.FS, dir string, archive func(name string) segment.Source) (re
 		users: make(map[parley.UserID]userRow), accounts: make(map[parley.UserID]accountRow), subjects: make(map[[16]byte]subjectRow),
 		lists: make(map[listKey]uint8), at: make(map[parley.ConversationID]placement),
 		companions: make(map[parley.ConversationID]*companion), agenda: make(map[parley.ConversationID]uint32),
+		keys: newKeyDirectory(),
 	}
 	f.report.Model = NewModel()
 	if _, err := fs.Stat(fs.PathJoin(dir, "catalogue")); err != nil {
@@ -224,6 +226,7 @@ func (f *folder) run() error {
 	if !f.damaged {
 		f.checkCompanions()
 		f.checkLists()
+		f.checkKeys()
 	}
 	if err := f.checkEvents(); err != nil {
 		return err

@@ -42,6 +42,8 @@ func (f *fields) rulesBody(kind uint8) any {
 		on := f.num(1)
 		b.On, f.short = on == 1, f.short || on > 1
 		return b
+	case 43, 44, 45, 46:
+		return f.keysBody(kind)
 	}
 	return f.rules3Body(kind)
 }

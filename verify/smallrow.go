@@ -51,6 +51,7 @@ func decodeSettingsRow(b []byte) (Settings, error) {
 type accountRow struct {
 	partition parley.PartitionID
 	pushes    int // devices with a push address
+	devices   map[[16]byte]bool
 }
 
 // decodeAccountRow holds an account to its bounds.
@@ -91,7 +92,7 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	if err != nil {
 		return accountRow{}, err
 	}
-	return accountRow{pushes: pushes}, f.end(b, v)
+	return accountRow{pushes: pushes, devices: ids}, f.end(b, v)
 }
 
 // decodeBeatsRow holds the epochs of server processes to their order.

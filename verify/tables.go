@@ -104,6 +104,8 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 		return f.readRulesRow(p, id, v)
 	case 8, 9:
 		return f.readOutboxRow(p, table, id, v)
+	case 10, 11:
+		return f.readKeysRow(p, table, id, v)
 	default:
 		return errors.New("unknown table")
 	}
