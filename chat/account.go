@@ -221,6 +221,7 @@ func (m *Machine) connect(tx *engine.Tx, c *engine.Command, d *decoder) engine.R
 	if i < 0 {
 		if !id.IsZero() {
 			a.makeRoom(epoch)
+			dropDeviceKeys(tx, parley.Identity{Tenant: c.Tenant, User: u}, a)
 		}
 		i = len(a.devices)
 		a.devices = append(a.devices, accountDevice{id: id, created: tx.Time()})
@@ -277,6 +278,7 @@ func (m *Machine) revoke(tx *engine.Tx, c *engine.Command, d *decoder) engine.Re
 	}
 	a = tx.Change(slot).(*account)
 	gone := a.forget(i)
+	dropDeviceKeys(tx, parley.Identity{Tenant: c.Tenant, User: u}, a)
 	if len(a.revoked) == revokedMax {
 		a.revoked = slices.Delete(a.revoked, 0, 1)
 	}

@@ -169,6 +169,8 @@ var notInMatrix = map[uint8]string{
 	kindRetire: "the operator's", kindEvict: "the operator's", kindUnreact: "the operator's", kindRetract: "the operator's", kindBan: "the operator's",
 	kindOutbox: "the server's own", kindEpoch: "the server's own", kindPosition: "the server's own", kindTrim: "the server's own",
 	kindSetPush: "one's own device", kindDropPush: "the server's own",
+	kindPublishKeys: "one's own device", kindClaimKey: "see TestClaimAuthority", kindEraseKeys: "the operator's", kindEndRevocation: "the server's own",
+	47: "unused", 48: "unused", 49: "unused",
 }
 
 func TestEveryCommandIsInTheMatrix(t *testing.T) {

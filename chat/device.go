@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -189,6 +190,14 @@ func (s *Service) LastSeen(u parley.UserID) time.Time {
 // Revoke shuts a device out: it is forgotten, and neither its id nor the token
 // that it came with last is let in again. The sockets that it has are the
 // caller's to end, afterwards. A device that is not known is parley.BadRequest.
+//
+// The device's keys leave the key directory, and Revoke returns after the user's encrypted
+// conversations are marked. If that fails the device stays revoked; repeat the call, or
+// KeyDirectory.FinishRevocations completes it.
 func (s *Service) Revoke(ctx context.Context, by parley.Identity, d parley.DeviceID) error {
-	return s.appendAccount(ctx, by, kindRevoke, appendDevice(nil, by.User, d))
+	err := s.appendAccount(ctx, by, kindRevoke, appendDevice(nil, by.User, d))
+	if err != nil && !errors.Is(err, parley.BadRequest) { // an evicted device is unknown, but can be pending
+		return err
+	}
+	return cmp.Or(KeysOf(s).finishRevocationsOf(ctx, by.User), err)
 }

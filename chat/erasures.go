@@ -46,6 +46,9 @@ func (s *Service) list(ctx context.Context, e parley.Erasure) error {
 }
 
 func (s *Service) forget(ctx context.Context, who parley.Identity) error {
+	if err := KeysOf(s).erase(ctx, who); err != nil {
+		return err
+	}
 	return s.appendAccount(ctx, who, kindErase, who.User[:])
 }
 

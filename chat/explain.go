@@ -33,6 +33,11 @@ var explanations = map[refused]string{
 	{kindHandshake, parley.StaleEpoch}:    "the group has changed; get it again and build a new commit",
 	{kindEncryptedEdit, parley.TooLarge}:  "the edits and reactions of this message and its neighbours have reached their size limit",
 	{kindEncryptedReact, parley.TooLarge}: "the message has reached its limit of reactions",
+
+	{kindPublishKeys, parley.BadRequest}:    "last_resort is required with a new signature key, and after the previous one has expired",
+	{kindPublishKeys, parley.NotAllowed}:    fmt.Sprintf("the device is not among the user's %d most recent devices; reconnect first", devicesMax),
+	{kindPublishKeys, parley.AlreadyExists}: "a one-time key package was published before, or another device of the user has the signature key",
+	{kindPublishKeys, parley.TooLarge}:      fmt.Sprintf("a device can have at most %d one-time key packages", oneTimeMax),
 }
 
 type refused struct {

@@ -47,6 +47,10 @@ func (m *Machine) DecodeRow(k engine.Key, b []byte) (engine.Row, error) {
 		return decodeEmitting(b)
 	case tableOutbox:
 		return decodeOutbox(b)
+	case tableKeyRing:
+		return decodeKeyRing(b)
+	case tableRevocations:
+		return decodeRevocations(b)
 	}
 	return nil, fmt.Errorf("%w: row belongs to unknown table %d", engine.ErrCorrupt, k.Table)
 }
@@ -66,6 +70,8 @@ func (*Machine) CheckConversation(row []byte) error {
 		_, err = decodeFollower(row)
 	case rowReports:
 		err = checkReports(row)
+	case rowKeyLog:
+		err = checkKeyLog(row)
 	case rowBans:
 		_, err = decodeBans(row)
 	case rowGroupLog:
@@ -84,6 +90,9 @@ func (*Machine) Conversation(c *engine.Command) (id parley.ConversationID, ok bo
 	switch c.Kind {
 	case kindSettings, kindUser, kindConnect, kindSeen, kindRevoke, kindProfile, kindBeat, kindBlock, kindErase, kindRules, kindRetire:
 		return id, false
+	case kindPublishKeys, kindEraseKeys: // the user's key log
+		ok = copy(id[:], c.Body) == len(id)
+		return id, ok
 	}
 	if c.Kind == 0 || c.Kind >= kindOutbox && c.Kind < kindEncrypt || c.Kind >= kinds || len(c.Body) < len(id) {
 		return id, false
@@ -159,6 +168,8 @@ func (*Machine) Stays(c *engine.Command) int {
 		return handshakeStays
 	case kindReport:
 		return reportHeaderSize
+	case kindPublishKeys:
+		return publicationHeaderSize
 	}
 	return len(c.Body)
 }
@@ -202,6 +213,9 @@ func (m *Machine) apply(tx *engine.Tx, c *engine.Command) engine.Result {
 	}
 	if c.Kind >= kindEncrypt {
 		return m.applyGroup(tx, c, &d)
+	}
+	if c.Kind >= kindPublishKeys {
+		return applyKeys(tx, c, &d)
 	}
 	if c.Kind >= kindOutbox {
 		return applyRules3(tx, c, &d)

@@ -126,6 +126,9 @@ func (m *Machine) erase(tx *engine.Tx, c *engine.Command, d *decoder) engine.Res
 	if s := tx.Find(accountKey(u)); s != nil {
 		tx.Remove(s)
 	}
+	if s := tx.Find(keyRingKey(u)); s != nil {
+		tx.Remove(s)
+	}
 	tx.Remove(at)
 	m.renamed.of(c.Partition).Add(1)
 	return engine.Result{}

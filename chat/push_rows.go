@@ -93,6 +93,7 @@ func applySetPush(tx *engine.Tx, c *engine.Command, d *decoder) engine.Result {
 	}
 	if i < 0 {
 		a.makeRoom(a.newestEpoch())
+		dropDeviceKeys(tx, parley.Identity{Tenant: c.Tenant, User: u}, a)
 		i, a.devices = len(a.devices), append(a.devices, accountDevice{id: id, created: tx.Time(), at: tx.Time()})
 	}
 	for k := range a.devices {

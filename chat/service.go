@@ -99,6 +99,7 @@ type Service struct {
 
 	fence             fence
 	creating, copying idLocks
+	revoking          idLocks // by user
 	names             nameIndex
 
 	listings listings

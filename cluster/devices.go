@@ -50,11 +50,13 @@ func (r *Router) revokeDevice(ctx context.Context, j *job) (*wire.ServerMessage,
 	copy(d[:], j.request.RevokeDevice.Device)
 	u := j.who.User
 	err := r.service.Revoke(ctx, j.who, d)
-	if err != nil && !(errors.Is(err, parley.BadRequest) && r.farewells.isLive(deviceKey{u, d})) {
-		return nil, err
+	if errors.Is(err, parley.BadRequest) && r.farewells.isLive(deviceKey{u, d}) {
+		err = nil
 	}
-	j.then = func() { r.sockets.EndDevice(u, d, wire.CloseRevoked, parley.Revoked.String()) }
-	return done(nil)
+	if err == nil || r.service.Admits(j.who, d) != nil { // revoked, even if its conversations are not all marked yet
+		j.then = func() { r.sockets.EndDevice(u, d, wire.CloseRevoked, parley.Revoked.String()) }
+	}
+	return done(err)
 }
 
 // RevokeDevice is the request for who has no session.

@@ -61,6 +61,7 @@ type Router struct {
 	audience  *audience
 	badges    *badges
 	pace      *pace
+	keys      *keyRequests
 	keeper    sync.WaitGroup
 	closed    chan struct{} // closed by Close, once the workers have ended
 
@@ -103,6 +104,7 @@ func New(sockets Sockets, verify Verify, opts Options) *Router {
 	r.watches, r.farewells = newWatches(opts.WatchesMax, opts.WatchedMax), newFarewells(opts.FarewellsMax)
 	r.audience, r.badges, r.pace = newAudience(sockets, opts.FollowersMax), newBadges(sockets, opts.BadgesMax), newPace(opts.ConversationRate)
 	r.expecter, _ = sockets.(expecter)
+	r.keys = newKeyRequests(sockets)
 	r.held.lines = make(map[wire.SessionID]*line)
 	r.closed = make(chan struct{})
 	r.context, r.cancel = context.WithCancel(chat.WithExplanations(context.Background()))
@@ -113,12 +115,14 @@ func New(sockets Sockets, verify Verify, opts Options) *Router {
 // changes are to come to Changed, and starts the workers.
 func (r *Router) Start(s *chat.Service, p Presence) {
 	r.service, r.presence, r.watches.presence = s, p, p
+	r.keys.service = s
 	if r.opts.Hook != nil {
 		r.opts.Hook.Start(s, r.opts.Media)
 	}
 	r.keeper.Go(r.keep)
 	r.keeper.Go(r.expire)
 	r.keeper.Go(r.survey)
+	r.keeper.Go(func() { r.keys.finishRevocations(r) })
 	if r.opts.Media != nil {
 		r.keeper.Go(r.sweep)
 	}

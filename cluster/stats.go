@@ -44,6 +44,8 @@ type Stats struct {
 	Followers, FollowersMax     int // channels that users follow who are online
 	Badges, BadgesMax           int // conversations of users that are kept for badges
 
+	Keys KeyStats
+
 	Hook hook.Stats // of the WebSocket and the REST API together; zero without a hook
 }
 
@@ -65,6 +67,6 @@ func (r *Router) Stats() Stats {
 		OverloadedRate: r.pace.refused.Load(), FollowersDropped: r.audience.refused.Load(),
 		Followers: r.audience.level(), FollowersMax: r.opts.FollowersMax,
 		Badges: r.badges.level(), BadgesMax: r.opts.BadgesMax,
-		Hook: r.opts.Hook.Stats(),
+		Hook: r.opts.Hook.Stats(), Keys: r.keys.stats(),
 	}
 }

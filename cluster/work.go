@@ -208,6 +208,10 @@ func (r *Router) carryOutPeople(ctx context.Context, j *job) (*wire.ServerMessag
 		return r.listDevices(j)
 	case q.RevokeDevice != nil:
 		return r.revokeDevice(ctx, j)
+	case q.PublishKeys != nil:
+		return r.keys.publish(ctx, j)
+	case q.ClaimKeys != nil:
+		return r.keys.claim(ctx, j)
 	case q.SetPush != nil:
 		return done(pushRequests{r.opts.Push, r.sockets}.set(ctx, j))
 	case q.Push != nil:

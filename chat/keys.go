@@ -1,0 +1,236 @@
+package chat
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/mlswire"
+)
+
+// KeyDirectory stores the MLS key packages of devices, and hands them out to the members of
+// their user's encrypted conversations.
+type KeyDirectory struct{ s *Service }
+
+// KeysOf returns the key directory of a service.
+func KeysOf(s *Service) KeyDirectory { return KeyDirectory{s} }
+
+// ClaimMax is the most devices in one call of Claim.
+const ClaimMax = 100
+
+// A package must be valid when it is published, and end within packageLifetime. The margins
+// allow for a client's estimate of the server's clock.
+const (
+	packageLifetime = 90 * 24 * time.Hour
+	notBeforeMargin = 5 * time.Minute
+	notAfterMargin  = time.Hour
+)
+
+// KeyStatus describes what the directory holds for a device.
+type KeyStatus struct {
+	SignatureKey []byte // nil if the device has published nothing
+	Serial       uint64
+	OneTime      int       // usable one-time packages
+	Expires      time.Time // of the last-resort package
+	Now          time.Time
+}
+
+// KeyUpload is the key packages that a device publishes, each an MLSMessage.
+type KeyUpload struct {
+	Serial     uint64 // the upload changes nothing unless this is above KeyStatus.Serial
+	OneTime    [][]byte
+	LastResort []byte // empty keeps the previous one
+}
+
+// ClaimedKey is the result of a claim for one device.
+type ClaimedKey struct {
+	Package    []byte // nil if the device has none with the signature key
+	LastResort bool
+	Left       int // one-time packages that the device still has
+}
+
+// Status returns what the directory holds for a device. It reads only memory.
+func (x KeyDirectory) Status(u parley.UserID, device parley.DeviceID) KeyStatus {
+	st := KeyStatus{Now: x.s.now()}
+	x.s.engine.View(x.s.place(u), func(v *engine.View) {
+		if k := findRingDevice(v.Find(keyRingKey(u)), device); k != nil {
+			st.SignatureKey, st.Serial, st.Expires = bytes.Clone(k.key[:]), k.serial, timeOf(k.lastResort.expires)
+			st.OneTime = k.left(micros(st.Now), x.s.engine.Incarnation())
+		}
+	})
+	return st
+}
+
+// Publish checks and stores a device's key packages, all or none. If they replace its
+// signature key, Publish returns after the user's encrypted conversations are marked.
+func (x KeyDirectory) Publish(ctx context.Context, by parley.Identity, device parley.DeviceID, up KeyUpload) error {
+	if err := x.s.require(rules4, "end-to-end encryption"); err != nil {
+		return err
+	}
+	if len(up.OneTime)+len(up.LastResort) == 0 {
+		return nil
+	}
+	if up.Serial > x.Status(by.User, device).Serial {
+		p, err := x.check(by.User, device, up)
+		if err != nil {
+			return err
+		}
+		if err := x.s.appendAccount(ctx, by, kindPublishKeys, p.body()); err != nil {
+			return err
+		}
+	}
+	return x.finishRevocationsOf(ctx, by.User)
+}
+
+// check validates an upload and returns its command.
+func (x KeyDirectory) check(u parley.UserID, device parley.DeviceID, up KeyUpload) (*publication, error) {
+	if len(up.OneTime) > publishMax {
+		return nil, fmt.Errorf("%w: %d one-time key packages in one request, the limit is %d", parley.TooLarge, len(up.OneTime), publishMax)
+	}
+	subject, _ := x.s.Subject(u)
+	owner, now := mlswire.UserHash(subject), x.s.now()
+	p := &publication{DeviceKey: DeviceKey{User: u, Device: device}, serial: up.Serial, incarnation: x.s.engine.Incarnation()}
+	all := slices.Clip(up.OneTime)
+	if len(up.LastResort) > 0 {
+		all = append(all, up.LastResort)
+	}
+	for i, data := range all {
+		name := "last_resort"
+		if i < len(up.OneTime) {
+			name = fmt.Sprintf("one_time[%d]", i)
+		}
+		if len(data) > keyPackageMax {
+			return nil, fmt.Errorf("%w: %s has %d bytes, the limit is %d", parley.TooLarge, name, len(data), keyPackageMax)
+		}
+		k, err := mlswire.ParseKeyPackage(data)
+		if err == nil {
+			err = checkPackage(&k, owner, device, now)
+		}
+		if err == nil {
+			err = p.add(&k, data, i == len(up.OneTime))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w: %s: %w", parley.BadRequest, name, err)
+		}
+	}
+	return p, nil
+}
+
+// checkPackage checks a package's credential and lifetime.
+func checkPackage(k *mlswire.KeyPackage, owner [16]byte, device parley.DeviceID, now time.Time) error {
+	unix := func(d time.Duration) uint64 { return uint64(now.Add(d).Unix()) }
+	switch {
+	case k.User != owner:
+		return errors.New("the credential names another user")
+	case k.Device != device:
+		return errors.New("the credential names another device than this session's")
+	case k.NotBefore > unix(notBeforeMargin):
+		return fmt.Errorf("the lifetime starts at %d, but the server's clock is at %d", k.NotBefore, unix(0))
+	case k.NotAfter <= unix(0):
+		return fmt.Errorf("the lifetime ended at %d; the server's clock is at %d", k.NotAfter, unix(0))
+	case k.NotAfter > unix(packageLifetime+notAfterMargin):
+		return fmt.Errorf("the lifetime ends at %d, more than 90 days after the server's clock at %d", k.NotAfter, unix(0))
+	}
+	return nil
+}
+
+// add appends a checked package to the publication.
+func (p *publication) add(k *mlswire.KeyPackage, data []byte, lastResort bool) error {
+	sum := sha256.Sum256(k.InitKey[:])
+	stored := storedPackage{[fingerprintSize]byte(sum[:]), data}
+	switch {
+	case len(p.packages) > 0 && k.SignatureKey != p.Key:
+		return errors.New("the signature key differs from that of the first package")
+	case slices.ContainsFunc(p.packages, func(o storedPackage) bool { return o.fingerprint == stored.fingerprint }):
+		return errors.New("the init key occurs twice in the request")
+	}
+	p.Key, p.packages = k.SignatureKey, append(p.packages, stored)
+	if expires := int64(k.NotAfter) * 1e6; lastResort {
+		p.lastResortExpires = expires
+	} else if len(p.packages) == 1 || expires < p.oneTimeExpires {
+		p.oneTimeExpires = expires
+	}
+	return nil
+}
+
+// Claim takes one key package of each device, for a member of an encrypted conversation. The
+// result for a user who is no member is empty, as it is for a device without keys. A user
+// who is blocked gets the same results as before. After an error, packages may be used up.
+func (x KeyDirectory) Claim(ctx context.Context, by parley.Identity, c parley.ConversationID, devices []DeviceKey) ([]ClaimedKey, error) {
+	if len(devices) > ClaimMax {
+		return nil, fmt.Errorf("%w: %d devices in one claim, the limit is %d", parley.TooLarge, len(devices), ClaimMax)
+	}
+	members, err := x.membersAmong(ctx, by, c, devices)
+	if err != nil {
+		return nil, err
+	}
+	claimed := make([]ClaimedKey, len(devices))
+	if len(members) == 0 {
+		return claimed, nil
+	}
+	cmds := make([]engine.Command, len(members))
+	for n, i := range members {
+		body := appendU64(appendDeviceKey(nil, &devices[i]), uint64(x.s.engine.Incarnation()))
+		cmds[n] = engine.Command{Partition: x.s.place(devices[i].User), Kind: kindClaimKey, Version: commandVersion, Tenant: by.Tenant, Body: body}
+	}
+	results, err := x.s.engine.AppendWait(ctx, cmds...)
+	if err != nil {
+		return nil, err
+	}
+	for n, i := range members {
+		if claimed[i], err = x.read(ctx, devices[i].User, &results[n]); err != nil {
+			return nil, err
+		}
+	}
+	return claimed, nil
+}
+
+// membersAmong authorizes a claim, and returns the indexes of the devices of members.
+func (x KeyDirectory) membersAmong(ctx context.Context, by parley.Identity, c parley.ConversationID, devices []DeviceKey) (members []int, err error) {
+	users := make([]parley.UserID, len(devices))
+	for i := range devices {
+		users[i] = devices[i].User
+	}
+	belongs, err := Groups{x.s}.Members(ctx, by, c, users)
+	for i := range belongs {
+		if belongs[i] {
+			members = append(members, i)
+		}
+	}
+	return members, err
+}
+
+// read fetches the package that a claim command has handed out.
+func (x KeyDirectory) read(ctx context.Context, u parley.UserID, r *engine.Result) (ClaimedKey, error) {
+	if r.Code != parley.OK || r.Seq == 0 {
+		return ClaimedKey{}, refusal(r)
+	}
+	for m, err := range x.s.engine.Read(ctx, x.s.place(u), keyLogOf(u), parley.SeqRange{From: r.Seq, To: r.Seq}) {
+		if err != nil || m.Erased {
+			return ClaimedKey{}, err
+		}
+		d := decoder{b: m.Body}
+		if p, ok := d.publication(); ok && int(r.Expected) < len(p.packages) {
+			return ClaimedKey{Package: bytes.Clone(p.packages[r.Expected].data), LastResort: r.Repeat, Left: int(r.Version)}, nil
+		}
+	}
+	return ClaimedKey{}, fmt.Errorf("%w: message %d in the key log of user %v has no package %d", engine.ErrCorrupt, r.Seq, u, r.Expected)
+}
+
+// erase removes a user's keys, and has their packages erased from the disk.
+func (x KeyDirectory) erase(ctx context.Context, who parley.Identity) error {
+	published := false
+	x.s.engine.View(x.s.place(who.User), func(v *engine.View) { published = v.Find(keyRingKey(who.User)) != nil })
+	if published {
+		if err := x.s.appendAccount(ctx, who, kindEraseKeys, appendActor(nil, keyLogOf(who.User), who.User)); err != nil {
+			return err
+		}
+	}
+	return x.finishRevocationsOf(ctx, who.User)
+}

@@ -1,0 +1,68 @@
+package chat
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// A signature key leaves the directory in its user's partition, where apply cannot reach the
+// user's conversations. Apply queues a revocation instead, and this file works the queue off.
+// The entry is removed last, so an interrupted job is repeated.
+
+// FinishRevocations completes the revocations that are pending in all partitions, and returns
+// how many it could not. The leader must call it regularly: no request waits for the eviction
+// of a device, or for a revocation that a crash has interrupted.
+func (x KeyDirectory) FinishRevocations(ctx context.Context) (left int, err error) {
+	for p := range parley.PartitionID(x.s.engine.Partitions()) {
+		var pending []revocation
+		x.s.engine.View(p, func(v *engine.View) { pending = slices.Clone(pendingIn(v.Find(revocationsKey))) })
+		for _, r := range pending {
+			if failed := x.finishRevocationsOf(ctx, r.who.User); failed != nil {
+				left, err = left+1, cmp.Or(err, failed)
+			}
+		}
+	}
+	return left, err
+}
+
+// finishRevocationsOf returns nil once none of a user's revocations is pending.
+func (x KeyDirectory) finishRevocationsOf(ctx context.Context, u parley.UserID) error {
+	if len(x.pending(u)) == 0 {
+		return nil
+	}
+	defer x.s.revoking.lock(parley.ConversationID(u))()
+	var err error
+	for _, r := range x.pending(u) {
+		err = cmp.Or(err, x.finish(ctx, r))
+	}
+	if err != nil {
+		return fmt.Errorf("mark the encrypted conversations of user %v: %w", u, err)
+	}
+	return nil
+}
+
+func (x KeyDirectory) pending(u parley.UserID) (list []revocation) {
+	x.s.engine.View(x.s.place(u), func(v *engine.View) { list = pendingOf(v.Find(revocationsKey), u) })
+	return list
+}
+
+// finish marks the user's conversations and ends the revocation. A conversation that the user
+// joins or that is encrypted after the list is read needs no mark: the key is already gone.
+func (x KeyDirectory) finish(ctx context.Context, r revocation) error {
+	conversations, err := x.s.Conversations(ctx, r.who)
+	if err != nil {
+		return err
+	}
+	for some := range slices.Chunk(conversations, appendTogether) { // a damaged row must not hold up all others
+		err = cmp.Or(err, Groups{x.s}.KeyRemoved(ctx, r.who, r.key, some...))
+	}
+	if err != nil {
+		return err
+	}
+	return x.s.appendAccount(ctx, r.who, kindEndRevocation, appendU64(nil, r.number))
+}
