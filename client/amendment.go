@@ -58,8 +58,8 @@ func (a *Amendment) Lay(m *Message) bool {
 	m.Amended, m.Deleted, m.Reactions = a.Version, a.Deleted, reactions
 	switch {
 	case a.Deleted:
-		m.Body, m.Extras, m.EditedAt = nil, Extras{}, time.Time{}
-	case a.Body != nil:
+		m.Body, m.Extras, m.EditedAt, m.Unreadable = nil, Extras{}, time.Time{}, ""
+	case a.Body != nil && m.Unreadable == "":
 		m.Body, m.EditedAt = a.Body, a.EditedAt
 	}
 	return true

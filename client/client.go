@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/layer"
 )
 
 // Client is one user's device: an outbox that survives, a copy of the
@@ -19,6 +20,7 @@ import (
 type Client struct {
 	o     Options
 	store Store
+	layer layer.Layer // nil without Options.Encryption
 	log   *slog.Logger
 	notes *notes
 
@@ -111,7 +113,14 @@ func Open(o Options) (*Client, error) {
 	if err := c.load(saved); err != nil {
 		return nil, err
 	}
-	if err := c.identify(); err != nil {
+	var keyed parley.DeviceID
+	if o.Encryption != nil {
+		c.layer = o.Encryption.Layer()
+		if keyed, err = c.layer.Attach(); err != nil {
+			return nil, err
+		}
+	}
+	if err := c.identify(keyed); err != nil {
 		return nil, err
 	}
 	c.keeping.Go(c.keep)
@@ -131,8 +140,8 @@ func (c *Client) load(saved *Saved) error {
 		}
 		c.conversations[v.ID] = v
 	}
-	if !c.meta.Amends || !c.meta.Metadata { // one sync of all there is tells what was missed
-		c.meta.Amends, c.meta.Metadata, c.meta.Cursor = true, true, nil
+	if !c.meta.Amends || !c.meta.Metadata || !c.meta.Encryption { // one sync of all there is tells what was missed
+		c.meta.Amends, c.meta.Metadata, c.meta.Encryption, c.meta.Cursor = true, true, true, nil
 		c.putMeta()
 	}
 	for _, l := range saved.Lanes {
@@ -371,7 +380,11 @@ func (c *Client) Close() error {
 	c.keeping.Wait()
 	c.apply() // what came meanwhile
 	c.notes.end()
-	return errors.Join(c.storeErr, c.store.Close())
+	err := errors.Join(c.storeErr, c.store.Close())
+	if c.layer != nil {
+		err = errors.Join(err, c.layer.Close())
+	}
+	return err
 }
 
 // settle waits for the answers to drafts and acknowledgements that are on their

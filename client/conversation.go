@@ -160,6 +160,9 @@ func (v *conversation) adopt(w *wire.State) {
 		}
 		return
 	}
+	if w.EncryptedSince > 0 {
+		v.EncryptedSince = parley.Seq(w.EncryptedSince)
+	}
 	if last := parley.Seq(w.Last); last >= v.Counted && version >= v.Version {
 		if parley.Seq(w.Read) >= v.Marks.Read {
 			v.Mentions = int(w.Mentions)

@@ -60,6 +60,8 @@ func messageOf(c parley.ConversationID, w *wire.Message) Message {
 		m.Body = []byte(w.Text)
 	} else if len(w.Data) > 0 {
 		m.Body = bytes.Clone(w.Data)
+	} else if m.Kind == parley.KindCiphertext {
+		m.Unreadable = Unreadable(strings.Clone(w.Text)) // set by the encryption layer, never by a server
 	}
 	if e := w.Event; e != nil {
 		m.Event = &SystemEvent{
@@ -154,7 +156,7 @@ func wireOf(m *Message) *wire.Message {
 	if m.Kind == parley.KindText {
 		w.Text = string(m.Body)
 	} else {
-		w.Data = m.Body
+		w.Data, w.Text = m.Body, string(m.Unreadable)
 	}
 	if e := m.Event; e != nil {
 		w.Event = &wire.Event{Type: wire.EventType(e.Type), Users: e.Users, Role: wire.Role(e.Role), Title: e.Title, Timer: uint32(e.Timer / time.Second)}

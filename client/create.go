@@ -17,6 +17,11 @@ type NewConversation struct {
 	Members []string // of a group, besides the user
 	Channel bool
 
+	// Encrypted turns on end-to-end encryption, also if the conversation exists. It needs
+	// Options.Encryption, and is not available for channels. If Create fails, the conversation
+	// may exist without encryption: call Create again with the same Peer or Key.
+	Encrypted bool
+
 	// Metadata is the application's JSON object of at most parley.MetadataMax bytes. It is
 	// ignored if the conversation exists.
 	Metadata string
@@ -33,12 +38,22 @@ func (c *Client) Create(ctx context.Context, n NewConversation) (Conversation, e
 	if err := checkMetadata(n.Metadata); err != nil {
 		return Conversation{}, err
 	}
+	if n.Encrypted && n.Channel {
+		return Conversation{}, fmt.Errorf("client: a channel cannot be encrypted: %w", parley.BadRequest)
+	}
+	if n.Encrypted && c.layer == nil {
+		return Conversation{}, errCannotEncrypt
+	}
 	if n.Key == "" && n.Peer == "" {
 		n.Key = rand.Text()
 	}
-	return c.create(ctx, &wire.Request{Create: &wire.Create{
+	v, err := c.create(ctx, &wire.Request{Create: &wire.Create{
 		Peer: n.Peer, Title: n.Title, Members: n.Members, Channel: n.Channel, Key: n.Key, Metadata: n.Metadata,
 	}})
+	if err != nil || !n.Encrypted || v.EncryptedSince > 0 {
+		return v, err
+	}
+	return c.encrypt(ctx, &wire.Describe{Conversation: v.ID[:]})
 }
 
 // FindConversation asks for the conversation to which the application's backend gave an

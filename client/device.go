@@ -86,12 +86,16 @@ func (d Device) addTo(u *url.URL, id parley.DeviceID) {
 }
 
 // identify gives the store its id, once. It is kept before the server hears of
-// it, so that no device is left behind there that was nobody's.
-func (c *Client) identify() error {
+// it, so that no device is left behind there that was nobody's. A new store takes the
+// id that the encryption keys belong to, if there is one.
+func (c *Client) identify(keyed parley.DeviceID) error {
 	if !c.meta.Device.IsZero() && !c.o.NewDevice {
 		return nil
 	}
-	_, _ = rand.Read(c.meta.Device[:]) // it does not fail
+	c.meta.Device = keyed
+	if keyed.IsZero() || c.o.NewDevice {
+		_, _ = rand.Read(c.meta.Device[:]) // it does not fail
+	}
 	meta := c.meta
 	meta.Streams = slices.Clone(meta.Streams)
 	return c.store.Apply(&Changes{Meta: &meta})

@@ -118,6 +118,7 @@ const (
 	notePresence
 	noteTyping
 	noteProfile
+	noteEncryption
 )
 
 // notes are what a consumer has not taken yet, the oldest first.
@@ -289,6 +290,8 @@ func (c *Client) eventOf(x note) (Event, error) {
 			delete(c.people.profiles, x.user)
 			return ProfileChanged{p}, nil
 		}
+	case noteEncryption:
+		return EncryptionChanged{x.conversation}, nil
 	case noteDraft:
 		if d := c.drafts[x.draft]; d != nil && d.Status != Queued {
 			return DraftChanged{d.Draft}, nil

@@ -17,6 +17,10 @@ type GroupChange struct {
 	Picture     *string // a reference of up to 512 bytes; empty for none
 	Policy      *parley.Policy
 	Metadata    *string // a JSON object of up to parley.MetadataMax bytes; empty for none
+
+	// Encrypt turns on end-to-end encryption, permanently, in a group or a direct conversation.
+	// It needs Options.Encryption.
+	Encrypt bool
 }
 
 // Describe changes what a group or channel says of itself, and the policy of a group.
@@ -27,6 +31,10 @@ func (c *Client) Describe(ctx context.Context, id parley.ConversationID, change 
 	}
 	if change.Policy != nil {
 		q.Policy = wirePolicy(*change.Policy)
+	}
+	if change.Encrypt {
+		_, err := c.encrypt(ctx, q)
+		return err
 	}
 	return c.done(ctx, &wire.Request{Describe: q}, true)
 }

@@ -131,6 +131,9 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 	if m.Seq == v.Last && m.Event != nil && m.Event.Type == parley.EventRenamed {
 		v.Title, v.named = m.Event.Title, m.Seq
 	}
+	if m.Event != nil && m.Event.Type == parley.EventEncrypted && v.EncryptedSince == 0 {
+		v.EncryptedSince = m.Seq
+	}
 	c.wrote(v, &m)
 	if m.At.After(v.Changed) {
 		v.Changed = m.At

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -14,14 +15,32 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
+const octetStream = "application/octet-stream"
+
 // Upload puts a file where the members of a conversation can get it, and returns what names
 // it in Extras.Media. Its type is one like image/jpeg. The file is read twice from its start,
 // first for its digest. An upload does not go through the outbox: if it fails, call it again.
 //
 // With the zero conversation ID, the file is a profile picture; see PictureRef. An empty type
-// means application/octet-stream.
+// means application/octet-stream. For an encrypted conversation, the file is encrypted in memory.
 func (c *Client) Upload(ctx context.Context, id parley.ConversationID, mediaType string, file io.ReadSeeker) (parley.MediaID, error) {
-	mediaType = cmp.Or(mediaType, "application/octet-stream")
+	mediaType = cmp.Or(mediaType, octetStream)
+	sealed, err := c.sealsUploads(ctx, id)
+	if err != nil {
+		return parley.MediaID{}, err
+	}
+	if !sealed {
+		return c.upload(ctx, id, mediaType, file)
+	}
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return parley.MediaID{}, fmt.Errorf("client: upload: %w", err)
+	}
+	return c.layer.Upload(id, mediaType, file, func(data []byte) (parley.MediaID, error) {
+		return c.upload(ctx, id, octetStream, bytes.NewReader(data))
+	})
+}
+
+func (c *Client) upload(ctx context.Context, id parley.ConversationID, mediaType string, file io.ReadSeeker) (parley.MediaID, error) {
 	digest := sha256.New()
 	_, err := file.Seek(0, io.SeekStart)
 	size := int64(0)
@@ -44,8 +63,11 @@ func (c *Client) Upload(ctx context.Context, id parley.ConversationID, mediaType
 
 // MediaURL asks where a file is that a message of the conversation shows. Whoever has the
 // URL can fetch it, for an hour at least. With the zero conversation ID, the file is a profile
-// picture; see ParsePictureRef.
+// picture; see ParsePictureRef. In an encrypted conversation it returns parley.Encrypted: use Download.
 func (c *Client) MediaURL(ctx context.Context, id parley.ConversationID, media parley.MediaID) (string, error) {
+	if v, err := c.Conversation(id); err == nil && v.EncryptedSince > 0 {
+		return "", fmt.Errorf("client: a URL cannot decrypt the attachments of an encrypted conversation; use Download: %w", parley.Encrypted)
+	}
 	_, at, err := c.ticket(ctx, &wire.Request{Download: &wire.Download{Conversation: mediaScope(id), Media: media[:]}})
 	return at, err
 }
@@ -68,16 +90,22 @@ func (c *Client) ticket(ctx context.Context, q *wire.Request) (media parley.Medi
 	if err != nil {
 		return media, "", err
 	}
+	at, err = c.fileURL(at)
+	return media, at, err
+}
+
+// fileURL resolves a ticket's URL.
+func (c *Client) fileURL(at string) (string, error) {
 	server, err := parseURL(c.o.URL)
 	if err != nil {
-		return media, "", err
+		return "", err
 	}
 	server.Scheme = "http" + strings.TrimPrefix(server.Scheme, "ws")
 	u, err := url.Parse(at)
 	if err != nil || at == "" {
-		return media, "", fmt.Errorf("client: reply has no valid file URL: %w", parley.Unavailable)
+		return "", fmt.Errorf("client: reply has no valid file URL: %w", parley.Unavailable)
 	}
-	return media, server.ResolveReference(u).String(), nil
+	return server.ResolveReference(u).String(), nil
 }
 
 func (c *Client) putFile(ctx context.Context, to, mediaType string, size int64, file io.Reader) error {

@@ -26,6 +26,10 @@ type Options struct {
 	// Default a new MemoryStore.
 	Store Store
 
+	// Encryption lets the client read and write end-to-end encrypted conversations; see
+	// package e2ee. The client closes it. Default none.
+	Encryption Encryption
+
 	// Device is what the user's list of devices calls this one. Default "Go client"
 	// on runtime.GOOS. Which device it is, the store knows: an id is made with it,
 	// and stays.

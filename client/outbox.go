@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/layer"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -117,7 +118,7 @@ func (c *Client) SendWith(id parley.ConversationID, kind parley.Kind, body []byt
 		err = fmt.Errorf("client: outbox is full (%d drafts): %w", c.waiting, parley.Overloaded)
 	}
 	if err == nil {
-		err = c.fits(kind, body)
+		err = c.fits(id, kind, body, extras)
 	}
 	if err != nil {
 		c.mu.Unlock()
@@ -153,14 +154,14 @@ func (c *Client) enter(id parley.ConversationID, kind parley.Kind, body []byte, 
 }
 
 // fits refuses a body that the server would.
-func (c *Client) fits(kind parley.Kind, body []byte) error {
+func (c *Client) fits(id parley.ConversationID, kind parley.Kind, body []byte, extras Extras) error {
 	if kind == parley.KindText && !utf8.Valid(body) {
 		return fmt.Errorf("client: text is not valid UTF-8: %w", parley.BadRequest)
 	}
 	if c.meta.BodyMax > 0 && len(body) > c.meta.BodyMax {
 		return fmt.Errorf("client: message body is %d bytes, limit is %d: %w", len(body), c.meta.BodyMax, parley.TooLarge)
 	}
-	return nil
+	return c.fitsEncrypted(id, kind, body, extras)
 }
 
 // Draft is a draft of this device. Of those that were sent, the last 1,000 are
@@ -202,7 +203,7 @@ func (c *Client) Resend(id uint64) (Draft, error) {
 	c.mu.Lock()
 	old, err := c.failed(id)
 	if err == nil {
-		err = c.fits(old.Kind, old.Body)
+		err = c.fits(old.Conversation, old.Kind, old.Body, old.Extras)
 	}
 	if err != nil {
 		c.mu.Unlock()
@@ -263,6 +264,9 @@ func (c *Client) enqueue(l *lane) {
 func (c *Client) sendable() bool {
 	now := time.Now()
 	for _, l := range c.busy {
+		if c.session.gate(l) == layer.Closed {
+			continue
+		}
 		if l.plan == planNone && l.sent < len(l.drafts) || l.plan != planNone && !now.Before(l.until) {
 			return true
 		}
@@ -321,7 +325,7 @@ func (c *Client) turn(s *session, l *lane, now time.Time) bool {
 		return true
 	}
 	d := l.drafts[l.sent]
-	if d.generation > c.applied {
+	if d.generation > c.applied || s.gate(l) != layer.Open {
 		return false
 	}
 	d.earlier = d.earlier || d.written

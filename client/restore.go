@@ -221,8 +221,8 @@ func (c *Client) sameUpTo(id parley.ConversationID, page *wire.Page, r parley.Se
 // same reports whether two messages are one, whatever was changed about them.
 func (m *Message) same(o *Message) bool {
 	author := m.From == o.From || m.From == "" || o.From == "" // one side may know of an erasure
-	return m.Seq == o.Seq && author && m.Stream == o.Stream && m.Number == o.Number &&
-		m.Kind == o.Kind && m.At.Equal(o.At) && (bytes.Equal(m.Body, o.Body) || m.Amended+o.Amended > 0)
+	return m.Seq == o.Seq && author && m.Stream == o.Stream && m.Number == o.Number && m.At.Equal(o.At) &&
+		(m.opaque() || o.opaque() || m.Kind == o.Kind && (bytes.Equal(m.Body, o.Body) || m.Amended+o.Amended > 0))
 }
 
 // forgetDoubt drops what can not be compared.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/layer"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -34,6 +35,9 @@ type session struct {
 	over    bool
 	leaving error           // why nothing new begins in this one; nil at first
 	hints   []*wire.Request // to write, unanswered; one for each conversation at most
+
+	layer layer.Session                               // nil without Options.Encryption
+	held  map[*wire.Request]func(*wire.ServerMessage) // requests that the layer will answer
 
 	token   string
 	expires bool           // the server has said so
@@ -86,6 +90,15 @@ func (s *session) ask(q *wire.Request, answer func(*wire.ServerMessage)) {
 		answer(nil)
 		return
 	}
+	if s.layer != nil {
+		s.askLayer(q, answer)
+		return
+	}
+	s.queue(q, answer)
+}
+
+// queue gives a request its ID and passes it to the writer. c.mu is held.
+func (s *session) queue(q *wire.Request, answer func(*wire.ServerMessage)) {
 	for s.lastID++; s.lastID == 0 || s.answers[s.lastID] != nil; s.lastID++ {
 	}
 	q.Id = s.lastID
@@ -144,6 +157,9 @@ func (s *session) write() {
 		n := s.allowed()
 		out := s.out[:n:n]
 		s.out = s.out[n:]
+		if s.layer == nil {
+			out = slices.DeleteFunc(out, s.leaks)
+		}
 		out, s.hints = append(out, s.hints...), nil
 		s.c.mu.Unlock()
 		out = slices.DeleteFunc(out, s.isBad)
@@ -371,6 +387,9 @@ func (c *Client) connectOnce() (token string, welcomed bool, pause time.Duration
 	c.talking.Go(s.write)
 	err = c.read(s)
 	c.detach(s)
+	if s.layer != nil {
+		s.layer.Close()
+	}
 	s.renewal.Wait()               // one asks for a token at a time
 	if errors.Is(err, ErrClosed) { // by us
 		err = s.leaving
@@ -392,6 +411,9 @@ func (c *Client) attach(s *session) error {
 	tenant := tenantOf(s.token)
 	if m := &c.meta; m.User != "" && (m.User != w.User || m.Tenant != nil && *m.Tenant != tenant) {
 		return fmt.Errorf("%w: store user is %q, token is for %q in tenant %d", ErrOtherUser, m.User, w.User, tenant)
+	}
+	if err := c.startLayer(s, tenant); err != nil {
+		return err
 	}
 	c.meta.User, c.meta.Tenant = w.User, &tenant
 	c.meta.BodyMax = int(w.BodyMax)
@@ -440,6 +462,10 @@ func (c *Client) detach(s *session) {
 	for _, answer := range answers {
 		answer(nil)
 	}
+	for _, answer := range s.held {
+		answer(nil)
+	}
+	s.held = nil
 	c.lost()
 	for _, v := range c.conversations {
 		v.sentMarks, v.pulling, v.stateDue = parley.Watermarks{}, false, false
@@ -481,6 +507,10 @@ func (c *Client) read(s *session) error {
 		c.mu.Lock()
 		generation := c.pending.generation
 		for _, m := range messages {
+			if s.layer != nil && m.ReplyTo == 0 && s.layer.Push(m) {
+				s.pushes++
+				continue
+			}
 			c.handle(s, m)
 		}
 		p := c.pending

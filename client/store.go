@@ -44,6 +44,8 @@ type Meta struct {
 	Amends bool
 	// Metadata is false in a file from before conversations had metadata and external IDs.
 	Metadata bool
+	// Encryption is false in a file from before conversations could be encrypted.
+	Encryption bool
 	// Stream is given to conversations that begin; Streams are all that this
 	// device has used, the newest last.
 	Stream    parley.StreamID

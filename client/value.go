@@ -23,6 +23,10 @@ type Message struct {
 	Imported     time.Time    // when it was sent elsewhere, if it was brought here
 	Extras
 
+	// Unreadable is set if this device cannot decrypt the message. Its kind is then
+	// parley.KindCiphertext, and it has no body.
+	Unreadable Unreadable
+
 	// What was changed since it was sent.
 	Amended   parley.Version // with the newest change, 0 for none
 	EditedAt  time.Time      // zero if it was not
@@ -109,6 +113,10 @@ type Conversation struct {
 
 	Metadata   string // the application's JSON object, or empty
 	ExternalID string // the ID that the application's backend gave it, or empty
+
+	// EncryptedSince is the sequence of parley.EventEncrypted, after which all messages are
+	// end-to-end encrypted. It is 0 if the conversation is not encrypted.
+	EncryptedSince parley.Seq
 
 	// Last is the last sequence that the device has heard of, Held what it has,
 	// and Tail the end of what it has told: above it, messages come as events.

@@ -1,0 +1,261 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/layer"
+	"github.com/parleychat/parley/wire"
+)
+
+// Encryption adds end-to-end encryption to a client. Package
+// [github.com/parleychat/parley/client/e2ee] has the only implementation.
+type Encryption interface {
+	// Layer is called by Open.
+	Layer() layer.Layer
+}
+
+// Unreadable is the reason why this device cannot read a message of an encrypted conversation.
+type Unreadable string
+
+// The reasons for an unreadable message.
+const (
+	UnreadableHistory Unreadable = "history" // it was sent while this device had no keys for the conversation
+	UnreadableInvalid Unreadable = "invalid" // it is malformed, replayed, forged or not encrypted
+)
+
+// EncryptionChanged reports that a conversation's encryption status or device-change notices
+// have changed. Read them from package e2ee.
+type EncryptionChanged struct{ Conversation parley.ConversationID }
+
+func (EncryptionChanged) event() {}
+
+// opaque reports whether m is an encrypted message whose kind and body are unknown.
+func (m *Message) opaque() bool {
+	return m.Kind == parley.KindCiphertext && (m.Deleted || m.Unreadable != "")
+}
+
+var errNoEncryption = fmt.Errorf("client: the conversation is end-to-end encrypted and Options.Encryption is not set: %w", parley.Encrypted)
+
+var errCannotEncrypt = fmt.Errorf("client: set Options.Encryption to encrypt a conversation: %w", parley.Unsupported)
+
+// encrypt turns on encryption, along with the other changes in q, and checks the result,
+// because an older server ignores the flag.
+func (c *Client) encrypt(ctx context.Context, q *wire.Describe) (Conversation, error) {
+	if c.layer == nil {
+		return Conversation{}, errCannotEncrypt
+	}
+	q.Encrypt = true
+	if err := c.done(ctx, &wire.Request{Describe: q}, true); err != nil {
+		return Conversation{}, err
+	}
+	v, err := c.create(ctx, &wire.Request{State: &wire.GetState{Conversation: q.Conversation}})
+	if err == nil && v.EncryptedSince == 0 {
+		return Conversation{}, fmt.Errorf("client: the server did not turn on encryption: %w", parley.Unsupported)
+	}
+	return v, err
+}
+
+// sealsUploads reports whether attachments for a conversation must be encrypted. It asks the
+// server, because the stored state may be out of date.
+func (c *Client) sealsUploads(ctx context.Context, id parley.ConversationID) (bool, error) {
+	if c.layer == nil || id.IsZero() || id.IsChannel() {
+		return false, nil
+	}
+	if v, err := c.Conversation(id); err == nil && v.EncryptedSince > 0 {
+		return true, nil
+	}
+	var left, encrypted bool
+	err := c.call(ctx, &wire.Request{State: &wire.GetState{Conversation: id[:]}}, true, func(m *wire.ServerMessage) {
+		left, encrypted = m.State == nil || m.State.Left, m.State.GetEncryptedSince() > 0
+	})
+	if err == nil && left {
+		err = &Refusal{Code: parley.NotMember}
+	}
+	return encrypted, err
+}
+
+// encrypted reports whether a conversation is known to be encrypted. c.mu is held.
+func (c *Client) encrypted(id parley.ConversationID) bool {
+	v := c.conversations[id]
+	return v != nil && v.EncryptedSince > 0
+}
+
+// fitsEncrypted rejects a draft that cannot be sent to an encrypted conversation. c.mu is held.
+func (c *Client) fitsEncrypted(id parley.ConversationID, kind parley.Kind, body []byte, extras Extras) error {
+	if !c.encrypted(id) {
+		return nil
+	}
+	if c.layer == nil {
+		return errNoEncryption
+	}
+	size := c.layer.Size(sendOf(&Draft{Kind: kind, Body: body, Extras: extras}).Send)
+	if c.meta.BodyMax > 0 && size > c.meta.BodyMax {
+		return fmt.Errorf("client: encrypted message is up to %d bytes, limit is %d: %w", size, c.meta.BodyMax, parley.TooLarge)
+	}
+	return nil
+}
+
+// leaks rejects a request that would carry plaintext of an encrypted conversation to the
+// server, and reports whether it did. It is for clients without a layer. c.mu is held.
+func (s *session) leaks(q *wire.Request) bool {
+	var conversation []byte
+	switch {
+	case q.Send != nil:
+		conversation = q.Send.Conversation
+	case q.Edit != nil:
+		conversation = q.Edit.Conversation
+	case q.React != nil && q.React.Emoji != "":
+		conversation = q.React.Conversation
+	case q.Upload != nil:
+		conversation = q.Upload.Conversation
+	}
+	if id, ok := conversationOf(conversation); !ok || !s.c.encrypted(id) {
+		return false
+	}
+	s.reply(&wire.ServerMessage{ReplyTo: q.Id, Error: &wire.Error{
+		Code: uint32(parley.Encrypted), Message: "the conversation is end-to-end encrypted and Options.Encryption is not set",
+	}})
+	return true
+}
+
+// startLayer starts the layer's part of a session. c.mu is held.
+func (c *Client) startLayer(s *session, tenant parley.TenantID) (err error) {
+	if c.layer == nil {
+		return nil
+	}
+	login := layer.Login{
+		Welcome: s.welcome, Tenant: tenant, Device: c.meta.Device, Logger: c.log, Backoff: c.o.backoff,
+		Encrypted: make(map[parley.ConversationID]parley.Seq),
+	}
+	for id, v := range c.conversations {
+		if v.EncryptedSince > 0 {
+			login.Encrypted[id] = v.EncryptedSince
+		}
+	}
+	s.held = make(map[*wire.Request]func(*wire.ServerMessage))
+	s.layer, err = c.layer.Start(host{s}, login)
+	return err
+}
+
+// askLayer is ask for a client with a layer. What the layer holds has no request ID, and does
+// not count against requests_max. c.mu is held.
+func (s *session) askLayer(q *wire.Request, answer func(*wire.ServerMessage)) {
+	if s.layer.Request(q) {
+		s.held[q] = answer
+		return
+	}
+	s.queue(q, func(m *wire.ServerMessage) {
+		if m != nil && s.layer.Reply(q, m) {
+			s.held[q] = answer
+			return
+		}
+		answer(m)
+	})
+}
+
+// gate says whether the drafts of a lane may be sent. c.mu is held.
+func (s *session) gate(l *lane) layer.Gate {
+	if s.layer == nil {
+		return layer.Open
+	}
+	return s.layer.Gate(l.Conversation)
+}
+
+// host implements layer.Host.
+type host struct{ s *session }
+
+// with calls f with the client's lock held, unless the session is over.
+func (h host) with(f func(*Client)) {
+	c := h.s.c
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !h.s.over {
+		f(c)
+	}
+}
+
+// Ask also works while the session is being left, so that held requests can finish.
+func (h host) Ask(requests []*wire.Request, reply func(int, *wire.ServerMessage)) {
+	h.s.c.mu.Lock()
+	defer h.s.c.mu.Unlock()
+	for i, q := range requests {
+		if h.s.over {
+			reply(i, nil)
+			continue
+		}
+		h.s.queue(q, func(m *wire.ServerMessage) { reply(i, m) })
+	}
+}
+
+func (h host) Answer(answers ...layer.Answer) {
+	h.with(func(*Client) {
+		for _, a := range answers {
+			if answer := h.s.held[a.Request]; answer != nil {
+				delete(h.s.held, a.Request)
+				answer(a.Reply)
+			}
+		}
+		h.s.moveOn()
+	})
+}
+
+func (h host) Deliver(pushes ...*wire.ServerMessage) {
+	var p *pending
+	h.with(func(c *Client) {
+		counted := h.s.pushes // they were counted on arrival
+		for _, m := range pushes {
+			c.handle(h.s, m)
+		}
+		h.s.pushes, p = counted, c.change()
+	})
+	if p != nil {
+		<-p.done // backpressure; a failed write stops the client
+	}
+}
+
+func (h host) Resync() {
+	h.with(func(c *Client) {
+		c.unsettle()
+		c.startSync(h.s)
+	})
+}
+
+func (h host) Resume(id parley.ConversationID) {
+	h.with(func(c *Client) {
+		if l := c.lanes[id]; l != nil && l.plan == planResend {
+			l.attempts, l.until = 0, time.Time{}
+		}
+		c.pump()
+	})
+}
+
+func (h host) Changed(id parley.ConversationID) {
+	h.s.c.notes.add(note{kind: noteEncryption, conversation: id})
+}
+
+func (h host) Fail(err error) {
+	h.s.c.mu.Lock()
+	defer h.s.c.mu.Unlock()
+	h.s.c.giveUp(err)
+}
+
+func (h host) Put(ctx context.Context, url string, data []byte) error {
+	to, err := h.s.c.fileURL(url)
+	if err != nil {
+		return err
+	}
+	return h.s.c.putFile(ctx, to, octetStream, int64(len(data)), bytes.NewReader(data))
+}
+
+func (h host) Get(ctx context.Context, url string) (io.ReadCloser, error) {
+	from, err := h.s.c.fileURL(url)
+	if err != nil {
+		return nil, err
+	}
+	return h.s.c.getFile(ctx, from)
+}

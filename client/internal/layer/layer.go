@@ -1,0 +1,98 @@
+// Package layer defines how package client and the encryption layer in package e2ee call each
+// other, so that a program without encryption links none of it.
+//
+// The layer stands between the client and its connection. It holds back the requests, replies
+// and pushes of encrypted conversations and passes them on translated, so the client sees
+// only plaintext.
+package layer
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/wire"
+)
+
+// Layer is the encryption of one device.
+type Layer interface {
+	// Attach reserves the layer for one client until Close. It returns the device that the
+	// keys belong to, or zero if there are none.
+	Attach() (parley.DeviceID, error)
+	// Start begins a session without blocking. The previous session must be closed.
+	Start(Host, Login) (Session, error)
+	// Size returns an upper limit for the size of a message's ciphertext.
+	Size(*wire.Send) int
+	// Upload encrypts an attachment, passes the result to put, and stores the key.
+	Upload(id parley.ConversationID, mediaType string, file io.Reader, put func([]byte) (parley.MediaID, error)) (parley.MediaID, error)
+	// Download returns the plaintext of a message's attachment. It takes over closing the file.
+	Download(id parley.ConversationID, seq parley.Seq, media parley.MediaID, file io.ReadCloser) (io.ReadCloser, error)
+	// Close releases the layer.
+	Close() error
+}
+
+// Login describes a session.
+type Login struct {
+	Welcome   *wire.Welcome
+	Tenant    parley.TenantID
+	Device    parley.DeviceID
+	Encrypted map[parley.ConversationID]parley.Seq // Conversation.EncryptedSince, where it is set
+	Logger    *slog.Logger
+	Backoff   func(attempt int) time.Duration
+}
+
+// Gate says whether a conversation's drafts may be sent.
+type Gate uint8
+
+// The states of a Gate. Host.Resume follows when it opens.
+const (
+	Open    Gate = iota
+	Opening      // the layer is preparing the conversation
+	Closed       // no recipient has a device yet
+)
+
+// Session is the layer's part of one connection. Except for Close, its methods are called with
+// the client's lock held, and do not block. Server messages are borrowed, and may be changed.
+type Session interface {
+	// Gate is asked before each draft, so that one that must wait occupies no send window.
+	Gate(parley.ConversationID) Gate
+	// Request reports whether the layer takes over a request, which it then passes to Host.Answer.
+	Request(*wire.Request) bool
+	// Reply is like Request, for the reply to a request that was not taken over.
+	Reply(*wire.Request, *wire.ServerMessage) bool
+	// Push reports whether the layer takes over a push, which it then passes to Host.Deliver.
+	Push(*wire.ServerMessage) bool
+	// Close stops the session's work and waits for it.
+	Close()
+}
+
+// Answer is the reply to a request that the layer took over.
+type Answer struct {
+	Request *wire.Request
+	Reply   *wire.ServerMessage
+}
+
+// Host is the client's part of one connection. Its methods take the client's lock.
+type Host interface {
+	// Ask sends requests in order. It calls reply once for each, with its index and the client's
+	// lock held. The message is borrowed, or nil if the connection has ended.
+	Ask(requests []*wire.Request, reply func(int, *wire.ServerMessage))
+	// Answer completes requests that were taken over.
+	Answer(...Answer)
+	// Deliver passes on pushes that were taken over.
+	Deliver(...*wire.ServerMessage)
+	// Resync reports that pushes were dropped.
+	Resync()
+	// Resume reports that a conversation's Gate has opened.
+	Resume(parley.ConversationID)
+	// Changed reports that a conversation's encryption status or notices have changed.
+	Changed(parley.ConversationID)
+	// Fail stops the client.
+	Fail(error)
+	// Put uploads a file to a ticket's URL.
+	Put(ctx context.Context, url string, data []byte) error
+	// Get downloads a file from a ticket's URL. A missing file is parley.NoMedia.
+	Get(ctx context.Context, url string) (io.ReadCloser, error)
+}
