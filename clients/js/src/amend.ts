@@ -29,7 +29,7 @@ function one(m: MessageRecord, a: AmendmentRecord): MessageRecord {
   const next: MessageRecord = {
     ...m, amended: a.version,
     ...(a.editedAt > 0 && { editedAt: a.editedAt }),
-    ...(a.body && (m.text === undefined ? { data: a.body.data } : { text: a.body.text })),
+    ...(a.body && !m.unreadable && (m.text === undefined ? { data: a.body.data } : { text: a.body.text })),
     reactions: a.news ? a.reactions.map((r) => ({ ...r, mine: r.emoji === mineOf(m, a.news!) })) : a.reactions,
   };
   return isSame(m, next) ? m : next;

@@ -1,5 +1,6 @@
 // What an app sees of this package: the options that it gives, the values that it
 // gets, and the events that it hears. docs/CLIENT-JS.md says how to use them.
+import type { Encryption, EncryptionApi } from "./encryption-api.js";
 
 /** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case. */
 export type ConversationId = string;
@@ -50,6 +51,10 @@ export type FailureCode =
   | "bad_token" | "revoked"
   /** The server's moderation hook refused a send or an edit. The message has its reason, as plain text for the user. */
   | "rejected"
+  /** The conversation is encrypted, and this client has no `Options.encryption`. */
+  | "encrypted"
+  /** The conversation's keys kept changing during the call. Try again. */
+  | "stale_epoch"
   /** A refusal whose code this package does not know; the message names it. */
   | "refused"
   // The connection's.
@@ -129,6 +134,8 @@ export interface Conversation {
   readonly policy: Policy;
   /** Seconds after which messages disappear for everybody that are sent now; 0 for never. */
   readonly timer: number;
+  /** Whether it is end-to-end encrypted. Once true, it stays true. */
+  readonly encrypted: boolean;
   /** How many belong to it; of a channel also those who follow it. */
   readonly size: number;
   /** The other one of a direct conversation. Its `user` is empty once that user is erased. */
@@ -168,7 +175,8 @@ export interface Conversation {
 
 /** What a message of kind `system` tells. */
 export interface SystemEvent {
-  readonly type: "created" | "added" | "removed" | "left" | "role" | "renamed" | "described" | "policy" | "joined" | "timer" | "unknown";
+  readonly type: "created" | "added" | "removed" | "left" | "role" | "renamed" | "described" | "policy" | "joined" | "timer"
+    | "encrypted" | "encryption_reset" | "unknown";
   readonly users: readonly UserId[];
   readonly role: Role;
   readonly title: string;
@@ -206,6 +214,9 @@ export interface Message {
   readonly text?: string;
   /** Of every other kind that users send. */
   readonly data?: Uint8Array;
+  /** Set on a message of kind `ciphertext`, without data, that this device cannot decrypt: `history` if it
+   * was sent while the device was not in the group, `invalid` if it is malformed, replayed or forged. */
+  readonly unreadable?: "history" | "invalid";
   /** Of kind `system`. */
   readonly event?: SystemEvent;
   /** The sequence of the message that this one answers. */
@@ -273,6 +284,8 @@ export interface CreateOptions {
   readonly key?: string;
   /** Ignored if the conversation exists. */
   readonly metadata?: Metadata;
+  /** Turns on end-to-end encryption, also if the conversation exists. Needs `Options.encryption`. */
+  readonly encrypted?: boolean;
 }
 
 /** A message on its way. */
@@ -506,6 +519,8 @@ export interface Events {
   /** Somebody writes, or has stopped. It ends by itself 6 seconds after the last. */
   typing: { readonly type: "typing"; readonly id: ConversationId; readonly user: UserId; readonly active: boolean };
   profile: { readonly type: "profile"; readonly profile: Profile };
+  /** The status or a safety number of an encrypted conversation changed: read it again from `Client.encryption`. */
+  encryption: { readonly type: "encryption"; readonly id: ConversationId };
   /** A conversation is no longer there for this user. */
   gone: { readonly type: "gone"; readonly id: ConversationId };
   /** The server was restored from a backup: messages from a sequence on are not
@@ -572,6 +587,9 @@ export interface Options {
   /** How many messages of a conversation are read after an absence so that events go on
    * without a hole. After more, the newest page comes, and a hole. Default 1,000. */
   catchUpMax?: number;
+  /** Adds end-to-end encryption: `encryption()` of `@parleychat/client/encryption`. A function that
+   * imports and returns it is called only once this device has met an encrypted conversation. */
+  encryption?: Encryption | (() => Promise<Encryption>);
 }
 
 /** One user's device: an outbox that survives, a copy of the conversations, and a
@@ -590,6 +608,8 @@ export interface ClientApi {
   readonly durable: boolean;
   /** Where this device receives notifications while the app is closed. */
   readonly push: PushApi;
+  /** The status and safety numbers of encrypted conversations. */
+  readonly encryption: EncryptionApi;
 
   /** All conversations: the pinned ones, then the others, the newest messages first; the
    * archived ones are among them. The array is the same one until something changes. */
@@ -640,7 +660,8 @@ export interface ClientApi {
    * it in `Extras.media`. It needs a connection, and is not tried again by itself. */
   upload(id: ConversationId, file: Blob | Uint8Array, options?: UploadOptions): Promise<MediaId>;
   /** Where a file is that a message of the conversation shows: for `src` and `href`. It is
-   * good for a while; ask again when you show it again. With `name`, a download is saved under that name. */
+   * good for a while; ask again when you show it again. With `name`, a download is saved under that name.
+   * An encrypted file is downloaded and decrypted, and gets a `blob:` URL: name it with a link's `download` attribute. */
   url(id: ConversationId, media: MediaId, name?: string): Promise<string>;
   /** Uploads a profile picture, and resolves with the `media:` reference to pass to `setProfile`. */
   uploadPicture(file: Blob | Uint8Array, options?: UploadOptions): Promise<string>;
@@ -663,17 +684,18 @@ export interface ClientApi {
   list(query?: ListQuery): Promise<ListPage>;
   badge(): Promise<Badge>;
 
-  createDirect(user: UserId, options?: Pick<CreateOptions, "metadata">): Promise<Conversation>;
+  createDirect(user: UserId, options?: Pick<CreateOptions, "metadata" | "encrypted">): Promise<Conversation>;
   createGroup(title: string, users: readonly UserId[], options?: CreateOptions): Promise<Conversation>;
   /** Makes a channel: its staff sends, and whoever follows it reads. */
-  createChannel(title: string, options?: CreateOptions): Promise<Conversation>;
+  createChannel(title: string, options?: Omit<CreateOptions, "encrypted">): Promise<Conversation>;
   /** Finds the user's conversation with this external ID, on the device or else on the server. */
   findConversation(externalId: string): Promise<Conversation | undefined>;
   rename(id: ConversationId, title: string): Promise<void>;
   /** What a group or channel says of itself. */
   description(id: ConversationId): Promise<string>;
-  /** `metadata` replaces the whole object, and `null` removes it. */
-  describe(id: ConversationId, change: { readonly description?: string; readonly picture?: string; readonly metadata?: Metadata | null }): Promise<void>;
+  /** `metadata` replaces the whole object, and `null` removes it. `encrypted` turns on end-to-end
+   * encryption permanently, in a direct conversation or a group. */
+  describe(id: ConversationId, change: { readonly description?: string; readonly picture?: string; readonly metadata?: Metadata | null; readonly encrypted?: true }): Promise<void>;
   /** Sets what a group allows; what is not named stays. */
   govern(id: ConversationId, policy: Partial<Policy>): Promise<void>;
   /** Has messages that are sent from now on disappear for everybody after so many seconds: an

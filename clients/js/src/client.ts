@@ -2,10 +2,14 @@ import type {
   AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events,
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
 } from "./api.js";
+import { Blobs } from "./blobs.js";
 import { fetchToken } from "./core/connect.js";
 import { stoppedPatch, type CoreOptions, type Patch } from "./core/core.js";
+import { providerOf } from "./core/gate.js";
+import type { LayerCalls } from "./core/layer.js";
 import { Emitter } from "./emitter.js";
-import { closedError, erasedError, ParleyError } from "./errors.js";
+import type { EncryptionApi } from "./encryption-api.js";
+import { closedError, erasedError, noEncryption, ParleyError } from "./errors.js";
 import { plainId, uuidOf } from "./ids.js";
 import { IndexedDBStore } from "./indexeddb-store.js";
 import { put, sha256, Tickets } from "./media.js";
@@ -29,11 +33,19 @@ export class Client implements ClientApi {
   readonly #mirror = new Mirror();
   readonly #emitter = new Emitter();
   readonly #tickets = new Tickets();
+  readonly #blobs = new Blobs();
   #link!: Link;
+  #encryption: Options["encryption"];
   /** Of the server, for what comes by HTTP. */
   #base = "";
   readonly #listening = new AbortController();
   readonly push: PushApi = pushApi(() => this.#link);
+  readonly encryption: EncryptionApi = {
+    status: (id) => this.#layer("status", id),
+    safetyNumber: (id, user) => this.#layer("safetyNumber", id, user),
+    verify: (id, user, number) => this.#layer("verify", id, user, number),
+    unverify: (id, user) => this.#layer("unverify", id, user),
+  };
 
   private constructor() {}
 
@@ -43,12 +55,15 @@ export class Client implements ClientApi {
     const owner = ownerOf(token);
     const core = coreOptions(options, reuse(token, options.token));
     const c = new Client();
+    c.#encryption = options.encryption;
     c.#base = core.url.replace(/^ws/, "http");
     const told = {
       replace: (p: Patch) => c.#emitter.emit(c.#mirror.replace(p)),
       apply: (p: Patch) => {
         c.#emitter.emit(c.#mirror.apply(p));
-        if (p.connection?.status === "stopped") c.#emitter.end();
+        if (p.connection?.status !== "stopped") return;
+        c.#blobs.clear();
+        c.#emitter.end();
       },
       events: (...events: AnyEvent[]) => c.#emitter.emit(events),
     };
@@ -180,16 +195,24 @@ export class Client implements ClientApi {
   }
 
   async #upload(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions): Promise<MediaId> {
-    const blob = file instanceof Blob ? file : new Blob([file.slice()]);
-    const type = options.type || blob.type || "application/octet-stream";
-    const ticket = await this.#link.call("upload", id, blob.size, type, await sha256(blob));
+    let blob = file instanceof Blob ? file : new Blob([file.slice()]);
+    let type = options.type || blob.type || "application/octet-stream";
+    const ticket = await this.#link.call("upload", id, blob.size, type, await sha256(blob)).catch(async (e: ParleyError) => {
+      if (e.code !== "encrypted" || !this.#encryption) throw e;
+      const sealed = await this.#layer("sealFile", id, blob, type);
+      [blob, type] = [sealed.blob, sealed.blob.type];
+      return sealed;
+    });
     options.signal?.throwIfAborted();
     await put(this.#address(ticket.url), blob, type, options);
     return ticket.media;
   }
 
   async url(id: ConversationId, media: MediaId, name?: string): Promise<string> {
-    const url = await this.#url(checked(id), plainId(media));
+    [id, media] = [checked(id), plainId(media)];
+    const blob = this.#encryption && this.conversation(id)?.encrypted && await this.#blobs.get(id + media, () => this.#layer("openFile", id, media));
+    if (blob) return blob;
+    const url = await this.#url(id, media);
     return name ? `${url}?name=${encodeURIComponent(wellFormed(name))}` : url;
   }
 
@@ -199,6 +222,10 @@ export class Client implements ClientApi {
 
   async #url(id: ConversationId, media: MediaId): Promise<string> {
     return this.#address(await this.#tickets.get(media, () => this.#link.call("download", id, media)));
+  }
+
+  async #layer<N extends keyof LayerCalls>(name: N, ...[id, ...args]: Parameters<LayerCalls[N]>): Promise<Awaited<ReturnType<LayerCalls[N]>>> {
+    return (await this.#link.call("encryption", name, checked(id), ...args)) as Awaited<ReturnType<LayerCalls[N]>>;
   }
 
   /** The server may name where a file is without saying who it is itself. */
@@ -239,15 +266,23 @@ export class Client implements ClientApi {
     return this.#link.call("badge");
   }
 
-  async createDirect(user: UserId, options: Pick<CreateOptions, "metadata"> = {}): Promise<Conversation> {
-    return this.#made(await this.#link.call("createDirect", user, encodeMetadata(options.metadata)));
+  async createDirect(user: UserId, options: Pick<CreateOptions, "metadata" | "encrypted"> = {}): Promise<Conversation> {
+    return this.#create(options, () => this.#link.call("createDirect", user, encodeMetadata(options.metadata)));
   }
 
   async createGroup(title: string, users: readonly UserId[], options: CreateOptions = {}): Promise<Conversation> {
-    return this.#made(await this.#link.call("createGroup", title, [...users], options.key || randomHex(16), encodeMetadata(options.metadata)));
+    return this.#create(options, () => this.#link.call("createGroup", title, [...users], options.key || randomHex(16), encodeMetadata(options.metadata)));
   }
 
-  async createChannel(title: string, options: CreateOptions = {}): Promise<Conversation> {
+  async #create({ encrypted }: CreateOptions, create: () => Promise<ConversationId>): Promise<Conversation> {
+    if (encrypted && !this.#encryption) throw noEncryption();
+    const id = await create();
+    if (encrypted) await this.#link.call("encrypt", id);
+    return this.#made(id);
+  }
+
+  async createChannel(title: string, options: Omit<CreateOptions, "encrypted"> = {}): Promise<Conversation> {
+    if ((options as CreateOptions).encrypted) throw new ParleyError("bad_request", "channels cannot be encrypted");
     return this.#made(await this.#link.call("createChannel", title, options.key || randomHex(16), encodeMetadata(options.metadata)));
   }
 
@@ -275,8 +310,10 @@ export class Client implements ClientApi {
     return this.#link.call("description", checked(id));
   }
 
-  async describe(id: ConversationId, change: { readonly description?: string; readonly picture?: string; readonly metadata?: Metadata | null }): Promise<void> {
+  async describe(id: ConversationId, { encrypted, ...change }: { readonly description?: string; readonly picture?: string; readonly metadata?: Metadata | null; readonly encrypted?: true }): Promise<void> {
     const { metadata } = change;
+    if (encrypted) await this.#link.call("encrypt", checked(id));
+    if (encrypted && Object.keys(change).length === 0) return;
     return this.#link.call("describe", checked(id), { ...change, metadata: metadata === undefined ? metadata : encodeMetadata(metadata) });
   }
 
@@ -382,9 +419,13 @@ export class Client implements ClientApi {
     this.#listening.abort();
     await this.#link.erase();
     this.#closed(erasedError());
+    // The layer's default store goes with the main one, so a lazy layer is loaded only if it was in use.
+    const option = this.#encryption;
+    if (option && (typeof option === "object" || this.conversations().some((c) => c.encrypted))) await providerOf(option).then((p) => p.erase(), () => {});
   }
 
   #closed(e: ParleyError): void {
+    this.#blobs.clear();
     if (this.connection.status !== "stopped") this.#emitter.emit(this.#mirror.apply({ connection: stoppedPatch(e).connection! }));
     this.#emitter.end();
   }
@@ -402,7 +443,7 @@ function coreOptions(o: Options, token: Options["token"]): CoreOptions {
   return {
     url, token, webSocket, subprotocol: o.subprotocol ?? "proto",
     device: { name: atMost(o.device?.name ?? deviceName(), 64), platform: atMost(o.device?.platform ?? (globalThis.document ? "web" : "node"), 32) },
-    newDevice: o.newDevice, messagesMax: Math.max(o.messagesMax ?? messagesMax, 1), catchUpMax: Math.max(o.catchUpMax ?? catchUpMax, 1),
+    newDevice: o.newDevice, encryption: o.encryption, messagesMax: Math.max(o.messagesMax ?? messagesMax, 1), catchUpMax: Math.max(o.catchUpMax ?? catchUpMax, 1),
   };
 }
 

@@ -39,4 +39,5 @@ export class StoreError extends ParleyError {
 export const reasonOf = (e: unknown): string => String((e as Error | null)?.message ?? e);
 export const tokenError = (cause: unknown): ParleyError => new ParleyError("token", "no token: " + reasonOf(cause), { cause });
 export const closedError = (): ParleyError => new ParleyError("closed", "the client was closed");
+export const noEncryption = (): ParleyError => new ParleyError("unsupported", "encryption needs the encryption option");
 export const erasedError = (): StoreError => new StoreError("erased", "the store was erased");

@@ -1,5 +1,6 @@
 // The client of Parley, for browsers and Node. docs/CLIENT-JS.md is its manual.
 export type * from "./api.js";
+export type * from "./encryption-api.js";
 export type {
   AmendmentRecord, Changes, ConversationRecord, DraftRecord, ExtrasRecord, LaneRecord, MemberRecord, MessageRecord, MetaRecord, PolicyRecord, ReactionRecord, Saved, Span,
   Store, TallyRecord,

@@ -22,8 +22,12 @@ export class IndexedDBStore implements Store {
 
   readonly #name: string;
 
+  /** The name of the database in which the encryption layer keeps this device's keys. */
+  readonly keysName: string;
+
   constructor(name: string) {
     this.#name = name;
+    this.keysName = "keys of " + name;
   }
 
   load(): Promise<Saved> {
@@ -96,11 +100,8 @@ export class IndexedDBStore implements Store {
 
   async erase(): Promise<void> {
     await this.close();
-    await new Promise<void>((resolve, reject) => {
-      const r = indexedDB.deleteDatabase(this.#name);
-      r.onsuccess = () => resolve();
-      r.onerror = () => reject(failed(r.error));
-    });
+    await deleted(this.keysName);
+    await deleted(this.#name);
   }
 
   /**
@@ -131,7 +132,7 @@ export class IndexedDBStore implements Store {
 
   async #open(): Promise<IDBDatabase> {
     await this.close();
-    const db = await opened(this.#name).catch((e: unknown) => {
+    const db = await opened(this.#name, version, upgrade).catch((e: unknown) => {
       throw forbids.has((e as Error | null)?.name ?? "") ? new NoDatabase("store_broken", "IndexedDB: " + reasonOf(e), e) : failed(e);
     });
     const gone = () => {
@@ -144,22 +145,32 @@ export class IndexedDBStore implements Store {
   }
 }
 
+function upgrade(db: IDBDatabase): void {
+  for (const store of [...db.objectStoreNames]) db.deleteObjectStore(store);
+  db.createObjectStore("meta");
+  const keys = { conversations: "id", lanes: "conversation", drafts: "id", messages: ["conversation", "seq"] };
+  for (const [store, keyPath] of Object.entries(keys)) db.createObjectStore(store, { keyPath });
+}
+
+export function deleted(name: string): Promise<void> {
+  return new Promise<void>((resolve, reject) => {
+    const r = indexedDB.deleteDatabase(name);
+    r.onsuccess = () => resolve();
+    r.onerror = () => reject(failed(r.error));
+  });
+}
+
 /** How long the browser is given to open a database before it is asked again, in milliseconds. */
 const openAgain = 1_000;
 
 /** Opens a database. Chromium forgets who asks while it clears what an origin has stored, and never answers. */
-function opened(name: string): Promise<IDBDatabase> {
+export function opened(name: string, version: number, upgrade: (db: IDBDatabase) => void): Promise<IDBDatabase> {
   let again: ReturnType<typeof setInterval> | undefined;
   return new Promise<IDBDatabase>((resolve, reject) => {
     let over = false; // what is opened later is nobody's
     const ask = () => {
       const r = indexedDB.open(name, version); // which some browsers forbid
-      r.onupgradeneeded = () => {
-        for (const store of [...r.result.objectStoreNames]) r.result.deleteObjectStore(store);
-        r.result.createObjectStore("meta");
-        const keys = { conversations: "id", lanes: "conversation", drafts: "id", messages: ["conversation", "seq"] };
-        for (const [store, keyPath] of Object.entries(keys)) r.result.createObjectStore(store, { keyPath });
-      };
+      r.onupgradeneeded = () => upgrade(r.result);
       r.onsuccess = () => {
         if (over) r.result.close();
         over = true;
@@ -215,7 +226,7 @@ const forbids = new Set(["SecurityError", "InvalidStateError", "ReferenceError",
 /** The browser ended a transaction, for no reason that lies in it. */
 class Aborted extends StoreError {}
 
-function committed(tx: IDBTransaction): Promise<void> {
+export function committed(tx: IDBTransaction): Promise<void> {
   return new Promise<void>((resolve, reject) => {
     const over = (then: () => void) => () => {
       tx.db.removeEventListener("close", closed);

@@ -37,6 +37,7 @@ export interface MessageRecord extends ExtrasRecord {
   readonly kind: number;
   readonly text?: string;
   readonly data?: Uint8Array;
+  readonly unreadable?: "history" | "invalid";
   readonly event?: { readonly type: number; readonly users: readonly string[]; readonly role: number; readonly title: string; readonly policy?: PolicyRecord | undefined; readonly timer?: number; readonly byOperator?: boolean };
   readonly stream: bigint;
   readonly number: number;
@@ -87,6 +88,9 @@ export interface ConversationRecord {
   /** The app's JSON object as text, and its ID for the conversation. Empty or absent if there is none. */
   metadata?: string;
   externalId?: string;
+  /** The lowest sequence at which encryption was seen to start, and the length of the group log. 0 or absent if unencrypted. */
+  encryptedSince?: number;
+  groupEntries?: number;
   size: number;
   changed: number;
   active: number;
@@ -204,6 +208,8 @@ export interface MetaRecord {
   nextOrder: number;
   /** What the server takes in one message; 0 before it said. */
   bodyMax: number;
+  /** The device has used the encryption layer, and loads it at every start. */
+  encryption?: boolean;
 }
 
 export interface Saved {

@@ -32,6 +32,7 @@ export const RESEND_UNKNOWN = 1006;
 export const TOO_LARGE = 2003;
 export const BAD_REQUEST = 2004;
 export const NUMBER_REUSED = 2005;
+export const ENCRYPTED = 2016;
 
 /** Whether the same, asked again later, may be taken. */
 export function isRetry(code: number): boolean {
@@ -90,7 +91,7 @@ export function messageView(m: MessageRecord, user: string): Message {
     deleted: m.deleted === true, reactions: m.reactions ?? [],
     ...(m.replyTo && { replyTo: m.replyTo }), ...(m.imported && { importedAt: dateOf(m.imported) }), ...(m.editedAt && { editedAt: dateOf(m.editedAt) }),
     ...(m.text !== undefined && { text: m.text }), ...(m.data !== undefined && { data: m.data }),
-    ...(m.event && { event: eventView(m.event) }), ...metadataView(m.metadata),
+    ...(m.unreadable && { unreadable: m.unreadable }), ...(m.event && { event: eventView(m.event) }), ...metadataView(m.metadata),
   };
 }
 
@@ -173,7 +174,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
   const { preview, waiting } = v;
   if (preview && v.previewView?.of !== preview) v.previewView = { of: preview, view: messageView(preview, user) };
   return {
-    id: r.id, kind: kindOf(r.kind), title: r.title, picture: r.picture, policy: r.policy ?? noPolicy, timer: r.timer ?? 0, size: r.size, last: r.last, version: r.version, changed: dateOf(r.changed), active: dateOf(r.active),
+    id: r.id, kind: kindOf(r.kind), title: r.title, picture: r.picture, policy: r.policy ?? noPolicy, timer: r.timer ?? 0, encrypted: !!r.encryptedSince, size: r.size, last: r.last, version: r.version, changed: dateOf(r.changed), active: dateOf(r.active),
     role: roles[r.role] ?? "none", delivered: r.delivered, read: r.read,
     unread: waiting.unread, mentions: waiting.mentions, markedUnread: r.markedUnread,
     pinned: r.pinned, archived: r.archived, blocked: r.blocked, left: r.left,
@@ -203,6 +204,7 @@ export class ConversationView implements Conversation {
   declare readonly externalId?: string;
   declare readonly policy: Policy;
   declare readonly timer: number;
+  declare readonly encrypted: boolean;
   declare readonly size: number;
   declare readonly peer?: Member;
   declare readonly last: number;

@@ -188,6 +188,7 @@ export class Calls extends GovernCalls {
     const { after = "", limit, archived } = q;
     const m = await this.ask({ list: { cursor: fromHex(after), limit, archived } }, true);
     const { pinned = [], states = [], cursor } = m.listPage ?? {};
+    if (this.core.session) await this.core.gate.previews(this.core.session, [...pinned, ...states]);
     const data = { pinned: this.#listed(pinned), conversations: this.#listed(states), ...(cursor?.length && { next: toHex(cursor) }) };
     await this.core.committed();
     return data;

@@ -72,6 +72,7 @@ async function attempt(core: Core, next: { token?: string }): Promise<End> {
     s = await Session.open({
       url: urlOf(core), token, subprotocol: core.o.subprotocol, webSocket: core.o.webSocket,
       handle: (session, messages) => handle(core, session, messages, next),
+      route: (session, request, answer) => core.gate.ask(session, request, answer),
     }, core.stopping.signal);
     await attach(core, s, ownerOf(token).tenant);
   } catch (e) {
@@ -117,6 +118,7 @@ async function attach(core: Core, s: Session, tenant: number): Promise<void> {
   else if (meta.incarnation !== w.incarnation) core.restorer.begin(s);
   core.putMeta();
   core.session = s;
+  core.gate.attached(s);
   core.sync.start(s);
   core.live.attached();
   core.outbox.pump();
@@ -151,7 +153,7 @@ async function handle(core: Core, s: Session, messages: wire.ServerMessage[], ne
 function take(core: Core, s: Session, m: wire.ServerMessage, next: { token?: string }): void {
   if (m.message) {
     s.pushes++;
-    core.inbox.message(s, m.message);
+    core.gate.push(s, m, m.message.conversation, () => core.inbox.message(s, m.message!));
   } else if (m.marks) {
     s.pushes++;
     core.inbox.marks(s, m.marks);
@@ -160,10 +162,10 @@ function take(core: Core, s: Session, m: wire.ServerMessage, next: { token?: str
     core.inbox.state(s, m.state);
   } else if (m.amendment) {
     s.pushes++;
-    core.amender.pushed(s, m.amendment);
+    core.gate.push(s, m, m.amendment.conversation, () => core.amender.pushed(s, m.amendment!));
   } else if (m.expired) {
     s.pushes++;
-    core.amender.expired(s, m.expired);
+    core.gate.push(s, m, m.expired.conversation, () => core.amender.expired(s, m.expired!));
   } else if (m.check) {
     // Pushes are counted whether they reached us or not.
     if (s.pushes < m.check.pushes) core.sync.start(s);
@@ -175,6 +177,8 @@ function take(core: Core, s: Session, m: wire.ServerMessage, next: { token?: str
     core.live.typed(m.typing);
   } else if (m.profiles) {
     core.live.profiled(m.profiles);
+  } else if (m.keyStatus) {
+    core.gate.layer?.keysLow(s);
   } else if (m.goingAway) {
     s.backIn = Math.max(m.goingAway.retryAfterMs, 1);
     s.leave();

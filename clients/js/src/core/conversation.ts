@@ -4,6 +4,7 @@ import type { ConversationRecord, MemberRecord, MessageRecord, TallyRecord } fro
 import type { ConversationData } from "../views.js";
 import { toHex } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
+import type { Translated } from "./layer.js";
 
 /** What one message adds to the counts. */
 export interface Tally {
@@ -230,6 +231,8 @@ export class Conv {
     if (this.reread && w.amended > r.amended) this.reread.gap = true; // a state does not say what was changed
     r.amended = Math.max(r.amended, w.amended);
     r.active = Math.max(r.active, w.active);
+    if (w.encryptedSince) r.encryptedSince = Math.min(r.encryptedSince || Infinity, w.encryptedSince);
+    r.groupEntries = Math.max(r.groupEntries ?? 0, w.groupEntries);
     if (w.read >= r.read) [r.read, r.readOrdinal, r.ownAtRead] = [w.read, w.readOrdinal, w.ownAtRead];
     r.delivered = Math.max(r.delivered, w.delivered);
     // Large groups keep no delivered mark; what was read was delivered.
@@ -320,11 +323,11 @@ export function memberOf(w: wire.Member): MemberRecord {
   return { user: w.user, name: w.name, picture: w.picture, role: w.role, delivered: w.delivered, read: w.read };
 }
 
-export function messageOf(conversation: string, w: wire.Message): MessageRecord {
+export function messageOf(conversation: string, w: Translated): MessageRecord {
   return {
     conversation, seq: w.seq, from: w.from, at: w.at, kind: w.kind, stream: w.stream, number: w.number,
     ...(w.kind === wire.KIND_TEXT ? { text: w.text } : w.data.length > 0 ? { data: w.data } : {}),
-    ...(!w.event ? {} : { event: w.event }),
+    ...(!w.event ? {} : { event: w.event }), ...(w.unreadable && { unreadable: w.unreadable }),
     ...(w.replyTo > 0 && { replyTo: w.replyTo }), ...(w.forwarded && { forwarded: true }),
     ...(w.mentions.length > 0 && { mentions: w.mentions }), ...(w.media.length > 0 && { media: w.media.map(toHex) }),
     ...(w.imported > 0 && { imported: w.imported }), ...(w.metadata && { metadata: w.metadata }),

@@ -11,6 +11,7 @@ import { Calls } from "./calls.js";
 import { backoff, now, pause, waitMax } from "./clock.js";
 import { connect } from "./connect.js";
 import { blankRecord, Conv } from "./conversation.js";
+import { Gate, providerOf } from "./gate.js";
 import { Inbox } from "./inbox.js";
 import { Live } from "./live.js";
 import { Marks } from "./marks.js";
@@ -46,6 +47,7 @@ export interface CoreOptions {
   readonly webSocket: NonNullable<Options["webSocket"]>;
   readonly messagesMax: number;
   readonly catchUpMax: number;
+  readonly encryption?: Options["encryption"];
 }
 
 /** How many messages an event has at most. */
@@ -70,6 +72,7 @@ export class Core {
   readonly restorer = new Restorer(this);
   readonly live = new Live(this);
   readonly calls = new Calls(this);
+  readonly gate = new Gate(this);
 
   session: Session | undefined;
   connection: Connection = { status: "offline" };
@@ -100,8 +103,10 @@ export class Core {
   /** Takes over what the store holds. */
   static async load(o: CoreOptions, store: Store, owner: Owner, emit: (patch: Patch) => void): Promise<Core> {
     const saved = await store.load();
+    // Keys that outlive the core's store keep their device.
+    const device = saved.meta || typeof o.encryption !== "object" ? undefined : await (await providerOf(o.encryption)).recall(store, owner);
     const core = new Core(o, store, emit, saved.meta ?? {
-      ...owner, device: randomHex(16), incarnation: 0n, restoring: false, cursor: new Uint8Array(), stream: 0n, streams: [], nextOrder: 1, bodyMax: 0,
+      ...owner, device: device ?? randomHex(16), ...(device && { encryption: true }), incarnation: 0n, restoring: false, cursor: new Uint8Array(), stream: 0n, streams: [], nextOrder: 1, bodyMax: 0,
     });
     await core.#takeOver(saved);
     if (o.newDevice) core.meta = { ...core.meta, device: randomHex(16) };
@@ -112,8 +117,9 @@ export class Core {
   async #takeOver(saved: Saved): Promise<void> {
     for (const r of saved.conversations) {
       const v = new Conv(r);
-      // An older SDK stored it without its metadata: sync everything once.
-      if (v.stated && !r.left && r.metadata === undefined) this.meta.cursor = new Uint8Array();
+      // An older SDK stored it without its metadata or encryption: sync everything once.
+      if (v.stated && !r.left && (r.metadata === undefined || r.groupEntries === undefined)) this.meta.cursor = new Uint8Array();
+      if (r.encryptedSince) this.gate.pins.add(r.id);
       this.conversations.set(r.id, v);
       this.#held += ranges.size(r.held);
       // Finds the messages again that were not folded into the counts.
@@ -126,6 +132,7 @@ export class Core {
   }
 
   start(): void {
+    this.gate.start();
     this.#connecting = connect(this);
   }
 
@@ -470,6 +477,7 @@ export class Core {
     this.retryStore();
     this.wakeOnline();
     this.live.close();
+    void this.gate.close();
     clearTimeout(this.#timer);
     if (e.code !== "closed") this.emit(stoppedPatch(e));
   }
@@ -486,6 +494,7 @@ export class Core {
     this.giveUp(closedError());
     await atMost(closeWait, this.#connecting); // the app may owe it a token
     await atMost(closeWait, this.#keeping);
+    await atMost(closeWait, this.gate.close());
     await this.store.close();
   }
 

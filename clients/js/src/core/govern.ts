@@ -1,10 +1,11 @@
 import type { Invitation, Invited, Member, Policy, Role } from "../api.js";
-import { ParleyError } from "../errors.js";
+import { noEncryption, ParleyError, reasonOf } from "../errors.js";
 import { invitationView, invitedView, memberView, noPolicy, roleNumber } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
 import { Asker } from "./ask.js";
+import type { LayerCalls } from "./layer.js";
 
 /** What a tab may ask for to make conversations, and to change who belongs and what they are. */
 export class GovernCalls extends Asker {
@@ -56,6 +57,36 @@ export class GovernCalls extends Asker {
 
   async describe(id: string, change: { readonly description?: string; readonly picture?: string; readonly metadata?: string | undefined }): Promise<void> {
     await this.#describe(id, change);
+  }
+
+  /** Turns encryption on. Drafts wait until the outcome is known. */
+  async encrypt(id: string): Promise<void> {
+    const { gate, o, outbox } = this.core;
+    if (!o.encryption) throw noEncryption();
+    gate.turning.add(id);
+    try {
+      await this.#describe(id, { encrypt: true });
+      gate.pins.add(id);
+      await this.#made(await this.ask({ state: { conversation: fromHex(id) } }, true));
+      // This device creates the group without delay. If the layer fails to load, it does so later.
+      gate.load().then((layer) => this.core.session && layer.ready(this.core.session, id), () => {});
+    } finally {
+      gate.turning.delete(id);
+      outbox.pump();
+    }
+  }
+
+  /** Calls the encryption layer. Its errors are of its own bundle's classes. */
+  async encryption(name: keyof LayerCalls, id: string, ...args: unknown[]): Promise<unknown> {
+    const { gate, o } = this.core;
+    this.core.usable();
+    if (!o.encryption) throw noEncryption();
+    if (!gate.pins.has(id)) throw new ParleyError("bad_request", `conversation ${id} is not encrypted`);
+    try {
+      return await ((await gate.load()).calls[name] as (...args: unknown[]) => unknown)(id, ...args);
+    } catch (e) {
+      throw new ParleyError((e as ParleyError).retryAfter === undefined ? "unavailable" : (e as ParleyError).code, reasonOf(e), { cause: e });
+    }
   }
 
   async govern(id: string, change: Partial<Policy>): Promise<void> {

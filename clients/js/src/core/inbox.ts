@@ -81,6 +81,7 @@ export class Inbox {
     if (m.seq === 0) return;
     this.#core.outbox.own(m);
     if (v.holds(m.seq)) return;
+    if (m.event?.type === wire.EVENT_ENCRYPTED) v.r.encryptedSince ||= m.seq;
     v.hold(m.seq, m.seq);
     if (ranges.run(v.r.hidden, m.seq)) return; // it was taken away before it came
     v.asOf(asOf);
@@ -107,6 +108,7 @@ export class Inbox {
     if (v.stated) v.advance();
     v.tick();
     this.#core.put(v);
+    this.#core.gate.changed(v);
     this.#core.pulls.want(v);
   }
 

@@ -1,11 +1,12 @@
 import { ParleyError } from "../errors.js";
 import type { DraftRecord, ExtrasRecord, LaneRecord, MessageRecord } from "../store.js";
-import { isRetry, isUnsure, NUMBER_REUSED, OVERLOADED, RESEND_UNKNOWN, RETRY_IN_ORDER } from "../views.js";
+import { isRetry, isUnsure, NUMBER_REUSED, OVERLOADED, refusal, RESEND_UNKNOWN, RETRY_IN_ORDER } from "../views.js";
 import { fromHex, sameBytes, utf8 } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Core } from "./core.js";
+import { encryptedRefusal } from "./gate.js";
 import type { Session } from "./session.js";
 
 // A lane is the outbox of one conversation. Its drafts go out pipelined: several are
@@ -82,6 +83,8 @@ const roundsAtOnce = 4;
 const lateWait = 1000;
 /** How many streams a device remembers to have used. */
 const streamsMax = 64;
+/** How many bytes encryption adds at most to a message, and for each of its files. */
+const sealingMax = 256;
 
 export class Outbox {
   readonly #lanes = new Map<string, Lane>();
@@ -153,7 +156,7 @@ export class Outbox {
     if (known) return known;
     const size = sizeOf({ text, data });
     if (this.#waiting >= draftsMax || this.#waitingBytes + size > bytesMax) throw new ParleyError("outbox_full", `outbox is full (${this.#waiting} drafts)`);
-    this.#fits(size);
+    this.#fits(size, conversation, extras);
     return this.#add(id, conversation, kind, text, data, extras);
   }
 
@@ -181,14 +184,19 @@ export class Outbox {
     const known = this.drafts.get(id);
     if (known) return known;
     const old = this.#failed(oldId);
-    this.#fits(sizeOf(old.r));
+    this.#fits(sizeOf(old.r), old.r.conversation, old.r);
     this.#drop(old);
     const d = this.#add(id, old.r.conversation, old.r.kind, old.r.text, old.r.data, old.r);
     d.instead = old;
     return d;
   }
 
-  #fits(size: number): void {
+  #fits(size: number, conversation: string, extras: ExtrasRecord): void {
+    if (this.#core.gate.pins.has(conversation)) {
+      if (!this.#core.o.encryption) throw refusal(encryptedRefusal().error!);
+      // The ciphertext also holds the other fields, and a key for each file.
+      size += utf8(JSON.stringify(extrasOf(extras))).length + sealingMax * (1 + (extras.media?.length ?? 0));
+    }
     if (this.#core.meta.bodyMax > 0 && size > this.#core.meta.bodyMax) throw new ParleyError("too_large", `message too large (${size} bytes)`);
   }
 
@@ -288,7 +296,7 @@ export class Outbox {
       this.#assign(l, this.#core.meta.stream, 1);
       return true;
     }
-    if (d.generation > this.#core.applied) return false;
+    if (d.generation > this.#core.applied || !this.#core.gate.ready(s, d.r.conversation)) return false;
     d.earlier = d.earlier || d.written;
     d.written = true;
     l.sent++;

@@ -23,6 +23,8 @@ interface Asked {
   /** For the list. */
   readonly preview: boolean;
   readonly amended: number;
+  /** 0 for an encrypted conversation: its reads can wait for the layer, which has its own limit. */
+  readonly slots: number;
 }
 
 /** Reads what conversations lack. */
@@ -68,7 +70,6 @@ export class Puller {
         this.#core.attend(v.pullAt);
         continue;
       }
-      s.pulling++;
       this.#pull(s, v);
     }
   }
@@ -93,7 +94,8 @@ export class Puller {
     else q = { history: { conversation, to: last, backward: true, limit: 1 } };
     const preview = q.history !== undefined && doubt === 0 && !jump && !missing[0];
     if (preview) v.previewDue = false;
-    const asked = { doubt, jump, last, tail, amended, preview: preview && !newest };
+    const asked = { doubt, jump, last, tail, amended, preview: preview && !newest, slots: r.encryptedSince && this.#core.o.encryption && !q.members ? 0 : 1 };
+    s.pulling += asked.slots;
     s.ask(q, (m) => void this.#answered(s, v, m, asked));
   }
 
@@ -110,7 +112,7 @@ export class Puller {
       }
     }
     if (this.#core.session !== s) return; // detaching has settled the rest
-    s.pulling--;
+    s.pulling -= asked.slots;
     v.pulling = false; // only now: what came is not reason enough to ask again
     if (again || v.r.last > asked.last || v.previewDue || v.membersStale || v.stale) this.want(v);
     this.more(s);

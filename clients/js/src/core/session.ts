@@ -28,7 +28,7 @@ export class CloseError extends Error {
   }
 }
 
-type Answer = (m: wire.ServerMessage | undefined) => void;
+export type Answer = (m: wire.ServerMessage | undefined) => void;
 type Payload = string | ArrayBuffer;
 
 export interface SessionOptions {
@@ -38,6 +38,8 @@ export interface SessionOptions {
   readonly webSocket: WebSocketConstructor;
   /** Takes what one reading brought; the next is handed over when it resolves. */
   readonly handle: (s: Session, messages: wire.ServerMessage[]) => Promise<void>;
+  /** Takes each request of `ask`, and sends it with `write`. */
+  readonly route: (s: Session, request: Init<wire.Request>, answer: Answer) => void;
 }
 
 /** One connection to a server: requests and their answers, and what comes unasked. */
@@ -183,6 +185,11 @@ export class Session {
   /** Sends a request. `answer` is called once: with the answer, or with nothing when
    * the session ended before, or is about to. */
   ask(request: Init<wire.Request>, answer: Answer): void {
+    this.o.route(this, request, answer);
+  }
+
+  /** Like `ask`, but bypasses the encryption layer. */
+  write(request: Init<wire.Request>, answer: Answer): void {
     if (!this.open) {
       answer(undefined);
       return;

@@ -124,6 +124,7 @@ export class Syncer {
     else this.#core.dropped(ranges.size(v.r.held));
     this.#core.conversations.delete(v.r.id);
     this.#core.change().gone(v);
+    this.#core.gate.changed(v);
   }
 }
 

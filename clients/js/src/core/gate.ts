@@ -1,0 +1,216 @@
+import type { Encryption } from "../encryption-api.js";
+import { ParleyError, reasonOf, StoreError } from "../errors.js";
+import { ENCRYPTED, UNAVAILABLE } from "../views.js";
+import { fromHex, toHex } from "../wire/bytes.js";
+import type { Init } from "../wire/codec.js";
+import type * as wire from "../wire/schema.js";
+import { backoff } from "./clock.js";
+import type { Conv } from "./conversation.js";
+import type { Core } from "./core.js";
+import type { Layer, Provider } from "./layer.js";
+import type { Answer, Session } from "./session.js";
+
+type Reply = wire.ServerMessage | undefined;
+
+/**
+ * Gate routes the traffic of encrypted conversations through the encryption layer, which it loads
+ * on demand, and keeps plaintext on the device until a conversation is known to be unencrypted.
+ */
+export class Gate {
+  /** Conversations that were ever seen encrypted. */
+  readonly pins = new Set<string>();
+  /** Conversations in which this device is turning encryption on. Their drafts wait. */
+  readonly turning = new Set<string>();
+  /** The layer, while it is loaded. */
+  layer: Layer | undefined;
+  #loading: Promise<Layer> | undefined;
+  #closing: Promise<unknown> | undefined;
+  #failures = 0;
+  #retry: ReturnType<typeof setTimeout> | undefined;
+  /** State requests in flight, and the conversations whose state was read in this session. */
+  readonly #checks = new Map<string, Promise<Reply>>();
+  #checked = new Set<string>();
+
+  readonly #core: Core;
+
+  constructor(core: Core) {
+    this.#core = core;
+  }
+
+  /** Starts loading the layer if this device uses it. */
+  start(): void {
+    const { o, meta } = this.#core;
+    if (typeof o.encryption === "object" || meta.encryption || this.pins.size > 0) this.#want();
+  }
+
+  attached(s: Session): void {
+    this.#checked = new Set();
+    this.#checks.clear();
+    this.layer?.attached(s);
+  }
+
+  /** Follows a change of what the core knows of a conversation. */
+  changed(v: Conv): void {
+    const { id, encryptedSince } = v.r;
+    if (encryptedSince) this.pins.add(id);
+    if (!this.pins.has(id)) return;
+    if (this.layer) this.layer.changed(id);
+    else this.#want();
+  }
+
+  #want(): void {
+    if (this.#core.o.encryption) this.load().catch(() => {}); // reported by failed
+  }
+
+  /** Resolves with the layer. After a failure it rejects until the next attempt is due. */
+  load(): Promise<Layer> {
+    return (this.#loading ??= this.#open().catch((e: unknown) => {
+      throw this.failed(e);
+    }));
+  }
+
+  async #open(): Promise<Layer> {
+    const core = this.#core;
+    const provider = await providerOf(core.o.encryption!);
+    await this.#closing;
+    core.meta.encryption = true;
+    core.putMeta();
+    await core.committed(); // fails in a tab that is no longer the leader
+    const layer = await provider.open(core);
+    if (core.stopped) {
+      await layer.close();
+      throw core.stopped;
+    }
+    this.layer = layer;
+    if (core.session) layer.attached(core.session);
+    core.outbox.pump();
+    return layer;
+  }
+
+  /** Discards the layer after a failed load, a failed write or a trap, and loads it again later. */
+  failed(cause: unknown): ParleyError {
+    const core = this.#core;
+    const { code } = Object(cause) as ParleyError;
+    const message = "encryption failed: " + reasonOf(cause);
+    const error = new ParleyError(code === "store_full" || code === "store_broken" ? code : "unavailable", message, { cause });
+    void this.close();
+    if (code === "replaced" || code === "other_user") core.giveUp(new StoreError(code, message, cause));
+    if (core.stopped) return core.stopped;
+    core.emit({ events: [{ type: "trouble", error: error.toFailure() }] });
+    this.#retry = setTimeout(() => {
+      this.#loading = undefined;
+      this.#want();
+    }, this.#failures++ && backoff(this.#failures - 2));
+    return error;
+  }
+
+  /** Resets the backoff, once the layer has written to its store. */
+  recovered(): void {
+    this.#failures = 0;
+  }
+
+  async close(): Promise<void> {
+    clearTimeout(this.#retry);
+    if (this.layer) this.#closing = this.layer.close().catch(() => {});
+    this.layer = undefined;
+    await this.#closing;
+  }
+
+  /** Whether the drafts of a conversation can be sent. If not, the outbox is pumped when they can. */
+  ready(s: Session, id: string): boolean {
+    return !this.turning.has(id) && (!this.pins.has(id) || !this.#core.o.encryption || !!this.layer?.ready(s, id));
+  }
+
+  /** Sends a request of the core. */
+  ask(s: Session, q: Init<wire.Request>, answer: Answer): void {
+    const core = this.#core;
+    const content = q.send ?? q.edit ?? q.react ?? q.upload;
+    const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete)?.conversation;
+    const id = conversation && (core.o.encryption || content && this.pins.size > 0) ? toHex(conversation) : "";
+    if (!id) return s.write(q, answer);
+    const route = () => void this.#route(s, id, q, !!content).catch((e: unknown) => (s.open ? refusal(UNAVAILABLE, "unavailable", reasonOf(e)) : undefined)).then((m) => {
+      answer(core.session === s ? m : undefined);
+      core.tend();
+    });
+    if (!core.o.encryption && !this.pins.has(id)) return s.write(q, answer);
+    const plain = this.#checked.has(id) || s.synced && !s.unavailable && core.conversations.get(id)?.r.role;
+    if (this.pins.has(id) || content && (!plain || this.#checks.has(id))) return route();
+    s.write(q, (m) => {
+      if (m?.error?.code === ENCRYPTED) this.pins.add(id);
+      if (m && (content ? m.error?.code === ENCRYPTED : this.pins.has(id) || looksEncrypted(m))) route();
+      else answer(m);
+    });
+  }
+
+  async #route(s: Session, id: string, q: Init<wire.Request>, content: boolean): Promise<Reply> {
+    if (!this.#core.o.encryption) return encryptedRefusal();
+    if (!this.pins.has(id)) {
+      const checked = await this.#check(s, id);
+      if (!checked?.state) return checked;
+      if (content && checked.state.left) return refusal(2001, "not_member", "");
+    }
+    if (!this.pins.has(id)) {
+      const m = await new Promise<Reply>((resolve) => s.write(q, resolve));
+      if (m?.error?.code !== ENCRYPTED) return m;
+      this.pins.add(id);
+    }
+    return (await this.load()).request(s, id, q);
+  }
+
+  /** Asks the server whether a conversation is encrypted. */
+  #check(s: Session, id: string): Promise<Reply> {
+    let check = this.#checks.get(id);
+    if (!check) {
+      check = new Promise<Reply>((resolve) => s.write({ state: { conversation: fromHex(id) } }, resolve)).then((m) => {
+        this.#checks.delete(id);
+        if (m?.state?.encryptedSince) this.pins.add(id);
+        if (m?.state && !m.state.left) this.#checked.add(id);
+        if (m?.state) this.#core.inbox.state(s, m.state);
+        return m;
+      });
+      this.#checks.set(id, check);
+    }
+    return check;
+  }
+
+  /** Passes a push about messages to the core, through the layer if needed. */
+  push(s: Session, m: wire.ServerMessage, conversation: Uint8Array, take: () => void): void {
+    const core = this.#core;
+    const id = core.o.encryption ? toHex(conversation) : "";
+    if (!id || !this.pins.has(id) && !this.#checks.has(id) && !looksEncrypted(m)) return take();
+    void (async () => {
+      if (!this.pins.has(id) && !(await this.#check(s, id))?.state) throw new Error("no state");
+      if (this.pins.has(id)) await (await this.load()).push(s, id, m);
+    })().then(() => core.session === s && take(), () => core.session === s && core.sync.start(s)); // as if the push was lost
+  }
+
+  /** Decrypts the previews of a list, and removes those that cannot be decrypted now. */
+  async previews(s: Session, states: readonly wire.State[]): Promise<void> {
+    if (!this.#core.o.encryption) return;
+    await Promise.all(states.map(async (w) => {
+      const id = toHex(w.conversation);
+      this.#core.inbox.state(s, w);
+      if (w.preview && (w.encryptedSince || this.pins.has(id))) w.preview = await this.load().then((l) => l.preview(s, id, w.preview!)).catch(() => undefined);
+    }));
+  }
+}
+
+/** Resolves the `encryption` option. */
+export async function providerOf(option: Encryption | (() => Promise<Encryption>)): Promise<Provider> {
+  return (typeof option === "function" ? await option() : option) as Provider;
+}
+
+export function refusal(code: number, name: string, message: string): wire.ServerMessage {
+  return { replyTo: 0, error: { code, name, message, expected: 0, retryAfterMs: 0 } };
+}
+
+export const encryptedRefusal = (): wire.ServerMessage => refusal(ENCRYPTED, "encrypted", "the conversation is encrypted; set the encryption option");
+
+/** Whether a push or reply has an MLS private message or an encrypted reaction. Apps can send other ciphertext. */
+function looksEncrypted(m: wire.ServerMessage): boolean {
+  const all = [m.message, m.amendment, ...m.page?.items.map((i) => i.message) ?? [], ...m.amendments?.amendments ?? []];
+  return all.some((x) => {
+    const data = x && ("data" in x ? x.data : x.body?.data);
+    return data && toHex(data.subarray(0, 5)) === "0001000220" || x?.reactions.some((r) => /^🔒\w{32}$/u.test(r.emoji));
+  });
+}

@@ -1,0 +1,49 @@
+// The interface between the core and the encryption layer, which is a separate entry point.
+import type { Encryption, EncryptionApi } from "../encryption-api.js";
+import type { Owner } from "../owner.js";
+import type { Store } from "../store.js";
+import type { Init } from "../wire/codec.js";
+import type * as wire from "../wire/schema.js";
+import type { Ticket } from "./calls.js";
+import type { Core } from "./core.js";
+import type { Session } from "./session.js";
+
+/** What `encryption()` returns. */
+export interface Provider extends Encryption {
+  /** Returns the device whose keys the layer's store holds, for a core whose own store is new. */
+  recall(store: Store, owner: Owner): Promise<string | undefined>;
+  /** Loads the module and the store, and adds the store's conversations to the gate's pins. */
+  open(core: Core): Promise<Layer>;
+  /** Deletes a store that the app supplied. */
+  erase(): Promise<void>;
+}
+
+/** A message after translation. */
+export interface Translated extends wire.Message {
+  unreadable?: "history" | "invalid";
+}
+
+/** Translates between the core's plaintext and the server's ciphertext. Every promise settles when its session ends. */
+export interface Layer {
+  readonly calls: LayerCalls;
+  attached(s: Session): void;
+  /** The server has few key packages left. */
+  keysLow(s: Session): void;
+  /** The core has news of an encrypted conversation, or has forgotten it. */
+  changed(id: string): void;
+  /** Whether a draft can be encrypted now. If not, the layer prepares the group and then pumps the outbox. */
+  ready(s: Session, id: string): boolean;
+  request(s: Session, id: string, q: Init<wire.Request>): Promise<wire.ServerMessage>;
+  /** Translates a push in place. Pushes of one conversation resolve in order. */
+  push(s: Session, id: string, m: wire.ServerMessage): Promise<void>;
+  preview(s: Session, id: string, m: wire.Message): Promise<Translated>;
+  close(): Promise<void>;
+}
+
+/** What any tab can ask of the layer. Arguments and results can be posted. */
+export interface LayerCalls extends EncryptionApi {
+  /** Encrypts a file, stores its key, and returns the ciphertext and where to upload it. */
+  sealFile(id: string, file: Blob, type: string): Promise<Ticket & { readonly blob: Blob }>;
+  /** Downloads and decrypts a file. Resolves with undefined if no message has a key for it. */
+  openFile(id: string, media: string): Promise<Blob | undefined>;
+}
