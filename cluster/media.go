@@ -109,6 +109,12 @@ func (r *Router) Download(ctx context.Context, who parley.Identity, c parley.Con
 		return t, cmp.Or(err, error(parley.NoMedia))
 	}
 	for i := range slices.Backward(f.Claims) { // what was refused was sent again, and is behind
+		if count, ok := handshakeOf(&f.Claims[i]); ok {
+			if ok, err := (chat.Groups{Service: r.service}).Reads(ctx, who, c, count, id); ok || err != nil {
+				return r.opts.Media.Download(id), err
+			}
+			continue
+		}
 		seq, err := r.claimant(ctx, f, i, false)
 		if err != nil {
 			return t, err
@@ -163,6 +169,12 @@ func (r *Router) shown(ctx context.Context, f *media.Record) (bool, error) {
 	sentByErased := r.sentByErased(f)
 	for i := range f.Claims {
 		if sentByErased && f.Claims[i].By != f.By { // others cannot keep an erased user's file
+			continue
+		}
+		if count, ok := handshakeOf(&f.Claims[i]); ok {
+			if ok, err := (chat.Groups{Service: r.service}).Keeps(ctx, f.Tenant, f.Conversation, count, f.Media); ok || err != nil {
+				return true, err
+			}
 			continue
 		}
 		seq, err := r.claimant(ctx, f, i, true)

@@ -61,6 +61,7 @@ type Router struct {
 	audience  *audience
 	badges    *badges
 	pace      *pace
+	commits   *userLimit
 	keys      *keyRequests
 	keeper    sync.WaitGroup
 	closed    chan struct{} // closed by Close, once the workers have ended
@@ -103,6 +104,7 @@ func New(sockets Sockets, verify Verify, opts Options) *Router {
 	}
 	r.watches, r.farewells = newWatches(opts.WatchesMax, opts.WatchedMax), newFarewells(opts.FarewellsMax)
 	r.audience, r.badges, r.pace = newAudience(sockets, opts.FollowersMax), newBadges(sockets, opts.BadgesMax), newPace(opts.ConversationRate)
+	r.commits = newUserLimit(commitBurst, commitEach)
 	r.expecter, _ = sockets.(expecter)
 	r.keys = newKeyRequests(sockets)
 	r.held.lines = make(map[wire.SessionID]*line)

@@ -187,6 +187,12 @@ func (r *Router) carryOut(ctx context.Context, j *job) (*wire.ServerMessage, err
 		return r.getState(ctx, who, q.State.Conversation)
 	case q.FindSent != nil:
 		return r.findSent(ctx, who, q.FindSent)
+	case q.Group != nil:
+		return groupRequestsOf(r).get(ctx, who, q.Group)
+	case q.GroupLog != nil:
+		return groupRequestsOf(r).log(ctx, j)
+	case q.Commit != nil:
+		return done(groupRequestsOf(r).commit(ctx, j))
 	case q.Rename != nil:
 		return r.rename(ctx, who, q.Rename)
 	}

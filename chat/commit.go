@@ -1,0 +1,285 @@
+package chat
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/mlswire"
+)
+
+// The limits of a commit.
+const (
+	CommitKeysMax   = 500      // devices that it adds, and devices that it removes
+	CommitInlineMax = 60 << 10 // bytes of the parts that are not files, with the GroupInfo
+)
+
+// Handshake starts an epoch of a conversation's MLS group.
+type Handshake struct {
+	Type    HandshakeType
+	Version uint64 // the Group.Version that it was made for
+	Group   []byte // the MLS group ID
+	Epoch   uint64
+
+	Commit, Welcome, Tree Part
+	GroupInfo             []byte
+
+	// The server sets these.
+	SignatureKey [32]byte // of the device that committed
+	Roster       [32]byte // the digest of the devices in the new epoch
+	Count        uint64   // handshakes in the conversation, including this one
+	Incarnation  parley.Incarnation
+}
+
+// Group is the state of a conversation's MLS group, and what the next commit must change.
+type Group struct {
+	Version uint64
+	Stale   bool
+	Latest  *GroupEntry // without its commit and welcome; nil before the first handshake
+	Devices []DeviceKey // the members' devices that have keys; at most RosterMax
+	Remove  [][32]byte  // signature keys in the group that are not among Devices
+	Now     time.Time
+}
+
+// Commit is a handshake, and the signature keys that it adds and removes.
+type Commit struct {
+	Handshake
+	Add, Remove [][32]byte
+	More        bool // another commit follows, so the group is stale until then
+
+	// Keep is called with each part that is a file, and the count that the handshake will have,
+	// before the handshake is stored. It may be nil if there are no files.
+	Keep func(file parley.MediaID, count uint64) error
+}
+
+// groupView is a group, and the key directory as it was after the group's version was read.
+// A key that is revoked later raises that version, so a commit cannot miss the revocation.
+type groupView struct {
+	state   groupState // a copy
+	roster  *roster
+	devices []leaf            // the members' devices that have keys, each key once
+	byKey   map[[32]byte]leaf // the same
+	now     time.Time
+}
+
+func (g Groups) roster(ctx context.Context, t parley.TenantID, c parley.ConversationID) (r *roster, err error) {
+	e := g.Service.engine
+	err = e.Look(ctx, e.Partition(t, c), rosterOf(c), func(_ *engine.View, at *engine.Conversation) { r = rosterIn(at) })
+	return r, err
+}
+
+func (g Groups) view(ctx context.Context, by parley.Identity, c parley.ConversationID) (*groupView, error) {
+	s := g.Service
+	v := &groupView{now: s.now(), byKey: make(map[[32]byte]leaf)}
+	users := []parley.UserID{by.User} // first, so that the limit on devices drops the caller's last
+	err := g.member(ctx, by, c, func(m member) {
+		v.state = slices.Clone(m.row.group())
+		for i := range m.row.members() {
+			if o := m.row.place(i); o.role() != 0 && o.at != m.at {
+				users = append(users, o.user())
+			}
+		}
+	})
+	if err == nil {
+		v.roster, err = g.roster(ctx, by.Tenant, c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var missing []leaf
+	var keys []DeviceKey
+	for _, u := range users {
+		subject, known := s.Subject(u)
+		if !known {
+			continue
+		}
+		hash := mlswire.UserHash(subject)
+		keys = s.deviceKeys(keys[:0], u, v.now.UnixMicro())
+		for _, k := range keys {
+			l := leaf{k.Key, hash, k.Device, u}
+			if held, taken := v.roster.find(k.Key); !taken {
+				missing = append(missing, l)
+			} else if held == l {
+				v.list(l)
+			}
+		}
+	}
+	for _, l := range missing {
+		v.list(l)
+	}
+	return v, nil
+}
+
+// list adds a device, unless the group would be too large or would have its key twice, which MLS forbids.
+func (v *groupView) list(l leaf) {
+	if _, taken := v.byKey[l.key]; !taken && len(v.devices) < RosterMax {
+		v.byKey[l.key], v.devices = l, append(v.devices, l)
+	}
+}
+
+// unwanted returns the keys of those leaves that must leave the group.
+func (v *groupView) unwanted(leaves []leaf) (keys [][32]byte) {
+	for _, l := range leaves {
+		if _, ok := v.byKey[l.key]; !ok {
+			keys = append(keys, l.key)
+		}
+	}
+	return keys
+}
+
+// Get returns the group of an encrypted conversation to a member who does not block the peer.
+func (g Groups) Get(ctx context.Context, by parley.Identity, c parley.ConversationID) (Group, error) {
+	v, err := g.view(ctx, by, c)
+	if err != nil {
+		return Group{}, err
+	}
+	out := Group{Version: v.state.version(), Stale: v.state.flag(groupStale), Remove: v.unwanted(v.roster.leaves), Now: v.now}
+	for _, l := range v.devices {
+		out.Devices = append(out.Devices, DeviceKey{User: l.user, Device: l.device, Key: l.key})
+	}
+	latest, h, err := g.readHandshake(ctx, by.Tenant, c, v.roster.entryOf(v.state.end().handshakes))
+	if h != nil {
+		latest.Handshake = h.shown()
+		latest.Handshake.Tree, latest.Handshake.GroupInfo = h.tree, h.groupInfo
+		out.Latest = &latest
+	}
+	return out, err
+}
+
+// shown returns a handshake without its parts.
+func (h *handshake) shown() *Handshake {
+	return &Handshake{
+		Type: h.kind, Version: h.version, Group: slices.Concat(h.conversation[:], h.group[:]), Epoch: h.epoch,
+		SignatureKey: h.by.key, Roster: h.digest, Count: h.count, Incarnation: h.incarnation,
+	}
+}
+
+// check rejects a commit that no state of the group would accept.
+func (q *Commit) check(c parley.ConversationID) error {
+	inline := len(q.GroupInfo)
+	for _, p := range []Part{q.Commit, q.Welcome, q.Tree} {
+		if inline += len(p.Data); len(p.Data) > 0 && p.Media != (parley.MediaID{}) {
+			return fmt.Errorf("%w: a part of a handshake has either data or media", parley.BadRequest)
+		}
+	}
+	var problem string
+	switch {
+	case inline > CommitInlineMax:
+		return fmt.Errorf("%w: the handshake has %d bytes inline, the limit is %d; upload its largest parts", parley.TooLarge, inline, CommitInlineMax)
+	case max(len(q.Add), len(q.Remove)) > CommitKeysMax:
+		return fmt.Errorf("%w: the commit adds %d devices and removes %d, the limit is %d of each", parley.TooLarge, len(q.Add), len(q.Remove), CommitKeysMax)
+	case q.Type < HandshakeCreate || q.Type > HandshakeJoin:
+		problem = "the handshake's type must be create, commit or join"
+	case len(q.Group) != groupIDSize || !bytes.HasPrefix(q.Group, c[:]):
+		problem = "the MLS group ID must be the conversation's ID and 16 random bytes"
+	case q.Tree.Empty() || len(q.GroupInfo) == 0:
+		problem = "a handshake needs tree and group_info"
+	case q.Commit.Empty() != (q.Type == HandshakeCreate):
+		problem = "a handshake has a commit unless it creates the group"
+	case q.Welcome.Empty() != (len(q.Add) == 0):
+		problem = "a handshake has a welcome exactly if it adds devices"
+	case q.Type == HandshakeJoin && len(q.Add) > 0:
+		problem = "an external commit cannot add other devices"
+	case q.Type == HandshakeCreate && q.Epoch > 1:
+		problem = "a new group starts at epoch 0, or at 1 if it adds devices"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w: %s", parley.BadRequest, problem)
+}
+
+// command checks a commit against the view, and returns its command.
+func (v *groupView) command(by parley.UserID, device parley.DeviceID, c parley.ConversationID, q *Commit) (*handshake, error) {
+	h := &handshake{
+		conversation: c, kind: q.Type, version: q.Version, group: [16]byte(q.Group[len(c):]), epoch: q.Epoch,
+		count: v.roster.count + 1, incarnation: v.roster.incarnation,
+		commit: q.Commit, welcome: q.Welcome, tree: q.Tree, groupInfo: q.GroupInfo,
+	}
+	if !v.state.precedes(h) {
+		return nil, fmt.Errorf("%w: the handshake does not follow the group's current version, ID and epoch; get the group and build a new commit", parley.StaleEpoch)
+	}
+	i := slices.IndexFunc(v.devices, func(l leaf) bool { return l.user == by && l.device == device })
+	if i < 0 {
+		return nil, fmt.Errorf("%w: this device is not among the group's devices; publish key packages first", parley.NotAllowed)
+	}
+	h.by = v.devices[i]
+	for _, key := range q.Add {
+		l, ok := v.byKey[key]
+		if !ok {
+			return nil, fmt.Errorf("%w: added signature key %x is not among the group's devices", parley.StaleEpoch, key)
+		}
+		h.add = append(h.add, l)
+	}
+	if q.Type != HandshakeCreate {
+		h.remove = q.Remove
+	}
+	leaves, code := v.roster.after(h)
+	switch code {
+	case parley.OK:
+	case parley.NotAllowed:
+		return nil, fmt.Errorf("%w: this device is not in the group; join it first", code)
+	default:
+		return nil, fmt.Errorf("%w: a commit can add only new keys, up to %d in all, and remove only other devices of the group, each once", code, RosterMax)
+	}
+	for _, key := range h.remove {
+		if _, wanted := v.byKey[key]; wanted {
+			return nil, fmt.Errorf("%w: removed signature key %x is still among the group's devices", parley.StaleEpoch, key)
+		}
+	}
+	switch h.digest = rosterDigest(leaves); {
+	case q.Type == HandshakeJoin:
+	case q.More:
+		h.stale = staleSet
+	case len(v.unwanted(leaves)) == 0:
+		h.stale = staleCleared
+	}
+	return h, nil
+}
+
+// Commit stores a device's handshake if the group still has the version that it was made for,
+// and otherwise returns parley.StaleEpoch. It returns the files of the handshake that the group
+// log drops in exchange.
+func (g Groups) Commit(ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, q *Commit) (dropped []parley.MediaID, err error) {
+	s := g.Service
+	if err := q.check(c); err != nil {
+		return nil, err
+	}
+	v, err := g.view(ctx, by, c)
+	if err != nil {
+		return nil, err
+	}
+	h, err := v.command(by.User, device, c, q)
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range h.files() {
+		if err := q.Keep(file, h.count); err != nil {
+			return nil, err
+		}
+	}
+	if h.count > HandshakesKept {
+		// A damaged or unreachable segment must not stop the conversation, so an error only leaves the files.
+		if _, oldest, _ := g.readHandshake(ctx, by.Tenant, c, v.roster.handshakes[0]); oldest != nil {
+			dropped = oldest.files()
+		}
+	}
+	if h.kind == HandshakeCreate {
+		h.incarnation = s.engine.Incarnation()
+	}
+	cmds := []engine.Command{g.command(by, c, kindHandshake, h.appendTo(nil))}
+	if h.kind == HandshakeCreate && h.count > 1 {
+		cmds = append(cmds, g.command(by, c, kindReset, append(appendActor(nil, c, by.User), h.group[:]...)))
+	}
+	results, err := s.engine.AppendWait(ctx, cmds...)
+	if err == nil {
+		err = explain(ctx, kindHandshake, results[0].Code)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return dropped, nil
+}

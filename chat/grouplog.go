@@ -1,0 +1,272 @@
+package chat
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// GroupEntry is a handshake, or an encrypted edit or reaction.
+type GroupEntry struct {
+	Number uint64
+	After  parley.Seq // the conversation's last sequence when it was stored
+	At     time.Time
+	From   parley.UserID
+
+	Handshake *Handshake // nil for an edit or a reaction
+	Seq       parley.Seq // of the message that is edited or reacted to
+	Data      []byte
+}
+
+// GroupLog is a page of a group log. It omits what is erased, and what is not for the reader.
+type GroupLog struct {
+	Entries    []GroupEntry
+	Next       uint64 // the number to continue from
+	More       bool
+	Last       parley.Seq // of the conversation; without More, no entry before it is left to read
+	Handshakes uint64     // the count of the newest handshake; for a former member, of the page's last
+}
+
+// A page has at most PageMax entries. Its other limits are the bytes that it returns, which its
+// first entry may exceed, and the entries and bytes that are read for it.
+const (
+	logPageBytesMax = 128 << 10
+	logScanMax      = 4096
+	logScanBytesMax = 8 << 20
+)
+
+func entryOf(m *engine.Message) GroupEntry {
+	return GroupEntry{Number: uint64(m.Seq), After: parley.Seq(m.Ordinal), At: timeOf(m.Time)}
+}
+
+func errEntry(c parley.ConversationID, entry parley.Seq) error {
+	return fmt.Errorf("%w: cannot decode entry %d of the group log of conversation %v", engine.ErrCorrupt, entry, c)
+}
+
+// decodeHandshake copies the handshake of an entry that is not erased.
+func decodeHandshake(c parley.ConversationID, m *engine.Message) (GroupEntry, *handshake, error) {
+	d := decoder{b: bytes.Clone(m.Body)}
+	e, h := entryOf(m), d.handshake()
+	if e.From = h.by.user; m.Kind != kindHandshake || !d.whole() {
+		return e, nil, errEntry(c, m.Seq)
+	}
+	return e, h, nil
+}
+
+// readHandshake returns a nil handshake for entry 0, and for an erased one.
+func (g Groups) readHandshake(ctx context.Context, t parley.TenantID, c parley.ConversationID, entry parley.Seq) (GroupEntry, *handshake, error) {
+	e := g.Service.engine
+	for m, err := range e.Read(ctx, e.Partition(t, c), groupLogOf(c), parley.SeqRange{From: entry, To: entry}) {
+		if err != nil || m.Erased {
+			return GroupEntry{}, nil, err
+		}
+		return decodeHandshake(c, &m)
+	}
+	return GroupEntry{}, nil, nil
+}
+
+// hasEntry reports whether an entry that follows a sequence is in or next to one of the reader's intervals.
+func (v *sight) hasEntry(after parley.Seq) bool { return v.has(after) || v.has(after+1) }
+
+// logReader reads one page for one device.
+type logReader struct {
+	Groups
+	by     parley.Identity
+	device parley.DeviceID
+	c      parley.ConversationID
+	sees   sight
+
+	overlays map[parley.Seq]*overlay // by block of amendments
+	scanned  int                     // bytes
+}
+
+// Log returns a page of a group log, from an entry on. With welcome, the page starts at the first
+// handshake from there on that adds the device. A page can be empty although more follows.
+func (g Groups) Log(ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, from uint64, welcome bool) (GroupLog, error) {
+	sees, err := g.Service.sight(ctx, by, c)
+	if err != nil {
+		return GroupLog{}, err
+	}
+	r := logReader{Groups: g, by: by, device: device, c: c, sees: sees, overlays: make(map[parley.Seq]*overlay)}
+	page := GroupLog{Next: min(max(from, 1), sees.logEnd.entries+1), Last: sees.last, Handshakes: sees.logEnd.handshakes}
+	if sees.former {
+		page.Next, page.Handshakes = max(from, 1), 0 // the log's length would show activity since they left
+	}
+	if welcome {
+		if found, err := r.findWelcome(ctx, &page); err != nil || !found {
+			return page, err
+		}
+	}
+	return page, r.fill(ctx, &page)
+}
+
+func (r *logReader) welcomes(h *handshake) bool {
+	return slices.ContainsFunc(h.add, func(l leaf) bool { return l.user == r.by.User && l.device == r.device })
+}
+
+// findWelcome moves page.Next to the device's next welcome, or as far as it has searched.
+func (r *logReader) findWelcome(ctx context.Context, page *GroupLog) (found bool, err error) {
+	if page.Next > r.sees.logEnd.entries {
+		return false, nil
+	}
+	index, err := r.roster(ctx, r.by.Tenant, r.c)
+	if err != nil {
+		return false, err
+	}
+	first, _ := slices.BinarySearch(index.handshakes, parley.Seq(page.Next))
+	for _, entry := range index.handshakes[first:] {
+		if uint64(entry) > r.sees.logEnd.entries {
+			break
+		}
+		e, h, err := r.readHandshake(ctx, r.by.Tenant, r.c, entry)
+		switch {
+		case err != nil || e.After > r.sees.last:
+			return false, err
+		case h == nil:
+			continue
+		}
+		found = r.sees.hasEntry(e.After) && r.welcomes(h)
+		r.scanned += len(h.commit.Data) + len(h.welcome.Data) + len(h.tree.Data) + len(h.add)*leafSize
+		if page.Next = e.Number; found {
+			return true, nil
+		}
+		if page.Next++; r.scanned > logScanBytesMax {
+			page.More = true
+			return false, nil
+		}
+	}
+	if !r.sees.former {
+		page.Next = r.sees.logEnd.entries + 1
+	}
+	return false, nil
+}
+
+// fill reads entries from page.Next on.
+func (r *logReader) fill(ctx context.Context, page *GroupLog) error {
+	end, e := r.sees.logEnd.entries, r.Service.engine
+	if page.Next > end {
+		return nil
+	}
+	want := parley.SeqRange{From: parley.Seq(page.Next), To: parley.Seq(min(end, page.Next+logScanMax-1))}
+	size := 0
+	for m, err := range e.Read(ctx, e.Partition(r.by.Tenant, r.c), groupLogOf(r.c), want) {
+		if err != nil || parley.Seq(m.Ordinal) > r.sees.last { // the reader has left
+			return err
+		}
+		entry, ok, err := r.show(ctx, &m)
+		if err != nil {
+			return err
+		}
+		if ok {
+			if size += entry.size(); size > logPageBytesMax && len(page.Entries) > 0 {
+				break
+			}
+			if page.Entries = append(page.Entries, entry); r.sees.former && entry.Handshake != nil {
+				page.Handshakes = entry.Handshake.Count
+			}
+		}
+		page.Next++
+		if r.scanned += len(m.Body); r.scanned > logScanBytesMax || len(page.Entries) == PageMax {
+			break
+		}
+	}
+	page.More = page.Next <= end
+	return nil
+}
+
+func (e *GroupEntry) size() int {
+	if h := e.Handshake; h != nil {
+		return len(h.Commit.Data) + len(h.Welcome.Data) + len(h.Tree.Data)
+	}
+	return len(e.Data)
+}
+
+// show returns an entry as the device gets it, or false if it is omitted.
+func (r *logReader) show(ctx context.Context, m *engine.Message) (GroupEntry, bool, error) {
+	if m.Erased || !r.sees.hasEntry(parley.Seq(m.Ordinal)) {
+		return GroupEntry{}, false, nil
+	}
+	if m.Kind != kindHandshake {
+		return r.showAmendment(ctx, m)
+	}
+	e, h, err := decodeHandshake(r.c, m)
+	if err != nil || h.count+HandshakesKept <= r.sees.logEnd.handshakes {
+		return e, false, err
+	}
+	e.Handshake = h.shown()
+	if e.Handshake.Commit = h.commit; r.welcomes(h) {
+		e.Handshake.Welcome, e.Handshake.Tree = h.welcome, h.tree
+	}
+	return e, true, nil
+}
+
+// showAmendment omits what is waiting to be erased from the disk, and what concerns a message
+// that the reader cannot see.
+func (r *logReader) showAmendment(ctx context.Context, m *engine.Message) (GroupEntry, bool, error) {
+	d := decoder{b: m.Body}
+	e, t := entryOf(m), d.target()
+	if d.bad {
+		return e, false, errEntry(r.c, m.Seq)
+	}
+	// An interval of a group ends with the removal, which precedes the entries at that sequence.
+	if !r.sees.has(t.seq) || !r.c.IsDirect() && !r.sees.has(e.After+1) {
+		return e, false, nil
+	}
+	o := r.overlays[t.seq/amendedTogether]
+	if o == nil {
+		var err error
+		all := sight{amended: true, hides: r.sees.hides, timers: r.sees.timers}
+		if o, err = r.Service.overlay(ctx, r.by, r.c, &all, parley.SeqRange{From: t.seq, To: t.seq}); err != nil {
+			return e, false, err
+		}
+		r.overlays[t.seq/amendedTogether] = o
+		r.scanned += logScanBytesMax / PageMax // a row may have to be loaded
+	}
+	a := o.of(&parley.Message{Seq: t.seq})
+	if a == nil || o.redaction(t.seq, t.at) != 0 || o.hides(t.seq) ||
+		m.Kind == kindEncryptedReact && !slices.ContainsFunc(a.reactions, func(x reaction) bool { return x.entry == m.Seq }) {
+		return e, false, nil
+	}
+	e.From, e.Seq, e.Data = t.actor, t.seq, bytes.Clone(d.b)
+	return e, true, nil
+}
+
+// Keeps reports whether the handshake with a count is still in the group log, and has a file as a part.
+func (g Groups) Keeps(ctx context.Context, t parley.TenantID, c parley.ConversationID, count uint64, file parley.MediaID) (bool, error) {
+	index, err := g.roster(ctx, t, c)
+	if err != nil {
+		return false, err
+	}
+	_, h, err := g.readHandshake(ctx, t, c, index.entryOf(count))
+	return h != nil && slices.Contains(h.files(), file), err
+}
+
+// Reads reports whether a user may download a file as a part of the handshake with a count.
+func (g Groups) Reads(ctx context.Context, by parley.Identity, c parley.ConversationID, count uint64, file parley.MediaID) (bool, error) {
+	sees, err := g.Service.sight(ctx, by, c)
+	if err != nil || count > sees.logEnd.handshakes {
+		return false, err
+	}
+	index, err := g.roster(ctx, by.Tenant, c)
+	if err != nil {
+		return false, err
+	}
+	e, h, err := g.readHandshake(ctx, by.Tenant, c, index.entryOf(count))
+	switch {
+	case h == nil:
+		return false, err
+	case sees.hasEntry(e.After):
+		added := slices.ContainsFunc(h.add, func(l leaf) bool { return l.user == by.User })
+		return file == h.commit.Media || file == h.tree.Media || file == h.welcome.Media && added, nil
+	case file != h.tree.Media || sees.former || sees.blocker:
+		return false, nil
+	}
+	// A member gets the tree of the latest handshake, also if the next one overtakes the download.
+	next, h, err := g.readHandshake(ctx, by.Tenant, c, index.entryOf(count+1))
+	return err == nil && (h == nil || sees.hasEntry(next.After)), err
+}
