@@ -32,6 +32,10 @@ const (
 	notAfterMargin  = time.Hour
 )
 
+// claimMargin is how long before its end a one-time package is no longer handed out, because
+// it must still be valid when the commit that uses it is stored.
+const claimMargin = 15 * time.Minute
+
 // KeyStatus describes what the directory holds for a device.
 type KeyStatus struct {
 	SignatureKey []byte // nil if the device has published nothing
@@ -153,7 +157,7 @@ func (p *publication) add(k *mlswire.KeyPackage, data []byte, lastResort bool) e
 	p.Key, p.packages = k.SignatureKey, append(p.packages, stored)
 	if expires := int64(k.NotAfter) * 1e6; lastResort {
 		p.lastResortExpires = expires
-	} else if len(p.packages) == 1 || expires < p.oneTimeExpires {
+	} else if expires -= claimMargin.Microseconds(); len(p.packages) == 1 || expires < p.oneTimeExpires {
 		p.oneTimeExpires = expires
 	}
 	return nil

@@ -24,7 +24,7 @@ type publication struct {
 	serial      uint64
 	incarnation parley.Incarnation
 
-	oneTimeExpires    int64 // the earliest among them
+	oneTimeExpires    int64 // when the first of them can no longer be claimed
 	lastResortExpires int64 // 0 if there is no such package; otherwise it is the last one
 	packages          []storedPackage
 }

@@ -128,13 +128,13 @@ func TestKeysExpire(t *testing.T) {
 	later := KeyUpload{OneTime: [][]byte{bob.lasting(90 * day), bob.lasting(90 * day)}}
 	w.check(bob.publish(later))
 
-	w.clock.pass(2 * day)
+	w.clock.pass(day - 10*time.Minute)
 	if n := bob.status().OneTime; n != 2 {
-		t.Errorf("%d one-time packages after one has expired, want 2", n)
+		t.Errorf("%d one-time packages when one is about to expire, want 2", n)
 	}
 	w.wantClaims(ann.Login, c, bob.key(), later.OneTime[0])
 
-	w.clock.pass(9 * day)
+	w.clock.pass(10 * day)
 	if st, keys := bob.status(), w.deviceKeys(nil, bob.User, micros(w.now())); st.OneTime != 0 || st.Expires.After(st.Now) || len(keys) > 0 {
 		t.Errorf("after the last-resort package has expired: %+v, %v", st, keys)
 	}
