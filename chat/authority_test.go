@@ -171,6 +171,8 @@ var notInMatrix = map[uint8]string{
 	kindSetPush: "one's own device", kindDropPush: "the server's own",
 	kindPublishKeys: "one's own device", kindClaimKey: "see TestClaimAuthority", kindEraseKeys: "the operator's", kindEndRevocation: "the server's own",
 	47: "unused", 48: "unused", 49: "unused",
+	kindEncrypt: "see TestEncryptAuthority", kindKeyRemoved: "the server's own", kindHandshake: "any member's; see TestHandshakeInApply",
+	kindReset: "follows a handshake", kindEncryptedEdit: "as edit", kindEncryptedReact: "as react",
 }
 
 func TestEveryCommandIsInTheMatrix(t *testing.T) {

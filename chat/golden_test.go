@@ -93,12 +93,12 @@ var goldenCommandNames = []string{
 func goldenCompanions() map[string][]byte {
 	return map[string][]byte{
 		"amendments": amendments{
-			{place: 3, flags: flagEarlier, version: 9, at: 1767225601000000, edit: 7, earlier: []parley.Seq{2, 5}, hash: 0xdeadbeef, reactions: []reaction{{goldenAnn, "👍"}, {goldenBob, "🎉"}}},
+			{place: 3, flags: flagEarlier, version: 9, at: 1767225601000000, edit: 7, earlier: []parley.Seq{2, 5}, hash: 0xdeadbeef, reactions: []reaction{{goldenAnn, "👍", 0}, {goldenBob, "🎉", 0}}},
 			{place: 7, flags: flagDeleted | flagCounted, version: 12, at: 1767225602000000, author: goldenBob},
 			{place: 63, version: 13, counts: []parley.Reaction{{Emoji: "👍", Count: 70_000}}},
 		}.encode(),
 		"expired": amendments{
-			{place: 3, version: 9, reactions: []reaction{{goldenAnn, "👍"}}},
+			{place: 3, version: 9, reactions: []reaction{{goldenAnn, "👍", 0}}},
 			{place: placeExpired, author: goldenAnn, expired: 0b10000}, {place: placeExpired, author: goldenBob, expired: 0b1000110},
 		}.encode(),
 		"hidden": hidden{{From: 3, To: 5}, {From: 9, To: 9}}.encode(),

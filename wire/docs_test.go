@@ -38,7 +38,7 @@ func TestProtocolPageNamesEveryCode(t *testing.T) {
 	for request := range requests() {
 		name := strings.NewReplacer("list_", "", "get_", "").Replace(request)
 		switch name {
-		case "send_data", "send_more", "edit_data", "prefer_reset", "create_channel", "describe_timer", "describe_metadata", "send_metadata", "create_once", "state_external": // further samples
+		case "send_data", "send_more", "edit_data", "prefer_reset", "create_channel", "describe_timer", "describe_metadata", "send_metadata", "create_once", "state_external", "describe_encrypt", "react_data": // further samples
 			continue
 		}
 		if row := "| `" + name + "` | `"; !strings.Contains(page, row) {

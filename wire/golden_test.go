@@ -26,7 +26,7 @@ const (
 
 // requests is each request of the protocol, with every field set.
 func requests() map[string]*Request {
-	return map[string]*Request{
+	return withEncryptionRequests(map[string]*Request{
 		"send": {Id: 1, Send: &Send{
 			Conversation: conversation, Stream: stream, Number: 7, Kind: Kind_KIND_TEXT, Text: "Grüße, \"Bob\"\n👋",
 		}},
@@ -98,7 +98,7 @@ func requests() map[string]*Request {
 		"set_profile": {Id: 20, SetProfile: &SetProfile{
 			Name: proto.String("Ann Änder"), Picture: proto.String("https://example.com/ann.png"), LastSeenTo: Audience_AUDIENCE_NOBODY.Enum(), HideReads: proto.Bool(true),
 		}},
-	}
+	})
 }
 
 func policy() *Policy {
@@ -134,7 +134,7 @@ func state() *State {
 
 // serverMessages is each message from the server, with every field set.
 func serverMessages() map[string]*ServerMessage {
-	return map[string]*ServerMessage{
+	return withEncryptionMessages(map[string]*ServerMessage{
 		"error": {ReplyTo: 1, Error: &Error{
 			Code: 1005, Name: "retry_in_order", Message: "a number was skipped", Expected: 5, RetryAfterMs: 250,
 		}},
@@ -212,7 +212,7 @@ func serverMessages() map[string]*ServerMessage {
 		"token_expiring": {TokenExpiring: &TokenExpiring{ExpiresInMs: 60000}},
 		"check":          {Check: &Check{Pushes: 12345}},
 		"going_away":     {GoingAway: &GoingAway{RetryAfterMs: 1500}},
-	}
+	})
 }
 
 // The golden files are the protocol's promise: what was sent once is understood
@@ -278,6 +278,7 @@ func TestGoldenHoldsEveryField(t *testing.T) {
 	for _, m := range serverMessages() {
 		note(held, m.ProtoReflect())
 	}
+	note(held, contentSample().ProtoReflect())
 	var want func(messages protoreflect.MessageDescriptors)
 	want = func(messages protoreflect.MessageDescriptors) {
 		for i := range messages.Len() {
