@@ -1,0 +1,111 @@
+package e2ee
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/wire"
+)
+
+// amendRetries is how often an edit or reaction is encrypted again before the client backs off.
+const amendRetries = 5
+
+// amend encrypts and sends an edit or a reaction.
+func (w *worker) amend(q *wire.Request) (*wire.ServerMessage, error) {
+	for attempt := 1; ; attempt++ {
+		out, err := w.sealAmendment(q)
+		if errors.Is(err, ErrNotEncrypted) && !permanent(err) {
+			out, err = clone(q), nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		done, err := call(w.s, out, (*wire.ServerMessage).GetDone)
+		if attempt < amendRetries && (errors.Is(err, parley.StaleEpoch) || errors.Is(err, parley.Encrypted)) {
+			w.expire()
+			continue
+		}
+		if w.loaded && !temporary(err) {
+			err = errors.Join(err, w.update(func(c *change) error {
+				if d := digestOf(c.state.Amend); err != nil && !c.w.repeated {
+					c.remove(c.key(tableMessage, seqField(max(q.Edit.GetSeq(), q.React.GetSeq())), d[:]))
+				}
+				c.state.Amend = nil
+				return nil
+			}))
+		}
+		return &wire.ServerMessage{Done: done}, err
+	}
+}
+
+// sealAmendment returns the encrypted form of an edit or a reaction, and stores its plaintext.
+func (w *worker) sealAmendment(q *wire.Request) (*wire.Request, error) {
+	if err := w.prepare(); err != nil {
+		return nil, err
+	}
+	seq := max(q.Edit.GetSeq(), q.React.GetSeq())
+	content, err := w.amendmentOf(q, seq)
+	if err == nil {
+		err = checkContent(content)
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = w.update(func(c *change) error {
+		plain, err := content.MarshalVT()
+		if err != nil {
+			return err
+		}
+		d := digestOf(c.state.Amend)
+		p, _ := c.plaintext(seq, d[:])
+		if w.repeated = p != nil && bytes.Equal(p.Content, plain); w.repeated {
+			return nil // its reply was lost
+		}
+		c.state.Amend, err = c.encrypt(plain, c.outgoing(), slot{})
+		d = digestOf(c.state.Amend)
+		c.keep(seq, d[:], &plaintext{Sender: w.s.hash[:], Content: plain})
+		return err
+	})
+	if q.Edit != nil {
+		return &wire.Request{Edit: &wire.Edit{Conversation: w.id[:], Seq: seq, Data: w.state.Amend}}, err
+	}
+	return &wire.Request{React: &wire.React{Conversation: w.id[:], Seq: seq, Data: w.state.Amend}}, err
+}
+
+// amendmentOf returns the content of an edit or a reaction, which names its message by digest.
+func (w *worker) amendmentOf(q *wire.Request, seq uint64) (*wire.Content, error) {
+	if seq > w.state.Seq {
+		if err := w.catchUp(); err != nil {
+			return nil, err
+		}
+	}
+	var message *plaintext
+	var original *wire.Content
+	err := w.s.e.vault.view(w.id, func(t *txn) error {
+		message, original = t.plaintext(seq, nil)
+		return nil
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case q.Edit != nil && original == nil:
+		return nil, refuse(parley.TooLate, "message %d is deleted, is from before encryption, or cannot be read on this device", seq)
+	case q.Edit != nil && !bytes.Equal(message.Sender, w.s.hash[:]):
+		return nil, refuse(parley.NotAllowed, "only its author can edit message %d", seq)
+	case q.Edit != nil:
+		return &wire.Content{Type: wire.ContentType_CONTENT_EDIT, Kind: original.Kind, Text: q.Edit.Text, Data: q.Edit.Data, Target: message.Digest}, nil
+	}
+	content := &wire.Content{Type: wire.ContentType_CONTENT_REACTION, Text: q.React.Emoji}
+	if message != nil {
+		content.Target = message.Digest
+	} else if seq > w.since() {
+		m, err := w.fetchMessage(seq)
+		if err != nil {
+			return nil, err
+		}
+		d := digestOf(m.Data)
+		content.Target = d[:]
+	}
+	return content, nil
+}

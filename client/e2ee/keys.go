@@ -1,0 +1,171 @@
+package e2ee
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/mls"
+	"github.com/parleychat/parley/wire"
+)
+
+const (
+	packagesFirst = 32  // one-time key packages of a new device
+	packagesLow   = 25  // below this, more are published
+	packagesFull  = 100 // after a top-up
+
+	renewBefore = 60 * 24 * time.Hour // before the last-resort package expires
+	checkEvery  = 24 * time.Hour
+)
+
+// checkKeys asks keepKeys to compare the device's keys with the server's.
+func (s *session) checkKeys() {
+	select {
+	case s.topUp <- struct{}{}:
+	default:
+	}
+}
+
+// awaitKeys waits for the outcome of the session's first attempt to publish the keys.
+func (s *session) awaitKeys(ctx context.Context) error {
+	if err := s.await(ctx, s.published); err != nil {
+		return err
+	}
+	return s.keysErr
+}
+
+// keepKeys runs for the whole session, and keeps the server supplied with key packages.
+func (s *session) keepKeys() {
+	if err := s.bind(); err != nil {
+		s.host.Fail(err)
+		return
+	}
+	close(s.bound)
+	if err := s.resume(); err != nil {
+		s.host.Fail(err)
+		return
+	}
+	first := true
+	for attempt := 0; ; attempt++ {
+		err := s.publish()
+		s.report("publish keys", mls.DeviceScope, err)
+		if temporary(err) {
+			if !s.sleep(s.pause(err, attempt)) {
+				return
+			}
+			continue
+		}
+		if attempt = 0; permanent(err) {
+			s.login.Logger.Warn("encryption: the server rejected this device's keys", "err", err)
+		}
+		if first {
+			s.keysErr, first = err, false
+			close(s.published)
+		}
+		select {
+		case <-s.topUp:
+		case <-time.After(checkEvery):
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}
+
+// bind makes sure that the keys are this device's. A new device ID gets new keys and joins
+// every group again, but keeps the plaintext.
+func (s *session) bind() error {
+	e, o := s.e, owner{User: s.login.Welcome.User, Tenant: s.login.Tenant, Device: s.login.Device}
+	e.vault.mu.Lock()
+	err := e.vault.write(mls.DeviceScope, func(t *txn) error {
+		var old owner
+		if t.get(ownerKey, &old) && old == o {
+			return nil
+		}
+		e.vault.discard()
+		t.put(ownerKey, o)
+		t.removeAll([]byte{tableModule})
+		t.removeAll([]byte{tablePending})
+		for id, st := range t.states() {
+			st.Epoch, st.Amend, st.Out = epoch{}, nil, false
+			t.id = id
+			t.put(t.key(tableState), st)
+		}
+		return nil
+	})
+	e.vault.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	e.mu.Lock()
+	e.owner = o
+	e.mu.Unlock()
+	return e.vault.update(mls.DeviceScope, func(t *txn) error {
+		device, err := t.mls.Device()
+		if s.key = device.Key; err == nil && s.key == nil {
+			s.key, err = t.mls.CreateDevice(o.User, o.Device)
+		}
+		return err
+	})
+}
+
+// resume schedules the conversations with unfinished work, which a sync may not list.
+func (s *session) resume() error {
+	s.e.mu.Lock()
+	due := maps.Clone(s.e.pins)
+	s.e.mu.Unlock()
+	err := s.e.vault.view(parley.ConversationID{}, func(t *txn) error {
+		for id, st := range t.states() {
+			t.id = id
+			if st.Out || st.Epoch.Incarnation == s.login.Welcome.Incarnation && !st.Review && !t.any(t.key(tablePending)) {
+				delete(due, id)
+			}
+		}
+		return nil
+	})
+	for id := range due {
+		s.worker(id).schedule(0)
+	}
+	return err
+}
+
+// publish sends what the server lacks. The secrets are stored first.
+func (s *session) publish() error {
+	status, err := call(s, &wire.Request{PublishKeys: &wire.PublishKeys{}}, (*wire.ServerMessage).GetKeyStatus)
+	if err != nil {
+		return err
+	}
+	s.setClock(status.Now)
+	now, fresh := s.now(), !bytes.Equal(status.SignatureKey, s.key)
+	count := 0
+	if fresh {
+		count = packagesFirst
+	} else if status.OneTime < packagesLow {
+		count = packagesFull - int(status.OneTime)
+	}
+	q := &wire.PublishKeys{Serial: status.Serial + 1}
+	err = s.e.vault.update(mls.DeviceScope, func(t *txn) (err error) {
+		t.expireUploads(now)
+		if fresh || time.UnixMicro(status.Expires).Sub(now) < renewBefore {
+			last, err := t.mls.KeyPackages(1, true, now)
+			if err != nil {
+				return err
+			}
+			q.LastResort = slices.Concat(last...)
+		}
+		if count > 0 {
+			q.OneTime, err = t.mls.KeyPackages(count, false, now)
+		}
+		return err
+	})
+	if err != nil || count == 0 && q.LastResort == nil {
+		return err
+	}
+	status, err = call(s, &wire.Request{PublishKeys: q}, (*wire.ServerMessage).GetKeyStatus)
+	if err == nil && !bytes.Equal(status.SignatureKey, s.key) {
+		err = later(0, "an earlier request took the serial number")
+	}
+	return err
+}

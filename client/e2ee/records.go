@@ -1,0 +1,191 @@
+package e2ee
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"iter"
+	"slices"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/wire"
+)
+
+// A key is one of these letters, a conversation ID, and the fields named here. Sequences are
+// 8 bytes, big-endian. Values are JSON unless noted.
+const (
+	tableFile     = 'f' // media, sequence (0 until it is sent): file
+	tableModule   = 'k' // the module's key: the module's bytes
+	tableMessage  = 'm' // sequence: plaintext. Sequence, digest: the plaintext of an edit or reaction
+	tableOutgoing = 'o' // digest: outgoing
+	tablePending  = 'p' // the wire.Commit that awaits its outcome, as Protobuf
+	tableState    = 's' // state
+	tablePeople   = 'w' // people
+)
+
+var ownerKey = []byte("device")
+
+// owner is the device that the keys belong to.
+type owner struct {
+	User   string
+	Tenant parley.TenantID
+	Device parley.DeviceID
+}
+
+// state is how far a conversation was processed.
+type state struct {
+	Since       uint64 // encrypted_since
+	Incarnation uint64 // of the server, to which the numbers below refer
+	Seq         uint64 // every message up to here was decrypted, or never will be
+	Entry       uint64 // the same for the group log
+	Top         uint64 // no plaintext is stored for a later sequence
+	Amended     uint64 // deletions up to this version were applied
+
+	Epoch  epoch  `json:",omitzero"`  // zero while the device is in no group
+	Broken []byte `json:",omitempty"` // the ID of a group that must be replaced
+	Rotate bool   `json:",omitempty"` // commit before encrypting again
+	Review bool   `json:",omitempty"` // the people record is out of date
+	Out    bool   `json:",omitempty"` // the server did not let the device join
+	Amend  []byte `json:",omitempty"` // the last ciphertext, if it is an unanswered edit or reaction
+}
+
+// epoch is the handshake that started the current epoch.
+type epoch struct {
+	Count, Entry, After, Incarnation uint64
+	At                               int64
+}
+
+// plaintext is a decrypted message, edit or reaction.
+type plaintext struct {
+	Sender  []byte `json:",omitempty"` // user hash
+	Content []byte `json:",omitempty"` // a wire.Content; empty if the message is invalid
+
+	// Of a message.
+	At     int64  `json:",omitempty"`
+	Digest []byte `json:",omitempty"`
+	Edit   []byte `json:",omitempty"` // the digest of its latest valid edit
+}
+
+// outgoing is an own message of the current epoch that the server may have stored.
+type outgoing struct {
+	Slot       slot
+	Content    []byte
+	Ciphertext []byte `json:",omitempty"` // empty once it must not be sent again
+}
+
+// slot is the idempotency key of a message.
+type slot struct {
+	Stream uint64
+	Number uint32
+}
+
+// file is the key of an attachment.
+type file struct {
+	Key, SHA256 []byte
+	Type        string
+	Uploaded    int64 `json:",omitempty"` // by the server's clock, until it is sent
+}
+
+// people is what an application shows about the members' devices.
+type people struct {
+	WaitingFor []string
+	Notices    []notice
+}
+
+type notice struct {
+	Hash  []byte `json:",omitempty"` // until the name is known
+	User  string `json:",omitempty"`
+	After uint64
+	At    int64
+}
+
+// digest identifies a ciphertext.
+type digest [16]byte
+
+func digestOf(ciphertext []byte) digest {
+	sum := sha256.Sum256(ciphertext)
+	return digest(sum[:len(digest{})])
+}
+
+func moduleKey(scope parley.ConversationID, key string) []byte {
+	return slices.Concat([]byte{tableModule}, scope[:], []byte(key))
+}
+
+func (t *txn) key(table byte, fields ...[]byte) []byte {
+	key := append(append(make([]byte, 0, 48), table), t.id[:]...)
+	for _, f := range fields {
+		key = append(key, f...)
+	}
+	return slices.Clip(key)
+}
+
+// keyFields is the offset of a key's fields.
+const keyFields = 1 + len(parley.ConversationID{})
+
+func seqField(seq uint64) []byte { return binary.BigEndian.AppendUint64(nil, seq) }
+
+// states yields the state of every conversation.
+func (t *txn) states() iter.Seq2[parley.ConversationID, state] {
+	return func(yield func(parley.ConversationID, state) bool) {
+		for key, value := range t.scan([]byte{tableState}) {
+			var s state
+			t.decode(value, &s)
+			if !yield(parley.ConversationID(key[1:]), s) {
+				return
+			}
+		}
+	}
+}
+
+func (t *txn) people() (p people) {
+	t.get(t.key(tablePeople), &p)
+	return p
+}
+
+// plaintext returns the record of a message, or with a digest that of its edit or reaction.
+// The content is nil if the message is invalid, and both are nil if there is no record.
+func (t *txn) plaintext(seq uint64, amendment []byte) (*plaintext, *wire.Content) {
+	p := &plaintext{}
+	if !t.get(t.key(tableMessage, seqField(seq), amendment), p) {
+		return nil, nil
+	}
+	if len(p.Content) == 0 {
+		return p, nil
+	}
+	c := &wire.Content{}
+	t.fail(c.UnmarshalVT(p.Content))
+	return p, c
+}
+
+// firstSeq returns the lowest sequence that has a plaintext record, or 0.
+func (t *txn) firstSeq() uint64 {
+	for key := range t.scan(t.key(tableMessage)) {
+		return binary.BigEndian.Uint64(key[keyFields:])
+	}
+	return 0
+}
+
+// purge deletes the plaintext of messages, with their edits, reactions and file keys.
+func (t *txn) purge(from, to uint64) {
+	for key := range t.scanFrom(t.key(tableMessage), t.key(tableMessage, seqField(from))) {
+		seq := binary.BigEndian.Uint64(key[keyFields:])
+		if seq > to {
+			return
+		}
+		_, c := t.plaintext(seq, key[keyFields+8:])
+		for _, f := range c.GetFiles() {
+			t.remove(t.key(tableFile, f.Media, seqField(seq)))
+		}
+		t.remove(key)
+	}
+}
+
+// outgoing returns the conversation's outgoing records.
+func (t *txn) outgoing() map[digest]*outgoing {
+	all := make(map[digest]*outgoing)
+	for key, value := range t.scan(t.key(tableOutgoing)) {
+		o := &outgoing{}
+		t.decode(value, o)
+		all[digest(key[keyFields:])] = o
+	}
+	return all
+}

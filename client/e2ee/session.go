@@ -1,0 +1,322 @@
+package e2ee
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/client/internal/layer"
+	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/wire"
+)
+
+// upkeepMax is how many conversations catch up or join in the background at once.
+const upkeepMax = 4
+
+// session implements layer.Session. It only routes: what concerns an encrypted conversation
+// goes to that conversation's worker, and everything else passes untouched.
+type session struct {
+	e     *Encryption
+	host  layer.Host
+	login layer.Login
+	hash  [16]byte // of the user
+
+	ctx    context.Context // ends with the session
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+	slots  chan struct{} // holds a value for each upkeep that runs
+	ticks  atomic.Uint64 // orders tasks and catch-ups
+	offset atomic.Int64  // the server's clock when the session began, in microseconds
+	began  time.Time
+
+	bound     chan struct{} // closed once key is set
+	key       []byte        // this device's signature key
+	published chan struct{} // closed once keysErr is set
+	keysErr   error
+	topUp     chan struct{} // holds a value when the keys should be checked
+
+	mu      sync.Mutex // guards below, and the shared fields of workers
+	workers map[parley.ConversationID]*worker
+	// plain is true for a conversation that was unencrypted in this session's latest state,
+	// and false if the server has refused plaintext since.
+	plain map[parley.ConversationID]bool
+}
+
+func newSession(e *Encryption, host layer.Host, login layer.Login) *session {
+	s := &session{
+		e: e, host: host, login: login, hash: mlswire.UserHash(login.Welcome.User), began: time.Now(),
+		slots: make(chan struct{}, upkeepMax), bound: make(chan struct{}), published: make(chan struct{}), topUp: make(chan struct{}, 1),
+		workers: make(map[parley.ConversationID]*worker), plain: make(map[parley.ConversationID]bool),
+	}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s
+}
+
+// spawn runs f in a goroutine that Close waits for, unless the session is closed.
+func (s *session) spawn(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() == nil {
+		s.wg.Go(f)
+	}
+}
+
+func (s *session) Close() {
+	s.mu.Lock()
+	s.cancel()
+	s.mu.Unlock()
+	s.e.setSession(nil)
+	s.wg.Wait()
+}
+
+// now returns the time by the server's clock.
+func (s *session) now() time.Time { return time.UnixMicro(s.offset.Load()).Add(time.Since(s.began)) }
+
+func (s *session) setClock(now int64) { s.offset.Store(now - time.Since(s.began).Microseconds()) }
+
+// report stops the client if the key store has failed, and logs unexpected errors.
+func (s *session) report(what string, id parley.ConversationID, err error) {
+	switch {
+	case errors.Is(err, errStore):
+		s.host.Fail(err)
+	case temporary(err) && !errors.Is(err, client.ErrInterrupted) && !errors.Is(err, errPatience):
+		s.login.Logger.Warn("encryption: failed to "+what+"; will retry", "conversation", id, "err", err)
+	}
+}
+
+func clone[T proto.Message](m T) T {
+	copied, _ := proto.Clone(m).(T)
+	return copied
+}
+
+// encryptable returns the ID of a conversation that is not a channel.
+func encryptable(b []byte) (id parley.ConversationID, ok bool) {
+	ok = len(b) == len(id) && copy(id[:], b) > 0 && !id.IsChannel() && !id.IsZero()
+	return id, ok
+}
+
+func (s *session) worker(id parley.ConversationID) *worker {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := s.workers[id]
+	if w == nil {
+		w = &worker{s: s, id: id, gate: layer.Opening}
+		s.workers[id] = w
+	}
+	return w
+}
+
+// isPlain reports whether plaintext may be sent to a conversation.
+func (s *session) isPlain(id parley.ConversationID) bool {
+	s.mu.Lock()
+	plain := s.plain[id]
+	s.mu.Unlock()
+	return plain && s.e.since(id) == 0
+}
+
+func (s *session) setPlain(id parley.ConversationID, plain bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.plain[id] = plain
+}
+
+func (s *session) Gate(id parley.ConversationID) layer.Gate {
+	if _, ok := encryptable(id[:]); !ok || s.isPlain(id) {
+		return layer.Open
+	}
+	return s.worker(id).askGate()
+}
+
+// written returns the conversation of a request that carries plaintext.
+func written(q *wire.Request) (parley.ConversationID, bool) {
+	switch {
+	case q.Send != nil:
+		return encryptable(q.Send.Conversation)
+	case q.Edit != nil:
+		return encryptable(q.Edit.Conversation)
+	case q.React != nil && q.React.Emoji != "":
+		return encryptable(q.React.Conversation)
+	}
+	return parley.ConversationID{}, false
+}
+
+func (s *session) Request(q *wire.Request) bool {
+	id, ok := written(q)
+	if !ok || s.isPlain(id) {
+		return false
+	}
+	w := s.worker(id)
+	if q.Send != nil {
+		w.post(task{send: q})
+	} else {
+		w.answer(q, func() (*wire.ServerMessage, error) { return w.amend(q) })
+	}
+	return true
+}
+
+func (s *session) Reply(q *wire.Request, m *wire.ServerMessage) bool {
+	switch {
+	case m.Error != nil:
+		id, ok := written(q)
+		if !ok || parley.Code(m.Error.Code) != parley.Encrypted {
+			return false
+		}
+		s.setPlain(id, false)
+		if q.Send == nil {
+			return s.Request(q)
+		}
+		m.Error = resend(q).Error
+	case m.State != nil:
+		s.observe(m.State)
+	case m.SyncPage != nil:
+		s.observeSync(m.SyncPage)
+	case m.ListPage != nil:
+		return s.holdList(q, m)
+	case m.Page != nil && q.History != nil:
+		return s.holdReply(q.History.Conversation, q, m)
+	case m.Amendments != nil && q.Amendments != nil:
+		return s.holdReply(q.Amendments.Conversation, q, m)
+	case m.Edits != nil && q.Edits != nil:
+		return s.holdReply(q.Edits.Conversation, q, m)
+	case q.Delete != nil:
+		return s.holdReply(q.Delete.Conversation, q, m)
+	}
+	return false
+}
+
+// concerned returns the worker that must translate a server message, or nil. The message
+// may be the first sign that its conversation is encrypted.
+func (s *session) concerned(conversation []byte, m *wire.ServerMessage) *worker {
+	id, ok := encryptable(conversation)
+	if !ok {
+		return nil
+	}
+	suspect := false
+	for message := range messagesOf(m) {
+		if message.Event.GetType() == wire.EventType_EVENT_ENCRYPTED && s.e.since(id) == 0 {
+			s.e.pin(id, message.Seq)
+			s.worker(id).schedule(0)
+		}
+		suspect = suspect || sealed(id, message.Data) || slices.ContainsFunc(message.Reactions, sealedReaction)
+	}
+	for a := range amendmentsOf(m) {
+		suspect = suspect || sealed(id, a.Body.GetData()) || slices.ContainsFunc(a.Reactions, sealedReaction)
+	}
+	for _, b := range m.Edits.GetBodies() {
+		suspect = suspect || sealed(id, b.Data)
+	}
+	if !suspect && s.e.since(id) == 0 {
+		return nil
+	}
+	return s.worker(id)
+}
+
+func sealedReaction(r *wire.Reaction) bool { return sealedEmoji(r.Emoji) != nil }
+
+func (s *session) holdReply(conversation []byte, q *wire.Request, borrowed *wire.ServerMessage) bool {
+	w := s.concerned(conversation, borrowed)
+	if w == nil {
+		return false
+	}
+	m := clone(borrowed)
+	w.answer(q, func() (*wire.ServerMessage, error) { return m, w.translate(q, m) })
+	return true
+}
+
+// holdList has each conversation's worker translate its preview.
+func (s *session) holdList(q *wire.Request, borrowed *wire.ServerMessage) bool {
+	hold := false
+	for _, st := range slices.Concat(borrowed.ListPage.Pinned, borrowed.ListPage.States) {
+		s.observe(st)
+		hold = hold || st.EncryptedSince > 0
+	}
+	if !hold {
+		return false
+	}
+	m := clone(borrowed)
+	s.spawn(func() {
+		var previews sync.WaitGroup
+		for _, st := range slices.Concat(m.ListPage.Pinned, m.ListPage.States) {
+			id, ok := encryptable(st.Conversation)
+			if !ok || st.EncryptedSince == 0 || st.Preview == nil {
+				continue
+			}
+			w, preview := s.worker(id), st.Preview
+			st.Preview = nil
+			previews.Go(func() {
+				if w.do(s.ctx, func() error { return w.translatePreview(preview) }) == nil {
+					st.Preview = preview
+				}
+			})
+		}
+		previews.Wait()
+		s.host.Answer(layer.Answer{Request: q, Reply: m})
+	})
+	return true
+}
+
+func (s *session) Push(m *wire.ServerMessage) bool {
+	var w *worker
+	switch {
+	case m.Message != nil:
+		w = s.concerned(m.Message.Conversation, m)
+	case m.Amendment != nil:
+		w = s.concerned(m.Amendment.Conversation, m)
+	case m.Expired != nil:
+		w = s.concerned(m.Expired.Conversation, m)
+	case m.State != nil:
+		s.observe(m.State)
+	case m.KeyStatus != nil:
+		s.checkKeys()
+	}
+	if w != nil {
+		w.post(task{push: clone(m)})
+	}
+	return w != nil
+}
+
+// observe learns from a conversation's state, and restores its flag if the server denies it.
+func (s *session) observe(st *wire.State) {
+	id, ok := encryptable(st.Conversation)
+	if !ok {
+		return
+	}
+	since := s.e.pin(id, st.EncryptedSince)
+	if since == 0 {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if _, known := s.plain[id]; st.Left {
+			delete(s.plain, id)
+		} else if !known {
+			s.plain[id] = true
+		}
+		return
+	}
+	st.EncryptedSince = cmp.Or(st.EncryptedSince, since)
+	s.worker(id).observe(st)
+}
+
+// observeSync also finds the conversations that are gone: those that a full sync omits.
+func (s *session) observeSync(page *wire.SyncPage) {
+	for _, st := range page.States {
+		s.observe(st)
+	}
+	if page.More || !page.Authoritative {
+		return
+	}
+	s.e.mu.Lock()
+	pinned := slices.Collect(maps.Keys(s.e.pins))
+	s.e.mu.Unlock()
+	for _, id := range pinned {
+		s.worker(id).omitted()
+	}
+}

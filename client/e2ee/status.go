@@ -1,0 +1,146 @@
+package e2ee
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/mls"
+)
+
+// Status is this device's view of an encrypted conversation.
+type Status struct {
+	Joined        bool     // this device has the keys of an epoch
+	Epoch         uint64   // rises whenever the keys are renewed, and starts again after a reset
+	Authenticator []byte   // the MLS epoch authenticator: equal on all devices in the same epoch
+	WaitingFor    []string // members who have no device in the group, and so cannot read new messages
+}
+
+// Notice reports that a member's devices changed, and with them the safety number.
+type Notice struct {
+	User  string
+	After parley.Seq // the last message before the change
+	At    time.Time
+}
+
+// inGroup runs f with the module and the records of an encrypted conversation.
+func (e *Encryption) inGroup(id parley.ConversationID, f func(*txn) error) error {
+	if e.since(id) == 0 {
+		return fmt.Errorf("%w: %v", ErrNotEncrypted, id)
+	}
+	err := e.vault.update(id, f)
+	if errors.Is(err, mls.ErrNoGroup) || errors.Is(err, mls.ErrNoUser) {
+		return fmt.Errorf("%w: %w", ErrNoKeys, err)
+	}
+	return err
+}
+
+// Status returns the stored status of a conversation, or ErrNotEncrypted.
+// [client.EncryptionChanged] reports changes.
+func (e *Encryption) Status(id parley.ConversationID) (s Status, err error) {
+	err = e.inGroup(id, func(t *txn) error {
+		info, err := t.mls.Info(id)
+		s = Status{Joined: info.Group != nil, Epoch: info.Epoch, Authenticator: info.Authenticator, WaitingFor: t.people().WaitingFor}
+		return err
+	})
+	return s, err
+}
+
+// Notices returns the last 1,000 device changes in a conversation, the oldest first.
+// [client.EncryptionChanged] reports new ones.
+func (e *Encryption) Notices(id parley.ConversationID) (notices []Notice, err error) {
+	err = e.vault.view(id, func(t *txn) error {
+		for _, n := range t.people().Notices {
+			if n.User != "" {
+				notices = append(notices, Notice{User: n.User, After: parley.Seq(n.After), At: time.UnixMicro(n.At).UTC()})
+			}
+		}
+		return nil
+	})
+	return notices, err
+}
+
+// SafetyNumber returns 60 digits that depend on the devices that this user and another member
+// have in a conversation. If both see the same number, nobody has substituted their keys.
+// It returns ErrNoKeys if one of them has no device there.
+func (e *Encryption) SafetyNumber(id parley.ConversationID, user string) (number string, err error) {
+	err = e.inGroup(id, func(t *txn) (err error) {
+		number, _, err = t.mls.SafetyNumber(id, user)
+		return err
+	})
+	return number, err
+}
+
+// Verify records that the user has compared a safety number with a member. It returns
+// ErrChanged if the number is not the current one. An empty number clears the record.
+func (e *Encryption) Verify(id parley.ConversationID, user, number string) error {
+	return e.inGroup(id, func(t *txn) error {
+		if number != "" {
+			current, _, err := t.mls.SafetyNumber(id, user)
+			if err != nil {
+				return err
+			}
+			if number != current {
+				return ErrChanged
+			}
+		}
+		return t.mls.Verify(id, user, number != "")
+	})
+}
+
+// Verified reports whether the current safety number with a member is the one passed to Verify.
+func (e *Encryption) Verified(id parley.ConversationID, user string) (bool, error) {
+	trust := mls.Unverified
+	err := e.inGroup(id, func(t *txn) (err error) {
+		_, trust, err = t.mls.SafetyNumber(id, user)
+		return err
+	})
+	if errors.Is(err, ErrNoKeys) {
+		return false, nil
+	}
+	return trust == mls.Verified, err
+}
+
+// Wait returns once this device has joined a conversation's group, and has processed all that
+// the server stored before the call. It waits for a connection if there is none.
+func (e *Encryption) Wait(ctx context.Context, id parley.ConversationID) error {
+	return e.online(ctx, func(s *session) error {
+		w := s.worker(id)
+		return w.do(ctx, func() error { return w.reconcile(joinNow) })
+	})
+}
+
+// WaitPublished returns once the server has this device's keys. From then on, others can write
+// to the device while it is offline.
+func (e *Encryption) WaitPublished(ctx context.Context) error {
+	return e.online(ctx, func(s *session) error { return s.awaitKeys(ctx) })
+}
+
+// online calls f with a session, and again after a temporary error.
+func (e *Encryption) online(ctx context.Context, f func(*session) error) error {
+	for attempt := 0; ; attempt++ {
+		e.mu.Lock()
+		s, closed, changed := e.session, e.closed, e.changed
+		e.mu.Unlock()
+		if closed {
+			return client.ErrClosed
+		}
+		var again <-chan time.Time
+		if s != nil {
+			err := f(s)
+			if ctx.Err() == nil && !temporary(err) || err == nil {
+				return err
+			}
+			again = time.After(s.pause(err, attempt))
+		}
+		select {
+		case <-again:
+		case <-changed:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}

@@ -1,0 +1,285 @@
+package e2ee
+
+import (
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/mls"
+	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/wire"
+)
+
+const noticesMax = 1000 // per conversation
+
+// seen is what this session's states have said about a conversation.
+type seen struct {
+	listed, omitted           bool // by a sync
+	version, entries, amended uint64
+	away                      bool // the user has left, or blocks the peer
+}
+
+func (w *worker) observe(st *wire.State) {
+	w.s.mu.Lock()
+	s := &w.seen
+	s.listed, s.entries, s.amended = true, max(s.entries, st.GroupEntries), max(s.amended, st.Amended)
+	if st.Version >= s.version || st.Version == 0 {
+		s.version, s.away = max(s.version, st.Version), st.Left || st.Blocked
+	}
+	w.s.mu.Unlock()
+	w.schedule(0)
+}
+
+// omitted is called for every conversation after a full sync.
+func (w *worker) omitted() {
+	w.s.mu.Lock()
+	omitted := !w.seen.listed
+	w.seen.omitted = omitted
+	w.s.mu.Unlock()
+	if omitted {
+		w.schedule(0)
+	}
+}
+
+// schedule runs upkeep after a pause, unless it is already scheduled.
+func (w *worker) schedule(pause time.Duration) {
+	s := w.s
+	s.mu.Lock()
+	scheduled := w.scheduled
+	w.scheduled = true
+	s.mu.Unlock()
+	if scheduled {
+		return
+	}
+	s.spawn(func() {
+		if !s.sleep(pause) {
+			return
+		}
+		select {
+		case s.slots <- struct{}{}:
+			defer func() { <-s.slots }()
+		case <-s.ctx.Done():
+			return
+		}
+		_ = w.do(s.ctx, func() error { // the worker reports the error
+			s.mu.Lock()
+			w.scheduled = false
+			latest := w.seen
+			w.seen.omitted = false
+			s.mu.Unlock()
+			err := w.upkeep(latest)
+			if w.upkeeps++; temporary(err) {
+				w.schedule(s.pause(err, w.upkeeps-1))
+			} else {
+				w.upkeeps = 0
+			}
+			return err
+		})
+	})
+}
+
+// upkeep does what no request or push asks for: it follows the group log, deletes the plaintext
+// of deleted messages, and joins the group.
+func (w *worker) upkeep(latest seen) error {
+	if err := w.open(); err != nil {
+		return err
+	}
+	if latest.omitted && !latest.listed {
+		if st, err := w.fetchState(); errors.Is(err, parley.NotMember) || st.GetLeft() {
+			return w.forget()
+		}
+	}
+	if latest.entries > w.state.Entry || latest.away {
+		if err := w.catchUp(); err != nil {
+			return err
+		}
+	}
+	if latest.amended > w.state.Amended {
+		if err := w.sweep(latest.amended); err != nil {
+			return err
+		}
+	}
+	if latest.away || !w.outside() && !w.info.Pending {
+		return nil
+	}
+	err := w.reconcile(joinSoon)
+	if permanent(err) {
+		return w.update(func(c *change) error {
+			c.state.Out = true
+			return nil
+		})
+	}
+	return err
+}
+
+// forget deletes everything about a conversation that is gone, except that it was encrypted.
+func (w *worker) forget() error {
+	return w.update(func(c *change) error {
+		for _, table := range []byte{tableFile, tableMessage, tableOutgoing, tablePeople} {
+			c.removeAll(c.key(table))
+		}
+		c.state.Out, c.state.Review = true, false
+		return c.drop()
+	})
+}
+
+// sweep deletes the plaintext of messages that were deleted, hidden or expired up to a version.
+// The client asks only about the messages that it holds, which may be fewer.
+func (w *worker) sweep(version uint64) error {
+	var from uint64
+	err := w.s.e.vault.view(w.id, func(t *txn) error {
+		from = t.firstSeq()
+		return nil
+	})
+	for err == nil && from > 0 && from <= w.state.Top {
+		q := &wire.GetAmendments{Conversation: w.id[:], From: from, To: w.state.Top, Since: w.state.Amended}
+		var a *wire.Amendments
+		if a, err = call(w.s, &wire.Request{Amendments: q}, (*wire.ServerMessage).GetAmendments); err != nil || a.To < from {
+			break
+		}
+		from, err = min(a.To, w.state.Top)+1, w.purge(nil, &wire.ServerMessage{Amendments: a})
+	}
+	if err != nil {
+		return err
+	}
+	return w.update(func(c *change) error {
+		c.state.Amended = version
+		return nil
+	})
+}
+
+// review updates the people record. It gives up if the user may not list the members.
+func (w *worker) review() error {
+	_, err := w.compareMembers()
+	if !permanent(err) {
+		return err
+	}
+	return w.update(func(c *change) error {
+		c.state.Review = false
+		return nil
+	})
+}
+
+// compareMembers compares the group's devices with the conversation's members, and stores who
+// has no device and whom the new notices are about. It reports whether a device belongs to no member.
+func (w *worker) compareMembers() (stranger bool, err error) {
+	list, err := call(w.s, &wire.Request{Members: &wire.ListMembers{Conversation: w.id[:]}}, (*wire.ServerMessage).GetMembers)
+	if err != nil {
+		return false, err
+	}
+	names := map[mls.UserHash]string{w.s.hash: w.s.login.Welcome.User}
+	for _, m := range list.Members {
+		if m.User != "" && m.Role != wire.Role_ROLE_NONE {
+			names[mlswire.UserHash(m.User)] = m.User
+		}
+	}
+	err = w.update(func(c *change) error {
+		p := c.people()
+		var waiting []string
+		if w.joined() {
+			leaves, err := c.mls.Leaves(w.id)
+			if err != nil {
+				return err
+			}
+			present := make(map[mls.UserHash]bool, len(names))
+			for _, leaf := range leaves {
+				present[leaf.User], stranger = true, stranger || names[leaf.User] == ""
+			}
+			for hash, name := range names {
+				if !present[hash] {
+					waiting = append(waiting, name)
+				}
+			}
+			slices.Sort(waiting)
+		}
+		c.changed = !slices.Equal(p.WaitingFor, waiting)
+		for i := range p.Notices {
+			if n := &p.Notices[i]; n.User == "" {
+				n.User, n.Hash, c.changed = names[mls.UserHash(n.Hash)], nil, true
+			}
+		}
+		p.WaitingFor, p.Notices = waiting, slices.DeleteFunc(p.Notices, func(n notice) bool { return n.User == "" })
+		c.put(c.key(tablePeople), p)
+		c.state.Review, w.alone = false, len(waiting) > 0 && len(waiting) == len(names)-1
+		return nil
+	})
+	return stranger, err
+}
+
+// notify stores a notice for each user whose devices a handshake changed.
+func (c *change) notify(e *wire.Entry, users []mls.UserHash) {
+	p := c.people()
+	for _, user := range users {
+		p.Notices = append(p.Notices, notice{Hash: user[:], After: e.After, At: e.At})
+	}
+	p.Notices = p.Notices[max(len(p.Notices)-noticesMax, 0):]
+	c.put(c.key(tablePeople), p)
+	c.state.Review = c.state.Review || len(users)+len(p.WaitingFor) > 0 || !c.w.joined()
+}
+
+// rewind adapts the state to a server that was restored from a backup, and has reused sequences
+// and entry numbers since. The group survives only to read what this device had missed.
+func (w *worker) rewind() error {
+	st, err := w.fetchState()
+	if temporary(err) {
+		return err
+	}
+	kept, err := w.lastCommon()
+	if temporary(err) || errors.Is(err, errStore) {
+		return err
+	}
+	start, valid := w.state.Epoch, false
+	if w.joined() {
+		log, err := w.fetchLog(start.Entry, false)
+		if temporary(err) {
+			return err
+		}
+		valid = len(log.GetEntries()) > 0 && log.Entries[0].Number == start.Entry && log.Entries[0].At == start.At
+	}
+	if st != nil && !st.Left {
+		w.s.e.mu.Lock()
+		if st.EncryptedSince > 0 {
+			w.s.e.pins[w.id] = st.EncryptedSince
+		} else {
+			w.s.e.pins[w.id] = min(w.s.e.pins[w.id], st.Last+1)
+		}
+		w.s.e.mu.Unlock()
+	}
+	return w.update(func(c *change) error {
+		c.purge(kept+1, math.MaxUint64)
+		s := &c.state
+		s.Incarnation, s.Amended, s.Out = w.s.login.Welcome.Incarnation, 0, false
+		if valid {
+			s.Seq, s.Entry = min(s.Seq, max(kept, start.After)), start.Entry
+			return nil
+		}
+		s.Seq, s.Entry = min(s.Seq, kept), 0
+		return c.drop()
+	})
+}
+
+// lastCommon returns the last sequence whose stored plaintext is of the server's message, or 0.
+func (w *worker) lastCommon() (kept uint64, err error) {
+	for to := w.state.Top; to > 0 && kept == 0 && err == nil; {
+		var page *wire.Page
+		if page, err = w.fetchPage(0, to, true); err != nil {
+			break
+		}
+		err = w.s.e.vault.view(w.id, func(t *txn) error {
+			for m := range messagesOf(&wire.ServerMessage{Page: page}) {
+				if p, _ := t.plaintext(m.Seq, nil); p != nil && p.At == m.At {
+					kept = m.Seq
+				}
+			}
+			if page.To < page.From || page.From > to || page.From <= max(t.firstSeq(), 1) {
+				to = 0
+			} else {
+				to = page.From - 1
+			}
+			return nil
+		})
+	}
+	return kept, err
+}
