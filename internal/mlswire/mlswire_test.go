@@ -3,6 +3,7 @@ package mlswire_test
 import (
 	"bytes"
 	"encoding/hex"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -82,6 +83,18 @@ func TestParseKeyPackage(t *testing.T) {
 	}
 	if _, err := mlswire.ParseKeyPackage(append(good, 0)); err == nil {
 		t.Error("a trailing byte is accepted")
+	}
+}
+
+// The package in testdata is a last-resort package that OpenMLS made at the time now.
+func TestOpenMLSKeyPackage(t *testing.T) {
+	b, err := os.ReadFile("testdata/openmls-key-package.bin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	k, err := mlswire.ParseKeyPackage(b)
+	if err != nil || k.User != mlswire.UserHash("ann") || k.Device != [16]byte{1} || k.NotBefore > uint64(now.Unix()) || k.NotAfter-k.NotBefore != 90*24*3600 {
+		t.Errorf("got %+v, %v", k, err)
 	}
 }
 
