@@ -21,7 +21,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-21s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 ##@ Build and run
-.PHONY: build run demo cluster dist js web screenshots generate docs fmt tools
+.PHONY: build run demo cluster dist js web mls screenshots generate docs fmt tools
 
 build: ## build bin/parley
 	$(GO) build -o bin/parley ./cmd/parley
@@ -43,6 +43,9 @@ js: $(JS_DEPS) ## build the JavaScript SDK
 
 web: $(WEB_DEPS) ## rebuild the messenger's bundle, web/dist
 	cd web && npm run --silent build
+
+mls: ## rebuild the MLS module, internal/mls/mls.wasm; needs micromamba
+	scripts/mls.sh
 
 screenshots: build $(WEB_DEPS) ## retake docs/screenshots
 	cd web && node test/screenshots.mjs
@@ -122,13 +125,13 @@ cross-compile: ## check that the server compiles for macOS
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/parley
 
 ##@ Long tests
-.PHONY: test-go-long test-race-long test-peers-long test-years released-clients dist-check scenarios mutants frame-mutants fuzz
+.PHONY: test-go-long test-race-long test-peers-long test-years released-clients dist-check mls-check scenarios mutants frame-mutants fuzz
 .PHONY: crash crash-long crash-counts crash-tiers crash-events sim-long model-long soak chaos
 .PHONY: cluster-sim cluster-faults
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
-		scenarios web-test rest-check released-clients dist-check mutants fuzz
+		scenarios web-test rest-check released-clients dist-check mls-check mutants fuzz
 
 test-go-long: ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...
@@ -148,6 +151,9 @@ released-clients: ## run the first release's SDKs against the current server
 
 dist-check: dist ## install from the archive, the Debian package and go install, and sign in
 	scripts/dist-check.sh
+
+mls-check: ## rebuild the MLS module and compare it; cargo fmt and clippy
+	scripts/mls.sh --check
 
 mutants: frame-mutants ## check that the tests catch every injected fault
 	scripts/mutants.sh

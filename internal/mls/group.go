@@ -6,6 +6,9 @@ import (
 	"github.com/parleychat/parley"
 )
 
+// Overhead is the most that Encrypt adds to a plaintext, including padding.
+const Overhead = 200
+
 // Info describes this device's view of a conversation's group.
 type Info struct {
 	Pending       bool   // a commit awaits Confirm or Abandon

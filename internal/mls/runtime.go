@@ -10,7 +10,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	_ "embed"
+	"embed"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -46,8 +46,10 @@ var (
 // statuses is indexed by the first byte of a response. See mls/src/error.rs.
 var statuses = [...]error{nil, ErrInvalid, ErrNoGroup, ErrWrongEpoch, ErrReplay, ErrNoUser, ErrState, ErrCorrupt}
 
+// FS holds the module, as mls.wasm.
+//
 //go:embed mls.wasm
-var binaryModule []byte
+var FS embed.FS
 
 // shared is the compiled module, which lives as long as the process.
 var shared struct {
@@ -73,14 +75,18 @@ func compile(ctx context.Context, cacheDir string) (wazero.Runtime, wazero.Compi
 }
 
 func compileWith(ctx context.Context, config wazero.RuntimeConfig) (wazero.Runtime, wazero.CompiledModule, error) {
+	code, err := FS.ReadFile("mls.wasm")
+	if err != nil {
+		return nil, nil, err
+	}
 	runtime := wazero.NewRuntimeWithConfig(ctx, config)
-	_, err := runtime.NewHostModuleBuilder("host").NewFunctionBuilder().
+	_, err = runtime.NewHostModuleBuilder("host").NewFunctionBuilder().
 		WithGoModuleFunction(api.GoModuleFunc(random), []api.ValueType{api.ValueTypeI32, api.ValueTypeI32}, nil).
 		Export("random").Instantiate(ctx)
 	if err != nil {
 		return nil, nil, errors.Join(err, runtime.Close(ctx))
 	}
-	module, err := runtime.CompileModule(ctx, binaryModule)
+	module, err := runtime.CompileModule(ctx, code)
 	if err != nil {
 		return nil, nil, errors.Join(err, runtime.Close(ctx))
 	}

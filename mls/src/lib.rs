@@ -1,0 +1,18 @@
+//! The MLS state of one Parley device, on top of OpenMLS.
+//!
+//! The crate is built as a WebAssembly module that both SDKs run. It does no I/O, and imports
+//! one function: `host.random`. The Go package `internal/mls` documents the operations.
+
+mod abi;
+mod client;
+mod commit;
+mod conversation;
+mod device;
+mod error;
+mod fields;
+mod group;
+mod identity;
+mod message;
+mod provider;
+mod records;
+mod trust;
