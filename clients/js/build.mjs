@@ -1,6 +1,6 @@
-// Makes dist/: an ES module for each entry point, their source maps, and the declarations.
+// Makes dist/: an ES module for each entry point, their source maps, the declarations, and the MLS module.
 import { execFileSync } from "node:child_process";
-import { rmSync } from "node:fs";
+import { copyFileSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -9,9 +9,9 @@ rmSync(here + "dist", { recursive: true, force: true });
 execFileSync(process.execPath, [here + "node_modules/typescript/bin/tsc", "-p", here + "tsconfig.json"], { stdio: "inherit" });
 await build({
   absWorkingDir: here,
-  entryPoints: ["src/index.ts", "src/web-push.ts"],
+  entryPoints: ["src/index.ts", "src/web-push.ts", "src/encryption.ts", "src/encryption-node.ts"],
   outdir: "dist",
-  external: ["./index.js"], // so that both have the same error classes
+  external: ["./index.js", "node:*"], // so that entry points have the same error classes
   bundle: true,
   format: "esm",
   platform: "neutral",
@@ -21,3 +21,4 @@ await build({
   legalComments: "none",
   minifySyntax: true,
 });
+copyFileSync(here + "../../internal/mls/mls.wasm", here + "dist/mls.wasm");

@@ -36,6 +36,7 @@ export class Client implements ClientApi {
   readonly #blobs = new Blobs();
   #link!: Link;
   #encryption: Options["encryption"];
+  #store: Options["store"];
   /** Of the server, for what comes by HTTP. */
   #base = "";
   readonly #listening = new AbortController();
@@ -55,7 +56,7 @@ export class Client implements ClientApi {
     const owner = ownerOf(token);
     const core = coreOptions(options, reuse(token, options.token));
     const c = new Client();
-    c.#encryption = options.encryption;
+    [c.#encryption, c.#store] = [options.encryption, options.store];
     c.#base = core.url.replace(/^ws/, "http");
     const told = {
       replace: (p: Patch) => c.#emitter.emit(c.#mirror.replace(p)),
@@ -79,7 +80,8 @@ export class Client implements ClientApi {
 
   /** Closes all tabs' clients of the token's user, and deletes what this browser holds for him: for
    * logging out where `open` rejects, so that there is no client to `erase`. */
-  static async erase(options: Pick<Options, "url" | "token">): Promise<void> {
+  static async erase(options: Pick<Options, "url" | "token" | "encryption">): Promise<void> {
+    if (typeof options.encryption === "object") await (await providerOf(options.encryption)).erase(undefined);
     if (!canShare()) return; // then nothing is kept
     const name = storeName(new URL(options.url ?? pageURL()).host, ownerOf(await fetchToken(options)));
     await Tabs.erase(name, new IndexedDBStore(name));
@@ -421,7 +423,7 @@ export class Client implements ClientApi {
     this.#closed(erasedError());
     // The layer's default store goes with the main one, so a lazy layer is loaded only if it was in use.
     const option = this.#encryption;
-    if (option && (typeof option === "object" || this.conversations().some((c) => c.encrypted))) await providerOf(option).then((p) => p.erase(), () => {});
+    if (option && (typeof option === "object" || this.conversations().some((c) => c.encrypted))) await providerOf(option).then((p) => p.erase(this.#store), () => {});
   }
 
   #closed(e: ParleyError): void {

@@ -104,10 +104,11 @@ export class Core {
   static async load(o: CoreOptions, store: Store, owner: Owner, emit: (patch: Patch) => void): Promise<Core> {
     const saved = await store.load();
     // Keys that outlive the core's store keep their device.
-    const device = saved.meta || typeof o.encryption !== "object" ? undefined : await (await providerOf(o.encryption)).recall(store, owner);
+    const recalled = saved.meta || typeof o.encryption !== "object" ? undefined : await (await providerOf(o.encryption)).recall(store, owner);
     const core = new Core(o, store, emit, saved.meta ?? {
-      ...owner, device: device ?? randomHex(16), ...(device && { encryption: true }), incarnation: 0n, restoring: false, cursor: new Uint8Array(), stream: 0n, streams: [], nextOrder: 1, bodyMax: 0,
+      ...owner, device: recalled?.device ?? randomHex(16), incarnation: 0n, restoring: false, cursor: new Uint8Array(), stream: 0n, streams: [], nextOrder: 1, bodyMax: 0,
     });
+    for (const id of recalled?.pins ?? []) core.gate.pins.add(id);
     await core.#takeOver(saved);
     if (o.newDevice) core.meta = { ...core.meta, device: randomHex(16) };
     if (saved.meta === undefined || o.newDevice) core.putMeta();

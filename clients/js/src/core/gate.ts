@@ -4,7 +4,7 @@ import { ENCRYPTED, UNAVAILABLE } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
-import { backoff } from "./clock.js";
+import { backoff, now } from "./clock.js";
 import type { Conv } from "./conversation.js";
 import type { Core } from "./core.js";
 import type { Layer, Provider } from "./layer.js";
@@ -26,6 +26,7 @@ export class Gate {
   #loading: Promise<Layer> | undefined;
   #closing: Promise<unknown> | undefined;
   #failures = 0;
+  #loadedAt = 0;
   #retry: ReturnType<typeof setTimeout> | undefined;
   /** State requests in flight, and the conversations whose state was read in this session. */
   readonly #checks = new Map<string, Promise<Reply>>();
@@ -59,7 +60,7 @@ export class Gate {
   }
 
   #want(): void {
-    if (this.#core.o.encryption) this.load().catch(() => {}); // reported by failed
+    if (this.#core.o.encryption && !this.#core.stopped) this.load().catch(() => {}); // reported by failed
   }
 
   /** Resolves with the layer. After a failure it rejects until the next attempt is due. */
@@ -75,13 +76,13 @@ export class Gate {
     await this.#closing;
     core.meta.encryption = true;
     core.putMeta();
-    await core.committed(); // fails in a tab that is no longer the leader
     const layer = await provider.open(core);
     if (core.stopped) {
       await layer.close();
       throw core.stopped;
     }
     this.layer = layer;
+    this.#loadedAt = now();
     if (core.session) layer.attached(core.session);
     core.outbox.pump();
     return layer;
@@ -93,6 +94,7 @@ export class Gate {
     const { code } = Object(cause) as ParleyError;
     const message = "encryption failed: " + reasonOf(cause);
     const error = new ParleyError(code === "store_full" || code === "store_broken" ? code : "unavailable", message, { cause });
+    if (this.layer && now() - this.#loadedAt > 60_000) this.#failures = 0;
     void this.close();
     if (code === "replaced" || code === "other_user") core.giveUp(new StoreError(code, message, cause));
     if (core.stopped) return core.stopped;
@@ -100,13 +102,8 @@ export class Gate {
     this.#retry = setTimeout(() => {
       this.#loading = undefined;
       this.#want();
-    }, this.#failures++ && backoff(this.#failures - 2));
+    }, backoff(this.#failures++));
     return error;
-  }
-
-  /** Resets the backoff, once the layer has written to its store. */
-  recovered(): void {
-    this.#failures = 0;
   }
 
   async close(): Promise<void> {

@@ -10,12 +10,12 @@ import type { Session } from "./session.js";
 
 /** What `encryption()` returns. */
 export interface Provider extends Encryption {
-  /** Returns the device whose keys the layer's store holds, for a core whose own store is new. */
-  recall(store: Store, owner: Owner): Promise<string | undefined>;
+  /** Returns the device and the conversations that the layer's store holds, for a core whose own store is new. */
+  recall(store: Store, owner: Owner): Promise<{ readonly device: string; readonly pins: readonly string[] } | undefined>;
   /** Loads the module and the store, and adds the store's conversations to the gate's pins. */
   open(core: Core): Promise<Layer>;
-  /** Deletes a store that the app supplied. */
-  erase(): Promise<void>;
+  /** Deletes the layer's store, unless it is the database that `IndexedDBStore.erase` deletes. */
+  erase(store: Store | undefined): Promise<void>;
 }
 
 /** A message after translation. */
@@ -26,6 +26,7 @@ export interface Translated extends wire.Message {
 /** Translates between the core's plaintext and the server's ciphertext. Every promise settles when its session ends. */
 export interface Layer {
   readonly calls: LayerCalls;
+  /** A session has begun, or has finished a sync. */
   attached(s: Session): void;
   /** The server has few key packages left. */
   keysLow(s: Session): void;

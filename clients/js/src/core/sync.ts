@@ -113,6 +113,7 @@ export class Syncer {
       core.pulls.want(v);
     }
     core.pulls.previews(newest(core.conversations, previewsMax));
+    core.gate.layer?.attached(s);
     core.outbox.pump();
     core.live.sendWatch(s);
   }

@@ -309,6 +309,16 @@ export function encode<N extends Name>(subprotocol: Subprotocol, name: N, m: Ini
   return concat(sized(write(roots[name], m as Loose)));
 }
 
+/** One message in Protobuf, without its length. */
+export function marshal<N extends Name>(name: N, m: Init<Roots[N]>): Uint8Array<ArrayBuffer> {
+  return concat(write(roots[name], m as Loose));
+}
+
+/** Reads what `marshal` wrote, or throws a DecodeError. */
+export function unmarshal<N extends Name>(name: N, bytes: Uint8Array): Roots[N] {
+  return new Reader(bytes).message(roots[name]) as unknown as Roots[N];
+}
+
 /** One request, as `join` wants it. */
 export function encodeRequest(subprotocol: Subprotocol, request: Init<Request>): Uint8Array<ArrayBuffer> {
   return encode(subprotocol, "Request", request);

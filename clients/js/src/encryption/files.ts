@@ -1,0 +1,62 @@
+// Attachments: AES-256-GCM with a key that is used once, and therefore a zero nonce.
+import type { Core } from "../core/core.js";
+import { ParleyError, reasonOf } from "../errors.js";
+import { sameBytes } from "../wire/bytes.js";
+import type * as wire from "../wire/schema.js";
+import { DAY } from "./keys.js";
+import type { Room } from "./room.js";
+import { addressOf, OPAQUE } from "./server.js";
+
+interface Upload {
+  readonly file: wire.FileKey;
+  /** By the server's clock, in milliseconds. */
+  readonly at: number;
+}
+
+const algorithm = { name: "AES-GCM", iv: new Uint8Array(12) };
+export const typeMax = 100;
+/** How long the key of an upload is kept if no message uses it. */
+const uploadKeep = 30 * DAY;
+
+/** The types that the server shows inline. A blob URL has the page's origin, so no other type is safe. */
+const inline = /^(image\/(jpeg|png|gif|webp|avif|heic|bmp)|video\/(mp4|quicktime|3gpp|webm|x-matroska|ogg)|audio\/(mpeg|mp4|3gpp|aac|ogg|webm|wav|flac|amr))$/;
+
+const hashOf = async (bytes: ArrayBuffer): Promise<Uint8Array> => new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
+
+export async function encryptFile(file: Blob): Promise<{ key: Uint8Array; sha256: Uint8Array; blob: Blob }> {
+  const key = crypto.getRandomValues(new Uint8Array(32));
+  const ciphertext = await crypto.subtle.encrypt(algorithm, await crypto.subtle.importKey("raw", key, "AES-GCM", false, ["encrypt"]), await file.arrayBuffer());
+  return { key, sha256: await hashOf(ciphertext), blob: new Blob([ciphertext], { type: OPAQUE }) };
+}
+
+/** Stages the key of an upload, and deletes those that were never used. */
+export async function keepUpload(room: Room, media: string, upload: Upload): Promise<void> {
+  const prefix = room.prefix + "upload/";
+  for await (const [key, { at }] of room.vault.entries<Upload>(prefix)) if (at < upload.at - uploadKeep) room.vault.delete(key);
+  room.vault.put(prefix + media, upload);
+}
+
+/** Returns the keys for a file: this device's own, then those of the messages that have it, oldest first. */
+export async function fileKeysOf({ vault, prefix }: Room, media: string): Promise<wire.FileKey[]> {
+  const upload = await vault.get<Upload>(`${prefix}upload/${media}`);
+  if (upload) return [upload.file];
+  const files: wire.FileKey[] = [];
+  for await (const [, file] of vault.entries<wire.FileKey>(`${prefix}file/${media}/`)) files.push(file);
+  return files;
+}
+
+export async function downloadFile(core: Core, id: string, media: string, files: readonly wire.FileKey[]): Promise<Blob> {
+  const { url } = await core.calls.download(id, media);
+  const failed = (e: unknown) => Promise.reject(new ParleyError("network", "download failed: " + reasonOf(e), { cause: e }));
+  const response = await fetch(addressOf(url, core.o.url), { signal: core.stopping.signal }).catch(failed);
+  if (!response.ok) throw new ParleyError(response.status === 404 ? "no_media" : "unavailable", `download failed: HTTP ${response.status}`);
+  const ciphertext = await response.arrayBuffer().catch(failed);
+  const sha256 = await hashOf(ciphertext);
+  for (const file of files.filter((f) => f.key.length === 32 && sameBytes(f.sha256, sha256))) {
+    const key = await crypto.subtle.importKey("raw", new Uint8Array(file.key), "AES-GCM", false, ["decrypt"]);
+    const plaintext = await crypto.subtle.decrypt(algorithm, key, ciphertext).catch(() => undefined);
+    const type = file.type.split(";")[0]!.trim().toLowerCase();
+    if (plaintext) return new Blob([plaintext], { type: inline.test(type) ? type : OPAQUE });
+  }
+  throw new ParleyError("no_media", `file ${media} does not match the hash and key in its message`);
+}

@@ -1,0 +1,250 @@
+import { onlineWait } from "../core/ask.js";
+import { now } from "../core/clock.js";
+import type { Core } from "../core/core.js";
+import type { Layer, LayerCalls } from "../core/layer.js";
+import type { Session } from "../core/session.js";
+import type { EncryptionStatus, SafetyNumber } from "../encryption-api.js";
+import { ParleyError } from "../errors.js";
+import { fromHex, toHex } from "../wire/bytes.js";
+import type { Init } from "../wire/codec.js";
+import type * as wire from "../wire/schema.js";
+import { Context, pin } from "./context.js";
+import { downloadFile, encryptFile, fileKeysOf, keepUpload, typeMax } from "./files.js";
+import * as incoming from "./incoming.js";
+import { MlsError } from "./mls.js";
+import { forget } from "./plaintext.js";
+import { blankRoom, Room, type RoomRecord } from "./room.js";
+import { edit, react, send } from "./sender.js";
+import { OPAQUE, Refused } from "./server.js";
+import { Upkeep } from "./upkeep.js";
+import type { Vault } from "./vault.js";
+
+/** How many groups stay in the module's memory. */
+const loadedMax = 64;
+
+/** MlsLayer connects the core to the rooms. It lasts until its store or its module fails. */
+export class MlsLayer implements Layer {
+  readonly #core: Core;
+  readonly #vault: Vault;
+  readonly #rooms = new Map<string, Room>();
+  /** The rooms that may be loaded, least recently used first. */
+  readonly #used = new Set<Room>();
+  /** The hashes of files that this layer has encrypted. No other file is uploaded. */
+  readonly #sealed = new WeakSet<Uint8Array>();
+  #current: { readonly context: Context; readonly upkeep: Upkeep } | undefined;
+
+  private constructor(core: Core, vault: Vault) {
+    this.#core = core;
+    this.#vault = vault;
+  }
+
+  static async open(core: Core, vault: Vault): Promise<MlsLayer> {
+    const layer = new MlsLayer(core, vault);
+    for await (const [key, r] of vault.entries<RoomRecord>("room/")) {
+      const id = key.slice(5);
+      layer.#rooms.set(id, new Room(vault, id, r));
+      core.gate.pins.add(id);
+    }
+    vault.onFailure = (e) => core.gate.failed(e);
+    return layer;
+  }
+
+  async close(): Promise<void> {
+    this.#current?.upkeep.stop();
+    await this.#vault.close();
+  }
+
+  #attach(s: Session): { readonly context: Context; readonly upkeep: Upkeep } {
+    this.#vault.check();
+    if (this.#current?.context.server.session === s) return this.#current;
+    if (this.#core.session !== s) throw new Error("connection closed");
+    const context = new Context(this.#core, this.#vault, s);
+    const upkeep = new Upkeep(context, (room, task) => this.#run(room, task));
+    void s.ended.then(() => upkeep.stop());
+    context.keys.refill();
+    return (this.#current = { context, upkeep });
+  }
+
+  attached(s: Session): void {
+    this.#attach(s);
+    for (const id of this.#core.gate.pins) this.changed(id);
+  }
+
+  keysLow(s: Session): void {
+    if (this.#core.session === s) this.#attach(s).context.keys.refill();
+  }
+
+  changed(id: string): void {
+    const room = this.#room(id);
+    const v = this.#core.conversations.get(id);
+    if (v && room.r.gone) {
+      room.r.gone = false;
+      room.save();
+    }
+    if (!this.#current) return;
+    const live = room.live(this.#current.context.server);
+    live.refusal = undefined;
+    // Nobody is left to wait for, so the server must answer the drafts.
+    if (live.waiting && v && (v.r.left || v.r.blocked || v.member(""))) live.prepared = false;
+    this.#current.upkeep.check(room);
+  }
+
+  ready(s: Session, id: string): boolean {
+    const { context, upkeep } = this.#attach(s);
+    const room = this.#room(id);
+    const live = room.live(context.server);
+    if (live.refusal && now() < live.refusal.until) return true;
+    if (live.prepared) return !live.waiting;
+    live.wanted = true;
+    upkeep.check(room);
+    return false;
+  }
+
+  #room(id: string): Room {
+    let room = this.#rooms.get(id);
+    if (!room) {
+      this.#rooms.set(id, (room = new Room(this.#vault, id, blankRoom())));
+      room.save();
+    }
+    pin(room, this.#core.conversations.get(id)?.r.encryptedSince);
+    return room;
+  }
+
+  /** Runs a task in a room, and resolves once its changes are durable. */
+  async #run<T>(room: Room, task: () => Promise<T> | T): Promise<T> {
+    try {
+      return await room.run(task);
+    } finally {
+      await this.#vault.flush();
+      this.#followUp(room);
+    }
+  }
+
+  #followUp(room: Room): void {
+    this.#used.delete(room);
+    this.#used.add(room);
+    for (const old of this.#used) {
+      if (this.#used.size <= loadedMax) break;
+      if (old.unload()) this.#used.delete(old);
+    }
+    this.#current?.upkeep.check(room);
+    if (!room.news || this.#core.stopped) return;
+    room.news = false;
+    this.#core.note({ type: "encryption", id: room.id }); // which also pumps the outbox
+  }
+
+  /** Runs a task that translates. It needs to know where encryption starts. */
+  #translate(s: Session, id: string, task: (c: Context, room: Room) => Promise<void>): Promise<void> {
+    const { context } = this.#attach(s);
+    const room = this.#room(id);
+    return this.#run(room, async () => {
+      if (!room.r.since) await context.readState(room);
+      await task(context, room);
+    });
+  }
+
+  push(s: Session, id: string, m: wire.ServerMessage): Promise<void> {
+    return this.#translate(s, id, (c, room) => incoming.push(c, room, m));
+  }
+
+  async preview(s: Session, id: string, w: wire.Message): Promise<wire.Message> {
+    await this.#translate(s, id, (c, room) => incoming.preview(c, room, w));
+    return w;
+  }
+
+  async request(s: Session, id: string, q: Init<wire.Request>): Promise<wire.ServerMessage> {
+    try {
+      return await this.#request(s, id, q);
+    } catch (e) {
+      if (e instanceof Refused) return { replyTo: 0, error: e.error };
+      throw e;
+    }
+  }
+
+  async #request(s: Session, id: string, q: Init<wire.Request>): Promise<wire.ServerMessage> {
+    const { context: c } = this.#attach(s);
+    const room = this.#room(id);
+    if (q.send) return send(c, room, q.send).finally(() => this.#followUp(room));
+    if (q.edit) return edit(c, room, q.edit).finally(() => this.#followUp(room));
+    if (q.react) return react(c, room, q.react).finally(() => this.#followUp(room));
+    if (q.upload && !this.#sealed.has(q.upload.sha256!)) throw Refused.as("encrypted", "files must be encrypted in this conversation");
+    if (q.history) {
+      const page = await c.server.ask(q, "page");
+      await this.#translate(s, id, () => incoming.page(c, room, page));
+      return { replyTo: 0, page };
+    }
+    if (q.amendments) {
+      const amendments = await c.server.ask(q, "amendments");
+      await this.#translate(s, id, () => incoming.amendmentPage(c, room, amendments));
+      return { replyTo: 0, amendments };
+    }
+    if (q.edits) {
+      const edits = await c.server.ask(q, "edits");
+      await this.#translate(s, id, () => incoming.edits(c, room, q.edits!.seq ?? 0, edits));
+      return { replyTo: 0, edits };
+    }
+    const m = await c.server.write(q);
+    if (q.delete && m.done) {
+      await this.#run(room, async () => {
+        for (const { from = 0, to = 0 } of q.delete!.ranges ?? []) await forget(room, from, to);
+      });
+    }
+    return m;
+  }
+
+  readonly calls: LayerCalls = {
+    status: (id) => this.#within(id, (room) => this.#status(room)),
+    safetyNumber: (id, user) => this.#within(id, (room) => this.#safetyNumber(room, user)),
+    verify: (id, user, number) => this.#within(id, (room) => {
+      const current = this.#safetyNumber(room, user);
+      if (!current) throw new ParleyError("unknown_user", `${user} has no device in the group`);
+      if (number !== undefined && number.replace(/\s/g, "") !== current.number.replace(/\s/g, "")) throw new ParleyError("too_late", `the safety number of ${user} has changed`);
+      this.#vault.mls.verify(id, user);
+      room.news = true;
+    }),
+    unverify: (id, user) => this.#within(id, (room) => {
+      if (!this.#safetyNumber(room, user)) return;
+      this.#vault.mls.verify(id, user, false);
+      room.news = true;
+    }),
+    sealFile: async (id, file, type) => {
+      if (!/^[ -~]*$/.test(type) || type.length > typeMax) throw new ParleyError("bad_request", `a file's type has at most ${typeMax} ASCII characters`);
+      const { key, sha256, blob } = await encryptFile(file);
+      this.#sealed.add(sha256);
+      const ticket = await this.#core.calls.upload(id, blob.size, OPAQUE, sha256);
+      const { keys, server } = this.#attach(await this.#core.online(onlineWait)).context;
+      await keys.published();
+      await this.#within(id, (room) => keepUpload(room, ticket.media, { file: { media: fromHex(ticket.media), key, sha256, type }, at: server.now }));
+      return { ...ticket, blob };
+    },
+    openFile: async (id, media) => {
+      const files = await fileKeysOf(this.#room(id), toHex(fromHex(media)));
+      return files.length > 0 ? downloadFile(this.#core, id, media, files) : undefined;
+    },
+  };
+
+  #within<T>(id: string, task: (room: Room) => Promise<T> | T): Promise<T> {
+    const room = this.#room(id);
+    return this.#run(room, () => task(room));
+  }
+
+  #status(room: Room): EncryptionStatus {
+    const vault = this.#vault;
+    const { epoch, authenticator } = vault.mls.info(room.id);
+    const users = new Map(room.people.members.map((user) => [vault.hash(user), user]));
+    return {
+      joined: room.r.joined, epoch, authenticator: toHex(authenticator), waitingFor: room.r.joined ? room.others(this.#core.meta.user).absent : [],
+      notices: room.people.notices.flatMap(({ hash, after, at }) => (users.has(hash) ? { user: users.get(hash)!, after, at: new Date(at / 1000) } : [])),
+    };
+  }
+
+  #safetyNumber(room: Room, user: string): SafetyNumber | undefined {
+    try {
+      const { number, trust } = this.#vault.mls.safetyNumber(room.id, user);
+      return { number: number.match(/\d{5}/g)!.join(" "), verified: trust === "verified" };
+    } catch (e) {
+      if (e instanceof MlsError && (e.code === "no_user" || e.code === "no_group")) return undefined;
+      throw e;
+    }
+  }
+}

@@ -1,0 +1,297 @@
+import { sameBytes, toHex, utf8 } from "../wire/bytes.js";
+import { unmarshal } from "../wire/codec.js";
+import * as wire from "../wire/schema.js";
+import { MlsError } from "./mls.js";
+import { forget, isSecret, keep, recordOf, type Plaintext } from "./plaintext.js";
+import type { Room } from "./room.js";
+import { ignorePermanent, Refused, type Server } from "./server.js";
+
+export const emojiMax = 64;
+/** How many bodies of an edited message are kept besides the first. */
+const editsMax = 100;
+const membershipEvents = [wire.EVENT_ADDED, wire.EVENT_REMOVED, wire.EVENT_LEFT, wire.EVENT_JOINED];
+
+type Opened = { readonly sender: string; readonly content: wire.Content } | "invalid" | "missed";
+
+/** Whether the module refused its input, as opposed to having failed itself. */
+export const isBadInput = (e: unknown): e is MlsError => e instanceof MlsError && ["invalid", "replay", "wrong_epoch", "no_group"].includes(e.code);
+
+/**
+ * Reader decrypts a conversation forwards: the messages, merged with the entries of the group log.
+ * It serves one operation of `Room.run`.
+ */
+export class Reader {
+  readonly #room: Room;
+  readonly #server: Server;
+  readonly #me: string;
+  /** Fetched and not read yet. */
+  #items: wire.Item[] = [];
+
+  constructor(room: Room, server: Server, me: string) {
+    this.#room = room;
+    this.#server = server;
+    this.#me = me;
+  }
+
+  /** Reads everything that the server has now. */
+  async catchUp(): Promise<void> {
+    const room = this.#room;
+    const { r, conversation } = room;
+    if (r.incarnation !== this.#server.incarnation) await this.#restored();
+    for (;;) {
+      const from = r.entry + 1;
+      // With a pending handshake, skipping to a welcome could skip that handshake.
+      const log = await this.#server.ask({ groupLog: { conversation, from, welcome: !r.joined && !room.pending } }, "groupLog");
+      for (const entry of log.entries) {
+        if (entry.number <= r.entry) continue;
+        await this.#readTo(entry.after, log.last);
+        if (entry.handshake) await this.#handshake(entry, entry.handshake);
+        else if (r.joined) await this.#amendment(entry);
+        this.#passed(entry);
+      }
+      if (log.next - 1 > r.entry) room.save();
+      r.entry = Math.max(r.entry, log.next - 1);
+      if (log.more && r.entry < from) throw Refused.as("unavailable", "the group log does not advance");
+      if (log.more) continue;
+      await this.#readTo(log.last, log.last);
+      if (r.joined && log.handshakes > r.handshake.count) room.leave();
+      return;
+    }
+  }
+
+  /** Moves the cursor over an entry. Call it before the next `await` after the module has processed the entry. */
+  #passed({ number, at, handshake }: wire.Entry): void {
+    const { r } = this.#room;
+    r.entry = number;
+    if (handshake) r.handshake = { number, at, count: handshake.count };
+    this.#room.save();
+  }
+
+  /** Checks the cursors against a server that was restored from a backup. */
+  async #restored(): Promise<void> {
+    const room = this.#room;
+    const { r, conversation } = room;
+    if (r.incarnation !== 0n) {
+      const { number, at } = r.handshake;
+      const log = await this.#server.ask({ groupLog: { conversation, from: number } }, "groupLog");
+      await forget(room, log.last + 1, r.seq);
+      r.seq = Math.min(r.seq, log.last);
+      r.entry = number;
+      r.amended = 0;
+      if (number > 0 && !(log.entries[0]?.number === number && log.entries[0].at === at)) {
+        room.leave();
+        Object.assign(r, { entry: 0, handshake: { number: 0, at: 0, count: 0 }, rewound: true });
+      }
+    }
+    r.incarnation = this.#server.incarnation;
+    room.save();
+  }
+
+  /** Reads the messages up to a sequence. It fetches ahead up to `last`. */
+  async #readTo(seq: number, last: number): Promise<void> {
+    const room = this.#room;
+    const { r, conversation } = room;
+    this.receipts(seq);
+    while (r.seq < seq) {
+      if (!r.joined) return this.#advance(seq);
+      const item = this.#items.shift();
+      if (!item) {
+        const page = await this.#server.ask({ history: { conversation, from: r.seq + 1, to: Math.max(seq, last) } }, "page");
+        if (!page.items.some((i) => (i.message?.seq ?? i.withheld?.to ?? 0) > r.seq)) throw Refused.as("unavailable", `history has no message ${r.seq + 1}`);
+        this.#items = page.items;
+      } else if (item.message && item.message.seq > seq || item.withheld && item.withheld.to > seq) {
+        this.#items.unshift(item);
+        this.#advance(seq);
+      } else if (item.message && item.message.seq > r.seq) {
+        this.#message(item.message, await this.#original(item.message), true);
+      } else if (item.withheld) {
+        this.#advance(item.withheld.to);
+      }
+    }
+  }
+
+  #advance(seq: number): void {
+    const room = this.#room;
+    room.r.seq = Math.max(room.r.seq, seq);
+    room.dropUnsent((u) => u.at > 0 && u.seq <= seq);
+    room.save();
+  }
+
+  /** Reads the own messages that follow the cursor, from their receipts. */
+  receipts(upTo = Infinity): void {
+    const room = this.#room;
+    while (room.r.seq < upTo) {
+      const u = [...room.unsent.values()].find((x) => x.at > 0 && x.seq === room.r.seq + 1);
+      if (!u) return;
+      this.#keep(u.seq, { at: u.at, sender: room.vault.hash(this.#me), digest: u.digest, content: unmarshal("Content", u.plaintext), edits: [], reactions: [] });
+      this.#advance(u.seq);
+    }
+  }
+
+  /** Reads a pushed message if it is the next one and of the current epoch. */
+  push(w: wire.Message): void {
+    this.receipts();
+    const { r } = this.#room;
+    if (w.seq === r.seq + 1 && !w.editedAt && r.joined) this.#message(w, w.data, false);
+  }
+
+  /** Returns the ciphertext with which a message was sent. History has that of its newest edit. */
+  async #original(w: wire.Message): Promise<Uint8Array | undefined> {
+    if (!w.editedAt || w.deleted || !isSecret(this.#room, w.seq)) return w.data;
+    return (await this.#server.ask({ edits: { conversation: this.#room.conversation, seq: w.seq } }, "edits").catch(ignorePermanent))?.bodies[0]?.data;
+  }
+
+  /** Reads one message. Unless all entries before it were read, it leaves one of another epoch unread. */
+  #message(w: wire.Message, ciphertext: Uint8Array | undefined, inOrder: boolean): void {
+    const room = this.#room;
+    const { vault } = room;
+    if (w.event && membershipEvents.includes(w.event.type)) {
+      room.r.membersStale = true;
+      room.unprepare();
+    }
+    if (w.deleted) {
+      room.dropUnsent((u) => w.from === this.#me && u.stream === w.stream && u.number === w.number);
+    } else if (w.kind === wire.KIND_CIPHERTEXT && ciphertext) {
+      const digest = vault.mls.digest(ciphertext);
+      const opened = this.#open(w.from, ciphertext, digest);
+      if (opened === "missed" && !inOrder) return;
+      const valid = typeof opened === "object" && isMessage(opened.content);
+      this.#keep(w.seq, { at: w.at, sender: vault.hash(w.from), digest, edits: [], reactions: [], ...(valid ? opened : { invalid: opened !== "missed" }) });
+    }
+    this.#advance(w.seq);
+  }
+
+  #keep(seq: number, p: Plaintext): void {
+    const room = this.#room;
+    keep(room, seq, p);
+    if (p.sender !== room.vault.hash(this.#me)) return;
+    for (const file of p.content?.files ?? []) room.vault.delete(`${room.prefix}upload/${toHex(file.media)}`);
+  }
+
+  /** Decrypts a ciphertext, or finds it among this device's own, and checks its sender. */
+  #open(from: string, ciphertext: Uint8Array, digest: string): Opened {
+    const room = this.#room;
+    const { vault, id } = room;
+    let sender = vault.hash(this.#me);
+    let plaintext = from === this.#me ? room.unsent.get(digest)?.plaintext : undefined;
+    try {
+      if (plaintext) room.dropUnsent((u) => u.digest === digest);
+      else ({ userHash: sender, plaintext } = vault.untrusted(digest, () => vault.mls.decrypt(id, ciphertext)));
+    } catch (e) {
+      if (!isBadInput(e)) throw e;
+      if (e.code === "wrong_epoch") {
+        const [claimed, current] = [vault.mls.header(ciphertext), vault.mls.info(id)];
+        return sameBytes(claimed.group, current.group) && claimed.epoch < current.epoch ? "invalid" : "missed";
+      }
+      if (from === this.#me) { // this device may have sent it, with a store that was rolled back since
+        room.r.rotate = true;
+        room.unprepare();
+      }
+      return "invalid";
+    }
+    if (from !== "" && vault.hash(from) !== sender) return "invalid";
+    try {
+      return { sender, content: unmarshal("Content", plaintext) };
+    } catch {
+      return "invalid";
+    }
+  }
+
+  /** Returns the record of a message, and makes one if this device has not read it. It is undefined if the message is gone. */
+  async target(seq: number): Promise<Plaintext | undefined> {
+    const { vault, conversation } = this.#room;
+    const known = await recordOf(this.#room, seq);
+    if (known || !(seq > 0)) return known;
+    const page = await this.#server.ask({ history: { conversation, from: seq, to: seq } }, "page");
+    const w = page.items[0]?.message;
+    if (w?.seq !== seq || w.deleted) return undefined;
+    const ciphertext = isSecret(this.#room, seq) && w.kind === wire.KIND_CIPHERTEXT ? await this.#original(w) : undefined;
+    return { at: w.at, sender: vault.hash(w.from), digest: ciphertext ? vault.mls.digest(ciphertext) : "", edits: [], reactions: [] };
+  }
+
+  /** Reads an edit or a reaction. One that is invalid is ignored. */
+  async #amendment(entry: wire.Entry): Promise<void> {
+    const room = this.#room;
+    const p = await this.target(entry.seq);
+    const digest = room.vault.mls.digest(entry.data);
+    const opened = this.#open(entry.from, entry.data, digest);
+    this.#passed(entry);
+    if (!p || typeof opened !== "object" || toHex(opened.content.target) !== p.digest) return;
+    const { sender, content: { type, text, data } } = opened;
+    if (type === wire.CONTENT_EDIT && sender === p.sender && p.content) {
+      p.edits = [...p.edits, { digest, text, data }].slice(-editsMax);
+    } else if (type === wire.CONTENT_REACTION && text !== "" && utf8(text).length <= emojiMax) {
+      p.reactions = [...p.reactions.filter((x) => x.sender !== sender), { digest, sender, emoji: text }];
+    } else {
+      return;
+    }
+    keep(room, entry.seq, p);
+  }
+
+  async #handshake(entry: wire.Entry, h: wire.Handshake): Promise<void> {
+    const room = this.#room;
+    const { r, id, vault } = room;
+    const mine = room.pending?.handshake;
+    const own = mine && sameBytes(h.signatureKey, vault.key) && h.version === mine.version && h.epoch === mine.epoch && sameBytes(h.group, mine.group);
+    const follows = r.joined && h.type !== wire.HANDSHAKE_CREATE && h.count === r.handshake.count + 1;
+    const welcome = !own && (!r.rewound || h.incarnation === r.incarnation) && await this.#server.download(id, h.welcome);
+    const tree = welcome && await this.#server.download(id, h.tree);
+    const commit = !own && !tree && follows && await this.#server.download(id, h.commit);
+    // A restore gives sequences to other messages, so the cursor can be past the start of a new group.
+    const starts = !!tree || own && h.type !== wire.HANDSHAKE_COMMIT;
+    if (starts) await forget(room, entry.after + 1, r.seq);
+    if (starts) r.seq = entry.after;
+
+    const at = entry.at / 1000;
+    let changed: string[] | undefined;
+    let bad = !!own || !!commit; // unless it leads to the epoch that the server announced
+    try {
+      if (own) {
+        changed = vault.mls.confirm(id, at);
+        r.rotate = false;
+      } else if (welcome && tree) {
+        changed = vault.untrusted(vault.mls.digest(welcome), () => vault.mls.welcome(id, welcome, tree, h.roster, at));
+      } else if (commit) {
+        const processed = vault.untrusted(vault.mls.digest(commit), () => vault.mls.process(id, commit, h.roster, at));
+        if (processed.outcome === "applied") changed = processed.changed;
+        bad = processed.outcome !== "removed";
+      }
+    } catch (e) {
+      if (!isBadInput(e)) throw e;
+    }
+    const now = vault.mls.info(id);
+    if (changed) room.entered(entry, changed);
+    if (!changed || now.epoch !== h.epoch || !sameBytes(now.group, h.group) || !sameBytes(now.roster, h.roster)) {
+      if (r.joined || room.pending) room.leave();
+      if (bad) r.broken = toHex(h.group);
+    }
+    this.#passed(entry);
+  }
+
+  /** Deletes the plaintext of messages that were deleted, hidden or have expired up to a version. */
+  async prune(version: number): Promise<void> {
+    const room = this.#room;
+    const { r, conversation } = room;
+    for (let from = r.first; from > 0 && from <= r.seq; ) {
+      const page = await this.#server.ask({ amendments: { conversation, from, to: r.seq, since: r.amended } }, "amendments").catch(ignorePermanent);
+      if (!page) break;
+      await forgetAmended(room, page);
+      if (page.to < from) break;
+      from = page.to + 1;
+    }
+    r.amended = version;
+    room.save();
+  }
+}
+
+export async function forgetAmended(room: Room, page: wire.Amendments): Promise<void> {
+  for (const { from, to } of page.hidden) await forget(room, from, to);
+  for (const a of page.amendments) if (a.deleted) await forget(room, a.seq, a.seq);
+}
+
+/** Whether content is a message within the limits that the server enforces on plaintext. */
+function isMessage(c: wire.Content): boolean {
+  return c.type === wire.CONTENT_MESSAGE && c.kind > wire.KIND_UNSPECIFIED && c.kind !== wire.KIND_SYSTEM && c.mentions.length <= 50 &&
+    c.replyTo >= 0 && c.files.length <= 10 && c.files.every((f) => f.media.length > 0 && f.media.length <= 64) &&
+    (c.metadata === "" || c.metadata.trimStart().startsWith("{") && utf8(c.metadata).length <= 2048);
+}

@@ -1,0 +1,242 @@
+import type { Init } from "../wire/codec.js";
+import { fromHex } from "../wire/bytes.js";
+import type * as wire from "../wire/schema.js";
+import { MlsError } from "./mls.js";
+import { Refused, type Server } from "./server.js";
+import type { Vault } from "./vault.js";
+
+/** What is stored of every encrypted conversation. */
+export interface RoomRecord {
+  /** The lowest sequence at which encryption was seen to start; 0 if unknown. */
+  since: number;
+  /** The cursors: everything up to this sequence and this entry of the group log was read. */
+  seq: number;
+  entry: number;
+  /** The last handshake that was read. */
+  handshake: { readonly number: number; readonly at: number; readonly count: number };
+  /** Of the server's data to which the cursors belong; 0 before the first read. */
+  incarnation: bigint;
+  /** The group log is being read again after a restore, so its old welcomes must not be used. */
+  rewound: boolean;
+  joined: boolean;
+  /** The ID of a group that has a bad commit and must be replaced. */
+  broken: string;
+  /** This device must commit before it sends, because its keys may have been used twice. */
+  rotate: boolean;
+  /** The lowest sequence with a stored message, or 0; and the version up to which deletions were applied. */
+  first: number;
+  amended: number;
+  membersStale: boolean;
+  /** The conversation is gone, and its keys and messages are deleted. */
+  gone: boolean;
+}
+
+/** The members when they were last listed, and the device changes. */
+export interface People {
+  members: string[];
+  notices: { readonly hash: string; readonly after: number; readonly at: number }[];
+}
+
+/** An own ciphertext that has not been seen in the conversation yet. A sender cannot decrypt it. */
+export interface Unsent {
+  readonly digest: string;
+  readonly ciphertext: Uint8Array;
+  readonly plaintext: Uint8Array;
+  /** Of a draft; 0 for an edit or a reaction. */
+  readonly stream: bigint;
+  readonly number: number;
+  /** Whether sending it again keeps this device's ciphertexts in the order of their keys. */
+  reusable: boolean;
+  /** The message that it changes; or, with `at`, what a receipt reported. */
+  seq: number;
+  at: number;
+}
+
+/** What holds for one session only. */
+export interface Live {
+  readonly server: Server;
+  /** The core's `groupEntries` and `last` when the last catch-up began; -1 before the first. */
+  entries: number;
+  last: number;
+  /** The group has been checked against the members and their devices since it last changed. */
+  prepared: boolean;
+  /** No other member has a device in the group. */
+  waiting: boolean;
+  /** Drafts wait for the group to be prepared. */
+  wanted: boolean;
+  /** Why the group cannot be prepared, for the drafts that are sent until a time. */
+  refusal: { readonly error: Refused; readonly until: number } | undefined;
+  /** When a device with nothing to send starts its handshake; 0 if not chosen yet. */
+  joinAt: number;
+  /** The conversation's version at which joining was refused. */
+  refusedAt: number;
+}
+
+/** How many operations can wait for one conversation. */
+const queueMax = 4_096;
+const noticesMax = 200;
+
+export function blankRoom(): RoomRecord {
+  return {
+    since: 0, seq: 0, entry: 0, handshake: { number: 0, at: 0, count: 0 }, incarnation: 0n, rewound: false,
+    joined: false, broken: "", rotate: false, first: 0, amended: 0, membersStale: true, gone: false,
+  };
+}
+
+/** Room is the state of one encrypted conversation. Operations on it run one at a time, in order. */
+export class Room {
+  readonly conversation: Uint8Array;
+  readonly prefix: string;
+  /** These three are valid within `run`. */
+  people: People = { members: [], notices: [] };
+  pending: Init<wire.Commit> | undefined;
+  readonly unsent = new Map<string, Unsent>();
+  /** Settles when all drafts in flight are answered. */
+  inFlight: Promise<unknown> = Promise.resolve();
+  /** The app has not been notified of a change of the status. */
+  news = false;
+  /** How many resets this device made in a row, and when it made the last. */
+  resets = { count: 0, at: 0 };
+
+  #live: Live | undefined;
+  #queue: Promise<unknown> = Promise.resolve();
+  #queued = 0;
+  #loaded = false;
+
+  constructor(readonly vault: Vault, readonly id: string, readonly r: RoomRecord) {
+    this.conversation = fromHex(id);
+    this.prefix = `c/${id}/`;
+  }
+
+  live(server: Server): Live {
+    if (this.#live?.server !== server) {
+      this.#live = { server, entries: -1, last: -1, prepared: false, waiting: false, wanted: false, refusal: undefined, joinAt: 0, refusedAt: -1 };
+    }
+    return this.#live;
+  }
+
+  run<T>(task: () => Promise<T> | T): Promise<T> {
+    if (this.#queued >= queueMax) return Promise.reject(Refused.as("overloaded", "too many operations wait for the conversation"));
+    this.#queued++;
+    const result = this.#queue.then(async () => {
+      try {
+        this.vault.check();
+        if (!this.#loaded) await this.#load();
+        return await task();
+      } catch (e) {
+        if (e instanceof MlsError && (e.code === "trap" || e.code === "state" || e.code === "corrupt")) this.vault.fail(e);
+        throw e;
+      } finally {
+        this.#queued--;
+      }
+    });
+    this.#queue = result.catch(() => {});
+    return result;
+  }
+
+  async #load(): Promise<void> {
+    const { vault, prefix, r } = this;
+    this.people = (await vault.get<People>(prefix + "people")) ?? { members: [], notices: [] };
+    this.pending = await vault.get(prefix + "pending");
+    for await (const [, u] of vault.entries<Unsent>(prefix + "unsent/")) this.unsent.set(u.digest, u);
+    await vault.load(this.id);
+    this.#loaded = true;
+    const { group, pending } = vault.mls.info(this.id);
+    if (!pending || !this.pending) this.abandon(); // the client stopped before it had the request
+    if (r.joined && !group) this.leave(); // the device has new keys
+  }
+
+  /** Frees the memory of an idle room, and returns whether it did. */
+  unload(): boolean {
+    if (this.#queued > 0) return false;
+    if (this.#loaded) this.vault.unload(this.id);
+    this.#loaded = false;
+    this.people = { members: [], notices: [] };
+    this.pending = undefined;
+    this.unsent.clear();
+    return true;
+  }
+
+  save(): void {
+    this.vault.put("room/" + this.id, this.r);
+  }
+
+  /** Requires a check of the group before the next encryption. */
+  unprepare(): void {
+    if (this.#live) this.#live.prepared = false;
+  }
+
+  setPending(commit: Init<wire.Commit> | undefined): void {
+    if (commit) this.vault.put(this.prefix + "pending", commit);
+    else if (this.pending) this.vault.delete(this.prefix + "pending");
+    this.pending = commit;
+  }
+
+  abandon(): void {
+    this.vault.mls.abandon(this.id);
+    this.setPending(undefined);
+  }
+
+  putUnsent(u: Unsent): void {
+    this.unsent.set(u.digest, u);
+    this.vault.put(`${this.prefix}unsent/${u.digest}`, u);
+  }
+
+  dropUnsent(which: (u: Unsent) => boolean): void {
+    for (const u of this.unsent.values()) {
+      if (!which(u)) continue;
+      this.unsent.delete(u.digest);
+      this.vault.delete(`${this.prefix}unsent/${u.digest}`);
+    }
+  }
+
+  /** Follows the module into a new epoch, which a handshake started. `changed` has the users whose keys differ. */
+  entered(entry: wire.Entry, changed: readonly string[]): void {
+    const { r, people } = this;
+    r.membersStale ||= !r.joined || changed.some((hash) => !people.members.some((user) => this.vault.hash(user) === hash));
+    r.joined = true;
+    r.rewound = false;
+    r.broken = "";
+    if (changed.length > 0) {
+      people.notices = [...people.notices, ...changed.map((hash) => ({ hash, after: entry.after, at: entry.at }))].slice(-noticesMax);
+      this.vault.put(this.prefix + "people", people);
+    }
+    this.#epochEnded();
+  }
+
+  /** Deletes the group's keys. */
+  leave(): void {
+    this.vault.mls.drop(this.id);
+    this.r.joined = false;
+    this.#epochEnded();
+  }
+
+  // Every message of the old epoch has been read, so what is still unsent can never be stored.
+  #epochEnded(): void {
+    this.setPending(undefined);
+    this.dropUnsent(() => true);
+    this.unprepare();
+    if (this.#live) this.#live.joinAt = 0;
+    this.news = true;
+    this.save();
+  }
+
+  async listMembers(server: Server): Promise<void> {
+    const { members } = await server.ask({ members: { conversation: this.conversation } }, "members");
+    const users = members.map((m) => m.user).filter(Boolean);
+    if (users.join("\0") !== this.people.members.join("\0")) {
+      this.people.members = users;
+      this.vault.put(this.prefix + "people", this.people);
+      this.news = true;
+    }
+    if (this.r.membersStale) this.save();
+    this.r.membersStale = false;
+  }
+
+  /** Returns the other members, and those of them who have no device in the group. */
+  others(me: string): { all: string[]; absent: string[] } {
+    const present = new Set(this.r.joined ? this.vault.mls.leaves(this.id).map((leaf) => leaf.userHash) : []);
+    const all = this.people.members.filter((user) => user !== me);
+    return { all, absent: all.filter((user) => !present.has(this.vault.hash(user))) };
+  }
+}

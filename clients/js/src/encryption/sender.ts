@@ -1,0 +1,155 @@
+import { now } from "../core/clock.js";
+import { NUMBER_REUSED, RETRY_IN_ORDER } from "../views.js";
+import { fromHex, sameBytes, toHex, utf8, wellFormed } from "../wire/bytes.js";
+import { marshal, type Init } from "../wire/codec.js";
+import * as wire from "../wire/schema.js";
+import { Committer, mustRotate } from "./committer.js";
+import type { Context } from "./context.js";
+import { fileKeysOf } from "./files.js";
+import { isSecret, NONE, recordOf } from "./plaintext.js";
+import { emojiMax } from "./reader.js";
+import type { Room, Unsent } from "./room.js";
+import { isPermanent, Refused, STALE_EPOCH } from "./server.js";
+
+const attemptsMax = 4;
+const DONE: wire.ServerMessage = { replyTo: 0, done: {} };
+
+/** Makes the core send a draft and those after it again, once `Layer.ready` allows it. */
+function again(number: number): wire.ServerMessage {
+  return { replyTo: 0, error: { code: RETRY_IN_ORDER, name: "retry_in_order", message: "", expected: number, retryAfterMs: 0 } };
+}
+
+/**
+ * Encrypts and stages a ciphertext. Receivers keep only a few skipped keys, so older ciphertexts are
+ * not sent after it: only drafts that precede it in its stream stay reusable.
+ */
+function encrypt(room: Room, plaintext: Uint8Array, stream: bigint, number: number, seq: number): Unsent {
+  const { mls } = room.vault;
+  for (const u of room.unsent.values()) {
+    if (!u.reusable || u.stream === stream && u.number < number) continue;
+    u.reusable = false;
+    room.putUnsent(u);
+  }
+  const ciphertext = mls.encrypt(room.id, plaintext);
+  const u = { digest: mls.digest(ciphertext), ciphertext, plaintext, stream, number, reusable: number > 0, seq, at: 0 };
+  room.putUnsent(u);
+  return u;
+}
+
+function isPrepared(c: Context, room: Room): boolean {
+  const live = room.live(c.server);
+  live.prepared &&= room.r.joined && !room.pending && !mustRotate(room, c.server.now);
+  return live.prepared;
+}
+
+/** Sends a draft. Drafts are pipelined: the room is free while the reply is awaited. */
+export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<wire.ServerMessage> {
+  const { stream = 0n, number = 0, replyTo, mentions, media = [] } = q;
+  const live = room.live(c.server);
+  const started = await room.run(async () => {
+    if (live.refusal && now() < live.refusal.until) throw live.refusal.error;
+    if (!isPrepared(c, room) || live.waiting) return undefined;
+    const files: wire.FileKey[] = [];
+    for (const id of media) {
+      const [file] = await fileKeysOf(room, toHex(id));
+      if (!file) throw Refused.as("no_media", `this device has no key for file ${toHex(id)}; upload it again`);
+      files.push(file);
+    }
+    const plaintext = marshal("Content", { kind: q.kind, text: q.text, data: q.data, metadata: q.metadata, replyTo, forwarded: q.forwarded, mentions, files });
+    const old = [...room.unsent.values()].find((x) => x.reusable && x.stream === stream && x.number === number && sameBytes(x.plaintext, plaintext));
+    const u = old ?? encrypt(room, plaintext, stream, number, 0);
+    const request = { send: { conversation: room.conversation, stream, number, kind: wire.KIND_CIPHERTEXT, data: u.ciphertext, replyTo, mentions, media } };
+    const reply = room.vault.flush().then(() => c.server.write(request));
+    room.inFlight = Promise.allSettled([room.inFlight, reply]).then(() => {});
+    return { digest: u.digest, plaintext, first: !old, reply };
+  });
+  if (!started) return again(number);
+  const { digest, plaintext, first } = started;
+  const m = await started.reply;
+  const drop = () => room.dropUnsent((u) => u.digest === digest);
+  const later = (task: () => Promise<void> | void) => void room.run(task).catch(() => {}); // the end of the epoch also cleans up
+  if (m.sent?.version) {
+    const { seq, at } = m.sent;
+    later(() => {
+      const u = room.unsent.get(digest);
+      if (u) room.putUnsent(Object.assign(u, { seq, at }));
+      c.reader(room).receipts();
+    });
+  } else if (m.sent) {
+    // The receipt is that of an earlier send, which may have had other bytes.
+    const { seq } = m.sent;
+    later(async () => {
+      if (room.r.seq < seq) await c.catchUp(room);
+      drop();
+    });
+  } else if (m.error?.code === STALE_EPOCH) {
+    live.prepared = false;
+    later(drop);
+    return again(number);
+  } else if (m.error && isPermanent(new Refused(m.error))) {
+    if (first) later(drop);
+    if (m.error.code === NUMBER_REUSED) return (await findEarlier(c, room, stream, number, plaintext)) ?? m;
+  }
+  return m;
+}
+
+/**
+ * Returns the receipt of a draft that was stored with other bytes: as plaintext before encryption
+ * was turned on, or as an earlier ciphertext. It is undefined if another message has the number.
+ */
+async function findEarlier(c: Context, room: Room, stream: bigint, number: number, plaintext: Uint8Array): Promise<wire.ServerMessage | undefined> {
+  const sent = await c.server.ask({ findSent: { conversation: room.conversation, stream, number } }, "sent");
+  const p = await room.run(async () => {
+    if (room.r.seq < sent.seq) await c.catchUp(room);
+    return recordOf(room, sent.seq);
+  });
+  const other = p?.invalid || p?.content && !sameBytes(marshal("Content", p.content), plaintext);
+  return other ? undefined : { replyTo: 0, sent };
+}
+
+export function edit(c: Context, room: Room, { seq = 0, text, data }: Init<wire.Edit>): Promise<wire.ServerMessage> {
+  return amend(c, room, seq, (ciphertext) => ({ edit: { conversation: room.conversation, seq, data: ciphertext } }), async () => {
+    const p = await c.reader(room).target(seq);
+    if (!p) throw Refused.as(seq > 0 && seq <= room.r.seq ? "too_late" : "bad_request", `message ${seq} is deleted or does not exist`);
+    if (p.sender !== room.vault.hash(c.me)) throw Refused.as("not_allowed", "only the author can edit a message");
+    if (!p.content) throw Refused.as("too_late", `message ${seq} ${isSecret(room, seq) ? "cannot be read on this device" : "was sent before encryption was turned on"}`);
+    const { kind } = p.content;
+    if (kind === wire.KIND_TEXT ? data : text) throw Refused.as("bad_request", `an edit of message ${seq} needs ${kind === wire.KIND_TEXT ? "text" : "data"}`);
+    // The server cannot detect an edit that is repeated after a lost reply.
+    const body = p.edits.at(-1) ?? p.content;
+    if (body.text === wellFormed(text ?? "") && sameBytes(body.data, data)) return undefined;
+    return { type: wire.CONTENT_EDIT, kind, text, data, target: fromHex(p.digest) };
+  });
+}
+
+export function react(c: Context, room: Room, { seq = 0, emoji = "" }: Init<wire.React>): Promise<wire.ServerMessage> {
+  const { conversation } = room;
+  if (emoji === "") return c.server.write({ react: { conversation, seq } });
+  if (utf8(emoji).length > emojiMax) throw Refused.as("bad_request", `an emoji has at most ${emojiMax} bytes`);
+  return amend(c, room, seq, (data) => ({ react: { conversation, seq, data } }), async () => {
+    const p = await c.reader(room).target(seq); // without one, the server gives the reason
+    return { type: wire.CONTENT_REACTION, text: emoji, target: p ? fromHex(p.digest) : NONE };
+  });
+}
+
+/** Sends an edit or a reaction. It holds the room, so that no other ciphertext overtakes it. */
+function amend(
+  c: Context, room: Room, seq: number, request: (ciphertext: Uint8Array) => Init<wire.Request>, content: () => Promise<Init<wire.Content> | undefined>,
+): Promise<wire.ServerMessage> {
+  return room.run(async () => {
+    await room.inFlight;
+    for (let attempt = 1; ; attempt++) {
+      await c.catchUp(room);
+      if (!isPrepared(c, room)) await new Committer(c, room).prepare(true);
+      const made = await content();
+      if (!made) return DONE;
+      const u = encrypt(room, marshal("Content", made), 0n, 0, seq);
+      await room.vault.flush();
+      const m = await c.server.write(request(u.ciphertext));
+      const stale = m.error?.code === STALE_EPOCH;
+      if (stale || m.error && isPermanent(new Refused(m.error))) room.dropUnsent((x) => x.digest === u.digest);
+      if (stale) room.unprepare();
+      if (!stale || attempt === attemptsMax) return m;
+    }
+  });
+}

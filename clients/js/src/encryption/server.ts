@@ -1,0 +1,109 @@
+import { now } from "../core/clock.js";
+import type { Session } from "../core/session.js";
+import { put, sha256 } from "../media.js";
+import { isRetry, UNAVAILABLE } from "../views.js";
+import { fromHex } from "../wire/bytes.js";
+import type { Init } from "../wire/codec.js";
+import type * as wire from "../wire/schema.js";
+
+export const STALE_EPOCH = 1007;
+export const OPAQUE = "application/octet-stream";
+
+/** How many of the layer's own requests are in flight at once. */
+const requestsMax = 16;
+/** The size of a handshake's file, and how long its transfer may take. */
+const partMax = 16 * 1024 * 1024;
+const transferWait = 120_000;
+
+const codes = { overloaded: 1001, unavailable: UNAVAILABLE, not_member: 2001, not_allowed: 2002, too_large: 2003, bad_request: 2004, too_late: 2010, no_media: 2013, encrypted: 2016 };
+
+/** A refusal of the server, or of the layer in its place. */
+export class Refused extends Error {
+  constructor(readonly error: wire.Error) {
+    super(error.message || error.name);
+  }
+
+  static as(name: keyof typeof codes, message: string, retryAfterMs = 0): Refused {
+    return new Refused({ code: codes[name], name, message, expected: 0, retryAfterMs });
+  }
+}
+
+/** Whether an error says that the same request will never succeed. */
+export const isPermanent = (e: unknown): e is Refused => e instanceof Refused && !isRetry(e.error.code) && e.error.code < 3000;
+
+/** For `catch`: turns a permanent refusal into undefined. */
+export function ignorePermanent(e: unknown): undefined {
+  if (isPermanent(e)) return undefined;
+  throw e;
+}
+
+/** Resolves an address that the server gave against the URL of its WebSocket. */
+export const addressOf = (url: string, socket: string): string => new URL(url, socket.replace(/^ws/, "http")).href;
+
+/** Server is one session as the layer uses it. Nothing here retries. */
+export class Server {
+  readonly session: Session;
+  readonly incarnation: bigint;
+  readonly #ended = new AbortController();
+  readonly #waiting: (() => void)[] = [];
+  #running = 0;
+  #offset = 0;
+
+  constructor(session: Session) {
+    this.session = session;
+    this.incarnation = session.welcome.incarnation;
+    void session.ended.then(() => this.#ended.abort());
+  }
+
+  /** The server's time in milliseconds, once a reply has reported it. */
+  get now(): number {
+    return now() + this.#offset;
+  }
+
+  /** Sends a request at once, and resolves with its reply, which can be an error. */
+  write(q: Init<wire.Request>): Promise<wire.ServerMessage> {
+    return new Promise((resolve, reject) => this.session.write(q, (m) => (m ? resolve(m) : reject(new Error("connection closed")))));
+  }
+
+  /** Sends a request when it has its turn, and throws `Refused` if it fails. */
+  async ask<K extends keyof wire.ServerMessage>(q: Init<wire.Request>, field: K): Promise<NonNullable<wire.ServerMessage[K]>> {
+    if (this.#running < requestsMax) this.#running++;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      const m = await this.write(q);
+      if (m.error) throw new Refused(m.error);
+      const micros = (m.keyStatus ?? m.group)?.now;
+      if (micros) this.#offset = micros / 1000 - now();
+      if (!m[field]) throw Refused.as("unavailable", `the reply has no ${field}`);
+      return m[field];
+    } finally {
+      const next = this.#waiting.shift();
+      if (next) next();
+      else this.#running--;
+    }
+  }
+
+  /** Returns the bytes of a part, or undefined if it is absent, deleted or too large. */
+  async download(id: string, part: wire.Part | undefined): Promise<Uint8Array | undefined> {
+    if (!part?.media.length) return part?.data.length ? part.data : undefined;
+    const ticket = await this.ask({ download: { conversation: fromHex(id), media: part.media } }, "ticket").catch(ignorePermanent);
+    if (!ticket) return undefined;
+    const response = await fetch(addressOf(ticket.url, this.session.o.url), { signal: this.#signal() });
+    if (response.ok && Number(response.headers.get("Content-Length")) <= partMax) return new Uint8Array(await response.arrayBuffer());
+    await response.body?.cancel();
+    if (response.ok || response.status === 404) return undefined;
+    throw Refused.as("unavailable", `download failed: HTTP ${response.status}`);
+  }
+
+  /** Uploads a part, and returns its media ID. */
+  async upload(id: string, data: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
+    const blob = new Blob([data]);
+    const ticket = await this.ask({ upload: { conversation: fromHex(id), size: blob.size, type: OPAQUE, sha256: await sha256(blob) } }, "ticket");
+    await put(addressOf(ticket.url, this.session.o.url), blob, OPAQUE, { signal: this.#signal() });
+    return ticket.media;
+  }
+
+  #signal(): AbortSignal {
+    return AbortSignal.any([this.#ended.signal, AbortSignal.timeout(transferWait)]);
+  }
+}
