@@ -12,6 +12,8 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/tiering/object"
+	"github.com/parleychat/parley/tiering/segment"
 )
 
 // keyHolder is a device that publishes key packages.
@@ -116,6 +118,27 @@ func TestClaimsSurviveRestarts(t *testing.T) {
 	w.check(bob.publish(renewed))
 	w.wantClaims(ann.Login, c, bob.key(), renewed.LastResort)
 	w.wantStale(false, c)
+}
+
+func TestClaimsFromTheArchive(t *testing.T) {
+	const day = 24 * time.Hour
+	w := open(t, Options{Engine: engine.Options{HeadSize: 4 << 20, SealAfter: 1, SealEvery: day, Archive: object.NewMemory(time.Now), ArchiveAfter: day}})
+	ann, _ := w.keyHolder("ann", 1, 0)
+	bob, first := w.keyHolder("bob", 1, publishMax)
+	c := w.groupOfKeys(ann, bob)
+	for range 2 * segment.PageMessages { // only full pages are archived
+		w.check(bob.publish(KeyUpload{LastResort: first.LastResort}))
+	}
+	for range 9 {
+		w.check(w.Engine().Settle(t.Context()))
+		w.clock.pass(day)
+		w.check(ann.publish(KeyUpload{LastResort: ann.KeyPackage(w.now())}))
+	}
+	w.restart()
+	w.wantClaims(ann.Login, c, bob.key(), first.OneTime[:2]...)
+	if w.Engine().Stats().Archive.Reads == 0 {
+		t.Error("the packages were not read from the archive")
+	}
 }
 
 func TestKeysExpire(t *testing.T) {
