@@ -98,6 +98,16 @@ func TestOpenMLSKeyPackage(t *testing.T) {
 	}
 }
 
+func TestOpenMLSPrivateMessage(t *testing.T) {
+	b, err := os.ReadFile("testdata/openmls-private-message.bin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if group, epoch, err := mlswire.ParsePrivateMessage(b); err != nil || len(group) != 32 || [16]byte(group) != [16]byte{1} || epoch != 1 {
+		t.Errorf("group %x, epoch %d, %v", group, epoch, err)
+	}
+}
+
 // A package that is signed correctly can still be one that no member could add.
 func TestUnusableKeyPackages(t *testing.T) {
 	d := mlstest.NewDevice("ann", [16]byte{1}, 0)
