@@ -139,7 +139,7 @@ func (f *Folder) fetchAway(w http.ResponseWriter, r *http.Request, record *Recor
 		return f.problem(f.storeFailed(errNoStore))
 	}
 	to, valid := "", time.Duration(0)
-	if r.Method == http.MethodGet { // a URL is signed for one method
+	if r.Method == http.MethodGet && !fetchedByScript(w, r, record) { // a URL is signed for one method
 		var err error
 		if to, valid, err = f.direct(r.Context(), record, w.Header()); err != nil {
 			return f.problem(err)
@@ -158,6 +158,16 @@ func (f *Folder) fetchAway(w http.ResponseWriter, r *http.Request, record *Recor
 	w.WriteHeader(http.StatusTemporaryRedirect)
 	f.counters.directed.Add(1)
 	return nil
+}
+
+// fetchedByScript reports whether a page's script asks for an opaque file, as it does to decrypt one.
+// The page's Content-Security-Policy and the store's CORS rules would stop it at a redirect.
+func fetchedByScript(w http.ResponseWriter, r *http.Request, record *Record) bool {
+	if record.Type != "application/octet-stream" {
+		return false
+	}
+	w.Header().Add("Vary", "Sec-Fetch-Dest")
+	return r.Header.Get("Sec-Fetch-Dest") == "empty"
 }
 
 // relay passes a file on. Each range would be a request to the store, and a header has room for

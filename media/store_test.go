@@ -103,3 +103,21 @@ func TestRedirectCarriesNameAndFollowsCredentials(t *testing.T) {
 		}
 	}
 }
+
+func TestOpaqueFilesAreRelayedToScripts(t *testing.T) {
+	h := start(t, Options{Store: mockBucket(t, func(http.ResponseWriter, *http.Request) {})})
+	for _, c := range []struct {
+		kind, destination string
+		redirected        bool
+	}{
+		{"application/octet-stream", "empty", false},
+		{"application/octet-stream", "", true},
+		{"application/pdf", "empty", true},
+	} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", h.Download(h.upload([]byte("data"), c.kind)).URL, nil)
+		r.Header.Set("Sec-Fetch-Dest", c.destination)
+		if h.ServeHTTP(w, r); (w.Code == http.StatusTemporaryRedirect) != c.redirected {
+			t.Errorf("%+v: status %d", c, w.Code)
+		}
+	}
+}
