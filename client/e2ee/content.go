@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/mls"
 	"github.com/parleychat/parley/internal/mlswire"
 	"github.com/parleychat/parley/wire"
 )
@@ -19,7 +20,7 @@ const (
 	typeMax  = 100 // bytes of an attachment's type, as at the server
 
 	// The most that MLS adds to a Content, and that a file's key adds to it.
-	sealOverhead = 256
+	sealOverhead = mls.Overhead
 	fileOverhead = 96 + typeMax
 
 	// lock and a digest in hexadecimal stand for an encrypted reaction.
