@@ -16,7 +16,7 @@ func (w *worker) amend(q *wire.Request) (*wire.ServerMessage, error) {
 	for attempt := 1; ; attempt++ {
 		out, err := w.sealAmendment(q)
 		if errors.Is(err, ErrNotEncrypted) && !permanent(err) {
-			out, err = clone(q), nil
+			out, err = &wire.Request{Edit: q.Edit, React: q.React}, nil
 		}
 		if err != nil {
 			return nil, err

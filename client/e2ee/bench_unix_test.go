@@ -143,7 +143,7 @@ func BenchmarkLargeGroup(b *testing.B) {
 			}
 		}) / benchMessages
 	}
-	b.ReportMetric(cpu(b, send), "create-cpu-ms")
+	create := cpu(b, send)
 	for b.Loop() {
 		b.ReportMetric(repeat(read), "read-cpu-ms")
 		b.ReportMetric(repeat(send), "send-cpu-ms")
@@ -153,4 +153,5 @@ func BenchmarkLargeGroup(b *testing.B) {
 		}), "remove-cpu-ms")
 		members = members[:len(members)-1]
 	}
+	b.ReportMetric(create, "create-cpu-ms")
 }

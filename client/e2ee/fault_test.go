@@ -281,7 +281,7 @@ func TestHandshakeFiles(t *testing.T) {
 	}
 	id := ann.group(slices.Compact(members)...)
 	ann.say(id, "one")
-	if tree := w.raw("ann", parley.DeviceID{}).group(id).Latest.Handshake.Tree; len(tree.Media) == 0 {
+	if tree := w.raw("ann", ann.id()).group(id).Latest.Handshake.Tree; len(tree.Media) == 0 {
 		t.Fatalf("the tree of %d bytes is inline", len(tree.Data))
 	}
 	bob.reads(id, "one")
@@ -296,7 +296,7 @@ func TestKeySupply(t *testing.T) {
 	ann, bob := w.device("ann"), w.device("bob")
 	id := ann.direct("bob")
 	ann.say(id, "one")
-	r, own := w.raw("ann", parley.DeviceID{}), w.raw("bob", bob.id())
+	r, own := w.raw("ann", ann.id()), w.raw("bob", bob.id())
 	devices := slices.DeleteFunc(r.group(id).Devices, func(d *wire.DeviceKey) bool { return d.User != "bob" })
 	for range packagesFirst - 15 {
 		r.ask(&wire.Request{ClaimKeys: &wire.ClaimKeys{Conversation: id[:], Devices: devices}})

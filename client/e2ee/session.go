@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/internal/layer"
@@ -93,8 +91,16 @@ func (s *session) report(what string, id parley.ConversationID, err error) {
 	}
 }
 
-func clone[T proto.Message](m T) T {
-	copied, _ := proto.Clone(m).(T)
+// clone copies a borrowed message. proto.Clone would share its strings with the read buffer.
+func clone(m *wire.ServerMessage) *wire.ServerMessage {
+	copied := &wire.ServerMessage{}
+	b, err := m.MarshalVT()
+	if err == nil {
+		err = copied.UnmarshalVT(b)
+	}
+	if err != nil {
+		return replyOf(err)
+	}
 	return copied
 }
 
