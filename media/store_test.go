@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -105,7 +106,11 @@ func TestRedirectCarriesNameAndFollowsCredentials(t *testing.T) {
 }
 
 func TestOpaqueFilesAreRelayedToScripts(t *testing.T) {
-	h := start(t, Options{Store: mockBucket(t, func(http.ResponseWriter, *http.Request) {})})
+	h := start(t, Options{Store: mockBucket(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodPut {
+			http.ServeContent(w, r, "", time.Now(), strings.NewReader("data"))
+		}
+	})})
 	for _, c := range []struct {
 		kind, destination string
 		redirected        bool
@@ -116,7 +121,7 @@ func TestOpaqueFilesAreRelayedToScripts(t *testing.T) {
 	} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", h.Download(h.upload([]byte("data"), c.kind)).URL, nil)
 		r.Header.Set("Sec-Fetch-Dest", c.destination)
-		if h.ServeHTTP(w, r); (w.Code == http.StatusTemporaryRedirect) != c.redirected {
+		if h.ServeHTTP(w, r); (w.Code == http.StatusTemporaryRedirect) != c.redirected || !c.redirected && w.Body.String() != "data" {
 			t.Errorf("%+v: status %d", c, w.Code)
 		}
 	}
