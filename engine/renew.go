@@ -179,7 +179,11 @@ func (e *Engine) renewLog(ctx context.Context, before time.Time) error {
 		}
 		return e.removeAside()
 	case !ok || log.Renewed():
-		if err := e.catalogue.dropRows(ctx); err != nil {
+		err := e.catalogue.dropRows(ctx)
+		if err == nil && e.replica != nil {
+			err = e.catalogue.compactValues(ctx)
+		}
+		if err != nil {
 			if ctx.Err() == nil {
 				e.opts.Logger.Warn("cannot purge erased data from the catalogue; retrying", "dir", e.dir, "err", err)
 			}

@@ -269,8 +269,8 @@ func (r *Replica) checkpoint(wait func(done <-chan struct{}) error) error {
 func (r *Replica) apply(tx *Tx, c *Command) (result Result) {
 	if !isControl(c) {
 		result = r.e.machine.Apply(tx, c)
-	} else if c.Body[0] == controlSetValues {
-		tx.head.values.apply(c.Body[1:])
+	} else if c.Body[0] == controlSetValues && tx.head.values.apply(c.Body[1:]) {
+		tx.head.erases(tx.time)
 	}
 	r.digest = mix(r.digest ^ uint64(result.Code)<<48 ^ uint64(result.Seq)<<16 ^ uint64(result.Version) + 1)
 	return result

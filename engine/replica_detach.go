@@ -43,7 +43,7 @@ func Detach(ctx context.Context, e *Engine) (err error) {
 	if err != nil {
 		return err
 	}
-	return db.Compact(ctx, from, to, false) // the values include secrets
+	return e.catalogue.compactValues(ctx) // the values include secrets
 }
 
 // keepDeletions takes over the archive objects that the cluster was going to delete, except

@@ -24,7 +24,8 @@ type Values struct{ e *Engine }
 // ValuesOf returns the table of an engine.
 func ValuesOf(e *Engine) Values { return Values{e} }
 
-// Value is a key with its value. In Set, a nil value deletes the key.
+// Value is a key with its value. In Set, a nil value deletes the key, and its earlier values
+// leave the disk within Options.EraseWithin, also if the same Set gives it a new one.
 type Value struct {
 	Key   string
 	Value []byte
@@ -83,16 +84,23 @@ type headValues struct {
 	changed map[string][]byte
 }
 
-func (h *headValues) apply(changes []byte) {
+// apply reports whether a key was deleted.
+func (h *headValues) apply(changes []byte) (deleted bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.changed == nil {
 		h.changed = make(map[string][]byte)
 	}
-	eachValue(changes, func(key, value []byte) { h.changed[string(key)] = value })
+	eachValue(changes, func(key, value []byte) { h.changed[string(key)], deleted = value, deleted || value == nil })
+	return deleted
 }
 
 func valueKey(key string) []byte { return append([]byte{keyValue}, key...) }
+
+// compactValues drops deleted and replaced values from the catalogue's files.
+func (c *catalogue) compactValues(ctx context.Context) error {
+	return c.db.Compact(ctx, []byte{keyValue}, []byte{keyValue + 1}, false)
+}
 
 // put adds the values of a closed head to its flush.
 func (h *headValues) put(b *pebble.Batch) (err error) {

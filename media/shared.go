@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"sync"
 	"time"
 
@@ -140,7 +141,11 @@ func (f *sharedMetadata) writeRecord(r *Record, files, bytes int64) error {
 	defer f.settling.Unlock()
 	at := f.dayAt(d)
 	at.files, at.bytes = at.files+files, at.bytes+bytes
-	if err := f.table.Set(record, dayValue(d, at)); err != nil {
+	changes := []shared.Value{record, dayValue(d, at)}
+	if r.deleted { // only a deletion purges the old record from the disks
+		changes = slices.Insert(changes, 0, shared.Value{Key: record.Key})
+	}
+	if err := f.table.Set(changes...); err != nil {
 		return err
 	}
 	f.add(d, files, bytes)

@@ -3,7 +3,8 @@
 // use the table without importing the engine. docs/format/values.md lists the keys.
 package shared
 
-// Value is a key with its value. In Set, a nil value deletes the key.
+// Value is a key with its value. In Set, a nil value deletes the key, and its earlier values
+// are then purged from the disks, also if the same Set gives it a new one.
 type Value struct {
 	Key   string
 	Value []byte
