@@ -39,6 +39,7 @@ overrides the file.
 
 SIGTERM or Ctrl-C starts a graceful shutdown, and a second signal exits immediately.
 With --gateways, SIGHUP upgrades the running processes to the binary now on disk.
+With --peers, SIGHUP starts a graceful shutdown too.
 The exit status is 0 after a graceful shutdown and 1 if the store or a listener
 failed. Acknowledged messages survive either way.`,
 		Example: `  # Develop locally: anyone can sign in as any user
