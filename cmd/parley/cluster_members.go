@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -95,6 +96,8 @@ func (t *clusterTool) awaitVoter(ctx context.Context, address string, report fun
 			report("waiting for a snapshot", n.Detail)
 		case n.State == peer.StateRunning:
 			report("catching up", fmt.Sprintf("%d entries behind", s.Commit-min(n.Applied, s.Commit)))
+		case strings.Contains(n.Detail, "parley cluster add"): // it last asked before it was invited
+			report("the node is "+n.State, "")
 		default:
 			report("the node is "+n.State, n.Detail)
 		}

@@ -152,8 +152,8 @@ func (n *nodeReport) notes() string {
 	} else {
 		note(n.State != "" && n.State != peer.StateRunning, n.State)
 	}
-	note(n.Suspect, "catching up after possible log damage")
-	note(n.Unfit, "cannot lead: stopping, low on disk space or damaged")
+	note(n.Suspect && n.Reachable, "catching up after possible log damage")
+	note(n.Unfit && n.Reachable, "cannot lead: stopping, low on disk space or damaged")
 	note(!n.CertificateExpires.IsZero() && time.Until(n.CertificateExpires) < expiryWarning, "certificate expires on "+n.CertificateExpires.Format(time.DateOnly))
 	note(n.Detail != "", strings.Join(strings.Fields(n.Detail), " "))
 	return strings.Join(notes, "; ")

@@ -67,10 +67,11 @@ func TestClusterReport(t *testing.T) {
 		node("d", peer.RoleLearner, true, 10, 1),
 		{Address: "e", Role: peer.RoleNone, State: peer.StateSnapshot, Snapshot: &peer.Progress{Done: 30 << 20, Total: 90 << 20}},
 	}}
+	s.Nodes[2].Unfit = true // as it reported while it stopped
 	r := newClusterReport(s)
 	text := strings.Join(strings.Fields(r.String()), " ")
 	for _, want := range []string{
-		"2 of 3 reachable", "a leader yes yes 100 0 equal", "b follower yes yes 90 10 equal", "c follower yes no 80 20 differs",
+		"2 of 3 reachable", "a leader yes yes 100 0 equal", "b follower yes yes 90 10 equal", "c follower yes no 80 20 differs - - - d",
 		"d learner no yes 10 90 equal", "e none no no - - unknown - invited; fetching a snapshot: 30 MiB of 90 MiB",
 	} {
 		if !r.Available || !strings.Contains(text, want) {
