@@ -2,7 +2,9 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -32,6 +34,10 @@ type consumers struct {
 	hub   *events.Hub
 	kafka *kafkaClient // nil without brokers
 	push  notifications
+
+	// Nil on a standalone server.
+	abort    context.CancelFunc // ends what the hub waits for
+	draining *sync.WaitGroup    // Replica.draining
 }
 
 // openConsumers starts the consumers. It must precede the first request.
@@ -42,7 +48,8 @@ func (l *leader) openConsumers() (err error) {
 		DiskReserve: 2 * cmp.Or(c.Chat.Engine.ReserveBytes, 512<<20),
 	}
 	if l.term != nil {
-		o.Term = l.term.context
+		o.Term, x.abort = context.WithCancel(l.term.context)
+		x.draining = &l.term.node.draining
 	}
 	x.hub = events.New(l.service, o)
 	if err := addWebhooks(x.hub, c); err != nil {
@@ -58,10 +65,9 @@ func (l *leader) openConsumers() (err error) {
 		err = x.hub.Start(false)
 	}
 	if err != nil {
-		defer x.kafka.close()
-		return errors.Join(err, x.push.close())
+		x.release()
 	}
-	return nil
+	return err
 }
 
 func (c *Config) wantsEvents() bool {
@@ -77,9 +83,32 @@ func (l *leader) keepsEvents() bool {
 	return l.consumers.push.inUse()
 }
 
+// finishMax is how long a cluster's consumers may finish their work when the layers restart
+// within a term. Nobody is served meanwhile, and the next layers repeat what is left.
+const finishMax = 250 * time.Millisecond
+
 // close must precede that of the store.
-func (x *consumers) close() error {
+func (x *consumers) close() {
+	if x.abort != nil {
+		defer time.AfterFunc(finishMax, x.abort).Stop()
+	}
 	x.hub.Close()
-	defer x.kafka.close()
-	return x.push.close()
+	x.release()
+}
+
+// release drains the clients of push providers and Kafka. That can take seconds, so a cluster
+// node, which may be about to lead again, does it in the background and without the store.
+func (x *consumers) release() {
+	drain := func() {
+		_ = x.push.dispatcher.Close() // it never fails
+		x.kafka.close()
+	}
+	x.push.stop()
+	if x.draining == nil {
+		drain()
+		return
+	}
+	x.abort()
+	x.push.detach()
+	x.draining.Go(drain)
 }

@@ -86,7 +86,8 @@ func (l *leader) start() (err error) {
 		return err
 	}
 	if l.presence, err = l.registry(); err != nil {
-		return errors.Join(err, l.consumers.close())
+		l.consumers.close()
+		return err
 	}
 	l.router.Start(l.service, l.presence)
 	if l.rest, err = rest.Open(l.service, l.router, l.restOptions()); err != nil {
@@ -105,7 +106,8 @@ func (l *leader) start() (err error) {
 // stop ends the layers between the service and the sockets or the REST API.
 func (l *leader) stop() error {
 	defer l.hook.close()
-	return errors.Join(l.router.Close(), l.presence.Close(), l.consumers.close())
+	defer l.consumers.close()
+	return errors.Join(l.router.Close(), l.presence.Close())
 }
 
 func (l *leader) restOptions() rest.Options {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -36,6 +37,9 @@ type notifications struct {
 	addresses  *chat.PushAddresses
 	dispatcher *push.Dispatcher // nil without a provider; its methods accept that
 	planner    *notify.Planner  // nil without a provider
+
+	mu       sync.RWMutex // shared by forget; guards below
+	detached bool
 }
 
 // registry is called before open, and used after it.
@@ -75,21 +79,32 @@ func (c *Config) openDispatcher(invalid func(context.Context, push.Invalid) erro
 }
 
 func (x *notifications) forget(ctx context.Context, i push.Invalid) error {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	if x.detached { // the next notification for the address reports it again
+		return fmt.Errorf("%w: the leader's services have stopped", parley.Unavailable)
+	}
 	return x.addresses.Drop(ctx, i.User, i.Address, i.Since)
+}
+
+// detach keeps the dispatcher and Kafka from using the store, so that they may outlive it.
+func (x *notifications) detach() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.detached = true
 }
 
 // inUse reports whether some device may be notified.
 func (x *notifications) inUse() bool { return x.planner != nil && x.addresses.Any() }
 
-// close may follow an open that failed.
-func (x *notifications) close() error {
+// stop ends the planning, and leaves the dispatcher open. It may follow an open that failed.
+func (x *notifications) stop() {
 	if x.addresses != nil {
 		x.addresses.Any() // waits for the index
 	}
 	if x.planner != nil {
 		x.planner.Close()
 	}
-	return x.dispatcher.Close()
 }
 
 // Set implements chat.PushRegistry.

@@ -68,6 +68,8 @@ type Replica struct {
 
 	spareRoutes atomic.Pointer[rest.Routes] // for the next term; see watch
 
+	draining sync.WaitGroup // the push and Kafka clients of stopped layers
+
 	seen     observations
 	watching sync.WaitGroup
 	closing  chan struct{} // ends the watching
@@ -94,6 +96,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 		if r.adminAt != nil {
 			err = errors.Join(err, r.adminAt.Close())
 		}
+		r.draining.Wait()
 		r.keys.Load().close()
 		return nil, errors.Join(err, r.sampler.close())
 	}
@@ -258,6 +261,7 @@ func (r *Replica) Close() error {
 	close(r.closing)
 	r.watching.Wait()
 	err := errors.Join(r.gateway.close(true), r.sampler.close(), r.ports.close(), r.member.Close())
+	r.draining.Wait()
 	r.keys.Load().close()
 	return err
 }

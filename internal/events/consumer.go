@@ -67,8 +67,8 @@ type Consumer struct {
 	// events again that it accepted this long before.
 	Redo time.Duration
 	// Finish, if set, is called by Hub.Close after the last Publish. If it reports that work is
-	// left, the next start is like one after a crash.
-	Finish func() (done bool)
+	// left, the next start is like one after a crash. Its context is Options.Term.
+	Finish func(context.Context) (done bool)
 }
 
 const (

@@ -1,6 +1,7 @@
 package events
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -131,7 +132,7 @@ func TestDelayHoldsEventsBack(t *testing.T) {
 
 func TestUnfinishedWorkIsRedoneAfterClose(t *testing.T) {
 	fs, sink := vfs.NewMem(), newSink()
-	consumer := Consumer{Name: "a", Sink: sink, Filter: messages, Redo: time.Hour, Finish: func() bool { return false }}
+	consumer := Consumer{Name: "a", Sink: sink, Filter: messages, Redo: time.Hour, Finish: func(context.Context) bool { return false }}
 	s := openStore(t, fs, "data", true, Options{}, consumer)
 	ann, c := s.pair(0)
 	s.send(ann, c, "a")

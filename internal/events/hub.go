@@ -206,7 +206,7 @@ func (h *Hub) Close() {
 		return
 	}
 	for _, r := range h.runners {
-		if r.Finish == nil || r.Finish() {
+		if r.Finish == nil || r.Finish(h.opts.Term) {
 			r.Redo = 0
 		}
 	}

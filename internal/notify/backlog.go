@@ -184,9 +184,9 @@ func (p *Planner) Close() {
 }
 
 // finish queues the notifications of the backlog, and reports whether a few seconds were enough.
-func (p *Planner) finish() bool {
+func (p *Planner) finish(ctx context.Context) bool {
 	p.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
 	for p.waiting.Load() > 0 {
 		if _, err := p.step(ctx, true); err != nil {

@@ -150,7 +150,7 @@ func (w *world) publish() {
 func (w *world) settle() {
 	w.t.Helper()
 	w.publish()
-	w.planner.finish()
+	w.planner.finish(context.Background())
 }
 
 func (w *world) take() (list []push.Notification) {
