@@ -77,7 +77,7 @@ func (w *worker) reconcile(want goal) error {
 	if err := w.open(); err != nil {
 		return err
 	}
-	if err := w.s.awaitKeys(w.s.ctx); err != nil {
+	if err := w.s.await(w.s.ctx, w.s.published); err != nil {
 		return err
 	}
 	unusable := make(map[string]bool) // signature keys without a valid key package

@@ -107,6 +107,35 @@ func TestTurnOn(t *testing.T) {
 	}
 }
 
+// The layer changes nothing in conversations that are not encrypted.
+func TestUnencrypted(t *testing.T) {
+	w := newWorld(t)
+	ann, bob := w.device("ann"), w.device("bob")
+	v, err := ann.CreateGroup(w.ctx, "Group", "bob")
+	check(t, err)
+	id, seq := v.ID, ann.say(v.ID, "one")
+	draft, err := ann.Send(id, parley.KindCiphertext, []byte("the application's own"))
+	check(t, err)
+	ann.sent(draft)
+	ann.stop()
+	check(t, ann.online().EditText(w.ctx, id, seq, "1")) // before the session has seen the state
+	bob.reads(id, "1", "the application's own")
+	if err := ann.enc.Wait(w.ctx, id); !errors.Is(err, ErrNotEncrypted) {
+		t.Errorf("Wait: %v", err)
+	}
+	check(t, bob.Leave(w.ctx, id))
+	bob.stop()
+	for _, id := range []parley.ConversationID{id, {1, 2, 3}} {
+		if err := bob.online().outcome(bob.queue(id, "two")).Err(); !errors.Is(err, parley.NotMember) {
+			t.Errorf("a draft to %v: %v", id, err)
+		}
+		bob.stop()
+	}
+	channel, err := ann.CreateChannel(w.ctx, "Channel")
+	check(t, err)
+	ann.say(channel.ID, "news")
+}
+
 func TestDevices(t *testing.T) {
 	w := newWorld(t)
 	ann, laptop, bob := w.device("ann"), w.device("ann"), w.device("bob")

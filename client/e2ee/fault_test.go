@@ -194,6 +194,8 @@ func TestRestore(t *testing.T) {
 	for _, id := range []parley.ConversationID{same, ahead, denied} {
 		ann.say(id, "lost")
 	}
+	gone := ann.group("bob")
+	ann.say(gone, "lost")
 	ann.stop()
 	check(t, w.node.Close())
 	dir := t.TempDir()
@@ -285,9 +287,11 @@ func TestHandshakeFiles(t *testing.T) {
 		t.Fatalf("the tree of %d bytes is inline", len(tree.Data))
 	}
 	bob.reads(id, "one")
+	check(t, ann.Describe(w.ctx, id, client.GroupChange{Policy: new(parley.AdminsSend)}))
 	phone := w.device("bob")
-	phone.say(id, "two")
-	ann.reads(id, "one", "two")
+	agree(id, phone) // a member who may not send still uploads the tree
+	ann.say(id, "two")
+	phone.reads(id, "<history>", "two")
 	agree(id, ann, bob, phone)
 }
 

@@ -2,7 +2,6 @@ package e2ee
 
 import (
 	"bytes"
-	"context"
 	"maps"
 	"slices"
 	"time"
@@ -27,14 +26,6 @@ func (s *session) checkKeys() {
 	case s.topUp <- struct{}{}:
 	default:
 	}
-}
-
-// awaitKeys waits for the outcome of the session's first attempt to publish the keys.
-func (s *session) awaitKeys(ctx context.Context) error {
-	if err := s.await(ctx, s.published); err != nil {
-		return err
-	}
-	return s.keysErr
 }
 
 // keepKeys runs for the whole session, and keeps the server supplied with key packages.

@@ -116,7 +116,12 @@ func (e *Encryption) Wait(ctx context.Context, id parley.ConversationID) error {
 // WaitPublished returns once the server has this device's keys. From then on, others can write
 // to the device while it is offline.
 func (e *Encryption) WaitPublished(ctx context.Context) error {
-	return e.online(ctx, func(s *session) error { return s.awaitKeys(ctx) })
+	return e.online(ctx, func(s *session) error {
+		if err := s.await(ctx, s.published); err != nil {
+			return err
+		}
+		return s.keysErr
+	})
 }
 
 // online calls f with a session, and again after a temporary error.
