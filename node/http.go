@@ -97,7 +97,7 @@ func safeHeaders(login string, next http.Handler) http.Handler {
 	if u, err := url.Parse(login); err == nil && u.Host != "" {
 		asks += " " + u.Scheme + "://" + u.Host
 	}
-	policy := "default-src 'none'; script-src 'self'; style-src 'self'; worker-src 'self'; manifest-src 'self'; img-src 'self' https: data: blob:; media-src 'self' https: blob:; connect-src " + asks + "; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
+	policy := "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; worker-src 'self'; manifest-src 'self'; img-src 'self' https: data: blob:; media-src 'self' https: blob:; connect-src " + asks + "; frame-ancestors 'none'; base-uri 'none'; form-action 'none'"
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)

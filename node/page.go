@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
@@ -13,11 +14,15 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
 // page serves the embedded files to who reads them.
-type page struct{ files map[string]*file }
+type page struct {
+	files   map[string]*file
+	modules map[string]func() (*file, error) // WebAssembly, loaded at the first request
+}
 
 // file is a file of the page.
 type file struct {
@@ -42,6 +47,7 @@ var kinds = map[string]string{
 	".html": "text/html; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8",
 	".svg": "image/svg+xml", ".png": "image/png", ".ico": "image/x-icon", ".woff2": "font/woff2",
 	".json": "application/json", ".webmanifest": "application/manifest+json", ".txt": "text/plain; charset=utf-8",
+	".wasm": "application/wasm",
 }
 
 func kindOf(name string) string {
@@ -58,10 +64,14 @@ func kindOf(name string) string {
 // newPage reads the files once: they are few, and in memory anyhow. Where there is a
 // login, index.html names it.
 func newPage(from fs.FS, login string) *page {
-	p := &page{files: make(map[string]*file)}
+	p := &page{files: make(map[string]*file), modules: make(map[string]func() (*file, error))}
 	err := fs.WalkDir(from, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
+		}
+		if path.Ext(name) == ".wasm" {
+			p.modules[name] = sync.OnceValues(func() (*file, error) { return loadModule(from, name) })
+			return nil
 		}
 		b, err := fs.ReadFile(from, name)
 		if err != nil {
@@ -76,8 +86,7 @@ func newPage(from fs.FS, login string) *page {
 			f = &file{kind: kindOf(original), forever: hashed.MatchString(original)}
 			p.files[original] = f
 		}
-		sum := sha256.Sum256(b)
-		form := encoded{b, `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`}
+		form := tagged(b)
 		if packed {
 			f.packed = form
 		} else {
@@ -96,6 +105,29 @@ func newPage(from fs.FS, login string) *page {
 	return p
 }
 
+// tagged returns body with its ETag.
+func tagged(body []byte) encoded {
+	sum := sha256.Sum256(body)
+	return encoded{body, `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`}
+}
+
+// loadModule reads and compresses a WebAssembly module. It is too large to load at every start.
+func loadModule(from fs.FS, name string) (*file, error) {
+	plain, err := fs.ReadFile(from, name)
+	if err != nil {
+		return nil, err
+	}
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	if _, err := w.Write(plain); err != nil {
+		return nil, err
+	}
+	if err := w.Close(); err != nil {
+		return nil, err
+	}
+	return &file{plain: tagged(plain), packed: tagged(packed.Bytes()), kind: kindOf(name), forever: hashed.MatchString(name)}, nil
+}
+
 // ServeHTTP answers with a file. Browsers ask again for every one before they use
 // it, and are told in a few bytes that it is the same; but not for those whose
 // name changes with their content.
@@ -110,6 +142,13 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		name = "index.html"
 	}
 	f := p.files[name]
+	if load := p.modules[name]; load != nil {
+		var err error
+		if f, err = load(); err != nil {
+			http.Error(w, "cannot load "+name+": "+err.Error(), http.StatusInternalServerError)
+			return
+		}
+	}
 	if f == nil {
 		http.NotFound(w, r)
 		return
