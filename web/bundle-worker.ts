@@ -17,11 +17,15 @@ export function bundleWorker(): Plugin {
         .filter((e) => e.isFile()).map((e) => relative(outDir, join(e.parentPath, e.name))).sort();
       const digest = createHash("sha256");
       for (const name of files) digest.update(name).update(readFileSync(join(outDir, name)));
+      // Code that the page does not name is imported on demand, and only encryption is.
+      const page = readFileSync(join(outDir, "index.html"), "utf8");
+      const lazy = files.filter((name) => /\.(js|wasm)$/.test(name) && !page.includes(name));
+      const assets = files.filter((name) => name !== "index.html" && !lazy.includes(name));
       await build({
         configFile: false,
         root: config.root,
         publicDir: false,
-        define: { ASSETS: JSON.stringify(files.filter((name) => name !== "index.html")), VERSION: JSON.stringify(digest.digest("hex").slice(0, 16)) },
+        define: { ASSETS: JSON.stringify(assets), ENCRYPTION: JSON.stringify(lazy), VERSION: JSON.stringify(digest.digest("hex").slice(0, 16)) },
         build: { outDir, target, emptyOutDir: false, reportCompressedSize: false, lib: { entry: "worker/main.ts", formats: ["iife"], name: "worker", fileName: () => "sw.js" } },
       });
     },

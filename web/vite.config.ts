@@ -10,7 +10,13 @@ const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 export default defineConfig({
   root: here("."),
   base: "./",
-  resolve: { alias: { "@parleychat/client/web-push": here("../clients/js/src/web-push.ts"), "@parleychat/client": here("../clients/js/src/index.ts") } },
+  resolve: {
+    alias: {
+      "@parleychat/client/encryption": here("../clients/js/src/encryption.ts"),
+      "@parleychat/client/web-push": here("../clients/js/src/web-push.ts"),
+      "@parleychat/client": here("../clients/js/src/index.ts"),
+    },
+  },
   plugins: [bundleWorker(), pack()],
   oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
   build: {
@@ -22,5 +28,8 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
   },
-  server: { proxy: { "/ws": { target: "ws://127.0.0.1:8080", ws: true }, "/v1": "http://127.0.0.1:8080" } },
+  server: {
+    fs: { allow: [here("."), here("../clients/js/src"), here("../internal/mls/mls.wasm")] },
+    proxy: { "/ws": { target: "ws://127.0.0.1:8080", ws: true }, "/v1": "http://127.0.0.1:8080" },
+  },
 });

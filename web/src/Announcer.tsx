@@ -21,7 +21,7 @@ export function Announcer({ open }: { open: ConversationId | null }) {
   }, [unread]);
 
   useEffect(() => live.client.on("messages", (e) => {
-    const fresh = e.items.filter((i): i is Message => i.type === "message" && !i.own && i.kind !== "system");
+    const fresh = e.items.filter((i): i is Message => i.type === "message" && !i.own && i.kind !== "system" && i.unreadable !== "history");
     const last = fresh[fresh.length - 1];
     const c = live.client.conversation(e.id);
     if (!last || !c) return;

@@ -2,6 +2,7 @@ import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { Client, type Failure } from "@parleychat/client";
 import { AppLogin } from "./AppLogin.tsx";
 import { Live, LiveContext } from "./live.ts";
+import { loadEncryption } from "./load-encryption.ts";
 import { LoginScreen } from "./LoginScreen.tsx";
 import { Messenger } from "./Messenger.tsx";
 import { StoppedScreen } from "./StoppedScreen.tsx";
@@ -39,7 +40,7 @@ export function App() {
       }
       throw e;
     });
-    const opened = Client.open({ token, device: { name: deviceName(), platform: platform() }, newDevice });
+    const opened = Client.open({ token, device: { name: deviceName(), platform: platform() }, newDevice, encryption: loadEncryption });
     opened.then((client) => {
       if (newDevice) tabKept.remove("shutOut");
       if (over) return void client.close();

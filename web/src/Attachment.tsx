@@ -71,15 +71,16 @@ function Picture({ live, id, media, file: f, view }: FileProps & Pick<Props, "vi
 }
 
 function File({ live, id, media, file: f }: FileProps) {
-  const src = useFile(live, id, media);
   const sound = f.kind === "audio";
+  const onDemand = !sound && !!live.client.conversation(id)?.encrypted; // its URL costs a whole download
+  const src = useFile(live, id, onDemand ? undefined : media);
   const name = f.name || kindTitle(f.kind);
   const about = [sound && f.duration ? durationOf(f.duration) : "", sizeOf(f.size)].filter(Boolean).join(" · ");
   return (
     <div class="file">
       <span class="file-icon"><Icon name={sound ? "play" : "file"} /></span>
       <span class="file-text"><bdi class="one-line">{name}</bdi><small>{src.missing ? "Couldn’t load this file" : about}</small></span>
-      {src.url && <Download live={live} id={id} media={media} url={src.url} name={name} label={`Download ${name}`} />}
+      {(onDemand || src.url) && <Download live={live} id={id} media={media} url={src.url} name={name} label={`Download ${name}`} />}
       {sound && src.url && <audio controls preload="none" src={src.url} onError={src.failed} />}
     </div>
   );

@@ -1,11 +1,12 @@
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
-import type { Conversation, ConversationId, Message } from "@parleychat/client";
+import type { Conversation, ConversationId, Message, UserId } from "@parleychat/client";
 import type { Act, Action } from "./actions.ts";
 import { AttachDialog } from "./AttachDialog.tsx";
 import { attachedOf } from "./attached.ts";
 import { ChatBar } from "./ChatBar.tsx";
 import { Composer } from "./Composer.tsx";
 import { covered } from "./device.ts";
+import { WaitingNotice } from "./EncryptionNotices.tsx";
 import { Icon } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
 import { may, peerErased } from "./may.ts";
@@ -13,6 +14,8 @@ import { MessageDialog } from "./MessageDialog.tsx";
 import { MessageList } from "./MessageList.tsx";
 import { firstUnread, Timeline } from "./timeline.ts";
 import { attempt, toast } from "./Toasts.tsx";
+import { useEncryptionStatus } from "./use-encryption.ts";
+import { VerifyDialog } from "./VerifyDialog.tsx";
 
 interface Props {
   id: ConversationId;
@@ -32,6 +35,8 @@ export function Chat({ id, back, details, setDetails }: Props) {
   const [asking, ask] = useState<{ what: Action; message: Message; which: string | undefined } | null>(null);
   const [files, attach] = useState<readonly File[] | null>(null);
   const [over, setOver] = useState(false); // files are held over the page
+  const [verifying, verify] = useState<UserId | null>(null);
+  const encryption = useEncryptionStatus(conversation);
   const list = useRef<MessageList>(null);
 
   useEffect(() => {
@@ -107,14 +112,17 @@ export function Chat({ id, back, details, setDetails }: Props) {
           <MessageList
             self={list} live={live} conversation={conversation} timeline={timeline} items={timeline.items}
             drafts={timeline.after ? none : live.client.drafts(id)} uploads={timeline.after ? none : live.uploads.of(id)} unread={unread} seen={seen} act={act}
+            notices={encryption?.notices ?? none} verify={verify}
           />
         )}
         {over && <div class="drop"><Icon name="clip" />Drop files here</div>}
       </div>
+      {write && conversation.encrypted && <WaitingNotice conversation={conversation} status={encryption} live={live} />}
       {write
         ? <Composer key={editing ? `edit ${editing.seq}` : "new"} live={live} conversation={conversation} editing={editing} done={() => edit((now) => (now === editing ? null : now))} editLast={editLast} attach={attach} sent={sent} />
         : <Closed conversation={conversation} live={live} />}
       {files && <AttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
+      {verifying !== null && <VerifyDialog conversation={conversation} user={verifying} close={() => verify(null)} />}
       {asking && <MessageDialog {...asking} live={live} conversation={conversation} items={timeline!.items} close={() => ask(null)} />}
     </main>
   );

@@ -4,6 +4,7 @@ import { ConversationMenu } from "./ConversationMenu.tsx";
 import { listed, seenTime } from "./format.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
+import { WithLock } from "./Lock.tsx";
 
 interface Props {
   conversation: Conversation;
@@ -24,7 +25,7 @@ export function ChatBar({ conversation: c, back, details, setDetails }: Props) {
       <button class="who" aria-expanded={details} onClick={() => setDetails(!details)}>
         <Avatar {...face} size="medium" />
         <span>
-          <span class="title one-line" dir="auto" role="heading" aria-level={2}>{face.name}</span>
+          <WithLock conversation={c}><span class="title one-line" dir="auto" role="heading" aria-level={2}>{face.name}</span></WithLock>
           <span class={`status one-line ${now ? "now" : ""}`} aria-live="polite">{now ? typingText(c, typing, live) : statusText(c, live)}</span>
         </span>
       </button>

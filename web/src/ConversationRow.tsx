@@ -3,6 +3,7 @@ import { Avatar } from "./Avatar.tsx";
 import { listTime } from "./format.ts";
 import { Icon, type IconName } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
+import { WithLock } from "./Lock.tsx";
 import { mutedNow } from "./mute.ts";
 import { summary } from "./summary.ts";
 import { Ticks } from "./Ticks.tsx";
@@ -32,7 +33,7 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
     >
       <Avatar {...face} online={online} />
       <span class="text">
-        <span class="line"><span class="name one-line" dir="auto">{face.name}</span><time class="time">{listTime(at.getTime())}</time></span>
+        <span class="line"><WithLock conversation={c}><span class="name one-line" dir="auto">{face.name}</span></WithLock><time class="time">{listTime(at.getTime())}</time></span>
         <span class="line">
           <Preview c={c} live={live} current={current} />
           <span class="marks">

@@ -5,6 +5,7 @@ import { AboutGroup } from "./AboutGroup.tsx";
 import { AddMembersDialog } from "./AddMembersDialog.tsx";
 import { detailsTitle } from "./ConversationMenu.tsx";
 import { Confirm } from "./Dialog.tsx";
+import { EncryptionChoice } from "./EncryptionChoice.tsx";
 import { Icon } from "./Icon.tsx";
 import { InvitationsDialog } from "./InvitationsDialog.tsx";
 import { useLive } from "./live.ts";
@@ -41,6 +42,7 @@ export function Details({ id, close, go, left }: Props) {
       </div>
       <div class="panel" tabIndex={0} role="region" aria-label="Details">
         {many ? <AboutGroup conversation={c} size={c.kind === "channel" ? c.size : members.length} /> : <AboutPerson conversation={c} />}
+        {!c.left && <EncryptionChoice conversation={c} />}
         {!c.left && <ForMe conversation={c} />}
         {many && !c.left && (c.kind === "group" || isAdmin(c)) && (
           <div class="section">

@@ -1,6 +1,8 @@
+import { useState } from "preact/hooks";
 import type { ConversationId, MediaId } from "@parleychat/client";
 import { Icon } from "./Icon.tsx";
 import type { Live } from "./live.ts";
+import { attempt } from "./Toasts.tsx";
 
 interface Props {
   live: Live;
@@ -24,7 +26,20 @@ export function Download({ live, id, media, url, name, label }: Props) {
     link.href = named(fresh, name);
     link.click(); // which is not old now
   }
+  if (live.client.conversation(id)?.encrypted) return <EncryptedDownload {...{ live, id, media, name, label }} />;
   return <a class="icon-button" href={named(url, name)} download={name} target="_blank" rel="noopener" aria-label={label} onClick={follow}><Icon name="download" /></a>;
+}
+
+/** EncryptedDownload fetches and decrypts a file at the click, and saves it without sending its name to the server. */
+function EncryptedDownload({ live, id, media, name, label }: Omit<Props, "url">) {
+  const [busy, setBusy] = useState(false);
+  async function save() {
+    if (busy) return;
+    setBusy(true);
+    await attempt(live.client.url(id, media).then((href) => Object.assign(document.createElement("a"), { href, download: name, target: "_blank", rel: "noopener" }).click()));
+    setBusy(false);
+  }
+  return <button class="icon-button" aria-label={label} aria-busy={busy} onClick={save}>{busy ? <span class="spinner" /> : <Icon name="download" />}</button>;
 }
 
 /** named asks the server to send the file name: browsers ignore `download` after a redirect to another origin. */

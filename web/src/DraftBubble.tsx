@@ -16,6 +16,7 @@ const refusals: Record<string, string> = {
   blocked: "Not sent: you can’t message this person.",
   unknown_user: "Not sent: this account was deleted.",
   restored: "Message lost: the server was restored from a backup, or lost power.",
+  no_media: "Not sent: attach the file again.",
   number_reused: "Not sent.",
 };
 

@@ -4,6 +4,7 @@ import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { Icon } from "./Icon.tsx";
 import type { Live } from "./live.ts";
+import { WithLock } from "./Lock.tsx";
 import { may } from "./may.ts";
 import { attempt, toast } from "./Toasts.tsx";
 
@@ -18,6 +19,9 @@ export function ForwardDialog({ message: m, live, close }: { message: Message; l
   const all = [...live.list(), ...live.list(true)].filter((c) => may.write(c) && live.face(c).name.toLocaleLowerCase().includes(words)).slice(0, shown);
   const toggle = (id: ConversationId) => setChosen(chosen.includes(id) ? chosen.filter((c) => c !== id) : [...chosen, id].slice(-most));
 
+  const encrypted = (id: ConversationId) => live.client.conversation(id)?.encrypted;
+  const exposed = encrypted(m.conversation) && !chosen.every(encrypted);
+
   async function send() {
     close();
     const all = chosen.map((id) => live.uploads.send(id, [], m.text ?? "", { forwarded: true }));
@@ -27,6 +31,7 @@ export function ForwardDialog({ message: m, live, close }: { message: Message; l
   return (
     <Dialog title="Forward" close={close} tall flush footer={
       <>
+        <p class="error-text footer-note" role="status">{exposed ? "The server can read what you forward to a conversation without a lock." : null}</p>
         <button class="button plain" onClick={close}>Cancel</button>
         <button class="button primary" disabled={chosen.length === 0} onClick={send}>Send{chosen.length > 1 && ` to ${chosen.length}`}</button>
       </>
@@ -38,7 +43,7 @@ export function ForwardDialog({ message: m, live, close }: { message: Message; l
           return (
             <li key={c.id}>
               <button class="option" role="checkbox" aria-checked={chosen.includes(c.id)} onClick={() => toggle(c.id)}>
-                <Avatar {...face} size="medium" /><bdi class="one-line picker-name">{face.name}</bdi>
+                <Avatar {...face} size="medium" /><WithLock conversation={c}><bdi class={`one-line ${c.encrypted ? "" : "picker-name"}`}>{face.name}</bdi></WithLock>
                 <span class="box">{chosen.includes(c.id) && <Icon name="check" />}</span>
               </button>
             </li>

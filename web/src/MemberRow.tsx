@@ -6,11 +6,13 @@ import { useLive } from "./live.ts";
 import { rank } from "./may.ts";
 import { Menu, MenuItem } from "./Menu.tsx";
 import { attempt, refusals } from "./Toasts.tsx";
+import { Verified, VerifyDialog } from "./VerifyDialog.tsx";
 
 /** MemberRow is a member of a group, and what the user may do about him. */
 export function MemberRow({ conversation: c, member: m, go }: { conversation: Conversation; member: Member; go: (id: ConversationId) => void }) {
   const live = useLive("people", "presence");
   const [removing, setRemoving] = useState(false);
+  const [verifying, verify] = useState(false);
   const me = m.user === live.client.user;
   const p = live.person(m.user);
   const presence = live.presence(m.user);
@@ -25,12 +27,14 @@ export function MemberRow({ conversation: c, member: m, go }: { conversation: Co
         <bdi class="one-line">{me ? "You" : p.name}</bdi>
         {p.name !== m.user && <small class="one-line" dir="auto">{m.user}</small>}
       </span>
+      {c.encrypted && !me && <Verified conversation={c} user={m.user} />}
       {m.role !== "member" && <span class="role">{m.role}</span>}
       {!me && (
         <Menu label={`Options for ${p.name}`}>
           {(close) => (
             <>
               <MenuItem icon="chat" act={() => { close(); void attempt(live.client.createDirect(m.user).then((d) => go(d.id)), refusals.create); }}>Message {p.name}</MenuItem>
+              {c.encrypted && <MenuItem icon="lock" act={() => { close(); verify(true); }}>Verify safety number</MenuItem>}
               {mayRole && m.role !== "admin" && <MenuItem icon="key" act={() => { close(); void give("admin"); }}>Make admin</MenuItem>}
               {mayRole && m.role !== "owner" && <MenuItem icon="key" act={() => { close(); void give("owner"); }}>Make owner</MenuItem>}
               {mayRole && m.role !== "member" && <MenuItem icon="person" act={() => { close(); void give("member"); }}>Change to member</MenuItem>}
@@ -39,6 +43,7 @@ export function MemberRow({ conversation: c, member: m, go }: { conversation: Co
           )}
         </Menu>
       )}
+      {verifying && <VerifyDialog conversation={c} user={m.user} close={() => verify(false)} />}
       {removing && (
         <Confirm title={`Remove ${p.name}?`} text={`${p.name} will no longer receive messages from this ${c.kind}.`} action="Remove" close={() => setRemoving(false)}
           act={() => void attempt(live.client.removeMembers(c.id, [m.user]))} />

@@ -62,6 +62,7 @@ export function MessageBubble({ message: m, first, last, person, answered, tick,
 function Body({ message: m, live, act, children }: { message: Message; live: Live; act: Act; children: ComponentChildren }) {
   const mentions = m.mentions.map((u) => live.person(u));
   if (m.deleted) return <p class="body neutral">{summary(m, live)}{children}</p>;
+  if (m.unreadable) return <p class="body neutral"><Icon name="alert" />{summary(m, live)}{children}</p>;
   if (m.kind === "text") return <Text text={m.text ?? ""} mentions={mentions}>{children}</Text>;
   if (fileKinds.has(m.kind)) return <Attachment message={m} live={live} mentions={mentions} view={(media) => act("view", m, media)}>{children}</Attachment>;
   return <p class="body neutral">{kindTitle(m.kind)}{children}</p>;

@@ -24,7 +24,7 @@ export function MessageDialog({ what, message, which, items, conversation, live,
     case "delete": return <DeleteDialog {...{ message, conversation, live, close }} />;
     case "edits": return <EditsDialog {...{ message, live, close }} />;
     case "who": return <ReactedDialog {...{ message, live, close }} />;
-    case "report": return <ReportDialog conversation={conversation} seqs={[message.seq]} live={live} close={close} />;
+    case "report": return <ReportDialog conversation={conversation} message={message} live={live} close={close} />;
     case "forward": return <ForwardDialog {...{ message, live, close }} />;
     case "view": return <Viewer media={which} {...{ message, items, live, close }} />;
     default: return null;

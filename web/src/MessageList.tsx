@@ -1,8 +1,9 @@
 import { Component, createRef } from "preact";
-import type { Conversation, Draft, Item } from "@parleychat/client";
+import type { Conversation, DeviceNotice, Draft, Item, UserId } from "@parleychat/client";
 import type { Act } from "./actions.ts";
 import { still, touch } from "./device.ts";
 import { DraftBubble } from "./DraftBubble.tsx";
+import { DevicesNotice, HistoryNotice } from "./EncryptionNotices.tsx";
 import { dayTitle } from "./format.ts";
 import { Fingers } from "./fingers.ts";
 import { Icon } from "./Icon.tsx";
@@ -27,6 +28,8 @@ interface Props {
   items: readonly Item[];
   drafts: readonly Draft[];
   uploads: readonly Upload[];
+  notices: readonly DeviceNotice[];
+  verify: (user: UserId) => void;
   unread: number | undefined;
   seen: (seq: number) => void;
   act: Act;
@@ -88,7 +91,7 @@ export class MessageList extends Component<Props, State> {
     if (!this.placed) return this.place();
     if (this.isHere(this.sought)) this.reveal(this.sought);
     else if (this.following) this.follow();
-    else if (anchor && (before.items !== this.props.items || before.drafts !== this.props.drafts || before.uploads !== this.props.uploads || before.unread !== this.props.unread)) this.hold(anchor);
+    else if (anchor && (before.items !== this.props.items || before.drafts !== this.props.drafts || before.uploads !== this.props.uploads || before.notices !== this.props.notices || before.unread !== this.props.unread)) this.hold(anchor);
     this.look();
     this.reach();
   }
@@ -292,8 +295,8 @@ export class MessageList extends Component<Props, State> {
 
   private readers = (key: string): void => this.setState({ opened: this.state.opened === key ? null : key });
 
-  render({ live, conversation: c, timeline, items, drafts, uploads, unread, act }: Props, { away, opened, menu }: State) {
-    this.rows = rowsOf(items, drafts, unread);
+  render({ live, conversation: c, timeline, items, drafts, uploads, notices, unread, act }: Props, { away, opened, menu }: State) {
+    this.rows = rowsOf(items, drafts, unread, notices.filter((n) => timeline.loaded && (n.after >= timeline.from || !timeline.before) && (n.after <= timeline.to || !timeline.after)));
     const empty = timeline.loaded && this.rows.length === 0 && uploads.length === 0;
     const chosen = menu && timeline.message(menu.seq);
     const lastOwn = c.kind === "group" ? this.lastOwn() : undefined;
@@ -335,6 +338,10 @@ export class MessageList extends Component<Props, State> {
         return <li class="system" key={r.key} data-key={r.key} data-seq={r.message.seq}><span dir="auto">{eventText(r.message.from, r.message.event, live, c.kind)}</span></li>;
       case "withheld":
         return <li class="system" key={r.key}><span>Messages sent while you were not a member are hidden</span></li>;
+      case "unavailable":
+        return <li class="system" key={r.key}><HistoryNotice /></li>;
+      case "devices":
+        return <li class="system" key={r.key}><DevicesNotice user={r.user} live={live} verify={this.props.verify} /></li>;
       case "waiting":
         return <li class="system" key={r.key}><span>{r.count} more waiting to be sent</span></li>;
       case "draft":

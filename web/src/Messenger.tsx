@@ -19,7 +19,7 @@ import { ProfileDialog } from "./ProfileDialog.tsx";
 import { useInvitation, useRoute } from "./route.ts";
 import { Toasts } from "./Toasts.tsx";
 
-export type DialogName = "chat" | "group" | "channel" | "profile" | "devices" | "notifications" | "logout";
+export type DialogName = "chat" | "group" | "encrypted group" | "channel" | "profile" | "devices" | "notifications" | "logout";
 
 /** Messenger is the list, the open conversation, and its details. */
 export function Messenger({ login, leave }: { login: Login; leave: () => void }) {
@@ -77,8 +77,9 @@ export function Messenger({ login, leave }: { login: Login; leave: () => void })
       </div>
       <Announcer open={open} />
       <Toasts />
-      {dialog === "chat" && <NewChatDialog close={() => setDialog(null)} go={begin} group={() => setDialog("group")} />}
+      {dialog === "chat" && <NewChatDialog close={() => setDialog(null)} go={begin} group={(encrypted) => setDialog(encrypted ? "encrypted group" : "group")} />}
       {(dialog === "group" || dialog === "channel") && <NewGroupDialog kind={dialog} close={() => setDialog(null)} go={begin} />}
+      {dialog === "encrypted group" && <NewGroupDialog kind="group" encrypt close={() => setDialog(null)} go={begin} />}
       {code && <JoinDialog key={code} code={code} close={putAway} go={begin} />}
       {dialog === "profile" && <ProfileDialog close={() => setDialog(null)} />}
       {dialog === "devices" && <DevicesDialog close={() => setDialog(null)} />}

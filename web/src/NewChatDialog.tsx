@@ -2,28 +2,30 @@ import { useState } from "preact/hooks";
 import type { ConversationId, Failure } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
+import { EncryptionSwitch } from "./EncryptionChoice.tsx";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { explain, refusals } from "./Toasts.tsx";
 import { searchUsers, usePeople } from "./user-search.ts";
 
 /** NewChatDialog begins a conversation with one person, known or named. */
-export function NewChatDialog({ close, go, group }: { close: () => void; go: (id: ConversationId) => void; group: () => void }) {
+export function NewChatDialog({ close, go, group }: { close: () => void; go: (id: ConversationId) => void; group: (encrypted: boolean) => void }) {
   const live = useLive("list");
   const [text, setText] = useState("");
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
+  const [encrypted, setEncrypted] = useState(false);
   const named = text.trim();
   const { found, other, byName } = usePeople(live, named);
 
   /** create takes a text as a user ID, or else as a display name, which anyone can choose. It returns null if that is ambiguous. */
   async function create(user: string) {
     try {
-      return await live.client.createDirect(user);
+      return await live.client.createDirect(user, { encrypted });
     } catch (e) {
       const people = (e as Failure).code === "unknown_user" && user === named ? await searchUsers(live.client, user) : [];
       if (people.length === 0) throw e;
-      return people.length === 1 ? live.client.createDirect(people[0]!.user) : null;
+      return people.length === 1 ? live.client.createDirect(people[0]!.user, { encrypted }) : null;
     }
   }
 
@@ -52,7 +54,8 @@ export function NewChatDialog({ close, go, group }: { close: () => void; go: (id
         <input class="input" data-first placeholder="Name" aria-label="Recipient" autocomplete="off" autocapitalize="none" spellcheck={false} dir="auto" value={text} onInput={(e) => { setText(e.currentTarget.value); setError(""); }} />
         <p class="error-text" role="alert">{error}</p>
       </form>
-      <button class="option accent" onClick={group}><Icon name="people" /><span>New group</span></button>
+      <EncryptionSwitch on={encrypted} set={setEncrypted} />
+      <button class="option accent" onClick={() => group(encrypted)}><Icon name="people" /><span>New group</span></button>
       {!byName && byId}
       <ul>
         {found.map((p) => (

@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import type { ConversationId, Failure } from "@parleychat/client";
 import { Dialog } from "./Dialog.tsx";
+import { EncryptionSwitch } from "./EncryptionChoice.tsx";
 import { charactersOf } from "./format.ts";
 import { useLive } from "./live.ts";
 import { PeoplePicker } from "./PeoplePicker.tsx";
@@ -10,16 +11,18 @@ export const titleMax = 200; // characters, as docs/PROTOCOL.md says
 
 interface Props {
   kind: "group" | "channel";
+  encrypt?: boolean; // the user has already chosen encryption
   close: () => void;
   go: (id: ConversationId) => void;
 }
 
 /** NewGroupDialog makes a group: its name, and who belongs from the start. A channel is
  * followed later, by invitation. */
-export function NewGroupDialog({ kind, close, go }: Props) {
+export function NewGroupDialog({ kind, encrypt = false, close, go }: Props) {
   const live = useLive();
   const [title, setTitle] = useState("");
   const [chosen, setChosen] = useState<string[]>([]);
+  const [encrypted, setEncrypted] = useState(encrypt);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
 
@@ -31,7 +34,7 @@ export function NewGroupDialog({ kind, close, go }: Props) {
     setBusy(true);
     setError("");
     try {
-      go((await (kind === "group" ? live.client.createGroup(name, chosen) : live.client.createChannel(name))).id);
+      go((await (kind === "group" ? live.client.createGroup(name, chosen, { encrypted }) : live.client.createChannel(name))).id);
     } catch (e) {
       setError(explain(e as Failure, refusals.create));
       setBusy(false);
@@ -45,6 +48,7 @@ export function NewGroupDialog({ kind, close, go }: Props) {
         <button class="button primary" form="new-group" disabled={!title.trim() || busy}>{busy ? "Creating…" : `Create ${kind}`}</button>
       </>
     }>
+      {kind === "group" && <EncryptionSwitch on={encrypted} set={setEncrypted} />}
       <form id="new-group" class="field-stack" onSubmit={make}>
         <label class="field"><span>{kind === "channel" ? "Channel name" : "Group name"}</span><input class="input" data-first autocomplete="off" dir="auto" value={title} onInput={(e) => { setTitle(e.currentTarget.value); setError(""); }} /></label>
         <p class="error-text" role="alert">{error}</p>

@@ -20,7 +20,7 @@ export function PolicyDialog({ conversation, close }: { conversation: Conversati
         const on = c.policy[p.name] !== !!p.not;
         return (
           <button key={p.name} class="option" data-first={i === 0 || undefined} role="switch" aria-checked={on} onClick={() => attempt(live.client.govern(c.id, { [p.name]: !c.policy[p.name] }))}>
-            <span>{p.title}<small>{p.text}</small></span><span class="toggle" />
+            <span>{p.title}<small>{p.text}{p.name === "openHistory" && c.encrypted && " They can’t read earlier encrypted messages."}</small></span><span class="toggle" />
           </button>
         );
       })}

@@ -1,8 +1,10 @@
 import { useState } from "preact/hooks";
-import type { Conversation, ConversationId, Failure } from "@parleychat/client";
+import type { Conversation, ConversationId, Failure, Message } from "@parleychat/client";
+import { attachedOf } from "./attached.ts";
 import { Dialog } from "./Dialog.tsx";
 import { charactersOf } from "./format.ts";
 import type { Live } from "./live.ts";
+import { summary } from "./summary.ts";
 import { explain, toast } from "./Toasts.tsx";
 
 const reasonMax = 1000; // characters
@@ -10,13 +12,13 @@ const reasons = ["Spam", "Harassment or threats", "Impersonation", "Other"];
 
 interface Props {
   conversation: Conversation;
-  seqs?: readonly number[]; // without them it is the newest of others
+  message?: Message; // without it it is the newest of others
   live: Live;
   close: () => void;
 }
 
 /** ReportDialog tells whoever runs the server of messages. */
-export function ReportDialog({ conversation: c, seqs, live, close }: Props) {
+export function ReportDialog({ conversation: c, message, live, close }: Props) {
   const [reason, setReason] = useState(reasons[0]!);
   const [more, setMore] = useState("");
   const [block, setBlock] = useState(false);
@@ -27,15 +29,15 @@ export function ReportDialog({ conversation: c, seqs, live, close }: Props) {
   async function report(e: Event) {
     e.preventDefault();
     const text = [reason, more.trim()].filter(Boolean).join(": ");
-    if (charactersOf(text) > reasonMax) return setError("The details are too long.");
+    if (charactersOf(text) > (c.encrypted ? reasonMax / 2 : reasonMax)) return setError("The details are too long.");
     setBusy(true);
     try {
-      const named = seqs ?? (await newest(live, c.id));
+      const named = message ? [message] : await newest(live, c.id);
       if (named.length === 0) {
         setBusy(false);
         return setError("There are no recent messages to report.");
       }
-      await live.client.report(c.id, named, text);
+      await live.client.report(c.id, named.map((m) => m.seq), c.encrypted ? withQuotes(text, named, live) : text);
       if (block && peer) await live.client.block(peer.user, true);
       toast("Report submitted. Thank you.");
       close();
@@ -54,9 +56,10 @@ export function ReportDialog({ conversation: c, seqs, live, close }: Props) {
     }>
       <form id="report" class="field-stack" onSubmit={report}>
         <fieldset class="choices">
-          <legend>The server’s administrators will see {seqs?.length === 1 ? "this message" : "the most recent messages"} and your reason. No one else will be notified.</legend>
+          <legend>The server’s administrators will see {message ? "this message" : "the most recent messages"} and your reason. No one else will be notified.</legend>
           {reasons.map((r, i) => <label key={r}><input type="radio" name="reason" data-first={i === 0 || undefined} checked={r === reason} onChange={() => setReason(r)} />{r}</label>)}
         </fieldset>
+        {c.encrypted && <p class="lead">This conversation is end-to-end encrypted, so your report will quote the decrypted text of {message ? "this message" : "up to 5 recent messages"}. Files are not included.</p>}
         <label class="field"><span>Additional details (optional)</span><input class="input" dir="auto" autocomplete="off" value={more} onInput={(e) => setMore(e.currentTarget.value)} /></label>
         {peer && <div class="choices"><label><input type="checkbox" checked={block} onChange={() => setBlock(!block)} />Also block {live.name(peer.user)}</label></div>}
         <p class="error-text" role="alert">{error}</p>
@@ -67,7 +70,16 @@ export function ReportDialog({ conversation: c, seqs, live, close }: Props) {
 
 /** newest are the last messages of others. The server takes no report that names a system
  * message, or one that the user can not see. */
-async function newest(live: Live, id: ConversationId): Promise<number[]> {
+async function newest(live: Live, id: ConversationId): Promise<Message[]> {
   const { items } = await live.client.history(id);
-  return items.flatMap((i) => (i.type === "message" && !i.own && !i.deleted && i.kind !== "system" ? [i.seq] : [])).slice(-5);
+  return items.flatMap((i) => (i.type === "message" && !i.own && !i.deleted && i.kind !== "system" && i.unreadable !== "history" ? [i] : [])).slice(-5);
+}
+
+/** withQuotes appends a line for each message, which the server cannot read. They share what is left of the limit. */
+function withQuotes(reason: string, messages: readonly Message[], live: Live): string {
+  const share = Math.floor((reasonMax - charactersOf(reason)) / messages.length);
+  return reason + messages.map((m) => {
+    const line = [...`\n#${m.seq}: ${(m.text || attachedOf(m).caption || summary(m, live)).replace(/[\s\p{Cc}]+/gu, " ")}`];
+    return line.length > share ? `${line.slice(0, share - 1).join("")}…` : line.join("");
+  }).join("");
 }

@@ -12,7 +12,7 @@ const reasons: Partial<Record<FailureCode, { title: string; text: string; ways: 
   replaced: { title: "Parley is open elsewhere", text: "Another client is using a copy of this browser’s data.", ways: ["reload", "leave"] },
   erased: { title: "You have logged out", text: "You logged out in another tab.", ways: ["leave"] },
   other_user: { title: "Another user is logged in", text: "The data in this browser belongs to another user. Log in again to continue.", ways: ["leave"] },
-  store_broken: { title: "Browser storage is unavailable", text: "Parley can’t read or save its data. Reload the page. If that doesn’t help, log out to clear the data.", ways: ["reload", "erase"] },
+  store_broken: { title: "Browser storage is unavailable", text: "Parley can’t read or save its data. Reload the page. If that doesn’t help, log out to clear the data. Encrypted messages are then lost on this device.", ways: ["reload", "erase"] },
   store_full: { title: "Browser storage is full", text: "Parley needs space to save your messages. Free up some space, then reload the page.", ways: ["reload", "leave"] },
   protocol: { title: "Please reload", text: "This version of Parley is not compatible with the server.", ways: ["reload", "leave"] },
 };

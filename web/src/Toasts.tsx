@@ -18,6 +18,8 @@ const says: Record<string, string> = {
   too_late: "This message can no longer be changed.",
   bad_invite: "This invite link is invalid or has expired.",
   blocked: "You can’t contact this person.",
+  stale_epoch: "The encryption keys are being renewed. Try again in a moment.",
+  encrypted: "This conversation has just been encrypted. Try again.",
   no_media: "File not found.",
   over_quota: "You have reached your daily upload limit. Try again tomorrow.",
   unsupported: "This server doesn’t support that feature.",

@@ -73,6 +73,7 @@ export class Live {
       on("profile", (e) => this.learn(e.profile)),
       on("typing", (e) => this.typed(e.id, e.user, e.active)),
       on("restored", () => this.tell({ id: "restored", tone: "calm", text: "The server was restored from a backup, or lost power. Some recent messages may be missing. Any that you sent are marked as not sent." })),
+      on("encryption", () => this.putAway("unavailable")), // it works again
       on("trouble", (e) => this.tell(troubles[e.error.code] ?? { id: e.error.code, tone: "danger", text: `Something went wrong: ${e.error.message}` })),
     );
     const draw = () => this.draw(); // a page that was hidden meanwhile gets no frame
@@ -274,6 +275,7 @@ const erasedName = "Deleted user";
 
 const troubles: Record<string, News> = {
   store_full: { id: "store_full", tone: "danger", text: "Browser storage is full. Your message was not sent. Free up some space and try again." },
+  unavailable: { id: "unavailable", tone: "danger", text: "Encryption couldn’t start, so encrypted conversations are paused. Check your connection and reload the page." },
   store_broken: { id: "store_broken", tone: "calm", text: "Browser storage was cleared. Reloading your conversations from the server." },
 };
 

@@ -7,6 +7,7 @@ import "./styles/chat.css";
 import "./styles/message.css";
 import "./styles/files.css";
 import "./styles/panels.css";
+import "./styles/encryption.css";
 
 import { render } from "preact";
 import { App } from "./App.tsx";

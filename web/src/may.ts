@@ -14,7 +14,8 @@ export const may = {
   describe: (c: Conversation): boolean => c.kind !== "direct" && !c.left && (isAdmin(c) || (c.kind === "group" && c.policy.membersEdit)),
   time: (c: Conversation): boolean => (c.kind === "direct" ? may.write(c) : may.describe(c)),
   govern: (c: Conversation): boolean => c.kind === "group" && isAdmin(c),
-  react: (c: Conversation, m: Message): boolean => !c.left && !c.blocked && !m.deleted,
-  edit: (c: Conversation, m: Message): boolean => m.own && !c.left && !m.deleted && (m.kind === "text" || m.media.length > 0),
+  encrypt: (c: Conversation): boolean => (c.kind === "direct" ? may.write(c) : may.govern(c)),
+  react: (c: Conversation, m: Message): boolean => !c.left && !c.blocked && !m.deleted && !m.unreadable,
+  edit: (c: Conversation, m: Message): boolean => m.own && !c.left && !m.deleted && !m.unreadable && (m.kind === "text" || m.media.length > 0),
   deleteForEveryone: (c: Conversation, m: Message): boolean => !c.left && !m.deleted && (m.own || (c.kind !== "direct" && isAdmin(c))),
 };

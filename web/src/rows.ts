@@ -1,5 +1,6 @@
-import type { Draft, Item, Message } from "@parleychat/client";
+import type { DeviceNotice, Draft, Item, Message, UserId } from "@parleychat/client";
 import { dayOf } from "./format.ts";
+import { isUnavailable } from "./unavailable.ts";
 
 /** Row is one line of the conversation as it is drawn. */
 export type Row =
@@ -7,6 +8,8 @@ export type Row =
   | { type: "unread"; key: string }
   | { type: "system"; key: string; message: Message }
   | { type: "withheld"; key: string }
+  | { type: "unavailable"; key: string }
+  | { type: "devices"; key: string; user: UserId }
   | { type: "message"; key: string; message: Message; first: boolean; last: boolean }
   | { type: "draft"; key: string; draft: Draft; first: boolean; last: boolean }
   | { type: "waiting"; key: string; count: number };
@@ -15,7 +18,7 @@ const together = 10 * 60_000; // messages of one sender within this stand as one
 const draftsMost = 60; // drawn; what waits besides is counted
 
 /** rowsOf lays out messages and drafts: days between them, groups of one sender. */
-export function rowsOf(items: readonly Item[], drafts: readonly Draft[], unread: number | undefined): Row[] {
+export function rowsOf(items: readonly Item[], drafts: readonly Draft[], unread: number | undefined, notices: readonly DeviceNotice[]): Row[] {
   const rows: Row[] = [];
   let day = -1;
   let before: { from: string; at: number } | null = null;
@@ -36,7 +39,25 @@ export function rowsOf(items: readonly Item[], drafts: readonly Draft[], unread:
     rows.push({ type: "day", key: `day ${d} ${key}`, at });
   };
 
+  let noticed = 0;
+  const noticesBefore = (seq: number) => {
+    const users = new Set<UserId>();
+    for (let n = notices[noticed]; n && n.after < seq; n = notices[++noticed]) {
+      if (users.has(n.user)) continue;
+      users.add(n.user);
+      dayLine(n.at.getTime(), "");
+      before = null;
+      rows.push({ type: "devices", key: `devices ${n.after} ${n.user}`, user: n.user });
+    }
+  };
+
   for (const [n, i] of items.entries()) {
+    noticesBefore(i.type === "message" ? i.seq : i.from);
+    if (isUnavailable(i)) {
+      if (rows.at(-1)?.type !== "unavailable") rows.push({ type: "unavailable", key: `unavailable ${i.to}` });
+      before = null;
+      continue;
+    }
     if (i.type === "withheld") {
       if (!comes(items[n + 1])) continue; // the user has deleted them for himself
       rows.push({ type: "withheld", key: `withheld ${i.from}` });
@@ -58,6 +79,8 @@ export function rowsOf(items: readonly Item[], drafts: readonly Draft[], unread:
       rows.push({ type: "message", key: `m${i.seq}`, message: i, first, last: true });
     }
   }
+
+  noticesBefore(Infinity);
 
   const shown = drafts.slice(0, draftsMost);
   for (const d of shown) {

@@ -4,6 +4,13 @@ import { Tray } from "./tray.ts";
  * HTTPS, with storage blocked, or in Vite's development server. */
 export const workerTray: Promise<Tray | null> = register().catch(() => null);
 
+/** Has the service worker store the files of encryption, so that the app still opens offline. */
+export async function cacheEncryption(): Promise<void> {
+  if (!(await workerTray)) return;
+  const r = await navigator.serviceWorker.getRegistration();
+  for (const worker of [r?.installing, r?.waiting, r?.active]) worker?.postMessage("encryption");
+}
+
 async function register(): Promise<Tray | null> {
   if (!import.meta.env.PROD) return null;
   const registration = await navigator.serviceWorker.register("sw.js");

@@ -15,6 +15,7 @@ export const kindTitle = (kind: Kind): string => kinds[kind];
 export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, live: Live, of?: ConversationKind): string {
   if (m.kind === "system") return eventText(m.from ?? "", m.event, live, of);
   if (m.deleted) return m.own ? "You deleted this message" : "This message was deleted";
+  if (m.unreadable) return m.unreadable === "history" ? "Message not available on this device" : "This message couldn’t be decrypted";
   if (m.kind !== "text") return inLine(attachedOf(m).caption || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds[m.kind]);
   return inLine(m.text ?? "");
 }
@@ -39,6 +40,7 @@ export function eventText(from: UserId, e: SystemEvent | undefined, live: Live, 
       case "renamed": return `The ${what} was renamed to “${e.title}”`;
       case "role": return `${who} ${one ? "is" : "are"} now ${roles[e.role]}`;
       case "described": return `The ${what} info was updated`;
+      case "encrypted": return "End-to-end encryption was turned on";
       case "policy": return "Member permissions were changed";
       case "timer": return e.timer ? `Messages now disappear after ${spanText(e.timer)}` : "Disappearing messages were turned off";
     }
@@ -55,6 +57,8 @@ export function eventText(from: UserId, e: SystemEvent | undefined, live: Live, 
     case "policy": return `${by} changed member permissions`;
     case "joined": return `${by} joined via invite link`;
     case "timer": return e.timer ? `${by} set messages to disappear after ${spanText(e.timer)}` : `${by} turned off disappearing messages`;
+    case "encrypted": return `${by} turned on end-to-end encryption`;
+    case "encryption_reset": return `Encryption was reset by ${from === me ? "one of your devices" : `a device of ${by}`}. Messages sent just before may be unavailable.`;
     default: return "Unsupported update. Reload to update Parley.";
   }
 }

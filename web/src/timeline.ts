@@ -1,7 +1,9 @@
 import type { Client, Conversation, ConversationId, Events, Item, Message, Page, Range } from "@parleychat/client";
+import { foldUnavailable, isUnavailable } from "./unavailable.ts";
 
 const page = 16; // messages read at once: few enough to be drawn within a frame
 const most = 120; // kept, and drawn; what is further away is read again
+const readMost = 500; // the SDK's limit for one read
 const asideMost = 300; // messages that answers show, and that are not here
 
 /**
@@ -43,7 +45,7 @@ export class Timeline {
     const p = await this.read(around === undefined ? { limit: 2 * page } : { around, limit: 3 * page });
     if (!p || epoch !== this.epoch) return;
     this.busy = null;
-    Object.assign(this, { items: p.items, from: p.from, to: p.to, before: p.before, after: p.after, partial: p.partial, loaded: true });
+    Object.assign(this, { items: foldUnavailable(p.items), from: p.from, to: p.to, before: p.before, after: p.after, partial: p.partial, loaded: true });
     this.changed();
     this.catchUp();
   }
@@ -91,7 +93,7 @@ export class Timeline {
   /** amended takes what is different about messages that are here. */
   private amended(e: Events["amended"]): void {
     for (const i of e.items) {
-      this.items = laid(this.items, i);
+      this.items = foldUnavailable(laid(this.items, i));
       for (const seq of this.aside.keys()) if (seq >= start(i) && seq <= end(i)) this.aside.set(seq, i.type === "message" ? i : null);
     }
     if (e.again) this.aside.clear();
@@ -101,9 +103,10 @@ export class Timeline {
 
   private async reread(): Promise<void> {
     const { from, to, epoch } = this;
+    if (to - from >= readMost) return this.open(this.after ? to : undefined);
     const p = await this.client.history(this.id, { after: from - 1, limit: to - from + 1 }).catch(() => null);
     if (!p || this.closed || epoch !== this.epoch || from !== this.from || to !== this.to || p.to !== to) return;
-    this.items = p.items;
+    this.items = foldUnavailable(p.items);
     this.changed();
   }
 
@@ -111,11 +114,12 @@ export class Timeline {
     if (this.busy || this.partial || !this.loaded || !(way === "older" ? this.before : this.after)) return;
     const epoch = this.epoch;
     this.busy = way;
-    const p = await this.read(way === "older" ? { before: this.from, limit: page } : { after: this.to, limit: page });
+    const limit = isUnavailable(this.items.at(way === "older" ? 0 : -1)) ? readMost : page; // such a run can be long, and fills no screen
+    const p = await this.read(way === "older" ? { before: this.from, limit } : { after: this.to, limit });
     if (epoch !== this.epoch) return;
     this.busy = null;
-    if (p && way === "older") this.prepend(p);
-    else if (p) this.append(p);
+    if (p && way === "older") this.prepend(nearest(p, way));
+    else if (p) this.append(nearest(p, way));
     this.changed();
   }
 
@@ -124,7 +128,7 @@ export class Timeline {
     if (p.to >= p.from && p.to + 1 !== this.from) return;
     this.before = p.before;
     this.from = Math.min(this.from, p.from);
-    this.items = [...p.items, ...this.items];
+    this.items = foldUnavailable([...p.items, ...this.items]);
     if (this.items.length <= most) return;
     this.items = this.items.slice(0, most);
     this.to = end(this.items[most - 1]!);
@@ -136,7 +140,7 @@ export class Timeline {
     if (p.to >= p.from && p.from !== this.to + 1) return;
     this.after = p.after;
     this.to = Math.max(this.to, p.to);
-    this.items = [...this.items, ...p.items];
+    this.items = foldUnavailable([...this.items, ...p.items]);
     this.dropFront();
   }
 
@@ -158,7 +162,7 @@ export class Timeline {
       this.changed();
       return this.catchUp();
     }
-    this.items = [...this.items, ...fresh];
+    this.items = foldUnavailable([...this.items, ...fresh]);
     this.to = end(fresh[fresh.length - 1]!);
     if (this.items.length > 1.4 * most) this.dropFront(); // not at each message
     this.changed();
@@ -184,6 +188,14 @@ export class Timeline {
 
 const start = (i: Item): number => (i.type === "message" ? i.seq : i.from);
 const end = (i: Item): number => (i.type === "message" ? i.seq : i.to);
+
+/** nearest cuts a page to the items next to the timeline, so that it does not push out those on the screen. */
+function nearest(p: Page, way: "older" | "newer"): Page {
+  const all = foldUnavailable(p.items);
+  if (all.length <= page) return p;
+  const items = way === "older" ? all.slice(-page) : all.slice(0, page);
+  return way === "older" ? { ...p, items, from: start(items[0]!), before: true } : { ...p, items, to: end(items[page - 1]!), after: true };
+}
 
 /** laid are items with one in the place of what was there. */
 function laid(items: readonly Item[], news: Item): readonly Item[] {

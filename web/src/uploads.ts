@@ -10,6 +10,7 @@ export interface Upload extends UploadRecord {
   readonly picture: string; // an object URL of the first file
   readonly there: MediaId[]; // the files that this tab has uploaded
   readonly stop: AbortController;
+  encrypted: boolean; // whether the conversation was, when the upload of `there` began
   place: "storing" | "store" | "memory";
   sent: number; // bytes
   failures: number; // temporary ones in a row
@@ -21,7 +22,7 @@ type Progress = Pick<Upload, "id" | "sent" | "failures">;
 const none: readonly Upload[] = [];
 const queueMax = 200;
 const backoffMax = 30_000;
-const temporary = new Set(["network", "overloaded", "stopping", "unavailable", "disk_full"]);
+const temporary = new Set(["network", "overloaded", "stopping", "unavailable", "disk_full", "encrypted", "stale_epoch"]);
 
 /**
  * Uploads is the queue in front of the SDK's outbox. It holds messages until their files are
@@ -122,7 +123,7 @@ export class Uploads {
   private add(r: UploadRecord, place: Upload["place"]): Upload {
     const first = r.files[0];
     const u: Upload = {
-      ...r, place, size: r.files.reduce((n, f) => n + f.blob.size, 0), there: [], sent: 0, failures: 0, stop: new AbortController(),
+      ...r, place, size: r.files.reduce((n, f) => n + f.blob.size, 0), there: [], encrypted: false, sent: 0, failures: 0, stop: new AbortController(),
       picture: first?.about.kind === "image" ? URL.createObjectURL(first.blob) : "",
     };
     this.all = [...this.all, u].sort((a, b) => a.at - b.at);
@@ -196,6 +197,9 @@ export class Uploads {
    * duplicate if the page closes before the record is removed. */
   private async deliver(u: Upload): Promise<void> {
     const { signal } = u.stop;
+    const encrypted = () => !!this.client.conversation(u.conversation)?.encrypted;
+    if (encrypted() !== u.encrypted) u.there.length = 0; // an encrypted message cannot show unencrypted files
+    u.encrypted = encrypted();
     for (const { blob, about } of u.files.slice(u.there.length)) {
       const before = u.files.slice(0, u.there.length).reduce((n, f) => n + f.blob.size, 0);
       const progress = (sent: number) => this.report(u, before + sent, u.failures);
@@ -204,6 +208,7 @@ export class Uploads {
       u.there.push(media);
     }
     signal.throwIfAborted();
+    if (encrypted() !== u.encrypted) return this.deliver(u);
     const first = u.files[0];
     const body = first ? { kind: first.about.kind, data: attachedBytes({ caption: u.caption, files: u.files.map((f) => f.about) }) } : u.caption;
     await this.client.send(u.conversation, body, { ...u.extras, media: u.there, key: u.id });

@@ -1,12 +1,9 @@
 // Keyboard navigation, and axe on the main screens; with LONG=1, on every screen in both themes.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
+import { serious } from "./axe.mjs";
 import { begin, bubble, Device, launch, logIn, long, longOnly, menu, message, open, row, title, until, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
-
-const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 let server, browser, ann, bob;
 
@@ -37,17 +34,6 @@ after(async () => {
   await browser?.close();
   await server?.stop();
 });
-
-/** serious are the findings that keep somebody out. Injected by the debugger, axe
- * needs no exception from the page's Content-Security-Policy. */
-async function serious(page) {
-  if (await page.evaluate(() => !globalThis.axe)) await page.evaluate(axe);
-  // What fades in has its colours when it is there.
-  await page.evaluate(() => Promise.allSettled(document.getAnimations().filter((a) => Number.isFinite(a.effect.getComputedTiming().endTime)).map((a) => a.finished)));
-  const { violations } = await page.evaluate(() => globalThis.axe.run(document, { resultTypes: ["violations"] }));
-  return violations.filter((v) => v.impact === "serious" || v.impact === "critical")
-    .map((v) => `${v.id}: ${v.nodes.slice(0, 4).map((n) => `${n.html.slice(0, 160)} ${n.any[0]?.message ?? ""}`).join(" | ")}`);
-}
 
 /** screens are shown one after the other; each leaves the page as it was. */
 const screens = {

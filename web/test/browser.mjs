@@ -161,6 +161,12 @@ export async function makeGroup(page, name, ...others) {
   await title(page, name);
 }
 
+/** encrypt turns the encryption switch on, and confirms that it is permanent. */
+export async function encrypt(page) {
+  await page.getByRole("switch", { name: /^End-to-end encryption/ }).click();
+  await page.getByRole("dialog", { name: "Turn on end-to-end encryption?" }).getByRole("button", { name: "Turn on" }).click();
+}
+
 /** photo is a JPEG that a page has painted: hills at a lake. */
 export async function photo(page, width, height, name = "lake.jpg") {
   const base64 = await page.evaluate(([width, height]) => {

@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { bubble, Device, launch, logIn, mark, menu, message, open, photo, reconnect, row, until, write } from "./browser.mjs";
+import { bubble, Device, encrypt, launch, logIn, mark, menu, message, open, photo, reconnect, row, until, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 
 const out = fileURLToPath(new URL("../screenshots", import.meta.url));
@@ -29,6 +29,7 @@ const chosen = [
   "answer desktop light", "message-menu phone dark", "photo phone light", "photo phone dark", "viewer desktop dark",
   "channel desktop light", "policy phone light", "invite desktop dark", "archive phone light",
   "offline desktop light", "offline desktop dark", "offline phone light", "unread desktop dark", "revoked phone light",
+  "encrypted desktop light",
 ];
 
 // What the page looks like depends on the system's font. Here it is Inter, if it is
@@ -144,6 +145,45 @@ const screens = {
   devices: async (page) => { await home(page); await menu(page, "Your devices"); await page.getByText("This device").waitFor(); },
 };
 
+let rounds = 0;
+
+/** Shows an encrypted group, as its creator and as a member's new device see it. */
+async function encrypted(server, browser, options, shot) {
+  const suffix = rounds++ || ""; // users without earlier devices
+  const [ines, omar] = [await logIn(browser, server, `ines${suffix}`, options), await logIn(browser, server, `omar${suffix}`)];
+  const { page } = ines;
+  await dress(page);
+  await menu(page, "New group");
+  await page.getByLabel("Group name").fill("Surprise party");
+  await page.getByLabel("Add people by name").fill(omar.user);
+  await page.keyboard.press("Enter");
+  await encrypt(page);
+  await shot(page, "new-encrypted-group");
+  await page.getByRole("button", { name: "Create group" }).click();
+  await write(page, "Saturday at seven. Not a word to Daniel!");
+  await open(omar.page, "Surprise party");
+  await bubble(omar.page, "Saturday").waitFor();
+  await write(omar.page, "I’ll bring the cake 🎂");
+  await bubble(page, "the cake").waitFor();
+  const phone = await logIn(browser, server, omar.user, options);
+  await page.getByRole("button", { name: /devices changed/ }).waitFor();
+  await dress(phone.page);
+  await open(phone.page, "Surprise party");
+  await write(phone.page, "That’s my new phone");
+  await bubble(page, "new phone").waitFor();
+  await shot(phone.page, "no-history");
+  await shot(page, "devices-changed");
+  await page.getByRole("button", { name: /devices changed/ }).click();
+  await page.getByRole("switch", { name: /^Mark as verified/ }).click();
+  await page.getByRole("switch", { checked: true }).waitFor();
+  await shot(page, "safety-number");
+  await page.keyboard.press("Escape");
+  await page.locator(".chat-bar .who").click();
+  await page.locator(".details .verified").waitFor();
+  await shot(page, "encrypted");
+  await Promise.all([ines, omar, phone].map((d) => d.close()));
+}
+
 async function details(page, item) {
   await home(page);
   await open(page, "Harbour release");
@@ -191,6 +231,7 @@ async function one(server, browser, shape, options) {
   await nobody.page.getByLabel("Name", { exact: true }).waitFor();
   await shot(nobody.page, "login");
   await nobody.close();
+  await encrypted(server, browser, options, shot);
 
   const maya = await logIn(browser, server, "maya", options);
   const { page } = maya;

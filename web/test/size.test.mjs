@@ -5,6 +5,7 @@ import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
 const most = 200 * 1024; // bytes, packed
+const beforeEncryption = 125_269; // bytes, packed, of all files in the last bundle without encryption
 
 let server, browser;
 
@@ -33,6 +34,18 @@ test("the first load is at most 200 KiB, packed, and nothing comes from elsewher
   assert.deepEqual(urls.filter((u) => !u.startsWith(server.url) && !u.startsWith("data:")), []);
   assert.ok(bytes > 10_000 && bytes <= most, `${bytes} bytes`);
   console.log(`first load: ${(bytes / 1024).toFixed(1)} KiB in ${urls.length} requests`);
+});
+
+test("with everything that the service worker stores, the first load stays within its budget", async () => {
+  const d = await Device.open(browser, server);
+  const stored = await d.page.evaluate(async () => {
+    await navigator.serviceWorker.ready;
+    return (await (await caches.open((await caches.keys())[0])).keys()).map((request) => request.url);
+  });
+  let bytes = 0;
+  for (const url of [...stored, `${server.url}/sw.js`]) bytes += Number((await fetch(url, { method: "HEAD", headers: { "Accept-Encoding": "gzip" } })).headers.get("content-length"));
+  assert.ok(bytes > 100_000 && bytes <= beforeEncryption + 10 * 1024, `${bytes} bytes, ${bytes - beforeEncryption} more than before encryption`);
+  console.log(`first load with the offline copy: ${bytes} bytes`);
 });
 
 test("the policy allows no script but the page's own", async () => {

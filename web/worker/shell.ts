@@ -1,8 +1,10 @@
 // The offline copy of the app shell: the page and the files of its bundle, and nothing else.
 
 declare const self: ServiceWorkerGlobalScope;
-/** The bundle's files except the page, and a digest of all. bundle-worker.ts defines both. */
+/** The files that the page always needs, those that only encryption needs, and a digest of all.
+ * bundle-worker.ts defines them. */
 declare const ASSETS: readonly string[];
+declare const ENCRYPTION: readonly string[];
 declare const VERSION: string;
 
 /** How long a navigation waits for the server before the stored page is used, in milliseconds. */
@@ -11,12 +13,28 @@ const networkWait = 3_000;
 const { scope } = self.registration;
 const prefix = `parley-shell ${scope} `;
 const cacheName = prefix + VERSION;
-const assets = new Set(ASSETS.map((name) => scope + name));
+const assets = new Set([...ASSETS, ...ENCRYPTION].map((name) => scope + name));
 
 /** Stores this version's files, or fails if the server has another version by now. */
 export async function storeShell(): Promise<void> {
-  await (await caches.open(cacheName)).addAll([...assets]);
+  await (await caches.open(cacheName)).addAll(ASSETS.map((name) => scope + name));
+  if (await encryptionUsed()) await storeEncryption();
   if (!(await storePage(await fetch(scope, { cache: "no-cache" })))) throw new Error("the server's page does not match this service worker");
+}
+
+/** Stores the code and the module of encryption for the page. The worker never runs them. */
+export async function storeEncryption(): Promise<void> {
+  const cache = await caches.open(cacheName);
+  const urls = ENCRYPTION.map((name) => scope + name);
+  if (!(await Promise.all(urls.map(stored))).every(Boolean)) await cache.addAll(urls);
+}
+
+/** Reports whether any stored version includes the module. */
+async function encryptionUsed(): Promise<boolean> {
+  for (const name of await caches.keys()) {
+    if (name.startsWith(prefix) && (await (await caches.open(name)).keys()).some(({ url }) => url.endsWith(".wasm"))) return true;
+  }
+  return false;
 }
 
 /** Stores the page if it belongs to this version: a newer one needs files that are not stored. */

@@ -1,0 +1,41 @@
+import type { Conversation, EncryptionStatus, UserId } from "@parleychat/client";
+import { listed } from "./format.ts";
+import { Icon } from "./Icon.tsx";
+import type { Live } from "./live.ts";
+
+/** Stands for a run of messages that were sent while this device was not in the group. */
+export function HistoryNotice() {
+  return <p class="notice"><Icon name="lock" /><span>Some messages aren’t available on this device. They were encrypted before it joined the conversation.</span></p>;
+}
+
+/** Reports that a member's devices changed, and leads to the safety number. */
+export function DevicesNotice({ user, live, verify }: { user: UserId; live: Live; verify: (user: UserId) => void }) {
+  return (
+    <button class="notice warn" aria-haspopup="dialog" onClick={() => verify(user)}>
+      <Icon name="key" />
+      <span>{user === live.client.user ? "Your" : <><bdi>{live.name(user)}</bdi>’s</>} devices changed, and so did the safety number. <u>Verify</u></span>
+    </button>
+  );
+}
+
+interface Props {
+  conversation: Conversation;
+  status: EncryptionStatus | undefined;
+  live: Live;
+}
+
+/** Explains, above the input, who cannot read yet and why drafts are waiting. */
+export function WaitingNotice(props: Props) {
+  const text = waitingText(props);
+  return <div class="encryption-status" role="status">{text && <p><Icon name="info" /><span>{text}</span></p>}</div>;
+}
+
+function waitingText({ conversation: c, status, live }: Props): string {
+  if (!status?.joined) return live.client.drafts(c.id).some((d) => d.status === "queued") ? "Your messages will be sent once this device has set up encryption." : "";
+  const { waitingFor } = status;
+  if (waitingFor.length === 0) return "";
+  const who = waitingFor.length > 3 ? `${waitingFor.length} members` : listed(waitingFor.map((u) => live.name(u)));
+  return c.kind === "direct" || waitingFor.length >= c.size - 1
+    ? `Waiting for ${who} to open an app that supports encryption. Your messages stay on this device until then.`
+    : `${who} can’t read messages here until they open an app that supports encryption, and won’t get those sent before.`;
+}

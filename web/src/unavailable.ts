@@ -1,0 +1,22 @@
+import type { Item, Withheld } from "@parleychat/client";
+
+/** A run of encrypted messages that were sent while this device was not in the group. */
+interface Unavailable extends Withheld {
+  readonly unavailable: true;
+}
+
+export const isUnavailable = (item: Item | undefined): item is Unavailable => !!item && "unavailable" in item;
+
+/** Replaces each run of such messages with one item. A run is drawn as one row, so it must also
+ * count as one item towards the timeline's limit. */
+export function foldUnavailable(items: readonly Item[]): readonly Item[] {
+  const folded: Item[] = [];
+  for (const i of items) {
+    const item: Item | Unavailable = i.type === "message" && i.unreadable === "history"
+      ? { type: "withheld", conversation: i.conversation, from: i.seq, to: i.seq, unavailable: true } : i;
+    const last = folded.at(-1);
+    if (isUnavailable(item) && isUnavailable(last)) folded[folded.length - 1] = { ...last, to: item.to };
+    else folded.push(item);
+  }
+  return folded;
+}

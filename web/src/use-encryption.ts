@@ -1,0 +1,28 @@
+import { useEffect, useState } from "preact/hooks";
+import type { Conversation, EncryptionApi, EncryptionStatus, SafetyNumber, UserId } from "@parleychat/client";
+import { useLive } from "./live.ts";
+
+/** Returns the state of the conversation's encryption, or undefined if it is unencrypted or not read yet. */
+export const useEncryptionStatus = (c: Conversation): EncryptionStatus | undefined => useEncryption(c, "", (e) => e.status(c.id));
+
+/** Returns the safety number with a member: undefined until it is read, and null while there is none. */
+export const useSafetyNumber = (c: Conversation, user: UserId): SafetyNumber | null | undefined =>
+  useEncryption(c, user, (e) => e.safetyNumber(c.id, user).then((number) => number ?? null, () => null));
+
+/** Reads a value of the encryption layer, and again after each change. `key` identifies what `read` asks for. */
+function useEncryption<T>({ id, encrypted }: Conversation, key: string, read: (e: EncryptionApi) => Promise<T>): T | undefined {
+  const { client } = useLive("connection");
+  const [value, setValue] = useState<T>();
+  useEffect(() => {
+    if (!encrypted) return;
+    let latest = 0;
+    const refresh = () => {
+      const turn = ++latest;
+      read(client.encryption).then((v) => { if (turn === latest) setValue(v); }, () => undefined); // read again after reconnecting
+    };
+    refresh();
+    const end = client.on("encryption", (e) => { if (e.id === id) refresh(); });
+    return () => { latest++; end(); };
+  }, [client, id, encrypted, key, client.connection.status === "online"]);
+  return value;
+}
