@@ -82,8 +82,10 @@ func signedPackage(user UserHash, initKey, leafKey []byte, suite byte) Add {
 		return slices.Concat(content, vector(ed25519.Sign(private, slices.Concat(vector([]byte("MLS 1.0 "+label)), vector(content)))))
 	}
 	lifetime := binary.BigEndian.AppendUint64(make([]byte, 8), uint64(now.Add(day).Unix()))
+	list := func(first ...byte) []byte { return vector(append(first, 0x1a, 0x1a, 0xf1, 0x23)) } // with a GREASE and a private value
+	capabilities := slices.Concat(vector([]byte{0, 1}), list(0, suite), list(), list(), list(0, 1))
 	leaf := signed("LeafNodeTBS", slices.Concat(vector(leafKey), vector(public), []byte{0, 1}, vector(append(user[:], make([]byte, 16)...)),
-		[]byte{2, 0, 1, 2, 0, suite, 0, 0, 2, 0, 1}, []byte{1}, lifetime, []byte{0}))
+		capabilities, []byte{1}, lifetime, []byte{0}))
 	body := signed("KeyPackageTBS", slices.Concat([]byte{0, 1, 0, 1}, vector(initKey), leaf, []byte{0}))
 	return Add{User: "mallory", Key: public, Package: slices.Concat([]byte{0, 1, 0, 5}, body)}
 }
@@ -132,6 +134,13 @@ func TestChangedIdentity(t *testing.T) {
 	impostor.reload()
 	_, err := impostor.Commit(room, joining(h), now)
 	wantError(t, err, ErrInvalid)
+
+	// It also rewrites its own leaf, so that its commit and roster are consistent.
+	impostor.stored[room]["epoch"] = bytes.Replace(impostor.stored[room]["epoch"], bob.id[:], make([]byte, 16), 1)
+	impostor.reload()
+	h, _ = impostor.commit(room, Proposal{Type: Commit})
+	equal(t, "result", must(alice.Process(room, h.Commit, h.Roster, now)), Processed{Outcome: Invalid, Reason: "the commit changes its sender's identity"})
+	agree(t, alice, bob)
 }
 
 func TestMisuse(t *testing.T) {
