@@ -144,7 +144,6 @@ impl StorageProvider<V> for Provider {
     }
 
     fixed! { Ok(Default::default()) =>
-        write_mls_join_config<G: GroupId, T: MlsGroupJoinConfig>(&G, &T) -> ();
         own_leaf_nodes<G: GroupId, T: LeafNode>(&G) -> Vec<T>;
         queued_proposal_refs<G: GroupId, R: ProposalRef>(&G) -> Vec<R>;
         queued_proposals<G: GroupId, R: ProposalRef, T: QueuedProposal>(&G) -> Vec<(R, T)>;
@@ -155,6 +154,7 @@ impl StorageProvider<V> for Provider {
 
     // A new epoch overwrites the previous one, and a group is deleted with its provider.
     fixed! { Ok(()) =>
+        write_mls_join_config<G: GroupId, T: MlsGroupJoinConfig>(&G, &T) -> ();
         remove_proposal<G: GroupId, R: ProposalRef>(&G, &R) -> ();
         clear_proposal_queue<G: GroupId, R: ProposalRef>(&G) -> ();
         delete_own_leaf_nodes<G: GroupId>(&G) -> ();
