@@ -21,6 +21,7 @@ import (
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/client/e2ee"
 )
 
 // chatFlags are the flags of `parley chat`.
@@ -46,6 +47,9 @@ const chatCommands = `  /to NAME               open the direct conversation with
   /delete N              delete message N for everyone
   /react N [EMOJI]       react to message N, or remove your reaction
   /retry                 resend failed messages
+  /encrypt               turn on end-to-end encryption for the open conversation, permanently
+  /safety USER           show the safety number to compare with a member
+  /verify USER           mark that safety number as verified
   /devices               list your devices
   /revoke DEVICE         revoke a device, by a prefix of its ID
   /help                  list the commands
@@ -64,7 +68,11 @@ incoming messages are marked as read. Lines that start with / are commands:
 
 Until you open a conversation, a line answers the messages on the screen, provided that they
 all belong to one conversation. Scripts should always name the conversation with --to or /to.
-If /to, /group or /join fails, no conversation is open.
+If /to, /group, /join or /encrypt fails, no conversation is open.
+
+End-to-end encryption needs --store, which keeps this device's keys and the only copy of its
+decrypted messages. Without it, encrypted conversations can be neither read nor written.
+The prompt of an encrypted conversation starts with 🔒.
 
 The token is read from --token-file, signed with the development key in --data, or
 requested from a server that runs with --dev. If the first sign-in is rejected, or the
@@ -84,6 +92,15 @@ For scripts, each event is one line, with the conversation's name in brackets:
   [bob] not sent: REASON: hi   a message that was rejected permanently
   [bob] 2 unread               from /list, or for a conversation that is not open
   [bob] open                   from /to and /group
+  [bob] 🔒 end-to-end encrypted
+                               from /encrypt, and after "open"
+  [bob] 6 bob: (encrypted before this device joined)
+                               also (cannot be decrypted)
+  [bob] bob's devices changed; check /safety bob
+  [bob] safety number with bob: DIGITS (verified)
+                               from /safety and /verify; also (not verified)
+  [bob] messages stay queued until a device with encryption signs in: bob
+  [garden] cannot read new messages without a device with encryption: cat
   [bob] gone                   the conversation is no longer available
   [garden] join by CODE        from /invite
   [garden] cat: online         from /who; also "last seen TIME", "offline",
@@ -110,7 +127,7 @@ For scripts, each event is one line, with the conversation's name in brackets:
 	flags.StringVar(&f.url, "url", "ws://127.0.0.1:8080/ws", "WebSocket `URL` of the server")
 	flags.StringVar(&f.data, "data", "", "data `directory` of a --dev server; its development key signs the token")
 	flags.StringVar(&f.tokenFile, "token-file", "", "`file` that contains a token; read again at every sign-in")
-	flags.StringVar(&f.store, "store", "", "`directory` that keeps received and unsent messages between runs (default: memory only)")
+	flags.StringVar(&f.store, "store", "", "`directory` that keeps messages and encryption keys between runs (default: memory only, without encryption)")
 	flags.BoolVar(&f.newDevice, "new-device", false, "register as a new device, after the one in --store was revoked")
 	flags.StringVar(&f.to, "to", "", "`name` of a user or group, or ID of a conversation, to open at the start")
 	flags.DurationVar(&f.wait, "wait", 10*time.Second, "how long to wait for pending messages at the end of the input")
@@ -124,15 +141,30 @@ func chatRun(ctx context.Context, f chatFlags, in io.Reader, out io.Writer) erro
 		return err
 	}
 	// A person sees what matters in the lines; the log would tear them up.
-	c, err := client.Open(client.Options{
-		URL: f.url, Token: f.token, Store: store, Logger: slog.New(slog.DiscardHandler),
+	ready := make(chan struct{}) // no device change may arrive before useKeys
+	o := client.Options{
+		URL: f.url, Store: store, Logger: slog.New(slog.DiscardHandler),
+		Token:  func(ctx context.Context) (string, error) { <-ready; return f.token(ctx) },
 		Device: client.Device{Name: "parley chat"}, NewDevice: f.newDevice,
-	})
+	}
+	var keys *e2ee.Encryption
+	if f.store != "" {
+		if keys, err = e2ee.Open(f.storePath(".keys")); err != nil {
+			return errors.Join(err, store.Close())
+		}
+		defer func() { _ = keys.Close() }() // for a failed Open; otherwise the client closes it
+		o.Encryption = keys
+	}
+	c, err := client.Open(o)
 	if err != nil {
 		return errors.Join(err, store.Close())
 	}
 	s := newChatSession(c, f.wait)
-	err = s.talk(ctx, f.to, in, out)
+	err = s.useKeys(keys)
+	close(ready)
+	if err == nil {
+		err = s.talk(ctx, f.to, in, out)
+	}
 	return errors.Join(err, c.Close())
 }
 
@@ -143,11 +175,15 @@ func (f *chatFlags) openStore() (client.Store, error) {
 	if err := os.MkdirAll(f.store, 0o700); err != nil {
 		return nil, err
 	}
+	return client.OpenFileStore(f.storePath(".db"))
+}
+
+func (f *chatFlags) storePath(extension string) string {
 	name := f.as
 	if name == "" {
 		name = "token"
 	}
-	return client.OpenFileStore(filepath.Join(f.store, url.PathEscape(name)+".db"))
+	return filepath.Join(f.store, url.PathEscape(name)+extension)
 }
 
 // chatTokenLife is how long a token that chat signs is good for; it signs

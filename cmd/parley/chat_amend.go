@@ -52,7 +52,7 @@ func (s *chatSession) amended(v client.Conversation, e client.Amended) {
 	for i := range e.Messages {
 		m := &e.Messages[i]
 		s.of(v.ID).onScreen = true
-		s.print(fmt.Sprintf("[%s] %d %s: %s", chatName(v), m.Seq, chatFrom(m), chatClean(chatText(m))))
+		s.print(fmt.Sprintf("[%s] %d %s: %s", chatName(v), m.Seq, chatFrom(m), chatClean(s.text(v, m))))
 	}
 }
 

@@ -15,12 +15,14 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/client/e2ee"
 )
 
 // chatSession is what one run of `parley chat` shows. It belongs to the
 // goroutine of talk.
 type chatSession struct {
 	c    *client.Client
+	keys *e2ee.Encryption // nil without --store
 	wait time.Duration
 	ctx  context.Context
 
@@ -40,7 +42,8 @@ type chatShown struct {
 	ticks  parley.Watermarks
 	unread uint64
 
-	onScreen bool // one of its messages was printed
+	onScreen   bool // one of its messages was printed
+	encryption chatEncryption
 }
 
 // chatOwnMax bounds the own messages that a tick is still shown for.
@@ -198,7 +201,7 @@ func (s *chatSession) awaitSync(events <-chan client.Event) error {
 // say tells what went wrong.
 func (s *chatSession) say(err error) {
 	if err != nil {
-		s.print("* error: " + chatClean(strings.TrimPrefix(err.Error(), "client: ")))
+		s.print("* error: " + chatClean(strings.TrimPrefix(s.explain(err).Error(), "client: ")))
 	}
 }
 
@@ -241,7 +244,7 @@ func (s *chatSession) do(line string) error {
 	switch words[0] {
 	case "/to", "/group", "/join":
 		s.closeOpen()
-	case "/add", "/leave", "/history", "/retry", "/rename":
+	case "/add", "/leave", "/history", "/retry", "/rename", "/encrypt", "/safety", "/verify":
 		if s.open.IsZero() {
 			return errNothingOpen
 		}
@@ -286,6 +289,10 @@ func (s *chatSession) do(line string) error {
 		return s.revoke(ctx, strings.Join(rest, ""))
 	case "/edit", "/delete", "/react", "/reply":
 		return s.amend(ctx, words[0], rest)
+	case "/encrypt":
+		return s.encrypt(ctx, strings.Join(rest, " "))
+	case "/safety", "/verify":
+		return s.safety(words[0], strings.Join(rest, " "))
 	case "/invite":
 		return s.invite(ctx)
 	case "/join":
@@ -300,6 +307,7 @@ func (s *chatSession) send(text string) error {
 	}
 	s.of(s.open)
 	_, err := s.c.SendText(s.open, text)
+	s.showAbsent(s.open, false)
 	return err
 }
 
@@ -308,8 +316,9 @@ func (s *chatSession) enter(v client.Conversation) error {
 	s.open = v.ID
 	s.watchOpen()
 	s.of(v.ID).unread = 0
-	s.title(chatName(v))
+	s.title(chatPrompt(v))
 	s.print("[" + chatName(v) + "] open")
+	s.showLock(v)
 	if v.Unread() > 0 {
 		ctx, cancel := context.WithTimeout(s.ctx, chatCallMax)
 		defer cancel()
@@ -346,8 +355,14 @@ func (s *chatSession) history(ctx context.Context, words []string) error {
 	if err != nil {
 		return err
 	}
+	notices := s.notices(v)
 	for i := range messages {
 		s.message(v, &messages[i])
+		for _, n := range notices {
+			if n.After == messages[i].Seq {
+				s.showNotice(v, n)
+			}
+		}
 	}
 	return nil
 }
@@ -390,7 +405,14 @@ func (s *chatSession) show(e client.Event) error {
 		}
 	case client.DraftChanged:
 		if e.Draft.Status == client.Failed {
-			s.print(fmt.Sprintf("[%s] not sent: %s: %s", s.name(e.Draft.Conversation), chatClean(e.Draft.Err().Error()), chatClean(string(e.Draft.Body))))
+			s.print(fmt.Sprintf("[%s] not sent: %s: %s", s.name(e.Draft.Conversation), chatClean(s.explain(e.Draft.Err()).Error()), chatClean(string(e.Draft.Body))))
+		} else {
+			s.showAbsent(e.Draft.Conversation, true)
+		}
+	case client.EncryptionChanged:
+		if v, err := s.c.Conversation(e.Conversation); err == nil {
+			s.showNewNotices(v)
+			s.showAbsent(v.ID, false)
 		}
 	case client.Connection:
 		switch {
@@ -409,6 +431,7 @@ func (s *chatSession) received(v client.Conversation, e client.Received) {
 	if !e.Hole.Empty() {
 		s.print(fmt.Sprintf("[%s] %d-%d not held", chatName(v), e.Hole.From, e.Hole.To))
 	}
+	s.showNewNotices(v)
 	x := s.of(v.ID)
 	for i := range e.Messages {
 		if e.Messages[i].Seq > x.newest { // else it was shown as history
@@ -432,7 +455,7 @@ func (s *chatSession) message(v client.Conversation, m *client.Message) {
 	}
 	x := s.of(v.ID)
 	x.newest, x.onScreen = max(x.newest, m.Seq), true
-	s.print(fmt.Sprintf("[%s] %d %s: %s%s", chatName(v), m.Seq, chatFrom(m), chatClean(chatText(m)), tick))
+	s.print(fmt.Sprintf("[%s] %d %s: %s%s", chatName(v), m.Seq, chatFrom(m), chatClean(s.text(v, m)), tick))
 }
 
 // noteOwn remembers an own message, and what its line says of it already.
@@ -456,7 +479,7 @@ func (s *chatSession) noteOwn(v client.Conversation, seq parley.Seq) {
 func (s *chatSession) changed(v client.Conversation) {
 	x := s.of(v.ID)
 	if v.ID == s.open {
-		s.title(chatName(v))
+		s.title(chatPrompt(v))
 	}
 	read, delivered := x.upTo(v.Ticks.Read), x.upTo(v.Ticks.Delivered)
 	if read > x.ticks.Read {
@@ -529,6 +552,10 @@ func chatText(m *client.Message) string {
 			return "changed the member permissions"
 		case parley.EventJoined:
 			return "joined"
+		case parley.EventEncrypted:
+			return "turned on end-to-end encryption"
+		case parley.EventEncryptionReset:
+			return "reset the encryption keys"
 		case parley.EventTimer:
 			if e.Timer == 0 {
 				return "turned off disappearing messages"
