@@ -1,0 +1,283 @@
+package e2eetest
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/parleychat/parley/internal/child"
+)
+
+// command is a line of a device's input.
+type command struct {
+	ID           int      `json:"id"`
+	Op           string   `json:"op"`
+	URL          string   `json:"url,omitempty"`
+	Token        string   `json:"token,omitempty"`
+	Device       id       `json:"device,omitzero"` // Go only: claim this ID
+	Conversation id       `json:"conversation,omitzero"`
+	Users        []string `json:"users,omitempty"`
+	Encrypted    bool     `json:"encrypted,omitempty"`
+	Seq          uint64   `json:"seq,omitempty"`
+	Text         string   `json:"text,omitempty"` // with File, its name
+	Metadata     string   `json:"metadata,omitempty"`
+	File         string   `json:"file,omitempty"`
+	Data         []byte   `json:"data,omitempty"`
+	Tree         []byte   `json:"tree,omitempty"`
+}
+
+// line is a line of a device's output: a reply if it has an ID, and otherwise an event.
+type line struct {
+	ID             int
+	Result         json.RawMessage `json:",omitempty"`
+	Error, Stopped string
+	Received       []message
+}
+
+type message struct {
+	Seq                                    uint64
+	From, Text, Metadata, File, Unreadable string
+	System, Deleted                        bool
+	Reactions                              map[string]string // by user
+}
+
+type status struct {
+	Member                    bool
+	Last, Unread, Read, Epoch uint64
+	Authenticator             string
+	Notices                   []string
+	Queued                    int
+	Failed                    map[string]string // the error code by text
+}
+
+type safety struct {
+	Number   string
+	Verified bool
+}
+
+type record struct {
+	Scope id
+	Key   string
+	Value []byte
+}
+
+// platform is what a device runs on.
+type platform string
+
+const (
+	goSDK    platform = "go"
+	nodeJS   platform = "node"
+	chromium platform = "chromium"
+	tsMLS    platform = "ts-mls"
+)
+
+var errKilled = errors.New("the device has exited")
+
+// process is one run of a device's program.
+type process struct {
+	cmd   *exec.Cmd
+	input io.WriteCloser
+	ended chan struct{} // closed once its output is read
+
+	mu      sync.Mutex // guards below
+	replies []chan line
+}
+
+// device controls a device from the test.
+type device struct {
+	t        *testing.T
+	name     string
+	user     string
+	platform platform
+	dir      string
+	log      *os.File
+	network  *network
+	token    string
+	id       id
+	key      []byte // public; set by observer.awaitKeys
+
+	mu       sync.Mutex // guards below
+	process  *process
+	received []message // from events
+	revoked  bool      // it is expected to stop
+}
+
+// newDevice starts a device's program, but opens no client.
+func (d *deployment) newDevice(user string, p platform) *device {
+	v := &device{t: d.t, user: user, platform: p, dir: d.t.TempDir(), network: d.newNetwork(), token: d.token(user)}
+	v.name = fmt.Sprintf("%s-%s-%d", user, p, d.devices)
+	v.log = openLog(d.t, v.name)
+	v.launch()
+	d.t.Cleanup(v.stop)
+	return v
+}
+
+// signIn starts devices, which are named as in "ann go", and waits until each is connected.
+func (d *deployment) signIn(names ...string) (devices []*device) {
+	for _, name := range names {
+		user, p, _ := strings.Cut(name, " ")
+		devices = append(devices, d.newDevice(user, platform(p)))
+	}
+	for _, v := range devices {
+		v.open()
+	}
+	for _, v := range devices {
+		await(d.t, func() error { return v.try(command{Op: "identify"}, &v.id) })
+	}
+	return devices
+}
+
+func (v *device) launch() {
+	cmd := exec.Command("node", filepath.Join(programs, string(v.platform)+".mjs"), root, v.dir)
+	if v.platform == tsMLS {
+		cmd = exec.Command("node", "js/ts-mls.mjs")
+	} else if v.platform == goSDK {
+		cmd = exec.Command(os.Args[0])
+		cmd.Env = append(os.Environ(), deviceVariable+"="+v.dir, "XDG_CACHE_HOME="+programs)
+	}
+	input, err := cmd.StdinPipe()
+	must(v.t, err)
+	output, w, err := os.Pipe()
+	must(v.t, err)
+	cmd.Stdout, cmd.Stderr = w, v.log
+	exited, err := child.Start(cmd)
+	must(v.t, errors.Join(err, w.Close()))
+	p := &process{cmd: cmd, input: input, ended: make(chan struct{})}
+	go func() {
+		v.read(p, output)
+		_ = output.Close() // it was only read
+		<-exited
+		close(p.ended)
+	}()
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.process = p
+}
+
+func (v *device) read(p *process, output io.Reader) {
+	for lines := json.NewDecoder(output); ; {
+		var l line
+		if lines.Decode(&l) != nil {
+			return // a kill can cut a line short
+		}
+		if l.ID > 0 {
+			p.mu.Lock()
+			p.replies[l.ID-1] <- l
+			p.mu.Unlock()
+			continue
+		}
+		v.mu.Lock()
+		v.received = append(v.received, l.Received...)
+		if l.Stopped != "" && !v.revoked {
+			v.t.Errorf("%s stopped: %s", v.name, l.Stopped)
+		}
+		v.mu.Unlock()
+	}
+}
+
+func (v *device) open() { v.do(command{Op: "open", URL: v.network.url, Token: v.token}, nil) }
+
+// stop kills the device with SIGKILL. Chromium is asked to exit, so that it deletes its profile.
+func (v *device) stop() {
+	if v.platform == chromium {
+		_ = v.process.input.Close() // it may have exited
+		select {
+		case <-v.process.ended:
+		case <-time.After(patience):
+		}
+	}
+	_ = v.process.cmd.Process.Kill() // likewise
+	<-v.process.ended
+}
+
+// crash kills the device or closes its page. The next open finds the same stores.
+func (v *device) crash() {
+	if v.platform == chromium {
+		v.do(command{Op: "close"}, nil)
+	} else {
+		v.stop()
+		v.launch()
+	}
+}
+
+// start sends a command, and returns a function that waits for its result.
+func (v *device) start(q command) func(result any) error {
+	v.mu.Lock()
+	p := v.process
+	v.mu.Unlock()
+	reply := make(chan line, 1)
+	p.mu.Lock()
+	p.replies = append(p.replies, reply)
+	q.ID = len(p.replies)
+	p.mu.Unlock()
+	err := json.NewEncoder(p.input).Encode(q)
+	return func(result any) error {
+		if err == nil {
+			select {
+			case l := <-reply:
+				if err = unless(l.Error == "", "%s", l.Error); err == nil && result != nil {
+					err = json.Unmarshal([]byte(cmp.Or(string(l.Result), "null")), result)
+				}
+			case <-p.ended:
+				err = errKilled
+			case <-time.After(patience):
+				v.t.Errorf("%s does not answer %+v", v.name, q)
+				err = os.ErrDeadlineExceeded
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %s: %w", v.name, q.Op, err)
+		}
+		return nil
+	}
+}
+
+func (v *device) try(q command, result any) error { return v.start(q)(result) }
+
+func (v *device) do(q command, result any) {
+	v.t.Helper()
+	must(v.t, v.try(q, result))
+}
+
+func (v *device) create(encrypted bool, users ...string) (c id) {
+	v.do(command{Op: "create", Users: users, Encrypted: encrypted}, &c)
+	return c
+}
+
+func (v *device) status(c id) (s status) {
+	v.t.Helper()
+	v.do(command{Op: "status", Conversation: c}, &s)
+	return s
+}
+
+// awaitText waits until the device has a message with the text, and returns it.
+func (v *device) awaitText(c id, text string) (found message) {
+	v.t.Helper()
+	await(v.t, func() error {
+		var messages []message
+		err := v.try(command{Op: "history", Conversation: c}, &messages)
+		for _, found = range messages {
+			if found.Text == text {
+				return nil
+			}
+		}
+		return errors.Join(err, fmt.Errorf("%s lacks %.60q; it has %.60v and %+v", v.name, text, messages, v.status(c)))
+	})
+	return found
+}
+
+// say sends a text, and returns its sequence.
+func (v *device) say(c id, text string) uint64 {
+	v.t.Helper()
+	v.do(command{Op: "send", Conversation: c, Text: text}, nil)
+	return v.awaitText(c, text).Seq
+}

@@ -1,0 +1,91 @@
+package e2eetest
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/parleychat/parley/wire"
+)
+
+// TestIndependentImplementation has ts-mls publish keys, join by a welcome, and exchange messages
+// with both SDKs across their commits and its own.
+func TestIndependentImplementation(t *testing.T) {
+	t.Parallel()
+	d := deploy(t, 1)
+	other, conn := d.newDevice("tim", tsMLS), d.observe("tim")
+	sdks := d.signIn("ann go", "bob node")
+	var packages [][]byte
+	other.do(command{Op: "packages", Data: identity("tim", id(conn.options.DeviceID))}, &packages)
+	conn.call(&wire.Request{PublishKeys: &wire.PublishKeys{Serial: 1, OneTime: packages[:1], LastResort: packages[1]}})
+	ann := d.observe("ann")
+	c := sdks[0].create(true, "bob")
+	ann.awaitKeys(c, sdks...)
+	sdks[0].say(c, "before tim")
+	ann.awaitEpoch(c, sdks...)
+	ann.add(c, "tim")
+
+	var entry uint64
+	stream, number := conn.conn.Welcome().Stream, uint32(0)
+	// exchange has an SDK send first, and so commit if that is due.
+	exchange := func(first int, topic string) {
+		for _, v := range []*device{sdks[first], sdks[1-first]} {
+			text := topic + " from " + v.name
+			seq := v.say(c, text)
+			for _, e := range conn.entries(c) {
+				if h := e.Handshake; e.Number <= entry {
+					continue
+				} else if h.Welcome != nil {
+					other.do(command{Op: "welcome", Data: h.Welcome.Data, Tree: h.Tree.Data}, nil)
+				} else if entry > 0 {
+					other.do(command{Op: "process", Data: h.Commit.Data}, nil)
+				} else {
+					continue // from before the welcome
+				}
+				entry = e.Number
+			}
+			messages := conn.messages(c)
+			m := messages[slices.IndexFunc(messages, func(m *wire.Message) bool { return m.Seq == seq })]
+			var plaintext []byte
+			other.do(command{Op: "process", Data: m.Data}, &plaintext)
+			var content wire.Content
+			must(t, content.UnmarshalVT(plaintext))
+			must(t, unless(content.Text == text, "ts-mls decrypts %q, want %q", content.Text, text))
+		}
+
+		text := topic + " from ts-mls"
+		plaintext, err := (&wire.Content{Kind: wire.Kind_KIND_TEXT, Text: text}).MarshalVT()
+		must(t, err)
+		number++
+		send := &wire.Send{Conversation: c[:], Stream: stream, Number: number, Kind: wire.Kind_KIND_CIPHERTEXT}
+		other.do(command{Op: "encrypt", Data: plaintext}, &send.Data)
+		conn.call(&wire.Request{Send: send})
+		for _, v := range sdks {
+			from, ours, theirs := v.awaitText(c, text).From, v.status(c), other.status(c)
+			if from != "tim" || ours.Epoch != theirs.Epoch || ours.Authenticator != theirs.Authenticator {
+				t.Fatalf("%s has a message from %s and %+v; ts-mls has %+v", v.name, from, ours, theirs)
+			}
+		}
+	}
+	exchange(0, "after the welcome")
+
+	d.observe("cat")
+	ann.add(c, "cat")
+	exchange(1, "after a commit in Node.js")
+	ann.remove(c, "cat")
+	exchange(0, "after a commit in Go")
+
+	var made struct{ Commit, Tree, GroupInfo []byte }
+	other.do(command{Op: "commit"}, &made)
+	g := conn.group(c)
+	conn.call(&wire.Request{Commit: &wire.Commit{Conversation: c[:], Handshake: &wire.Handshake{
+		Type: wire.HandshakeType_HANDSHAKE_COMMIT, Version: g.Version, Group: g.Latest.Handshake.Group, Epoch: g.Latest.Handshake.Epoch + 1,
+		Commit: &wire.Part{Data: made.Commit}, Tree: &wire.Part{Data: made.Tree}, GroupInfo: made.GroupInfo,
+	}}})
+	entry = g.Latest.Number + 1
+	sdks = append(sdks, d.signIn("ann node")...) // it joins from the GroupInfo of ts-mls
+	ann.awaitEpoch(c, sdks...)
+	exchange(0, "after a commit in ts-mls")
+	if group := conn.group(c).Latest.Handshake.Group; !slices.Equal(group, g.Latest.Handshake.Group) {
+		t.Error("the group was replaced")
+	}
+}
