@@ -11,11 +11,13 @@ import (
 type Amendment struct {
 	Deleted   bool                     // for everyone
 	Expired   bool                     // nothing else is known then
-	Edit      parley.Seq               // the newest one's place among those of its block; 0: there was none
+	Edit      parley.Seq               // the newest one's place among those of its block, or in the group log; 0: there was none
 	Earlier   int                      // edits before that
 	Hash      uint32                   // of the body with it
 	Reactions map[parley.UserID]string // in a group
 	Counts    map[string]int           // in a channel, by emoji
+
+	hasEntries bool // its reactions are stored with their entries in the group log
 }
 
 // amendment is that of a message, to change it.
@@ -74,7 +76,9 @@ func (conv *Conversation) blockSize(block parley.Seq) (n int) {
 			n += len(binary.AppendUvarint(nil, uint64(a.Earlier))) + 5*a.Earlier
 		}
 		for _, emoji := range a.Reactions {
-			n += 16 + 1 + len(emoji)
+			if n += 16 + 1 + len(emoji); a.hasEntries {
+				n += 5
+			}
 		}
 		for emoji := range a.Counts {
 			n += 1 + len(emoji) + 4
@@ -116,6 +120,8 @@ func (t *Target) late(now int64, seconds uint32) bool {
 func (b *Edit) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	conv, by, code := m.amends(c, &b.Target)
 	switch {
+	case b.encrypted && !m.allows(c, rules4):
+		return 0, parley.Unsupported
 	case code != parley.OK:
 		return 0, code
 	case b.Author != b.Actor || !conv.may(by, toSend):
@@ -130,16 +136,23 @@ func (b *Edit) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if a := conv.Amendments[b.Seq]; a != nil && a.Edit != 0 && a.Hash == b.Hash {
 		return 0, parley.OK
 	}
+	if code := conv.checkEdit(b); code != parley.OK {
+		return 0, code
+	}
 	if !conv.fits(b.Seq, amendedTogether) {
 		return 0, parley.TooLarge
 	}
-	block := b.Seq / amendedTogether
-	conv.edits[block]++
 	a := conv.amendment(b.Seq)
 	if a.Edit != 0 {
 		a.Earlier++
 	}
-	a.Edit, a.Hash = conv.edits[block], b.Hash
+	if a.Hash = b.Hash; b.encrypted {
+		conv.Encryption.end.entries++
+		a.Edit = conv.Encryption.end.entries
+	} else {
+		conv.edits[b.Seq/amendedTogether]++
+		a.Edit = conv.edits[b.Seq/amendedTogether]
+	}
 	return 0, parley.OK
 }
 
@@ -184,10 +197,14 @@ func (conv *Conversation) delete(s parley.Seq) {
 }
 
 func (b *React) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	if len(b.Emoji) > 64 || len(b.Emoji) > 32 && !m.allows(c, rules2) {
+	switch {
+	case b.encrypted && !m.allows(c, rules4):
+		return 0, parley.Unsupported
+	case b.data.size > reactionDataMax:
+		return 0, parley.TooLarge
+	case len(b.Emoji) > 64 || len(b.Emoji) > 32 && !m.allows(c, rules2):
 		return 0, parley.BadRequest
-	}
-	if b.Conversation.IsChannel() {
+	case b.Conversation.IsChannel() && !b.encrypted:
 		return 0, m.reactInChannel(c, b)
 	}
 	conv, _, code := m.amends(c, &b.Target)
@@ -204,8 +221,12 @@ func (b *React) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if a := conv.Amendments[b.Seq]; a != nil {
 		had = a.Reactions[b.Actor]
 	}
-	switch {
-	case had == b.Emoji:
+	if had == b.Emoji {
+		return 0, parley.OK
+	}
+	switch code := conv.acceptReaction(b); {
+	case code != parley.OK:
+		return 0, code
 	case b.Emoji == "":
 		delete(conv.Amendments[b.Seq].Reactions, b.Actor)
 	default:

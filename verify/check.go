@@ -23,7 +23,7 @@ func (f *folder) checkImage(n int, e *segment.RowEntry) bool {
 	at.row = n
 	f.at[id] = at
 	i, err := decodeImage(e.Image)
-	if err == nil && (i.row[0] == isAmendments || i.row[0] == isFollower || i.row[0] == isHidden || i.row[0] == isReports || i.row[0] == isBans || i.row[0] == isKeyLog) {
+	if err == nil && slices.Contains([]byte{isAmendments, isFollower, isHidden, isReports, isBans, isKeyLog, isGroupLog, isRoster}, i.row[0]) {
 		f.keepCompanion(e, i)
 		return at.run == n
 	}
@@ -148,6 +148,7 @@ func (f *folder) checkRow(id parley.ConversationID, r *row, conv *Conversation, 
 		active = r.active
 	}
 	f.checkRules2(id, r, conv)
+	f.takeGroupState(id, r, conv)
 	same("ordinal", r.ordinal, at.ordinal)
 	same("tenant", r.tenant, conv.Tenant)
 	same("kind", r.kind, conv.Kind)
@@ -373,6 +374,8 @@ func (f *folder) checkFacts(lsn wal.LSN, c *Command) {
 		f.checkTarget(lsn, c, &b.Target)
 	case *Expire:
 		f.checkExpire(lsn, c, b)
+	case *handshake:
+		f.checkHandshake(lsn, c, b)
 	case *Rules:
 		if recorded := f.report.Model.recorded; b.Version > recorded {
 			f.report.flaw("log record %d: enables rules version %d, but the catalogue records version %d", lsn, b.Version, recorded)

@@ -15,7 +15,8 @@ type companion struct {
 	partition parley.PartitionID
 	row       []byte
 	edits     []edit
-	judged    bool // it has a conversation
+	entries   []entry // of a group log
+	judged    bool    // it has a conversation
 }
 
 type edit struct {
@@ -23,6 +24,7 @@ type edit struct {
 	hash   uint32
 	time   int64
 	erased bool
+	number parley.Seq // in its companion
 }
 
 func (f *folder) companion(id parley.ConversationID, p parley.PartitionID) *companion {
@@ -44,15 +46,16 @@ func (f *folder) foldEdit(n int, m *segment.Placed, c *Command, e *Edit) {
 	if int(m.Seq) != len(x.edits)+1 || m.Ordinal != 0 {
 		f.report.flaw("%v: edit with sequence %d in %s should have sequence %d and ordinal 0 (its ordinal is %d)", m.Conversation, m.Seq, f.name(n), len(x.edits)+1, m.Ordinal)
 	}
-	x.edits = append(x.edits, edit{e.Target, e.Hash, c.Time, m.Erased})
+	x.edits = append(x.edits, edit{e.Target, e.Hash, c.Time, m.Erased, parley.Seq(len(x.edits) + 1)})
 }
 
 // keepCompanion keeps a companion's row until all segments are folded.
 func (f *folder) keepCompanion(e *segment.RowEntry, i image) {
 	x, at := f.companion(e.Conversation, e.Partition), f.at[e.Conversation]
-	if int(i.last) != len(x.edits) || !f.holds(at.run, i.newest) || x.partition != e.Partition {
+	last := len(x.edits) + len(x.entries)
+	if int(i.last) != last || !f.holds(at.run, i.newest) || x.partition != e.Partition {
 		f.report.flaw("%v: row has last sequence %d, segment %d and partition %d, but the messages give %d, %s and %d",
-			e.Conversation, i.last, i.newest, e.Partition, len(x.edits), f.name(at.run), x.partition)
+			e.Conversation, i.last, i.newest, e.Partition, last, f.name(at.run), x.partition)
 	}
 	x.row = slices.Clone(i.row)
 }
@@ -67,7 +70,7 @@ func (f *folder) checkCompanions() {
 			continue
 		}
 		j := judge{f, id, conv}
-		j.amendments()
+		j.amendments(j.groupLog())
 		j.timers()
 		j.members()
 		j.bans()
@@ -118,7 +121,7 @@ func (j *judge) take(id parley.ConversationID, what byte) *companion {
 }
 
 // amendments are those of all messages, which the model learns from here.
-func (j *judge) amendments() {
+func (j *judge) amendments(entries map[parley.Seq][]entry) {
 	conv, newest, expires := j.conv, uint64(0), false
 	for block := parley.Seq(0); (conv.claims.amended > 0 || conv.claims.answered) && block <= conv.last()/amendedTogether; block++ {
 		x := j.take(amendmentsID(j.id, block*amendedTogether), isAmendments)
@@ -132,7 +135,8 @@ func (j *judge) amendments() {
 		}
 		conv.edits[block] = parley.Seq(len(x.edits))
 		for i := range list {
-			j.amendment(x, block*amendedTogether+parley.Seq(list[i].place), &list[i])
+			s := block*amendedTogether + parley.Seq(list[i].place)
+			j.amendment(x, s, &list[i], entries[s])
 			newest = max(newest, list[i].version)
 		}
 		j.expired(block, gone)
@@ -141,6 +145,14 @@ func (j *judge) amendments() {
 			if conv.Amendments[e.Seq] == nil {
 				j.flaw("message %d was edited, but its row has no record of the edit", e.Seq)
 			}
+			if conv.isEncrypted(e.Seq) {
+				j.flaw("message %d is encrypted, but has a plaintext edit", e.Seq)
+			}
+		}
+	}
+	for s := range entries {
+		if conv.Amendments[s] == nil {
+			j.flaw("message %d has entries in the group log, but no amendment", s)
 		}
 	}
 	if expires { // which no row has the version of
@@ -163,22 +175,29 @@ func (j *judge) amendments() {
 }
 
 // amendment holds what was changed about a message to the message and its edits.
-func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment) {
+func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries []entry) {
 	if s == 0 || s > j.conv.last() {
 		j.flaw("message %d has an amendment, but the last message is %d", s, j.conv.last())
 		return
 	}
 	m, want := &j.conv.Messages[s-1], rowAmendment{}
-	for i, e := range x.edits {
+	edits := x.edits
+	if encrypted := encryptedEdits(entries); len(encrypted) > 0 {
+		if edits, want.flags = encrypted, flagEncryptedEdits; !j.conv.isEncrypted(s) {
+			j.flaw("message %d is plaintext, but has an encrypted edit", s)
+		}
+	}
+	want.flags |= j.encryptedReactions(s, a, entries)
+	for _, e := range edits {
 		if e.Seq != s || a.flags&flagDeleted != 0 {
 			continue
 		}
 		if want.edit != 0 {
-			want.flags, want.earlier = flagEarlier, append(want.earlier, want.edit)
+			want.flags, want.earlier = want.flags|flagEarlier, append(want.earlier, want.edit)
 		}
-		want.edit, want.hash, want.at = parley.Seq(i+1), e.hash, e.time
+		want.edit, want.hash, want.at = e.number, e.hash, e.time
 		if e.erased {
-			j.flaw("message %d is missing edit %d but was not deleted", s, i+1)
+			j.flaw("message %d is missing edit %d but was not deleted", s, e.number)
 		}
 		if e.Actor != m.From || e.Author != m.From || e.At != m.At || e.Kind != m.Kind {
 			j.flaw("message %d from %v has a mismatched edit by %v", s, m.From, e.Actor)
@@ -205,7 +224,7 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment) {
 			j.flaw("%v reacted to message %d but was never a member", u, s)
 		}
 	}
-	j.conv.Amendments[s] = &Amendment{Deleted: a.flags&flagDeleted != 0, Edit: a.edit, Earlier: len(a.earlier), Hash: a.hash, Reactions: a.reactions, Counts: a.counts}
+	j.conv.Amendments[s] = &Amendment{Deleted: a.flags&flagDeleted != 0, Edit: a.edit, Earlier: len(a.earlier), Hash: a.hash, Reactions: a.reactions, Counts: a.counts, hasEntries: a.entries != nil}
 }
 
 // members holds what a row says of each to what was deleted, hidden, and says whom it

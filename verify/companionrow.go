@@ -45,6 +45,7 @@ type rowAmendment struct {
 	hash         uint32
 	author       parley.UserID
 	reactions    map[parley.UserID]string
+	entries      map[parley.UserID]parley.Seq // of the reactions, in the group log
 	counts       map[string]int
 }
 
@@ -53,6 +54,9 @@ const (
 	flagDeleted uint8 = 1
 	flagCounted uint8 = 2
 	flagEarlier uint8 = 4
+
+	flagEncryptedEdits     uint8 = 8
+	flagEncryptedReactions uint8 = 16
 )
 
 // decodeAmendments reads what was changed about the messages of a block, and which have
@@ -72,9 +76,14 @@ func decodeAmendments(b []byte) (list []rowAmendment, gone []expired, err error)
 		}
 		reactions := int(f.num(2))
 		a.reactions = make(map[parley.UserID]string)
+		if a.flags&flagEncryptedReactions != 0 {
+			a.entries = make(map[parley.UserID]parley.Seq)
+		}
 		for range reactions {
 			if u := f.user(); !f.short {
-				a.reactions[u] = f.text()
+				if a.reactions[u] = f.text(); a.entries != nil {
+					a.entries[u] = parley.Seq(f.num(5))
+				}
 			}
 		}
 		counts := int(f.num(1))

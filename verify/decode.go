@@ -80,6 +80,9 @@ type (
 		Imported     bool // also true for an erased message that had extras
 		Quiet        bool
 		Metadata     string
+
+		erased bool
+		data   ciphertext // if that is its kind
 	}
 	// Mark raises watermarks.
 	Mark struct {
@@ -152,6 +155,9 @@ type (
 		Target
 		Hash uint32
 		Size int
+
+		encrypted bool
+		data      ciphertext
 	}
 	// Delete takes a message away for everyone.
 	Delete struct{ Target }
@@ -159,6 +165,9 @@ type (
 	React struct {
 		Target
 		Emoji string
+
+		encrypted bool
+		data      ciphertext
 	}
 	// Hide deletes messages for a member alone.
 	Hide struct {
@@ -276,6 +285,10 @@ func decodeStored(m *segment.Placed) *Command {
 		c.Body = f.erasedKeys()
 		return c
 	}
+	if m.Erased && m.Kind == 52 && c.Version == 1 && len(m.Body) == 16 {
+		c.Body = &handshake{conversation: f.conv(), erased: true}
+		return c
+	}
 	c.decodeBody(f)
 	return c
 }
@@ -339,7 +352,7 @@ func (f *fields) amendment(kind uint8) any {
 	case 22:
 		return &Delete{f.target()}
 	case 23:
-		return &React{f.target(), f.text()}
+		return &React{Target: f.target(), Emoji: f.text()}
 	case 24:
 		return &Hide{f.conv(), f.user(), parley.SeqRange{From: parley.Seq(f.varint()), To: parley.Seq(f.varint())}}
 	case 25:
@@ -391,7 +404,9 @@ func (f *fields) send() *Send {
 	if kind&0x80 != 0 {
 		f.extras(s)
 	}
-	s.Size = len(f.b)
+	if s.Size = len(f.b); s.Kind == parley.KindCiphertext {
+		s.data = readCiphertext(f.b)
+	}
 	f.b = nil
 	return s
 }
@@ -399,6 +414,7 @@ func (f *fields) send() *Send {
 // erasedSend is what stays of a send: all but extras and body.
 func (f *fields) erasedSend() any {
 	s := &Send{Conversation: f.conv(), From: f.user(), Stream: parley.StreamID(f.num(8)), Number: parley.Number(f.num(4))}
+	s.erased = true
 	kind := f.num(1)
 	if s.Kind, s.Imported = parley.Kind(kind&0x7f), kind&0x80 != 0; f.short || len(f.b) > 0 {
 		return nil

@@ -29,6 +29,9 @@
 //     after the cut, and the messages that they report are in segments;
 //   - on a cluster node, the raft log continues from the replica's checkpoint, and its commands
 //     pass the same checks as those of a standalone log;
+//   - an encrypted conversation has one handshake for each epoch, its roster is what they
+//     declare, and its messages, edits and reactions have the epoch that was current, with no
+//     change of members since its handshake;
 //   - no companion is without its conversation;
 //   - every member and follower has the conversation in his list, with the right notes, and
 //     a channel has its followers in its own.

@@ -61,9 +61,10 @@ func (b *Evict) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, code
 	}
 	switch who := conv.Members[b.User]; {
-	case who == nil:
+	case who == nil || who.Erased:
 	case conv.Kind == parley.Direct:
 		who.Erased, who.Role, conv.Closed = true, 0, true
+		m.membersChanged(conv)
 	case who.Role != 0:
 		return 0, parley.NotAllowed
 	default:

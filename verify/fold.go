@@ -137,6 +137,11 @@ func (f *folder) foldStored(n int, m *segment.Placed) {
 		f.report.flaw("%v/%d: index %d does not increase", conv, m.Seq, c.Index)
 	}
 	before.index = c.Index
+	if id, ok := entryOf(c); ok {
+		f.foldGroupEntry(n, m, c, id)
+		f.at[conv] = before
+		return
+	}
 	switch b := c.Body.(type) {
 	case *Edit:
 		f.foldEdit(n, m, c, b)

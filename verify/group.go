@@ -130,6 +130,7 @@ func (b *Add) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		}
 	}
 	seq := conv.system(c, b.Actor)
+	m.membersChanged(conv)
 	for u := range fresh {
 		conv.join(u, parley.RoleMember, seq)
 		conv.Members[u].TookPart = by.isBackend()
@@ -200,6 +201,7 @@ func (b *Remove) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	}
 	seq := conv.system(c, b.Actor)
 	conv.end(gone, seq)
+	m.membersChanged(conv)
 	return seq, parley.OK
 }
 
@@ -396,6 +398,7 @@ func (b *Join) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	conv.use(at)
 	seq := conv.system(c, b.User)
 	conv.join(b.User, parley.RoleMember, seq)
+	m.membersChanged(conv)
 	m.takePart(c, conv.Members[b.User])
 	return seq, parley.OK
 }

@@ -48,6 +48,7 @@ type Conversation struct {
 	Followers   map[parley.UserID]*Follower // of a channel, those too who do no longer
 	Invitations []Invitation
 	Banned      map[parley.UserID]bool
+	Encryption  *Encryption // nil unless it is end-to-end encrypted
 
 	own      map[parley.UserID][]parley.Seq // who sent which of those that count
 	mentions map[parley.UserID][]parley.Seq // which mention him
@@ -263,6 +264,9 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked():
 		return 0, parley.Blocked
 	}
+	if code := m.acceptSend(conv, b); code != parley.OK {
+		return 0, code
+	}
 	conv.append(Message{Index: c.Index, From: b.From, Stream: b.Stream, Number: b.Number, Hash: b.Hash, Kind: b.Kind, At: c.Time, Counts: true})
 	if at >= 0 {
 		from.streams = slices.Delete(from.streams, at, at+1)
@@ -362,6 +366,9 @@ func (b *Prefer) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	case 4:
 		who.Pinned = on
 	case 5:
+		if on && !who.Blocked {
+			conv.freezeGroupLog(b.User)
+		}
 		return 0, conv.block(who, on)
 	}
 	return 0, parley.OK

@@ -48,6 +48,7 @@ type row struct {
 	terms                       []term
 	invites                     []Invitation
 	members                     []rowMember
+	group                       *GroupState // nil unless it is encrypted
 }
 
 type rowMember struct {
@@ -105,10 +106,17 @@ func decodeConversationRow(i image) (*row, error) {
 	r.followers = uint32(f.num(4))
 	r.asks, r.answered = flags&1 != 0, flags&2 != 0
 	r.dormant, r.closed = flags&8 != 0, flags&16 != 0
-	if flags > 31 || flags > 7 && r.kind != parley.Direct || r.answered && r.kind != parley.Channel || r.policy > 15 {
+	if flags > 63 || (r.dormant || r.closed) && r.kind != parley.Direct || r.answered && r.kind != parley.Channel || r.policy > 15 {
 		return nil, fmt.Errorf("invalid flags %d or policy %d", flags, r.policy)
 	}
-	if err := r.texts(f.next(int(texts)), flags&4 != 0); err != nil {
+	t := &fields{b: f.next(int(texts))}
+	if flags&32 != 0 {
+		var err error
+		if r.group, err = t.groupState(); err != nil {
+			return nil, err
+		}
+	}
+	if err := r.texts(t.b, flags&4 != 0); err != nil {
 		return nil, err
 	}
 	for range invites {

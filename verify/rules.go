@@ -12,7 +12,8 @@ import (
 const (
 	rules2      = 2
 	rules3      = 3
-	newestRules = rules3
+	rules4      = 4
+	newestRules = rules4
 )
 
 // Limits of rules version 2, in bytes.
@@ -44,6 +45,8 @@ func (f *fields) rulesBody(kind uint8) any {
 		return b
 	case 43, 44, 45, 46:
 		return f.keysBody(kind)
+	case 50, 51, 52, 53, 54, 55:
+		return f.encryptionBody(kind)
 	}
 	return f.rules3Body(kind)
 }

@@ -221,6 +221,10 @@ func describe(c *verify.Command) chat.Change {
 		x = in(chat.ConversationUpdated, b.Conversation, b.Actor, nobody, 0)
 	case *verify.Timer:
 		x = in(chat.ConversationUpdated, b.Conversation, b.Actor, nobody, 0)
+	case *verify.Encrypt:
+		x = in(chat.ConversationUpdated, b.Conversation, b.Actor, nobody, 0)
+	case *verify.Reset:
+		x = in(chat.ConversationUpdated, b.Conversation, b.Actor, nobody, 0)
 	case *verify.Mark:
 		x = in(chat.ConversationRead, b.Conversation, b.User, nobody, b.Read)
 	case *verify.Reported:
