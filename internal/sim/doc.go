@@ -30,6 +30,11 @@
 // metadata, bans, imports, blocks of strangers and erasure. Every third seed begins with
 // rules version 1 or 2 and is upgraded at a restart.
 //
+// The guests also have devices with key packages, and encrypted conversations. No one-time package
+// is handed out twice. Each epoch has one handshake, and an acknowledged one is never lost. A
+// message is accepted only in the current epoch, and only if neither a removed user nor a device
+// whose revocation was answered has that epoch's keys.
+//
 // In Run, every even seed also uses the event outbox: it switches it on and off, reads it for two
 // consumers, trims it, takes snapshots, lets messages expire and registers push addresses. An
 // oracle applies a copy of the whole log to verify's model. Each read must show exactly the changes

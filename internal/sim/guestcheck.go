@@ -47,7 +47,7 @@ func (g *guests) check(m *verify.Model) error {
 			return err
 		}
 	}
-	return nil
+	return g.groups.check(m)
 }
 
 // compare checks that the node shows the guests' conversations as the model has them.
@@ -76,7 +76,7 @@ func (g *guests) compare(ctx context.Context, s *chat.Service, m *verify.Model) 
 			}
 		}
 	}
-	return nil
+	return g.groups.compare(ctx, s, m)
 }
 
 // compareCheckpointed takes a checkpoint on a copy of the disk. What verify then reads from
@@ -122,6 +122,9 @@ func summarize(conv *verify.Conversation) string {
 	}
 	for seq, a := range conv.Amendments {
 		lines = append(lines, fmt.Sprintf("message %d: %+v", seq, *a))
+	}
+	if e := conv.Encryption; e != nil {
+		lines = append(lines, fmt.Sprintf("encrypted: %+v, roster %x", e.GroupState, e.RosterDigest()))
 	}
 	slices.Sort(lines)
 	return fmt.Sprintf("%d messages, dormant=%v closed=%v metadata=%q banned=%v\n%s",

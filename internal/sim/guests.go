@@ -24,6 +24,7 @@ type guests struct {
 	erasure  *erasure                     // in progress
 	erased   []erasure
 	messages []guestMessage
+	groups   *groups
 
 	// What was acknowledged and not changed since.
 	bans     map[membership]bool
@@ -42,10 +43,12 @@ type guestMessage struct {
 }
 
 func newGuests(w *world) *guests {
-	return &guests{
+	g := &guests{
 		w: w, numbers: make(map[membership]parley.Number), bans: make(map[membership]bool),
 		metadata: make(map[parley.ConversationID]string), external: make(map[string]parley.ConversationID),
 	}
+	g.groups = newGroups(g)
+	return g
 }
 
 func guestSubject(i int) string { return fmt.Sprint("guest-", i) }
@@ -106,6 +109,8 @@ func (g *guests) act(ctx context.Context, s *chat.Service) error {
 		g.users[i] = l.Identity
 	}
 	switch k := g.w.rng.IntN(100); {
+	case k >= 80 && g.w.rules >= 4:
+		return g.groups.act(ctx, s)
 	case k < 6 || len(g.ids) < 2:
 		return g.create(ctx, s)
 	case k < 11:
@@ -197,12 +202,19 @@ func (g *guests) block(ctx context.Context, s *chat.Service) error {
 }
 
 func (g *guests) send(ctx context.Context, s *chat.Service, by parley.Identity, c parley.ConversationID) error {
-	m := membership{c, by.User}
-	d := parley.Draft{Conversation: c, Stream: 1, Number: g.numbers[m] + 1, Kind: parley.KindText, Body: fmt.Append(nil, "guest ", len(g.messages))}
+	d := parley.Draft{Conversation: c, Kind: parley.KindText, Body: fmt.Append(nil, "guest ", len(g.messages))}
 	d.Metadata, d.Mentions = g.drawMetadata(), []parley.UserID{g.draw().User}
 	if g.chance(2) {
 		d.Imported, d.Quiet = time.Date(1960+g.w.rng.IntN(60), 1, 2, 0, 0, 0, 0, time.UTC), g.chance(2)
 	}
+	_, err := g.sendDraft(ctx, s, by, d)
+	return err
+}
+
+// sendDraft sends a draft with the user's next number.
+func (g *guests) sendDraft(ctx context.Context, s *chat.Service, by parley.Identity, d parley.Draft) (parley.Receipt, error) {
+	m := membership{d.Conversation, by.User}
+	d.Stream, d.Number = 1, g.numbers[m]+1
 	r, err := s.Send(ctx, by, d)
 	if g.heard(err) {
 		g.messages = append(g.messages, guestMessage{m, r.Seq})
@@ -210,7 +222,7 @@ func (g *guests) send(ctx context.Context, s *chat.Service, by parley.Identity, 
 	if !g.w.isOff() && (err == nil || errors.Is(err, parley.NumberReused)) {
 		g.numbers[m]++
 	}
-	return err
+	return r, err
 }
 
 // amend does something with a message.

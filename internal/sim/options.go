@@ -49,6 +49,15 @@ type Figures struct {
 	Changes, Pieces       int // changes to the disk, and pieces of work that were done
 
 	Outbox map[string]int // counts by name, from the seeds that use the outbox
+
+	Encryption map[string]int // counts by name, from encrypted conversations
+}
+
+func (f *Figures) countEncryption(what string, n int) {
+	if f.Encryption == nil {
+		f.Encryption = make(map[string]int)
+	}
+	f.Encryption[what] += n
 }
 
 func (f *Figures) count(what string, n int) {
@@ -84,13 +93,14 @@ disk: %d changes, of which %d failed (%d syncs, %d writes); %d times full; %d sy
 bits flipped on what was left: %d, of which %d named or refused, %d taken for a torn end, %d without a difference
 work: %d pieces; %d flushes, %d merges, %d rows loaded, %d evicted
 rules: %d upgrades; %d users erased, %d erasures resumed
+encryption: %v
 outbox: %s`,
 		f.Acknowledged, f.Repeated, f.Refused, f.Erased,
 		f.Cuts, f.Opening, f.Open, f.Closed, f.Below, f.Kills, f.Closings,
 		f.Changes, f.Failed, f.Syncs, f.Writes, f.Full, f.Slow,
 		f.Flips, f.Named, f.Dropped, f.Equal,
 		f.Pieces, f.Flushes, f.Merges, f.Loads, f.Evictions,
-		f.Upgrades, f.Erasures, f.Resumed, strings.Join(outbox, ", "))
+		f.Upgrades, f.Erasures, f.Resumed, f.Encryption, strings.Join(outbox, ", "))
 }
 
 // Add adds the figures of another run.
@@ -111,6 +121,9 @@ func (f *Figures) Add(g Figures) {
 	}
 	for what, n := range g.Outbox {
 		f.count(what, n)
+	}
+	for what, n := range g.Encryption {
+		f.countEncryption(what, n)
 	}
 	f.Flushes += g.Flushes
 	f.Merges += g.Merges

@@ -90,6 +90,14 @@ func TestSimulator(t *testing.T) {
 			t.Errorf("outbox: no %s in any seed", what)
 		}
 	}
+	for _, what := range []string{
+		"groups created", "commits", "external commits", "commits overtaken", "one-time packages claimed", "keys revoked",
+		"messages", "messages refused as stale", "edits and reactions",
+	} {
+		if sum.Encryption[what] == 0 {
+			t.Errorf("encryption: no %s in any seed", what)
+		}
+	}
 }
 
 // The same seed goes the same way, to the last change on the disk.
