@@ -60,8 +60,8 @@ func TestGoldenCommands(t *testing.T) {
 		{4, "add", &Add{room, ann, []parley.UserID{bob, {15: 3}}}},
 		{5, "remove", &Remove{room, ann, bob}},
 		{6, "role", &Role{room, ann, bob, parley.RoleAdmin}},
-		{7, "send", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum([]byte("\x02body")), 4, 0, nil, false, false, ""}},
-		{7, "send-with-extras", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum(g["command send-with-extras"][44:]), 4, 300, []parley.UserID{bob}, true, false, ""}},
+		{7, "send", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum([]byte("\x02body")), 4, 0, nil, false, false, "", false, ciphertext{}}},
+		{7, "send-with-extras", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum(g["command send-with-extras"][44:]), 4, 300, []parley.UserID{bob}, true, false, "", false, ciphertext{}}},
 		{8, "mark", &Mark{room, bob, 12, 11, 10, 4, 0, 0}},
 		{8, "mark-with-deleted", &Mark{room, bob, 12, 11, 10, 4, 2, 3}},
 		{9, "prefer", &Prefer{room, bob, 1, 1767225600000000}},
@@ -71,9 +71,9 @@ func TestGoldenCommands(t *testing.T) {
 		{18, "invite", &Invite{room, ann, Invitation{Code: code, Expires: 1767229200000000, Left: 5}}},
 		{19, "uninvite", &Uninvite{room, ann, code}},
 		{20, "join", &Join{room, bob, code}},
-		{21, "edit", &Edit{target, sum([]byte("another")), 7}},
+		{21, "edit", &Edit{target, sum([]byte("another")), 7, false, ciphertext{}}},
 		{22, "delete", &Delete{target}},
-		{23, "react", &React{target, "👍"}},
+		{23, "react", &React{target, "👍", false, ciphertext{}}},
 		{24, "hide", &Hide{room, ann, parley.SeqRange{From: 7, To: 9}}},
 		{25, "follow", &Follow{room, ann, bob}},
 		{29, "timer", &Timer{room, ann, 86400}},
@@ -169,9 +169,9 @@ func TestGoldenCompanions(t *testing.T) {
 	ann, bob := parley.UserID{0: 0xa0, 15: 1}, parley.UserID{0: 0xb0, 15: 2}
 	list, _, err := decodeAmendments(g["companion amendments"])
 	want := []rowAmendment{
-		{3, 4, 0, 9, 1767225601000000, 7, []parley.Seq{2, 5}, 0xdeadbeef, parley.UserID{}, map[parley.UserID]string{ann: "👍", bob: "🎉"}, map[string]int{}},
-		{7, 3, 0, 12, 1767225602000000, 0, nil, 0, bob, map[parley.UserID]string{}, map[string]int{}},
-		{63, 0, 0, 13, 0, 0, nil, 0, parley.UserID{}, map[parley.UserID]string{}, map[string]int{"👍": 70_000}},
+		{3, 4, 0, 9, 1767225601000000, 7, []parley.Seq{2, 5}, 0xdeadbeef, parley.UserID{}, map[parley.UserID]string{ann: "👍", bob: "🎉"}, nil, map[string]int{}},
+		{7, 3, 0, 12, 1767225602000000, 0, nil, 0, bob, map[parley.UserID]string{}, nil, map[string]int{}},
+		{63, 0, 0, 13, 0, 0, nil, 0, parley.UserID{}, map[parley.UserID]string{}, nil, map[string]int{"👍": 70_000}},
 	}
 	if err != nil || !reflect.DeepEqual(list, want) {
 		t.Errorf("amendments: %+v, want %+v (%v)", list, want, err)

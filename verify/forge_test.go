@@ -31,7 +31,7 @@ func forge(t testing.TB, fs vfs.FS, n int, row func(k *segment.Key, image []byte
 }
 
 // forgeIn does it to the n-th segment of a folder.
-func forgeIn(t testing.TB, fs vfs.FS, folder string, n int, row func(k *segment.Key, image []byte) []byte, run func(r *segment.Run)) {
+func forgeIn(t testing.TB, fs vfs.FS, folder string, n int, row func(k *segment.Key, image []byte) []byte, run func(r *segment.Run), messages ...func(m *segment.Placed)) {
 	t.Helper()
 	paths := files(t, fs, folder, ".seg")
 	path := paths[(n+len(paths))%len(paths)]
@@ -58,6 +58,9 @@ func forgeIn(t testing.TB, fs vfs.FS, folder string, n int, row func(k *segment.
 			if err := w.Run(at); err != nil {
 				t.Fatal(err)
 			}
+		}
+		for _, change := range messages {
+			change(&m)
 		}
 		if err := w.Add(m.Message); err != nil {
 			t.Fatal(err)

@@ -13,10 +13,7 @@ import (
 // devices, so it decodes these commands without deciding them. The rows are compared with the
 // accounts and with the stored key logs.
 
-const (
-	isKeyLog  = 'k'
-	keysRules = 4 // the rules version that adds the key directory
-)
+const isKeyLog = 'k'
 
 // publishKeys is the command that adds key packages. It is stored in its user's key log.
 type publishKeys struct {
@@ -116,7 +113,7 @@ func (f *folder) foldKeys(n int, m *segment.Placed, p *publishKeys) {
 
 // readKeysRow reads a key ring (table 10) or a partition's pending revocations (table 11).
 func (f *folder) readKeysRow(p parley.PartitionID, table uint8, id [16]byte, b []byte) error {
-	if version := f.report.Model.recorded; version < keysRules {
+	if version := f.report.Model.recorded; version < rules4 {
 		return fmt.Errorf("belongs to the key directory, but the store has rules version %d", version)
 	}
 	r := &fields{b: b}
