@@ -24,6 +24,7 @@ type Inspected struct {
 	Active      time.Time // of the newest message
 	Members     []Member  // of a channel those who have a role in it
 	Followers   int       // of a channel
+	Encrypted   bool
 }
 
 // Inspect shows a conversation of a tenant to its operator. Where there is none it is
@@ -38,7 +39,7 @@ func (s *Service) Inspect(ctx context.Context, tenant parley.TenantID, c parley.
 		shown = Inspected{
 			Kind: row.kind(), Title: i.title, Description: i.description, Picture: i.picture, Policy: row.policy(), Metadata: i.metadata, ExternalID: i.externalID,
 			Last: at.Last(), Version: row.version(), Changed: timeOf(row.changed()), Active: timeOf(row.active()),
-			Followers: int(row.followers()), Timer: time.Duration(row.timer()) * time.Second,
+			Followers: int(row.followers()), Timer: time.Duration(row.timer()) * time.Second, Encrypted: row.encrypted(),
 		}
 		for n := range row.members() {
 			if m := row.place(n); m.role() != 0 {

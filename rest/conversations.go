@@ -15,7 +15,7 @@ func (a *API) registerConversations() {
 	forUsers(a, operation(http.MethodPost, "/conversations", "create-conversation", "Create a conversation"), a.create)
 	forUsers(a, operation(http.MethodGet, "/conversations/{conversation}", "get-conversation", "Get a conversation"), a.show)
 	forUsers(a, operation(http.MethodGet, "/external-conversations/{external_id}", "find-conversation", "Get a conversation by its external ID"), a.findExternal)
-	forUsers(a, operation(http.MethodPatch, "/conversations/{conversation}", "describe-conversation", "Update a conversation's title, description, picture, metadata, policy or timer"), a.describe)
+	forUsers(a, operation(http.MethodPatch, "/conversations/{conversation}", "describe-conversation", "Update a conversation's title, description, picture, metadata, policy, timer or encryption"), a.describe)
 	forUsers(a, operation(http.MethodPatch, "/conversations/{conversation}/preferences", "prefer", "Mute, archive or pin a conversation, or mark it as unread"), a.prefer)
 	forUsers(a, operation(http.MethodPut, "/conversations/{conversation}/marks", "mark", "Mark messages as delivered or read"), a.mark)
 	forUsers(a, operation(http.MethodGet, "/sync", "sync", "List changes since a cursor"), a.sync)
@@ -141,11 +141,16 @@ type describeInput struct {
 		Timer       *uint32 `json:"timer,omitempty" maximum:"31622400" doc:"Disappearing-message timer in seconds, for messages sent from now on: one hour to one year, or 0 to turn it off."`
 
 		Metadata Metadata `json:"metadata,omitempty" doc:"Replaces the metadata. An empty object removes it."`
+
+		Encrypted *bool `json:"encrypted,omitempty" doc:"Set to true to turn on end-to-end encryption, permanently. Not for channels."`
 	}
 }
 
 func (a *API) describe(ctx context.Context, who parley.Identity, in *describeInput) (*nothing, error) {
 	c, err := conversationOf(in.Conversation)
+	if err == nil && in.Body.Encrypted != nil && !*in.Body.Encrypted {
+		err = fmt.Errorf("%w: encryption cannot be turned off; omit encrypted or set it to true", parley.BadRequest)
+	}
 	if err == nil && in.Body.Title != nil {
 		err = a.service.Rename(ctx, who, c, *in.Body.Title)
 	}
@@ -163,6 +168,9 @@ func (a *API) describe(ctx context.Context, who parley.Identity, in *describeInp
 	}
 	if err == nil && in.Body.Timer != nil {
 		err = a.service.SetTimer(ctx, who, c, time.Duration(*in.Body.Timer)*time.Second)
+	}
+	if err == nil && in.Body.Encrypted != nil {
+		err = chat.Groups{Service: a.service}.Encrypt(ctx, who, c)
 	}
 	return done(err)
 }

@@ -137,14 +137,10 @@ type Sent struct {
 	ID  string    `json:"message_id" format:"uuid" doc:"Globally unique ID, derived from the conversation and the sequence number."`
 }
 
-func sent(r parley.Receipt, err error) (*content[Sent], error) {
-	return answer(Sent{uint64(r.Seq), r.At, parley.MessageIDOf(r.Conversation, r.Seq).String()}, explainSend(err))
-}
-
 // explainSend names the cause of a refusal that the log gives as a bare code.
-func explainSend(err error) error {
+func explainSend(d *parley.Draft, err error) error {
 	if errors.Is(err, parley.BadRequest) && err.Error() == parley.BadRequest.String() {
-		return chat.ErrReplyTo
+		return chat.ExplainBadSend(d)
 	}
 	return err
 }
@@ -157,6 +153,9 @@ func (a *API) send(ctx context.Context, who parley.Identity, in *sendInput) (*co
 	d, err := a.draft(who.Tenant, c, &in.Body.Draft)
 	if err != nil {
 		return nil, err
+	}
+	sent := func(r parley.Receipt, err error) (*content[Sent], error) {
+		return answer(Sent{uint64(r.Seq), r.At, parley.MessageIDOf(r.Conversation, r.Seq).String()}, explainSend(&d, err))
 	}
 	numbered := in.Body.Stream != "" || in.Body.Number != 0
 	switch {

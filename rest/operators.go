@@ -159,6 +159,7 @@ type Inspected struct {
 	Timer       int       `json:"timer,omitempty" doc:"Disappearing-message timer in seconds."`
 	Metadata    Metadata  `json:"metadata,omitempty"`
 	ExternalID  string    `json:"external_id,omitempty"`
+	Encrypted   bool      `json:"encrypted,omitempty" doc:"The conversation is end-to-end encrypted."`
 }
 
 func (a *API) inspect(ctx context.Context, tenant parley.TenantID, in *OfConversation) (*content[Inspected], error) {
@@ -174,7 +175,7 @@ func (a *API) inspectOne(ctx context.Context, tenant parley.TenantID, c parley.C
 	return answer(Inspected{
 		c.String(), i.Kind.String(), i.Title, i.Description, i.Picture, policyOf(i.Policy),
 		uint64(i.Last), uint64(i.Version), i.Changed, i.Active, a.members(i.Members), i.Followers,
-		int(i.Timer / time.Second), Metadata(i.Metadata), i.ExternalID,
+		int(i.Timer / time.Second), Metadata(i.Metadata), i.ExternalID, i.Encrypted,
 	}, err)
 }
 
@@ -205,7 +206,7 @@ func (a *API) sendAll(ctx context.Context, key, what string, all []letter) (*con
 	for i := range all {
 		out.Messages[i] = Outcome{Conversation: all[i].draft.Conversation.String(), Seq: uint64(all[i].receipt.Seq)}
 		if all[i].err != nil {
-			out.Messages[i].Problem = a.problemOf(explainSend(all[i].err))
+			out.Messages[i].Problem = a.problemOf(explainSend(&all[i].draft, all[i].err))
 		} else {
 			out.Messages[i].ID = parley.MessageIDOf(all[i].draft.Conversation, all[i].receipt.Seq).String()
 		}

@@ -46,8 +46,15 @@ var statuses = map[parley.Code]int{
 	parley.TooLarge: http.StatusRequestEntityTooLarge, parley.BadRequest: http.StatusUnprocessableEntity, parley.Unsupported: http.StatusUnprocessableEntity,
 	parley.NumberReused: http.StatusConflict, parley.AlreadyExists: http.StatusConflict,
 	parley.GroupFull: http.StatusConflict, parley.TooLate: http.StatusConflict,
+	parley.Encrypted: http.StatusConflict, parley.StaleEpoch: http.StatusConflict,
 
 	parley.BadToken: http.StatusUnauthorized, parley.Revoked: http.StatusUnauthorized,
+}
+
+// explanations are the details of errors that are only a code.
+var explanations = map[parley.Code]string{
+	parley.Encrypted:  "the conversation is end-to-end encrypted and accepts no plaintext or metadata; use an SDK with encryption",
+	parley.StaleEpoch: "the ciphertext is not for the current epoch of the conversation's MLS group, or the group needs a commit; encrypt it again",
 }
 
 // refusals are the statuses that every operation may answer with, besides those of a
@@ -94,7 +101,7 @@ func problem(c parley.Code, detail string) *Problem {
 		status = http.StatusServiceUnavailable
 	}
 	if detail == c.String() {
-		detail = ""
+		detail = explanations[c]
 	}
 	return &Problem{Title: http.StatusText(status), Status: status, Detail: detail, Code: uint16(c), Name: c.String()}
 }

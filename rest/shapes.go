@@ -21,6 +21,7 @@ type Conversation struct {
 	ExternalID  string    `json:"external_id,omitempty" doc:"The ID that the application's backend gave the conversation."`
 	Policy      *Policy   `json:"policy,omitempty"`
 	Timer       int       `json:"timer,omitempty" doc:"Disappearing-message timer in seconds, for new messages. Absent if messages do not disappear."`
+	Encrypted   bool      `json:"encrypted,omitempty" doc:"The conversation is end-to-end encrypted."`
 	Members     int       `json:"members,omitempty" doc:"Number of members. For a channel, this includes followers."`
 	Peer        *Member   `json:"peer,omitempty" doc:"The other user in a direct conversation."`
 	Role        string    `json:"role,omitempty" enum:"member,admin,owner"`
@@ -90,7 +91,7 @@ type Message struct {
 
 // Event is what a system message tells.
 type Event struct {
-	Type   string   `json:"type" enum:"created,added,removed,left,role,renamed,described,policy,joined,timer"`
+	Type   string   `json:"type" enum:"created,added,removed,left,role,renamed,described,policy,joined,timer,encrypted,encryption_reset"`
 	Users  []string `json:"users,omitempty"`
 	Role   string   `json:"role,omitempty"`
 	Title  string   `json:"title,omitempty"`
@@ -103,11 +104,12 @@ type Event struct {
 var eventNames = map[parley.EventType]string{
 	parley.EventCreated: "created", parley.EventAdded: "added", parley.EventRemoved: "removed", parley.EventLeft: "left", parley.EventRole: "role",
 	parley.EventRenamed: "renamed", parley.EventDescribed: "described", parley.EventPolicy: "policy", parley.EventJoined: "joined", parley.EventTimer: "timer",
+	parley.EventEncrypted: "encrypted", parley.EventEncryptionReset: "encryption_reset",
 }
 
 // Reaction is one emoji, and who answered a message with it.
 type Reaction struct {
-	Emoji string   `json:"emoji"`
+	Emoji string   `json:"emoji" doc:"For an encrypted reaction, a lock (U+1F512) and 32 hex digits that identify its ciphertext."`
 	Count int      `json:"count"`
 	Mine  bool     `json:"mine,omitempty"`
 	Users []string `json:"users,omitempty" doc:"The first 20 users who reacted. Empty in channels."`
@@ -163,6 +165,7 @@ func (a *API) conversation(st *chat.State) Conversation {
 	out.Delivered, out.Read, out.Unread, out.Mentions = uint64(st.Marks.Delivered), uint64(st.Marks.Read), st.Unread(), st.Mentions
 	out.MarkedUnread, out.Archived, out.Pinned, out.Blocked, out.MutedUntil = st.MarkedUnread, st.Archived, st.Pinned, st.Blocked, st.MutedUntil
 	out.Timer, out.Metadata, out.ExternalID = int(st.Timer/time.Second), Metadata(st.Metadata), st.ExternalID
+	out.Encrypted = st.EncryptedSince != 0
 	if st.Kind == parley.Direct {
 		peer := a.member(&st.Peer)
 		out.Peer = &peer

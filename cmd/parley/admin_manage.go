@@ -159,6 +159,7 @@ func (o *operator) updateCommand() *cobra.Command {
 	var metadata string
 	var policy []string
 	var timer time.Duration
+	var encrypt bool
 	texts := map[string]*string{}
 	cmd := &cobra.Command{
 		Use: "update CONVERSATION", Short: "Change a conversation's title, policy or other settings", Args: exactly(1, "a conversation ID"),
@@ -185,6 +186,9 @@ func (o *operator) updateCommand() *cobra.Command {
 				}
 				body["timer"] = int64(timer / time.Second)
 			}
+			if encrypt {
+				body["encrypted"] = true
+			}
 			if err := setMetadata(cmd, body, metadata); err != nil {
 				return err
 			}
@@ -200,6 +204,7 @@ func (o *operator) updateCommand() *cobra.Command {
 	}
 	flags.StringSliceVar(&policy, "policy", nil, "`rules` that replace the policy: any of admins_send, members_add, members_edit and open_history, or '' for none")
 	flags.DurationVar(&timer, "timer", 0, "time after which new messages disappear; 0 turns the timer off")
+	flags.BoolVar(&encrypt, "encrypt", false, "turn on end-to-end encryption in a direct conversation or group; this cannot be undone")
 	flags.StringVar(&metadata, "metadata", "", "`JSON` object that replaces the conversation's metadata; {} removes it")
 	return cmd
 }

@@ -57,6 +57,12 @@ func TestAdminManagesConversations(t *testing.T) {
 	a.ok("unban", order.ID, "bob")
 	a.ok("add", order.ID, "bob")
 
+	a.ok("update", order.ID, "--encrypt")
+	a.prints(show, `"encrypted":true`)
+	if _, _, err := a.run(`{"from": "ann", "at": "2024-05-01T12:00:00Z", "text": "hello"}`, "import", order.ID); err == nil || !strings.Contains(err.Error(), "end-to-end encrypted") {
+		t.Errorf("import into an encrypted conversation: %v", err)
+	}
+
 	for _, args := range [][]string{
 		{"create"}, {"create", "--as", "shop", "--metadata", "[]"}, {"update", order.ID}, {"add", order.ID},
 		{"conversations", "--external-id", ""}, {"revoke", "ann", ""}, {"import"}, {"import", order.ID, "--encoding", "x"},

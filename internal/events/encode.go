@@ -2,6 +2,7 @@ package events
 
 import (
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -117,6 +118,9 @@ func (e *encoder) specific(c *chat.Change, content *chat.Content) {
 		e.user(c.User)
 	case c.Type == chat.MessagesExpired:
 		e.seqs(c.Expired())
+	case c.Type == chat.ReactionAdded && isLocked(c.Emoji):
+		e.word("emoji", lock)
+		e.boolean("encrypted", true)
 	case c.Type == chat.ReactionAdded:
 		e.text("emoji", c.Emoji)
 	case content.Report != nil:
@@ -129,6 +133,14 @@ func (e *encoder) specific(c *chat.Change, content *chat.Content) {
 			e.word("role", c.Role.String())
 		}
 	}
+}
+
+const lock = "🔒"
+
+// isLocked reports whether an emoji stands for an encrypted reaction: a lock and the ciphertext's digest.
+func isLocked(emoji string) bool {
+	digest, ok := strings.CutPrefix(emoji, lock)
+	return ok && len(digest) == 32 && strings.Trim(digest, "0123456789abcdef") == ""
 }
 
 func (e *encoder) message(m *chat.Content) {
@@ -207,6 +219,12 @@ func (e *encoder) system(c *chat.Content) {
 	case parley.EventTimer:
 		e.word("changed", "timer")
 		e.number("timer", uint64(s.Timer/time.Second))
+	case parley.EventEncrypted:
+		e.word("changed", "encrypted")
+		e.boolean("encrypted", true)
+	case parley.EventEncryptionReset:
+		e.word("changed", "encryption_reset")
+		e.boolean("encryption_reset", true)
 	default:
 		e.users("users", s.Users...)
 	}

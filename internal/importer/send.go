@@ -150,7 +150,7 @@ func (s *sender) flush(ctx context.Context) error {
 			return s.flush(ctx)
 		}
 	}
-	var temporary error
+	var fatal error // the rest of the input would fail too
 	for i, m := range response.Messages {
 		switch p := s.pending[i]; {
 		case m.Problem == nil:
@@ -160,14 +160,14 @@ func (s *sender) flush(ctx context.Context) error {
 			s.Stored++
 			s.after = max(s.after, m.Seq)
 			s.index.setSeq(p.position, m.Seq)
-		case m.Problem.Code.Retry():
-			temporary = cmp.Or(temporary, fmt.Errorf("line %d: %s", p.line, m.Problem.explain(p.from)))
+		case m.Problem.Code.Retry(), m.Problem.Code == parley.Encrypted:
+			fatal = cmp.Or(fatal, fmt.Errorf("line %d: %s", p.line, m.Problem.explain(p.from)))
 		default:
 			s.reject(p.line, m.Problem.explain(p.from))
 		}
 	}
 	s.batch, s.pending, s.bytes, s.values = s.batch[:0], s.pending[:0], 0, 0
-	return errors.Join(temporary, s.index.err)
+	return errors.Join(fatal, s.index.err)
 }
 
 // problem is the server's reason for not storing a message.
