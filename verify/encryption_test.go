@@ -161,6 +161,12 @@ func TestEncryptedConversationIsSound(t *testing.T) {
 	_, err := s.Expire(ctx, 1, nil)
 	x.must(err)
 	x.must(s.Delete(ctx, x.ann, x.c, 4))
+	eraser := &chat.Eraser{Service: s, User: x.cem, Messages: true}
+	x.must(eraser.Begin(ctx))
+	for done := false; !done; {
+		done, err = eraser.Step(ctx)
+		x.must(err)
+	}
 	x.must(s.Erase(ctx, x.cem, true))
 	x.sound("after deletions", 2, false)
 	for range chat.HandshakesKept {
