@@ -6,6 +6,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/mutant"
 )
 
 // HandshakeType says how a handshake starts its epoch. The numbers are stored; they never change.
@@ -139,7 +140,7 @@ func (m *Machine) handshake(tx *engine.Tx, c *engine.Command, d *decoder) engine
 	if code := by.commits(); code != parley.OK {
 		return refuse(code)
 	}
-	if !by.row.group().precedes(h) {
+	if !by.row.group().precedes(h) && !mutant.On(mutant.HandshakeUnchecked) {
 		return refuse(parley.StaleEpoch)
 	}
 	stored := tx.Conversation(rosterOf(id))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/mutant"
 )
 
 // The commands of the key directory, from rules version 4 on. All go to the user's partition.
@@ -210,7 +211,9 @@ func applyClaimKey(tx *engine.Tx, c *engine.Command, d *decoder) engine.Result {
 	tx.Change(slot)
 	k.prune(now, incarnation)
 	run := k.oneTime[0]
-	k.oneTime[0].next++
+	if !mutant.On(mutant.PackageNotConsumed) {
+		k.oneTime[0].next++
+	}
 	k.prune(now, incarnation)
 	return engine.Result{Seq: run.seq, Expected: parley.Number(run.next), Version: parley.Version(left - 1)}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/mutant"
 )
 
 // A signature key leaves the directory in its user's partition, where apply cannot reach the
@@ -32,7 +33,7 @@ func (x KeyDirectory) FinishRevocations(ctx context.Context) (left int, err erro
 
 // finishRevocationsOf returns nil once none of a user's revocations is pending.
 func (x KeyDirectory) finishRevocationsOf(ctx context.Context, u parley.UserID) error {
-	if len(x.pending(u)) == 0 {
+	if len(x.pending(u)) == 0 || mutant.On(mutant.RevocationNotAwaited) {
 		return nil
 	}
 	defer x.s.revoking.lock(parley.ConversationID(u))()
