@@ -13,7 +13,7 @@ import (
 )
 
 // patience is how long a test waits for something that must happen.
-const patience = 2 * time.Minute
+const patience = time.Minute
 
 // deviceVariable makes the test binary a Go device. Its value is the device's directory.
 const deviceVariable = "E2EETEST_DEVICE"

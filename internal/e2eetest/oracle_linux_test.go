@@ -20,13 +20,17 @@ import (
 //
 // A device must show all that is meant for it and nothing else, with the sender's content. No draft
 // is stored twice, none that was accepted is lost, and each device's texts keep their order.
+//
+// There is one exception. A device that syncs from nothing while its user is not a member finds the
+// conversation gone and deletes its plaintext, so it need not show what came before the user's return.
 type oracle struct {
 	*scenario
 	messages []*wire.Message
 	rosters  map[uint64]roster // by sequence
 	amended  map[change]roster // of the stored edits and reactions
 	visible  map[uint64]map[string]bool
-	stored   map[uint64]*draft // what the devices agree that a message is
+	erased   map[*player]uint64 // the exception applies before this sequence
+	stored   map[uint64]*draft  // what the devices agree that a message is
 }
 
 type roster map[*player]bool
@@ -34,12 +38,15 @@ type roster map[*player]bool
 func newOracle(s *scenario) *oracle {
 	o := &oracle{
 		scenario: s, messages: s.observer.messages(s.c), rosters: make(map[uint64]roster), amended: make(map[change]roster),
-		visible: make(map[uint64]map[string]bool), stored: make(map[uint64]*draft),
+		visible: make(map[uint64]map[string]bool), stored: make(map[uint64]*draft), erased: make(map[*player]uint64),
 	}
 	rosters, entries := o.allRosters(), s.observer.entries(s.c)
 	members, due := map[string]bool{"ann": true, "bob": true, "cat": true, "dan": true}, roster{}
-	var current roster
-	handshakes := 0
+	current, encrypted := roster{}, false // every device can read plaintext
+	for _, p := range s.players {
+		current[p] = true
+	}
+	handshakes, left := 0, make(map[string]uint64)
 	readEntries := func(before uint64) {
 		for ; len(entries) > 0 && entries[0].After < before; entries = entries[1:] {
 			if e := entries[0]; e.Handshake != nil {
@@ -55,10 +62,25 @@ func newOracle(s *scenario) *oracle {
 	for _, m := range o.messages {
 		readEntries(m.Seq)
 		if m.Event != nil {
+			before := maps.Clone(members)
 			o.applyEvent(m, members, due)
+			for user := range members {
+				if before[user] && !members[user] {
+					left[user] = m.Seq
+				} else if !before[user] && members[user] {
+					o.noteAbsence(user, span{left[user], m.Seq})
+				}
+			}
+			encrypted = encrypted || m.Event.Type == wire.EventType_EVENT_ENCRYPTED
 			continue
 		}
 		o.rosters[m.Seq], o.visible[m.Seq] = current, maps.Clone(members)
+		if !encrypted {
+			continue
+		}
+		if handshakes == 0 || m.Kind != wire.Kind_KIND_CIPHERTEXT || m.Text+m.Metadata != "" {
+			s.t.Errorf("message %d is not encrypted: %v", m.Seq, m)
+		}
 		for _, p := range s.players {
 			allowed := members[p.user] && (p.revokedAt == 0 || m.Seq <= p.revokedAt)
 			if current[p] && !allowed || !current[p] && allowed && due[p] && p.revokedAt == 0 {
@@ -70,6 +92,14 @@ func newOracle(s *scenario) *oracle {
 	readEntries(^uint64(0))
 	s.t.Logf("%d messages, %d edits and reactions, %d handshakes, %d devices", len(o.rosters), len(o.amended), handshakes, len(s.players))
 	return o
+}
+
+func (o *oracle) noteAbsence(user string, absence span) {
+	for _, p := range o.players {
+		if p.user == user && slices.ContainsFunc(p.syncs, func(s span) bool { return s.from < absence.to && absence.from <= s.to }) {
+			o.erased[p] = absence.to
+		}
+	}
 }
 
 func (r roster) String() string {
@@ -182,7 +212,7 @@ func (o *oracle) checkMessage(p *player, m *wire.Message, got message) error {
 	if m.Deleted {
 		return unless(got.Text+got.Metadata+got.File == "" && o.changes[change{"delete", m.From, m.Seq}] != nil, "want no content, and a deletion")
 	}
-	if !o.rosters[m.Seq][p] {
+	if !o.rosters[m.Seq][p] || m.Seq < o.erased[p] && got.Unreadable != "" {
 		return unless(got.Unreadable == "history" && got.Text+got.Metadata == "", "it is not meant for the device")
 	}
 	reactions := make(map[string]string)
@@ -227,7 +257,7 @@ func (o *oracle) checkEvents(p *player) {
 		if m.Seq != 0 && m.Seq <= last { // 0 marks the restart of a device without a store
 			o.t.Errorf("%s received message %d after %d", p.name, m.Seq, last)
 		}
-		if last = m.Seq; !m.System && !m.Deleted && o.rosters[m.Seq][p] != (m.Unreadable == "") {
+		if last = m.Seq; !m.System && !m.Deleted && o.rosters[m.Seq][p] != (m.Unreadable == "") && (m.Unreadable != "history" || m.Seq > o.erased[p]) {
 			o.t.Errorf("%s received %+v, which is meant for %v", p.name, m, o.rosters[m.Seq])
 		}
 	}

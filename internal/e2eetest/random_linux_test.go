@@ -3,8 +3,10 @@ package e2eetest
 import (
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"testing"
@@ -16,6 +18,8 @@ import (
 
 // owner creates the group and never leaves it.
 const owner = "ann"
+
+var lostRace = regexp.MustCompile("not_member|too_late")
 
 // scenario is one seed's group, and what the test did to it.
 type scenario struct {
@@ -39,7 +43,11 @@ type player struct {
 	revokedAt uint64 // if not 0, it was revoked before the message after this one
 	run       int    // how often its outbox was lost
 	disturbed bool   // by a fault in this round
+	syncs     []span // its first sync after each such loss happened in one of these
 }
+
+// span is the time from one message until another.
+type span struct{ from, to uint64 }
 
 // attempt is a command. Unless it is done, it may or may not have had an effect.
 type attempt struct {
@@ -72,7 +80,7 @@ func TestRandom(t *testing.T) {
 	for seed := first; seed <= last; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			s := &scenario{deployment: deploy(t, 1+2*int(seed%2)), random: rand.New(rand.NewPCG(seed, 0)), changes: make(map[change]*attempt)}
-			s.begin()
+			s.begin(seed%4 >= 2)
 			rounds := testenv.Size(16, 16, 40)
 			for round := range rounds {
 				s.round(s.cluster != nil && round%16 == 8)
@@ -88,22 +96,30 @@ func TestRandom(t *testing.T) {
 
 func pick[T any](s *scenario, items []T) T { return items[s.random.IntN(len(items))] }
 
-func (s *scenario) begin() {
+// begin has all devices send at once, so they race to create the MLS group. With late, encryption
+// is turned on while they do.
+func (s *scenario) begin(late bool) {
 	devices := s.signIn("ann go", "ann node", "bob chromium", "bob go", "cat node", "dan go")
 	s.observer = s.observe(owner)
-	s.c = pick(s, devices[:2]).create(true, "bob", "cat", "dan")
+	s.c = pick(s, devices[:2]).create(!late, "bob", "cat", "dan")
 	s.invite = s.observer.call(&wire.Request{Invite: &wire.Invite{Conversation: s.c[:]}}).Invites.Invites[0].Code
 	for _, d := range devices {
-		s.enrol(d)
+		s.players = append(s.players, &player{device: d})
 	}
-	for _, p := range s.players { // they race to create the group
-		s.send(p, false)
+	for i := range 12 {
+		if late && i == 6 {
+			s.observer.call(&wire.Request{Describe: &wire.Describe{Conversation: s.c[:], Encrypt: true}})
+		}
+		s.send(pick(s, s.players), false)
+	}
+	for _, p := range s.players {
+		s.awaitKeys(p)
 	}
 }
 
-func (s *scenario) enrol(d *device) {
-	s.observer.awaitKeys(s.c, d)
-	s.players = append(s.players, &player{device: d, keysAt: s.observer.last(s.c)})
+func (s *scenario) awaitKeys(p *player) {
+	s.observer.awaitKeys(s.c, p.device)
+	p.keysAt = s.observer.last(s.c)
 }
 
 // active returns the devices that are not revoked, in random order.
@@ -158,10 +174,15 @@ func (s *scenario) wait() {
 	s.pending = nil
 	for _, p := range s.players {
 		p.disturbed = false
+		for i := range p.syncs {
+			if p.syncs[i].to == math.MaxUint64 && p.revokedAt == 0 && p.status(s.c).Member {
+				p.syncs[i].to = s.observer.last(s.c)
+			}
+		}
 	}
 }
 
-// attempt starts a command. Faults and races can make it fail, so a failure is only logged.
+// attempt starts a command. It may fail only by a fault, or by losing a race with a removal or deletion.
 func (s *scenario) attempt(a *attempt) {
 	a.Conversation = s.c
 	s.t.Logf("%s: %s %d %.20s", a.by.name, a.Op, a.Seq, a.Text)
@@ -169,7 +190,11 @@ func (s *scenario) attempt(a *attempt) {
 	s.pending = append(s.pending, func() {
 		err := result(nil)
 		if a.done = err == nil; err != nil {
-			s.t.Logf("failed (disturbed: %v): %v", a.by.disturbed, err)
+			report := s.t.Errorf
+			if a.by.disturbed || lostRace.MatchString(err.Error()) {
+				report = s.t.Logf
+			}
+			report("failed: %v", err)
 		}
 	})
 }
@@ -187,8 +212,10 @@ func (s *scenario) changeMembers() {
 		s.t.Log("add", p.user)
 		s.observer.add(s.c, p.user)
 	case n == 0 && len(s.players) < 9:
-		s.enrol(s.signIn(p.user + " " + string(pick(s, []platform{goSDK, nodeJS})))[0])
-		s.t.Log("new device", s.players[len(s.players)-1].name)
+		p = &player{device: s.signIn(p.user + " " + string(pick(s, []platform{goSDK, nodeJS})))[0]}
+		s.t.Log("new device", p.name)
+		s.players = append(s.players, p)
+		s.awaitKeys(p)
 	case n == 1 && p.platform != chromium && p != s.players[0] && slices.ContainsFunc(s.active(), func(q *player) bool { return q != p && q.user == p.user }):
 		s.t.Log("revoke", p.name)
 		p.mu.Lock()
@@ -250,6 +277,7 @@ func (s *scenario) fault(p *player) {
 		p.crash()
 		if p.platform == nodeJS { // only its keys are in a file, so it loses its outbox and repeats events
 			p.run++
+			p.syncs = append(p.syncs, span{s.observer.last(s.c), math.MaxUint64})
 			p.mu.Lock()
 			p.received = append(p.received, message{System: true})
 			p.mu.Unlock()

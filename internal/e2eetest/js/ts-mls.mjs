@@ -1,5 +1,7 @@
 // The MLS side of a device that shares no code with the SDKs. The test speaks the protocol for it.
 import * as mls from "ts-mls";
+import { createGroupInfo } from "ts-mls/createCommit.js";
+import { makeKeyPackageRef } from "ts-mls/keyPackage.js";
 import { decodeRatchetTree, encodeRatchetTree } from "ts-mls/ratchetTree.js";
 import { serve } from "./lines.mjs";
 
@@ -9,7 +11,7 @@ const bytes = (base64) => new Uint8Array(Buffer.from(base64, "base64"));
 const base64 = (data) => Buffer.from(data).toString("base64");
 const decode = (data) => mls.decodeMlsMessage(bytes(data), 0)[0];
 const encode = (wireformat, body) => base64(mls.encodeMlsMessage({ version: "mls10", wireformat, ...body }));
-let oneTime, state;
+let packages, state;
 
 const commands = {
   async packages({ data }) {
@@ -18,11 +20,14 @@ const commands = {
     const lifetime = { notBefore: now - 3600n, notAfter: now + 80n * 86400n };
     const capabilities = { versions: ["mls10"], ciphersuites: [name], extensions: [], proposals: [], credentials: ["basic"] };
     const make = () => mls.generateKeyPackageWithKey({ credentialType: "basic", identity: bytes(data) }, capabilities, lifetime, [], keys, suite);
-    oneTime = await make();
-    return [oneTime, await make()].map((p) => encode("mls_key_package", { keyPackage: p.publicPackage }));
+    packages = [await make(), await make()];
+    return packages.map((p) => encode("mls_key_package", { keyPackage: p.publicPackage }));
   },
   async welcome({ data, tree }) {
-    state = await mls.joinGroup(decode(data).welcome, oneTime.publicPackage, oneTime.privatePackage, mls.emptyPskIndex, suite, decodeRatchetTree(bytes(tree), 0)[0]);
+    const { welcome } = decode(data);
+    const refs = await Promise.all(packages.map(async (p) => base64(await makeKeyPackageRef(p.publicPackage, suite.hash))));
+    const used = packages.find((_, i) => welcome.secrets.some((s) => base64(s.newMember) === refs[i]));
+    state = await mls.joinGroup(welcome, used.publicPackage, used.privatePackage, mls.emptyPskIndex, suite, decodeRatchetTree(bytes(tree), 0)[0]);
   },
   async process({ data }) {
     const result = await mls.processMessage(decode(data), state, mls.emptyPskIndex, mls.acceptAll, suite);
@@ -37,7 +42,10 @@ const commands = {
   async commit() {
     const { newState, commit } = await mls.createCommit({ state, cipherSuite: suite }, { wireAsPublicMessage: true });
     state = newState;
-    const groupInfo = await mls.createGroupInfoWithExternalPub(state, [], suite);
+    // ts-mls omits the length before the key in external_pub, which RFC 9420 requires.
+    const [{ extensionData: key }] = (await mls.createGroupInfoWithExternalPub(state, [], suite)).extensions;
+    const externalPub = { extensionType: "external_pub", extensionData: Uint8Array.of(key.length, ...key) };
+    const groupInfo = await createGroupInfo(state.groupContext, state.confirmationTag, state, [externalPub], suite);
     return { commit: encode(commit.wireformat, commit), tree: base64(encodeRatchetTree(state.ratchetTree)), groupInfo: encode("mls_group_info", { groupInfo }) };
   },
   status: () => ({ epoch: Number(state.groupContext.epoch), authenticator: Buffer.from(state.keySchedule.epochAuthenticator).toString("hex") }),
