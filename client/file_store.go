@@ -24,6 +24,7 @@ import (
 //	meta           "format"                   "1"
 //	               "meta"                     Meta, as JSON
 //	conversations  conversation (16)          Conversation, as JSON
+//	members        conversation (16)          []Member, as JSON, if there are more than 50
 //	lanes          conversation (16)          Lane, as JSON
 //	drafts         id (8)                     Draft, as JSON
 //	messages       conversation (16) seq (8)  parley.v1.Message, as Protobuf, without its conversation
@@ -44,7 +45,10 @@ var (
 )
 
 // FileStore keeps everything in one file.
-type FileStore struct{ db *bolt.DB }
+type FileStore struct {
+	db *bolt.DB
+	*memberCache
+}
 
 // OpenFileStore opens a file, or makes it. Its folder must be there. Only the
 // user of the process can read it: messages stand in it in the clear.
@@ -59,7 +63,7 @@ func OpenFileStore(path string) (*FileStore, error) {
 	case err != nil:
 		return nil, fmt.Errorf("client: open store: %w", err)
 	}
-	s := &FileStore{db: db}
+	s := &FileStore{db: db, memberCache: &memberCache{members: make(map[parley.ConversationID][]Member)}}
 	err = s.prepare()
 	if err == nil && errors.Is(statErr, os.ErrNotExist) {
 		err = syncFolder(filepath.Dir(path))
@@ -114,8 +118,11 @@ func (s *FileStore) Load() (*Saved, error) {
 		if err := json.Unmarshal(tx.Bucket(bucketMeta).Get(keyMeta), &saved.Meta); err != nil {
 			return err
 		}
+		if err := loadJSON(tx, bucketConversations, &saved.Conversations); err != nil {
+			return err
+		}
 		return errors.Join(
-			loadJSON(tx, bucketConversations, &saved.Conversations),
+			loadMembers(tx, saved.Conversations),
 			loadJSON(tx, bucketLanes, &saved.Lanes),
 			loadJSON(tx, bucketDrafts, &saved.Drafts),
 		)
@@ -139,24 +146,31 @@ func loadJSON[T any](tx *bolt.Tx, bucket []byte, all *[]T) error {
 
 // Apply implements Store.
 func (s *FileStore) Apply(ch *Changes) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	err := s.db.Update(func(tx *bolt.Tx) error {
 		if ch.Meta != nil {
 			if err := putJSON(tx, bucketMeta, keyMeta, ch.Meta); err != nil {
 				return err
 			}
 		}
-		return errors.Join(applySmall(tx, ch), applyMessages(tx, ch))
+		return errors.Join(s.applySmall(tx, ch), applyMessages(tx, ch))
 	})
 	if err != nil {
+		clear(s.members)
 		return fmt.Errorf("client: write store: %w", err)
 	}
 	return nil
 }
 
-func applySmall(tx *bolt.Tx, ch *Changes) error {
+func (s *FileStore) applySmall(tx *bolt.Tx, ch *Changes) error {
 	for i := range ch.Conversations {
-		c := &ch.Conversations[i]
-		if err := putJSON(tx, bucketConversations, c.ID[:], c); err != nil {
+		if err := s.putConversation(tx, ch.Conversations[i]); err != nil {
+			return err
+		}
+	}
+	for _, id := range ch.Gone {
+		if err := s.deleteMembers(tx, id); err != nil {
 			return err
 		}
 	}
