@@ -76,7 +76,8 @@ func cpu(b *testing.B, f func()) float64 {
 
 // BenchmarkLargeGroup reports the CPU time of one client with file stores, in a group of 500
 // members with two devices each. Messages go one at a time, so each pays for its own disk
-// writes. The server and the other active member are in another process.
+// writes. The server and the other active member are in another process. The plain results are
+// for the same group without encryption.
 //
 //	go test ./client/e2ee -run '^$' -bench LargeGroup -benchtime 1x
 func BenchmarkLargeGroup(b *testing.B) {
@@ -111,7 +112,9 @@ func BenchmarkLargeGroup(b *testing.B) {
 	check(b, err)
 	ann.online(func(o *client.Options) { o.URL = "ws://" + addr + "/ws" })
 	defer ann.stop()
-	id := ann.group(members...)
+	plain, err := ann.CreateGroup(w.ctx, "Plain", members...)
+	check(b, err)
+	id := plain.ID
 	send := func() {
 		draft := ann.queue(id, benchText)
 		for e := range ann.Events(w.ctx) {
@@ -143,10 +146,12 @@ func BenchmarkLargeGroup(b *testing.B) {
 			}
 		}) / benchMessages
 	}
+	plainSend, plainRead := repeat(send), repeat(read)
+	id = ann.group(members...)
 	create := cpu(b, send)
 	for b.Loop() {
-		b.ReportMetric(repeat(read), "read-cpu-ms")
 		b.ReportMetric(repeat(send), "send-cpu-ms")
+		b.ReportMetric(repeat(read), "read-cpu-ms")
 		b.ReportMetric(cpu(b, func() {
 			check(b, ann.RemoveMember(w.ctx, id, members[len(members)-1]))
 			send() // which renews the keys first
@@ -154,4 +159,6 @@ func BenchmarkLargeGroup(b *testing.B) {
 		members = members[:len(members)-1]
 	}
 	b.ReportMetric(create, "create-cpu-ms")
+	b.ReportMetric(plainRead, "plain-read-cpu-ms")
+	b.ReportMetric(plainSend, "plain-send-cpu-ms")
 }

@@ -33,7 +33,7 @@ type transaction interface {
 	rollback()
 }
 
-// bucket is the only bucket of a key store file. Its name is the format's version.
+// bucket is the only top-level bucket of a key store file. Its name is the format's version.
 var bucket = []byte("e2ee-1")
 
 type fileDatabase struct{ db *bolt.DB }
@@ -87,11 +87,40 @@ type fileTransaction struct {
 	records *bolt.Bucket
 }
 
-func (t fileTransaction) seek(key []byte) (k, value []byte) { return t.records.Cursor().Seek(key) }
-func (t fileTransaction) put(key, value []byte) error       { return t.records.Put(key, value) }
-func (t fileTransaction) remove(key []byte) error           { return t.records.Delete(key) }
-func (t fileTransaction) commit() error                     { return t.tx.Commit() }
-func (t fileTransaction) rollback()                         { _ = t.tx.Rollback() } // fails only if already ended
+// A value above inlineValueMax is stored in a nested bucket, under its own key. Otherwise bbolt
+// would copy a group's tree whenever the small record next to it changes.
+const inlineValueMax = 8 << 10
+
+func (t fileTransaction) seek(key []byte) (k, value []byte) {
+	if k, value = t.records.Cursor().Seek(key); k != nil && value == nil {
+		value = t.records.Bucket(k).Get(k)
+	}
+	return k, value
+}
+
+func (t fileTransaction) put(key, value []byte) error {
+	if err := t.remove(key); err != nil {
+		return err
+	}
+	if len(value) <= inlineValueMax {
+		return t.records.Put(key, value)
+	}
+	nested, err := t.records.CreateBucket(key)
+	if err != nil {
+		return err
+	}
+	return nested.Put(key, value)
+}
+
+func (t fileTransaction) remove(key []byte) error {
+	if t.records.Bucket(key) != nil {
+		return t.records.DeleteBucket(key)
+	}
+	return t.records.Delete(key)
+}
+
+func (t fileTransaction) commit() error { return t.tx.Commit() }
+func (t fileTransaction) rollback()     { _ = t.tx.Rollback() } // fails only if already ended
 
 // memoryDatabase runs one transaction at a time.
 type memoryDatabase struct {

@@ -96,6 +96,37 @@ func TestFile(t *testing.T) {
 	}
 }
 
+func TestDatabases(t *testing.T) {
+	t.Parallel()
+	for _, enc := range []*Encryption{NewMemory(), openAt(t, filepath.Join(t.TempDir(), "keys"))} {
+		var stored string
+		for i, size := range []int{1, 2 * inlineValueMax, 3 * inlineValueMax, 2, 2 * inlineValueMax, 0, 3} {
+			value := strings.Repeat("v", size)
+			for _, outcome := range []error{errKilled, nil} {
+				err := enc.vault.write(parley.ConversationID{}, func(tx *txn) error {
+					if got := string(tx.getBytes([]byte("key"))); got != stored {
+						t.Errorf("step %d: %d bytes, want %d", i, len(got), len(stored))
+					}
+					if size == 0 {
+						tx.removeAll([]byte("k"))
+					} else {
+						tx.putBytes([]byte("key"), []byte(value))
+					}
+					if got := string(tx.getBytes([]byte("key"))); got != value {
+						t.Errorf("step %d: %d bytes before the commit, want %d", i, len(got), size)
+					}
+					return outcome
+				})
+				if !errors.Is(err, outcome) {
+					t.Fatal(err)
+				}
+			}
+			stored = value
+		}
+		check(t, enc.Close())
+	}
+}
+
 // Input that crashes the module counts as invalid, and the rest of its transaction is repeated.
 func TestTrap(t *testing.T) {
 	t.Parallel()
