@@ -235,6 +235,23 @@ func TestMembership(t *testing.T) {
 	agree(id, ann, bob, cem)
 }
 
+// A user who leaves and is added again before any commit gets no welcome, and needs the old keys.
+func TestAddedAgain(t *testing.T) {
+	w := newWorld(t)
+	ann, bob := w.device("ann"), w.device("bob")
+	id := ann.group("bob")
+	ann.say(id, "one")
+	bob.reads(id, "one")
+	check(t, bob.Leave(w.ctx, id))
+	bob.stop()
+	bob.store = client.NewMemoryStore() // its full sync omits the conversation
+	bob.online().forgets("one")
+	bob.stop()
+	check(t, ann.AddMembers(w.ctx, id, "bob"))
+	ann.say(id, "two")
+	bob.online().reads(id, "<history>", "two")
+}
+
 // Drafts wait for a recipient with keys, and do not hold up other conversations meanwhile.
 func TestWaitsForRecipient(t *testing.T) {
 	w := newWorld(t)

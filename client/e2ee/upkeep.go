@@ -87,8 +87,14 @@ func (w *worker) upkeep(latest seen) error {
 		return err
 	}
 	if latest.omitted && !latest.listed {
-		if st, err := w.fetchState(); errors.Is(err, parley.NotMember) || st.GetLeft() {
-			return w.forget()
+		switch st, err := w.fetchState(); {
+		case errors.Is(err, parley.NotMember):
+			return w.forget(false)
+		case st.GetLeft():
+			if err := w.catchUp(); temporary(err) {
+				return err
+			}
+			return w.forget(true)
 		}
 	}
 	if latest.entries > w.state.Entry || latest.away {
@@ -114,13 +120,17 @@ func (w *worker) upkeep(latest seen) error {
 	return err
 }
 
-// forget deletes everything about a conversation that is gone, except that it was encrypted.
-func (w *worker) forget() error {
+// forget deletes the plaintext of a conversation that is gone. A former member keeps the keys
+// until a commit removes the device: if the user is added again first, no welcome comes.
+func (w *worker) forget(keepKeys bool) error {
 	return w.update(func(c *change) error {
 		for _, table := range []byte{tableFile, tableMessage, tableOutgoing, tablePeople} {
 			c.removeAll(c.key(table))
 		}
 		c.state.Out, c.state.Review = true, false
+		if keepKeys {
+			return nil
+		}
 		return c.drop()
 	})
 }
