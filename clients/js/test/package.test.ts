@@ -8,11 +8,11 @@ import { build } from "esbuild";
 
 const here = process.env.PARLEY_JS!;
 
-test("the bundle is below 34.8 kB, minified and gzipped", async (t) => {
+test("the bundle is below 37.7 kB, minified and gzipped", async (t) => {
   const r = await build({ entryPoints: [here + "dist/index.js"], bundle: true, minify: true, format: "esm", write: false });
   const size = gzipSync(r.outputFiles[0]!.contents, { level: 9 }).length;
   t.diagnostic(`${size} bytes`);
-  assert.ok(size < 34_800, `${size} bytes`);
+  assert.ok(size < 37_700, `${size} bytes`);
 });
 
 test("what nobody uses is left out", async () => {
@@ -25,10 +25,11 @@ test("the package holds what it should", () => {
   const out = execFileSync("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"], { cwd: here, encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] });
   const parsed = JSON.parse(out) as { files: { path: string }[] }[] | Record<string, { files: { path: string }[] }>;
   const files = Object.values(parsed)[0]!.files.map((f) => f.path).sort();
-  for (const name of ["LICENSE", "README.md", "package.json", "dist/index.js", "dist/index.js.map", "dist/index.d.ts", "dist/api.d.ts", "dist/web-push.js", "dist/web-push.d.ts"]) {
+  for (const name of ["LICENSE", "README.md", "package.json", "dist/index.js", "dist/index.js.map", "dist/index.d.ts", "dist/api.d.ts", "dist/web-push.js", "dist/web-push.d.ts",
+    "dist/encryption.js", "dist/encryption.d.ts", "dist/encryption-node.js", "dist/mls.wasm"]) {
     assert.ok(files.includes(name), `${name} is missing`);
   }
-  assert.deepEqual(files.filter((f) => !/^(LICENSE|README\.md|package\.json|dist\/.*\.(js|js\.map|d\.ts))$/.test(f)), []);
+  assert.deepEqual(files.filter((f) => !/^(LICENSE|README\.md|package\.json|dist\/mls\.wasm|dist\/.*\.(js|js\.map|d\.ts))$/.test(f)), []);
 });
 
 test("the package has no dependencies, and the lock file no addresses", () => {
@@ -38,7 +39,7 @@ test("the package has no dependencies, and the lock file no addresses", () => {
 });
 
 test("the public types name no any, and need nothing of Node's", () => {
-  for (const name of ["api", "client", "store", "errors", "memory-store", "indexeddb-store", "index", "web-push"]) {
+  for (const name of ["api", "client", "store", "errors", "memory-store", "indexeddb-store", "index", "web-push", "encryption-api", "encryption", "encryption-node"]) {
     const text = readFileSync(here + `dist/${name}.d.ts`, "utf8").replace(/\/\*[^]*?\*\/|\/\/.*/g, "");
     assert.doesNotMatch(text, /\bany\b/, name);
     assert.doesNotMatch(text, /NodeJS|node:/, name);

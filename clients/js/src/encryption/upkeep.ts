@@ -119,13 +119,18 @@ export class Upkeep {
     if (live.prepared) live.wanted = false;
   }
 
-  /** Deletes the keys and messages of a conversation that the core has forgotten, once the server confirms it. */
+  /** Deletes the messages of a conversation that the core has forgotten, once the server confirms it. */
   async #forget(room: Room): Promise<void> {
-    if (await this.#c.readState(room).catch(ignorePermanent)) return;
-    room.leave();
+    const member = await this.#c.readState(room).catch(ignorePermanent);
+    if (member) return;
+    // A former member stays in the group until a commit removes them, and can be added again before that.
+    if (member === false) await this.#c.catchUp(room).catch(ignorePermanent);
+    else room.leave();
+    room.abandon();
+    room.dropUnsent(() => true);
     await room.vault.deleteAll(room.prefix);
     room.people = { members: [], notices: [] };
-    Object.assign(room.r, { gone: true, first: 0 });
+    Object.assign(room.r, { gone: true, first: 0, membersStale: true });
     room.save();
   }
 }

@@ -1,0 +1,270 @@
+// End-to-end encryption, against the real server.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { renameSync } from "node:fs";
+import { after, before, describe, test } from "node:test";
+import { encryption, MemoryEncryptionStore } from "../src/encryption.js";
+import { MemoryStore } from "../src/index.js";
+import * as wire from "../src/wire/schema.js";
+import { Device, eventually, messages, shown, wasm } from "./encrypted.js";
+import { record, until } from "./fake.js";
+import { Parley } from "./parley.js";
+
+let parley: Parley;
+before(async () => (parley = await Parley.start()));
+after(() => parley.stop());
+
+const device = (user: string): Promise<Device> => new Device(parley, user).online();
+const reads = (d: Device, id: string, want: string[]): Promise<void> => eventually(() => shown(d.c, id), want);
+const inPlaintext = (d: Device): wire.Request[] => d.requests.filter((q) => q.send?.text || q.edit?.text || q.react?.emoji || q.send?.metadata);
+
+async function pair(name: string): Promise<[Device, Device, string]> {
+  const [ann, bob] = [await device("ann-" + name), await device("bob-" + name)];
+  const { id } = await ann.c.createDirect(bob.user, { encrypted: true });
+  await ann.say(id, "first");
+  await reads(bob, id, ["first"]);
+  return [ann, bob, id];
+}
+
+async function agree(id: string, ...all: Device[]): Promise<void> {
+  await eventually(async () => {
+    const statuses = await Promise.all(all.map((d) => d.c.encryption.status(id)));
+    return statuses.every((s) => s.joined && s.authenticator === statuses[0]!.authenticator);
+  }, true);
+}
+
+describe("encryption", { concurrency: 4 }, () => {
+  for (const subprotocol of ["proto", "json"] as const) {
+    test(`a direct conversation over ${subprotocol}: order, counts, receipts, previews, limits`, async () => {
+      const [ann, bob] = [await new Device(parley, "ann-" + subprotocol).online({ subprotocol }), await new Device(parley, "bob-" + subprotocol).online({ subprotocol })];
+      const { id, encrypted } = await ann.c.createDirect(bob.user, { encrypted: true });
+      assert.ok(encrypted);
+      const all = Array.from({ length: 100 }, (_, i) => `${i} 👋🏽`);
+      await ann.say(id, ...all);
+      await ann.c.send(id, "last", { metadata: { a: 1 }, mentions: [bob.user], replyTo: 2 });
+      await reads(bob, id, [...all, "last"]);
+      const last = (await messages(bob.c, id)).at(-1)!;
+      assert.deepEqual([last.metadata, last.mentions, last.replyTo], [{ a: 1 }, [bob.user], 2]);
+      await eventually(() => [bob.c.conversation(id)!.unread, bob.c.conversation(id)!.mentions], [101, 1]);
+      assert.equal((await bob.c.list()).conversations[0]!.preview!.text, "last");
+      await bob.c.markRead(id, last.seq - 1);
+      await eventually(() => [ann.c.conversation(id)!.tick(last.seq - 1), ann.c.conversation(id)!.tick(last.seq), bob.c.conversation(id)!.unread], ["read", "delivered", 1]);
+      await assert.rejects(ann.c.send(id, "x".repeat(ann.c.bodyMax - 10)), { code: "too_large" });
+      assert.deepEqual(inPlaintext(ann), []);
+      await agree(id, ann, bob);
+    });
+  }
+
+  test("edits, reactions and deletions reach an offline device, and plaintext leaves the stores", async () => {
+    const [ann, bob, id] = await pair("amend");
+    await ann.say(id, "marker-offline", "marker-hidden", "marker-live");
+    await reads(bob, id, ["first", "marker-offline", "marker-hidden", "marker-live"]);
+    assert.match(await bob.stored(), /marker-offline/);
+    await bob.c.react(id, 2, "👍");
+    await ann.c.deleteForEveryone(id, [5]);
+    await bob.c.markRead(id);
+    await bob.c.deleteForMe(id, [4]);
+    await bob.c.close();
+    await ann.say(id, "typo");
+    await ann.c.edit(id, 6, "fixed");
+    await ann.c.edit(id, 6, "fixed");
+    await ann.c.react(id, 2, "👍");
+    await ann.c.deleteForEveryone(id, [3]);
+    await ann.c.setTimer(id, 3600);
+    await bob.online();
+    await reads(bob, id, ["first", "<deleted>", "<deleted>", "fixed"]);
+    assert.deepEqual((await bob.c.edits(id, 6)).map((e) => e.text), ["typo", "fixed"]);
+    for (const d of [ann, bob]) await eventually(async () => (await messages(d.c, id))[0]!.reactions.map((r) => [r.emoji, r.count, r.mine]), [["👍", 2, true]]);
+    await eventually(async () => /marker-/.test(await bob.stored()), false);
+    assert.equal(bob.c.conversation(id)!.unread, 1);
+    await assert.rejects(bob.c.edit(id, 6, "mine"), { code: "not_allowed" });
+    await bob.c.react(id, 2, "");
+    await eventually(async () => (await messages(ann.c, id))[0]!.reactions.map((r) => r.users), [[ann.user]]);
+    assert.deepEqual([...inPlaintext(ann), ...inPlaintext(bob)], []);
+  });
+
+  test("attachments are encrypted, and only safe types keep their type", async () => {
+    const [ann, bob, id] = await pair("files");
+    const media = [await ann.c.upload(id, new Blob(["picture"], { type: "image/png" })), await ann.c.upload(id, new Blob(["<script>"], { type: "text/html" }))];
+    await ann.c.send(id, "files", { media });
+    await reads(bob, id, ["first", "files"]);
+    assert.deepEqual((await messages(bob.c, id))[1]!.media, media);
+    const blobs = await Promise.all(media.map(async (m) => (await fetch(await bob.c.url(id, m))).blob()));
+    assert.deepEqual(await Promise.all(blobs.map(async (b) => [b.type, await b.text()])), [["image/png", "picture"], ["application/octet-stream", "<script>"]]);
+    const plain = await parley.online(bob.user);
+    assert.doesNotMatch(await (await fetch(await plain.url(id, media[0]!))).text(), /picture/);
+    for (const call of [plain.send(id, "x"), plain.react(id, 2, "👍"), plain.edit(id, 2, "x"), plain.upload(id, new Uint8Array(1))]) await assert.rejects(call, { code: "encrypted" });
+  });
+
+  test("a group: invitation with nobody online, a second device, verification, revocation, removal", async () => {
+    const [ann, bob, cem] = [await device("ann-group"), await device("bob-group"), await device("cem-group")];
+    const { id } = await ann.c.createGroup("g", [bob.user], { encrypted: true });
+    await ann.say(id, "one");
+    const { code } = await ann.c.invite(id);
+    await Promise.all([ann.c.close(), bob.c.close()]);
+    await cem.c.join(code);
+    await cem.say(id, "two");
+    await Promise.all([ann.online(), bob.online()]);
+    await reads(ann, id, ["one", "two"]);
+    await agree(id, ann, bob, cem);
+    const safety = (await ann.c.encryption.safetyNumber(id, bob.user))!;
+    await ann.c.encryption.verify(id, bob.user, (await bob.c.encryption.safetyNumber(id, ann.user))!.number);
+    assert.deepEqual(await ann.c.encryption.safetyNumber(id, bob.user), { number: safety.number, verified: true });
+
+    const events = record(ann.c, "encryption");
+    const token = parley.token(bob.user, "2h");
+    const phone = await new Device(parley, bob.user).online({ token: () => token });
+    await agree(id, ann, bob, cem, phone);
+    await ann.say(id, "three");
+    await reads(phone, id, ["<history>", "<history>", "three"]);
+    assert.deepEqual((await ann.c.encryption.status(id)).notices.map((n) => n.user), [bob.user]);
+    assert.ok(events.length > 0 && !(await ann.c.encryption.safetyNumber(id, bob.user))!.verified);
+    await assert.rejects(ann.c.encryption.verify(id, bob.user, safety.number), { code: "too_late" });
+
+    await bob.c.revoke(phone.c.device);
+    await ann.c.removeMembers(id, [cem.user]);
+    await ann.say(id, "four");
+    await reads(bob, id, ["one", "two", "three", "four"]);
+    assert.equal((await ann.c.encryption.safetyNumber(id, bob.user))!.number, safety.number);
+    assert.equal(await ann.c.encryption.safetyNumber(id, cem.user), undefined);
+  });
+
+  test("drafts wait for a lazy peer, whose first load fails", async () => {
+    const ann = await device("ann-lazy");
+    let loads = 0;
+    const bob = await new Device(parley, "bob-lazy").open({ encryption: async () => (++loads === 1 ? Promise.reject(new Error("offline")) : encryption({ wasm })) });
+    await until("online", () => bob.c.connection.status === "online");
+    const { id } = await bob.c.createDirect(ann.user);
+    await bob.say(id, "plain");
+    assert.equal(loads, 0);
+    await bob.c.close();
+    await ann.c.describe(id, { encrypted: true });
+    await ann.c.send(id, "queued");
+    await eventually(async () => (await ann.c.encryption.status(id)).waitingFor, [bob.user]);
+    assert.equal(ann.c.drafts(id)[0]!.status, "queued");
+    await bob.open({ encryption: async () => (++loads === 1 ? Promise.reject(new Error("offline")) : encryption({ wasm })) });
+    await bob.say(id, "before the sync");
+    await eventually(async () => (await shown(bob.c, id)).sort(), ["before the sync", "plain", "queued"]);
+    assert.deepEqual([loads, inPlaintext(bob).length], [2, 1]);
+  });
+
+  test("lost replies and lost stores duplicate nothing", async () => {
+    const [ann, bob, id] = await pair("lost");
+    let losses = 2;
+    ann.loses = (m) => !!m.sent && losses-- > 0;
+    await ann.say(id, "a", "a", "b");
+    await ann.c.close();
+    ann.store = new MemoryStore(); // the keys keep the device and the history
+    await ann.online();
+    await reads(ann, id, ["first", "a", "a", "b"]);
+    ann.loses = (m) => !!m.sent;
+    await ann.c.send(id, "c");
+    await reads(bob, id, ["first", "a", "a", "b", "c"]);
+    await ann.c.close();
+    [ann.keys, ann.loses] = [new MemoryEncryptionStore(), () => false];
+    await ann.online();
+    await ann.say(id, "d");
+    await reads(bob, id, ["first", "a", "a", "b", "c", "d"]);
+    await agree(id, ann, bob);
+  });
+
+  test("handshakes travel as files, and expired plaintext leaves the store", async () => {
+    const [ann, bob] = [await device("ann-parts"), await device("bob-parts")];
+    await Promise.all([ann.c.close(), bob.c.close()]);
+    ann.incoming = (m) => [{ ...m, welcome: m.welcome && { ...m.welcome, frameMax: 800 } }];
+    await ann.online();
+    const { id } = await ann.c.createDirect(bob.user, { encrypted: true });
+    await ann.say(id, "marker");
+    const { welcome, tree } = ann.requests.find((q) => q.commit)!.commit!.handshake!;
+    assert.ok(welcome!.media.length > 0 && tree!.media.length > 0);
+    await bob.online();
+    await reads(bob, id, ["marker"]);
+    // The shortest timer is an hour, so the test adds the push.
+    bob.incoming = (m) => (m.message ? [m, { replyTo: 0, expired: { conversation: m.message.conversation, version: 0, ranges: [{ from: 2, to: 2 }] } }] : [m]);
+    await ann.say(id, "later");
+    await reads(bob, id, ["later"]);
+    assert.doesNotMatch(await bob.stored(), /marker/);
+  });
+
+  test("a blocker rejoins after unblocking", async () => {
+    const [ann, bob, id] = await pair("block");
+    await bob.c.block(ann.user, true);
+    const phone = await device(ann.user);
+    await phone.say(id, "unseen");
+    await bob.c.block(ann.user, false);
+    await bob.say(id, "back");
+    await ann.say(id, "seen");
+    await reads(bob, id, ["first", "back", "seen"]);
+    await reads(ann, id, ["first", "unseen", "back", "seen"]);
+  });
+
+  test("garbage is one unreadable message, and a bad commit resets the group", async () => {
+    const [ann, bob, id] = await pair("bad");
+    ann.outgoing = (q) => q.send?.data.fill(7, q.send.data.length - 8);
+    await ann.say(id, "garbled");
+    await reads(bob, id, ["first", "<invalid>"]);
+    ann.outgoing = () => {};
+    const phone = new Device(parley, ann.user);
+    phone.outgoing = (q) => q.commit?.handshake?.commit?.data.fill(7, 100);
+    await phone.online();
+    await eventually(async () => (await bob.c.history(id)).items.some((i) => i.type === "message" && i.event?.type === "encryption_reset"), true);
+    await ann.say(id, "again");
+    await eventually(async () => (await shown(bob.c, id)).at(-1), "again");
+    await agree(id, ann, bob, phone);
+  });
+
+  test("a client that stops at any write of its keys loses and duplicates nothing", async () => {
+    const bob = await device("bob-killed");
+    const ann = new Device(parley, "ann-killed");
+    await ann.open({ encryption: undefined as never });
+    await until("online", () => ann.c.connection.status === "online");
+    await ann.c.close();
+    const { id } = await bob.c.createDirect(ann.user, { encrypted: true });
+    const sent: string[] = [];
+    // Each life ends one step later: before a write, and then after it.
+    for (let step = 0, stopped = true; stopped; step++) {
+      const keys = ann.keys;
+      let writes = 0;
+      stopped = false;
+      await ann.open({ encryption: encryption({ wasm, store: {
+        open: () => keys.open(), read: (...range) => keys.read(...range), close: () => keys.close(), erase: () => keys.erase(),
+        async write(changes) {
+          if (writes++ < step >> 1) return keys.write(changes);
+          if (step % 2) await keys.write(changes);
+          stopped = true;
+          throw Object.assign(new Error("stopped"), { code: "replaced" });
+        },
+      } }) });
+      await ann.c.send(id, `a${step}`).then(() => sent.push(`a${step}`), () => {});
+      await bob.c.send(id, `b${step}`);
+      await until("a stop", () => stopped || ann.c.drafts(id).length === 0 && bob.c.drafts(id).length === 0);
+      await ann.c.close();
+      stopped ||= step < 12;
+    }
+    await ann.online();
+    await eventually(() => bob.c.drafts(id), []);
+    const all = await shown(bob.c, id);
+    assert.deepEqual(all.filter((t) => sent.includes(t!)), sent);
+    assert.ok(new Set(all).size === all.length && !all.some((t) => t!.startsWith("<")), all.join());
+    await reads(ann, id, all as string[]);
+    await agree(id, ann, bob);
+  });
+});
+
+test("after a restore the group is reset, and what the backup has stays readable", async () => {
+  const [ann, bob, id] = await pair("restore");
+  const run = (...args: string[]) => execFileSync(parley.dir + "/parley", ["backup", ...args], { stdio: "pipe" });
+  run("create", parley.dir + "/backup", "--data", parley.dir + "/data");
+  await ann.say(id, "lost");
+  await parley.end();
+  run("restore", parley.dir + "/backup", parley.dir + "/restored");
+  execFileSync("sh", ["-c", 'cp -n data/*.key data/*.json restored/ 2>/dev/null; true'], { cwd: parley.dir });
+  renameSync(parley.dir + "/data", parley.dir + "/old");
+  renameSync(parley.dir + "/restored", parley.dir + "/data");
+  await parley.run();
+  await until("restored", () => ann.c.drafts(id)[0]?.error?.code === "restored");
+  await ann.c.resend(ann.c.drafts(id)[0]!);
+  await bob.say(id, "new");
+  for (const d of [ann, bob]) await eventually(async () => (await shown(d.c, id)).sort(), ["first", "lost", "new"]);
+  assert.ok([...ann.requests, ...bob.requests].filter((q) => q.commit?.handshake?.type === wire.HANDSHAKE_CREATE).length >= 2);
+});
