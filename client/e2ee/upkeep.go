@@ -87,14 +87,11 @@ func (w *worker) upkeep(latest seen) error {
 		return err
 	}
 	if latest.omitted && !latest.listed {
-		switch st, err := w.fetchState(); {
-		case errors.Is(err, parley.NotMember):
-			return w.forget(false)
-		case st.GetLeft():
-			if err := w.catchUp(); temporary(err) {
+		if st, err := w.fetchState(); errors.Is(err, parley.NotMember) || st.GetLeft() {
+			if err = w.catchUp(); err != nil && !permanent(err) {
 				return err
 			}
-			return w.forget(true)
+			return w.forget(err == nil) // only a former member can still read the group log
 		}
 	}
 	if latest.entries > w.state.Entry || latest.away {

@@ -196,10 +196,10 @@ func (w *worker) open() error {
 	if w.since() == 0 {
 		st, err := w.fetchState()
 		switch {
+		case errors.Is(err, parley.NotMember) || st.GetLeft():
+			return w.openLeft()
 		case err != nil:
 			return err
-		case st.Left:
-			return w.openLeft()
 		case w.s.e.pin(w.id, st.EncryptedSince) == 0:
 			w.s.setPlain(w.id, true)
 			return ErrNotEncrypted
