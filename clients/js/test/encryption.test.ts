@@ -186,6 +186,23 @@ describe("encryption", { concurrency: 4 }, () => {
     assert.doesNotMatch(await bob.stored(), /marker/);
   });
 
+  test("a former member who is added again before any commit misses nothing", async () => {
+    const [ann, bob] = [await device("ann-again"), await device("bob-again")];
+    const { id } = await ann.c.createGroup("g", [bob.user], { encrypted: true });
+    await ann.say(id, "marker");
+    await reads(bob, id, ["marker"]);
+    await bob.c.leave(id);
+    await bob.c.close();
+    bob.store = new MemoryStore();
+    await bob.online();
+    await eventually(async () => /marker/.test(await bob.stored()), false);
+    await bob.c.close();
+    await ann.c.addMembers(id, [bob.user]);
+    await ann.say(id, "back");
+    await bob.online();
+    await eventually(async () => (await shown(bob.c, id)).at(-1), "back");
+  });
+
   test("a blocker rejoins after unblocking", async () => {
     const [ann, bob, id] = await pair("block");
     await bob.c.block(ann.user, true);

@@ -121,11 +121,9 @@ export class Upkeep {
 
   /** Deletes the messages of a conversation that the core has forgotten, once the server confirms it. */
   async #forget(room: Room): Promise<void> {
-    const member = await this.#c.readState(room).catch(ignorePermanent);
-    if (member) return;
+    if (await this.#c.readState(room).catch(ignorePermanent)) return;
     // A former member stays in the group until a commit removes them, and can be added again before that.
-    if (member === false) await this.#c.catchUp(room).catch(ignorePermanent);
-    else room.leave();
+    if (!(await this.#c.catchUp(room).then(() => true, ignorePermanent))) room.leave();
     room.abandon();
     room.dropUnsent(() => true);
     await room.vault.deleteAll(room.prefix);
