@@ -64,8 +64,6 @@ func (a *actor) run(ctx context.Context, q command) (any, error) {
 	switch q.Op {
 	case "open":
 		return nil, a.open(ctx, q)
-	case "reconnect":
-		return nil, nil // its backoff is short
 	case "identify":
 		devices, err := a.c.Devices(ctx)
 		for _, d := range devices {

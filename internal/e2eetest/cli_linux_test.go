@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"regexp"
 	"testing"
 
@@ -20,7 +21,7 @@ type terminal struct {
 
 func (d *deployment) chat(user string, flags ...string) *terminal {
 	cmd := parleyCommand(append([]string{"chat", "--as", user, "--url", d.newNetwork().url}, flags...)...)
-	cmd.Env = append(cmd.Env, "XDG_CACHE_HOME="+programs)
+	cmd.Env = append(cmd.Env, "XDG_CACHE_HOME="+filepath.Join(programs, "cache"))
 	k := &terminal{t: d.t, log: openLog(d.t, fmt.Sprint(user, "-chat-", d.devices))}
 	cmd.Stdout, cmd.Stderr = k.log, k.log
 	var err error

@@ -142,7 +142,7 @@ func (v *device) launch() {
 		cmd = exec.Command("node", "js/ts-mls.mjs")
 	} else if v.platform == goSDK {
 		cmd = exec.Command(os.Args[0])
-		cmd.Env = append(os.Environ(), deviceVariable+"="+v.dir, "XDG_CACHE_HOME="+programs)
+		cmd.Env = append(os.Environ(), deviceVariable+"="+v.dir, "XDG_CACHE_HOME="+filepath.Join(programs, "cache"))
 	}
 	input, err := cmd.StdinPipe()
 	must(v.t, err)

@@ -90,7 +90,7 @@ func TestFormerDevicesDecryptNothing(t *testing.T) {
 // decryptAll tries every ciphertext in every state that some keys can reach with the handshakes.
 // It returns the texts, sorted.
 func decryptAll(t *testing.T, records []record, c id, entries []*wire.Entry, ciphertexts [][]byte) (texts []string) {
-	module, err := mls.New(programs + "/parley/wasm")
+	module, err := mls.New("")
 	must(t, err)
 	conversation := parley.ConversationID(c)
 	for _, scope := range []parley.ConversationID{mls.DeviceScope, conversation} {

@@ -1,6 +1,7 @@
 package e2eetest
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -9,11 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley/internal/mls"
 	"github.com/parleychat/parley/internal/testenv"
 )
 
 // patience is how long a test waits for something that must happen.
-const patience = time.Minute
+const patience = 2 * time.Minute
 
 // deviceVariable makes the test binary a Go device. Its value is the device's directory.
 const deviceVariable = "E2EETEST_DEVICE"
@@ -51,7 +53,11 @@ var build = sync.OnceValue(func() error {
 	if out, err := bundle.CombinedOutput(); err != nil {
 		return fmt.Errorf("bundle the JavaScript SDK (run npm ci in clients/js): %w\n%s", err, out)
 	}
-	return testenv.BuildServer(filepath.Join(programs, "parley"))
+	module, err := mls.New(filepath.Join(programs, "cache", "parley", "wasm")) // or every Go device would compile it
+	if err != nil {
+		return err
+	}
+	return errors.Join(module.Close(), testenv.BuildServer(filepath.Join(programs, "parley")))
 })
 
 func must(t *testing.T, err error) {

@@ -257,7 +257,12 @@ func (o *oracle) checkEvents(p *player) {
 		if m.Seq != 0 && m.Seq <= last { // 0 marks the restart of a device without a store
 			o.t.Errorf("%s received message %d after %d", p.name, m.Seq, last)
 		}
-		if last = m.Seq; !m.System && !m.Deleted && o.rosters[m.Seq][p] != (m.Unreadable == "") && (m.Unreadable != "history" || m.Seq > o.erased[p]) {
+		if last = m.Seq; m.System || m.Deleted {
+			continue
+		}
+		meant := o.rosters[m.Seq][p]
+		erased := m.Unreadable == "history" && (m.Seq < o.erased[p] || o.messages[m.Seq-1].Deleted) // a deletion can overtake it
+		if !erased && meant != (m.Unreadable == "") {
 			o.t.Errorf("%s received %+v, which is meant for %v", p.name, m, o.rosters[m.Seq])
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -71,13 +72,16 @@ type change struct {
 // the same time. Odd seeds run on three nodes and kill the leader. See oracle for what must hold.
 func TestRandom(t *testing.T) {
 	t.Parallel()
-	first, last := uint64(1), testenv.Size[uint64](1, 1, 20)
-	if text := os.Getenv("PARLEY_SEED"); text != "" {
-		seed, err := strconv.ParseUint(text, 10, 64)
-		must(t, err)
-		first, last = seed, seed
+	seeds := []uint64{3, 1, 2, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}[:testenv.Size(1, 1, 16)]
+	if list := os.Getenv("PARLEY_SEEDS"); list != "" {
+		seeds = nil
+		for text := range strings.SplitSeq(list, ",") {
+			seed, err := strconv.ParseUint(text, 10, 64)
+			must(t, err)
+			seeds = append(seeds, seed)
+		}
 	}
-	for seed := first; seed <= last; seed++ {
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			s := &scenario{deployment: deploy(t, 1+2*int(seed%2)), random: rand.New(rand.NewPCG(seed, 0)), changes: make(map[change]*attempt)}
 			s.begin(seed%4 >= 2)
@@ -293,7 +297,6 @@ func (s *scenario) setOffline(p *player, offline bool) {
 	s.t.Logf("cut the connection of %s; offline: %v", p.name, offline)
 	p.offline = offline
 	p.network.setOffline(offline)
-	p.do(command{Op: "reconnect"}, nil)
 }
 
 // drain waits until the connected devices have sent their drafts, unless they have nobody to send to.

@@ -15,6 +15,7 @@ export function actor({ wasm, store, webSocket, emit }) {
   const commands = {
     async open({ url, token }) {
       c = await Client.open({ url, token: () => token, webSocket, encryption: encryption({ wasm, store }) });
+      setInterval(() => c.reconnect(), 300); // its own backoff reaches 30 seconds
       c.on("messages", (e) => emit({ received: messagesOf(e.items).map(shown) }));
       c.on("stopped", (e) => emit({ stopped: `${e.error.code}: ${e.error.message}` }));
       c.on("trouble", (e) => console.error("trouble:", e.error.code, e.error.message));
@@ -22,7 +23,6 @@ export function actor({ wasm, store, webSocket, emit }) {
     async identify() {
       return (await c.devices()).find((d) => d.current).id;
     },
-    reconnect: () => c.reconnect(),
     create: async (q) => (await c.createGroup("group", q.users, { encrypted: q.encrypted })).id,
     async send({ conversation, text, metadata, file }) {
       const extras = metadata ? { metadata: JSON.parse(metadata) } : {};
