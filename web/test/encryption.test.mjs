@@ -265,18 +265,57 @@ test("the app opens offline with its keys, and sends later", longOnly, async () 
   await bubble(bob.page, "secret-offline").waitFor();
 });
 
+test("a damaged message shows as undecryptable, and a damaged commit resets the encryption", longOnly, async () => {
+  let damaged = Buffer.from("0001000220", "hex"); // how an MLS private message begins
+  await cem.page.routeWebSocket(/\/ws/, (socket) => socket.connectToServer().onMessage((frame) => {
+    const at = damaged && frame instanceof Buffer ? frame.indexOf(damaged) : -1;
+    if (at >= 0) frame[at + 100] ^= 1;
+    socket.send(frame);
+  }));
+  await cem.page.reload();
+  await open(ann.page, "cem");
+  await write(ann.page, "secret-damaged");
+  await bubble(cem.page, "This message couldn’t be decrypted").waitFor();
+  await accessible(cem.page);
+
+  damaged = Buffer.from("0001000120", "hex"); // a public message: the commit of Ann's new device
+  const laptop = await device("ann");
+  await line(ann.page, "Encryption was reset by a device of cem").waitFor();
+  damaged = null;
+  await write(ann.page, "secret-after-reset");
+  await bubble(cem.page, "secret-after-reset").waitFor();
+  await laptop.close();
+});
+
+test("if encryption cannot be fetched, the page says so and sends nothing in the clear", longOnly, async () => {
+  const eve = await device("eve", { serviceWorkers: "block" });
+  await eve.context.route((url) => isEncryptionFile(url.href), (route) => route.abort());
+  await begin(eve.page, "bob");
+  await details(eve.page);
+  await encrypt(eve.page);
+  await eve.page.getByText("Encryption couldn’t start").waitFor();
+  await write(eve.page, "secret-held");
+  await eve.page.getByText("once this device has set up encryption").waitFor();
+  await eve.context.unrouteAll();
+  await eve.page.reload();
+  await row(bob.page, "eve").getByText("secret-held").waitFor();
+  assert.equal(onDisk("secret-held"), false);
+  await eve.close();
+});
+
 test("logging out warns, and deletes the keys and the history", longOnly, async () => {
-  await reconnect(cem.page);
+  const databases = () => cem.page.evaluate(async () => (await indexedDB.databases()).map((db) => db.name).filter((name) => name.includes("cem")));
+  assert.ok((await databases()).some((name) => name.startsWith("keys")));
   await menu(cem.page, "Log out");
   const dialog = cem.page.getByRole("dialog");
   await dialog.getByText("permanently lost on this device").waitFor();
   await dialog.getByRole("button", { name: "Log out" }).click();
   await cem.page.getByLabel("Name", { exact: true }).waitFor();
-  assert.deepEqual(await cem.page.evaluate(async () => (await indexedDB.databases()).map((db) => db.name).filter((name) => name.includes("cem"))), []);
+  assert.deepEqual(await databases(), []);
   await cem.page.getByLabel("Name", { exact: true }).fill("cem");
   await cem.page.getByRole("button", { name: "Log in", exact: true }).click();
   await open(cem.page, "ann");
-  await line(cem.page, "aren’t available on this device").waitFor();
+  await line(cem.page, "aren’t available on this device").first().waitFor();
   assert.deepEqual(await texts(cem.page), []);
 });
 
