@@ -268,8 +268,11 @@ test("the app opens offline with its keys, and sends later", longOnly, async () 
 test("a damaged message shows as undecryptable, and a damaged commit resets the encryption", longOnly, async () => {
   let damaged = Buffer.from("0001000220", "hex"); // how an MLS private message begins
   await cem.page.routeWebSocket(/\/ws/, (socket) => socket.connectToServer().onMessage((frame) => {
-    const at = damaged && frame instanceof Buffer ? frame.indexOf(damaged) : -1;
-    if (at >= 0) frame[at + 100] ^= 1;
+    const at = frame instanceof Buffer ? frame.indexOf(damaged) : -1;
+    if (at >= 0) {
+      damaged = Buffer.from(frame.subarray(at, at + 100)); // from now on only this one, however often it is read
+      frame[at + 100] ^= 1;
+    }
     socket.send(frame);
   }));
   await cem.page.reload();
@@ -281,7 +284,6 @@ test("a damaged message shows as undecryptable, and a damaged commit resets the 
   damaged = Buffer.from("0001000120", "hex"); // a public message: the commit of Ann's new device
   const laptop = await device("ann");
   await line(ann.page, "Encryption was reset by a device of cem").waitFor();
-  damaged = null;
   await write(ann.page, "secret-after-reset");
   await bubble(cem.page, "secret-after-reset").waitFor();
   await laptop.close();
