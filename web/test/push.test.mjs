@@ -1,6 +1,6 @@
 // The installed app: push notifications from the server to the screen, and starting offline.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, mark, menu, online, open, reconnect, row, title, until, write } from "./browser.mjs";
+import { begin, bubble, encrypt, launch, logIn, longOnly, makeGroup, mark, menu, online, open, reconnect, row, title, until, write } from "./browser.mjs";
 import { Installed, startReceiver } from "./push.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -103,6 +103,33 @@ test("a click opens the conversation, and reading it there removes the notificat
   });
   await mark(bob.page, "two", "read");
   await ann.shows();
+});
+
+test("in an encrypted conversation a hidden tab shows the text, and a push has none", longOnly, async () => {
+  await makeGroup(bob.page, "Locked", "ann");
+  await bob.page.locator(".chat-bar .who").click();
+  await encrypt(bob.page);
+  await write(bob.page, "secret-one");
+  await open(ann.page, "Locked");
+  await mark(bob.page, "secret-one", "read");
+  await ann.page.evaluate(() => Object.defineProperty(document, "hidden", { value: true, configurable: true }));
+  await write(bob.page, "secret-two");
+  await ann.shows("Locked: bob: secret-two");
+
+  await ann.page.close();
+  await ann.stopWorker();
+  await write(bob.page, "secret-three");
+  const pushed = await receiver.payload((c) => c.title === "Locked" && c.unread === 2);
+  assert.doesNotMatch(pushed, /secret/);
+  await ann.deliver(pushed);
+  await ann.shows("Locked: bob: New message");
+
+  ann.page = await ann.tab();
+  await open(ann.page, "Locked");
+  await bubble(ann.page, "secret-three").waitFor();
+  await ann.shows();
+  await open(ann.page, "bob");
+  await open(bob.page, "ann");
 });
 
 test("the server sends no text once previews are off", async () => {

@@ -1,7 +1,7 @@
 // The offline copy of the app: what it holds, new releases, a path prefix, and --login.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { Device, launch, online, until } from "./browser.mjs";
+import { Device, launch, longOnly, online, until } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -65,6 +65,19 @@ test("under a path prefix, a new release replaces the stored one", async () => {
   await page.reload();
   await page.getByRole("heading", { name: "Parley" }).waitFor();
   assert.match(await script(), /-next\.js$/);
+  await d.close();
+});
+
+test("once the files of encryption are stored, a new release stores them too", longOnly, async () => {
+  [release, down] = ["", false];
+  const d = await Device.open(browser, { url: `${front.url}/chat` });
+  const { page } = d;
+  const code = async () => (await cached(page)).filter((path) => /\.(js|wasm)$/.test(path)).sort().join(" ");
+  await page.evaluate(async () => (await navigator.serviceWorker.ready).active.postMessage("encryption"));
+  await until("they are stored", code, (paths) => paths.endsWith(".wasm"));
+  release = "-next";
+  await page.evaluate(async () => { await (await navigator.serviceWorker.ready).update(); });
+  await until("only the new release is stored", code, (paths) => /^\S+encryption-\S+ \S+-next\.js \S+\.wasm$/.test(paths));
   await d.close();
 });
 
