@@ -194,11 +194,11 @@ func (s *scenario) attempt(a *attempt) {
 	s.pending = append(s.pending, func() {
 		err := result(nil)
 		if a.done = err == nil; err != nil {
-			report := s.t.Errorf
 			if a.by.disturbed || lostRace.MatchString(err.Error()) {
-				report = s.t.Logf
+				s.t.Logf("failed: %v", err)
+			} else {
+				s.t.Errorf("failed without a fault: %v", err)
 			}
-			report("failed: %v", err)
 		}
 	})
 }
@@ -241,6 +241,9 @@ func (s *scenario) act(p *player) {
 	p.mu.Lock()
 	recent := slices.Clone(p.received[max(len(p.received)-12, 0):])
 	p.mu.Unlock()
+	if slices.ContainsFunc(recent, func(m message) bool { return m.Seq == 0 }) {
+		recent = nil // it has just restarted without a store, and may not have synced
+	}
 	op := pick(s, []string{"send", "send", "send", "file", "edit", "edit", "react", "react", "delete", "read"})
 	recent = slices.DeleteFunc(recent, func(m message) bool {
 		return m.System || s.changes[change{op, p.user, m.Seq}] != nil ||
