@@ -121,6 +121,9 @@ func (g *Group) send(m *pb.Message) {
 		_ = g.raft.Step(m) // as in receive
 		return
 	}
+	if m.GetType() == pb.MsgTransferLeader { // raft forwards the request of a leader that was just deposed
+		return
+	}
 	g.transmit(&Message{To: to, raft: m})
 	if m.GetType() == pb.MsgSnap { // the member fetches one by itself, and raft goes on probing meanwhile
 		g.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
