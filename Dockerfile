@@ -11,6 +11,7 @@ RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH \
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /out/parley /parley
+COPY mls/THIRD_PARTY_NOTICES /THIRD_PARTY_NOTICES
 COPY --from=build --chown=65532:65532 /out/data /data
 USER 65532:65532
 ENV PARLEY_DATA=/data PARLEY_LISTEN=0.0.0.0:8080

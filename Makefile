@@ -11,6 +11,7 @@ JS_DEPS := clients/js/node_modules/.package-lock.json
 WEB_DEPS := web/node_modules/.package-lock.json
 LINT_DEPS := tools/js/node_modules/.package-lock.json
 PUSH_DEPS := internal/push/node_modules/.package-lock.json
+E2EE_DEPS := internal/e2eetest/node_modules/.package-lock.json
 
 %/node_modules/.package-lock.json: %/package-lock.json
 	cd $* && npm ci --no-audit --no-fund --loglevel error
@@ -71,13 +72,13 @@ SUITES := test-go test-race web-test js-test check js-scenarios rest-check test-
 
 test: ## run every suite in its short form, as CI does
 	@$(MAKE) --no-print-directory --jobs=2 build tools
-	@$(MAKE) --no-print-directory --jobs=4 $(JS_DEPS) $(WEB_DEPS) $(LINT_DEPS) $(PUSH_DEPS)
+	@$(MAKE) --no-print-directory --jobs=4 $(JS_DEPS) $(WEB_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
 	@$(MAKE) --no-print-directory --assume-old=build --jobs=2 --keep-going --output-sync=target $(SUITES)
 	@echo 'all suites passed'
 
 test-go test-peers js-test js-scenarios: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 
-test-go: build $(LINT_DEPS) ## the Go tests
+test-go: build $(LINT_DEPS) $(JS_DEPS) $(E2EE_DEPS) ## the Go tests
 	$(GO) test -count=1 -vet=off -p 3 -timeout 30m ./...
 
 # The message path. test-race-long covers the other packages.
@@ -133,10 +134,10 @@ test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
 		scenarios web-test rest-check released-clients dist-check mls-check mutants fuzz
 
-test-go-long: ## the Go tests with more seeds
+test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...
 
-test-race-long: ## every Go package under the race detector
+test-race-long: $(JS_DEPS) $(E2EE_DEPS) ## every Go package under the race detector
 	CGO_ENABLED=1 $(GO) test -race -count=1 -timeout 2h ./...
 
 test-peers-long: ## the comparison harness with SQLite, NATS and PostgreSQL
@@ -206,6 +207,7 @@ chaos: ## kills, restarts, stalls and full disks for LENGTH (1h)
 
 ##@ Benchmarks (reports go to bin/results/)
 .PHONY: bench-run bench-short bench-compare bench-engine bench-gateway bench-50k bench-lists bench-moving bench-events bench-peers
+.PHONY: bench-cluster bench-encryption
 .PHONY: cluster-availability years capacity build-peers
 
 bench-run: ## run the load scenarios
@@ -239,6 +241,14 @@ bench-events: build ## the cost of events, with sinks up and down
 
 bench-peers: ## compare with other servers, including crashes
 	scripts/bench-peers.sh
+
+bench-cluster: build ## three replicas, paired with a standalone server
+	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape pipelined --duration 8s
+	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape spread --users 198 --rate 500 --duration 6s
+
+bench-encryption: build $(JS_DEPS) ## client CPU in an encrypted group of 1,000 devices, with both SDKs
+	$(GO) test ./client/e2ee -run '^$$' -bench LargeGroup -benchtime 1x
+	cd clients/js && PARLEY_TEST_BINARY=$(CURDIR)/bin/parley npm run --silent bench
 
 cluster-availability: ## kill or restart a node every minute for 30 minutes; prints the share of sends acknowledged in 2 s
 	PARLEY_AVAILABILITY=30m $(GO) test -count=1 -timeout 1h -v -run TestAvailability ./internal/clustertest

@@ -51,13 +51,18 @@ var layers = map[string][]string{
 	"media":                    {"internal/shared", "tiering/object", "internal/durable"},
 	"engine":                   {"internal/pebblecheck", "wal", "tiering/segment", "tiering/object", "internal/durable", "internal/offheap", "internal/prefetch", "internal/timing"},
 	"backup":                   {"engine", "wal", "tiering/object", "internal/durable"},
-	"client":                   {"wire"},
+	"client":                   {"wire", "client/internal/layer"},
+	"client/internal/layer":    {"wire"},
+	"client/e2ee":              {"client", "client/internal/layer", "internal/mls", "internal/mlswire", "wire"},
+	"internal/mls":             {},
+	"internal/mlswire":         {},
+	"internal/mlswire/mlstest": {"internal/mlswire"},
 	"bench":                    {"client", "wire", "chat", "engine", "wal", "internal/offheap", "internal/prefetch", "auth", "tiering/object", "bench/sockets", "bench/picture", "internal/child"},
 	"bench/picture":            {},
 	"bench/fleet":              {"bench/picture"},
 	"bench/sockets":            {"wire", "auth"},
 	"bench/echo":               {"gateway", "wire", "bench/sockets"},
-	"chat":                     {"engine", "wal", "tiering/segment", "internal/durable"},
+	"chat":                     {"internal/mlswire", "engine", "wal", "tiering/segment", "internal/durable"},
 	"internal/events":          {"chat", "engine", "wal"},
 	"internal/push":            {"internal/durable"},
 	"internal/push/pushtest":   {"internal/push"},
@@ -77,18 +82,19 @@ var layers = map[string][]string{
 	"node":                     {"internal/member", "internal/peer", "internal/replica", "internal/shared", "internal/durable", "wal", "internal/events", "internal/hook", "internal/kafka", "internal/notify", "internal/push", "internal/webhook", "backup", "tiering/object", "client", "gateway", "link", "cluster", "rest", "presence", "media", "chat", "engine", "auth", "wire", "web", "spans", "internal/timing"},
 	"verify":                   {"internal/pebblecheck", "wal", "tiering/segment"},
 	"demo":                     {"chat", "engine", "client", "media"},
-	"cmd/parley":               {"node", "internal/member", "internal/peer", "internal/replica", "internal/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
+	"cmd/parley":               {"node", "client/e2ee", "internal/member", "internal/peer", "internal/replica", "internal/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
 
 	"clients/js/generate": {},
 
 	"examples/embedded": {"engine"},
 
-	"internal/sim":               {"chat", "engine", "wal", "verify"},
+	"internal/sim":               {"chat", "engine", "wal", "verify", "internal/mlswire/mlstest"},
 	"internal/clustersim":        {"chat", "engine", "internal/replica", "internal/durable"},
 	"internal/clustertest":       {},
 	"internal/gatewaytest":       {},
 	"internal/crashtest":         {"verify", "client", "auth", "wire"},
 	"internal/apitest":           {},
+	"internal/e2eetest":          {},
 	"internal/model":             {"node", "client", "auth", "wire"},
 	"internal/wsconform":         {"auth", "wire"},
 	"internal/wsconform/mutants": {},
@@ -104,13 +110,13 @@ var layers = map[string][]string{
 // thing that is tested. Every test may also import the one file system, to be on
 // a disk in memory.
 var testLayers = map[string][]string{
-	"verify":  {"chat", "engine", "tiering/object", "internal/replica"},            // a folder to judge
-	"chat":    {"tiering/object", "tiering/segment"},                               // a place for what is old, to lose it
-	"cluster": {"engine", "presence"},                                              // a store behind the router, and who is online
-	"demo":    {"node", "verify"},                                                  // a server to live on, and a judge of the folder
-	"node":    {"internal/redistest", "internal/s3test", "internal/push/pushtest"}, // a cluster to lose, and a place for files
-	"bench":   {"internal/s3test"},                                                 // a server for what is old
-	"link":    {"gateway"},                                                         // sockets at the other end
+	"verify":  {"chat", "engine", "tiering/object", "internal/replica", "internal/mlswire/mlstest"},                                                                         // a folder to judge
+	"chat":    {"tiering/object", "tiering/segment", "internal/mlswire/mlstest"},                                                                                            // a place for what is old, to lose it
+	"cluster": {"engine", "presence", "internal/mlswire/mlstest"},                                                                                                           // a store behind the router, and who is online
+	"demo":    {"node", "verify"},                                                                                                                                           // a server to live on, and a judge of the folder
+	"node":    {"internal/redistest", "internal/s3test", "internal/push/pushtest", "internal/kafkatest", "tiering/segment", "internal/mlswire", "internal/mlswire/mlstest"}, // a cluster to lose, and a place for files
+	"bench":   {"internal/s3test"},                                                                                                                                          // a server for what is old
+	"link":    {"gateway"},                                                                                                                                                  // sockets at the other end
 
 	"presence": {"internal/redistest"}, // a cluster to lose
 
@@ -123,8 +129,12 @@ var testLayers = map[string][]string{
 	"internal/kafka":     {"internal/kafkatest", "internal/child"},
 	"internal/crashtest": {"internal/kafkatest", "internal/child"},
 
-	"internal/apitest": {"client", "wire", "internal/child"}, // raw connections to a server process
-	"internal/compat":  {"wire", "client", "internal/child"}, // the protocol schema; a server process
+	"internal/apitest": {"client", "wire", "internal/child", "internal/mlswire/mlstest"}, // raw connections to a server process
+	"internal/compat":  {"wire", "client", "internal/child"},                             // the protocol schema; a server process
+
+	"internal/mlswire":  {"internal/mlswire/mlstest"},
+	"client/e2ee":       {"node", "auth", "backup", "tiering/object", "internal/mlswire/mlstest"},
+	"internal/e2eetest": {"client", "client/e2ee", "wire", "internal/child", "internal/mls", "internal/peer", "internal/push/pushtest", "internal/s3test"},
 
 	"internal/replica":     {"chat"},
 	"internal/deploytest":  {"internal/child"},
@@ -146,9 +156,10 @@ var foreign = map[string]struct {
 	"github.com/redis/rueidis":         {[]string{"presence"}, "a registry is an interface; who uses one knows nothing of Redis"},
 	"github.com/cockroachdb/pebble/v2": {[]string{"engine", "verify", "internal/pebblecheck", "internal/importer", "bench"}, "the catalogue is the engine's; its judge reads it alone, and bench compares itself with it"},
 	"github.com/twmb/franz-go":         {[]string{"internal/kafka"}, "other packages see only sinks and queues"},
+	"github.com/tetratelabs/wazero":    {[]string{"internal/mls"}, "only programs that use encryption link the WebAssembly runtime"},
 	"go.etcd.io/raft/v3":               {[]string{"internal/replica"}, "other packages see only a group, its terms and opaque messages"},
 	"go.opentelemetry.io":              {[]string{"spans"}, "a collector is told of messages in one place, where it is seen what of them"},
-	"github.com/klauspost/compress":    {[]string{"tiering/segment", "gateway"}, "what is packed is a matter of the segment's format, and of the sockets"},
+	"github.com/klauspost/compress":    {[]string{"tiering/segment", "gateway", "internal/e2eetest"}, "what is packed is a matter of the segment's format, and of the sockets"},
 	simulatedDisk:                      {[]string{"wal", "internal/push", "internal/pebblecheck", "internal/direct", "internal/durable", "tiering/segment", "media", "engine", "chat", "node", "backup", "verify", "demo", "internal/replica", "internal/peer", "internal/member", "internal/clustersim", "internal/sim", "internal/crashtest", "cmd/parley", "examples/embedded", "bench"}, "the one file system, so that tests can cut its power"},
 }
 

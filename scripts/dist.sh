@@ -20,7 +20,7 @@ trap 'rm -rf "$stage"' EXIT
 rm -rf dist
 mkdir -p dist "$stage/files/completions"
 
-cp LICENSE README.md deploy/parley.yaml deploy/systemd/parley.service "$stage/files"
+cp LICENSE mls/THIRD_PARTY_NOTICES README.md deploy/parley.yaml deploy/systemd/parley.service "$stage/files"
 $go build -o "$stage/parley" ./cmd/parley
 for shell in bash zsh fish; do
 	"$stage/parley" completion $shell >"$stage/files/completions/parley.$shell"
