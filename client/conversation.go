@@ -160,7 +160,7 @@ func (v *conversation) adopt(w *wire.State) {
 		}
 		return
 	}
-	if w.EncryptedSince > 0 {
+	if w.EncryptedSince > 0 && encryptable(v.ID) {
 		v.EncryptedSince = parley.Seq(w.EncryptedSince)
 	}
 	if last := parley.Seq(w.Last); last >= v.Counted && version >= v.Version {

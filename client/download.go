@@ -2,9 +2,11 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/wire"
@@ -35,6 +37,9 @@ func (c *Client) getFile(ctx context.Context, from string) (io.ReadCloser, error
 	}
 	web := http.Client{Transport: &http.Transport{TLSClientConfig: c.o.TLS.Clone(), DisableKeepAlives: true}}
 	answer, err := web.Do(q)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		err = failed.Err // keep the signed URL out of logs
+	}
 	if err != nil {
 		return nil, fmt.Errorf("client: download: %w", err)
 	}

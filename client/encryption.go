@@ -63,7 +63,7 @@ func (c *Client) encrypt(ctx context.Context, q *wire.Describe) (Conversation, e
 // sealsUploads reports whether attachments for a conversation must be encrypted. It asks the
 // server, because the stored state may be out of date.
 func (c *Client) sealsUploads(ctx context.Context, id parley.ConversationID) (bool, error) {
-	if c.layer == nil || id.IsZero() || id.IsChannel() {
+	if c.layer == nil || !encryptable(id) {
 		return false, nil
 	}
 	if v, err := c.Conversation(id); err == nil && v.EncryptedSince > 0 {
@@ -78,6 +78,10 @@ func (c *Client) sealsUploads(ctx context.Context, id parley.ConversationID) (bo
 	}
 	return encrypted, err
 }
+
+// encryptable reports whether the layer handles a conversation. No other may be shown as
+// encrypted, whatever the server says.
+func encryptable(id parley.ConversationID) bool { return !id.IsZero() && !id.IsChannel() }
 
 // encrypted reports whether a conversation is known to be encrypted. c.mu is held.
 func (c *Client) encrypted(id parley.ConversationID) bool {

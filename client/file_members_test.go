@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	bolt "go.etcd.io/bbolt"
+
 	"github.com/parleychat/parley"
 )
 
@@ -22,6 +24,16 @@ func TestFileStoreKeepsManyMembers(t *testing.T) {
 	}
 	changed := slices.Clone(many)
 	changed[7].Read = 3
+	// Earlier versions store all members in the conversation's record.
+	err = store.db.Update(func(tx *bolt.Tx) error {
+		return putJSON(tx, bucketConversations, id[:], &Conversation{ID: id, Members: changed})
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if saved, err := store.Load(); err != nil || !slices.Equal(saved.Conversations[0].Members, changed) {
+		t.Fatalf("loaded %+v, %v", saved, err)
+	}
 	for i, members := range [][]Member{many, many, changed, many[:2], changed, nil, many, many} {
 		if i == 7 {
 			if err := store.Apply(&Changes{Gone: []parley.ConversationID{id}}); err != nil {

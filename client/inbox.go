@@ -131,7 +131,7 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 	if m.Seq == v.Last && m.Event != nil && m.Event.Type == parley.EventRenamed {
 		v.Title, v.named = m.Event.Title, m.Seq
 	}
-	if m.Event != nil && m.Event.Type == parley.EventEncrypted && v.EncryptedSince == 0 {
+	if m.Event != nil && m.Event.Type == parley.EventEncrypted && v.EncryptedSince == 0 && encryptable(v.ID) {
 		v.EncryptedSince = m.Seq
 	}
 	c.wrote(v, &m)

@@ -49,6 +49,9 @@ func (w *worker) sealAmendment(q *wire.Request) (*wire.Request, error) {
 	if err == nil {
 		err = checkContent(content)
 	}
+	if err == nil {
+		err = w.prepare() // finding the message may have led to an epoch that is not approved yet
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -269,7 +269,7 @@ func (c *change) readAmendments(entries []*wire.Entry) error {
 			}
 		}
 		message, original := c.plaintext(e.Seq, nil)
-		if content == nil || message != nil && !bytes.Equal(content.Target, message.Digest) || e.Seq <= c.state.Since && len(content.Target) > 0 {
+		if content == nil || e.Seq > c.state.Seq || message != nil && !bytes.Equal(content.Target, message.Digest) || e.Seq <= c.state.Since && len(content.Target) > 0 {
 			continue
 		}
 		switch {

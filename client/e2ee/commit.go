@@ -225,8 +225,11 @@ func (w *worker) propose(g *wire.Group, p mls.Proposal, more bool, unusable map[
 			h, err = c.mls.Commit(w.id, p, w.s.now())
 			return err
 		}
-		if p.Type == mls.Join {
+		switch p.Type {
+		case mls.Join:
 			return c.guard(slices.Concat(p.GroupInfo, p.Tree), run)
+		case mls.Commit: // other members made the epoch's tree
+			return c.guard(w.info.Authenticator, run)
 		}
 		return run()
 	})

@@ -86,7 +86,7 @@ func (s *session) report(what string, id parley.ConversationID, err error) {
 	switch {
 	case errors.Is(err, errStore):
 		s.host.Fail(err)
-	case temporary(err) && !errors.Is(err, client.ErrInterrupted) && !errors.Is(err, errPatience):
+	case temporary(err) && s.ctx.Err() == nil && !errors.Is(err, client.ErrInterrupted) && !errors.Is(err, errPatience):
 		s.login.Logger.Warn("encryption: failed to "+what+"; will retry", "conversation", id, "err", err)
 	}
 }
@@ -169,31 +169,48 @@ func (s *session) Request(q *wire.Request) bool {
 	return true
 }
 
+// dropUnasked removes the messages that a request did not ask for. The client would accept
+// them, and nothing says which conversation must translate them.
+func dropUnasked(q *wire.Request, m *wire.ServerMessage) {
+	if q.History == nil {
+		m.Page = nil
+	}
+	if q.Amendments == nil {
+		m.Amendments = nil
+	}
+	if q.Edits == nil {
+		m.Edits = nil
+	}
+	if q.List == nil {
+		m.ListPage = nil
+	}
+}
+
+// Reply looks at every body of a reply, so that none can hide the one that the client reads.
 func (s *session) Reply(q *wire.Request, m *wire.ServerMessage) bool {
-	switch {
-	case m.Error != nil:
-		id, ok := written(q)
-		if !ok || parley.Code(m.Error.Code) != parley.Encrypted {
-			return false
-		}
+	dropUnasked(q, m)
+	if m.State != nil {
+		s.observe(m.State)
+	}
+	if m.SyncPage != nil {
+		s.observeSync(m.SyncPage)
+	}
+	switch id, writes := written(q); {
+	case writes && parley.Code(m.Error.GetCode()) == parley.Encrypted:
 		s.setPlain(id, false)
 		if q.Send == nil {
 			return s.Request(q)
 		}
 		m.Error = resend(q).Error
-	case m.State != nil:
-		s.observe(m.State)
-	case m.SyncPage != nil:
-		s.observeSync(m.SyncPage)
 	case m.ListPage != nil:
 		return s.holdList(q, m)
-	case m.Page != nil && q.History != nil:
+	case m.Page != nil:
 		return s.holdReply(q.History.Conversation, q, m)
-	case m.Amendments != nil && q.Amendments != nil:
+	case m.Amendments != nil:
 		return s.holdReply(q.Amendments.Conversation, q, m)
-	case m.Edits != nil && q.Edits != nil:
+	case m.Edits != nil:
 		return s.holdReply(q.Edits.Conversation, q, m)
-	case q.Delete != nil:
+	case m.Error == nil && q.Delete != nil:
 		return s.holdReply(q.Delete.Conversation, q, m)
 	}
 	return false
@@ -308,6 +325,9 @@ func (s *session) observe(st *wire.State) {
 		return
 	}
 	st.EncryptedSince = cmp.Or(st.EncryptedSince, since)
+	if st.Kind == wire.ConversationKind_CONVERSATION_DIRECT && !id.IsDirect() {
+		st.Kind = wire.ConversationKind_CONVERSATION_GROUP // it can have more than two members
+	}
 	s.worker(id).observe(st)
 }
 

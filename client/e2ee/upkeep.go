@@ -1,6 +1,7 @@
 package e2ee
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -177,20 +178,27 @@ func (w *worker) compareMembers() (stranger bool, err error) {
 		return false, err
 	}
 	names := map[mls.UserHash]string{w.s.hash: w.s.login.Welcome.User}
+	peer := w.state.Peer
 	for _, m := range list.Members {
-		if m.User != "" && m.Role != wire.Role_ROLE_NONE {
-			names[mlswire.UserHash(m.User)] = m.User
+		if m.User == "" || m.User == w.s.login.Welcome.User || m.Role == wire.Role_ROLE_NONE {
+			continue
 		}
+		if w.id.IsDirect() { // the server can neither add a third user nor replace the second
+			if peer = cmp.Or(peer, m.User); m.User != peer {
+				continue
+			}
+		}
+		names[mlswire.UserHash(m.User)] = m.User
 	}
 	err = w.update(func(c *change) error {
 		p := c.people()
 		var waiting []string
+		present := make(map[mls.UserHash]bool, len(names))
 		if w.joined() {
 			leaves, err := c.mls.Leaves(w.id)
 			if err != nil {
 				return err
 			}
-			present := make(map[mls.UserHash]bool, len(names))
 			for _, leaf := range leaves {
 				present[leaf.User], stranger = true, stranger || names[leaf.User] == ""
 			}
@@ -203,11 +211,14 @@ func (w *worker) compareMembers() (stranger bool, err error) {
 		}
 		c.changed = !slices.Equal(p.WaitingFor, waiting)
 		for i := range p.Notices {
-			if n := &p.Notices[i]; n.User == "" {
+			if n := &p.Notices[i]; n.User == "" && names[mls.UserHash(n.Hash)] != "" {
 				n.User, n.Hash, c.changed = names[mls.UserHash(n.Hash)], nil, true
 			}
 		}
-		p.WaitingFor, p.Notices = waiting, slices.DeleteFunc(p.Notices, func(n notice) bool { return n.User == "" })
+		// A notice waits for its name while the user may be in the group. Otherwise the server
+		// could suppress it by omitting the user from one list.
+		p.Notices = slices.DeleteFunc(p.Notices, func(n notice) bool { return n.User == "" && w.joined() && !present[mls.UserHash(n.Hash)] })
+		p.WaitingFor, c.state.Peer = waiting, peer
 		c.put(c.key(tablePeople), p)
 		c.state.Review, w.alone = false, len(waiting) > 0 && len(waiting) == len(names)-1
 		return nil
@@ -217,9 +228,12 @@ func (w *worker) compareMembers() (stranger bool, err error) {
 
 // notify stores a notice for each user whose devices a handshake changed.
 func (c *change) notify(e *wire.Entry, users []mls.UserHash) {
-	p := c.people()
+	p, at := c.people(), e.At
+	if len(p.Notices) > 0 { // a new notice must not look like an old one
+		at = max(at, p.Notices[len(p.Notices)-1].At+1)
+	}
 	for _, user := range users {
-		p.Notices = append(p.Notices, notice{Hash: user[:], After: e.After, At: e.At})
+		p.Notices = append(p.Notices, notice{Hash: user[:], After: e.After, At: at})
 	}
 	p.Notices = p.Notices[max(len(p.Notices)-noticesMax, 0):]
 	c.put(c.key(tablePeople), p)

@@ -21,9 +21,18 @@ var errNoKeyStore = errors.New("end-to-end encryption needs --store DIRECTORY to
 
 // chatEncryption is what was last shown about a conversation's encryption.
 type chatEncryption struct {
-	noticed time.Time         // of the newest device change
-	absent  string            // the line about members without a device
-	numbers map[string]string // safety numbers by user
+	noticed map[string]time.Time // the newest device change by user
+	absent  string               // the line about members without a device
+	numbers map[string]string    // safety numbers by user
+}
+
+func (x *chatEncryption) markShown(n e2ee.Notice) {
+	if x.noticed == nil {
+		x.noticed = make(map[string]time.Time)
+	}
+	if n.At.After(x.noticed[n.User]) {
+		x.noticed[n.User] = n.At
+	}
 }
 
 // chatPrompt names a conversation in the prompt. A title cannot fake the lock.
@@ -155,26 +164,23 @@ func (s *chatSession) useKeys(keys *e2ee.Encryption) error {
 		if err != nil {
 			return err
 		}
-		if len(notices) > 0 {
-			s.of(v.ID).encryption.noticed = notices[len(notices)-1].At
+		for _, n := range notices {
+			s.of(v.ID).encryption.markShown(n)
 		}
 	}
 	return nil
 }
 
 func (s *chatSession) showNewNotices(v client.Conversation) {
-	noticed := s.of(v.ID).encryption.noticed
 	for _, n := range s.notices(v) {
-		if n.At.After(noticed) {
+		if n.At.After(s.of(v.ID).encryption.noticed[n.User]) {
 			s.showNotice(v, n)
 		}
 	}
 }
 
 func (s *chatSession) showNotice(v client.Conversation, n e2ee.Notice) {
-	if x := &s.of(v.ID).encryption; n.At.After(x.noticed) {
-		x.noticed = n.At
-	}
+	s.of(v.ID).encryption.markShown(n)
 	if n.User == s.c.User() {
 		s.print("[" + chatName(v) + "] your devices changed; /devices lists them")
 	} else {
