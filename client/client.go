@@ -275,6 +275,7 @@ func (c *Client) fill(p *pending) {
 	for v := range p.conversations {
 		if c.conversations[v.ID] == v {
 			p.changes.Conversations = append(p.changes.Conversations, v.clone())
+			v.unsaved = false
 		}
 	}
 	for l := range p.lanes {
@@ -378,6 +379,13 @@ func (c *Client) Close() error {
 	c.talking.Wait()
 	close(c.closed)
 	c.keeping.Wait()
+	c.mu.Lock()
+	for _, v := range c.conversations {
+		if v.unsaved {
+			c.save(v)
+		}
+	}
+	c.mu.Unlock()
 	c.apply() // what came meanwhile
 	c.notes.end()
 	err := errors.Join(c.storeErr, c.store.Close())

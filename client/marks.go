@@ -168,10 +168,18 @@ func (c *Client) confirmed(of []*conversation) {
 		if c.conversations[v.ID] != v {
 			continue
 		}
+		read := v.sentMarks.Read > v.Confirmed.Read
 		v.Confirmed.Delivered = max(v.Confirmed.Delivered, v.sentMarks.Delivered)
 		v.Confirmed.Read = max(v.Confirmed.Read, v.sentMarks.Read)
 		v.Marks.Delivered = max(v.Marks.Delivered, v.Confirmed.Delivered)
-		c.put(v)
+		if read {
+			c.put(v)
+			continue
+		}
+		// The server has stored the mark, and accepts it twice, so the copy here needs no disk
+		// write of its own. It is stored with the conversation's next change, or by Close.
+		v.unsaved = true
+		c.tell(note{kind: noteChanged, conversation: v.ID})
 	}
 	c.dueMarks(of...)
 }

@@ -99,10 +99,16 @@ func (t fileTransaction) seek(key []byte) (k, value []byte) {
 }
 
 func (t fileTransaction) put(key, value []byte) error {
+	small := len(value) <= inlineValueMax
+	if small { // overwrite in place: after a deletion, bbolt may rewrite the neighbouring page
+		if err := t.records.Put(key, value); !errors.Is(err, bolterrors.ErrIncompatibleValue) {
+			return err
+		}
+	}
 	if err := t.remove(key); err != nil {
 		return err
 	}
-	if len(value) <= inlineValueMax {
+	if small {
 		return t.records.Put(key, value)
 	}
 	nested, err := t.records.CreateBucket(key)

@@ -1,0 +1,25 @@
+package client
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/parleychat/parley/wire"
+)
+
+func TestCloseStoresDeliveryMark(t *testing.T) {
+	s, file := newServer(t), filepath.Join(t.TempDir(), "store")
+	d := start(t, testOptions(s, wire.Binary, openFile(t, file)))
+	e := s.greetSynced(77, 5, state(1, 0, 1, 0, 0, 0))
+	d.untilSynced()
+	e.push(push(message(1, 1)), push(message(1, 2)))
+	e.expectMark(2, 0)
+	d.until("the mark is confirmed", func() bool { return d.conversation(room(1)).Confirmed.Delivered == 2 })
+	d.stop()
+	store := openFile(t, file)
+	defer func() { _ = store.Close() }()
+	saved, err := store.Load()
+	if err != nil || len(saved.Conversations) != 1 || saved.Conversations[0].Confirmed.Delivered != 2 {
+		t.Fatalf("loaded %+v, %v", saved, err)
+	}
+}
