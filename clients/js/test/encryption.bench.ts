@@ -1,27 +1,33 @@
 // Measures client CPU in an encrypted group, with the file store: npm run bench [-- MEMBERS]
 //
-// Two devices are full clients. The others only publish keys. The server is another process.
+// This process is one client, and all its threads count. A child process is a second client, and
+// publishes the keys of the other devices. Each message is sent after the previous one was read.
+import { fork } from "node:child_process";
 import { once } from "node:events";
 import WebSocket from "ws";
 import { FileEncryptionStore } from "../src/encryption-node.js";
 import { encryption } from "../src/encryption.js";
 import { DEVICE_SCOPE, Mls } from "../src/encryption/mls.js";
-import { MemoryStore, type Client } from "../src/index.js";
+import { Client } from "../src/index.js";
 import { randomHex } from "../src/wire/bytes.js";
 import { decodeServer, encodeRequest } from "../src/wire/codec.js";
 import { wasm } from "./encrypted.js";
-import { next, webSocket } from "./fake.js";
+import { next, sleep, until, webSocket } from "./fake.js";
 import { Parley } from "./parley.js";
 
 const users = Array.from({ length: Number(process.argv[2] ?? 500) }, (_, i) => `u${i}`);
 const count = 300;
-const parley = await Parley.start();
 
-async function publish(user: string, token: string): Promise<void> {
+async function tokenOf(address: string, user: string): Promise<string> {
+  const response = await fetch(`http://${address}/v1/dev/token`, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ user }) });
+  return ((await response.json()) as { token: string }).token;
+}
+
+async function publish(address: string, user: string): Promise<void> {
   const [mls, device] = [await Mls.create(wasm), randomHex(16)];
   mls.load(DEVICE_SCOPE, []);
   mls.createDevice(user, device);
-  const ws = new WebSocket(`${parley.url}?device=${device}`, ["parley.v1.proto", "parley.token." + token]);
+  const ws = new WebSocket(`ws://${address}/ws?device=${device}`, ["parley.v1.proto", "parley.token." + await tokenOf(address, user)]);
   await once(ws, "message");
   ws.send(encodeRequest("proto", { id: 1, publishKeys: { serial: 1, lastResort: mls.keyPackages(1, true, Date.now())[0] } }));
   for (;;) {
@@ -31,53 +37,68 @@ async function publish(user: string, token: string): Promise<void> {
   }
 }
 
-function client(user: string): () => Promise<Client> {
-  const store = new MemoryStore();
-  return () => parley.online(user, { store, webSocket, encryption: encryption({ wasm, store: new FileEncryptionStore(`${parley.dir}/${user}`) }) });
+async function open(address: string, dir: string, user: string): Promise<Client> {
+  const token = await tokenOf(address, user);
+  const c = await Client.open({ url: `ws://${address}/ws`, token: () => token, webSocket, encryption: encryption({ wasm, store: new FileEncryptionStore(`${dir}/${user}`) }) });
+  await until("online", () => c.connection.status === "online");
+  return c;
 }
 
-async function cpu(run: () => Promise<unknown>): Promise<number> {
-  const start = process.cpuUsage();
-  await run();
-  const { user, system } = process.cpuUsage(start);
-  return (user + system) / 1000;
-}
+const shows = (c: Client, text: string) => next(c, "messages", (e) => e.items.some((i) => i.type === "message" && i.text === text), 300_000);
 
-const report = (what: string, ms: number) => console.log(`${what}: ${ms.toFixed(2)} ms`);
-
-try {
-  const queue = [...users];
+/** The child: it sends the texts that it is given, and reports those that it reads. */
+async function peer(address: string, dir: string): Promise<void> {
+  process.once("disconnect", () => process.exit());
+  const queue = [...users, ...users.slice(2)];
   await Promise.all(Array.from({ length: 8 }, async () => {
-    for (let user = queue.pop(); user; user = queue.pop()) {
-      const response = await fetch(`http://${parley.address}/v1/dev/token`, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ user }) });
-      const { token } = (await response.json()) as { token: string };
-      for (let i = user === "u0" || user === "u1" ? 1 : 0; i < 2; i++) await publish(user, token);
-    }
+    for (let user = queue.pop(); user; user = queue.pop()) await publish(address, user);
   }));
-  const openReader = client("u1");
-  let reader = await openReader();
-  const sender = await client("u0")();
-  const { id } = await sender.createGroup("bench", users.slice(1), { encrypted: true });
-  let serial = 0;
-  const send = async (...readers: Client[]) => {
-    const text = String(++serial).padEnd(100);
-    const received = [sender, ...readers].map((c) => next(c, "messages", (e) => e.items.some((i) => i.type === "message" && i.text === text), 300_000));
-    await Promise.all([sender.send(id, text), ...received]);
-  };
-  const repeat = (...readers: Client[]) => async () => {
-    for (let i = 0; i < count; i++) await send(...readers);
-  };
-  await send(reader);
-  await repeat(reader)(); // warms up the compilers
-  const both = await cpu(repeat(reader)) / count;
-  await reader.close();
-  const sending = await cpu(repeat()) / count;
-  report("send, one at a time", sending);
-  report("read, one at a time (both clients, less sending)", both - sending);
-  report("remove a member and send", await cpu(() => sender.removeMembers(id, users.slice(-1)).then(() => send())));
-  reader = await openReader();
-  await send(reader);
-  console.log(`${users.length} members, epoch ${(await reader.encryption.status(id)).epoch}`);
-} finally {
-  await parley.stop();
+  const c = await open(address, dir, "u1");
+  process.on("message", ([id, text]: [string, string]) => void c.send(id, text));
+  c.on("messages", (e) => e.items.forEach((i) => i.type === "message" && i.from === "u0" && i.text?.length === 100 && process.send!(i.text)));
+  process.send!("ready");
 }
+
+async function measure(what: string, times: number, run: () => Promise<unknown>): Promise<void> {
+  const start = process.cpuUsage();
+  for (let i = 0; i < times; i++) await run();
+  const { user, system } = process.cpuUsage(start);
+  console.log(`${what}: ${((user + system) / 1000 / times).toFixed(2)} ms`);
+}
+
+async function main(): Promise<void> {
+  const parley = await Parley.start();
+  const child = fork(process.argv[1]!, [String(users.length), parley.address, parley.dir], { execArgv: [] });
+  try {
+    await once(child, "message");
+    const c = await open(parley.address, parley.dir, "u0");
+    const { id } = await c.createGroup("bench", users.slice(1), { encrypted: true });
+    let serial = 0;
+    const send = () => {
+      const text = String(++serial).padEnd(100);
+      return Promise.all([shows(c, text), once(child, "message"), c.send(id, text)]);
+    };
+    const read = () => {
+      const text = String(++serial).padEnd(100);
+      child.send([id, text]);
+      return shows(c, text);
+    };
+    await c.send(id, "first"); // creates the group
+    while (c.drafts(id).length > 0) await sleep(100);
+    await read();
+    await send();
+    for (let round = 1; round <= 3; round++) {
+      await measure(`send, round ${round}`, count, send);
+      await measure(`read, round ${round}`, count, read);
+    }
+    await measure("remove a member and send", 1, () => c.removeMembers(id, users.slice(-1)).then(send));
+    console.log(`${users.length} members, ${count} messages a round; the first round includes the JIT compiler's work`);
+    await c.close();
+  } finally {
+    child.disconnect();
+    await once(child, "exit");
+    await parley.stop();
+  }
+}
+
+await (process.send ? peer(process.argv[3]!, process.argv[4]!) : main());

@@ -275,9 +275,7 @@ export class Conv {
       this.r.members.push(m);
       return;
     }
-    [o.role, o.name, o.picture] = [m.role, m.name, m.picture];
-    o.delivered = Math.max(o.delivered, m.delivered);
-    o.read = Math.max(o.read, m.read);
+    this.r.members[this.r.members.indexOf(o)] = { ...m, delivered: Math.max(o.delivered, m.delivered), read: Math.max(o.read, m.read) };
   }
 
   /** Raises the ticks to what all others have. They never fall: somebody who joins
@@ -298,9 +296,9 @@ export class Conv {
     r.tickRead = Math.max(r.tickRead, read);
   }
 
-  /** What the store keeps: a copy that shares nothing which changes. */
+  /** What the store keeps: a copy that shares nothing which changes. Members are replaced, never modified. */
   snapshot(): ConversationRecord {
-    return { ...this.r, members: this.r.members.map((m) => ({ ...m })), since: [...this.r.since] };
+    return { ...this.r, members: [...this.r.members], since: [...this.r.since] };
   }
 }
 

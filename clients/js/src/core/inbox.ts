@@ -136,7 +136,7 @@ export class Inbox {
     v.membersStale = false;
     v.r.membersKnown = true;
     v.memberViews = undefined;
-    for (const m of v.r.members) [m.role, m.name, m.picture] = [wire.ROLE_NONE, "", ""]; // a former member may have been erased
+    v.r.members = v.r.members.map((m) => ({ ...m, role: wire.ROLE_NONE, name: "", picture: "" })); // a former member may have been erased
     for (const m of w.members) if (m.user !== this.#core.meta.user) v.raise(memberOf(m));
     v.tick();
     this.#core.put(v);
