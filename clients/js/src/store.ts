@@ -210,6 +210,8 @@ export interface MetaRecord {
   bodyMax: number;
   /** The device has used the encryption layer, and loads it at every start. */
   encryption?: boolean;
+  /** Encrypted conversations whose records were deleted. */
+  pins?: readonly string[];
 }
 
 export interface Saved {

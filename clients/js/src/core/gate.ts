@@ -41,6 +41,7 @@ export class Gate {
   /** Starts loading the layer if this device uses it. */
   start(): void {
     const { o, meta } = this.#core;
+    for (const id of meta.pins ?? []) this.pins.add(id);
     if (typeof o.encryption === "object" || meta.encryption || this.pins.size > 0) this.#want();
   }
 
@@ -55,6 +56,12 @@ export class Gate {
     const { id, encryptedSince } = v.r;
     if (encryptedSince) this.pins.add(id);
     if (!this.pins.has(id)) return;
+    // The pin outlasts the record, or a server could list the conversation again as unencrypted.
+    const core = this.#core;
+    if (!core.conversations.has(id)) {
+      core.meta.pins = [...new Set(core.meta.pins).add(id)];
+      core.putMeta();
+    }
     if (this.layer) this.layer.changed(id);
     else this.#want();
   }
