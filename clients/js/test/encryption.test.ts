@@ -4,7 +4,10 @@ import { execFileSync } from "node:child_process";
 import { renameSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import { encryption, MemoryEncryptionStore } from "../src/encryption.js";
+import { Mls, MlsError } from "../src/encryption/mls.js";
 import { MemoryStore } from "../src/index.js";
+import { fromHex } from "../src/wire/bytes.js";
+import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
 import { Device, eventually, messages, shown, wasm } from "./encrypted.js";
 import { record, until } from "./fake.js";
@@ -230,6 +233,77 @@ describe("encryption", { concurrency: 4 }, () => {
     await agree(id, ann, bob, phone);
   });
 
+  test("an epoch ends after 1,000 own messages, or 30 days", async () => {
+    const [ann, bob, id] = await pair("rotate");
+    const epoch = async () => (await ann.c.encryption.status(id)).epoch;
+    const first = await epoch();
+    const all = Array.from({ length: 1_010 }, (_, i) => String(i));
+    const events = record(bob.c, "messages");
+    for (let i = 0; i < all.length; i += 101) await ann.say(id, ...all.slice(i, i + 101));
+    await eventually(() => events.flatMap((e) => (e.type === "messages" ? e.items : [])).flatMap((i) => (i.type === "message" && i.seq > 2 ? [i.text] : [])), all);
+    assert.equal(await epoch(), first + 1);
+
+    await ann.c.close();
+    let commits = 0;
+    ann.outgoing = (q) => void (commits += Number(!!q.commit));
+    ann.incoming = (m) => [m.group && commits === 0 ? { ...m, group: { ...m.group, now: m.group.now + 31 * 86_400e6 } } : m];
+    await ann.online();
+    await ann.say(id, "later");
+    assert.equal(await epoch(), first + 2);
+    await agree(id, ann, bob);
+  });
+
+  test("erased members block nothing", async () => {
+    const [ann, bob, direct] = await pair("erased");
+    const cem = await device("cem-erased");
+    const { id } = await ann.c.createGroup("g", [bob.user, cem.user], { encrypted: true });
+    await ann.say(id, "one");
+    await cem.c.close();
+    await bob.say(id, "two");
+    await bob.c.close();
+    await (await parley.online("dan-erased")).close(); // has no keys
+    const waiting = [(await ann.c.createDirect("dan-erased", { encrypted: true })).id, (await ann.c.createGroup("w", ["dan-erased"], { encrypted: true })).id];
+    for (const w of waiting) {
+      await ann.c.send(w, "queued");
+      await eventually(async () => (await ann.c.encryption.status(w)).waitingFor, ["dan-erased"]);
+    }
+    for (const user of [bob.user, "dan-erased"]) await parley.admin("DELETE", "users/" + user);
+    await eventually(() => waiting.map((w) => ann.c.drafts(w).map((d) => d.error?.code)), [["unknown_user"], []]);
+    await eventually(() => [ann.c.conversation(direct)!.peer!.user, ann.c.conversation(id)!.size], ["", 2]);
+    await ann.c.send(direct, "nobody");
+    await eventually(() => ann.c.drafts(direct).map((d) => d.error?.code), ["unknown_user"]);
+    await reads(ann, direct, ["first"]);
+    await ann.say(id, "three");
+    assert.equal(await ann.c.encryption.safetyNumber(id, bob.user), undefined);
+    await cem.online();
+    await eventually(async () => (await shown(cem.c, id)).filter((t) => t !== "two" && t !== "<deleted>"), ["one", "three"]);
+    await eventually(async () => /(bob|dan)-erased/.test(await ann.stored()), false);
+  });
+
+  test("a conversation that the server drops and lists again as unencrypted gets no plaintext", async () => {
+    const [ann, , id] = await pair("denied");
+    await ann.c.close();
+    ann.incoming = (m) => [m.syncPage ? { ...m, syncPage: { ...m.syncPage, states: [], authoritative: true } } : m];
+    await ann.online();
+    assert.equal(ann.c.conversation(id), undefined);
+    await ann.c.close();
+    ann.incoming = (m) => [m.state ? { ...m, state: { ...m.state, encryptedSince: 0 } } : m];
+    let loads = 0;
+    await ann.open({ encryption: async () => (++loads === 1 ? Promise.reject(new Error("offline")) : encryption({ wasm, store: ann.keys })) });
+    await ann.say(id, "secret");
+    assert.deepEqual(inPlaintext(ann), []);
+  });
+
+  test("a file whose key the server had deleted is not fetched as an unencrypted one", async () => {
+    const [ann, bob, id] = await pair("keyless");
+    const media = await ann.c.upload(id, new Blob(["picture"]));
+    await ann.c.send(id, "file", { media: [media] });
+    await reads(bob, id, ["first", "file"]);
+    await bob.c.markRead(id);
+    await bob.c.deleteForMe(id, [3]);
+    await assert.rejects(bob.c.url(id, media), { code: "no_media" });
+  });
+
   test("a client that stops at any write of its keys loses and duplicates nothing", async () => {
     const bob = await device("bob-killed");
     const ann = new Device(parley, "ann-killed");
@@ -266,6 +340,41 @@ describe("encryption", { concurrency: 4 }, () => {
     await reads(ann, id, all as string[]);
     await agree(id, ann, bob);
   });
+});
+
+test("a device whose own commit is invalid resets the group", async (t) => {
+  const [ann, bob] = [await device("ann-own"), await device("bob-own")];
+  const { id } = await ann.c.createGroup("g", [bob.user], { encrypted: true });
+  await ann.say(id, "before");
+  await reads(bob, id, ["before"]);
+  const cem = await device("cem-own");
+  await cem.c.close();
+  const commit = Object.getOwnPropertyDescriptor(Mls.prototype, "commit")!.value as Mls["commit"];
+  t.mock.method(Mls.prototype, "commit", function (this: Mls, ...args: Parameters<Mls["commit"]>) {
+    if (args[1].type === "commit") throw new MlsError("invalid", "the tree has an unusable key");
+    return commit.apply(this, args);
+  });
+  await ann.c.addMembers(id, [cem.user]);
+  await ann.say(id, "after");
+  await reads(bob, id, ["before", "after"]);
+  assert.equal(ann.requests.findLast((q) => q.commit)!.commit!.handshake!.type, wire.HANDSHAKE_CREATE);
+  assert.ok((await bob.c.history(id)).items.some((i) => i.type === "message" && i.event?.type === "encryption_reset"));
+});
+
+test("a later message cannot replace the file of an earlier one", async (t) => {
+  const [ann, bob, id] = await pair("swap");
+  const [real, other] = [await ann.c.upload(id, new Blob(["real"])), await bob.c.upload(id, new Blob(["other"]))];
+  await ann.c.send(id, "real", { media: [real] });
+  await reads(bob, id, ["first", "real"]);
+  const encrypt = Object.getOwnPropertyDescriptor(Mls.prototype, "encrypt")!.value as Mls["encrypt"];
+  t.mock.method(Mls.prototype, "encrypt", function (this: Mls, conversation: string, plaintext: Uint8Array) {
+    const content = unmarshal("Content", plaintext);
+    return encrypt.call(this, conversation, marshal("Content", { ...content, files: [{ ...content.files[0]!, media: fromHex(real) }] }));
+  });
+  await bob.c.send(id, "other", { media: [other] });
+  await reads(ann, id, ["first", "real", "<invalid>"]);
+  ann.outgoing = (q) => q.download?.media.set(fromHex(other)); // as a server that serves the other file
+  await assert.rejects(ann.c.url(id, real), { code: "no_media" });
 });
 
 test("after a restore the group is reset, and what the backup has stays readable", async () => {

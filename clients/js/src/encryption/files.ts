@@ -1,7 +1,7 @@
 // Attachments: AES-256-GCM with a key that is used once, and therefore a zero nonce.
 import type { Core } from "../core/core.js";
 import { ParleyError, reasonOf } from "../errors.js";
-import { sameBytes } from "../wire/bytes.js";
+import { sameBytes, toHex } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
 import { DAY } from "./keys.js";
 import type { Room } from "./room.js";
@@ -36,13 +36,25 @@ export async function keepUpload(room: Room, media: string, upload: Upload): Pro
   room.vault.put(prefix + media, upload);
 }
 
-/** Returns the keys for a file: this device's own, then those of the messages that have it, oldest first. */
+/**
+ * Returns the keys for a file: this device's own, or those of the messages that have it, oldest first.
+ * The oldest fixes the hash, so that a later message cannot replace the file. A deleted message's key is empty.
+ */
 export async function fileKeysOf({ vault, prefix }: Room, media: string): Promise<wire.FileKey[]> {
   const upload = await vault.get<Upload>(`${prefix}upload/${media}`);
   if (upload) return [upload.file];
   const files: wire.FileKey[] = [];
   for await (const [, file] of vault.entries<wire.FileKey>(`${prefix}file/${media}/`)) files.push(file);
-  return files;
+  return files.filter((file) => sameBytes(file.sha256, files[0]!.sha256));
+}
+
+/** Whether a message gives a file another hash than an earlier message did. */
+export async function contradicts(room: Room, files: readonly wire.FileKey[]): Promise<boolean> {
+  for (const file of files) {
+    const [first = file] = await fileKeysOf(room, toHex(file.media));
+    if (!sameBytes(first.sha256, file.sha256)) return true;
+  }
+  return false;
 }
 
 export async function downloadFile(core: Core, id: string, media: string, files: readonly wire.FileKey[]): Promise<Blob> {

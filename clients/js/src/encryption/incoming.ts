@@ -1,6 +1,7 @@
 // Translates pushes and replies in place. Each function runs within `Room.run`.
 import * as wire from "../wire/schema.js";
 import type { Context } from "./context.js";
+import { contradicts } from "./files.js";
 import { bodyOf, forget, isSecret, lacksEntry, NONE, recordOf, recordsOf, translateAmendment, translateMessage, type Plaintext } from "./plaintext.js";
 import { forgetAmended } from "./reader.js";
 import type { Room } from "./room.js";
@@ -29,11 +30,13 @@ async function messages(c: Context, room: Room, all: readonly wire.Message[], pr
     if (needsKeys(room, w) && p?.at !== w.at && (w.seq > room.r.seq || !c.isCurrent(room) || room.live(c.server).entries < 0)) return true;
     return lacksEntry(room, p, needsKeys(room, w) && w.editedAt ? w.data : undefined, w.reactions);
   });
-  all.forEach((w, i) => {
+  for (const [i, w] of all.entries()) {
     // Reporting it as unreadable would be final.
     if (needsKeys(room, w) && w.seq > room.r.seq) throw Refused.as("unavailable", `the group log ends before message ${w.seq}`);
-    translateMessage(room, c.me, w, records[i], preview);
-  });
+    let p = records[i];
+    if (p?.content?.files.length && await contradicts(room, p.content.files)) p = { ...p, content: undefined, invalid: true };
+    translateMessage(room, c.me, w, p, preview);
+  }
 }
 
 async function amendments(c: Context, room: Room, all: readonly wire.Amendment[]): Promise<void> {

@@ -81,6 +81,10 @@ export class MlsLayer implements Layer {
       room.r.gone = false;
       room.save();
     }
+    if (v?.member("") && !room.r.peerErased) {
+      room.r.peerErased = room.r.membersStale = true; // the stored list has the name
+      room.save();
+    }
     if (!this.#current) return;
     const live = room.live(this.#current.context.server);
     live.refusal = undefined;

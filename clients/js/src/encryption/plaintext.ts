@@ -14,7 +14,7 @@ export interface Plaintext {
   /** Of its original ciphertext; empty if it was sent before encryption. */
   readonly digest: string;
   /** Absent if it cannot be read. */
-  readonly content?: wire.Content;
+  readonly content?: wire.Content | undefined;
   readonly invalid?: boolean;
   edits: { readonly digest: string; readonly text: string; readonly data: Uint8Array }[];
   /** The newest of each user. */
@@ -52,7 +52,8 @@ export async function forget(room: Room, from: number, to: number): Promise<void
   if (to < from || to < room.r.first) return;
   const drop = (seq: number, p: Plaintext | undefined) => {
     if (p) vault.delete(keyOf(room, seq));
-    for (const file of p?.content?.files ?? []) vault.delete(fileKeyOf(room, file, seq));
+    // The hash stays. Without it, the file would count as unencrypted, and the server could supply any content.
+    for (const file of p?.content?.files ?? []) vault.put(fileKeyOf(room, file, seq), { ...file, key: NONE, type: "" });
   };
   if (from === to) return drop(from, await recordOf(room, from));
   for await (const [key, p] of vault.entries<Plaintext>(keyOf(room, from), endOf(keyOf(room, to)))) drop(Number(key.slice(-16)), p);

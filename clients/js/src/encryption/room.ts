@@ -27,6 +27,8 @@ export interface RoomRecord {
   first: number;
   amended: number;
   membersStale: boolean;
+  /** The peer of a direct conversation was erased, which no event reports. */
+  peerErased?: boolean;
   /** The conversation is gone, and its keys and messages are deleted. */
   gone: boolean;
 }

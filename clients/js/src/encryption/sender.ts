@@ -51,7 +51,7 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
     if (!isPrepared(c, room) || live.waiting) return undefined;
     const files: wire.FileKey[] = [];
     for (const id of media) {
-      const [file] = await fileKeysOf(room, toHex(id));
+      const file = (await fileKeysOf(room, toHex(id))).find((f) => f.key.length > 0);
       if (!file) throw Refused.as("no_media", `this device has no key for file ${toHex(id)}; upload it again`);
       files.push(file);
     }
@@ -80,7 +80,7 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
     const { seq } = m.sent;
     later(async () => {
       if (room.r.seq < seq) await c.catchUp(room);
-      drop();
+      if (room.r.seq >= seq) drop();
     });
   } else if (m.error?.code === STALE_EPOCH) {
     live.prepared = false;

@@ -14,7 +14,7 @@ import type { EncryptionStore } from "./store.js";
 //   c/ID/pending                 the request of the pending commit
 //   c/ID/unsent/DIGEST           Unsent
 //   c/ID/message/SEQ             Plaintext
-//   c/ID/file/MEDIA/SEQ          the FileKey of a message's attachment
+//   c/ID/file/MEDIA/SEQ          the FileKey of a message's attachment; without the key once the message is deleted
 //   c/ID/upload/MEDIA            the FileKey of an upload that no message has yet
 
 interface DeviceRecord extends Owner {
