@@ -20,6 +20,7 @@ import { StoreError } from "./index.js";
 // "owner" is replaced at open. A process whose open copy of it is unlinked has lost the store.
 const MAGIC = Buffer.from("parley keys 1\n");
 const HEADER = 16;
+const ZEROS = Buffer.alloc(64 * 1024);
 /** The unused bytes that never cause a rewrite, and the size of a rewrite's transactions. */
 const slack = 4 * 1024 * 1024;
 
@@ -84,7 +85,7 @@ class Log {
   append(changes: Changes): Place[] {
     const entries = [...changes].map(([key, value]) => ({ key, value, crc: value ? crc32(value) : 0 }));
     const index = Buffer.from(JSON.stringify(entries.map(({ key, value, crc }) => (value ? [key, value.length, crc] : [key]))));
-    const bytes = Buffer.concat([Buffer.alloc(HEADER), index, ...entries.flatMap((e) => e.value ?? [])]);
+    const bytes = Buffer.concat([ZEROS.subarray(0, HEADER), index, ...entries.flatMap((e) => e.value ?? [])]);
     bytes.writeUInt32LE(index.length, 0);
     bytes.writeUInt32LE(bytes.length - HEADER - index.length, 4);
     bytes.writeUInt32LE(crc32(bytes.subarray(0, 8)), 8);
@@ -157,7 +158,7 @@ export class FileEncryptionStore implements EncryptionStore {
       const replaced = log.append(changes);
       await sync(log.fd);
       this.#checkOwner(); // after the write, so that the next owner has read whatever succeeded
-      for (const { at, size } of replaced) log.put(Buffer.alloc(size), at);
+      for (const { at, size } of replaced) log.put(size <= ZEROS.length ? ZEROS.subarray(0, size) : Buffer.alloc(size), at);
       if (log.end > 2 * log.used + slack) this.#rewrite();
     });
   }

@@ -135,13 +135,10 @@ const EMPTY = new Uint8Array();
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-function encode(field: Field): Uint8Array {
-  if (typeof field === "string") return encoder.encode(field);
-  if (typeof field !== "number") return field;
-  const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setBigUint64(0, BigInt(Math.trunc(field)), true);
-  return bytes;
-}
+/** The encoded names of the operations. */
+const ops: Record<string, Uint8Array> = {};
+
+const sizeOf = (field: Uint8Array | number): number => (typeof field === "number" ? 8 : field.length);
 
 /** Reads a response in the module's memory. After its end, every field is zero or empty. */
 class Fields {
@@ -169,8 +166,10 @@ class Fields {
   }
 
   number(): number {
-    const bytes = this.optional();
-    return bytes ? Number(new DataView(bytes.buffer).getBigUint64(0, true)) : 0;
+    if (!this.more) return 0;
+    const size = this.#view.getUint32(this.#at, true);
+    this.#at += 4 + size;
+    return size > 0 ? Number(this.#view.getBigUint64(this.#at - size, true)) : 0;
   }
 
   hex(): string {
@@ -365,17 +364,18 @@ export class Mls {
   // mls/src/abi.rs describes requests and responses. The result is valid until the next call.
   #call(op: string, scope: string, now = 0, args: readonly Field[] = []): Fields {
     if (this.#trap) throw this.#trap;
-    const fields = [op, fromHex(scope), Math.max(now, 0), ...args].map(encode);
+    const fields = [ops[op] ??= encoder.encode(op), fromHex(scope), Math.max(now, 0), ...args.map((a) => (typeof a === "string" ? encoder.encode(a) : a))];
     const { memory } = this.#exports;
     let at: number;
     try {
-      at = this.#exports.reserve(fields.reduce((size, field) => size + 4 + field.length, 0)) >>> 0;
+      at = this.#exports.reserve(fields.reduce<number>((size, field) => size + 4 + sizeOf(field), 0)) >>> 0;
       const view = new DataView(memory.buffer);
       const bytes = new Uint8Array(memory.buffer);
       for (const field of fields) {
-        view.setUint32(at, field.length, true);
-        bytes.set(field, at + 4);
-        at += 4 + field.length;
+        view.setUint32(at, sizeOf(field), true);
+        if (typeof field === "number") view.setBigUint64(at + 4, BigInt(Math.trunc(field)), true);
+        else bytes.set(field, at + 4);
+        at += 4 + sizeOf(field);
       }
       at = this.#exports.run() >>> 0;
     } catch (cause) {

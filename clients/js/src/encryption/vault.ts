@@ -28,10 +28,18 @@ const hashesMax = 20_000;
 /** Returns a key above all keys with the prefix. */
 export const endOf = (prefix: string): string => prefix + "\x7f";
 
-function encode(value: object): Uint8Array {
-  if (value instanceof Uint8Array) return value;
-  return utf8(JSON.stringify(value, (_, v: unknown) => (v instanceof Uint8Array ? { $bytes: toBase64(v) } : typeof v === "bigint" ? { $bigint: String(v) } : v)));
+/** Copies a value into one that JSON can hold. A replacer would cost a native callback per field. */
+function tagged(v: unknown): unknown {
+  if (typeof v === "bigint") return { $bigint: String(v) };
+  if (typeof v !== "object" || !v) return v;
+  if (v instanceof Uint8Array) return { $bytes: v.length > 0 ? toBase64(v) : "" };
+  if (Array.isArray(v)) return v.map(tagged);
+  const copy: Record<string, unknown> = { ...v };
+  for (const key in copy) copy[key] = tagged(copy[key]);
+  return copy;
 }
+
+const encode = (value: object): Uint8Array => (value instanceof Uint8Array ? value : utf8(JSON.stringify(tagged(value))));
 
 function decode<T>(bytes: Uint8Array): T {
   return JSON.parse(textOf(bytes), (_, v: { $bytes?: string; $bigint?: string } | null) =>
