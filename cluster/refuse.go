@@ -52,6 +52,8 @@ func (r *Router) refusal(err error) *wire.Error {
 	}
 	if m := err.Error(); m != out.Name {
 		out.Message = m
+	} else if code == parley.Encrypted { // the Go SDK of the first release has no name for it
+		out.Message = "the conversation is end-to-end encrypted and accepts no plaintext; use an SDK with encryption"
 	}
 	if o, ok := errors.AsType[*chat.OrderError](err); ok {
 		out.Expected = uint32(o.Expected)
