@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # Builds the Go and JavaScript SDKs of the released commit in bin/released, and runs that
-# commit's scenarios with them against the current server.
+# commit's scenarios with them against the current server. It also checks them as members of
+# an encrypted group, which needs `npm ci` in clients/js.
 #
 #   scripts/released-clients.sh [NAME]    only the scenarios whose file name contains NAME
 #   scripts/released-clients.sh --build   only build
+#   scripts/released-clients.sh --encryption   only the encrypted group
 #
 # The builds are bin/released/internal/scenario/scenario.test (run it in its directory) and
 # bin/released/clients/js/dist. Both runners start the program that RELEASED_CLIENTS_SERVER
@@ -44,7 +46,7 @@ GO
 fi
 [ "$only" != --build ] || exit 0
 
-compgen -G "$dir/clients/scenarios/*$only*.json" >/dev/null || {
+[ "$only" = --encryption ] || compgen -G "$dir/clients/scenarios/*$only*.json" >/dev/null || {
 	echo "$0: no released scenario has \"$only\" in its file name" >&2
 	exit 2
 }
@@ -53,11 +55,20 @@ if [ -z "${RELEASED_CLIENTS_SERVER-}" ]; then
 	go build -o "$RELEASED_CLIENTS_SERVER" ./cmd/parley
 fi
 
+status=0
+if [ -z "$only" ] || [ "$only" = --encryption ]; then
+	echo "Both SDKs of ${released:0:7} in an encrypted group:"
+	cp internal/e2eetest/testdata/released/main.go "$dir/cmd/device.go"
+	go build -C "$dir" -o device cmd/device.go
+	RELEASED_CLIENTS_DIR=$dir PARLEY_TEST_BINARY=$RELEASED_CLIENTS_SERVER \
+		go test -vet=off -count=1 -run '^TestReleasedClients$' ./internal/e2eetest || status=1
+	[ -z "$only" ] || exit $status
+fi
+
 # Eight released scenarios expect the presence of users who have not taken part in the
 # conversation, which the server hides by default.
 export PARLEY_SHARED_PRESENCE=members
 
-status=0
 echo "Go SDK of ${released:0:7}:"
 (cd "$dir/internal/scenario" && ./scenario.test -test.timeout 30m -test.run "^TestScenarios$/$only") || status=1
 echo "JavaScript SDK of ${released:0:7}:"

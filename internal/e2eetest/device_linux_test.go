@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -140,6 +141,8 @@ func (v *device) launch() {
 	cmd := exec.Command("node", filepath.Join(programs, string(v.platform)+".mjs"), root, v.dir)
 	if v.platform == tsMLS {
 		cmd = exec.Command("node", "js/ts-mls.mjs")
+	} else if slices.Contains(releasedPlatforms, v.platform) {
+		cmd = releasedCommand(v.platform)
 	} else if v.platform == goSDK {
 		cmd = exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), deviceVariable+"="+v.dir, "XDG_CACHE_HOME="+filepath.Join(programs, "cache"))
