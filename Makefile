@@ -147,7 +147,7 @@ test-peers-long: ## the comparison harness with SQLite, NATS and PostgreSQL
 test-years: ## store and read back 5 million messages over three simulated years
 	PARLEY_YEARS=5000000 $(GO) test -count=1 -timeout 1h -run TestYears ./bench
 
-released-clients: ## run the first release's SDKs against the current server
+released-clients: $(JS_DEPS) $(E2EE_DEPS) ## run the first release's SDKs against the current server
 	scripts/released-clients.sh
 
 dist-check: dist ## install from the archive, the Debian package and go install, and sign in

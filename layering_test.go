@@ -133,7 +133,7 @@ var testLayers = map[string][]string{
 	"internal/compat":  {"wire", "client", "internal/child"},                             // the protocol schema; a server process
 
 	"internal/mlswire":  {"internal/mlswire/mlstest"},
-	"client/e2ee":       {"node", "auth", "backup", "tiering/object", "internal/mlswire/mlstest"},
+	"client/e2ee":       {"node", "chat", "auth", "backup", "tiering/object", "internal/mlswire/mlstest"},
 	"internal/e2eetest": {"client", "client/e2ee", "wire", "internal/child", "internal/mls", "internal/peer", "internal/push/pushtest", "internal/s3test"},
 
 	"internal/replica":     {"chat"},
