@@ -72,6 +72,9 @@ func (c *Client) React(ctx context.Context, id parley.ConversationID, seq parley
 // amend has messages changed, and then asks how they are: the push that says so may be
 // lost, and in a channel nobody is told of reactions.
 func (c *Client) amend(ctx context.Context, id parley.ConversationID, q *wire.Request, seqs ...parley.Seq) error {
+	if err := c.awaitEncrypt(ctx, id); err != nil {
+		return err
+	}
 	if err := c.done(ctx, q, true); err != nil {
 		return err
 	}

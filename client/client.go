@@ -53,6 +53,7 @@ type Client struct {
 	pulls      []*conversation
 	unmarked   map[*conversation]bool // with marks that the server does not know
 	people     people
+	encrypting encrypting
 	freshToken string // for the next login; empty to ask for one
 	stopErr    error
 	stopTold   bool
@@ -115,7 +116,7 @@ func Open(o Options) (*Client, error) {
 	}
 	var keyed parley.DeviceID
 	if o.Encryption != nil {
-		c.layer = o.Encryption.Layer()
+		c.layer, c.encrypting = o.Encryption.Layer(), make(encrypting)
 		if keyed, err = c.layer.Attach(); err != nil {
 			return nil, err
 		}

@@ -43,12 +43,54 @@ var errNoEncryption = fmt.Errorf("client: the conversation is end-to-end encrypt
 
 var errCannotEncrypt = fmt.Errorf("client: set Options.Encryption to encrypt a conversation: %w", parley.Unsupported)
 
+// encrypting has a channel for each call that is turning on encryption, closed when it ends.
+// Until then, nothing is written to its conversation.
+type encrypting map[chan struct{}]parley.ConversationID
+
+// of returns the channel of a call for a conversation, or nil.
+func (e encrypting) of(id parley.ConversationID) chan struct{} {
+	for done, other := range e {
+		if other == id {
+			return done
+		}
+	}
+	return nil
+}
+
+// awaitEncrypt waits until no call is turning on encryption in a conversation.
+func (c *Client) awaitEncrypt(ctx context.Context, id parley.ConversationID) error {
+	for {
+		c.mu.Lock()
+		done := c.encrypting.of(id)
+		c.mu.Unlock()
+		if done == nil {
+			return nil
+		}
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
 // encrypt turns on encryption, along with the other changes in q, and checks the result,
 // because an older server ignores the flag.
 func (c *Client) encrypt(ctx context.Context, q *wire.Describe) (Conversation, error) {
 	if c.layer == nil {
 		return Conversation{}, errCannotEncrypt
 	}
+	done := make(chan struct{})
+	c.mu.Lock()
+	c.encrypting[done], _ = conversationOf(q.Conversation)
+	c.mu.Unlock()
+	defer func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.encrypting, done)
+		close(done)
+		c.pump()
+	}()
 	q.Encrypt = true
 	if err := c.done(ctx, &wire.Request{Describe: q}, true); err != nil {
 		return Conversation{}, err
@@ -66,12 +108,16 @@ func (c *Client) sealsUploads(ctx context.Context, id parley.ConversationID) (bo
 	if c.layer == nil || !encryptable(id) {
 		return false, nil
 	}
+	if err := c.awaitEncrypt(ctx, id); err != nil {
+		return false, err
+	}
 	if v, err := c.Conversation(id); err == nil && v.EncryptedSince > 0 {
 		return true, nil
 	}
 	var left, encrypted bool
 	err := c.call(ctx, &wire.Request{State: &wire.GetState{Conversation: id[:]}}, true, func(m *wire.ServerMessage) {
-		left, encrypted = m.State == nil || m.State.Left, m.State.GetEncryptedSince() > 0
+		// The layer restores a denied flag only in a state that names the conversation.
+		left, encrypted = !bytes.Equal(m.State.GetConversation(), id[:]) || m.State.Left, m.State.GetEncryptedSince() > 0
 	})
 	if err == nil && left {
 		err = &Refusal{Code: parley.NotMember}
@@ -166,6 +212,9 @@ func (s *session) askLayer(q *wire.Request, answer func(*wire.ServerMessage)) {
 func (s *session) gate(l *lane) layer.Gate {
 	if s.layer == nil {
 		return layer.Open
+	}
+	if s.c.encrypting.of(l.Conversation) != nil {
+		return layer.Opening
 	}
 	return s.layer.Gate(l.Conversation)
 }

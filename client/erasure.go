@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/layer"
 )
 
 // erasure removes an erased user's name from the messages on this device.
@@ -14,6 +15,7 @@ import (
 // the erasure, only messages up to the time of that report are changed.
 type erasure struct {
 	user   string
+	layer  layer.Layer // nil without Options.Encryption
 	direct parley.ConversationID
 	others []parley.ConversationID // groups and channels
 	at     time.Time
@@ -40,7 +42,7 @@ func (c *Client) forgetPeer(direct *conversation, at time.Time) {
 	delete(c.people.presences, peer.User)
 	delete(c.people.profiles, peer.User)
 
-	e := &erasure{user: peer.User, direct: direct.ID, at: at}
+	e := &erasure{user: peer.User, layer: c.layer, direct: direct.ID, at: at}
 	for _, v := range c.conversations {
 		if v.ID.IsDirect() || v.Kind == parley.Direct {
 			continue
@@ -66,6 +68,11 @@ func (c *Client) forgetPeer(direct *conversation, at time.Time) {
 // Because next holds the state that reported the erasure, a crash in between makes the
 // following sync report it again. Only the goroutine that writes to the store may call it.
 func (e *erasure) apply(store Store, next *Changes) error {
+	if e.layer != nil {
+		if err := e.layer.Erase(e.user); err != nil {
+			return err
+		}
+	}
 	for _, id := range append(e.others, e.direct) {
 		if err := e.rewrite(store, id); err != nil {
 			return err

@@ -19,7 +19,8 @@ type GroupChange struct {
 	Metadata    *string // a JSON object of up to parley.MetadataMax bytes; empty for none
 
 	// Encrypt turns on end-to-end encryption, permanently, in a group or a direct conversation.
-	// It needs Options.Encryption.
+	// It needs Options.Encryption. The conversation's drafts, edits, reactions and uploads wait
+	// until Describe returns. If it fails and encryption is off, they are sent unencrypted.
 	Encrypt bool
 }
 

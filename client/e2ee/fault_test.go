@@ -230,6 +230,12 @@ func TestErasedPeer(t *testing.T) {
 	direct, group := ann.direct("bob"), ann.group("bob")
 	ann.say(direct, "one")
 	ann.say(group, "one")
+	phone := w.device("bob")
+	for _, id := range []parley.ConversationID{direct, group} {
+		agree(id, phone, ann)
+		ann.noticed(id, "bob")
+	}
+	phone.stop()
 	ann.stop()
 	bob.say(direct, "two")
 	bob.stop()
@@ -254,6 +260,14 @@ func TestErasedPeer(t *testing.T) {
 		t.Errorf("a draft to an erased user: %v", err)
 	}
 	ann.say(group, "two")
+	check(t, ann.enc.vault.view(parley.ConversationID{}, func(tx *txn) error {
+		for key, value := range tx.scan(nil) {
+			if bytes.Contains(value, []byte(`"bob"`)) {
+				t.Errorf("table %c has the erased name: %s", key[0], value)
+			}
+		}
+		return nil
+	}))
 }
 
 // silentDevice publishes the keys of a device that never reads.

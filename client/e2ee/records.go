@@ -42,7 +42,7 @@ type state struct {
 
 	Epoch  epoch  `json:",omitzero"`  // zero while the device is in no group
 	Broken []byte `json:",omitempty"` // the ID of a group that must be replaced
-	Peer   string `json:",omitempty"` // the other user of a direct conversation, as first listed
+	Other  []byte `json:",omitempty"` // the hash of the other user of a direct conversation, as first listed
 	Rotate bool   `json:",omitempty"` // commit before encrypting again
 	Review bool   `json:",omitempty"` // the people record is out of date
 	Out    bool   `json:",omitempty"` // the server did not let the device join

@@ -243,9 +243,10 @@ func (t *txn) holds(seq uint64, content []byte) bool {
 }
 
 // keepOwn moves the plaintext of an outgoing ciphertext to its sequence, if there is one.
+// A receipt cannot make it replace a stored message.
 func (c *change) keepOwn(d digest, seq uint64, at int64) bool {
 	var o outgoing
-	if !c.get(c.key(tableOutgoing, d[:]), &o) {
+	if !c.get(c.key(tableOutgoing, d[:]), &o) || c.getBytes(c.key(tableMessage, seqField(seq))) != nil {
 		return false
 	}
 	c.remove(c.key(tableOutgoing, d[:]))

@@ -45,7 +45,7 @@ type session struct {
 	mu      sync.Mutex // guards below, and the shared fields of workers
 	workers map[parley.ConversationID]*worker
 	// plain is true for a conversation that was unencrypted in this session's latest state,
-	// and false if the server has refused plaintext since.
+	// and false if the server has refused plaintext since, or was asked to encrypt.
 	plain map[parley.ConversationID]bool
 }
 
@@ -156,6 +156,9 @@ func written(q *wire.Request) (parley.ConversationID, bool) {
 }
 
 func (s *session) Request(q *wire.Request) bool {
+	if id, ok := encryptable(q.Describe.GetConversation()); ok && q.Describe.Encrypt {
+		s.setPlain(id, false) // the caller may give up before the reply
+	}
 	id, ok := written(q)
 	if !ok || s.isPlain(id) {
 		return false

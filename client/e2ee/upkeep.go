@@ -1,7 +1,7 @@
 package e2ee
 
 import (
-	"cmp"
+	"bytes"
 	"errors"
 	"math"
 	"slices"
@@ -178,17 +178,19 @@ func (w *worker) compareMembers() (stranger bool, err error) {
 		return false, err
 	}
 	names := map[mls.UserHash]string{w.s.hash: w.s.login.Welcome.User}
-	peer := w.state.Peer
+	peer := w.state.Other
 	for _, m := range list.Members {
 		if m.User == "" || m.User == w.s.login.Welcome.User || m.Role == wire.Role_ROLE_NONE {
 			continue
 		}
+		hash := mlswire.UserHash(m.User)
 		if w.id.IsDirect() { // the server can neither add a third user nor replace the second
-			if peer = cmp.Or(peer, m.User); m.User != peer {
+			if peer != nil && !bytes.Equal(peer, hash[:]) {
 				continue
 			}
+			peer = hash[:]
 		}
-		names[mlswire.UserHash(m.User)] = m.User
+		names[hash] = m.User
 	}
 	err = w.update(func(c *change) error {
 		p := c.people()
@@ -218,12 +220,31 @@ func (w *worker) compareMembers() (stranger bool, err error) {
 		// A notice waits for its name while the user may be in the group. Otherwise the server
 		// could suppress it by omitting the user from one list.
 		p.Notices = slices.DeleteFunc(p.Notices, func(n notice) bool { return n.User == "" && w.joined() && !present[mls.UserHash(n.Hash)] })
-		p.WaitingFor, c.state.Peer = waiting, peer
+		p.WaitingFor, c.state.Other = waiting, peer
 		c.put(c.key(tablePeople), p)
 		c.state.Review, w.alone = false, len(waiting) > 0 && len(waiting) == len(names)-1
 		return nil
 	})
 	return stranger, err
+}
+
+// Erase keeps a notice's hash, so that compareMembers names it again if the user is still a member.
+func (h hook) Erase(user string) error {
+	hash := mlswire.UserHash(user)
+	return h.vault.write(parley.ConversationID{}, func(t *txn) error {
+		for key, value := range t.scan([]byte{tablePeople}) {
+			var p people
+			t.decode(value, &p)
+			p.WaitingFor = slices.DeleteFunc(p.WaitingFor, func(name string) bool { return name == user })
+			for i := range p.Notices {
+				if n := &p.Notices[i]; n.User == user {
+					n.User, n.Hash = "", hash[:]
+				}
+			}
+			t.put(key, p)
+		}
+		return nil
+	})
 }
 
 // notify stores a notice for each user whose devices a handshake changed.
@@ -264,7 +285,7 @@ func (w *worker) rewind() error {
 		if st.EncryptedSince > 0 {
 			w.s.e.pins[w.id] = st.EncryptedSince
 		} else {
-			w.s.e.pins[w.id] = min(w.s.e.pins[w.id], st.Last+1)
+			w.s.e.pins[w.id] = min(w.s.e.pins[w.id]-1, st.Last) + 1 // never 0
 		}
 		w.s.e.mu.Unlock()
 	}

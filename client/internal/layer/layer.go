@@ -29,6 +29,8 @@ type Layer interface {
 	Upload(id parley.ConversationID, mediaType string, file io.Reader, put func([]byte) (parley.MediaID, error)) (parley.MediaID, error)
 	// Download returns the plaintext of a message's attachment. It takes over closing the file.
 	Download(id parley.ConversationID, seq parley.Seq, media parley.MediaID, file io.ReadCloser) (io.ReadCloser, error)
+	// Erase removes an erased user's name from the layer's records about people.
+	Erase(user string) error
 	// Close releases the layer.
 	Close() error
 }
