@@ -1,4 +1,4 @@
-// Makes dist/: an ES module for each entry point, their source maps, the declarations, and the MLS module.
+// Makes dist/: an ES module for each entry point, their source maps, the declarations, and the MLS module with its license notices.
 import { execFileSync } from "node:child_process";
 import { copyFileSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -22,3 +22,4 @@ await build({
   minifySyntax: true,
 });
 copyFileSync(here + "../../internal/mls/mls.wasm", here + "dist/mls.wasm");
+copyFileSync(here + "../../mls/THIRD_PARTY_NOTICES", here + "dist/THIRD_PARTY_NOTICES");

@@ -4,6 +4,9 @@ import { fromHex, toHex } from "./wire/bytes.js";
 /** Returns an ID as the SDK spells it: lower case, without the hyphens of a UUID. */
 export const plainId = (id: string): string => String(id).replaceAll("-", "").toLowerCase();
 
+/** Whether an ID is that of a direct conversation, which is a UUID of version 8. */
+export const isDirect = (id: ConversationId): boolean => id[12] === "8";
+
 /** Formats 32 hex digits as a UUID. */
 export const uuidOf = (hex: string): string => hex.replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 

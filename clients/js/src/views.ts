@@ -174,7 +174,7 @@ export function conversationData(v: Conv, user: string): ConversationData {
   const { preview, waiting } = v;
   if (preview && v.previewView?.of !== preview) v.previewView = { of: preview, view: messageView(preview, user) };
   return {
-    id: r.id, kind: kindOf(r.kind), title: r.title, picture: r.picture, policy: r.policy ?? noPolicy, timer: r.timer ?? 0, encrypted: !!r.encryptedSince, size: r.size, last: r.last, version: r.version, changed: dateOf(r.changed), active: dateOf(r.active),
+    id: r.id, kind: kindOf(r.kind), title: r.title, picture: r.picture, policy: r.policy ?? noPolicy, timer: r.timer ?? 0, encrypted: !!(r.id && r.encryptedSince), size: r.size, last: r.last, version: r.version, changed: dateOf(r.changed), active: dateOf(r.active),
     role: roles[r.role] ?? "none", delivered: r.delivered, read: r.read,
     unread: waiting.unread, mentions: waiting.mentions, markedUnread: r.markedUnread,
     pinned: r.pinned, archived: r.archived, blocked: r.blocked, left: r.left,

@@ -19,8 +19,8 @@ type Reply = wire.ServerMessage | undefined;
 export class Gate {
   /** Conversations that were ever seen encrypted. */
   readonly pins = new Set<string>();
-  /** Conversations in which this device is turning encryption on. Their drafts wait. */
-  readonly turning = new Set<string>();
+  /** Conversations in which this device is turning encryption on. Drafts, edits, reactions and uploads wait for the promise. */
+  readonly turning = new Map<string, Promise<void>>();
   /** The layer, while it is loaded. */
   layer: Layer | undefined;
   #loading: Promise<Layer> | undefined;
@@ -132,6 +132,8 @@ export class Gate {
     const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete)?.conversation;
     const id = conversation && (core.o.encryption || content && this.pins.size > 0) ? toHex(conversation) : "";
     if (!id) return s.write(q, answer);
+    const turning = content && this.turning.get(id);
+    if (turning) return void turning.then(() => this.ask(s, q, answer));
     const route = () => void this.#route(s, id, q, !!content).catch((e: unknown) => (s.open ? refusal(UNAVAILABLE, "unavailable", reasonOf(e)) : undefined)).then((m) => {
       answer(core.session === s ? m : undefined);
       core.tend();

@@ -59,11 +59,12 @@ export class GovernCalls extends Asker {
     await this.#describe(id, change);
   }
 
-  /** Turns encryption on. Drafts wait until the outcome is known. */
+  /** Turns encryption on. Content waits until the outcome is known. */
   async encrypt(id: string): Promise<void> {
     const { gate, o, outbox } = this.core;
     if (!o.encryption) throw noEncryption();
-    gate.turning.add(id);
+    let done!: () => void;
+    gate.turning.set(id, new Promise((resolve) => (done = resolve)));
     try {
       await this.#describe(id, { encrypt: true });
       gate.pins.add(id);
@@ -72,6 +73,7 @@ export class GovernCalls extends Asker {
       gate.load().then((layer) => this.core.session && layer.ready(this.core.session, id), () => {});
     } finally {
       gate.turning.delete(id);
+      done();
       outbox.pump();
     }
   }

@@ -1,4 +1,5 @@
 import * as wire from "../wire/schema.js";
+import { isDirect } from "../ids.js";
 import * as ranges from "../ranges.js";
 import type { MessageRecord } from "../store.js";
 import { isRetry } from "../views.js";
@@ -104,6 +105,8 @@ export class Inbox {
 
   /** Follows up what a conversation holds or has heard of. */
   grown(v: Conv): void {
+    // The encryption layer limits a conversation to two users by its ID, so no other may look direct.
+    if (v.r.encryptedSince && v.r.kind === wire.CONVERSATION_DIRECT && !isDirect(v.r.id)) v.r.kind = wire.CONVERSATION_GROUP;
     if (!v.stated || !v.fold()) this.askState(v);
     if (v.stated) v.advance();
     v.tick();

@@ -195,7 +195,12 @@ export class Session {
       return;
     }
     do this.#lastId = (this.#lastId + 1) >>> 0 || 1; while (this.#answers.has(this.#lastId));
-    this.#answers.set(this.#lastId, answer);
+    this.#answers.set(this.#lastId, (m) => {
+      // Messages that were not asked for would bypass the encryption layer.
+      if (m?.page && !request.history) m.page = undefined;
+      if (m?.amendments && !request.amendments) m.amendments = undefined;
+      answer(m);
+    });
     this.#out.push({ ...request, id: this.#lastId });
     this.#flushSoon();
   }

@@ -77,7 +77,7 @@ export class Committer {
         continue;
       }
       if (reset) this.#throttleReset();
-      await room.listMembers(c.server);
+      await room.listMembers(c.server, c.me);
       sending = true; // whoever creates a group finishes it
       if (await this.#update(group, !h || !!reset)) continue;
       const { all, absent } = room.others(c.me);

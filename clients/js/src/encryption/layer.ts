@@ -235,7 +235,7 @@ export class MlsLayer implements Layer {
   #status(room: Room): EncryptionStatus {
     const vault = this.#vault;
     const { epoch, authenticator } = vault.mls.info(room.id);
-    const users = new Map(room.people.members.map((user) => [vault.hash(user), user]));
+    const users = new Map([...room.people.members, ...room.people.unlisted ?? []].map((user) => [vault.hash(user), user]));
     return {
       joined: room.r.joined, epoch, authenticator: toHex(authenticator), waitingFor: room.r.joined ? room.others(this.#core.meta.user).absent : [],
       notices: room.people.notices.flatMap(({ hash, after, at }) => (users.has(hash) ? { user: users.get(hash)!, after, at: new Date(at / 1000) } : [])),

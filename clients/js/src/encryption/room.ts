@@ -1,3 +1,4 @@
+import { isDirect } from "../ids.js";
 import type { Init } from "../wire/codec.js";
 import { fromHex } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
@@ -27,6 +28,8 @@ export interface RoomRecord {
   first: number;
   amended: number;
   membersStale: boolean;
+  /** The hash of a direct conversation's peer, as first listed. */
+  peer?: string;
   /** The peer of a direct conversation was erased, which no event reports. */
   peerErased?: boolean;
   /** The conversation is gone, and its keys and messages are deleted. */
@@ -36,6 +39,8 @@ export interface RoomRecord {
 /** The members when they were last listed, and the device changes. */
 export interface People {
   members: string[];
+  /** Former members who still have a device in the group. Without their names, a list could hide their notices. */
+  unlisted?: string[];
   notices: { readonly hash: string; readonly after: number; readonly at: number }[];
 }
 
@@ -195,7 +200,7 @@ export class Room {
   /** Follows the module into a new epoch, which a handshake started. `changed` has the users whose keys differ. */
   entered(entry: wire.Entry, changed: readonly string[]): void {
     const { r, people } = this;
-    r.membersStale ||= !r.joined || changed.some((hash) => !people.members.some((user) => this.vault.hash(user) === hash));
+    r.membersStale ||= !r.joined || !!people.unlisted?.length || changed.some((hash) => !people.members.some((user) => this.vault.hash(user) === hash));
     r.joined = true;
     r.rewound = false;
     r.broken = "";
@@ -223,21 +228,37 @@ export class Room {
     this.save();
   }
 
-  async listMembers(server: Server): Promise<void> {
+  async listMembers(server: Server, me: string): Promise<void> {
     const { members } = await server.ask({ members: { conversation: this.conversation } }, "members");
-    const users = members.map((m) => m.user).filter(Boolean);
-    if (users.join("\0") !== this.people.members.join("\0")) {
-      this.people.members = users;
-      this.vault.put(this.prefix + "people", this.people);
+    const { r, people, vault } = this;
+    let users = members.map((m) => m.user).filter(Boolean);
+    if (isDirect(this.id)) { // the server can neither add a third user nor replace the second
+      const other = users.find((user) => user !== me);
+      if (other && !r.peer) {
+        r.peer = vault.hash(other);
+        this.save();
+      }
+      users = users.filter((user) => user === me || vault.hash(user) === r.peer);
+    }
+    const [listed, present] = [new Set(users), this.#present()];
+    const unlisted = r.peerErased ? [] : [...people.members, ...people.unlisted ?? []].filter((user) => !listed.has(user) && present.has(vault.hash(user)));
+    if (users.join("\0") !== people.members.join("\0") || unlisted.length !== (people.unlisted?.length ?? 0)) {
+      Object.assign(people, { members: users, unlisted });
+      vault.put(this.prefix + "people", people);
       this.news = true;
     }
     if (this.r.membersStale) this.save();
     this.r.membersStale = false;
   }
 
+  /** Returns the hashes of the users who have a device in the group. */
+  #present(): Set<string> {
+    return new Set(this.r.joined ? this.vault.mls.leaves(this.id).map((leaf) => leaf.userHash) : []);
+  }
+
   /** Returns the other members, and those of them who have no device in the group. */
   others(me: string): { all: string[]; absent: string[] } {
-    const present = new Set(this.r.joined ? this.vault.mls.leaves(this.id).map((leaf) => leaf.userHash) : []);
+    const present = this.#present();
     const all = this.people.members.filter((user) => user !== me);
     return { all, absent: all.filter((user) => !present.has(this.vault.hash(user))) };
   }

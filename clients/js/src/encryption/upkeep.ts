@@ -113,7 +113,7 @@ export class Upkeep {
     if (this.#needs(room).gone) await this.#forget(room);
     if (this.#needs(room).read) await c.catchUp(room);
     if (this.#needs(room).prune) await c.reader(room).prune(c.core.conversations.get(room.id)!.r.amended);
-    if (this.#needs(room).members) await room.listMembers(c.server);
+    if (this.#needs(room).members) await room.listMembers(c.server, c.me);
     const { prepare = false, join } = this.#needs(room);
     if (prepare || join && now() >= live.joinAt) await new Committer(c, room).prepare(prepare);
     if (live.prepared) live.wanted = false;

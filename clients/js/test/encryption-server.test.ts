@@ -1,0 +1,116 @@
+// End-to-end encryption, against a server whose replies are changed.
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import * as wire from "../src/wire/schema.js";
+import { Device, eventually, shown } from "./encrypted.js";
+import { until } from "./fake.js";
+import { Parley } from "./parley.js";
+
+let parley: Parley;
+before(async () => (parley = await Parley.start()));
+after(() => parley.stop());
+
+const device = (user: string): Promise<Device> => new Device(parley, user).online();
+const reads = (d: Device, id: string, want: string[]): Promise<void> => eventually(() => shown(d.c, id), want);
+
+async function pair(name: string, kind: "direct" | "group", encrypted = true): Promise<[Device, Device, string]> {
+  const [ann, bob] = [await device("ann-" + name), await device("bob-" + name)];
+  const { id } = await (kind === "direct" ? ann.c.createDirect(bob.user, { encrypted }) : ann.c.createGroup("g", [bob.user], { encrypted }));
+  await ann.say(id, "first");
+  await reads(bob, id, ["first"]);
+  return [ann, bob, id];
+}
+
+for (const fault of ["third", "replaced"]) {
+  test(`a direct conversation claims no keys of a ${fault} user`, async () => {
+    const [ann, bob, id] = await pair(fault, "direct");
+    await ann.c.close();
+    ann.incoming = (m) => {
+      const [members, devices] = [m.members?.members, m.group?.devices];
+      const peer = members?.find((x) => x.user === bob.user);
+      if (peer && fault === "third") members!.unshift({ ...peer, user: "eve" });
+      else if (peer) peer.user = "eve";
+      devices?.push({ ...devices[0]!, user: "eve", signatureKey: new Uint8Array(32) });
+      return [m];
+    };
+    await ann.online();
+    await ann.say(id, "second");
+    assert.deepEqual(ann.requests.filter((q) => q.claimKeys?.devices.some((d) => d.user === "eve")), []);
+    assert.deepEqual((await ann.c.encryption.status(id)).waitingFor, []);
+    if (fault === "third") await reads(bob, id, ["first", "second"]);
+  });
+}
+
+test("an encrypted group is not shown as direct, and a conversation without an ID is not shown as encrypted", async () => {
+  const [ann, , id] = await pair("kind", "group");
+  ann.incoming = (m) => {
+    if (!m.state) return [m];
+    const state: wire.State = { ...m.state, kind: wire.CONVERSATION_DIRECT };
+    return [{ ...m, state }, { replyTo: 0, state: { ...state, conversation: new Uint8Array() } }];
+  };
+  await ann.c.describe(id, { encrypted: true });
+  await eventually(() => ann.c.conversations().map((c) => [c.id, c.id && c.kind, c.encrypted]).sort(), [["", "", false], [id, "group", true]]);
+});
+
+test("a channel that the server calls encrypted shows no plaintext", async () => {
+  const ann = await device("ann-channel");
+  const { id } = await ann.c.createChannel("c");
+  await ann.say(id, "plain");
+  const other = new Device(parley, ann.user);
+  other.incoming = (m) => {
+    for (const state of [m.state, ...m.syncPage?.states ?? []]) if (state) state.encryptedSince = 1;
+    return [m];
+  };
+  await other.online();
+  await until("the channel", () => !!other.c.conversation(id)?.encrypted);
+  await reads(other, id, ["<invalid>"]);
+});
+
+test("a page in the reply to another request is ignored", async () => {
+  const [ann, bob, id] = await pair("bodies", "group");
+  await ann.c.close();
+  await bob.say(id, "second");
+  const seq = bob.c.conversation(id)!.last;
+  let page: wire.Page | undefined;
+  let forged = 0;
+  ann.incoming = (m) => {
+    const item = m.page?.items.find((i) => i.message?.seq === seq);
+    if (item) page = { ...m.page!, from: 1000, to: 1000, items: [{ ...item, message: { ...item.message!, seq: 1000, kind: wire.KIND_TEXT, text: "forged" } }] };
+    if (!m.members || !page) return [m];
+    forged++;
+    return [{ replyTo: m.replyTo, page }];
+  };
+  await ann.online();
+  await until("a page", () => !!page);
+  await ann.c.removeMembers(id, [bob.user]);
+  await until("forged replies to the core and the layer", () => forged >= 4);
+  ann.incoming = (m) => [m];
+  await ann.say(id, "third");
+  assert.equal(ann.c.conversation(id)!.preview!.text, "third");
+  await reads(ann, id, ["first", "second", "third"]);
+});
+
+test("a member list without a user does not hide their notice", async () => {
+  const [ann, bob, id] = await pair("omitted", "group");
+  const noticed = async () => (await ann.c.encryption.status(id)).notices.map((n) => n.user);
+  await device(bob.user);
+  await eventually(noticed, [bob.user]);
+  ann.incoming = (m) => [m.members ? { ...m, members: { ...m.members, members: m.members.members.filter((x) => x.user !== bob.user) } } : m];
+  const cem = await device("cem-omitted");
+  await cem.c.close();
+  await ann.c.addMembers(id, [cem.user]);
+  await eventually(async () => (await ann.c.encryption.status(id)).waitingFor, [cem.user]);
+  assert.deepEqual(await noticed(), [bob.user]);
+});
+
+test("an edit, a reaction and an upload wait while encryption is turned on", async () => {
+  const [ann, , id] = await pair("turning", "direct", false);
+  const seq = ann.c.conversation(id)!.last;
+  await Promise.all([
+    ann.c.describe(id, { encrypted: true }),
+    assert.rejects(ann.c.edit(id, seq, "secret"), { code: "too_late" }),
+    ann.c.react(id, seq, "👍"),
+    ann.c.upload(id, new Blob(["secret"], { type: "text/plain" })),
+  ]);
+  assert.deepEqual(ann.requests.filter((q) => q.edit?.text || q.react?.emoji || q.upload?.type === "text/plain"), []);
+});
