@@ -151,7 +151,7 @@ func (w *world) checkErasure() {
 		for _, p := range w.processes(anyProcess) {
 			p.mount.set(func() {
 				p.node.disk.walk(p.node.address, func(name string, f *inode) {
-					for part := range bytes.SplitSeq(f.data, []byte(marker)) {
+					for _, part := range bytes.Split(f.data, []byte(marker))[1:] {
 						if number, _, ok := bytes.Cut(part[:min(len(part), 8)], []byte(":")); ok && erased[string(number)] {
 							where = name
 						}
