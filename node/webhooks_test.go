@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -26,6 +27,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/testenv"
+	"github.com/parleychat/parley/wire"
 )
 
 const (
@@ -290,6 +292,13 @@ func webhookModules(t *testing.T) string {
 func causeEveryEvent(t *testing.T, g *webhookGroup, key string) {
 	admin := func(what, body string) []byte { return askHTTP(t, g.node, key, what, body) }
 	admin("POST /admin/users", `{"users":[{"user":"bob"},{"user":"cem"}]}`)
+	ann, cem := connectGroupDevice(t, g.node, "ann", 1), connectGroupDevice(t, g.node, "cem", 1)
+	createRoom(&wire.Create{Peer: "cem"}, ann, cem)
+	ann.seal(cem)
+	cem.must(cem.handshake(createGroup, ann)) // a reset
+	if err := errors.Join(ann.conn.Close(), cem.conn.Close()); err != nil {
+		t.Fatal(err)
+	}
 	admin("POST /admin/conversations", `{"as":"ann","kind":"channel","title":"News","external_id":"news","metadata":{"a":1}}`)
 	admin("POST /admin/messages", `{"from":"bob","users":["ann"],"text":"direct"}`)
 	g.do("POST", "/members", `{"users":["bob","cem"]}`)

@@ -8,12 +8,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/mlswire/mlstest"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -24,7 +26,7 @@ type socketExample struct {
 
 // socketExamples returns at least one valid request of each type.
 func socketExamples(w *world, s *socket) []socketExample {
-	c, bob := w.group.bytes(), w.bob.name
+	c, encrypted, bob := w.group.bytes(), w.encrypted.bytes(), w.bob.name
 	image := s.draft(w.group, "")
 	image.Send.Kind, image.Send.Data = wire.Kind_KIND_IMAGE, []byte("{}")
 	return []socketExample{
@@ -47,6 +49,15 @@ func socketExamples(w *world, s *socket) []socketExample {
 		{reads, &wire.Request{Download: &wire.Download{Conversation: c, Media: idBytes(w.media)}}},
 		{reads, &wire.Request{SearchUsers: &wire.SearchUsers{Query: "a"}}},
 		{reads, &wire.Request{Push: &wire.GetPush{}}},
+		{reads, &wire.Request{Group: &wire.GetGroup{Conversation: encrypted}}},
+		{reads, &wire.Request{GroupLog: &wire.GetGroupLog{Conversation: encrypted}}},
+		{writes, &wire.Request{PublishKeys: &wire.PublishKeys{}}},
+		{writes, &wire.Request{ClaimKeys: &wire.ClaimKeys{Conversation: encrypted, Devices: []*wire.DeviceKey{
+			{User: bob, Device: w.device[:], SignatureKey: make([]byte, 32)},
+		}}}},
+		{removes, &wire.Request{Commit: &wire.Commit{Conversation: encrypted, Handshake: &wire.Handshake{
+			Type: wire.HandshakeType_HANDSHAKE_CREATE, Version: 1, Group: slices.Concat(encrypted, c), Tree: &wire.Part{Data: []byte{1}}, GroupInfo: []byte{1},
+		}}}},
 		{writes, setPush(webAddress())},
 		{writes, s.draft(w.group, "hello")},
 		{writes, image},
@@ -241,6 +252,9 @@ func (p *socketProber) try(what, field string, value any, must bool, change func
 	}
 	s := *writer
 	q := socketExamples(p.world, s)[p.example].request
+	if q.Commit != nil { // only a device with keys can commit
+		s.must(&wire.Request{PublishKeys: &wire.PublishKeys{Serial: 1, LastResort: mlstest.NewDevice(p.ann.name, parley.DeviceID{2}, 0).KeyPackage(time.Now())}})
+	}
 	change(q.ProtoReflect())
 	m, err := s.try(q)
 	closed, _ := errors.AsType[*client.CloseError](err)

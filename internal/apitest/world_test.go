@@ -35,7 +35,8 @@ type world struct {
 	ann, bob, cem          user
 	sockets                []*socket // of ann and bob, one for each subprotocol
 	group, direct, channel conversation
-	seq                    uint64 // of a message by ann
+	encrypted              conversation // has no MLS group yet
+	seq                    uint64       // of a message by ann
 	external, code         string
 	media, picture         string
 	device                 parley.DeviceID
@@ -53,6 +54,8 @@ func newWorld(b backend, routes []route) *world {
 		"as": w.ann.name, "kind": "group", "title": "Group", "members": names(w.bob), "external_id": w.external,
 	}).conversation()
 	w.direct, w.channel = w.ann.direct(w.bob), w.ann.channel(w.bob)
+	w.encrypted = w.ann.group(w.bob)
+	b.must("PATCH "+w.encrypted.admin(), object{"encrypted": true})
 	w.ann.must("PUT "+w.group.path("members", w.bob.name, "role"), object{"role": "admin"})
 	for i, u := range []user{w.ann, w.bob} {
 		s, err := u.dial(client.DialOptions{Subprotocol: subprotocols[i], DeviceID: w.device})
