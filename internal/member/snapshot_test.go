@@ -83,6 +83,7 @@ func TestDamagedStore(t *testing.T) {
 	c := startCluster(t, 3)
 	c.send(5, 40<<10)
 	check(t, c.leader().Store().Engine().Checkpoint(c.ctx()))
+	reused := false
 	for name, damage := range map[string]func(n *testNode){
 		"no catalogue": func(n *testNode) { check(t, os.RemoveAll(filepath.Join(n.opts.Data, catalogueDir))) },
 		"manifest": func(n *testNode) {
@@ -126,9 +127,14 @@ func TestDamagedStore(t *testing.T) {
 		c.start(n)
 		c.settle(c.nodes...)
 		self := n.self()
-		if p := self.Snapshot; self.ID != id || p == nil || p.Fetched == p.Total {
-			t.Errorf("%s: ID %v after %v, snapshot %+v", name, self.ID, id, p)
+		if self.ID != id || self.Snapshot == nil {
+			t.Fatalf("%s: ID %v after %v, snapshot %+v", name, self.ID, id, self.Snapshot)
 		}
+		// A store whose only segment is damaged may have no file in common with the leader's.
+		reused = reused || self.Snapshot.Fetched < self.Snapshot.Total
+	}
+	if !reused {
+		t.Error("no repair kept an intact file")
 	}
 }
 
