@@ -31,6 +31,8 @@ var layers = map[string][]string{
 	"internal/timing":          {},
 	"internal/tokenid":         {},
 	"internal/shared":          {},
+	"internal/shard":           {},
+	"internal/shard/shardtest": {"internal/shard"},
 	"internal/durable":         {},
 	"internal/config":          {},
 	"internal/cgroup":          {},
@@ -125,6 +127,7 @@ var testLayers = map[string][]string{
 	"media":          {"internal/s3test"},
 	"cmd/parley":     {"chat", "internal/child", "internal/compat", "presence", "internal/redistest", "internal/s3test"}, // a store of last year; the released flags
 
+	"internal/shard":     {"internal/shard/shardtest"},
 	"internal/push":      {"internal/push/pushtest"},
 	"internal/kafka":     {"internal/kafkatest", "internal/child"},
 	"internal/crashtest": {"internal/kafkatest", "internal/child"},

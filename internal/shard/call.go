@@ -1,0 +1,192 @@
+package shard
+
+import (
+	"bytes"
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/parleychat/parley"
+)
+
+// Path is the prefix of the calls' URLs.
+const Path = "/cluster/call/"
+
+const (
+	rangeHeader = "Parley-Range" // the partitions that the caller believes the shard to own
+	codeHeader  = "Parley-Code"  // of a failed call
+
+	bodyMax = 64 << 20
+	callMax = 30 * time.Second // for a caller without a deadline
+)
+
+// Method is a call from one shard's leader to another's. In and Out are encoded with gob, which
+// omits unexported fields, and turns a pointer to a zero value into nil. An error keeps its text
+// and its parley.Code; one without a code becomes parley.Unavailable.
+type Method[In, Out any] struct {
+	Name string
+	// Once says that the call must not be repeated if it may have been carried out.
+	Once bool
+}
+
+type handler struct {
+	local  any // the func(context.Context, In) (Out, error)
+	remote func(ctx context.Context, in io.Reader, out io.Writer) error
+}
+
+// Handle makes f answer the method on this shard.
+func (m Method[In, Out]) Handle(p *Peers, f func(context.Context, In) (Out, error)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.handlers[m.Name] = handler{f, func(ctx context.Context, r io.Reader, w io.Writer) error {
+		var in In
+		if err := gob.NewDecoder(r).Decode(&in); err != nil {
+			return err
+		}
+		out, err := f(ctx, in)
+		if err != nil {
+			return err
+		}
+		return gob.NewEncoder(w).Encode(&out)
+	}}
+}
+
+// Call asks the owner of a partition.
+func (m Method[In, Out]) Call(ctx context.Context, p *Peers, partition parley.PartitionID, in In) (out Out, err error) {
+	err = m.Each(ctx, p, SetOf(partition), func(Range) In { return in }, func(_ Range, o Out) { out = o })
+	return out, err
+}
+
+// Each asks every shard that owns one of the partitions, this one included, concurrently. A shard
+// answers only if it owns exactly the range that ask was given, so the answers cover each wanted
+// partition once. ask and got are never called concurrently. Each waits for all shards, also
+// after one has failed, and returns their errors.
+func (m Method[In, Out]) Each(ctx context.Context, p *Peers, want Set, ask func(Range) In, got func(Range, Out)) error {
+	if _, ok := ctx.Deadline(); !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, callMax)
+		defer cancel()
+	}
+	var (
+		mu      sync.Mutex // guards failed and the calls of ask and got
+		failed  error
+		running sync.WaitGroup
+		cover   func(Range)
+	)
+	giveUp := time.Now().Add(hold)
+	one := func(r Range) {
+		mu.Lock()
+		in := ask(r)
+		mu.Unlock()
+		out, again, err := m.attempt(ctx, p, r, in)
+		if again && ctx.Err() == nil && time.Now().Before(giveUp) {
+			time.Sleep(retryPause)
+			cover(r)
+			return
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if failed = errors.Join(failed, err); err == nil && got != nil {
+			got(r, out)
+		}
+	}
+	cover = func(within Range) {
+		for _, r := range p.Map().With(within) {
+			if within.Has(r.From) && want.Meets(r) {
+				running.Go(func() { one(r) })
+			}
+		}
+	}
+	cover(Range{To: parley.PartitionID(p.Map().Partitions())})
+	running.Wait()
+	return failed
+}
+
+// attempt makes one call, and reports whether it may be repeated.
+func (m Method[In, Out]) attempt(ctx context.Context, p *Peers, r Range, in In) (out Out, again bool, err error) {
+	if r == p.own {
+		f, ok := p.handler(m.Name).local.(func(context.Context, In) (Out, error))
+		if !ok {
+			return out, true, fmt.Errorf("%w: the shard does not serve %s yet", parley.Unavailable, m.Name)
+		}
+		out, err = f(ctx, in)
+		return out, false, err
+	}
+	var body bytes.Buffer
+	if err := gob.NewEncoder(&body).Encode(&in); err != nil {
+		return out, false, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+Host(r.From)+Path+m.Name, &body)
+	if err != nil {
+		return out, false, err
+	}
+	request.Header.Set(rangeHeader, r.String())
+	response, err := p.transport.RoundTrip(request)
+	if errors.Is(err, ErrUnreachable) {
+		return out, false, err
+	} else if err != nil {
+		return out, !m.Once, unavailable(r, err.Error())
+	}
+	defer func() { _ = response.Body.Close() }() // all that matters has been read
+	answer, err := io.ReadAll(io.LimitReader(response.Body, bodyMax))
+	code, notCoded := strconv.Atoi(response.Header.Get(codeHeader))
+	switch text := strings.TrimSpace(string(answer)); {
+	case err != nil:
+		return out, !m.Once, unavailable(r, err.Error())
+	case response.StatusCode == http.StatusOK:
+		return out, false, gob.NewDecoder(bytes.NewReader(answer)).Decode(&out)
+	case notCoded != nil: // it has another range, or no longer leads, and has not run the method
+		return out, true, unavailable(r, text)
+	default:
+		return out, !m.Once && parley.Code(code) == parley.Stopping, &remoteError{parley.Code(code), text}
+	}
+}
+
+func unavailable(r Range, why string) error {
+	return fmt.Errorf("%w: shard %d: %s", parley.Unavailable, r.From, why)
+}
+
+type remoteError struct {
+	code parley.Code
+	text string
+}
+
+func (e *remoteError) Error() string { return e.text }
+func (e *remoteError) Unwrap() error { return e.code }
+
+func (p *Peers) handler(name string) handler {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.handlers[name]
+}
+
+// ServeHTTP answers the calls of other shards.
+func (p *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	name := strings.TrimPrefix(r.URL.Path, Path)
+	h := p.handler(name)
+	if r.Header.Get(rangeHeader) != p.own.String() {
+		http.Error(w, "it owns the partitions "+p.own.String(), http.StatusMisdirectedRequest)
+		return
+	} else if h.remote == nil {
+		http.Error(w, "it does not serve "+name, http.StatusNotFound)
+		return
+	}
+	var out bytes.Buffer
+	if err := h.remote(r.Context(), http.MaxBytesReader(w, r.Body, bodyMax), &out); err != nil {
+		code, ok := errors.AsType[parley.Code](err)
+		if !ok {
+			code, err = parley.Unavailable, unavailable(p.own, "the call failed")
+		}
+		w.Header().Set(codeHeader, strconv.Itoa(int(code)))
+		http.Error(w, err.Error(), http.StatusConflict)
+		return
+	}
+	_, _ = w.Write(out.Bytes()) // a caller that has gone needs no answer
+}

@@ -1,0 +1,110 @@
+package shard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/parleychat/parley"
+)
+
+// Cluster is how a process finds the shards.
+type Cluster interface {
+	// Map returns the newest map that is known.
+	Map() Map
+	// DialLeader returns a connection on which HTTP/1.1 reaches a shard's leader. It waits
+	// through elections until ctx ends.
+	DialLeader(ctx context.Context, id ID) (net.Conn, error)
+}
+
+const (
+	// hold is how long a call waits for a shard without a leader. It covers an election.
+	hold = 4 * time.Second
+	// probe replaces hold once a shard has been unreachable for that long, so that calls to
+	// it do not occupy the workers that other shards' requests need.
+	probe = 50 * time.Millisecond
+	// retryPause separates two attempts at one call.
+	retryPause = 10 * time.Millisecond
+)
+
+// Peers connects the leader of one shard to the leaders of the others. It lasts for one term at
+// most, and a split ends it, so the shard's partitions never change under its users.
+type Peers struct {
+	own       Range
+	cluster   Cluster
+	transport *http.Transport
+
+	mu       sync.Mutex // guards below
+	handlers map[string]handler
+	down     map[ID]time.Time // since when a shard has been unreachable
+}
+
+// NewPeers returns the peers of the shard that owns a range. Serve it at Path, behind a check
+// that a majority has confirmed the leader.
+func NewPeers(own Range, c Cluster) *Peers {
+	p := &Peers{own: own, cluster: c, handlers: map[string]handler{}, down: map[ID]time.Time{}}
+	p.transport = &http.Transport{DialContext: p.dial, MaxIdleConnsPerHost: 16, IdleConnTimeout: 30 * time.Second, DisableCompression: true}
+	return p
+}
+
+// Close closes the idle connections.
+func (p *Peers) Close() { p.transport.CloseIdleConnections() }
+
+// Own returns the partitions of this shard.
+func (p *Peers) Own() Range { return p.own }
+
+// Owns reports whether a partition is this shard's. Nil, which stands for a store that has no
+// other shards, owns every partition.
+func (p *Peers) Owns(partition parley.PartitionID) bool { return p == nil || p.own.Has(partition) }
+
+// Map returns the newest map that is known. It always has this shard.
+func (p *Peers) Map() Map {
+	m := p.cluster.Map()
+	if m.Owner(p.own.From) != p.own {
+		return m.With(p.own)
+	}
+	return m
+}
+
+// All returns the set of all partitions.
+func (p *Peers) All() Set { return Range{To: parley.PartitionID(p.cluster.Map().Partitions())}.Set() }
+
+// Transport sends an HTTP request to the leader of the shard that the URL's host names; see Host.
+func (p *Peers) Transport() http.RoundTripper { return p.transport }
+
+// Host returns the host name under which Transport reaches a shard.
+func Host(id ID) string { return strconv.Itoa(int(id)) }
+
+// ErrUnreachable says that a shard has no reachable leader, and that nothing was sent to it.
+var ErrUnreachable = fmt.Errorf("%w: no leader is reachable", parley.Unavailable)
+
+func (p *Peers) dial(ctx context.Context, _, address string) (net.Conn, error) {
+	host, _, err := net.SplitHostPort(address)
+	n, parseErr := strconv.ParseUint(host, 10, 16)
+	if err = errors.Join(err, parseErr); err != nil {
+		return nil, err
+	}
+	id, began := ID(n), time.Now()
+	p.mu.Lock()
+	since, down := p.down[id]
+	if !down {
+		since = began
+	}
+	p.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, max(hold-began.Sub(since), probe))
+	defer cancel()
+	conn, err := p.cluster.DialLeader(ctx, id)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err != nil {
+		p.down[id] = since
+		return nil, fmt.Errorf("%w for shard %d", ErrUnreachable, id)
+	}
+	delete(p.down, id)
+	return conn, nil
+}
