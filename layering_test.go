@@ -33,6 +33,7 @@ var layers = map[string][]string{
 	"internal/shared":          {},
 	"internal/shard":           {},
 	"internal/shard/shardtest": {"internal/shard"},
+	"internal/merge":           {"internal/shard"},
 	"internal/durable":         {},
 	"internal/config":          {},
 	"internal/cgroup":          {},
