@@ -51,7 +51,7 @@ var layers = map[string][]string{
 	"web":                      {},
 	"spans":                    {},
 	"presence":                 {},
-	"media":                    {"internal/shared", "tiering/object", "internal/durable"},
+	"media":                    {"internal/shard", "internal/shared", "tiering/object", "internal/durable"},
 	"engine":                   {"internal/pebblecheck", "wal", "tiering/segment", "tiering/object", "internal/durable", "internal/offheap", "internal/prefetch", "internal/timing"},
 	"backup":                   {"engine", "wal", "tiering/object", "internal/durable"},
 	"client":                   {"wire", "client/internal/layer"},
@@ -66,17 +66,17 @@ var layers = map[string][]string{
 	"bench/sockets":            {"wire", "auth"},
 	"bench/echo":               {"gateway", "wire", "bench/sockets"},
 	"chat":                     {"internal/mlswire", "engine", "wal", "tiering/segment", "internal/durable"},
-	"internal/events":          {"chat", "engine", "wal"},
+	"internal/events":          {"internal/shard", "chat", "engine", "wal"},
 	"internal/push":            {"internal/durable"},
 	"internal/push/pushtest":   {"internal/push"},
-	"internal/notify":          {"chat", "internal/events", "internal/push"},
+	"internal/notify":          {"internal/shard", "chat", "internal/events", "internal/push"},
 	"internal/webhook":         {"internal/events"},
 	"internal/hook":            {"chat", "media", "internal/webhook"},
 	"internal/kafka":           {"chat", "internal/events", "internal/push"},
 	"internal/kafkatest":       {"internal/child"},
 	"internal/eventbench":      {"internal/child", "internal/kafkatest"},
 	"cluster":                  {"internal/hook", "chat", "wire", "media", "internal/timing", "internal/tokenid"},
-	"rest":                     {"internal/shared", "internal/events", "internal/hook", "internal/importer/digest", "chat", "auth", "media", "internal/timing", "internal/tokenid"},
+	"rest":                     {"internal/shard", "internal/merge", "internal/shared", "internal/events", "internal/hook", "internal/importer/digest", "chat", "auth", "media", "internal/timing", "internal/tokenid"},
 	"gateway":                  {"wire", "internal/prefetch", "internal/timing"},
 	"link":                     {"wire", "internal/tokenid"},
 	"internal/replica":         {"engine", "wal", "internal/durable"},
@@ -125,7 +125,7 @@ var testLayers = map[string][]string{
 
 	"backup":         {"internal/s3test"}, // a place to keep them
 	"tiering/object": {"internal/s3test"}, // servers to lose
-	"media":          {"internal/s3test"},
+	"media":          {"internal/s3test", "internal/shard/shardtest"},
 	"cmd/parley":     {"chat", "internal/child", "internal/compat", "presence", "internal/redistest", "internal/s3test"}, // a store of last year; the released flags
 
 	"internal/shard":     {"internal/shard/shardtest"},

@@ -27,6 +27,8 @@ type Folder struct {
 	key  key
 	meta metadata
 
+	shards *shards // nil on a standalone server
+
 	// records are written by one at a time, each under the lock of its id.
 	records [64]sync.Mutex
 
@@ -74,6 +76,7 @@ func New(fs vfs.FS, dir string, opts Options) *Folder {
 	if f.meta = (localMetadata{f}); opts.Shared != nil {
 		f.meta = newSharedMetadata(f)
 	}
+	f.shards = newShards(f)
 	return f
 }
 
@@ -93,6 +96,7 @@ func (f *Folder) Open() error {
 	if err := f.open(); err != nil {
 		return fmt.Errorf("media: %w", err)
 	}
+	f.shards.serve()
 	return nil
 }
 

@@ -32,9 +32,13 @@ func (f *Folder) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (f *Folder) serve(w http.ResponseWriter, r *http.Request) *problem {
 	g, err := f.key.open(strings.TrimPrefix(r.URL.Path, Path), f.opts.Now())
-	switch {
-	case err != nil:
+	if err != nil {
 		return problemTicket
+	}
+	if foreign, p := f.shards.forward(w, r, &g); foreign {
+		return p
+	}
+	switch {
 	case g.verb == toPut && r.Method == http.MethodPut:
 		return f.put(w, r, &g)
 	case g.verb == toFetch && (r.Method == http.MethodGet || r.Method == http.MethodHead):

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/shared"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -42,6 +43,9 @@ type Options struct {
 	// Shared keeps the records, quotas and ticket key of a cluster, for one term of its leader.
 	// The folder then holds only uploads in flight, and without Store uploads are refused.
 	Shared shared.Table
+
+	// Shard connects a cluster's folder to those of the other shards. It needs Shared.
+	Shard *shard.Peers
 
 	// Relay passes the files of Store on to clients that do not reach it. Else they are sent
 	// there, where it can sign URLs.

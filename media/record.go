@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/mutant"
 )
 
 const recordSuffix = ".json"
@@ -30,7 +31,7 @@ func (f *Folder) Find(id parley.MediaID) (*Record, error) {
 	if err == nil && !r.away {
 		_, err = f.fs.Stat(f.pathOf(id)) // after a crash one may be there without the other
 	}
-	if errors.Is(err, fs.ErrNotExist) || err == nil && r.moving {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errForeign) || err == nil && r.moving {
 		return nil, cmp.Or(f.meta.confirm(), error(parley.NoMedia))
 	}
 	if err != nil {
@@ -48,6 +49,9 @@ func (f *Folder) load(id parley.MediaID) (*Record, error) {
 	r, err := decodeRecord(id, b)
 	if err != nil {
 		return nil, fmt.Errorf("record of attachment %v: %w", id, err)
+	}
+	if f.shards.foreign(r) && !mutant.On(mutant.ShardSweepsForeignFile) {
+		return nil, errForeign
 	}
 	return r, nil
 }
@@ -138,10 +142,10 @@ func (f *Folder) Upload(file *File) (Ticket, error) {
 	if err := f.room(file.Size); err != nil {
 		return Ticket{}, err
 	}
-	if err := f.meta.charge(file); err != nil {
+	if err := f.charge(file); err != nil {
 		return Ticket{}, err
 	}
-	g := grant{verb: toPut, media: f.newID(), expires: f.opts.Now().Add(putTime).Unix(), file: *file}
+	g := grant{verb: toPut, media: f.shards.name(f.newID(), file), expires: f.opts.Now().Add(putTime).Unix(), file: *file}
 	g.file.Type = t
 	return f.key.ticket(&g), nil
 }

@@ -41,8 +41,9 @@ func (f *Folder) room(size int64) error {
 	if f.opts.Shared != nil && f.opts.Store == nil {
 		return errNoSharedStore
 	}
+	elsewhere := f.shards.elsewhere()
 	f.mu.Lock()
-	all, coming := size+f.promise, f.promise
+	all, coming := size+f.promise+elsewhere, f.promise
 	for _, d := range f.days {
 		all += d.bytes
 	}

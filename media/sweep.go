@@ -253,6 +253,8 @@ func (f *Folder) forget(ctx context.Context, r *Record) (removed bool, err error
 func (f *Folder) delete(ctx context.Context, id parley.MediaID) error {
 	if r, err := f.load(id); err == nil && r.away {
 		return f.deleteAway(ctx, r)
+	} else if errors.Is(err, errForeign) {
+		return nil // the object is another shard's; DropForeign removes the record
 	} else if f.opts.Shared != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err // the record is all that leads to the object
 	}
