@@ -35,7 +35,7 @@ func followLeader(c *GatewayConfig) (*peer.Client, link.Dial, error) {
 	c.Gateway.SyncSpread = cmp.Or(c.Gateway.SyncSpread, failoverSyncSpread)
 	client := peer.NewClient(c.Peers, credentials)
 	client.Logger = c.Logger
-	dial := link.Dial(client.DialLeader)
+	dial := link.Dial(client.Shard(0).Dial)
 	if c.wrapDial != nil {
 		dial = c.wrapDial(dial)
 	}

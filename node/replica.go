@@ -44,6 +44,14 @@ type ReplicaConfig struct {
 	// SnapshotRate limits the bytes per second of the snapshots that this node sends. Default
 	// DefaultSnapshotRate.
 	SnapshotRate int64
+
+	// Shards is the number of shards that a new cluster is split into. Default 1.
+	Shards int
+	// Replicas is the number of nodes that keep each shard. Default: all of Peers with one
+	// shard, and otherwise 3.
+	Replicas int
+	// Zone and Region say where this node runs. A shard's replicas are spread over zones.
+	Zone, Region string
 }
 
 // Replica is one node of a cluster. It keeps a copy of the store and runs a gateway for its own

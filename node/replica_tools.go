@@ -16,8 +16,8 @@ func (r *Replica) openTools() {
 		return
 	}
 	mux := http.NewServeMux()
-	serveReplicaSnapshots(mux, c.Data, c.Logger, r.engine, r.member.Client().DialLeader)
-	forwardKeys(mux, r.member.Client().DialLeader)
+	serveReplicaSnapshots(mux, c.Data, c.Logger, r.engine, r.member.Client().Shard(0).Dial)
+	forwardKeys(mux, r.member.Client().Shard(0).Dial)
 	mux.Handle("GET "+tiersPath, r.withEngine(func(w http.ResponseWriter, _ *http.Request, e *engine.Engine) { answerTiers(w, e, &c.Chat.Engine) }))
 	mux.Handle("POST "+tiersPath, r.withEngine(settleTiers))
 	r.ports.openInner(at, mux)

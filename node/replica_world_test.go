@@ -169,7 +169,7 @@ func (w *trio) tool(method, path, body string, header ...string) (int, string) {
 	for pair := range slices.Chunk(header, 2) {
 		q.Header.Set(pair[0], pair[1])
 	}
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return client.DialLeader(ctx) }}
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return client.DialLeader(ctx, 0) }}
 	r, err := transport.RoundTrip(q)
 	w.check(err)
 	b, err := io.ReadAll(r.Body)

@@ -93,7 +93,7 @@ func requestSettings(ctx context.Context, c *peer.Client, changes map[string]str
 	if err != nil {
 		return nil, false, err
 	}
-	conn, err := c.DialLeader(ctx) // not in the transport, which would hide why no leader was reached
+	conn, err := c.DialLeader(ctx, 0) // not in the transport, which would hide why no leader was reached
 	if err != nil {
 		return nil, false, err
 	}

@@ -66,7 +66,7 @@ func (l *keyLocation) run(f func(cmd *cobra.Command, keys *node.APIKeyClient, ar
 		cluster := peer.NewClient(l.peers, credentials)
 		cluster.Logger = slog.New(slog.DiscardHandler) // the command's error has the reason
 		defer cluster.Close()
-		return f(cmd, node.NewClusterAPIKeyClient(cluster.DialLeader), args)
+		return f(cmd, node.NewClusterAPIKeyClient(cluster.Shard(0).Dial), args)
 	}
 }
 

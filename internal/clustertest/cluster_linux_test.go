@@ -208,7 +208,7 @@ func (c *cluster) lead(n *node) {
 func (c *cluster) compareDigests() {
 	leader := &http.Client{Timeout: patience, Transport: &http.Transport{
 		DisableKeepAlives: true,
-		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return c.client.DialLeader(ctx) },
+		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return c.client.DialLeader(ctx, 0) },
 	}}
 	var index uint64
 	c.await("a checkpoint", func() bool {

@@ -220,7 +220,7 @@ func (c *cluster) ctx() context.Context {
 func (c *cluster) send(count, size int) {
 	c.t.Helper()
 	ctx := c.ctx()
-	web := &http.Client{Timeout: patience, Transport: &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return c.client.DialLeader(ctx) }}}
+	web := &http.Client{Timeout: patience, Transport: &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return c.client.DialLeader(ctx, 0) }}}
 	defer web.CloseIdleConnections()
 	for range count {
 		body := make([]byte, size)

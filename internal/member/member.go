@@ -22,6 +22,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Store is an open replica: an engine with Options.Replicated, and what its owner keeps with it.
@@ -99,7 +100,7 @@ func Start(o Options) (*Member, error) {
 	}
 	m.server, err = peer.Listen(peer.ServerOptions{
 		Listen: o.Listen, Address: address, Credentials: o.Credentials, Release: o.Release, Logger: o.Logger,
-		Status: m.Status, Snapshot: m.sendSnapshot,
+		Status: func(shard.ID) *peer.Status { return m.Status() }, Snapshot: m.sendSnapshot,
 	})
 	if err != nil {
 		return nil, errors.Join(err, m.dir.close())

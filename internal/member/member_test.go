@@ -145,7 +145,7 @@ func TestRefusesToStart(t *testing.T) {
 // echo returns a hijacked connection to the leader role, and the address of its node.
 func (c *cluster) echo(client *peer.Client) (net.Conn, string) {
 	c.t.Helper()
-	conn, err := client.DialLeader(c.ctx())
+	conn, err := client.DialLeader(c.ctx(), 0)
 	check(c.t, err)
 	c.t.Cleanup(func() { conn.Close() })
 	_, err = io.WriteString(conn, "GET /echo HTTP/1.1\r\nHost: leader\r\n\r\n")

@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // session is one period in which the replica is open.
@@ -100,7 +101,7 @@ func (m *Member) openSession(store Store) (*session, error) {
 		m.client.Ask(m.ctx, m.opts.Peers) // so that they log it too
 		return nil, peer.DuplicateID(id, self.Address, m.address)
 	}
-	s := &session{store: store, transport: m.server.NewTransport(), terms: make(chan *replica.Term, 1)}
+	s := &session{store: store, transport: m.server.NewTransport(0), terms: make(chan *replica.Term, 1)}
 	s.group, err = replica.Open(vfs.Default, m.opts.Data, store.Engine(), replica.Options{
 		Address: m.address, Transport: s.transport, Elected: s.elected, Rules: m.opts.Rules, Release: m.opts.Release, Logger: m.opts.Logger,
 	})
@@ -108,7 +109,8 @@ func (m *Member) openSession(store Store) (*session, error) {
 		s.transport.Close()
 		return nil, err
 	}
-	s.transport.Attach(s.group)
+	n := store.Engine().Partitions()
+	s.transport.Attach(s.group, n, func() shard.Range { return shard.NewMap(n)[0] })
 	return s, nil
 }
 
@@ -165,6 +167,6 @@ func (m *Member) lead(s *session) {
 
 func (m *Member) leadTerm(s *session, t *replica.Term) {
 	stop := func() {}
-	m.opts.Lead(s.store, t, func(h http.Handler) { stop = m.server.ServeLeader(t, h) })
+	m.opts.Lead(s.store, t, func(h http.Handler) { stop = s.transport.ServeLeader(t, h) })
 	stop()
 }

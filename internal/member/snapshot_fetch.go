@@ -61,10 +61,10 @@ func (m *Member) obtainSnapshot(ctx context.Context, id replica.ID) error {
 func (m *Member) join(ctx context.Context, id replica.ID) (*peer.Conn, error) {
 	attempt, cancel := context.WithTimeout(ctx, attemptMax)
 	defer cancel()
-	cluster, err := m.client.Join(attempt)
+	cluster, err := m.client.Shard(0).Join(attempt)
 	if errors.Is(err, context.DeadlineExceeded) && m.Store() == nil {
 		if source := m.sourceWithoutLeader(ctx, id); source != "" {
-			return m.client.Snapshot(ctx, source)
+			return m.client.Shard(0).Snapshot(ctx, source)
 		}
 	}
 	if err != nil {
@@ -74,7 +74,7 @@ func (m *Member) join(ctx context.Context, id replica.ID) (*peer.Conn, error) {
 		return nil, err
 	}
 	m.identify(cluster, id)
-	return m.client.Snapshot(attempt, "")
+	return m.client.Shard(0).Snapshot(attempt, "")
 }
 
 // sourceWithoutLeader returns the running member that has applied most, if this node is a voter:

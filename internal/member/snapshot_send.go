@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // sender is what the snapshots that a node sends have in common.
@@ -73,7 +74,7 @@ func (s *sender) copy(ctx context.Context, f io.Reader, n int64, factor int, use
 }
 
 // sendSnapshot makes a snapshot, which exists as long as the connection.
-func (m *Member) sendSnapshot(ctx context.Context, to replica.ID, c *peer.Conn) error {
+func (m *Member) sendSnapshot(ctx context.Context, _ shard.ID, to replica.ID, _ func() int64, c *peer.Conn) error {
 	defer m.sender.active.Add(-1)
 	s := m.open.Load()
 	if m.sender.active.Add(1) > replica.MembersMax || s == nil {

@@ -31,7 +31,8 @@ func (m *Member) enter(state, detail string) {
 }
 
 func (m *Member) identify(cluster, id replica.ID) {
-	m.server.Identify(cluster, id)
+	m.server.Identify(cluster)
+	m.server.IdentifyMember(0, id)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.phase.cluster, m.phase.id, m.phase.empty = cluster, id, m.phase.empty && cluster == 0

@@ -8,11 +8,10 @@ import (
 	"log/slog"
 	"net"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // retryInterval is the pause before a request is repeated, unless the leader changes earlier.
@@ -51,97 +50,62 @@ func newClient(peers []string, e *endpoint) *Client {
 // Close closes the client and the connections that DialLeader has returned.
 func (c *Client) Close() { c.tracker.close() }
 
-func (c *Client) open(ctx context.Context, address, purpose, target string) (*Conn, identity, error) {
-	h := c.hello(purpose, target)
+func (c *Client) open(ctx context.Context, address string, r request) (*Conn, identity, error) {
+	h := c.hello(r)
 	h.Cluster = c.tracker.clusterID()
 	return c.dial(ctx, cmp.Or(c.Logger, slog.Default()), address, h)
 }
 
-// DialLeader returns a connection on which HTTP/1.1 reaches the leader role's handler. It
+// DialLeader returns a connection on which HTTP/1.1 reaches the handler of a shard's leader. It
 // waits through elections until ctx ends. The connection is closed when another leader is known.
-func (c *Client) DialLeader(ctx context.Context) (net.Conn, error) {
-	conn, l, err := c.askLeader(ctx, forLeader, "")
+func (c *Client) DialLeader(ctx context.Context, id shard.ID) (net.Conn, error) {
+	conn, l, err := c.askLeader(ctx, request{Purpose: forLeader, Shard: id})
 	if err != nil {
 		return nil, err
 	}
 	return conn.release(l.connections), nil
 }
 
-// Invite allows a node at an address to join.
+// Invite allows a node to join a cluster of one shard.
 func (c *Client) Invite(ctx context.Context, address string) error {
-	return c.change(ctx, forInvite, address)
+	return c.Shard(shard.Meta).Invite(ctx, address, 0)
 }
 
-// Remove removes the member or the invitation at an address.
+// Remove removes a member or an invitation from a cluster of one shard. The node stops, unless
+// Shard.Remove has ever been used in this cluster.
 func (c *Client) Remove(ctx context.Context, address string) error {
-	return c.change(ctx, forRemove, address)
+	return c.change(ctx, request{Purpose: forRemove, Target: address})
 }
 
-// Transfer makes the member at an address the leader.
+// Transfer makes a member the leader of a cluster of one shard.
 func (c *Client) Transfer(ctx context.Context, address string) error {
-	return c.change(ctx, forTransfer, address)
+	return c.Shard(shard.Meta).Transfer(ctx, address)
 }
 
-func (c *Client) change(ctx context.Context, purpose, address string) error {
-	conn, _, err := c.askLeader(ctx, purpose, address)
+func (c *Client) change(ctx context.Context, r request) error {
+	conn, _, err := c.askLeader(ctx, r)
 	if err == nil {
 		conn.Close()
 	}
 	return err
 }
 
-// Join makes the node that this client speaks for a member, and returns the cluster's ID.
-func (c *Client) Join(ctx context.Context) (replica.ID, error) {
-	// Followers need to hear it too: an election may be waiting for the member that this node replaces.
-	var asking sync.WaitGroup
-	defer asking.Wait()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	for _, address := range c.tracker.addresses() {
-		asking.Go(func() {
-			for Sleep(ctx, 2*pingInterval) {
-				if conn, _, err := c.open(ctx, address, forJoin, ""); err == nil {
-					conn.Close()
-				}
-			}
-		})
-	}
-	conn, l, err := c.askLeader(ctx, forJoin, "")
-	if err == nil {
-		conn.Close()
-	}
-	return l.cluster, err
-}
-
-// Snapshot returns a connection to ServerOptions.Snapshot of a node, or for "" of the leader.
-func (c *Client) Snapshot(ctx context.Context, address string) (conn *Conn, err error) {
-	if address == "" {
-		conn, _, err = c.askLeader(ctx, forSnapshot, "")
-	} else {
-		conn, _, err = c.open(ctx, address, forSnapshot, "")
-	}
-	if err == nil {
-		conn.timeout = transferSilenceMax
-	}
-	return conn, err
-}
-
 // askLeader repeats a hello until the leader accepts it or refuses it permanently.
-func (c *Client) askLeader(ctx context.Context, purpose, target string) (*Conn, leader, error) {
+func (c *Client) askLeader(ctx context.Context, r request) (*Conn, leader, error) {
 	var last error
 	for {
-		l, changed, err := c.tracker.leader(purpose == forLeader)
+		l, changed, err := c.tracker.leader(r.Shard, r.Purpose == forLeader)
 		var retry <-chan time.Time
 		switch {
-		case errors.Is(err, net.ErrClosed), err != nil && purpose != forLeader:
+		case errors.Is(err, net.ErrClosed), err != nil && r.Purpose != forLeader:
 			return nil, l, err
 		case l.address != "":
 			attempt, cancel := context.WithCancel(ctx)
 			stop := context.AfterFunc(l.current, cancel)
-			conn, _, err := c.open(attempt, l.address, purpose, target)
+			conn, _, err := c.open(attempt, l.address, r)
 			stop()
 			cancel()
-			if err == nil || errors.Is(err, parley.NotAllowed) || refusal(err) != nil && purpose != forLeader {
+			if err == nil || errors.Is(err, parley.NotAllowed) || refusal(err) != nil && r.Purpose != forLeader {
 				return conn, l, err
 			}
 			if retry = time.After(max(retryInterval, backoff(0, err))); ctx.Err() == nil {
@@ -155,7 +119,7 @@ func (c *Client) askLeader(ctx context.Context, purpose, target string) (*Conn, 
 		case <-retry:
 		case <-ctx.Done():
 			if last == nil {
-				last = c.tracker.explain()
+				last = c.tracker.explain(r.Shard)
 			}
 			return nil, l, fmt.Errorf("%w: %w", ctx.Err(), last)
 		}

@@ -9,10 +9,12 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 const magic = "PRLYPEER"
@@ -34,11 +36,13 @@ const (
 	forJoin     = "join"
 	forInvite   = "invite"
 	forRemove   = "remove"
+	forRelease  = "release"
 	forTransfer = "transfer"
 	forSnapshot = "snapshot"
 )
 
 // identity is what each side says about itself. Gateways and tools have no ID or address.
+// The ID is that of a node's replica of the shard that the hello names.
 type identity struct {
 	ProtocolMin int        `json:"protocol_min"`
 	ProtocolMax int        `json:"protocol_max"`
@@ -51,8 +55,14 @@ type identity struct {
 // hello opens a connection, and reply answers it.
 type hello struct {
 	identity
-	Purpose string `json:"purpose"`
-	Target  string `json:"target,omitempty"` // an address
+	request
+}
+
+type request struct {
+	Purpose string   `json:"purpose"`
+	Shard   shard.ID `json:"shard,omitempty"`
+	Target  string   `json:"target,omitempty"` // an address
+	Rate    int64    `json:"rate,omitempty"`   // see Shard.Invite
 }
 
 type reply struct {
@@ -64,6 +74,7 @@ type reply struct {
 type endpoint struct {
 	credentials *Credentials
 	self        atomic.Pointer[identity]
+	ids         sync.Map // the replica.ID for each shard.ID that a node hosts
 	refusals    refusalLog
 }
 
@@ -73,7 +84,15 @@ func newEndpoint(c *Credentials, address, release string) *endpoint {
 	return e
 }
 
-func (e *endpoint) hello(purpose, target string) hello { return hello{*e.self.Load(), purpose, target} }
+func (e *endpoint) identity(of shard.ID) identity {
+	self := *e.self.Load()
+	if id, ok := e.ids.Load(of); ok {
+		self.ID = id.(replica.ID)
+	}
+	return self
+}
+
+func (e *endpoint) hello(r request) hello { return hello{e.identity(r.Shard), r} }
 
 // CheckAddress returns an error unless an address is a host and a port that the credentials allow.
 func CheckAddress(address string, c *Credentials) error {

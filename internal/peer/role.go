@@ -25,24 +25,25 @@ type role struct {
 // ServeLeader gives the connections of Client.DialLeader to a handler until the term ends.
 // Requests in flight may then finish until stop is called, which closes all connections,
 // including hijacked ones.
-func (s *Server) ServeLeader(t *replica.Term, h http.Handler) (stop func()) {
+func (t *Transport) ServeLeader(term *replica.Term, h http.Handler) (stop func()) {
+	s := t.server
 	ctx, cancel := context.WithCancel(s.ctx)
-	r := &role{term: t, addr: s.listener.Addr(), ctx: ctx, conns: make(chan net.Conn), closed: make(chan struct{})}
+	r := &role{term: term, addr: s.listener.Addr(), ctx: ctx, conns: make(chan net.Conn), closed: make(chan struct{})}
 	server := &http.Server{
 		Handler: h, ReadHeaderTimeout: time.Minute, BaseContext: func(net.Listener) context.Context { return ctx },
 		ErrorLog: slog.NewLogLogger(s.opts.Logger.Handler(), slog.LevelWarn),
 	}
-	s.role.Store(r)
-	s.publish()
+	t.role.Store(r)
+	s.Publish()
 	var running sync.WaitGroup
 	running.Go(func() { _ = server.Serve(r) }) // it ends when r is closed
 	running.Go(func() {
 		select {
-		case <-t.Done():
+		case <-term.Done():
 		case <-ctx.Done():
 		}
-		s.role.CompareAndSwap(r, nil)
-		s.publish()
+		t.role.CompareAndSwap(r, nil)
+		s.Publish()
 		_ = r.Close()                      // it never fails
 		server.SetKeepAlivesEnabled(false) // closes the idle connections
 	})

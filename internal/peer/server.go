@@ -15,20 +15,23 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
-// ServerOptions configure a Server. Only Credentials, Release and Logger are optional.
+// ServerOptions configure a Server. Only Zone, Region, Credentials, Release and Logger are optional.
 type ServerOptions struct {
-	Listen      string
-	Address     string // at which the others reach this node
-	Credentials *Credentials
-	Release     string
-	Logger      *slog.Logger
+	Listen       string
+	Address      string // at which the others reach this node
+	Zone, Region string
+	Credentials  *Credentials
+	Release      string
+	Logger       *slog.Logger
 
-	Status func() *Status
+	// Status returns the node's view of a shard, which it need not host.
+	Status func(shard.ID) *Status
 
-	// Snapshot sends a snapshot to a member.
-	Snapshot func(ctx context.Context, to replica.ID, c *Conn) error
+	// Snapshot sends a snapshot to a member. rate returns that of its invitation, or 0.
+	Snapshot func(ctx context.Context, of shard.ID, to replica.ID, rate func() int64, c *Conn) error
 }
 
 // Server is the cluster port of a node.
@@ -41,9 +44,13 @@ type Server struct {
 	running  sync.WaitGroup
 
 	handshakes atomic.Int32
-	transport  atomic.Pointer[Transport] // while a group is attached
-	role       atomic.Pointer[role]      // while the leader role is served
 	views      views
+	stale      atomic.Bool // the view needs to be published
+
+	attached atomic.Pointer[map[shard.ID]*Transport] // replaced under mu
+
+	mu      sync.Mutex         // guards below
+	remotes map[string]*remote // nil after Close
 }
 
 // handshakesMax limits the connections that are not yet authenticated.
@@ -60,20 +67,30 @@ func Listen(o ServerOptions) (*Server, error) {
 	}
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	s := &Server{endpoint: newEndpoint(o.Credentials, o.Address, o.Release), opts: o, listener: listener}
-	s.views.changed = make(chan struct{})
+	s.views.changed, s.views.watchers, s.remotes = make(chan struct{}), make(map[string]int), make(map[string]*remote)
+	s.attached.Store(&map[shard.ID]*Transport{})
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
 }
 
-// Identify sets the cluster and the member that this node is. Either may be 0 while unknown.
-func (s *Server) Identify(cluster, id replica.ID) {
+// Identify sets the cluster that this node belongs to.
+func (s *Server) Identify(cluster replica.ID) {
 	self := *s.self.Load()
-	self.Cluster, self.ID = cluster, id
+	self.Cluster = cluster
 	s.self.Store(&self)
+	s.stale.Store(true)
 }
+
+// IdentifyMember sets the member of a shard that this node is, or 0 for none.
+func (s *Server) IdentifyMember(of shard.ID, id replica.ID) { s.ids.Store(of, id) }
+
+func (s *Server) transports() map[shard.ID]*Transport { return *s.attached.Load() }
 
 // Start accepts connections until Close.
 func (s *Server) Start() {
+	s.Publish()
+	s.running.Go(s.publishChanges)
+	s.running.Go(s.sweep)
 	s.running.Go(func() {
 		for s.ctx.Err() == nil {
 			conn, err := s.listener.Accept()
@@ -94,6 +111,9 @@ func (s *Server) Start() {
 func (s *Server) Close() error {
 	err := s.listener.Close()
 	s.cancel()
+	s.mu.Lock()
+	s.remotes = nil
+	s.mu.Unlock()
 	s.running.Wait()
 	return err
 }
@@ -116,9 +136,11 @@ func (s *Server) handle(raw net.Conn) {
 		c.Close()
 		return
 	}
-	if r := s.role.Load(); h.Purpose == forLeader && r != nil && s.answer(c, nil) == nil {
-		r.take(c)
-		return
+	if t := s.transports()[h.Shard]; t != nil && h.Purpose == forLeader {
+		if r := t.role.Load(); r != nil && s.answer(c, nil) == nil {
+			r.take(c)
+			return
+		}
 	}
 	defer c.Close()
 	if err := s.dispatch(c, &h); err != nil {
@@ -141,10 +163,11 @@ func (s *Server) receiveHello(c *Conn) (h hello, err error) {
 		return h, err
 	}
 	var members []replica.MemberStatus
-	if t := s.transport.Load(); t != nil {
+	if t := s.transports()[h.Shard]; t != nil {
 		members = t.group.Status().Members
 	}
-	return h, admit(s.self.Load(), &h.identity, members)
+	self := s.identity(h.Shard)
+	return h, admit(&self, &h.identity, members)
 }
 
 // answer replies to a hello, and returns the given error or that of the connection.
@@ -153,25 +176,24 @@ func (s *Server) answer(c *Conn, err error) error {
 }
 
 func (s *Server) dispatch(c *Conn, h *hello) error {
-	t := s.transport.Load()
+	t := s.transports()[h.Shard]
 	var serve func() error
 	switch h.Purpose {
 	case forRaft:
-		if t == nil {
-			return s.answer(c, errNotRunning)
-		}
-		serve = func() error { return t.receive(c, h) }
+		serve = func() error { return s.receive(c, h) }
 	case forWatch:
-		serve = func() error { return s.views.send(s.ctx, c) }
+		serve = func() error { return s.serveWatch(c, h.Address) }
 	case forStatus:
-		serve = func() error { return c.Send(s.opts.Status()) }
+		serve = func() error { return c.Send(s.opts.Status(h.Shard)) }
 	case forLeader:
 		return s.answer(c, replica.ErrNotLeader)
-	case forJoin, forInvite, forRemove, forTransfer:
+	case forJoin, forInvite, forRemove, forRelease, forTransfer:
 		return s.answer(c, s.change(t, h))
 	case forSnapshot:
 		c.timeout = transferSilenceMax
-		serve = func() error { return s.opts.Snapshot(s.ctx, h.ID, c) }
+		serve = func() error {
+			return s.opts.Snapshot(s.ctx, h.Shard, h.ID, func() int64 { return t.rate(h.Address) }, c)
+		}
 	default:
 		return s.answer(c, fmt.Errorf("%w: %s (release %q) does not support %q requests", ErrIncompatible, s.opts.Address, s.opts.Release, h.Purpose))
 	}
@@ -201,9 +223,12 @@ func (s *Server) change(t *Transport, h *hello) error {
 			if err := CheckAddress(h.Target, s.credentials); err != nil {
 				return fmt.Errorf("%w: %w", parley.NotAllowed, err)
 			}
+			t.limit(h.Target, h.Rate)
 			t.group.Invite(h.Target, done)
 		case forRemove:
 			t.group.Remove(h.Target, done)
+		case forRelease:
+			t.group.Release(h.Target, done)
 		default:
 			t.group.Transfer(h.Target, done)
 		}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 func await(t *testing.T, what string, done func() bool) {
@@ -52,10 +53,11 @@ func startServer(t *testing.T, c *Credentials) (*Server, *logBuffer) {
 	check(t, l.Close())
 	s, err := Listen(ServerOptions{
 		Listen: address, Address: address, Credentials: c, Logger: slog.New(slog.NewTextHandler(log, nil)),
-		Status: func() *Status { return &Status{Self: address, Nodes: []Node{{Address: address}}} },
+		Status: func(shard.ID) *Status { return &Status{Self: address, Nodes: []Node{{Address: address}}} },
 	})
 	check(t, err)
-	s.Identify(7, 1)
+	s.Identify(7)
+	s.IdentifyMember(shard.Meta, 1)
 	s.Start()
 	t.Cleanup(func() { check(t, s.Close()) })
 	return s, log
@@ -138,7 +140,7 @@ func TestRefusals(t *testing.T) {
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			cancel()
-			if _, err := client.DialLeader(ctx); !errors.Is(err, c.want) {
+			if _, err := client.DialLeader(ctx, shard.Meta); !errors.Is(err, c.want) {
 				t.Errorf("DialLeader: %v", err)
 			}
 			await(t, "the server logs it", func() bool { return serverLog.count(c.want.Error()) > 0 })
@@ -153,8 +155,8 @@ func TestBadRequests(t *testing.T) {
 	t.Parallel()
 	s, log := startServer(t, nil)
 	client, _ := startClient(t, s, nil)
-	for purpose, want := range map[string]error{"later": ErrIncompatible, forLeader: replica.ErrNotLeader, forRemove: replica.ErrNotLeader, forRaft: errNotRunning} {
-		if _, _, err := client.open(t.Context(), s.opts.Address, purpose, ""); !errors.Is(err, want) {
+	for purpose, want := range map[string]error{"later": ErrIncompatible, forLeader: replica.ErrNotLeader, forRemove: replica.ErrNotLeader} {
+		if _, _, err := client.open(t.Context(), s.opts.Address, request{Purpose: purpose}); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", purpose, err, want)
 		}
 	}
@@ -179,19 +181,17 @@ func TestSendNeverWaitsAndSilentStreamIsReplaced(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	defer l.Close()
-	transport := s.NewTransport()
-	defer transport.Close()
-	stream := transport.startStream(transport.ctx, l.Addr().String(), 64<<10)
+	stream := s.startStream(t.Context(), l.Addr().String(), 64<<10)
 	for range 2 { // the receiver answers the handshake, and then neither reads nor pings
 		conn, err := l.Accept()
 		check(t, err)
 		defer conn.Close()
 		for range 1000 {
-			stream.add(&replica.Message{})
+			stream.add(shard.Meta, &replica.Message{})
 		}
 		stream.mu.Lock()
-		if stream.bytes > stream.limit || len(stream.queue) == 0 {
-			t.Errorf("queued %d messages of %d bytes", len(stream.queue), stream.bytes)
+		if stream.bytes[shard.Meta] > stream.limit || len(stream.queue) == 0 {
+			t.Errorf("queued %d messages of %d bytes", len(stream.queue), stream.bytes[shard.Meta])
 		}
 		stream.mu.Unlock()
 		check(t, (&Conn{conn: conn, timeout: time.Minute}).send(magic, reply{}))

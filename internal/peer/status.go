@@ -11,9 +11,10 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
-// Status is the state of a cluster as one node sees it.
+// Status is the state of a shard as one node sees it.
 type Status struct {
 	Self    string     `json:"self"`              // the address of that node
 	Peers   []string   `json:"peers"`             // its --peers, sorted
@@ -24,6 +25,10 @@ type Status struct {
 	Commit  uint64     `json:"commit"`
 	Nodes   []Node     `json:"nodes"` // the members, and nodes that are not yet members
 	Invited []string   `json:"invited,omitempty"`
+
+	Range shard.Range `json:"range"` // To is 0 unless the node runs a replica of the shard
+
+	listed []string // the members and invited nodes, before merge adds others
 }
 
 // The roles of a node.
@@ -41,6 +46,7 @@ const (
 	StateJoining  = "joining"
 	StateSnapshot = "snapshot" // it fetches one
 	StateRunning  = "running"
+	StateSpare    = "spare" // it has no replica of this shard
 	StateStopped  = "stopped"
 )
 
@@ -59,9 +65,19 @@ type Node struct {
 	Detail    string           `json:"detail,omitempty"` // what it waits for, or why it is unreachable
 
 	// Only the node itself knows these.
+	Zone               string    `json:"zone,omitempty"`
+	Region             string    `json:"region,omitempty"`
+	Shards             []Hosted  `json:"shards,omitempty"` // all its replicas, in order
 	State              string    `json:"state,omitempty"`
 	Snapshot           *Progress `json:"snapshot,omitempty"` // of the one that it fetches, or fetched last
 	CertificateExpires time.Time `json:"certificate_expires,omitzero"`
+}
+
+// Hosted is one replica of a node.
+type Hosted struct {
+	shard.Range        // To is 0 unless it is running
+	State       string `json:"state"`
+	Role        string `json:"role"`
 }
 
 // Progress is that of a snapshot transfer, in bytes.
@@ -79,6 +95,14 @@ func (s *Status) Node(address string) *Node {
 	return nil
 }
 
+func (s *Status) addresses() []string {
+	all := slices.Clone(s.Invited)
+	for _, n := range s.Nodes {
+		all = append(all, n.Address)
+	}
+	return all
+}
+
 // Answer is the status of the node at an address, or why there is none.
 type Answer struct {
 	Address string
@@ -86,13 +110,19 @@ type Answer struct {
 	Err     error
 }
 
-// Ask returns the own status of each of the given nodes. It asks them concurrently.
+// Ask returns the own status of each of the given nodes, for shard 0. It asks them
+// concurrently. Each status has the node's own entry, even if it hosts no shard.
 func (c *Client) Ask(ctx context.Context, addresses []string) []Answer {
+	return c.Shard(shard.Meta).Ask(ctx, addresses)
+}
+
+// Ask is Client.Ask for this shard.
+func (h Shard) Ask(ctx context.Context, addresses []string) []Answer {
 	answers := make([]Answer, len(addresses))
 	var asking sync.WaitGroup
 	for i, address := range addresses {
 		asking.Go(func() {
-			s, err := c.ask(ctx, address)
+			s, err := h.ask(ctx, address)
 			answers[i] = Answer{address, s, err}
 		})
 	}
@@ -100,8 +130,8 @@ func (c *Client) Ask(ctx context.Context, addresses []string) []Answer {
 	return answers
 }
 
-func (c *Client) ask(ctx context.Context, address string) (*Status, error) {
-	conn, _, err := c.open(ctx, address, forStatus, "")
+func (h Shard) ask(ctx context.Context, address string) (*Status, error) {
+	conn, _, err := h.client.open(ctx, address, request{Purpose: forStatus, Shard: h.id})
 	if err != nil {
 		return nil, err
 	}
@@ -117,10 +147,28 @@ func (c *Client) ask(ctx context.Context, address string) (*Status, error) {
 	return s, nil
 }
 
-// Status asks all nodes, and returns the leader's view, or else the newest, completed with
-// what each node says about itself. It fails only if no node answers.
+// Status returns that of shard 0, with an entry for each of the client's peers, member or not.
+// It fails only if no node answers.
 func (c *Client) Status(ctx context.Context) (*Status, error) {
-	answers := c.Ask(ctx, c.peers)
+	return c.Shard(shard.Meta).status(ctx, c.peers)
+}
+
+// Status asks the shard's members and invited nodes, and returns the leader's view, or else the
+// newest, completed with what each node says about itself. It fails if no running replica answers.
+func (h Shard) Status(ctx context.Context) (*Status, error) {
+	s, err := h.status(ctx, h.addresses())
+	if err != nil {
+		return nil, err
+	}
+	if s.Range.To == 0 {
+		return nil, fmt.Errorf("no running replica of shard %d answers", h.id)
+	}
+	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return !slices.Contains(s.listed, n.Address) })
+	return s, nil
+}
+
+func (h Shard) status(ctx context.Context, first []string) (*Status, error) {
+	answers := h.Ask(ctx, first)
 	s := newest(answers)
 	if s == nil {
 		err := errors.New("no node of the cluster answers")
@@ -129,16 +177,14 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		}
 		return nil, err
 	}
-	others := slices.Clone(s.Invited)
-	for _, n := range s.Nodes {
-		others = append(others, n.Address)
-	}
+	others := s.addresses()
 	if s.Cluster == 0 {
 		others = s.Peers
 	}
-	others = slices.DeleteFunc(slices.Clone(others), func(address string) bool { return slices.Contains(c.peers, address) })
-	answers = append(answers, c.Ask(ctx, others)...)
+	others = slices.DeleteFunc(slices.Clone(others), func(address string) bool { return slices.Contains(first, address) })
+	answers = append(answers, h.Ask(ctx, others)...)
 	s = newest(answers)
+	s.listed = s.addresses()
 	for _, a := range answers {
 		s.merge(a)
 	}
@@ -155,7 +201,7 @@ func newest(answers []Answer) (best *Status) {
 		}
 	}
 	for _, a := range answers {
-		if s := a.Status; s != nil && (best == nil || cmp.Or(votes[s.Cluster]-votes[best.Cluster], cmp.Compare(s.Term, best.Term)) > 0 ||
+		if s := a.Status; s != nil && (best == nil || cmp.Or(votes[s.Cluster]-votes[best.Cluster], cmp.Compare(s.Term, best.Term), cmp.Compare(min(s.Range.To, 1), min(best.Range.To, 1))) > 0 ||
 			s.Cluster == best.Cluster && s.Term == best.Term && s.Leader == s.Self) {
 			best = s
 		}

@@ -10,18 +10,25 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
-// stream sends raft messages to one address, and reconnects as needed.
+// stream sends the raft messages of all shards to one address, and reconnects as needed.
 type stream struct {
+	server       *Server
 	address      string
 	limit        int
 	some, redial chan struct{}
 
 	mu     sync.Mutex // guards below
-	queue  []*replica.Message
-	bytes  int
+	queue  []envelope
+	bytes  map[shard.ID]int
 	failed error // the last dial
+}
+
+type envelope struct {
+	shard   shard.ID
+	message *replica.Message
 }
 
 const (
@@ -32,28 +39,29 @@ const (
 	writeTarget = 256 << 10
 )
 
-func (t *Transport) startStream(ctx context.Context, address string, limit int) *stream {
-	s := &stream{address: address, limit: limit, some: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
-	t.running.Go(func() { s.run(ctx, t) })
-	return s
+func (s *Server) startStream(ctx context.Context, address string, limit int) *stream {
+	st := &stream{server: s, address: address, limit: limit, some: make(chan struct{}, 1), redial: make(chan struct{}, 1), bytes: make(map[shard.ID]int)}
+	s.running.Go(func() { st.run(ctx) })
+	return st
 }
 
-// add drops the message if the queue is full. Raft sends again what is needed.
-func (s *stream) add(m *replica.Message) {
+// add drops the message if the shard's part of the queue is full. Raft sends again what is needed.
+func (s *stream) add(id shard.ID, m *replica.Message) {
 	size := m.Size()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.bytes+size <= s.limit {
-		s.queue, s.bytes = append(s.queue, m), s.bytes+size
+	if size += s.bytes[id]; size <= s.limit {
+		s.queue, s.bytes[id] = append(s.queue, envelope{id, m}), size
 		signal(s.some)
 	}
 }
 
 // take returns the queue, and replaces it by an empty one.
-func (s *stream) take(empty []*replica.Message) (queue []*replica.Message) {
+func (s *stream) take(empty []envelope) (queue []envelope) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	queue, s.queue, s.bytes = s.queue, empty, 0
+	queue, s.queue = s.queue, empty
+	clear(s.bytes)
 	return queue
 }
 
@@ -63,7 +71,7 @@ func (s *stream) problem() error {
 	return s.failed
 }
 
-func (s *stream) run(ctx context.Context, t *Transport) {
+func (s *stream) run(ctx context.Context) {
 	for wait, refused := time.Duration(0), 0; ; {
 		select {
 		case <-time.After(wait):
@@ -71,7 +79,7 @@ func (s *stream) run(ctx context.Context, t *Transport) {
 		case <-ctx.Done():
 			return
 		}
-		c, _, err := t.server.dial(ctx, t.server.opts.Logger, s.address, t.server.hello(forRaft, ""))
+		c, _, err := s.server.dial(ctx, s.server.opts.Logger, s.address, s.server.hello(request{Purpose: forRaft}))
 		s.mu.Lock()
 		s.failed = err
 		s.mu.Unlock()
@@ -87,7 +95,9 @@ func (s *stream) run(ctx context.Context, t *Transport) {
 		if !isGone(err) {
 			refused = 0
 		} else if refused++; refused >= 2 {
-			t.group.Unreachable(s.address)
+			for _, t := range s.server.transports() {
+				t.group.Unreachable(s.address)
+			}
 		}
 	}
 }
@@ -100,10 +110,10 @@ func backoff(last time.Duration, err error) time.Duration {
 	return min(max(2*last, redialMin), redialMax)
 }
 
-// isGone reports whether a dial has shown that no replica runs at the address. A proxy in
+// isGone reports whether a dial has shown that no node runs at the address. A proxy in
 // front of a dead process accepts the connection and closes it.
 func isGone(err error) bool {
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, errNotRunning)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF)
 }
 
 // write sends the queue until the connection fails.
@@ -115,7 +125,7 @@ func (s *stream) write(ctx context.Context, c *Conn) {
 	}
 	broken := make(chan struct{})
 	go func() {
-		_, _ = c.ReadFrame() // only pings arrive, so it returns when they stop
+		s.readBack(c)
 		c.Close()
 		close(broken)
 	}()
@@ -123,7 +133,7 @@ func (s *stream) write(ctx context.Context, c *Conn) {
 	defer context.AfterFunc(ctx, c.Close)()
 	pings := time.NewTicker(pingInterval)
 	defer pings.Stop()
-	var queue []*replica.Message
+	var queue []envelope
 	var out []byte
 	for {
 		select {
@@ -136,7 +146,7 @@ func (s *stream) write(ctx context.Context, c *Conn) {
 		queue = s.take(queue[:0])
 		for i := 0; i < len(queue) || len(out) > 0; out = out[:0] {
 			for ; i < len(queue) && len(out) < writeTarget; i++ {
-				out, queue[i] = appendMessage(out, queue[i]), nil
+				out, queue[i] = appendMessage(out, queue[i]), envelope{}
 			}
 			if _, err := c.conn.Write(out); err != nil {
 				return
@@ -145,9 +155,22 @@ func (s *stream) write(ctx context.Context, c *Conn) {
 	}
 }
 
+// readBack reports the shards that the other node does not run, until its pings stop.
+func (s *stream) readBack(c *Conn) {
+	for {
+		frame, err := c.ReadFrame()
+		if err != nil || len(frame) != shardSize {
+			return
+		}
+		if t := s.server.transports()[shard.ID(binary.LittleEndian.Uint16(frame))]; t != nil {
+			t.group.Unreachable(s.address)
+		}
+	}
+}
+
 // appendMessage appends a frame. A message that cannot be encoded is dropped.
-func appendMessage(out []byte, m *replica.Message) []byte {
-	framed, err := m.Append(binary.LittleEndian.AppendUint32(out, 0))
+func appendMessage(out []byte, e envelope) []byte {
+	framed, err := e.message.Append(binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint32(out, 0), uint16(e.shard)))
 	if err != nil {
 		return out
 	}

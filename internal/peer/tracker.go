@@ -9,12 +9,14 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
-// tracker follows the leader. It watches every node on a connection of its own, so that a new
+// tracker follows the leaders of all shards. It watches every node on a connection of its own, so that a new
 // leader announces itself, and a silent node delays nothing.
 type tracker struct {
 	client  *Client
@@ -22,18 +24,27 @@ type tracker struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
+	shardMap atomic.Pointer[shard.Map]
+
 	mu      sync.Mutex // guards below
 	watches map[string]*watch
 	changed chan struct{} // closed and replaced with each change
 	cluster replica.ID    // that a client without one of its own follows
-	term    term
+	groups  map[shard.ID]*group
+}
+
+// group is what is known of one shard.
+type group struct {
+	term   term
+	newest shardView // the one with the newest membership
 }
 
 // watch is what is known of one node.
 type watch struct {
-	view   view
-	err    error // why there is no connection
-	cancel context.CancelFunc
+	view      view
+	connected bool
+	err       error // why there is no connection
+	cancel    context.CancelFunc
 }
 
 // term is the newest one in which a node knows a leader.
@@ -47,7 +58,8 @@ type term struct {
 
 type leader struct {
 	term
-	address string // "" if there is none
+	address      string // "" if there is none
+	zone, region string
 }
 
 // deposedGrace lets a leader that has handed over deliver its last answers.
@@ -56,7 +68,7 @@ const deposedGrace = 50 * time.Millisecond
 func (t *tracker) init(c *Client) {
 	t.client, t.watches, t.changed = c, make(map[string]*watch), make(chan struct{})
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.term.end = func() {}
+	t.groups = make(map[shard.ID]*group)
 }
 
 func (t *tracker) close() {
@@ -78,30 +90,34 @@ func (t *tracker) clusterID() replica.ID {
 	return cmp.Or(t.client.self.Load().Cluster, t.cluster)
 }
 
-// addresses returns those of all known nodes.
-func (t *tracker) addresses() []string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Clone(t.client.peers), maps.Keys(t.watches)))))
+// start watches the client's peers at its first use. The caller holds the lock.
+func (t *tracker) start() {
+	if len(t.watches) == 0 {
+		for _, address := range t.client.peers {
+			t.watch(address)
+		}
+	}
 }
 
-// leader returns the current one, and a channel that is closed when it may have changed. It
+// leader returns a shard's current one, and a channel that is closed when it may have changed. It
 // fails after close, and while all other nodes refuse this client.
-func (t *tracker) leader(serving bool) (l leader, changed <-chan struct{}, err error) {
+func (t *tracker) leader(id shard.ID, serving bool) (l leader, changed <-chan struct{}, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ctx.Err() != nil {
 		return l, nil, net.ErrClosed
 	}
-	for _, address := range t.client.peers {
-		t.watch(address)
+	t.start()
+	if g := t.groups[id]; g != nil {
+		l.term = g.term
 	}
-	l.term = t.term
 	accepted := false
 	for address, w := range t.watches {
-		if w.view.Term == l.number && w.view.Leads && (w.view.Serving || !serving) {
-			l.address = address
-			return l, t.changed, nil
+		for _, v := range w.view.Shards {
+			if v.From == id && v.Term == l.number && v.Leads && (v.Serving || !serving) {
+				l.address, l.zone, l.region = address, w.view.Zone, w.view.Region
+				return l, t.changed, nil
+			}
 		}
 		if refusal(w.err) != nil {
 			err = w.err
@@ -115,11 +131,14 @@ func (t *tracker) leader(serving bool) (l leader, changed <-chan struct{}, err e
 	return l, t.changed, err
 }
 
-// explain says why there is no leader.
-func (t *tracker) explain() error {
+// explain says why a shard has no leader.
+func (t *tracker) explain(id shard.ID) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	err := errors.New("the cluster has no reachable leader")
+	if m := t.shardMap.Load(); id != shard.Meta || m != nil && len(*m) > 1 {
+		err = fmt.Errorf("shard %d has no reachable leader", id)
+	}
 	for _, address := range slices.Sorted(maps.Keys(t.watches)) {
 		if w := t.watches[address]; w.err != nil {
 			err = fmt.Errorf("%w; %w", err, w.err)
@@ -128,9 +147,12 @@ func (t *tracker) explain() error {
 	return err
 }
 
+// watchesMax limits the nodes that a client watches.
+const watchesMax = 1024
+
 // watch starts to watch an address, unless that is done already.
 func (t *tracker) watch(address string) {
-	if t.watches[address] != nil || t.ctx.Err() != nil {
+	if t.watches[address] != nil || len(t.watches) >= watchesMax || t.ctx.Err() != nil {
 		return
 	}
 	ctx, cancel := context.WithCancel(t.ctx)
@@ -150,7 +172,7 @@ func (t *tracker) watch(address string) {
 }
 
 func (t *tracker) follow(ctx context.Context, address string, w *watch) error {
-	c, _, err := t.client.open(ctx, address, forWatch, "")
+	c, _, err := t.client.open(ctx, address, request{Purpose: forWatch})
 	if err != nil {
 		return err
 	}
@@ -171,38 +193,100 @@ func (t *tracker) follow(ctx context.Context, address string, w *watch) error {
 func (t *tracker) update(w *watch, v view, err error) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	before := t.cluster
 	t.cluster = cmp.Or(t.client.self.Load().Cluster, t.cluster, v.Cluster)
+	if t.cluster != before {
+		t.shardMap.Store(nil)
+	}
 	if v.Cluster != 0 && v.Cluster != t.cluster {
 		return false
 	}
-	w.view, w.err = v, err
-	t.followMajority()
-	var newest view
-	var members []string
+	w.view, w.err, w.connected = v, err, err == nil
+	before = t.cluster
+	if t.followMajority(); t.cluster != before {
+		t.shardMap.Store(nil)
+	}
 	for _, w := range t.watches {
-		if w.view.Cluster != t.cluster {
-			w.view = view{}
-		}
-		if members = append(members, w.view.Members...); w.view.Term > newest.Term {
-			newest = w.view
+		if w.view.Cluster != t.cluster && w.view.Cluster != 0 {
+			w.view, w.connected = view{}, false
 		}
 	}
-	for _, address := range members {
-		t.watch(address)
-	}
-	if newest.Term != 0 {
-		for address, w := range t.watches {
-			if !slices.Contains(members, address) && !slices.Contains(t.client.peers, address) {
-				w.cancel()
-				delete(t.watches, address)
-			}
-		}
-		if newest.Term != t.term.number || t.cluster != t.term.cluster {
-			t.begin(newest.Term)
-		}
-	}
+	t.extendMap(&w.view)
+	t.followNodes(t.followGroups())
 	t.notify()
 	return true
+}
+
+func (t *tracker) extendMap(v *view) {
+	if v.Partitions <= 0 {
+		return
+	}
+	m := shard.NewMap(v.Partitions)
+	known := t.shardMap.Load()
+	if known != nil {
+		m = *known
+	}
+	for _, s := range v.Shards {
+		m = m.With(s.Range)
+	}
+	if known == nil || len(m) != len(*known) {
+		t.shardMap.Store(&m)
+	}
+}
+
+// followGroups finds each shard's newest term and membership, and reports whether any has a leader.
+func (t *tracker) followGroups() bool {
+	for _, g := range t.groups {
+		g.newest = shardView{}
+	}
+	terms := make(map[shard.ID]uint64)
+	for _, w := range t.watches {
+		for _, v := range w.view.Shards {
+			g := t.groups[v.From]
+			if g == nil {
+				g = &group{term: term{end: func() {}}}
+				t.groups[v.From] = g
+			}
+			if v.Version >= g.newest.Version {
+				g.newest = v
+			}
+			if v.Term > terms[v.From] {
+				terms[v.From] = v.Term
+			}
+		}
+	}
+	for id, number := range terms {
+		if g := t.groups[id]; number != g.term.number || t.cluster != g.term.cluster {
+			t.begin(g, number)
+		}
+	}
+	return len(terms) > 0
+}
+
+// followNodes watches the nodes that any view names. With prune it stops watching the others.
+func (t *tracker) followNodes(prune bool) {
+	named := make(map[string]bool, len(t.watches))
+	add := func(addresses []string) {
+		for _, address := range addresses {
+			named[address] = true
+		}
+	}
+	add(t.client.peers)
+	for _, w := range t.watches {
+		add(w.view.Nodes)
+		for _, v := range w.view.Shards {
+			add(v.Members)
+		}
+	}
+	for address, w := range t.watches {
+		if prune && !named[address] {
+			w.cancel()
+			delete(t.watches, address)
+		}
+	}
+	for address := range named {
+		t.watch(address)
+	}
 }
 
 // followMajority changes to the cluster that most of the given peers belong to. The first node
@@ -220,11 +304,11 @@ func (t *tracker) followMajority() {
 	}
 }
 
-func (t *tracker) begin(number uint64) {
-	t.term.end()
+func (t *tracker) begin(g *group, number uint64) {
+	g.term.end()
 	connections, closeAll := context.WithCancel(t.ctx)
 	current, cancel := context.WithCancel(connections)
-	t.term = term{t.cluster, number, current, connections, func() {
+	g.term = term{t.cluster, number, current, connections, func() {
 		cancel()
 		time.AfterFunc(deposedGrace, closeAll)
 	}}

@@ -3,27 +3,40 @@ package peer
 import (
 	"bufio"
 	"context"
+	"encoding/binary"
+	"errors"
+	"maps"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
-// Transport is the replica.Transport of one group. It keeps two streams to each member: one
-// for log entries and one for everything else, so that heartbeats never wait behind entries.
+// Transport is the replica.Transport of one shard's group. All groups of a node share two streams
+// to each other node: one for log entries and one for everything else, so that heartbeats never
+// wait behind entries.
 type Transport struct {
-	server  *Server
-	group   *replica.Group // set by Attach
-	ctx     context.Context
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	server *Server
+	shard  shard.ID
+	ctx    context.Context
+	cancel context.CancelFunc
+	role   atomic.Pointer[role] // while the leader role is served
 
-	mu      sync.Mutex // guards below
-	remotes map[string]*remote
+	// Set by Attach.
+	group      *replica.Group
+	partitions int
+	owned      func() shard.Range
+
+	published *replica.Status // owned by publishChanges
+
+	mu    sync.Mutex       // guards below
+	rates map[string]int64 // of the snapshots for invited addresses
 }
 
-// remote is another member.
+// remote is another node.
 type remote struct {
 	log, control *stream
 	cancel       context.CancelFunc
@@ -31,7 +44,7 @@ type remote struct {
 }
 
 const (
-	// The limits of a stream's queue, in bytes. The first is twice what raft keeps in flight.
+	// The limits of a stream's queue, in bytes for each shard. The first is twice what raft keeps in flight.
 	logQueueMax     = 32 << 20
 	controlQueueMax = 4 << 20
 
@@ -39,111 +52,134 @@ const (
 	sweepInterval = 10 * time.Second
 )
 
-// NewTransport returns a transport that drops messages until Attach.
-func (s *Server) NewTransport() *Transport {
-	t := &Transport{server: s}
+// NewTransport returns the transport of a shard, which receives nothing until Attach.
+func (s *Server) NewTransport(id shard.ID) *Transport {
+	t := &Transport{server: s, shard: id, rates: make(map[string]int64)}
 	t.ctx, t.cancel = context.WithCancel(s.ctx)
 	return t
 }
 
-// Attach connects the group that uses this transport to the cluster port, until Close.
-func (t *Transport) Attach(g *replica.Group) {
-	t.mu.Lock()
-	t.group, t.remotes = g, make(map[string]*remote)
-	t.mu.Unlock()
-	t.server.transport.Store(t)
-	t.running.Go(func() {
-		var published *replica.Status
-		for swept := time.Now(); Sleep(t.ctx, replica.TickInterval); {
-			if status := g.Status(); status != published {
-				published = status
-				t.server.publish()
-			}
-			if time.Since(swept) >= sweepInterval {
-				swept = time.Now()
-				t.sweep()
-			}
-		}
-	})
+// Attach connects the group that uses this transport to the cluster port, until Close. owned
+// returns the part of all partitions that its store has.
+func (t *Transport) Attach(g *replica.Group, partitions int, owned func() shard.Range) {
+	t.group, t.partitions, t.owned = g, partitions, owned
+	t.server.changeTransports(func(all map[shard.ID]*Transport) { all[t.shard] = t })
 }
 
-// Close ends all streams. The other members take that like a crash, and elect a leader at once.
+// Close detaches the group. If it led, the other members elect a leader without the usual timeout.
 func (t *Transport) Close() {
-	t.server.transport.CompareAndSwap(t, nil)
-	t.server.publish()
-	t.mu.Lock()
-	t.remotes = nil
-	t.mu.Unlock()
 	t.cancel()
-	t.running.Wait()
+	t.server.changeTransports(func(all map[shard.ID]*Transport) { delete(all, t.shard) })
+}
+
+func (s *Server) changeTransports(change func(map[shard.ID]*Transport)) {
+	s.mu.Lock()
+	all := maps.Clone(s.transports())
+	change(all)
+	s.attached.Store(&all)
+	s.mu.Unlock()
+	s.Publish()
 }
 
 // Send implements replica.Transport.
 func (t *Transport) Send(address string, m *replica.Message) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.remotes == nil {
+	s := t.server
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.remotes == nil {
 		return
 	}
-	r := t.remotes[address]
+	r := s.remotes[address]
 	if r == nil {
-		ctx, cancel := context.WithCancel(t.ctx)
-		r = &remote{log: t.startStream(ctx, address, logQueueMax), control: t.startStream(ctx, address, controlQueueMax), cancel: cancel}
-		t.remotes[address] = r
+		ctx, cancel := context.WithCancel(s.ctx)
+		r = &remote{log: s.startStream(ctx, address, logQueueMax), control: s.startStream(ctx, address, controlQueueMax), cancel: cancel}
+		s.remotes[address] = r
 	}
 	if r.used = true; m.Ordered() {
-		r.log.add(m)
+		r.log.add(t.shard, m)
 	} else {
-		r.control.add(m)
+		r.control.add(t.shard, m)
 	}
 }
 
-func (t *Transport) sweep() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for address, r := range t.remotes {
-		if !r.used {
-			r.cancel()
-			delete(t.remotes, address)
+// sweep ends unused streams until the server is closed.
+func (s *Server) sweep() {
+	for Sleep(s.ctx, sweepInterval) {
+		s.mu.Lock()
+		for address, r := range s.remotes {
+			if !r.used {
+				r.cancel()
+				delete(s.remotes, address)
+			}
+			r.used = false
 		}
-		r.used = false
+		s.mu.Unlock()
 	}
 }
 
 // Problem returns why the last attempt to connect to a member failed, or nil if it succeeded.
 func (t *Transport) Problem(address string) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if r := t.remotes[address]; r != nil {
+	t.server.mu.Lock()
+	defer t.server.mu.Unlock()
+	if r := t.server.remotes[address]; r != nil {
 		return r.control.problem()
 	}
 	return nil
 }
 
-// receive gives the messages of another member's stream to the group.
-func (t *Transport) receive(c *Conn, h *hello) error {
-	defer context.AfterFunc(t.ctx, c.Close)()
+// limit sets the rate of the snapshots for an address.
+func (t *Transport) limit(address string, rate int64) {
 	t.mu.Lock()
-	if r := t.remotes[h.Address]; r != nil { // it is up, so do not wait to dial it again
+	defer t.mu.Unlock()
+	if len(t.rates) > watchesMax {
+		clear(t.rates)
+	}
+	t.rates[address] = rate
+}
+
+// rate accepts a nil receiver.
+func (t *Transport) rate(address string) int64 {
+	if t == nil {
+		return 0
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.rates[address]
+}
+
+// shardSize is the length of the shard ID that starts each frame of a stream.
+const shardSize = 2
+
+// receive gives the messages of another node's stream to their groups. For a group that is not
+// running, it sends the shard's ID back.
+func (s *Server) receive(c *Conn, h *hello) error {
+	s.mu.Lock()
+	if r := s.remotes[h.Address]; r != nil { // it is up, so do not wait to dial it again
 		signal(r.log.redial)
 		signal(r.control.redial)
 	}
-	t.mu.Unlock()
+	s.mu.Unlock()
 	r := bufio.NewReaderSize(&acknowledger{conn: c.conn}, 64<<10)
 	var frame []byte
 	for {
 		var err error
-		if frame, err = readFrame(r, frame, replica.MessageMax); err != nil {
+		switch frame, err = readFrame(r, frame, shardSize+replica.MessageMax); {
+		case err != nil:
 			return err
-		}
-		if len(frame) == 0 {
+		case len(frame) == 0:
 			continue
+		case len(frame) < shardSize:
+			return errors.New("received a raft frame without a shard")
 		}
-		m, err := replica.Decode(frame, h.Cluster, h.Address)
+		var m *replica.Message
+		if t := s.transports()[shard.ID(binary.LittleEndian.Uint16(frame))]; t == nil {
+			err = c.WriteFrame(frame[:shardSize])
+		} else if m, err = replica.Decode(frame[shardSize:], h.Cluster, h.Address); err == nil {
+			t.group.Receive(m)
+		}
 		if err != nil {
 			return err
 		}
-		t.group.Receive(m)
 	}
 }
 

@@ -142,7 +142,7 @@ func (g *Group) open(fs vfs.FS, data string) (err error) {
 	if g.members.Find(s.state.ID) == nil && s.state.Log == 0 {
 		return fmt.Errorf("%w: its snapshot was taken before it joined", ErrBehind)
 	} else if g.members.Find(s.state.ID) == nil {
-		return fmt.Errorf("%w: its ID is %v", ErrNotMember, s.state.ID)
+		return fmt.Errorf("%w: its ID is %v", g.members.notMember(), s.state.ID)
 	}
 	g.id, g.cluster, g.encoded = s.state.ID, g.members.Cluster, cut.Members
 	g.applied, g.cuts = entryID{cut.Term, cut.Index}, []Digest{{cut.Index, ID(cut.Digest)}}

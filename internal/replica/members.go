@@ -40,6 +40,9 @@ type Members struct {
 	// VotersMin is the number of voters that the cluster needs to serve, so that a new one does
 	// not acknowledge messages while its founder has the only copy.
 	VotersMin int `json:"voters_min"`
+
+	// Placed says that Group.Release has been used, so a removed node is not meant to stop.
+	Placed bool `json:"placed,omitempty"`
 }
 
 // MembersMax limits the members and invitations of a cluster.
@@ -60,7 +63,20 @@ func decodeMembers(b []byte) (*Members, error) {
 
 // next returns a copy to change.
 func (m *Members) next() *Members {
-	return &Members{m.Cluster, m.Version + 1, slices.Clone(m.Members), slices.Clone(m.Invited), m.VotersMin}
+	next := *m
+	next.Version, next.Members, next.Invited = m.Version+1, slices.Clone(m.Members), slices.Clone(m.Invited)
+	return &next
+}
+
+// ErrReleased is the ErrNotMember of a group that has used Release.
+var ErrReleased = fmt.Errorf("%w", ErrNotMember)
+
+// notMember returns the error for a node that the list lacks.
+func (m *Members) notMember() error {
+	if m.Placed {
+		return ErrReleased
+	}
+	return ErrNotMember
 }
 
 // Find returns a member, or nil.

@@ -86,9 +86,15 @@ func (g *Group) Join(id ID, address string, done func(error)) {
 }
 
 // Remove removes the member or the invitation at an address. The leader hands over first.
-func (g *Group) Remove(address string, done func(error)) {
+func (g *Group) Remove(address string, done func(error)) { g.removeAt(address, false, done) }
+
+// Release is Remove for a node that goes on running: its member stops with ErrReleased.
+func (g *Group) Release(address string, done func(error)) { g.removeAt(address, true, done) }
+
+func (g *Group) removeAt(address string, release bool, done func(error)) {
 	g.request(func() error {
 		next := g.members.next()
+		next.Placed = next.Placed || release
 		switch m := next.At(address); {
 		case m != nil:
 			return g.remove(m.ID, next)

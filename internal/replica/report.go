@@ -56,7 +56,7 @@ func (g *Group) reported(from ID, r *Report) {
 	g.peer(from).report = r
 	switch {
 	case r.Members.Version >= g.members.Version && r.Members.Find(g.id) == nil:
-		g.stop(fmt.Errorf("%w: it was removed", ErrNotMember))
+		g.stop(fmt.Errorf("%w: it was removed", r.Members.notMember()))
 	case r.Members.Version <= g.members.Version && g.members.Find(from) == nil: // it has not heard of its removal
 		g.transmit(&Message{To: from, report: g.ownReport()})
 	case r.Suspect:
