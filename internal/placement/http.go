@@ -1,0 +1,100 @@
+package placement
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+
+	"github.com/parleychat/parley"
+)
+
+// Path is where the controller answers: GET with a Report, and POST of a Change with the Report
+// after it. A refusal has status 400 and a text; 503 means that the request may be repeated.
+const Path = "/cluster/map"
+
+const changeMax = 4 << 10
+
+// Report is the state of the shards, and what remains of the plan.
+type Report struct {
+	Nodes   []Node  `json:"nodes"`
+	Shards  []State `json:"shards"`
+	Steps   []Step  `json:"steps"`
+	Pending bool    `json:"pending"` // the plan has not been completed
+	Paused  bool    `json:"paused"`
+}
+
+// ServeHTTP implements http.Handler.
+func (c *Controller) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var change *Change
+	if r.Method == http.MethodPost {
+		in := json.NewDecoder(http.MaxBytesReader(w, r.Body, changeMax))
+		in.DisallowUnknownFields()
+		if err := in.Decode(&change); err != nil {
+			http.Error(w, "invalid change: "+err.Error(), http.StatusBadRequest)
+			return
+		}
+	}
+	switch report, err := c.Request(r.Context(), change); {
+	case errors.Is(err, parley.NotAllowed):
+		http.Error(w, err.Error(), http.StatusBadRequest)
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	default:
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(report) // the client may have gone
+	}
+}
+
+// Request makes a change, unless it is nil, and reports the result.
+func (c *Controller) Request(ctx context.Context, change *Change) (*Report, error) {
+	select {
+	case <-c.loaded:
+	default:
+		return nil, fmt.Errorf("%w: the cluster has not planned its shards yet; all of --peers must run for that", parley.Unavailable)
+	}
+	if change != nil {
+		c.changing.Lock()
+		defer c.changing.Unlock()
+	}
+	c.mu.Lock()
+	p, problems := c.plan, maps.Clone(c.problems)
+	c.mu.Unlock()
+	states := c.observe(ctx) // after the plan, so that a completed one is never reported with older states
+	if change != nil {
+		var err error
+		if p, err = c.change(ctx, p, states, change); err != nil {
+			return nil, err
+		}
+		p.Pending = len(p.steps(states)) > 0 || unknown(states)
+		if !change.DryRun {
+			if err := c.store(p); err != nil {
+				return nil, err
+			}
+		}
+	}
+	l := p.clone()
+	for i := range states {
+		states[i].Problem = cmp.Or(states[i].Problem, problems[states[i].From])
+		for _, address := range states[i].Replicas {
+			l.include(address)
+		}
+	}
+	report := &Report{Nodes: l.Nodes, Shards: states, Steps: []Step{}, Pending: p.Pending, Paused: p.Pending && p.Paused}
+	if p.Pending {
+		report.Steps = append(report.Steps, p.steps(states)...)
+	}
+	return report, nil
+}
+
+func unknown(states []State) bool {
+	for _, s := range states {
+		if len(s.Replicas) == 0 {
+			return true
+		}
+	}
+	return false
+}

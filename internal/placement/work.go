@@ -1,0 +1,92 @@
+package placement
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/parleychat/parley/internal/shard"
+)
+
+// work carries out one plan.
+type work struct {
+	*Controller
+	plan   *plan
+	turns  chan struct{} // one for each shard that is changing
+	shards sync.WaitGroup
+}
+
+// run returns when every shard is as planned, or ctx ends.
+func (w *work) run(ctx context.Context) {
+	all := shard.Range{To: w.plan.Shards[len(w.plan.Shards)-1].To}
+	w.shards.Go(func() { w.drive(ctx, all) })
+	w.shards.Wait()
+}
+
+// drive changes the first shard of a range until it is as planned. Whenever that shard turns out to
+// end within the range, the rest gets a drive of its own.
+func (w *work) drive(ctx context.Context, r shard.Range) {
+	var last Step
+	turn, pause := false, time.Duration(0)
+	defer func() {
+		if turn {
+			<-w.turns
+		}
+	}()
+	for ; ctx.Err() == nil; sleep(ctx, pause) {
+		s, err := w.state(ctx, r.From)
+		if err != nil {
+			s.To = w.opts.Cluster.Map().Owner(r.From).To
+		}
+		if r.From < s.To && s.To < r.To {
+			rest := shard.Range{From: s.To, To: r.To}
+			w.shards.Go(func() { w.drive(ctx, rest) })
+			r.To = s.To
+		}
+		pause = min(pause+pollEvery/2, retryMax)
+		if err != nil {
+			continue
+		}
+		step, ok := w.plan.next(s)
+		if !ok {
+			return
+		}
+		if !turn {
+			select {
+			case w.turns <- struct{}{}:
+				turn, pause = true, 0
+			case <-ctx.Done():
+			}
+			continue // the state may have changed meanwhile
+		}
+		if step != last {
+			w.opts.Logger.Info("changing a shard", "step", step.String())
+			last, pause = step, 0
+		}
+		if step.Action != Add || !slices.Contains(s.Joining, step.Node) {
+			w.do(ctx, step)
+		}
+	}
+}
+
+func (w *work) state(ctx context.Context, id shard.ID) (State, error) {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	return w.opts.Cluster.State(ctx, id)
+}
+
+func (w *work) do(ctx context.Context, step Step) {
+	attempt, cancel := context.WithTimeout(ctx, stepMax)
+	defer cancel()
+	// A deposed leader must not follow a plan that its successor has replaced.
+	err := w.opts.Table.Confirm()
+	if err == nil {
+		err = w.opts.Cluster.Do(attempt, step, w.plan.Rate)
+	}
+	if err == nil {
+		w.note(step.Shard, "")
+	} else if ctx.Err() == nil {
+		w.note(step.Shard, err.Error())
+	}
+}
