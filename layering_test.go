@@ -34,6 +34,9 @@ var layers = map[string][]string{
 	"internal/shard":           {},
 	"internal/shard/shardtest": {"internal/shard"},
 	"internal/merge":           {"internal/shard"},
+	"internal/placement":       {"internal/shard", "internal/shared", "internal/peer"},
+	"internal/bus":             {},
+	"internal/natstest":        {"internal/child"},
 	"internal/durable":         {},
 	"internal/config":          {},
 	"internal/cgroup":          {},
@@ -129,6 +132,7 @@ var testLayers = map[string][]string{
 	"cmd/parley":     {"chat", "internal/child", "internal/compat", "presence", "internal/redistest", "internal/s3test"}, // a store of last year; the released flags
 
 	"internal/shard":     {"internal/shard/shardtest"},
+	"internal/bus":       {"internal/natstest"},
 	"internal/push":      {"internal/push/pushtest"},
 	"internal/kafka":     {"internal/kafkatest", "internal/child"},
 	"internal/crashtest": {"internal/kafkatest", "internal/child"},
@@ -160,6 +164,7 @@ var foreign = map[string]struct {
 	"github.com/redis/rueidis":         {[]string{"presence"}, "a registry is an interface; who uses one knows nothing of Redis"},
 	"github.com/cockroachdb/pebble/v2": {[]string{"engine", "verify", "internal/pebblecheck", "internal/importer", "bench"}, "the catalogue is the engine's; its judge reads it alone, and bench compares itself with it"},
 	"github.com/twmb/franz-go":         {[]string{"internal/kafka"}, "other packages see only sinks and queues"},
+	"github.com/nats-io":               {[]string{"internal/bus"}, "other packages see only connections"},
 	"github.com/tetratelabs/wazero":    {[]string{"internal/mls"}, "only programs that use encryption link the WebAssembly runtime"},
 	"go.etcd.io/raft/v3":               {[]string{"internal/replica"}, "other packages see only a group, its terms and opaque messages"},
 	"go.opentelemetry.io":              {[]string{"spans"}, "a collector is told of messages in one place, where it is seen what of them"},
