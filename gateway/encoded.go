@@ -93,10 +93,25 @@ func (t *translation) of(item []byte, p wire.Subprotocol) ([]byte, error) {
 // this process. Every client learns it by its next wire.Check, and syncs: about a
 // thousand of them a second.
 func (s *Server) PushesLost() {
-	spread := min(ticks(s.options.SyncSpread+time.Duration(s.registry.len())*time.Second/reconnectsPerSecond), s.heart.period)
+	spread := s.syncSpread(s.registry.len())
 	for c := range s.registry.all() {
 		c.pushLost(rand.Int64N(spread))
 	}
+}
+
+// PushesLostFor is PushesLost for some sessions.
+func (s *Server) PushesLostFor(sessions []wire.SessionID) {
+	spread := s.syncSpread(len(sessions))
+	for _, id := range sessions {
+		if c := s.registry.find(id); c != nil {
+			c.pushLost(rand.Int64N(spread))
+		}
+	}
+}
+
+// syncSpread returns the number of ticks over which n clients are asked to sync.
+func (s *Server) syncSpread(n int) int64 {
+	return max(min(ticks(s.options.SyncSpread+time.Duration(n)*time.Second/reconnectsPerSecond), s.heart.period), 1)
 }
 
 // EndSession closes one session in good order.

@@ -14,17 +14,7 @@ import (
 
 // Opened is for gateway.Options.Opened.
 func (l *Uplink) Opened(session wire.SessionID, who parley.Identity, device parley.DeviceID) {
-	s := &line{up: l, session: session, who: who, device: device, opened: rank{time: sinceBoot()}}
-	if l.holder != nil {
-		s.opened, s.token = l.admissions.take(login{who, device})
-	}
-	if last := l.lines[uint32(session)].Swap(s); last != nil {
-		last.end() // its place is free a moment before Ended tells it
-	}
-	if o := l.out.Load(); o != nil {
-		s.announce(o)
-		o.flush()
-	}
+	l.Attach(l.Open(session, who, device))
 }
 
 // sinceBoot is a clock that all gateways of a machine share, and nobody sets: were it
@@ -53,8 +43,7 @@ func (l *Uplink) Ended(session wire.SessionID, who parley.Identity, device parle
 		return
 	}
 	if s := l.line(session); s != nil {
-		s.end()
-		l.lines[uint32(session)].CompareAndSwap(s, nil)
+		l.Detach(s.Session)
 	}
 }
 
@@ -71,7 +60,7 @@ func (l *Uplink) endLogin(who parley.Identity, device parley.DeviceID) {
 func (l *Uplink) Submit(session wire.SessionID, _ parley.Identity, requests []*wire.Request) {
 	o, s := l.out.Load(), l.line(session)
 	if l.holder != nil && s != nil {
-		l.holder.submit(s, requests)
+		l.holder.submit(s, requests, Origin{})
 		return
 	}
 	if o != nil && s != nil && s.submit(o, requests) {
@@ -89,24 +78,35 @@ func (l *Uplink) Submit(session wire.SessionID, _ parley.Identity, requests []*w
 // Authenticate implements gateway.Backend. While there is no link it is
 // parley.Unavailable; with UplinkOptions.Hold it first waits for the next link.
 func (l *Uplink) Authenticate(ctx context.Context, token string, device *wire.Device) (parley.Identity, *wire.Welcome, time.Time, error) {
-	a, err := l.login(ctx, token, device)
-	for l.holder != nil && errors.Is(err, errLinkEnded) {
-		if err = l.Await(ctx); err == nil {
-			a, err = l.login(ctx, token, device)
+	for {
+		who, welcome, expires, err := l.TryAuthenticate(ctx, token, device)
+		if !errors.Is(err, ErrNoLink) {
+			return who, welcome, expires, err
+		}
+		if err = parley.Unavailable; l.holder != nil {
+			err = l.Await(ctx)
+		}
+		if err != nil {
+			return who, welcome, expires, err
 		}
 	}
-	switch {
-	case errors.Is(err, errLinkEnded):
-		return parley.Identity{}, nil, time.Time{}, parley.Unavailable
-	case err != nil:
+}
+
+// TryAuthenticate is Authenticate that returns ErrNoLink instead of waiting for a link. For a
+// user of another shard, the error is a Redirect.
+func (l *Uplink) TryAuthenticate(ctx context.Context, token string, device *wire.Device) (parley.Identity, *wire.Welcome, time.Time, error) {
+	a, err := l.login(ctx, token, device)
+	if err != nil {
 		return parley.Identity{}, nil, time.Time{}, err
-	case l.holder != nil:
-		l.admissions.add(login{a.who, deviceOf(device)}, a.rank, tokenid.Of(token))
+	}
+	if l.holder != nil {
+		l.admissions.add(login{a.who, deviceOf(device)}, admission{a.rank, tokenid.Of(token), a.welcome.User, a.incarnation})
 	}
 	return a.who, a.welcome, a.expires, nil
 }
 
-var errLinkEnded = errors.New("link: ended before the reply")
+// ErrNoLink reports a call that found no link, or whose link ended before the answer.
+var ErrNoLink = errors.New("link: ended before the reply")
 
 // login makes one attempt of Authenticate.
 func (l *Uplink) login(ctx context.Context, token string, device *wire.Device) (authenticated, error) {
@@ -118,7 +118,10 @@ func (l *Uplink) login(ctx context.Context, token string, device *wire.Device) (
 	select {
 	case a, ok := <-answer:
 		if !ok {
-			return a, errLinkEnded
+			return a, ErrNoLink
+		}
+		if a.code == codeRedirect {
+			return a, Redirect{a.home}
 		}
 		if a.code != parley.OK {
 			return a, a.code
@@ -165,11 +168,11 @@ func (l *Uplink) ask(id uint32, token string, device *wire.Device) error {
 	}
 	o := l.out.Load()
 	if o == nil {
-		return errLinkEnded
+		return ErrNoLink
 	}
 	b, ok := o.begin(kindAuthenticate, requestBytesMax)
 	if !ok && o.reason() != nil {
-		return errLinkEnded
+		return ErrNoLink
 	}
 	if !ok {
 		return parley.Unavailable

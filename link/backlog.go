@@ -22,6 +22,7 @@ type backlog struct {
 
 // request is one entry of a backlog.
 type request struct {
+	receiver Receiver      // nil if the reply is for the client
 	until    time.Duration // when it stops waiting; 0 if it has never been held
 	id       uint32        // the client's, which may be 0 or in use twice
 	alias    uint32        // its ID on the link
@@ -42,7 +43,7 @@ const (
 )
 
 const (
-	requestOverhead = 32        // the size of a request struct
+	requestOverhead = 48        // the size of a request struct
 	compactAfter    = 16 << 10  // answered bytes that a backlog may always keep
 	pooledMax       = 512 << 10 // the largest buffer that is reused
 	submitBytesMax  = 256 << 10 // a frame ends after this; the store rejects batches above 1 MiB
@@ -62,11 +63,12 @@ func repeatable(r *wire.Request) bool {
 }
 
 // add appends a waiting request.
-func (b *backlog) add(r *wire.Request, alias uint32) {
+func (b *backlog) add(r *wire.Request, alias uint32, o Origin) {
 	if b.waiting == 0 {
 		b.next = len(b.requests)
 	}
 	entry := request{id: r.Id, alias: alias, from: uint32(len(b.items)), send: r.Send != nil, repeatable: repeatable(r)}
+	entry.receiver, entry.uncertain = o.Receiver, o.Uncertain
 	r.Id = alias
 	b.items = wire.AppendRequest(b.items, wire.Binary, r)
 	r.Id, entry.to = entry.id, uint32(len(b.items))
@@ -125,7 +127,7 @@ func (b *backlog) remove(i int) {
 	if r.state == waiting {
 		b.waiting--
 	}
-	r.state = answered
+	r.state, r.receiver = answered, nil
 	b.live, b.dead = b.live-r.size(), b.dead+r.size()
 	for b.head < len(b.requests) && b.requests[b.head].state == answered {
 		b.head++

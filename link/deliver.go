@@ -1,6 +1,7 @@
 package link
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 
@@ -21,7 +22,9 @@ func (l *Uplink) handle(o *outlet, k kind, f *fields) error {
 	}
 	switch k {
 	case kindStore:
-		l.join(o, f.u64())
+		return l.handshake(o, f)
+	case kindPartitions:
+		l.answerCall(f.u32(), authenticated{partitions: bytes.Clone(f.rest())})
 		return nil
 	case kindAuthenticated:
 		return l.authenticated(f)
@@ -37,7 +40,7 @@ func (l *Uplink) handle(o *outlet, k kind, f *fields) error {
 		return nil
 	case kindEndSession:
 		session, code, reason := f.u64(), f.u32(), f.bytes()
-		l.gateway.EndSession(wire.SessionID(session), wire.CloseCode(code), string(reason))
+		l.gateway.EndSession(l.restore(session), wire.CloseCode(code), string(reason))
 		return nil
 	case kindLost:
 		l.gateway.PushesLost()
@@ -50,30 +53,37 @@ func (l *Uplink) authenticated(f *fields) error {
 	id := f.u32()
 	a := authenticated{code: parley.Code(f.u32()), who: f.identity(), welcome: new(wire.Welcome)}
 	device := parley.DeviceID(f.id())
-	if expires := int64(f.u64()); expires != 0 {
+	if expires := int64(f.u64()); a.code == codeRedirect {
+		a.home = parley.PartitionID(expires)
+	} else if expires != 0 {
 		a.expires = time.UnixMicro(expires)
 	}
 	if l.holder != nil {
-		a.rank = rank{time: int64(f.u64()), term: f.u64()}
+		a.rank, a.incarnation = rank{time: int64(f.u64()), term: f.u64()}, l.incarnation
 	}
 	if err := a.welcome.UnmarshalVT(f.rest()); err != nil {
 		return fmt.Errorf("%w: %w", errFrame, err)
 	}
-	l.mu.Lock()
-	answer := l.calls[id]
-	delete(l.calls, id)
-	l.mu.Unlock()
-	switch {
-	case answer != nil:
-		answer <- a
-	case a.code == parley.OK: // nobody waits any more
+	if !l.answerCall(id, a) && a.code == parley.OK {
 		l.endLogin(a.who, device)
 	}
 	return nil
 }
 
+// answerCall passes an answer on. It returns false if nobody waits any more.
+func (l *Uplink) answerCall(id uint32, a authenticated) bool {
+	l.mu.Lock()
+	answer := l.calls[id]
+	delete(l.calls, id)
+	l.mu.Unlock()
+	if answer != nil {
+		answer <- a
+	}
+	return answer != nil
+}
+
 func (l *Uplink) reply(f *fields) error {
-	session, id, item := wire.SessionID(f.u64()), f.u32(), f.rest()
+	session, id, item := l.restore(f.u64()), f.u32(), f.rest()
 	s := l.line(session)
 	if s == nil || id == 0 && s.watchAnswered(codeOf(item)) {
 		return nil
@@ -101,7 +111,7 @@ func codeOf(item []byte) parley.Code {
 }
 
 func (l *Uplink) push(f *fields) error {
-	but, n := wire.SessionID(f.u64()), int(f.u32())
+	but, n := l.restore(f.u64()), int(f.u32())
 	l.users = l.users[:0]
 	for range min(n, len(f.b)/16) {
 		l.users = append(l.users, parley.UserID(f.id()))
@@ -113,7 +123,7 @@ func (l *Uplink) hint(f *fields) error {
 	n := int(f.u32())
 	l.sessions = l.sessions[:0]
 	for range min(n, len(f.b)/8) {
-		l.sessions = append(l.sessions, wire.SessionID(f.u64()))
+		l.sessions = append(l.sessions, l.restore(f.u64()))
 	}
 	return l.gateway.HintEncoded(l.sessions, f.rest())
 }

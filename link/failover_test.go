@@ -428,8 +428,8 @@ func TestRejectedGateways(t *testing.T) {
 		first.hub.owed[i].Store(1) // keeps the number in use
 	}
 	extra, _ := startUplink(t, c.dial, UplinkOptions{Hold: time.Hour})
-	if <-extra.Tried(); !strings.Contains(fmt.Sprint(extra.Err()), "limit of 255 gateways") || extra.Ready() == nil {
-		t.Errorf("gateway 256: %v", extra.Err())
+	if <-extra.Tried(); !strings.Contains(fmt.Sprint(extra.Err()), "limit of 8191 gateways") || extra.Ready() == nil {
+		t.Errorf("gateway 8192: %v", extra.Err())
 	}
 }
 

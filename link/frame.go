@@ -31,12 +31,13 @@ const kindBeat kind = 1 // the process lives
 
 // From a gateway.
 const (
-	kindGateway      kind = 10 + iota // who it is; the first frame
-	kindAuthenticate                  // a call
-	kindOpened                        // a session is there
-	kindSubmit                        // requests of a session
-	kindEnded                         // a session is gone, or none came of a call
-	kindStats                         // figures of the gateway, as JSON
+	kindGateway       kind = 10 + iota // who it is; the first frame
+	kindAuthenticate                   // a call
+	kindOpened                         // a session is there
+	kindSubmit                         // requests of a session
+	kindEnded                          // a session is gone, or none came of a call
+	kindStats                          // figures of the gateway, as JSON
+	kindAskPartitions                  // a call, in version 2
 )
 
 // To a gateway.
@@ -48,8 +49,9 @@ const (
 	kindHint
 	kindEndDevice
 	kindEndSession
-	kindLost    // pushes were dropped
-	kindRefused // why the gateway is not accepted; in place of kindStore, in version 2
+	kindLost       // pushes were dropped
+	kindRefused    // why the gateway is not accepted; in place of kindStore, in version 2
+	kindPartitions // the answer to kindAskPartitions
 )
 
 var (

@@ -92,13 +92,19 @@ func (h *holder) edit(s *line, create bool, f func(b *backlog)) {
 func (h *holder) release(s *line) {
 	if b := s.backlog; b != nil {
 		s.backlog = nil
+		for i := b.head; i < len(b.requests); i++ {
+			if to := b.requests[i].receiver; to != nil {
+				b.requests[i].receiver = nil
+				to.Receive(parley.Unavailable, nil)
+			}
+		}
 		h.bytes.Add(-int64(b.live))
 		b.recycle()
 	}
 }
 
 // submit sends requests, or holds them if there is no link or older ones are waiting.
-func (h *holder) submit(s *line, requests []*wire.Request) {
+func (h *holder) submit(s *line, requests []*wire.Request, from Origin) {
 	var o *outlet
 	sent := false
 	h.edit(s, true, func(b *backlog) {
@@ -106,7 +112,7 @@ func (h *holder) submit(s *line, requests []*wire.Request) {
 		room := min(limit/sessionShare, limit-int(h.bytes.Load())+b.live)
 		behind := b.waiting > 0
 		for ; len(requests) > 0 && b.live < room; requests = requests[1:] {
-			b.add(requests[0], s.note(requests[0]))
+			b.add(requests[0], s.note(requests[0]), from)
 		}
 		o = h.up.out.Load()
 		if sent = !behind && o != nil && s.announceLocked(o) && b.write(o, s.session); !sent {
@@ -117,7 +123,7 @@ func (h *holder) submit(s *line, requests []*wire.Request) {
 		o.flush()
 	}
 	for _, r := range requests {
-		h.up.refuse(s.session, []uint32{r.Id}, parley.Overloaded)
+		h.up.giveUp(s.session, r.Id, from)
 	}
 	if !sent || len(requests) > 0 {
 		h.up.gateway.Flush()
@@ -141,14 +147,10 @@ func (h *holder) hold(s *line, b *backlog, until time.Duration) {
 	}
 }
 
-// fail answers a request with a retryable code. Clients take overloaded as a promise that
-// nothing was stored.
+// fail answers a request with a retryable code.
 func (h *holder) fail(s *line, b *backlog, i int) {
-	code := parley.Overloaded
-	if b.requests[i].uncertain {
-		code = parley.Unavailable
-	}
-	h.up.refuse(s.session, []uint32{b.requests[i].id}, code)
+	r := &b.requests[i]
+	h.up.giveUp(s.session, r.id, Origin{r.receiver, r.uncertain})
 	b.remove(i)
 }
 
@@ -258,7 +260,7 @@ func (h *holder) reply(s *line, alias uint32, item []byte) error {
 	if len(body) > 0 && body[0] == errorTag {
 		code = codeOf(item)
 	}
-	id, pass := uint32(0), false
+	id, pass, to := uint32(0), false, Receiver(nil)
 	h.edit(s, false, func(b *backlog) {
 		i := b.find(alias)
 		if i < 0 {
@@ -268,6 +270,9 @@ func (h *holder) reply(s *line, alias uint32, item []byte) error {
 		case (code == parley.Overloaded || code == parley.RetryInOrder && b.waiting > 0 && b.next < i) && r.repeatable && r.until > h.now():
 			// All held requests reach a new leader at once, which may be more than its queues take.
 			b.requeue(i)
+		case r.receiver != nil:
+			to = r.receiver
+			b.remove(i)
 		case code != parley.OK && r.send && r.uncertain && !mutant.On(mutant.GatewayTrustsRefusal):
 			// The client knows of one attempt, so it would take a refusal as proof that the
 			// message is not stored. After unavailable it checks.
@@ -277,6 +282,9 @@ func (h *holder) reply(s *line, alias uint32, item []byte) error {
 			b.remove(i)
 		}
 	})
+	if to != nil {
+		to.Receive(code, body)
+	}
 	if !pass {
 		return nil
 	}

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -44,8 +46,18 @@ type HubOptions struct {
 	Deposed <-chan struct{}
 
 	// TokenRevoked reports whether the token with an ID was revoked. A hub with a term calls
-	// it, if it is set, for each resumed session without a device ID.
+	// it, if it is set, for each resumed session of its own users without a device ID.
 	TokenRevoked func(who parley.Identity, token [16]byte) bool
+
+	// Partitions is the number of the cluster's partitions, and Shard the ones that this
+	// leader owns. The default is one partition.
+	Partitions int
+	Shard      shard.Range
+
+	// UserPartitions returns the partitions in which a user of this shard may have
+	// conversations, or nil for all. The result must include every change that was
+	// acknowledged before the call. The default returns nil.
+	UserPartitions func(ctx context.Context, who parley.Identity) (shard.Set, error)
 
 	// UserSessionsMax bounds the sessions of one user in all gateways; past it a
 	// handshake is refused with parley.Overloaded. Default 16.
@@ -69,6 +81,8 @@ type HubOptions struct {
 
 func (o HubOptions) withDefaults() HubOptions {
 	o.UserSessionsMax = cmp.Or(o.UserSessionsMax, 16)
+	o.Partitions = cmp.Or(o.Partitions, 1)
+	o.Shard = cmp.Or(o.Shard, shard.Range{To: parley.PartitionID(o.Partitions)})
 	o.HandshakesMax = cmp.Or(o.HandshakesMax, 1024)
 	o.PushBytesMax = cmp.Or(o.PushBytesMax, 64<<20)
 	o.ReplyBytesMax = cmp.Or(o.ReplyBytesMax, 256<<20)
@@ -84,12 +98,14 @@ type Hub struct {
 	clock   func() int64 // sinceBoot
 	people  people
 	shutOut shutOut
-	ports   [portsMax]atomic.Pointer[port] // by number - 1
+	ports   []atomic.Pointer[port]  // by number - 1
+	linked  atomic.Pointer[[]*port] // the ports in use; replaced under mu
+	dirty   dirtyPorts
 
 	// owed counts the requests under each number that the backend has not answered
 	// yet. A number is not given again before that: an answer that comes late would
 	// go to another session.
-	owed [portsMax]atomic.Int64
+	owed []atomic.Int64
 
 	links, pushesDropped, hintsDropped, cut atomic.Uint64
 
@@ -110,7 +126,14 @@ const (
 
 // NewHub makes a hub that takes nobody in before Start.
 func NewHub(o HubOptions) *Hub {
-	return &Hub{options: o.withDefaults(), clock: sinceBoot, conns: make(map[*port]struct{})}
+	h := &Hub{options: o.withDefaults(), clock: sinceBoot, conns: make(map[*port]struct{})}
+	n := portsMax
+	if h.leads() {
+		n = clusterPortsMax
+	}
+	h.ports, h.owed = make([]atomic.Pointer[port], n), make([]atomic.Int64, n)
+	h.linked.Store(new([]*port))
+	return h
 }
 
 // Start gives the hub its backend. It is called once, before the first request
@@ -119,7 +142,7 @@ func (h *Hub) Start(b Backend) { h.backend = b }
 
 var (
 	errClosed   = errors.New("link: store process is shutting down")
-	errGateways = fmt.Errorf("link: the limit of %d gateways is reached; stop a gateway, or use fewer with a higher --sessions", portsMax)
+	errGateways = errors.New("stop a gateway, or use fewer with a higher --sessions")
 )
 
 // leads reports whether the hub belongs to the leader of a cluster.
@@ -212,19 +235,20 @@ func (h *Hub) endLinks() {
 }
 
 // all yields the gateways.
-func (h *Hub) all() func(yield func(*port) bool) {
-	return func(yield func(*port) bool) {
-		for i := range h.ports {
-			if p := h.ports[i].Load(); p != nil && !yield(p) {
-				return
-			}
-		}
-	}
+func (h *Hub) all() func(yield func(*port) bool) { return slices.Values(*h.linked.Load()) }
+
+// remove frees the number of a gateway.
+func (h *Hub) remove(p *port) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	linked := slices.DeleteFunc(slices.Clone(*h.linked.Load()), func(o *port) bool { return o == p })
+	h.linked.Store(&linked)
+	h.ports[p.number-1].Store(nil)
 }
 
 // port finds the gateway of a session, nil if it has gone.
 func (h *Hub) port(session wire.SessionID) *port {
-	number := uint32(session) >> portShift
+	number := h.number(session)
 	if number == 0 {
 		return nil
 	}
@@ -256,13 +280,15 @@ func (h *Hub) tryEnter(p *port) (last *port, err error) {
 		}
 	}
 	for range h.ports { // each in turn: what still names the last one is gone by then
-		h.last = h.last%portsMax + 1
+		h.last = h.last%len(h.ports) + 1
 		if i := h.last - 1; h.ports[i].Load() == nil && h.owed[i].Load() == 0 {
 			p.number = uint32(h.last)
 			p.welcome() // before anybody has something else for it
 			h.ports[i].Store(p)
+			linked := append(slices.Clip(*h.linked.Load()), p)
+			h.linked.Store(&linked)
 			return nil, nil
 		}
 	}
-	return nil, errGateways
+	return nil, fmt.Errorf("link: the limit of %d gateways is reached; %w", len(h.ports), errGateways)
 }

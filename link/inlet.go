@@ -11,6 +11,9 @@ import (
 // is over.
 const inletSize = 256 << 10
 
+// inletFirst is the size of a new buffer. Most of a large cluster's links never fill it.
+const inletFirst = 16 << 10
+
 // inlet is the reading half of a link.
 type inlet struct {
 	conn net.Conn
@@ -21,7 +24,7 @@ type inlet struct {
 }
 
 func newInlet(conn net.Conn, from io.Reader) *inlet {
-	return &inlet{conn: conn, from: from, buf: make([]byte, inletSize)}
+	return &inlet{conn: conn, from: from, buf: make([]byte, inletFirst)}
 }
 
 // run handles frames, whose memory is borrowed, until the link or a frame
@@ -75,7 +78,7 @@ func (in *inlet) frames(handle func(k kind, f *fields) error) error {
 	into := in.buf
 	if need > len(into) {
 		into = make([]byte, need)
-	} else if len(into) > inletSize && len(b) < inletSize {
+	} else if len(into) > inletSize && len(b) < inletSize || len(into) < inletSize && in.held == len(into) {
 		into = make([]byte, inletSize)
 	}
 	in.held = copy(into, b)

@@ -13,12 +13,8 @@ const pendingKept = 16
 
 // line is one session, as the link of its gateway remembers it.
 type line struct {
-	up      *Uplink
-	session wire.SessionID
-	who     parley.Identity
-	device  parley.DeviceID
-	opened  rank     // the younger of two is the later
-	token   [16]byte // its ID, in a cluster and only if device is zero
+	*Session
+	up *Uplink
 
 	mu      sync.Mutex // guards below
 	told    *outlet    // the link that has heard of the session
@@ -65,6 +61,7 @@ func (l *line) announceLocked(o *outlet) bool {
 	b = appendU64(appendMember(appendU64(b, uint64(l.session)), l.who, l.device), uint64(l.opened.time))
 	if l.up.holder != nil {
 		b = append(appendU64(appendU64(b, l.opened.term), l.stream), l.token[:]...)
+		b = appendBytes(b, l.subject)
 	}
 	o.end(b)
 	l.told = o

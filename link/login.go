@@ -21,47 +21,53 @@ func (r rank) before(other rank) bool {
 	return r.time < other.time
 }
 
-// admissions carries what a cluster's gateway learns in Authenticate over to Opened.
+// admission is what a cluster's gateway learns from a login.
+type admission struct {
+	opened      rank     // the younger of two sessions has the later one
+	token       [16]byte // its ID, only if the device has none
+	subject     string
+	incarnation uint64
+}
+
+// admissions carries logins over from Authenticate to Opened.
 type admissions struct {
-	mu     sync.Mutex // guards below
-	latest rank
-	tokens map[login][][16]byte // token IDs of logins without a device ID
+	mu      sync.Mutex            // guards pending
+	pending map[login][]admission // oldest first
 }
 
 // add records a successful login.
-func (a *admissions) add(l login, r rank, token [16]byte) {
+func (a *admissions) add(l login, v admission) {
+	if !l.device.IsZero() {
+		v.token = [16]byte{}
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.latest.before(r) {
-		a.latest = r
+	if a.pending == nil {
+		a.pending = make(map[login][]admission)
 	}
-	if l.device.IsZero() {
-		if a.tokens == nil {
-			a.tokens = make(map[login][][16]byte)
+	// Concurrent logins of a device cannot be told apart, so all get the latest rank. It was
+	// assigned before their sessions opened, and so precedes every later login.
+	all := a.pending[l]
+	for i := range all {
+		if all[i].opened.before(v.opened) {
+			all[i].opened = v.opened
 		}
-		a.tokens[l] = append(a.tokens[l], token)
+		v.opened = all[i].opened
 	}
+	a.pending[l] = append(all, v)
 }
 
-// take ends a login. The latest rank serves as well as the login's own: it was assigned before
-// the session opened, so it precedes every login that the client begins afterwards.
-func (a *admissions) take(l login) (r rank, token [16]byte) {
+// take ends a login.
+func (a *admissions) take(l login) (v admission) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	switch tokens := a.tokens[l]; len(tokens) {
+	switch all := a.pending[l]; len(all) {
 	case 0:
 	case 1:
-		token = tokens[0]
-		delete(a.tokens, l)
+		v = all[0]
+		delete(a.pending, l)
 	default:
-		token, a.tokens[l] = tokens[0], tokens[1:]
+		v, a.pending[l] = all[0], all[1:]
 	}
-	return a.latest, token
-}
-
-// reset forgets the latest rank, because a restored cluster counts its terms from the start.
-func (a *admissions) reset() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.latest = rank{}
+	return v
 }

@@ -21,7 +21,7 @@ type port struct {
 	in          *inlet
 	id          [16]byte // of the gateway's process
 	name        string
-	number      uint32             // 1 to 255
+	number      uint32             // from 1
 	incarnation parley.Incarnation // of the store
 	gone        chan struct{}      // closed when everything of it has ended
 
@@ -29,10 +29,14 @@ type port struct {
 
 	calls   sync.WaitGroup
 	calling chan struct{} // a place for each of HandshakesMax
+	asking  atomic.Int32  // calls of UserPartitions
 	context context.Context
 
 	lost  atomic.Bool // pushes were dropped that it has not been told of
 	stats atomic.Pointer[[]byte]
+
+	dirty     atomic.Bool // it is in hub.dirty
+	nextDirty *port       // guarded by hub.dirty.mu
 
 	mu     sync.Mutex // guards below
 	seats  map[wire.SessionID]*seat
@@ -78,7 +82,7 @@ func (p *port) leave() {
 	for _, l := range p.logins {
 		p.hub.backend.Ended(0, l.who, l.device)
 	}
-	p.hub.ports[p.number-1].Store(nil)
+	p.hub.remove(p)
 	close(p.gone)
 }
 
@@ -106,6 +110,11 @@ func (p *port) handle(k kind, f *fields) error {
 		b := slices.Clone(f.rest())
 		p.stats.Store(&b)
 		return nil
+	case kindAskPartitions:
+		if p.hub.leads() {
+			p.partitions(f.u32(), f.identity())
+			return nil
+		}
 	}
 	return fmt.Errorf("%w: unknown frame kind %d", errFrame, k)
 }
@@ -138,13 +147,20 @@ func (p *port) refuse(reason error) {
 // welcome says which store this is: the first frame.
 func (p *port) welcome() {
 	if b, ok := p.out.begin(kindStore, always); ok {
-		p.out.end(appendU64(b, uint64(p.incarnation)))
+		b = appendU64(b, uint64(p.incarnation))
+		if o := &p.hub.options; p.hub.leads() {
+			b = appendU32(appendU32(appendU32(b, uint32(o.Partitions)), uint32(o.Shard.From)), uint32(o.Shard.To))
+		}
+		p.out.end(b)
 	}
 }
 
 // global is the id of a gateway's session in this process.
 func (p *port) global(session wire.SessionID) wire.SessionID {
-	return session | wire.SessionID(p.number)<<portShift
+	if p.hub.leads() {
+		session = session&^highMask | wire.SessionID(p.number>>8)<<highShift
+	}
+	return session | wire.SessionID(p.number&0xff)<<portShift
 }
 
 // local is what the gateway calls it.
@@ -176,6 +192,10 @@ func (p *port) login(call uint32, token string, device *wire.Device) {
 	if err == nil && len(p.hub.people.of(who.User)) >= p.hub.options.UserSessionsMax {
 		p.hub.backend.Ended(0, who, l.device)
 		err = parley.Overloaded
+	}
+	if r, ok := errors.AsType[redirect](err); ok && p.hub.leads() {
+		p.answer(call, l, nil, int64(r.HomePartition()), codeRedirect)
+		return
 	}
 	if err != nil {
 		code, ok := errors.AsType[parley.Code](err)
@@ -232,9 +252,9 @@ func (p *port) settle(l login) bool {
 func (p *port) opened(f *fields) error {
 	id := wire.SessionID(f.u64())
 	s := &seat{session: p.global(id), who: f.identity(), device: parley.DeviceID(f.id()), opened: rank{time: int64(f.u64())}}
-	stream, token := uint64(0), [16]byte{}
+	stream, token, subject := uint64(0), [16]byte{}, []byte(nil)
 	if p.hub.leads() {
-		s.opened.term, stream, token = f.u64(), f.u64(), f.id()
+		s.opened.term, stream, token, subject = f.u64(), f.u64(), f.id(), f.bytes()
 	}
 	if f.torn {
 		return f.err(kindOpened)
@@ -247,9 +267,8 @@ func (p *port) opened(f *fields) error {
 			p.end(s, e.code, e.reason)
 			return nil
 		}
-		revoked := p.hub.options.TokenRevoked
-		if revoked != nil && token != [16]byte{} && revoked(s.who, token) || p.hub.backend.Resumed(s.who, s.device) != nil {
-			p.end(s, wire.CloseRevoked, parley.Revoked.String())
+		if code, reason := p.hub.admit(s, string(subject), token); code != 0 {
+			p.end(s, code, reason)
 			return nil
 		}
 	}
@@ -325,7 +344,7 @@ func (p *port) replace(seats []*seat) {
 // end has the gateway close a session.
 func (p *port) end(s *seat, code wire.CloseCode, reason string) {
 	if b, ok := p.out.begin(kindEndSession, always); ok {
-		p.out.end(appendBytes(appendU32(appendU64(b, uint64(local(s.session))), uint32(code)), reason))
+		p.out.end(appendBytes(appendU32(appendU64(b, uint64(p.hub.local(s.session))), uint32(code)), reason))
 	}
 	p.out.flush()
 }

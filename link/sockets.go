@@ -1,7 +1,9 @@
 package link
 
 import (
+	"cmp"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/parleychat/parley"
@@ -11,7 +13,7 @@ import (
 // Reply implements cluster.Sockets.
 func (h *Hub) Reply(session wire.SessionID, m *wire.ServerMessage) {
 	p := h.port(session)
-	h.owed[uint32(session)>>portShift-1].Add(-1)
+	h.owed[h.number(session)-1].Add(-1)
 	if p == nil || m != nil && m.Error != nil && h.handsOver(parley.Code(m.Error.Code)) {
 		return
 	}
@@ -20,7 +22,8 @@ func (h *Hub) Reply(session wire.SessionID, m *wire.ServerMessage) {
 		p.cut()
 		return
 	}
-	b = appendU64(b, uint64(local(session)))
+	b = appendU64(b, uint64(h.local(session)))
+	defer p.touch()
 	if m == nil {
 		p.out.end(appendU32(b, 0))
 		return
@@ -49,8 +52,8 @@ func (p *port) cut() {
 // address is the scratch memory of a push.
 type address struct {
 	item  []byte
-	users [portsMax + 1][]parley.UserID // by gateway
-	ports []uint32                      // those with users
+	users [][]parley.UserID // by gateway
+	ports []uint32          // those with users
 }
 
 var addresses = sync.Pool{New: func() any { return new(address) }}
@@ -61,7 +64,7 @@ func (h *Hub) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage
 	a := addresses.Get().(*address)
 	defer addresses.Put(a)
 	for _, u := range to {
-		a.add(u, h.people.of(u), but)
+		a.add(h, u, but)
 	}
 	if len(a.ports) > 0 {
 		a.item = wire.AppendServerMessage(a.item[:0], wire.Binary, m)
@@ -79,12 +82,15 @@ func (h *Hub) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage
 }
 
 // add names a user to the gateways where he has a session, besides one.
-func (a *address) add(u parley.UserID, seats []*seat, but wire.SessionID) {
-	for _, s := range seats {
+func (a *address) add(h *Hub, u parley.UserID, but wire.SessionID) {
+	for _, s := range h.people.of(u) {
 		if s.session == but {
 			continue
 		}
-		number := uint32(s.session) >> portShift
+		number := h.number(s.session)
+		for int(number) >= len(a.users) {
+			a.users = append(a.users, nil)
+		}
 		users := a.users[number]
 		if len(users) == 0 {
 			a.ports = append(a.ports, number)
@@ -108,14 +114,15 @@ func (p *port) push(to []parley.UserID, but wire.SessionID, item []byte) {
 		return
 	}
 	except := wire.SessionID(0) // another gateway's session means nothing there
-	if uint32(but)>>portShift == p.number {
-		except = local(but)
+	if p.hub.number(but) == p.number {
+		except = p.hub.local(but)
 	}
 	b = appendU32(appendU64(b, uint64(except)), uint32(len(to)))
 	for i := range to {
 		b = append(b, to[i][:]...)
 	}
 	p.out.end(append(b, item...))
+	p.touch()
 }
 
 // dropped notes that the clients of a gateway are to be told to sync.
@@ -126,37 +133,36 @@ func (p *port) dropped() {
 
 // Hint implements cluster.Sockets.
 func (h *Hub) Hint(to []wire.SessionID, m *wire.ServerMessage) {
-	var item []byte
-	for p := range h.all() {
-		n := 0
-		for _, session := range to {
-			if uint32(session)>>portShift == p.number {
-				n++
-			}
+	if len(to) == 0 {
+		return
+	}
+	item := wire.AppendServerMessage(nil, wire.Binary, m)
+	byGateway := func(a, b wire.SessionID) int { return cmp.Compare(h.number(a), h.number(b)) }
+	if !slices.IsSortedFunc(to, byGateway) {
+		to = slices.SortedFunc(slices.Values(to), byGateway)
+	}
+	for n := 0; len(to) > 0; to = to[n:] {
+		for n = 1; n < len(to) && byGateway(to[0], to[n]) == 0; {
+			n++
 		}
-		if n == 0 {
-			continue
+		if p := h.port(to[0]); p != nil {
+			p.hint(to[:n], item)
 		}
-		if item == nil {
-			item = wire.AppendServerMessage(nil, wire.Binary, m)
-		}
-		p.hint(to, n, item)
 	}
 }
 
-func (p *port) hint(to []wire.SessionID, n int, item []byte) {
+func (p *port) hint(to []wire.SessionID, item []byte) {
 	b, ok := p.out.begin(kindHint, p.hub.options.PushBytesMax)
 	if !ok {
 		p.hub.hintsDropped.Add(1)
 		return
 	}
-	b = appendU32(b, uint32(n))
+	b = appendU32(b, uint32(len(to)))
 	for _, session := range to {
-		if uint32(session)>>portShift == p.number {
-			b = appendU64(b, uint64(local(session)))
-		}
+		b = appendU64(b, uint64(p.hub.local(session)))
 	}
 	p.out.end(append(b, item...))
+	p.touch()
 }
 
 // Online implements cluster.Sockets.
@@ -202,7 +208,7 @@ func (h *Hub) EndDevice(u parley.UserID, d parley.DeviceID, code wire.CloseCode,
 
 // Flush implements cluster.Sockets.
 func (h *Hub) Flush() {
-	for p := range h.all() {
+	for p := h.dirty.pop(); p != nil; p = h.dirty.pop() {
 		p.out.flush()
 	}
 }
@@ -216,5 +222,6 @@ func (p *port) tellLost() {
 	if b, ok := p.out.begin(kindLost, p.hub.options.PushBytesMax/2); ok {
 		p.lost.Store(false)
 		p.out.end(b)
+		p.touch()
 	}
 }

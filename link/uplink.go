@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/invariant"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -44,6 +45,10 @@ type UplinkOptions struct {
 	// HoldBytesMax limits the unanswered requests that are kept with Hold. One session may
 	// use an eighth of it. Further requests fail with parley.Overloaded. Default 64 MiB.
 	HoldBytesMax int
+
+	// Handshake, if set, is called with the partitions of a cluster's leader before anything
+	// is sent to it, and may call Take. An error ends the link.
+	Handshake func(own shard.Range, partitions int) error
 
 	// Stats, where set, is what the other process is told of this one, once a
 	// second, for its metrics.
@@ -84,7 +89,8 @@ type Uplink struct {
 	once    sync.Once     // closes tried
 
 	holder     *holder // nil without UplinkOptions.Hold
-	admissions admissions
+	admissions *admissions
+	changing   sync.Mutex // held while a link begins or ends
 
 	// Owned by the goroutine that reads the link.
 	incarnation uint64           // of the store
@@ -106,10 +112,15 @@ type authenticated struct {
 	who     parley.Identity
 	expires time.Time
 	welcome *wire.Welcome
-	rank    rank // in a cluster
+
+	// In a cluster.
+	rank        rank
+	incarnation uint64
+	home        parley.PartitionID // with codeRedirect
+	partitions  shard.Set          // of kindPartitions
 }
 
-var errNoLink = errors.New("link: not connected yet")
+var errNotConnected = errors.New("link: not connected yet")
 
 // NewUplink makes an uplink that does nothing before Start.
 func NewUplink(dial Dial, o UplinkOptions) *Uplink {
@@ -119,7 +130,8 @@ func NewUplink(dial Dial, o UplinkOptions) *Uplink {
 	}
 	l := &Uplink{
 		dial: dial, options: o, lines: make([]atomic.Pointer[line], o.SessionsMax),
-		joined: make(chan struct{}), tried: make(chan struct{}), calls: make(map[uint32]chan<- authenticated), ended: errNoLink,
+		joined: make(chan struct{}), tried: make(chan struct{}), calls: make(map[uint32]chan<- authenticated), ended: errNotConnected,
+		admissions: new(admissions),
 	}
 	_, _ = cryptorand.Read(l.id[:]) // it never fails
 	if o.Hold > 0 {
@@ -283,22 +295,28 @@ func (l *Uplink) report(o *outlet) {
 // have missed something since the last one ended.
 func (l *Uplink) join(o *outlet, incarnation uint64) {
 	again := l.links.Add(1) > 1
-	if again && l.incarnation != incarnation {
+	l.each(func(s *line) {
 		// Another history: what the clients hold may never have been.
-		l.each(func(s *line) { l.gateway.EndSession(s.session, wire.CloseGoingAway, "the store was restored") })
-		if l.holder != nil {
-			l.each((*line).end) // their held requests belong to the old history
-			l.admissions.reset()
+		switch {
+		case l.holder != nil && s.incarnation != incarnation:
+			s.end() // its held requests belong to the old history
+			fallthrough
+		case l.holder == nil && again && l.incarnation != incarnation:
+			l.gateway.EndSession(s.session, wire.CloseGoingAway, "the store was restored")
 		}
-	}
+	})
 	l.incarnation = incarnation
 	l.out.Store(o)
-	l.each(func(s *line) { s.announce(o) })
+	sessions := false // they logged in at another shard
+	l.each(func(s *line) {
+		s.announce(o)
+		sessions = l.holder != nil
+	})
 	if l.holder != nil {
 		l.holder.linkBegan()
 		l.options.Logger.Info("linked to the cluster's leader")
 	}
-	if again {
+	if again || sessions {
 		l.gateway.PushesLost()
 		l.loop.Go(func() { l.watchAgain(o) })
 	}
@@ -358,6 +376,8 @@ func (l *Uplink) each(f func(*line)) {
 
 // abandon answers everything that went through a link which has ended.
 func (l *Uplink) abandon() {
+	l.changing.Lock()
+	defer l.changing.Unlock()
 	if l.holder != nil {
 		l.holder.linkEnded()
 	}
