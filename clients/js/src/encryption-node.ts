@@ -1,7 +1,7 @@
 // @parleychat/client/encryption/node: a durable store for the encryption layer.
 /// <reference types="node" />
 import { randomUUID } from "node:crypto";
-import { closeSync, fdatasync, fstatSync, fsyncSync, mkdirSync, openSync, readSync, renameSync, rmSync, writeSync } from "node:fs";
+import { closeSync, fdatasync, fdatasyncSync, fstatSync, fsyncSync, mkdirSync, openSync, readSync, renameSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
@@ -114,6 +114,8 @@ class Log {
 }
 
 const sync = promisify(fdatasync);
+/** A disk that syncs within this many milliseconds is synced in place. Handing that to the thread pool costs more CPU than the sync. */
+const quickSync = 2;
 
 /**
  * Keeps everything in a directory that only its owner can read. The files are not encrypted. Never
@@ -124,6 +126,8 @@ export class FileEncryptionStore implements EncryptionStore {
   readonly #path: string;
   #log: Log | undefined;
   #owner: number | undefined;
+  /** Whether the last sync was quick. */
+  #quick = false;
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -156,7 +160,7 @@ export class FileEncryptionStore implements EncryptionStore {
     return this.#guarded(async () => {
       const log = this.#opened();
       const replaced = log.append(changes);
-      await sync(log.fd);
+      await this.#sync(log.fd);
       this.#checkOwner(); // after the write, so that the next owner has read whatever succeeded
       for (const { at, size } of replaced) log.put(size <= ZEROS.length ? ZEROS.subarray(0, size) : Buffer.alloc(size), at);
       if (log.end > 2 * log.used + slack) this.#rewrite();
@@ -171,6 +175,15 @@ export class FileEncryptionStore implements EncryptionStore {
   async erase(): Promise<void> {
     await this.close();
     for (const name of ["owner", "keys.log", "keys.log.new"]) rmSync(join(this.#directory, name), { force: true });
+  }
+
+  /** Either way the event loop gets a turn, so that the next transaction takes everything that arrived meanwhile. */
+  async #sync(fd: number): Promise<void> {
+    const [start, inPlace] = [performance.now(), this.#quick];
+    if (inPlace) fdatasyncSync(fd);
+    else await sync(fd);
+    this.#quick = performance.now() - start < quickSync;
+    if (inPlace) await new Promise(setImmediate);
   }
 
   /** Copies the current values to a new file, which replaces the log. */

@@ -290,6 +290,7 @@ export class Conv {
       // Large groups keep no delivered mark; who has read has it.
       delivered = Math.min(delivered, Math.max(m.delivered, m.read));
       read = Math.min(read, m.read);
+      if (delivered <= r.tickDelivered && read <= r.tickRead) return;
     }
     if (!others) return;
     r.tickDelivered = Math.max(r.tickDelivered, delivered);

@@ -441,18 +441,14 @@ export class Core {
   #setTimer(): void {
     clearTimeout(this.#timer);
     const wait = this.#attention! - now();
-    if (wait > 0) this.#timer = setTimeout(() => this.tend(), Math.min(wait, waitMax));
+    if (wait > 0) this.#timer = setTimeout(() => this.#setTimer(), Math.min(wait, waitMax));
     else queueMicrotask(() => this.tend());
   }
 
   /** Does what the clock asks for, if it is time. A tab in the background has slow
    * timers, so this is also called when something comes. */
   tend(): void {
-    if (this.#attention === undefined || this.stopped) return;
-    if (now() < this.#attention) {
-      this.#setTimer();
-      return;
-    }
+    if (this.#attention === undefined || this.stopped || now() < this.#attention) return;
     this.#attention = undefined;
     const s = this.session;
     if (s && s.open) {
