@@ -91,6 +91,8 @@ export interface ConversationRecord {
   /** The lowest sequence at which encryption was seen to start, and the length of the group log. 0 or absent if unencrypted. */
   encryptedSince?: number;
   groupEntries?: number;
+  /** The messages after this sequence came through the encryption layer. */
+  screened?: number;
   size: number;
   changed: number;
   active: number;

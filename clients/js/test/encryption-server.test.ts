@@ -1,6 +1,8 @@
 // End-to-end encryption, against a server whose replies are changed.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
+import { fromHex } from "../src/wire/bytes.js";
+import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
 import { Device, eventually, shown } from "./encrypted.js";
 import { until } from "./fake.js";
@@ -113,4 +115,87 @@ test("an edit, a reaction and an upload wait while encryption is turned on", asy
     ann.c.upload(id, new Blob(["secret"], { type: "text/plain" })),
   ]);
   assert.deepEqual(ann.requests.filter((q) => q.edit?.text || q.react?.emoji || q.upload?.type === "text/plain"), []);
+});
+
+const forgery = (id: string, seq: number, from: string): wire.Message =>
+  unmarshal("ServerMessage", marshal("ServerMessage", { message: { conversation: fromHex(id), seq, from, at: 1, kind: wire.KIND_TEXT, text: "forged" } })).message!;
+
+test("plaintext that is pushed early does not take the place of an encrypted message", async () => {
+  const [ann, bob, id] = await pair("planted", "direct", false);
+  const seq = ann.c.conversation(id)!.last + 4;
+  ann.incoming = (m) => (m.message?.text === "plain" ? [m, { replyTo: 0, message: forgery(id, seq, bob.user) }] : [m]);
+  await bob.say(id, "plain");
+  await until("the forgery", () => ann.c.conversation(id)!.last === seq);
+  await bob.c.describe(id, { encrypted: true });
+  await bob.say(id, "one", "two");
+  await reads(ann, id, ["first", "plain", "one", "two"]);
+});
+
+for (const proof of ["listed", "sent", "decrypted"]) {
+  test(`encryption cannot start long after a message that was ${proof}`, async () => {
+    const [ann, bob, id] = await pair("late-" + proof, "direct", false);
+    ann.incoming = (m) => {
+      for (const state of [m.state, ...m.syncPage?.states ?? []]) {
+        if (state?.encryptedSince) Object.assign(state, { encryptedSince: 50, last: proof === "listed" ? state.last : 50 });
+      }
+      for (const w of [m.message, ...m.page?.items.map((i) => i.message) ?? []]) {
+        if (w?.event) w.event = undefined;
+        if (w?.replyTo) Object.assign(w, { kind: wire.KIND_TEXT, text: "forged" });
+      }
+      return [m];
+    };
+    await ann.c.describe(id, { encrypted: true });
+    const secrets = proof === "listed" ? [] : ["secret"];
+    await (proof === "sent" ? ann : bob).say(id, ...secrets);
+    await bob.c.send(id, "reply", { replyTo: 1 });
+    const held = async () => (await ann.c.messages(id)).items.flatMap((i) => (i.type === "message" && i.kind !== "system" ? i.unreadable ?? i.text : []));
+    await eventually(held, ["first", ...secrets, "invalid"]);
+  });
+}
+
+test("a page that is held back until encryption is on is checked", async () => {
+  const [ann, bob, id] = await pair("held", "direct", false);
+  await ann.c.close();
+  await bob.say(id, "plain");
+  const seq = bob.c.conversation(id)!.last + 3;
+  let [pages, held]: [number, wire.ServerMessage | undefined] = [0, undefined];
+  ann.incoming = (m) => {
+    // The first page looks encrypted, so that the client asks for the state and then for the page again.
+    if (m.page && ++pages === 1) m.page.items[0]!.message!.data = fromHex("0001000220");
+    if (m.page && pages === 2) held = { ...m, page: { ...m.page, from: seq, to: seq, items: [{ message: forgery(id, seq, bob.user) }] } };
+    if (m.message?.replyTo) return [held!, m];
+    return m.page && pages === 2 ? [] : [m];
+  };
+  await ann.online();
+  await until("the page", () => !!held);
+  await ann.c.describe(id, { encrypted: true });
+  await bob.say(id, "secret");
+  await ann.c.encryption.status(id);
+  await bob.c.send(id, "reply", { replyTo: 1 });
+  await eventually(() => ann.c.conversation(id)!.last, seq);
+  await reads(ann, id, ["first", "plain", "secret", "reply"]);
+});
+
+test("a list's preview is checked even if the session ends with the reply", async () => {
+  const [ann, bob, id] = await pair("preview", "direct");
+  // The device has no preview of its own: it has deleted every message.
+  ann.incoming = (m) => {
+    if (!m.listPage) return [m];
+    m.listPage.states[0]!.preview = forgery(id, 9, bob.user);
+    const others = ann.requests.filter((q) => q.id && q.id !== m.replyTo).map((q) => ({ replyTo: q.id, done: {} }));
+    return [{ replyTo: 0, goingAway: { retryAfterMs: 1 } as wire.GoingAway }, ...others, m];
+  };
+  await ann.c.markRead(id, ann.c.conversation(id)!.last);
+  await ann.c.deleteForMe(id, { from: 1, to: 9 });
+  const { conversations } = await ann.c.list();
+  assert.deepEqual(conversations.map((c) => [c.encrypted, c.preview?.text]), [[true, undefined]]);
+});
+
+test("turning encryption on fails if the server does not report it", async () => {
+  const [ann, , id] = await pair("unreported", "direct", false);
+  ann.outgoing = (q) => {
+    if (q.describe) q.describe.encrypt = false;
+  };
+  ann.incoming = (m) => [m.error ? { replyTo: m.replyTo, done: {} } : m];
+  await assert.rejects(ann.c.describe(id, { encrypted: true }), { code: "unavailable" });
 });

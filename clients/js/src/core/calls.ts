@@ -194,7 +194,8 @@ export class Calls extends GovernCalls {
     return data;
   }
 
-  /** Takes over states of the list. Their previews are shown, but not kept: they are cut. */
+  /** Takes over states of the list. Their previews are shown, but not kept: they are cut.
+   * Without a session the encryption layer has not checked them. */
   #listed(states: readonly wire.State[]): ConversationData[] {
     const { core } = this;
     return states.flatMap((w) => {
@@ -204,7 +205,7 @@ export class Calls extends GovernCalls {
       const v = core.conversations.get(id);
       if (!v?.stated) return [];
       const data = conversationData(v, core.meta.user);
-      return data.preview || !w.preview ? data : { ...data, preview: messageView(messageOf(id, w.preview), core.meta.user) };
+      return data.preview || !s || !w.preview ? data : { ...data, preview: messageView(messageOf(id, w.preview), core.meta.user) };
     });
   }
 

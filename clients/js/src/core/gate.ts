@@ -130,15 +130,14 @@ export class Gate {
     const core = this.#core;
     const content = q.send ?? q.edit ?? q.react ?? q.upload;
     const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete)?.conversation;
-    const id = conversation && (core.o.encryption || content && this.pins.size > 0) ? toHex(conversation) : "";
-    if (!id) return s.write(q, answer);
+    const id = conversation ? toHex(conversation) : "";
+    if (!id || !core.o.encryption && !(content && this.pins.has(id))) return s.write(q, answer);
     const turning = content && this.turning.get(id);
     if (turning) return void turning.then(() => this.ask(s, q, answer));
     const route = () => void this.#route(s, id, q, !!content).catch((e: unknown) => (s.open ? refusal(UNAVAILABLE, "unavailable", reasonOf(e)) : undefined)).then((m) => {
       answer(core.session === s ? m : undefined);
       core.tend();
     });
-    if (!core.o.encryption && !this.pins.has(id)) return s.write(q, answer);
     const plain = this.#checked.has(id) || s.synced && !s.unavailable && core.conversations.get(id)?.r.role;
     if (this.pins.has(id) || content && (!plain || this.#checks.has(id))) return route();
     s.write(q, (m) => {
@@ -157,8 +156,8 @@ export class Gate {
     }
     if (!this.pins.has(id)) {
       const m = await new Promise<Reply>((resolve) => s.write(q, resolve));
-      if (m?.error?.code !== ENCRYPTED) return m;
-      this.pins.add(id);
+      if (m?.error?.code === ENCRYPTED) this.pins.add(id);
+      else if (content || !this.pins.has(id)) return m; // a reply can be held back until encryption is on
     }
     return (await this.load()).request(s, id, q);
   }

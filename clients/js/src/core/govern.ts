@@ -69,6 +69,7 @@ export class GovernCalls extends Asker {
       await this.#describe(id, { encrypt: true });
       gate.pins.add(id);
       await this.#made(await this.ask({ state: { conversation: fromHex(id) } }, true));
+      if (!this.core.conversations.get(id)?.r.encryptedSince) throw new ParleyError("unavailable", "invalid server message");
       // This device creates the group without delay. If the layer fails to load, it does so later.
       gate.load().then((layer) => this.core.session && layer.ready(this.core.session, id), () => {});
     } finally {

@@ -1,5 +1,6 @@
 import type { Core } from "../core/core.js";
 import type { Session } from "../core/session.js";
+import { pinReported } from "./boundary.js";
 import { Keys } from "./keys.js";
 import { Reader } from "./reader.js";
 import type { Room } from "./room.js";
@@ -39,14 +40,7 @@ export class Context {
   async readState(room: Room): Promise<boolean> {
     const state = await this.server.ask({ state: { conversation: room.conversation } }, "state");
     if (this.core.session === this.server.session) this.core.inbox.state(this.server.session, state);
-    pin(room, state.encryptedSince);
+    pinReported(room, state);
     return !state.left;
   }
-}
-
-/** Notes where encryption starts. A server cannot move that to a later message. */
-export function pin(room: Room, since: number | undefined): void {
-  if (!since || room.r.since && room.r.since <= since) return;
-  room.r.since = since;
-  room.save();
 }

@@ -5,10 +5,12 @@ import type { Layer, LayerCalls } from "../core/layer.js";
 import type { Session } from "../core/session.js";
 import type { EncryptionStatus, SafetyNumber } from "../encryption-api.js";
 import { ParleyError } from "../errors.js";
+import { isDirect } from "../ids.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
-import { Context, pin } from "./context.js";
+import { pinReported, screen } from "./boundary.js";
+import { Context } from "./context.js";
 import { downloadFile, encryptFile, fileKeysOf, keepUpload, typeMax } from "./files.js";
 import * as incoming from "./incoming.js";
 import { MlsError } from "./mls.js";
@@ -81,7 +83,7 @@ export class MlsLayer implements Layer {
       room.r.gone = false;
       room.save();
     }
-    if (v?.member("") && !room.r.peerErased) {
+    if (isDirect(id) && v?.member("") && !room.r.peerErased) {
       room.r.peerErased = room.r.membersStale = true; // the stored list has the name
       room.save();
     }
@@ -110,8 +112,15 @@ export class MlsLayer implements Layer {
       this.#rooms.set(id, (room = new Room(this.#vault, id, blankRoom())));
       room.save();
     }
-    pin(room, this.#core.conversations.get(id)?.r.encryptedSince);
+    this.#screen(room);
     return room;
+  }
+
+  #screen(room: Room): void {
+    const v = this.#core.conversations.get(room.id);
+    if (!v) return;
+    pinReported(room, v.r);
+    screen(this.#core, v, room.r.since);
   }
 
   /** Runs a task in a room, and resolves once its changes are durable. */
@@ -131,6 +140,7 @@ export class MlsLayer implements Layer {
       if (this.#used.size <= loadedMax) break;
       if (old.unload()) this.#used.delete(old);
     }
+    this.#screen(room);
     this.#current?.upkeep.check(room);
     if (!room.news || this.#core.stopped) return;
     room.news = false;

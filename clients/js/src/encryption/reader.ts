@@ -1,6 +1,7 @@
 import { sameBytes, toHex, utf8 } from "../wire/bytes.js";
 import { unmarshal } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
+import { pin } from "./boundary.js";
 import { MlsError } from "./mls.js";
 import { forget, isSecret, keep, recordOf, type Plaintext } from "./plaintext.js";
 import type { Room } from "./room.js";
@@ -164,6 +165,7 @@ export class Reader {
   #keep(seq: number, p: Plaintext): void {
     const room = this.#room;
     keep(room, seq, p);
+    if (p.content) pin(room, seq);
     if (p.sender !== room.vault.hash(this.#me)) return;
     for (const file of p.content?.files ?? []) room.vault.delete(`${room.prefix}upload/${toHex(file.media)}`);
   }

@@ -3,6 +3,7 @@ import { NUMBER_REUSED, RETRY_IN_ORDER } from "../views.js";
 import { fromHex, sameBytes, toHex, utf8, wellFormed } from "../wire/bytes.js";
 import { marshal, type Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
+import { pin } from "./boundary.js";
 import { Committer, mustRotate } from "./committer.js";
 import type { Context } from "./context.js";
 import { fileKeysOf } from "./files.js";
@@ -70,6 +71,7 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
   const later = (task: () => Promise<void> | void) => void room.run(task).catch(() => {}); // the end of the epoch also cleans up
   if (m.sent?.version) {
     const { seq, at } = m.sent;
+    pin(room, seq);
     later(() => {
       const u = room.unsent.get(digest);
       if (u) room.putUnsent(Object.assign(u, { seq, at }));
