@@ -1,9 +1,18 @@
+import { copyFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { defineConfig } from "vite";
+import { defineConfig, type Plugin } from "vite";
 import { bundleWorker } from "./bundle-worker.ts";
 import { pack } from "./pack.ts";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
+const outDir = process.env.WEB_OUT ?? here("dist");
+
+// The license notices of the MLS module. They are copied last, so that the service worker does not cache them.
+const notices: Plugin = {
+  name: "notices",
+  apply: "build",
+  closeBundle: () => copyFileSync(here("../mls/THIRD_PARTY_NOTICES"), outDir + "/THIRD_PARTY_NOTICES.txt"),
+};
 
 // The bundle is committed, so the same source must give the same bytes: names
 // come from contents, and nothing of the machine or the day goes in.
@@ -17,12 +26,12 @@ export default defineConfig({
       "@parleychat/client": here("../clients/js/src/index.ts"),
     },
   },
-  plugins: [bundleWorker(), pack()],
+  plugins: [bundleWorker(), pack(), notices],
   oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
   build: {
     target: "es2022",
     cssTarget: ["chrome120", "firefox121", "safari16.4"],
-    outDir: process.env.WEB_OUT ?? here("dist"),
+    outDir,
     emptyOutDir: true,
     assetsInlineLimit: 0, // the server's Content-Security-Policy knows files only
     modulePreload: { polyfill: false },
