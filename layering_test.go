@@ -33,6 +33,7 @@ var layers = map[string][]string{
 	"internal/shared":          {},
 	"internal/shard":           {},
 	"internal/shard/shardtest": {"internal/shard"},
+	"internal/directory":       {"internal/shard"},
 	"internal/merge":           {"internal/shard"},
 	"internal/placement":       {"internal/shard", "internal/shared", "internal/peer"},
 	"internal/bus":             {},
@@ -68,7 +69,7 @@ var layers = map[string][]string{
 	"bench/fleet":              {"bench/picture"},
 	"bench/sockets":            {"wire", "auth"},
 	"bench/echo":               {"gateway", "wire", "bench/sockets"},
-	"chat":                     {"internal/mlswire", "engine", "wal", "tiering/segment", "internal/durable"},
+	"chat":                     {"internal/mlswire", "internal/directory", "internal/shard", "internal/shared", "engine", "wal", "tiering/segment", "internal/durable"},
 	"internal/events":          {"internal/shard", "chat", "engine", "wal"},
 	"internal/push":            {"internal/durable"},
 	"internal/push/pushtest":   {"internal/push"},
@@ -118,7 +119,7 @@ var layers = map[string][]string{
 // a disk in memory.
 var testLayers = map[string][]string{
 	"verify":  {"chat", "engine", "tiering/object", "internal/replica", "internal/mlswire/mlstest"},                                                                         // a folder to judge
-	"chat":    {"tiering/object", "tiering/segment", "internal/mlswire/mlstest"},                                                                                            // a place for what is old, to lose it
+	"chat":    {"tiering/object", "internal/shard/shardtest", "tiering/segment", "internal/mlswire/mlstest"},                                                                // a place for what is old, to lose it
 	"cluster": {"engine", "presence", "internal/mlswire/mlstest"},                                                                                                           // a store behind the router, and who is online
 	"demo":    {"node", "verify"},                                                                                                                                           // a server to live on, and a judge of the folder
 	"node":    {"internal/redistest", "internal/s3test", "internal/push/pushtest", "internal/kafkatest", "tiering/segment", "internal/mlswire", "internal/mlswire/mlstest"}, // a cluster to lose, and a place for files
@@ -133,6 +134,7 @@ var testLayers = map[string][]string{
 	"cmd/parley":     {"chat", "internal/child", "internal/compat", "presence", "internal/redistest", "internal/s3test"}, // a store of last year; the released flags
 
 	"internal/shard":     {"internal/shard/shardtest"},
+	"internal/directory": {"internal/shard/shardtest"},
 	"internal/bus":       {"internal/natstest"},
 	"internal/push":      {"internal/push/pushtest"},
 	"internal/kafka":     {"internal/kafkatest", "internal/child"},

@@ -43,7 +43,8 @@ type ListedUser struct {
 }
 
 // Users lists up to limit users after the given one, or from the start for the zero ID.
-// The order is stable but has no meaning. A short page is the last one.
+// The order is stable but has no meaning. A short page is the last one. Like Conversations,
+// it covers the partitions of this shard.
 func (a Admin) Users(after parley.UserID, limit int) (page []ListedUser) {
 	s, first := a.Service, 0
 	if !after.IsZero() {

@@ -101,5 +101,8 @@ func (a Admin) Bans(ctx context.Context, c parley.ConversationID) (users []parle
 	}
 	e := a.Service.engine
 	err = e.Look(ctx, e.Partition(a.Tenant, c), bansOf(c), func(_ *engine.View, at *engine.Conversation) { users = bansIn(at) })
+	if err == nil {
+		err = DirectoryOf(a.Service).Load(ctx, users...)
+	}
 	return users, err
 }

@@ -10,12 +10,16 @@ import (
 )
 
 // Apart reports whether one of two users has blocked the other: they hear nothing live of
-// each other, anywhere. It reads memory alone.
+// each other, anywhere. It reads memory alone, and is true unless both are current; see Directory.
 func (s *Service) Apart(a, b parley.UserID) bool {
 	return a != b && (s.hasBlocked(a, b) || s.hasBlocked(b, a))
 }
 
 func (s *Service) hasBlocked(u, other parley.UserID) (has bool) {
+	if s.foreign(u) {
+		info := s.shards.peek(u)
+		return info.HasBlocked(other)
+	}
 	s.engine.View(s.place(u), func(v *engine.View) {
 		if a := accountOf(v, u); a != nil && len(a.blocked) > 0 {
 			_, has = slices.BinarySearchFunc(a.blocked, other, compareUsers)
@@ -34,9 +38,20 @@ func (s *Service) Unblock(ctx context.Context, by parley.Identity, c parley.Conv
 	return err
 }
 
-// anyBlocks reports whether one of some users has blocked another one.
-func (s *Service) anyBlocks(some []parley.UserID, other parley.UserID) bool {
-	return slices.ContainsFunc(some, func(u parley.UserID) bool { return s.hasBlocked(u, other) })
+// checkBlocks returns parley.Blocked if one of some users has blocked another one.
+func (s *Service) checkBlocks(ctx context.Context, some []parley.UserID, other parley.UserID) error {
+	blocked := false
+	if s.shards == nil {
+		blocked = slices.ContainsFunc(some, func(u parley.UserID) bool { return s.hasBlocked(u, other) })
+	} else if users, err := s.shards.exact(ctx, some...); err != nil {
+		return err
+	} else {
+		blocked = slices.ContainsFunc(users, func(r *userRecord) bool { return slices.Contains(r.Value.Blocked, other) })
+	}
+	if blocked {
+		return parley.Blocked
+	}
+	return nil
 }
 
 // noteBlock writes into a user's account what the row of the conversation says, too.

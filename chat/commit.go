@@ -2,6 +2,7 @@ package chat
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -90,6 +91,10 @@ func (g Groups) view(ctx context.Context, by parley.Identity, c parley.Conversat
 	if err != nil {
 		return nil, err
 	}
+	remote, err := s.foreignDeviceKeys(ctx, users)
+	if err != nil {
+		return nil, err
+	}
 	var missing []leaf
 	var keys []DeviceKey
 	for _, u := range users {
@@ -98,7 +103,7 @@ func (g Groups) view(ctx context.Context, by parley.Identity, c parley.Conversat
 			continue
 		}
 		hash := mlswire.UserHash(subject)
-		keys = s.deviceKeys(keys[:0], u, v.now.UnixMicro())
+		keys = append(s.deviceKeys(keys[:0], u, v.now.UnixMicro()), remote[u]...)
 		for _, k := range keys {
 			l := leaf{k.Key, hash, k.Device, u}
 			if held, taken := v.roster.find(k.Key); !taken {
@@ -112,6 +117,24 @@ func (g Groups) view(ctx context.Context, by parley.Identity, c parley.Conversat
 		v.list(l)
 	}
 	return v, nil
+}
+
+// foreignDeviceKeys loads those of the users whose home is another shard, and returns their
+// keys. The keys are never cached, because a groupView needs them as they are now.
+func (s *Service) foreignDeviceKeys(ctx context.Context, users []parley.UserID) (map[parley.UserID][]DeviceKey, error) {
+	if s.shards == nil {
+		return nil, nil
+	}
+	d, keys := DirectoryOf(s), map[parley.UserID][]DeviceKey{}
+	users = slices.DeleteFunc(slices.Clone(users), d.IsHome)
+	if err := d.Load(ctx, users...); err != nil {
+		return nil, err
+	}
+	return keys, scatter(ctx, s, callDeviceKeys, users, d.Home, func(some []parley.UserID) []parley.UserID { return some }, func(_ []int, found []DeviceKey) {
+		for _, k := range found {
+			keys[k.User] = append(keys[k.User], k)
+		}
+	})
 }
 
 // list adds a device, unless the group would be too large or would have its key twice, which MLS forbids.
@@ -146,6 +169,7 @@ func (g Groups) Get(ctx context.Context, by parley.Identity, c parley.Conversati
 		latest.Handshake = h.shown()
 		latest.Handshake.Tree, latest.Handshake.GroupInfo = h.tree, h.groupInfo
 		out.Latest = &latest
+		err = cmp.Or(err, DirectoryOf(g.Service).Load(ctx, latest.From))
 	}
 	return out, err
 }

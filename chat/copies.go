@@ -38,13 +38,13 @@ type copyRef struct {
 }
 
 // storeCopies copies messages, but not deleted ones and not those of authors who are being
-// erased. It must be called inside the fence.
+// erased.
 func storeCopies(ctx context.Context, s *Service, tenant parley.TenantID, messages []parley.Message) ([]copyRef, error) {
 	byAuthor := make(map[parley.UserID][]*parley.Message)
 	var authors []parley.UserID
 	for i := range messages {
 		m := &messages[i]
-		if m.Deleted || s.fence.bars(m.From) || s.isRetired(m.From) || slices.ContainsFunc(byAuthor[m.From], func(o *parley.Message) bool { return o.Seq == m.Seq }) {
+		if m.Deleted || slices.ContainsFunc(byAuthor[m.From], func(o *parley.Message) bool { return o.Seq == m.Seq }) {
 			continue
 		}
 		if byAuthor[m.From] == nil {
@@ -54,15 +54,12 @@ func storeCopies(ctx context.Context, s *Service, tenant parley.TenantID, messag
 	}
 	copied := make(map[parley.Seq]copyRef)
 	for _, author := range authors {
-		results, err := appendCopies(ctx, s, tenant, byAuthor[author])
+		seqs, err := copyMessages(ctx, s, tenant, byAuthor[author])
 		if err != nil {
 			return nil, err
 		}
-		for i, r := range results {
-			if r.Code != parley.OK || r.Seq == 0 || r.Repeat { // the log is busy, or a request that timed out has taken the number
-				return nil, parley.Unavailable
-			}
-			copied[byAuthor[author][i].Seq] = copyRef{r.Seq, author}
+		for i, seq := range seqs {
+			copied[byAuthor[author][i].Seq] = copyRef{seq, author}
 		}
 	}
 	refs := make([]copyRef, len(messages))
@@ -70,6 +67,32 @@ func storeCopies(ctx context.Context, s *Service, tenant parley.TenantID, messag
 		refs[i] = copied[messages[i].Seq]
 	}
 	return refs, nil
+}
+
+// copyMessages copies one author's messages on the shard that keeps their copies, and returns
+// the copies' sequences. It returns none if the author is being erased.
+func copyMessages(ctx context.Context, s *Service, tenant parley.TenantID, messages []*parley.Message) (seqs []parley.Seq, err error) {
+	author := messages[0].From
+	if p, foreign := s.elsewhere(tenant, copiesOf(author)); foreign {
+		return callCopy.Call(ctx, s.peers, p, copyRequest{tenant, messages})
+	}
+	if err := DirectoryOf(s).LoadCurrent(ctx, author); err != nil || s.isRetired(author) {
+		return nil, err
+	}
+	err = s.pass([]parley.UserID{author}, func() error {
+		results, err := appendCopies(ctx, s, tenant, messages)
+		for _, r := range results {
+			if r.Code != parley.OK || r.Seq == 0 || r.Repeat { // the log is busy, or a request that timed out has taken the number
+				return parley.Unavailable
+			}
+			seqs = append(seqs, r.Seq)
+		}
+		return err
+	})
+	if errors.Is(err, errErased) {
+		return nil, nil
+	}
+	return seqs, err
 }
 
 // appendCopies appends copies of one author's messages in one batch, and returns their results.
@@ -107,13 +130,20 @@ func appendCopies(ctx context.Context, s *Service, tenant parley.TenantID, messa
 	return results[len(results)-len(messages):], nil
 }
 
+func readCopy(ctx context.Context, s *Service, tenant parley.TenantID, c parley.ConversationID, seq parley.Seq) (Page, error) {
+	if p, foreign := s.elsewhere(tenant, c); foreign {
+		return callReadCopy.Call(ctx, s.peers, p, rangeRequest{Tenant: tenant, Conversation: c, From: seq})
+	}
+	return s.InspectMessages(ctx, tenant, c, parley.SeqRange{From: seq, To: seq}, 1, false)
+}
+
 // readCopies fills in the copies that a report still has, and returns their size.
 func readCopies(ctx context.Context, s *Service, tenant parley.TenantID, r *Report) (size int, err error) {
 	for i, ref := range r.refs {
 		if ref.seq == 0 {
 			continue
 		}
-		page, err := s.InspectMessages(ctx, tenant, copiesOf(ref.author), parley.SeqRange{From: ref.seq, To: ref.seq}, 1, false)
+		page, err := readCopy(ctx, s, tenant, copiesOf(ref.author), ref.seq)
 		if err != nil {
 			return 0, err
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Creation describes a conversation to create.
@@ -54,9 +55,28 @@ func Create(ctx context.Context, s *Service, by parley.Identity, n Creation) (pa
 	case n.Key != "":
 		return n.createOnce(ctx, s, by, derivedID('k', by.Tenant, by.User, n.Key))
 	default:
-		id = withKind(s.randomUUID(), n.Kind)
+		return n.createNew(ctx, s, by)
 	}
 	return id, n.create(ctx, s, by, id, 0)
+}
+
+// createNew creates a group or channel with a random ID, on this shard if the one that it
+// draws is down.
+func (n *Creation) createNew(ctx context.Context, s *Service, by parley.Identity) (parley.ConversationID, error) {
+	id := withKind(s.randomUUID(), n.Kind)
+	_, foreign := s.elsewhere(by.Tenant, id)
+	err := n.create(ctx, s, by, id, 0)
+	switch {
+	case foreign && errors.Is(err, parley.AlreadyExists): // the call was repeated
+		return id, nil
+	case foreign && errors.Is(err, shard.ErrUnreachable):
+		for foreign {
+			id = withKind(s.randomUUID(), n.Kind)
+			_, foreign = s.elsewhere(by.Tenant, id)
+		}
+		return id, n.create(ctx, s, by, id, 0)
+	}
+	return id, err
 }
 
 func (n *Creation) check(s *Service, by parley.Identity) error {
@@ -113,14 +133,25 @@ func FindExternal(ctx context.Context, s *Service, tenant parley.TenantID, exter
 // findDerived returns the group or the channel with a derived ID, or parley.NotMember.
 func findDerived(ctx context.Context, s *Service, tenant parley.TenantID, group parley.ConversationID) (parley.ConversationID, error) {
 	for _, id := range []parley.ConversationID{group, withKind(group, parley.Channel)} {
-		if err := s.lookRow(ctx, tenant, id, func(conversation, parley.Seq) {}); !errors.Is(err, parley.NotMember) {
+		if err := s.exists(ctx, tenant, id); !errors.Is(err, parley.NotMember) {
 			return id, err
 		}
 	}
 	return parley.ConversationID{}, parley.NotMember
 }
 
+// exists returns parley.NotMember unless a tenant has a conversation, on any shard.
+func (s *Service) exists(ctx context.Context, tenant parley.TenantID, c parley.ConversationID) error {
+	if p, foreign := s.elsewhere(tenant, c); foreign {
+		return forward(ctx, s, callExists, p, conversationRequest{By: parley.Identity{Tenant: tenant}, Conversation: c})
+	}
+	return s.lookRow(ctx, tenant, c, func(conversation, parley.Seq) {})
+}
+
 func (n *Creation) createOnce(ctx context.Context, s *Service, by parley.Identity, group parley.ConversationID) (parley.ConversationID, error) {
+	if p, foreign := s.elsewhere(by.Tenant, group); foreign { // one shard has the lock for both kinds
+		return callCreateOnce.Call(ctx, s.peers, p, createRequest{by, group, *n, 0})
+	}
 	// A group and a channel with the same key have different IDs, so apply cannot exclude one.
 	defer s.creating.lock(group)()
 	id := withKind(group, n.Kind)
@@ -138,6 +169,9 @@ func (n *Creation) createOnce(ctx context.Context, s *Service, by parley.Identit
 }
 
 func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, id parley.ConversationID, flags uint8) error {
+	if p, foreign := s.elsewhere(by.Tenant, id); foreign {
+		return forward(ctx, s, callCreate, p, createRequest{by, id, *n, flags})
+	}
 	if s.opts.BackendCreates && !n.Backend && (flags&createDormant == 0 || !s.has(rules2)) {
 		open := false
 		err := s.lookRow(ctx, by.Tenant, id, func(row conversation, _ parley.Seq) { open = !row.dormant() })
@@ -147,8 +181,10 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 			return err
 		}
 	}
-	if n.Kind == parley.Group && s.anyBlocks(n.Users, by.User) {
-		return parley.Blocked
+	if n.Kind == parley.Group {
+		if err := s.checkBlocks(ctx, n.Users, by.User); err != nil {
+			return err
+		}
 	}
 	if n.Backend {
 		flags |= createByBackend
@@ -157,7 +193,11 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 	if x := (createExtras{flags, n.Metadata, n.ExternalID}); x != (createExtras{}) && s.has(rules2) {
 		body = appendText(appendLongText(append(body, x.flags), x.metadata), x.externalID)
 	}
-	return s.fence.pass(append([]parley.UserID{by.User}, n.Users...), func() error { return s.appendTo(ctx, by, id, kindCreate, body) })
+	users, create := append([]parley.UserID{by.User}, n.Users...), func() error { return s.appendTo(ctx, by, id, kindCreate, body) }
+	if s.shards != nil && n.Kind == parley.Direct && s.exists(ctx, by.Tenant, id) == nil { // so a block does not need the peer's home
+		return s.pass(users, create)
+	}
+	return s.admitTo(ctx, by.Tenant, id, users, create)
 }
 
 // createExtras is the optional end of a create command.

@@ -57,11 +57,31 @@ func (s *Service) connect(ctx context.Context, by parley.Identity, d *Device) er
 }
 
 // Admits is parley.Revoked for a device that is shut out, and for any of a user who was erased.
+// It may wait for the user's home if that is another shard.
 func (s *Service) Admits(by parley.Identity, d parley.DeviceID) error {
+	if s.foreign(by.User) {
+		return s.shards.admits(s.shards.life, by.User, &Device{ID: d})
+	}
 	if _, known := s.Subject(by.User); !known || s.isRetired(by.User) {
 		return parley.Revoked
 	}
 	return s.admit(by, &Device{ID: d})
+}
+
+// admits is Admits for a user of another shard.
+func (x *shards) admits(ctx context.Context, u parley.UserID, d *Device) error {
+	users, err := x.exact(ctx, u)
+	if err != nil {
+		return err
+	}
+	var a account
+	for _, r := range users[0].Value.Revoked {
+		a.revoked = append(a.revoked, revoked{r.ID, r.Token, micros(r.TokenExpires)})
+	}
+	if !users[0].Exists() || users[0].Value.Retired || a.barred(d.ID, d.Token, x.service.now().UnixMicro()) {
+		return parley.Revoked
+	}
+	return nil
 }
 
 // admit refuses a device that is shut out.
@@ -90,6 +110,9 @@ const seenMax = 1024
 // may be told again. Where the store has ended it does nothing; what is lost by that
 // was there at the last Beat.
 func (s *Service) Seen(gone []Seen) (refused []Seen) {
+	if s.shards != nil { // the log would refuse the whole batch
+		gone = slices.DeleteFunc(slices.Clone(gone), func(x Seen) bool { return !s.owns(s.place(x.User)) })
+	}
 	for len(gone) > 0 {
 		n := min(len(gone), seenMax)
 		cmds := make([]engine.Command, n)
@@ -120,6 +143,10 @@ func (s *Service) tenant(u parley.UserID) (t parley.TenantID) {
 // been there at the last beat, should it be killed. Like Seen it waits for
 // nothing.
 func (s *Service) Beat(at time.Time) {
+	if c := s.carries(beatsKey); c != nil {
+		go func() { _ = c.beat(s.shards.values, beat{s.epoch, min(micros(at), micros(s.now()))}) }() // the next comes soon
+		return
+	}
 	_ = s.tellLog([]engine.Command{{ // the next comes soon
 		Partition: s.place(beatsKey.A), Kind: kindBeat, Version: commandVersion, Body: appendBeat(nil, s.epoch, micros(at)),
 	}})
@@ -159,6 +186,10 @@ func (s *Service) seenAt(d *accountDevice) int64 {
 
 // beats is a copy of the signs of life of processes.
 func (s *Service) beats() (r beats) {
+	if c := s.carries(beatsKey); c != nil {
+		r, _ = c.copies()
+		return r
+	}
 	s.engine.View(s.place(beatsKey.A), func(v *engine.View) {
 		if slot := v.Find(beatsKey); slot != nil {
 			r.epochs = slices.Clone(slot.Row().(*beats).epochs)
@@ -195,6 +226,9 @@ func (s *Service) LastSeen(u parley.UserID) time.Time {
 // conversations are marked. If that fails the device stays revoked; repeat the call, or
 // KeyDirectory.FinishRevocations completes it.
 func (s *Service) Revoke(ctx context.Context, by parley.Identity, d parley.DeviceID) error {
+	if s.foreign(by.User) {
+		return forward(ctx, s, callRevoke, s.place(by.User), deviceRequest{by, d})
+	}
 	err := s.appendAccount(ctx, by, kindRevoke, appendDevice(nil, by.User, d))
 	if err != nil && !errors.Is(err, parley.BadRequest) { // an evicted device is unknown, but can be pending
 		return err

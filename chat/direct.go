@@ -17,12 +17,25 @@ func (s *Service) CreateDirects(ctx context.Context, tenant parley.TenantID, pai
 	if len(pairs) == 0 {
 		return nil
 	}
-	cmds := make([]engine.Command, len(pairs))
-	var users []parley.UserID
-	for i, pair := range pairs {
+	for _, pair := range pairs {
 		if pair[0] == pair[1] || pair[0].IsZero() || pair[1].IsZero() {
 			return fmt.Errorf("%w: a direct conversation needs two different users", parley.BadRequest)
 		}
+	}
+	if s.shards == nil {
+		return s.createDirects(ctx, tenant, pairs)
+	}
+	place := func(pair [2]parley.UserID) parley.PartitionID {
+		return s.engine.Partition(tenant, parley.DirectConversation(tenant, pair[0], pair[1]))
+	}
+	return scatter(ctx, s, callDirects, pairs, place, func(some [][2]parley.UserID) directsRequest { return directsRequest{tenant, some} }, nil)
+}
+
+// createDirects makes conversations of this shard.
+func (s *Service) createDirects(ctx context.Context, tenant parley.TenantID, pairs [][2]parley.UserID) error {
+	cmds := make([]engine.Command, len(pairs))
+	var users []parley.UserID
+	for i, pair := range pairs {
 		users = append(users, pair[:]...)
 		id := parley.DirectConversation(tenant, pair[0], pair[1])
 		cmds[i] = engine.Command{
@@ -30,5 +43,14 @@ func (s *Service) CreateDirects(ctx context.Context, tenant parley.TenantID, pai
 			Body: appendCreate(nil, id, pair[0], parley.Direct, "", pair[1:]),
 		}
 	}
-	return s.fence.pass(users, func() error { return s.appendAll(ctx, cmds) })
+	if s.shards != nil {
+		list := make([]enrolment, len(users))
+		for i, u := range users {
+			list[i] = enrolment{u, cmds[i/2].Partition}
+		}
+		if err := s.shards.enrol(ctx, list); err != nil {
+			return err
+		}
+	}
+	return s.pass(users, func() error { return s.appendAll(ctx, cmds) })
 }

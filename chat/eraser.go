@@ -18,12 +18,16 @@ import (
 //
 // In each conversation the user is removed first and their messages are deleted afterwards.
 // A concurrent send is therefore either rejected or found.
+//
+// With several shards it runs at the user's home, and fails while a shard is unreachable.
+// The home then finishes the erasure by itself.
 type Eraser struct {
 	Service  *Service
 	User     parley.Identity
 	Messages bool // also delete the user's messages, reactions and reports
 
-	// Release is given the attachments of deleted messages. It may be nil.
+	// Release is given the attachments of deleted messages. It may be nil. Other shards
+	// use Directory.OnErase.
 	Release func(ctx context.Context, c parley.ConversationID, seq parley.Seq, files []parley.MediaID) error
 
 	// The position: the current conversation and its next message, or 0 before it is left.
@@ -42,8 +46,10 @@ const eraseTogether = 1024
 
 // FindUser is Service.User, but also finds a user whose erasure has begun.
 func FindUser(s *Service, tenant parley.TenantID, subject string) (parley.Identity, error) {
-	if id, found, _ := s.findUser(tenant, subject); found {
-		return parley.Identity{Tenant: tenant, User: id}, nil
+	if found, err := DirectoryOf(s).find(s.life, tenant, []string{subject}, true); err != nil {
+		return parley.Identity{}, err
+	} else if !found[0].IsZero() {
+		return parley.Identity{Tenant: tenant, User: found[0]}, nil
 	}
 	return parley.Identity{}, fmt.Errorf("%w: %.128q", parley.UnknownUser, subject)
 }
@@ -52,24 +58,52 @@ func FindUser(s *Service, tenant parley.TenantID, subject string) (parley.Identi
 // The caller then closes their sockets.
 func (e *Eraser) Begin(ctx context.Context) error {
 	s := e.Service
-	if s.has(rules2) {
+	if s.shards != nil {
+		if err := s.shards.saveErasure(e.User, e.Messages, 0); err != nil {
+			return err
+		}
+	}
+	if s.has(rules2) && !s.restoresOnly(s.place(e.User.User)) {
 		if err := s.appendAccount(ctx, e.User, kindRetire, e.User.User[:]); err != nil {
 			return err
 		}
 	}
-	s.fence.bar(e.User.User, s.now())
-	e.todo = []parley.ConversationID{copiesOf(e.User.User)}
-	for _, list := range []parley.UserID{e.User.User, dormantListOf(e.User.User)} {
-		ids, err := s.Conversations(ctx, parley.Identity{User: list})
-		if err != nil {
-			return err
-		}
-		e.todo = append(e.todo, ids...)
+	var err error
+	if e.todo = nil; s.shards == nil {
+		e.todo, err = s.bar(ctx, e.User.User)
+	} else {
+		err = eraseEverywhere(ctx, s, callBar, e.User.User, func(ids []parley.ConversationID) { e.todo = append(e.todo, ids...) })
 	}
+	if err != nil {
+		return err
+	}
+	e.todo = append(e.todo, copiesOf(e.User.User))
 	e.todo = slices.DeleteFunc(e.todo, func(c parley.ConversationID) bool { return erasureOrder(c, e.Conversation) < 0 })
 	slices.SortFunc(e.todo, erasureOrder)
 	e.todo = slices.Compact(e.todo)
 	return nil
+}
+
+// bar closes this shard's fence for a user, and returns their conversations here.
+func (s *Service) bar(ctx context.Context, u parley.UserID) (all []parley.ConversationID, err error) {
+	s.fence.bar(u, s.now())
+	for _, list := range []parley.UserID{u, dormantListOf(u)} {
+		ids, err := s.Conversations(ctx, parley.Identity{User: list})
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, ids...)
+	}
+	return all, nil
+}
+
+// run is Begin and all steps.
+func (e *Eraser) run(ctx context.Context) error {
+	err := e.Begin(ctx)
+	for done := false; !done && err == nil; {
+		done, err = e.Step(ctx)
+	}
+	return err
 }
 
 // erasureOrder puts direct conversations last. Closing one tells the peer's devices to forget
@@ -86,22 +120,37 @@ func (e *Eraser) Step(ctx context.Context) (done bool, err error) {
 	if e.Conversation != e.todo[0] {
 		e.Conversation, e.Seq = e.todo[0], 0
 	}
+	more, err := e.step(ctx)
+	if err == nil && !more {
+		e.todo = e.todo[1:]
+	}
+	return false, err
+}
+
+// step works on the current conversation, and reports whether there is more to do in it.
+func (e *Eraser) step(ctx context.Context) (more bool, err error) {
+	s := e.Service
+	if p, foreign := s.elsewhere(e.User.Tenant, e.Conversation); foreign {
+		done, err := callEraseStep.Call(ctx, s.peers, p, erasureStep{User: e.User, Messages: e.Messages, Conversation: e.Conversation, Seq: e.Seq})
+		if err == nil {
+			e.Seq, e.Deleted, e.Kept = done.Seq, e.Deleted+done.Deleted, e.Kept+done.Kept
+		}
+		return done.More, err
+	} else if s.restoresOnly(p) {
+		return false, nil
+	}
 	if e.Seq == 0 {
 		if err := e.leave(ctx); err != nil {
 			return false, err
 		}
 		e.Seq = 1
 	}
-	more := false
 	if e.Messages {
 		if more, err = e.deleteNext(ctx); err != nil && !errors.Is(err, parley.NotMember) {
 			return false, err
 		}
 	}
-	if !more {
-		e.todo = e.todo[1:]
-	}
-	return false, nil
+	return more, nil
 }
 
 // leave ends the user's membership of the current conversation permanently.
@@ -247,8 +296,11 @@ func (e *Eraser) deleteReactions(ctx context.Context, r parley.SeqRange) error {
 // retractReports erases the reasons of the reports that the user has made.
 func (e *Eraser) retractReports(ctx context.Context) error {
 	s, id := e.Service, reportsOf(e.User.Tenant)
-	if !e.Messages || !s.has(rules2) {
+	p, foreign := s.elsewhere(e.User.Tenant, id)
+	if !e.Messages || !s.has(rules2) || s.restoresOnly(p) {
 		return nil
+	} else if foreign {
+		return forward(ctx, s, callRetract, p, e.User)
 	}
 	var cmds []engine.Command
 	for m, err := range s.engine.Read(ctx, s.engine.Partition(e.User.Tenant, id), id, parley.SeqRange{From: 1, To: most}) {

@@ -22,8 +22,16 @@ import (
 //
 // Run an Eraser first to remove the user from their conversations and delete their messages.
 func (s *Service) Erase(ctx context.Context, who parley.Identity, messages bool) error {
+	if s.shards != nil {
+		if err := s.shards.saveErasure(who, messages, jobLeft); err != nil {
+			return err
+		}
+	}
 	if err := s.list(ctx, parley.Erasure{At: s.now(), Tenant: who.Tenant, User: who.User, Messages: messages}); err != nil {
 		return fmt.Errorf("chat: record erasure: %w", err)
+	}
+	if s.shards != nil {
+		return s.shards.forget(ctx, who)
 	}
 	return s.forget(ctx, who)
 }
@@ -66,15 +74,17 @@ func DeletedBy(users []parley.Erasure) func(c *engine.Command) bool {
 
 // EraseAgain is for a store that was put back to a moment before some users were erased. They have
 // deleted messages since, by commands that DeletedBy has found, and what they had not may have gone
-// with them. What the rules refuse is left out.
+// with them. What the rules refuse is left out. The store of one shard, opened alone, erases
+// what it holds of the users: do the same with all of them on every shard.
 func (s *Service) EraseAgain(ctx context.Context, users []parley.Erasure, deletions []engine.Command) error {
+	deletions = slices.DeleteFunc(slices.Clone(deletions), func(c engine.Command) bool { return s.restoresOnly(c.Partition) })
 	if err := s.appendSome(ctx, deletions); err != nil {
 		return err
 	}
 	for _, messages := range []bool{true, false} { // who is listed twice goes with his messages
 		for i := range users {
 			u := &users[i]
-			if _, there := s.Subject(u.User); !there || u.Messages != messages {
+			if _, there := s.Subject(u.User); !there && !s.restoresOnly(s.place(u.User)) || u.Messages != messages {
 				continue
 			}
 			if err := s.eraseAgain(ctx, parley.Identity{Tenant: u.Tenant, User: u.User}, messages); err != nil {
@@ -93,11 +103,7 @@ func (s *Service) eraseAgain(ctx context.Context, who parley.Identity, messages 
 		}
 	}
 	e := Eraser{Service: s, User: who, Messages: messages}
-	err := e.Begin(ctx)
-	for done := false; !done && err == nil; {
-		done, err = e.Step(ctx)
-	}
-	if err != nil {
+	if err := e.run(ctx); err != nil || s.restoresOnly(s.place(who.User)) {
 		return err
 	}
 	return s.forget(ctx, who)

@@ -47,8 +47,11 @@ func (s *Service) Add(ctx context.Context, by parley.Identity, c parley.Conversa
 	if len(users) > usersMax {
 		return fmt.Errorf("%w: %d users in one request, the limit is %d", parley.GroupFull, len(users), usersMax)
 	}
+	if p, foreign := s.elsewhere(by.Tenant, c); foreign {
+		return forward(ctx, s, callAdd, p, conversationRequest{by, c, users})
+	}
 	if c.IsChannel() {
-		return s.fence.pass(users, func() error { return s.follow(ctx, by, c, users) })
+		return s.follow(ctx, by, c, users)
 	}
 	fresh := distinct(users)
 	if err := s.lookRow(ctx, by.Tenant, c, func(row conversation, _ parley.Seq) {
@@ -58,19 +61,19 @@ func (s *Service) Add(ctx context.Context, by parley.Identity, c parley.Conversa
 	}); err != nil && !errors.Is(err, parley.NotMember) {
 		return err
 	}
-	if s.anyBlocks(fresh, by.User) {
-		return parley.Blocked
+	if err := s.checkBlocks(ctx, fresh, by.User); err != nil {
+		return err
 	}
 	if len(fresh) == 0 {
 		fresh = users // it changes nothing, if the user may at all
 	}
-	return s.fence.pass(fresh, func() error { return s.appendTo(ctx, by, c, kindAdd, appendAdd(nil, c, by.User, fresh)) })
+	return s.admitTo(ctx, by.Tenant, c, fresh, func() error { return s.appendTo(ctx, by, c, kindAdd, appendAdd(nil, c, by.User, fresh)) })
 }
 
 // follow has users follow a channel, each by a command of his own.
 func (s *Service) follow(ctx context.Context, by parley.Identity, c parley.ConversationID, users []parley.UserID) error {
-	if s.anyBlocks(users, by.User) {
-		return parley.Blocked
+	if err := s.checkBlocks(ctx, users, by.User); err != nil {
+		return err
 	}
 	if err := s.checkActor(by); err != nil {
 		return err
@@ -79,7 +82,7 @@ func (s *Service) follow(ctx context.Context, by parley.Identity, c parley.Conve
 	for i, u := range users {
 		cmds[i] = engine.Command{Partition: p, Kind: kindFollow, Version: commandVersion, Tenant: by.Tenant, Body: append(appendActor(nil, c, by.User), u[:]...)}
 	}
-	return s.appendAll(ctx, cmds)
+	return s.admitTo(ctx, by.Tenant, c, users, func() error { return s.appendAll(ctx, cmds) })
 }
 
 // Remove ends a membership. An admin may remove members of a lower role;
@@ -217,9 +220,18 @@ type Member struct {
 // row.
 func (s *Service) Members(ctx context.Context, by parley.Identity, c parley.ConversationID) ([]Member, error) {
 	var list []Member
-	err := s.lookPlace(ctx, by, c, func(m member, _ parley.Seq) { list = membersOf(m) })
+	var err error
+	p, foreign := s.elsewhere(by.Tenant, c)
+	if foreign {
+		list, err = callMembers.Call(ctx, s.peers, p, conversationRequest{By: by, Conversation: c})
+	} else {
+		err = s.lookPlace(ctx, by, c, func(m member, _ parley.Seq) { list = membersOf(m) })
+	}
 	if err == nil && list == nil {
 		err = parley.NotMember
+	}
+	if err == nil {
+		err = loadNamed(ctx, s, list, namedMember)
 	}
 	s.veilAll(by, c, list)
 	return list, err

@@ -102,7 +102,10 @@ func (g Groups) Log(ctx context.Context, by parley.Identity, device parley.Devic
 			return page, err
 		}
 	}
-	return page, r.fill(ctx, &page)
+	if err := r.fill(ctx, &page); err != nil {
+		return page, err
+	}
+	return page, loadNamed(ctx, g.Service, page.Entries, func(users []parley.UserID, e *GroupEntry) []parley.UserID { return append(users, e.From) })
 }
 
 func (r *logReader) welcomes(h *handshake) bool {

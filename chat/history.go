@@ -95,6 +95,12 @@ func (s *Service) page(ctx context.Context, by parley.Identity, c parley.Convers
 	if err := o.fill(ctx, sees.belongs, &page, backward); err != nil {
 		return Page{}, err
 	}
+	if holdsCopies(c) { // their author is no user
+		return page, nil
+	}
+	if err := loadNamed(ctx, s, page.Items, func(users []parley.UserID, it *Item) []parley.UserID { return Named(users, &it.Message) }); err != nil {
+		return Page{}, err
+	}
 	return page, nil
 }
 

@@ -33,6 +33,12 @@ func parseCode(code string) (c parley.ConversationID, secret [16]byte, err error
 	return parley.ConversationID(b), [16]byte(b[16:]), nil
 }
 
+// InvitedTo returns the conversation that a code names, or parley.BadInvite.
+func InvitedTo(code string) (parley.ConversationID, error) {
+	c, _, err := parseCode(code)
+	return c, err
+}
+
 // Invite makes a code by which so many strangers may join until a time; 0 and the zero
 // time are no bounds. Admins may, and all members of a group with that policy. There are
 // at most 16 for a conversation.
@@ -80,6 +86,9 @@ func (s *Service) Invitations(ctx context.Context, by parley.Identity, c parley.
 	})
 	if err == nil && !may {
 		err = parley.NotAllowed
+	}
+	if err == nil {
+		err = loadNamed(ctx, s, list, func(users []parley.UserID, i *Invitation) []parley.UserID { return append(users, i.By) })
 	}
 	return list, err
 }
@@ -130,7 +139,10 @@ func (s *Service) Join(ctx context.Context, by parley.Identity, code string) (pa
 	if err != nil {
 		return c, err
 	}
-	return c, s.fence.pass([]parley.UserID{by.User}, func() error {
+	if p, foreign := s.elsewhere(by.Tenant, c); foreign {
+		return c, forward(ctx, s, callJoin, p, joinRequest{by, code})
+	}
+	return c, s.admitTo(ctx, by.Tenant, c, []parley.UserID{by.User}, func() error {
 		return s.appendTo(ctx, by, c, kindJoin, append(appendActor(nil, c, by.User), secret[:]...))
 	})
 }

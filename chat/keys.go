@@ -2,6 +2,7 @@ package chat
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -74,7 +75,7 @@ func (x KeyDirectory) Status(u parley.UserID, device parley.DeviceID) KeyStatus 
 // Publish checks and stores a device's key packages, all or none. If they replace its
 // signature key, Publish returns after the user's encrypted conversations are marked.
 func (x KeyDirectory) Publish(ctx context.Context, by parley.Identity, device parley.DeviceID, up KeyUpload) error {
-	if err := x.s.require(rules4, "end-to-end encryption"); err != nil {
+	if err := cmp.Or(x.s.atHome(by.User), x.s.require(rules4, "end-to-end encryption")); err != nil {
 		return err
 	}
 	if len(up.OneTime)+len(up.LastResort) == 0 {
@@ -178,17 +179,45 @@ func (x KeyDirectory) Claim(ctx context.Context, by parley.Identity, c parley.Co
 	if len(members) == 0 {
 		return claimed, nil
 	}
-	cmds := make([]engine.Command, len(members))
-	for n, i := range members {
-		body := appendU64(appendDeviceKey(nil, &devices[i]), uint64(x.s.engine.Incarnation()))
-		cmds[n] = engine.Command{Partition: x.s.place(devices[i].User), Kind: kindClaimKey, Version: commandVersion, Tenant: by.Tenant, Body: body}
+	ask := func(indexes []int) claimRequest {
+		q := claimRequest{Tenant: by.Tenant}
+		for _, i := range indexes {
+			q.Devices = append(q.Devices, devices[i])
+		}
+		return q
+	}
+	if x.s.shards != nil {
+		err = scatter(ctx, x.s, callClaim, members, func(i int) parley.PartitionID { return x.s.place(devices[i].User) }, ask, func(asked []int, keys []ClaimedKey) {
+			for n, k := range keys {
+				claimed[members[asked[n]]] = k
+			}
+		})
+	} else {
+		var keys []ClaimedKey
+		keys, err = x.take(ctx, ask(members))
+		for n, k := range keys {
+			claimed[members[n]] = k
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return claimed, nil
+}
+
+// take hands out a key package of each device. Their users' home is this shard.
+func (x KeyDirectory) take(ctx context.Context, q claimRequest) ([]ClaimedKey, error) {
+	cmds, claimed := make([]engine.Command, len(q.Devices)), make([]ClaimedKey, len(q.Devices))
+	for i := range q.Devices {
+		body := appendU64(appendDeviceKey(nil, &q.Devices[i]), uint64(x.s.engine.Incarnation()))
+		cmds[i] = engine.Command{Partition: x.s.place(q.Devices[i].User), Kind: kindClaimKey, Version: commandVersion, Tenant: q.Tenant, Body: body}
 	}
 	results, err := x.s.engine.AppendWait(ctx, cmds...)
 	if err != nil {
 		return nil, err
 	}
-	for n, i := range members {
-		if claimed[i], err = x.read(ctx, devices[i].User, &results[n]); err != nil {
+	for i := range claimed {
+		if claimed[i], err = x.read(ctx, q.Devices[i].User, &results[i]); err != nil {
 			return nil, err
 		}
 	}

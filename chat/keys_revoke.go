@@ -55,15 +55,26 @@ func (x KeyDirectory) pending(u parley.UserID) (list []revocation) {
 // finish marks the user's conversations and ends the revocation. A conversation that the user
 // joins or that is encrypted after the list is read needs no mark: the key is already gone.
 func (x KeyDirectory) finish(ctx context.Context, r revocation) error {
-	conversations, err := x.s.Conversations(ctx, r.who)
-	if err != nil {
-		return err
-	}
-	for some := range slices.Chunk(conversations, appendTogether) { // a damaged row must not hold up all others
-		err = cmp.Or(err, Groups{x.s}.KeyRemoved(ctx, r.who, r.key, some...))
+	var err error
+	if q := (keyRequest{r.who, r.key}); x.s.shards == nil || mutant.On(mutant.ShardRevocationStaysHome) {
+		err = x.markGroups(ctx, q)
+	} else {
+		err = askPartitions(ctx, x.s, callKeyRemoved, r.who.User, q, nil)
 	}
 	if err != nil {
 		return err
 	}
 	return x.s.appendAccount(ctx, r.who, kindEndRevocation, appendU64(nil, r.number))
+}
+
+// markGroups marks the conversations of this shard.
+func (x KeyDirectory) markGroups(ctx context.Context, q keyRequest) error {
+	conversations, err := x.s.Conversations(ctx, q.Owner)
+	if err != nil {
+		return err
+	}
+	for some := range slices.Chunk(conversations, appendTogether) { // a damaged row must not hold up all others
+		err = cmp.Or(err, Groups{x.s}.KeyRemoved(ctx, q.Owner, q.Key, some...))
+	}
+	return err
 }

@@ -27,6 +27,9 @@ func Lead(ctx context.Context, s *Service, o Options) (*Service, error) {
 	o.Engine, o.Rules = s.opts.Engine, 0
 	led := newService(ctx, s.fs, s.dir, s.machine, o)
 	led.engine, led.relay, led.led = s.engine, s.relay, true
+	if err := led.joinShards(); err != nil {
+		return nil, err
+	}
 	if mutant.On(mutant.ReplicaFlagsOverrideLog) {
 		if err := led.proposeSettings(); err != nil {
 			return nil, err
@@ -36,10 +39,16 @@ func Lead(ctx context.Context, s *Service, o Options) (*Service, error) {
 	led.epoch = led.newEpoch()
 	if raiseTo != 0 && !led.has(uint32(raiseTo)) {
 		if err := RaiseRules(ctx, led, raiseTo); err != nil && !errors.Is(err, parley.DiskFull) && !errors.Is(err, parley.Overloaded) {
-			return nil, err
+			return nil, errors.Join(err, led.Close())
+		}
+	}
+	if led.carries(outboxKey) != nil { // otherwise the restore has done it
+		if err := (Outbox{led}).renew(ctx); err != nil {
+			return nil, errors.Join(err, led.Close())
 		}
 	}
 	led.relay.attach(led)
+	led.shards.serve()
 	return led, nil
 }
 

@@ -52,6 +52,9 @@ func (s *Service) Inspect(ctx context.Context, tenant parley.TenantID, c parley.
 	if err == nil && shown.Kind == 0 {
 		err = parley.NotMember
 	}
+	if err == nil {
+		err = loadNamed(ctx, s, shown.Members, namedMember)
+	}
 	return shown, err
 }
 
@@ -97,7 +100,7 @@ func (s *Service) operatorSight(ctx context.Context, tenant parley.TenantID, c p
 }
 
 // Conversations are the ids of all conversations in a user's list, in their order, with
-// those that he left a while ago. It may wait for the list.
+// those that he left a while ago. It may wait for the list, and covers the partitions of this shard.
 func (s *Service) Conversations(ctx context.Context, by parley.Identity) ([]parley.ConversationID, error) {
 	list, err := s.engine.Conversations(ctx, by.User)
 	ids := make([]parley.ConversationID, len(list))

@@ -21,7 +21,7 @@ type Outbox struct{ Service *Service }
 func (o Outbox) SetEnabled(ctx context.Context, on bool) error {
 	s := o.Service
 	var switches []engine.Command
-	for p := range parley.PartitionID(s.engine.Partitions()) {
+	for p, end := s.own().From, s.own().To; p < end; p++ {
 		s.engine.View(p, func(v *engine.View) {
 			if isOn(v.Find(emittingKey)) != on {
 				switches = append(switches, engine.Command{Partition: p, Kind: kindOutbox, Version: commandVersion, Body: []byte{byte(one(on))}})
@@ -49,20 +49,28 @@ func (o Outbox) SetEnabled(ctx context.Context, on bool) error {
 // renew starts a new Epoch if the outbox is on and the store was restored. It must be the first
 // command after Open: a position before it would pass for one of the former incarnation.
 func (o Outbox) renew(ctx context.Context) error {
-	on := false
-	o.Service.engine.View(0, func(v *engine.View) { on = isOn(v.Find(emittingKey)) })
-	if state := o.State(); !on || state.IncarnationAt(^Position(0)) == o.Service.engine.Incarnation() {
+	if o.Service.restoresOnly(o.Service.place(outboxKey.A)) { // Lead does it
+		return nil
+	}
+	if state := o.State(); !o.Enabled() || state.IncarnationAt(^Position(0)) == o.Service.engine.Incarnation() {
 		return nil
 	}
 	return o.append(ctx, kindEpoch, append(appendU64(nil, uint64(o.Service.engine.Incarnation())), 0))
 }
 
 func (o Outbox) append(ctx context.Context, kind uint8, body []byte) error {
+	if c := o.Service.carries(outboxKey); c != nil {
+		return c.changeOutbox(o.Service.shards.values, kind, body, Position(engine.OutboxOf(o.Service.engine).Last())+1)
+	}
 	return o.Service.append(ctx, o.Service.place(outboxKey.A), parley.DefaultTenant, kind, body)
 }
 
 // State returns a copy of the outbox's state.
 func (o Outbox) State() (state OutboxState) {
+	if c := o.Service.carries(outboxKey); c != nil {
+		_, state = c.copies()
+		return state
+	}
 	o.Service.engine.View(o.Service.place(outboxKey.A), func(v *engine.View) {
 		if slot := v.Find(outboxKey); slot != nil {
 			s := slot.Row().(*OutboxState)

@@ -137,13 +137,18 @@ func applyEpoch(tx *engine.Tx, d *decoder) engine.Result {
 		tx.Insert(outboxKey, &OutboxState{Epochs: []Epoch{e}})
 		return engine.Result{}
 	}
-	if s := tx.Change(slot).(*OutboxState); s.IncarnationAt(e.From) != e.Incarnation {
-		s.Epochs = append(s.Epochs[max(len(s.Epochs)+1-outboxEpochsMax, 0):], e)
-	}
+	tx.Change(slot).(*OutboxState).begin(e)
 	if resumed == 1 {
 		emit(tx, &Change{Type: OutboxResumed})
 	}
 	return engine.Result{}
+}
+
+// begin adds an epoch, unless its incarnation is the current one.
+func (s *OutboxState) begin(e Epoch) {
+	if s.IncarnationAt(e.From) != e.Incarnation {
+		s.Epochs = append(s.Epochs[max(len(s.Epochs)+1-outboxEpochsMax, 0):], e)
+	}
 }
 
 // applyPosition stores a consumer's position, which may be lower than before.
@@ -152,10 +157,14 @@ func applyPosition(tx *engine.Tx, d *decoder) engine.Result {
 	if !d.whole() || slot == nil || c.Name == "" || len(c.Name) > ConsumerNameMax || c.Position > Position(tx.LSN()) {
 		return refuse(parley.BadRequest)
 	}
-	s := tx.Change(slot).(*OutboxState)
+	tx.Change(slot).(*OutboxState).save(c)
+	return engine.Result{}
+}
+
+func (s *OutboxState) save(c ConsumerPosition) {
 	if i, ok := s.find(c.Name); ok {
 		s.Consumers[i] = c
-		return engine.Result{}
+		return
 	}
 	if len(s.Consumers) == ConsumersMax {
 		i, _ := s.find(slices.MinFunc(s.Consumers, func(a, b ConsumerPosition) int { return cmp.Compare(a.Position, b.Position) }).Name)
@@ -163,7 +172,6 @@ func applyPosition(tx *engine.Tx, d *decoder) engine.Result {
 	}
 	i, _ := s.find(c.Name)
 	s.Consumers = slices.Insert(s.Consumers, i, c)
-	return engine.Result{}
 }
 
 func applyTrim(tx *engine.Tx, d *decoder) engine.Result {

@@ -288,12 +288,12 @@ func (s *Service) Amendments(ctx context.Context, by parley.Identity, c parley.C
 			}
 			if room -= bytesOf(out.Body, out.Reactions) + 64; room < 0 && len(page.Amendments) > 0 {
 				page.Range.To = seq - 1
-				return page, nil
+				return page, loadNamed(ctx, s, page.Amendments, namedInAmendment)
 			}
 			page.Amendments = append(page.Amendments, out)
 		}
 	}
-	return page, nil
+	return page, loadNamed(ctx, s, page.Amendments, namedInAmendment)
 }
 
 // hiddenIn are the messages of a range that the reader is not shown, though he belonged.

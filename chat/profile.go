@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -42,8 +43,12 @@ func (c ProfileChange) Check(s *Service) error {
 	return nil
 }
 
-// Profile is a user's, and whether he is known. It reads memory alone.
+// Profile is a user's, and whether he is known. It waits only where Subject does.
 func (s *Service) Profile(u parley.UserID) (p Profile, ok bool) {
+	if s.foreign(u) {
+		subject, p := s.Person(u)
+		return p, subject != ""
+	}
 	s.engine.View(s.place(u), func(v *engine.View) {
 		if ok = v.Find(userKey(u)) != nil; !ok {
 			return
@@ -58,6 +63,11 @@ func (s *Service) Profile(u parley.UserID) (p Profile, ok bool) {
 // Person is how a user is known outside, and what he shows of himself: Subject and Profile
 // in one look.
 func (s *Service) Person(u parley.UserID) (subject string, p Profile) {
+	if s.foreign(u) {
+		s.shards.named(u)
+		info := s.shards.peek(u)
+		return info.Subject, info.Profile
+	}
 	s.engine.View(s.place(u), func(v *engine.View) {
 		slot := v.Find(userKey(u))
 		if slot == nil {
@@ -90,8 +100,8 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 	if err := to.Check(s); err != nil {
 		return Profile{}, err
 	}
-	if to.HideReads != nil && !p.HideReads && s.hidesReads(by.User) {
-		if err := s.concealReads(ctx, by); err != nil {
+	if to.HideReads != nil && !p.HideReads {
+		if err := s.concealAllReads(ctx, by); err != nil {
 			return Profile{}, err
 		}
 	}
@@ -100,6 +110,9 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 		if err != nil {
 			return Profile{}, err
 		}
+	}
+	if err := DirectoryOf(s).LoadCurrent(ctx, by.User); err != nil {
+		return Profile{}, err
 	}
 	now, _ := s.Profile(by.User)
 	return now, nil
@@ -119,9 +132,20 @@ func (s *Service) Share(ctx context.Context, a, b parley.Identity) (bool, error)
 	if a.User == b.User {
 		return true, nil
 	}
-	if ok, err := SharesIn(ctx, s, a, b.User, parley.DirectConversation(a.Tenant, a.User, b.User)); ok || err != nil {
+	if ok, err := SharesIn(ctx, s, a, b.User, parley.DirectConversation(a.Tenant, a.User, b.User)); ok || err != nil && s.shards == nil {
 		return ok, err
+	} else if s.shards != nil { // one shard that says yes is enough
+		failed := askPartitions(ctx, s, callShare, a.User, [2]parley.Identity{a, b}, func(shares bool) { ok = ok || shares })
+		if ok {
+			return true, nil
+		}
+		return false, cmp.Or(err, failed)
 	}
+	return s.shareHere(ctx, a, b)
+}
+
+// shareHere looks through the lists of this shard.
+func (s *Service) shareHere(ctx context.Context, a, b parley.Identity) (bool, error) {
 	common, err := s.engine.Common(ctx, a.User, b.User, sharedMax)
 	if err != nil {
 		return false, err

@@ -113,20 +113,52 @@ func (s *Service) Report(ctx context.Context, by parley.Identity, c parley.Conve
 		}
 		reported[i] = f.Message
 	}
-	return s.fence.pass([]parley.UserID{by.User}, func() (err error) {
-		r := Report{By: by.User, Conversation: c, Messages: messages, Reason: reason}
-		if s.has(rules2) {
-			if r.refs, err = storeCopies(ctx, s, by.Tenant, reported); err != nil {
-				return err
-			}
+	r := Report{By: by.User, Conversation: c, Messages: messages, Reason: reason}
+	if s.has(rules2) {
+		var err error
+		if r.refs, err = storeCopies(ctx, s, by.Tenant, reported); err != nil {
+			return err
 		}
-		return s.appendTo(ctx, by, reportsOf(by.Tenant), kindReport, appendReport(nil, by.Tenant, &r))
-	})
+	}
+	return s.storeReport(ctx, by, appendReport(nil, by.Tenant, &r))
+}
+
+// storeReport appends a report on the shard that has its tenant's reports.
+func (s *Service) storeReport(ctx context.Context, by parley.Identity, body []byte) error {
+	id := reportsOf(by.Tenant)
+	if p, foreign := s.elsewhere(by.Tenant, id); foreign {
+		return forward(ctx, s, callReport, p, reportRequest{by, body})
+	}
+	if s.shards != nil {
+		if users, err := s.shards.exact(ctx, by.User); err != nil {
+			return err
+		} else if !users[0].Exists() || users[0].Value.Retired {
+			return errErased
+		}
+	}
+	return s.pass([]parley.UserID{by.User}, func() error { return s.appendTo(ctx, by, id, kindReport, body) })
 }
 
 // Reports are those of a tenant's users from a sequence on, at most so many, for the
 // operator. They stay for ever. Large copies end the list early.
 func (s *Service) Reports(ctx context.Context, tenant parley.TenantID, from parley.Seq, limit int) (list []Report, err error) {
+	if p, foreign := s.elsewhere(tenant, reportsOf(tenant)); foreign {
+		list, err = callReports.Call(ctx, s.peers, p, rangeRequest{Tenant: tenant, From: from, Limit: limit})
+	} else {
+		list, err = readReportsWithCopies(ctx, s, tenant, from, limit)
+	}
+	if err != nil {
+		return list, err
+	}
+	return list, loadNamed(ctx, s, list, func(users []parley.UserID, r *Report) []parley.UserID {
+		for i := range r.Copies {
+			users = append(users, r.Copies[i].From)
+		}
+		return append(users, r.By)
+	})
+}
+
+func readReportsWithCopies(ctx context.Context, s *Service, tenant parley.TenantID, from parley.Seq, limit int) (list []Report, err error) {
 	if list, err = readReports(ctx, s, tenant, from, limit); err != nil {
 		return nil, err
 	}
@@ -156,10 +188,15 @@ func readReports(ctx context.Context, s *Service, tenant parley.TenantID, from p
 			return nil, fmt.Errorf("%w: cannot decode report %d", engine.ErrCorrupt, m.Seq)
 		}
 		r.Seq, r.At = m.Seq, timeOf(m.Time)
-		if _, known := s.Subject(r.By); !known {
-			r.Reason = ""
-		}
 		list = append(list, r)
+	}
+	if err := loadNamed(ctx, s, list, func(users []parley.UserID, r *Report) []parley.UserID { return append(users, r.By) }); err != nil {
+		return nil, err
+	}
+	for i := range list {
+		if _, known := s.Subject(list[i].By); !known {
+			list[i].Reason = ""
+		}
 	}
 	return list, nil
 }

@@ -278,6 +278,9 @@ func (c *Content) system(id parley.ConversationID, m engine.Message) bool {
 // amendment resolves an edit or a reaction without reading the message, which may be archived.
 func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error {
 	if c.Type == ReactionAdded {
+		if err := DirectoryOf(r.Service).Load(ctx, c.Actor); err != nil {
+			return err
+		}
 		if _, known := r.Service.Subject(c.Actor); !known { // the emoji is the erased user's text
 			out.Redacted = RedactedDeleted
 			return nil

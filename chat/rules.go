@@ -82,11 +82,12 @@ func applyRules(tx *engine.Tx, d *decoder) engine.Result {
 // interrupted an upgrade, it completes that upgrade whatever the option says.
 func (s *Service) enableRules() error { return RaiseRules(s.life, s, s.opts.Rules) }
 
-// readRules returns the rules version of each partition, and notes the lowest.
+// readRules returns the rules version of each partition of the shard, and notes the lowest.
 func (s *Service) readRules() []uint32 {
-	versions := make([]uint32, s.engine.Partitions())
-	for p := range versions {
-		s.engine.View(parley.PartitionID(p), func(v *engine.View) { versions[p] = rulesOf(v.Find(rulesKey)) })
+	own := s.own()
+	versions := make([]uint32, own.To-own.From)
+	for i := range versions {
+		s.engine.View(own.From+parley.PartitionID(i), func(v *engine.View) { versions[i] = rulesOf(v.Find(rulesKey)) })
 	}
 	s.rules.Store(slices.Min(versions))
 	return versions
@@ -104,9 +105,9 @@ func RaiseRules(ctx context.Context, s *Service, version int) error {
 		return fmt.Errorf("chat: enable rules version %d: %w", want, err)
 	}
 	var cmds []engine.Command
-	for p, version := range versions {
+	for i, version := range versions {
 		if version < want {
-			cmds = append(cmds, engine.Command{Partition: parley.PartitionID(p), Kind: kindRules, Version: commandVersion, Body: appendU32(nil, want)})
+			cmds = append(cmds, engine.Command{Partition: s.own().From + parley.PartitionID(i), Kind: kindRules, Version: commandVersion, Body: appendU32(nil, want)})
 		}
 	}
 	if len(cmds) > 0 {

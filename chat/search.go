@@ -61,8 +61,28 @@ func SearchUsers(ctx context.Context, s *Service, by parley.Identity, query stri
 	if utf8.RuneCountInString(query) > nameMax || !utf8.ValidString(query) || fold(query) == "" {
 		return nil, fmt.Errorf("%w: query must be 1 to %d characters of UTF-8, and not only spaces", parley.BadRequest, nameMax)
 	}
-	query, limit = fold(query), min(cmp.Or(max(limit, 0), searchUsual), searchMax)
-	x := &s.names
+	q := searchRequest{by, fold(query), min(cmp.Or(max(limit, 0), searchUsual), searchMax)}
+	var best []match
+	var err error
+	if s.shards == nil {
+		best, err = s.names.search(ctx, s, q)
+	} else {
+		err = askAll(ctx, s, callSearch, s.peers.All(), q, func(found []match) { best = append(best, found...) })
+		slices.SortFunc(best, match.compare)
+	}
+	if err != nil {
+		return nil, err
+	}
+	users := make([]parley.UserID, min(len(best), q.Limit))
+	for i := range users {
+		users[i] = best[i].User
+	}
+	return users, DirectoryOf(s).Load(ctx, users...)
+}
+
+// search returns the best matches among the users of this shard.
+func (x *nameIndex) search(ctx context.Context, s *Service, q searchRequest) ([]match, error) {
+	by, query, limit := q.By, q.Query, q.Limit
 	defer x.waiting.Add(-1)
 	if x.waiting.Add(1) > searchesWaitingMax {
 		return nil, fmt.Errorf("%w: too many user searches at once; retry later", parley.Overloaded)
@@ -80,26 +100,23 @@ func SearchUsers(ctx context.Context, s *Service, by parley.Identity, query stri
 			if n.tenant != by.Tenant || !strings.Contains(n.name, query) {
 				continue
 			}
-			m := match{n, rank(n.name, query)}
+			m := match{n.user, n.name, rank(n.name, query)}
 			if at, _ := slices.BinarySearchFunc(best, m, match.compare); at < limit && !s.hasBlocked(n.user, by.User) {
 				best = slices.Insert(best[:min(len(best), limit-1)], at, m)
 			}
 		}
 	}
-	users := make([]parley.UserID, len(best))
-	for i := range best {
-		users[i] = best[i].user
-	}
-	return users, nil
+	return best, nil
 }
 
 type match struct {
-	*indexedName
-	rank int
+	User parley.UserID
+	Name string
+	Rank int
 }
 
 func (m match) compare(o match) int {
-	return cmp.Or(cmp.Compare(m.rank, o.rank), strings.Compare(m.name, o.name), compareUsers(m.user, o.user))
+	return cmp.Or(cmp.Compare(m.Rank, o.Rank), strings.Compare(m.Name, o.Name), compareUsers(m.User, o.User))
 }
 
 func rank(name, query string) int {

@@ -17,6 +17,8 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shared"
 )
 
 // Options tune a service. The zero value is ready for production.
@@ -70,6 +72,11 @@ type Options struct {
 	// Deliverer passes on what was applied to those who are online. Nil: nobody
 	// is.
 	Deliverer Deliverer
+
+	// Shard connects the leader of a shard to the others, and Shared is its replicated
+	// values. Both are nil on a standalone server.
+	Shard  *shard.Peers
+	Shared shared.Table
 }
 
 // Service is the chat over an engine. Its methods may be called from any
@@ -96,6 +103,9 @@ type Service struct {
 	life  context.Context // limits the appends that no caller asked for
 	relay *relay          // nil unless the store is replicated
 	led   bool            // Lead made it, and the engine belongs to another Service
+
+	peers  *shard.Peers // nil on a standalone server
+	shards *shards      // nil unless there are other shards
 
 	fence             fence
 	creating, copying idLocks
@@ -137,6 +147,9 @@ func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
 		s.readLog()
 		return s, nil
 	}
+	if err := s.joinShards(); err != nil {
+		return nil, errors.Join(err, e.Close())
+	}
 	s.earlier = s.beats()
 	s.epoch = s.newEpoch()
 	err = s.proposeSettings()
@@ -148,8 +161,9 @@ func Open(fs vfs.FS, dir string, opts Options) (*Service, error) {
 	if errors.Is(err, parley.DiskFull) {
 		cmp.Or(opts.Engine.Logger, slog.Default()).Warn("disk is nearly full; changed settings take effect once space is freed")
 	} else if err != nil {
-		return nil, errors.Join(err, e.Close())
+		return nil, errors.Join(err, s.Close())
 	}
+	s.shards.serve()
 	return s, nil
 }
 
@@ -173,8 +187,9 @@ func (s *Service) newEpoch() uint64 {
 }
 
 // Close finishes what was taken and releases the folder. For a service that Lead returned, it
-// only detaches the Deliverer.
+// only detaches the Deliverer, and stops serving other shards.
 func (s *Service) Close() error {
+	s.shards.close()
 	if s.led {
 		s.relay.detach(s)
 		return nil
@@ -225,19 +240,19 @@ func (s *Service) proposeWanted() error {
 
 // obeyed is what the first partition obeys, and all others do.
 func (s *Service) obeyed() (now settings) {
-	s.engine.View(0, func(v *engine.View) { now = obeyedBy(v) })
+	s.engine.View(s.own().From, func(v *engine.View) { now = obeyedBy(v) })
 	return now
 }
 
 // propose has the log say of all partitions what they are to obey.
 func (s *Service) propose(ctx context.Context, want settings) error {
 	var cmds []engine.Command
-	for p := range s.engine.Partitions() {
+	for p, end := s.own().From, s.own().To; p < end; p++ {
 		var now settings
-		s.engine.View(parley.PartitionID(p), func(v *engine.View) { now = obeyedBy(v) })
+		s.engine.View(p, func(v *engine.View) { now = obeyedBy(v) })
 		if now != want {
 			cmds = append(cmds, engine.Command{
-				Partition: parley.PartitionID(p), Kind: kindSettings, Version: commandVersion, Body: want.appendBody(nil),
+				Partition: p, Kind: kindSettings, Version: commandVersion, Body: want.appendBody(nil),
 			})
 		}
 	}
@@ -282,22 +297,43 @@ func (e *OrderError) Unwrap() error { return parley.RetryInOrder }
 // append applies one command. A refusal is the error. One that grows the rows is
 // refused where memory is full of them.
 func (s *Service) append(ctx context.Context, p parley.PartitionID, tenant parley.TenantID, kind uint8, body []byte) error {
-	done := make(chan struct{})
+	code, err := s.apply(ctx, p, tenant, kind, body)
+	if err != nil {
+		return err
+	}
+	return explain(ctx, kind, code)
+}
+
+// apply is append that returns the verdict. It forwards a command to the shard that owns its
+// partition, and returns a change of a user only when no other shard can miss it.
+func (s *Service) apply(ctx context.Context, p parley.PartitionID, tenant parley.TenantID, kind uint8, body []byte) (parley.Code, error) {
+	if !s.owns(p) {
+		return callAppend.Call(ctx, s.peers, p, commandRequest{p, tenant, kind, body})
+	}
+	done, invalidates := make(chan struct{}), s.shards != nil && changesEntry(kind)
 	b := &engine.Batch{
 		Commands: []engine.Command{{Partition: p, Kind: kind, Version: commandVersion, Tenant: tenant, Body: body}},
 		Grows:    kind == kindUser,
-		Done:     func(*engine.Batch) { close(done) },
+		Done: func(*engine.Batch) {
+			if invalidates { // also if the caller has gone
+				s.shards.home.Changed(parley.UserID(body))
+			}
+			close(done)
+		},
 	}
 	if err := s.engine.Append(b); err != nil {
-		return err
+		return 0, err
 	}
 	if err := s.engine.Wait(ctx, done); err != nil {
-		return err
+		return 0, err
 	}
 	if b.Err != nil {
-		return b.Err
+		return 0, b.Err
 	}
-	return explain(ctx, kind, b.Results[0].Code)
+	if invalidates && b.Results[0].Code == parley.OK {
+		return parley.OK, s.shards.home.Settle(ctx)
+	}
+	return b.Results[0].Code, nil
 }
 
 // appendTo applies one command of a conversation.

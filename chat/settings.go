@@ -56,6 +56,6 @@ func (s *settings) change(to Settings, surveyed uint32) {
 
 // Enabled reports whether the log has the outbox on.
 func (o Outbox) Enabled() (on bool) {
-	o.Service.engine.View(0, func(v *engine.View) { on = isOn(v.Find(emittingKey)) })
+	o.Service.engine.View(o.Service.own().From, func(v *engine.View) { on = isOn(v.Find(emittingKey)) })
 	return on
 }

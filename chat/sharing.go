@@ -28,6 +28,9 @@ func (m member) tookPart() bool {
 // and u has taken part in it. Otherwise anybody could watch a stranger by creating a
 // conversation with them. See also Options.PresenceToMembers.
 func SharesIn(ctx context.Context, s *Service, viewer parley.Identity, u parley.UserID, c parley.ConversationID) (shares bool, err error) {
+	if p, foreign := s.elsewhere(viewer.Tenant, c); foreign {
+		return callSharesIn.Call(ctx, s.peers, p, conversationRequest{viewer, c, []parley.UserID{u}})
+	}
 	err = s.lookRow(ctx, viewer.Tenant, c, func(row conversation, _ parley.Seq) {
 		m := row.member(u)
 		shares = !m.none() && !row.member(viewer.User).none() && (s.opts.PresenceToMembers || m.tookPart())

@@ -13,6 +13,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/mutant"
 )
 
 // State is what a list shows of a conversation, for one user.
@@ -81,12 +82,13 @@ const tombstones = 90 * 24 * time.Hour
 // until (8), and of the last conversation listed its change (8) and id (16).
 // since is the stamp from which changes are told; until is the next listing's
 // since; a zero change means that the listing has not begun. The flag says that
-// the listing, or one that this one completes, tells all there is.
+// the listing, or one that this one completes, tells all there is. Flag 2 is hourly.
 //
 // The cursors of a listing that is under way are of the second version. They end
 // with its versions (8), see note.
 type cursor struct {
 	whole        bool
+	hourly       bool // see hidesTime
 	incarnation  parley.Incarnation
 	since, until int64
 	changed      int64
@@ -127,6 +129,9 @@ func (c cursor) encode() Cursor {
 	if c.whole {
 		b[1] = 1
 	}
+	if c.hourly {
+		b[1] |= 2
+	}
 	b = appendU64(b, uint64(c.incarnation))
 	b = appendU64(b, uint64(c.since))
 	b = appendU64(b, uint64(c.until))
@@ -148,7 +153,7 @@ func (b Cursor) decode() (cursor, error) {
 	}
 	d := decoder{b: b[2:]}
 	c := cursor{
-		whole:       b[1] == 1,
+		whole: b[1]&^2 == 1, hourly: b[1]&^1 == 2,
 		incarnation: parley.Incarnation(d.u64()), since: int64(d.u64()), until: int64(d.u64()),
 		changed: int64(d.u64()), conversation: d.conversation(),
 	}
@@ -248,6 +253,9 @@ func (s *Service) states(ctx context.Context, by parley.Identity, told []place) 
 			states[i].Version = m.left()
 		}
 	})
+	if err == nil {
+		err = s.loadPeers(ctx, by, states...)
+	}
 	return states, err
 }
 
@@ -335,6 +343,9 @@ func (s *Service) moved(ctx context.Context, by parley.Identity, at cursor, hear
 // hour in which the listing begins, or may have, for they come first.
 func (s *Service) changedAt(ctx context.Context, by parley.Identity, at *cursor, some []due, places []place) error {
 	changed, err := s.changed(ctx, by, some)
+	if s.shards != nil { // a failure only hides times
+		_ = loadNamed(ctx, s, changed, func(users []parley.UserID, c *lastChange) []parley.UserID { return append(users, c.peer, by.User) })
+	}
 	for i, c := range changed {
 		d := &some[i]
 		if at.changed == 0 && !d.Left {
@@ -344,7 +355,7 @@ func (s *Service) changedAt(ctx context.Context, by parley.Identity, at *cursor,
 		switch {
 		case c.at < 0: // he left, or has blocked the other one: known by the hour
 			c.at, newest = d.from(), d.from()+hourMicros-1
-		case c.concealed || !c.peer.IsZero() && s.ReadsHidden(by.User, c.peer): // cursors must not show the time of a read
+		case c.concealed || !c.peer.IsZero() && at.hidesTime(s, by.User, c.peer): // cursors must not show the time of a read
 			c.at -= c.at % hourMicros
 			newest = c.at + hourMicros - 1
 		}
@@ -353,6 +364,25 @@ func (s *Service) changedAt(ctx context.Context, by parley.Identity, at *cursor,
 		}
 	}
 	return err
+}
+
+// hidesTime reports whether a direct conversation is listed by the hour. That is so while a
+// user's home is unreachable, and then for the rest of the listing: a conversation that moved
+// back up could pass the cursor without being listed.
+func (c *cursor) hidesTime(s *Service, u, peer parley.UserID) bool {
+	if !s.foreign(u) && !s.foreign(peer) {
+		return s.ReadsHidden(u, peer)
+	}
+	hides := c.hourly
+	for _, who := range []parley.UserID{u, peer} {
+		if !s.foreign(who) {
+			hides = hides || s.hidesReads(who)
+			continue
+		}
+		info := s.shards.peek(who)
+		hides, c.hourly = hides || info.Profile.HideReads, c.hourly || !info.Current && !mutant.On(mutant.ShardSyncOrderUnstable)
+	}
+	return hides
 }
 
 // lastChange is when a conversation changed last, as far as the user may know.
@@ -470,6 +500,12 @@ func (st *State) freeze(m member) {
 // State is what a list shows of one conversation. Who is no member is told
 // parley.NotMember. It may wait for the row.
 func (s *Service) State(ctx context.Context, by parley.Identity, c parley.ConversationID) (st State, err error) {
+	if p, foreign := s.elsewhere(by.Tenant, c); foreign {
+		if st, err = callState.Call(ctx, s.peers, p, conversationRequest{By: by, Conversation: c}); err != nil {
+			return st, err
+		}
+		return st, s.loadPeers(ctx, by, st)
+	}
 	ok := false
 	err = s.lookPlace(ctx, by, c, func(m member, last parley.Seq) {
 		if ok = m.role() != 0; ok {
@@ -482,6 +518,9 @@ func (s *Service) State(ctx context.Context, by parley.Identity, c parley.Conver
 	if err == nil {
 		err = s.settle(ctx, by, &st)
 	}
+	if err == nil && s.shards != nil {
+		err = s.loadPeers(ctx, by, st)
+	}
 	s.veilState(by, &st)
 	return st, err
 }
@@ -491,10 +530,11 @@ func (s *Service) State(ctx context.Context, by parley.Identity, c parley.Conver
 var ErrOnDisk = errors.New("chat: conversation is not loaded in memory")
 
 // StateNow is State for callers that must not wait: where the row is not in memory
-// it is ErrOnDisk. What was just applied is.
+// it is ErrOnDisk. What was just applied is. So it is for a direct conversation whose users
+// are not current; see Directory.
 func (s *Service) StateNow(by parley.Identity, c parley.ConversationID) (st State, err error) {
 	err = s.placeNow(by, c, func(m member, last parley.Seq) { st = stateOf(c, m, last) })
-	if err == nil && st.recount.From != 0 {
+	if err == nil && (st.recount.From != 0 || st.Kind == parley.Direct && !DirectoryOf(s).Current(by.User, st.Peer.User)) {
 		err = ErrOnDisk
 	}
 	s.veilState(by, &st)
@@ -505,6 +545,11 @@ func (s *Service) StateNow(by parley.Identity, c parley.ConversationID) (st Stat
 // memory it is ErrOnDisk.
 func (s *Service) MembersNow(by parley.Identity, c parley.ConversationID) (list []Member, err error) {
 	err = s.placeNow(by, c, func(m member, _ parley.Seq) { list = membersOf(m) })
+	for i := 0; s.shards != nil && i < len(list); i++ {
+		if d, u := DirectoryOf(s), list[i].User; !d.Cached(u) || c.IsDirect() && !d.Current(u) {
+			err = ErrOnDisk
+		}
+	}
 	s.veilAll(by, c, list)
 	return list, err
 }

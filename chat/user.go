@@ -69,6 +69,9 @@ func (m *Machine) user(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 // shut the device out, or the token that it comes with. When ctx ends first, the
 // device may still be written down: the Identity says whose, to say that it is gone.
 func (s *Service) Login(ctx context.Context, tenant parley.TenantID, subject string, d Device) (Login, error) {
+	if p := DirectoryOf(s).HomeOf(tenant, subject); !s.owns(p) {
+		return Login{}, fmt.Errorf("%w: the user's home is partition %d", parley.Unavailable, p)
+	}
 	who, err := s.identify(ctx, tenant, subject)
 	if err != nil {
 		return Login{}, err
@@ -90,6 +93,12 @@ func (s *Service) Enter(ctx context.Context, tenant parley.TenantID, subject str
 	if err != nil {
 		return who, err
 	}
+	if s.foreign(who.User) {
+		if token == [16]byte{} { // nothing to check, so the home may be down
+			return who, nil
+		}
+		return who, s.shards.admits(ctx, who.User, &Device{Token: token})
+	}
 	return who, s.admit(who, &Device{Token: token})
 }
 
@@ -98,21 +107,48 @@ func (s *Service) identify(ctx context.Context, tenant parley.TenantID, subject 
 	if subject == "" || len(subject) > subjectMax || !utf8.ValidString(subject) {
 		return parley.Identity{}, fmt.Errorf("%w: invalid subject (%d bytes): it is empty, too long or not valid UTF-8", parley.BadRequest, len(subject))
 	}
+	p := DirectoryOf(s).HomeOf(tenant, subject)
+	if !s.owns(p) {
+		return s.shards.identify(ctx, p, subjectRequest{tenant, subject})
+	}
 	id, ok, retired := s.findUser(tenant, subject)
 	if retired {
 		return parley.Identity{}, fmt.Errorf("%w: the user is being erased", parley.Revoked)
 	}
 	if !ok {
-		p := s.place(subjectKey(tenant, subject).A)
 		fresh := s.drawUser(p)
+		if s.shards != nil {
+			if err := s.shards.startPartitions(fresh); err != nil {
+				return parley.Identity{}, err
+			}
+		}
 		if err := s.append(ctx, p, tenant, kindUser, appendUser(nil, fresh, subject)); err != nil {
 			return parley.Identity{}, err
 		}
 		if id, ok = s.User(tenant, subject); !ok {
 			return parley.Identity{}, parley.Unavailable
 		}
+		if s.shards != nil && id != fresh { // another login was first
+			_ = s.shards.dropPartitions(fresh) // otherwise it only takes space
+		}
 	}
 	return parley.Identity{Tenant: tenant, User: id}, nil
+}
+
+// identify finds or makes a user whose home is the owner of another partition, and caches them.
+func (x *shards) identify(ctx context.Context, home parley.PartitionID, q subjectRequest) (who parley.Identity, err error) {
+	d := DirectoryOf(x.service)
+	found, err := d.Find(ctx, q.Tenant, q.Subject)
+	switch {
+	case err != nil:
+		return who, err
+	case !found[0].IsZero():
+		return parley.Identity{Tenant: q.Tenant, User: found[0]}, nil
+	}
+	if who, err = callIdentify.Call(ctx, x.peers, home, q); err != nil {
+		return who, err
+	}
+	return who, d.Load(ctx, who.User)
 }
 
 // drawUser draws an id in a partition. It takes as many draws as there are
@@ -126,12 +162,24 @@ func (s *Service) drawUser(p parley.PartitionID) parley.UserID {
 }
 
 // User finds a user by token subject. It does not find a user who is being erased.
+// It may wait for another shard; see Directory.Failures.
 func (s *Service) User(tenant parley.TenantID, text string) (id parley.UserID, ok bool) {
+	if s.shards != nil {
+		found, err := DirectoryOf(s).Find(s.shards.life, tenant, text)
+		if err != nil {
+			s.shards.failures.Add(1)
+			return id, false
+		}
+		return found[0], !found[0].IsZero()
+	}
 	id, ok, retired := s.findUser(tenant, text)
 	return id, ok && !retired
 }
 
 func (s *Service) isRetired(u parley.UserID) (retired bool) {
+	if s.foreign(u) {
+		return s.shards.peek(u).Retired
+	}
 	s.engine.View(s.place(u), func(v *engine.View) {
 		slot := v.Find(userKey(u))
 		retired = slot != nil && slot.Row().(*user).retired
@@ -157,18 +205,17 @@ func (s *Service) findUser(tenant parley.TenantID, text string) (id parley.UserI
 }
 
 // Users finds users by their subjects, in the same order. The error matches
-// parley.UnknownUser and names the first who never logged in.
+// parley.UnknownUser and names the first who never logged in. It may wait for other shards.
 func (s *Service) Users(tenant parley.TenantID, subjects []string) ([]parley.UserID, error) {
 	if len(subjects) > usersMax {
 		return nil, fmt.Errorf("%w: %d users in one request, the limit is %d", parley.GroupFull, len(subjects), usersMax)
 	}
-	users := make([]parley.UserID, len(subjects))
+	users, err := DirectoryOf(s).Find(s.life, tenant, subjects...)
+	if err != nil {
+		return nil, err
+	}
 	for i, subject := range subjects {
-		var ok bool
-		if len(subject) <= subjectMax {
-			users[i], ok = s.User(tenant, subject)
-		}
-		if !ok {
+		if users[i].IsZero() {
 			return nil, fmt.Errorf("%w: %q", parley.UnknownUser, subject[:min(len(subject), subjectMax)])
 		}
 	}
@@ -176,8 +223,13 @@ func (s *Service) Users(tenant parley.TenantID, subjects []string) ([]parley.Use
 }
 
 // Subject is how a user is known outside: the subject of his token. It is
-// called for every message that is delivered, and allocates nothing.
+// called for every message that is delivered, and allocates nothing. It waits for a user of
+// another shard who is not cached; see Directory.
 func (s *Service) Subject(u parley.UserID) (text string, ok bool) {
+	if s.foreign(u) {
+		r := s.shards.named(u)
+		return r.Name.Subject, r.Exists()
+	}
 	s.engine.View(s.place(u), func(v *engine.View) {
 		if slot := v.Find(userKey(u)); slot != nil {
 			text, ok = slot.Row().(*user).subject, true

@@ -35,12 +35,16 @@ func (h *hiders) may(u parley.UserID) bool {
 }
 
 // ReadsHidden reports whether two users do not see in their direct conversation what the
-// other one has read: one of them hides it. It reads memory alone.
+// other one has read: one of them hides it. It reads memory alone, and is true unless both
+// are current; see Directory.
 func (s *Service) ReadsHidden(a, b parley.UserID) bool {
 	return s.hidesReads(a) || s.hidesReads(b)
 }
 
 func (s *Service) hidesReads(u parley.UserID) (hides bool) {
+	if s.foreign(u) {
+		return s.shards.peek(u).Profile.HideReads
+	}
 	if !s.machine.hiders.may(u) {
 		return false // nearly always, and without a look at his row
 	}
@@ -99,8 +103,23 @@ func conceal(tx *engine.Tx, c *engine.Command, id parley.ConversationID, u parle
 	return engine.Result{}
 }
 
-// concealReads must precede turning HideReads off, which would otherwise reveal what the
+// concealAllReads must precede turning HideReads off, which would otherwise reveal what the
 // user read while it was on.
+func (s *Service) concealAllReads(ctx context.Context, by parley.Identity) error {
+	if s.shards == nil {
+		if !s.hidesReads(by.User) {
+			return nil
+		}
+		return s.concealReads(ctx, by)
+	}
+	users, err := s.shards.exact(ctx, by.User)
+	if err != nil || !users[0].Value.Profile.HideReads {
+		return err
+	}
+	return askPartitions(ctx, s, callConceal, by.User, by, nil)
+}
+
+// concealReads does so in the conversations of this shard.
 func (s *Service) concealReads(ctx context.Context, by parley.Identity) error {
 	ids, err := s.Conversations(ctx, by)
 	if err != nil || !s.has(rules2) {

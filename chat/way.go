@@ -58,5 +58,8 @@ func (s *Service) Way(ctx context.Context, tenant parley.TenantID, c parley.Conv
 		w.From, w.At = shown.From, shown.At
 		w.Timing, w.Timed = s.engine.Timing(m.Partition, m.Index)
 	}
-	return w, nil
+	if err := DirectoryOf(s).Load(ctx, w.From); err != nil {
+		return Way{}, err
+	}
+	return w, loadNamed(ctx, s, w.Members, namedMember)
 }

@@ -1,0 +1,158 @@
+package directory
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/mutant"
+)
+
+// Home serves the users of one shard for one term.
+type Home[E any] struct {
+	opts Options[E]
+	life context.Context
+	id   uint64
+	// inherited is when the leases of earlier leaders have ended, also those of a parent shard.
+	inherited time.Time
+
+	mu      sync.Mutex // guards below
+	log     changes
+	holders map[uint64]holder
+	logged  chan struct{} // closed and replaced by a change
+	seen    chan struct{} // closed and replaced when a holder acknowledges one
+}
+
+type holder struct {
+	seen    uint64
+	expires time.Time
+}
+
+var errEnded = fmt.Errorf("%w: the shard's leader has stopped", parley.Unavailable)
+
+// NewHome starts to answer the caches. It grants no lease after life has ended, which must
+// happen before this node serves any of the partitions with another Home.
+func NewHome[E any](life context.Context, o Options[E]) *Home[E] {
+	o.Lease = cmp.Or(o.Lease, defaultLease)
+	h := &Home[E]{opts: o, life: life, id: rand.Uint64() | 1, holders: map[uint64]holder{}, logged: make(chan struct{}), seen: make(chan struct{})}
+	if !mutant.On(mutant.ShardInheritedLeaseIgnored) {
+		h.inherited = time.Now().Add(o.Lease)
+	}
+	exchange[E]().Handle(o.Peers, h.answer)
+	return h
+}
+
+func wake(c *chan struct{}) {
+	close(*c)
+	*c = make(chan struct{})
+}
+
+// Changed logs that a user has changed. Call it when reads show the change. It does not wait.
+func (h *Home[E]) Changed(u parley.UserID) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.log.add(u)
+	wake(&h.logged)
+}
+
+// Settle returns when no cache can give a current record that lacks a change logged so far.
+// That takes one lease at most.
+func (h *Home[E]) Settle(ctx context.Context) error {
+	if mutant.On(mutant.ShardInvalidationNotAwaited) {
+		return nil
+	}
+	h.mu.Lock()
+	end, before := h.log.end(), maps.Clone(h.holders) // later leases come with the changes
+	h.mu.Unlock()
+	for {
+		until := h.inherited
+		h.mu.Lock()
+		for id, was := range before {
+			if h.holders[id].seen < end && was.expires.After(until) {
+				until = was.expires
+			}
+		}
+		seen := h.seen
+		h.mu.Unlock()
+		if time.Now().After(until) {
+			return nil
+		}
+		select {
+		case <-seen:
+		case <-time.After(time.Until(until)):
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-h.life.Done():
+			return errEnded
+		}
+	}
+}
+
+func (h *Home[E]) answer(ctx context.Context, q request) (r response[E], err error) {
+	expires := time.Now().Add(h.opts.Lease)
+	logged := h.acknowledge(&q)
+	// A later leader starts after this confirmation began, so it waits until the lease has ended.
+	if err := h.opts.Confirm(); err != nil && !mutant.On(mutant.ShardLeaseUnconfirmed) {
+		return r, err
+	}
+	if q.Wait && logged != nil {
+		select {
+		case <-logged:
+		case <-time.After(h.opts.Lease / 4):
+		case <-ctx.Done():
+		}
+	}
+	r.Home, r.Changes = h.id, h.grant(&q, expires)
+	for _, name := range q.Names {
+		if u := h.opts.Find(name); !u.IsZero() {
+			q.IDs = append(q.IDs, u)
+		}
+	}
+	for _, u := range q.IDs {
+		r.Records = append(r.Records, h.opts.Read(u))
+	}
+	if h.life.Err() != nil { // after a split, the users that it gave away would read as unknown
+		return r, fmt.Errorf("%w: the shard's leader has stopped", parley.Stopping)
+	}
+	return r, nil
+}
+
+// acknowledge notes what a cache has seen. If that is everything, it returns a channel that
+// the next change closes.
+func (h *Home[E]) acknowledge(q *request) <-chan struct{} {
+	if q.Home != h.id {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if was := h.holders[q.Holder]; q.Seen > was.seen {
+		h.holders[q.Holder] = holder{q.Seen, was.expires}
+		wake(&h.seen)
+	}
+	if q.Seen < h.log.end() {
+		return nil
+	}
+	return h.logged
+}
+
+// grant records a lease, and returns the changes that the cache must apply before it uses it.
+func (h *Home[E]) grant(q *request, expires time.Time) changes {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	was, known := h.holders[q.Holder]
+	if now := time.Now(); !known {
+		maps.DeleteFunc(h.holders, func(_ uint64, o holder) bool { return now.After(o.expires) })
+	}
+	if expires.After(was.expires) {
+		h.holders[q.Holder] = holder{was.seen, expires}
+	}
+	if users, ok := h.log.after(q.Seen); ok && q.Home == h.id {
+		return changes{q.Seen, users}
+	}
+	return changes{From: h.log.end()}
+}
