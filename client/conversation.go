@@ -28,6 +28,7 @@ type conversation struct {
 	backfill <-chan struct{}
 
 	sentMarks    parley.Watermarks // on their way to the server in this session
+	markedAt     time.Time         // when marks were last sent
 	unsaved      bool              // the confirmed delivery mark is not in the store yet
 	pulling      bool              // a History is on its way, or waits for its turn
 	membersStale bool              // a change may have been missed

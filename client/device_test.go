@@ -11,9 +11,8 @@ import (
 	"testing"
 	"time"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/journal"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -70,8 +69,8 @@ func TestDeviceStaysTheSame(t *testing.T) {
 		return store
 	}
 	old := open()
-	if err := old.db.Update(func(tx *bolt.Tx) error {
-		return tx.Bucket(bucketMeta).Put(keyMeta, []byte(`{"User":"ann","Incarnation":5,"Stream":77,"Streams":[77],"NextDraft":9}`))
+	if err := old.db.Update(func(tx journal.Tx) error {
+		return tx.Set(bucketMeta, keyMeta, []byte(`{"User":"ann","Incarnation":5,"Stream":77,"Streams":[77],"NextDraft":9}`))
 	}); err != nil {
 		t.Fatal(err)
 	}

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/journal"
 )
 
 // A conversation is stored again with every message. The members of a large one rarely change,
@@ -25,7 +24,7 @@ type memberCache struct {
 }
 
 // putConversation stores a conversation. s.mu is held.
-func (s *FileStore) putConversation(tx *bolt.Tx, c Conversation) error {
+func (s *FileStore) putConversation(tx journal.Tx, c Conversation) error {
 	if len(c.Members) <= inlineMembersMax {
 		if err := s.deleteMembers(tx, c.ID); err != nil {
 			return err
@@ -33,9 +32,6 @@ func (s *FileStore) putConversation(tx *bolt.Tx, c Conversation) error {
 		return putJSON(tx, bucketConversations, c.ID[:], &c)
 	}
 	if !slices.Equal(s.members[c.ID], c.Members) {
-		if _, err := tx.CreateBucketIfNotExists(bucketMembers); err != nil {
-			return err
-		}
 		if err := putJSON(tx, bucketMembers, c.ID[:], c.Members); err != nil {
 			return err
 		}
@@ -45,16 +41,16 @@ func (s *FileStore) putConversation(tx *bolt.Tx, c Conversation) error {
 	return putJSON(tx, bucketConversations, c.ID[:], &c)
 }
 
-func (s *FileStore) deleteMembers(tx *bolt.Tx, id parley.ConversationID) error {
+func (s *FileStore) deleteMembers(tx journal.Tx, id parley.ConversationID) error {
 	delete(s.members, id)
-	if b := tx.Bucket(bucketMembers); b != nil {
-		return b.Delete(id[:])
+	if b := tx.Bucket(bucketMembers); b != nil && b.Get(id[:]) != nil {
+		return tx.Set(bucketMembers, id[:], nil)
 	}
 	return nil
 }
 
 // loadMembers completes the conversations whose members have their own record.
-func loadMembers(tx *bolt.Tx, all []Conversation) error {
+func loadMembers(tx journal.Tx, all []Conversation) error {
 	b := tx.Bucket(bucketMembers)
 	for i := 0; b != nil && i < len(all); i++ {
 		if value := b.Get(all[i].ID[:]); value != nil && len(all[i].Members) == 0 {

@@ -6,9 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	bolt "go.etcd.io/bbolt"
-
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/journal"
 )
 
 func TestFileStoreKeepsManyMembers(t *testing.T) {
@@ -25,7 +24,7 @@ func TestFileStoreKeepsManyMembers(t *testing.T) {
 	changed := slices.Clone(many)
 	changed[7].Read = 3
 	// Earlier versions store all members in the conversation's record.
-	err = store.db.Update(func(tx *bolt.Tx) error {
+	err = store.db.Update(func(tx journal.Tx) error {
 		return putJSON(tx, bucketConversations, id[:], &Conversation{ID: id, Members: changed})
 	})
 	if err != nil {

@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"time"
 
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/journal"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -21,17 +21,22 @@ import (
 // 8 bytes, big-endian, so that they sort.
 //
 //	bucket         key                        value
-//	meta           "format"                   "1"
+//	meta           "format"                   "1", or "1-open" until the store is closed
 //	               "meta"                     Meta, as JSON
 //	conversations  conversation (16)          Conversation, as JSON
 //	members        conversation (16)          []Member, as JSON, if there are more than 50
 //	lanes          conversation (16)          Lane, as JSON
 //	drafts         id (8)                     Draft, as JSON
 //	messages       conversation (16) seq (8)  parley.v1.Message, as Protobuf, without its conversation
+//	journal        "journal"                  the latest changes; see package journal
 //
 // One Apply is one transaction: it is synced before it returns, and a crash
 // leaves all of it or none.
 const storeFormat = "1"
+
+// storeFormatOpen makes versions that do not know the journal refuse a file that was not closed,
+// because they would miss its latest changes.
+const storeFormatOpen = "1-open"
 
 var (
 	bucketMeta          = []byte("meta")
@@ -46,7 +51,7 @@ var (
 
 // FileStore keeps everything in one file.
 type FileStore struct {
-	db *bolt.DB
+	db *journal.DB
 	*memberCache
 }
 
@@ -54,18 +59,17 @@ type FileStore struct {
 // user of the process can read it: messages stand in it in the clear.
 func OpenFileStore(path string) (*FileStore, error) {
 	_, statErr := os.Stat(path)
-	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Second, FreelistType: bolt.FreelistMapType, NoStatistics: true})
+	db, err := journal.Open(path, prepareStore, setRecord)
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
 		return nil, fmt.Errorf("%w: %s", ErrInUse, path)
 	case errors.Is(err, bolterrors.ErrInvalid), errors.Is(err, bolterrors.ErrVersionMismatch), errors.Is(err, bolterrors.ErrChecksum):
 		return nil, fmt.Errorf("%w: %s: %w", ErrFormat, path, err)
 	case err != nil:
-		return nil, fmt.Errorf("client: open store: %w", err)
+		return nil, fmt.Errorf("client: open store %s: %w", path, err)
 	}
 	s := &FileStore{db: db, memberCache: &memberCache{members: make(map[parley.ConversationID][]Member)}}
-	err = s.prepare()
-	if err == nil && errors.Is(statErr, os.ErrNotExist) {
+	if errors.Is(statErr, os.ErrNotExist) {
 		err = syncFolder(filepath.Dir(path))
 	}
 	if err != nil {
@@ -75,23 +79,36 @@ func OpenFileStore(path string) (*FileStore, error) {
 	return s, nil
 }
 
-// prepare makes the buckets of a new file, and looks at the format of an old
+// prepareStore makes the buckets of a new file, and looks at the format of an old
 // one.
-func (s *FileStore) prepare() error {
-	return s.db.Update(func(tx *bolt.Tx) error {
-		if b := tx.Bucket(bucketMeta); b != nil {
-			if f := b.Get(keyFormat); string(f) != storeFormat {
-				return fmt.Errorf("%w: %.16q", ErrFormat, f)
-			}
-			return nil
+func prepareStore(tx *bolt.Tx) error {
+	if b := tx.Bucket(bucketMeta); b != nil {
+		if f := b.Get(keyFormat); string(f) != storeFormat && string(f) != storeFormatOpen {
+			return fmt.Errorf("%w: %.16q", ErrFormat, f)
 		}
-		for _, name := range [][]byte{bucketMeta, bucketConversations, bucketLanes, bucketDrafts, bucketMessages} {
-			if _, err := tx.CreateBucketIfNotExists(name); err != nil {
-				return err
-			}
+		return b.Put(keyFormat, []byte(storeFormatOpen))
+	}
+	for _, name := range [][]byte{bucketMeta, bucketConversations, bucketLanes, bucketDrafts, bucketMessages} {
+		if _, err := tx.CreateBucketIfNotExists(name); err != nil {
+			return err
 		}
-		return errors.Join(tx.Bucket(bucketMeta).Put(keyFormat, []byte(storeFormat)), putJSON(tx, bucketMeta, keyMeta, &Meta{NextDraft: 1}))
-	})
+	}
+	meta, err := json.Marshal(&Meta{NextDraft: 1})
+	return errors.Join(err, tx.Bucket(bucketMeta).Put(keyFormat, []byte(storeFormatOpen)), tx.Bucket(bucketMeta).Put(keyMeta, meta))
+}
+
+// setRecord is a journal.Setter.
+func setRecord(tx *bolt.Tx, bucket, key, value []byte) (err error) {
+	b := tx.Bucket(bucket)
+	if b == nil {
+		if b, err = tx.CreateBucket(bucket); err != nil {
+			return err
+		}
+	}
+	if len(value) == 0 {
+		return b.Delete(key)
+	}
+	return b.Put(key, value)
 }
 
 // syncFolder makes a new file's name durable.
@@ -103,18 +120,18 @@ func syncFolder(path string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-func putJSON(tx *bolt.Tx, bucket, key []byte, v any) error {
+func putJSON(tx journal.Tx, bucket, key []byte, v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {
 		return err
 	}
-	return tx.Bucket(bucket).Put(key, b)
+	return tx.Set(bucket, key, b)
 }
 
 // Load implements Store.
 func (s *FileStore) Load() (*Saved, error) {
 	saved := &Saved{}
-	err := s.db.View(func(tx *bolt.Tx) error {
+	err := s.db.Update(func(tx journal.Tx) error {
 		if err := json.Unmarshal(tx.Bucket(bucketMeta).Get(keyMeta), &saved.Meta); err != nil {
 			return err
 		}
@@ -133,7 +150,7 @@ func (s *FileStore) Load() (*Saved, error) {
 	return saved, nil
 }
 
-func loadJSON[T any](tx *bolt.Tx, bucket []byte, all *[]T) error {
+func loadJSON[T any](tx journal.Tx, bucket []byte, all *[]T) error {
 	return tx.Bucket(bucket).ForEach(func(_, value []byte) error {
 		var v T
 		if err := json.Unmarshal(value, &v); err != nil {
@@ -148,7 +165,7 @@ func loadJSON[T any](tx *bolt.Tx, bucket []byte, all *[]T) error {
 func (s *FileStore) Apply(ch *Changes) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err := s.db.Update(func(tx *bolt.Tx) error {
+	err := s.db.Update(func(tx journal.Tx) error {
 		if ch.Meta != nil {
 			if err := putJSON(tx, bucketMeta, keyMeta, ch.Meta); err != nil {
 				return err
@@ -163,7 +180,7 @@ func (s *FileStore) Apply(ch *Changes) error {
 	return nil
 }
 
-func (s *FileStore) applySmall(tx *bolt.Tx, ch *Changes) error {
+func (s *FileStore) applySmall(tx journal.Tx, ch *Changes) error {
 	for i := range ch.Conversations {
 		if err := s.putConversation(tx, ch.Conversations[i]); err != nil {
 			return err
@@ -187,16 +204,16 @@ func (s *FileStore) applySmall(tx *bolt.Tx, ch *Changes) error {
 		}
 	}
 	for _, id := range ch.Dropped {
-		if err := tx.Bucket(bucketDrafts).Delete(binary.BigEndian.AppendUint64(nil, id)); err != nil {
+		if err := tx.Set(bucketDrafts, binary.BigEndian.AppendUint64(nil, id), nil); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func applyMessages(tx *bolt.Tx, ch *Changes) error {
+func applyMessages(tx journal.Tx, ch *Changes) error {
 	for _, id := range ch.Gone {
-		if err := tx.Bucket(bucketConversations).Delete(id[:]); err != nil {
+		if err := tx.Set(bucketConversations, id[:], nil); err != nil {
 			return err
 		}
 		if err := cutMessages(tx, Cut{Conversation: id, Range: parley.SeqRange{To: 1<<64 - 1}}); err != nil {
@@ -208,27 +225,26 @@ func applyMessages(tx *bolt.Tx, ch *Changes) error {
 			return err
 		}
 	}
-	messages := tx.Bucket(bucketMessages)
 	for i := range ch.Messages {
-		if err := putMessage(messages, &ch.Messages[i]); err != nil {
+		if err := putMessage(tx, &ch.Messages[i]); err != nil {
 			return err
 		}
 	}
-	return layAmendments(messages, ch.Amendments)
+	return layAmendments(tx, ch.Amendments)
 }
 
-func putMessage(messages *bolt.Bucket, m *Message) error {
+func putMessage(tx journal.Tx, m *Message) error {
 	b, err := wireOf(m).MarshalVT()
 	if err != nil {
 		return err
 	}
-	return messages.Put(messageKey(m.Conversation, m.Seq), b)
+	return tx.Set(bucketMessages, messageKey(m.Conversation, m.Seq), b)
 }
 
-func layAmendments(messages *bolt.Bucket, amendments []Amendment) error {
+func layAmendments(tx journal.Tx, amendments []Amendment) error {
 	for i := range amendments {
 		a := &amendments[i]
-		b := messages.Get(messageKey(a.Conversation, a.Seq))
+		b := tx.Bucket(bucketMessages).Get(messageKey(a.Conversation, a.Seq))
 		if b == nil {
 			continue
 		}
@@ -240,7 +256,7 @@ func layAmendments(messages *bolt.Bucket, amendments []Amendment) error {
 		if !a.Lay(&m) {
 			continue
 		}
-		if err := putMessage(messages, &m); err != nil {
+		if err := putMessage(tx, &m); err != nil {
 			return err
 		}
 	}
@@ -251,7 +267,7 @@ func messageKey(c parley.ConversationID, seq parley.Seq) []byte {
 	return binary.BigEndian.AppendUint64(append(make([]byte, 0, 24), c[:]...), uint64(seq))
 }
 
-func cutMessages(tx *bolt.Tx, cut Cut) error {
+func cutMessages(tx journal.Tx, cut Cut) error {
 	messages := tx.Bucket(bucketMessages)
 	end := messageKey(cut.Conversation, cut.Range.To)
 	// A cursor must not move on over what it deleted, so each turn seeks anew.
@@ -261,7 +277,7 @@ func cutMessages(tx *bolt.Tx, cut Cut) error {
 		if k == nil || bytes.Compare(k, end) > 0 {
 			return nil
 		}
-		if err := messages.Delete(k); err != nil {
+		if err := tx.Set(bucketMessages, k, nil); err != nil {
 			return err
 		}
 	}
@@ -270,7 +286,7 @@ func cutMessages(tx *bolt.Tx, cut Cut) error {
 // Messages implements Store.
 func (s *FileStore) Messages(c parley.ConversationID, r parley.SeqRange, max int) ([]Message, error) {
 	var found []Message
-	err := s.db.View(func(tx *bolt.Tx) error {
+	err := s.db.Update(func(tx journal.Tx) error {
 		cursor := tx.Bucket(bucketMessages).Cursor()
 		end := messageKey(c, r.To)
 		for k, v := cursor.Seek(messageKey(c, r.From)); k != nil && bytes.Compare(k, end) <= 0 && len(found) < max; k, v = cursor.Next() {
@@ -289,4 +305,11 @@ func (s *FileStore) Messages(c parley.ConversationID, r parley.SeqRange, max int
 }
 
 // Close implements Store.
-func (s *FileStore) Close() error { return s.db.Close() }
+func (s *FileStore) Close() error {
+	tx, err := s.db.Begin()
+	if err != nil { // closed already, or an Apply has reported the failure
+		return s.db.Close()
+	}
+	err = tx.Set(bucketMeta, keyFormat, []byte(storeFormat))
+	return errors.Join(err, tx.Commit(journal.Checkpointed), s.db.Close())
+}

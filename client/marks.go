@@ -10,6 +10,10 @@ import (
 const (
 	// marksWait is how long an acknowledgement waits for others to ride along.
 	marksWait = 5 * time.Millisecond
+	// In a group of largeGroup or more members nobody sees delivered marks, which only stop
+	// notifications. So they are sent at most once in deliveredInterval.
+	largeGroup        = 50
+	deliveredInterval = 100 * time.Millisecond
 	// marksMax bounds the marks of one acknowledgement.
 	marksMax = 256
 )
@@ -105,8 +109,20 @@ func (c *Client) dueMarks(of ...*conversation) {
 		}
 	}
 	if c.session != nil && len(c.unmarked) > 0 {
-		c.attend(time.Now().Add(marksWait))
+		c.attend(time.Now().Add(c.marksDelay()))
 	}
+}
+
+// marksDelay is how long the most urgent acknowledgement may wait. c.mu is held.
+func (c *Client) marksDelay() time.Duration {
+	delay := deliveredInterval
+	for v := range c.unmarked {
+		delay = min(delay, deliveredInterval-time.Since(v.markedAt))
+		if delay <= marksWait || v.Present < largeGroup || v.Marks.Read > v.Confirmed.Read {
+			return marksWait
+		}
+	}
+	return delay
 }
 
 // mark is what the server is to be told, nil if it knows. Delivered is the end
@@ -143,6 +159,7 @@ func (c *Client) sendMarks(s *session) {
 		delete(c.unmarked, v)
 		if m := v.mark(); m != nil && c.conversations[v.ID] == v {
 			marks, of = append(marks, m), append(of, v)
+			v.markedAt = time.Now()
 			v.sentMarks = parley.Watermarks{Delivered: parley.Seq(m.Delivered), Read: parley.Seq(m.Read)}
 		}
 	}

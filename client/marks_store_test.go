@@ -3,7 +3,9 @@ package client
 import (
 	"path/filepath"
 	"testing"
+	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -21,5 +23,27 @@ func TestCloseStoresDeliveryMark(t *testing.T) {
 	saved, err := store.Load()
 	if err != nil || len(saved.Conversations) != 1 || saved.Conversations[0].Confirmed.Delivered != 2 {
 		t.Fatalf("loaded %+v, %v", saved, err)
+	}
+}
+
+func TestOnlyDeliveredMarksOfLargeGroupsWait(t *testing.T) {
+	recent := time.Now().Add(time.Hour) // however slowly the test runs
+	for _, test := range []struct {
+		members  int
+		read     parley.Seq
+		markedAt time.Time
+		want     time.Duration
+	}{
+		{largeGroup, 0, recent, deliveredInterval},
+		{largeGroup, 0, time.Time{}, marksWait},
+		{largeGroup, 1, recent, marksWait},
+		{largeGroup - 1, 0, recent, marksWait},
+	} {
+		v := &conversation{markedAt: test.markedAt}
+		v.Present, v.Marks.Read = test.members, test.read
+		c := &Client{unmarked: map[*conversation]bool{v: true}}
+		if got := c.marksDelay(); got != test.want {
+			t.Errorf("%+v: got %v", test, got)
+		}
 	}
 }

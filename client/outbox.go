@@ -626,6 +626,9 @@ func (c *Client) own(m *Message) {
 			return
 		}
 	}
+	if c.waiting == len(l.drafts) {
+		return // no draft has failed
+	}
 	for _, d := range c.drafts {
 		if d.Status == Failed && d.Code != parley.OK && d.Conversation == m.Conversation && is(d) {
 			d.Code, d.Reason = parley.OK, ""

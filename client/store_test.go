@@ -11,6 +11,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/journal"
 )
 
 func openFile(t testing.TB, path string) *FileStore {
@@ -28,7 +29,10 @@ func kill(t testing.TB, d *device) (file string) {
 	t.Helper()
 	file = filepath.Join(t.TempDir(), "copy.db")
 	d.Client.mu.Lock()
-	err := d.store.(*FileStore).db.View(func(tx *bolt.Tx) error { return tx.CopyFile(file, 0o600) })
+	err := d.store.(*FileStore).db.Update(func(tx journal.Tx) error {
+		data, err := os.ReadFile(tx.Bucket(bucketMeta).Tx().DB().Path())
+		return errors.Join(err, os.WriteFile(file, data, 0o600))
+	})
 	d.storeErr = errKilled // nothing is written, sent or told from here on
 	d.giveUp(errKilled)
 	d.Client.mu.Unlock()
@@ -179,8 +183,20 @@ func TestFileStoreRefusals(t *testing.T) {
 	if _, err := OpenFileStore(path); !errors.Is(err, ErrInUse) {
 		t.Fatalf("a second opening: %v", err)
 	}
-	err := s.db.Update(func(tx *bolt.Tx) error { return tx.Bucket(bucketMeta).Put(keyFormat, []byte("2")) })
-	if err := errors.Join(err, s.Close()); err != nil {
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+	db, err := bolt.Open(path, 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = db.Update(func(tx *bolt.Tx) error {
+		if format := tx.Bucket(bucketMeta).Get(keyFormat); string(format) != "1" {
+			t.Errorf("a closed store has format %q, which the first release refuses", format)
+		}
+		return tx.Bucket(bucketMeta).Put(keyFormat, []byte("2"))
+	})
+	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := OpenFileStore(path); !errors.Is(err, ErrFormat) {

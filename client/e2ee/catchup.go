@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/journal"
 	"github.com/parleychat/parley/internal/mls"
 	"github.com/parleychat/parley/internal/mlswire"
 	"github.com/parleychat/parley/wire"
@@ -230,6 +231,12 @@ func (c *change) readMessage(m *wire.Message) error {
 	}
 	if m.Deleted {
 		c.purge(m.Seq, m.Seq)
+		for d, o := range c.outgoing() { // its receipt may not have been stored
+			if m.From == c.w.s.login.Welcome.User && o.Slot == (slot{m.Stream, m.Number}) {
+				c.remove(c.key(tableOutgoing, d[:]))
+				c.level = journal.Checkpointed
+			}
+		}
 		return nil
 	}
 	if m.Kind != wire.Kind_KIND_CIPHERTEXT || m.Seq <= c.state.Since || c.getBytes(c.key(tableMessage, seqField(m.Seq))) != nil {

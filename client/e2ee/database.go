@@ -8,70 +8,69 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"time"
 
 	bolt "go.etcd.io/bbolt"
 	bolterrors "go.etcd.io/bbolt/errors"
 
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/client/internal/journal"
 )
 
-// database is an ordered key-value store with transactions.
+// database is an ordered key-value store that runs one transaction at a time.
 type database interface {
-	begin(write bool) (transaction, error)
+	begin() (transaction, error)
 	close() error
 }
 
-// transaction must end with commit or rollback. Keys and values stay valid until then, and
-// must not be changed.
+// transaction must end with commit or rollback. What it returns stays valid until then. Keys and
+// values must not be changed, and values not be empty.
 type transaction interface {
 	// seek returns the first record at or after key, or a nil key.
 	seek(key []byte) (k, value []byte)
 	put(key, value []byte) error
 	remove(key []byte) error
-	commit() error
+	commit(journal.Durability) error
 	rollback()
 }
 
 // bucket is the only top-level bucket of a key store file. Its name is the format's version.
 var bucket = []byte("e2ee-1")
 
-type fileDatabase struct{ db *bolt.DB }
+type fileDatabase struct{ db *journal.DB }
 
 func openFile(path string) (database, error) {
-	db, err := bolt.Open(path, 0o600, &bolt.Options{Timeout: time.Second, FreelistType: bolt.FreelistMapType, NoStatistics: true})
+	db, err := journal.Open(path, func(tx *bolt.Tx) error { return prepareFile(tx, path) }, setRecord)
 	switch {
 	case errors.Is(err, bolterrors.ErrTimeout):
 		return nil, fmt.Errorf("%w: %s", client.ErrInUse, path)
 	case errors.Is(err, bolterrors.ErrInvalid), errors.Is(err, bolterrors.ErrVersionMismatch), errors.Is(err, bolterrors.ErrChecksum):
 		return nil, fmt.Errorf("%w: %s: %w", client.ErrFormat, path, err)
 	case err != nil:
-		return nil, fmt.Errorf("e2ee: open key store: %w", err)
-	}
-	err = db.Update(func(tx *bolt.Tx) error {
-		if tx.Bucket(bucket) != nil {
-			return nil
-		}
-		if other, _ := tx.Cursor().First(); other != nil {
-			return client.ErrFormat
-		}
-		if _, err := tx.CreateBucket(bucket); err != nil {
-			return err
-		}
-		dir, err := os.Open(filepath.Dir(path)) // make the new file's name durable
-		if err != nil {
-			return err
-		}
-		return errors.Join(dir.Sync(), dir.Close())
-	})
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("e2ee: open key store %s: %w", path, err), db.Close())
+		return nil, fmt.Errorf("e2ee: open key store %s: %w", path, err)
 	}
 	return fileDatabase{db}, nil
 }
 
-func (f fileDatabase) begin(write bool) (transaction, error) {
-	tx, err := f.db.Begin(write)
+// prepareFile checks the format of a file, or initializes a new one.
+func prepareFile(tx *bolt.Tx, path string) error {
+	if tx.Bucket(bucket) != nil {
+		return nil
+	}
+	if other, _ := tx.Cursor().First(); other != nil {
+		return client.ErrFormat
+	}
+	if _, err := tx.CreateBucket(bucket); err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(path)) // make the new file's name durable
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+func (f fileDatabase) begin() (transaction, error) {
+	tx, err := f.db.Begin()
 	if errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 		return nil, client.ErrClosed
 	} else if err != nil {
@@ -83,7 +82,7 @@ func (f fileDatabase) begin(write bool) (transaction, error) {
 func (f fileDatabase) close() error { return f.db.Close() }
 
 type fileTransaction struct {
-	tx      *bolt.Tx
+	tx      journal.Tx
 	records *bolt.Bucket
 }
 
@@ -98,37 +97,37 @@ func (t fileTransaction) seek(key []byte) (k, value []byte) {
 	return k, value
 }
 
-func (t fileTransaction) put(key, value []byte) error {
-	small := len(value) <= inlineValueMax
-	if small { // overwrite in place: after a deletion, bbolt may rewrite the neighbouring page
-		if err := t.records.Put(key, value); !errors.Is(err, bolterrors.ErrIncompatibleValue) {
+// setRecord is a journal.Setter.
+func setRecord(tx *bolt.Tx, bucket, key, value []byte) error {
+	records, small := tx.Bucket(bucket), len(value) <= inlineValueMax
+	nested := records.Bucket(key)
+	if nested != nil && small {
+		if err := records.DeleteBucket(key); err != nil {
 			return err
 		}
 	}
-	if err := t.remove(key); err != nil {
-		return err
-	}
-	if small {
-		return t.records.Put(key, value)
-	}
-	nested, err := t.records.CreateBucket(key)
-	if err != nil {
-		return err
+	switch {
+	case len(value) == 0:
+		return records.Delete(key)
+	case small:
+		return records.Put(key, value)
+	case nested == nil:
+		err := records.Delete(key)
+		if err == nil {
+			nested, err = records.CreateBucket(key)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return nested.Put(key, value)
 }
 
-func (t fileTransaction) remove(key []byte) error {
-	if t.records.Bucket(key) != nil {
-		return t.records.DeleteBucket(key)
-	}
-	return t.records.Delete(key)
-}
+func (t fileTransaction) put(key, value []byte) error           { return t.tx.Set(bucket, key, value) }
+func (t fileTransaction) remove(key []byte) error               { return t.tx.Set(bucket, key, nil) }
+func (t fileTransaction) commit(level journal.Durability) error { return t.tx.Commit(level) }
+func (t fileTransaction) rollback()                             { t.tx.Rollback() }
 
-func (t fileTransaction) commit() error { return t.tx.Commit() }
-func (t fileTransaction) rollback()     { _ = t.tx.Rollback() } // fails only if already ended
-
-// memoryDatabase runs one transaction at a time.
 type memoryDatabase struct {
 	mu      sync.Mutex // held by the transaction
 	records []pair     // sorted by key
@@ -137,7 +136,7 @@ type memoryDatabase struct {
 
 type pair struct{ key, value []byte }
 
-func (m *memoryDatabase) begin(bool) (transaction, error) {
+func (m *memoryDatabase) begin() (transaction, error) {
 	m.mu.Lock()
 	return m, nil
 }
@@ -176,7 +175,7 @@ func (m *memoryDatabase) put(key, value []byte) error {
 
 func (m *memoryDatabase) remove(key []byte) error { return m.put(key, nil) }
 
-func (m *memoryDatabase) commit() error {
+func (m *memoryDatabase) commit(journal.Durability) error {
 	m.undo = nil
 	m.mu.Unlock()
 	return nil

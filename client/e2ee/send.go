@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/client/internal/journal"
 	"github.com/parleychat/parley/client/internal/layer"
 	"github.com/parleychat/parley/wire"
 )
@@ -168,6 +169,9 @@ func (w *worker) transmit(attempts []*attempt) error {
 		}
 	}
 	return w.update(func(c *change) error {
+		// The plaintext is already durable. If a power failure undoes this, the next catch-up
+		// recognizes the messages by their digests.
+		c.level = journal.Written
 		c.settleDrafts(attempts)
 		return nil
 	})

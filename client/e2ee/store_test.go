@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/client/internal/journal"
 	"github.com/parleychat/parley/internal/mls"
 	"github.com/parleychat/parley/internal/testenv"
 )
@@ -183,8 +184,8 @@ type fusedDatabase struct {
 	*fuse
 }
 
-func (d fusedDatabase) begin(write bool) (transaction, error) {
-	tx, err := d.database.begin(write)
+func (d fusedDatabase) begin() (transaction, error) {
+	tx, err := d.database.begin()
 	return fusedTransaction{tx, d.fuse}, err
 }
 
@@ -193,12 +194,12 @@ type fusedTransaction struct {
 	*fuse
 }
 
-func (t fusedTransaction) commit() error {
+func (t fusedTransaction) commit(level journal.Durability) error {
 	switch left := t.left.Add(-1); {
 	case left > 0:
-		return t.transaction.commit()
+		return t.transaction.commit(level)
 	case left == 0 && t.after:
-		return errors.Join(errKilled, t.transaction.commit())
+		return errors.Join(errKilled, t.transaction.commit(level))
 	}
 	t.rollback()
 	return errKilled

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/journal"
 	"github.com/parleychat/parley/internal/mls"
 	"github.com/parleychat/parley/internal/mlswire"
 	"github.com/parleychat/parley/wire"
@@ -232,6 +233,7 @@ func (w *worker) compareMembers() (stranger bool, err error) {
 func (h hook) Erase(user string) error {
 	hash := mlswire.UserHash(user)
 	return h.vault.write(parley.ConversationID{}, func(t *txn) error {
+		t.level = journal.Checkpointed
 		for key, value := range t.scan([]byte{tablePeople}) {
 			var p people
 			t.decode(value, &p)

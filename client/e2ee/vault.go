@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/journal"
 	"github.com/parleychat/parley/internal/mls"
 )
 
@@ -41,27 +42,26 @@ type txn struct {
 	vault *vault
 	tx    transaction
 	dirty bool
+	level journal.Durability
 	again bool // an input crashed the module
 	err   error
 }
 
-// view runs f in a read-only transaction.
-func (v *vault) view(id parley.ConversationID, f func(*txn) error) error { return v.run(id, false, f) }
+// view is write for an f that only reads.
+func (v *vault) view(id parley.ConversationID, f func(*txn) error) error { return v.write(id, f) }
 
 // write runs f in a transaction without the module. It costs no disk write if f changes nothing.
-func (v *vault) write(id parley.ConversationID, f func(*txn) error) error { return v.run(id, true, f) }
-
-func (v *vault) run(id parley.ConversationID, write bool, f func(*txn) error) error {
-	tx, err := v.db.begin(write)
+func (v *vault) write(id parley.ConversationID, f func(*txn) error) error {
+	tx, err := v.db.begin()
 	if err != nil {
 		return fmt.Errorf("%w: %w", errStore, err)
 	}
-	t := &txn{id: id, vault: v, tx: tx}
+	t := &txn{id: id, vault: v, tx: tx, level: journal.Synced}
 	err = f(t)
 	if err != nil || t.err != nil || !t.dirty {
 		tx.rollback()
 	} else {
-		t.err = tx.commit()
+		t.err = tx.commit(t.level)
 	}
 	if errors.Is(err, mls.ErrCorrupt) {
 		t.fail(err)
@@ -188,9 +188,14 @@ func (t *txn) putBytes(key, value []byte) {
 	}
 }
 
+// remove deletes a record, and its earlier values in the journal. An outgoing record needs no such
+// care, because its plaintext lives on as a message or a draft.
 func (t *txn) remove(key []byte) {
 	if t.getBytes(key) != nil {
 		t.dirty = true
+		if key[0] != tableOutgoing {
+			t.level = journal.Checkpointed
+		}
 		t.fail(t.tx.remove(key))
 	}
 }
