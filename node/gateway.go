@@ -19,6 +19,8 @@ import (
 
 	"github.com/parleychat/parley/gateway"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/route"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/rest"
@@ -32,7 +34,7 @@ type GatewayConfig struct {
 	// Store is the data folder of a node with Config.Gateways on this machine.
 	Store string
 
-	// Peers are the cluster addresses of a cluster's nodes. The gateway follows their leader.
+	// Peers are the cluster addresses of a cluster's nodes. The gateway follows each shard's leader.
 	Peers []string
 
 	// Credentials is the directory with the cluster's TLS credentials. It may be empty if
@@ -70,8 +72,9 @@ type GatewayConfig struct {
 	// Logger receives events a human should see. Default slog.Default().
 	Logger *slog.Logger
 
-	// For the gateway of a cluster node; both may be nil.
-	wrapDial   func(link.Dial) link.Dial
+	// For the gateway of a cluster node; each may be nil.
+	wrapDial   func(shard.ID, link.Dial) link.Dial
+	leads      func(shard.ID) bool // whether the node leads a shard
 	wrapRoutes func(http.Handler) http.Handler
 }
 
@@ -81,7 +84,8 @@ type GatewayConfig struct {
 type Gateway struct {
 	config   GatewayConfig
 	gateway  *gateway.Server
-	uplink   *link.Uplink
+	uplink   uplink          // a *link.Uplink, or shards
+	shards   *route.Router   // nil without GatewayConfig.Peers
 	pages    *http.Transport // to the other process, for what anybody may read
 	api      *http.Transport // for REST: strangers get a refusal there, which they can not read slowly
 	files    *http.Transport // for those that messages show, which take longer
@@ -105,12 +109,22 @@ func OpenGateway(c GatewayConfig) (*Gateway, error) {
 	c.DrainTimeout, c.Logger = cmp.Or(c.DrainTimeout, 10*time.Second), cmp.Or(c.Logger, slog.Default())
 	c.Gateway.SessionsMax = cmp.Or(c.Gateway.SessionsMax, 16_000)
 	g := &Gateway{config: c, ports: newPorts(c.Logger)}
-	dial, hold, err := link.Dialer(c.Store), time.Duration(0), error(nil)
+	o := link.UplinkOptions{Name: c.Name, SessionsMax: c.Gateway.SessionsMax, Stats: g.report, Logger: c.Logger}
+	var dial hostDial
+	var start func()
 	if len(c.Peers) > 0 {
-		if g.cluster, dial, err = followLeader(&c); err != nil {
+		leaders, err := followLeaders(&c)
+		if err != nil {
 			return nil, err
 		}
-		hold = electionHold
+		o.Hold = electionHold
+		g.cluster, g.shards = leaders.Client, route.New(route.Options{Cluster: leaders, Local: c.leads, Uplink: o})
+		g.uplink, dial, start = g.shards, leaders.dialHost, func() { g.shards.Start(g.gateway) }
+	} else {
+		store := link.Dialer(c.Store)
+		l := link.NewUplink(store, o)
+		g.uplink, start = l, func() { l.Start(g.gateway) }
+		dial = func(ctx context.Context, _, _ string) (net.Conn, error) { return store(ctx) }
 	}
 	open, err := g.listen()
 	if err != nil {
@@ -119,15 +133,12 @@ func OpenGateway(c GatewayConfig) (*Gateway, error) {
 	g.pages, g.api, g.files, g.ready = storeTransport(dial), storeTransport(dial), storeTransport(dial), storeTransport(dial)
 	g.files.ResponseHeaderTimeout = fileAnswerTimeout
 	g.files.MaxConnsPerHost = fileConnectionsMax
-	g.uplink = link.NewUplink(dial, link.UplinkOptions{
-		Name: c.Name, SessionsMax: c.Gateway.SessionsMax, Hold: hold, Stats: g.report, Logger: c.Logger,
-	})
 	c.Gateway.Opened, c.Gateway.Logger = g.uplink.Opened, c.Logger
 	g.gateway = gateway.New(c.Gateway)
 	if err := g.gateway.Start(g.uplink); err != nil {
 		return nil, errors.Join(fmt.Errorf("node: %w", err), open.Close(), g.release())
 	}
-	g.uplink.Start(g.gateway)
+	start()
 	if err := g.openFront(open); err != nil {
 		return nil, errors.Join(err, g.gateway.Close(), g.uplink.Close(), g.release())
 	}
@@ -163,9 +174,9 @@ func (g *Gateway) release() error {
 
 // openFront lets clients in, once it is known whether the store speaks our link.
 func (g *Gateway) openFront(open net.Listener) (err error) {
-	if g.cluster == nil {
-		<-g.uplink.Tried()
-		if err := g.uplink.Err(); errors.Is(err, link.ErrVersion) {
+	if l, ok := g.uplink.(*link.Uplink); ok {
+		<-l.Tried()
+		if err := l.Err(); errors.Is(err, link.ErrVersion) {
 			return errors.Join(fmt.Errorf("node: %w", err), open.Close())
 		}
 	}
@@ -290,7 +301,7 @@ func (g *Gateway) health() health {
 	}
 	if err := g.uplink.Ready(); err != nil {
 		if g.cluster != nil { // the cause names internal addresses, so it is only logged
-			return because(reason{"no_leader", "the gateway has no link to the cluster's leader", true})
+			return because(reason{"no_leader", "the gateway has no link to any leader of the cluster", true})
 		}
 		return because(reason{"store_away", "the store is unreachable: " + err.Error(), true})
 	}
@@ -309,9 +320,12 @@ const (
 // to an object store, which is tried again for two minutes.
 const fileAnswerTimeout = 3 * time.Minute
 
-func storeTransport(dial link.Dial) *http.Transport {
+// hostDial is an http.Transport's DialContext.
+type hostDial = func(ctx context.Context, network, address string) (net.Conn, error)
+
+func storeTransport(dial hostDial) *http.Transport {
 	return &http.Transport{
-		DialContext:           func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
+		DialContext:           dial,
 		MaxConnsPerHost:       storeConnectionsMax,
 		MaxIdleConnsPerHost:   storeConnectionsMax,
 		IdleConnTimeout:       idleTimeout / 2, // before the other side ends them
@@ -326,7 +340,7 @@ func (g *Gateway) proxy(t *http.Transport) http.Handler {
 	proxy := &httputil.ReverseProxy{
 		Transport: t,
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host = "http", "store"
+			r.Out.URL.Scheme, r.Out.URL.Host = "http", hostOf(r.In)
 			r.Out.Header.Del("Connection")
 			r.Out.Header.Del("Upgrade")
 			r.SetXForwarded()
@@ -345,7 +359,7 @@ func (g *Gateway) proxy(t *http.Transport) http.Handler {
 		},
 	}
 	if g.cluster != nil {
-		return awaitLeader(g.uplink, proxy)
+		return awaitLeader(g.shards, proxy)
 	}
 	return proxy
 }

@@ -6,10 +6,16 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strconv"
 	"time"
 
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/gateway"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/route"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/wire"
 )
 
 const (
@@ -21,39 +27,84 @@ const (
 	failoverSyncSpread = 2 * time.Second
 )
 
-// followLeader returns a client for c.Peers, and a function that dials their leader.
-func followLeader(c *GatewayConfig) (*peer.Client, link.Dial, error) {
+// uplink is a gateway's backend: the link to a standalone store, or the links to a cluster's shards.
+type uplink interface {
+	gateway.Backend
+	Opened(session wire.SessionID, who parley.Identity, device parley.DeviceID)
+	Joined() <-chan struct{}
+	Err() error
+	Ready() error
+	Stats() link.UplinkStats
+	Close() error
+}
+
+// leaders is the shard.Cluster of a gateway.
+type leaders struct {
+	*peer.Client
+	wrap func(shard.ID, link.Dial) link.Dial // may be nil
+}
+
+// followLeaders returns a client for c.Peers.
+func followLeaders(c *GatewayConfig) (leaders, error) {
 	credentials, err := peer.Load(c.Credentials)
 	if err != nil {
-		return nil, nil, fmt.Errorf("node: %w", err)
+		return leaders{}, fmt.Errorf("node: %w", err)
 	}
 	for _, address := range c.Peers {
 		if err := peer.CheckAddress(address, credentials); err != nil {
-			return nil, nil, fmt.Errorf("node: %w", err)
+			return leaders{}, fmt.Errorf("node: %w", err)
 		}
 	}
 	c.Gateway.SyncSpread = cmp.Or(c.Gateway.SyncSpread, failoverSyncSpread)
 	client := peer.NewClient(c.Peers, credentials)
 	client.Logger = c.Logger
-	dial := link.Dial(client.Shard(0).Dial)
-	if c.wrapDial != nil {
-		dial = c.wrapDial(dial)
-	}
-	return client, func(ctx context.Context) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, electionHold) // http.Transport dials without a deadline
-		defer cancel()
-		return dial(ctx)
-	}, nil
+	return leaders{client, c.wrapDial}, nil
 }
 
-// awaitLeader holds HTTP requests through an election, without reading their bodies.
-func awaitLeader(uplink *link.Uplink, next http.Handler) http.Handler {
+// DialLeader implements shard.Cluster.
+func (l leaders) DialLeader(ctx context.Context, id shard.ID) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, electionHold) // http.Transport dials without a deadline
+	defer cancel()
+	dial := link.Dial(l.Shard(id).Dial)
+	if l.wrap != nil {
+		dial = l.wrap(id, dial)
+	}
+	return dial(ctx)
+}
+
+// dialHost connects to the leader of the shard that hostOf has named.
+func (l leaders) dialHost(ctx context.Context, _, address string) (net.Conn, error) {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	id, err := strconv.ParseUint(host, 10, 16)
+	if err != nil {
+		return nil, err
+	}
+	return l.DialLeader(ctx, shard.ID(id))
+}
+
+// shardKey is the context key of the shard that awaitLeader has chosen.
+type shardKey struct{}
+
+// hostOf returns the host to which a request is proxied.
+func hostOf(r *http.Request) string {
+	if id, ok := r.Context().Value(shardKey{}).(shard.ID); ok {
+		return shard.Host(id)
+	}
+	return "store"
+}
+
+// awaitLeader chooses a leader for each HTTP request. If there is none, it holds the request
+// through an election without reading its body.
+func awaitLeader(shards *route.Router, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if uplink.Await(r.Context()) != nil {
-			w.Header().Set("Retry-After", "1")
-			http.Error(w, "the cluster has no reachable leader", http.StatusServiceUnavailable)
+		id, err := shards.AnyShard(r.Context())
+		if err != nil {
+			unavailable(w, "the cluster has no reachable leader")
 			return
 		}
-		next.ServeHTTP(w, r)
+		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), shardKey{}, id)))
 	})
 }

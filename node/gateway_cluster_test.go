@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
 )
 
@@ -49,7 +50,7 @@ func startStubGateway(t *testing.T, current *atomic.Pointer[stubLeader], wrapRou
 	address := func() string { return current.Load().Listener.Addr().String() }
 	g, err := OpenGateway(GatewayConfig{
 		Peers: []string{address()}, Listen: "127.0.0.1:0", AdminListen: "127.0.0.1:0", Logger: quiet(), wrapRoutes: wrapRoutes,
-		wrapDial: func(link.Dial) link.Dial {
+		wrapDial: func(shard.ID, link.Dial) link.Dial {
 			return func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "tcp", address()) }
 		},
 	})

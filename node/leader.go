@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/cluster"
 	"github.com/parleychat/parley/gateway"
+	"github.com/parleychat/parley/internal/route"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/presence"
@@ -97,7 +98,7 @@ func (l *leader) start() (err error) {
 		l.hub.Start(l.router)
 		return nil
 	}
-	if err := l.gateway.Start(l.router); err != nil {
+	if err := l.gateway.Start(route.Standalone(l.router)); err != nil {
 		return errors.Join(err, l.rest.Close(), l.stop())
 	}
 	return nil

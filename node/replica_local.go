@@ -8,13 +8,14 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
 )
 
 // preferLocal lets the leader's own gateway reach it without TCP and TLS.
-func (r *Replica) preferLocal(dial link.Dial) link.Dial {
+func (r *Replica) preferLocal(id shard.ID, dial link.Dial) link.Dial {
 	local := func() (net.Conn, error) {
-		if t := r.term.Load(); t != nil {
+		if t := r.term.Load(); t != nil && id == shard.Meta {
 			return t.local.dial()
 		}
 		return nil, net.ErrClosed

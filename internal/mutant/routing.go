@@ -5,4 +5,8 @@ const (
 	MergeSkipsFinished Name = "merge-skips-finished"
 	MergeTrustsResumed Name = "merge-trusts-resumed"
 	MergeForgetsLeft   Name = "merge-forgets-left"
+
+	RouteForgetsUncertain Name = "route-forgets-uncertain"
+	RouteWatchOvertaken   Name = "route-watch-overtaken"
+	RouteSkipsAudit       Name = "route-skips-audit"
 )
