@@ -59,7 +59,7 @@ func FindUser(s *Service, tenant parley.TenantID, subject string) (parley.Identi
 func (e *Eraser) Begin(ctx context.Context) error {
 	s := e.Service
 	if s.shards != nil {
-		if err := s.shards.saveErasure(e.User, e.Messages, 0); err != nil {
+		if err := s.shards.saveErasure(e.User, jobMessages*byte(one(e.Messages))); err != nil {
 			return err
 		}
 	}

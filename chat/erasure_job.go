@@ -24,7 +24,7 @@ const erasingPrefix = "erasing/"
 // The flags of a job, whose value is tenant (4), user (16) and flags (1).
 const (
 	jobMessages = 1 << iota // see Eraser.Messages
-	jobLeft                 // only Service.Erase remains
+	jobListed               // only shards.forget remains
 )
 
 const (
@@ -104,12 +104,12 @@ func (x *shards) eraser(who parley.Identity, messages bool) *Eraser {
 }
 
 // saveErasure stores the job.
-func (x *shards) saveErasure(who parley.Identity, messages bool, flags byte) error {
+func (x *shards) saveErasure(who parley.Identity, flags byte) error {
 	if err := x.service.atHome(who.User); err != nil {
 		return err
 	}
 	x.erasing.Store(who.User, time.Now())
-	value := append(append(appendU32(nil, uint32(who.Tenant)), who.User[:]...), flags|jobMessages*byte(one(messages)))
+	value := append(append(appendU32(nil, uint32(who.Tenant)), who.User[:]...), flags)
 	return x.values.Set(shared.Value{Key: x.service.userValueKey(erasingPrefix, who.User), Value: value})
 }
 
@@ -158,11 +158,10 @@ func (x *shards) finishErasures(ctx context.Context, idleSince time.Time) (faile
 			return nil
 		}
 		var err error
-		if flags&jobLeft == 0 {
-			err = x.eraser(who, flags&jobMessages != 0).run(ctx)
-		}
-		if err == nil {
-			err = x.service.Erase(ctx, who, flags&jobMessages != 0)
+		if messages := flags&jobMessages != 0; flags&jobListed != 0 {
+			err = x.forget(ctx, who)
+		} else if err = x.eraser(who, messages).run(ctx); err == nil {
+			err = x.service.Erase(ctx, who, messages)
 		}
 		if err != nil {
 			x.erasing.Store(who.User, time.Time{}) // the next round tries again

@@ -22,18 +22,19 @@ import (
 //
 // Run an Eraser first to remove the user from their conversations and delete their messages.
 func (s *Service) Erase(ctx context.Context, who parley.Identity, messages bool) error {
-	if s.shards != nil {
-		if err := s.shards.saveErasure(who, messages, jobLeft); err != nil {
-			return err
-		}
+	if err := s.atHome(who.User); err != nil {
+		return err
 	}
 	if err := s.list(ctx, parley.Erasure{At: s.now(), Tenant: who.Tenant, User: who.User, Messages: messages}); err != nil {
 		return fmt.Errorf("chat: record erasure: %w", err)
 	}
-	if s.shards != nil {
-		return s.shards.forget(ctx, who)
+	if s.shards == nil {
+		return s.forget(ctx, who)
 	}
-	return s.forget(ctx, who)
+	if err := s.shards.saveErasure(who, jobListed); err != nil {
+		return err
+	}
+	return s.shards.forget(ctx, who)
 }
 
 // list puts an erasure into the list that backups take along. It comes first: a user too many is

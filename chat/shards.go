@@ -138,10 +138,13 @@ type none = struct{}
 func handle[In, Out any](x *shards, m shard.Method[In, Out], f func(context.Context, In) (Out, error)) {
 	m.Handle(x.peers, func(ctx context.Context, in In) (Out, error) {
 		out, err := f(WithExplanations(ctx), in)
-		if x.life.Err() != nil { // the store may have been split meanwhile
-			return out, errStopped
+		switch {
+		case x.life.Err() == nil:
+			return out, err
+		case m.Once:
+			return out, errStopped // the store may have been split meanwhile
 		}
-		return out, err
+		return out, fmt.Errorf("%w: %w", parley.Stopping, errStopped) // the caller asks the next leader
 	})
 }
 
