@@ -64,9 +64,12 @@ func (e *Engine) refuse(b *Batch) error {
 	if len(b.Commands) == 0 {
 		return fmt.Errorf("%w: empty batch", parley.BadRequest)
 	}
+	own := e.catalogue.owned()
 	for i := range b.Commands {
 		if c := &b.Commands[i]; int(c.Partition) >= len(e.partitions) || c.Version > versionMax {
 			return fmt.Errorf("%w: invalid command (partition %d of %d, version %d)", parley.BadRequest, c.Partition, len(e.partitions), c.Version)
+		} else if !own.Has(c.Partition) && !isControl(c) {
+			return ErrForeign
 		}
 	}
 	switch {
@@ -228,6 +231,10 @@ func (e *Engine) place(p *partition, id *parley.ConversationID) *Conversation {
 func (e *Engine) prepare(p *partition, b *Batch, at int) bool {
 	if b.Prepare == nil {
 		return true
+	}
+	if p.foreign { // since the batch was taken
+		e.end(p, b, at, Result{Code: parley.Unavailable, Time: p.time})
+		return false
 	}
 	c := b.Commands[at].place
 	if c.state != present {
@@ -461,6 +468,10 @@ func (e *Engine) Look(ctx context.Context, at parley.PartitionID, id parley.Conv
 	if p.closed {
 		p.mu.Unlock()
 		return ErrClosed
+	}
+	if p.foreign {
+		p.mu.Unlock()
+		return ErrForeign
 	}
 	c := p.conversations.find(&id)
 	if c == nil && !e.segments.mayHave(at, id) {

@@ -108,6 +108,8 @@ func (h *head) eachPlan(f func(d Due, stands bool)) {
 	}
 }
 
+const dueKeySize = 1 + 4 + 2 + 16
+
 func appendDueKey(b []byte, d *Due) []byte {
 	b = binary.BigEndian.AppendUint32(append(b, keyDue), d.Minute)
 	b = binary.BigEndian.AppendUint16(b, uint16(d.Partition))
@@ -123,12 +125,12 @@ func (c *catalogue) agenda(until uint32, f func(d Due) bool) error {
 	}
 	for ok := it.First(); ok; ok = it.Next() {
 		k := it.Key()
-		if len(k) != 23 {
+		if len(k) != dueKeySize {
 			err = fmt.Errorf("%w: invalid expiry index entry (%d-byte key)", ErrCorrupt, len(k))
 			break
 		}
 		d := Due{binary.BigEndian.Uint32(k[1:]), parley.PartitionID(binary.BigEndian.Uint16(k[5:])), parley.ConversationID(k[7:])}
-		if !f(d) {
+		if c.owned().Has(d.Partition) && !f(d) {
 			break
 		}
 	}

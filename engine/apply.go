@@ -200,6 +200,8 @@ func (e *Engine) applyGroup(g wal.Group) error {
 	}
 	if e.head.empty() {
 		e.head.begin(g)
+	} else if e.replica != nil && len(g.Buffer) > len(e.head.buffer) {
+		e.followBuffer(g)
 	}
 	e.takePieces(g.Count)
 	a := applying{e: e, group: g, off: g.Offset, pieces: e.pieces}

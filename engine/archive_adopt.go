@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -78,6 +79,7 @@ func (s *sharedArchive) adoptDifferent(o *openSegment, l listed, in *segment.Rea
 			return err
 		}
 	}
+	l.messages = in.Info().Messages // one of the two may have foreign partitions
 	dir := s.fs.PathJoin(s.dir, pagesDir)
 	if err := s.fs.Remove(s.fs.PathJoin(dir, l.name())); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err // a leftover would be taken for a local copy
@@ -104,14 +106,12 @@ func (s *sharedArchive) diverged(o *openSegment) error {
 // restoreErasures checks that an object has the messages of a local segment, and adds erasure
 // entries for the bodies that only the object still has. They are due at once.
 func (s *sharedArchive) restoreErasures(o *openSegment, in *segment.Reader) error {
-	if in.Info().Messages != o.messages {
-		return s.diverged(o)
-	}
-	next, stop := iter.Pull2(o.reader.All()) // paced by the object
+	own := s.catalogue.owned()
+	next, stop := iter.Pull2(messagesWithin(o.reader, own)) // paced by the object
 	defer stop()
 	since := s.opts.Now().Add(-s.opts.eraseAfter()).UnixMicro()
 	var uncovered []erasure
-	for theirs, err := range in.All() {
+	for theirs, err := range messagesWithin(in, own) {
 		ours, localErr, _ := next()
 		if err := errors.Join(err, localErr); err != nil {
 			return err
@@ -129,7 +129,23 @@ func (s *sharedArchive) restoreErasures(o *openSegment, in *segment.Reader) erro
 			uncovered = uncovered[:0]
 		}
 	}
+	if _, err, more := next(); err != nil {
+		return err
+	} else if more {
+		return s.diverged(o)
+	}
 	return s.catalogue.addErasures(uncovered)
+}
+
+// messagesWithin is Reader.All without foreign partitions.
+func messagesWithin(r *segment.Reader, own shard.Range) iter.Seq2[segment.Placed, error] {
+	return func(yield func(segment.Placed, error) bool) {
+		for m, err := range r.All() {
+			if (err != nil || own.Has(m.Partition)) && !yield(m, err) {
+				return
+			}
+		}
+	}
 }
 
 // dropErasures drops the erasure entries, up to a timestamp, of messages that have nothing left
@@ -164,8 +180,8 @@ func (s *sharedArchive) dropErasures(first uint64, in *segment.Reader, before in
 	return left, s.catalogue.merge(0, nil, covered)
 }
 
-// eraseNext looks at an archived segment whose erasures are due. If it still has such bodies,
-// the leader publishes it again without them, and then adopts it like any replica.
+// eraseNext looks at an archived segment whose erasures are due. If it still has such bodies, or
+// foreign partitions, the leader publishes it again without them, and then adopts it like any replica.
 func (s *sharedArchive) eraseNext() (bool, error) {
 	return s.replace(func(set *segmentSet, free func(*openSegment) bool) *openSegment {
 		return s.rewrites.nextAway(set, func(o *openSegment) bool { return free(o) && !s.isBehind(o) })
@@ -183,7 +199,7 @@ func (s *sharedArchive) erase(o *openSegment, in *segment.Reader) error {
 	if err != nil {
 		return s.notErased(o, inputError{err})
 	}
-	if !left || s.term == 0 {
+	if s.term == 0 || !left && !s.catalogue.hasForeign(o) {
 		return nil
 	}
 	out, _, err := s.rewrites.write(o, in)

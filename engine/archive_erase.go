@@ -43,7 +43,7 @@ func (a *archive) eraseFirst(o *openSegment) (done bool, err error) {
 		return false, nil
 	}
 	due, _, err := a.rewrites.dueRewrites(a.opts.Now())
-	if err != nil || !slices.Contains(due, o) {
+	if err != nil || !slices.Contains(due, o) && !a.catalogue.hasForeign(o) {
 		return false, err
 	}
 	switch done, err = a.rewrites.rewriteFrom(o, o.reader); {

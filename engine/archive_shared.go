@@ -33,16 +33,18 @@ type sharedArchive struct {
 
 	listedTerm uint64 // in which the archive was last listed; 0: an object may have become unused since
 	listedAt   time.Time
+	shared     bool   // at that time other shards used an object that this one does not
 	lastTried  uint64 // first head of the segment that adoptNext took last
 }
 
 const (
 	listEvery     = time.Hour // how often the leader looks for late uploads of its predecessors
 	unusedAtOnce  = 64        // names in one entry
+	candidatesMax = 1 << 16   // unused objects that one listing collects
 	deleteTimeout = time.Minute
 )
 
-// upload makes the name of a cluster's object unique.
+// upload makes the name of a cluster's object unique. The top of Random is the shard's ID.
 type upload struct{ Term, Random uint64 }
 
 // archiveRecord says which object holds a page segment. It is stored little-endian, in this order.
@@ -133,6 +135,7 @@ func (s *sharedArchive) publish(file *segment.Reader) (err error) {
 	if err := errors.Join(binary.Read(s.opts.Random, binary.LittleEndian, &r.Upload.Random), s.verify(file)); err != nil {
 		return err
 	}
+	r.Upload.Random = r.Upload.Random%(1<<uploaderShift) | uint64(s.catalogue.owned().From)<<uploaderShift
 	s.listedTerm = 0
 	l, paced := r.locate(listed{}), pacedFile{file, s.archive}
 	if _, err := s.opts.Archive.Put(s.ctx, l.object(), paced, r.Size, object.PutOptions{}); err != nil {
@@ -195,29 +198,40 @@ func (s *sharedArchive) eachUnused(f func(name string, since int64)) error {
 
 // logUnused has the leader log the objects that were replaced, or uploaded and never logged.
 func (s *sharedArchive) logUnused() (bool, error) {
-	now := s.opts.Now()
-	if s.term == 0 || s.term == s.listedTerm && now.Sub(s.listedAt).Abs() < listEvery {
+	now, every := s.opts.Now(), listEvery
+	if s.shared {
+		every = s.rewrites.each()
+	}
+	if s.term == 0 || s.term == s.listedTerm && now.Sub(s.listedAt).Abs() < every {
 		return false, nil
 	}
 	known := s.used()
 	if err := s.eachUnused(func(name string, _ int64) { known[name] = true }); err != nil {
 		return false, err
 	}
-	var unused []Value
+	var candidates []string
 	for info, err := range s.opts.Archive.List(s.ctx, archivePages) {
 		switch {
 		case err != nil:
 			return false, err
-		case known[info.Name] || !isObject(info.Name) || !s.mayDelete(info.Name):
+		case known[info.Name] || !isObject(info.Name) || !s.deletes(info.Name):
 		case mutant.On(mutant.ReplicaArchiveDeletesUnlogged):
 			return true, s.opts.Archive.Delete(s.ctx, info.Name)
-		case len(unused) < unusedAtOnce:
-			unused = append(unused, Value{deletePrefix + info.Name, numberValue(uint64(s.opts.Now().UnixMicro()))})
+		case len(candidates) < candidatesMax:
+			candidates = append(candidates, info.Name)
 		}
 	}
-	if len(unused) == 0 {
-		s.listedTerm, s.listedAt = s.term, now
+	names, err := s.unusedByPeers(candidates)
+	if err != nil {
+		return false, err
+	}
+	if len(names) == 0 {
+		s.listedTerm, s.listedAt, s.shared = s.term, now, len(candidates) > 0
 		return false, nil
+	}
+	var unused []Value
+	for _, name := range names[:min(len(names), unusedAtOnce)] {
+		unused = append(unused, Value{deletePrefix + name, numberValue(uint64(s.opts.Now().UnixMicro()))})
 	}
 	return true, s.commit(unused...)
 }
@@ -238,8 +252,10 @@ func (s *sharedArchive) deleteNext() (bool, error) {
 	}
 	ctx, end := context.WithTimeout(s.ctx, deleteTimeout)
 	defer end()
-	if err := s.opts.Archive.Delete(ctx, due); err != nil {
-		return false, err
+	if s.deletes(due) { // else the entry is the other half's
+		if err := s.opts.Archive.Delete(ctx, due); err != nil {
+			return false, err
+		}
 	}
 	return true, s.commit(Value{Key: deletePrefix + due})
 }

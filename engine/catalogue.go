@@ -31,6 +31,8 @@ import (
 //	"c"                                          the cut
 //	"d" minute(4) partition(2) conversation(16)  a line of the agenda
 //	"e" partition(2) conversation(16) from(8)    messages whose bodies are to leave the disk
+//	"f"                                          the progress of a purge, after a split
+//	"n"                                          the range of partitions, after a split
 //	"g"                                          the cut of a replica, in format 5
 //	"k" key                                      a value of a replicated store
 //	"l"                                          since when the log has something that was erased
@@ -51,6 +53,8 @@ const (
 	keyCut     = 'c'
 	keyDue     = 'd'
 	keyErasure = 'e'
+	keyPurge   = 'f'
+	keyRange   = 'n'
 	keyReplica = 'g'
 	keyValue   = 'k'
 	keyLogged  = 'l'
@@ -79,13 +83,17 @@ type catalogue struct {
 	dir    string
 	logger *slog.Logger
 
+	ownership atomic.Pointer[ownership]
+
+	brief    bool                      // it is closed again at once, and begins no compaction
 	readOnly bool                      // until makeWritable
 	dropped  *pebblecheck.CorruptError // the unreadable end of Pebble's log, until makeWritable
 	damaged  sync.Map                  // paths of corrupt tables
 
 	erasing  atomic.Int64 // messages whose bodies are to go
-	erasures sync.Mutex   // held by who changes their lines; guards log
+	erasures sync.Mutex   // held by who changes their lines; guards log and purge
 	log      renewal
+	purge    purgeState
 }
 
 // cut is where replay starts: everything up to it is in segments and rows.
@@ -257,15 +265,27 @@ func appendListedKey(b []byte, t touch) []byte {
 func (s stamp) appendTo(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, s.hour)
 	if s.left {
-		return append(dst, 1)
+		dst = append(dst, 1)
+	} else {
+		dst = append(dst, s.note<<1)
 	}
-	return append(dst, s.note<<1)
+	if s.place != 0 {
+		dst = binary.LittleEndian.AppendUint16(dst, s.place-1)
+	}
+	return dst
 }
 
-const stampSize = 5
+const (
+	listedKeySize = 1 + 16 + 16
+	stampSize     = 5
+)
 
 func stampOf(v []byte) stamp {
-	return stamp{hour: binary.LittleEndian.Uint32(v), left: v[4]&1 != 0, note: v[4] >> 1}
+	s := stamp{hour: binary.LittleEndian.Uint32(v), left: v[4]&1 != 0, note: v[4] >> 1}
+	if len(v) == placedStampSize {
+		s.place = binary.LittleEndian.Uint16(v[stampSize:]) + 1
+	}
+	return s
 }
 
 // each calls f for every key with the prefix. The slices are valid until f
@@ -284,7 +304,7 @@ func (c *catalogue) each(prefix byte, f func(key, value []byte) error) error {
 // listed calls f for the lines of a user's list, in the order of conversations,
 // until f returns false.
 func (c *catalogue) listed(u parley.UserID, f func(c parley.ConversationID, s stamp) bool) error {
-	lower := append([]byte{keyListed}, u[:]...)
+	lower, own := append([]byte{keyListed}, u[:]...), c.owned()
 	upper := append(slices.Clone(lower), bytes.Repeat([]byte{0xff}, 17)...)
 	it, err := c.db.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
 	if err != nil {
@@ -292,11 +312,11 @@ func (c *catalogue) listed(u parley.UserID, f func(c parley.ConversationID, s st
 	}
 	for ok := it.First(); ok; ok = it.Next() {
 		k, v := it.Key(), it.Value()
-		if len(k) != 33 || len(v) != stampSize {
+		if len(k) != listedKeySize || !validStamp(v) {
 			err = fmt.Errorf("%w: invalid list entry (%d-byte key, %d-byte value)", ErrCorrupt, len(k), len(v))
 			break
 		}
-		if !f(parley.ConversationID(k[17:]), stampOf(v)) {
+		if s := stampOf(v); !s.foreign(own) && !f(parley.ConversationID(k[17:]), s) {
 			break
 		}
 	}
@@ -309,10 +329,10 @@ func (c *catalogue) line(t touch) (stamp, bool, error) {
 	if err != nil || v == nil {
 		return stamp{}, false, err
 	}
-	if len(v) != stampSize {
+	if !validStamp(v) {
 		return stamp{}, false, fmt.Errorf("%w: invalid list entry (%d bytes)", ErrCorrupt, len(v))
 	}
-	return stampOf(v), true, nil
+	return stampOf(v), !stampOf(v).foreign(c.owned()), nil
 }
 
 // segments are those that the catalogue names, in the order of their heads; those of

@@ -92,6 +92,7 @@ func (c *catalogue) openPebble(readOnly bool) (*pebble.DB, error) {
 			},
 		},
 	}
+	opts.DisableAutomaticCompactions = c.brief
 	// Most of it are the lines of users' lists, which are read whole: large blocks make for
 	// few reads. And they are ids, which do not compress.
 	for i := range opts.Levels {

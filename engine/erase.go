@@ -73,7 +73,7 @@ func (r *rewrites) rewriteFrom(o *openSegment, in *segment.Reader) (done bool, e
 	return true, r.merger.putMerged([]*openSegment{o}, erased, out)
 }
 
-// write writes the files of a segment's next edition. It returns nil if nothing in it was to be erased.
+// write writes the files of a segment's next edition. It returns nil if nothing in it was to be erased or purged.
 func (r *rewrites) write(o *openSegment, in *segment.Reader) (*output, []erasure, error) {
 	from := []*openSegment{o}
 	if err := r.space.roomToMerge(from); err != nil {
@@ -86,8 +86,9 @@ func (r *rewrites) write(o *openSegment, in *segment.Reader) (*output, []erasure
 	if err != nil {
 		return nil, nil, err
 	}
+	purges := r.catalogue.hasForeign(o)
 	erased, err := r.merger.mergeSegments(r.pacer(), out.Writer, []*segment.Reader{in}, nil)
-	if err != nil || len(erased) == 0 {
+	if err != nil || len(erased) == 0 && !purges {
 		return nil, nil, errors.Join(err, out.abort())
 	}
 	if err := out.finish(from); err != nil {
@@ -103,6 +104,7 @@ type rewrites struct {
 	merger    *merger
 	wake      func() // the merges
 	renewLog  func(ctx context.Context, before time.Time) error
+	purge     func(ctx context.Context) (due []*openSegment, since int64)
 	unflushed func() int64
 	closeHead func()
 
@@ -142,7 +144,9 @@ func (r *rewrites) look() {
 	}
 	defer func() { <-r.looking }()
 	before := now.Add(-r.opts.eraseAfter())
+	foreign, since := r.purge(r.ctx)
 	due, oldest, err := r.dueRewrites(before)
+	due = append(due, slices.DeleteFunc(foreign, func(o *openSegment) bool { return slices.Contains(due, o) })...)
 	if err == nil {
 		err = r.renewLog(r.ctx, before)
 	}
@@ -152,7 +156,7 @@ func (r *rewrites) look() {
 		}
 		return
 	}
-	r.oldest.Store(older(oldest, r.catalogue.loggedSince()))
+	r.oldest.Store(older(older(oldest, since), r.catalogue.loggedSince()))
 	if at := r.unflushed(); at != 0 && at <= before.UnixMicro() {
 		r.closeHead()
 	}

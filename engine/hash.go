@@ -41,7 +41,8 @@ func (e *Engine) hash(set *segmentSet) ([sha256.Size]byte, error) {
 	}
 	sum := sha256.New()
 	var b []byte
-	for _, p := range e.partitions {
+	own := e.catalogue.owned()
+	for _, p := range e.partitions[own.From:own.To] {
 		p.mu.Lock()
 		p.overlay(rows)
 		b = binary.LittleEndian.AppendUint64(b[:0], p.index)

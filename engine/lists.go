@@ -170,6 +170,13 @@ func (x *longLists) put(u parley.UserID, lines []Listed) {
 	}
 }
 
+// clear drops all lists, also those that are being read.
+func (x *longLists) clear() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.kept, x.lines, x.flushes = nil, 0, x.flushes+1
+}
+
 // flushed puts over the lists what changed in a head that the catalogue has now. Whoever
 // reads finds it there, or yet in the head.
 func (x *longLists) flushed(h *head) {

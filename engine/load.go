@@ -251,6 +251,9 @@ func (e *Engine) landOne(l *loader, at *load, found *loaded) {
 func (e *Engine) takeUp(l *loader, p *partition, c *Conversation, w waiter, err error) {
 	if w.look != nil {
 		p.unpin(c)
+		if p.foreign {
+			err = ErrForeign
+		}
 		if err == nil && !w.look.gone {
 			shown := c
 			if c.state != present {

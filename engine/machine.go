@@ -262,7 +262,7 @@ func (tx *Tx) Touch(u parley.UserID, c parley.ConversationID, note uint8) {
 	if note > NoteMax {
 		invariant.Violated("invalid note %d for a list entry", note)
 	}
-	tx.head.share(tx.p.id).touches.add(u, c, stamp{hour: hourOf(tx.time), note: note})
+	tx.head.share(tx.p.id).touches.add(u, c, tx.placed(stamp{hour: hourOf(tx.time), note: note}))
 }
 
 // NoteMax is the highest note of a line.
@@ -270,5 +270,5 @@ const NoteMax = 127
 
 // Leave says that a conversation left a user's list.
 func (tx *Tx) Leave(u parley.UserID, c parley.ConversationID) {
-	tx.head.share(tx.p.id).touches.add(u, c, stamp{hour: hourOf(tx.time), left: true})
+	tx.head.share(tx.p.id).touches.add(u, c, tx.placed(stamp{hour: hourOf(tx.time), left: true}))
 }

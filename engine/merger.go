@@ -218,7 +218,11 @@ func (p *pacer) pace(n int) error {
 // messages.
 func (m *merger) mergeSegments(pace *pacer, w *segment.Writer, from []*segment.Reader, pages *segment.Writer) ([]erasure, error) {
 	x := eraser{machine: m.machine, lines: &erasureLines{c: m.catalogue}} // which the first run opens
-	if err := segment.Merge(w, from, segment.MergeOptions{Pace: pace.pace, Pages: pages, PagesByCount: m.opts.Replicated, Eraser: &x}); err != nil {
+	o := segment.MergeOptions{Pace: pace.pace, Pages: pages, PagesByCount: m.opts.Replicated, Eraser: &x}
+	if m.catalogue.wasSplit() {
+		o.Keep = m.catalogue.owned().Has
+	}
+	if err := segment.Merge(w, from, o); err != nil {
 		return nil, errors.Join(inputError{err}, x.lines.close())
 	}
 	return x.erased, x.lines.close()

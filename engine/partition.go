@@ -1,10 +1,10 @@
 package engine
 
 import (
-	"encoding/binary"
 	"sync"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // partition is conversations that share one order of commands.
@@ -19,7 +19,8 @@ type partition struct {
 	time          int64  // its clamped stamp
 	accounted     int    // of conversations.bytes, in Engine.rowBytes
 
-	closed bool // no row and no head may be read any longer
+	closed  bool // no row and no head may be read any longer
+	foreign bool // it belongs to another shard
 
 	view View // of this partition; one for all, so that a look allocates nothing
 }
@@ -28,6 +29,7 @@ func newPartition(e *Engine, id parley.PartitionID, at cutPartition) *partition 
 	p := &partition{
 		engine: e, id: id, slots: newSlots(),
 		waiting: make(map[*Conversation][]waiter), index: at.index, time: at.time,
+		foreign: !e.catalogue.owned().Has(id),
 	}
 	p.conversations.init(&e.memory, &e.slabs)
 	p.view.p = p
@@ -38,25 +40,14 @@ func newPartition(e *Engine, id parley.PartitionID, at cutPartition) *partition 
 // MurmurHash3 over the two halves of the id and the tenant, little-endian, modulo
 // the partitions (docs/format/record.md).
 func (e *Engine) Partition(tenant parley.TenantID, id [16]byte) parley.PartitionID {
-	h := mix(binary.LittleEndian.Uint64(id[:]) + uint64(tenant))
-	h = mix(h ^ binary.LittleEndian.Uint64(id[8:]))
-	return parley.PartitionID(h % uint64(len(e.partitions)))
-}
-
-// mix is the finaliser of MurmurHash3 (Appleby 2011).
-func mix(h uint64) uint64 {
-	h ^= h >> 33
-	h *= 0xff51afd7ed558ccd
-	h ^= h >> 33
-	h *= 0xc4ceb9fe1a85ec53
-	return h ^ h>>33
+	return shard.Partition(tenant, id, len(e.partitions))
 }
 
 // Partitions is their number.
 func (e *Engine) Partitions() int { return len(e.partitions) }
 
 // View shows what a partition has in memory, between two commands. The function
-// must neither wait nor keep what it was shown.
+// must neither wait nor keep what it was shown. A partition of another shard is empty.
 func (e *Engine) View(p parley.PartitionID, f func(v *View)) {
 	part := e.partitions[p]
 	part.mu.Lock()
@@ -70,7 +61,7 @@ type View struct{ p *partition }
 // Conversation is one whose row is in memory, nil where there is none, or none in
 // memory: Engine.Look tells which.
 func (v *View) Conversation(id parley.ConversationID) *Conversation {
-	if v.p.closed {
+	if v.p.closed || v.p.foreign {
 		return nil
 	}
 	c := v.p.conversations.find(&id)

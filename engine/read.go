@@ -46,6 +46,9 @@ func (e *Engine) read(ctx context.Context, p parley.PartitionID, c parley.Conver
 				return
 			}
 			if err := r.step(); err != nil {
+				if !e.catalogue.owned().Has(p) { // its messages may have been purged meanwhile
+					err = ErrForeign
+				}
 				if !r.stopped {
 					yield(Message{}, err)
 				}

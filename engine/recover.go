@@ -132,6 +132,9 @@ func (e *Engine) load() error {
 	if err := e.checkRules(); err != nil {
 		return err
 	}
+	if err := errors.Join(e.catalogue.loadOwnership(partitions), e.catalogue.loadPurge()); err != nil {
+		return err
+	}
 	e.partitions = make([]*partition, partitions)
 	if e.replay.cut, err = e.catalogue.cut(partitions); err != nil {
 		return err

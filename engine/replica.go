@@ -45,6 +45,8 @@ type Replica struct {
 	closing   atomic.Bool // a command that closes the head is in flight
 	renew     atomic.Bool // the consensus protocol has yet to be asked for a renewal
 
+	archivePeers atomic.Pointer[ArchivePeers]
+
 	// Drive is for manual mode: a call that waits for the log repeats it while it reports progress.
 	Drive func() bool
 
@@ -231,11 +233,22 @@ const (
 
 	controlCloseHead = 1 // the head ends with this command's entry
 	controlSetValues = 2 // see Values
+	controlSplit     = 3 // see split.go; it ends the head too
 )
 
 func isControl(c *Command) bool { return c.Kind == 0 && c.Version == controlVersion && len(c.Body) > 0 }
 
-func closesHead(c *Command) bool { return isControl(c) && c.Body[0] == controlCloseHead }
+func closesHead(c *Command) bool { return isControl(c) && c.Body[0] != controlSetValues }
+
+func validControl(body []byte) bool {
+	switch body[0] {
+	case controlSetValues:
+		return validValues(body[1:])
+	case controlSplit:
+		return len(body) == splitBodySize
+	}
+	return body[0] == controlCloseHead
+}
 
 // CloseHead has all replicas close and flush their open head, if this one is the leader. It
 // does not wait.
@@ -267,11 +280,14 @@ func (r *Replica) checkpoint(wait func(done <-chan struct{}) error) error {
 
 // apply decides a command of a replicated store, and adds its result to the digest.
 func (r *Replica) apply(tx *Tx, c *Command) (result Result) {
-	if !isControl(c) {
+	switch control := isControl(c); {
+	case !control && tx.p.foreign && !mutant.On(mutant.SplitForeignApplied):
+		result.Code = parley.Unavailable
+	case !control:
 		result = r.e.machine.Apply(tx, c)
-	} else if c.Body[0] == controlSetValues && tx.head.values.apply(c.Body[1:]) {
+	case c.Body[0] == controlSplit, c.Body[0] == controlSetValues && tx.head.values.apply(c.Body[1:]):
 		tx.head.erases(tx.time)
 	}
-	r.digest = mix(r.digest ^ uint64(result.Code)<<48 ^ uint64(result.Seq)<<16 ^ uint64(result.Version) + 1)
+	r.digest = stir(r.digest ^ uint64(result.Code)<<48 ^ uint64(result.Seq)<<16 ^ uint64(result.Version) + 1)
 	return result
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -25,6 +26,9 @@ type ReplicaCut struct {
 	Index, Term uint64 // of the last entry before the cut
 	Members     []byte // see Entry
 	HeadSize    int    // the same on all replicas, so that their heads end at the same entries
+
+	Range  shard.Range // the partitions of the store
+	Splits []Split     // see Splits; the last one is pending if Range is still its parent's
 
 	// Digest covers all results and changed rows since the store was replicated. Replicas
 	// with different digests at one Index have diverged.
@@ -43,10 +47,15 @@ func (c *ReplicaCut) put(b *pebble.Batch) error {
 	for _, n := range [...]uint64{c.Index, c.Term, uint64(c.HeadSize), c.Digest, uint64(c.incarnation), uint64(c.tear)} {
 		v = binary.LittleEndian.AppendUint64(v, n)
 	}
+	if len(c.Splits) > 0 {
+		if err := b.Set([]byte{keyRange}, c.encodeRange(), nil); err != nil {
+			return err
+		}
+	}
 	return b.Set([]byte{keyReplica}, append(v, c.Members...), nil)
 }
 
-// replicaCut returns nil for a store that is not replicated.
+// replicaCut returns nil for a store that is not replicated. It leaves Range and Splits to readRange.
 func (c *catalogue) replicaCut() (*ReplicaCut, error) {
 	v, err := c.get([]byte{keyReplica})
 	if err != nil || v == nil {
@@ -56,7 +65,10 @@ func (c *catalogue) replicaCut() (*ReplicaCut, error) {
 		return nil, fmt.Errorf("%w: invalid replica checkpoint (%d bytes)", ErrCorrupt, len(v))
 	}
 	n := func(i int) uint64 { return binary.LittleEndian.Uint64(v[8*i:]) }
-	return &ReplicaCut{n(0), n(1), v[replicaCutSize:], int(n(2)), n(3), parley.Incarnation(n(4)), parley.Incarnation(n(5))}, nil
+	return &ReplicaCut{
+		Index: n(0), Term: n(1), Members: v[replicaCutSize:], HeadSize: int(n(2)), Digest: n(3),
+		incarnation: parley.Incarnation(n(4)), tear: parley.Incarnation(n(5)),
+	}, nil
 }
 
 // Replicate makes a standalone store the first replica of a new consensus log, whose first
@@ -69,6 +81,9 @@ func Replicate(ctx context.Context, e *Engine, members []byte, values func(set f
 		return errors.New("engine: replicate: the store is replicated already")
 	}
 	if err := e.Checkpoint(ctx); err != nil {
+		return err
+	}
+	if err := e.placeLists(ctx); err != nil {
 		return err
 	}
 	db := e.catalogue.db
@@ -106,6 +121,9 @@ func (e *Engine) loadReplica() error {
 		return ErrReplicated
 	case !e.opts.Replicated:
 		return e.beginDetachedLog()
+	}
+	if err := e.catalogue.readRange(at, len(e.partitions)); err != nil {
+		return err
 	}
 	r := &Replica{e: e, stopped: make(chan struct{}), feeder: feeder{at: *at, lsn: e.replay.cut.lsn, time: e.replay.cut.time()}}
 	r.flushed.Store(at)
@@ -151,5 +169,11 @@ func (r *Replica) seal(h *head) {
 	for i := range h.slots {
 		sum = crc32.Update(crc32.Update(sum, castagnoli, h.slots[i].slot.key.A[:]), castagnoli, h.slots[i].image)
 	}
-	h.replica.Digest = mix(mix(r.Cut().Digest^h.results) ^ h.number<<32 ^ uint64(sum))
+	h.replica.Digest = stir(stir(r.Cut().Digest^h.results) ^ h.number<<32 ^ uint64(sum))
+}
+
+// stir is one step of a digest. It is a bijection, so a difference does not vanish.
+func stir(h uint64) uint64 {
+	h *= 0x9e3779b97f4a7c15
+	return h ^ h>>32
 }

@@ -22,6 +22,9 @@ func Detach(ctx context.Context, e *Engine) (err error) {
 	if e.replica != nil {
 		return errors.New("engine: detach: the store is open as a replica")
 	}
+	if e.catalogue.wasSplit() {
+		return fmt.Errorf("engine: detach: the store is one shard of a cluster, and has only the partitions %v", Owned(e))
+	}
 	rules, err := e.catalogue.get([]byte{keyRules})
 	if err != nil {
 		return err
@@ -33,10 +36,13 @@ func Detach(ctx context.Context, e *Engine) (err error) {
 	if err := e.catalogue.makeWritable(); err != nil {
 		return err
 	}
+	if err := e.unplaceLists(ctx); err != nil {
+		return err
+	}
 	db, from, to := e.catalogue.db, []byte{keyValue}, []byte{keyValue + 1}
 	b := db.NewBatch()
 	defer func() { _ = b.Close() }()
-	err = errors.Join(e.catalogue.keepDeletions(b), b.Delete([]byte{keyReplica}, nil), b.DeleteRange(from, to, nil), b.Set([]byte{keyStore}, storeRecord(format, len(e.partitions)), nil))
+	err = errors.Join(e.catalogue.keepDeletions(b), b.Delete([]byte{keyReplica}, nil), b.Delete([]byte{keyRange}, nil), b.DeleteRange(from, to, nil), b.Set([]byte{keyStore}, storeRecord(format, len(e.partitions)), nil))
 	if err == nil {
 		err = b.Commit(pebble.Sync)
 	}
@@ -67,12 +73,17 @@ func (c *catalogue) keepDeletions(b *pebble.Batch) error {
 
 // Finish applies the entries that follow the cut and closes the head, without a consensus
 // protocol. Use it only on a copy of a store: its heads no longer end where those of the
-// other replicas do.
-func (r *Replica) Finish(entries []Entry) error {
-	for _, x := range entries {
-		if err := r.Feed(x); err != nil {
-			return err
+// other replicas do, and a split makes no child.
+func (r *Replica) Finish(entries []Entry) (err error) {
+	for err == nil && (len(entries) > 0 || r.Splitting() != nil) {
+		if r.Splitting() != nil {
+			err = r.FinishSplit()
+		} else {
+			err, entries = r.Feed(entries[0]), entries[1:]
 		}
+	}
+	if err != nil {
+		return err
 	}
 	if r.feeder.buffer != nil && !r.hand(commit{cut: r.feeder.cut()}) {
 		return fmt.Errorf("engine: close the last head: %w", ErrClosed)

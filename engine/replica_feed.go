@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/invariant"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wal"
@@ -29,6 +30,7 @@ type feeder struct {
 	file   uint64
 	buffer []byte // of the open head; nil while that is empty
 	weight int
+	used   int // by the previous head
 }
 
 // entryWeight is added to the size of each entry when a head fills. It covers the padding
@@ -42,6 +44,9 @@ func (r *Replica) Feed(x Entry) error {
 	if err := r.e.failure(); err != nil {
 		return err
 	}
+	if s := r.Splitting(); s != nil {
+		invariant.Violated("entry %d was fed before the split at entry %d was finished", x.Index, s.Index)
+	}
 	err := r.feed(&x)
 	if err != nil && !isClosed(r.stopped) {
 		r.e.fail(fmt.Errorf("entry %d: %w", x.Index, err))
@@ -49,8 +54,11 @@ func (r *Replica) Feed(x Entry) error {
 	return err
 }
 
-// Busy reports whether Feed might have to wait for the applier.
-func (r *Replica) Busy() bool { return len(r.e.commits)+2 > cap(r.e.commits) }
+// Busy reports whether Feed might have to wait for the applier, or a split for its flush.
+func (r *Replica) Busy() bool {
+	s := r.Splitting()
+	return len(r.e.commits)+2 > cap(r.e.commits) || s != nil && r.Cut().Index < s.Index
+}
 
 func (r *Replica) feed(x *Entry) error {
 	f := &r.feeder
@@ -76,6 +84,9 @@ func (r *Replica) feed(x *Entry) error {
 		return err
 	}
 	c := commit{group: g}
+	if s := r.Splitting(); s != nil {
+		s.LSN = f.lsn
+	}
 	if closes {
 		c.cut = f.cut()
 	}
@@ -93,8 +104,30 @@ func (r *Replica) feed(x *Entry) error {
 // cut ends the open head.
 func (f *feeder) cut() *ReplicaCut {
 	at := f.at
-	f.buffer, f.weight = nil, 0
+	f.buffer, f.weight, f.used = nil, 0, len(f.buffer)
 	return &at
+}
+
+// headBufferMin is the first size of an idle replica's head.
+const headBufferMin = 64 << 10
+
+// grow makes room for n more bytes. Earlier groups keep the buffer that they have; see Engine.followBuffer.
+func (f *feeder) grow(n int) {
+	if need := len(f.buffer) + n; need > cap(f.buffer) {
+		f.buffer = append(make([]byte, 0, min(max(4*need, 2*f.used, headBufferMin), f.at.HeadSize)), f.buffer...)
+	}
+}
+
+// followBuffer gives the open head of a replica the buffer that has replaced its own. Its readers
+// have a partition locked.
+func (e *Engine) followBuffer(g wal.Group) {
+	for _, p := range e.partitions {
+		p.mu.Lock()
+	}
+	e.head.begin(g)
+	for _, p := range e.partitions {
+		p.mu.Unlock()
+	}
 }
 
 // copy adds the records of an entry to the head, with their positions and timestamps, and
@@ -104,8 +137,9 @@ func (f *feeder) copy(entry []byte, into *Batch) (g wal.Group, closes bool, err 
 		return g, false, fmt.Errorf("%w: it has version %d and %d bytes", ErrNewerRules, entry[0], len(entry))
 	}
 	if f.buffer == nil {
-		f.file, f.buffer = f.file+1, make([]byte, 0, f.at.HeadSize)
+		f.file++
 	}
+	f.grow(len(entry))
 	now := timing.Now()
 	g = wal.Group{First: f.lsn + 1, File: f.file, Buffer: f.buffer[:cap(f.buffer)], Offset: len(f.buffer), Began: now, Durable: now}
 	f.buffer, f.weight = append(f.buffer, entry[entryHeaderSize:]...), f.weight+len(entry)+entryWeight
@@ -136,8 +170,10 @@ func (f *feeder) place(record []byte) (Command, error) {
 	switch {
 	case err != nil || int(c.Partition) >= len(f.indexes):
 		return c, fmt.Errorf("%w: cannot decode record", ErrCorrupt)
-	case isControl(&c) && c.Body[0] != controlCloseHead && (c.Body[0] != controlSetValues || !validValues(c.Body[1:])):
+	case isControl(&c) && !validControl(c.Body):
 		return c, fmt.Errorf("%w: it has the unknown operation %d", ErrNewerRules, c.Body[0])
+	case isControl(&c) && c.Body[0] == controlSplit:
+		f.split(&c)
 	}
 	if f.time = max(f.time, c.Time); !mutant.On(mutant.ReplicaTimeUnclamped) {
 		c.Time = f.time
@@ -173,7 +209,7 @@ type Knower interface {
 
 // admit pins and loads the rows of a foreign batch, and queues it for the applier.
 func (r *Replica) admit(b *Batch) error {
-	e, onDisk := r.e, false
+	e, own, onDisk := r.e, r.feeder.at.Range, false
 	known, _ := e.machine.(Knower)
 	for i := range b.Commands {
 		c := &b.Commands[i]
@@ -181,7 +217,7 @@ func (r *Replica) admit(b *Batch) error {
 			return fmt.Errorf("%w: this release cannot apply a command of kind %d, version %d; upgrade this node", ErrNewerRules, c.Kind, c.Version)
 		}
 		id, ok := e.machine.Conversation(c)
-		if !ok {
+		if !ok || !own.Has(c.Partition) && !mutant.On(mutant.SplitForeignApplied) {
 			continue
 		}
 		p := e.partitions[c.Partition]

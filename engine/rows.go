@@ -56,6 +56,7 @@ func (e *Engine) rowsFrom(ctx context.Context, head uint64, yield func(StoredRow
 				if !yield(StoredRow{}, err) {
 					return 0, nil
 				}
+			case !e.catalogue.owned().Has(row.Partition):
 			case !yield(StoredRow{row.Partition, row.Conversation, row.Image[imageHeaderSize:]}, nil):
 				return 0, nil
 			}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"iter"
@@ -29,6 +30,10 @@ func Scan(ctx context.Context, e *Engine, after *Position, limit int, keep func(
 	if limit < 1 {
 		return nil, nil, fmt.Errorf("engine: scan limit must be at least 1, got %d", limit)
 	}
+	own := e.catalogue.owned()
+	if own.From > 0 && (after == nil || after.Partition < own.From) {
+		after = &Position{own.From - 1, parley.ConversationID(bytes.Repeat([]byte{0xff}, len(parley.ConversationID{})))}
+	}
 	// Memory is read first: a row leaves it only after its segment has joined the set.
 	resident, more, err := residentKeys(e, (*segment.Key)(after), min(limit, scanBudget/2)+scanBudget/2)
 	if err != nil {
@@ -49,6 +54,7 @@ func Scan(ctx context.Context, e *Engine, after *Position, limit int, keep func(
 			return nil, nil, err
 		}
 		row, ok := stored.first()
+		ok = ok && row.Partition < own.To
 		var kept bool
 		switch {
 		case ok && (len(resident) == 0 || row.Compare(resident[0]) <= 0):
@@ -102,7 +108,7 @@ func residentKeys(e *Engine, after *segment.Key, n int) (keys []segment.Key, mor
 			for i := uint32(page * conversationsPerPage); i < min(end, p.conversations.top); i++ {
 				c := p.conversations.at(i)
 				k := segment.Key{Partition: p.id, Conversation: c.id}
-				if c.state == present && (after == nil || k.Compare(*after) > 0) && (!more || k.Compare(keys[n-1]) < 0) {
+				if c.state == present && !p.foreign && (after == nil || k.Compare(*after) > 0) && (!more || k.Compare(keys[n-1]) < 0) {
 					keys = append(keys, k)
 				}
 			}

@@ -126,7 +126,8 @@ func (s *sealer) seal(from []*openSegment) error {
 	if err := errors.Join(kept.finish(from), full.finish(from)); err != nil {
 		return errors.Join(err, kept.remove(), full.remove())
 	}
-	if full.messages == 0 {
+	// A replica that sealed before a split has a page segment even if all of it is foreign.
+	if full.messages == 0 && !s.merger.catalogue.wasSplit() {
 		return errors.Join(s.merger.putMerged(from, erased, kept), full.remove())
 	}
 	return s.merger.putMerged(from, erased, kept, full)

@@ -32,6 +32,7 @@ func (e *Engine) connect() {
 
 	e.rewrites = rewrites{
 		segmentStore: store, merger: writer, wake: e.merges.wake, renewLog: e.renewLog, unflushed: e.unflushed, closeHead: e.closeSoon,
+		purge: e.purge,
 	}
 	e.rewrites.init()
 

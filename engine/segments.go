@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -82,6 +83,8 @@ type openSegment struct {
 	files     []string
 	sets      int  // that have it; guarded by segments.mu
 	doomed    bool // its file goes with the last set
+
+	within atomic.Pointer[shard.Range] // a range that is known to contain all its data
 
 	mended    atomic.Bool  // its directory was read whole since the start, and made anew if need be; of what is away
 	damaged   atomic.Bool  // a merge or the scrubber could not read it: no merge tries again

@@ -52,6 +52,12 @@ func (e *Engine) Summary(u parley.UserID) ([]byte, error) {
 	return e.catalogue.get(append([]byte{keySummary}, u[:]...))
 }
 
+func (x *summaries) clear() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.waiting, x.bytes = nil, 0
+}
+
 // due are those that a flush is to write.
 func (x *summaries) due() map[parley.UserID][]byte {
 	x.mu.Lock()

@@ -21,6 +21,8 @@ type stamp struct {
 	hour uint32
 	left bool
 	note uint8 // the machine's; 0 where it left
+
+	place uint16 // the partition plus one; 0 in a standalone store
 }
 
 func hourOf(micros int64) uint32 { return uint32(micros / 3_600_000_000) }

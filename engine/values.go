@@ -40,6 +40,35 @@ func (v Values) Set(ctx context.Context, changes ...Value) error {
 	return err
 }
 
+// pruneAtOnce is how many values Prune reads, and deletes, at once.
+const pruneAtOnce = 256
+
+// Prune deletes the values with a prefix for which drop returns true. After a split both halves
+// have all values, and their owners use it on those of the other half.
+func (v Values) Prune(ctx context.Context, prefix string, drop func(Value) bool) error {
+	for after := ""; ; {
+		list, err := v.List(prefix, after, pruneAtOnce)
+		if err = errors.Join(err, ctx.Err()); err != nil || len(list) == 0 {
+			return err
+		}
+		var dropped []Value
+		size := 0
+		for _, x := range list {
+			if after = x.Key; !drop(x) {
+				continue
+			}
+			if dropped, size = append(dropped, Value{Key: x.Key}), size+len(x.Key); size > 8<<10 { // half of the smallest entry
+				break
+			}
+		}
+		if len(dropped) > 0 {
+			if err := v.Set(ctx, dropped...); err != nil {
+				return err
+			}
+		}
+	}
+}
+
 func valuesCommand(changes []Value) Command {
 	body := []byte{controlSetValues}
 	for _, c := range changes {

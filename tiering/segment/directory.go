@@ -212,7 +212,7 @@ func (d *Directory) Verify(pace func(bytes int) error) error {
 		}
 		err := d.readAt(b, from)
 		for at := 0; at < len(b) && err == nil; at += leafSize {
-			_, err = d.parseLeaf(b[at:][:leafSize], from+int64(at), Key{})
+			_, _, err = d.parseLeaf(b[at:][:leafSize], from+int64(at), Key{})
 		}
 		if err != nil {
 			d.damaged.Store(true)
@@ -306,12 +306,14 @@ func (d *Directory) leaf(i int, k Key) ([]place, error) {
 	if err := d.readAt(pooled[:], off); err != nil {
 		return nil, err
 	}
-	return d.parseLeaf(pooled[:], off, k)
+	found, _, err := d.parseLeaf(pooled[:], off, k)
+	return found, err
 }
 
-func (d *Directory) parseLeaf(b []byte, off int64, k Key) (found []place, err error) {
+// parseLeaf also returns the first key after k, or else the last of the leaf.
+func (d *Directory) parseLeaf(b []byte, off int64, k Key) (found []place, last Key, err error) {
 	if blockSum(d.id, off, b[4:]) != binary.LittleEndian.Uint32(b) {
-		return nil, d.corrupt(off, "bad directory leaf")
+		return nil, last, d.corrupt(off, "bad directory leaf")
 	}
 	lines, l := int(binary.LittleEndian.Uint16(b[4:])), line{at: get48(b[6:])}
 	c := cursor{b: b, at: leafHeaderSize}
@@ -320,7 +322,7 @@ func (d *Directory) parseLeaf(b []byte, off int64, k Key) (found []place, err er
 	for n, order := 0, 0; n < lines; n++ {
 		begins := l.read(&c, n == 0)
 		if c.bad {
-			return nil, d.corrupt(off, "corrupt directory entries")
+			return nil, last, d.corrupt(off, "corrupt directory entries")
 		}
 		if begins {
 			order = bytes.Compare(l.key, key[:])
@@ -332,7 +334,10 @@ func (d *Directory) parseLeaf(b []byte, off int64, k Key) (found []place, err er
 			found = append(found, place{Run{k.Partition, k.Conversation, l.previous, parley.Seq(l.first)}, l.at, l.size})
 		}
 	}
-	return found, nil
+	if lines > 0 {
+		last = parseKey(l.key)
+	}
+	return found, last, nil
 }
 
 // line is one of a leaf: a place, of which the key is where it was read.

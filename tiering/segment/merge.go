@@ -30,6 +30,9 @@ type MergeOptions struct {
 
 	// Eraser, where set, takes bodies away on the way.
 	Eraser Eraser
+
+	// Keep, where set, chooses the partitions whose rows and messages are written.
+	Keep func(parley.PartitionID) bool
 }
 
 // Eraser says which messages lose their bodies while their segments are merged. They keep
@@ -79,7 +82,7 @@ func Merge(w *Writer, inputs []*Reader, o MergeOptions) error {
 		return inputs[n-1].corrupt(16, "segment ends with ID %d, expected %d", inputs[n-1].info.ID, w.info.ID)
 	}
 	w.filter.expect(keys)
-	m := merge{w: w, pace: o.Pace, pages: o.Pages, byCount: o.PagesByCount, eraser: o.Eraser}
+	m := merge{w: w, pace: o.Pace, pages: o.Pages, byCount: o.PagesByCount, eraser: o.Eraser, keeps: o.Keep}
 	if o.Pages != nil {
 		o.Pages.filter.expect(keys)
 	}
@@ -94,6 +97,7 @@ type merge struct {
 	pages   *Writer // nil without one
 	eraser  Eraser  // likewise
 	byCount bool
+	keeps   func(parley.PartitionID) bool // nil for all
 	pace    func(bytes int) error
 	paced   int64   // of the output
 	message Message // the one that is passed on
@@ -137,8 +141,10 @@ func (m *merge) rows(inputs []*Reader) error {
 		if mutant.On(mutant.MergeKeepsOlder) {
 			newest = at[same[0]]
 		}
-		if err := m.w.Row(newest.Partition, newest.Conversation, newest.Image); err != nil {
-			return err
+		if m.keeps == nil || m.keeps(newest.Partition) {
+			if err := m.w.Row(newest.Partition, newest.Conversation, newest.Image); err != nil {
+				return err
+			}
 		}
 		if err := m.written(); err != nil {
 			return err
@@ -176,13 +182,7 @@ func (m *merge) runs(inputs []*Reader) error {
 	}
 	for len(at) > 0 {
 		same := f.least()
-		j := joined{merge: m, key: f.keys[same[0]]}
-		for _, i := range same {
-			if err := j.add(at[i]); err != nil {
-				return err
-			}
-		}
-		if err := j.finish(); err != nil {
+		if err := m.run(f.keys[same[0]], at, same); err != nil {
 			return err
 		}
 		for n := len(same) - 1; n >= 0; n-- {
@@ -196,6 +196,27 @@ func (m *merge) runs(inputs []*Reader) error {
 		}
 	}
 	return nil
+}
+
+// run joins or drops the runs of a conversation, at which some of the cursors stand.
+func (m *merge) run(k Key, at []*runCursor, same []int) error {
+	if m.keeps != nil && !m.keeps(k.Partition) {
+		for _, i := range same {
+			for c := at[i]; c.piece != nil && c.piece.key() == k; {
+				if _, err := c.next(); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+	j := joined{merge: m, key: k}
+	for _, i := range same {
+		if err := j.add(at[i]); err != nil {
+			return err
+		}
+	}
+	return j.finish()
 }
 
 // front is the keys at which cursors stand. There are few, so that looking at the

@@ -1,0 +1,10 @@
+package mutant
+
+// Faults in how a store is split.
+const (
+	SplitChildRecreated      Name = "split-child-recreated"
+	SplitForeignApplied      Name = "split-foreign-applied"
+	SplitSkippedForSnapshot  Name = "split-skipped-for-snapshot"
+	SplitForeignDataKept     Name = "split-foreign-data-kept"
+	SplitSharedObjectDeleted Name = "split-shared-object-deleted"
+)
