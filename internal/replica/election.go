@@ -12,6 +12,7 @@ type election struct {
 	heard    uint64 // when the leader last was
 	at       uint64 // when to campaign
 	failures int    // campaigns since there was a leader
+	eager    bool   // see campaignEagerly
 }
 
 // heard restarts the timer after a message that raft has accepted from a leader, or a vote.
@@ -22,7 +23,7 @@ func (g *Group) heard(m *pb.Message) {
 	case fromLeader:
 		g.election = election{heard: g.now, at: g.now + electionTicks + 1 + g.random.Uint64N(electionTicks/2)}
 	case m.GetType() == pb.MsgVote && s.GetVote() == m.GetFrom():
-		g.election.at = g.now + 15 + g.random.Uint64N(15)
+		g.election.at, g.election.eager = g.now+15+g.random.Uint64N(15), false
 	}
 }
 
@@ -34,6 +35,10 @@ func (g *Group) tickElection() {
 	e := &g.election
 	if g.now-e.heard >= electionTicks {
 		_ = g.raft.ForgetLeader() // it never fails; from now on this member answers pre-votes
+	}
+	if e.eager {
+		g.campaignEagerly()
+		return
 	}
 	if g.now < e.at {
 		return

@@ -11,17 +11,19 @@ import (
 // entries are those of the log, which is limited.
 type feeder struct {
 	some chan struct{}
+	led  uint64 // the last term in which this member was elected; owned by StepFeed
 
 	mu    sync.Mutex // guards below
 	steps []step
 }
 
-// step is a committed entry, or else the start or end of a term.
+// step is a committed entry, or else the start or end of a term, or a call.
 type step struct {
 	entry    engine.Entry
 	elected  *Term // it may close heads
 	serves   *Term // it may take commands
 	resigned bool
+	then     func()
 }
 
 func (f *feeder) add(s step) {
@@ -68,13 +70,19 @@ func (g *Group) StepFeed() bool {
 	if g.opts.Manual && g.replica.Busy() {
 		return false
 	}
+	if split := g.replica.Splitting(); split != nil {
+		return g.Err() == nil && g.finishSplit(*split)
+	}
 	s, ok := g.feeder.next()
 	switch {
 	case !ok || g.Err() != nil:
 		return false
 	case s.resigned:
 		g.replica.Resign()
+	case s.then != nil:
+		s.then()
 	case s.elected != nil:
+		g.feeder.led = s.elected.Number
 		g.replica.Elected(s.elected.Number)
 	case s.serves != nil:
 		g.replica.AfterApply(func() { g.opts.Elected(s.serves) })

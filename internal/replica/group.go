@@ -16,6 +16,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -53,6 +54,12 @@ type Options struct {
 	// Elected is called when this member has become the leader and has applied everything
 	// that earlier leaders acknowledged. It must not wait.
 	Elected func(*Term)
+
+	// ChildDir returns the data directory for the upper half of a split, on the same file system.
+	// If that exists, the split leaves it alone. ChildReady is called when it is complete, and must
+	// not wait. After a crash the call may be missing or repeated.
+	ChildDir   func(shard.ID) string
+	ChildReady func(shard.ID)
 
 	Rules   uint32 // see Report
 	Release string
@@ -146,6 +153,12 @@ func (g *Group) open(fs vfs.FS, data string) (err error) {
 	}
 	g.id, g.cluster, g.encoded = s.state.ID, g.members.Cluster, cut.Members
 	g.applied, g.cuts = entryID{cut.Term, cut.Index}, []Digest{{cut.Index, ID(cut.Digest)}}
+	if g.replica.Splitting() == nil { // a snapshot may have overtaken a split
+		if err := g.discardStaged(); err != nil {
+			return err
+		}
+	}
+	newChild := s.state.Log == 0 && s.state.Term != 0
 	g.feeder.some = make(chan struct{}, 1)
 	seed, err := newID(g.opts.Random)
 	if err != nil {
@@ -168,7 +181,9 @@ func (g *Group) open(fs vfs.FS, data string) (err error) {
 		MaxSizePerMsg: 1 << 20, MaxCommittedSizePerReady: 64 << 20, MaxInflightMsgs: 1024, MaxInflightBytes: 16 << 20,
 		AsyncStorageWrites: true, CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
 	})
-	g.campaignSoon()
+	if g.campaignSoon(); newChild && err == nil {
+		g.campaignFirst(s.state.Vote == uint64(g.id))
+	}
 	return err
 }
 

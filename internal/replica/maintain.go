@@ -43,7 +43,7 @@ func (g *Group) maintain() error {
 // which begins a file, have left too many.
 func (g *Group) renew() error {
 	s := &g.storage
-	if s.log.Stats().Files > logFilesMax/2 {
+	if s.log.Stats().Files > s.filesMax/2 {
 		g.renewal.CompareAndSwap(renewalNone, renewalAsked)
 	}
 	if g.renewal.CompareAndSwap(renewalAsked, renewalRunning) {
@@ -69,7 +69,7 @@ func (g *Group) trimmable() uint64 {
 	if mutant.On(mutant.ReplicaTrimsPastCut) {
 		return g.applied.Index
 	}
-	if g.replica.Damage() != nil && g.storage.log.Stats().Files < logFilesMax/2 {
+	if g.replica.Damage() != nil && g.storage.log.Stats().Files < g.storage.filesMax/2 {
 		return 0 // the snapshot that repairs the store needs the entries after it
 	}
 	needed := g.applied.Index

@@ -36,8 +36,10 @@ func (g *Group) request(step func() error, done func(error)) {
 
 // propose proposes the next list of members. Raft ignores it while another change is pending.
 func (g *Group) propose(kind pb.ConfChangeType, id ID, next *Members) error {
-	_ = g.raft.ProposeConfChange(&pb.ConfChange{Type: kind.Enum(), NodeId: new(uint64(id)), Context: next.encode()}) // the caller repeats it
-	return ErrPending
+	if !g.term.splitting.Load() && g.raft.ProposeConfChange(&pb.ConfChange{Type: kind.Enum(), NodeId: new(uint64(id)), Context: next.encode()}) == nil {
+		g.term.membersProposed = next.Version
+	}
+	return ErrPending // the caller repeats it
 }
 
 // Invite allows a node at an address to join.

@@ -34,6 +34,8 @@ type Report struct {
 	Rules   uint32   `json:"rules"`   // the newest rules version that it can apply
 	Release string   `json:"release"` // for operators
 
+	Splits []ReportedSplit `json:"splits,omitempty"` // the last few that it has flushed, oldest first
+
 	Suspect  bool `json:"suspect,omitempty"`   // its log may have lost entries
 	WantsCut bool `json:"wants_cut,omitempty"` // it asks the leader to close the head, so that it can trim its log
 	Unfit    bool `json:"unfit,omitempty"`     // its disk is full, or it is stopping: it should not lead

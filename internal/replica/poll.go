@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -43,16 +44,25 @@ func (g *Group) receive(m *Message) {
 			return
 		}
 	case pb.MsgSnap:
-		at := m.raft.GetSnapshot().GetMetadata()
+		snapshot := m.raft.GetSnapshot().GetMetadata()
+		at := entryID{snapshot.GetTerm(), snapshot.GetIndex()}
 		if !current || g.storage.full() {
 			return
 		}
-		if at.GetIndex() > g.raft.BasicStatus().GetCommit() && !g.storage.has(at.GetIndex(), at.GetTerm()) {
-			g.stop(ErrBehind)
-			return
+		if at.Index > g.raft.BasicStatus().GetCommit() && !g.storage.has(at.Index, at.Term) {
+			r, ok := p.report, false
+			if r == nil || !slices.ContainsFunc(r.Cuts, func(d Digest) bool { return d.Index >= at.Index }) {
+				return // a newer report says which splits the snapshot has
+			}
+			if at, ok = g.unfinishedSplit(r); !ok {
+				g.stop(ErrBehind)
+			}
+			if !ok || at.Index <= g.raft.BasicStatus().GetCommit() {
+				return
+			}
 		}
 		// The log reaches that far, so the message only says what is committed.
-		m = &Message{raft: &pb.Message{Type: pb.MsgApp.Enum(), From: m.raft.From, To: m.raft.To, Term: m.raft.Term, Index: at.Index, LogTerm: at.Term, Commit: at.Index}}
+		m = &Message{raft: &pb.Message{Type: pb.MsgApp.Enum(), From: m.raft.From, To: m.raft.To, Term: m.raft.Term, Index: &at.Index, LogTerm: &at.Term, Commit: &at.Index}}
 	}
 	_ = g.raft.Step(m.raft) // it refuses only responses of strangers
 	g.heard(m.raft)

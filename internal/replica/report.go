@@ -34,7 +34,7 @@ func (g *Group) ownReport() *Report {
 	return &Report{
 		Term: g.storage.state.Term, Last: g.storage.tail, Applied: g.applied.Index - min(uint64(g.feeder.waiting()), g.applied.Index),
 		Cuts: slices.Clone(g.cuts), Members: g.members, Rules: g.opts.Rules, Release: g.opts.Release,
-		Suspect: g.isSuspect(), WantsCut: g.wantsCut(), Unfit: g.unfit(),
+		Suspect: g.isSuspect(), WantsCut: g.wantsCut(), Unfit: g.unfit(), Splits: reportSplits(g.replica.Cut().Splits),
 	}
 }
 

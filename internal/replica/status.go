@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"math"
 
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -15,6 +17,7 @@ type Status struct {
 	Leader  ID             `json:"leader"` // 0 if none is known
 	Term    uint64         `json:"term"`
 	Commit  uint64         `json:"commit"`
+	Range   shard.Range    `json:"range"`
 	Members []MemberStatus `json:"members"`
 	Invited []string       `json:"invited,omitempty"`
 
@@ -56,6 +59,7 @@ func (s *Status) Rules() uint32 {
 func (g *Group) publish() {
 	b := g.raft.BasicStatus()
 	s := &Status{Cluster: g.cluster, Self: g.id, Leader: ID(b.Lead), Term: b.GetTerm(), Commit: b.GetCommit(), Invited: g.members.Invited, Log: g.storage.log.Stats()}
+	s.Range = engine.Owned(g.engine)
 	for _, m := range g.members.Members {
 		if m.ID == g.id {
 			s.Members = append(s.Members, MemberStatus{m, true, g.ownReport()})

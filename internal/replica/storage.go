@@ -27,6 +27,8 @@ type storage struct {
 	conf  *pb.ConfState // at the start
 	log   *wal.Log
 
+	filesMax int
+
 	lsns    []wal.LSN // of the entries after state.BaseIndex
 	last    wal.LSN   // appended
 	tail    entryID   // the last entry that raft has asked to store
@@ -56,8 +58,12 @@ type write struct {
 // A record starts with the commit index (8), and the entry's index (8), term (8) and type (1).
 const recordHeaderSize = 3*8 + 1
 
-// logFilesMax only limits a log whose store cannot flush.
-const logFilesMax = 32
+// logHeadsMax only limits a log whose store cannot flush.
+const logHeadsMax = 32
+
+// logFileMax keeps an idle log small and a new one quick to open: two files are always in memory.
+// It is four times the largest entry.
+const logFileMax = 16 << 20
 
 func (s *storage) logDir() string {
 	return s.fs.PathJoin(s.data, Dir, fmt.Sprintf("log-%d", s.state.Log))
@@ -70,7 +76,9 @@ func (s *storage) open(cut engine.ReplicaCut, o wal.Options) error {
 	if cut.Index < s.state.BaseIndex && !s.state.Installed {
 		return fmt.Errorf("%w: the store ends at entry %d, but the log starts after entry %d", ErrDamaged, cut.Index, s.state.BaseIndex)
 	}
-	o.FileSize, o.FilesMax, o.BatchMax = cut.HeadSize+cut.HeadSize/16, logFilesMax, 8<<20
+	size := min(cut.HeadSize, logFileMax)
+	s.filesMax = logHeadsMax * cut.HeadSize / size
+	o.FileSize, o.FilesMax, o.BatchMax = size+size/16, s.filesMax, 8<<20
 	o.Replay, o.Checked = s.replay, s.checked
 	err := errNoLog
 	if s.state.Log != 0 {

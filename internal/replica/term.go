@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"sync"
+	"sync/atomic"
 
 	"go.etcd.io/raft/v3"
 
@@ -26,6 +27,9 @@ type Term struct {
 	round     uint64
 	cutAt     uint64 // when the head may next be closed for a member
 	committed uint64 // the last entry when learners were last looked at
+
+	membersProposed uint64      // the newest version of the list of members that was proposed
+	splitting       atomic.Bool // the members must not change
 
 	mu      sync.Mutex // guards below
 	waiting []func(error)
