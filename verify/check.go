@@ -87,6 +87,7 @@ func (conv *Conversation) line(u parley.UserID) (note uint8, ok bool) {
 
 // checkLists holds the members of conversations and the users' lists together.
 func (f *folder) checkLists() {
+	f.checkListPlaces()
 	for line, note := range f.lists {
 		if f.isDormantEntry(line) && note == 0 {
 			continue

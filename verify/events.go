@@ -185,7 +185,7 @@ func (f *folder) checkEvent(e *event, after wal.LSN) error {
 		return fmt.Errorf("is out of order after position %d", after)
 	case e.partition >= uint64(f.report.Partitions):
 		return fmt.Errorf("belongs to partition %d, but there are %d partitions", e.partition, f.report.Partitions)
-	case e.kind != 1 || f.damaged || f.at[e.conversation].broken:
+	case e.kind != 1 || f.damaged || !f.owns(parley.PartitionID(e.partition)) || f.at[e.conversation].broken:
 		return nil
 	}
 	conv := f.report.Model.Conversations[e.conversation]

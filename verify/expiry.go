@@ -172,6 +172,9 @@ func (f *folder) readAgenda() error {
 			f.report.flaw("invalid expiry index entry (%d-byte key, %d-byte value)", len(k), len(v))
 			return
 		}
+		if f.skips(parley.PartitionID(binary.BigEndian.Uint16(k[4:])), "an expiry index entry") {
+			return
+		}
 		id, minute := parley.ConversationID(k[6:]), binary.BigEndian.Uint32(k)
 		if other, ok := f.agenda[id]; ok {
 			f.report.flaw("%v is in the expiry index twice, at minutes %d and %d", id, other, minute)

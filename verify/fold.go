@@ -63,6 +63,10 @@ func (f *folder) foldSegment(n int, l listed) error {
 		if err != nil {
 			return err
 		}
+		if !f.owns(m.Partition) {
+			f.report.Replica.Foreign++
+			continue
+		}
 		f.foldStored(n, &m)
 		f.report.Messages++
 	}
@@ -70,6 +74,10 @@ func (f *folder) foldSegment(n int, l listed) error {
 	for row, err := range r.AllRows() {
 		if err != nil {
 			return err
+		}
+		if !f.owns(row.Partition) {
+			f.report.Replica.Foreign++
+			continue
 		}
 		if f.checkImage(n, &row) {
 			with++
@@ -97,7 +105,7 @@ func (f *folder) checkRowless(n int, ofAll bool) {
 func (f *folder) seedDirect(e *segment.RowEntry) {
 	id := e.Conversation
 	i, err := decodeImage(e.Image)
-	if err != nil || i.row[0] != conversationVersion || f.report.Model.Conversations[id] != nil {
+	if err != nil || !f.owns(e.Partition) || i.row[0] != conversationVersion || f.report.Model.Conversations[id] != nil {
 		return
 	}
 	r, err := decodeConversationRow(i)

@@ -74,15 +74,20 @@ type folder struct {
 
 	archive func(name string) segment.Source
 
-	cut      []cutPartition
-	segments []listed // those of pages, and then the others, in the order of their heads
-	damaged  bool     // one of them: nothing is folded
-	users    map[parley.UserID]userRow
-	accounts map[parley.UserID]accountRow
-	subjects map[[16]byte]subjectRow
-	lists    map[listKey]uint8                   // what a line notes: 1: left
-	agenda   map[parley.ConversationID]uint32    // the minute in which it is due
-	at       map[parley.ConversationID]placement // from segments
+	from, to     parley.PartitionID // the partitions of the store
+	pendingSplit parley.PartitionID // or 0
+	purging      bool               // the catalogue may have foreign entries
+
+	cut        []cutPartition
+	segments   []listed // those of pages, and then the others, in the order of their heads
+	damaged    bool     // one of them: nothing is folded
+	users      map[parley.UserID]userRow
+	accounts   map[parley.UserID]accountRow
+	subjects   map[[16]byte]subjectRow
+	lists      map[listKey]uint8                   // what a line notes: 1: left
+	listPlaces map[listKey]parley.PartitionID      // of the entries that have one
+	agenda     map[parley.ConversationID]uint32    // the minute in which it is due
+	at         map[parley.ConversationID]placement // from segments
 
 	companions map[parley.ConversationID]*companion
 	keys       keyDirectory
@@ -122,7 +127,7 @@ func Folder(fs vfs.FS, dir string, archive func(name string) segment.Source) (re
 		users: make(map[parley.UserID]userRow), accounts: make(map[parley.UserID]accountRow), subjects: make(map[[16]byte]subjectRow),
 		lists: make(map[listKey]uint8), at: make(map[parley.ConversationID]placement),
 		companions: make(map[parley.ConversationID]*companion), agenda: make(map[parley.ConversationID]uint32),
-		keys: newKeyDirectory(),
+		keys: newKeyDirectory(), listPlaces: make(map[listKey]parley.PartitionID),
 	}
 	f.report.Model = NewModel()
 	if _, err := fs.Stat(fs.PathJoin(dir, "catalogue")); err != nil {
@@ -211,7 +216,7 @@ func (f *folder) run() error {
 	if f.report.Partitions == 0 {
 		return f.checkUnused()
 	}
-	for _, step := range []func() error{f.readUnknown, f.readReplica, f.readRows, f.readLists, f.readSummaries, f.readHand, f.readAgenda, f.readErasures, f.listSegments, f.readObjects} {
+	for _, step := range []func() error{f.readUnknown, f.readReplica, f.readShard, f.readRows, f.readLists, f.readSummaries, f.readHand, f.readAgenda, f.readErasures, f.listSegments, f.readObjects} {
 		if err := step(); err != nil {
 			return err
 		}

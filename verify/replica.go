@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -25,6 +26,9 @@ type Replica struct {
 	Member  string // empty if the directory has no member state
 	Index   uint64 // the last raft entry that is stored in segments and rows
 	Digest  uint64 // at Index; equal on all replicas
+
+	From, To parley.PartitionID // its shard has the partitions from From up to, but excluding, To
+	Foreign  uint64             // rows and messages of other partitions that are yet to be purged
 
 	// Last and LastTerm are of the last entry of the raft log, committed or not. The newest
 	// replica has the highest term, and then the highest index.
@@ -154,6 +158,7 @@ func (f *folder) readRaftLog() {
 	for _, p := range partitions {
 		now = max(now, p.time)
 	}
+	f.narrow(f.pendingSplit)
 	for _, e := range entries[at+1:] {
 		r.Last, r.LastTerm = r.Last+1, e.term
 		if err := f.foldEntry(e.commands, partitions, &now); err != nil {
@@ -202,12 +207,16 @@ func (f *folder) foldEntry(entry []byte, partitions []cutPartition, now *int64) 
 	if version := n.num(1); version != 1 {
 		return fmt.Errorf("unknown version %d", version)
 	}
+	var split parley.PartitionID
 	for range n.num(4) {
 		size := n.num(4)
 		if n.short || size > uint64(len(n.b)) {
 			return errors.New("a command is cut off")
 		}
 		c, err := DecodeRecord(n.b[:size])
+		if at := splitAt(n.b[:size]); split == 0 && f.from < at && at < f.to {
+			split = at
+		}
 		if n.b = n.b[size:]; err != nil || int(c.Partition) >= len(partitions) {
 			return fmt.Errorf("record %d cannot be decoded", f.report.Next)
 		}
@@ -216,11 +225,12 @@ func (f *folder) foldEntry(entry []byte, partitions []cutPartition, now *int64) 
 		c.Index, c.Time, c.LSN = partitions[c.Partition].index, *now, f.report.Next
 		f.report.Next++
 		f.report.Replayed++
-		if !f.damaged {
+		if !f.damaged && f.owns(c.Partition) {
 			f.checkFacts(c.LSN, c)
 			f.report.Model.Apply(c)
 		}
 	}
+	f.narrow(split)
 	if n.short || len(n.b) > 0 {
 		return errors.New("its size does not match its number of commands")
 	}

@@ -50,6 +50,10 @@ func (f *folder) readRows() error {
 			f.report.flaw("row belongs to partition %d, but there are %d partitions", p, f.report.Partitions)
 			return
 		}
+		if !f.owns(p) {
+			f.report.flaw("catalogue: row of partition %d, which belongs to another shard", p)
+			return
+		}
 		if err := f.readRow(p, k[2], [16]byte(k[3:19]), v); err != nil {
 			f.report.flaw("row %x of table %d: %v", k[3:19], k[2], err)
 		}
@@ -117,11 +121,19 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 
 func (f *folder) readLists() error {
 	return f.each('u', func(k, v []byte) {
-		if len(k) != 32 || len(v) != 5 {
+		if len(k) != 32 || len(v) != 5 && len(v) != 7 {
 			f.report.flaw("invalid list entry (%d-byte key, %d-byte value)", len(k), len(v))
 			return
 		}
-		f.lists[listKey{parley.UserID(k[:16]), parley.ConversationID(k[16:])}] = v[4]
+		entry := listKey{parley.UserID(k[:16]), parley.ConversationID(k[16:])}
+		if len(v) == 7 {
+			p := parley.PartitionID(binary.LittleEndian.Uint16(v[5:]))
+			if f.skips(p, "a list entry") {
+				return
+			}
+			f.listPlaces[entry] = p
+		}
+		f.lists[entry] = v[4]
 	})
 }
 
@@ -183,6 +195,9 @@ func (f *folder) readErasures() error {
 			f.report.flaw("invalid erasure entry (%d-byte key, %d-byte value)", len(k), len(v))
 			return
 		}
+		if f.skips(parley.PartitionID(binary.BigEndian.Uint16(k)), "an erasure entry") {
+			return
+		}
 		if !bytes.Equal(last, k[:18]) {
 			last, until = bytes.Clone(k[:18]), 0
 		}
@@ -216,7 +231,7 @@ func (f *folder) readObjects() error {
 
 // readUnknown names keys of the catalogue that the format does not know.
 func (f *folder) readUnknown() error {
-	known := []byte("cdeghklmoprsuvwx")
+	known := []byte("cdefghklmnoprsuvwx")
 	for i := range len(known) + 1 {
 		var o pebble.IterOptions
 		if i > 0 {
