@@ -25,6 +25,7 @@ const (
 type part struct {
 	shard.Range
 	cursor   []byte // the shard's own
+	then     []byte // the cursor to continue from after a restart's full listing
 	progress progress
 	whole    bool   // this listing has named all of its conversations
 	resumed  bool   // cursor may continue pages that an earlier listing returned
@@ -41,8 +42,8 @@ type position struct {
 }
 
 // A merged cursor is the marker, a byte of flags, and the parts in order. A part is its number of
-// partitions (uvarint), a byte of flags, the sum (4 bytes, if it is not 0), and the shard's cursor
-// as a change to the previous part's: the lengths of the common prefix, the common suffix and the
+// partitions (uvarint), a byte of flags, the sum (4 bytes, if it is not 0), and one or two
+// cursors, each as a change to the previous one: the lengths of the common prefix, the common suffix and the
 // bytes between them (1 byte each), and those bytes. Equal neighbors are one part.
 const (
 	marker         = 0x80 // no shard's cursor begins with it
@@ -55,6 +56,7 @@ const (
 	flagWhole    = 4
 	flagResumed  = 8
 	flagSum      = 16
+	flagThen     = 32
 )
 
 func flag(set bool, bit byte) byte {
@@ -69,32 +71,60 @@ func (p *part) flags() byte {
 	if progress == current {
 		progress = finished
 	}
-	return byte(progress) | flag(p.whole, flagWhole) | flag(p.resumed, flagResumed) | flag(p.sum != 0, flagSum)
+	return byte(progress) | flag(p.whole, flagWhole) | flag(p.resumed, flagResumed) | flag(p.sum != 0, flagSum) | flag(len(p.then) > 0, flagThen)
+}
+
+func (p *part) equal(o *part) bool {
+	return p.flags() == o.flags() && p.sum == o.sum && bytes.Equal(p.cursor, o.cursor) && bytes.Equal(p.then, o.then)
+}
+
+// delta is the last cursor that was encoded or decoded, and was not empty.
+type delta []byte
+
+func (d *delta) encode(b, c []byte) []byte {
+	last, prefix, suffix := *d, 0, 0
+	for prefix < min(len(c), len(last)) && c[prefix] == last[prefix] {
+		prefix++
+	}
+	for prefix+suffix < min(len(c), len(last)) && c[len(c)-1-suffix] == last[len(last)-1-suffix] {
+		suffix++
+	}
+	if len(c) > 0 {
+		*d = c
+	}
+	return append(append(b, byte(prefix), byte(suffix), byte(len(c)-prefix-suffix)), c[prefix:len(c)-suffix]...)
+}
+
+func (d *delta) decode(b []byte) (c, rest []byte, ok bool) {
+	if len(b) < 3 {
+		return nil, nil, false
+	}
+	last, prefix, suffix, between := []byte(*d), int(b[0]), int(b[1]), int(b[2])
+	if b = b[3:]; prefix+suffix > len(last) || between > len(b) || prefix+suffix+between > shardCursorMax {
+		return nil, nil, false
+	}
+	if c = slices.Concat(last[:prefix], b[:between], last[len(last)-suffix:]); len(c) > 0 {
+		*d = c
+	}
+	return c, b[between:], true
 }
 
 func (p *position) encode() []byte {
 	b := []byte{marker, flag(p.owed, flagOwed) | flag(p.partial, flagPartial)}
-	var last []byte
+	var last delta
 	for parts := p.parts; len(parts) > 0; {
 		v, n := &parts[0], 1
-		for n < len(parts) && parts[n].flags() == v.flags() && parts[n].sum == v.sum && bytes.Equal(parts[n].cursor, v.cursor) {
+		for n < len(parts) && parts[n].equal(v) {
 			n++
 		}
 		b = append(binary.AppendUvarint(b, uint64(parts[n-1].To-v.From)), v.flags())
 		if v.sum != 0 {
 			b = binary.LittleEndian.AppendUint32(b, v.sum)
 		}
-		c, prefix, suffix := v.cursor, 0, 0
-		for prefix < min(len(c), len(last)) && c[prefix] == last[prefix] {
-			prefix++
+		if b = last.encode(b, v.cursor); len(v.then) > 0 {
+			b = last.encode(b, v.then)
 		}
-		for prefix+suffix < min(len(c), len(last)) && c[len(c)-1-suffix] == last[len(last)-1-suffix] {
-			suffix++
-		}
-		b = append(append(b, byte(prefix), byte(suffix), byte(len(c)-prefix-suffix)), c[prefix:len(c)-suffix]...)
-		if parts = parts[n:]; len(c) > 0 {
-			last = c
-		}
+		parts = parts[n:]
 	}
 	return b
 }
@@ -112,13 +142,14 @@ func decode(cursor []byte, m shard.Map) (p position, err error) {
 	if !ok {
 		return p, badCursor(cursor)
 	}
+	began := slices.ContainsFunc(parts, func(v part) bool { return v.progress != pending })
 	for _, r := range m {
 		for parts[0].To <= r.From {
 			parts = parts[1:]
 		}
 		v := parts[0]
 		if v.To < r.To { // the cursor is from a newer map, or from another cluster
-			v = part{}
+			v, p.partial = part{}, p.partial || began
 		}
 		v.Range = r
 		p.parts = append(p.parts, v)
@@ -127,11 +158,11 @@ func decode(cursor []byte, m shard.Map) (p position, err error) {
 }
 
 func decodeParts(b []byte, partitions int) (parts []part, ok bool) {
-	var last []byte
+	var last delta
 	from := 0
 	for len(b) > 0 {
 		count, n := binary.Uvarint(b)
-		if n <= 0 || count == 0 || count > uint64(partitions-from) || len(b) < n+4 || b[n] >= 2*flagSum {
+		if n <= 0 || count == 0 || count > uint64(partitions-from) || len(b) == n || b[n] >= 2*flagThen {
 			return nil, false
 		}
 		flags, to := b[n], from+int(count)
@@ -140,19 +171,18 @@ func decodeParts(b []byte, partitions int) (parts []part, ok bool) {
 			progress: progress(flags & progressMask), whole: flags&flagWhole != 0, resumed: flags&flagResumed != 0,
 		}
 		if b = b[n+1:]; flags&flagSum != 0 {
-			if len(b) < 4+3 {
+			if len(b) < 4 {
 				return nil, false
 			}
 			v.sum, b = binary.LittleEndian.Uint32(b), b[4:]
 		}
-		prefix, suffix, between := int(b[0]), int(b[1]), int(b[2])
-		if b = b[3:]; prefix+suffix > len(last) || between > len(b) || prefix+suffix+between > shardCursorMax {
+		if v.cursor, b, ok = last.decode(b); ok && flags&flagThen != 0 {
+			v.then, b, ok = last.decode(b)
+		}
+		if !ok {
 			return nil, false
 		}
-		if v.cursor = slices.Concat(last[:prefix], b[:between], last[len(last)-suffix:]); len(v.cursor) > 0 {
-			last = v.cursor
-		}
-		parts, b, from = append(parts, v), b[between:], to
+		parts, from = append(parts, v), to
 	}
 	return parts, from == partitions
 }

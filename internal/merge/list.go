@@ -21,7 +21,7 @@ type ListPage[T any] struct {
 const PinnedMax = 100
 
 // A list's cursor is a place, which means the same on every shard: the time of the newest message
-// (8 bytes, little-endian) and the conversation's ID. If the user has more than PinnedMax pinned
+// (8 bytes, little-endian) and the conversation's ID. If the user has PinnedMax or more pinned
 // conversations, the place of the last one that was listed apart follows.
 const placeSize = 8 + 16
 
@@ -83,7 +83,7 @@ func List[T any](ctx context.Context, s Shards, cursor []byte, limits Limits, su
 			return v.compare(placeOf(lastPin)) >= 0 || v.compare(from) >= 0
 		})...)
 		pinned = nil
-	case len(pinned) > PinnedMax:
+	case len(pinned) >= PinnedMax:
 		pinned, rest = pinned[:PinnedMax], append(rest, pinned[PinnedMax:]...)
 		lastPin = pinned[PinnedMax-1].append(nil)
 	}

@@ -176,7 +176,9 @@ func (y *syncer[T]) advance(v *part, page *SyncPage[T]) {
 	if page.Authoritative {
 		y.owed, v.whole = true, !v.resumed || mutant.On(mutant.MergeTrustsResumed)
 	}
-	v.progress, v.resumed = current, false
+	if v.progress, v.resumed = current, false; len(v.then) > 0 {
+		v.cursor, v.then, v.progress, v.sum = v.then, nil, pending, 0
+	}
 }
 
 // failed marks a part as silent, or returns the error if it has another cause.
@@ -192,13 +194,15 @@ func (y *syncer[T]) failed(v *part, err error) error {
 }
 
 // restart makes the other shards list everything if one has, and reports whether any has to.
+// Each then continues from its present cursor: a full listing omits a conversation that the user
+// has left since an earlier page named it.
 func (y *syncer[T]) restart() (restarted bool) {
 	if !y.owed || y.partial || mutant.On(mutant.MergeForgetsLeft) {
 		return false
 	}
 	for _, v := range y.needed(current) {
 		if !v.whole {
-			*v, restarted = part{Range: v.Range}, true
+			*v, restarted = part{Range: v.Range, then: v.cursor}, true
 		}
 	}
 	return restarted
@@ -210,8 +214,8 @@ func (y *syncer[T]) end() bool {
 	for i := range y.parts {
 		v := &y.parts[i]
 		whole = whole && (v.whole || !y.shards.needs(v.Range))
-		if v.progress == underway { // it is no longer needed
-			v.cursor = nil
+		if v.progress == underway || len(v.then) > 0 { // it is silent, or no longer needed
+			v.cursor = v.then
 		}
 		*v = part{Range: v.Range, cursor: v.cursor, resumed: len(v.cursor) > 0 && v.progress != current}
 	}
