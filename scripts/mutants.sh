@@ -37,10 +37,16 @@ faults() {
 		gateway-order-ignores-term        link    TestSessionsAreOrderedAcrossLeaders
 		gateway-resends-nothing           link    TestFailoverResendsInOrder
 		gateway-trusts-refusal            link    TestRefusalOfAResentSend
+		merge-skips-finished              internal/merge  TestSyncAgainstModel
+		merge-trusts-resumed              internal/merge  TestSyncAgainstModel
+		merge-forgets-left                internal/merge  TestSyncAgainstModel
+		route-forgets-uncertain           internal/route  TestSplitMovesHeldRequestsInOrder
+		route-watch-overtaken             internal/route  TestWatch
+		route-skips-audit                 internal/route  TestShardDown
 	END
 	# A simulator must catch them all, but for those that it meets too seldom or does not run.
 	for name in $(names | grep -v '^\(push-dropped\|two-frames-in-one-write\|stale-mark-taken\|erasure-forgotten\|log-not-renewed\)$' |
-		grep -v '^gateway-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
+		grep -v '^gateway-\|^merge-\|^route-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
 		simulate "$name" 200
 	done
 }
