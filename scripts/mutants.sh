@@ -38,7 +38,7 @@ faults() {
 		gateway-resends-nothing           link    TestFailoverResendsInOrder
 		gateway-trusts-refusal            link    TestRefusalOfAResentSend
 		merge-skips-finished              internal/merge  TestSyncAgainstModel
-		merge-trusts-resumed              internal/merge  TestSyncAgainstModel
+		merge-trusts-resumed              internal/merge  TestSplitDuringAListing
 		merge-forgets-left                internal/merge  TestSyncAgainstModel
 		route-forgets-uncertain           internal/route  TestSplitMovesHeldRequestsInOrder
 		route-watch-overtaken             internal/route  TestWatch

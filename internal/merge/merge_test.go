@@ -243,6 +243,26 @@ func TestSyncAgainstModel(t *testing.T) {
 	}
 }
 
+// The child inherits a cursor in the middle of a full listing, and finishes it in a later one.
+func TestSplitDuringAListing(t *testing.T) {
+	w, d := newWorld(1, 2), device{states: map[parley.ConversationID]state{}}
+	for _, p := range []parley.PartitionID{0, 1, 0, 1} {
+		w.create(p)
+	}
+	ok, err := d.sync(w, Limits{States: 2}, func(page int) {
+		if page == 1 {
+			w.shards, w.down[1] = shard.NewMap(2, 1), true
+		}
+	})
+	if ok || err != nil {
+		t.Fatalf("with the child down: complete %v, %v", ok, err)
+	}
+	clear(w.down)
+	if ok, err := d.sync(w, Limits{States: 2}, func(int) {}); !ok || len(d.states) != 4 {
+		t.Errorf("%d states: %v", len(d.states), err)
+	}
+}
+
 func TestSyncIsIncrementalAndItsCursorSmall(t *testing.T) {
 	w, d := newWorld(1, 256), device{states: map[parley.ConversationID]state{}}
 	for p := range parley.PartitionID(256) {
