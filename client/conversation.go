@@ -22,6 +22,7 @@ type conversation struct {
 	tellable     parley.Seq // end of what is durable and may be told
 	durable      parley.Seq // end of the durable prefix to acknowledge as delivered
 	foreign      parley.Seq // the newest message of somebody else that came, as far as known
+	unchecked    parley.Seq // no later message that earlier sessions stored is plaintext from the server
 	restoredFrom parley.Seq // of a Restored that waits, or 0
 
 	// backfill is closed once the messages that filled holes below Tail are in the store.
@@ -161,9 +162,6 @@ func (v *conversation) adopt(w *wire.State) {
 			v.changed(w.Changed)
 		}
 		return
-	}
-	if w.EncryptedSince > 0 && encryptable(v.ID) {
-		v.EncryptedSince = parley.Seq(w.EncryptedSince)
 	}
 	if last := parley.Seq(w.Last); last >= v.Counted && version >= v.Version {
 		if parley.Seq(w.Read) >= v.Marks.Read {

@@ -96,7 +96,7 @@ func (c *Client) encrypt(ctx context.Context, q *wire.Describe) (Conversation, e
 		return Conversation{}, err
 	}
 	v, err := c.create(ctx, &wire.Request{State: &wire.GetState{Conversation: q.Conversation}})
-	if err == nil && v.EncryptedSince == 0 {
+	if err == nil && (v.EncryptedSince == 0 || !bytes.Equal(v.ID[:], q.Conversation)) {
 		return Conversation{}, fmt.Errorf("client: the server did not turn on encryption: %w", parley.Unsupported)
 	}
 	return v, err
@@ -128,6 +128,21 @@ func (c *Client) sealsUploads(ctx context.Context, id parley.ConversationID) (bo
 // encryptable reports whether the layer handles a conversation. No other may be shown as
 // encrypted, whatever the server says.
 func encryptable(id parley.ConversationID) bool { return !id.IsZero() && !id.IsChannel() }
+
+// encryptedAt records where the server says that encryption starts. The start never moves
+// forward, and never back over plaintext that the device has accepted, which would then pass
+// as encrypted. c.mu is held.
+func (c *Client) encryptedAt(v *conversation, since parley.Seq) {
+	if since == 0 || !encryptable(v.ID) {
+		return
+	}
+	if s := c.session; s != nil && s.layer != nil {
+		since = max(since, v.unchecked, s.layer.Unchecked(v.ID))
+	}
+	if v.EncryptedSince == 0 || since < v.EncryptedSince {
+		v.EncryptedSince = since
+	}
+}
 
 // encrypted reports whether a conversation is known to be encrypted. c.mu is held.
 func (c *Client) encrypted(id parley.ConversationID) bool {
@@ -183,8 +198,9 @@ func (c *Client) startLayer(s *session, tenant parley.TenantID) (err error) {
 		Encrypted: make(map[parley.ConversationID]parley.Seq),
 	}
 	for id, v := range c.conversations {
+		v.unchecked = max(ranges(v.Held).top(), ranges(v.Doubt).top())
 		if v.EncryptedSince > 0 {
-			login.Encrypted[id] = v.EncryptedSince
+			login.Encrypted[id], v.unchecked = v.EncryptedSince, min(v.unchecked, v.EncryptedSince)
 		}
 	}
 	s.held = make(map[*wire.Request]func(*wire.ServerMessage))

@@ -100,6 +100,7 @@ func (c *Client) takeState(id parley.ConversationID, w *wire.State) *conversatio
 	}
 	left := v.Left
 	v.adopt(w)
+	c.encryptedAt(v, parley.Seq(w.EncryptedSince))
 	if left && !v.Left && slices.Contains(c.people.watched, id) {
 		c.watchAgain() // the server's watch has ended with the membership
 	}
@@ -131,8 +132,8 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 	if m.Seq == v.Last && m.Event != nil && m.Event.Type == parley.EventRenamed {
 		v.Title, v.named = m.Event.Title, m.Seq
 	}
-	if m.Event != nil && m.Event.Type == parley.EventEncrypted && v.EncryptedSince == 0 && encryptable(v.ID) {
-		v.EncryptedSince = m.Seq
+	if m.Event != nil && m.Event.Type == parley.EventEncrypted && v.EncryptedSince == 0 {
+		c.encryptedAt(v, m.Seq)
 	}
 	c.wrote(v, &m)
 	if m.At.After(v.Changed) {

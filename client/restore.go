@@ -53,12 +53,12 @@ func (c *Client) reset(v *conversation, w *wire.State) {
 	}
 	next := &conversation{Conversation: Conversation{
 		ID: v.ID, Kind: v.Kind, Title: v.Title, Changed: timeOf(w.Changed),
-		Tail: min(v.Tail, last), Incarnation: c.meta.Incarnation,
+		Tail: min(v.Tail, last), Incarnation: c.meta.Incarnation, EncryptedSince: v.EncryptedSince,
 		Doubt: old.within(parley.SeqRange{From: 1, To: last}),
 	}}
 	next.told, next.tellable = min(v.told, next.Tail), min(v.tellable, next.Tail)
 	next.restoredFrom = v.restoredFrom
-	next.pulling = v.pulling
+	next.pulling, next.unchecked = v.pulling, min(v.unchecked, last)
 	*v = *next
 }
 

@@ -115,7 +115,8 @@ type Conversation struct {
 	ExternalID string // the ID that the application's backend gave it, or empty
 
 	// EncryptedSince is the sequence of parley.EventEncrypted, after which all messages are
-	// end-to-end encrypted. It is 0 if the conversation is not encrypted.
+	// end-to-end encrypted. It is 0 if the conversation is not encrypted. It never rises, and is
+	// later than the event if the device had accepted messages beyond it without checking them.
 	EncryptedSince parley.Seq
 
 	// Last is the last sequence that the device has heard of, Held what it has,

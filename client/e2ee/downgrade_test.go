@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -137,5 +138,98 @@ func TestFileKeyStaysWithItsMessage(t *testing.T) {
 	check(t, ann.Delete(w.ctx, id, m.Seq))
 	if _, err := ann.enc.Layer().Download(id, m.Seq, media, io.NopCloser(strings.NewReader("forged"))); !errors.Is(err, ErrBadFile) {
 		t.Errorf("a file whose key was deleted: %v", err)
+	}
+}
+
+// forge turns the messages at some sequences into plaintext.
+func forge(m *wire.ServerMessage, seqs ...parley.Seq) {
+	for message := range messagesOf(m) {
+		if slices.Contains(seqs, parley.Seq(message.Seq)) {
+			message.Kind, message.Text, message.Data, message.Event = wire.Kind_KIND_TEXT, "forged", nil, nil
+		}
+	}
+}
+
+// claim changes where encryption starts in every state.
+func claim(m *wire.ServerMessage, since parley.Seq) {
+	for _, st := range append(m.SyncPage.GetStates(), m.State) {
+		if st != nil {
+			st.EncryptedSince = uint64(since)
+		}
+	}
+}
+
+func (d *device) encryptedSince(id parley.ConversationID) parley.Seq {
+	d.t.Helper()
+	v, err := d.Conversation(id)
+	check(d.t, err)
+	return v.EncryptedSince
+}
+
+func TestRestoreCannotMoveEncryptionForward(t *testing.T) {
+	w := newWorld(t)
+	ann := w.device("ann")
+	id := ann.group()
+	since, one := ann.encryptedSince(id), ann.say(id, "one")
+	worker := ann.session().worker(id)
+	check(t, worker.do(w.ctx, func() error {
+		return worker.update(func(c *change) error {
+			c.state.Incarnation++ // so the next session finds a restored server
+			return nil
+		})
+	}))
+	ann.stop()
+	ann.store = client.NewMemoryStore()
+	ann.filtered(func(_ *wire.Request, m *wire.ServerMessage) {
+		claim(m, one+1)
+		forge(m, since, one)
+	})
+	check(t, ann.enc.Wait(w.ctx, id))
+	ann.reads(id, "<invalid>", "<invalid>")
+	if shown, pinned := ann.encryptedSince(id), ann.enc.since(id); shown != since || pinned != uint64(since) {
+		t.Errorf("encryption starts at %d, and is pinned at %d; want %d", shown, pinned, since)
+	}
+}
+
+// Plaintext that a device has accepted must not end up after the start of encryption.
+func TestBackdatedEncryption(t *testing.T) {
+	w := newWorld(t)
+	bob := w.device("bob")
+	var lie atomic.Bool
+	backdate := func(_ *wire.Request, m *wire.ServerMessage) {
+		if lie.Load() {
+			claim(m, 1)
+		}
+	}
+	online, restarted := w.offline("ann").filtered(backdate), w.device("ann")
+	v, err := bob.CreateDirect(w.ctx, "ann")
+	check(t, err)
+	bob.say(v.ID, "one")
+	two := bob.say(v.ID, "two")
+	online.reads(v.ID, "one", "two")
+	restarted.reads(v.ID, "one", "two")
+	restarted.stop()
+	lie.Store(true)
+	for _, d := range []*device{online, restarted.filtered(backdate)} {
+		v, err := d.CreateDirect(w.ctx, "bob")
+		if err != nil || v.EncryptedSince < two {
+			t.Errorf("encryption starts at %d, before the plaintext at %d: %v", v.EncryptedSince, two, err)
+		}
+	}
+}
+
+func TestEncryptConfirmedByAnotherConversation(t *testing.T) {
+	w := newWorld(t)
+	var other atomic.Pointer[parley.ConversationID]
+	ann := w.offline("ann").filtered(func(q *wire.Request, m *wire.ServerMessage) {
+		if id := other.Load(); id != nil && q.GetState() != nil && m.State != nil {
+			m.State.Conversation = id[:]
+		}
+	})
+	plain, err := ann.CreateGroup(w.ctx, "Plain")
+	check(t, err)
+	other.Store(new(ann.group()))
+	if err := ann.Describe(w.ctx, plain.ID, client.GroupChange{Encrypt: true}); !errors.Is(err, parley.Unsupported) {
+		t.Errorf("got %v, want parley.Unsupported", err)
 	}
 }

@@ -147,9 +147,7 @@ func (h hook) Start(host layer.Host, login layer.Login) (layer.Session, error) {
 			client.ErrOtherUser, o.User, o.Tenant, login.Welcome.User, login.Tenant)
 	}
 	for id, since := range login.Encrypted {
-		if h.since(id) == 0 {
-			h.pin(id, uint64(since))
-		}
+		h.pin(id, uint64(since))
 	}
 	s := newSession(h.Encryption, host, login)
 	h.setSession(s)

@@ -1,7 +1,6 @@
 package e2ee
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -47,6 +46,8 @@ type session struct {
 	// plain is true for a conversation that was unencrypted in this session's latest state,
 	// and false if the server has refused plaintext since, or was asked to encrypt.
 	plain map[parley.ConversationID]bool
+	// unchecked is the highest sequence that arrived as plaintext from before encryption.
+	unchecked map[parley.ConversationID]uint64
 }
 
 func newSession(e *Encryption, host layer.Host, login layer.Login) *session {
@@ -54,6 +55,7 @@ func newSession(e *Encryption, host layer.Host, login layer.Login) *session {
 		e: e, host: host, login: login, hash: mlswire.UserHash(login.Welcome.User), began: time.Now(),
 		slots: make(chan struct{}, upkeepMax), bound: make(chan struct{}), published: make(chan struct{}), topUp: make(chan struct{}, 1),
 		workers: make(map[parley.ConversationID]*worker), plain: make(map[parley.ConversationID]bool),
+		unchecked: make(map[parley.ConversationID]uint64),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
@@ -226,11 +228,16 @@ func (s *session) concerned(conversation []byte, m *wire.ServerMessage) *worker 
 	if !ok {
 		return nil
 	}
-	suspect := false
+	suspect, since := false, s.e.since(id)
 	for message := range messagesOf(m) {
-		if message.Event.GetType() == wire.EventType_EVENT_ENCRYPTED && s.e.since(id) == 0 {
-			s.e.pin(id, message.Seq)
+		if message.Event.GetType() == wire.EventType_EVENT_ENCRYPTED && since == 0 {
+			since = s.e.pin(id, message.Seq)
 			s.worker(id).schedule(0)
+		}
+		if (since == 0 || message.Seq < since) && message.Kind != wire.Kind_KIND_SYSTEM && message.Kind != wire.Kind_KIND_CIPHERTEXT {
+			s.mu.Lock()
+			s.unchecked[id] = max(s.unchecked[id], message.Seq)
+			s.mu.Unlock()
 		}
 		suspect = suspect || sealed(id, message.Data) || slices.ContainsFunc(message.Reactions, sealedReaction)
 	}
@@ -244,6 +251,12 @@ func (s *session) concerned(conversation []byte, m *wire.ServerMessage) *worker 
 		return nil
 	}
 	return s.worker(id)
+}
+
+func (s *session) Unchecked(id parley.ConversationID) parley.Seq {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return parley.Seq(s.unchecked[id])
 }
 
 func sealedReaction(r *wire.Reaction) bool { return sealedEmoji(r.Emoji) != nil }
@@ -327,7 +340,7 @@ func (s *session) observe(st *wire.State) {
 		}
 		return
 	}
-	st.EncryptedSince = cmp.Or(st.EncryptedSince, since)
+	st.EncryptedSince = since
 	if st.Kind == wire.ConversationKind_CONVERSATION_DIRECT && !id.IsDirect() {
 		st.Kind = wire.ConversationKind_CONVERSATION_GROUP // it can have more than two members
 	}

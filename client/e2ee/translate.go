@@ -193,7 +193,7 @@ type reader struct {
 
 func (r reader) message(m *wire.Message, preview bool) {
 	m.Reactions = r.reactions(m.Seq, m.Reactions)
-	if m.Seq <= r.since {
+	if m.Seq < r.since {
 		return
 	}
 	kind, d := m.Kind, digestOf(m.Data)
@@ -246,11 +246,11 @@ func (r reader) latestEdit(seq uint64, d digest) *wire.Content {
 
 func (r reader) amendment(a *wire.Amendment) {
 	a.Reactions = r.reactions(a.Seq, a.Reactions)
-	if d := sealedEmoji(a.Emoji); d != nil || a.Seq > r.since {
+	if d := sealedEmoji(a.Emoji); d != nil || a.Seq >= r.since {
 		_, c := r.amended(a.Seq, d, wire.ContentType_CONTENT_REACTION)
 		a.Emoji = c.GetText()
 	}
-	if a.Body == nil || a.Seq <= r.since {
+	if a.Body == nil || a.Seq < r.since {
 		return
 	}
 	edit := r.latestEdit(a.Seq, digestOf(a.Body.Data))
@@ -261,7 +261,7 @@ func (r reader) amendment(a *wire.Amendment) {
 
 // edits omits the bodies that this device cannot read.
 func (r reader) edits(seq uint64, edits *wire.Edits) {
-	if seq <= r.since {
+	if seq < r.since {
 		return
 	}
 	message, original := r.plaintext(seq, nil)
@@ -286,7 +286,7 @@ func (r reader) reactions(seq uint64, all []*wire.Reaction) (merged []*wire.Reac
 				continue
 			}
 			x = &wire.Reaction{Emoji: c.Text, Count: 1, Mine: x.Mine && bytes.Equal(p.Sender, r.own), Users: []string{x.Users[i]}}
-		} else if seq > r.since {
+		} else if seq >= r.since {
 			continue
 		}
 		i := slices.IndexFunc(merged, func(y *wire.Reaction) bool { return y.Emoji == x.Emoji })

@@ -2,6 +2,7 @@ package e2ee
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -282,14 +283,10 @@ func (w *worker) rewind() error {
 		}
 		valid = len(log.GetEntries()) > 0 && log.Entries[0].Number == start.Entry && log.Entries[0].At == start.At
 	}
+	// Any server can claim a restore, so the pin only moves back. Plaintext that others wrote
+	// after it, before encryption was turned on again, shows as invalid.
 	if st != nil && !st.Left {
-		w.s.e.mu.Lock()
-		if st.EncryptedSince > 0 {
-			w.s.e.pins[w.id] = st.EncryptedSince
-		} else {
-			w.s.e.pins[w.id] = min(w.s.e.pins[w.id]-1, st.Last) + 1 // never 0
-		}
-		w.s.e.mu.Unlock()
+		w.s.e.pin(w.id, cmp.Or(st.EncryptedSince, st.Last+1))
 	}
 	return w.update(func(c *change) error {
 		c.purge(kept+1, math.MaxUint64)

@@ -60,6 +60,9 @@ const (
 type Session interface {
 	// Gate is asked before each draft, so that one that must wait occupies no send window.
 	Gate(parley.ConversationID) Gate
+	// Unchecked returns the highest sequence that the session has let pass as plaintext from
+	// before encryption, or 0.
+	Unchecked(parley.ConversationID) parley.Seq
 	// Request reports whether the layer takes over a request, which it then passes to Host.Answer.
 	Request(*wire.Request) bool
 	// Reply is like Request, for the reply to a request that was not taken over.
