@@ -63,7 +63,7 @@ func (e *Eraser) Begin(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.has(rules2) && !s.restoresOnly(s.place(e.User.User)) {
+	if s.has(rules2) {
 		if err := s.appendAccount(ctx, e.User, kindRetire, e.User.User[:]); err != nil {
 			return err
 		}
@@ -136,8 +136,6 @@ func (e *Eraser) step(ctx context.Context) (more bool, err error) {
 			e.Seq, e.Deleted, e.Kept = done.Seq, e.Deleted+done.Deleted, e.Kept+done.Kept
 		}
 		return done.More, err
-	} else if s.restoresOnly(p) {
-		return false, nil
 	}
 	if e.Seq == 0 {
 		if err := e.leave(ctx); err != nil {
@@ -297,7 +295,7 @@ func (e *Eraser) deleteReactions(ctx context.Context, r parley.SeqRange) error {
 func (e *Eraser) retractReports(ctx context.Context) error {
 	s, id := e.Service, reportsOf(e.User.Tenant)
 	p, foreign := s.elsewhere(e.User.Tenant, id)
-	if !e.Messages || !s.has(rules2) || s.restoresOnly(p) {
+	if !e.Messages || !s.has(rules2) {
 		return nil
 	} else if foreign {
 		return forward(ctx, s, callRetract, p, e.User)

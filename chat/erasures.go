@@ -75,17 +75,22 @@ func DeletedBy(users []parley.Erasure) func(c *engine.Command) bool {
 
 // EraseAgain is for a store that was put back to a moment before some users were erased. They have
 // deleted messages since, by commands that DeletedBy has found, and what they had not may have gone
-// with them. What the rules refuse is left out. The store of one shard, opened alone, erases
-// what it holds of the users: do the same with all of them on every shard.
+// with them. What the rules refuse is left out.
+//
+// A shard takes only its own deletions and users. Give every shard the deletions first, and then
+// every shard the users.
 func (s *Service) EraseAgain(ctx context.Context, users []parley.Erasure, deletions []engine.Command) error {
-	deletions = slices.DeleteFunc(slices.Clone(deletions), func(c engine.Command) bool { return s.restoresOnly(c.Partition) })
+	deletions = slices.DeleteFunc(slices.Clone(deletions), func(c engine.Command) bool { return !s.owns(c.Partition) })
 	if err := s.appendSome(ctx, deletions); err != nil {
 		return err
 	}
 	for _, messages := range []bool{true, false} { // who is listed twice goes with his messages
 		for i := range users {
 			u := &users[i]
-			if _, there := s.Subject(u.User); !there && !s.restoresOnly(s.place(u.User)) || u.Messages != messages {
+			if s.foreign(u.User) {
+				continue
+			}
+			if _, there := s.Subject(u.User); !there || u.Messages != messages {
 				continue
 			}
 			if err := s.eraseAgain(ctx, parley.Identity{Tenant: u.Tenant, User: u.User}, messages); err != nil {
@@ -97,14 +102,20 @@ func (s *Service) EraseAgain(ctx context.Context, users []parley.Erasure, deleti
 }
 
 func (s *Service) eraseAgain(ctx context.Context, who parley.Identity, messages bool) error {
-	if s.opts.Rules == 0 { // a store that is being restored; erasure is incomplete under version 1
+	if s.opts.Rules == 0 && !s.led { // a store that is being restored; erasure is incomplete under version 1
 		s.opts.Rules = NewestRules
 		if err := s.enableRules(); err != nil {
 			return err
 		}
 	}
+	if s.shards != nil {
+		if err := s.shards.eraser(who, messages).run(ctx); err != nil {
+			return err
+		}
+		return s.shards.forget(ctx, who)
+	}
 	e := Eraser{Service: s, User: who, Messages: messages}
-	if err := e.run(ctx); err != nil || s.restoresOnly(s.place(who.User)) {
+	if err := e.run(ctx); err != nil {
 		return err
 	}
 	return s.forget(ctx, who)

@@ -49,9 +49,6 @@ func (o Outbox) SetEnabled(ctx context.Context, on bool) error {
 // renew starts a new Epoch if the outbox is on and the store was restored. It must be the first
 // command after Open: a position before it would pass for one of the former incarnation.
 func (o Outbox) renew(ctx context.Context) error {
-	if o.Service.restoresOnly(o.Service.place(outboxKey.A)) { // Lead does it
-		return nil
-	}
 	if state := o.State(); !o.Enabled() || state.IncarnationAt(^Position(0)) == o.Service.engine.Incarnation() {
 		return nil
 	}

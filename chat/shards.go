@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/directory"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/shared"
@@ -102,15 +103,11 @@ func (s *Service) own() shard.Range {
 	if s.peers != nil {
 		return s.peers.Own()
 	}
-	return shard.Range{To: parley.PartitionID(s.engine.Partitions())}
+	return engine.Owned(s.engine)
 }
 
 // owns reports whether a partition is this shard's. Without peers that is left to the engine.
 func (s *Service) owns(p parley.PartitionID) bool { return s.shards == nil || s.peers.Owns(p) }
-
-// restoresOnly reports whether a partition belongs to another shard that this Service cannot
-// reach, because it has opened one shard's store alone.
-func (s *Service) restoresOnly(p parley.PartitionID) bool { return s.peers == nil && !s.own().Has(p) }
 
 // elsewhere returns a conversation's partition, and whether another shard owns it.
 func (s *Service) elsewhere(t parley.TenantID, c parley.ConversationID) (parley.PartitionID, bool) {
@@ -126,7 +123,7 @@ func (s *Service) foreign(u parley.UserID) bool {
 // atHome rejects a request that only the user's home can serve.
 func (s *Service) atHome(u parley.UserID) error {
 	if s.foreign(u) {
-		return fmt.Errorf("%w: the user's home is partition %d", parley.Unavailable, s.place(u))
+		return fmt.Errorf("%w: the user's home is partition %d", engine.ErrForeign, s.place(u))
 	}
 	return nil
 }

@@ -141,3 +141,11 @@ func TestShardsFenceErasure(t *testing.T) {
 		t.Errorf("the subject leads to the erased user: %v", err)
 	}
 }
+
+func TestShardsEraseAgain(t *testing.T) {
+	x := newErasable(t)
+	for _, w := range x.on {
+		x.check(w.EraseAgain(t.Context(), []parley.Erasure{{User: x.ann.User, Messages: true}}, nil))
+	}
+	x.wantErased()
+}

@@ -70,7 +70,7 @@ func (m *Machine) user(tx *engine.Tx, c *engine.Command, d *decoder) engine.Resu
 // device may still be written down: the Identity says whose, to say that it is gone.
 func (s *Service) Login(ctx context.Context, tenant parley.TenantID, subject string, d Device) (Login, error) {
 	if p := DirectoryOf(s).HomeOf(tenant, subject); !s.owns(p) {
-		return Login{}, fmt.Errorf("%w: the user's home is partition %d", parley.Unavailable, p)
+		return Login{}, fmt.Errorf("%w: the user's home is partition %d", engine.ErrForeign, p)
 	}
 	who, err := s.identify(ctx, tenant, subject)
 	if err != nil {

@@ -43,10 +43,20 @@ faults() {
 		route-forgets-uncertain           internal/route  TestSplitMovesHeldRequestsInOrder
 		route-watch-overtaken             internal/route  TestWatch
 		route-skips-audit                 internal/route  TestShardDown
+		shard-invalidation-not-awaited    internal/directory  TestHomeWaitsForSilentCache
+		shard-inherited-lease-ignored     internal/directory  TestDeposedHomeGrantsNoLease
+		shard-lease-unconfirmed           internal/directory  TestDeposedHomeGrantsNoLease
+		shard-lease-never-ends            internal/directory  TestHomeWaitsForSilentCache
+		shard-lookup-race-ignored         internal/directory  TestLookupRacesChange
+		shard-privacy-fails-open          chat  TestShardsHideReads
+		shard-partition-not-recorded      chat  TestShardsRecordPartitions
+		shard-erasure-skips-silent        chat  TestShardStopsDuringErasure
+		shard-revocation-stays-home       chat  TestShardsRevokeKeys
+		shard-sync-order-unstable         chat  TestShardReturnsDuringSync
 	END
 	# A simulator must catch them all, but for those that it meets too seldom or does not run.
 	for name in $(names | grep -v '^\(push-dropped\|two-frames-in-one-write\|stale-mark-taken\|erasure-forgotten\|log-not-renewed\)$' |
-		grep -v '^gateway-\|^merge-\|^route-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
+		grep -v '^gateway-\|^merge-\|^route-\|^shard-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
 		simulate "$name" 200
 	done
 }
