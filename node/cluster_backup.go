@@ -62,7 +62,7 @@ func serveReplicaSnapshots(mux *http.ServeMux, data string, logger *slog.Logger,
 
 func (r replicaSnapshots) take(ctx context.Context, to string) (s snapshotInfo, err error) {
 	if r.store() == nil {
-		return s, errors.New("this node is still fetching its data from the cluster; back up another node, or try again later")
+		return s, errors.New("this node has no replica of shard 0, or is still fetching it; back up another node, or try again later")
 	}
 	index, err := r.checkpoint(ctx)
 	if err != nil {
@@ -107,7 +107,12 @@ func (r replicaSnapshots) catchUp(ctx context.Context, index uint64) (*engine.En
 	}
 }
 
+var errSeveralShards = errors.New("the cluster has several shards, and a backup of one node would hold only some of them")
+
 func snapshotReplica(ctx context.Context, e *engine.Engine, data, to string) (s snapshotInfo, err error) {
+	if own := engine.Owned(e); int(own.To-own.From) != e.Partitions() {
+		return s, errSeveralShards
+	}
 	id, err := replica.ReadID(vfs.Default, data)
 	if err != nil {
 		return s, err

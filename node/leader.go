@@ -15,7 +15,9 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/cluster"
 	"github.com/parleychat/parley/gateway"
+	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/route"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/presence"
@@ -29,7 +31,8 @@ import (
 // router as its Deliverer, and calls start.
 type leader struct {
 	config      Config
-	term        *term // nil on a standalone server
+	term        *term        // nil on a standalone server
+	peers       *shard.Peers // likewise
 	verifier    *auth.Verifier
 	development *auth.Key // nil without Config.Dev
 	hook        sendHook
@@ -52,13 +55,24 @@ const mediaDir = "media"
 // build makes what needs no store.
 func (l *leader) build() {
 	c := &l.config
-	l.media = media.New(vfs.Default, filepath.Join(c.Data, mediaDir), c.Media)
+	dir := c.Data
+	if l.term != nil {
+		dir = member.Dir(dir, l.term.store.id)
+	}
+	l.media = media.New(vfs.Default, filepath.Join(dir, mediaDir), c.Media)
 	c.Cluster.Media, c.Cluster.Push, c.Cluster.Hook = l.media, l.consumers.push.registry(), l.hook.checker()
 	if c.Gateways {
 		incarnation := func() parley.Incarnation { return l.service.Engine().Incarnation() }
 		o := link.HubOptions{Incarnation: incarnation, UserSessionsMax: c.Gateway.UserSessionsMax, Logger: c.Logger}
 		if l.term != nil {
 			o.Term, o.Deposed, o.TokenRevoked = l.term.Number, l.term.Done(), l.tokenRevoked
+			o.Partitions, o.Shard = l.term.store.Engine().Partitions(), l.peers.Own()
+			o.UserPartitions = func(ctx context.Context, who parley.Identity) (shard.Set, error) {
+				if err := l.term.Wait(ctx); err != nil { // a deposed home must not answer
+					return nil, err
+				}
+				return chat.PartitionsOf(l.service, who), nil
+			}
 		}
 		l.hub = link.NewHub(o)
 		l.router = cluster.New(l.hub, l.verify, c.Cluster)
@@ -118,7 +132,7 @@ func (l *leader) restOptions() rest.Options {
 		o.Passages = l.passages
 	}
 	if l.term != nil {
-		o.Confirm, o.Shared, o.Routes = l.term.Wait, l.config.Media.Shared, l.term.node.spareRoutes.Swap(nil)
+		o.Confirm, o.Shared, o.Routes = l.term.Wait, l.config.Media.Shared, l.term.store.spareRoutes.Swap(nil)
 	}
 	// Set even if no key can sign yet: a reloaded key file may add one.
 	o.Sign = func(tenant parley.TenantID, subject string, expires time.Time) (string, error) {

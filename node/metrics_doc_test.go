@@ -104,6 +104,9 @@ func metricsPage() string {
 	for _, m := range exportedOfReplicas {
 		row(m.name, m.kind, m.help)
 	}
+	for _, m := range exportedOfNodes {
+		row(m.name, m.kind, m.help)
+	}
 	for _, m := range exportedOfMembers {
 		row(m.name, m.kind, m.help)
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,11 +14,12 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
-	"github.com/parleychat/parley/rest"
 	"github.com/parleychat/parley/web"
 )
 
@@ -54,31 +56,30 @@ type ReplicaConfig struct {
 	Zone, Region string
 }
 
-// Replica is one node of a cluster. It keeps a copy of the store and runs a gateway for its own
-// clients. While it is the leader it also serves the gateways of all nodes. Close stops it.
+// Replica is one node of a cluster. It keeps replicas of some shards and runs a gateway for its own
+// clients. For the shards that it leads it also serves the gateways of all nodes. Close stops it.
 type Replica struct {
 	// Fixed by OpenReplica.
 	config  ReplicaConfig
 	stores  storeMonitors
 	sampler *sampler // nil if no spans are wanted
 	page    *page
-	member  *member.Member
-	joined  chan struct{} // closed when member is set
+	host    *member.Host
+	joined  chan struct{} // closed when host is set
 	gateway *Gateway
 	opened  chan struct{} // closed when gateway is set
 	ports   *ports        // the admin port and the socket for tools
 	adminAt net.Listener  // nil without Config.AdminListen
 
-	keys     atomic.Pointer[tokenKeys]    // with Config.Dev, nil until there is a store
-	store    atomic.Pointer[replicaStore] // the one opened last; nil if there was none
-	term     atomic.Pointer[term]         // nil on a follower
+	keys     atomic.Pointer[tokenKeys] // with Config.Dev, nil until the node has the cluster's secrets
+	secrets  secrets
+	replicas sync.Map // the open *replicaStore for each shard.ID
 	stopping atomic.Bool
-
-	spareRoutes atomic.Pointer[rest.Routes] // for the next term; see watch
 
 	draining sync.WaitGroup // the push and Kafka clients of stopped layers
 
-	seen     observations
+	seen     sync.Map    // the *observations for each shard.ID that the node hosts
+	wasReady atomic.Bool // all its replicas have been caught up at once
 	watching sync.WaitGroup
 	closing  chan struct{} // ends the watching
 }
@@ -98,7 +99,9 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.sampler = openSampler(&r.config.Config, r.leader)
+	if r.sampler = openSampler(&r.config.Config, r.leader); r.sampler != nil {
+		r.sampler.leaderOf = r.leaderOfSample
+	}
 	if err := r.open(public); err != nil {
 		_ = public.Close() // the gateway may have closed it
 		if r.adminAt != nil {
@@ -111,6 +114,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	r.sampler.start()
 	r.stores.start(c.Logger)
 	r.watching.Go(func() { r.watch(r.closing) })
+	r.watching.Go(r.fetchSecrets)
 	r.openTools()
 	if r.adminAt != nil {
 		r.ports.openInner(r.adminAt, adminRoutes(promhttp.HandlerFor(r.metrics(), promhttp.HandlerOpts{})))
@@ -129,6 +133,8 @@ func (c *ReplicaConfig) prepare() (err error) {
 		return errors.New("node: --gateways cannot be combined with --peers")
 	case len(c.Peers) == 0 || c.ClusterListen == "":
 		return errors.New("node: a cluster node requires --peers and --cluster-listen")
+	case c.Shards < 0:
+		return fmt.Errorf("node: --shards (%d) must not be negative", c.Shards)
 	case c.Credentials == "" && !c.Dev:
 		return errors.New("node: --peers requires --cluster-credentials, except with --dev on loopback")
 	case c.wantsEvents() && c.Chat.Rules != 0 && c.Chat.Rules < eventsRules:
@@ -145,6 +151,17 @@ func (c *ReplicaConfig) prepare() (err error) {
 		return fmt.Errorf("node: %w", err)
 	}
 	return nil
+}
+
+// defaultReplicas is the default of ReplicaConfig.Replicas with several shards.
+const defaultReplicas = 3
+
+// replicas returns the number of replicas of each shard, or 0 if every node keeps the only shard.
+func (c *ReplicaConfig) replicas() int {
+	if c.Shards > 1 {
+		return cmp.Or(c.Replicas, min(defaultReplicas, len(c.Peers)))
+	}
+	return c.Replicas
 }
 
 func (c *ReplicaConfig) checkConsumers() error {
@@ -170,9 +187,9 @@ func (r *Replica) open(public net.Listener) (err error) {
 			return err
 		}
 	}
-	r.member, err = member.Start(member.Options{
+	r.host, err = member.Start(member.Options{
 		Data: c.Data, Listen: c.ClusterListen, Peers: c.Peers, Advertise: c.Advertise, Credentials: credentials, SnapshotRate: c.SnapshotRate,
-		Rules: NewestRules, Release: version(), Logger: c.Logger,
+		Zone: c.Zone, Region: c.Region, Replicas: c.replicas(), Rules: NewestRules, Release: version(), Logger: c.Logger,
 		Open: r.openStore, Found: r.found, Lead: r.lead,
 	})
 	close(r.joined)
@@ -183,10 +200,10 @@ func (r *Replica) open(public net.Listener) (err error) {
 	r.gateway, err = OpenGateway(GatewayConfig{
 		Peers: c.Peers, Credentials: c.Credentials, Name: r.gatewayName(), Listener: public,
 		Front: c.Front, Gateway: c.Gateway, DrainTimeout: c.DrainTimeout, Logger: c.Logger,
-		wrapDial: r.preferLocal, wrapRoutes: r.routes,
+		wrapDial: r.preferLocal, leads: func(id shard.ID) bool { return r.termOf(id) != nil }, wrapRoutes: r.routes,
 	})
 	if err != nil {
-		return errors.Join(err, r.member.Close())
+		return errors.Join(err, r.host.Close())
 	}
 	return nil
 }
@@ -194,7 +211,7 @@ func (r *Replica) open(public net.Listener) (err error) {
 // nodeGatewayPrefix starts the names of the gateways that are part of a node.
 const nodeGatewayPrefix = "node "
 
-func (r *Replica) gatewayName() string { return nodeGatewayPrefix + r.member.Address() }
+func (r *Replica) gatewayName() string { return nodeGatewayPrefix + r.host.Address() }
 
 func isNodeGateway(g link.GatewayStats) bool { return strings.HasPrefix(g.Name, nodeGatewayPrefix) }
 
@@ -216,10 +233,29 @@ func (r *Replica) routes(gateway http.Handler) http.Handler {
 	return mux
 }
 
-// leader returns the layers that serve the cluster, or nil if another node does.
-func (r *Replica) leader() *leader {
-	if t := r.term.Load(); t != nil {
+// termOf returns the term in which this node leads a shard, or nil.
+func (r *Replica) termOf(id shard.ID) *term {
+	if s := r.storeOf(id); s != nil {
+		return s.term.Load()
+	}
+	return nil
+}
+
+// leaderOf returns the layers that serve a shard, or nil if another node does.
+func (r *Replica) leaderOf(id shard.ID) *leader {
+	if t := r.termOf(id); t != nil {
 		return t.current()
+	}
+	return nil
+}
+
+func (r *Replica) leader() *leader { return r.leaderOf(shard.Meta) }
+
+func (r *Replica) leaderOfSample(m engine.Sample) *leader {
+	for _, s := range r.openStores() {
+		if e := s.Engine(); engine.Owned(e).Has(e.Partition(m.Tenant, m.Conversation)) {
+			return r.leaderOf(s.id)
+		}
 	}
 	return nil
 }
@@ -241,7 +277,7 @@ func (r *Replica) Run(ctx context.Context) (err error) {
 	select {
 	case <-ctx.Done():
 		return r.Close()
-	case err = <-r.member.Failed():
+	case err = <-r.host.Failed():
 	case err = <-r.ports.failed:
 	case err = <-r.gateway.ports.failed:
 	}
@@ -259,16 +295,20 @@ func (r *Replica) Close() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)
 	defer cancel()
-	if t := r.term.Load(); t != nil {
-		t.prepareHandOver(ctx)
+	var preparing sync.WaitGroup
+	for _, s := range r.openStores() {
+		if t := s.term.Load(); t != nil {
+			preparing.Go(func() { t.prepareHandOver(ctx) })
+		}
 	}
-	if err := r.member.Leave(ctx); err != nil {
+	preparing.Wait()
+	if err := r.host.Leave(ctx); err != nil {
 		r.config.Logger.Warn("stopping without a successor as the leader", "err", err)
 	}
 	r.stores.stop()
 	close(r.closing)
 	r.watching.Wait()
-	err := errors.Join(r.gateway.close(true), r.sampler.close(), r.ports.close(), r.member.Close())
+	err := errors.Join(r.gateway.close(true), r.sampler.close(), r.ports.close(), r.host.Close())
 	r.draining.Wait()
 	r.keys.Load().close()
 	return err

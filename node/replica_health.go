@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/rest"
 	"github.com/parleychat/parley/wal"
 )
 
-// observations are what a node learns by watching its cluster over time.
+// observations are what a node learns by watching one of its shards over time.
 type observations struct {
 	leaderChanges atomic.Uint64
 	caughtUp      atomic.Bool // since the store was last opened
@@ -36,21 +38,45 @@ func (r *Replica) watch(stop <-chan struct{}) {
 		case <-stop:
 			return
 		case <-prepare.C:
-			if r.spareRoutes.Load() == nil && !r.stopping.Load() {
-				r.spareRoutes.Store(rest.NewRoutes())
+			for _, s := range r.openStores() {
+				if s.spareRoutes.Load() == nil && !r.stopping.Load() {
+					s.spareRoutes.Store(rest.NewRoutes())
+				}
 			}
 		case <-tick.C:
 		}
-		if r.seen.note(r.member.Status()); !r.seen.caughtUp.Load() {
-			continue
-		}
-		r.store.Load().use(func(s *chat.Service) {
-			if logged := chat.SettingsOf(s); r.seen.settings == nil || logged != *r.seen.settings {
-				r.seen.settings = &logged
-				warnOfSettings(&r.config.Config, logged)
-			}
-		})
+		r.observe()
 	}
+}
+
+func (r *Replica) observe() {
+	members, caughtUp := r.host.Members(), true
+	for id := range r.seen.Range {
+		if r.host.Member(id.(shard.ID)) == nil {
+			r.seen.Delete(id)
+		}
+	}
+	for i, m := range members {
+		o := r.observed(m)
+		if o.note(m.Status()); !o.caughtUp.Load() {
+			caughtUp = false
+		} else if i == 0 {
+			r.storeOf(m.Shard()).use(func(s *chat.Service) {
+				if logged := chat.SettingsOf(s); o.settings == nil || logged != *o.settings {
+					o.settings = &logged
+					warnOfSettings(&r.config.Config, logged)
+				}
+			})
+		}
+	}
+	if caughtUp && !r.wasReady.Load() && r.health().Status != "unready" {
+		r.wasReady.Store(true)
+	}
+}
+
+func (r *Replica) observed(m *member.Member) *observations {
+	o, _ := r.seen.LoadOrStore(m.Shard(), new(observations))
+	return o.(*observations)
 }
 
 func (o *observations) note(s *peer.Status) {
@@ -72,31 +98,59 @@ func (o *observations) note(s *peer.Status) {
 	o.target = leader.Applied
 }
 
-// health says why a node is not ready. It is public, so it names no cluster address. A node
-// that could not take over is not ready, so that a rolling restart waits for it.
+// health says why a node is not ready. It is public, so it names no cluster address.
 func (r *Replica) health() health {
 	if r.stopping.Load() {
 		return because(reason{"stopping", "the node is shutting down", true})
 	}
-	s := r.member.Status()
-	why := slices.Concat(r.replicaReasons(s), r.gateway.health().Reasons, r.stores.stats().reasons())
-	if reachable, all := countVoters(s); reachable < all {
-		why = append(why, reason{"members_down", fmt.Sprintf("%d of %d voting nodes are reachable; sends need a majority", reachable, all), false})
+	var own, others []reason
+	members, placed := r.host.Members(), r.host.Placed()
+	for _, m := range members {
+		state, faults := r.memberReasons(m, placed)
+		own, others = append(own, state...), append(others, faults...)
 	}
-	r.store.Load().use(func(store *chat.Service) {
-		h, log := store.Engine().Health(), r.logStats()
+	if len(members) == 0 && (!r.secrets.inUse.Load() || r.host.Status(shard.Meta).Cluster == 0) {
+		own = append(own, reason{"joining", "the node is joining the cluster", true})
+	}
+	return because(slices.Concat(own, r.gateway.health().Reasons, r.stores.stats().reasons(), others)...)
+}
+
+// memberReasons returns those of one replica. A node that could not take over is not ready, so that
+// a rolling restart waits for it. Where replicas are placed, that holds only until it has first been
+// ready: splits and moves add replicas, and one shard's fault must not take a gateway from the others.
+func (r *Replica) memberReasons(m *member.Member, placed bool) (state, faults []reason) {
+	s := m.Status()
+	state = replicaReasons(s, r.observed(m))
+	if reachable, all := countVoters(s); reachable < all {
+		faults = append(faults, reason{"members_down", fmt.Sprintf("%d of %d voting nodes are reachable; sends need a majority", reachable, all), false})
+	}
+	r.storeOf(m.Shard()).use(func(store *chat.Service) {
+		h, log := store.Engine().Health(), logStats(m)
 		h.Writing, h.SlowestSync = log.Writing, log.Slowest
 		for _, d := range diskReasons(h, r.config.SlowSync) {
 			if s.Leader != s.Self { // the consequences are those of a leader's disk
 				d.Message, _, _ = strings.Cut(d.Message, ":")
 			}
-			why = append(why, d)
+			faults = append(faults, d)
 		}
 	})
-	return because(why...)
+	if !placed {
+		return state, faults
+	}
+	_, led := r.host.Client().Shard(m.Shard()).Leader()
+	self := s.Node(s.Self).State
+	for i := range state {
+		state[i].unready = !r.wasReady.Load() && self != peer.StateStopped && (led || self == peer.StateStarting || self == peer.StateWaiting)
+	}
+	for _, reasons := range [][]reason{state, faults} {
+		for i := range reasons {
+			reasons[i].Message = fmt.Sprintf("shard %d: %s", m.Shard(), reasons[i].Message)
+		}
+	}
+	return state, faults
 }
 
-func (r *Replica) replicaReasons(s *peer.Status) []reason {
+func replicaReasons(s *peer.Status, seen *observations) []reason {
 	switch self := s.Node(s.Self); {
 	case self.State == peer.StateStarting:
 		return []reason{{"starting", "the node is opening its store", true}}
@@ -110,7 +164,7 @@ func (r *Replica) replicaReasons(s *peer.Status) []reason {
 		return []reason{{"joining", "the node is joining the cluster", true}}
 	case self.Suspect:
 		return []reason{{"catching_up", "the node's log may have lost entries; it votes again once it has caught up", true}}
-	case self.Role == peer.RoleLearner || self.Role == peer.RoleNone || !r.seen.caughtUp.Load():
+	case self.Role == peer.RoleLearner || self.Role == peer.RoleNone || !seen.caughtUp.Load():
 		return []reason{{"catching_up", "the node has not caught up with a leader yet", true}}
 	}
 	return nil
@@ -125,9 +179,9 @@ func countVoters(s *peer.Status) (reachable, all int) {
 	return reachable, all
 }
 
-// logStats are those of the raft log, which is a node's write-ahead log.
-func (r *Replica) logStats() wal.Stats {
-	if g := r.member.Group(); g != nil {
+// logStats are those of the raft log, which is a replica's write-ahead log.
+func logStats(m *member.Member) wal.Stats {
+	if g := m.Group(); g != nil {
 		return g.Status().Log
 	}
 	return wal.Stats{}

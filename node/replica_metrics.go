@@ -2,52 +2,117 @@ package node
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/shard"
 )
 
-// Stats returns the counts so far. Those of the router, the REST API, attachments, presence
-// and links are zero on a follower, and start from zero in each term. Engine.Log is the raft
-// log. Link.Gateways omits the gateways of nodes, which report for themselves.
+// Stats returns the counts so far, of the node and of the first shard that it hosts. Those of the
+// router, the REST API, attachments, presence and links are zero on a follower, and start from zero
+// in each term. Engine.Log is the raft log. Link.Gateways omits the gateways of nodes, which report
+// for themselves.
 func (r *Replica) Stats() Stats {
-	s := Stats{
-		Backups: backup.ReadNotes(vfs.Default, r.config.Data), Stores: r.stores.stats(), Spans: r.sampler.stats(), SocketStats: r.gateway.Stats(),
-	}
-	r.store.Load().use(func(store *chat.Service) { s.Engine = store.Engine().Stats() })
-	s.Engine.Log = r.logStats()
-	if keys := r.keys.Load(); keys != nil {
-		s.Auth = keys.verifier.Stats()
-	}
-	if l := r.leader(); l != nil {
-		l.addStats(&s)
-		s.Link.Gateways = slices.DeleteFunc(s.Link.Gateways, isNodeGateway)
+	s := r.nodeStats()
+	if members := r.host.Members(); len(members) > 0 {
+		r.addShardStats(&s, members[0].Shard())
 	}
 	return s
 }
 
-func (r *Replica) metrics() *prometheus.Registry {
-	all := newCollector(r.Stats, true)
-	all.own = r.gatewayName()
-	return newRegistry(all, storeGuard{r, eventsCollector{r.leader}}, replicaCollector{r})
+func (r *Replica) nodeStats() Stats {
+	s := Stats{
+		Backups: backup.ReadNotes(vfs.Default, r.config.Data), Stores: r.stores.stats(), Spans: r.sampler.stats(), SocketStats: r.gateway.Stats(),
+	}
+	if keys := r.keys.Load(); keys != nil {
+		s.Auth = keys.verifier.Stats()
+	}
+	return s
 }
 
-// storeGuard keeps the store open while a collector reads it.
-type storeGuard struct {
-	node *Replica
-	prometheus.Collector
+func (r *Replica) addShardStats(s *Stats, id shard.ID) {
+	r.storeOf(id).use(func(store *chat.Service) { s.Engine = store.Engine().Stats() })
+	s.Engine.Log = logStats(r.host.Member(id))
+	if l := r.leaderOf(id); l != nil {
+		l.addStats(s)
+		s.Link.Gateways = slices.DeleteFunc(s.Link.Gateways, isNodeGateway)
+	}
 }
+
+// metrics has an unchecked collector, because the shards and their members change.
+func (r *Replica) metrics() *prometheus.Registry { return newRegistry(uncheckedCollector(r.collect)) }
+
+type uncheckedCollector func(chan<- prometheus.Metric)
+
+// Describe implements prometheus.Collector.
+func (uncheckedCollector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (g storeGuard) Collect(to chan<- prometheus.Metric) {
-	g.node.store.Load().use(func(*chat.Service) { g.Collector.Collect(to) })
+func (f uncheckedCollector) Collect(to chan<- prometheus.Metric) { f(to) }
+
+// ofNode reports whether a metric of Stats describes the node, and not one of its replicas.
+func ofNode(name string) bool {
+	return slices.ContainsFunc([]string{"parley_auth_", "parley_backup_", "parley_spans_", "parley_archive_failing", "parley_media_store_failing"},
+		func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// replicaStats are a node's view of its cluster.
+// collect gives the metrics of replicas the label "shard" if the cluster has several.
+func (r *Replica) collect(to chan<- prometheus.Metric) {
+	node := r.nodeStats()
+	for i := range exported {
+		if m := &exported[i]; ofNode(m.name) {
+			to <- m.value(m.desc(), &node)
+		}
+	}
+	gateways := make(map[string][]*SocketStats)
+	members := r.host.Members()
+	sharded := len(r.host.Client().Map()) > 1 || slices.ContainsFunc(members, func(m *member.Member) bool { return m.Shard() != shard.Meta })
+	for _, m := range members {
+		var stats Stats
+		if r.addShardStats(&stats, m.Shard()); m.Shard() == shard.Meta { // other gateways report to every leader
+			gateways = gatewaysByName(&stats.Link)
+		}
+		c := prometheus.Collector(uncheckedCollector(func(to chan<- prometheus.Metric) { r.collectShard(to, m, &stats) }))
+		if sharded {
+			c = prometheus.WrapCollectorWith(prometheus.Labels{"shard": strconv.Itoa(int(m.Shard()))}, c)
+		}
+		c.Collect(to)
+	}
+	collectAll(to, exportedOfNodes, r.host.Status(shard.Meta).Node(r.host.Address()))
+	gateways[r.gatewayName()] = []*SocketStats{&node.SocketStats}
+	for i := range exportedOfSockets {
+		m := &exportedOfSockets[i]
+		for name, stats := range gateways {
+			to <- m.together(m.desc("gateway"), stats, name)
+		}
+	}
+}
+
+func (r *Replica) collectShard(to chan<- prometheus.Metric, m *member.Member, stats *Stats) {
+	for i := range exported {
+		if m := &exported[i]; !ofNode(m.name) {
+			to <- m.value(m.desc(), stats)
+		}
+	}
+	r.storeOf(m.Shard()).use(func(*chat.Service) {
+		eventsCollector{func() *leader { return r.leaderOf(m.Shard()) }}.Collect(to)
+	})
+	collectReplica(to, replicaStats{Status: m.Status(), leaderChanges: r.observed(m).leaderChanges.Load()})
+}
+
+var exportedOfNodes = []metric[peer.Node]{
+	level("parley_replica_shards", "Shards of which this node keeps a replica.", func(n *peer.Node) int { return len(n.Shards) }),
+	moment("parley_replica_certificate_expires_seconds", "Unix time at which the cluster certificate expires; 0 without TLS.", func(n *peer.Node) int64 { return unixOf(n.CertificateExpires) }),
+}
+
+// replicaStats are a node's view of one shard.
 type replicaStats struct {
 	*peer.Status
 	self              *peer.Node
@@ -71,7 +136,6 @@ var exportedOfReplicas = []metric[replicaStats]{
 	level("parley_replica_suspect", "1 while this node's raft log may have lost entries, so that it does not vote.", func(s *replicaStats) int { return truth(s.self.Suspect) }),
 	level("parley_replica_snapshot_bytes", "Size of the snapshot that this node is fetching; 0 if there is none.", func(s *replicaStats) int64 { return s.snapshot.Total }),
 	level("parley_replica_snapshot_done_bytes", "Bytes of that snapshot that this node has.", func(s *replicaStats) int64 { return s.snapshot.Done }),
-	moment("parley_replica_certificate_expires_seconds", "Unix time at which the cluster certificate expires; 0 without TLS.", func(s *replicaStats) int64 { return unixOf(s.self.CertificateExpires) }),
 }
 
 // memberStats are one member as a node sees it.
@@ -87,15 +151,7 @@ var exportedOfMembers = []metric[memberStats]{
 	}),
 }
 
-// replicaCollector is unchecked, because the members change.
-type replicaCollector struct{ node *Replica }
-
-// Describe implements prometheus.Collector.
-func (replicaCollector) Describe(chan<- *prometheus.Desc) {}
-
-// Collect implements prometheus.Collector.
-func (c replicaCollector) Collect(to chan<- prometheus.Metric) {
-	s := replicaStats{Status: c.node.member.Status(), leaderChanges: c.node.seen.leaderChanges.Load()}
+func collectReplica(to chan<- prometheus.Metric, s replicaStats) {
 	s.self = s.Node(s.Self)
 	if s.self.State == peer.StateSnapshot && s.self.Snapshot != nil {
 		s.snapshot = *s.self.Snapshot

@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // settingsPath is where the leader serves the cluster's settings: a JSON object whose keys are
@@ -88,24 +89,19 @@ func warnOfSettings(c *Config, logged chat.Settings) {
 	}
 }
 
-// settingsChange is logged while the leader's layers are stopped, because they read the
-// settings when they start.
-type settingsChange struct {
-	values map[string]any
-	result *clusterSettings // set before done gets nil
-	done   chan error       // holds one
-}
-
-func (c *settingsChange) apply(ctx context.Context, s *chat.Service) error {
-	to := settingsOf(s) // another change may have come first
-	if err := to.parse(c.values); err != nil {
-		return err
-	}
-	if err := (chat.Outbox{Service: s}).SetEnabled(ctx, to.events); err != nil {
-		return err
-	}
-	*c.result = to
-	return chat.ChangeSettings(ctx, s, to.Settings)
+// changeSettings logs the settings that are named, and returns all.
+func (t *term) changeSettings(ctx context.Context, values map[string]any) (to clusterSettings, err error) {
+	err = t.pauseFor(ctx, func(s *chat.Service) error {
+		to = settingsOf(s) // another change may have come first
+		if err := to.parse(values); err != nil {
+			return err
+		}
+		if err := (chat.Outbox{Service: s}).SetEnabled(t.context, to.events); err != nil {
+			return err
+		}
+		return chat.ChangeSettings(t.context, s, to.Settings)
+	})
+	return to, err
 }
 
 func (s *serving) getSettings(w http.ResponseWriter, _ *http.Request) {
@@ -120,11 +116,13 @@ func answerSettings(w http.ResponseWriter, s clusterSettings) {
 func (s *serving) patchSettings(w http.ResponseWriter, r *http.Request) {
 	now := settingsOf(s.service)
 	to := now
-	change := settingsChange{result: &to, done: make(chan error, 1)}
-	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, askMax)).Decode(&change.values)
+	var values map[string]any
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, askMax)).Decode(&values)
 	if err != nil {
 		err = fmt.Errorf(`the request body must be a JSON object such as {"retention": "720h"}: %w`, err)
-	} else if err = to.parse(change.values); err == nil && now.events && !to.events && s.needsEvents() {
+	} else if s.term.store.id != shard.Meta {
+		err = errors.New("only the leader of shard 0 changes the settings")
+	} else if err = to.parse(values); err == nil && now.events && !to.events && s.needsEvents() {
 		err = errors.New("events cannot be turned off while the leader runs with --events, a webhook or Kafka, or sends notifications")
 	}
 	if err != nil {
@@ -132,14 +130,7 @@ func (s *serving) patchSettings(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if to != now {
-		select {
-		case s.term.changes <- change:
-			err = <-change.done
-		case <-s.term.context.Done():
-			err = errors.New("the leader has changed; try again")
-		case <-r.Context().Done():
-			return
-		}
+		to, err = s.term.changeSettings(r.Context(), values)
 	}
 	switch {
 	case errors.Is(err, parley.Unsupported):
@@ -148,6 +139,7 @@ func (s *serving) patchSettings(w http.ResponseWriter, r *http.Request) {
 		unavailable(w, err.Error())
 	default:
 		s.config.Logger.Info("cluster settings", "settings", to.format())
+		s.term.announceSettings(r.Context())
 		answerSettings(w, to)
 	}
 }

@@ -1,11 +1,14 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -13,15 +16,21 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/member"
-	"github.com/parleychat/parley/internal/push"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/rest"
 )
 
-// replicaStore is a node's copy of the store. The member closes it to install a snapshot, and
+// replicaStore is a node's copy of a shard. The member closes it to install a snapshot, and
 // then opens another.
 type replicaStore struct {
 	*chat.Service
+	node *Replica
+	id   shard.ID
+
+	term        atomic.Pointer[term]        // nil on a follower
+	spareRoutes atomic.Pointer[rest.Routes] // for the next term; see watch
 
 	mu     sync.RWMutex // held by Close, and shared by use
 	closed bool
@@ -29,6 +38,7 @@ type replicaStore struct {
 
 // Close implements member.Store.
 func (s *replicaStore) Close() error {
+	s.node.replicas.CompareAndDelete(s.id, s)
 	s.mu.Lock()
 	s.closed = true
 	s.mu.Unlock()
@@ -48,9 +58,25 @@ func (s *replicaStore) use(f func(*chat.Service)) bool {
 	return !s.closed
 }
 
-// engine returns nil while the node has no open store.
+// storeOf returns nil while the node has no open store of a shard.
+func (r *Replica) storeOf(id shard.ID) *replicaStore {
+	s, _ := r.replicas.Load(id)
+	store, _ := s.(*replicaStore)
+	return store
+}
+
+// openStores returns those that are open, in the order of their shards.
+func (r *Replica) openStores() (all []*replicaStore) {
+	for _, s := range r.replicas.Range {
+		all = append(all, s.(*replicaStore))
+	}
+	slices.SortFunc(all, func(a, b *replicaStore) int { return cmp.Compare(a.id, b.id) })
+	return all
+}
+
+// engine returns that of shard 0, or nil while the node has none open.
 func (r *Replica) engine() (e *engine.Engine) {
-	r.store.Load().use(func(s *chat.Service) { e = s.Engine() })
+	r.storeOf(shard.Meta).use(func(s *chat.Service) { e = s.Engine() })
 	return e
 }
 
@@ -69,37 +95,32 @@ func (r *Replica) found(addresses []string) error {
 	return replica.Found(ctx, vfs.Default, c.Data, s.Engine(), addresses, true, rand.Reader, values)
 }
 
-func (r *Replica) openStore() (member.Store, error) {
+func (r *Replica) openStore(id shard.ID, dir string) (member.Store, error) {
 	c := &r.config
 	o := c.Chat
-	o.Engine.Replicated = true
+	if o.Engine.Replicated = true; id != shard.Meta {
+		o.Engine.Logger = c.Logger.With("shard", id)
+	}
 	o.Engine.ArchiveLocalFree = 2 * uint64(media.New(vfs.Default, "", c.Media).Reserve())
 	if r.sampler != nil {
 		o.Engine.SampleEvery, o.Engine.Sampled = r.sampler.every, r.sampler.sampled
 	}
-	service, err := chat.Open(vfs.Default, c.Data, o)
+	service, err := chat.Open(vfs.Default, dir, o)
 	if err != nil {
 		return nil, err
 	}
-	if err = adoptShared(service.Engine(), c.Data, c.Dev, c.Logger); err == nil && r.store.Load() == nil {
-		err = r.useSecrets()
-	}
+	err = r.adoptSecrets(func() error {
+		if id == shard.Meta {
+			return adoptShared(service.Engine(), c.Data, c.Dev, c.Logger)
+		}
+		return writeSecrets(engine.ValuesOf(service.Engine()).Get, c.Data, c.Dev)
+	})
 	if err != nil {
 		return nil, errors.Join(err, service.Close())
 	}
-	s := &replicaStore{Service: service}
-	r.store.Store(s)
+	s := &replicaStore{Service: service, node: r, id: id}
+	r.replicas.Store(id, s)
 	return s, nil
-}
-
-// useSecrets opens what needs the cluster's secrets, which come with the first store. It checks
-// the push providers now, so that a mistake does not wait for the node to be elected.
-func (r *Replica) useSecrets() error {
-	d, err := r.config.openDispatcher(func(context.Context, push.Invalid) error { return nil })
-	if err := errors.Join(err, d.Close()); err != nil || !r.config.Dev {
-		return err
-	}
-	return r.openKeys()
 }
 
 // tokenKeys verify and sign tokens. They outlive terms, so that a new leader has them ready.

@@ -14,21 +14,27 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/member"
+	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/media"
 )
 
-// term is one period in which a node leads. It runs the leader's layers, and starts them
-// again when the cluster's settings change. Its handler serves gateways and tools.
+// term is one period in which a node leads a shard. It runs the leader's layers, and starts them
+// again after a change of settings or a split. Its handler serves gateways and tools.
 type term struct {
 	*replica.Term
 	node    *Replica
-	store   *chat.Service
+	store   *replicaStore
 	context context.Context // ends with the term
-	local   *localListener  // for the node's own gateway
+	local   *localListener  // for the node's own gateway and leaders
 
-	changes chan settingsChange
+	placement http.Handler // nil except for shard 0
+	following sync.Mutex   // see followSettings
+
+	changes chan change
 	leaving chan chan struct{} // see prepareHandOver
 
 	mu      sync.Mutex    // guards below
@@ -63,21 +69,30 @@ func (r *Replica) lead(s member.Store, raft *replica.Term, serve func(http.Handl
 	<-r.joined
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &term{
-		Term: raft, node: r, store: s.(*replicaStore).Service, context: ctx, local: newLocalListener(),
-		changes: make(chan settingsChange), leaving: make(chan chan struct{}), started: make(chan struct{}),
+		Term: raft, node: r, store: s.(*replicaStore), context: ctx, local: newLocalListener(),
+		changes: make(chan change), leaving: make(chan chan struct{}), started: make(chan struct{}),
 	}
 	server := r.ports.server(t)
 	var running sync.WaitGroup
+	if t.store.id == shard.Meta {
+		table := newSharedTable(t.store.Engine(), raft)
+		defer table.close()
+		var stop func()
+		t.placement, stop = r.startPlacement(table, r.host.Client())
+		defer stop()
+	} else {
+		running.Go(t.pollSettings)
+	}
 	running.Go(func() { _ = server.Serve(t.local) }) // it ends only when it is closed
 	running.Go(func() {
 		if err := t.run(); err != nil && ctx.Err() == nil {
-			r.ports.fail(fmt.Errorf("node: start as the leader: %w", err))
+			r.ports.fail(fmt.Errorf("node: start as the leader of shard %d: %w", t.store.id, err))
 		}
 	})
-	r.term.Store(t)
+	t.store.term.Store(t)
 	serve(t)
 	<-raft.Done()
-	r.term.Store(nil)
+	t.store.term.Store(nil)
 	cancel()
 	_ = t.local.Close()                // it never fails
 	server.SetKeepAlivesEnabled(false) // requests in flight get their answers
@@ -108,7 +123,7 @@ func (t *term) run() error {
 			t.node.config.Logger.Warn("cannot stop the leader's services cleanly", "err", err)
 		}
 		if change != nil {
-			change.done <- change.apply(t.context, s.service)
+			change.done <- change.apply(s.service)
 		}
 	}
 	return nil
@@ -121,18 +136,25 @@ func (t *term) start() (s *serving, err error) {
 	if err := s.hook.build(c); err != nil {
 		return nil, err
 	}
-	s.table = newSharedTable(t.store.Engine(), t.Term)
-	c.Gateways, c.Cluster.Leadership, c.Cluster.BodyMax, c.Media.Shared = true, t.Term, chat.BodyMaxOf(t.store), s.table
+	if t.store.id != shard.Meta {
+		c.Logger = c.Logger.With("shard", t.store.id)
+		c.Cluster.Logger, c.Media.Logger = c.Logger, c.Logger
+	}
+	e := t.store.Engine()
+	s.table, s.peers = newSharedTable(e, t.Term), shard.NewPeers(engine.Owned(e), localCluster{t.node, shard.NewMap(e.Partitions())})
+	c.Media.Shard = s.peers
+	c.Gateways, c.Cluster.Leadership, c.Cluster.BodyMax, c.Media.Shared = true, t.Term, chat.BodyMaxOf(t.store.Service), s.table
 	s.build()
 	o := c.Chat
-	o.Deliverer, o.Rules = s, t.rules()
-	if s.service, err = chat.Lead(t.context, t.store, o); err == nil {
+	o.Deliverer, o.Rules, o.Shard, o.Shared = s, t.rules(), s.peers, s.table
+	if s.service, err = chat.Lead(t.context, t.store.Service, o); err == nil {
 		if err = s.start(); err != nil {
 			err = errors.Join(err, s.service.Close())
 		}
 	}
 	if err != nil {
 		s.table.close()
+		s.peers.Close()
 		s.hook.close()
 		return nil, err
 	}
@@ -146,10 +168,33 @@ func (t *term) start() (s *serving, err error) {
 	return s, nil
 }
 
+// change is logged while the leader's layers are stopped, because they read the settings and the
+// range when they start. apply gets the service that they had.
+type change struct {
+	apply func(*chat.Service) error
+	done  chan error // holds one
+}
+
+var errLeaderChanged = errors.New("the leader has changed; try again")
+
+// pauseFor stops the layers, calls apply, and starts them again. ctx limits only the wait for
+// an earlier change.
+func (t *term) pauseFor(ctx context.Context, apply func(*chat.Service) error) error {
+	c := change{apply, make(chan error, 1)}
+	select {
+	case t.changes <- c:
+		return <-c.done
+	case <-t.context.Done():
+		return errLeaderChanged
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // rules returns the rules version to enable: the newest that all members know and that
 // --rules-version allows.
 func (t *term) rules() int {
-	g := t.node.member.Group()
+	g := t.node.host.Member(t.store.id).Group()
 	if g == nil {
 		return 0
 	}
@@ -157,16 +202,16 @@ func (t *term) rules() int {
 }
 
 // maintain raises the rules once the last old member is upgraded. It returns when the term
-// is over, or with a change of settings.
-func (t *term) maintain(s *serving) *settingsChange {
+// is over, or with a change.
+func (t *term) maintain(s *serving) *change {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
 		select {
 		case <-t.context.Done():
 			return nil
-		case change := <-t.changes:
-			return &change
+		case c := <-t.changes:
+			return &c
 		case prepared := <-t.leaving:
 			s.service.Beat(time.Now())
 			s.consumers.hub.Close()
@@ -213,6 +258,7 @@ func (t *term) stop(s *serving) error {
 	s.cancel()
 	err = errors.Join(err, s.rest.Close(), s.stop())
 	s.table.close()
+	s.peers.Close()
 	return err
 }
 
@@ -264,11 +310,26 @@ func (s *serving) routes() http.Handler {
 	tools := http.NewServeMux()
 	tools.HandleFunc("GET "+settingsPath, s.getSettings)
 	tools.HandleFunc("PATCH "+settingsPath, s.patchSettings)
+	tools.HandleFunc("POST "+followSettingsPath, s.term.serveFollowSettings)
+	tools.HandleFunc("GET "+secretsPath, s.getSecrets)
+	tools.HandleFunc("POST "+peer.SplitPath, s.split)
+	tools.HandleFunc("POST "+shard.Path, s.serveCall)
+	if s.term.placement != nil {
+		tools.Handle(placementPath, s.term.placement)
+	}
 	serveKeys(tools, s.table)
 	serveCheckpoint(tools, s.service.Engine(), s.term.Term)
 	mux := s.mux(s.term.node.page)
 	mux.Handle("/cluster/", s.confirmed(tools))
 	return deadlines(safeHeaders(s.config.Login, s.interrupting(mux)))
+}
+
+// serveCall answers another shard's leader. The call ends with the layers.
+func (s *serving) serveCall(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	defer context.AfterFunc(s.context, cancel)()
+	s.peers.ServeHTTP(w, r.WithContext(ctx))
 }
 
 // interruptAfter is how long a REST request may still read and write once the layers stop.

@@ -118,13 +118,13 @@ func TestClusterFailover(t *testing.T) {
 	w.start(first)
 	w.awaitReady()
 	w.transfer(first)
-	ended := w.nodes[first].term.Load()
+	ended := w.nodes[first].termOf(0)
 	w.stop(first)
 	answer := httptest.NewRecorder()
 	if ended.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/v1/badge", nil)); answer.Code != http.StatusServiceUnavailable || answer.Header().Get("Retry-After") == "" {
 		t.Errorf("a request after the term: status %d, headers %v", answer.Code, answer.Header())
 	}
-	if s := w.nodes[home].member.Status(); s.Leader == w.configs[first].ClusterListen {
+	if s := w.nodes[home].host.Status(0); s.Leader == w.configs[first].ClusterListen {
 		t.Errorf("the stopped node has not handed over: %+v", s)
 	}
 	wantCode(t, ann.persist(ann.text(room, 3, "three")), parley.OK)

@@ -1,9 +1,14 @@
 package node
 
 import (
+	"encoding/json"
+	"errors"
+	"maps"
 	"net/http"
+	"path"
+	"time"
 
-	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/link"
 )
 
@@ -16,19 +21,47 @@ func (r *Replica) openTools() {
 		return
 	}
 	mux := http.NewServeMux()
-	serveReplicaSnapshots(mux, c.Data, c.Logger, r.engine, r.member.Client().Shard(0).Dial)
-	forwardKeys(mux, r.member.Client().Shard(0).Dial)
-	mux.Handle("GET "+tiersPath, r.withEngine(func(w http.ResponseWriter, _ *http.Request, e *engine.Engine) { answerTiers(w, e, &c.Chat.Engine) }))
-	mux.Handle("POST "+tiersPath, r.withEngine(settleTiers))
+	serveReplicaSnapshots(mux, c.Data, c.Logger, r.engine, r.host.Client().Shard(0).Dial)
+	forwardKeys(mux, r.host.Client().Shard(0).Dial)
+	mux.Handle("GET "+tiersPath, r.withStores(r.tiers))
+	mux.Handle("POST "+tiersPath, r.withStores(settleStores))
 	r.ports.openInner(at, mux)
 }
 
-func (r *Replica) withEngine(next func(http.ResponseWriter, *http.Request, *engine.Engine)) http.HandlerFunc {
+func (r *Replica) withStores(next func(http.ResponseWriter, *http.Request, []*replicaStore) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, q *http.Request) {
-		if e := r.engine(); e != nil {
-			next(w, q, e)
-		} else {
+		if stores := r.openStores(); len(stores) == 0 {
 			unavailable(w, "this node has no store yet")
+		} else if err := next(w, q, stores); err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
 	}
+}
+
+// tiers lists the segments of all replicas. Their names start with the replica's directory.
+func (r *Replica) tiers(w http.ResponseWriter, _ *http.Request, stores []*replicaStore) error {
+	all := Tiers{Leaving: make(map[string]time.Time)}
+	for _, s := range stores {
+		t, err := tiersOf(s.Engine(), &r.config.Chat.Engine)
+		if err != nil {
+			return err
+		}
+		for _, segment := range t.Segments {
+			segment.Name = path.Join(member.Dir("", s.id), segment.Name)
+			all.Segments = append(all.Segments, segment)
+		}
+		if all.Now, all.ArchiveAfter = t.Now, t.ArchiveAfter; t.EraseBy.After(all.EraseBy) {
+			all.EraseBy = t.EraseBy
+		}
+		maps.Copy(all.Leaving, t.Leaving)
+	}
+	return json.NewEncoder(w).Encode(all)
+}
+
+func settleStores(w http.ResponseWriter, q *http.Request, stores []*replicaStore) (err error) {
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // a closed connection needs none
+	for _, s := range stores {
+		err = errors.Join(err, s.Engine().Settle(q.Context()))
+	}
+	return err
 }

@@ -18,12 +18,12 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// trio is a cluster of three nodes in this process. Node 0 founds it.
+// trio is a cluster in this process, usually of three nodes. Node 0 founds it.
 type trio struct {
 	t       *testing.T
-	configs [3]ReplicaConfig
-	nodes   [3]*Replica // nil while stopped
-	logs    [3]lockedBuffer
+	configs []ReplicaConfig
+	nodes   []*Replica // nil while stopped
+	logs    []lockedBuffer
 }
 
 type lockedBuffer struct {
@@ -44,9 +44,11 @@ func (b *lockedBuffer) String() string {
 }
 
 // sortedListeners opens three loopback ports.
-func sortedListeners(t *testing.T) (all []net.Listener, addresses []string) {
+func sortedListeners(t *testing.T) ([]net.Listener, []string) { return listenersOf(t, 3) }
+
+func listenersOf(t *testing.T, n int) (all []net.Listener, addresses []string) {
 	t.Helper()
-	for range 3 {
+	for range n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -70,8 +72,13 @@ func replicaConfig(t *testing.T, address string, peers []string) ReplicaConfig {
 
 func startTrio(t *testing.T, change func(i int, c *ReplicaConfig)) *trio {
 	t.Helper()
-	w := &trio{t: t}
-	reserved, peers := sortedListeners(t)
+	return startNodes(t, 3, change)
+}
+
+func startNodes(t *testing.T, n int, change func(i int, c *ReplicaConfig)) *trio {
+	t.Helper()
+	w := &trio{t: t, configs: make([]ReplicaConfig, n), nodes: make([]*Replica, n), logs: make([]lockedBuffer, n)}
+	reserved, peers := listenersOf(t, n)
 	for i := range w.configs {
 		w.configs[i] = replicaConfig(t, peers[i], peers)
 		w.configs[i].Logger = slog.New(slog.NewTextHandler(&w.logs[i], nil))
@@ -86,7 +93,7 @@ func startTrio(t *testing.T, change func(i int, c *ReplicaConfig)) *trio {
 			}
 		}
 	})
-	for _, i := range []int{2, 1, 0} {
+	for i := range slices.Backward(w.nodes) {
 		w.check(reserved[i].Close())
 		w.start(i)
 	}
@@ -120,7 +127,7 @@ func (w *trio) stop(i int) {
 // kill stops a node without a hand-over: the others find its cluster port closed.
 func (w *trio) kill(i int) {
 	w.t.Helper()
-	w.check(w.nodes[i].member.Close())
+	w.check(w.nodes[i].host.Close())
 	w.stop(i)
 }
 
@@ -151,7 +158,7 @@ func (w *trio) transfer(to int) {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), late)
 	defer cancel()
-	w.check(w.nodes[to].member.Client().Transfer(ctx, w.configs[to].Peers[to]))
+	w.check(w.nodes[to].host.Client().Transfer(ctx, w.configs[to].Peers[to]))
 	w.leader((to+1)%3, (to+2)%3)
 }
 

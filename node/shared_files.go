@@ -97,12 +97,26 @@ func importSecrets(data string, set shared.Setter) (err error) {
 // cluster's secrets to their files, and deletes what importShared has imported, where erasing a
 // user would not reach it. Call it whenever the store is opened, before any key is loaded.
 func adoptShared(e *engine.Engine, data string, dev bool, logger *slog.Logger) error {
+	if err := writeSecrets(engine.ValuesOf(e).Get, data, dev); err != nil {
+		return err
+	}
+	if _, err := os.Stat(filepath.Join(data, importedFile)); err == nil {
+		return removeImported(data)
+	}
+	if keys, _ := auth.ListAPIKeys(data); len(keys) > 0 {
+		logger.Warn("a cluster does not read this API key file; create keys with `parley key create` while the node runs", "file", filepath.Join(data, auth.APIKeyFile))
+	}
+	return nil
+}
+
+// writeSecrets writes the secrets that a node uses to their files. get reads a replicated value.
+func writeSecrets(get func(key string) ([]byte, error), data string, dev bool) error {
 	secrets := []string{push.VAPIDKeyFile}
 	if dev {
 		secrets = append(secrets, auth.DevelopmentKeyFile)
 	}
 	for _, name := range secrets {
-		key, err := engine.ValuesOf(e).Get(secretPrefix + name)
+		key, err := get(secretPrefix + name)
 		if err == nil && key == nil {
 			err = errors.New("the store does not have it")
 		}
@@ -112,12 +126,6 @@ func adoptShared(e *engine.Engine, data string, dev bool, logger *slog.Logger) e
 		if err != nil {
 			return fmt.Errorf("write the cluster's %s: %w", name, err)
 		}
-	}
-	if _, err := os.Stat(filepath.Join(data, importedFile)); err == nil {
-		return removeImported(data)
-	}
-	if keys, _ := auth.ListAPIKeys(data); len(keys) > 0 {
-		logger.Warn("a cluster does not read this API key file; create keys with `parley key create` while the node runs", "file", filepath.Join(data, auth.APIKeyFile))
 	}
 	return nil
 }

@@ -17,7 +17,8 @@ import (
 
 // sampler makes spans of a share of the messages.
 type sampler struct {
-	leader   func() *leader // returns nil on a follower
+	leader   func() *leader              // returns nil on a follower
+	leaderOf func(engine.Sample) *leader // if set, it finds the leader of a message's shard
 	logger   *slog.Logger
 	exporter *spans.Exporter
 	every    int
@@ -87,6 +88,9 @@ func (s *sampler) lookUp(ctx context.Context) {
 			return
 		case m := <-s.samples:
 			l := s.leader()
+			if s.leaderOf != nil {
+				l = s.leaderOf(m)
+			}
 			if l == nil {
 				continue
 			}

@@ -24,23 +24,27 @@ type Tiers struct {
 }
 
 func (n *Node) tiers(w http.ResponseWriter, _ *http.Request) {
-	answerTiers(w, n.service.Engine(), &n.config.Chat.Engine)
+	t, err := tiersOf(n.service.Engine(), &n.config.Chat.Engine)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	_ = json.NewEncoder(w).Encode(t)
 }
 
-func answerTiers(w http.ResponseWriter, e *engine.Engine, o *engine.Options) {
+func tiersOf(e *engine.Engine, o *engine.Options) (Tiers, error) {
 	s, t := e.Stats(), Tiers{Now: time.Now(), Segments: e.Tiers()}
 	if !s.EraseOldest.IsZero() {
 		t.EraseBy = t.Now.Add(s.EraseWithin)
 	}
 	var err error
 	if t.Leaving, err = e.Leaving(); err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
+		return t, err
 	}
 	if o.Archive != nil {
 		t.ArchiveAfter = o.ArchiveAfter
 	}
-	_ = json.NewEncoder(w).Encode(t)
+	return t, nil
 }
 
 func (n *Node) moveTiers(w http.ResponseWriter, r *http.Request) {

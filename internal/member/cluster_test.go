@@ -24,6 +24,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // TestMain runs more tests at once than there are CPUs, because they mostly wait for timers.
@@ -47,7 +48,7 @@ type cluster struct {
 }
 
 type testNode struct {
-	*Member // nil while it is stopped
+	*Host   // nil while it is stopped
 	opts    Options
 	log     logBuffer
 	founded atomic.Int32
@@ -133,8 +134,8 @@ func (c *cluster) add(address string, peers []string) *testNode {
 	n := &testNode{}
 	n.opts = Options{
 		Data: c.t.TempDir(), Listen: address, Advertise: address, Peers: peers, Credentials: c.credentials, Release: "test", Logger: slog.New(slog.NewTextHandler(&n.log, nil)),
-		Open: func() (Store, error) {
-			e, err := n.openEngine(true)
+		Open: func(_ shard.ID, dir string) (Store, error) {
+			e, err := n.openEngineIn(dir, true)
 			return plainStore{e}, err
 		},
 		Found: func(addresses []string) error {
@@ -146,13 +147,20 @@ func (c *cluster) add(address string, peers []string) *testNode {
 			return replica.Found(context.Background(), vfs.Default, n.opts.Data, e, addresses, true, rand.Reader, nil)
 		},
 		Lead: func(s Store, term *replica.Term, serve func(http.Handler)) {
-			serve(leaderRole(address, s.Engine()))
+			mux := http.NewServeMux()
+			mux.Handle("/", leaderRole(address, s.Engine()))
+			mux.HandleFunc(peer.SplitPath, func(w http.ResponseWriter, r *http.Request) {
+				if err := term.Split(r.Context(), 1); err != nil {
+					http.Error(w, err.Error(), http.StatusServiceUnavailable)
+				}
+			})
+			serve(mux)
 			<-term.Done()
 		},
 	}
 	c.nodes = append(c.nodes, n)
 	c.t.Cleanup(func() {
-		if n.Member != nil {
+		if n.Host != nil {
 			c.stop(n)
 		}
 		if c.t.Failed() {
@@ -163,7 +171,11 @@ func (c *cluster) add(address string, peers []string) *testNode {
 }
 
 func (n *testNode) openEngine(replicated bool) (*engine.Engine, error) {
-	return engine.Open(vfs.Default, n.opts.Data, engine.Plain{}, engine.Options{Replicated: replicated, Partitions: 2, HeadSize: 256 << 10, Logger: n.opts.Logger})
+	return n.openEngineIn(n.opts.Data, replicated)
+}
+
+func (n *testNode) openEngineIn(dir string, replicated bool) (*engine.Engine, error) {
+	return engine.Open(vfs.Default, dir, engine.Plain{}, engine.Options{Replicated: replicated, Partitions: 2, HeadSize: 256 << 10, Logger: n.opts.Logger})
 }
 
 var conversation = parley.ConversationID{1}
@@ -196,7 +208,7 @@ func (c *cluster) start(nodes ...*testNode) {
 	for _, n := range nodes {
 		m, err := Start(n.opts)
 		check(c.t, err)
-		n.Member = m
+		n.Host = m
 	}
 }
 
@@ -206,7 +218,7 @@ func (c *cluster) stop(nodes ...*testNode) {
 		if err := n.Close(); err != nil {
 			c.t.Errorf("close %s: %v", n.opts.Listen, err)
 		}
-		n.Member = nil
+		n.Host = nil
 	}
 }
 
@@ -236,13 +248,17 @@ func (c *cluster) send(count, size int) {
 	}
 }
 
+func (n *testNode) Status() *peer.Status { return n.Host.Status(shard.Meta) }
+
+func (n *testNode) Store() Store { return n.Member(shard.Meta).Store() }
+
 func (n *testNode) self() *peer.Node { return n.Status().Node(n.Address()) }
 
 func (c *cluster) leader() (leader *testNode) {
 	c.t.Helper()
 	await(c.t, "there is a leader", func() bool {
 		for _, n := range c.nodes {
-			if n.Member != nil && n.self().Role == peer.RoleLeader {
+			if n.Host != nil && n.self().Role == peer.RoleLeader {
 				leader = n
 			}
 		}

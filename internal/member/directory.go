@@ -1,7 +1,6 @@
 package member
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,9 +19,12 @@ import (
 
 // What a member adds to a data directory.
 const (
-	lockFile    = "cluster.lock"
-	markerFile  = "cluster.json"
-	outgoingDir = "outgoing" // the snapshots that are being sent
+	lockFile      = "cluster.lock"
+	markerFile    = "cluster.json"
+	deletingFile  = "cluster.deleting" // shard 0's replica is being deleted
+	deletedSuffix = ".deleted"         // of another shard's directory
+	shardsDir     = "shards"
+	outgoingDir   = "outgoing" // the snapshots that are being sent
 )
 
 // Of the engine's files.
@@ -32,52 +34,63 @@ const (
 	standaloneLog = "wal"
 )
 
+// otherReplicaFiles are what a replica may have besides replica.StoreDirs.
+var otherReplicaFiles = []string{replica.Dir, replica.Incoming, "installing", "splitting", outgoingDir, standaloneLog, "INCARNATION", "TORN"}
+
 var errNoStore = errors.New("the data directory has no store")
 
-// marker says what a data directory is for, even if its store is missing or unreadable.
-type marker struct {
-	Founding bool       `json:"founding,omitempty"` // it was empty when this node began to found a cluster
-	Cluster  replica.ID `json:"cluster,omitempty"`
-}
-
-// directory is a locked data directory.
+// directory holds one replica.
 type directory struct {
 	path      string
-	marker    marker
-	lock      io.Closer
+	root      bool      // it is the node's data directory, which has other files too
 	storeLock io.Closer // the engine's lock while the store is closed, which keeps standalone servers out
 }
 
-func lockDirectory(path string) (*directory, error) {
-	d := &directory{path: path}
-	err := durable.MakeDir(vfs.Default, path)
-	if err == nil {
-		d.lock, err = d.lockFile(lockFile)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if err := d.prepare(); err != nil {
-		return nil, errors.Join(err, d.close())
-	}
-	return d, nil
-}
-
+// prepare finishes what a crash has interrupted.
 func (d *directory) prepare() error {
+	if err := durable.MakeDir(vfs.Default, d.path); err != nil {
+		return err
+	}
 	if err := d.holdStore(); err != nil {
 		return err
 	}
 	if _, err := os.Stat(d.join(engine.RestoringFile)); err == nil {
 		return engine.ErrRestoring
 	}
-	b, err := os.ReadFile(d.join(markerFile))
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	return errors.Join(replica.FinishInstall(vfs.Default, d.path), os.RemoveAll(d.join(outgoingDir)))
+}
+
+// delete removes the replica. After its first step, the next start finishes it.
+func (d *directory) delete() error {
+	if !d.root {
+		if err := d.releaseStore(); err != nil {
+			return err
+		}
+		if err := os.Rename(d.path, d.path+deletedSuffix); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+		return removeDurably(filepath.Dir(d.path), filepath.Base(d.path)+deletedSuffix)
+	}
+	if err := errors.Join(d.holdStore(), os.WriteFile(d.join(deletingFile), nil, 0o600)); err != nil {
 		return err
 	}
-	if json.Unmarshal(b, &d.marker) != nil { // missing or damaged: the store says what it is
-		d.marker = marker{}
+	if err := removeDurably(d.path, slices.Concat(replica.StoreDirs, otherReplicaFiles)...); err != nil {
+		return err
 	}
-	return errors.Join(replica.FinishInstall(vfs.Default, d.path), os.RemoveAll(d.join(outgoingDir)))
+	return removeDurably(d.path, deletingFile)
+}
+
+// removeDurably syncs a directory before and after it removes some of its entries.
+func removeDurably(dir string, names ...string) error {
+	if err := durable.SyncDir(vfs.Default, dir); err != nil {
+		return err
+	}
+	for _, name := range names {
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	return durable.SyncDir(vfs.Default, dir)
 }
 
 func (d *directory) join(name string) string { return filepath.Join(d.path, name) }
@@ -105,26 +118,6 @@ func (d *directory) releaseStore() error {
 	return lock.Close()
 }
 
-func (d *directory) close() error { return errors.Join(d.releaseStore(), d.lock.Close()) }
-
-func (d *directory) mark(m marker) error {
-	if m == d.marker {
-		return nil
-	}
-	f, err := os.OpenFile(d.join(markerFile+".new"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(json.NewEncoder(f).Encode(m), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), d.join(markerFile)); err != nil {
-		return err
-	}
-	d.marker = m
-	return durable.SyncDir(vfs.Default, d.path)
-}
-
 // hasFiles reports whether one of some subdirectories has files, or cannot be read.
 func (d *directory) hasFiles(dirs ...string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool {
@@ -137,14 +130,11 @@ func (d *directory) hasStore() bool {
 	return d.hasFiles(replica.StoreDirs...) || d.hasFiles(standaloneLog)
 }
 
-// openStore returns errNoStore if this node may still found or join any cluster. Its error
+// openStore returns errNoStore if there is none to open or repair. Its error
 // satisfies needsSnapshot only for a replica, so a standalone store is never replaced.
-func (d *directory) openStore(open func() (Store, error)) (Store, error) {
-	joined := d.marker.Cluster != 0
-	switch has := d.hasStore(); {
-	case !has && joined:
-		return nil, fmt.Errorf("%w: it has no store yet", replica.ErrBehind)
-	case !has:
+func (d *directory) openStore(marker marker, open func() (Store, error)) (Store, error) {
+	joined := marker.Cluster != 0 || !d.root
+	if !d.hasStore() {
 		return nil, errNoStore
 	}
 	var store Store
@@ -158,7 +148,7 @@ func (d *directory) openStore(open func() (Store, error)) (Store, error) {
 	switch standalone := errors.Is(err, engine.ErrNotReplicated); {
 	case err == nil:
 		return store, nil
-	case d.marker.Founding && (standalone || isDamage(err)):
+	case d.root && marker.Founding && (standalone || isDamage(err)):
 		return nil, errNoStore
 	case standalone && joined && !d.hasFiles(standaloneLog), isDamage(err) && (joined || d.hasFiles(replica.Dir)):
 		return nil, fmt.Errorf("%w: %w", replica.ErrDamaged, err)

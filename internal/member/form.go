@@ -1,6 +1,8 @@
 package member
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,54 +14,58 @@ import (
 
 const formInterval = 100 * time.Millisecond
 
-// form waits until a cluster exists, and reports whether this node has founded it. Only the
+// errUnlisted ends the member of an empty node that has found a cluster. The node joins the shards
+// that list it.
+var errUnlisted = errors.New("a cluster exists")
+
+// form founds a cluster, or returns errUnlisted once another node has. Only the
 // first of the peers founds one, and only when all others have said that they are empty and
 // have the same peers: a node that cannot be reached may hold the data of an earlier cluster.
-func (m *Member) form() (founded bool, err error) {
-	others := slices.DeleteFunc(slices.Clone(m.opts.Peers), func(address string) bool { return address == m.address })
+func (m *Member) form() error {
+	h := m.host
+	others := slices.DeleteFunc(slices.Clone(h.opts.Peers), func(address string) bool { return address == h.address })
 	for {
 		var obstacles []string
-		for _, a := range m.client.Ask(m.ctx, others) {
+		for _, a := range h.client.Ask(h.ctx, others) {
 			switch {
 			case a.Err != nil:
 				obstacles = append(obstacles, a.Err.Error())
 			case !a.Status.Empty && m.dir.hasStore():
-				return false, fmt.Errorf("%w, or empty it to join the cluster of %s", engine.ErrNotReplicated, a.Address)
+				return fmt.Errorf("%w, or empty it to join the cluster of %s", engine.ErrNotReplicated, a.Address)
 			case !a.Status.Empty:
-				return false, m.dir.mark(marker{})
-			case !slices.Equal(a.Status.Peers, m.opts.Peers):
+				return cmp.Or(h.data.mark(marker{}), errUnlisted)
+			case !slices.Equal(a.Status.Peers, h.opts.Peers):
 				obstacles = append(obstacles, fmt.Sprintf("%s has other --peers (%s)", a.Address, strings.Join(a.Status.Peers, ",")))
 			}
 		}
 		switch {
 		case len(obstacles) > 0:
 			m.enter(peer.StateWaiting, "a new cluster needs all of --peers: "+strings.Join(obstacles, "; "))
-		case m.address == m.opts.Peers[0]:
-			return true, m.found()
+		case h.address == h.opts.Peers[0]:
+			return m.found()
 		default:
-			m.enter(peer.StateWaiting, m.opts.Peers[0]+" will found the cluster")
+			m.enter(peer.StateWaiting, h.opts.Peers[0]+" will found the cluster")
 		}
-		if !peer.Sleep(m.ctx, formInterval) {
-			return false, m.ctx.Err()
+		if !peer.Sleep(h.ctx, formInterval) {
+			return h.ctx.Err()
 		}
 	}
 }
 
 // found can be repeated after a crash. The marker tells the unfinished store from a standalone one.
 func (m *Member) found() error {
-	m.opts.Logger.Info("founding a new cluster", "peers", m.opts.Peers)
-	err := m.dir.mark(marker{Founding: true})
+	h := m.host
+	h.opts.Logger.Info("founding a new cluster", "peers", h.opts.Peers)
+	err := h.data.mark(marker{Founding: true})
 	if err == nil {
 		err = m.dir.releaseStore()
 	}
 	if err == nil {
-		err = m.opts.Found(slices.Clone(m.opts.Peers))
+		err = h.opts.Found(slices.Clone(h.opts.Peers[:min(cmp.Or(h.opts.Replicas, PeersMax), len(h.opts.Peers))]))
 	}
 	if err != nil {
 		return fmt.Errorf("found the cluster: %w", err)
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.phase.empty = false
+	h.empty.Store(false)
 	return nil
 }

@@ -44,9 +44,7 @@ const (
 // serve runs the replica until it stops, closes the store, and returns why it stopped.
 func (m *Member) serve(store Store) (cause error) {
 	defer func() {
-		if err := store.Close(); m.ctx.Err() != nil {
-			m.closed = errors.Join(m.closed, err)
-		}
+		m.host.noteClosed(store.Close())
 		if engine.IsDamage(cause) && !needsSnapshot(cause) {
 			cause = fmt.Errorf("%w: %w", replica.ErrDamaged, cause)
 		}
@@ -56,7 +54,7 @@ func (m *Member) serve(store Store) (cause error) {
 		return err
 	}
 	m.open.Store(s)
-	if m.leaving.Load() {
+	if m.host.leaving.Load() {
 		s.group.Leave()
 	}
 	m.enter(peer.StateRunning, "")
@@ -66,9 +64,10 @@ func (m *Member) serve(store Store) (cause error) {
 		m.lead(s)
 	}()
 	cause = m.supervise(s)
-	if m.ctx.Err() == nil {
+	if m.host.ctx.Err() == nil {
 		m.enter(peer.StateStarting, cause.Error())
 	}
+	m.bound.Store(uint32(m.end()))
 	m.open.Store(nil)
 	s.transport.Close()
 	err = s.group.Close()
@@ -78,9 +77,7 @@ func (m *Member) serve(store Store) (cause error) {
 		err = errors.Join(err, store.Engine().Close())
 		<-led
 	}
-	if m.ctx.Err() != nil {
-		m.closed = err
-	}
+	m.host.noteClosed(err)
 	return cause
 }
 
@@ -89,35 +86,40 @@ func (m *Member) openSession(store Store) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := m.dir.mark(marker{Cluster: members.Cluster}); err != nil {
+	if own := m.host.data.marked().Cluster; m.id != shard.Meta && own != 0 && own != members.Cluster {
+		return nil, fmt.Errorf("%w: %s belongs to cluster %v, but the node to cluster %v; delete it", peer.ErrOtherCluster, m.dir.path, members.Cluster, own)
+	}
+	m.bound.Store(uint32(engine.Owned(store.Engine()).To))
+	if err := m.host.joined(members.Cluster); err != nil {
 		return nil, err
 	}
-	id, err := replica.Identify(vfs.Default, m.opts.Data, rand.Reader)
+	id, err := replica.Identify(vfs.Default, m.dir.path, rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	m.identify(members.Cluster, id)
-	if self := members.Find(id); self != nil && self.Address != m.address {
-		m.client.Ask(m.ctx, m.opts.Peers) // so that they log it too
-		return nil, peer.DuplicateID(id, self.Address, m.address)
+	m.identify(id)
+	if self := members.Find(id); self != nil && self.Address != m.host.address {
+		m.shard.Ask(m.host.ctx, m.host.opts.Peers) // so that they log it too
+		return nil, peer.DuplicateID(id, self.Address, m.host.address)
 	}
-	s := &session{store: store, transport: m.server.NewTransport(0), terms: make(chan *replica.Term, 1)}
-	s.group, err = replica.Open(vfs.Default, m.opts.Data, store.Engine(), replica.Options{
-		Address: m.address, Transport: s.transport, Elected: s.elected, Rules: m.opts.Rules, Release: m.opts.Release, Logger: m.opts.Logger,
+	s := &session{store: store, transport: m.host.server.NewTransport(m.id), terms: make(chan *replica.Term, 1)}
+	s.group, err = replica.Open(vfs.Default, m.dir.path, store.Engine(), replica.Options{
+		Address: m.host.address, Transport: s.transport, Elected: s.elected, Rules: m.host.opts.Rules, Release: m.host.opts.Release, Logger: m.logger,
+		ChildDir: func(id shard.ID) string { return Dir(m.host.opts.Data, id) }, ChildReady: func(id shard.ID) { m.host.open(unbounded, id) },
 	})
 	if err != nil {
 		s.transport.Close()
 		return nil, err
 	}
-	n := store.Engine().Partitions()
-	s.transport.Attach(s.group, n, func() shard.Range { return shard.NewMap(n)[0] })
+	m.version = members.Version
+	s.transport.Attach(s.group, store.Engine().Partitions(), func() shard.Range { return engine.Owned(store.Engine()) })
 	return s, nil
 }
 
 // supervise returns why the session must end. A follower with a damaged file keeps voting
 // while it fetches a snapshot; a leader hands over by itself.
 func (m *Member) supervise(s *session) error {
-	ctx, cancel := context.WithCancel(m.ctx)
+	ctx, cancel := context.WithCancel(m.host.ctx)
 	defer cancel()
 	go func() {
 		select {
@@ -127,8 +129,12 @@ func (m *Member) supervise(s *session) error {
 		}
 	}()
 	for began, cleaned := time.Now(), false; peer.Sleep(ctx, damageInterval); {
+		// The members that it knows may all have left, so that none reports its removal.
+		if err := m.shard.Removed(m.host.address, m.version); err != nil {
+			return fmt.Errorf("%w: it was removed", err)
+		}
 		if damage, status := engine.ReplicaOf(s.store.Engine()).Damage(), s.group.Status(); damage != nil && status.Leader != status.Self {
-			m.opts.Logger.Warn("the store will be replaced by a snapshot", "cause", damage)
+			m.logger.Warn("the store will be replaced by a snapshot", "cause", damage)
 			m.sums.keep(nil)
 			err := m.obtainSnapshot(ctx, s.group.ID())
 			return cmp.Or(s.group.Err(), err, errFetched)
@@ -167,6 +173,6 @@ func (m *Member) lead(s *session) {
 
 func (m *Member) leadTerm(s *session, t *replica.Term) {
 	stop := func() {}
-	m.opts.Lead(s.store, t, func(h http.Handler) { stop = s.transport.ServeLeader(t, h) })
+	m.host.opts.Lead(s.store, t, func(h http.Handler) { stop = s.transport.ServeLeader(t, h) })
 	stop()
 }

@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/replica"
 )
@@ -47,6 +48,9 @@ func (m *Member) obtainSnapshot(ctx context.Context, id replica.ID) error {
 			stop()
 			c.Close()
 		}
+		if errors.Is(err, parley.NotAllowed) && !m.host.listedIn(m.id) { // it was removed meanwhile
+			return replica.ErrReleased
+		}
 		_, local := errors.AsType[*os.PathError](err)
 		_, link := errors.AsType[*os.LinkError](err)
 		if err == nil || errors.Is(err, peer.ErrDuplicateID) || (local || link) && !errors.Is(err, syscall.ENOSPC) {
@@ -61,26 +65,28 @@ func (m *Member) obtainSnapshot(ctx context.Context, id replica.ID) error {
 func (m *Member) join(ctx context.Context, id replica.ID) (*peer.Conn, error) {
 	attempt, cancel := context.WithTimeout(ctx, attemptMax)
 	defer cancel()
-	cluster, err := m.client.Shard(0).Join(attempt)
+	cluster, err := m.shard.Join(attempt)
 	if errors.Is(err, context.DeadlineExceeded) && m.Store() == nil {
 		if source := m.sourceWithoutLeader(ctx, id); source != "" {
-			return m.client.Shard(0).Snapshot(ctx, source)
+			return m.shard.Snapshot(ctx, source)
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := m.dir.mark(marker{Cluster: cluster}); err != nil {
+	if err := m.host.joined(cluster); err != nil {
 		return nil, err
 	}
-	m.identify(cluster, id)
-	return m.client.Shard(0).Snapshot(attempt, "")
+	if known := m.host.client.Map(); known != nil { // the leader's snapshot has every split that is known
+		m.bound.Store(uint32(known.Owner(m.id).To))
+	}
+	return m.shard.Snapshot(attempt, "")
 }
 
 // sourceWithoutLeader returns the running member that has applied most, if this node is a voter:
 // there may be no leader until it can vote again.
 func (m *Member) sourceWithoutLeader(ctx context.Context, id replica.ID) string {
-	s, err := m.client.Status(ctx)
+	s, err := m.shard.Status(ctx)
 	if err != nil || s.Leader != "" || !slices.ContainsFunc(s.Nodes, func(n peer.Node) bool { return n.ID == id && n.Role == peer.RoleFollower }) {
 		return ""
 	}

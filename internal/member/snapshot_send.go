@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley/engine"
@@ -22,14 +21,18 @@ import (
 	"github.com/parleychat/parley/internal/shard"
 )
 
-// sender is what the snapshots that a node sends have in common.
-type sender struct {
-	rate   int64
-	active atomic.Int32
-	sums   sums
-
+// pacer spaces out bytes.
+type pacer struct {
 	mu   sync.Mutex // guards below
 	next time.Time  // when the bytes so far have been paid for
+}
+
+// sender sends one snapshot.
+type sender struct {
+	host  *Host
+	sums  *sums
+	rate  func() int64 // of this snapshot alone; 0 for no limit
+	pacer pacer
 }
 
 const (
@@ -42,16 +45,28 @@ const (
 	compareFactor = 8
 )
 
-// pace waits until n more bytes are within the rate.
-func (s *sender) pace(ctx context.Context, n int) error {
-	s.mu.Lock()
-	if floor := time.Now().Add(-20 * time.Millisecond); s.next.Before(floor) { // makes up for sleeping too long
-		s.next = floor
+// reserve returns how long to wait until n more bytes are within a rate.
+func (p *pacer) reserve(n int, rate int64) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if floor := time.Now().Add(-20 * time.Millisecond); p.next.Before(floor) { // makes up for sleeping too long
+		p.next = floor
 	}
-	s.next = s.next.Add(time.Duration(n) * time.Second / time.Duration(s.rate))
-	wait := time.Until(s.next)
-	s.mu.Unlock()
-	if wait > 0 {
+	p.next = p.next.Add(time.Duration(n) * time.Second / time.Duration(rate))
+	return time.Until(p.next)
+}
+
+// limit returns the lower of the snapshot's rate and the node's.
+func (s *sender) limit() int64 {
+	if rate := s.rate(); rate > 0 {
+		return min(rate, s.host.opts.SnapshotRate)
+	}
+	return s.host.opts.SnapshotRate
+}
+
+// pace waits until n more bytes are within both rates.
+func (s *sender) pace(ctx context.Context, n int) error {
+	if wait := max(s.pacer.reserve(n, s.limit()), s.host.pacer.reserve(n, s.host.opts.SnapshotRate)); wait > 0 {
 		peer.Sleep(ctx, wait)
 	}
 	return ctx.Err()
@@ -59,9 +74,9 @@ func (s *sender) pace(ctx context.Context, n int) error {
 
 // copy passes n bytes of a file to use, at a multiple of the rate.
 func (s *sender) copy(ctx context.Context, f io.Reader, n int64, factor int, use func([]byte) error) error {
-	buffer := make([]byte, min(chunkMax, s.rate/16+1, n))
+	buffer := make([]byte, min(chunkMax, n))
 	for n > 0 {
-		chunk := buffer[:min(n, int64(len(buffer)))]
+		chunk := buffer[:min(n, int64(len(buffer)), s.limit()/16+1)]
 		n -= int64(len(chunk))
 		if _, err := io.ReadFull(f, chunk); err != nil {
 			return err
@@ -74,24 +89,28 @@ func (s *sender) copy(ctx context.Context, f io.Reader, n int64, factor int, use
 }
 
 // sendSnapshot makes a snapshot, which exists as long as the connection.
-func (m *Member) sendSnapshot(ctx context.Context, _ shard.ID, to replica.ID, _ func() int64, c *peer.Conn) error {
-	defer m.sender.active.Add(-1)
-	s := m.open.Load()
-	if m.sender.active.Add(1) > replica.MembersMax || s == nil {
-		return c.Send(listing{Error: m.address + " cannot send a snapshot now"})
+func (h *Host) sendSnapshot(ctx context.Context, of shard.ID, to replica.ID, rate func() int64, c *peer.Conn) error {
+	m := h.Member(of)
+	s := m.session()
+	if s != nil {
+		defer m.sending.Add(-1)
 	}
+	if s == nil || m.sending.Add(1) > replica.MembersMax {
+		return c.Send(listing{Error: h.address + " cannot send a snapshot now"})
+	}
+	sender := &sender{host: h, sums: &m.sentSums, rate: rate}
 	e, dir := s.store.Engine(), filepath.Join(m.dir.join(outgoingDir), rand.Text())
 	defer func() {
 		if err := os.RemoveAll(dir); err != nil {
-			m.opts.Logger.Warn("cannot delete a snapshot", "err", err)
+			m.logger.Warn("cannot delete a snapshot", "err", err)
 		}
 	}()
 	var files []file
 	if err := c.Busy(func() (err error) { files, err = makeSnapshot(ctx, e, dir); return err }); err != nil {
-		return errors.Join(err, c.Send(listing{Error: m.address + ": " + err.Error()}))
+		return errors.Join(err, c.Send(listing{Error: m.host.address + ": " + err.Error()}))
 	}
-	m.opts.Logger.Info("sending a snapshot", "to", to, "files", len(files))
-	m.sender.sums.keep(files)
+	m.logger.Info("sending a snapshot", "to", to, "files", len(files))
+	sender.sums.keep(files)
 	err := c.Send(listing{Count: len(files)})
 	for _, f := range files {
 		if err == nil {
@@ -108,7 +127,7 @@ func (m *Member) sendSnapshot(ctx context.Context, _ shard.ID, to replica.ID, _ 
 			return c.Send(offer{Error: fmt.Sprintf("the snapshot has no file %q of at least %d bytes", r.Name, r.Have)})
 		}
 		files = files[i:] // requests come in order
-		err = m.sender.sendFile(ctx, c, dir, r, func() error { return engine.ReplicaOf(e).CheckFile(ctx, dir, r.Name) })
+		err = sender.sendFile(ctx, c, dir, r, func() error { return engine.ReplicaOf(e).CheckFile(ctx, dir, r.Name) })
 	}
 	return err
 }

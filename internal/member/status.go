@@ -1,18 +1,20 @@
 package member
 
 import (
+	"fmt"
 	"time"
 
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // phase is where a member is in its lifecycle.
 type phase struct {
 	state, detail string
 	logged        time.Time // when they last were
-	empty         bool      // see peer.Status
-	cluster, id   replica.ID
+	id            replica.ID
 	progress      peer.Progress
 }
 
@@ -25,17 +27,16 @@ func (m *Member) enter(state, detail string) {
 	p := &m.phase
 	if state != p.state || time.Since(p.logged) >= detailInterval {
 		p.logged = time.Now()
-		m.opts.Logger.Info("cluster node state", "state", state, "detail", detail)
+		m.logger.Info("cluster node state", "state", state, "detail", detail)
 	}
 	p.state, p.detail = state, detail
 }
 
-func (m *Member) identify(cluster, id replica.ID) {
-	m.server.Identify(cluster)
-	m.server.IdentifyMember(0, id)
+func (m *Member) identify(id replica.ID) {
+	m.host.server.IdentifyMember(m.id, id)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.phase.cluster, m.phase.id, m.phase.empty = cluster, id, m.phase.empty && cluster == 0
+	m.phase.id = id
 }
 
 func (m *Member) progress(change func(*peer.Progress)) {
@@ -44,21 +45,51 @@ func (m *Member) progress(change func(*peer.Progress)) {
 	change(&m.phase.progress)
 }
 
-// Status returns this node's view of the cluster, without asking the others.
+// Status returns this node's view of a shard, without asking the others. The node's own entry
+// lists all its replicas.
+func (h *Host) Status(id shard.ID) *peer.Status {
+	var status *peer.Status
+	var hosted []peer.Hosted
+	for _, m := range h.Members() {
+		s := m.Status()
+		self := s.Node(h.address)
+		if hosted = append(hosted, peer.Hosted{Range: s.Range, State: self.State, Role: self.Role}); m.id == id {
+			status = s
+		}
+	}
+	if status == nil {
+		p := phase{state: peer.StateSpare}
+		if h.data.marked().Cluster == 0 && !h.Placed() {
+			p = phase{state: peer.StateJoining, detail: "it is waiting for the cluster's leader"}
+			if _, led := h.client.Shard(id).Leader(); led && !h.listedIn(id) {
+				p.detail = fmt.Sprintf("%s is not a member of cluster %v; run `parley cluster add %[1]s`", h.address, h.client.Cluster())
+			}
+		}
+		status = h.describe(id, p, nil)
+	}
+	status.Node(h.address).Shards = hosted
+	return status
+}
+
+// Status returns the member's view of its shard.
 func (m *Member) Status() *peer.Status {
 	m.mu.Lock()
 	p := m.phase
 	m.mu.Unlock()
-	status := &peer.Status{Self: m.address, Peers: m.opts.Peers, Empty: p.empty, Cluster: p.cluster}
-	if s := m.open.Load(); s != nil {
+	return m.host.describe(m.id, p, m.open.Load())
+}
+
+func (h *Host) describe(id shard.ID, p phase, s *session) *peer.Status {
+	status := &peer.Status{Self: h.address, Peers: h.opts.Peers, Empty: h.empty.Load(), Cluster: h.data.marked().Cluster, Range: shard.Range{From: id}}
+	if s != nil {
 		s.describe(status)
 	}
-	if status.Node(m.address) == nil {
-		status.Nodes = append(status.Nodes, peer.Node{Address: m.address, ID: p.id, Role: peer.RoleNone, Reachable: true, Release: m.opts.Release, Rules: m.opts.Rules})
+	if status.Node(h.address) == nil {
+		status.Nodes = append(status.Nodes, peer.Node{Address: h.address, ID: p.id, Role: peer.RoleNone, Reachable: true, Release: h.opts.Release, Rules: h.opts.Rules})
 	}
-	self := status.Node(m.address)
-	self.State, self.Detail, self.CertificateExpires = p.state, p.detail, m.opts.Credentials.Expires()
-	if p.progress.Total > 0 {
+	self := status.Node(h.address)
+	self.State, self.Detail, self.CertificateExpires = p.state, p.detail, h.opts.Credentials.Expires()
+	if self.Zone, self.Region = h.opts.Zone, h.opts.Region; p.progress.Total > 0 {
 		self.Snapshot = &p.progress
 	}
 	return status
@@ -66,6 +97,7 @@ func (m *Member) Status() *peer.Status {
 
 func (s *session) describe(status *peer.Status) {
 	g := s.group.Status()
+	status.Range = engine.Owned(s.store.Engine())
 	status.Leader, status.Term, status.Commit, status.Invited = g.LeaderAddress(), g.Term, g.Commit, g.Invited
 	for _, x := range g.Members {
 		n := peer.Node{Address: x.Address, ID: x.ID, Role: peer.RoleFollower, Reachable: x.Reachable}

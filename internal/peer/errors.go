@@ -24,13 +24,14 @@ var (
 )
 
 var (
-	errNotPeer = errors.New("the other side does not speak Parley's cluster protocol; check that the address is that of --cluster-listen")
+	errNotPeer    = errors.New("the other side does not speak Parley's cluster protocol; check that the address is that of --cluster-listen")
+	errNotRunning = errors.New("the node belongs to no cluster yet")
 )
 
 // codes are the errors that keep their identity on the wire.
 var codes = map[string]error{
 	"tls_mismatch": ErrTLSMismatch, "other_cluster": ErrOtherCluster, "duplicate_id": ErrDuplicateID, "incompatible": ErrIncompatible,
-	"not_leader": replica.ErrNotLeader, "pending": replica.ErrPending, "not_allowed": parley.NotAllowed,
+	"not_running": errNotRunning, "not_leader": replica.ErrNotLeader, "pending": replica.ErrPending, "not_allowed": parley.NotAllowed,
 }
 
 // remoteError is an error that the other side reported.

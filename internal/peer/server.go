@@ -88,7 +88,7 @@ func (s *Server) transports() map[shard.ID]*Transport { return *s.attached.Load(
 
 // Start accepts connections until Close.
 func (s *Server) Start() {
-	s.Publish()
+	s.publish()
 	s.running.Go(s.publishChanges)
 	s.running.Go(s.sweep)
 	s.running.Go(func() {
@@ -180,6 +180,9 @@ func (s *Server) dispatch(c *Conn, h *hello) error {
 	var serve func() error
 	switch h.Purpose {
 	case forRaft:
+		if s.self.Load().Cluster == 0 { // the caller might be of another cluster than the one that it joins
+			return s.answer(c, errNotRunning)
+		}
 		serve = func() error { return s.receive(c, h) }
 	case forWatch:
 		serve = func() error { return s.serveWatch(c, h.Address) }

@@ -110,10 +110,10 @@ func backoff(last time.Duration, err error) time.Duration {
 	return min(max(2*last, redialMin), redialMax)
 }
 
-// isGone reports whether a dial has shown that no node runs at the address. A proxy in
+// isGone reports whether a dial has shown that no replica runs at the address. A proxy in
 // front of a dead process accepts the connection and closes it.
 func isGone(err error) bool {
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, errNotRunning)
 }
 
 // write sends the queue until the connection fails.

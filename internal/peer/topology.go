@@ -94,3 +94,19 @@ func (s Shard) Members() (members, invited []string) {
 	}
 	return nil, nil
 }
+
+// Removed returns replica.ErrNotMember or replica.ErrReleased if the shard has a leader, and its
+// newest membership is later than the given version and has no member at an address.
+func (s Shard) Removed(address string, version uint64) error {
+	l, _, _ := s.client.tracker.leader(s.id, false) // an error leaves the address empty
+	t := &s.client.tracker
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch g := t.groups[s.id]; {
+	case l.address == "" || g.newest.Version <= version || slices.Contains(g.newest.Members, address):
+		return nil
+	case g.newest.Placed:
+		return replica.ErrReleased
+	}
+	return replica.ErrNotMember
+}

@@ -78,7 +78,7 @@ func (s *Server) changeTransports(change func(map[shard.ID]*Transport)) {
 	change(all)
 	s.attached.Store(&all)
 	s.mu.Unlock()
-	s.Publish()
+	s.publish()
 }
 
 // Send implements replica.Transport.

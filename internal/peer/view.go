@@ -28,6 +28,7 @@ type shardView struct {
 	Leads   bool     `json:"leads,omitempty"`   // this node is the leader
 	Serving bool     `json:"serving,omitempty"` // and its leader role is ready
 	Version uint64   `json:"version"`           // of the membership
+	Placed  bool     `json:"placed,omitempty"`  // see replica.Members
 	Members []string `json:"members"`
 	Invited []string `json:"invited,omitempty"`
 }
@@ -51,7 +52,7 @@ func (t *Transport) view() shardView {
 	}
 	for _, m := range status.Members {
 		if v.Members = append(v.Members, m.Address); m.ID == status.Self {
-			v.Version = m.Report.Members.Version
+			v.Version, v.Placed = m.Report.Members.Version, m.Report.Members.Placed
 		}
 	}
 	return v
@@ -85,13 +86,13 @@ func (s *Server) publishChanges() {
 			}
 		}
 		if changed {
-			s.Publish()
+			s.publish()
 		}
 	}
 }
 
-// Publish updates the view at once. Call it when a shard's range has changed.
-func (s *Server) Publish() {
+// publish updates the view.
+func (s *Server) publish() {
 	s.views.mu.Lock()
 	defer s.views.mu.Unlock()
 	v := view{Cluster: s.self.Load().Cluster, Zone: s.opts.Zone, Region: s.opts.Region, Nodes: slices.Sorted(maps.Keys(s.views.watchers))}

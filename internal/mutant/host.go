@@ -1,0 +1,6 @@
+package mutant
+
+// Faults in how a node hosts several shards.
+const (
+	ShardSettingsNotPolled Name = "shard-settings-not-polled"
+)
