@@ -17,13 +17,14 @@ import (
 
 	"github.com/parleychat/parley/internal/config"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 func clusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
 		Short: "Create, inspect and change a replicated cluster",
-		Long: `Manage a cluster of replicated nodes. See docs/CLUSTER.md.
+		Long: `Manage a cluster of replicated nodes. See docs/CLUSTER.md and docs/SHARDING.md.
 
 The commands that talk to a running cluster need --peers, and --cluster-credentials
 unless it runs on loopback. Like the server, they also read these from PARLEY_PEERS,
@@ -35,7 +36,8 @@ PARLEY_CLUSTER_CREDENTIALS and the --config file. Progress goes to standard erro
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(clusterCredentialsCommand(), clusterInitCommand(), clusterStatusCommand(),
-		clusterAddCommand(), clusterRemoveCommand(), clusterTransferCommand(), clusterSetCommand())
+		clusterAddCommand(), clusterRemoveCommand(), clusterTransferCommand(), clusterSetCommand(),
+		clusterSplitCommand(), clusterMoveCommand(), clusterDrainCommand(), clusterRebalanceCommand(), clusterPauseCommand())
 	return cmd
 }
 
@@ -45,6 +47,8 @@ type clusterTool struct {
 	peers       []string
 	credentials string
 	timeout     time.Duration
+	perShard    bool // the command has --shard
+	shard       int  // negative unless that is set
 
 	out    io.Writer
 	tls    *peer.Credentials // nil on loopback
@@ -118,7 +122,22 @@ const statusTimeout = 5 * time.Second
 func (t *clusterTool) status(ctx context.Context, limit time.Duration) (*peer.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, min(limit, t.timeout))
 	defer cancel()
-	return t.client.Status(ctx)
+	if !t.perShard || t.shard < 0 {
+		return t.client.Status(ctx)
+	}
+	m, err := t.client.AwaitMap(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("no node of the cluster answers: %w", err)
+	} else if t.shard >= m.Partitions() {
+		return nil, usagef("--shard (%d) must be less than the number of partitions, %d", t.shard, m.Partitions())
+	}
+	return t.client.Shard(shard.ID(t.shard)).Status(ctx)
+}
+
+func (t *clusterTool) addShardFlag(cmd *cobra.Command) {
+	t.perShard = true
+	cmd.Flags().IntVar(&t.shard, "shard", -1, "`ID` of a shard, which is its first partition")
+	cmd.Flags().Lookup("shard").DefValue = "0" // so that the help shows no default
 }
 
 // print writes the result of a command: value with --json, and otherwise the text.

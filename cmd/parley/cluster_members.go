@@ -11,11 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/placement"
 )
 
 func clusterAddCommand() *cobra.Command {
 	var t clusterTool
-	noWait := false
+	noWait, spare := false, false
 	cmd := &cobra.Command{
 		Use:   "add ADDRESS",
 		Short: "Add a node to a cluster",
@@ -25,18 +26,30 @@ with an empty data directory and a --peers that has its own address and those of
 members.
 
 Interrupting the command leaves the invitation in place; "parley cluster remove" withdraws
-it. A wiped node that keeps its address needs no invitation.`,
+it. A wiped node that keeps its address needs no invitation.
+
+With --spare, or if the cluster has several shards, the node only becomes a place for
+replicas. "parley cluster rebalance" then moves some there.`,
 		Example: `  parley cluster add 10.0.0.4:7400 --config /etc/parley/parley.yaml`,
 		Args:    exactly(1, "the cluster address of the new node"),
 	}
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "exit once the node is invited")
+	cmd.Flags().BoolVar(&spare, "spare", false, "give the node no replica yet")
 	return t.remote(cmd, changeTimeout, func(ctx context.Context, args []string) error {
 		address := args[0]
 		if err := peer.CheckAddress(address, t.tls); err != nil {
 			return usagef("%w", err)
 		}
-		if err := t.checkNewcomer(ctx, address); err != nil {
+		s, err := t.checkNewcomer(ctx, address)
+		if err != nil {
 			return err
+		}
+		if spare || t.shards(ctx, s) != nil {
+			r, err := t.plan(ctx, &placement.Change{Add: address})
+			if err != nil {
+				return err
+			}
+			return t.print(r, "added %s; run \"parley cluster rebalance\" to give it replicas\n", address)
 		}
 		if err := t.ask(ctx, func(ctx context.Context) error { return t.client.Invite(ctx, address) }); err != nil {
 			return err
@@ -53,23 +66,23 @@ it. A wiped node that keeps its address needs no invitation.`,
 }
 
 // checkNewcomer refuses a running node that could never join. One that is not running yet passes.
-func (t *clusterTool) checkNewcomer(ctx context.Context, address string) error {
+func (t *clusterTool) checkNewcomer(ctx context.Context, address string) (*peer.Status, error) {
 	s, err := t.status(ctx, statusTimeout)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	switch a := t.client.Ask(ctx, []string{address})[0]; {
 	case slices.ContainsFunc([]error{peer.ErrCertificate, peer.ErrTLSMismatch, peer.ErrIncompatible, peer.ErrOtherCluster}, func(e error) bool { return errors.Is(a.Err, e) }):
-		return a.Err
+		return nil, a.Err
 	case a.Status == nil:
 	case a.Status.Cluster != 0 && s.Cluster != 0 && a.Status.Cluster != s.Cluster:
-		return fmt.Errorf("%w: %s belongs to cluster %v, not to %v; start it with an empty data directory", peer.ErrOtherCluster, address, a.Status.Cluster, s.Cluster)
+		return nil, fmt.Errorf("%w: %s belongs to cluster %v, not to %v; start it with an empty data directory", peer.ErrOtherCluster, address, a.Status.Cluster, s.Cluster)
 	case a.Status.Self != address:
-		return fmt.Errorf("the node at %s calls itself %s; add it by that address, or change its --peers", address, a.Status.Self)
+		return nil, fmt.Errorf("the node at %s calls itself %s; add it by that address, or change its --peers", address, a.Status.Self)
 	}
-	return nil
+	return s, nil
 }
 
 // awaitVoter follows a node until it votes.
@@ -127,7 +140,9 @@ func clusterRemoveCommand() *cobra.Command {
 		Short: "Remove a node from a cluster",
 		Long: `Remove the member with the cluster address or ID NODE, or withdraw its invitation. A
 leader hands over first. The command fails if the remaining voters would lack a
-reachable majority. A removed node stops; empty its data directory before you add it again.`,
+reachable majority. A removed node stops; empty its data directory before you add it again.
+
+If the cluster has several shards, drain the node first, and stop it yourself.`,
 		Example: `  parley cluster remove 10.0.0.1:7400 --config /etc/parley/parley.yaml`,
 		Args:    exactly(1, "the cluster address or ID of a node"),
 	}
@@ -137,7 +152,9 @@ reachable majority. A removed node stops; empty its data directory before you ad
 			return err
 		}
 		n, err := findMember(s, args[0])
-		if err != nil {
+		if t.shards(ctx, s) != nil || err != nil && t.isSpare(ctx, s, args[0]) {
+			return t.removeSpare(ctx, args[0])
+		} else if err != nil {
 			return err
 		}
 		if err := t.ask(ctx, func(ctx context.Context) error { return t.client.Remove(ctx, n.Address) }); err != nil {
@@ -154,18 +171,37 @@ reachable majority. A removed node stops; empty its data directory before you ad
 	})
 }
 
+// isSpare reports whether the plan lists a node.
+func (t *clusterTool) isSpare(ctx context.Context, s *peer.Status, address string) bool {
+	if s.Leader == "" {
+		return false
+	}
+	r, err := t.plan(ctx, nil)
+	return err == nil && slices.ContainsFunc(r.Nodes, func(n placement.Node) bool { return n.Address == address })
+}
+
+func (t *clusterTool) removeSpare(ctx context.Context, address string) error {
+	r, err := t.plan(ctx, &placement.Change{Remove: address})
+	if err != nil {
+		return err
+	}
+	return t.print(r, "%s is not a node of the cluster any more\n", address)
+}
+
 func clusterTransferCommand() *cobra.Command {
 	var t clusterTool
 	cmd := &cobra.Command{
 		Use:   "transfer [NODE]",
 		Short: "Move the leadership to another node",
 		Long: `Make the voter with the cluster address or ID NODE the leader. Without NODE, choose the
-follower that is furthest ahead. A node that is stopped gracefully does this by itself.`,
+follower that is furthest ahead. A node that is stopped gracefully does this by itself.
+With several shards, it concerns shard 0 unless --shard names another.`,
 		Example: `  parley cluster transfer 10.0.0.2:7400 --config /etc/parley/parley.yaml`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			return exactly(min(len(args), 1), "at most one node")(cmd, args)
 		},
 	}
+	t.addShardFlag(cmd)
 	return t.remote(cmd, changeTimeout, func(ctx context.Context, args []string) error {
 		s, err := t.status(ctx, statusTimeout)
 		if err != nil {
@@ -175,7 +211,7 @@ follower that is furthest ahead. A node that is stopped gracefully does this by 
 		if err != nil {
 			return err
 		}
-		if err := t.ask(ctx, func(ctx context.Context) error { return t.client.Transfer(ctx, n.Address) }); err != nil {
+		if err := t.ask(ctx, func(ctx context.Context) error { return t.client.Shard(s.Range.From).Transfer(ctx, n.Address) }); err != nil {
 			return err
 		}
 		return t.print(map[string]any{"leader": n.Address}, "%s is the leader\n", n.Address)

@@ -1,23 +1,15 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/parleychat/parley/internal/peer"
 )
 
 func clusterSetCommand() *cobra.Command {
@@ -52,11 +44,11 @@ the command line counts here: the environment and the config file change no sett
 			return err
 		}
 		var now map[string]string
-		err := t.ask(ctx, func(ctx context.Context) (err error) {
-			now, err = changeSettings(ctx, t.client, changes)
-			return err
-		})
-		if err != nil {
+		request := metaRequest{method: http.MethodGet, path: "/cluster/settings", out: &now}
+		if len(changes) > 0 {
+			request.method, request.in = http.MethodPatch, changes
+		}
+		if err := t.ask(ctx, func(ctx context.Context) error { return request.send(ctx, t.client) }); err != nil {
 			return err
 		}
 		var text strings.Builder
@@ -65,55 +57,4 @@ the command line counts here: the environment and the config file change no sett
 		}
 		return t.print(now, "%s", &text)
 	})
-}
-
-// changeSettings returns all settings after the changes. It repeats the request through an
-// election, which is safe because it is idempotent.
-func changeSettings(ctx context.Context, c *peer.Client, changes map[string]string) (map[string]string, error) {
-	for {
-		now, again, err := requestSettings(ctx, c, changes)
-		if !again {
-			return now, err
-		}
-		if !peer.Sleep(ctx, 200*time.Millisecond) {
-			return nil, fmt.Errorf("%w: %w", ctx.Err(), err)
-		}
-	}
-}
-
-func requestSettings(ctx context.Context, c *peer.Client, changes map[string]string) (now map[string]string, again bool, err error) {
-	method, body := http.MethodGet, []byte(nil)
-	if len(changes) > 0 {
-		method = http.MethodPatch
-		if body, err = json.Marshal(changes); err != nil {
-			return nil, false, err
-		}
-	}
-	q, err := http.NewRequestWithContext(ctx, method, "http://leader/cluster/settings", bytes.NewReader(body))
-	if err != nil {
-		return nil, false, err
-	}
-	conn, err := c.DialLeader(ctx, 0) // not in the transport, which would hide why no leader was reached
-	if err != nil {
-		return nil, false, err
-	}
-	defer func() { _ = conn.Close() }()
-	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }, DisableKeepAlives: true}
-	r, err := transport.RoundTrip(q)
-	if err != nil {
-		return nil, true, err
-	}
-	answer, err := io.ReadAll(io.LimitReader(r.Body, 64<<10))
-	if err := errors.Join(err, r.Body.Close()); err != nil {
-		return nil, true, err
-	}
-	switch why := strings.TrimSpace(string(answer)); r.StatusCode {
-	case http.StatusOK:
-		err = json.Unmarshal(answer, &now)
-		return now, false, err
-	case http.StatusBadRequest:
-		return nil, false, usagef("%s", why)
-	default:
-		return nil, r.StatusCode == http.StatusServiceUnavailable, fmt.Errorf("%s: %s", r.Status, why)
-	}
 }

@@ -23,15 +23,26 @@ func clusterStatusCommand() *cobra.Command {
 		Short: "Show the members of a cluster and their state",
 		Long: `Show each node's role, whether the leader can reach it, the last log entry that it has
 applied, by how many entries it lags, its release, and whether its digest equals that
-of the others at their last common checkpoint.
+of the others at their last common checkpoint. With several shards, show a line for each
+shard and each node, or with --shard those details for one shard.
 
-The exit status is 0 if there is a leader that reaches a majority of the voters, and
-otherwise 1.`,
+The exit status is 0 if every shard has a leader that reaches a majority of its voters,
+and otherwise 1.`,
 		Example: `  parley cluster status --peers 10.0.0.1:7400,10.0.0.2:7400 --cluster-credentials /etc/parley/cluster`,
 		Args:    exactly(0, "no arguments"),
 	}
+	t.addShardFlag(cmd)
 	return t.remote(cmd, statusTimeout, func(ctx context.Context, _ []string) error {
 		s, err := t.status(ctx, t.timeout)
+		if err == nil && t.shard < 0 {
+			if m := t.shards(ctx, s); m != nil {
+				r := t.shardsStatus(ctx, m)
+				if err := t.print(r, "%s", r); err != nil || r.Available {
+					return err
+				}
+				return errors.New(r.Problem)
+			}
+		}
 		if err != nil {
 			return errors.Join(err, t.print(clusterReport{Problem: err.Error(), Nodes: []nodeReport{}}, ""))
 		}

@@ -92,6 +92,7 @@ only to the store are ignored.`,
 	cmd.Flags().Lookup("listen").Usage = "`address` for client connections, as HOST:PORT, PORT for loopback, or fd:3 for an inherited socket (systemd socket activation)"
 	cmd.Flags().StringSliceVar(&c.Peers, "peers", nil, "cluster `addresses` (HOST:PORT) of the cluster's nodes; the gateway finds the leader through any of them")
 	cmd.Flags().StringVar(&c.Credentials, "cluster-credentials", "", "`directory` with the cluster's TLS credentials; required unless all --peers are on loopback")
+	addRegionFlags(cmd.Flags(), &c.Region, &c.NATS)
 	group(cmd.Flags(), groupNetwork)
 	cmd.Flags().StringVar(&c.AdminListen, "admin-listen", "", "`address` (HOST:PORT, or PORT for loopback) for /metrics and /debug/pprof/, used only with --peers; it has no authentication, so keep it private (default: disabled)")
 	group(cmd.Flags(), groupMonitoring)

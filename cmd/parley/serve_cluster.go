@@ -25,7 +25,18 @@ func (s *clusterFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&s.config.Advertise, "cluster-advertise", "", "this node's `address` in --peers, if others reach it through NAT or a proxy (default: the one that matches --cluster-listen)")
 	f.StringVar(&s.config.Credentials, "cluster-credentials", "", "`directory` with the cluster's TLS credentials (see \"parley cluster credentials\"); required with --peers, except with --dev on loopback")
 	f.Var(&s.snapshotRate, "snapshot-rate", "maximum bytes per second that this node sends when it copies its store to a new or wiped node")
+	f.IntVar(&s.config.Shards, "shards", 0, "`number` of shards of a new cluster; later, use \"parley cluster split\" (default 1)")
+	f.IntVar(&s.config.Replicas, "replicas", 0, "`number` of nodes that hold each shard of a new cluster (default: all --peers with one shard, and otherwise 3)")
+	f.StringVar(&s.config.Zone, "zone", "", "`name` of this node's availability zone or rack; the replicas of a shard are placed in different ones")
+	addRegionFlags(f, &s.config.Region, &s.config.NATS)
 	group(f, groupCluster)
+}
+
+func addRegionFlags(f *pflag.FlagSet, region *string, c *node.NATSConfig) {
+	f.StringVar(region, "region", "", "`name` of this process's region; all replicas of a shard are in one region")
+	f.StringVar(&c.Servers, "nats", "", "`URLs` of this region's NATS servers, separated by commas, through which other regions are reached; requires --region (default: direct connections)")
+	f.StringVar(&c.Credentials, "nats-credentials", "", "NATS credentials `file` (.creds)")
+	f.StringVar(&c.CA, "nats-ca", "", "`file` with the CA certificates of the NATS servers (default: the system's)")
 }
 
 func (s *clusterFlags) check(f *pflag.FlagSet, gateways int) error {
@@ -33,6 +44,8 @@ func (s *clusterFlags) check(f *pflag.FlagSet, gateways int) error {
 	switch c := &s.config; {
 	case len(c.Peers) == 0 && c.ClusterListen+c.Advertise+c.Credentials != "":
 		return usagef("--cluster-listen, --cluster-advertise and --cluster-credentials require --peers, the cluster addresses of all nodes")
+	case len(c.Peers) == 0 && (c.Shards != 0 || c.Replicas != 0 || c.Zone+c.Region+c.NATS.Servers != ""):
+		return usagef("--shards, --replicas, --zone, --region and --nats require --peers, the cluster addresses of all nodes")
 	case len(c.Peers) == 0:
 		return nil
 	case c.ClusterListen == "":

@@ -2,7 +2,6 @@ package placement
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -64,9 +63,7 @@ func (w *work) drive(ctx context.Context, r shard.Range) {
 			w.opts.Logger.Info("changing a shard", "step", step.String())
 			last, pause = step, 0
 		}
-		if step.Action != Add || !slices.Contains(s.Joining, step.Node) {
-			w.do(ctx, step)
-		}
+		w.do(ctx, step) // also while a node joins: a new leader must be told the rate
 	}
 }
 

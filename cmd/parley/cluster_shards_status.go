@@ -1,0 +1,128 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"text/tabwriter"
+	"time"
+
+	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/placement"
+	"github.com/parleychat/parley/internal/shard"
+)
+
+// shards returns the map of the cluster that s describes, or nil if it has only one shard.
+func (t *clusterTool) shards(ctx context.Context, s *peer.Status) shard.Map {
+	if s.Cluster == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(time.Second, t.timeout))
+	defer cancel()
+	if m, err := t.client.AwaitMap(ctx); err == nil && len(m.With(s.Range)) > 1 {
+		return m.With(s.Range)
+	}
+	return nil
+}
+
+// shardsReport is the output of parley cluster status for a cluster with several shards.
+type shardsReport struct {
+	Available bool             `json:"available"`
+	Problem   string           `json:"problem,omitempty"`
+	Shards    []shardReport    `json:"shards"`
+	Nodes     []placement.Node `json:"nodes"` // only the reachable ones while shard 0 has no leader
+	Steps     []placement.Step `json:"steps"` // that remain of the plan
+	Paused    bool             `json:"paused,omitempty"`
+}
+
+type shardReport struct {
+	shard.Range
+	*clusterReport
+}
+
+func (t *clusterTool) shardsStatus(ctx context.Context, m shard.Map) *shardsReport {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	r := &shardsReport{Shards: make([]shardReport, len(m)), Steps: []placement.Step{}}
+	var asking sync.WaitGroup
+	for i, own := range m {
+		asking.Go(func() {
+			if s, err := t.client.Shard(own.From).Status(ctx); err != nil {
+				r.Shards[i] = shardReport{own, &clusterReport{Problem: err.Error(), Nodes: []nodeReport{}}}
+			} else {
+				r.Shards[i] = shardReport{s.Range, newClusterReport(s)}
+			}
+		})
+	}
+	asking.Wait()
+	next := shard.Meta
+	for _, s := range r.Shards {
+		if s.From != next {
+			r.Problem = cmp.Or(r.Problem, fmt.Sprintf("shard %d has only just been split off", next))
+		} else if !s.Available {
+			r.Problem = cmp.Or(r.Problem, fmt.Sprintf("shard %d: %s", s.From, s.Problem))
+		}
+		next = s.To
+	}
+	r.Available = r.Problem == ""
+	if r.Shards[0].Available {
+		if plan, err := t.plan(ctx, nil); err == nil {
+			r.Nodes, r.Steps, r.Paused = plan.Nodes, plan.Steps, plan.Paused
+		}
+	}
+	if r.Nodes == nil {
+		for _, n := range t.client.Nodes() {
+			r.Nodes = append(r.Nodes, placement.Node{Address: n.Address})
+		}
+	}
+	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	placement.Peers{Client: t.client}.Describe(ctx, r.Nodes)
+	return r
+}
+
+// String returns the report as two tables.
+func (r *shardsReport) String() string {
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0) // a strings.Builder never fails
+	row := func(cells ...string) { _, _ = fmt.Fprintln(table, strings.Join(cells, "\t")) }
+	holds, leads := map[string][]string{}, map[string][]string{}
+	row("SHARD", "PARTITIONS", "LEADER", "VOTERS", "LAG", "NOTES")
+	for _, s := range r.Shards {
+		id, lag, notes := strconv.Itoa(int(s.From)), uint64(0), []string{s.Problem}
+		leads[s.Leader] = append(leads[s.Leader], id)
+		for i := range s.Nodes {
+			n := &s.Nodes[i]
+			if holds[n.Address] = append(holds[n.Address], id); n.Voter && n.Reachable {
+				lag = max(lag, n.Lag)
+			}
+			if n.Digest == "differs" {
+				notes = append(notes, n.Address+": its digest differs")
+			} else if n.notes() != "" {
+				notes = append(notes, n.Address+": "+n.notes())
+			}
+		}
+		notes = slices.DeleteFunc(notes, func(note string) bool { return note == "" })
+		row(id, s.Range.String(), orDash(s.Leader), fmt.Sprintf("%d of %d", s.Reachable, s.Voters), strconv.FormatUint(lag, 10), orDash(strings.Join(notes, "; ")))
+	}
+	row()
+	row("NODE", "REGION", "ZONE", "SHARDS", "LEADS", "NOTES")
+	for _, n := range r.Nodes {
+		note := "-"
+		if n.Down {
+			note = "unreachable"
+		} else if n.Drained {
+			note = "drained"
+		}
+		row(n.Address, orDash(n.Region), orDash(n.Zone), orDash(strings.Join(holds[n.Address], ",")), orDash(strings.Join(leads[n.Address], ",")), note)
+	}
+	_ = table.Flush()
+	if len(r.Steps) > 0 {
+		_, _ = fmt.Fprintf(&text, "\n%d steps of the plan remain%s\n", len(r.Steps), map[bool]string{true: "; it is paused"}[r.Paused])
+	}
+	return text.String()
+}
