@@ -33,7 +33,7 @@ run: build ## start a development server and the messenger on 127.0.0.1:8080
 demo: build ## the same with sample users and history, stored in demo-data/
 	bin/parley demo
 
-cluster: build ## start three development nodes and the messenger on 127.0.0.1:8080 to 8082
+cluster: build ## start three development nodes and the messenger on 127.0.0.1:8080 to 8082; NODES and SHARDS for more
 	scripts/cluster.sh
 
 dist: $(JS_DEPS) ## build release archives, Debian packages and the JavaScript SDK into dist/

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs a development cluster of three nodes on loopback, until Ctrl-C.
+# Runs a development cluster on loopback, until Ctrl-C. It has NODES (3) nodes and SHARDS (1)
+# shards.
 #
 #   scripts/cluster.sh [flags for parley serve]
 #
@@ -12,7 +13,9 @@ parley=${PARLEY:-bin/parley}
 data=${DATA:-cluster-data}
 port=${PORT:-8080}
 cluster_port=${CLUSTER_PORT:-7080}
-peers=127.0.0.1:$cluster_port,127.0.0.1:$((cluster_port + 1)),127.0.0.1:$((cluster_port + 2))
+nodes=${NODES:-3}
+peers=127.0.0.1:$cluster_port
+for ((i = 1; i < nodes; i++)); do peers+=,127.0.0.1:$((cluster_port + i)); done
 
 mkdir -p "$data/attachments"
 attachments=$(cd "$data/attachments" && pwd)
@@ -28,9 +31,9 @@ trap stop INT TERM HUP
 # Job control gives each node its own process group. Otherwise Ctrl-C would reach a node
 # twice, and the second signal skips its graceful shutdown.
 set -m
-for i in 0 1 2; do
+for ((i = 0; i < nodes; i++)); do
 	name=node$((i + 1))
-	"$parley" serve --dev --data "$data/$name" --media-store "$attachments" --peers "$peers" \
+	"$parley" serve --dev --data "$data/$name" --media-store "$attachments" --peers "$peers" --shards "${SHARDS:-1}" \
 		--listen "127.0.0.1:$((port + i))" --cluster-listen "127.0.0.1:$((cluster_port + i))" "$@" \
 		</dev/null >/dev/null 2> >(
 			trap '' INT
