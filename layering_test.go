@@ -88,10 +88,10 @@ var layers = map[string][]string{
 	"internal/replica":         {"engine", "wal", "internal/durable", "internal/shard"},
 	"internal/peer":            {"internal/shard", "internal/replica", "internal/durable"},
 	"internal/member":          {"internal/shard", "internal/peer", "internal/replica", "engine", "wal", "internal/durable"},
-	"node":                     {"internal/route", "internal/shard", "internal/member", "internal/peer", "internal/replica", "internal/shared", "internal/durable", "wal", "internal/events", "internal/hook", "internal/kafka", "internal/notify", "internal/push", "internal/webhook", "backup", "tiering/object", "client", "gateway", "link", "cluster", "rest", "presence", "media", "chat", "engine", "auth", "wire", "web", "spans", "internal/timing"},
+	"node":                     {"internal/bus", "internal/placement", "internal/route", "internal/shard", "internal/member", "internal/peer", "internal/replica", "internal/shared", "internal/durable", "wal", "internal/events", "internal/hook", "internal/kafka", "internal/notify", "internal/push", "internal/webhook", "backup", "tiering/object", "client", "gateway", "link", "cluster", "rest", "presence", "media", "chat", "engine", "auth", "wire", "web", "spans", "internal/timing"},
 	"verify":                   {"internal/pebblecheck", "wal", "tiering/segment"},
 	"demo":                     {"chat", "engine", "client", "media"},
-	"cmd/parley":               {"node", "client/e2ee", "internal/member", "internal/peer", "internal/replica", "internal/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
+	"cmd/parley":               {"internal/placement", "internal/shard", "node", "client/e2ee", "internal/member", "internal/peer", "internal/replica", "internal/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
 
 	"clients/js/generate": {},
 

@@ -41,6 +41,11 @@ type GatewayConfig struct {
 	// all Peers are on loopback.
 	Credentials string
 
+	// Region and NATS let the gateway reach the nodes of other regions.
+	Region string
+	NATS   NATSConfig
+	dialer peer.Dialer // of the node that the gateway is part of
+
 	// AdminListen, if set, is the address for /metrics and /debug/pprof/. It has no
 	// authentication.
 	AdminListen string
@@ -90,7 +95,7 @@ type Gateway struct {
 	api      *http.Transport // for REST: strangers get a refusal there, which they can not read slowly
 	files    *http.Transport // for those that messages show, which take longer
 	ready    *http.Transport // for /readyz, which so does not wait for slow clients
-	cluster  *peer.Client    // nil without GatewayConfig.Peers
+	cluster  *leaders        // nil without GatewayConfig.Peers
 	adminAt  net.Listener    // nil without GatewayConfig.AdminListen
 	ports    *ports
 	front    *gateway.Listener
@@ -118,7 +123,7 @@ func OpenGateway(c GatewayConfig) (*Gateway, error) {
 			return nil, err
 		}
 		o.Hold = electionHold
-		g.cluster, g.shards = leaders.Client, route.New(route.Options{Cluster: leaders, Local: c.leads, Uplink: o})
+		g.cluster, g.shards = &leaders, route.New(route.Options{Cluster: leaders, Local: c.leads, Uplink: o})
 		g.uplink, dial, start = g.shards, leaders.dialHost, func() { g.shards.Start(g.gateway) }
 	} else {
 		store := link.Dialer(c.Store)

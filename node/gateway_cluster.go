@@ -41,7 +41,8 @@ type uplink interface {
 // leaders is the shard.Cluster of a gateway.
 type leaders struct {
 	*peer.Client
-	wrap func(shard.ID, link.Dial) link.Dial // may be nil
+	wrap    func(shard.ID, link.Dial) link.Dial // may be nil
+	regions regions
 }
 
 // followLeaders returns a client for c.Peers.
@@ -56,9 +57,22 @@ func followLeaders(c *GatewayConfig) (leaders, error) {
 		}
 	}
 	c.Gateway.SyncSpread = cmp.Or(c.Gateway.SyncSpread, failoverSyncSpread)
-	client := peer.NewClient(c.Peers, credentials)
+	regions, err := openRegions(c.NATS, c.Region, credentials, c.Logger)
+	if err != nil {
+		return leaders{}, err
+	}
+	if c.dialer == nil {
+		c.dialer = regions.dialer()
+	}
+	client := c.dialer.NewClient(c.Peers, credentials)
 	client.Logger = c.Logger
-	return leaders{client, c.wrapDial}, nil
+	return leaders{client, c.wrapDial, regions}, nil
+}
+
+// Close closes all connections to the cluster.
+func (l leaders) Close() {
+	l.Client.Close()
+	l.regions.close()
 }
 
 // DialLeader implements shard.Cluster.

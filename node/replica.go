@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/placement"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/web"
@@ -54,6 +55,8 @@ type ReplicaConfig struct {
 	Replicas int
 	// Zone and Region say where this node runs. A shard's replicas are spread over zones.
 	Zone, Region string
+	// NATS carries the connections to other regions.
+	NATS NATSConfig
 }
 
 // Replica is one node of a cluster. It keeps replicas of some shards and runs a gateway for its own
@@ -65,6 +68,7 @@ type Replica struct {
 	sampler *sampler // nil if no spans are wanted
 	page    *page
 	host    *member.Host
+	regions regions
 	joined  chan struct{} // closed when host is set
 	gateway *Gateway
 	opened  chan struct{} // closed when gateway is set
@@ -107,6 +111,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 		if r.adminAt != nil {
 			err = errors.Join(err, r.adminAt.Close())
 		}
+		r.regions.close()
 		r.draining.Wait()
 		r.keys.Load().close()
 		return nil, errors.Join(err, r.sampler.close())
@@ -133,8 +138,10 @@ func (c *ReplicaConfig) prepare() (err error) {
 		return errors.New("node: --gateways cannot be combined with --peers")
 	case len(c.Peers) == 0 || c.ClusterListen == "":
 		return errors.New("node: a cluster node requires --peers and --cluster-listen")
-	case c.Shards < 0:
-		return fmt.Errorf("node: --shards (%d) must not be negative", c.Shards)
+	case c.Shards < 0 || c.Shards > cmp.Or(c.Chat.Engine.Partitions, 256):
+		return fmt.Errorf("node: --shards (%d) must be between 1 and the number of partitions, %d", c.Shards, cmp.Or(c.Chat.Engine.Partitions, 256))
+	case c.Replicas < 0 || c.Replicas > placement.ReplicasMax:
+		return fmt.Errorf("node: --replicas (%d) must be between 1 and %d", c.Replicas, placement.ReplicasMax)
 	case c.Credentials == "" && !c.Dev:
 		return errors.New("node: --peers requires --cluster-credentials, except with --dev on loopback")
 	case c.wantsEvents() && c.Chat.Rules != 0 && c.Chat.Rules < eventsRules:
@@ -177,6 +184,9 @@ func (r *Replica) open(public net.Listener) (err error) {
 	if err != nil {
 		return fmt.Errorf("node: %w", err)
 	}
+	if r.regions, err = openRegions(c.NATS, c.Region, credentials, c.Logger); err != nil {
+		return err
+	}
 	if c.AdminListen != "" {
 		if r.adminAt, err = net.Listen("tcp", c.AdminListen); err != nil {
 			return fmt.Errorf("node: %w", err)
@@ -190,17 +200,20 @@ func (r *Replica) open(public net.Listener) (err error) {
 	r.host, err = member.Start(member.Options{
 		Data: c.Data, Listen: c.ClusterListen, Peers: c.Peers, Advertise: c.Advertise, Credentials: credentials, SnapshotRate: c.SnapshotRate,
 		Zone: c.Zone, Region: c.Region, Replicas: c.replicas(), Rules: NewestRules, Release: version(), Logger: c.Logger,
-		Open: r.openStore, Found: r.found, Lead: r.lead,
+		Dialer: r.regions.dialer(), Open: r.openStore, Found: r.found, Lead: r.lead,
 	})
 	close(r.joined)
 	if err != nil {
 		return fmt.Errorf("node: %w", err)
 	}
 	defer close(r.opened)
+	if err := r.regions.serve(r.host.Address(), c.ClusterListen); err != nil {
+		return errors.Join(err, r.host.Close())
+	}
 	r.gateway, err = OpenGateway(GatewayConfig{
 		Peers: c.Peers, Credentials: c.Credentials, Name: r.gatewayName(), Listener: public,
 		Front: c.Front, Gateway: c.Gateway, DrainTimeout: c.DrainTimeout, Logger: c.Logger,
-		wrapDial: r.preferLocal, leads: func(id shard.ID) bool { return r.termOf(id) != nil }, wrapRoutes: r.routes,
+		dialer: r.regions.dialer(), wrapDial: r.preferLocal, leads: func(id shard.ID) bool { return r.termOf(id) != nil }, wrapRoutes: r.routes,
 	})
 	if err != nil {
 		return errors.Join(err, r.host.Close())
@@ -309,6 +322,7 @@ func (r *Replica) Close() error {
 	close(r.closing)
 	r.watching.Wait()
 	err := errors.Join(r.gateway.close(true), r.sampler.close(), r.ports.close(), r.host.Close())
+	r.regions.close()
 	r.draining.Wait()
 	r.keys.Load().close()
 	return err

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/placement"
 	"github.com/parleychat/parley/internal/replica"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/media"
@@ -31,8 +32,8 @@ type term struct {
 	context context.Context // ends with the term
 	local   *localListener  // for the node's own gateway and leaders
 
-	placement http.Handler // nil except for shard 0
-	following sync.Mutex   // see followSettings
+	placement *placement.Controller // nil except for shard 0
+	following sync.Mutex            // see followSettings
 
 	changes chan change
 	leaving chan chan struct{} // see prepareHandOver
@@ -77,9 +78,8 @@ func (r *Replica) lead(s member.Store, raft *replica.Term, serve func(http.Handl
 	if t.store.id == shard.Meta {
 		table := newSharedTable(t.store.Engine(), raft)
 		defer table.close()
-		var stop func()
-		t.placement, stop = r.startPlacement(table, r.host.Client())
-		defer stop()
+		t.placement = r.startPlacement(table, t.store.Engine().Incarnation())
+		defer t.placement.Close()
 	} else {
 		running.Go(t.pollSettings)
 	}
@@ -315,7 +315,7 @@ func (s *serving) routes() http.Handler {
 	tools.HandleFunc("POST "+peer.SplitPath, s.split)
 	tools.HandleFunc("POST "+shard.Path, s.serveCall)
 	if s.term.placement != nil {
-		tools.Handle(placementPath, s.term.placement)
+		tools.Handle(placement.Path, s.term.placement)
 	}
 	serveKeys(tools, s.table)
 	serveCheckpoint(tools, s.service.Engine(), s.term.Term)

@@ -57,7 +57,7 @@ func Start(o Options) (*Host, error) {
 	}
 	h.server, err = peer.Listen(peer.ServerOptions{
 		Listen: o.Listen, Address: address, Zone: o.Zone, Region: o.Region, Credentials: o.Credentials, Release: o.Release, Logger: o.Logger,
-		Status: h.Status, Snapshot: h.sendSnapshot,
+		Dialer: o.Dialer, Status: h.Status, Snapshot: h.sendSnapshot,
 	})
 	if err != nil {
 		return nil, errors.Join(err, h.data.close())

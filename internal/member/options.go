@@ -34,6 +34,7 @@ type Options struct {
 	Peers        []string          // cluster addresses, including this node's
 	Advertise    string            // this node's entry of Peers; by default the one that Listen matches
 	Credentials  *peer.Credentials // nil: plain TCP, on loopback only
+	Dialer       peer.Dialer
 	Zone, Region string
 
 	// Replicas is the number of Peers that become members of a new cluster; 0 means all. If it is

@@ -31,7 +31,12 @@ type Client struct {
 // NewClient returns a client that starts from the given addresses and learns the others from
 // them. It connects on first use.
 func NewClient(peers []string, c *Credentials) *Client {
-	return newClient(peers, newEndpoint(c, "", ""))
+	return Dialer(nil).NewClient(peers, c)
+}
+
+// NewClient is the function NewClient for a client that connects with d.
+func (d Dialer) NewClient(peers []string, c *Credentials) *Client {
+	return newClient(peers, newEndpoint(c, d, "", ""))
 }
 
 // NewClient returns a client that speaks for this node.

@@ -70,16 +70,29 @@ type reply struct {
 	Error *remoteError `json:"error,omitempty"`
 }
 
+// Dialer connects to the cluster port at an address. Nil stands for TCP.
+type Dialer func(ctx context.Context, address string) (net.Conn, error)
+
+func (d Dialer) connect(ctx context.Context, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	if d == nil {
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}
+	return d(ctx, address)
+}
+
 // endpoint is what the connections of one server or client share.
 type endpoint struct {
 	credentials *Credentials
+	dialer      Dialer
 	self        atomic.Pointer[identity]
 	ids         sync.Map // the replica.ID for each shard.ID that a node hosts
 	refusals    refusalLog
 }
 
-func newEndpoint(c *Credentials, address, release string) *endpoint {
-	e := &endpoint{credentials: c}
+func newEndpoint(c *Credentials, d Dialer, address, release string) *endpoint {
+	e := &endpoint{credentials: c, dialer: d}
 	e.self.Store(&identity{ProtocolMin: protocolMin, ProtocolMax: protocolMax, Release: release, Address: address})
 	return e
 }
@@ -111,7 +124,7 @@ func (e *endpoint) dial(ctx context.Context, logger *slog.Logger, address string
 	if err := CheckAddress(address, e.credentials); err != nil {
 		return nil, identity{}, err
 	}
-	raw, err := (&net.Dialer{Timeout: handshakeTimeout}).DialContext(ctx, "tcp", address)
+	raw, err := e.dialer.connect(ctx, address)
 	if err != nil {
 		return nil, identity{}, err
 	}

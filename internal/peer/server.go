@@ -20,6 +20,8 @@ import (
 
 // ServerOptions configure a Server. Only Zone, Region, Credentials, Release and Logger are optional.
 type ServerOptions struct {
+	Dialer Dialer
+
 	Listen       string
 	Address      string // at which the others reach this node
 	Zone, Region string
@@ -66,7 +68,7 @@ func Listen(o ServerOptions) (*Server, error) {
 		return nil, fmt.Errorf("cluster port: %w", err)
 	}
 	o.Logger = cmp.Or(o.Logger, slog.Default())
-	s := &Server{endpoint: newEndpoint(o.Credentials, o.Address, o.Release), opts: o, listener: listener}
+	s := &Server{endpoint: newEndpoint(o.Credentials, o.Dialer, o.Address, o.Release), opts: o, listener: listener}
 	s.views.changed, s.views.watchers, s.remotes = make(chan struct{}), make(map[string]int), make(map[string]*remote)
 	s.attached.Store(&map[shard.ID]*Transport{})
 	s.ctx, s.cancel = context.WithCancel(context.Background())

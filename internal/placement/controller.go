@@ -29,10 +29,10 @@ type Cluster interface {
 
 // Options configure a controller.
 type Options struct {
-	Cluster   Cluster
-	ClusterID string
-	Table     shared.Table
-	Logger    *slog.Logger
+	Cluster     Cluster
+	Incarnation parley.Incarnation
+	Table       shared.Table
+	Logger      *slog.Logger
 
 	// These describe a new cluster, and are ignored once it has a plan. If Shards is at most 1 and
 	// Replicas is 0, the cluster stays as it was founded.
@@ -57,12 +57,12 @@ const (
 // move leaders, or change the members of a single shard, without the controller undoing that.
 type plan struct {
 	Layout
-	// Cluster tells a plan that a restored backup has brought from one of this cluster.
-	Cluster  string `json:"cluster"`
-	Pending  bool   `json:"pending,omitempty"`
-	Paused   bool   `json:"paused,omitempty"`
-	Rate     int64  `json:"rate,omitempty"`
-	Parallel int    `json:"parallel,omitempty"`
+	// Incarnation tells a plan that a restored backup has brought from one of this cluster.
+	Incarnation parley.Incarnation `json:"incarnation"`
+	Pending     bool               `json:"pending,omitempty"`
+	Paused      bool               `json:"paused,omitempty"`
+	Rate        int64              `json:"rate,omitempty"`
+	Parallel    int                `json:"parallel,omitempty"`
 }
 
 // Controller keeps the plan and carries it out. All its progress is in the cluster's own state, so
@@ -125,11 +125,11 @@ func (c *Controller) load() error {
 	if err != nil {
 		return err
 	}
-	if p.Cluster == o.ClusterID {
+	if p.Incarnation == o.Incarnation {
 		c.follow(p)
 		return nil
 	}
-	if p = (&plan{Cluster: o.ClusterID}); o.Shards <= 1 && o.Replicas == 0 {
+	if p = (&plan{Incarnation: o.Incarnation}); o.Shards <= 1 && o.Replicas == 0 {
 		return c.store(p)
 	}
 	for _, address := range o.Peers {
@@ -151,6 +151,11 @@ func (c *Controller) observe(ctx context.Context) []State {
 	ctx, cancel := context.WithTimeout(ctx, askMax)
 	defer cancel()
 	known := c.opts.Cluster.Map()
+	for ; known == nil; known = c.opts.Cluster.Map() { // not even this node has answered yet
+		if sleep(ctx, pollEvery); ctx.Err() != nil {
+			return []State{{Problem: "no node answers"}}
+		}
+	}
 	found := make([][]State, len(known))
 	var asking sync.WaitGroup
 	for i, r := range known {
@@ -170,7 +175,7 @@ func (c *Controller) observe(ctx context.Context) []State {
 
 // change returns the plan after a change. It builds on the pending plan, or else on the states.
 func (c *Controller) change(ctx context.Context, old *plan, states []State, change *Change) (*plan, error) {
-	p := &plan{Layout: *old.clone(), Cluster: old.Cluster, Pending: true, Paused: change.Pause, Rate: change.Rate, Parallel: change.Parallel}
+	p := &plan{Layout: *old.clone(), Incarnation: old.Incarnation, Pending: true, Paused: change.Pause, Rate: change.Rate, Parallel: change.Parallel}
 	if old.Pending {
 		p.Rate, p.Parallel = cmp.Or(p.Rate, old.Rate), cmp.Or(p.Parallel, old.Parallel)
 	} else {

@@ -85,7 +85,7 @@ func (f *fake) Do(_ context.Context, step Step, _ int64) error {
 }
 
 func (f *fake) start(t *testing.T, shards int) *Controller {
-	o := Options{Cluster: f, Table: f, ClusterID: "c", Shards: shards, Logger: slog.New(slog.DiscardHandler)}
+	o := Options{Cluster: f, Table: f, Incarnation: 1, Shards: shards, Logger: slog.New(slog.DiscardHandler)}
 	for _, n := range f.nodes {
 		o.Peers = append(o.Peers, n.Address)
 	}

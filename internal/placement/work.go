@@ -35,8 +35,8 @@ func (w *work) drive(ctx context.Context, r shard.Range) {
 	}()
 	for ; ctx.Err() == nil; sleep(ctx, pause) {
 		s, err := w.state(ctx, r.From)
-		if err != nil {
-			s.To = w.opts.Cluster.Map().Owner(r.From).To
+		if m := w.opts.Cluster.Map(); err != nil && m != nil {
+			s.To = m.Owner(r.From).To
 		}
 		if r.From < s.To && s.To < r.To {
 			rest := shard.Range{From: s.To, To: r.To}
