@@ -43,6 +43,7 @@ type tierNode struct {
 	fed   uint64                               // the last index
 	term  uint64                               // in which it believes to lead
 	fault func(call, name string) object.Fault // of its archive; may be nil
+	child *vfs.MemFS                           // of its last split
 
 	mu     sync.Mutex // guards below, because the catalogue writes on goroutines of its own
 	disk   *vfs.MemFS
@@ -77,7 +78,7 @@ func newTierCluster(t *testing.T, seed uint64, prepare func(c *tierCluster)) *ti
 		c.nodes = append(c.nodes, n)
 	}
 	first := c.nodes[0]
-	c.leader, first.e = first, open(t, first.disk, testDir, erasing{}, first.opts)
+	c.leader, first.e = first, open(t, first.disk, testDir, marking{}, first.opts)
 	if prepare != nil {
 		prepare(c)
 	}
@@ -109,7 +110,7 @@ func (n *tierNode) Renewed() bool      { return true }
 
 func (n *tierNode) open() {
 	n.opts.Replicated = true
-	n.e = open(n.c, hooked(n.disk, n.beforeWrite), testDir, erasing{}, n.opts)
+	n.e = open(n.c, hooked(n.disk, n.beforeWrite), testDir, marking{}, n.opts)
 	r := ReplicaOf(n.e)
 	n.fed, n.term, r.Drive = r.Cut().Index, 0, n.drive
 	r.Start(n)
@@ -174,6 +175,10 @@ func (n *tierNode) drive() bool {
 	if n.term != 0 && n.term != c.term {
 		n.term = 0
 		r.Resign()
+		return true
+	}
+	if r.Splitting() != nil {
+		n.finishSplit()
 		return true
 	}
 	if data := r.Take(n.term); data != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/replica"
@@ -89,6 +90,53 @@ func TestClusterNode(t *testing.T) {
 		damage(fs)
 		if got := judge(fs); !strings.Contains(got, want) {
 			t.Errorf("found %q, want %q", got, want)
+		}
+	}
+}
+
+// Each half is sound before, during and after its purge.
+func TestShards(t *testing.T) {
+	t.Parallel()
+	x := newSound(t)
+	x.replicate(t)
+	whole, err := verify.Folder(x.copy(), dir, nil)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(err)
+	disk, o := x.copy(), engine.Options{Replicated: true, Logger: slog.New(slog.DiscardHandler)}
+	e, err := engine.Open(disk, dir, &chat.Machine{}, o)
+	must(err)
+	elected := make(chan *replica.Term, 1)
+	g, err := replica.Open(disk, dir, e, replica.Options{
+		Address: "a", Transport: noPeers{}, Logger: o.Logger, Elected: func(term *replica.Term) { elected <- term },
+		ChildDir: func(parley.PartitionID) string { return "child" },
+	})
+	must(err)
+	term, at := <-elected, parley.PartitionID(whole.Partitions/2)
+	term.Begin()
+	must(errors.Join(term.PrepareSplit(t.Context(), at), term.Split(t.Context(), at), g.Close(), e.Close()))
+
+	for _, purged := range []bool{false, true} {
+		conversations, users, foreign := 0, 0, uint64(0)
+		for _, half := range []string{dir, "child"} {
+			if o.Manual = true; purged {
+				e, err := engine.Open(disk, half, &chat.Machine{}, o)
+				must(err)
+				must(errors.Join(e.Settle(t.Context()), e.Close()))
+			}
+			r, err := verify.Folder(disk, half, nil)
+			if err != nil || len(r.Flaws) > 0 || r.Replica.From != at && r.Replica.To != at {
+				t.Fatalf("%s: %+v, %v", half, r, err)
+			}
+			conversations, users, foreign = conversations+len(r.Model.Conversations), users+len(r.Model.Users), foreign+r.Replica.Foreign
+		}
+		if conversations != len(whole.Model.Conversations) || users != len(whole.Model.Users) || purged != (foreign == 0) {
+			t.Errorf("the halves have %d of %d conversations, %d of %d users, and %d foreign rows and messages",
+				conversations, len(whole.Model.Conversations), users, len(whole.Model.Users), foreign)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -24,6 +25,7 @@ import (
 type stepped struct {
 	*testing.T
 	random io.Reader
+	clock  time.Time
 	nodes  []*host
 	sent   map[parley.ConversationID]int // how many messages were acknowledged
 	drop   func(to *host) bool           // loses messages; may be nil
@@ -61,7 +63,7 @@ func shardDir(id shard.ID) string {
 // newStepped returns a cluster of voters whose first node leads.
 func newStepped(t *testing.T, addresses ...string) *stepped {
 	t.Helper()
-	c := &stepped{T: t, random: rand.NewChaCha8([32]byte{}), sent: map[parley.ConversationID]int{}}
+	c := &stepped{T: t, clock: time.Unix(1e9, 0), random: rand.NewChaCha8([32]byte{}), sent: map[parley.ConversationID]int{}}
 	for _, address := range addresses {
 		c.nodes = append(c.nodes, &host{c: c, address: address, disk: vfs.NewCrashableMem(), shards: map[shard.ID]*hosted{}})
 	}
@@ -79,7 +81,7 @@ func newStepped(t *testing.T, addresses ...string) *stepped {
 
 // clone starts a copy of a cluster that is closed.
 func (c *stepped) clone() *stepped {
-	next := &stepped{T: c.T, random: c.random, sent: maps.Clone(c.sent)}
+	next := &stepped{T: c.T, clock: c.clock, random: c.random, sent: maps.Clone(c.sent)}
 	for _, h := range c.nodes {
 		copied := &host{c: next, address: h.address, disk: h.disk.CrashClone(vfs.CrashCloneCfg{}), shards: map[shard.ID]*hosted{}}
 		next.nodes = append(next.nodes, copied)
@@ -118,6 +120,7 @@ func (h *host) fs() vfs.FS { return errorfs.Wrap(h.disk, errorfs.InjectorFunc(h.
 func (h *host) openEngine(id shard.ID, replicated bool) *engine.Engine {
 	e, err := engine.Open(h.fs(), shardDir(id), engine.Plain{}, engine.Options{
 		Partitions: steppedPartitions, HeadSize: 64 << 10, Replicated: replicated, Manual: true, Random: h.c.random, Logger: quiet,
+		MergeRaw: true, Now: func() time.Time { return h.c.clock },
 	})
 	h.c.must(err)
 	return e
@@ -297,6 +300,10 @@ func (h *host) install(id shard.ID, snapshot vfs.FS) {
 	h.open(id)
 }
 
+func text(id parley.ConversationID, n int) []byte {
+	return fmt.Appendf(nil, "<message %d in %d>", n, id[0])
+}
+
 // talk sends a message to each of some conversations, which cover all partitions.
 func (c *stepped) talk() {
 	c.Helper()
@@ -304,7 +311,7 @@ func (c *stepped) talk() {
 		id := parley.ConversationID{i}
 		e := c.leader(shard.Partition(parley.DefaultTenant, id, steppedPartitions)).engine
 		n := c.sent[id] + 1
-		b := &engine.Batch{Commands: []engine.Command{engine.PlainAppend(e, id, 1, parley.Number(n), fmt.Append(nil, n))}}
+		b := &engine.Batch{Commands: []engine.Command{engine.PlainAppend(e, id, 1, parley.Number(n), text(id, n))}}
 		c.must(c.ask(func(done func(error)) {
 			b.Done = func(b *engine.Batch) { done(b.Err) }
 			c.must(e.Append(b))
@@ -332,7 +339,7 @@ func (c *stepped) check() {
 			p, got := s.engine.Partition(parley.DefaultTenant, id), 0
 			var failed error
 			for m, err := range s.engine.Read(c.Context(), p, id, parley.SeqRange{From: 1, To: 1000}) {
-				if failed = err; err == nil && string(engine.PlainBody(m)) == fmt.Sprint(got+1) {
+				if failed = err; err == nil && slices.Equal(engine.PlainBody(m), text(id, got+1)) {
 					got++
 				}
 			}
