@@ -80,7 +80,7 @@ var layers = map[string][]string{
 	"internal/kafka":           {"chat", "internal/events", "internal/push"},
 	"internal/kafkatest":       {"internal/child"},
 	"internal/eventbench":      {"internal/child", "internal/kafkatest"},
-	"cluster":                  {"internal/hook", "chat", "wire", "media", "internal/timing", "internal/tokenid"},
+	"cluster":                  {"internal/leader", "internal/leader/work", "internal/hook", "chat", "wire", "media"},
 	"rest":                     {"internal/shard", "internal/merge", "internal/shared", "internal/events", "internal/hook", "internal/importer/digest", "chat", "auth", "media", "internal/timing", "internal/tokenid"},
 	"gateway":                  {"wire", "internal/prefetch", "internal/timing"},
 	"link":                     {"wire", "internal/tokenid", "internal/shard"},
@@ -92,6 +92,21 @@ var layers = map[string][]string{
 	"verify":                   {"internal/pebblecheck", "wal", "tiering/segment"},
 	"demo":                     {"chat", "engine", "client", "media"},
 	"cmd/parley":               {"internal/placement", "internal/shard", "node", "client/e2ee", "internal/member", "internal/peer", "internal/replica", "internal/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
+
+	"internal/leader":            {"chat", "internal/hook", "internal/leader/attach", "internal/leader/badge", "internal/leader/deliver", "internal/leader/encryption", "internal/leader/expiry", "internal/leader/lastseen", "internal/leader/people", "internal/leader/request", "internal/leader/send", "internal/leader/status", "internal/leader/watch", "internal/leader/work", "wire"},
+	"internal/leader/attach":     {"chat", "internal/leader/convert", "internal/leader/work", "internal/shard", "media", "wire"},
+	"internal/leader/badge":      {"chat", "wire"},
+	"internal/leader/convert":    {"chat", "wire"},
+	"internal/leader/deliver":    {"chat", "internal/leader/convert", "internal/leader/watch", "internal/leader/work", "internal/shard", "wire"},
+	"internal/leader/encryption": {"chat", "internal/leader/convert", "internal/leader/work", "internal/shard", "wire"},
+	"internal/leader/expiry":     {"chat", "internal/leader/work"},
+	"internal/leader/lastseen":   {"chat"},
+	"internal/leader/people":     {"chat", "internal/leader/convert", "internal/leader/lastseen", "internal/leader/status", "internal/leader/watch", "internal/leader/work", "internal/tokenid", "wire"},
+	"internal/leader/request":    {"chat", "internal/leader/attach", "internal/leader/badge", "internal/leader/convert", "internal/leader/deliver", "internal/leader/encryption", "internal/leader/people", "internal/leader/work", "internal/shard", "wire"},
+	"internal/leader/send":       {"chat", "internal/hook", "internal/leader/convert", "internal/leader/work", "internal/timing", "wire"},
+	"internal/leader/status":     {"internal/shard"},
+	"internal/leader/watch":      {"wire"},
+	"internal/leader/work":       {"chat", "wire"},
 
 	"clients/js/generate": {},
 
@@ -119,13 +134,16 @@ var layers = map[string][]string{
 // thing that is tested. Every test may also import the one file system, to be on
 // a disk in memory.
 var testLayers = map[string][]string{
-	"verify":  {"chat", "engine", "tiering/object", "internal/replica", "internal/mlswire/mlstest"},                                                                         // a folder to judge
-	"chat":    {"tiering/object", "internal/shard/shardtest", "tiering/segment", "internal/mlswire/mlstest"},                                                                // a place for what is old, to lose it
-	"cluster": {"engine", "presence", "internal/mlswire/mlstest"},                                                                                                           // a store behind the router, and who is online
-	"demo":    {"node", "verify"},                                                                                                                                           // a server to live on, and a judge of the folder
-	"node":    {"internal/redistest", "internal/s3test", "internal/push/pushtest", "internal/kafkatest", "tiering/segment", "internal/mlswire", "internal/mlswire/mlstest"}, // a cluster to lose, and a place for files
-	"bench":   {"internal/s3test"},                                                                                                                                          // a server for what is old
-	"link":    {"gateway"},                                                                                                                                                  // sockets at the other end
+	"verify": {"chat", "engine", "tiering/object", "internal/replica", "internal/mlswire/mlstest"},                                                                         // a folder to judge
+	"chat":   {"tiering/object", "internal/shard/shardtest", "tiering/segment", "internal/mlswire/mlstest"},                                                                // a place for what is old, to lose it
+	"demo":   {"node", "verify"},                                                                                                                                           // a server to live on, and a judge of the folder
+	"node":   {"internal/redistest", "internal/s3test", "internal/push/pushtest", "internal/kafkatest", "tiering/segment", "internal/mlswire", "internal/mlswire/mlstest"}, // a cluster to lose, and a place for files
+	"bench":  {"internal/s3test"},                                                                                                                                          // a server for what is old
+	"link":   {"gateway"},                                                                                                                                                  // sockets at the other end
+
+	"cluster":                {"engine", "presence", "internal/mlswire/mlstest", "internal/leader/convert", "internal/leader/people", "internal/leader/request", "internal/leader/watch", "internal/shard", "internal/shard/shardtest", "internal/shared"},
+	"internal/leader/send":   {"engine"},
+	"internal/leader/status": {"presence", "internal/shard/shardtest"},
 
 	"presence": {"internal/redistest"}, // a cluster to lose
 

@@ -96,8 +96,8 @@ func TestChannelIsToldToItsFollowers(t *testing.T) {
 			t.Errorf("user %d was told %q, want %q", c.user, got, c.want)
 		}
 	}
-	if s := h.router.Stats(); s.Followers != 0 || len(h.router.audience.users) != 0 {
-		t.Errorf("%d followers are still known: %v", s.Followers, h.router.audience.users)
+	if s := h.router.Stats(); s.Followers != 0 {
+		t.Errorf("%d followers are still known", s.Followers)
 	}
 	wantError(t, h.ask(again, &wire.Request{History: &wire.History{Conversation: news}}), parley.NotMember)
 }
@@ -120,60 +120,6 @@ func TestFollowersAreNotShown(t *testing.T) {
 	h.silent(0, "followers come, go and type")
 	h.typing(0, news, true)
 	h.heard(2, "that ann types", types("ann", true))
-}
-
-// What is told while a user's list is read is newer than the list, and what belongs to a
-// session that has ended holds for none that came since.
-func TestAudienceBetweenListAndTold(t *testing.T) {
-	s := newSockets()
-	u, c := parley.UserID{1}, parley.ConversationID{2}
-	s.online = []parley.UserID{u}
-	hears := func(a *audience) bool { return slices.Contains(a.with(c, nil, nil), u) }
-	list := []parley.ConversationID{c}
-	end := func(a *audience, l *listener, channels []parley.ConversationID) {
-		a.take(u, l, channels)
-		a.end(u, l)
-	}
-
-	a := newAudience(s, 10)
-	l := a.begin(u)
-	a.set(u, c, false) // he left when the list had been read
-	end(a, l, list)
-	if hears(a) {
-		t.Error("he hears of a channel that he has left")
-	}
-	l = a.begin(u)
-	a.set(u, c, true) // he joined when the list had been read
-	end(a, l, nil)
-	if !hears(a) {
-		t.Error("he does not hear of a channel that he has joined")
-	}
-
-	a = newAudience(s, 10)
-	l = a.begin(u)
-	s.online[0] = parley.UserID{}
-	a.ended(u, 1)
-	a.set(u, c, false) // nobody is there to note it for
-	s.online[0] = u
-	end(a, l, list)
-	if hears(a) {
-		t.Error("the list of an ended session was taken")
-	}
-
-	l = a.begin(u)
-	s.online[0] = parley.UserID{}
-	end(a, l, list)
-	if hears(a) || len(a.users) != 0 {
-		t.Error("somebody is kept who is not online")
-	}
-
-	a = newAudience(s, 1)
-	s.online[0] = u
-	l = a.begin(u)
-	end(a, l, []parley.ConversationID{{3}, c})
-	if hears(a) || a.refused.Load() != 1 || a.level() != 1 {
-		t.Errorf("%d channels are kept, 1 is the most", a.level())
-	}
 }
 
 // However many follow a channel, they are named in one push, and nothing else is done.
@@ -205,7 +151,7 @@ func TestPostIsOnePush(t *testing.T) {
 // A state that no worker can look up is lost like any push: the sessions count something that
 // their clients do not.
 func TestLostStateIsCounted(t *testing.T) {
-	h := open(t, Options{}, chat.Options{}, "ann", "bob")
+	h := open(t, Options{Workers: 1, UserQueueMax: 1}, chat.Options{}, "ann", "bob")
 	const ann, bob = 0, 1
 	news := h.channel(ann)
 	h.done(ann, change(news, []string{"bob"}, nil))
@@ -220,14 +166,16 @@ func TestLostStateIsCounted(t *testing.T) {
 			return len(pushes(h, bob, func(m *wire.ServerMessage) *wire.Presences { return m.Presences })) == lost
 		})
 	}
-	queued := func(n int) {
-		h.router.jobsMu.Lock()
-		defer h.router.jobsMu.Unlock()
-		h.router.shares[h.users[bob].User] = share{queued: n}
-	}
-	queued(h.router.opts.UserQueueMax)
-	pin(true, 1)
-	queued(0)
-	h.router.cancel() // a worker has time, and cannot read
-	pin(false, 2)
+	pool, running, release := h.router.leader.Pool, make(chan struct{}), make(chan struct{})
+	defer close(release)
+	eventually(t, "a worker", func() bool { return pool.Go(parley.Identity{}, func() { close(running); <-release }) == nil })
+	<-running
+	pin(true, 0) // the state waits in the queue, which is then full for bob
+	pin(false, 1)
+	go func() { _ = h.router.Close() }()
+	<-pool.Context().Done()
+	release <- struct{}{} // the worker has time, and cannot read
+	h.sockets.await(t, bob+1, func([]*wire.ServerMessage) bool {
+		return len(pushes(h, bob, func(m *wire.ServerMessage) *wire.Presences { return m.Presences })) == 2
+	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/wire"
 )
@@ -87,7 +86,7 @@ func TestBadgeNeverDrifts(t *testing.T) {
 	for user := range names {
 		h.end(user)
 	}
-	if s := h.router.Stats(); s.Badges != 0 || h.router.badges.asked.Load() != 0 {
+	if s := h.router.Stats(); s.Badges != 0 {
 		t.Errorf("something is kept of users who have gone: %+v", s)
 	}
 }
@@ -121,60 +120,5 @@ func TestBadgeWhenAMuteEnds(t *testing.T) {
 	time.Sleep(time.Until(until) + time.Millisecond)
 	if n := unread(); n != 1 {
 		t.Errorf("%d unread when the mute has ended", n)
-	}
-}
-
-// What changes while somebody looks is looked at the next time; and a user who has gone
-// meanwhile is not kept.
-func TestBadgeWhileSomebodyLooks(t *testing.T) {
-	s := newSockets()
-	u, c := parley.UserID{1}, parley.ConversationID{2}
-	s.online = []parley.UserID{u}
-	waits := func(n uint64) []chat.Waits { return []chat.Waits{{Conversation: c, Adds: chat.Badge{Unread: n}}} }
-	told := []chat.Told{{Conversation: c, To: []parley.UserID{u}}}
-
-	x := newBadges(s, 10)
-	b, _, first := x.begin(u, time.Now())
-	if !first {
-		t.Fatal("he has asked before")
-	}
-	x.note(told)
-	if other, _, _ := x.begin(u, time.Now()); other != nil {
-		t.Error("two look at once")
-	}
-	if sum := x.end(u, b, nil, waits(1), nil); sum.Unread != 1 {
-		t.Errorf("sum = %v", sum)
-	}
-	b, stale, first := x.begin(u, time.Now())
-	if first || len(stale) != 1 || stale[0] != c {
-		t.Fatalf("to look at: %v", stale)
-	}
-	if sum := x.end(u, b, stale, waits(3), nil); sum.Unread != 3 || x.level() != 1 {
-		t.Errorf("sum = %v, %d kept", sum, x.level())
-	}
-	b, stale, _ = x.begin(u, time.Now())
-	s.online[0] = parley.UserID{}
-	x.ended(u, 1)
-	if sum := x.end(u, b, stale, nil, nil); sum.Unread != 3 || x.level() != 0 || len(x.users) != 0 {
-		t.Errorf("sum = %v, %d kept of who has gone", sum, x.level())
-	}
-}
-
-// What changed since users asked is bounded, too: who never asks again is forgotten.
-func TestBadgesAreBounded(t *testing.T) {
-	s := newSockets()
-	u := parley.UserID{1}
-	s.online = []parley.UserID{u}
-	x := newBadges(s, 10)
-	b, _, _ := x.begin(u, time.Now())
-	x.end(u, b, nil, nil, nil)
-	for n := range 20 {
-		x.note([]chat.Told{{Conversation: parley.ConversationID{byte(n)}, To: []parley.UserID{u}}})
-		if x.level() > 10 {
-			t.Fatalf("%d are kept, 10 are the most", x.level())
-		}
-	}
-	if len(x.users) != 0 || x.level() != 0 {
-		t.Errorf("%d are kept of a user who was forgotten", x.level())
 	}
 }

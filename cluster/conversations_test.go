@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/request"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -113,7 +114,7 @@ func TestListAndBadge(t *testing.T) {
 		if string(st.Conversation) != string(rooms[4-i]) || st.Unread != 1 {
 			t.Errorf("%d: %v", i, st)
 		}
-		if p := st.Preview; p.GetFrom() != "bob" || p.Text != strings.Repeat("é", previewMax/2) {
+		if p := st.Preview; p.GetFrom() != "bob" || p.Text != strings.Repeat("é", request.PreviewMax/2) {
 			t.Errorf("preview of %d bytes: %v", len(p.GetText()), p)
 		}
 	}
@@ -153,22 +154,6 @@ func TestReports(t *testing.T) {
 
 // A conversation takes no more sends in a second than it may, and others are not held up.
 func TestConversationRate(t *testing.T) {
-	p := newPace(3)
-	flooded := parley.ConversationID{1}
-	quiet := parley.ConversationID{2}
-	for p.cell(quiet) == p.cell(flooded) {
-		quiet[1]++
-	}
-	for second := range int64(3) {
-		for n := range 10 {
-			if got := p.allows(flooded, second); got != (n < 3) {
-				t.Errorf("send %d in second %d: allowed = %v", n+1, second, got)
-			}
-		}
-		if !p.allows(quiet, second) {
-			t.Error("another conversation is held up")
-		}
-	}
 	h := open(t, Options{ConversationRate: 1}, chat.Options{}, "ann", "bob")
 	room := h.direct(0, "bob")
 	var batch []*wire.Request

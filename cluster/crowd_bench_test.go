@@ -39,7 +39,7 @@ func BenchmarkBadge(b *testing.B) {
 	})
 	b.Run("kept", func(b *testing.B) {
 		for b.Loop() {
-			if _, err := h.router.badges.of(b.Context(), h.service, ann); err != nil {
+			if _, err := h.router.leader.Badges.Get(b.Context(), ann); err != nil {
 				b.Fatal(err)
 			}
 		}
@@ -52,13 +52,12 @@ func BenchmarkPostToChannel(b *testing.B) {
 		b.Run(fmt.Sprint(followers), func(b *testing.B) {
 			h := open(b, Options{}, chat.Options{}, "ann")
 			r := New(&outboxes{done: make(chan struct{}, 1)}, verifyName, Options{})
-			r.service = h.service
+			r.Start(h.service, h.registry)
+			defer func() { _ = r.Close() }()
 			news := parley.ConversationID(h.channel(0))
 			for i := range followers {
 				u := parley.UserID{byte(i), byte(i >> 8), byte(i >> 16)}
-				l := r.audience.begin(u)
-				r.audience.take(u, l, []parley.ConversationID{news})
-				r.audience.end(u, l)
+				r.leader.Audience.Sync(u, func(follow func([]parley.ConversationID)) { follow([]parley.ConversationID{news}) })
 			}
 			told := []chat.Told{{
 				Conversation: news, Public: true, Seq: 2, To: []parley.UserID{h.users[0].User}, Origin: uint64(wire.SessionID(1)),

@@ -1,9 +1,8 @@
-// Package cluster knows which node owns a conversation and which nodes hold a
-// user's sockets, and carries calls there. One machine is a cluster of one: the
-// owner is always here, and so are the sockets.
+// Package cluster serves the requests of sessions from a chat.Service, and delivers its changes
+// to them. It runs on a standalone server, and on the leader of each shard of a cluster.
 //
-// A Router stands between the sockets and the rules. It is what a gateway calls
-// with the requests of its sessions, and what chat calls with what was applied.
+// A gateway calls a Router with the requests of its sessions, and chat calls it with the changes
+// that it has applied.
 //
 //	router := cluster.New(sockets, verify, cluster.Options{})
 //	service, err := chat.Open(fs, dir, chat.Options{Deliverer: router})
@@ -11,25 +10,24 @@
 //	// … sockets call Authenticate, Submit and Ended; chat calls Deliver …
 //	router.Close()  // after the sockets, before the service
 //
-// Two ways lead through it:
+// A request takes one of two paths:
 //
-//   - Sends and acknowledgements are the traffic. What one read of a socket
-//     brought goes to the log as one batch, without a goroutine or an
-//     allocation, and is answered by the applier once it is durable and applied.
-//   - Everything that may wait for a disk or for the log goes to a fixed number
-//     of workers behind a bounded queue.
+//   - The sends and acknowledgements of one socket read go to the log as one batch, without a
+//     goroutine or an allocation. The applier replies once it is durable and applied.
+//   - Whatever may wait for a disk, the log or another shard goes to a fixed number of workers
+//     with a bounded queue.
 //
-// Beside messages it knows what is live alone: which conversations sessions have
-// open on the screen, so that they hear who comes, goes and types there. Whether
-// somebody may hear it is judged each time, not when he began to watch. And it has
-// the log know when devices were there last.
+// The router also keeps state that exists only in memory: which conversations sessions have open,
+// so that they see presence and typing there. Permission is checked for each hint, not when a
+// watch begins. It logs when devices were last seen.
 //
 // Invariants:
 //
-//   - Every request is answered exactly once, also when it is refused and when
-//     the engine has ended.
-//   - Nothing is answered as done before it is durable and applied.
-//   - Submit and Deliver never wait, and keep nothing of what they are given.
-//   - Submissions, the queue, the workers and what is watched have limits; past
-//     them a request is refused with parley.Overloaded.
+//   - Every request gets exactly one reply, even if it is rejected or the engine has stopped.
+//   - No success is reported before it is durable and applied.
+//   - Submit and Deliver never wait, and keep none of their arguments' memory.
+//   - Batches in flight, the queue, the workers and watches have limits, beyond which a request
+//     is rejected with parley.Overloaded.
+//
+// The implementation is in internal/leader.
 package cluster

@@ -31,7 +31,7 @@ func TestExpiry(t *testing.T) {
 		t.Errorf("state %v", known)
 	}
 	later.Store(int64(time.Hour + time.Minute))
-	if wait := h.router.expireSome(); wait != h.router.opts.ExpireEvery {
+	if wait := h.router.leader.Expirer.Round(); wait != h.router.opts.ExpireEvery {
 		t.Errorf("the next look is in %v", wait)
 	}
 	if late := h.router.Stats().ExpireLate; late <= 0 || late > time.Hour+2*time.Minute {

@@ -50,7 +50,7 @@ func TestHandshakeFilesAreKeptWithTheirHandshake(t *testing.T) {
 	wantError(t, a.ask(ann, commit), parley.NoMedia)
 	refused := h.Commit
 	h.Commit, h.Tree = inline, inline
-	a.router.commits = newUserLimit(chat.HandshakesKept, time.Hour)
+	a.router.leader.Groups.LimitCommits(chat.HandshakesKept, time.Hour)
 	for range chat.HandshakesKept - 1 {
 		must(commit)
 		h.Version, h.Epoch = h.Version+1, h.Epoch+1

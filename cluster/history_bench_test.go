@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -20,11 +21,11 @@ func BenchmarkHistory(b *testing.B) {
 	}
 	for _, from := range []string{"head", "segment"} {
 		for _, messages := range []uint32{5, chat.PageMax} {
-			q := &wire.History{Conversation: c, Backward: true, Limit: messages}
+			j := &work.Job{Who: h.users[1], Request: &wire.Request{History: &wire.History{Conversation: c, Backward: true, Limit: messages}}}
 			b.Run(fmt.Sprintf("%s/%d", from, messages), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
-					m, err := h.router.history(b.Context(), h.users[1], q)
+					m, err := h.router.leader.Requests.Handle(b.Context(), j)
 					if err != nil || len(m.Page.Items) != int(messages) {
 						b.Fatal(m, err)
 					}

@@ -142,6 +142,7 @@ type house struct {
 	sockets  *sockets
 	router   *Router
 	registry presence.Registry
+	presence struct{ Presence } // what the router uses; a test may replace it
 	service  *chat.Service
 	users    []parley.Identity
 	streams  []parley.StreamID
@@ -172,7 +173,8 @@ func open(t testing.TB, opts Options, chatOpts chat.Options, names ...string) *h
 		t.Fatal(err)
 	}
 	h.registry = presence.NewMemory(presence.Options{Changed: h.router.Changed, Logger: opts.Logger})
-	h.router.Start(h.service, h.registry)
+	h.presence.Presence = h.registry
+	h.router.Start(h.service, &h.presence)
 	t.Cleanup(h.close)
 	for _, name := range names {
 		h.connect(name, parley.DeviceID{})

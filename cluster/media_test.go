@@ -71,7 +71,7 @@ func (a *album) download(user int, room, file []byte) *wire.ServerMessage {
 func (a *album) sweepAfter(d time.Duration) {
 	a.t.Helper()
 	a.now.Add(int64(d / time.Second))
-	if err := a.files.Sweep(a.t.Context(), a.router.shown); err != nil {
+	if err := a.files.Sweep(a.t.Context(), a.router.leader.Files.Referenced); err != nil {
 		a.t.Fatal(err)
 	}
 }
@@ -150,10 +150,7 @@ func TestSendsBehindFiles(t *testing.T) {
 	got := answers(2000, 2002)
 	wantError(t, got[2000], parley.NoMedia)
 	wantError(t, got[2001], parley.RetryInOrder)
-	eventually(t, "the end of the line", func() bool { return a.router.held.sessions.Load() == 0 }) // a worker sees it behind the answers
-	if n := a.router.held.count; n != 0 {
-		t.Errorf("%d are held", n)
-	}
+	eventually(t, "the queue to end", func() bool { return a.router.leader.Sends.Stats().Held == 0 }) // that follows the replies
 }
 
 // busyFiles has somebody send the next picture whenever one is claimed.
@@ -193,7 +190,9 @@ func TestSweepAsksTheLog(t *testing.T) {
 	a := openAlbum(t, "ann", "bob")
 	room := a.direct(0, "bob")
 	lost, kept := a.upload(0, room), a.upload(0, room)
-	if err := a.router.claim(t.Context(), a.users[0], a.picture(0, room, 2, lost).Send); err != nil {
+	if err := a.router.Claim(t.Context(), a.users[0], &parley.Draft{
+		Conversation: parley.ConversationID(room), Stream: a.streams[0], Number: 2, Extras: parley.Extras{Media: []parley.MediaID{parley.MediaID(lost)}},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if m := a.ask(0, a.picture(0, room, 1, kept)); m.Sent == nil {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/people"
+	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -37,10 +39,8 @@ func TestTyping(t *testing.T) {
 	}
 	h.typing(ann, room, true)
 	h.heard(bob, "that ann types", types("ann", true))
-	w := h.router.watches
-	w.mu.Lock()
-	w.sessions[ann+1].typed[0].at = time.Now().Add(time.Hour) // all that follows is early, however slow the machine is
-	w.mu.Unlock()
+	// A start in the future makes all that follows early, however slow the machine is.
+	h.router.leader.Watches.Typing(ann+1, watch.Key{Conversation: parley.ConversationID(room)}, true, time.Now().Add(time.Hour))
 	h.typing(ann, room, true)
 	h.silent(bob, "a repeat comes too early")
 	h.typing(ann, room, false)
@@ -61,40 +61,10 @@ func TestTyping(t *testing.T) {
 	h.heard(ann, "that bob types, though he wants no answer", types("bob", true))
 }
 
-func TestTypingRate(t *testing.T) {
-	var s watcher
-	now := time.Unix(1_800_000_000, 0)
-	at := func(n byte) place { return place{0, parley.ConversationID{n}} }
-	for i, c := range []struct {
-		after  time.Duration
-		where  byte
-		active bool
-		want   bool
-	}{
-		{0, 1, true, true}, {1999 * time.Millisecond, 1, true, false}, {2 * time.Second, 1, true, true},
-		{3 * time.Second, 2, true, true}, {3 * time.Second, 1, false, true}, {3 * time.Second, 1, false, false},
-		{3500 * time.Millisecond, 1, true, false}, {4 * time.Second, 1, true, true}, {4 * time.Second, 1, false, true},
-		{6 * time.Second, 1, false, true}, {6 * time.Second, 3, false, true}, {6 * time.Second, 3, true, false},
-	} {
-		if got := s.mayType(at(c.where), c.active, now.Add(c.after)); got != c.want {
-			t.Errorf("%d: after %v, active %v: passed on = %v", i, c.after, c.active, got)
-		}
-	}
-	passed := 0 // of a session that types everywhere
-	for n := range byte(100) {
-		if s.mayType(at(100+n), true, now.Add(time.Minute)) {
-			passed++
-		}
-	}
-	if passed != typedMax {
-		t.Errorf("%d conversations at once", passed)
-	}
-}
-
 // A large audience is told by a worker.
 func TestTypingToMany(t *testing.T) {
 	names := []string{"ann", "bob"}
-	for range typingAtOnce + 10 {
+	for range people.InlineMax + 10 {
 		names = append(names, "bob")
 	}
 	h := open(t, Options{}, chat.Options{}, names...)
@@ -271,33 +241,13 @@ func TestFarewells(t *testing.T) {
 	last := h.connect("last", deviceID(1))
 	h.end(last)
 	u := h.users[last].User
-	if at := h.router.lastSeen(u); at.Before(before) {
+	if at := h.router.leader.Seen.LastSeen(u); at.Before(before) {
 		t.Errorf("seen last at %v, left after %v", at, before)
 	}
 	if err := h.router.Close(); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the last to be applied", func() bool { return !h.service.LastSeen(u).Before(before.Truncate(time.Microsecond)) })
-}
-
-// A device that is back before its end was written down is not said to have gone:
-// after a crash its user would count as seen then, and not as long as he was there.
-func TestFarewellOfWhoIsBack(t *testing.T) {
-	f := newFarewells(8)
-	now := time.Unix(1_800_000_000, 0)
-	phone, laptop := deviceKey{parley.UserID{1}, deviceID(1)}, deviceKey{parley.UserID{1}, deviceID(2)}
-	f.greet(phone)
-	f.greet(laptop)
-	f.leave(phone, now)
-	f.leave(laptop, now)
-	f.greet(phone)
-	if got := f.take(); len(got) != 1 || got[0].Device != laptop.device {
-		t.Errorf("written down: %v", got)
-	}
-	f.leave(phone, now.Add(time.Second))
-	if got := f.take(); len(got) != 1 || got[0].Device != phone.device || !got[0].At.Equal(now.Add(time.Second)) {
-		t.Errorf("written down: %v", got)
-	}
 }
 
 // A handshake that is given up while its device is being written down does not leave
@@ -319,31 +269,4 @@ func TestHandshakeGivenUp(t *testing.T) {
 		list := h.service.Devices(h.users[0])
 		return len(list) == 2 && list[1].ID == d && list[1].Seen.After(list[1].Created)
 	})
-}
-
-// What the log refused is told again, unless the device has come back, and its
-// user's end is known meanwhile.
-func TestFarewellsAreToldAgain(t *testing.T) {
-	f := newFarewells(2)
-	now := time.Unix(1_800_000_000, 0)
-	for n := range byte(2) {
-		k := deviceKey{parley.UserID{n}, deviceID(n)}
-		f.greet(k)
-		f.leave(k, now)
-	}
-	refused := f.take()
-	f.greet(deviceKey{parley.UserID{0}, deviceID(0)})
-	for range 3 {
-		f.again(refused)
-		if refused = f.take(); len(refused) != 1 || refused[0].User != (parley.UserID{1}) {
-			t.Fatalf("again: %v", refused)
-		}
-		if at := f.lastSeen(parley.UserID{1}); !at.Equal(now) {
-			t.Errorf("seen last at %v", at)
-		}
-	}
-	f.again(append(refused, refused[0], refused[0]))
-	if f.len() != 2 || f.dropped.Load() != 1 {
-		t.Errorf("%d wait, %d were dropped", f.len(), f.dropped.Load())
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -247,7 +248,7 @@ func TestMembersAreFollowedThoughNobodyIsOnline(t *testing.T) {
 	h.sockets.mu.Lock()
 	clear(h.sockets.online)
 	h.sockets.mu.Unlock()
-	c, _ := conversationOf(room)
+	c, _ := convert.ConversationID(room)
 	if err := h.service.Remove(t.Context(), h.users[0], c, h.users[1].User); err != nil {
 		t.Fatal(err)
 	}
@@ -260,33 +261,6 @@ func eventually(t testing.TB, what string, ok func() bool) {
 		if time.Now().After(deadline) {
 			t.Fatalf("%s: not within 20 s", what)
 		}
-	}
-}
-
-// A request to watch that a worker carries out late does not undo a newer one, and
-// one of a session that has ended leaves nothing.
-func TestLateWatchesChangeNothing(t *testing.T) {
-	h := open(t, Options{}, chat.Options{}, "ann", "bob")
-	room := h.direct(0, "bob")
-	w := h.router.watches
-	c, _ := conversationOf(room)
-	first, second := w.ask(1, h.users[0]), w.ask(1, h.users[0])
-	if err := w.set(1, second, nil); err != nil {
-		t.Fatal(err)
-	}
-	if err := w.set(1, first, []place{{h.users[0].Tenant, c}}); err != nil {
-		t.Fatal(err)
-	}
-	if pairs, _ := w.levels(); pairs != 0 {
-		t.Error("an older request won")
-	}
-	turn := w.ask(1, h.users[0])
-	w.ended(1)
-	if err := w.set(1, turn, []place{{h.users[0].Tenant, c}}); err != nil {
-		t.Fatal(err)
-	}
-	if pairs, _ := w.levels(); pairs != 0 || len(w.open) != 0 || len(w.sessions) != 0 {
-		t.Error("a session that has ended watches")
 	}
 }
 
@@ -321,7 +295,7 @@ func (b broken) Online(_ context.Context, users []parley.UserID, into []bool) er
 func TestPresenceIsDegraded(t *testing.T) {
 	h := open(t, Options{}, chat.Options{}, "ann", "bob")
 	room := h.direct(0, "bob")
-	h.router.presence = broken{h.registry}
+	h.presence.Presence = broken{h.registry}
 	m := h.ask(0, &wire.Request{Presence: &wire.GetPresence{Users: []string{"bob", "ann"}}})
 	if p := m.Presences; p == nil || !p.Degraded || !p.Presences[0].Online || p.Presences[1].Online {
 		t.Errorf("told %v", m)
@@ -368,7 +342,7 @@ func TestChangesAreToldBehindAnswers(t *testing.T) {
 			room := h.direct(0, "bob")
 			h.watch(0, room)
 			l := &leaving{Presence: h.registry, h: h, user: 1, told: make(chan struct{})}
-			h.router.presence = l
+			h.presence.Presence = l
 			m := h.ask(0, q(room))
 			if !of("bob", true)(m) {
 				t.Errorf("answered with %v", m)
@@ -382,22 +356,22 @@ func TestChangesAreToldBehindAnswers(t *testing.T) {
 // Whoever waits for a row to learn how others stand holds back nothing that is told.
 func TestRowsAreReadBeforeTellingWaits(t *testing.T) {
 	h := open(t, Options{}, chat.Options{}, "ann", "bob")
-	c, err := conversationOf(h.direct(0, "bob"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := parley.ConversationID(h.direct(0, "bob"))
 	e := h.service.Engine()
 	e.View(e.Partition(parley.DefaultTenant, c), func(*engine.View) { // nobody else reads the row meanwhile
 		q := &wire.Request{Id: 1000, Presence: &wire.GetPresence{Users: []string{"bob"}}}
-		if err := h.router.enqueue(job{session: 1, who: h.users[0], request: q}); err != nil {
-			t.Error(err)
-		}
+		h.router.Submit(1, h.users[0], []*wire.Request{q})
 		time.Sleep(30 * time.Millisecond)
-		if !h.router.telling.TryLock() {
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			h.router.Changed(parley.UserID{1}, true)
+		}()
+		select {
+		case <-done:
+		case <-time.After(20 * time.Second):
 			t.Error("a change is not told before the row is there")
-			return
 		}
-		h.router.telling.Unlock()
 	})
 	h.sockets.await(t, 1, func(told []*wire.ServerMessage) bool { return slices.ContainsFunc(told, of("bob", true)) })
 }

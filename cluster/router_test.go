@@ -3,14 +3,12 @@ package cluster
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -208,41 +206,6 @@ func TestRefusalInAPipelineKeepsOrder(t *testing.T) {
 	}
 }
 
-func TestOverloadIsSaid(t *testing.T) {
-	h := open(t, Options{SubmissionsMax: 1, QueueMax: 1, Workers: 1}, chat.Options{}, "ann", "bob")
-	room := h.direct(0, "bob")
-	s := h.router.take() // somebody else's batch is on its way
-	m := h.ask(0, h.text(0, room, 1, "hello"))
-	wantError(t, m, parley.Overloaded)
-	if m.Error.RetryAfterMs == 0 {
-		t.Fatalf("no time to come back in %v", m)
-	}
-	h.router.put(s)
-	if m := h.ask(0, h.text(0, room, 1, "hello")); m.Sent == nil {
-		t.Fatalf("answer = %v", m)
-	}
-}
-
-// A submission that has carried many marks is not used again: its memory would stay for ever.
-func TestLargeSubmissionsAreNotKept(t *testing.T) {
-	h := open(t, Options{}, chat.Options{}, "ann")
-	for _, n := range []int{keptCommandsMax, keptCommandsMax + 1} {
-		s := h.router.begin(1, h.users[0])
-		marks := slices.Repeat([]*wire.Mark{{Conversation: make([]byte, 16), Read: 1}}, n)
-		if err := s.addMarks(&wire.Request{Acknowledge: &wire.Acknowledge{Marks: marks}}); err != nil {
-			t.Fatal(err)
-		}
-		kept := s.isSmall()
-		h.router.put(s)
-		if !kept && h.router.free.Get() == s {
-			t.Errorf("with %d marks it is in the pool", n)
-		}
-		if kept != (n <= keptCommandsMax) {
-			t.Errorf("with %d marks: kept %v", n, kept)
-		}
-	}
-}
-
 // A search reads as much as there is: many at once must leave workers for others.
 func TestSearchesAreFew(t *testing.T) {
 	h := open(t, Options{}, chat.Options{}, "ann", "bob")
@@ -250,11 +213,12 @@ func TestSearchesAreFew(t *testing.T) {
 	find := func() *wire.ServerMessage {
 		return h.ask(0, &wire.Request{FindSent: &wire.FindSent{Conversation: c, Stream: 5, Number: 1}})
 	}
-	for range cap(h.router.searches) {
-		h.router.searches <- struct{}{}
+	pool := h.router.leader.Pool
+	for err := error(nil); err == nil; {
+		err = pool.BeginSearch(t.Context(), false)
 	}
 	wantError(t, find(), parley.Overloaded)
-	<-h.router.searches
+	pool.EndSearch()
 	wantError(t, find(), parley.ResendUnknown)
 	wantError(t, find(), parley.ResendUnknown) // the place was given back
 }
@@ -267,13 +231,12 @@ func TestCloseCutsShort(t *testing.T) {
 	if err := h.router.Close(); err != nil {
 		t.Fatal(err)
 	}
-	_, err := h.router.carryOut(h.router.context, &job{who: h.users[0], request: &wire.Request{History: &wire.History{Conversation: c}}})
+	_, err := h.router.leader.Requests.Handle(h.router.leader.Pool.Context(), &work.Job{Who: h.users[0], Request: &wire.Request{History: &wire.History{Conversation: c}}})
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("a history was read to its end: %v", err)
 	}
-	if refusal := h.router.refusal(err); refusal.Code != uint32(parley.Unavailable) {
-		t.Errorf("answered %v, want %v", refusal, parley.Unavailable)
-	}
+	h.router.leader.Replies.Refuse(9, 1, err)
+	wantError(t, h.sockets.told[9][0], parley.Unavailable)
 }
 
 func TestStoppedRouterRefuses(t *testing.T) {
@@ -365,45 +328,5 @@ func TestQueueIsShared(t *testing.T) {
 	})
 	if s := h.router.Stats(); s.OverloadedUsers == 0 || s.OverloadedQueue != 0 {
 		t.Fatalf("stats = %+v", s)
-	}
-	h.untilNoneIsCounted()
-}
-
-func (h *house) untilNoneIsCounted() {
-	h.t.Helper()
-	for range 1000 {
-		h.router.jobsMu.Lock()
-		n := len(h.router.shares)
-		h.router.jobsMu.Unlock()
-		if n == 0 {
-			return
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	h.t.Fatal("a user is still counted")
-}
-
-// One user's slow requests leave workers to the others, and all are done.
-func TestWorkersAreShared(t *testing.T) {
-	h := open(t, Options{Workers: 8}, chat.Options{}, "ann", "bob")
-	goOn := make(chan struct{})
-	var done atomic.Int64
-	const slow = 20
-	for range slow {
-		err := h.router.enqueue(job{who: h.users[0], hint: true, then: func() {
-			<-goOn
-			done.Add(1)
-		}})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if m := h.ask(1, &wire.Request{Sync: &wire.Sync{}}); m.SyncPage == nil {
-		t.Fatalf("another user is answered %v", m)
-	}
-	close(goOn)
-	h.untilNoneIsCounted()
-	if done.Load() != slow {
-		t.Fatalf("%d of %d were done", done.Load(), slow)
 	}
 }

@@ -1,19 +1,10 @@
 package cluster
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley/internal/hook"
 )
-
-type counters struct {
-	requests, refused, delivered           atomic.Uint64
-	overloadedSubmissions, overloadedQueue atomic.Uint64
-	overloadedUsers                        atomic.Uint64
-	repeats, failed, hints                 atomic.Uint64
-	expireLate                             atomic.Int64
-}
 
 // Stats tells what a router has done, and how near its limits are.
 type Stats struct {
@@ -49,24 +40,36 @@ type Stats struct {
 	Hook hook.Stats // of the WebSocket and the REST API together; zero without a hook
 }
 
+// KeyStats counts the work of the key directory.
+type KeyStats struct {
+	Uploads     uint64 // accepted requests with key packages
+	OneTime     uint64 // one-time packages handed out
+	LastResort  uint64 // last-resort packages handed out
+	RateLimited uint64 // claims and uploads rejected by a user's rate limit
+	Revocations int    // signature keys whose conversations were not all marked at the last check
+}
+
 // Stats returns the counts so far.
 func (r *Router) Stats() Stats {
-	c := &r.counters
-	pairs, members := r.watches.levels()
-	return Stats{
-		Requests: c.requests.Load(), Refused: c.refused.Load(), Repeats: c.repeats.Load(),
-		Failed: c.failed.Load(), Delivered: c.delivered.Load(),
-		OverloadedSubmissions: c.overloadedSubmissions.Load(), OverloadedQueue: c.overloadedQueue.Load(),
-		OverloadedUsers: c.overloadedUsers.Load(), ExpireLate: time.Duration(c.expireLate.Load()),
-		Submissions: min(int(r.live.Load()), r.opts.SubmissionsMax), SubmissionsMax: r.opts.SubmissionsMax,
-		Queue: len(r.jobs), QueueMax: r.opts.QueueMax,
-		Hints: c.hints.Load(), TypingDropped: r.watches.slow.Load(), FarewellsDropped: r.farewells.dropped.Load(),
-		OverloadedWatches: r.watches.refused.Load(),
-		Watches:           pairs, WatchesMax: r.opts.WatchesMax, Watched: members, WatchedMax: r.opts.WatchedMax,
-		Farewells: r.farewells.len(), FarewellsMax: r.opts.FarewellsMax,
-		OverloadedRate: r.pace.refused.Load(), FollowersDropped: r.audience.refused.Load(),
-		Followers: r.audience.level(), FollowersMax: r.opts.FollowersMax,
-		Badges: r.badges.level(), BadgesMax: r.opts.BadgesMax,
-		Hook: r.opts.Hook.Stats(), Keys: r.keys.stats(),
+	o := &r.opts
+	s := Stats{
+		SubmissionsMax: o.SubmissionsMax, QueueMax: o.QueueMax, WatchesMax: o.WatchesMax, WatchedMax: o.WatchedMax,
+		FarewellsMax: o.FarewellsMax, FollowersMax: o.FollowersMax, BadgesMax: o.BadgesMax, Hook: o.Hook.Stats(),
 	}
+	if !r.started.Load() {
+		return s
+	}
+	l := r.leader
+	sends := l.Sends.Stats()
+	s.Requests, s.Repeats, s.Submissions = sends.Requests, sends.Repeats, sends.Submissions
+	s.OverloadedSubmissions, s.OverloadedRate = sends.Overloaded, sends.OverloadedRate
+	s.Refused, s.Failed = l.Replies.Refused.Load(), l.Replies.Failures.Load()
+	s.Queue, s.OverloadedQueue, s.OverloadedUsers = l.Pool.Len(), l.Pool.Overloaded.Load(), l.Pool.OverloadedUsers.Load()
+	s.Delivered, s.Hints = l.Deliverer.Delivered.Load(), l.Hints.Load()
+	s.Watches, s.Watched = l.Watches.Len()
+	s.OverloadedWatches, s.TypingDropped = l.Watches.Overloaded.Load(), l.Watches.TypingDropped.Load()
+	s.Farewells, s.FarewellsDropped = l.Seen.Len(), l.Seen.Dropped.Load()
+	s.Followers, s.FollowersDropped = l.Audience.Len(), l.Audience.Dropped.Load()
+	s.Badges, s.ExpireLate, s.Keys = l.Badges.Len(), l.Expirer.Late(), KeyStats(l.Keys.Stats())
+	return s
 }

@@ -53,10 +53,16 @@ faults() {
 		shard-erasure-skips-silent        chat  TestShardStopsDuringErasure
 		shard-revocation-stays-home       chat  TestShardsRevokeKeys
 		shard-sync-order-unstable         chat  TestShardReturnsDuringSync
+		leader-name-left-empty            cluster TestPushesWaitForUsers
+		leader-push-overtakes             cluster TestPushesWaitForUsers
+		leader-receipt-not-held           cluster TestPushesWaitForUsers
+		leader-lost-push-silent           cluster TestPushesWaitForUsers
+		leader-block-stays-home           cluster TestPresenceAcrossShards
+		leader-subscribes-once            internal/leader/status TestSubscriptionsAreRebuilt
 	END
 	# A simulator must catch them all, but for those that it meets too seldom or does not run.
 	for name in $(names | grep -v '^\(push-dropped\|two-frames-in-one-write\|stale-mark-taken\|erasure-forgotten\|log-not-renewed\)$' |
-		grep -v '^gateway-\|^merge-\|^route-\|^shard-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
+		grep -v '^gateway-\|^leader-\|^merge-\|^route-\|^shard-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
 		simulate "$name" 200
 	done
 }

@@ -1,0 +1,168 @@
+// Package attach decides who may upload and download attachments and profile pictures, and
+// deletes the files that nothing refers to.
+package attach
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/media"
+)
+
+// Store keeps the files; see cluster.Media.
+type Store interface {
+	Upload(f *media.File) (media.Ticket, error)
+	Download(id parley.MediaID) media.Ticket
+	Find(id parley.MediaID) (*media.Record, error)
+	Claim(id parley.MediaID, c media.Claim) error
+	Unclaim(id parley.MediaID, c media.Claim) error
+	Release(ctx context.Context, id parley.MediaID, shown media.Shown) error
+	Sweep(ctx context.Context, shown media.Shown) error
+}
+
+// ErrDisabled is returned by a server without a Store.
+var ErrDisabled = fmt.Errorf("%w: attachments are disabled on this server", parley.Unsupported)
+
+// Files applies chat's rules to a Store.
+type Files struct {
+	store   Store // nil if attachments are disabled
+	service *chat.Service
+	groups  chat.Groups
+	pool    *work.Pool
+	logger  *slog.Logger
+}
+
+// Start returns the files of a store, which may be nil, and sweeps it until the pool closes.
+func Start(store Store, s *chat.Service, pool *work.Pool, logger *slog.Logger) *Files {
+	f := &Files{store: store, service: s, groups: chat.Groups{Service: s}, pool: pool, logger: logger}
+	if store == nil {
+		return f
+	}
+	pool.Loop(f.sweep)
+	if peers := chat.PeersOf(s); peers != nil {
+		pictureCall.Handle(peers, f.localPicture)
+	}
+	return f
+}
+
+// Upload returns a signed URL for a user who may send the file.
+func (f *Files) Upload(ctx context.Context, who parley.Identity, file *media.File) (t media.Ticket, err error) {
+	if f.store == nil {
+		return t, ErrDisabled
+	}
+	if !file.Conversation.IsZero() { // otherwise it is a profile picture
+		if err := f.groups.MayUpload(ctx, who, file.Conversation, file.Type); err != nil {
+			return t, err
+		}
+	}
+	return f.store.Upload(file)
+}
+
+// Claim durably keeps a draft's attachments for its message. It must precede the send.
+func (f *Files) Claim(ctx context.Context, who parley.Identity, d *parley.Draft) error {
+	switch {
+	case len(d.Media) == 0:
+		return nil
+	case f.store == nil:
+		return ErrDisabled
+	case len(d.Media) > parley.MediaMax:
+		return fmt.Errorf("%w: message has %d attachments, the limit is %d", parley.BadRequest, len(d.Media), parley.MediaMax)
+	}
+	if err := f.service.MaySend(ctx, who, d.Conversation); err != nil {
+		return err
+	}
+	for _, id := range d.Media {
+		c := media.Claim{Tenant: who.Tenant, Conversation: d.Conversation, By: who.User, Stream: d.Stream, Number: d.Number}
+		if err := f.store.Claim(id, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ClaimForHandshake durably keeps a file for the MLS handshake with the given count.
+func (f *Files) ClaimForHandshake(who parley.Identity, c parley.ConversationID, id parley.MediaID, count uint64) error {
+	if f.store == nil {
+		return ErrDisabled
+	}
+	return f.store.Claim(id, media.Claim{Tenant: who.Tenant, Conversation: c, By: who.User, Number: parley.Number(count)})
+}
+
+// handshakeOf returns the count of the handshake that made a claim, or false for a message's
+// claim. No message has stream 0.
+func handshakeOf(c *media.Claim) (count uint64, ok bool) { return uint64(c.Number), c.Stream == 0 }
+
+// Download returns a signed URL for a user who can read a message with the file. Without a
+// conversation, the file is a profile picture.
+func (f *Files) Download(ctx context.Context, who parley.Identity, c parley.ConversationID, id parley.MediaID) (t media.Ticket, err error) {
+	if f.store == nil {
+		return t, ErrDisabled
+	}
+	if c.IsZero() {
+		return f.picture(ctx, pictureRequest{who.Tenant, id})
+	}
+	if _, err := f.service.History(ctx, who, c, parley.SeqRange{From: 1}, false); err != nil {
+		return t, err // first, so that a non-member does not learn which files exist
+	}
+	r, err := f.store.Find(id)
+	if err != nil {
+		return t, err
+	}
+	if r.Tenant != who.Tenant || r.Conversation != c {
+		return t, parley.NoMedia
+	}
+	if orphaned, err := f.orphaned(ctx, r); orphaned || err != nil {
+		return t, cmp.Or(err, error(parley.NoMedia))
+	}
+	for i := range slices.Backward(r.Claims) { // the retry of a rejected send comes later
+		if ok, err := f.canRead(ctx, who, r, i); err != nil {
+			return t, err
+		} else if ok {
+			return f.store.Download(id), nil
+		}
+	}
+	return t, parley.NoMedia
+}
+
+// canRead reports whether a user can read the message or handshake that made a claim, and
+// whether that still refers to the file.
+func (f *Files) canRead(ctx context.Context, who parley.Identity, r *media.Record, claim int) (bool, error) {
+	if count, ok := handshakeOf(&r.Claims[claim]); ok {
+		return f.groups.Reads(ctx, who, r.Conversation, count, r.Media)
+	}
+	seq, err := f.claimant(ctx, r, claim, false)
+	if seq == 0 || err != nil {
+		return false, err
+	}
+	page, err := f.service.History(ctx, who, r.Conversation, parley.SeqRange{From: seq, To: seq}, false)
+	return err == nil && len(page.Items) == 1 && slices.Contains(page.Items[0].Message.Media, r.Media), err
+}
+
+// claimant returns the sequence number of the message that made a claim, or 0 if it was never
+// stored. It records the result, because the search may read the whole conversation.
+func (f *Files) claimant(ctx context.Context, r *media.Record, claim int, wait bool) (parley.Seq, error) {
+	c := r.Claims[claim]
+	if c.Seq != 0 {
+		return c.Seq, nil
+	}
+	if err := f.pool.BeginSearch(ctx, wait); err != nil {
+		return 0, err
+	}
+	defer f.pool.EndSearch()
+	m, err := f.service.Sent(ctx, parley.Identity{Tenant: c.Tenant, User: c.By}, c.Conversation, c.Stream, c.Number)
+	if errors.Is(err, parley.ResendUnknown) {
+		return 0, f.store.Unclaim(r.Media, c)
+	}
+	if err != nil {
+		return 0, err
+	}
+	c.Seq = m.Seq
+	return m.Seq, f.store.Claim(r.Media, c)
+}

@@ -1,0 +1,131 @@
+package attach
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/media"
+)
+
+// Referenced reports whether a message, handshake or profile refers to a file. It is a media.Shown.
+func (f *Files) Referenced(ctx context.Context, r *media.Record) (bool, error) {
+	if f.pool.Stopping() {
+		return false, parley.Stopping
+	}
+	if r.Conversation.IsZero() {
+		return f.isPicture(ctx, r)
+	}
+	erased, err := f.sentByErased(ctx, r)
+	if err != nil {
+		return false, err
+	}
+	for i := range r.Claims {
+		if erased && r.Claims[i].By != r.By { // others cannot keep an erased user's file
+			continue
+		}
+		if count, ok := handshakeOf(&r.Claims[i]); ok {
+			if ok, err := f.groups.Keeps(ctx, r.Tenant, r.Conversation, count, r.Media); ok || err != nil {
+				return true, err
+			}
+			continue
+		}
+		seq, err := f.claimant(ctx, r, i, true)
+		if err != nil {
+			return false, err
+		}
+		if seq == 0 {
+			continue
+		}
+		all, visible, err := f.service.Media(ctx, r.Tenant, r.Conversation, seq)
+		if err != nil || visible && slices.Contains(all, r.Media) {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// sentByErased reports whether a file's uploader sent it, and has been erased since. A file
+// that only others have sent is theirs.
+func (f *Files) sentByErased(ctx context.Context, r *media.Record) (bool, error) {
+	if !slices.ContainsFunc(r.Claims, func(c media.Claim) bool { return c.By == r.By }) {
+		return false, nil
+	}
+	return convert.Build(ctx, f.service, func(e *convert.Encoder) bool { return e.Subject(r.By) == "" })
+}
+
+// orphaned reports whether an erased user sent a file and none of their own messages has it.
+func (f *Files) orphaned(ctx context.Context, r *media.Record) (bool, error) {
+	if erased, err := f.sentByErased(ctx, r); !erased || err != nil {
+		return false, err
+	}
+	referenced, err := f.Referenced(ctx, r)
+	return !referenced, err
+}
+
+const (
+	sweepFirst = time.Minute // after the start
+	sweepEvery = time.Hour
+)
+
+func (f *Files) sweep() {
+	for wait := sweepFirst; f.pool.Sleep(wait); wait = sweepEvery {
+		if err := f.store.Sweep(f.pool.Context(), f.Referenced); err != nil && !errors.Is(err, parley.Stopping) {
+			f.logger.Error("cannot delete unreferenced attachments; retrying", "err", err)
+		}
+	}
+}
+
+// Release deletes the files of deleted or expired messages, unless something else refers to
+// them. A failure leaves a file that nobody can download.
+func (f *Files) Release(files []parley.MediaID) {
+	if f.store == nil {
+		return
+	}
+	for _, id := range files {
+		if err := f.store.Release(f.pool.Context(), id, f.Referenced); err != nil {
+			f.logger.Warn("cannot delete the attachment of a deleted message", "media", id, "err", err)
+		}
+	}
+}
+
+// DeleteMessage calls remove, which deletes a message for everyone, and then releases its
+// files. A retry releases them even if an earlier attempt has deleted the message.
+func (f *Files) DeleteMessage(ctx context.Context, t parley.TenantID, c parley.ConversationID, s parley.Seq, remove func() error) error {
+	if f.store == nil {
+		return remove()
+	}
+	files, _, err := f.service.Media(ctx, t, c, s)
+	if err != nil {
+		return err
+	}
+	if err := remove(); err != nil {
+		return err
+	}
+	f.Release(files)
+	return nil
+}
+
+// Erase deletes the uploads of a user who is being erased; see cluster.Router.EraseFiles.
+func (f *Files) Erase(ctx context.Context, who parley.Identity, files ...parley.MediaID) error {
+	defer f.Release(files) // other users' uploads
+	store, ok := f.store.(interface {
+		Erase(ctx context.Context, tenant parley.TenantID, user parley.UserID, shown media.Shown) error
+		EraseFile(ctx context.Context, id parley.MediaID, tenant parley.TenantID, user parley.UserID) error
+	})
+	if !ok {
+		return nil
+	}
+	if len(files) == 0 {
+		return store.Erase(ctx, who.Tenant, who.User, f.Referenced)
+	}
+	for _, id := range files {
+		if err := store.EraseFile(ctx, id, who.Tenant, who.User); err != nil {
+			return err
+		}
+	}
+	return nil
+}

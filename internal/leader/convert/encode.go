@@ -1,0 +1,157 @@
+package convert
+
+import (
+	"time"
+	"unsafe"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/wire"
+)
+
+// Micros returns a time in Unix microseconds, and 0 for the zero time.
+func Micros(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixMicro()
+}
+
+// Message sets the fields that pages and pushes have in common. w shares m's memory, so the
+// body must not change while w is in use.
+func (e *Encoder) Message(w *wire.Message, m *parley.Message) {
+	w.Seq, w.Ordinal = uint64(m.Seq), uint64(m.Ordinal)
+	w.From = e.Subject(m.From)
+	w.Stream, w.Number = uint64(m.Stream), uint32(m.Number)
+	w.Kind, w.At = wire.Kind(m.Kind), Micros(m.At)
+	w.Text, w.Data, w.Event = "", nil, nil
+	w.ReplyTo, w.Forwarded, w.Imported = uint64(m.ReplyTo), m.Forwarded, Micros(m.Imported)
+	w.Mentions, w.Media, w.Metadata = e.subjects(m.Mentions), nil, m.Metadata
+	for i := range m.Media {
+		w.Media = append(w.Media, m.Media[i][:])
+	}
+	w.Amended, w.EditedAt, w.Deleted = uint64(m.Version), Micros(m.EditedAt), m.Deleted
+	w.Reactions = e.reactions(m.Reactions)
+	switch v := m.Event; {
+	case v != nil:
+		w.Event = &wire.Event{
+			Type: wire.EventType(v.Type), Role: wire.Role(v.Role), Title: v.Title, Policy: policy(v.Policy),
+			Timer: uint32(v.Timer / time.Second), Users: e.subjects(v.Users), ByOperator: m.From.IsZero(),
+		}
+	case m.Kind == parley.KindText:
+		w.Text = unsafe.String(unsafe.SliceData(m.Body), len(m.Body))
+	default:
+		w.Data = m.Body
+	}
+}
+
+func (e *Encoder) reactions(list []parley.Reaction) (out []*wire.Reaction) {
+	for i := range list {
+		r := &list[i]
+		out = append(out, &wire.Reaction{Emoji: r.Emoji, Count: uint32(r.Count), Mine: r.Mine, Users: e.subjects(r.Users)})
+	}
+	return out
+}
+
+// Amendment returns the fields that pages and pushes have in common.
+func (e *Encoder) Amendment(a *chat.Amendment) *wire.Amendment {
+	w := &wire.Amendment{
+		Seq: uint64(a.Seq), Version: uint64(a.Version), Deleted: a.Deleted, EditedAt: Micros(a.EditedAt), Reactions: e.reactions(a.Reactions),
+	}
+	if a.Edited {
+		w.Body = Body(a.Kind, a.Body)
+	}
+	return w
+}
+
+// Member sets all of w.
+func (e *Encoder) Member(w *wire.Member, m *chat.Member) {
+	subject, p := e.Person(m.User)
+	w.User, w.Role = subject, wire.Role(m.Role)
+	w.Delivered, w.Read = uint64(m.Delivered), uint64(m.Read)
+	w.Name, w.Picture = p.Name, p.Picture
+}
+
+// State returns a conversation's state. It shares st's memory.
+func (e *Encoder) State(st *chat.State) *wire.State {
+	w := &wire.State{}
+	e.SetState(w, &wire.Member{}, st)
+	return w
+}
+
+// SetState is State without allocations. peer receives the other member of a direct conversation.
+func (e *Encoder) SetState(w *wire.State, peer *wire.Member, st *chat.State) {
+	w.Conversation, w.Kind, w.Title = st.Conversation[:], wire.ConversationKind(st.Kind), st.Title
+	w.Last, w.Version, w.Changed = uint64(st.Last), uint64(st.Version), Micros(st.Changed)
+	w.Role = wire.Role(st.Role)
+	w.Delivered, w.Read = uint64(st.Marks.Delivered), uint64(st.Marks.Read)
+	w.Unread = st.Unread()
+	w.Ordinal, w.ReadOrdinal = uint64(st.Ordinal), uint64(st.ReadOrdinal)
+	w.Own, w.OwnAtRead = st.Own, st.OwnAtRead
+	w.MarkedUnread, w.MutedUntil = st.MarkedUnread, Micros(st.MutedUntil)
+	w.Gone, w.Amended, w.Active, w.Mentions = st.Gone, uint64(st.Amended), Micros(st.Active), uint32(st.Mentions)
+	w.Archived, w.Pinned, w.Blocked = st.Archived, st.Pinned, st.Blocked
+	w.Picture, w.Policy, w.Members = st.Picture, policy(st.Policy), uint32(st.Members)
+	w.Timer = uint32(st.Timer / time.Second)
+	w.Metadata, w.ExternalId = st.Metadata, st.ExternalID
+	w.EncryptedSince, w.GroupEntries = uint64(st.EncryptedSince), st.GroupEntries
+	w.Peer, w.Left = nil, st.Left
+	if st.Kind == parley.Direct {
+		e.Member(peer, &st.Peer)
+		w.Peer = peer
+	}
+}
+
+// Page returns a page of history. It shares p's memory.
+func (e *Encoder) Page(c parley.ConversationID, p *chat.Page) *wire.Page {
+	out := &wire.Page{
+		Conversation: c[:], Last: uint64(p.Last), Version: uint64(p.Version),
+		From: uint64(p.Range.From), To: uint64(p.Range.To), Items: make([]*wire.Item, len(p.Items)),
+	}
+	items, messages := make([]wire.Item, len(p.Items)), make([]wire.Message, len(p.Items))
+	for i := range p.Items {
+		it := &p.Items[i]
+		out.Items[i] = &items[i]
+		if it.Withheld != 0 {
+			items[i].Withheld = &wire.Withheld{
+				From: uint64(it.Range.From), To: uint64(it.Range.To), Reason: wire.Withheld_Reason(it.Withheld),
+			}
+			continue
+		}
+		items[i].Message = &messages[i]
+		e.Message(&messages[i], &it.Message)
+	}
+	return out
+}
+
+// Body returns a copy of a message's body.
+func Body(k parley.Kind, b []byte) *wire.Body {
+	if k == parley.KindText {
+		return &wire.Body{Text: string(b)}
+	}
+	return &wire.Body{Data: append([]byte(nil), b...)}
+}
+
+// Ranges converts ranges of sequence numbers.
+func Ranges(list []parley.SeqRange) []*wire.SeqRange {
+	out := make([]*wire.SeqRange, len(list))
+	for i, r := range list {
+		out[i] = &wire.SeqRange{From: uint64(r.From), To: uint64(r.To)}
+	}
+	return out
+}
+
+// Sent returns the receipt for a message that was stored earlier.
+func Sent(seq parley.Seq, at time.Time) *wire.ServerMessage {
+	return &wire.ServerMessage{Sent: &wire.Sent{Seq: uint64(seq), At: at.UnixMicro()}}
+}
+
+func policy(p parley.Policy) *wire.Policy {
+	if p == 0 {
+		return nil
+	}
+	return &wire.Policy{
+		AdminsSend: p&parley.AdminsSend != 0, MembersAdd: p&parley.MembersAdd != 0,
+		MembersEdit: p&parley.MembersEdit != 0, OpenHistory: p&parley.OpenHistory != 0,
+	}
+}

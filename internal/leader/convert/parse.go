@@ -1,0 +1,97 @@
+package convert
+
+import (
+	"fmt"
+	"unsafe"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/wire"
+)
+
+// ConversationID parses a conversation ID.
+func ConversationID(b []byte) (parley.ConversationID, error) {
+	if len(b) != len(parley.ConversationID{}) {
+		return parley.ConversationID{}, fmt.Errorf("%w: conversation ID is %d bytes, must be 16", parley.BadRequest, len(b))
+	}
+	return parley.ConversationID(b), nil
+}
+
+// MediaID parses an attachment ID.
+func MediaID(b []byte) (parley.MediaID, error) {
+	if len(b) != len(parley.MediaID{}) {
+		return parley.MediaID{}, fmt.Errorf("%w: attachment ID is %d bytes, must be 16", parley.BadRequest, len(b))
+	}
+	return parley.MediaID(b), nil
+}
+
+// Draft parses a send, except for its mentions. The draft shares the request's memory.
+func Draft(d *parley.Draft, s *wire.Send) error {
+	c, err := ConversationID(s.Conversation)
+	if err != nil {
+		return err
+	}
+	if s.Kind < wire.Kind_KIND_TEXT || s.Kind > wire.Kind_KIND_CIPHERTEXT {
+		return fmt.Errorf("%w: clients cannot send messages of kind %d", parley.BadRequest, s.Kind)
+	}
+	body := s.Data
+	if s.Kind == wire.Kind_KIND_TEXT {
+		if len(s.Data) > 0 {
+			return fmt.Errorf("%w: a text message must not have data", parley.BadRequest)
+		}
+		body = unsafe.Slice(unsafe.StringData(s.Text), len(s.Text))
+	} else if s.Text != "" {
+		return fmt.Errorf("%w: a message of kind %d must use data, not text", parley.BadRequest, s.Kind)
+	}
+	if err := chat.CheckExtras(len(s.Mentions), len(s.Media)); err != nil { // before any is looked up
+		return err
+	}
+	d.Conversation, d.Stream, d.Number = c, parley.StreamID(s.Stream), parley.Number(s.Number)
+	d.Kind, d.Body = parley.Kind(s.Kind), body
+	d.Extras = parley.Extras{ReplyTo: parley.Seq(s.ReplyTo), Forwarded: s.Forwarded, Metadata: s.Metadata}
+	for _, b := range s.Media {
+		id, err := MediaID(b)
+		if err != nil {
+			return err
+		}
+		d.Media = append(d.Media, id)
+	}
+	return nil
+}
+
+// Edit parses an edit. The body is a copy.
+func Edit(q *wire.Edit) (c parley.ConversationID, body []byte, err error) {
+	if c, err = ConversationID(q.Conversation); err != nil {
+		return c, nil, err
+	}
+	if q.Text != "" && len(q.Data) > 0 {
+		return c, nil, fmt.Errorf("%w: a text message must not have data", parley.BadRequest)
+	}
+	return c, append([]byte(q.Text), q.Data...), nil
+}
+
+// Acknowledgement parses one mark of an acknowledge request.
+func Acknowledgement(m *wire.Mark) (chat.Acknowledgement, error) {
+	c, err := ConversationID(m.Conversation)
+	return chat.Acknowledgement{
+		Conversation: c,
+		Watermarks:   parley.Watermarks{Delivered: parley.Seq(m.Delivered), Read: parley.Seq(m.Read)},
+	}, err
+}
+
+// Policy parses a conversation's policy.
+func Policy(w *wire.Policy) (p parley.Policy) {
+	if w.AdminsSend {
+		p |= parley.AdminsSend
+	}
+	if w.MembersAdd {
+		p |= parley.MembersAdd
+	}
+	if w.MembersEdit {
+		p |= parley.MembersEdit
+	}
+	if w.OpenHistory {
+		p |= parley.OpenHistory
+	}
+	return p
+}

@@ -1,0 +1,152 @@
+// Package deliver pushes applied changes to the sessions of their recipients.
+package deliver
+
+import (
+	"sync/atomic"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/watch"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/wire"
+)
+
+// Sockets is the part of cluster.Sockets that carries pushes.
+type Sockets interface {
+	Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage)
+	Online(u parley.UserID, but wire.SessionID) bool
+	Flush()
+}
+
+// prefetcher is implemented by Sockets in this process. Expect loads the users' sessions into
+// the CPU cache for the pushes that follow.
+type prefetcher interface {
+	Expect(users []parley.UserID)
+}
+
+// Options are the parts that a Deliverer works with.
+type Options struct {
+	Service  *chat.Service
+	Sockets  Sockets
+	Pool     *work.Pool
+	Audience *Audience
+	Watches  *watch.Table
+	// FirstMessage is called when a user first takes part in a conversation. It must not wait.
+	FirstMessage func(who parley.Identity, c parley.ConversationID)
+}
+
+// Deliverer runs on the applier. It never waits, and allocates nothing for a plain message.
+type Deliverer struct {
+	// Delivered counts the changes that had an online recipient.
+	Delivered atomic.Uint64
+
+	opts       Options
+	prefetcher prefetcher // may be nil
+	pusher     *pusher
+	backlog    *backlog        // nil without other shards
+	users      []parley.UserID // scratch memory
+}
+
+// New returns a deliverer.
+func New(opts Options) *Deliverer {
+	d := &Deliverer{opts: opts, pusher: newPusher(opts)}
+	d.prefetcher, _ = opts.Sockets.(prefetcher)
+	if chat.PeersOf(opts.Service) != nil {
+		d.backlog = newBacklog(opts)
+	}
+	return d
+}
+
+// Close waits for the pushes that are held for user lookups. Close the pool first.
+func (d *Deliverer) Close() {
+	if d.backlog != nil {
+		d.backlog.close()
+	}
+}
+
+// Deliver pushes a conversation's messages and marks in the order in which they were applied.
+// It then pushes each changed conversation state once, as it is after the whole batch.
+func (d *Deliverer) Deliver(changes []chat.Told) {
+	for i := range changes {
+		if i%prefetchChanges == 0 {
+			d.prefetch(changes[i:min(i+prefetchChanges, len(changes))])
+		}
+		t := &changes[i]
+		if t.Message.Event != nil {
+			d.updateWatches(t) // also if nobody is online: an ending session still has its watches
+		}
+		to := d.recipients(t)
+		if t.Origin == 0 && !d.anyOnline(to) { // a change with an origin has an online author
+			continue
+		}
+		d.Delivered.Add(1)
+		if d.backlog == nil || !d.backlog.hold(t, to) {
+			d.pusher.push(t, to)
+		}
+	}
+	d.pusher.finish()
+}
+
+// Sessions are prefetched for this many changes at a time, and for at most this many users.
+// More would not stay in the L1 cache.
+const (
+	prefetchChanges = 32
+	prefetchUsers   = 64
+)
+
+func (d *Deliverer) prefetch(changes []chat.Told) {
+	if d.prefetcher == nil || len(changes) < prefetchChanges/4 { // too few to gain anything
+		return
+	}
+	d.users = d.users[:0]
+	for i := range changes {
+		d.users = append(d.users, changes[i].To[:min(len(changes[i].To), prefetchUsers-len(d.users))]...)
+	}
+	d.prefetcher.Expect(d.users)
+}
+
+// recipients returns the members, and for a channel also its followers. Followers get the push
+// and no state, so that a post takes the same work however many there are.
+func (d *Deliverer) recipients(t *chat.Told) []parley.UserID {
+	if !t.Conversation.IsChannel() {
+		return t.To
+	}
+	d.opts.Audience.update(t)
+	if !t.Public {
+		return t.To
+	}
+	d.users = d.opts.Audience.appendRecipients(d.users[:0], t.Conversation, t.To)
+	return d.users
+}
+
+func (d *Deliverer) anyOnline(users []parley.UserID) bool {
+	for _, u := range users {
+		if d.opts.Sockets.Online(u, 0) {
+			return true
+		}
+	}
+	return false
+}
+
+func (d *Deliverer) updateWatches(t *chat.Told) {
+	k := watch.Key{Tenant: t.Tenant, Conversation: t.Conversation}
+	switch e := t.Message.Event; e.Type {
+	case parley.EventAdded, parley.EventJoined:
+		d.opts.Watches.ChangeMembers(k, joined(t), nil)
+	case parley.EventRemoved:
+		d.opts.Watches.ChangeMembers(k, nil, e.Users)
+	case parley.EventLeft:
+		d.opts.Watches.ChangeMembers(k, nil, []parley.UserID{t.Message.From})
+	}
+}
+
+// joined returns the users whom an event made members.
+func joined(t *chat.Told) []parley.UserID {
+	switch e := t.Message.Event; e.Type {
+	case parley.EventAdded:
+		return e.Users
+	case parley.EventJoined:
+		return []parley.UserID{t.Message.From}
+	}
+	return nil
+}

@@ -1,0 +1,235 @@
+package deliver
+
+import (
+	"errors"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/wire"
+)
+
+// pusher encodes and pushes a batch of changes, whose users must be cached. It reuses its memory,
+// and belongs to one goroutine.
+type pusher struct {
+	Options
+	encoder convert.Encoder
+
+	message     wire.Message
+	messagePush wire.ServerMessage
+	marks       wire.MarksChanged
+	marksPush   wire.ServerMessage
+	state       wire.State
+	statePush   wire.ServerMessage
+	peer        wire.Member
+	current     chat.State
+	to          []parley.UserID
+
+	pending []pendingState
+	index   map[stateKey]int                // in pending
+	early   map[parley.ConversationID][]int // in pending; see markEarly
+}
+
+// stateKey names a conversation in a user's list.
+type stateKey struct {
+	user         parley.UserID
+	conversation parley.ConversationID
+}
+
+// pendingState is a changed state that has yet to be pushed.
+type pendingState struct {
+	stateKey
+	tenant  parley.TenantID
+	version parley.Version
+	changed time.Time      // of a membership event, or zero
+	but     wire.SessionID // a session that knows the state already, or 0
+	pushed  bool
+}
+
+func newPusher(opts Options) *pusher {
+	p := &pusher{
+		Options: opts, encoder: convert.NewEncoder(opts.Service),
+		index: make(map[stateKey]int), early: make(map[parley.ConversationID][]int),
+	}
+	p.messagePush.Message, p.marksPush.Marks, p.statePush.State = &p.message, &p.marks, &p.state
+	return p
+}
+
+// push pushes one change, and records which states it has changed.
+func (p *pusher) push(t *chat.Told, to []parley.UserID) {
+	switch {
+	case t.Seq > 0:
+		p.pushMessage(t, to)
+		if t.First {
+			p.FirstMessage(parley.Identity{Tenant: t.Tenant, User: t.Message.From}, t.Conversation)
+		}
+		if t.Message.Event != nil {
+			p.markChanged(t, 0, t.To...)
+			p.markEarly(t, joined(t))
+		}
+	case t.Amendment != nil:
+		p.pushEarly(t.Conversation)
+		w := p.encoder.Amendment(t.Amendment)
+		w.Conversation, w.By, w.Emoji = t.Conversation[:], p.encoder.Subject(t.Amendment.By), t.Amendment.Emoji
+		p.Sockets.Push(to, 0, &wire.ServerMessage{Amendment: w})
+		if t.Amendment.Deleted { // it no longer counts as unread
+			p.markChanged(t, 0, t.To...)
+		}
+	case t.Expired != nil:
+		p.pushEarly(t.Conversation)
+		p.Sockets.Push(to, 0, &wire.ServerMessage{Expired: &wire.Expired{
+			Conversation: t.Conversation[:], Version: uint64(t.Version), Ranges: convert.Ranges(t.Expired),
+		}})
+	case !t.Marker.IsZero():
+		p.pushMarks(t)
+		switch {
+		case !t.ReadRose: // a state does not show the user's own delivered watermark
+		case t.Marks.Read == t.Last: // the session that read to the end knows that nothing is unread
+			p.markChanged(t, wire.SessionID(t.Origin), t.Marker)
+		default:
+			p.markChanged(t, 0, t.Marker)
+		}
+	default: // a direct conversation was created, or a member's own setting changed
+		p.markChanged(t, 0, t.To...)
+		p.markEarly(t, t.To)
+	}
+}
+
+// finish pushes the changed states, and ends the batch.
+func (p *pusher) finish() {
+	for i := range p.pending {
+		if s := &p.pending[i]; !s.pushed {
+			p.pushState(s)
+		}
+	}
+	p.encoder.Reset()
+	clear(p.index)
+	clear(p.early)
+	p.pending = p.pending[:0]
+}
+
+// pushMessage skips the sending session, which gets the receipt instead.
+func (p *pusher) pushMessage(t *chat.Told, to []parley.UserID) {
+	w := &p.message
+	p.encoder.Message(w, &t.Message)
+	w.Conversation, w.Version = t.Conversation[:], uint64(t.Version)
+	p.Sockets.Push(to, wire.SessionID(t.Origin), &p.messagePush)
+	w.Conversation, w.Text, w.Data, w.Event = nil, "", nil, nil
+}
+
+// pushMarks pushes a member's watermarks to the other members.
+func (p *pusher) pushMarks(t *chat.Told) {
+	p.to = p.to[:0]
+	for _, u := range t.To {
+		if u != t.Marker {
+			p.to = append(p.to, u)
+		}
+	}
+	if len(p.to) == 0 {
+		return
+	}
+	p.marks.Delivered, p.marks.Read = uint64(t.Marks.Delivered), uint64(t.Marks.Read)
+	if t.Conversation.IsDirect() && p.Service.ReadsHidden(t.Marker, p.to[0]) {
+		if p.marks.Read = 0; !t.Delivered {
+			return
+		}
+	}
+	p.marks.Conversation, p.marks.Version, p.marks.User = t.Conversation[:], uint64(t.Version), p.encoder.Subject(t.Marker)
+	p.Sockets.Push(p.to, 0, &p.marksPush)
+	p.marks.Conversation = nil
+}
+
+// markChanged records that the users' states of a conversation have changed. One session may
+// know that already.
+func (p *pusher) markChanged(t *chat.Told, but wire.SessionID, users ...parley.UserID) {
+	for _, u := range users {
+		if !p.Sockets.Online(u, but) {
+			continue
+		}
+		k := stateKey{u, t.Conversation}
+		i, ok := p.index[k]
+		if !ok {
+			i = len(p.pending)
+			p.index[k] = i
+			p.pending = append(p.pending, pendingState{stateKey: k, tenant: t.Tenant, but: but})
+		}
+		s := &p.pending[i]
+		if s.but != but {
+			s.but = 0
+		}
+		s.version = t.Version
+		if t.Seq > 0 {
+			s.changed = t.Message.At
+		}
+	}
+}
+
+// markEarly makes the users' pending states precede the conversation's next amendment. A state
+// can reveal amendments that no push does: messages that the user has hidden, and changes made
+// while they were not a member. A device that has seen a newer amendment would not ask for those.
+func (p *pusher) markEarly(t *chat.Told, users []parley.UserID) {
+	for _, u := range users {
+		if i, ok := p.index[stateKey{u, t.Conversation}]; ok {
+			p.early[t.Conversation] = append(p.early[t.Conversation], i)
+		}
+	}
+}
+
+// pushEarly pushes those states. A later change makes them pending again.
+func (p *pusher) pushEarly(c parley.ConversationID) {
+	for _, i := range p.early[c] {
+		if s := &p.pending[i]; !s.pushed {
+			p.pushState(s)
+			s.pushed = true
+			delete(p.index, s.stateKey)
+		}
+	}
+	delete(p.early, c)
+}
+
+// pushState pushes a user's current state of a conversation, or that they have left it.
+func (p *pusher) pushState(s *pendingState) {
+	var err error
+	p.current, err = p.Service.StateNow(parley.Identity{Tenant: s.tenant, User: s.user}, s.conversation)
+	switch {
+	case errors.Is(err, chat.ErrOnDisk):
+		p.pushStateLater(*s)
+		return
+	case err != nil:
+		p.current = chat.State{Conversation: s.conversation, Version: s.version, Changed: s.changed, Left: true}
+	}
+	p.encoder.SetState(&p.state, &p.peer, &p.current)
+	p.to = append(p.to[:0], s.user)
+	p.Sockets.Push(p.to, s.but, &p.statePush)
+}
+
+// pushStateLater has a worker push a state that needs a disk or another shard. If no worker is
+// available or the read fails, the push is lost.
+func (p *pusher) pushStateLater(s pendingState) {
+	who, to := parley.Identity{Tenant: s.tenant, User: s.user}, []parley.UserID{s.user}
+	err := p.Pool.Go(who, func() {
+		ctx := p.Pool.Context()
+		var w *wire.State
+		st, err := p.Service.State(ctx, who, s.conversation)
+		if err == nil {
+			w, err = convert.Build(ctx, p.Service, func(e *convert.Encoder) *wire.State { return e.State(&st) })
+		}
+		switch {
+		case errors.Is(err, parley.NotMember): // they have left since, which is a change of its own
+		case err != nil:
+			pushLost(p.Sockets, to, s.but)
+		default:
+			p.Sockets.Push(to, s.but, &wire.ServerMessage{State: w})
+		}
+	})
+	if err != nil {
+		pushLost(p.Sockets, to, s.but)
+	}
+}
+
+// pushLost makes the users' devices sync. It pushes an empty hint, which the gateway counts as
+// a push and clients do not, so the next wire.Check shows that one is missing.
+func pushLost(s Sockets, to []parley.UserID, but wire.SessionID) {
+	s.Push(to, but, &wire.ServerMessage{Presences: &wire.Presences{}})
+}

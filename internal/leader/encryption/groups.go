@@ -1,0 +1,188 @@
+package encryption
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/wire"
+)
+
+// The rate limit on one user's commits. The burst lets a new device join its user's conversations.
+const (
+	commitBurst = 256
+	commitEach  = 50 * time.Millisecond
+)
+
+// Files keeps the parts of handshakes that are too large for the log.
+type Files interface {
+	ClaimForHandshake(who parley.Identity, c parley.ConversationID, id parley.MediaID, count uint64) error
+	Release(files []parley.MediaID)
+}
+
+// Groups handles the requests about the MLS groups of encrypted conversations.
+type Groups struct {
+	groups  chat.Groups
+	sockets Sockets
+	files   Files
+	commits *userLimit
+}
+
+// NewGroups returns the handlers.
+func NewGroups(s *chat.Service, sockets Sockets, files Files) *Groups {
+	return &Groups{chat.Groups{Service: s}, sockets, files, newUserLimit(commitBurst, commitEach)}
+}
+
+// LimitCommits replaces each user's rate limit. Call it while no commit is in flight.
+func (g *Groups) LimitCommits(burst int, each time.Duration) { g.commits = newUserLimit(burst, each) }
+
+// Get is the work.Handler of a request for a group's state.
+func (g *Groups) Get(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
+	c, err := convert.ConversationID(j.Request.Group.Conversation)
+	if err != nil {
+		return nil, err
+	}
+	group, err := g.groups.Get(ctx, j.Who, c)
+	if err != nil {
+		return nil, err
+	}
+	return convert.Build(ctx, g.groups.Service, func(e *convert.Encoder) *wire.ServerMessage {
+		out := &wire.Group{Version: group.Version, Stale: group.Stale, Now: convert.Micros(group.Now)}
+		if group.Latest != nil {
+			out.Latest = wireEntry(e, group.Latest)
+		}
+		for _, d := range group.Devices {
+			out.Devices = append(out.Devices, &wire.DeviceKey{User: e.Subject(d.User), Device: d.Device[:], SignatureKey: d.Key[:]})
+		}
+		for _, key := range group.Remove {
+			out.Remove = append(out.Remove, key[:])
+		}
+		return &wire.ServerMessage{Group: out}
+	})
+}
+
+// device returns the device of a request's session. An ended session gets no reply, and must not
+// be taken for one without a device.
+func (g *Groups) device(j *work.Job) (parley.DeviceID, error) {
+	device, ok := g.sockets.Device(j.Session)
+	if !ok {
+		return device, fmt.Errorf("%w: the session has ended", parley.Unavailable)
+	}
+	return device, nil
+}
+
+// Log is the work.Handler of a request for a page of a group's log.
+func (g *Groups) Log(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
+	q := j.Request.GroupLog
+	c, err := convert.ConversationID(q.Conversation)
+	if err != nil {
+		return nil, err
+	}
+	device, err := g.device(j)
+	if err != nil {
+		return nil, err
+	}
+	page, err := g.groups.Log(ctx, j.Who, device, c, q.From, q.Welcome)
+	if err != nil {
+		return nil, err
+	}
+	return convert.Build(ctx, g.groups.Service, func(e *convert.Encoder) *wire.ServerMessage {
+		out := &wire.GroupLog{Next: page.Next, More: page.More, Last: uint64(page.Last), Handshakes: page.Handshakes}
+		for i := range page.Entries {
+			out.Entries = append(out.Entries, wireEntry(e, &page.Entries[i]))
+		}
+		return &wire.ServerMessage{GroupLog: out}
+	})
+}
+
+// Commit is the work.Handler of a commit.
+func (g *Groups) Commit(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
+	return work.Done(g.commit(ctx, j))
+}
+
+func (g *Groups) commit(ctx context.Context, j *work.Job) error {
+	who := j.Who
+	c, err := convert.ConversationID(j.Request.Commit.Conversation)
+	if err != nil {
+		return err
+	}
+	device, err := g.device(j)
+	if err != nil {
+		return err
+	}
+	q, err := commitOf(j.Request.Commit)
+	if err != nil {
+		return err
+	}
+	if !g.commits.take(who.User, 1, time.Now()) {
+		return fmt.Errorf("%w: the user's rate limit of %d commits a second is reached", parley.Overloaded, time.Second/commitEach)
+	}
+	q.Keep = func(file parley.MediaID, count uint64) error { return g.files.ClaimForHandshake(who, c, file, count) }
+	dropped, err := g.groups.Commit(ctx, who, device, c, q)
+	if len(dropped) > 0 {
+		j.Then = func() { g.files.Release(dropped) }
+	}
+	return err
+}
+
+func commitOf(w *wire.Commit) (*chat.Commit, error) {
+	h := w.Handshake
+	if h == nil || h.Type < wire.HandshakeType_HANDSHAKE_CREATE || h.Type > wire.HandshakeType_HANDSHAKE_JOIN {
+		return nil, fmt.Errorf("%w: a commit needs a handshake whose type is create, commit or join", parley.BadRequest)
+	}
+	q := &chat.Commit{More: w.More, Handshake: chat.Handshake{
+		Type: chat.HandshakeType(h.Type), Version: h.Version, Group: h.Group, Epoch: h.Epoch, GroupInfo: h.GroupInfo,
+	}}
+	var errs [5]error
+	q.Commit, errs[0] = partOf(h.Commit)
+	q.Welcome, errs[1] = partOf(h.Welcome)
+	q.Tree, errs[2] = partOf(h.Tree)
+	q.Add, errs[3] = signatureKeysOf(w.Add)
+	q.Remove, errs[4] = signatureKeysOf(w.Remove)
+	return q, errors.Join(errs[:]...)
+}
+
+func partOf(w *wire.Part) (p chat.Part, err error) {
+	if p.Data = w.GetData(); len(w.GetMedia()) > 0 {
+		p.Media, err = convert.MediaID(w.Media)
+	}
+	return p, err
+}
+
+func signatureKeysOf(list [][]byte) ([][32]byte, error) {
+	keys := make([][32]byte, len(list))
+	for i, key := range list {
+		if len(key) != len(keys[i]) {
+			return nil, fmt.Errorf("%w: signature key is %d bytes, must be 32", parley.BadRequest, len(key))
+		}
+		keys[i] = [32]byte(key)
+	}
+	return keys, nil
+}
+
+func wireEntry(encoder *convert.Encoder, e *chat.GroupEntry) *wire.Entry {
+	out := &wire.Entry{Number: e.Number, After: uint64(e.After), At: convert.Micros(e.At), From: encoder.Subject(e.From), Seq: uint64(e.Seq), Data: e.Data}
+	if h := e.Handshake; h != nil {
+		out.Handshake = &wire.Handshake{
+			Type: wire.HandshakeType(h.Type), Version: h.Version, Group: h.Group, Epoch: h.Epoch,
+			Commit: wirePart(h.Commit), Welcome: wirePart(h.Welcome), Tree: wirePart(h.Tree), GroupInfo: h.GroupInfo,
+			SignatureKey: h.SignatureKey[:], Roster: h.Roster[:], Count: h.Count, Incarnation: uint64(h.Incarnation),
+		}
+	}
+	return out
+}
+
+func wirePart(p chat.Part) *wire.Part {
+	switch {
+	case p.Empty():
+		return nil
+	case len(p.Data) > 0:
+		return &wire.Part{Data: p.Data}
+	}
+	return &wire.Part{Media: p.Media[:]}
+}

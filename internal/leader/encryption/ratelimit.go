@@ -1,0 +1,39 @@
+package encryption
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/parleychat/parley"
+)
+
+// userLimit is a token bucket for each user. It keeps only the buckets that are not full.
+type userLimit struct {
+	burst int
+	each  time.Duration // the time in which one token is added
+
+	mu    sync.Mutex                  // guards below
+	full  map[parley.UserID]time.Time // when the bucket is full again
+	prune int                         // the size at which full buckets are forgotten
+}
+
+func newUserLimit(burst int, each time.Duration) *userLimit {
+	return &userLimit{burst: burst, each: each, full: make(map[parley.UserID]time.Time)}
+}
+
+// take removes n tokens from a user's bucket, and reports whether it had that many.
+func (l *userLimit) take(u parley.UserID, n int, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.full) >= l.prune {
+		maps.DeleteFunc(l.full, func(_ parley.UserID, at time.Time) bool { return !at.After(now) })
+		l.prune = 2*len(l.full) + 1024
+	}
+	owed := max(l.full[u].Sub(now), 0) + time.Duration(n)*l.each
+	if owed > time.Duration(l.burst)*l.each {
+		return false
+	}
+	l.full[u] = now.Add(owed)
+	return true
+}

@@ -1,0 +1,167 @@
+// Package leader assembles what serves sessions at the leader of a shard. A standalone server is
+// the leader of the only shard. Package cluster is its public API.
+//
+// The parts, from the lowest:
+//
+//   - work: the worker pool, replies and errors
+//   - convert: wire types
+//   - watch, lastseen, status: open conversations, connected devices, who is online on any shard
+//   - badge, attach, expiry, encryption: unread totals, attachments, expiry, keys and MLS groups
+//   - people: sessions, devices, profiles, presence and typing
+//   - deliver: pushes, and the followers of channels
+//   - send: sends and acknowledgements
+//   - request: all other requests
+package leader
+
+import (
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/hook"
+	"github.com/parleychat/parley/internal/leader/attach"
+	"github.com/parleychat/parley/internal/leader/badge"
+	"github.com/parleychat/parley/internal/leader/deliver"
+	"github.com/parleychat/parley/internal/leader/encryption"
+	"github.com/parleychat/parley/internal/leader/expiry"
+	"github.com/parleychat/parley/internal/leader/lastseen"
+	"github.com/parleychat/parley/internal/leader/people"
+	"github.com/parleychat/parley/internal/leader/request"
+	"github.com/parleychat/parley/internal/leader/send"
+	"github.com/parleychat/parley/internal/leader/status"
+	"github.com/parleychat/parley/internal/leader/watch"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/wire"
+)
+
+// Sockets has the methods of cluster.Sockets.
+type Sockets interface {
+	work.Sockets
+	deliver.Sockets
+	people.Sockets
+}
+
+// Registry has the methods of cluster.Presence.
+type Registry interface {
+	people.Registry
+	status.Registry
+}
+
+// Options are what a leader is made of. cluster.Options describes the limits, which have no defaults here.
+type Options struct {
+	Service  *chat.Service
+	Sockets  Sockets
+	Registry Registry
+	Verify   func(token string) (tenant parley.TenantID, subject string, expires time.Time, err error)
+	Logger   *slog.Logger
+
+	// These may be nil.
+	Media      attach.Store
+	Push       chat.PushRegistry
+	Hook       *hook.Gate
+	Leadership work.Leadership
+
+	Pool                                      work.Options
+	SubmissionsMax, ConversationRate, BodyMax int
+	WatchesMax, WatchedMax                    int
+	FollowersMax, BadgesMax, LastSeenMax      int
+	ExpireEvery                               time.Duration
+}
+
+// Leader holds the running parts.
+type Leader struct {
+	Replies   *work.Replier
+	Pool      *work.Pool
+	Seen      *lastseen.Tracker
+	Status    *status.Source
+	Watches   *watch.Table
+	Audience  *deliver.Audience
+	Badges    *badge.Cache
+	Files     *attach.Files
+	Expirer   *expiry.Expirer
+	Keys      *encryption.Keys
+	Groups    *encryption.Groups
+	Sessions  *people.Sessions
+	Devices   *people.Devices
+	Presence  *people.Presence
+	Profiles  *people.Profiles
+	Deliverer *deliver.Deliverer
+	Requests  *request.Dispatcher
+	Sends     *send.Path
+	Hints     atomic.Uint64 // of presence, typing and profiles
+
+	hook *hook.Gate
+}
+
+// Start builds the parts and starts their goroutines.
+func Start(o Options) *Leader {
+	s, directory := o.Service, chat.DirectoryOf(o.Service)
+	l := &Leader{hook: o.Hook, Replies: work.NewReplier(o.Sockets, o.Leadership, o.Logger)}
+	l.Pool = work.NewPool(l.Replies, o.Pool)
+	l.Seen = lastseen.NewTracker(s, o.LastSeenMax)
+	l.Status = status.NewSource(status.Options{
+		Registry: o.Registry, LastSeen: l.Seen.LastSeen, Peers: chat.PeersOf(s), Directory: directory, SubscribedMax: o.WatchedMax,
+	})
+	l.Watches = watch.NewTable(l.Status, o.WatchesMax, o.WatchedMax)
+	l.Audience = deliver.NewAudience(o.Sockets.Online, o.FollowersMax)
+	l.Badges = badge.NewCache(s, o.Sockets, o.BadgesMax)
+	l.Files = attach.Start(o.Media, s, l.Pool, o.Logger)
+	l.Expirer = &expiry.Expirer{Service: s, Pool: l.Pool, Release: l.Files.Release, Every: o.ExpireEvery, Logger: o.Logger}
+	l.Keys = encryption.StartKeys(s, o.Sockets, l.Pool, o.Logger)
+	l.Groups = encryption.NewGroups(s, o.Sockets, l.Files)
+
+	common := people.Options{Service: s, Sockets: o.Sockets, Pool: l.Pool, Replies: l.Replies, Watches: l.Watches, Status: l.Status, Hints: &l.Hints}
+	l.Sessions = &people.Sessions{Service: s, Replies: l.Replies, Verify: o.Verify, Registry: o.Registry, Seen: l.Seen, BodyMax: o.BodyMax}
+	l.Devices = &people.Devices{Service: s, Sockets: o.Sockets, Seen: l.Seen, Push: o.Push}
+	l.Presence = people.NewPresence(common)
+	l.Profiles = people.NewProfiles(l.Presence, l.Files)
+
+	l.Deliverer = deliver.New(deliver.Options{
+		Service: s, Sockets: o.Sockets, Pool: l.Pool, Audience: l.Audience, Watches: l.Watches, FirstMessage: l.Presence.FirstMessage,
+	})
+	l.Requests = request.NewDispatcher(request.Options{
+		Service: s, Pool: l.Pool, Audience: l.Audience, Badges: l.Badges, Files: l.Files, Groups: l.Groups, Keys: l.Keys,
+		Presence: l.Presence, Typing: &people.Typing{Options: common}, Profiles: l.Profiles, Devices: l.Devices,
+	})
+	l.Sends = send.NewPath(send.Options{
+		Service: s, Pool: l.Pool, Replies: l.Replies, Hook: o.Hook, Claim: l.Files.Claim, Other: l.Requests.Submit,
+		SubmissionsMax: o.SubmissionsMax, QueueMax: o.Pool.QueueMax, ConversationRate: o.ConversationRate,
+	})
+
+	if o.Hook != nil {
+		o.Hook.Start(s, o.Media)
+	}
+	l.Status.Start(l.Presence)
+	directory.OnChange(l.Presence.ProfileChanged)
+	directory.OnErase(l.Files.Erase)
+	l.Pool.Loop(func() { l.Seen.Run(l.Pool.Sleep) })
+	l.Expirer.Start()
+	return l
+}
+
+// Deliver passes applied changes to the parts that follow them. Only the applier calls it.
+func (l *Leader) Deliver(changes []chat.Told) {
+	l.Badges.Invalidate(changes)
+	l.Deliverer.Deliver(changes)
+}
+
+// Ended removes a session from all parts.
+func (l *Leader) Ended(session wire.SessionID, u parley.UserID, device parley.DeviceID) {
+	l.Watches.Ended(session)
+	l.Audience.Ended(u, session)
+	l.Badges.Ended(u, session)
+	l.Sessions.Detach(u, device)
+}
+
+// Close stops all goroutines; see cluster.Router.Close.
+func (l *Leader) Close() {
+	l.Pool.Close(func() {
+		if l.hook != nil {
+			l.hook.Drain()
+		}
+	})
+	l.Deliverer.Close()
+	l.Status.Close()
+}

@@ -1,0 +1,134 @@
+package people
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/leader/lastseen"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/wire"
+)
+
+// Devices lists and revokes devices, and keeps their push addresses. It runs at the user's home,
+// to which all their sessions are attached. Set the fields before use.
+type Devices struct {
+	Service *chat.Service
+	Sockets Sockets
+	Seen    *lastseen.Tracker
+	Push    chat.PushRegistry // nil if the server sends no notifications
+}
+
+// List is the work.Handler of a request for the user's devices. Clients without a device ID appear
+// as one device while any is connected. A connected device that was evicted from the stored list
+// appears with its ID alone, so that the user sees everyone who is using their account.
+func (d *Devices) List(_ context.Context, j *work.Job) (*wire.ServerMessage, error) {
+	u := j.Who.User
+	current, _ := d.Sockets.Device(j.Session)
+	list := slices.DeleteFunc(d.Service.Devices(j.Who), func(s chat.DeviceState) bool {
+		return s.ID.IsZero() && !d.Seen.Connected(u, s.ID)
+	})
+	for _, session := range d.Sockets.Sessions(u, nil) {
+		id, ok := d.Sockets.Device(session)
+		if ok && !slices.ContainsFunc(list, func(s chat.DeviceState) bool { return s.ID == id }) {
+			list = append(list, chat.DeviceState{ID: id})
+		}
+	}
+	out := &wire.Devices{Devices: make([]*wire.Device, len(list))}
+	for i, s := range list {
+		out.Devices[i] = &wire.Device{
+			Name: s.Name, Platform: s.Platform, Created: convert.Micros(s.Created), LastSeen: convert.Micros(s.Seen),
+			Online: d.Seen.Connected(u, s.ID), Current: s.ID == current, Push: wire.PushProvider(s.Push),
+		}
+		if !s.ID.IsZero() {
+			out.Devices[i].Device = s.ID[:]
+		}
+	}
+	return &wire.ServerMessage{Devices: out}, nil
+}
+
+// HandleRevoke is the work.Handler of a request to revoke a device. Its sessions are closed after
+// the reply, so that a client which revokes itself still gets that.
+func (d *Devices) HandleRevoke(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
+	var id parley.DeviceID
+	copy(id[:], j.Request.RevokeDevice.Device)
+	revoked, err := d.revoke(ctx, j.Who, id)
+	if revoked {
+		j.Then = func() { d.disconnect(j.Who.User, id) }
+	}
+	return work.Done(err)
+}
+
+// Revoke revokes a device and closes its sessions.
+func (d *Devices) Revoke(ctx context.Context, who parley.Identity, id parley.DeviceID) error {
+	revoked, err := d.revoke(ctx, who, id)
+	if revoked {
+		d.disconnect(who.User, id)
+	}
+	return err
+}
+
+// revoke reports whether the device's sessions must be closed. That can be so after an error, if
+// not all of its encrypted conversations are marked yet.
+func (d *Devices) revoke(ctx context.Context, who parley.Identity, id parley.DeviceID) (bool, error) {
+	err := d.Service.Revoke(ctx, who, id)
+	if errors.Is(err, parley.BadRequest) && d.Seen.Connected(who.User, id) {
+		err = nil // it was evicted from the list; if it reconnects, it is listed and can be revoked
+	}
+	return err == nil || errors.Is(d.Service.Admits(who, id), parley.Revoked), err
+}
+
+func (d *Devices) disconnect(u parley.UserID, id parley.DeviceID) {
+	d.Sockets.EndDevice(u, id, wire.CloseRevoked, parley.Revoked.String())
+}
+
+// DisconnectAll closes all sessions of an erased user.
+func (d *Devices) DisconnectAll(u parley.UserID) {
+	for _, session := range d.Sockets.Sessions(u, nil) {
+		if id, ok := d.Sockets.Device(session); ok {
+			d.disconnect(u, id)
+		}
+	}
+}
+
+// SetPush is the work.Handler of a request to set or remove the device's push address.
+func (d *Devices) SetPush(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
+	q := j.Request.SetPush
+	device, _ := d.Sockets.Device(j.Session)
+	switch {
+	case q.Provider < 0 || q.Provider > wire.PushProvider(parley.FCMInstallation):
+		return nil, fmt.Errorf("%w: unknown push provider %d", parley.BadRequest, q.Provider)
+	case q.Provider == 0 && q.Address != "": // also a provider whose name the JSON decoder does not know
+		return nil, fmt.Errorf("%w: a push address needs a known provider; leave both out to remove the address", parley.BadRequest)
+	case d.Push == nil && q.Provider == 0:
+		return work.Done(nil)
+	case d.Push == nil:
+		return nil, fmt.Errorf("%w: this server sends no push notifications", parley.Unsupported)
+	case device.IsZero():
+		return nil, fmt.Errorf("%w: a push address needs a device; connect with the device parameter", parley.BadRequest)
+	}
+	var address parley.PushAddress
+	if q.Provider != 0 {
+		address = parley.PushAddress{Provider: parley.PushProvider(q.Provider), Address: q.Address, P256DH: q.P256Dh, Auth: q.Auth, HidePreview: q.HidePreview}
+	}
+	return work.Done(d.Push.Set(ctx, j.Who, chat.Device{ID: device}, address)) // the token was stored when the device connected
+}
+
+// GetPush is the work.Handler of a request for the device's push settings.
+func (d *Devices) GetPush(_ context.Context, j *work.Job) (*wire.ServerMessage, error) {
+	out := &wire.PushSettings{}
+	if r := d.Push; r != nil {
+		out.Web, out.Apns, out.Fcm, out.WebKey = r.Offers(parley.WebPush), r.Offers(parley.APNs), r.Offers(parley.FCM), r.WebKey()
+		device, _ := d.Sockets.Device(j.Session)
+		for _, t := range r.Of(j.Who.User) {
+			if t.Device == device {
+				out.Provider, out.Address, out.HidePreview = wire.PushProvider(t.Provider), t.Address, t.HidePreview
+			}
+		}
+	}
+	return &wire.ServerMessage{PushSettings: out}, nil
+}

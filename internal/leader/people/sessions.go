@@ -1,0 +1,105 @@
+package people
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/lastseen"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/tokenid"
+	"github.com/parleychat/parley/wire"
+)
+
+// Registry counts the sessions of this shard's users; see cluster.Presence.
+type Registry interface {
+	Connect(u parley.UserID, d parley.DeviceID)
+	Disconnect(u parley.UserID, d parley.DeviceID)
+}
+
+// Sessions logs users in and tracks their sessions. Only a user's home does that; at another
+// shard a session merely pins its user in the directory cache. Set the fields before use.
+type Sessions struct {
+	Service  *chat.Service
+	Replies  *work.Replier
+	Verify   func(token string) (tenant parley.TenantID, subject string, expires time.Time, err error)
+	Registry Registry
+	Seen     *lastseen.Tracker
+	BodyMax  int
+}
+
+// elsewhereError rejects the login of another shard's user.
+type elsewhereError struct{ home parley.PartitionID }
+
+func (e elsewhereError) Error() string {
+	return fmt.Sprintf("the user's partition %d is on another shard", e.home)
+}
+
+func (elsewhereError) Unwrap() error { return parley.Unavailable }
+
+// HomePartition lets the link redirect the login.
+func (e elsewhereError) HomePartition() parley.PartitionID { return e.home }
+
+// Authenticate verifies a token and logs its device in; see cluster.Router.Authenticate.
+func (s *Sessions) Authenticate(ctx context.Context, token string, d *wire.Device) (who parley.Identity, welcome *wire.Welcome, expires time.Time, err error) {
+	tenant, subject, expires, err := s.Verify(token)
+	if err != nil {
+		return who, nil, time.Time{}, err
+	}
+	if peers := chat.PeersOf(s.Service); peers != nil {
+		if home := chat.DirectoryOf(s.Service).HomeOf(tenant, subject); !peers.Owns(home) {
+			return who, nil, time.Time{}, elsewhereError{home}
+		}
+	}
+	if err := s.Replies.Confirm(ctx); err != nil {
+		return who, nil, time.Time{}, err
+	}
+	device := chat.Device{Name: d.Name, Platform: d.Platform, TokenExpires: expires, Token: tokenid.Of(token)}
+	if expires.IsZero() { // never
+		device.TokenExpires = time.Now().AddDate(100, 0, 0)
+	}
+	copy(device.ID[:], d.Device)
+	login, err := s.Service.Login(ctx, tenant, subject, device)
+	if err != nil {
+		if ctx.Err() != nil { // the log may have the device online, which would last as long as this process
+			s.Seen.Connect(login.User, device.ID)
+			s.Seen.Disconnect(login.User, device.ID, time.Now())
+		}
+		return who, nil, time.Time{}, fmt.Errorf("login: %w", err)
+	}
+	s.connect(login.User, device.ID)
+	return login.Identity, &wire.Welcome{
+		User: subject, Stream: uint64(login.Stream), Incarnation: uint64(login.Incarnation), BodyMax: uint32(s.BodyMax),
+	}, expires, nil
+}
+
+func (s *Sessions) connect(u parley.UserID, d parley.DeviceID) {
+	s.Seen.Connect(u, d)
+	s.Registry.Connect(u, d)
+}
+
+// Attach adds a session that logged in elsewhere or earlier. It does not wait. At the user's home,
+// it returns an error if the device has been revoked.
+func (s *Sessions) Attach(who parley.Identity, subject string, device parley.DeviceID) error {
+	if d := chat.DirectoryOf(s.Service); !d.IsHome(who.User) {
+		d.Pin(who, subject)
+		return nil
+	}
+	if err := s.Service.Admits(who, device); err != nil {
+		return err
+	}
+	s.connect(who.User, device)
+	return nil
+}
+
+// Detach undoes one Authenticate or Attach.
+func (s *Sessions) Detach(u parley.UserID, device parley.DeviceID) {
+	if d := chat.DirectoryOf(s.Service); !d.IsHome(u) {
+		d.Unpin(u)
+		return
+	}
+	s.Seen.Disconnect(u, device, time.Now()) // first, because the offline hint includes the time
+	s.Registry.Disconnect(u, device)
+}

@@ -1,0 +1,84 @@
+package people
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/leader/watch"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/wire"
+)
+
+// InlineMax is how many sessions the caller of Typing.Submit notifies itself. A worker notifies more.
+const InlineMax = 64
+
+// Typing passes typing notifications to the sessions that watch a conversation.
+type Typing struct{ Options }
+
+// Submit handles a typing request at once, or queues it if that would wait. An error is its reply.
+func (t *Typing) Submit(session wire.SessionID, who parley.Identity, q *wire.Request) error {
+	c, err := convert.ConversationID(q.Typing.Conversation)
+	if err != nil {
+		return err
+	}
+	st, err := t.Service.StateNow(who, c)
+	switch {
+	case errors.Is(err, chat.ErrOnDisk):
+		t.Watches.Register(session, who)
+		return t.Pool.Submit(session, who, q, func(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
+			err := t.Service.MaySend(ctx, who, c)
+			if err == nil {
+				t.pass(session, who, c, j.Request.Typing.Active)
+			}
+			return work.Done(err)
+		})
+	case err != nil:
+		return err
+	case !st.Sends:
+		return parley.NotAllowed
+	}
+	t.Watches.Register(session, who)
+	t.pass(session, who, c, q.Typing.Active)
+	t.Replies.Reply(session, q.Id, &wire.ServerMessage{Done: &wire.Done{}})
+	t.Replies.Flush()
+	return nil
+}
+
+// pass applies the rate limit and notifies the watchers. It does not wait.
+func (t *Typing) pass(session wire.SessionID, who parley.Identity, c parley.ConversationID, active bool) {
+	to := t.Watches.Typing(session, watch.Key{Tenant: who.Tenant, Conversation: c}, active, time.Now())
+	if len(to) == 0 {
+		return
+	}
+	users := usersOf(who.User, to)
+	if len(to) <= InlineMax && chat.DirectoryOf(t.Service).Current(users...) {
+		t.notify(who, c, active, to)
+		return
+	}
+	err := t.Pool.Go(who, func() {
+		t.refresh(users...)
+		t.notify(who, c, active, to)
+	})
+	if err != nil {
+		t.Watches.TypingDropped.Add(1)
+	}
+}
+
+// notify skips the viewers who are no longer members, and those with a block in either direction.
+// The conversation was in memory a moment ago; notify does not wait if it has been evicted since.
+func (t *Typing) notify(who parley.Identity, c parley.ConversationID, active bool, to []watch.Viewer) {
+	sessions := make([]wire.SessionID, 0, len(to))
+	for _, v := range to {
+		if _, err := t.Service.StateNow(v.Who, c); err == nil && !t.Service.Apart(v.Who.User, who.User) {
+			sessions = append(sessions, v.Session)
+		}
+	}
+	if len(sessions) > 0 { // then the user is cached, or Apart would have failed closed
+		name, _ := t.Service.Subject(who.User)
+		t.hint(sessions, &wire.ServerMessage{Typing: &wire.Typing{Conversation: c[:], Active: active, User: name}})
+	}
+}

@@ -1,0 +1,211 @@
+package request
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/attach"
+	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/wire"
+)
+
+// messages handles the requests that read or change stored messages.
+type messages struct {
+	service *chat.Service
+	pool    *work.Pool
+	files   *attach.Files
+}
+
+// pageBytesMax limits the bodies and reactions in a page of history, which keeps it within a
+// session's outbox.
+const pageBytesMax = 128 << 10
+
+func (h messages) history(ctx context.Context, who parley.Identity, q *wire.History) (*wire.ServerMessage, error) {
+	c, err := convert.ConversationID(q.Conversation)
+	if err != nil {
+		return nil, err
+	}
+	want := openRange(max(q.From, 1), q.To)
+	limit := parley.Seq(q.Limit)
+	if limit == 0 || limit > chat.PageMax {
+		limit = chat.PageMax
+	}
+	var page chat.Page
+	if q.Backward {
+		page, err = h.service.Latest(ctx, who, c, want, int(limit))
+	} else {
+		want.To = min(want.To, want.From+limit-1)
+		page, err = h.service.History(ctx, who, c, want, false)
+	}
+	if err != nil {
+		return nil, err
+	}
+	shorten(&page, pageBytesMax, q.Backward)
+	return convert.Build(ctx, h.service, func(e *convert.Encoder) *wire.ServerMessage {
+		return &wire.ServerMessage{Page: e.Page(c, &page)}
+	})
+}
+
+// openRange returns a range in which an end of 0 means no end.
+func openRange(from, to uint64) parley.SeqRange {
+	if to == 0 {
+		to = ^uint64(0)
+	}
+	return parley.SeqRange{From: parley.Seq(from), To: parley.Seq(to)}
+}
+
+// shorten cuts a page to a number of bytes. It keeps the end that was asked for, and at least one item.
+func shorten(p *chat.Page, bytes int, backward bool) {
+	for i := range p.Items {
+		at := i
+		if backward {
+			at = len(p.Items) - 1 - i
+		}
+		if bytes -= p.Items[at].Bytes(); bytes >= 0 || i == 0 {
+			continue
+		}
+		if backward {
+			p.Items = p.Items[at+1:]
+			p.Range.From = covered(&p.Items[0]).From
+		} else {
+			p.Items = p.Items[:at]
+			p.Range.To = covered(&p.Items[at-1]).To
+		}
+		return
+	}
+}
+
+// covered returns the sequence numbers that an item stands for.
+func covered(it *chat.Item) parley.SeqRange {
+	if it.Withheld != 0 {
+		return it.Range
+	}
+	return parley.SeqRange{From: it.Message.Seq, To: it.Message.Seq}
+}
+
+// findSent may read a whole conversation, as often as the client likes, so it counts as a search.
+func (h messages) findSent(ctx context.Context, who parley.Identity, q *wire.FindSent) (*wire.ServerMessage, error) {
+	c, err := convert.ConversationID(q.Conversation)
+	if err != nil {
+		return nil, err
+	}
+	if err := h.pool.BeginSearch(ctx, false); err != nil {
+		return nil, err
+	}
+	defer h.pool.EndSearch()
+	m, err := h.service.Sent(ctx, who, c, parley.StreamID(q.Stream), parley.Number(q.Number))
+	return convert.Sent(m.Seq, m.At), err
+}
+
+func (h messages) edit(ctx context.Context, who parley.Identity, q *wire.Edit) error {
+	c, body, err := convert.Edit(q)
+	if err != nil {
+		return err
+	}
+	return h.service.Edit(ctx, who, c, parley.Seq(q.Seq), body)
+}
+
+// The limits of one delete request: on ranges, and on messages deleted for everyone. Each is a command.
+const (
+	deleteRangesMax = 100
+	deleteMax       = 100
+)
+
+func (h messages) delete(ctx context.Context, who parley.Identity, q *wire.Delete) error {
+	c, err := convert.ConversationID(q.Conversation)
+	if err != nil {
+		return err
+	}
+	if len(q.Ranges) == 0 || len(q.Ranges) > deleteRangesMax {
+		return fmt.Errorf("%w: ranges has %d items, must have 1 to %d", parley.BadRequest, len(q.Ranges), deleteRangesMax)
+	}
+	ranges, total := make([]parley.SeqRange, len(q.Ranges)), uint64(0)
+	for i, w := range q.Ranges {
+		ranges[i] = parley.SeqRange{From: parley.Seq(w.From), To: parley.Seq(w.To)}
+		total += min(ranges[i].Len(), deleteMax+1)
+	}
+	if q.ForEveryone && total > deleteMax {
+		return fmt.Errorf("%w: cannot delete more than %d messages in one request", parley.BadRequest, deleteMax)
+	}
+	for _, r := range ranges {
+		if !q.ForEveryone {
+			if err := h.service.Hide(ctx, who, c, r); err != nil {
+				return err
+			}
+			continue
+		}
+		for s := r.From; s <= r.To; s++ {
+			if err := h.files.DeleteMessage(ctx, who.Tenant, c, s, func() error { return h.service.Delete(ctx, who, c, s) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (h messages) react(ctx context.Context, who parley.Identity, q *wire.React) error {
+	c, err := convert.ConversationID(q.Conversation)
+	switch {
+	case err != nil:
+		return err
+	case len(q.Data) > 0 && q.Emoji != "":
+		return fmt.Errorf("%w: a reaction has either emoji or data", parley.BadRequest)
+	case len(q.Data) > 0:
+		return chat.Groups{Service: h.service}.React(ctx, who, c, parley.Seq(q.Seq), q.Data)
+	}
+	return h.service.React(ctx, who, c, parley.Seq(q.Seq), q.Emoji)
+}
+
+func (h messages) amendments(ctx context.Context, who parley.Identity, q *wire.GetAmendments) (*wire.ServerMessage, error) {
+	c, err := convert.ConversationID(q.Conversation)
+	if err != nil {
+		return nil, err
+	}
+	page, err := h.service.Amendments(ctx, who, c, openRange(q.From, q.To), parley.Version(q.Since))
+	if err != nil {
+		return nil, err
+	}
+	return convert.Build(ctx, h.service, func(e *convert.Encoder) *wire.ServerMessage {
+		out := &wire.Amendments{
+			Conversation: q.Conversation, Version: uint64(page.Version), From: uint64(page.Range.From), To: uint64(page.Range.To),
+			Hidden: convert.Ranges(page.Hidden),
+		}
+		for i := range page.Amendments {
+			out.Amendments = append(out.Amendments, e.Amendment(&page.Amendments[i]))
+		}
+		return &wire.ServerMessage{Amendments: out}
+	})
+}
+
+func (h messages) edits(ctx context.Context, who parley.Identity, q *wire.GetEdits) (*wire.ServerMessage, error) {
+	c, err := convert.ConversationID(q.Conversation)
+	if err != nil {
+		return nil, err
+	}
+	kind, list, err := h.service.Edits(ctx, who, c, parley.Seq(q.Seq))
+	if err != nil {
+		return nil, err
+	}
+	out := &wire.Edits{}
+	for _, e := range list {
+		b := convert.Body(kind, e.Body)
+		b.At = e.At
+		out.Bodies = append(out.Bodies, b)
+	}
+	return &wire.ServerMessage{Edits: out}, nil
+}
+
+func (h messages) report(ctx context.Context, who parley.Identity, q *wire.Report) error {
+	c, err := convert.ConversationID(q.Conversation)
+	if err != nil {
+		return err
+	}
+	seqs := make([]parley.Seq, len(q.Seqs))
+	for i, seq := range q.Seqs {
+		seqs[i] = parley.Seq(seq)
+	}
+	return h.service.Report(ctx, who, c, seqs, q.Reason)
+}

@@ -1,0 +1,83 @@
+package send
+
+import (
+	"bytes"
+	"context"
+	"strings"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/hook"
+	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/wire"
+)
+
+// moderated is a send or an edit that goes through the hook. It waits in the hook's queue, and
+// never occupies a worker.
+type moderated struct {
+	path    *Path
+	session wire.SessionID
+	who     parley.Identity
+	id      uint32 // of the request
+}
+
+// send queues a send. An error is its reply.
+func (m moderated) send(q *wire.Send) error {
+	var d parley.Draft
+	if err := convert.Draft(&d, q); err != nil {
+		return err
+	}
+	// The request points into the socket's buffer.
+	d.Body, d.Metadata = bytes.Clone(d.Body), strings.Clone(d.Metadata)
+	mentions := make([]string, len(q.Mentions))
+	for i, subject := range q.Mentions {
+		mentions[i] = strings.Clone(subject)
+	}
+	return m.queue(d.Conversation, func(ctx context.Context, t *hook.Turn) (_ *wire.ServerMessage, err error) {
+		if d.Mentions, err = m.path.mentions(m.who.Tenant, mentions); err != nil {
+			return nil, err
+		}
+		first, err := t.Send(ctx, &d)
+		switch {
+		case err != nil:
+			return nil, err
+		case first != nil:
+			m.path.repeats.Add(1)
+			return convert.Sent(first.Seq, first.At), nil
+		}
+		done := make(chan struct{})
+		if err := m.path.sendOne(m.session, m.who, m.id, &d, done); err != nil {
+			return nil, err
+		}
+		select { // the turn lasts until the message is applied
+		case <-done:
+		case <-ctx.Done():
+		}
+		return nil, nil
+	})
+}
+
+// edit queues an edit. An error is its reply.
+func (m moderated) edit(q *wire.Edit) error {
+	c, body, err := convert.Edit(q)
+	if err != nil {
+		return err
+	}
+	seq := parley.Seq(q.Seq)
+	return m.queue(c, func(ctx context.Context, t *hook.Turn) (*wire.ServerMessage, error) {
+		return work.Done(t.Edit(ctx, seq, body))
+	})
+}
+
+// queue runs f in its turn, and replies with its result if it has one.
+func (m moderated) queue(c parley.ConversationID, f func(context.Context, *hook.Turn) (*wire.ServerMessage, error)) error {
+	o := &m.path.opts
+	return o.Hook.Go(m.who, c, func(t *hook.Turn) {
+		if reply, err := f(o.Pool.Context(), t); err != nil {
+			o.Replies.Refuse(m.session, m.id, err)
+		} else if reply != nil {
+			o.Replies.ReplyUnlogged(m.session, m.id, reply)
+		}
+		o.Replies.Flush()
+	})
+}

@@ -1,0 +1,184 @@
+// Package send takes sends and acknowledgements through the log.
+//
+// The requests of one socket read become one batch, without a goroutine or an allocation. The
+// applier replies once the batch is durable and applied.
+package send
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/hook"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/timing"
+	"github.com/parleychat/parley/wire"
+)
+
+// Options are the parts and limits of a Path. cluster.Options describes the limits.
+type Options struct {
+	Service *chat.Service
+	Pool    *work.Pool
+	Replies *work.Replier
+	Hook    *hook.Gate // may be nil
+
+	// Claim durably keeps a draft's attachments from being deleted.
+	Claim func(ctx context.Context, who parley.Identity, d *parley.Draft) error
+	// Other dispatches every other request without waiting. An error is the reply.
+	Other func(session wire.SessionID, who parley.Identity, q *wire.Request) error
+
+	SubmissionsMax, QueueMax, ConversationRate int
+}
+
+// Path is the entry point of a session's requests.
+type Path struct {
+	opts Options
+	rate *rateLimit // nil without a limit
+	held heldSends
+
+	free     sync.Pool    // of *submission; the demand swings by thousands under load
+	inFlight atomic.Int64 // submissions
+
+	requests, repeats, overloaded atomic.Uint64
+}
+
+// Stats are the counters of a Path.
+type Stats struct {
+	Requests, Repeats          uint64
+	Overloaded, OverloadedRate uint64 // rejected at SubmissionsMax and at ConversationRate
+	Submissions                int    // in flight
+	Held                       int    // sessions with queued sends
+}
+
+// NewPath returns a path.
+func NewPath(opts Options) *Path {
+	p := &Path{opts: opts}
+	p.held.path, p.held.queues = p, make(map[wire.SessionID]*heldQueue)
+	if opts.ConversationRate > 0 {
+		p.rate = newRateLimit(opts.ConversationRate)
+	}
+	return p
+}
+
+// Stats returns the counters.
+func (p *Path) Stats() Stats {
+	s := Stats{
+		Requests: p.requests.Load(), Repeats: p.repeats.Load(), Overloaded: p.overloaded.Load(),
+		Submissions: min(int(p.inFlight.Load()), p.opts.SubmissionsMax), Held: int(p.held.sessions.Load()),
+	}
+	if p.rate != nil {
+		s.OverloadedRate = p.rate.rejected.Load()
+	}
+	return s
+}
+
+// Submit takes the requests of one socket read, in order. It does not wait, and keeps none of
+// their memory. Each gets one reply: at once, from the applier, or from a worker.
+func (p *Path) Submit(session wire.SessionID, who parley.Identity, requests []*wire.Request) {
+	p.requests.Add(uint64(len(requests)))
+	s := p.begin(session, who)
+	replied := false
+	for _, q := range requests {
+		if err := p.route(s, session, who, q); err != nil {
+			p.opts.Replies.Refuse(session, q.Id, err)
+			replied = true
+		}
+	}
+	if s != nil && !s.append() {
+		replied = true
+	}
+	if !p.held.start(session, who) || replied {
+		p.opts.Replies.Flush()
+	}
+}
+
+// route dispatches one request. An error is its reply.
+func (p *Path) route(s *submission, session wire.SessionID, who parley.Identity, q *wire.Request) error {
+	switch {
+	case q.Send != nil || q.Acknowledge != nil:
+	case q.Edit != nil && p.opts.Hook != nil: // first, or a request with a second field would avoid the hook
+		return moderated{p, session, who, q.Id}.edit(q.Edit)
+	default:
+		return p.opts.Other(session, who, q)
+	}
+	switch {
+	case s == nil:
+		p.overloaded.Add(1)
+		return parley.Overloaded
+	case q.Send == nil:
+		return s.addMarks(q)
+	case p.opts.Hook != nil:
+		return moderated{p, session, who, q.Id}.send(q.Send)
+	case len(q.Send.Media) > 0 || p.held.has(session):
+		return p.held.add(session, q)
+	}
+	mentions, cached, err := p.mentionsNow(who.Tenant, q.Send.Mentions)
+	switch {
+	case err != nil:
+		return err
+	case !cached:
+		return p.held.add(session, q)
+	}
+	return s.addSend(q, mentions)
+}
+
+// mentionsNow finds the mentioned users, unless that would wait for another shard.
+func (p *Path) mentionsNow(tenant parley.TenantID, subjects []string) (users []parley.UserID, cached bool, err error) {
+	switch s := p.opts.Service; {
+	case len(subjects) == 0:
+		return nil, true, nil
+	case chat.PeersOf(s) == nil:
+		users, err = p.mentions(tenant, subjects)
+		return users, true, err
+	case len(subjects) > parley.MentionsMax:
+		return nil, true, chat.CheckExtras(len(subjects), 0)
+	default:
+		users, cached = chat.DirectoryOf(s).UsersNow(tenant, subjects)
+		return users, cached, nil
+	}
+}
+
+// mentions finds the mentioned users. It may wait for other shards.
+func (p *Path) mentions(tenant parley.TenantID, subjects []string) ([]parley.UserID, error) {
+	if err := chat.CheckExtras(len(subjects), 0); err != nil || len(subjects) == 0 {
+		return nil, err
+	}
+	return p.opts.Service.Users(tenant, subjects)
+}
+
+// begin returns an empty submission, or nil if too many are in flight.
+func (p *Path) begin(session wire.SessionID, who parley.Identity) *submission {
+	if p.inFlight.Add(1) > int64(p.opts.SubmissionsMax) {
+		p.inFlight.Add(-1)
+		return nil
+	}
+	s, ok := p.free.Get().(*submission)
+	if !ok {
+		s = newSubmission(p)
+	}
+	s.session, s.who, s.batch.Origin, s.batch.Asked = session, who, uint64(session), timing.Now()
+	if p.rate != nil {
+		s.second = time.Now().Unix()
+	}
+	return s
+}
+
+// sendOne claims a draft's attachments and appends it in a batch of its own. Unless it returns an
+// error, the batch replies, and then closes done, which may be nil.
+func (p *Path) sendOne(session wire.SessionID, who parley.Identity, id uint32, d *parley.Draft, done chan struct{}) error {
+	if err := p.opts.Claim(p.opts.Pool.Context(), who, d); err != nil {
+		return err
+	}
+	s := p.begin(session, who)
+	if s == nil {
+		p.overloaded.Add(1)
+		return parley.Overloaded
+	}
+	s.draft, s.finished = *d, done
+	err := s.addDraft(id)
+	s.append()
+	return err
+}

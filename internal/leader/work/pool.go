@@ -1,0 +1,274 @@
+// Package work runs the requests of a shard's leader that may wait for the log, a disk or
+// another shard, and sends the replies to all requests.
+package work
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/wire"
+)
+
+// Handler returns the reply to a job's request.
+type Handler func(ctx context.Context, j *Job) (*wire.ServerMessage, error)
+
+// Job is a request for a worker.
+type Job struct {
+	Session wire.SessionID
+	Who     parley.Identity
+	Request *wire.Request
+	Handle  Handler // nil if there is nothing to reply to
+	Then    func()  // runs after the reply; the handler may set it
+
+	confirmed chan error // in a cluster, receives the result of Leadership.Confirm
+}
+
+// Options are the limits of a pool. cluster.Options describes them.
+type Options struct {
+	Workers, QueueMax, UserQueueMax int
+}
+
+// Pool is a fixed number of workers with a bounded queue, which users share fairly.
+type Pool struct {
+	// Overloaded counts the requests rejected at QueueMax, and OverloadedUsers those
+	// rejected at UserQueueMax.
+	Overloaded, OverloadedUsers atomic.Uint64
+
+	opts    Options
+	replies *Replier
+	ctx     context.Context
+	cancel  context.CancelFunc
+
+	jobs     chan Job
+	searches chan struct{} // one element for each running search
+	workers  sync.WaitGroup
+	loops    sync.WaitGroup
+	closed   chan struct{} // closed when the workers have ended
+
+	mu     sync.Mutex // guards below, and the closing of jobs
+	shares map[parley.UserID]share
+}
+
+// share is one user's part of the queue and of the workers.
+type share struct {
+	queued  int
+	running int
+	held    []Job // the queued jobs that wait for one of the user's running ones
+}
+
+// NewPool starts the workers.
+func NewPool(replies *Replier, opts Options) *Pool {
+	p := &Pool{
+		opts: opts, replies: replies, shares: make(map[parley.UserID]share), closed: make(chan struct{}),
+		jobs: make(chan Job, opts.QueueMax), searches: make(chan struct{}, max(opts.Workers/4, 1)),
+	}
+	p.ctx, p.cancel = context.WithCancel(chat.WithExplanations(context.Background()))
+	for range opts.Workers {
+		p.workers.Go(p.work)
+	}
+	return p
+}
+
+// Context returns the context of all jobs. Close cancels it.
+func (p *Pool) Context() context.Context { return p.ctx }
+
+// Len returns the number of queued jobs.
+func (p *Pool) Len() int { return len(p.jobs) }
+
+// Submit queues a copy of a request, whose memory belongs to the caller.
+func (p *Pool) Submit(session wire.SessionID, who parley.Identity, q *wire.Request, h Handler) error {
+	if len(p.jobs) == cap(p.jobs) { // saves the copy; Enqueue makes the check that counts
+		p.Overloaded.Add(1)
+		return parley.Overloaded
+	}
+	q, err := Copy(q)
+	if err != nil {
+		return err
+	}
+	return p.Enqueue(Job{Session: session, Who: who, Request: q, Handle: h})
+}
+
+// Go queues a task that has no reply. It counts against the user's share.
+func (p *Pool) Go(who parley.Identity, task func()) error {
+	return p.Enqueue(Job{Who: who, Then: task})
+}
+
+// Enqueue queues a job, and keeps its request. It never waits.
+func (p *Pool) Enqueue(j Job) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.Stopping() {
+		return parley.Stopping
+	}
+	s := p.shares[j.Who.User]
+	if s.queued >= p.opts.UserQueueMax {
+		p.OverloadedUsers.Add(1)
+		return parley.Overloaded
+	}
+	// Asking while the job is queued lets all queued jobs share one round trip.
+	if l := p.replies.leadership; l != nil && j.Handle != nil {
+		confirmed := make(chan error, 1)
+		j.confirmed = confirmed
+		l.Confirm(func(err error) { confirmed <- err })
+	}
+	select {
+	case p.jobs <- j:
+		s.queued++
+		p.shares[j.Who.User] = s
+		return nil
+	default:
+		p.Overloaded.Add(1)
+		return parley.Overloaded
+	}
+}
+
+func (p *Pool) work() {
+	for j := range p.jobs {
+		for runs := p.mayRun(&j); runs; j, runs = p.next(j.Who.User) {
+			p.run(&j)
+		}
+	}
+}
+
+// mayRun reports whether a job may run now, and holds it otherwise. One user occupies at most a
+// quarter of the workers.
+func (p *Pool) mayRun(j *Job) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.shares[j.Who.User]
+	may := s.running < max(p.opts.Workers/4, 1)
+	if may {
+		s.queued, s.running = s.queued-1, s.running+1
+	} else {
+		s.held = append(s.held, *j)
+	}
+	p.shares[j.Who.User] = s
+	return may
+}
+
+// next records the end of a user's job, and returns a job that was held for it, if there is one.
+func (p *Pool) next(u parley.UserID) (j Job, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := p.shares[u]
+	if ok = len(s.held) > 0; ok {
+		j, s.held, s.queued = s.held[0], s.held[1:], s.queued-1
+	} else {
+		s.running--
+	}
+	if p.shares[u] = s; s.queued == 0 && s.running == 0 {
+		delete(p.shares, u)
+	}
+	return j, ok
+}
+
+func (p *Pool) run(j *Job) {
+	if j.Handle != nil {
+		if m, err := p.handle(j); err != nil {
+			p.replies.Refuse(j.Session, j.Request.Id, err)
+		} else {
+			p.replies.Reply(j.Session, j.Request.Id, m)
+		}
+	}
+	if j.Then != nil {
+		j.Then()
+	}
+	p.replies.Flush()
+}
+
+func (p *Pool) handle(j *Job) (*wire.ServerMessage, error) {
+	if j.confirmed != nil {
+		select {
+		case err := <-j.confirmed:
+			if err != nil {
+				return nil, err
+			}
+		case <-p.ctx.Done():
+			return nil, p.ctx.Err()
+		}
+	}
+	return j.Handle(p.ctx, j)
+}
+
+// BeginSearch reserves one of the slots for work that may read a whole conversation. There are
+// few, so that such work leaves workers for other requests. If none is free, BeginSearch waits
+// or returns parley.Overloaded. Call EndSearch after a success.
+func (p *Pool) BeginSearch(ctx context.Context, wait bool) error {
+	select {
+	case p.searches <- struct{}{}:
+		return nil
+	default:
+	}
+	if !wait {
+		return fmt.Errorf("%w: limit of %d concurrent searches reached; retry later", parley.Overloaded, cap(p.searches))
+	}
+	select {
+	case p.searches <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// EndSearch frees the slot that BeginSearch reserved.
+func (p *Pool) EndSearch() { <-p.searches }
+
+// Loop runs a background loop, which must return when Sleep returns false. Close waits for it.
+func (p *Pool) Loop(f func()) { p.loops.Go(f) }
+
+// Sleep pauses a background loop. It returns false once the pool's workers have ended.
+func (p *Pool) Sleep(d time.Duration) bool {
+	select {
+	case <-p.closed:
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+// Stopping reports whether Close has been called.
+func (p *Pool) Stopping() bool { return p.replies.stopping.Load() }
+
+// closeWait is how long Close lets the workers go on. A queue of searches can take arbitrarily long.
+const closeWait = time.Second
+
+// Close rejects new jobs, calls drain, and waits for the queued jobs and then for the loops.
+// It may be called more than once.
+func (p *Pool) Close(drain func()) {
+	p.mu.Lock()
+	again := p.replies.stopping.Swap(true)
+	if !again {
+		close(p.jobs)
+	}
+	p.mu.Unlock()
+	defer p.cancel()
+	defer time.AfterFunc(closeWait, p.cancel).Stop()
+	if p.replies.Replicated() { // the next leader replies instead
+		p.cancel()
+	}
+	drain()
+	p.workers.Wait()
+	if !again {
+		close(p.closed)
+	}
+	p.loops.Wait()
+}
+
+// Copy copies a request through its encoding. proto.Clone would share the strings, which point
+// into the socket's buffer.
+func Copy(q *wire.Request) (*wire.Request, error) {
+	b, err := q.MarshalVT()
+	if err != nil {
+		return nil, fmt.Errorf("copy request: %w", err)
+	}
+	c := &wire.Request{}
+	if err := c.UnmarshalVT(b); err != nil {
+		return nil, fmt.Errorf("copy request: %w", err)
+	}
+	return c, nil
+}

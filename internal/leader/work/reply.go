@@ -1,0 +1,163 @@
+package work
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/wire"
+)
+
+// Sockets is the part of cluster.Sockets that carries replies.
+type Sockets interface {
+	Reply(session wire.SessionID, m *wire.ServerMessage)
+	Flush()
+}
+
+// Leadership confirms that this node still leads; see cluster.Leadership.
+type Leadership interface {
+	Confirm(f func(error))
+	Wait(ctx context.Context) error
+}
+
+// Replier sends replies and errors. In a cluster it holds back those that rest on state which a
+// majority has not confirmed.
+type Replier struct {
+	// Refused counts the error replies, and Failures the errors without a parley.Code.
+	Refused, Failures atomic.Uint64
+
+	sockets    Sockets
+	leadership Leadership // nil on a standalone server
+	logger     *slog.Logger
+	stopping   atomic.Bool
+	logged     atomic.Int64 // when a failure was last logged, in Unix seconds
+}
+
+// NewReplier returns a replier. The leadership is nil on a standalone server.
+func NewReplier(s Sockets, l Leadership, logger *slog.Logger) *Replier {
+	return &Replier{sockets: s, leadership: l, logger: logger}
+}
+
+// Done returns the reply to a request that has no result, and its error.
+func Done(err error) (*wire.ServerMessage, error) {
+	return &wire.ServerMessage{Done: &wire.Done{}}, err
+}
+
+// Replicated reports whether the store has other replicas.
+func (r *Replier) Replicated() bool { return r.leadership != nil }
+
+// Confirm waits until the state is known to include everything acknowledged before the call.
+func (r *Replier) Confirm(ctx context.Context) error {
+	if r.leadership == nil {
+		return nil
+	}
+	return r.leadership.Wait(ctx)
+}
+
+// Flush sends the buffered replies and pushes.
+func (r *Replier) Flush() { r.sockets.Flush() }
+
+// Reply reports a success. A request with the ID 0 wants to hear only of errors.
+func (r *Replier) Reply(session wire.SessionID, id uint32, m *wire.ServerMessage) {
+	if id == 0 {
+		r.sockets.Reply(session, nil)
+		return
+	}
+	m.ReplyTo = id
+	r.sockets.Reply(session, m)
+}
+
+// ReplyUnlogged is Reply for a success that may not have passed through the log. It keeps m.
+func (r *Replier) ReplyUnlogged(session wire.SessionID, id uint32, m *wire.ServerMessage) {
+	if r.leadership == nil || id == 0 {
+		r.Reply(session, id, m)
+		return
+	}
+	m.ReplyTo = id
+	r.replyConfirmed(session, m)
+}
+
+// Refuse reports an error.
+func (r *Replier) Refuse(session wire.SessionID, id uint32, err error) {
+	r.Refused.Add(1)
+	m := &wire.ServerMessage{ReplyTo: id, Error: r.wireError(err)}
+	if r.leadership != nil && m.Error.Code != uint32(parley.Overloaded) && !mutant.On(mutant.ReplicaRefusalUnconfirmed) {
+		r.replyConfirmed(session, m)
+		return
+	}
+	r.sockets.Reply(session, m)
+}
+
+// replyConfirmed sends a reply once the leader is confirmed, and never if it is deposed.
+func (r *Replier) replyConfirmed(session wire.SessionID, m *wire.ServerMessage) {
+	r.leadership.Confirm(func(err error) {
+		switch {
+		case err == nil:
+			r.sockets.Reply(session, m)
+		case errors.Is(err, parley.Overloaded):
+			r.sockets.Reply(session, &wire.ServerMessage{ReplyTo: m.ReplyTo, Error: r.wireError(err)})
+		default:
+			return
+		}
+		r.sockets.Flush()
+	})
+}
+
+// retryAfter is how long a client waits before it retries.
+var retryAfter = map[parley.Code]time.Duration{
+	parley.Overloaded:  200 * time.Millisecond,
+	parley.Stopping:    time.Second,
+	parley.Unavailable: time.Second,
+	parley.DiskFull:    5 * time.Second,
+}
+
+// wireError converts an error for clients. One without a code means that the engine has
+// stopped or that there is a bug; clients learn only that they may retry.
+func (r *Replier) wireError(err error) *wire.Error {
+	code, ok := errors.AsType[parley.Code](err)
+	if !ok {
+		code = parley.Unavailable
+	}
+	out := &wire.Error{
+		Code: uint32(code), Name: code.String(),
+		RetryAfterMs: uint32(retryAfter[code].Milliseconds()),
+	}
+	if code == parley.DiskFull && r.leadership != nil { // a leader with a full disk hands over at once
+		out.RetryAfterMs = uint32(retryAfter[parley.Overloaded].Milliseconds())
+	}
+	if !ok {
+		if !r.stopping.Load() { // otherwise it was canceled, and may have succeeded
+			r.Failed(err)
+		}
+		return out
+	}
+	if m := err.Error(); m != out.Name {
+		out.Message = m
+	} else if code == parley.Encrypted { // the Go SDK of the first release has no name for it
+		out.Message = "the conversation is end-to-end encrypted and accepts no plaintext; use an SDK with encryption"
+	}
+	if o, ok := errors.AsType[*chat.OrderError](err); ok {
+		out.Expected = uint32(o.Expected)
+	}
+	return out
+}
+
+// Failed counts an unexpected error. It logs at most one a second, because they come in bursts.
+func (r *Replier) Failed(err error) {
+	r.Failures.Add(1)
+	now, last := time.Now().Unix(), r.logged.Load()
+	if now != last && r.logged.CompareAndSwap(last, now) {
+		r.logger.Error("request failed", "err", err)
+	}
+}
+
+// Transient reports whether an error has a code that says to retry.
+func Transient(err error) bool {
+	code, ok := errors.AsType[parley.Code](err)
+	return ok && code.Retry()
+}
