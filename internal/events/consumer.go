@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 )
 
@@ -161,6 +162,9 @@ func (r *runner) publish(ctx context.Context, reader *reader, a *attempt) error 
 	}
 	if !r.Raw {
 		b.ID = fmt.Sprintf("%s_%d", b.Events[0].ID, len(b.Events))
+		if p := r.hub.peers; p != nil { // before a split, the same ID named other events
+			b.ID += "_" + p.Own().String()
+		}
 	}
 	return r.Sink.Publish(ctx, &b)
 }
@@ -211,6 +215,9 @@ func (r *runner) failed(ctx context.Context, reader *reader, a *attempt, err err
 		return
 	}
 	wait := min(backoffMin<<min(a.failures-1, 20), cmp.Or(r.BackoffMax, 5*time.Minute))
+	if errors.Is(err, parley.Unavailable) { // a shard is down, not the destination
+		wait = min(wait, time.Second)
+	}
 	wait -= rand.N(wait/4 + 1) //nolint:gosec // jitter
 	if retry, ok := errors.AsType[*RetryAfterError](err); ok {
 		wait = max(wait, min(retry.After, retryAfterMax))

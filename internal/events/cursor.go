@@ -25,6 +25,8 @@ const (
 	Now    = "now"    // after the newest event
 )
 
+var errCursor = fmt.Errorf("%w: invalid cursor; use one from the event feed, an event's id, %q or %q", parley.BadRequest, Oldest, Now)
+
 func cursorAt(state *chat.OutboxState, p chat.Position) string {
 	b := binary.BigEndian.AppendUint64([]byte{cursorVersion}, uint64(state.IncarnationAt(p)))
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint64(b, uint64(p)))
@@ -50,7 +52,7 @@ func parseCursor(state *chat.OutboxState, text string) (after chat.Position, res
 	} else if id, ok := parseID(text); ok {
 		incarnation, after, again = parley.Incarnation(id[0]), chat.Position(id[2]), id[3] == 1 // another event of its command follows
 	} else {
-		return 0, false, fmt.Errorf("%w: invalid cursor; use one from the event feed, an event's id, %q or %q", parley.BadRequest, Oldest, Now)
+		return 0, false, errCursor
 	}
 	if state.IncarnationAt(after) != incarnation {
 		next := slices.IndexFunc(state.Epochs, func(e chat.Epoch) bool { return e.Incarnation == incarnation }) + 1

@@ -39,12 +39,24 @@ var ErrOff = fmt.Errorf("%w: events are off; start the server with --events", pa
 
 // Feed reads a page of events.
 func (h *Hub) Feed(ctx context.Context, q Query) (Page, error) {
+	if h.peers != nil {
+		return h.feedAll(ctx, q)
+	}
+	s, err := h.read(ctx, q)
+	return s.Page, err
+}
+
+// read reads a page of this shard's events.
+func (h *Hub) read(ctx context.Context, q Query) (stretch, error) {
 	if !h.on.Load() {
-		return Page{}, ErrOff
+		return stretch{}, ErrOff
 	}
 	after, restored, err := h.resolve(q.Cursor)
+	if err == nil && !restored && h.foreignID(q.Cursor) {
+		err = errForeignID
+	}
 	if err != nil {
-		return Page{}, err
+		return stretch{}, err
 	}
 	r := h.readers.Get().(*reader)
 	defer h.readers.Put(r)
@@ -53,7 +65,7 @@ func (h *Hub) Feed(ctx context.Context, q Query) (Page, error) {
 		r.gap(after, gapRestored)
 		r.changes[0].Partition = parley.PartitionID(h.outbox.Service.Engine().Incarnation()) // so that each restore of a backup has another ID
 	} else if err := h.await(ctx, r, &sel, q.Wait); err != nil {
-		return Page{}, err
+		return stretch{}, err
 	}
 	events, err := r.render(ctx, false)
 	state := h.outbox.State()
@@ -61,7 +73,17 @@ func (h *Hub) Feed(ctx context.Context, q Query) (Page, error) {
 	for i := range events {
 		page.Events[i] = slices.Clone(events[i].JSON)
 	}
-	return page, err
+	s := stretch{Page: page, Start: q.Cursor}
+	if !restored {
+		s.Start = cursorAt(&state, after)
+	}
+	for i := 0; h.peers != nil && i < len(events); i++ {
+		e := &events[i]
+		if s.Marks = append(s.Marks, mark{e.Time, e.Position, cursorAt(&state, e.Position)}); e.Number == gapNumber {
+			s.Marks[i].Time = 0
+		}
+	}
+	return s, err
 }
 
 // await scans until it has an event or the wait is over.

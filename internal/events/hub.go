@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -38,6 +39,10 @@ type Options struct {
 	// stores nothing more. Default context.Background().
 	Term context.Context
 
+	// Everywhere, if set, reports whether this shard needs the events of all others, as it does to
+	// notify its users. The hub then turns their outboxes on.
+	Everywhere func() bool
+
 	Now    func() time.Time // default time.Now
 	Logger *slog.Logger     // default slog.Default()
 }
@@ -47,8 +52,9 @@ type Hub struct {
 	outbox  chat.Outbox
 	files   *engine.Outbox
 	opts    Options
-	readers sync.Pool // of *reader, for the feed
-	runners []*runner // fixed by Start
+	peers   *shard.Peers // nil unless there are other shards
+	readers sync.Pool    // of *reader, for the feed
+	runners []*runner    // fixed by Start
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -57,6 +63,9 @@ type Hub struct {
 	wanted bool       // the outbox is to be on
 	synced bool       // it is as wanted
 	on     atomic.Bool
+
+	spreading sync.Mutex // guards below
+	enabled   shard.Set  // the partitions whose outbox is known to be on
 }
 
 // New returns a hub that does nothing before Start.
@@ -68,7 +77,7 @@ func New(s *chat.Service, o Options) *Hub {
 	if o.Term == nil {
 		o.Term = context.Background()
 	}
-	h := &Hub{outbox: chat.Outbox{Service: s}, files: engine.OutboxOf(s.Engine()), opts: o, stop: func() {}}
+	h := &Hub{outbox: chat.Outbox{Service: s}, files: engine.OutboxOf(s.Engine()), opts: o, peers: peersOf(s), stop: func() {}}
 	h.readers.New = func() any { return newReader(s, o.Logger) }
 	return h
 }
@@ -119,6 +128,12 @@ func (h *Hub) Start(on bool) error {
 		h.running.Go(func() { r.run(ctx) })
 	}
 	h.running.Go(func() { h.keep(ctx) })
+	if h.peers != nil {
+		h.serveShards()
+	}
+	if h.peers != nil && h.opts.Everywhere != nil {
+		h.running.Go(func() { h.spread(ctx) })
+	}
 	return nil
 }
 
@@ -165,6 +180,14 @@ func (h *Hub) sync(ctx context.Context) error {
 // Replay moves a consumer to a cursor of the feed, backwards or forwards, and resumes it if
 // it is suspended. An empty cursor leaves the position as it is.
 func (h *Hub) Replay(ctx context.Context, consumer, cursor string) error {
+	if h.peers != nil {
+		return h.replayAll(ctx, consumer, cursor)
+	}
+	return h.replay(ctx, replay{Consumer: consumer, Cursor: cursor})
+}
+
+func (h *Hub) replay(ctx context.Context, to replay) error {
+	consumer, cursor := to.Consumer, to.Cursor
 	r := h.runner(consumer)
 	switch {
 	case r == nil:
@@ -178,6 +201,9 @@ func (h *Hub) Replay(ctx context.Context, consumer, cursor string) error {
 		after, restored, err := h.resolve(cursor)
 		if restored {
 			return fmt.Errorf("%w: the cursor is from another store, or from after the backup that this one was restored from", parley.BadRequest)
+		}
+		if err == nil && h.foreignID(cursor) {
+			after, err = h.before(to.Time - replayMargin.Microseconds())
 		}
 		if after = min(after, h.last()); err == nil {
 			err = h.outbox.SavePosition(ctx, consumer, after)

@@ -3,11 +3,15 @@ package events
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // The reasons for a gap.
@@ -35,6 +39,7 @@ type selection struct {
 // reader turns stretches of the outbox into events. It reuses its memory.
 type reader struct {
 	outbox   chat.Outbox
+	peers    *shard.Peers // nil unless there are other shards
 	logger   *slog.Logger
 	resolver chat.Resolver
 	encoder  encoder
@@ -50,7 +55,7 @@ type reader struct {
 }
 
 func newReader(s *chat.Service, logger *slog.Logger) *reader {
-	return &reader{outbox: chat.Outbox{Service: s}, logger: logger, resolver: chat.Resolver{Service: s}, encoder: encoder{subject: s.Subject}}
+	return &reader{outbox: chat.Outbox{Service: s}, peers: peersOf(s), logger: logger, resolver: chat.Resolver{Service: s}, encoder: encoder{subject: s.Subject}}
 }
 
 // scan collects the next changes. Missing ones become a gap, which is a batch of its own.
@@ -64,7 +69,7 @@ func (r *reader) scan(sel *selection) error {
 		if sel.until != 0 && c.Position > sel.until || c.Time > sel.heldFrom && c.Time < sel.heldTo {
 			return false
 		}
-		if r.through, seen = c.Position, seen+1; sel.passes(c) {
+		if r.through, seen = c.Position, seen+1; sel.passes(c) && (r.peers.Owns(c.Partition) || mutant.On(mutant.ShardPublishesForeignEvent)) {
 			r.changes, bytes = append(r.changes, *c), bytes+eventOverhead+c.Size
 		}
 		r.full = len(r.changes) >= sel.count || bytes >= sel.bytes || seen >= scanMax
@@ -91,6 +96,9 @@ const gapNumber = 2
 // gap makes the result of a scan a gap that ends at a position.
 func (r *reader) gap(through chat.Position, reason string) {
 	r.changes = append(r.changes[:0], chat.Change{Type: Gap, Position: through, Number: gapNumber, Time: time.Now().UnixMicro()})
+	if r.peers != nil { // so that the gaps of two shards have different IDs
+		r.changes[0].Partition = r.peers.Own().From
+	}
 	r.reason, r.through, r.full = reason, through, true
 }
 
@@ -114,9 +122,13 @@ func (r *reader) render(ctx context.Context, raw bool) ([]Event, error) {
 	if r.encoder.b = r.encoder.b[:0]; cap(r.encoder.b) > encodedKeptMax {
 		r.encoder.b = nil
 	}
-	state := r.outbox.State()
+	state, users := r.outbox.State(), chat.DirectoryOf(r.outbox.Service)
+	failures := users.Failures()
 	for i := range r.events {
 		r.encoder.encode(&r.events[i], &contents[i], &state, r.reason)
+	}
+	if users.Failures() != failures { // a user would appear as erased
+		return nil, fmt.Errorf("%w: the home shard of a user does not answer", parley.Unavailable)
 	}
 	return r.events, nil
 }
