@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // PushAddresses stores where devices receive notifications. An address belongs to the device
@@ -16,8 +17,9 @@ import (
 // notifications. A Service must have at most one.
 type PushAddresses struct {
 	service *Service
-	setting idLocks // by the address's digest
-	holders hiders  // a filter: a user who is not in it has no address
+	peers   *shard.Peers // nil unless there are other shards
+	setting idLocks      // by the address's digest
+	holders hiders       // a filter: a user who is not in it has no address
 
 	mu      sync.Mutex                 // guards below
 	owners  map[[16]byte]parley.UserID // by digest; may still list addresses that were removed
@@ -74,7 +76,7 @@ func (p *PushAddresses) index() {
 	p.rebuild = 2*len(p.owners) + 1<<16
 }
 
-// Any reports whether some device may have an address.
+// Any reports whether some device of this shard's users may have an address.
 func (p *PushAddresses) Any() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -106,6 +108,12 @@ func (p *PushAddresses) Set(ctx context.Context, by parley.Identity, d Device, a
 		return err
 	}
 	digest := pushDigest(&a)
+	if p.isNew(by.User, a.Address) {
+		if err := p.take(ctx, by.User, digest); err != nil {
+			return err
+		}
+		defer func() { _ = p.take(ctx, by.User, digest) }() // again, for a user who registered it at the same time
+	}
 	defer p.setting.lock(digest)()
 	if former := p.owner(digest); !former.IsZero() && former != by.User {
 		if err := p.drop(ctx, former, digest, math.MaxInt64); err != nil {
@@ -135,7 +143,12 @@ func (p *PushAddresses) own(digest [16]byte, u parley.UserID) {
 // Drop removes an address that its provider has reported as invalid since a time, unless
 // the user has registered it again after that.
 func (p *PushAddresses) Drop(ctx context.Context, u parley.UserID, address string, since time.Time) error {
-	return p.drop(ctx, u, pushDigest(&parley.PushAddress{Address: address}), micros(since))
+	r := pushRemoval{u, pushDigest(&parley.PushAddress{Address: address}), micros(since)}
+	if home := p.service.place(u); !p.peers.Owns(home) {
+		_, err := callDropPush.Call(ctx, p.peers, home, r)
+		return err
+	}
+	return p.drop(ctx, u, r.Digest, r.Before)
 }
 
 func (p *PushAddresses) drop(ctx context.Context, u parley.UserID, digest [16]byte, before int64) error {

@@ -34,7 +34,7 @@ func (r Recipients) appendMembers(list []parley.UserID, at *engine.Conversation,
 	row, ok := rowOf(at, tenant)
 	for i := 0; ok && i < row.members(); i++ {
 		m := row.place(i)
-		if m.role() != 0 && (lacking == 0 || m.delivered() < lacking && m.counts().Unread() > 0) && r.Addresses.holders.may(m.user()) {
+		if m.role() != 0 && (lacking == 0 || m.delivered() < lacking && m.counts().Unread() > 0) && r.Addresses.may(m.user()) {
 			list = append(list, m.user())
 		}
 	}
@@ -46,7 +46,7 @@ func (r Recipients) appendMembers(list []parley.UserID, at *engine.Conversation,
 func (r Recipients) Followers(ctx context.Context, list []parley.UserID, channel parley.ConversationID) ([]parley.UserID, error) {
 	lines, err := r.Addresses.service.engine.Conversations(ctx, parley.UserID(channel))
 	for i := range lines {
-		if u := parley.UserID(lines[i].Conversation); !lines[i].Left && r.Addresses.holders.may(u) {
+		if u := parley.UserID(lines[i].Conversation); !lines[i].Left && r.Addresses.may(u) {
 			list = append(list, u)
 		}
 	}
@@ -84,15 +84,4 @@ func (r Recipients) Find(ctx context.Context, who parley.Identity, c parley.Conv
 	}
 	to.Unread = w.counts.Unread()
 	return to, ok && err == nil, err
-}
-
-// Accepts reports whether a user is to be notified of an author's messages: the author is
-// somebody else, is not blocked by the user, and is not erased. It reads only memory.
-func (r Recipients) Accepts(u, author parley.UserID) bool {
-	s := r.Addresses.service
-	if u == author || s.hasBlocked(u, author) {
-		return false
-	}
-	_, known := s.Subject(author)
-	return known && !s.isRetired(author)
 }

@@ -50,6 +50,7 @@ func (x *notifications) open(l *leader) (err error) {
 	c := &l.config
 	if x.hub = l.consumers.hub; l.term != nil {
 		x.addresses = chat.IndexPushAddresses(l.service)
+		x.addresses.ServeShards()
 	} else {
 		x.addresses = chat.OpenPushAddresses(l.service)
 	}
@@ -119,7 +120,7 @@ func (x *notifications) Set(ctx context.Context, by parley.Identity, d chat.Devi
 		a.Address = strings.ToLower(a.Address) // two spellings must not give a phone two owners
 	}
 	// The consumer's position is stored first, so that a crash skips no message sent after this call.
-	if err := x.hub.Enable(ctx); err != nil {
+	if err := x.hub.EnableAll(ctx); err != nil {
 		return fmt.Errorf("turn on the event outbox: %w", err)
 	}
 	return x.addresses.Set(ctx, by, d, a)

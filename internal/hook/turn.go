@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
 )
 
 // Send checks a numbered send. For a repeat it returns the first receipt. Only if both results
@@ -45,6 +46,9 @@ func (t *Turn) Unnumbered(ctx context.Context, d *parley.Draft, key string) erro
 func (t *Turn) Edit(ctx context.Context, seq parley.Seq, body []byte) error {
 	kind, repeat, err := t.gate.screen.Edit(ctx, t.who, t.conversation, seq, body)
 	if err != nil || repeat {
+		return err
+	}
+	if err := t.load(ctx); err != nil {
 		return err
 	}
 	m := t.message(kind, body)
@@ -94,6 +98,11 @@ type user struct {
 	Name string `json:"user,omitempty"`
 }
 
+// load fetches the names of the sender and other users from their home shards.
+func (t *Turn) load(ctx context.Context, users ...parley.UserID) error {
+	return chat.DirectoryOf(t.gate.service).Load(ctx, append([]parley.UserID{t.who.User}, users...)...)
+}
+
 func (t *Turn) user(id parley.UserID) user {
 	name, _ := t.gate.service.Subject(id) // an erased user has none
 	return user{id.String(), name}
@@ -120,6 +129,9 @@ func (t *Turn) message(kind parley.Kind, body []byte) message {
 }
 
 func (t *Turn) askSend(ctx context.Context, d *parley.Draft, identity []byte) error {
+	if err := t.load(ctx, d.Mentions...); err != nil {
+		return err
+	}
 	m := t.message(d.Kind, d.Body)
 	m.ReplyTo, m.Forwarded, m.Metadata = d.ReplyTo, d.Forwarded, json.RawMessage(d.Metadata)
 	for _, u := range d.Mentions {

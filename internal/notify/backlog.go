@@ -115,6 +115,7 @@ func (p *Planner) step(ctx context.Context, hurry bool) (time.Duration, error) {
 	if len(b.paging) > 0 && (hurry || !p.crowded()) {
 		b.ready, b.paged = append(b.ready, pop(&b.paging)), time.Now()
 	}
+	var users []parley.UserID
 	var pages []int // for each of the first in ready, how many of its users are planned
 	for planned := 0; planned < pageSize && len(pages) < len(b.ready); {
 		w := b.ready[len(pages)]
@@ -128,8 +129,12 @@ func (p *Planner) step(ctx context.Context, hurry bool) (time.Duration, error) {
 			b.listed += len(w.users)
 		}
 		page := w.users[w.done:min(w.done+pageSize, len(w.users))]
-		p.plan(ctx, &w.current, page)
-		pages, planned = append(pages, len(page)), planned+1+len(page)
+		users, pages, planned = append(users, page...), append(pages, len(page)), planned+1+len(page)
+	}
+	p.shards.fetch(ctx, users)
+	for i, n := range pages {
+		p.plan(ctx, &b.ready[i].current, users[:n])
+		users = users[n:]
 	}
 	if err := p.flush(ctx); err != nil {
 		return 0, err
@@ -144,15 +149,16 @@ func (p *Planner) step(ctx context.Context, hurry bool) (time.Duration, error) {
 		w.current, w.users, w.done = job{}, nil, 0
 		p.rest(w)
 	}
+	wait, err := p.retry(ctx)
 	switch {
 	case len(b.ready) > 0 || len(b.paging) > 0 && !p.crowded():
-		return 0, nil
+		return 0, err
 	case len(b.paging) > 0:
-		return crowdedPoll, nil
+		return min(wait, crowdedPoll), err
 	case len(b.resting) > 0:
-		return max(time.Until(b.resting[0].due), p.opts.Interval/100), nil // a busy server ends many intervals at once
+		return min(wait, max(time.Until(b.resting[0].due), p.opts.Interval/100)), err // a busy server ends many intervals at once
 	}
-	return time.Hour, nil
+	return wait, err
 }
 
 // crowded reports whether the next page of a large conversation must wait.
@@ -194,5 +200,5 @@ func (p *Planner) finish(ctx context.Context) bool {
 			return false
 		}
 	}
-	return true
+	return p.shards == nil || len(p.shards.queue) == 0
 }

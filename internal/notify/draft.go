@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/push"
 )
 
@@ -33,19 +32,21 @@ func (p *Planner) showing(at slot) parley.Seq {
 }
 
 // add drafts a notification for each of a user's devices.
-func (p *Planner) add(ctx context.Context, who parley.Identity, c parley.ConversationID, devices []chat.PushTarget, content push.Content, expires time.Time) error {
+func (p *Planner) add(ctx context.Context, who parley.Identity, c parley.ConversationID, to *recipient, content push.Content, expires time.Time) error {
 	d := &p.draft
 	badge, ok := d.badges[who.User]
-	if !ok {
+	if p.shards != nil {
+		p.shards.unbadged[who] = true
+	} else if !ok {
 		b, err := p.service.Badge(ctx, who)
 		if err != nil {
 			return err
 		}
 		badge, d.badges[who.User] = b.Unread, b.Unread
 	}
-	content.User, _ = p.service.Subject(who.User)
+	content.User = to.info.Subject
 	content.Conversation, content.Badge = c.String(), badge
-	for _, device := range devices {
+	for _, device := range to.Devices {
 		n := push.Notification{User: who.User, Address: device.PushAddress, Registered: device.Registered, Expires: expires, Content: content}
 		if device.HidePreview || p.opts.HidePreviews {
 			n.Content = content.WithoutPreview()
@@ -60,12 +61,17 @@ func (p *Planner) add(ctx context.Context, who parley.Identity, c parley.Convers
 
 // addClear drafts the removal of a notification for a message up to seq.
 func (p *Planner) addClear(ctx context.Context, who parley.Identity, c parley.ConversationID, seq parley.Seq) error {
-	return p.add(ctx, who, c, p.devices(who.User), push.Content{Type: push.TypeClear, Seq: uint64(seq)}, p.opts.Now().Add(ageMax))
+	to, err := p.recipient(ctx, who.User)
+	if err != nil {
+		return err
+	}
+	return p.add(ctx, who, c, &to, push.Content{Type: push.TypeClear, Seq: uint64(seq)}, p.opts.Now().Add(ageMax))
 }
 
 // flush queues the draft.
 func (p *Planner) flush(ctx context.Context) error {
 	d := &p.draft
+	p.shards.addBadges(ctx, d)
 	if err := ctx.Err(); err != nil { // reads have failed, so the draft is incomplete
 		return err
 	}

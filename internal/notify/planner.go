@@ -84,6 +84,7 @@ type Planner struct {
 	jobs    []job                         // of the batch
 	jobOf   map[parley.ConversationID]int // index in jobs
 	users   []parley.UserID
+	shards  *shards // nil unless there are other shards
 }
 
 // job is what there is to do in one conversation.
@@ -123,6 +124,7 @@ func New(s *chat.Service, addresses *chat.PushAddresses, queue push.Queue, o Opt
 		backlog: backlog{all: make(map[parley.ConversationID]*pending)},
 		draft:   draft{shown: make(map[slot]parley.Seq), badges: make(map[parley.UserID]uint64)},
 		jobOf:   make(map[parley.ConversationID]int),
+		shards:  joinShards(s, addresses),
 	}
 	var ctx context.Context
 	ctx, p.stop = context.WithCancel(context.Background())
@@ -157,6 +159,10 @@ func (p *Planner) lock(ctx context.Context) error {
 func (p *Planner) unlock() {
 	p.draft.discard()
 	clear(p.draft.badges)
+	if p.shards != nil {
+		clear(p.shards.known)
+		clear(p.shards.unbadged)
+	}
 	p.waiting.Store(int64(len(p.backlog.all)))
 	<-p.turn
 }
@@ -164,7 +170,7 @@ func (p *Planner) unlock() {
 // Publish implements events.Sink. It plans small conversations itself, and leaves to the
 // backlog those that are large or were notified a moment ago.
 func (p *Planner) Publish(ctx context.Context, b *events.Batch) error {
-	if !p.addresses.Any() {
+	if !p.addresses.Any() && p.shards == nil {
 		return nil
 	}
 	if err := p.lock(ctx); err != nil {
@@ -172,6 +178,9 @@ func (p *Planner) Publish(ctx context.Context, b *events.Batch) error {
 	}
 	defer p.unlock()
 	p.collect(b.Events)
+	if p.shards != nil {
+		p.shards.fetch(ctx, p.concerned(ctx, b.Events))
+	}
 	for i := range p.jobs {
 		if err := p.begin(ctx, &p.jobs[i]); err != nil {
 			return err
@@ -180,13 +189,47 @@ func (p *Planner) Publish(ctx context.Context, b *events.Batch) error {
 	// Reads come last: a new message replaces the notification that one of them would clear.
 	for i := range b.Events {
 		if e := &b.Events[i]; e.Type == chat.ConversationRead {
-			if seq := p.showing(slot{e.Actor, e.Conversation}); seq != 0 && seq <= e.Seq {
-				who := parley.Identity{Tenant: e.Tenant, User: e.Actor}
-				p.skip(ctx, p.addClear(ctx, who, e.Conversation, e.Seq), e.Conversation)
-			}
+			p.clearRead(ctx, parley.Identity{Tenant: e.Tenant, User: e.Actor}, e.Conversation, e.Seq)
 		}
 	}
 	return p.flush(ctx)
+}
+
+// clearRead clears a user's notification if they have read its message.
+func (p *Planner) clearRead(ctx context.Context, who parley.Identity, c parley.ConversationID, read parley.Seq) {
+	if seq := p.showing(slot{who.User, c}); seq != 0 && seq <= read {
+		if err := p.addClear(ctx, who, c, read); err != nil {
+			p.failed(ctx, err, who.User, &delay{job: job{tenant: who.Tenant, conversation: c}, read: read})
+		}
+	}
+}
+
+// concerned returns the users whom Publish may notify itself, so that each home is asked once.
+func (p *Planner) concerned(ctx context.Context, batch []events.Event) (users []parley.UserID) {
+	for i := range p.jobs {
+		if j, before := &p.jobs[i], len(users); p.backlog.all[j.conversation] == nil && !j.conversation.IsChannel() {
+			if users = p.candidates(ctx, users, j); len(users)-before > pageSize {
+				users = users[:before]
+			}
+		}
+	}
+	for i := range batch {
+		if e := &batch[i]; e.Type == chat.ConversationRead && p.shown.get(slot{e.Actor, e.Conversation}) != 0 {
+			users = append(users, e.Actor)
+		}
+	}
+	return users
+}
+
+// failed delays a user's work if it needs a shard that is down, and otherwise skips it.
+func (p *Planner) failed(ctx context.Context, err error, u parley.UserID, work *delay) {
+	if p.shards != nil && errors.Is(err, parley.Unavailable) && p.shards.delay(u, work) {
+		if len(p.shards.queue) == 1 {
+			p.signal()
+		}
+		return
+	}
+	p.skip(ctx, err, work.conversation)
 }
 
 // collect makes one job for each conversation of a batch.

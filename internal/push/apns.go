@@ -80,10 +80,14 @@ type object = map[string]any
 // aps returns the keys that iOS reads, except the alert, and the priority that goes with them.
 // A clear is of push type alert too, because it changes the badge.
 func aps(c Content) (keys object, priority int) {
+	keys, priority = object{"sound": "default", "thread-id": c.Conversation, "mutable-content": 1}, apns2.PriorityHigh
 	if c.Type == TypeClear {
-		return object{"badge": c.Badge, "content-available": 1}, apns2.PriorityLow
+		keys, priority = object{"content-available": 1}, apns2.PriorityLow
 	}
-	return object{"badge": c.Badge, "sound": "default", "thread-id": c.Conversation, "mutable-content": 1}, apns2.PriorityHigh
+	if !c.BadgePartial { // without the key, the icon keeps its number
+		keys["badge"] = c.Badge
+	}
+	return keys, priority
 }
 
 func (a *apns) send(ctx context.Context, n *Notification) outcome {

@@ -31,6 +31,8 @@ type Content struct {
 	Seq          uint64 `json:"seq"`          // of the newest message, or up to which the user has read
 	Badge        uint64 `json:"badge"`        // the user's unread messages in all conversations
 
+	BadgePartial bool `json:"badge_partial,omitempty"` // Badge lacks the conversations of a shard that is down
+
 	// Only for TypeMessage.
 	Title   string `json:"title,omitempty"`
 	Body    string `json:"body,omitempty"`
