@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"strings"
@@ -24,8 +25,10 @@ type (
 )
 
 // bearer is what a request comes with.
-func bearer(ctx huma.Context) (string, error) {
-	scheme, token, ok := strings.Cut(ctx.Header("Authorization"), " ")
+func bearer(ctx huma.Context) (string, error) { return bearerOf(ctx.Header("Authorization")) }
+
+func bearerOf(authorization string) (string, error) {
+	scheme, token, ok := strings.Cut(authorization, " ")
 	if !ok || !strings.EqualFold(scheme, "Bearer") {
 		return "", parley.BadToken
 	}
@@ -39,23 +42,72 @@ func (a *API) asUser(ctx huma.Context, next func(huma.Context)) {
 		a.refuse(ctx, err)
 		return
 	}
-	tenant, subject, expires, err := a.opts.Verify(token)
-	if errors.Is(err, parley.Unavailable) { // the token may be valid, but its key could not be fetched
-		a.refuse(ctx, parley.Unavailable)
-		return
-	}
+	tenant, subject, expires, err := a.verify(token)
 	if err != nil {
-		a.refuse(ctx, parley.BadToken) // the reason is for the log alone
+		a.refuse(ctx, err)
 		return
 	}
 	device := chat.Device{Token: tokenid.Of(token), TokenExpires: expires}
-	who, err := a.service.Enter(ctx.Context(), tenant, subject, device.Token)
+	who, err := a.enterAtHome(ctx.Context(), entry{tenant, subject, device.Token})
 	if err != nil {
 		a.refuse(ctx, err)
 		return
 	}
 	ctx = huma.WithValue(ctx, tokenKey{}, device)
 	a.admit(huma.WithValue(ctx, identityKey{}, who), a.users, who.User, next)
+}
+
+func (a *API) verify(token string) (tenant parley.TenantID, subject string, expires time.Time, err error) {
+	tenant, subject, expires, err = a.opts.Verify(token)
+	if errors.Is(err, parley.Unavailable) { // the token may be valid, but its key could not be fetched
+		err = parley.Unavailable
+	} else if err != nil {
+		err = parley.BadToken // the reason is for the log alone
+	}
+	return tenant, subject, expires, err
+}
+
+// entry is a request with a valid token.
+type entry struct {
+	Tenant  parley.TenantID
+	Subject string
+	Token   [16]byte
+}
+
+// enterAtHome has the user's home check that the token is not revoked, and count the request.
+func (a *API) enterAtHome(ctx context.Context, e entry) (parley.Identity, error) {
+	if a.peers == nil {
+		return a.enterHere(ctx, e)
+	}
+	ctx, cancel := context.WithTimeout(ctx, shardTimeout)
+	defer cancel()
+	who, err := callEnter.at(ctx, a, a.directory().HomeOf(e.Tenant, e.Subject), e)
+	if err != nil {
+		return who, err
+	}
+	return who, a.directory().Load(ctx, who.User)
+}
+
+func (a *API) enterHere(ctx context.Context, e entry) (parley.Identity, error) {
+	who, err := a.service.Enter(ctx, e.Tenant, e.Subject, e.Token)
+	if err == nil {
+		err = a.count(a.users, who.User)
+	}
+	return who, err
+}
+
+// count charges a request to its caller's rate limit.
+func (a *API) count(r *rates, caller [16]byte) error {
+	if !r.allow(caller, time.Now()) {
+		a.counters.overloaded.Add(1)
+		return parley.Overloaded
+	}
+	return nil
+}
+
+func keyCaller(id string) [16]byte {
+	digest := sha256.Sum256([]byte(id))
+	return [16]byte(digest[:])
 }
 
 // asOperator lets API keys with a scope in.
@@ -66,7 +118,7 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 			a.refuse(ctx, err)
 			return
 		}
-		key, err := a.keys.Check(text)
+		key, err := a.checkKey(text)
 		if err != nil {
 			a.refuse(ctx, err)
 			return
@@ -75,15 +127,19 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 			a.refuse(ctx, parley.NotAllowed)
 			return
 		}
-		digest := sha256.Sum256([]byte(key.ID))
+		caller := keyCaller(key.ID)
+		if err := a.count(a.admins, caller); err != nil {
+			a.refuse(ctx, err)
+			return
+		}
 		ctx = huma.WithValue(ctx, apiKeyKey{}, text)
-		a.admit(huma.WithValue(ctx, tenantKey{}, key.Tenant), a.admins, [16]byte(digest[:]), next)
+		a.admit(huma.WithValue(ctx, tenantKey{}, key.Tenant), a.admins, caller, next)
 	}
 }
 
-// admit carries a request out if its caller has not had too many.
+// admit carries a request out if its caller has not too many in flight.
 func (a *API) admit(ctx huma.Context, r *rates, caller [16]byte, next func(huma.Context)) {
-	if !r.allow(caller, time.Now()) || !r.begin(caller) {
+	if !r.begin(caller) {
 		a.counters.overloaded.Add(1)
 		a.refuse(ctx, parley.Overloaded)
 		return

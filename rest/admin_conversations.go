@@ -61,18 +61,8 @@ func (a *API) listAll(ctx context.Context, tenant parley.TenantID, in *listAllIn
 	if err != nil {
 		return nil, err
 	}
-	out := ConversationList{make([]Inspected, len(ids)), cursorText(next)}
-	for i, c := range ids {
-		one, err := a.inspectOne(ctx, tenant, c)
-		if err != nil {
-			return nil, err
-		}
-		out.Conversations[i] = one.Body
-		if members := one.Body.Members; in.ExternalID == "" && len(members) > listedMembersMax {
-			out.Conversations[i].Members = slices.Clone(members[:listedMembersMax])
-		}
-	}
-	return answer(out, nil)
+	list, err := a.inspectAll(ctx, inspection{tenant, ids, in.ExternalID == ""})
+	return answer(ConversationList{list, cursorText(next)}, err)
 }
 
 func (a *API) pageOf(ctx context.Context, tenant parley.TenantID, in *listAllInput) (ids []parley.ConversationID, next []byte, err error) {
@@ -87,7 +77,7 @@ func (a *API) pageOf(ctx context.Context, tenant parley.TenantID, in *listAllInp
 	if err != nil {
 		return nil, nil, err
 	}
-	return a.admin(tenant).Conversations(ctx, cursor, in.Limit)
+	return a.tenantConversations(ctx, tenant, cursor, in.Limit)
 }
 
 func (a *API) adminAdd(ctx context.Context, backend parley.Identity, in *addInput) (*nothing, error) {

@@ -44,14 +44,18 @@ type ListedUser struct {
 	Created time.Time `json:"created"`
 }
 
-func (a *API) listUsers(_ context.Context, tenant parley.TenantID, in *Paging) (*content[UserList], error) {
+func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging) (*content[UserList], error) {
 	var after parley.UserID
 	b, err := cursorOf(in.Cursor)
 	if err != nil || len(b) != 0 && len(b) != len(after) {
 		return nil, fmt.Errorf("%w: invalid cursor; use one returned by this endpoint", parley.BadRequest)
 	}
 	copy(after[:], b)
-	page, out := a.admin(tenant).Users(after, in.Limit+1), UserList{Users: []ListedUser{}}
+	page, err := a.tenantUsers(ctx, tenant, after, in.Limit+1)
+	if err != nil {
+		return nil, err
+	}
+	out := UserList{Users: []ListedUser{}}
 	if len(page) > in.Limit {
 		page = page[:in.Limit]
 		out.Cursor = cursorText(page[in.Limit-1].ID[:])
@@ -80,22 +84,64 @@ func (a *API) importUsers(ctx context.Context, tenant parley.TenantID, in *users
 		}
 		changes[u.User] = change
 	}
-	for subjects := range slices.Chunk(slices.Sorted(maps.Keys(changes)), usersTogether) {
-		errs := make([]error, len(subjects))
+	return done(scatter(ctx, a, callPut, slices.Sorted(maps.Keys(changes)),
+		func(subject string) parley.PartitionID { return a.directory().HomeOf(tenant, subject) },
+		func(subjects []string) userImport {
+			q := userImport{Tenant: tenant}
+			for _, subject := range subjects {
+				q.Users = append(q.Users, importedUser{subject, optionalOf(changes[subject].Name), optionalOf(changes[subject].Picture)})
+			}
+			return q
+		}, func([]string, bool) {}))
+}
+
+type userImport struct {
+	Tenant parley.TenantID
+	Users  []importedUser
+}
+
+type importedUser struct {
+	Subject       string
+	Name, Picture optional
+}
+
+// optional replaces *string in calls, because gob turns a pointer to "" into nil.
+type optional struct {
+	Set  bool
+	Text string
+}
+
+func optionalOf(text *string) optional {
+	if text == nil {
+		return optional{}
+	}
+	return optional{true, *text}
+}
+
+func (o optional) pointer() *string {
+	if !o.Set {
+		return nil
+	}
+	return &o.Text
+}
+
+func (a *API) putHere(ctx context.Context, q userImport) (bool, error) {
+	for users := range slices.Chunk(q.Users, usersTogether) {
+		errs := make([]error, len(users))
 		var writes sync.WaitGroup
-		for i, subject := range subjects {
+		for i, u := range users {
 			writes.Go(func() {
-				if err := a.putUser(ctx, tenant, subject, changes[subject]); err != nil {
-					errs[i] = fmt.Errorf("user %q: %w", subject, err)
+				if err := a.putUser(ctx, q.Tenant, u.Subject, chat.ProfileChange{Name: u.Name.pointer(), Picture: u.Picture.pointer()}); err != nil {
+					errs[i] = fmt.Errorf("user %q: %w", u.Subject, err)
 				}
 			})
 		}
 		writes.Wait()
 		if err := cmp.Or(errs...); err != nil {
-			return nil, err
+			return false, err
 		}
 	}
-	return done(nil)
+	return true, nil
 }
 
 // putUser writes nothing if nothing changes, so repeating an interrupted request is cheap.

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/events"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/shared"
 	"github.com/parleychat/parley/media"
 )
@@ -99,6 +100,7 @@ type API struct {
 	keys     *auth.APIKeys
 	outboxes *outboxes
 	mux      *http.ServeMux
+	routing  *http.ServeMux // replaces mux while there are other shards
 	huma     huma.API
 	spec     []byte
 
@@ -108,6 +110,12 @@ type API struct {
 	users   *rates
 	admins  *rates
 	polls   *longPolls
+
+	// Nil unless there are other shards.
+	peers    *shard.Peers
+	copies   *keyCopies
+	forwards chan struct{} // one for each request that is being passed on
+	calls    chan struct{} // one for each call of another shard
 
 	counters counters
 	logged   atomic.Int64 // when a failure was logged last, Unix seconds
@@ -152,6 +160,7 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	a.users = newRates(o.Rate, o.Burst, max(o.RequestsMax/8, 1))
 	a.admins = newRates(10*o.Rate, 10*o.Burst, max(o.RequestsMax/2, 1))
 	a.polls = newLongPolls(a.closing, o.RequestsMax)
+	a.joinShards()
 	return a, nil
 }
 
@@ -166,6 +175,7 @@ func (a *API) Close() error {
 	for range cap(a.places) {
 		a.places <- struct{}{}
 	}
+	a.leaveShards()
 	return a.outboxes.keys.close()
 }
 
@@ -179,7 +189,7 @@ func Specification() []byte { return newAPI().spec }
 
 // newAPI has the routes and their specification, and no service yet.
 func newAPI() *API {
-	a := &API{mux: http.NewServeMux()}
+	a := &API{mux: http.NewServeMux(), routing: http.NewServeMux()}
 	config := huma.DefaultConfig("Parley", "1")
 	config.Info.Description = "The Parley REST API, for backend services and tools. See docs/REST.md to get started."
 	config.OpenAPIPath, config.DocsPath, config.SchemasPath, config.CreateHooks, config.Formats = "", "", "", nil, formats()
@@ -247,6 +257,15 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		problem(parley.TooLarge, fmt.Sprintf("request body is %d bytes, the limit is %d", r.ContentLength, bodyMax)).answer(w)
 		return
 	}
+	if a.peers != nil {
+		a.routing.ServeHTTP(w, r)
+		return
+	}
+	a.serve(w, r)
+}
+
+// serve carries a request out in this shard.
+func (a *API) serve(w http.ResponseWriter, r *http.Request) {
 	select {
 	case a.places <- struct{}{}:
 		defer func() { <-a.places }()
@@ -323,10 +342,16 @@ func register[I, O any](a *API, op huma.Operation, f func(ctx context.Context, i
 	if op.Method != http.MethodGet && op.Method != http.MethodDelete {
 		op.Errors = append(op.Errors, ofBodies...)
 	}
+	_, admin := op.Security[0]["admin"]
+	a.routing.Handle(op.Method+" "+op.Path, a.route(destinations[op.OperationID], admin))
 	huma.Register(a.huma, op, func(ctx context.Context, in *I) (*O, error) {
 		ctx, cancel := context.WithTimeout(chat.WithExplanations(ctx), timeout)
 		defer cancel()
+		failures := a.directory().Failures()
 		out, err := f(ctx, in)
+		if err == nil && op.Method == http.MethodGet {
+			err = a.named(failures)
+		}
 		if err != nil {
 			return nil, a.problemOf(err)
 		}

@@ -42,10 +42,12 @@ type eventConsumer struct {
 }
 
 // visible returns the consumers that a key of the tenant has access to.
-func (c consumerRoutes) visible(tenant parley.TenantID) ([]events.ConsumerStats, error) {
+func (c consumerRoutes) visible(ctx context.Context, tenant parley.TenantID) (_ []events.ConsumerStats, err error) {
 	var stats events.Stats
 	if hub := c.api.opts.Events; hub != nil {
-		stats = hub.Stats()
+		if stats, err = hub.Overview(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if !stats.Enabled {
 		return nil, events.ErrOff
@@ -56,8 +58,8 @@ func (c consumerRoutes) visible(tenant parley.TenantID) ([]events.ConsumerStats,
 	}), nil
 }
 
-func (c consumerRoutes) list(_ context.Context, tenant parley.TenantID, _ *struct{}) (*content[consumerList], error) {
-	visible, err := c.visible(tenant)
+func (c consumerRoutes) list(ctx context.Context, tenant parley.TenantID, _ *struct{}) (*content[consumerList], error) {
+	visible, err := c.visible(ctx, tenant)
 	out := consumerList{make([]eventConsumer, len(visible))}
 	for i, s := range visible {
 		out.Consumers[i] = eventConsumer{
@@ -71,12 +73,12 @@ func (c consumerRoutes) list(_ context.Context, tenant parley.TenantID, _ *struc
 type replayInput struct {
 	Consumer string `path:"consumer" minLength:"1" maxLength:"128" doc:"The consumer's name." example:"kafka"`
 	Body     *struct {
-		Cursor string `json:"cursor,omitempty" maxLength:"128" doc:"Where to continue: a feed cursor, an event's id, oldest or now. Without it the consumer only resumes." example:"oldest"`
+		Cursor string `json:"cursor,omitempty" maxLength:"8192" doc:"Where to continue: a feed cursor, an event's id, oldest or now. Without it the consumer only resumes." example:"oldest"`
 	}
 }
 
 func (c consumerRoutes) replay(ctx context.Context, tenant parley.TenantID, in *replayInput) (*nothing, error) {
-	visible, err := c.visible(tenant)
+	visible, err := c.visible(ctx, tenant)
 	if err != nil {
 		return nil, err
 	}

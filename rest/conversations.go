@@ -45,8 +45,8 @@ func (a *API) list(ctx context.Context, who parley.Identity, in *listInput) (*co
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.service.List(ctx, who, cursor, in.Limit, in.Archived)
-	return answer(List{a.entries(page.Pinned), a.entries(page.Entries), cursorText(page.Cursor)}, err)
+	page, err := a.listPage(ctx, listing{who, cursor, in.Limit, in.Archived})
+	return answer(List{page.Pinned, page.States, cursorText(page.Cursor)}, err)
 }
 
 func (a *API) entries(list []chat.Entry) []Conversation {
@@ -104,13 +104,22 @@ func (a *API) createFor(ctx context.Context, who parley.Identity, in *NewConvers
 
 // showOne is a conversation with its description.
 func (a *API) showOne(ctx context.Context, who parley.Identity, c parley.ConversationID) (*content[Conversation], error) {
-	st, err := a.service.State(ctx, who, c)
+	return answer(callShow.at(ctx, a, a.partition(who.Tenant, c), showing{who, c}))
+}
+
+type showing struct {
+	Who          parley.Identity
+	Conversation parley.ConversationID
+}
+
+func (a *API) showHere(ctx context.Context, q showing) (out Conversation, err error) {
+	st, err := a.service.State(ctx, q.Who, q.Conversation)
 	if err != nil {
-		return nil, err
+		return out, err
 	}
-	out := a.conversation(&st)
-	out.Description, err = a.service.Description(ctx, who, c)
-	return answer(out, err)
+	out = a.conversation(&st)
+	out.Description, err = a.service.Description(ctx, q.Who, q.Conversation)
+	return out, err
 }
 
 func (a *API) show(ctx context.Context, who parley.Identity, in *OfConversation) (*content[Conversation], error) {
@@ -235,6 +244,7 @@ type Changes struct {
 	More          bool           `json:"more"`
 	Authoritative bool           `json:"authoritative" doc:"The sync listed every conversation. Discard any cached conversation that it did not list."`
 	Incarnation   string         `json:"incarnation" doc:"Changes when the store is restored from a backup. If it changes, sync again without a cursor."`
+	Unavailable   bool           `json:"unavailable,omitempty" doc:"A shard did not answer, so changes may be missing. The next sync with this cursor returns them."`
 }
 
 func (a *API) sync(ctx context.Context, who parley.Identity, in *syncInput) (*content[Changes], error) {
@@ -242,10 +252,8 @@ func (a *API) sync(ctx context.Context, who parley.Identity, in *syncInput) (*co
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.service.Sync(ctx, who, cursor, in.Limit)
-	return answer(Changes{
-		a.conversations(page.Conversations), cursorText(page.Cursor), page.More, page.Authoritative, fmt.Sprintf("%016x", uint64(page.Incarnation)),
-	}, err)
+	page, err := a.syncPage(ctx, listing{Who: who, Cursor: cursor, Limit: in.Limit})
+	return answer(Changes{page.States, cursorText(page.Cursor), page.More, page.Authoritative, a.incarnation(), page.Unavailable}, err)
 }
 
 // Badge sums up what waits in all conversations but those that are muted or archived.
@@ -256,6 +264,5 @@ type Badge struct {
 }
 
 func (a *API) badge(ctx context.Context, who parley.Identity, _ *struct{}) (*content[Badge], error) {
-	b, err := a.service.Badge(ctx, who)
-	return answer(Badge{b.Unread, b.Conversations, b.Mentions}, err)
+	return answer(a.totalBadge(ctx, who))
 }

@@ -56,10 +56,11 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 		}
 		return nil
 	}
-	if err := e.Begin(ctx); err != nil {
+	err = e.Begin(ctx)
+	a.sessions.Dismiss(who.User) // the user may be locked out despite an error
+	if err != nil {
 		return nil, err
 	}
-	a.sessions.Dismiss(who.User)
 	// This tells those who are watching the user, and deletes an uploaded picture.
 	if _, err := a.sessions.SetProfile(ctx, who, chat.ProfileChange{Name: new(""), Picture: new("")}); err != nil {
 		return nil, err

@@ -27,7 +27,7 @@ func (f feedRoutes) register() {
 }
 
 type feedInput struct {
-	Cursor string   `query:"cursor" maxLength:"128" doc:"Where to continue: the cursor of the previous page, an event's id, oldest (the default) or now." example:"oldest"`
+	Cursor string   `query:"cursor" maxLength:"8192" doc:"Where to continue: the cursor of the previous page, an event's id, oldest (the default) or now." example:"oldest"`
 	Types  []string `query:"types,explode" maxItems:"32" doc:"Event types, repeated or separated by commas, such as message.created or member.*. The default is all types. Gap events are always returned." example:"[\"message.*\"]"`
 	Limit  int      `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"A page has one more event if its last two belong to the same change. It also ends at about 1 MiB."`
 	Wait   int      `query:"wait" minimum:"0" maximum:"15" doc:"Seconds to wait if there is no event yet (long polling)."`

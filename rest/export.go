@@ -106,12 +106,16 @@ func (a *API) registerExport() {
 	forOperators(a, op, auth.ScopeRead, a.export)
 }
 
-func (a *API) export(_ context.Context, tenant parley.TenantID, in *exportInput) (*huma.StreamResponse, error) {
+func (a *API) export(ctx context.Context, tenant parley.TenantID, in *exportInput) (*huma.StreamResponse, error) {
 	who, err := a.known(tenant, in.User)
 	if err != nil {
 		return nil, err
 	}
 	at, err := progressOf(in.Cursor)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := a.joined(ctx, who)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +125,11 @@ func (a *API) export(_ context.Context, tenant parley.TenantID, in *exportInput)
 		lines := json.NewEncoder(out)
 		within, cancel := context.WithTimeout(ctx.Context(), timeout)
 		defer cancel()
-		last, err := a.exportLines(within, who, at, lines)
+		failures := a.directory().Failures()
+		last, err := a.exportLines(within, who, ids, at, lines)
+		if err == nil {
+			err = a.named(failures)
+		}
 		if err != nil {
 			last = Exported{Problem: a.problemOf(err)}
 		}
@@ -132,11 +140,7 @@ func (a *API) export(_ context.Context, tenant parley.TenantID, in *exportInput)
 
 // exportLines writes what a user sees from at on, as far as it comes, and returns the
 // last line.
-func (a *API) exportLines(ctx context.Context, who parley.Identity, at progress, lines *json.Encoder) (Exported, error) {
-	ids, err := a.service.Conversations(ctx, who)
-	if err != nil {
-		return Exported{}, err
-	}
+func (a *API) exportLines(ctx context.Context, who parley.Identity, ids []parley.ConversationID, at progress, lines *json.Encoder) (Exported, error) {
 	if at.conversation.IsZero() {
 		user := a.user(who)
 		pushRoutes{a}.addAddresses(who.User, user.Devices)
@@ -156,13 +160,16 @@ func (a *API) exportLines(ctx context.Context, who parley.Identity, at progress,
 			if time.Now().After(until) {
 				return Exported{Cursor: at.text()}, nil
 			}
-			page, err := at.next(ctx, a.service, who)
+			page, err := callExport.at(ctx, a, a.partition(who.Tenant, c), exporting{who, c, at.seq})
 			if err != nil {
 				return Exported{}, err
 			}
-			if err := a.exportMessages(&page, c, lines); err != nil {
-				return Exported{}, err
+			for i := range page.Messages {
+				if err := lines.Encode(Exported{Message: &ExportedMessage{c.String(), page.Messages[i]}}); err != nil {
+					return Exported{}, err
+				}
 			}
+			at.seq, at.over = page.Next, page.Over
 		}
 	}
 	return Exported{Complete: true}, nil
@@ -180,13 +187,21 @@ func (a *API) exportConversation(ctx context.Context, who parley.Identity, c par
 	return lines.Encode(Exported{Conversation: &shown})
 }
 
-func (a *API) exportMessages(page *chat.Page, c parley.ConversationID, lines *json.Encoder) error {
-	for i := range page.Items {
-		if it := &page.Items[i]; it.Withheld == 0 {
-			if err := lines.Encode(Exported{Message: &ExportedMessage{c.String(), a.message(&it.Message)}}); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+// exporting asks for the next messages of an export.
+type exporting struct {
+	Who          parley.Identity
+	Conversation parley.ConversationID
+	From         parley.Seq
+}
+
+type exportPage struct {
+	Messages []Message
+	Next     parley.Seq
+	Over     bool
+}
+
+func (a *API) exportHere(ctx context.Context, q exporting) (exportPage, error) {
+	at := progress{conversation: q.Conversation, seq: q.From}
+	page, err := at.next(ctx, a.service, q.Who)
+	return exportPage{a.messages(&page).Messages, at.seq, at.over}, err
 }

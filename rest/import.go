@@ -45,11 +45,18 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 	if in.Key == "" && in.Body.After == nil {
 		return nil, fmt.Errorf("%w: set the Idempotency-Key header or after, so that a retry stores nothing twice", parley.BadRequest)
 	}
+	authors := make([]string, len(in.Body.Messages))
+	for i := range authors {
+		authors[i] = in.Body.Messages[i].From
+	}
+	if _, err := a.directory().Find(ctx, tenant, authors...); err != nil { // one call for each shard, instead of each author
+		return nil, err
+	}
 	all := make([]letter, len(in.Body.Messages))
 	for i := range all {
 		l := &all[i]
 		l.from, l.draft, l.err = a.importedDraft(tenant, c, &in.Body.Messages[i], in.Body.Quiet, in.Body.After != nil)
-		if l.err != nil && !in.Body.Partial {
+		if l.err != nil && !in.Body.Partial || errors.Is(l.err, parley.Unavailable) {
 			return nil, fmt.Errorf("message %d: %w", i+1, l.err)
 		}
 		l.draft.Conversation, l.imported = c, true

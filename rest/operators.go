@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -171,12 +172,45 @@ func (a *API) inspect(ctx context.Context, tenant parley.TenantID, in *OfConvers
 }
 
 func (a *API) inspectOne(ctx context.Context, tenant parley.TenantID, c parley.ConversationID) (*content[Inspected], error) {
-	i, err := a.service.Inspect(ctx, tenant, c)
-	return answer(Inspected{
-		c.String(), i.Kind.String(), i.Title, i.Description, i.Picture, policyOf(i.Policy),
-		uint64(i.Last), uint64(i.Version), i.Changed, i.Active, a.members(i.Members), i.Followers,
-		int(i.Timer / time.Second), Metadata(i.Metadata), i.ExternalID, i.Encrypted,
-	}, err)
+	list, err := a.inspectAll(ctx, inspection{Tenant: tenant, Conversations: []parley.ConversationID{c}})
+	return answer(list[0], err)
+}
+
+type inspection struct {
+	Tenant        parley.TenantID
+	Conversations []parley.ConversationID
+	Listed        bool // show at most listedMembersMax members of each
+}
+
+func (a *API) inspectAll(ctx context.Context, q inspection) ([]Inspected, error) {
+	list := make([]Inspected, len(q.Conversations))
+	return list, scatter(ctx, a, callInspect, q.Conversations,
+		func(c parley.ConversationID) parley.PartitionID { return a.partition(q.Tenant, c) },
+		func(some []parley.ConversationID) inspection { return inspection{q.Tenant, some, q.Listed} },
+		func(some []parley.ConversationID, out []Inspected) {
+			for i, c := range some {
+				out[i].Members = append([]Member{}, out[i].Members...) // gob turns an empty list into nil
+				list[slices.Index(q.Conversations, c)] = out[i]
+			}
+		})
+}
+
+func (a *API) inspectHere(ctx context.Context, q inspection) (list []Inspected, _ error) {
+	for _, c := range q.Conversations {
+		i, err := a.service.Inspect(ctx, q.Tenant, c)
+		if err != nil {
+			return nil, err
+		}
+		if q.Listed {
+			i.Members = i.Members[:min(len(i.Members), listedMembersMax)]
+		}
+		list = append(list, Inspected{
+			c.String(), i.Kind.String(), i.Title, i.Description, i.Picture, policyOf(i.Policy),
+			uint64(i.Last), uint64(i.Version), i.Changed, i.Active, a.members(i.Members), i.Followers,
+			int(i.Timer / time.Second), Metadata(i.Metadata), i.ExternalID, i.Encrypted,
+		})
+	}
+	return list, nil
 }
 
 // Outcomes say what became of messages, in their order.
@@ -241,22 +275,53 @@ func (a *API) sendAs(ctx context.Context, tenant parley.TenantID, in *sendAsInpu
 	if err != nil {
 		return nil, err
 	}
-	all, at := make([]letter, 0, len(to)), make(map[parley.ConversationID]int, len(to))
+	var distinct []parley.ConversationID
 	for _, c := range to {
-		if _, ok := at[c]; !ok { // who is named twice gets it once
-			d.Conversation, at[c] = c, len(all)
-			all = append(all, letter{from: from, draft: d})
+		if !slices.Contains(distinct, c) { // who is named twice gets it once
+			distinct = append(distinct, c)
 		}
 	}
-	out, err := a.sendAll(ctx, in.Key, "send-as", all)
-	if err != nil {
+	outcomes := make(map[parley.ConversationID]Outcome, len(distinct))
+	err = scatter(ctx, a, callSend, distinct,
+		func(c parley.ConversationID) parley.PartitionID { return a.partition(tenant, c) },
+		func(some []parley.ConversationID) mailing { return mailing{from, d, some, in.Key} },
+		func(some []parley.ConversationID, out []Outcome) {
+			for i, c := range some {
+				outcomes[c] = out[i]
+			}
+		})
+	if err != nil && (in.Key != "" || len(outcomes) == 0) { // without a key, a retry would repeat what other shards have stored
 		return nil, err
 	}
 	each := make([]Outcome, len(to))
 	for i, c := range to {
-		each[i] = out.Body.Messages[at[c]]
+		var ok bool
+		if each[i], ok = outcomes[c]; !ok {
+			each[i] = Outcome{Conversation: c.String(), Problem: a.problemOf(err)}
+		}
 	}
 	return answer(Outcomes{each}, nil)
+}
+
+// mailing is one message for several conversations.
+type mailing struct {
+	From  parley.Identity
+	Draft parley.Draft
+	To    []parley.ConversationID
+	Key   string
+}
+
+func (a *API) sendHere(ctx context.Context, m mailing) ([]Outcome, error) {
+	all := make([]letter, len(m.To))
+	for i, c := range m.To {
+		m.Draft.Conversation = c
+		all[i] = letter{from: m.From, draft: m.Draft}
+	}
+	out, err := a.sendAll(ctx, m.Key, "send-as", all)
+	if err != nil {
+		return nil, err
+	}
+	return out.Body.Messages, nil
 }
 
 // recipients are where a service account writes: the conversation, or the direct one

@@ -75,11 +75,15 @@ type Profiles struct {
 	Profiles []Profile `json:"profiles"`
 }
 
-func (a *API) profiles(_ context.Context, who parley.Identity, in *profilesInput) (*content[Profiles], error) {
+func (a *API) profiles(ctx context.Context, who parley.Identity, in *profilesInput) (*content[Profiles], error) {
+	users, err := a.directory().Find(ctx, who.Tenant, in.Users...)
+	if err != nil {
+		return nil, err
+	}
 	out := Profiles{make([]Profile, len(in.Users))}
 	for i, subject := range in.Users {
 		out.Profiles[i].User = subject
-		if u, ok := a.service.User(who.Tenant, subject); ok {
+		if u := users[i]; !u.IsZero() {
 			p, _ := a.service.Profile(u)
 			out.Profiles[i] = Profile{User: subject, Name: p.Name, Picture: p.Picture}
 		}

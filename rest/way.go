@@ -90,6 +90,13 @@ func (a *API) way(ctx context.Context, tenant parley.TenantID, in *wayInput) (*c
 	if err != nil {
 		return nil, err
 	}
+	users := []parley.UserID{w.From}
+	for _, m := range w.Members {
+		users = append(users, m.User)
+	}
+	if err := a.directory().Load(ctx, users...); err != nil {
+		return nil, err
+	}
 	out := Way{Conversation: c.String(), Seq: in.Seq, From: a.subject(w.From), At: w.At, Sockets: "unknown", Steps: []Step{}, Left: []Write{}}
 	switch {
 	case a.opts.Passages == nil:

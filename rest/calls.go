@@ -1,0 +1,156 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/shard"
+)
+
+// call is a part of a request that runs in the shard that has its data. Without other shards it
+// is a function call.
+type call[In, Out any] struct {
+	shard.Method[In, Out]
+	run func(*API, context.Context, In) (Out, error)
+}
+
+func newCall[In, Out any](name string, once bool, run func(*API, context.Context, In) (Out, error)) call[In, Out] {
+	return call[In, Out]{shard.Method[In, Out]{Name: "rest." + name, Once: once}, run}
+}
+
+var (
+	callEnter   = newCall("enter", false, (*API).enterHere)
+	callShow    = newCall("show", false, (*API).showHere)
+	callInspect = newCall("inspect", false, (*API).inspectHere)
+	callExport  = newCall("export", false, (*API).exportHere)
+	callPut     = newCall("put-users", false, (*API).putHere)
+	callSend    = newCall("send", true, (*API).sendHere)
+	callList    = newCall("list", false, (*API).listHere)
+	callSync    = newCall("sync", false, (*API).syncHere)
+	callBadge   = newCall("badge", false, (*API).badgeHere)
+
+	callJoined        = newCall("joined", false, (*API).joinedHere)
+	callUsers         = newCall("users", false, (*API).usersHere)
+	callConversations = newCall("conversations", false, (*API).conversationsHere)
+)
+
+// callsPerRequest times Options.RequestsMax limits the calls that are answered at once.
+const callsPerRequest = 4
+
+// joinShards prepares the API for a cluster of several shards, if it is in one.
+func (a *API) joinShards() {
+	p := chat.PeersOf(a.service)
+	if p == nil || len(p.Map()) == 1 {
+		return
+	}
+	a.peers, a.forwards, a.calls = p, make(chan struct{}, a.opts.RequestsMax), make(chan struct{}, callsPerRequest*a.opts.RequestsMax)
+	a.copies = startKeyCopies(a.closing, p, a.opts.Shared)
+	for _, c := range []interface{ serve(*API) }{
+		callEnter, callShow, callInspect, callExport, callPut, callSend, callList, callSync, callBadge, callJoined, callUsers, callConversations,
+	} {
+		c.serve(a)
+	}
+}
+
+// leaveShards waits for what joinShards has started. a.closing must be done.
+func (a *API) leaveShards() {
+	for range cap(a.calls) {
+		a.calls <- struct{}{}
+	}
+	if a.copies != nil {
+		a.copies.running.Wait()
+	}
+}
+
+func (c call[In, Out]) serve(a *API) {
+	c.Handle(a.peers, func(ctx context.Context, in In) (out Out, err error) {
+		if a.closing.Err() != nil {
+			return out, parley.Stopping
+		}
+		select {
+		case a.calls <- struct{}{}:
+			defer func() { <-a.calls }()
+		default:
+			a.counters.overloaded.Add(1)
+			return out, parley.Overloaded
+		}
+		ctx, cancel := context.WithTimeout(chat.WithExplanations(ctx), timeout)
+		defer cancel()
+		defer context.AfterFunc(a.closing, cancel)()
+		failures := a.directory().Failures()
+		out, err = c.run(a, ctx, in)
+		switch _, coded := errors.AsType[parley.Code](err); {
+		case err != nil && a.closing.Err() != nil:
+			err = parley.Stopping
+		case err != nil && !coded:
+			a.problemOf(err) // logs it
+			err = parley.Unavailable
+		case err == nil && !c.Once:
+			err = a.named(failures)
+		}
+		return out, err
+	})
+}
+
+// at runs the call in the shard of a partition.
+func (c call[In, Out]) at(ctx context.Context, a *API, p parley.PartitionID, in In) (Out, error) {
+	if a.peers.Owns(p) {
+		return c.run(a, ctx, in)
+	}
+	return c.Call(ctx, a.peers, p, in)
+}
+
+// shardTimeout is how long a user's list, sync or badge waits for one shard.
+const shardTimeout = 6 * time.Second
+
+// exactly runs the call in the shard that owns exactly a range, as package merge requires.
+func (c call[In, Out]) exactly(ctx context.Context, a *API, r shard.Range, in In) (out Out, err error) {
+	ctx, cancel := context.WithTimeout(ctx, shardTimeout)
+	defer cancel()
+	var answered shard.Range
+	err = c.Each(ctx, a.peers, shard.SetOf(r.From), func(shard.Range) In { return in }, func(by shard.Range, o Out) { answered, out = by, o })
+	if err == nil && answered != r {
+		err = fmt.Errorf("%w: shard %d was split", parley.Unavailable, r.From)
+	}
+	return out, err
+}
+
+// scatter gives each shard the items in its partitions, concurrently. It calls got for the
+// shards that succeed, and returns an error if any fails.
+func scatter[T, In, Out any](ctx context.Context, a *API, c call[In, Out], items []T, partition func(T) parley.PartitionID, ask func([]T) In, got func([]T, Out)) error {
+	if a.peers == nil {
+		out, err := c.run(a, ctx, ask(items))
+		if err == nil {
+			got(items, out)
+		}
+		return err
+	}
+	var want shard.Set
+	for _, item := range items {
+		want.Add(partition(item))
+	}
+	in := func(r shard.Range) []T {
+		return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !r.Has(partition(item)) })
+	}
+	return c.Each(ctx, a.peers, want, func(r shard.Range) In { return ask(in(r)) }, func(r shard.Range, out Out) { got(in(r), out) })
+}
+
+func (a *API) directory() chat.Directory { return chat.DirectoryOf(a.service) }
+
+func (a *API) partition(tenant parley.TenantID, c parley.ConversationID) parley.PartitionID {
+	return a.service.Engine().Partition(tenant, c)
+}
+
+// named fails if a user could not be looked up since the directory had counted so many failures.
+// An answer would then show them as erased. Handlers load their users first, so this is rare.
+func (a *API) named(failures uint64) error {
+	if a.directory().Failures() != failures {
+		return fmt.Errorf("%w: the home shard of a user does not answer", parley.Unavailable)
+	}
+	return nil
+}

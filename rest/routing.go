@@ -1,0 +1,135 @@
+package rest
+
+import (
+	"context"
+	"crypto/sha256"
+	"net/http"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+)
+
+// destination says which shard serves a route.
+type destination uint8
+
+const (
+	anyShard       destination = iota + 1 // the handler asks the shards that it needs
+	toConversation                        // the owner of {conversation}
+	toInvitation                          // the owner of the conversation in {code}
+	toCaller                              // the home of the token's user
+	toUser                                // the home of {user}
+)
+
+// destinations has every route, by its operation ID.
+var destinations = map[string]destination{
+	"list-conversations": toCaller, "sync": toCaller, "badge": toCaller, "create-conversation": toCaller,
+	"get-profile": toCaller, "set-profile": toCaller, "upload-picture": toCaller, "block": toCaller, "unblock": toCaller,
+	"list-devices": toCaller, "revoke-device": toCaller, "set-push-address": toCaller, "remove-push-address": toCaller,
+
+	"get-conversation": toConversation, "describe-conversation": toConversation, "prefer": toConversation, "mark": toConversation,
+	"list-members": toConversation, "add-members": toConversation, "remove-member": toConversation, "set-role": toConversation,
+	"list-invitations": toConversation, "invite": toConversation, "report": toConversation,
+	"list-messages": toConversation, "send-message": toConversation, "edit-message": toConversation, "delete-message": toConversation,
+	"list-edits": toConversation, "react": toConversation, "take-back-reaction": toConversation, "list-amendments": toConversation,
+	"upload-media": toConversation, "download-media": toConversation,
+
+	"look-at-invitation": toInvitation, "take-back-invitation": toInvitation, "join": toInvitation,
+
+	"find-conversation": anyShard, "create-stream": anyShard, "list-profiles": anyShard, "search-users": anyShard,
+	"download-picture": anyShard, "get-push-settings": anyShard,
+
+	// With an API key:
+	"inspect-user": toUser, "inspect-list": toUser, "export-user": toUser, "erase-user": toUser,
+	"revoke-user-devices": toUser, "revoke-user-device": toUser,
+
+	"inspect-conversation": toConversation, "update-conversation": toConversation,
+	"admin-add-members": toConversation, "admin-remove-member": toConversation, "admin-set-role": toConversation,
+	"list-bans": toConversation, "ban": toConversation, "unban": toConversation,
+	"inspect-messages": toConversation, "delete-any-message": toConversation, "trace-message": toConversation,
+	"import-messages": toConversation, "list-imports": toConversation,
+
+	"create-token": anyShard, "list-users": anyShard, "import-users": anyShard, "list-reports": anyShard,
+	"list-all-conversations": anyShard, "create-conversation-as": anyShard, "send-as": anyShard,
+	"list-events": anyShard, "list-consumers": anyShard, "replay-consumer": anyShard,
+}
+
+// route returns the handler that a route has in a cluster of several shards. It authenticates a
+// request only as far as it must to find the owner, which checks everything again.
+func (a *API) route(to destination, admin bool) http.HandlerFunc {
+	if to == anyShard {
+		return a.serve
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		c, err := a.callerOf(r, admin)
+		if err != nil {
+			a.problemOf(err).answer(w)
+			return
+		}
+		p, valid := a.partitionOf(to, r, c)
+		if !valid || a.peers.Owns(p) { // any shard can refuse an invalid path
+			a.serve(w, r)
+		} else if err := a.forward(w, r, c, p); err != nil {
+			a.problemOf(err).answer(w)
+		}
+	}
+}
+
+// caller is whom a token or an API key names.
+type caller struct {
+	tenant  parley.TenantID
+	subject string   // empty for an API key
+	id      [16]byte // in limits
+	limits  *rates
+}
+
+func (a *API) callerOf(r *http.Request, admin bool) (c caller, err error) {
+	text, err := bearerOf(r.Header.Get("Authorization"))
+	if err != nil {
+		return c, err
+	}
+	if admin {
+		key, err := a.checkKey(text)
+		return caller{tenant: key.Tenant, id: keyCaller(key.ID), limits: a.admins}, err
+	}
+	c.limits = a.users
+	c.tenant, c.subject, _, err = a.verify(text)
+	digest := sha256.Sum256(append([]byte{byte(c.tenant), byte(c.tenant >> 8), byte(c.tenant >> 16), byte(c.tenant >> 24)}, c.subject...))
+	c.id = [16]byte(digest[:])
+	return c, err
+}
+
+func (a *API) partitionOf(to destination, r *http.Request, c caller) (p parley.PartitionID, valid bool) {
+	var id parley.ConversationID
+	var err error
+	switch to {
+	case toCaller:
+		return a.directory().HomeOf(c.tenant, c.subject), true
+	case toUser:
+		return a.directory().HomeOf(c.tenant, r.PathValue("user")), true
+	case toInvitation:
+		id, err = chat.InvitedTo(r.PathValue("code"))
+	default:
+		id, err = conversationOf(r.PathValue("conversation"))
+	}
+	return a.partition(c.tenant, id), err == nil
+}
+
+// forward passes a request on. It counts against the caller's concurrent requests here, and
+// against their rate only where it is served.
+func (a *API) forward(w http.ResponseWriter, r *http.Request, c caller, p parley.PartitionID) error {
+	if !c.limits.begin(c.id) {
+		a.counters.overloaded.Add(1)
+		return parley.Overloaded
+	}
+	defer c.limits.end(c.id)
+	select {
+	case a.forwards <- struct{}{}:
+		defer func() { <-a.forwards }()
+	default:
+		a.counters.overloaded.Add(1)
+		return parley.Overloaded
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), timeout+timeout/4)
+	defer cancel()
+	return a.peers.Forward(w, r.WithContext(ctx), p)
+}
