@@ -38,6 +38,7 @@ type consumers struct {
 	// Nil on a standalone server.
 	abort    context.CancelFunc // ends what the hub waits for
 	draining *sync.WaitGroup    // Replica.draining
+	dropping sync.WaitGroup     // leader.dropForeignMedia
 }
 
 // openConsumers starts the consumers. It must precede the first request.
@@ -49,7 +50,7 @@ func (l *leader) openConsumers() (err error) {
 	}
 	if l.term != nil {
 		o.Term, x.abort = context.WithCancel(l.term.context)
-		x.draining = &l.term.node.draining
+		x.draining, o.Everywhere = &l.term.node.draining, x.push.inUse
 	}
 	x.hub = events.New(l.service, o)
 	if err := addWebhooks(x.hub, c); err != nil {
@@ -66,6 +67,8 @@ func (l *leader) openConsumers() (err error) {
 	}
 	if err != nil {
 		x.release()
+	} else if l.term != nil {
+		x.dropping.Go(func() { l.dropForeignMedia(o.Term) })
 	}
 	return err
 }
@@ -109,6 +112,7 @@ func (x *consumers) release() {
 		return
 	}
 	x.abort()
+	x.dropping.Wait()
 	x.push.detach()
 	x.draining.Go(drain)
 }

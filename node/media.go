@@ -1,14 +1,36 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/media"
 )
+
+// dropForeignMedia deletes the attachment records that a split has given to another shard. It
+// retries until ctx ends.
+func (l *leader) dropForeignMedia(ctx context.Context) {
+	for pause := time.Second; ; pause = min(2*pause, time.Minute) {
+		err := l.media.DropForeign(ctx)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		if code, ok := errors.AsType[parley.Code](err); !ok || !code.Retry() {
+			l.config.Logger.Warn("cannot drop the attachment records of other shards; retrying", "err", err)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
 
 // paced gives files the time that they take to come and to go, in place of the deadlines
 // for pages. Who stops in the middle, or hardly moves, does not keep his place that long.
