@@ -57,6 +57,9 @@ func (o Outbox) renew(ctx context.Context) error {
 
 func (o Outbox) append(ctx context.Context, kind uint8, body []byte) error {
 	if c := o.Service.carries(outboxKey); c != nil {
+		if kind == kindEpoch && o.Service.shards.life.Err() != nil { // settings change between two Services, and Lead renews
+			return nil
+		}
 		return c.changeOutbox(o.Service.shards.values, kind, body, Position(engine.OutboxOf(o.Service.engine).Last())+1)
 	}
 	return o.Service.append(ctx, o.Service.place(outboxKey.A), parley.DefaultTenant, kind, body)

@@ -359,3 +359,15 @@ func TestSplitCarriesRows(t *testing.T) {
 		t.Errorf("last seen at %v, want the last heartbeat at %v", seen, at)
 	}
 }
+
+// A cluster changes its settings while the leader's Service is stopped.
+func TestShardEnablesOutboxWhileStopped(t *testing.T) {
+	f := newFleet(t, Options{})
+	w := f.on[1]
+	w.shards.close()
+	f.tables[1].onSet(func([]shared.Value) { t.Error("a stopped Service writes a value") })
+	f.check(Outbox{w.Service}.SetEnabled(t.Context(), true))
+	f.tables[1].onSet(nil)
+	f.failOver(1)
+	f.check(Outbox{w.Service}.SavePosition(t.Context(), "consumer", 0))
+}
