@@ -86,15 +86,15 @@ func Start(o Options) *Controller {
 	c := &Controller{opts: o, loaded: make(chan struct{}), stopWork: func() {}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.running.Go(func() {
-		for pause := pollEvery; c.ctx.Err() == nil; pause = min(2*pause, 30*time.Second) {
+		for warned := time.Now(); c.ctx.Err() == nil; sleep(c.ctx, 2*pollEvery) {
 			err := c.load()
 			if err == nil {
 				close(c.loaded)
 				return
-			} else if pause > retryMax && c.ctx.Err() == nil {
+			} else if time.Since(warned) > stepMax && c.ctx.Err() == nil {
+				warned = time.Now()
 				o.Logger.Warn("cannot plan the cluster's shards; retrying", "err", err)
 			}
-			sleep(c.ctx, pause)
 		}
 	})
 	return c
@@ -136,6 +136,9 @@ func (c *Controller) load() error {
 		p.include(address)
 	}
 	states := c.observe(c.ctx)
+	if i := slices.IndexFunc(states, func(s State) bool { return len(s.Joining) > 0 }); i >= 0 {
+		return fmt.Errorf("%s has not joined yet", states[i].Joining[0])
+	}
 	first := Change{Shards: max(o.Shards, len(states)), Replicas: cmp.Or(o.Replicas, min(3, len(o.Peers))), Rebalance: true}
 	if p, err = c.change(c.ctx, p, states, &first); err != nil {
 		return err

@@ -53,7 +53,9 @@ func (l *Layout) next(s State) (Step, bool) {
 	want := l.Shards[first].Replicas
 	step := func(action, node string) (Step, bool) { return Step{Shard: s.From, Action: action, Node: node}, true }
 	if first != last { // split first, so that less is copied
-		if len(s.Joining) > 0 {
+		if len(s.Joining) > 0 && slices.ContainsFunc(l.Holds(s.Joining[0]), s.Has) {
+			return step(Add, s.Joining[0])
+		} else if len(s.Joining) > 0 {
 			return step(Remove, s.Joining[0])
 		}
 		return Step{Shard: s.From, Action: Split, At: l.Shards[(first+last+1)/2].From}, true
