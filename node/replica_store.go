@@ -101,6 +101,7 @@ func (r *Replica) openStore(id shard.ID, dir string) (member.Store, error) {
 	if o.Engine.Replicated = true; id != shard.Meta {
 		o.Engine.Logger = c.Logger.With("shard", id)
 	}
+	divide(&o.Engine, r.shares())
 	o.Engine.ArchiveLocalFree = 2 * uint64(media.New(vfs.Default, "", c.Media).Reserve())
 	if r.sampler != nil {
 		o.Engine.SampleEvery, o.Engine.Sampled = r.sampler.every, r.sampler.sampled
