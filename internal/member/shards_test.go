@@ -64,7 +64,11 @@ func TestMoveEverythingToASpare(t *testing.T) {
 	lone := peer.NewClient(c.peers[3:], nil) // it knows only the spare
 	defer lone.Close()
 	conn, err := lone.DialLeader(c.ctx(), 1)
-	check(t, errors.Join(err, conn.Close()))
+	check(t, err)
+	check(t, conn.Close())
+	if s, err := lone.Shard(1).Status(c.ctx()); err != nil || s.Range != upper {
+		t.Errorf("the status through the spare: %+v, %v", s, err)
+	}
 	if l, ok := lone.Shard(1).Leader(); !slices.Equal(lone.Map(), shard.Map{lower, upper}) || ok && l.Region != "here" {
 		t.Errorf("map %v, leader %+v", lone.Map(), l)
 	}

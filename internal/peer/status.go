@@ -156,6 +156,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 // Status asks the shard's members and invited nodes, and returns the leader's view, or else the
 // newest, completed with what each node says about itself. It fails if no running replica answers.
 func (h Shard) Status(ctx context.Context) (*Status, error) {
+	h.client.tracker.settle(ctx)
 	s, err := h.status(ctx, h.addresses())
 	if err != nil {
 		return nil, err

@@ -30,10 +30,11 @@ func (c *Client) Map() shard.Map {
 	return nil
 }
 
-// AwaitMap returns the map once there is one.
+// AwaitMap returns the map once there is one, and every reachable node has contributed to it.
 func (c *Client) AwaitMap(ctx context.Context) (shard.Map, error) {
 	for {
 		changed := c.Changed()
+		c.tracker.settle(ctx)
 		if m := c.Map(); m != nil {
 			return m, nil
 		}

@@ -43,6 +43,7 @@ type group struct {
 type watch struct {
 	view      view
 	connected bool
+	began     time.Time
 	err       error // why there is no connection
 	cancel    context.CancelFunc
 }
@@ -147,6 +148,27 @@ func (t *tracker) explain(id shard.ID) error {
 	return err
 }
 
+// settleMax is how long settle waits for a node that neither answers nor refuses.
+const settleMax = time.Second
+
+// settle waits until the first attempt to watch each known node has had a result.
+func (t *tracker) settle(ctx context.Context) {
+	for t.unsettled() && Sleep(ctx, time.Millisecond) {
+	}
+}
+
+func (t *tracker) unsettled() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.start()
+	for _, w := range t.watches {
+		if !w.connected && w.err == nil && time.Since(w.began) < settleMax {
+			return true
+		}
+	}
+	return false
+}
+
 // watchesMax limits the nodes that a client watches.
 const watchesMax = 1024
 
@@ -156,7 +178,7 @@ func (t *tracker) watch(address string) {
 		return
 	}
 	ctx, cancel := context.WithCancel(t.ctx)
-	w := &watch{cancel: cancel}
+	w := &watch{cancel: cancel, began: time.Now()}
 	t.watches[address] = w
 	t.running.Go(func() {
 		for wait := time.Duration(0); Sleep(ctx, wait); {
