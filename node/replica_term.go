@@ -317,7 +317,9 @@ func (s *serving) routes() http.Handler {
 	if s.term.placement != nil {
 		tools.Handle(placement.Path, s.term.placement)
 	}
-	serveKeys(tools, s.table)
+	if s.peers.Owns(shard.Meta) {
+		serveKeys(tools, s.table, s.rest.KeysChanged)
+	}
 	serveCheckpoint(tools, s.service.Engine(), s.term.Term)
 	mux := s.mux(s.term.node.page)
 	mux.Handle("/cluster/", s.confirmed(tools))

@@ -26,8 +26,9 @@ import (
 // Each request may be repeated. The caller generates a key, and sends only its hash.
 const keysPath = "/cluster/keys"
 
-// serveKeys adds the routes for API keys to the leader's handler.
-func serveKeys(mux *http.ServeMux, t shared.Table) {
+// serveKeys adds the routes for API keys to the handler of shard 0's leader. It calls changed
+// before it answers a request that may have changed them.
+func serveKeys(mux *http.ServeMux, t shared.Table, changed func(context.Context)) {
 	keys := auth.NewSharedAPIKeys(t)
 	answer := func(w http.ResponseWriter, body any, err error) {
 		switch {
@@ -49,10 +50,14 @@ func serveKeys(mux *http.ServeMux, t shared.Table) {
 			answer(w, nil, fmt.Errorf("%w: invalid API key: %w", parley.BadRequest, err))
 			return
 		}
-		answer(w, nil, keys.Add(key))
+		err := keys.Add(key)
+		changed(r.Context())
+		answer(w, nil, err)
 	})
 	mux.HandleFunc("DELETE "+keysPath, func(w http.ResponseWriter, r *http.Request) {
-		answer(w, nil, keys.Revoke(r.URL.Query().Get("id")))
+		err := keys.Revoke(r.URL.Query().Get("id"))
+		changed(r.Context())
+		answer(w, nil, err)
 	})
 }
 
