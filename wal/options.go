@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"crypto/rand"
 	"io"
 	"log/slog"
@@ -14,6 +15,10 @@ type Options struct {
 	// Larger files are recycled less often; with Retain it is also the size of
 	// each buffer. Default 64 MiB, at least 64 KiB.
 	FileSize int
+
+	// FirstFileSize, if it is less than FileSize, is that of the file which Open makes and
+	// waits for. A batch that is too large for it gets ErrFull until the next file is ready.
+	FirstFileSize int
 
 	// FilesMax bounds the files that hold records not yet trimmed, together
 	// with those kept for recycling. When all are in use and the last is full,
@@ -87,6 +92,7 @@ func (o Options) withDefaults() Options {
 		o.FileSize = 64 << 20
 	}
 	o.FileSize = alignUp(max(o.FileSize, fileSizeMin))
+	o.FirstFileSize = min(alignUp(max(cmp.Or(o.FirstFileSize, o.FileSize), fileSizeMin)), o.FileSize)
 	if o.FilesMax == 0 {
 		o.FilesMax = 6
 	}

@@ -57,7 +57,7 @@ func (l *Log) prepareFile() step {
 		freeBuffer(b)
 	}
 
-	f, err := l.newFile(number, old, buffer, l.gently())
+	f, err := l.newFile(number, l.opts.FileSize, old, buffer, l.gently())
 	if err != nil {
 		if !errors.Is(err, ErrClosed) {
 			l.opts.Logger.Warn("cannot create the next log file", "dir", l.dir, "err", err)
@@ -144,13 +144,13 @@ func (l *Log) takeBuffer(old *file) (buffer []byte, odd [][]byte) {
 // newFile makes an empty file: a former one under a new name, or a new one
 // filled with zeros, so that no write of ours ever allocates on the disk. Its
 // header is durable before a frame can be.
-func (l *Log) newFile(number uint64, old *file, buffer []byte, p pace) (*file, error) {
-	f := &file{number: number, name: fileName(number), size: l.opts.FileSize, buffer: buffer}
+func (l *Log) newFile(number uint64, size int, old *file, buffer []byte, p pace) (*file, error) {
+	f := &file{number: number, name: fileName(number), size: size, buffer: buffer}
 	f.limit = f.size - blockSize
 	err := f.makeBuffer(p)
 	path := l.fs.PathJoin(l.dir, f.name)
 	if err == nil {
-		err = l.place(path, old, p)
+		err = l.place(path, size, old, p)
 	}
 	if err == nil {
 		err = l.begin(f, path)
@@ -228,11 +228,11 @@ func (l *Log) yield(took time.Duration) error {
 }
 
 // place puts a file of the right size at path and makes its name durable.
-func (l *Log) place(path string, old *file, p pace) error {
+func (l *Log) place(path string, size int, old *file, p pace) error {
 	if old != nil {
 		former := l.fs.PathJoin(l.dir, old.name)
 		old.close()
-		if old.size == l.opts.FileSize {
+		if old.size == size {
 			if err := l.fs.Rename(former, path); err != nil {
 				return fmt.Errorf("recycle %s: %w", old.name, err)
 			}
@@ -242,17 +242,17 @@ func (l *Log) place(path string, old *file, p pace) error {
 			return fmt.Errorf("remove %s: %w", old.name, err)
 		}
 	}
-	if err := l.fillZero(path, p); err != nil {
+	if err := l.fillZero(path, size, p); err != nil {
 		return err
 	}
 	return l.syncDir()
 }
 
 // fillZero writes the zeros past the page cache where that can be.
-func (l *Log) fillZero(path string, p pace) error {
+func (l *Log) fillZero(path string, size int, p pace) error {
 	if l.direct() {
 		if h, ok := createDirect(path); ok {
-			err := l.fill(h, p)
+			err := l.fill(h, size, p)
 			if !errors.Is(err, syscall.EINVAL) {
 				return err
 			}
@@ -262,15 +262,15 @@ func (l *Log) fillZero(path string, p pace) error {
 	if err != nil {
 		return fmt.Errorf("create log file: %w", err)
 	}
-	return l.fill(h, p)
+	return l.fill(h, size, p)
 }
 
-func (l *Log) fill(h vfs.File, p pace) error {
-	zeros, err := newBuffer(min(p.piece, l.opts.FileSize))
+func (l *Log) fill(h vfs.File, size int, p pace) error {
+	zeros, err := newBuffer(min(p.piece, size))
 	if err == nil {
-		err = p.inPieces(l.opts.FileSize, len(zeros), func(off, n int) error {
+		err = p.inPieces(size, len(zeros), func(off, n int) error {
 			_, err := h.Write(zeros[:n])
-			if end := off + n; err == nil && p.sync > 0 && end%p.sync == 0 && end < l.opts.FileSize {
+			if end := off + n; err == nil && p.sync > 0 && end%p.sync == 0 && end < size {
 				err = h.Sync()
 			}
 			return err

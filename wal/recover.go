@@ -120,8 +120,12 @@ func (l *Log) beginFirst() (err error) {
 	if len(l.free) > 0 {
 		old, l.free = l.free[0], l.free[1:]
 	}
+	size := l.opts.FirstFileSize
+	if old != nil && old.size == l.opts.FileSize {
+		size = old.size
+	}
 	l.number++
-	if l.current, err = l.newFile(l.number, old, nil, hurry); err != nil {
+	if l.current, err = l.newFile(l.number, size, old, nil, hurry); err != nil {
 		if old == nil { // a partial file would take the rest of a nearly full disk
 			l.takeBack(l.number, nil)
 		}

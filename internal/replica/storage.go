@@ -79,6 +79,7 @@ func (s *storage) open(cut engine.ReplicaCut, o wal.Options) error {
 	size := min(cut.HeadSize, logFileMax)
 	s.filesMax = logHeadsMax * cut.HeadSize / size
 	o.FileSize, o.FilesMax, o.BatchMax = size+size/16, s.filesMax, 8<<20
+	o.FirstFileSize = logFileMax / 4 // the child of a split waits for it
 	o.Replay, o.Checked = s.replay, s.checked
 	err := errNoLog
 	if s.state.Log != 0 {

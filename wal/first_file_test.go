@@ -1,0 +1,30 @@
+package wal
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+func TestFirstFileSize(t *testing.T) {
+	fs, opts := vfs.NewMem(), Options{FileSize: 1 << 20, FirstFileSize: 1, BatchMax: 1 << 20}
+	var written []string
+	for _, before := range [][]string{nil, {"small"}, nil} { // the first file may stay empty
+		l := byHand(t, fs, byte(len(written)), opts)
+		large := strings.Repeat("x", 2*fileSizeMin)
+		if _, err := l.Append(batch(large)); !errors.Is(err, ErrFull) {
+			t.Fatalf("a batch that exceeds the first file returned %v", err)
+		}
+		for l.Step() {
+		}
+		for _, body := range append(before, large) {
+			write(t, l, body)
+			written = append(written, body)
+		}
+		closeLog(t, l)
+		expect(t, fs, 1, written)
+		opts.FileSize += fileSizeMin // so that no file is recycled
+	}
+}
