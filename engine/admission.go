@@ -92,7 +92,7 @@ func (e *Engine) refuse(b *Batch) error {
 // costs milliseconds, and mostly flushes bring it, so that it is done now and then:
 // to refuse must be cheap.
 func (e *Engine) memoryFull() bool {
-	over := func() bool { return e.rowBytes.Load() > int64(e.opts.RowMemory)/4*5 }
+	over := func() bool { return e.rowBytes.Load() > e.rowLimit.Load()/4*5 }
 	if !over() {
 		return false
 	}

@@ -32,7 +32,7 @@ func (e *Engine) boundHead() bool {
 		}
 		return false
 	}
-	if e.held != nil || e.head.empty() || e.head.rowBytes() < e.opts.RowMemory/8 {
+	if e.held != nil || e.head.empty() || int64(e.head.rowBytes()) < e.rowLimit.Load()/8 {
 		return false
 	}
 	e.closeHead()
@@ -176,7 +176,7 @@ func (e *Engine) closesHead(g wal.Group) bool {
 }
 
 func (e *Engine) headIsFull() bool {
-	return int(e.head.changes.n)+len(e.head.slots) >= e.opts.HeadRowsMax || e.head.rowBytes() >= e.opts.RowMemory/8
+	return int(e.head.changes.n)+len(e.head.slots) >= e.opts.HeadRowsMax || int64(e.head.rowBytes()) >= e.rowLimit.Load()/8
 }
 
 // complete ends the batches that are done.
@@ -431,7 +431,7 @@ func (e *Engine) keepHead(h *head) {
 // relieve has Open flush while there are more rows than memory may hold: without it
 // they could not be evicted, and what comes next would be refused.
 func (e *Engine) relieve() {
-	for e.opening && e.rowBytes.Load() > int64(e.opts.RowMemory) {
+	for e.opening && e.rowBytes.Load() > e.rowLimit.Load() {
 		if e.opts.Manual && !e.flushNext() || !e.opts.Manual && !e.flushFirst() {
 			return
 		}

@@ -56,21 +56,22 @@ func (s *sharedArchive) deletes(name string) bool {
 }
 
 // unusedByPeers filters objects that this shard was found not to use before the call.
-func (s *sharedArchive) unusedByPeers(names []string) ([]string, error) {
+func (s *sharedArchive) unusedByPeers(names []string) []string {
 	if len(names) == 0 || !s.catalogue.wasSplit() || mutant.On(mutant.SplitSharedObjectDeleted) {
-		return names, nil
+		return names
 	}
 	ask := s.log.e.replica.archivePeers.Load()
 	if ask == nil || *ask == nil {
-		return nil, nil
+		return nil
 	}
 	used, err := (*ask)(s.ctx, names)
 	if err != nil {
-		return nil, fmt.Errorf("ask the other shards which objects they use: %w", err)
+		s.opts.Logger.Warn("cannot ask the other shards which archive objects they use; keeping the objects", "err", err)
+		return nil
 	}
 	slices.Sort(used)
 	return slices.DeleteFunc(names, func(name string) bool {
 		_, found := slices.BinarySearch(used, name)
 		return found
-	}), nil
+	})
 }

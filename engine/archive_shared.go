@@ -33,7 +33,7 @@ type sharedArchive struct {
 
 	listedTerm uint64 // in which the archive was last listed; 0: an object may have become unused since
 	listedAt   time.Time
-	shared     bool   // at that time other shards used an object that this one does not
+	shared     bool   // at that time other shards may have used an object that this one does not
 	lastTried  uint64 // first head of the segment that adoptNext took last
 }
 
@@ -221,10 +221,7 @@ func (s *sharedArchive) logUnused() (bool, error) {
 			candidates = append(candidates, info.Name)
 		}
 	}
-	names, err := s.unusedByPeers(candidates)
-	if err != nil {
-		return false, err
-	}
+	names := s.unusedByPeers(candidates)
 	if len(names) == 0 {
 		s.listedTerm, s.listedAt, s.shared = s.term, now, len(candidates) > 0
 		return false, nil

@@ -29,6 +29,9 @@ func (e *Engine) watchDisk() {
 
 // lookAtRoom reports false where the file system does not tell its room.
 func (e *Engine) lookAtRoom() bool {
+	if e.replica != nil && e.replica.approachShare() {
+		e.shrink()
+	}
 	usage, err := e.fs.GetDiskUsage(e.dir)
 	if err == nil {
 		e.noteRoom(usage.AvailBytes)

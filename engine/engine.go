@@ -55,6 +55,7 @@ type Engine struct {
 
 	rowCount  atomic.Int64 // of other tables than the conversations'
 	rowBytes  atomic.Int64 // memory of conversations
+	rowLimit  atomic.Int64 // Options.RowMemory, or less in a replica that shares it
 	batches   atomic.Int64 // taken and not done
 	admitting atomic.Int64 // appends that look at conversations
 	shut      atomic.Bool  // no append does any more

@@ -351,7 +351,7 @@ func (e *Engine) retire(h *head) {
 // shrink evicts rows, which a flush has made clean, where they are above the bound.
 func (e *Engine) shrink() {
 	for _, p := range e.partitions {
-		if e.rowBytes.Load() <= int64(e.opts.RowMemory) {
+		if e.rowBytes.Load() <= e.rowLimit.Load() {
 			return
 		}
 		p.mu.Lock()

@@ -108,10 +108,16 @@ type loaded struct {
 // loadLoop brings rows until the queue has ended.
 func (e *Engine) loadLoop() {
 	stage("load")
+	probe := segment.NewFinder(e.fs, 1, readWidth)
+	e.stats.ioUring.Store(probe.HasRing())
+	probe.Close()
+	first := e.loads.take(nil, loadTogether) // an idle store needs no io_uring, nor a thread for it
+	if len(first) == 0 {
+		return
+	}
 	l := e.newLoader(loadTogether, readWidth)
 	defer l.rows.Close()
-	e.stats.ioUring.Store(l.rows.HasRing())
-	for {
+	for l.loads = first; ; {
 		l.loads = e.loads.take(l.loads, loadTogether)
 		if len(l.loads) == 0 {
 			return

@@ -111,7 +111,7 @@ func (e *Engine) account(p *partition) {
 	}
 	used := e.rowBytes.Add(int64(n - p.accounted))
 	p.accounted = n
-	if used > int64(e.opts.RowMemory) {
+	if used > e.rowLimit.Load() {
 		e.evict(p, evictOnce)
 	}
 }
@@ -120,7 +120,7 @@ func (e *Engine) account(p *partition) {
 // it changed last. Such images count as rows do. The partition is locked.
 func (e *Engine) capture(p *partition, head uint64, c *Conversation) {
 	n := e.headOf(head).capture(p, c)
-	if n > 0 && e.rowBytes.Add(int64(n)) > int64(e.opts.RowMemory) {
+	if n > 0 && e.rowBytes.Add(int64(n)) > e.rowLimit.Load() {
 		e.evict(p, evictOnce)
 	}
 }
@@ -131,7 +131,7 @@ func (e *Engine) evict(p *partition, most int) {
 	if p.closed {
 		return
 	}
-	over := int(min(e.rowBytes.Load()-int64(e.opts.RowMemory), int64(most)))
+	over := int(min(e.rowBytes.Load()-e.rowLimit.Load(), int64(most)))
 	rows := p.conversations.evict(over, uint32(e.oldest.Load()))
 	e.stats.evicted.Add(uint64(rows))
 	n := p.conversations.bytes()

@@ -39,6 +39,7 @@ func Open(fs vfs.FS, dir string, m Machine, opts Options) (*Engine, error) {
 		fs: fs, dir: dir, opts: opts.withDefaults(), machine: m,
 		timings: newTimings(), landed: landed{some: make(chan struct{}, 1)}, commits: make(chan commit, commitQueue), ended: make(chan struct{}),
 	}
+	e.rowLimit.Store(int64(e.opts.RowMemory))
 	e.companions, _ = m.(Companions)
 	e.flushes = make(chan *head, e.opts.headsQueue())
 	e.loads.some.L = &e.loads.mu
@@ -195,7 +196,7 @@ func (e *Engine) evictReplayed() {
 	for _, p := range e.partitions {
 		p.mu.Lock()
 		t := &p.conversations
-		for t.vain = 0; e.rowBytes.Load() > int64(e.opts.RowMemory) && t.vain < 2*int(t.top); {
+		for t.vain = 0; e.rowBytes.Load() > e.rowLimit.Load() && t.vain < 2*int(t.top); {
 			e.evict(p, evictPartition)
 		}
 		p.mu.Unlock()

@@ -45,6 +45,9 @@ type Replica struct {
 	closing   atomic.Bool // a command that closes the head is in flight
 	renew     atomic.Bool // the consensus protocol has yet to be asked for a renewal
 
+	sharing sync.Mutex // guards sharers and changes of Engine.rowLimit
+	sharers int        // see ShareMemory
+
 	archivePeers atomic.Pointer[ArchivePeers]
 
 	// Drive is for manual mode: a call that waits for the log repeats it while it reports progress.

@@ -360,9 +360,7 @@ func TestSharedObjectsAwaitAnswer(t *testing.T) {
 			ReplicaOf(c.leader.e).SetArchivePeers(func(context.Context, []string) ([]string, error) { return nil, shard.ErrUnreachable })
 		}
 		c.pass(2 * tierKeep)
-		if err := c.leader.settle(); err != nil && !errors.Is(err, shard.ErrUnreachable) {
-			t.Fatal(err)
-		}
+		c.must(c.leader.settle())
 	}
 	child.checkEqual()
 }

@@ -90,7 +90,7 @@ func (e *Engine) Stats() Stats {
 		RefusedFull: e.stats.refusedFull.Load(), RefusedDisk: e.stats.refusedDisk.Load(),
 		RefusedRows: e.stats.refusedRows.Load(), RefusedMemory: e.stats.refusedMemory.Load(), RefusedWaiting: e.stats.refusedWaiting.Load(),
 		Rows: e.rowCount.Load(), RowsMax: int64(e.opts.RowsMax),
-		RowBytes: e.rowBytes.Load(), RowMemory: int64(e.opts.RowMemory),
+		RowBytes: e.rowBytes.Load(), RowMemory: e.rowLimit.Load(),
 		Made: e.stats.conversations.Load(), Loads: e.stats.loads.Load(), LoadErrors: e.stats.loadErrors.Load(), Evicted: e.stats.evicted.Load(),
 		IOUring: e.stats.ioUring.Load(),
 		Waiting: e.waiting.Load(), WaitingMax: int64(e.opts.WaitingMax),
@@ -110,7 +110,7 @@ func (e *Engine) Stats() Stats {
 	e.scrub.describe(&s)
 	e.archive.describe(&s.Archive)
 	s.MergesDue, s.MergeDebt = mergeDebt(e.segments.current.Load().all, mergeWidth, e.opts.SealEvery)
-	s.BlockMax = int64(e.opts.BlockCache)
+	s.BlockMax = e.blockLimit()
 	return s
 }
 

@@ -59,6 +59,17 @@ func NewBlockCache(bytes int64) *BlockCache {
 	return c
 }
 
+// Resize changes the number of bytes, and drops what is above it.
+func (c *BlockCache) Resize(bytes int64) {
+	for i := range c.shards {
+		s := &c.shards[i]
+		s.mu.Lock()
+		s.max = bytes / cacheShards
+		s.shrink()
+		s.mu.Unlock()
+	}
+}
+
 // Stats counts.
 func (c *BlockCache) Stats() CacheStats {
 	s := CacheStats{Hits: c.hits.Load(), Misses: c.misses.Load()}
