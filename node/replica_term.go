@@ -158,6 +158,7 @@ func (t *term) start() (s *serving, err error) {
 		s.hook.close()
 		return nil, err
 	}
+	connectArchive(e, s.peers)
 	s.delivering.Store(true)
 	s.context, s.cancel = context.WithCancel(t.context)
 	s.handler = s.routes()
@@ -258,6 +259,7 @@ func (t *term) stop(s *serving) error {
 	s.cancel()
 	err = errors.Join(err, s.rest.Close(), s.stop())
 	s.table.close()
+	engine.ReplicaOf(t.store.Engine()).SetArchivePeers(nil)
 	s.peers.Close()
 	return err
 }

@@ -34,6 +34,11 @@ faults() {
 		replica-archive-deletes-unlogged  engine  TestReplicatedTiersDeposedLeader
 		replica-flags-override-log        node    TestClusterSettings
 		replica-deletes-unlogged          node    TestSharedMediaDeposedLeader
+		split-child-recreated             internal/replica  TestChildIsMadeOnce
+		split-skipped-for-snapshot        internal/replica  TestSplitPrecedesSnapshot
+		split-foreign-applied             engine  TestCommandAfterSplit
+		split-foreign-data-kept           engine  TestSplitPurges
+		split-shared-object-deleted       engine  TestSplitPurges
 		gateway-order-ignores-term        link    TestSessionsAreOrderedAcrossLeaders
 		gateway-resends-nothing           link    TestFailoverResendsInOrder
 		gateway-trusts-refusal            link    TestRefusalOfAResentSend
@@ -62,7 +67,7 @@ faults() {
 	END
 	# A simulator must catch them all, but for those that it meets too seldom or does not run.
 	for name in $(names | grep -v '^\(push-dropped\|two-frames-in-one-write\|stale-mark-taken\|erasure-forgotten\|log-not-renewed\)$' |
-		grep -v '^gateway-\|^leader-\|^merge-\|^route-\|^shard-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
+		grep -v '^gateway-\|^leader-\|^merge-\|^route-\|^shard-\|^split-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
 		simulate "$name" 200
 	done
 }

@@ -50,6 +50,9 @@ line is "sound" and the exit status is 0; otherwise it is 1.`,
 			remedy := "do not modify the directory; restore it from a backup"
 			if c := r.Replica; c != nil {
 				_, _ = fmt.Fprintf(out, "cluster        %s, member %s\nraft log       to term %d, entry %d; digest %016x at entry %d\n", c.Cluster, cmp.Or(c.Member, "unknown"), c.LastTerm, c.Last, c.Digest, c.Index)
+				if c.From > 0 || int(c.To) < r.Partitions {
+					_, _ = fmt.Fprintf(out, "shard          partitions %d to %d; %d rows and messages of other shards are waiting to be removed\n", c.From, c.To-1, c.Foreign)
+				}
 				remedy = "if the other nodes have a majority, move the directory aside and start this node with an empty one"
 			}
 			if r.EventFiles > 0 {
