@@ -119,14 +119,15 @@ var layers = map[string][]string{
 	"internal/crashtest":         {"verify", "client", "auth", "wire"},
 	"internal/apitest":           {},
 	"internal/e2eetest":          {},
-	"internal/model":             {"node", "client", "auth", "wire"},
+	"internal/model":             {"internal/testcluster", "tiering/object", "node", "client", "auth", "wire"},
 	"internal/wsconform":         {"auth", "wire"},
 	"internal/wsconform/mutants": {},
 	"internal/benchwatch":        {},
 	"internal/deploytest":        {"client"},
 	"internal/compat":            {},
 
-	"internal/scenario":       {"client", "auth", "wire"},
+	"internal/testcluster":    {"internal/child", "internal/peer", "internal/placement", "internal/shard"},
+	"internal/scenario":       {"internal/testcluster", "client", "auth", "wire"},
 	"internal/scenario/stage": {"internal/scenario"},
 }
 

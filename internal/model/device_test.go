@@ -70,7 +70,8 @@ func (d *device) connect(s *server) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	if d.conn, err = client.Dial(ctx, "ws"+s.url[len("http"):]+"/ws", client.DialOptions{Token: token, DeviceID: d.id}); err != nil {
+	url := s.urls[int(d.id[0])%len(s.urls)]
+	if d.conn, err = client.Dial(ctx, "ws"+url[len("http"):]+"/ws", client.DialOptions{Token: token, DeviceID: d.id}); err != nil {
 		return err
 	}
 	if d.stream == 0 {

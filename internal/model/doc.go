@@ -22,5 +22,6 @@
 //   - A block or a hidden read changes nothing that the other user receives (observer_test.go).
 //
 // Settings by environment: PARLEY_SEEDS says how many worlds there are, PARLEY_SEED
-// chooses one and tells all that happened in it.
+// chooses one and tells all that happened in it. PARLEY_SHARDS and PARLEY_NODES replace the
+// server by a cluster; see internal/testcluster.
 package model

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/testcluster"
 	"github.com/parleychat/parley/internal/testenv"
 )
 
@@ -43,6 +44,9 @@ func TestModel(t *testing.T) {
 		first, last = uint64(one), uint64(one)
 	}
 	lanes := make([][]uint64, 2*len(operators))
+	if testcluster.Wanted() { // each lane runs all its nodes
+		lanes = lanes[:len(operators)]
+	}
 	for seed := first; seed <= last; seed++ {
 		i := seed % uint64(len(lanes))
 		lanes[i] = append(lanes[i], seed)
@@ -78,7 +82,11 @@ const failuresMax = 5
 // playAll plays worlds on one server, one after the other.
 func playAll(t *testing.T, l limits, seeds []uint64, sum *figures, aloud bool) {
 	s := &server{dir: folder(t), limits: l, tokens: map[string]string{}}
-	if err := s.start(); err != nil {
+	var err error
+	if s.cluster, err = testcluster.New(); err == nil {
+		err = s.start()
+	}
+	if err != nil {
 		t.Error(err)
 		return
 	}

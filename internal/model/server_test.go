@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/testcluster"
 	"github.com/parleychat/parley/node"
 )
 
@@ -31,7 +32,8 @@ type limits struct {
 const (
 	serveFolder = "PARLEY_MODEL_FOLDER"
 	serveLimits = "PARLEY_MODEL_LIMITS"
-	serveLater  = "PARLEY_MODEL_LATER" // by how much its clock is ahead
+	serveLater  = "PARLEY_MODEL_LATER"  // by how much its clock is ahead
+	serveLayout = "PARLEY_MODEL_LAYOUT" // of the cluster, or null
 )
 
 // serve is the process of a server. It ends when its standard input does, and so
@@ -54,10 +56,6 @@ func serve(dir string) error {
 	later.Store(int64(ahead))
 	c.Chat.Engine.Now = func() time.Time { return time.Now().Add(time.Duration(later.Load())) }
 	c.Cluster.ExpireEvery = 10 * time.Millisecond
-	n, err := node.Open(c)
-	if err != nil {
-		return err
-	}
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); { // each is how much time passes
@@ -68,6 +66,16 @@ func serve(dir string) error {
 		}
 		stop()
 	}()
+	var layout *testcluster.Layout
+	if err := json.Unmarshal([]byte(os.Getenv(serveLayout)), &layout); err != nil {
+		return err
+	} else if layout != nil {
+		return serveCluster(ctx, c, layout)
+	}
+	n, err := node.Open(c)
+	if err != nil {
+		return err
+	}
 	fmt.Println(n.URL())
 	return n.Run(ctx)
 }
@@ -84,6 +92,9 @@ type server struct {
 	url    string           // http://host:port
 	tokens map[string]string
 	key    string // the backend's API key
+
+	cluster *testcluster.Layout // nil for a standalone server
+	urls    []string            // of all nodes
 }
 
 // start runs a process and waits until it is ready.
@@ -92,14 +103,18 @@ func (s *server) start() error {
 	if err != nil {
 		return err
 	}
-	if s.key == "" {
+	layout, err := json.Marshal(s.cluster)
+	if err != nil {
+		return err
+	}
+	if s.key == "" && s.cluster == nil {
 		if s.key, err = auth.CreateAPIKey(s.dir, "backend", parley.DefaultTenant, auth.Scopes...); err != nil {
 			return err
 		}
 	}
 	s.errors = &strings.Builder{}
 	s.cmd = exec.Command(os.Args[0])
-	s.cmd.Env = append(os.Environ(), serveFolder+"="+s.dir, serveLimits+"="+string(chosen), serveLater+"="+s.later.String())
+	s.cmd.Env = append(os.Environ(), serveFolder+"="+s.dir, serveLimits+"="+string(chosen), serveLater+"="+s.later.String(), serveLayout+"="+string(layout))
 	s.cmd.Stderr = s.errors
 	if s.input, err = s.cmd.StdinPipe(); err != nil {
 		return err
@@ -117,7 +132,11 @@ func (s *server) start() error {
 		_ = s.cmd.Wait()
 		return fmt.Errorf("the server did not start: %w\n%s", err, s.errors)
 	}
-	s.url = strings.TrimSpace(line)
+	s.urls = strings.Fields(line)
+	s.url = s.urls[len(s.urls)-1]
+	if s.cluster != nil {
+		return s.awaitCluster()
+	}
 	return nil
 }
 
@@ -156,7 +175,7 @@ func (s *server) token(user string) (string, error) {
 	if t := s.tokens[user]; t != "" {
 		return t, nil
 	}
-	key, _, err := auth.LoadOrCreateDevelopmentKey(s.dir)
+	key, _, err := auth.LoadOrCreateDevelopmentKey(s.data())
 	if err != nil {
 		return "", err
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/testcluster"
 	"github.com/parleychat/parley/internal/testenv"
 	"github.com/parleychat/parley/wire"
 )
@@ -22,7 +23,9 @@ var control string
 func TestMain(m *testing.M) {
 	flag.Parse()
 	// Most of a scenario is waiting, so more of them run than there are processors.
-	_ = flag.Set("test.parallel", "4")
+	if !testcluster.Wanted() {
+		_ = flag.Set("test.parallel", "4")
+	}
 	os.Exit(run(m))
 }
 
@@ -67,11 +70,14 @@ func TestScenarios(t *testing.T) {
 				continue
 			}
 			s := *one
-			if (subprotocol == wire.JSON) == (i%2 == 0) {
+			if (subprotocol == wire.JSON) == (i%2 == 0) && !testcluster.Wanted() {
 				s.Flags = append(slices.Clone(s.Flags), "--gateways", "2")
 				name += "/gateways"
 			}
 			t.Run(s.File+"/"+name, func(t *testing.T) {
+				if testcluster.Wanted() && slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Stage == "restore" }) {
+					t.Skip(errNeedsStandalone)
+				}
 				t.Parallel()
 				begun := time.Now()
 				if err := Play(t.Context(), control, &s, subprotocol); err != nil {

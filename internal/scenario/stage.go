@@ -10,17 +10,19 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/testcluster"
 )
 
 // Stage is a server on a folder of its own, and a network for each actor.
 type Stage struct {
-	bin   string
-	root  string // holds data, and copy once it was saved
-	flags []string
-	key   *auth.Key // of the folder, which may be away while it is restored
+	bin     string
+	root    string // holds data, and copy once it was saved
+	flags   []string
+	cluster *testcluster.Layout // nil for a standalone server
+	key     *auth.Key           // of the folder, which may be away while it is restored
 
 	mu      sync.Mutex // guards below
-	server  *server    // nil while it is down
+	server  servers    // nil while it is down
 	proxies map[string]*proxy
 }
 
@@ -31,10 +33,17 @@ func newStage(bin string, flags []string) (*Stage, error) {
 		return nil, err
 	}
 	s := &Stage{bin: bin, root: root, flags: flags, proxies: make(map[string]*proxy)}
-	if err := s.start(); err != nil {
+	if s.cluster, err = testcluster.New(); err == nil {
+		err = s.start()
+	}
+	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(root))
 	}
-	if s.key, _, err = auth.LoadOrCreateDevelopmentKey(s.data()); err != nil {
+	keys := s.data()
+	if s.cluster != nil {
+		keys = testcluster.Data(keys, 0)
+	}
+	if s.key, _, err = auth.LoadOrCreateDevelopmentKey(keys); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
 	return s, nil
@@ -61,17 +70,17 @@ func (s *Stage) said() string {
 	if s.server == nil {
 		return ""
 	}
-	return s.server.log.String()
+	return s.server.log()
 }
 
-// listens is where the server is.
-func (s *Stage) listens() (string, bool) {
+// listens is where the server is. In a cluster, consecutive actors get different nodes.
+func (s *Stage) listens(actor int) (string, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.server == nil {
 		return "", false
 	}
-	return s.server.listen, true
+	return s.server[actor%len(s.server)].listen, true
 }
 
 // actor makes the network of an actor, unless it is there. It says where it
@@ -81,7 +90,8 @@ func (s *Stage) actor(name string) (url string, connections int, err error) {
 	defer s.mu.Unlock()
 	p := s.proxies[name]
 	if p == nil {
-		if p, err = newProxy(s.listens); err != nil {
+		n := len(s.proxies)
+		if p, err = newProxy(func() (string, bool) { return s.listens(n) }); err != nil {
 			return "", 0, err
 		}
 		s.proxies[name] = p
@@ -96,6 +106,9 @@ func (s *Stage) token(user string, ttl time.Duration) (string, error) {
 
 // do carries out a step that is about the network or the server.
 func (s *Stage) do(step *Step) error {
+	if s.cluster != nil && (step.Stage == "save" || step.Stage == "restore") {
+		return errNeedsStandalone
+	}
 	switch step.Stage {
 	case "start":
 		return s.start()
@@ -170,10 +183,10 @@ func (s *Stage) disturb(step *Step) error {
 }
 
 func (s *Stage) start() error {
-	if _, up := s.listens(); up {
+	if _, up := s.listens(0); up {
 		return errors.New("the server runs already")
 	}
-	run, err := startServer(s.bin, s.data(), s.flags)
+	run, err := startServers(s.bin, s.data(), s.flags, s.cluster)
 	if err != nil {
 		return err
 	}
@@ -184,7 +197,7 @@ func (s *Stage) start() error {
 }
 
 // down takes the server out of the network.
-func (s *Stage) down() *server {
+func (s *Stage) down() servers {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	run := s.server
