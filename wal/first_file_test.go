@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -9,10 +10,13 @@ import (
 )
 
 func TestFirstFileSize(t *testing.T) {
-	fs, opts := vfs.NewMem(), Options{FileSize: 1 << 20, FirstFileSize: 1, BatchMax: 1 << 20}
+	fs, opts := vfs.NewMem(), Options{FileSize: 1 << 20, FirstFileSize: 1, Manual: true, Logger: slog.New(slog.DiscardHandler)}
 	var written []string
 	for _, before := range [][]string{nil, {"small"}, nil} { // the first file may stay empty
-		l := byHand(t, fs, byte(len(written)), opts)
+		l, err := Open(fs, testDir, opts)
+		if err != nil {
+			t.Fatal(err)
+		}
 		large := strings.Repeat("x", 2*fileSizeMin)
 		if _, err := l.Append(batch(large)); !errors.Is(err, ErrFull) {
 			t.Fatalf("a batch that exceeds the first file returned %v", err)
