@@ -13,6 +13,7 @@ import (
 
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/gateway"
+	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/link"
 )
 
@@ -38,6 +39,9 @@ func Open(config Config) (*Node, error) {
 	config, err := config.withDefaults()
 	if err != nil {
 		return nil, err
+	}
+	if err := member.CheckMeta(config.Data); err != nil {
+		return nil, fmt.Errorf("node: %w; start it with --peers", err)
 	}
 	n := &Node{leader: leader{config: config}, ports: newPorts(config.Logger)}
 	if err := n.hook.build(&n.config); err != nil {

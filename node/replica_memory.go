@@ -1,29 +1,25 @@
 package node
 
 import (
-	"cmp"
-
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/member"
 )
 
-// The engine's defaults, which a node shares out like the values of its flags.
-const (
-	defaultRowMemory  = 1 << 30
-	defaultBlockCache = 64 << 20
-)
-
-// shares returns among how many replicas the node divides its resources: those that it has, or
-// those that it will have once a new cluster is placed.
-func (r *Replica) shares() int {
-	c := &r.config
-	children, _ := member.Children(c.Data) // the host reports an unreadable directory
-	planned := (c.Shards*c.replicas() + len(c.Peers) - 1) / len(c.Peers)
-	return max(len(children)+1, planned)
+// shareMemory divides the node's row memory and block cache evenly among its replicas.
+func (r *Replica) shareMemory(replicas int) {
+	for _, s := range r.openStores() {
+		if s.sharers != replicas && replicas > 0 {
+			s.sharers = replicas
+			s.use(func(store *chat.Service) { engine.ReplicaOf(store.Engine()).ShareMemory(replicas) })
+		}
+	}
 }
 
-// divide makes the node's limits those of one of n replicas.
-func divide(o *engine.Options, n int) {
-	o.RowMemory, o.BlockCache = max(cmp.Or(o.RowMemory, defaultRowMemory)/n, 1), max(cmp.Or(o.BlockCache, defaultBlockCache)/n, 1)
-	o.ArchiveLocal /= int64(n)
+// archiveShare returns a replica's part of the local copies of the archive. It is fixed while the
+// store is open, so it counts the replicas that a new cluster will give the node too.
+func (c *ReplicaConfig) archiveShare() int64 {
+	children, _ := member.Children(c.Data) // the host reports an unreadable directory
+	planned := (c.Shards*c.replicas() + len(c.Peers) - 1) / len(c.Peers)
+	return c.Chat.Engine.ArchiveLocal / int64(max(len(children)+1, planned))
 }

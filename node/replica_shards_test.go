@@ -53,11 +53,13 @@ func TestNodesHostSeveralShards(t *testing.T) {
 			t.Errorf("split at %d: %d %s", at, status, text)
 		}
 	}
+	whole := w.nodes[0].Stats().Engine.BlockMax
 	w.split(4)
 	send("split")
 	w.awaitShards(2)
 	wantMetrics(t, w.nodes[0], `parley_replica_voters{shard="0"} 3`, `parley_replica_voters{shard="4"} 3`, "parley_replica_shards 2", "parley_auth_entries ")
 	wantMetrics(t, w.nodes[3], "parley_replica_shards 0", "parley_gateway_sessions{")
+	awaitWebhook(t, "the division of the memory", func() bool { return w.nodes[0].Stats().Engine.BlockMax == whole/2 })
 	tiers, err := ReadTiers(t.Context(), w.configs[0].Data)
 	if w.check(err); !strings.Contains(fmt.Sprint(tiers.Segments), "shards/4/") {
 		t.Errorf("the tiers lack the child: %+v", tiers.Segments)
@@ -76,6 +78,13 @@ func TestNodesHostSeveralShards(t *testing.T) {
 	if children, err := member.Children(w.configs[0].Data); err != nil || len(children) > 0 {
 		t.Errorf("node 0 still has the shards %v: %v", children, err)
 	}
+	if _, err := Open(w.configs[0].Config); err == nil || !strings.Contains(err.Error(), "--peers") {
+		t.Errorf("a standalone server in the spare's directory: %v", err)
+	}
+	keys, err := OpenAPIKeyClient(t.Context(), w.configs[0].Data)
+	if w.check(err); keys.leader == nil {
+		t.Error("the spare's directory keeps API keys of its own")
+	}
 	w.transferShard(0, 2)
 	w.transferShard(4, 2)
 	w.stop(2)
@@ -88,7 +97,7 @@ func TestNodesHostSeveralShards(t *testing.T) {
 	w.awaitShards(2)
 	reader := connect(t, w.nodes[0], "ann", wire.Binary)
 	for _, room := range rooms {
-		if got := storedTexts(reader, room); !slices.Equal(got, sent) {
+		if got := storedTexts(reader, room); len(got) == 0 || !slices.Equal(got[1:], sent) { // after the group's creation
 			t.Errorf("history = %q, want %q", got, sent)
 		}
 	}

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/placement"
 	"github.com/parleychat/parley/internal/shard"
 )
 
@@ -20,6 +23,10 @@ func startShards(t *testing.T, nodes, shards int, change func(i int, c *ReplicaC
 		if c.Replicas = min(nodes, 3); change != nil {
 			change(i, c)
 		}
+	})
+	awaitWebhook(t, "the first placement", func() bool {
+		status, report := w.tool(http.MethodGet, placement.Path, "")
+		return status == http.StatusOK && strings.Contains(report, `"pending":false`)
 	})
 	for i := 1; i < shards; i++ {
 		w.split(parley.PartitionID(i * w.configs[0].Chat.Engine.Partitions / shards))

@@ -31,6 +31,7 @@ type replicaStore struct {
 
 	term        atomic.Pointer[term]        // nil on a follower
 	spareRoutes atomic.Pointer[rest.Routes] // for the next term; see watch
+	sharers     int                         // see shareMemory; owned by watch
 
 	mu     sync.RWMutex // held by Close, and shared by use
 	closed bool
@@ -101,7 +102,7 @@ func (r *Replica) openStore(id shard.ID, dir string) (member.Store, error) {
 	if o.Engine.Replicated = true; id != shard.Meta {
 		o.Engine.Logger = c.Logger.With("shard", id)
 	}
-	divide(&o.Engine, r.shares())
+	o.Engine.ArchiveLocal = c.archiveShare()
 	o.Engine.ArchiveLocalFree = 2 * uint64(media.New(vfs.Default, "", c.Media).Reserve())
 	if r.sampler != nil {
 		o.Engine.SampleEvery, o.Engine.Sampled = r.sampler.every, r.sampler.sampled

@@ -17,6 +17,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/replica"
 	"github.com/parleychat/parley/internal/shared"
 	"github.com/parleychat/parley/link"
@@ -101,7 +102,7 @@ func NewClusterAPIKeyClient(dialLeader func(context.Context) (net.Conn, error)) 
 // OpenAPIKeyClient returns the client for a data directory. If that belongs to a cluster, its
 // node must be running.
 func OpenAPIKeyClient(ctx context.Context, data string) (*APIKeyClient, error) {
-	if _, err := os.Stat(filepath.Join(data, replica.Dir)); err != nil {
+	if _, err := os.Stat(filepath.Join(data, replica.Dir)); err != nil && member.CheckMeta(data) == nil {
 		return &APIKeyClient{data: data}, nil //nolint:nilerr // reading the keys reports any other problem
 	}
 	ctx, cancel := context.WithTimeout(ctx, keysTimeout)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/replica"
 	"github.com/parleychat/parley/link"
 )
@@ -199,6 +200,9 @@ func askOn(ctx context.Context, dial func(context.Context) (net.Conn, error), me
 
 // snapshotOffline opens the store, but not for clients.
 func snapshotOffline(ctx context.Context, data, to string, logger *slog.Logger) (s snapshotInfo, err error) {
+	if err := member.CheckMeta(data); err != nil {
+		return s, err
+	}
 	if replica.Installing(vfs.Default, data) {
 		return s, errors.New("this node was stopped while it installed a snapshot from its cluster; start it once to complete that")
 	}

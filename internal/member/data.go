@@ -3,6 +3,7 @@ package member
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -52,6 +53,17 @@ func Children(data string) (ids []shard.ID, err error) {
 		}
 	}
 	return ids, nil
+}
+
+// CheckMeta returns an error for the data directory of a node that has joined a cluster, but has
+// no store at its top. Opening it as a standalone store would create one there.
+func CheckMeta(data string) error {
+	var m marker
+	b, _ := os.ReadFile(filepath.Join(data, markerFile)) // a standalone server has none
+	if d := (directory{path: data}); json.Unmarshal(b, &m) == nil && m.Cluster != 0 && !d.hasStore() {
+		return fmt.Errorf("%s belongs to a cluster node that has no replica of shard 0", data)
+	}
+	return nil
 }
 
 func lockData(path string) (*dataDirectory, error) {

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/replica"
 	"github.com/parleychat/parley/internal/shard"
@@ -155,7 +156,9 @@ func (h *Host) listedIn(id shard.ID) bool {
 
 // covers reports whether a member has the shard, or may yet make it by applying a split.
 func (h *Host) covers(id shard.ID) bool {
-	return slices.ContainsFunc(h.Members(), func(m *Member) bool { return m.id == id || m.id < id && id < m.end() })
+	return slices.ContainsFunc(h.Members(), func(m *Member) bool {
+		return m.id == id || m.id < id && id < m.end() && !mutant.On(mutant.ShardJoinedBeforeSplit)
+	})
 }
 
 // joined records the cluster that the node belongs to.

@@ -173,3 +173,14 @@ func TestFailedReplicaStopsAlone(t *testing.T) {
 	default:
 	}
 }
+
+// Joining would give the child a second member on this node once the parent applies the split.
+func TestParentCoversItsChild(t *testing.T) {
+	h := &Host{members: map[shard.ID]*Member{4: {id: 4}}}
+	h.members[4].bound.Store(8)
+	for id, want := range map[shard.ID]bool{0: false, 4: true, 6: true, 8: false} {
+		if h.covers(id) != want {
+			t.Errorf("a replica of 4-7 covers shard %d: %v", id, !want)
+		}
+	}
+}
