@@ -48,7 +48,7 @@ func serveCluster(ctx context.Context, c node.Config, l *testcluster.Layout) err
 }
 
 // awaitCluster waits until the cluster serves, and creates the backend's API key at the first start.
-func (s *server) awaitCluster() error {
+func (s *server) awaitCluster() (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), clusterStartMax)
 	defer cancel()
 	if err := s.cluster.Await(ctx, s.urls); err != nil {
@@ -58,10 +58,9 @@ func (s *server) awaitCluster() error {
 	if s.key != "" {
 		return nil
 	}
-	keys, err := node.OpenAPIKeyClient(ctx, s.data())
-	if err == nil {
-		s.key, err = keys.Create(ctx, "backend", parley.DefaultTenant, auth.Scopes...)
-	}
+	cluster := s.cluster.Client()
+	defer cluster.Close()
+	s.key, err = node.NewClusterAPIKeyClient(cluster.Shard(0).Dial).Create(ctx, "backend", parley.DefaultTenant, auth.Scopes...)
 	return err
 }
 

@@ -66,10 +66,16 @@ func Attachments(root string) (string, error) {
 	return dir, os.MkdirAll(dir, 0o700)
 }
 
-// Await waits until all shards are placed, and the nodes with the given base URLs are ready.
-func (l *Layout) Await(ctx context.Context, urls []string) error {
+// Client returns a client of the cluster ports. Close it after use.
+func (l *Layout) Client() *peer.Client {
 	cluster := peer.NewClient(l.Peers, nil)
 	cluster.Logger = slog.New(slog.DiscardHandler)
+	return cluster
+}
+
+// Await waits until all shards are placed, and the nodes with the given base URLs are ready.
+func (l *Layout) Await(ctx context.Context, urls []string) error {
+	cluster := l.Client()
 	defer cluster.Close()
 	meta := &http.Transport{DisableKeepAlives: true, DialContext: dialer(cluster.Shard(shard.Meta).Dial).dial}
 	public := &http.Transport{DisableKeepAlives: true}

@@ -94,7 +94,7 @@ func TestWatchesAgainstAModel(t *testing.T) {
 	}
 }
 
-func check(t *testing.T, w *watches, interest interests, members []map[int]bool, watching map[int]map[int]bool, step int) {
+func check(t *testing.T, w *Table, interest interests, members []map[int]bool, watching map[int]map[int]bool, step int) {
 	t.Helper()
 	pairs, of := 0, 0
 	open := make([]bool, len(members))
@@ -137,7 +137,7 @@ func check(t *testing.T, w *watches, interest interests, members []map[int]bool,
 	}
 	for u := range 12 {
 		got := w.Viewers(parley.UserID{byte(u + 1)})
-		if len(got) != viewers[u] || !slices.IsSortedFunc(got, func(a, b seer) int { return int(a.Session) - int(b.Session) }) {
+		if len(got) != viewers[u] || !slices.IsSortedFunc(got, func(a, b Viewer) int { return int(a.Session) - int(b.Session) }) {
 			t.Fatalf("step %d: user %d is seen by %v, want %d", step, u, got, viewers[u])
 		}
 	}
