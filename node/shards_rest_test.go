@@ -288,7 +288,7 @@ func (w *restWorld) checkListings(syncCursor string) {
 	var badge rest.Badge
 	w.must(w.tokens[1], "GET /v1/conversations?limit=2", "", &list)
 	previews := []string{list.Conversations[0].Preview.Text, list.Conversations[1].Preview.From}
-	w.must(w.tokens[1], "GET /v1/conversations?cursor="+list.Cursor, "", &list)
+	w.must(w.key, "GET /v1/admin/users/"+w.users[1]+"/conversations?cursor="+list.Cursor, "", &list)
 	w.same("the list", append(previews, list.Conversations[0].Preview.Text), []string{"polled", w.users[2], "new0"})
 	w.must(w.tokens[1], "GET /v1/sync?cursor="+syncCursor, "", &changes)
 	w.same("the changed conversations", len(changes.Conversations), 3)

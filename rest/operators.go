@@ -111,7 +111,10 @@ func (a *API) inspectUser(_ context.Context, tenant parley.TenantID, in *OfUser)
 
 type inspectListInput struct {
 	OfUser
-	listInput
+	// Those of listInput: the library ignores an embedded type that is not exported.
+	Cursor   string `query:"cursor" doc:"Pagination cursor from the previous page. Omit it for the first page."`
+	Limit    int    `query:"limit" minimum:"1" maximum:"100" default:"100"`
+	Archived bool   `query:"archived" doc:"List only the conversations that the user has archived."`
 }
 
 func (a *API) inspectList(ctx context.Context, tenant parley.TenantID, in *inspectListInput) (*content[List], error) {
@@ -119,7 +122,7 @@ func (a *API) inspectList(ctx context.Context, tenant parley.TenantID, in *inspe
 	if err != nil {
 		return nil, err
 	}
-	return a.list(ctx, who, &in.listInput)
+	return a.list(ctx, who, &listInput{in.Cursor, in.Limit, in.Archived})
 }
 
 type createAsInput struct {
