@@ -11,7 +11,7 @@ import (
 // cursorFile is the path of a file that holds a feed cursor, or empty.
 type cursorFile string
 
-const cursorFileMax = 128 // bytes
+const cursorFileMax = 8192 // bytes
 
 // load returns "" if no cursor is stored yet.
 func (f cursorFile) load() (string, error) {
