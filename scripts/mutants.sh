@@ -57,6 +57,12 @@ faults() {
 		shard-partition-not-recorded      chat  TestShardsRecordPartitions
 		shard-erasure-skips-silent        chat  TestShardStopsDuringErasure
 		shard-revocation-stays-home       chat  TestShardsRevokeKeys
+		shard-sweeps-foreign-file         media TestSplitKeepsTheOtherHalfsFiles
+		shard-quota-not-at-home           media TestLimitsSpanShards
+		shard-publishes-foreign-event     node  TestRESTAcrossShards
+		shard-key-change-not-awaited      node  TestRESTAcrossShards
+		shard-push-address-kept           node  TestRESTAcrossShards
+		shard-feed-skips-silent           node  TestRESTWhileAShardIsDown  PARLEY_LONG=1
 		shard-sync-order-unstable         chat  TestShardReturnsDuringSync
 		leader-name-left-empty            cluster TestPushesWaitForUsers
 		leader-push-overtakes             cluster TestPushesWaitForUsers

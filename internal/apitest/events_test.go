@@ -36,6 +36,7 @@ func TestFeedPagesWhileOthersWrite(t *testing.T) {
 		writers := map[conversation]user{ann.group(bob): ann, bob.direct(ann): bob}
 		foreign := stranger.group(other.user("bob"))
 		writers[foreign] = stranger
+		start := b.get("/admin/events?limit=1").text("cursor")
 		var writing sync.WaitGroup
 		for c, u := range writers {
 			writing.Go(func() {
@@ -63,10 +64,14 @@ func TestFeedPagesWhileOthersWrite(t *testing.T) {
 		writing.Wait()
 		equal(t, "events of another tenant", next[string(foreign)], 0)
 		again, _ := b.feed("oldest", "types=parley.message.created.v1&limit=1000", "id")
-		equal(t, "IDs in one page", again, ids)
-		again, _ = b.feed(fmt.Sprint(ids[9]), "types=message.*", "id")
-		equal(t, "IDs after an event", again, ids[10:])
-		subjects, _ := other.feed(b.get("/admin/events?limit=1").text("cursor"), "types=message.created", "subject")
+		if shards == "" {
+			equal(t, "IDs in one page", again, ids)
+			again, _ = b.feed(fmt.Sprint(ids[9]), "types=message.*", "id")
+			equal(t, "IDs after an event", again, ids[10:])
+		} else { // there is no order between shards
+			equal(t, "IDs in one page", len(again), len(ids))
+		}
+		subjects, _ := other.feed(start, "types=message.created", "subject")
 		equal(t, "with another tenant's cursor", subjects, slices.Repeat(list{foreign}, each))
 	}
 }
@@ -110,6 +115,9 @@ func TestFeedCursorSurvivesRestarts(t *testing.T) {
 	texts, end := b.feed(cursor, "types=message.created", "data.text")
 	equal(t, "texts", texts, list{"one", "two"})
 	equal(t, "first ID", b.get("/admin/events?cursor="+cursor).get("events.0.id"), ids[0])
+	if shards != "" {
+		return // a node's flags never turn a cluster's events off
+	}
 
 	b.server.restart(t)
 	b.call("GET /admin/events", nil).fails("unsupported", "--events")

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -58,6 +59,11 @@ func run(m *testing.M) (code int, err error) {
 	if out, err := exec.Command(binary, "keygen", keyFile).CombinedOutput(); err != nil {
 		return 0, fmt.Errorf("keygen: %w\n%s", err, out)
 	}
+	if shards != "" {
+		if out, err := exec.Command(binary, "cluster", "credentials", filepath.Join(workDir, "tls")).CombinedOutput(); err != nil {
+			return 0, fmt.Errorf("cluster credentials: %w\n%s", err, out)
+		}
+	}
 	code = m.Run()
 	for _, s := range shared {
 		err = errors.Join(err, s.stop())
@@ -68,6 +74,7 @@ func run(m *testing.M) (code int, err error) {
 // server is a `parley serve` process and its data directory.
 type server struct {
 	dir, url, adminURL string
+	clusterAddress     string
 	flags              []string
 	cmd                *exec.Cmd
 	ended              <-chan struct{}
@@ -115,6 +122,7 @@ func (s *server) start(t *testing.T) {
 	if !strings.Contains(strings.Join(s.flags, " "), "--dev") {
 		args = append(args, "--keys", keyFile)
 	}
+	args = s.sharded(t, args)
 	log, err := os.OpenFile(s.dir+".log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	check(t, err)
 	stdout, w, err := os.Pipe()
@@ -133,6 +141,31 @@ func (s *server) start(t *testing.T) {
 		_ = stdout.Close()
 	}(s.ended)
 	s.url, s.adminURL = url, "http://"+admin
+	if shards != "" {
+		eventually(t, "the shards", func() bool {
+			return fetch(t, "GET", s.url+"/readyz", nil).status == 200 && fmt.Sprint(s.metric(t, "parley_replica_shards")) == shards
+		})
+	}
+}
+
+// shards is empty for standalone servers.
+var shards = os.Getenv("PARLEY_SHARDS")
+
+// sharded turns the arguments of a server into those of a cluster, if one is wanted.
+func (s *server) sharded(t *testing.T, args []string) []string {
+	if shards == "" {
+		return args
+	}
+	if s.clusterAddress == "" {
+		port, err := child.FreePort()
+		check(t, err)
+		s.clusterAddress = "127.0.0.1:" + strconv.Itoa(port)
+	}
+	if i := slices.Index(args, "--gateways"); i >= 0 { // a node always has its own
+		args = slices.Delete(args, i, i+2)
+	}
+	return append(args, "--peers", s.clusterAddress, "--cluster-listen", s.clusterAddress, "--shards", shards, "--replicas", "1",
+		"--cluster-credentials", filepath.Join(workDir, "tls"), "--media-store", s.dir+".media")
 }
 
 func (s *server) log() string {
@@ -171,17 +204,21 @@ func (s *server) restart(t *testing.T, flags ...string) {
 	s.start(t)
 }
 
-func (s *server) metric(t *testing.T, name string) float64 {
+// metric returns the sum over all labels.
+func (s *server) metric(t *testing.T, name string) (sum float64) {
 	t.Helper()
+	found := false
 	for line := range strings.Lines(string(fetch(t, "GET", s.adminURL+"/metrics", nil).ok().body)) {
-		if text, ok := strings.CutPrefix(line, name+" "); ok {
-			value, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+		if strings.HasPrefix(line, name+" ") || strings.HasPrefix(line, name+"{") {
+			value, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndex(line, " "):]), 64)
 			check(t, err)
-			return value
+			sum, found = sum+value, true
 		}
 	}
-	t.Fatalf("no metric %s", name)
-	return 0
+	if !found {
+		t.Fatalf("no metric %s", name)
+	}
+	return sum
 }
 
 func check(t *testing.T, err error) {
