@@ -113,7 +113,7 @@ var layers = map[string][]string{
 	"examples/embedded": {"engine"},
 
 	"internal/sim":               {"chat", "engine", "wal", "verify", "internal/mlswire/mlstest"},
-	"internal/clustersim":        {"chat", "engine", "internal/replica", "internal/durable"},
+	"internal/clustersim":        {"chat", "engine", "internal/replica", "internal/durable", "internal/merge", "internal/shard", "internal/shared"},
 	"internal/clustertest":       {},
 	"internal/gatewaytest":       {},
 	"internal/crashtest":         {"verify", "client", "auth", "wire"},

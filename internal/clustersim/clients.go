@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // clients is what the users know. It outlives every fault.
@@ -21,25 +21,29 @@ type clients struct {
 	guest  parley.Identity // joins and leaves the groups
 	rooms  []*room
 	boxes  []*outbox
-	reads  []read // confirmed, and not yet done
+	reads  []func() // confirmed, and not yet done
 
-	drafts            int
-	newest            int64 // the latest timestamp in a receipt
-	written, valueSet int   // the last value that was written, and that was acknowledged
+	devices, offline []*device
+
+	drafts, written int // the last number of a draft, and the last value
+
+	// By partition, so that a child inherits them.
+	newest   [partitions]int64 // the latest timestamp in a receipt
+	valueSet [partitions]int   // the last value that was acknowledged
 }
 
-// user has one device, which syncs.
+// user is connected to a gateway of their own.
 type user struct {
 	parley.Identity
-	cursor chat.Cursor
-	last   map[parley.ConversationID]parley.Seq
+	shards shard.Map // as far as redirects have shown them
 }
 
 type room struct {
-	id      parley.ConversationID
-	members []*user
-	last    parley.Seq // acknowledged
-	bySeq   map[parley.Seq]*draft
+	id        parley.ConversationID
+	partition parley.PartitionID
+	members   []*user
+	last      parley.Seq // acknowledged
+	bySeq     map[parley.Seq]*draft
 }
 
 // outbox is the stream of one user in one room.
@@ -67,57 +71,96 @@ func (w *world) createClients(s *chat.Service) error {
 		if c.guest = l.Identity; err != nil {
 			return err
 		}
-		c.users = append(c.users, &user{Identity: l.Identity, last: make(map[parley.ConversationID]parley.Seq)})
+		c.users = append(c.users, &user{Identity: l.Identity, shards: w.shards})
 	}
 	c.users = c.users[:4]
+	for _, u := range c.users {
+		c.devices = append(c.devices, newDevice(u))
+	}
 	for i := range 8 {
-		r := &room{members: []*user{c.users[i%4], c.users[(i+1)%4]}, bySeq: make(map[parley.Seq]*draft)}
+		a, b := c.users[i%4], c.users[(i+1)%4]
+		var id parley.ConversationID
 		var err error
 		if i < 4 {
-			r.id, err = s.CreateDirect(ctx, r.members[0].Identity, r.members[1].User)
+			id, err = s.CreateDirect(ctx, a.Identity, b.User)
 		} else {
-			r.id, err = s.CreateGroup(ctx, r.members[0].Identity, "group", []parley.UserID{r.members[1].User})
+			id, err = s.CreateGroup(ctx, a.Identity, "group", []parley.UserID{b.User})
 		}
-		if c.rooms = append(c.rooms, r); err != nil {
+		if err != nil {
 			return err
 		}
-		for _, u := range r.members {
-			born := uint64(epoch.Add(-2 * time.Hour).Unix()) // before the slowest clock
-			c.boxes = append(c.boxes, &outbox{user: u, room: r, stream: parley.StreamID(born<<32 | uint64(len(c.boxes)))})
-		}
+		c.addRoom(id, a, b)
 	}
 	return nil
+}
+
+func (c *clients) addRoom(id parley.ConversationID, members ...*user) {
+	r := &room{id: id, partition: shard.Partition(parley.DefaultTenant, id, partitions), members: members, bySeq: make(map[parley.Seq]*draft)}
+	c.rooms = append(c.rooms, r)
+	for _, u := range members {
+		born := uint64(epoch.Add(-2 * time.Hour).Unix()) // before the slowest clock
+		c.boxes = append(c.boxes, &outbox{user: u, room: r, stream: parley.StreamID(born<<32 | uint64(len(c.boxes)))})
+	}
 }
 
 func (w *world) stepClients() {
 	c := &w.clients
 	for len(c.reads) > 0 {
-		r := c.reads[0]
-		if c.reads = c.reads[1:]; r.process.node.running() == r.process && r.process.led == r.led {
-			w.read(r)
-		}
+		read := c.reads[0]
+		c.reads = c.reads[1:]
+		read()
+	}
+	for _, d := range c.devices {
+		w.stepSync(d)
 	}
 	switch n := w.random.IntN(100); {
 	case n < 12 && c.active, n < 50 && !c.active:
 		w.send(pick(w, c.boxes))
+	case n < 14 && c.active:
+		w.startSync(pick(w, c.devices))
 	case n < 16 && c.active:
-		// Also at a paused leader, which takes the request when it wakes, before it hears of its successor.
-		leading := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.running() == nil || n.process.led == nil })
-		if n := pick(w, leading); n != nil {
-			w.confirm(n.process)
+		if p := w.believedLeader(w.anyShard()); p != nil {
+			w.probe(p)
+		}
+	}
+	// A request that began before the leader's services stopped for a split.
+	for _, r := range w.shards {
+		for _, n := range w.nodes {
+			if p := n.members[r.From]; p != nil && p.stopped != nil && n.running(r.From) != nil && c.active && w.chance(20) {
+				w.sendTo(p, p.stopped, pick(w, c.boxes))
+			}
 		}
 	}
 }
 
+// reaches reports whether the leader of a shard in a user's map still has the whole range.
+// Otherwise the user learns of the split.
+func (w *world) reaches(u *user, p *member, r shard.Range) bool {
+	if p.serves.To >= r.To {
+		return true
+	}
+	u.shards = u.shards.With(p.serves)
+	w.counts["redirects"]++
+	return false
+}
+
 // send writes a few messages, and may repeat earlier ones first.
 func (w *world) send(box *outbox) {
-	c := &w.clients
-	if !c.active && box.acked == len(box.drafts) {
+	if !w.clients.active && box.acked == len(box.drafts) {
 		return
 	}
-	p, from := w.leader(), len(box.drafts)
-	if p == nil {
-		return
+	// The engine must also refuse a send that is not redirected.
+	r := box.user.shards.Owner(box.room.partition)
+	if p := w.leader(r.From); p != nil && (w.reaches(box.user, p, r) || w.chance(50)) {
+		w.sendTo(p, p.led, box)
+	}
+}
+
+func (w *world) sendTo(p *member, s *chat.Service, box *outbox) {
+	c, from, at := &w.clients, len(box.drafts), box.room.partition
+	floor := shard.Range{From: at, To: at + 1} // the partitions whose later timestamps cannot be lower
+	if s == p.led {
+		floor = p.serves
 	}
 	for i := w.random.IntN(3); i >= 0 && c.active && len(box.drafts) < box.acked+8; i-- {
 		w.addDraft(box)
@@ -128,15 +171,19 @@ func (w *world) send(box *outbox) {
 	if from > 0 && !box.drafts[from-1].deleting && w.chance(10) {
 		from--
 	}
-	to, acked, newest := len(box.drafts), box.acked, c.newest
-	b := p.led.NewBatch(func(b *chat.Batch) {
+	to, acked, newest := len(box.drafts), box.acked, c.newest[at]
+	b := s.NewBatch(func(b *chat.Batch) {
 		switch {
 		case p.mount.dead:
 		case b.Err() != nil:
 			w.counts["sends with an unknown outcome"]++
 		default:
 			for i := from; i < to; i++ {
-				w.receipt(box, i, b.Outcome(i-from), acked, newest)
+				o := b.Outcome(i - from)
+				w.receipt(box, i, o, acked, newest)
+				for id := floor.From; id < floor.To && o.Code == parley.OK; id++ {
+					c.newest[id] = max(c.newest[id], o.At)
+				}
 			}
 		}
 	})
@@ -152,7 +199,10 @@ func (w *world) send(box *outbox) {
 	if w.chance(20) {
 		b.Acknowledge(box.user.Identity, chat.Acknowledgement{Conversation: box.room.id, Watermarks: parley.Watermarks{Delivered: box.room.last, Read: box.room.last}})
 	}
-	if err := b.Append(); err != nil && !retryable(err) && p.engine.Err() == nil {
+	switch err := b.Append(); {
+	case errors.Is(err, engine.ErrForeign):
+		w.counts["sends refused as foreign"]++
+	case err != nil && !retryable(err) && p.engine.Err() == nil:
 		w.fail("append: %w", err)
 	}
 	p.busy = true
@@ -194,78 +244,17 @@ func (w *world) receipt(box *outbox, i int, o chat.Outcome, acked int, newest in
 	if o.Seq != 0 {
 		d.seq, r.bySeq[o.Seq], r.last = o.Seq, d, max(r.last, o.Seq)
 	}
-	box.acked, w.clients.newest = max(box.acked, i+1), max(w.clients.newest, o.At)
-}
-
-// read is a request with all that was acknowledged before it was made.
-type read struct {
-	process *process
-	led     *chat.Service
-	last    []parley.Seq // by room
-	value   int
-}
-
-func (w *world) confirm(p *process) {
-	c := &w.clients
-	r := read{process: p, led: p.led, value: c.valueSet}
-	for _, room := range c.rooms {
-		r.last = append(r.last, room.last)
-	}
-	p.term.Confirm(func(err error) {
-		if err == nil {
-			c.reads = append(c.reads, r)
-		} else {
-			w.counts["reads refused by a deposed leader"]++
-		}
-	})
-	p.busy = true
-}
-
-// read syncs a device, which must then know all that was acknowledged before the request.
-func (w *world) read(r read) {
-	u, address := pick(w, w.clients.users), r.process.node.address
-	for more := true; more; {
-		page, err := r.led.Sync(context.Background(), u.Identity, u.cursor, chat.SyncMax)
-		if err != nil {
-			if !r.process.node.impaired && !r.process.mount.dead {
-				w.fail("%s: sync: %w", address, err)
-			}
-			return
-		}
-		for i := range page.Conversations {
-			u.last[page.Conversations[i].Conversation] = page.Conversations[i].Last
-		}
-		u.cursor, more = page.Cursor, page.More
-	}
-	for i, room := range w.clients.rooms {
-		if (room.members[0] == u || room.members[1] == u) && u.last[room.id] < r.last[i] {
-			w.fail("%s: a confirmed sync ends at sequence %d, but %d was acknowledged before it", address, u.last[room.id], r.last[i])
-		}
-	}
-	if got := w.valueOf(r.process); got < r.value {
-		w.fail("%s: a confirmed read returns value %d, but %d was acknowledged before it", address, got, r.value)
-	}
-	w.counts["confirmed reads"]++
-}
-
-const valueKey = "counter"
-
-func (w *world) valueOf(p *process) int {
-	b, err := engine.ValuesOf(p.engine).Get(valueKey)
-	if err != nil {
-		w.fail("%s: read a value: %w", p.node.address, err)
-	}
-	n, _ := strconv.Atoi(string(b)) // 0 without one
-	return n
+	box.acked = max(box.acked, i+1)
 }
 
 // callLeader makes one of the requests that wait for their result. Most only vary the log.
 func (w *world) callLeader() {
-	c, p := &w.clients, w.leader()
+	c := &w.clients
+	box := pick(w, c.boxes)
+	group, p := box.room, w.leader(w.shards.Owner(box.room.partition).From)
 	if p == nil {
 		return
 	}
-	box, group := pick(w, c.boxes), pick(w, c.rooms[4:])
 	d := pick(w, box.drafts[:box.acked])
 	var done func()
 	err := w.call(p, func(ctx context.Context) error {
@@ -275,13 +264,13 @@ func (w *world) callLeader() {
 			return p.led.Delete(ctx, box.user.Identity, box.room.id, d.seq)
 		case n < 4 && d != nil && d.seq != 0:
 			return p.led.React(ctx, box.user.Identity, box.room.id, d.seq, "👍")
-		case n < 5:
+		case n < 5 && !group.id.IsDirect():
 			return p.led.Add(ctx, group.members[0].Identity, group.id, c.guest.User)
-		case n < 6:
+		case n < 6 && !group.id.IsDirect():
 			return p.led.Remove(ctx, group.members[0].Identity, group.id, c.guest.User)
 		case n < 8:
 			c.written++
-			done = func() { c.valueSet = c.written }
+			done = func() { mark(&c.valueSet, p.serves, c.written) }
 			return engine.ValuesOf(p.engine).Set(ctx, engine.Value{Key: valueKey, Value: []byte(strconv.Itoa(c.written))})
 		case n < 9:
 			_, err := p.led.Login(ctx, parley.DefaultTenant, fmt.Sprint("visitor-", w.now), chat.Device{})

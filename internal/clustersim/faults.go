@@ -2,14 +2,11 @@ package clustersim
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/replica"
 )
 
 // fault is something that goes wrong with a node for some ticks. It reports false if it cannot happen now.
@@ -40,6 +37,7 @@ var faults = []fault{
 	{"leadership transfer", 3, (*world).transfer},
 	{"member added", 1, (*world).addMember},
 	{"member removed", 2, (*world).removeMember},
+	{"replica moved", 2, (*world).moveReplica},
 	{"disk replaced", 2, func(w *world, n *node, _ int) bool { return w.impair(n, n.wipe) }},
 	{"file damaged", 4, func(w *world, n *node, _ int) bool { return w.impair(n, func() { n.damage("") }) }},
 	{"log damaged while the leader has the only other copy", 2, (*world).damageQuorum},
@@ -47,7 +45,7 @@ var faults = []fault{
 
 func (w *world) injectFault() {
 	n := w.anyNode()
-	if p := w.leader(); p != nil && w.chance(40) {
+	if p := w.leader(w.anyShard()); p != nil && w.chance(40) {
 		n = p.node
 	}
 	total := 0
@@ -86,10 +84,9 @@ func (w *world) stopFaults() {
 	w.faulty, w.timers, w.network.lossyUntil, w.network.cutUntil = false, nil, 0, [nodesMax][nodesMax]int{}
 	for _, n := range w.nodes {
 		n.startAt, n.pausedUntil, n.slowLogUntil, n.slowApplyUntil, n.fullUntil, n.fuse = 0, 0, 0, 0, 0, 0
-		if p := n.process; p != nil {
-			p.mount.set(func() { p.mount.fuse = 0 })
-		}
+		n.killAfter(0)
 	}
+	w.splitsDue = nil
 }
 
 func (w *world) cutOneWay(n *node, ticks int) {
@@ -118,8 +115,8 @@ func (w *world) partition(_ *node, ticks int) {
 
 // cutPowerSoon cuts the power in the middle of a change to the disk, and maybe again during the next start.
 func (w *world) cutPowerSoon(n *node) {
-	if p := n.process; p != nil {
-		p.mount.set(func() { p.mount.fuse = 1 + w.random.IntN(8) })
+	if n.mount != nil {
+		n.killAfter(1 + w.random.IntN(8))
 		n.powerless = true
 	}
 	if w.chance(20) {
@@ -144,82 +141,53 @@ func (w *world) blackout(*node, int) {
 }
 
 func (w *world) restart(n *node, _ int) bool {
-	p := n.running()
-	if p != nil {
-		p.group.Leave()
-		n.stopAt, n.release = w.after(5), chat.NewestRules
+	if !n.alive() {
+		return false
 	}
-	return p != nil
+	for _, r := range w.shards {
+		if p := n.running(r.From); p != nil {
+			p.group.Leave()
+		}
+	}
+	n.stopAt, n.release = w.after(5), chat.NewestRules
+	return true
 }
 
 func (w *world) transfer(n *node, _ int) bool {
-	p := w.leader()
+	p := w.leader(w.anyShard())
 	if p != nil {
 		p.group.Transfer(n.address, func(error) {})
 	}
 	return p != nil
 }
 
-// change is a request that an operator repeats until it succeeds.
-type change struct {
-	node    *node
-	request func(g *replica.Group, address string, done func(error))
-}
-
-func (w *world) addMember(*node, int) bool {
-	i := slices.IndexFunc(w.nodes, func(n *node) bool { return !n.wanted && !n.leaving })
-	if i < 0 || w.stableVoters() == 0 || w.impaired() > 0 {
-		return false
-	}
-	w.change, w.nodes[i].wanted = &change{w.nodes[i], (*replica.Group).Invite}, true
-	return true
-}
-
-func (w *world) removeMember(n *node, _ int) bool {
-	if n.leaving || w.stableVoters() < 4 || w.impaired() > 0 {
-		return false
-	}
-	w.change, n.leaving = &change{n, (*replica.Group).Remove}, true
-	return true
-}
-
-func (w *world) repeatChange() {
-	c := w.change
-	if c == nil || !w.chance(30) {
-		return
-	}
-	if p := w.leader(); p != nil {
-		c.request(p.group, c.node.address, func(err error) {
-			switch {
-			case err == nil && w.change == c:
-				w.change = nil
-			case err != nil && !errors.Is(err, replica.ErrPending) && !errors.Is(err, replica.ErrNotLeader) && !errors.Is(err, parley.NotAllowed):
-				w.fail("change of members: %w", err)
-			}
-		})
-	}
-}
-
 func (w *world) impaired() (count int) {
 	for _, n := range w.nodes {
-		if n.impaired {
+		if n.impaired() {
 			count++
 		}
 	}
 	return count
 }
 
-// impair damages the disk of a node, as long as that leaves a majority intact.
+// impair damages the disk of a node, as long as that leaves a majority of each shard intact.
 func (w *world) impair(n *node, damage func()) bool {
-	if n.impaired || n.leaving || w.impaired() >= (w.stableVoters()-1)/2 {
+	if n.impaired() || n.leaving {
 		return false
 	}
+	for _, r := range w.shards {
+		h := &w.histories[r.From]
+		if n.catchUpTo[r.From] = h.commit; w.impaired() >= (h.stableVoters()-1)/2 {
+			return false
+		}
+	}
 	n.kill(w.chance(50))
-	n.impaired, n.catchUpTo, n.onDisk = true, w.history.commit, damage
+	mark(&n.behind, allPartitions, true)
+	n.onDisk = damage
 	return true
 }
 
-func (n *node) wipe() { n.disk, n.term, n.badSegment = newDirectory(), 0, false }
+func (n *node) wipe() { n.disk, n.badSegment = newDirectory(), [partitions]bool{} }
 
 // damage flips a bit in a file, or truncates it. Of the catalogue only the newest log is the
 // same in every run of a seed.
@@ -230,9 +198,10 @@ func (n *node) damage(suffix string) {
 		kind = suffix
 	}
 	var files []*inode
+	dir := "/" + dataDir + "/" + pick(w, n.stored()) + "/"
 	n.disk.walk("", func(name string, f *inode) {
 		// A file of the log without records has only a header at each end.
-		if strings.HasSuffix(name, kind) && len(f.data) > 0 && (kind != ".wal" || len(f.data) > 8192 && used(f.data[:len(f.data)-4096]) > 512) {
+		if strings.HasPrefix(name, dir) && strings.HasSuffix(name, kind) && len(f.data) > 0 && (kind != ".wal" || len(f.data) > 8192 && used(f.data[:len(f.data)-4096]) > 512) {
 			files = append(files, f)
 		}
 	})
@@ -257,7 +226,9 @@ func (n *node) damage(suffix string) {
 		f.data, what = f.data[:pick(w, []int{0, at})], "truncated "
 		f.sync()
 	}
-	n.badSegment = n.badSegment || kind == ".seg"
+	if kind == ".seg" { // other shards may have hard links to it
+		mark(&n.badSegment, allPartitions, true)
+	}
 	w.event(n, "damage: "+what+strings.TrimRight(kind, "-AB"), at)
 }
 
@@ -266,7 +237,7 @@ func used(data []byte) int { return len(bytes.TrimRight(data, "\x00")) }
 // damageQuorum lets one follower fall behind, and then takes the leader away from it and
 // from another follower, which has lost its log.
 func (w *world) damageQuorum(behind *node, _ int) bool {
-	leader, damaged := w.leader(), w.anyNode()
+	leader, damaged := w.leader(w.anyShard()), w.anyNode()
 	if leader == nil || leader.node == behind || leader.node == damaged || behind == damaged {
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // delayMax limits the steps that a message is in flight.
@@ -22,13 +23,17 @@ type network struct {
 
 type packet struct {
 	from, to *node
+	shard    shard.ID
 	message  *replica.Message
 }
 
 // Send implements replica.Transport.
-func (p *process) Send(address string, m *replica.Message) {
+func (p *member) Send(address string, m *replica.Message) {
 	w, from := p.w, p.node
 	to := w.nodes[address[0]-'a']
+	if term := m.Vote(); term != 0 && !p.mount.dead {
+		p.checkVote(m.From, m.To, term)
+	}
 	if p.mount.dead || w.now < w.network.cutUntil[from.number][to.number] {
 		return
 	}
@@ -43,7 +48,7 @@ func (p *process) Send(address string, m *replica.Message) {
 	}
 	for range copies {
 		queue := &w.network.queue[(w.now+1+w.random.IntN(delay))%delayMax]
-		*queue = append(*queue, packet{from, to, m})
+		*queue = append(*queue, packet{from, to, p.shard, m})
 	}
 }
 
@@ -63,7 +68,7 @@ func (w *world) reencode(m *replica.Message, to *node) *replica.Message {
 func (w *world) deliver() {
 	queue := &w.network.queue[w.now%delayMax]
 	for _, p := range *queue {
-		if to, from := p.to.running(), p.from.running(); to != nil {
+		if to, from := p.to.running(p.shard), p.from.running(p.shard); to != nil {
 			to.group.Receive(p.message)
 			to.busy = true
 		} else if from != nil && !p.to.powerless { // the connection is refused
@@ -71,6 +76,10 @@ func (w *world) deliver() {
 		}
 	}
 	*queue = (*queue)[:0]
+}
+
+func (w *world) connected(a, b *node) bool {
+	return w.now >= max(w.network.cutUntil[a.number][b.number], w.network.cutUntil[b.number][a.number])
 }
 
 // cut drops the messages from one node to another for some ticks.

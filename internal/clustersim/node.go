@@ -3,13 +3,16 @@ package clustersim
 import (
 	"context"
 	"errors"
-	"fmt"
-	"syscall"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // node is a machine. It outlives its processes.
@@ -20,10 +23,13 @@ type node struct {
 	disk    *inode
 	release int           // the newest rules version that it knows
 	skew    time.Duration // of its clock
-	process *process      // nil while none runs
+
+	// Its process.
+	mount   *mount              // nil while none runs
+	members [partitions]*member // by shard
 
 	wanted    bool   // its process is started again
-	leaving   bool   // its removal was requested
+	leaving   bool   // its removal from a cluster of one shard was requested
 	powerless bool   // its process ended, or will end, with a power cut
 	onDisk    func() // damages the disk once the process is gone
 	fuse      int    // for the mount of its next process
@@ -32,35 +38,29 @@ type node struct {
 	startAt, stopAt                                      int
 	pausedUntil, slowLogUntil, slowApplyUntil, fullUntil int
 
-	impaired   bool   // its disk was damaged or replaced, and it has not caught up
-	catchUpTo  uint64 // the commit index of then
-	badSegment bool   // its store has damage that it may not have met yet
-	term       uint64 // the highest that it has reported
+	// By partition, so that a child inherits them.
+	behind     [partitions]bool // the disk was damaged or replaced, and the replica has not caught up
+	badSegment [partitions]bool // the store has damage that it may not have met yet
+
+	catchUpTo [partitions]uint64 // each shard's commit index at the time of the damage
 }
 
-// process is one life of a node. Without a group it is waiting for a snapshot.
-type process struct {
-	w     *world
-	node  *node
-	mount *mount
-	id    replica.ID
-	fetch fetch
-
-	service *chat.Service
-	engine  *engine.Engine
-	group   *replica.Group
-	busy    bool // it may have work
-	status  *replica.Status
-	cut     uint64
-
-	elected, term *replica.Term // before and after Begin
-	led           *chat.Service
-	rules         uint32 // that led was asked to enable
+// mark sets a flag of all partitions in a range.
+func mark[T any](flags *[partitions]T, r shard.Range, to T) {
+	for i := r.From; i < r.To; i++ {
+		flags[i] = to
+	}
 }
 
-// running returns the node's process if it is alive and has a group that runs.
-func (n *node) running() *process {
-	if p := n.process; p != nil && !p.mount.dead && p.group != nil && !isClosed(p.group.Done()) {
+func (n *node) String() string { return n.address }
+
+func (n *node) impaired() bool { return slices.Contains(n.behind[:], true) }
+
+func (n *node) alive() bool { return n.mount != nil && !n.mount.dead }
+
+// running returns the node's member of a shard if it is alive and has a group that runs.
+func (n *node) running(id shard.ID) *member {
+	if p := n.members[id]; p != nil && !p.mount.dead && p.group != nil && !isClosed(p.group.Done()) {
 		return p
 	}
 	return nil
@@ -84,7 +84,7 @@ func (n *node) options() chat.Options {
 	w := n.w
 	o := chat.Options{Rules: n.release, EditWindow: time.Duration(1+n.number) * 24 * time.Hour, Engine: engine.Options{
 		Replicated: true, Manual: true, Now: n.now, Random: w.entropy, Logger: w.logger(n),
-		Partitions: 4, HeadSize: 64 << 10, HeadsMax: 2 + w.random.IntN(3), MergeRaw: true,
+		Partitions: partitions, HeadSize: 64 << 10, HeadsMax: 2 + w.random.IntN(3), MergeRaw: true,
 		HeadRowsMax: pick(w, []int{0, 0, 8}), RowMemory: pick(w, []int{0, 0, 20_000, 3000}),
 	}}
 	if w.seals {
@@ -96,6 +96,13 @@ func (n *node) options() chat.Options {
 	return o
 }
 
+const (
+	dataDir       = "data"
+	deletedSuffix = ".deleted"
+)
+
+func dirOf(id shard.ID) string { return dataDir + "/" + strconv.Itoa(int(id)) }
+
 // found creates a standalone store on the first node, and converts it.
 func (w *world) found(size int) {
 	n := w.nodes[0]
@@ -105,132 +112,133 @@ func (w *world) found(size int) {
 	for _, n := range w.nodes[:size] {
 		addresses, o.Rules = append(addresses, n.address), min(o.Rules, n.release)
 	}
-	s, err := chat.Open(m, dataDir, o)
+	s, err := chat.Open(m, dirOf(0), o)
 	if err == nil {
-		w.history.incarnation, w.history.settings, w.history.rules = s.Engine().Incarnation(), chat.SettingsOf(s), o.Rules
-		err = errors.Join(w.createClients(s), replica.Found(context.Background(), m, dataDir, s.Engine(), addresses, true, w.entropy, nil))
+		w.incarnation, w.settings, w.rules = s.Engine().Incarnation(), chat.SettingsOf(s), o.Rules
+		err = errors.Join(w.createClients(s), replica.Found(context.Background(), m, dirOf(0), s.Engine(), addresses, true, w.entropy, nil))
 	}
 	if err != nil {
 		w.fail("found: %w", err)
 	}
 }
 
-// tend starts and stops the node's processes, and does what may wait in them.
+// tend starts and stops the node's process and its members, and does what may wait in them.
 func (n *node) tend() {
-	w, p := n.w, n.process
+	w := n.w
 	switch {
 	case w.err != nil:
-	case p == nil && n.onDisk != nil:
+	case n.mount == nil && n.onDisk != nil:
 		n.reap()
-	case p == nil:
+	case n.mount == nil:
 		if n.wanted && w.now >= n.startAt {
 			n.start()
 		}
-	case p.mount.dead:
+	case n.mount.dead:
 		n.reap()
 	case w.now < n.pausedUntil:
 	case n.stopAt != 0 && w.now >= n.stopAt:
-		p.check("stop", p.close())
-		n.kill(false)
-	case p.group == nil:
-		p.fetchSnapshot()
-	case isClosed(p.group.Done()):
-		if !w.finished {
-			p.check("run", p.group.Err())
+		for _, p := range n.members {
+			if p != nil {
+				p.check("stop", p.close())
+			}
 		}
+		n.kill(false)
 	default:
-		p.lead()
-		p.scrub()
+		for _, p := range n.members {
+			if p != nil && !n.mount.dead {
+				p.tend()
+			}
+		}
+		if w.now%(2*stepsPerTick) == 0 && !n.mount.dead {
+			n.followMemberships()
+		}
 	}
 }
 
 func (n *node) start() {
 	w := n.w
-	p := &process{w: w, node: n, mount: &mount{root: n.disk, full: w.now < n.fullUntil, fuse: n.fuse}}
-	n.process, n.fuse, n.stopAt, n.powerless = p, 0, 0, n.fuse != 0 && w.chance(50)
-	n.release = max(n.release, w.history.rules) // only for one that joins late: package member refuses it until it is upgraded
+	n.mount = &mount{root: n.disk, full: w.now < n.fullUntil, fuse: n.fuse}
+	n.fuse, n.stopAt, n.powerless = 0, 0, n.fuse != 0 && w.chance(50)
+	n.release = max(n.release, w.rules) // only for one that joins late: package member refuses it until it is upgraded
 	w.event(n, "starts")
-	err := errors.Join(replica.FinishInstall(p.mount, dataDir), p.mount.RemoveAll(outgoing), p.mount.RemoveAll(incoming))
-	if err == nil {
-		p.id, err = replica.Identify(p.mount, dataDir, w.entropy)
-	}
-	if _, missing := p.mount.Stat(dataDir + "/catalogue"); err == nil && missing == nil {
-		err = p.open()
-	}
-	p.check("start", err)
-}
-
-func (p *process) open() (err error) {
-	w, n := p.w, p.node
-	if p.service, err = chat.Open(p.mount, dataDir, n.options()); err != nil {
-		if engine.IsDamage(err) {
-			return fmt.Errorf("%w: %w", replica.ErrDamaged, err)
+	for _, name := range n.stored() {
+		if id, err := strconv.Atoi(name); err == nil {
+			n.host(shard.ID(id), partitions)
+		} else if strings.HasSuffix(name, deletedSuffix) && n.removeDurably(dataDir+"/"+name) != nil {
+			return // only a dead process cannot delete
 		}
-		return err
-	}
-	p.engine = p.service.Engine()
-	engine.ReplicaOf(p.engine).Drive = p.drive
-	p.group, err = replica.Open(p.mount, dataDir, p.engine, replica.Options{
-		Address: n.address, Transport: p, Elected: func(t *replica.Term) { p.elected = t },
-		Rules: uint32(n.release), Manual: true, Random: w.entropy, Logger: w.logger(n),
-	})
-	if err == nil && !p.mount.dead {
-		p.checkStart()
-	}
-	return err
-}
-
-// check reacts to an error as a real node does, and fails the run if no fault explains it.
-func (p *process) check(doing string, err error) {
-	w, n := p.w, p.node
-	switch {
-	case err == nil || p.mount.dead:
-	case errors.Is(err, replica.ErrNotMember) && n.leaving:
-		w.event(n, "stops because it was removed")
-		n.wanted = false
-		n.kill(false)
-	case errors.Is(err, replica.ErrBehind):
-		w.event(n, "needs a snapshot: behind")
-		_ = p.close() // the store is replaced
-	case errors.Is(err, replica.ErrDamaged) && n.impaired:
-		w.event(n, "needs a snapshot: damaged", err)
-		_ = p.close() // likewise
-	case doing != "run" && errors.Is(err, syscall.ENOSPC) || doing == "stop" && (n.impaired || p.mount.full):
-		w.event(n, "cannot start, stop or install: full or damaged disk", doing, err)
-		n.kill(false)
-	default:
-		w.fail("%s: %s: %w", n.address, doing, err)
 	}
 }
 
-func (p *process) close() (err error) {
-	if p.group != nil {
-		err = p.group.Close()
+// stored returns the names of the replicas' directories.
+func (n *node) stored() []string {
+	if data := n.disk.names[dataDir]; data != nil {
+		return data.list()
 	}
-	if p.service != nil {
-		stats := p.engine.Stats()
-		p.w.counts["flushes"] += int(stats.Flushes)
-		p.w.counts["merges"] += int(stats.Merges)
-		p.w.counts["rows loaded"] += int(stats.Loads)
-		err = errors.Join(err, p.service.Close())
+	return nil
+}
+
+func (n *node) removeDurably(dir string) error {
+	return errors.Join(durable.SyncDir(n.mount, dataDir), n.mount.RemoveAll(dir), durable.SyncDir(n.mount, dataDir))
+}
+
+// host gives the node a member of a shard, unless it has one. The member starts when it is tended.
+func (n *node) host(id, end shard.ID) {
+	if n.members[id] == nil {
+		n.members[id] = &member{w: n.w, node: n, mount: n.mount, shard: id, dir: dirOf(id), end: end}
 	}
-	*p = process{w: p.w, node: p.node, mount: p.mount, id: p.id}
-	return err
+}
+
+// followMemberships joins the shards that list or invite the node, and leaves those that have removed it.
+func (n *node) followMemberships() {
+	for _, r := range n.w.shards {
+		p, h := n.members[r.From], &n.w.histories[r.From]
+		switch listed := h.lists(n); {
+		case n.covers(r.From):
+			// The members that it knows may all have left, so that none reports its removal.
+			if p != nil && !listed && h.members.Version > p.version && p.group != nil && n.w.sharded && n.w.chance(5) {
+				p.check("run", replica.ErrReleased)
+			}
+		case listed:
+			n.host(r.From, r.To)
+		case h.members.Version > 0:
+			mark(&n.behind, r, false)
+			mark(&n.badSegment, r, false)
+		}
+	}
+}
+
+// covers reports whether a member has the shard, or may yet make it by applying a split.
+func (n *node) covers(id shard.ID) bool {
+	return slices.ContainsFunc(n.members[:id+1], func(p *member) bool { return p != nil && id < p.end })
 }
 
 // kill ends the process at once. Its memory is released later, by reap.
 func (n *node) kill(power bool) {
-	if p := n.process; p != nil {
-		p.mount.set(func() { p.mount.dead = true })
+	if m := n.mount; m != nil {
+		m.set(func() { m.dead = true })
 		n.powerless = n.powerless || power
 	}
 }
 
+// killAfter ends the process just before that many more changes to the disk, or never if that is 0.
+func (n *node) killAfter(changes int) {
+	if m := n.mount; m != nil {
+		m.set(func() { m.fuse = changes })
+	}
+}
+
+func (n *node) updateDiskSpace() { n.mount.set(func() { n.mount.full = n.w.now < n.fullUntil }) }
+
 func (n *node) reap() {
 	w := n.w
-	if p := n.process; p != nil {
-		_ = p.close() // its disk is gone
-		n.process = nil
+	if n.mount != nil {
+		for _, p := range n.members {
+			if p != nil {
+				_ = p.close() // its disk is gone
+			}
+		}
+		n.mount, n.members = nil, [partitions]*member{}
 		if n.powerless {
 			n.disk.cutPower(w.random)
 		}
@@ -245,104 +253,4 @@ func (n *node) reap() {
 		n.onDisk = nil
 		damage()
 	}
-}
-
-// work does some of what the goroutines of a node would, in random amounts.
-func (p *process) work() {
-	w, n := p.w, p.node
-	if (w.now+n.number)%stepsPerTick == 0 {
-		p.group.Poll()
-		p.group.Tick()
-		p.busy = true
-	}
-	if (w.now+n.number)%(10*stepsPerTick) == 0 {
-		p.mount.set(func() { p.mount.full = w.now < n.fullUntil })
-		p.engine.Step(engine.PieceRoom)
-		p.engine.Step(engine.PieceMerge)
-	}
-	if !p.busy {
-		return
-	}
-	p.busy = p.group.Poll()
-	repeat := func(step func() bool) (worked bool) {
-		for range 1 + w.random.IntN(6) {
-			if p.mount.dead || !step() {
-				break
-			}
-			worked, p.busy = true, true
-		}
-		return worked
-	}
-	if w.now >= n.slowLogUntil && repeat(p.group.StepLog) {
-		p.group.Poll()
-	}
-	repeat(p.group.StepFeed)
-	if w.now >= n.slowApplyUntil {
-		repeat(func() bool {
-			return p.engine.Step(engine.PieceApply) || p.engine.Step(engine.PieceLoad) || p.engine.Step(engine.PieceFlush)
-		})
-	}
-	if !p.mount.dead {
-		p.observe()
-	}
-}
-
-// lead runs the leader's role during a term.
-func (p *process) lead() {
-	w := p.w
-	if p.term != nil && isClosed(p.term.Done()) {
-		if p.led != nil {
-			p.check("end a term", p.led.Close())
-		}
-		p.term, p.led, p.rules = nil, nil, 0
-	}
-	if t := p.elected; t != nil && p.term == nil {
-		if p.elected = nil; t.Begin() {
-			p.term = t
-			w.event(p.node, "terms served", t.Number)
-		}
-	}
-	if p.term != nil && p.led == nil {
-		o := chat.Options{EditWindow: p.node.options().EditWindow}
-		_ = w.call(p, func(ctx context.Context) (err error) { // the next step repeats it
-			p.led, err = chat.Lead(ctx, p.service, o)
-			return err
-		})
-		if p.led != nil {
-			w.confirm(p)
-		}
-	}
-	if rules := p.group.Status().Rules(); p.led != nil && rules > p.rules && w.now%stepsPerTick == 0 {
-		p.checkRules(int(rules))
-		if w.call(p, func(ctx context.Context) error { return chat.RaiseRules(ctx, p.led, int(rules)) }) == nil {
-			p.rules = rules
-		}
-	}
-}
-
-// report returns what the member last said about itself, or nil if it was removed.
-func (p *process) report() *replica.Report {
-	for _, m := range p.group.Status().Members {
-		if m.ID == p.id {
-			return m.Report
-		}
-	}
-	return nil
-}
-
-// processes returns those that run, are not paused and match.
-func (w *world) processes(match func(*process) bool) (list []*process) {
-	for _, n := range w.nodes {
-		if p := n.running(); p != nil && w.now >= n.pausedUntil && match(p) {
-			list = append(list, p)
-		}
-	}
-	return list
-}
-
-func anyProcess(*process) bool { return true }
-
-// leader returns a process that believes that it leads, or nil.
-func (w *world) leader() *process {
-	return pick(w, w.processes(func(p *process) bool { return p.led != nil && !isClosed(p.term.Done()) }))
 }

@@ -10,57 +10,64 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/replica"
 )
 
-// The directories of a snapshot on its source and on its target.
+// The directories of a snapshot on its source and on its target, below the member's.
 const (
-	outgoing = dataDir + "/outgoing"
-	incoming = dataDir + "/" + replica.Incoming
+	outgoing = "/outgoing"
+	incoming = "/" + replica.Incoming
 )
 
-// fetch is the progress of a process towards a store.
+// fetch is the progress of a member towards a store.
 type fetch struct {
-	at     int  // the step of the next attempt
-	joined bool // a leader has said that it is a member
-	copied bool // replica.Incoming is complete
-	repair bool // the process goes on as a follower until then
+	at      int  // the step of the next attempt
+	joined  bool // a leader has said that it is a member
+	refused bool // one has said that it is not
+	copied  bool // replica.Incoming is complete
+	repair  bool // the member goes on as a follower until then
 }
 
 // fetchSnapshot takes the next step: it joins, copies a snapshot, or installs it.
-func (p *process) fetchSnapshot() {
+func (p *member) fetchSnapshot() {
 	w, n := p.w, p.node
 	if w.now < p.fetch.at {
 		return
 	}
 	p.fetch.at = w.after(1 + w.random.IntN(4))
-	p.mount.set(func() { p.mount.full = w.now < n.fullUntil })
+	n.updateDiskSpace()
+	if p.fetch.refused && w.sharded && !p.history().lists(n) {
+		p.delete()
+		return
+	}
 	if p.fetch.copied {
 		p.install()
 		return
 	}
-	peer := pick(w, w.processes(func(q *process) bool {
-		return q != p && w.now >= max(w.network.cutUntil[n.number][q.node.number], w.network.cutUntil[q.node.number][n.number])
-	}))
+	peer := pick(w, w.members(p.shard, func(q *member) bool { return q != p && w.connected(n, q.node) }))
 	if peer == nil {
 		return
 	}
 	status := peer.group.Status()
-	member := slices.ContainsFunc(status.Members, func(m replica.MemberStatus) bool { return m.ID == p.id })
+	votes := slices.ContainsFunc(status.Members, func(m replica.MemberStatus) bool { return m.ID == p.id && !m.Learner })
 	switch {
-	case p.fetch.joined && status.Leader == status.Self, member && status.Leader == 0 && n.term > 0 && !p.fetch.repair:
+	case p.fetch.joined && status.Leader == status.Self, votes && status.Leader == 0 && !p.fetch.repair:
 		p.fetch.copied = p.copySnapshot(peer) == nil
 		if w.faulty && (p.fetch.repair || w.chance(20)) {
 			p.fetch.at = w.after(w.random.IntN(100))
 		}
 	default:
-		peer.group.Join(p.id, n.address, func(err error) { p.fetch.joined = p.fetch.joined || err == nil })
+		peer.group.Join(p.id, n.address, func(err error) {
+			p.fetch.joined, p.fetch.refused = p.fetch.joined || err == nil, errors.Is(err, parley.NotAllowed)
+		})
 	}
 }
 
-func (p *process) copySnapshot(from *process) error {
+func (p *member) copySnapshot(from *member) error {
+	outgoing, incoming := from.dir+outgoing, p.dir+incoming
 	if err := errors.Join(from.mount.RemoveAll(outgoing), p.mount.RemoveAll(incoming)); err != nil {
 		return err
 	}
@@ -70,7 +77,7 @@ func (p *process) copySnapshot(from *process) error {
 	})
 	if dir, _ := from.mount.find(outgoing); err == nil {
 		dir.walk(incoming, func(name string, file *inode) {
-			if err == nil && from.node.badSegment {
+			if err == nil && from.node.badSegment[p.shard] {
 				err = engine.ReplicaOf(from.engine).CheckFile(context.Background(), outgoing, name[len(incoming)+1:])
 			}
 			if err == nil && !strings.HasSuffix(name, ".wal") {
@@ -96,49 +103,55 @@ func writeFile(fs vfs.FS, name string, data []byte) error {
 // installChanges is about how many changes to the disk an install and the start after it make.
 const installChanges = 70
 
-func (p *process) install() {
+func (p *member) install() {
 	w, n := p.w, p.node
 	if w.faulty && w.chance(40) {
-		p.mount.set(func() { p.mount.fuse = 1 + w.random.IntN(installChanges) })
+		n.killAfter(1 + w.random.IntN(installChanges))
 		n.powerless = w.chance(50)
 	}
 	intact := p.fetch.repair && p.report() != nil && !p.report().Suspect
 	_ = p.close() // the store is replaced
-	err := replica.Install(p.mount, dataDir)
+	err := replica.Install(p.mount, p.dir)
 	switch {
 	case p.mount.dead:
-		w.event(n, "kills during a snapshot install")
+		w.event(p, "kills during a snapshot install")
 	case err == nil:
-		w.event(n, "snapshots installed")
-		n.badSegment = false
-		err = p.open()
+		w.event(p, "snapshots installed")
+		end := p.end
+		if err = p.open(); p.engine != nil {
+			mark(&n.badSegment, engine.Owned(p.engine), false)
+		}
+		if p.end < end && p.history().terms[p.id] > 0 {
+			w.event(p, "snapshots from after a split")
+		}
 	}
-	if intact && err == nil && p.report() != nil {
-		w.event(n, fmt.Sprint("repairs of a running follower; log kept: ", !p.report().Suspect))
+	if intact && err == nil && p.group != nil && p.report() != nil {
+		w.event(p, fmt.Sprint("repairs of a running follower; log kept: ", !p.report().Suspect))
 	}
 	p.check("install", err)
 }
 
 // scrub stands in for the scrubber, which would take days to find a damaged segment, and
 // starts the repair of a follower.
-func (p *process) scrub() {
+func (p *member) scrub() {
 	n, r := p.node, engine.ReplicaOf(p.engine)
 	if p.fetch.repair && p.term == nil {
 		p.fetchSnapshot()
 		return
 	}
-	if !n.badSegment || p.w.random.IntN(100) > 0 {
+	if !n.badSegment[p.shard] || p.w.random.IntN(100) > 0 {
 		return
 	}
 	var names []string
 	p.mount.set(func() {
-		n.disk.names[dataDir].walk("", func(name string, _ *inode) { names = append(names, name[1:]) })
+		dir, _ := p.mount.find(p.dir) // it is open
+		dir.walk("", func(name string, _ *inode) { names = append(names, name[1:]) })
 	})
 	for _, name := range names {
 		if strings.HasSuffix(name, ".seg") {
-			_ = r.CheckFile(context.Background(), dataDir, name) // Damage reports it, if the store uses the file
+			_ = r.CheckFile(context.Background(), p.dir, name) // Damage reports it, if the store uses the file
 		}
 	}
-	n.badSegment = r.Damage() != nil
-	p.fetch.repair = n.badSegment
+	p.fetch.repair = r.Damage() != nil
+	mark(&n.badSegment, p.w.shards.Owner(p.shard), p.fetch.repair)
 }

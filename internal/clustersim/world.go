@@ -12,8 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // Counts say how often each thing happened.
@@ -24,7 +26,10 @@ type Counts map[string]int
 func Run(seed uint64, trace io.Writer) (counts Counts, err error) {
 	var key [32]byte
 	binary.LittleEndian.PutUint64(key[:], seed)
-	w := &world{entropy: rand.NewChaCha8(key), counts: make(Counts), trace: trace, history: newHistory()}
+	w := &world{entropy: rand.NewChaCha8(key), counts: make(Counts), trace: trace, shards: shard.NewMap(partitions)}
+	for i := range w.histories {
+		w.histories[i] = newHistory()
+	}
 	w.random = rand.New(w.entropy) //nolint:gosec // a simulation
 	defer func() {
 		if p := recover(); p != nil {
@@ -50,9 +55,11 @@ const (
 )
 
 const (
-	nodesMax = 7
-	dataDir  = "data"
+	nodesMax   = 7
+	partitions = 4
 )
+
+var allPartitions = shard.Range{To: partitions}
 
 var epoch = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
@@ -65,17 +72,24 @@ type world struct {
 	timers  []timer
 	erases  bool // erased text is due to leave the disks within the run
 	seals   bool // so are segments to be sealed
+	sharded bool // shards are split and moved
 
 	nodes   []*node
 	network network
 	clients clients
-	history history
-	change  *change // of members, until it has succeeded
 
-	faulty   bool     // faults are being injected
-	finished bool     // processes are expected to stop
-	calling  *process // in which a call waits, and steps the world
+	incarnation parley.Incarnation
+	settings    chat.Settings
+	rules       int                 // the highest version that a leader has tried to enable
+	shards      shard.Map           // with every split that a member has finished
+	histories   [partitions]history // by shard
+	splitsDue   []shard.ID
+
+	faulty   bool    // faults are being injected
+	finished bool    // processes are expected to stop
+	calling  *member // in which a call waits, and steps the world
 	callEnds int
+	stepping bool
 
 	counts Counts
 	events []string
@@ -91,6 +105,10 @@ type timer struct {
 func (w *world) run() {
 	size := []int{3, 3, 3, 3, 5}[w.random.IntN(5)]
 	w.erases, w.seals = w.chance(25), w.chance(25)
+	ticks := 200 + w.random.IntN(300)
+	if w.sharded = w.chance(50); w.sharded { // each shard costs as much as a cluster of one
+		ticks /= 2
+	}
 	mixed := w.chance(30)
 	for i := range nodesMax {
 		n := &node{w: w, number: i, address: string(rune('a' + i)), disk: newDirectory(), wanted: i < size, release: chat.NewestRules}
@@ -105,7 +123,10 @@ func (w *world) run() {
 		w.await("the cluster to form", w.settled)
 	}
 	w.faulty, w.clients.active = true, true
-	for end := w.after(200 + w.random.IntN(300)); w.now < end && w.err == nil; {
+	if w.sharded {
+		w.planPlacement(ticks)
+	}
+	for end := w.after(ticks); w.now < end && w.err == nil; {
 		w.advance()
 	}
 	w.stopFaults()
@@ -121,15 +142,26 @@ func (w *world) advance() {
 	if w.clients.active && w.chance(4) {
 		w.callLeader()
 	}
+	for _, r := range w.shards {
+		if h := &w.histories[r.From]; h.cutsDue > 0 && w.now%(10*stepsPerTick) == 0 {
+			if p := w.leader(r.From); p != nil && w.call(p, p.engine.Checkpoint) == nil {
+				h.cutsDue--
+			}
+		}
+	}
 }
 
-// step never waits, and closes no process, so a call that waits can repeat it.
+// step never waits, and closes no member, so a call that waits can repeat it.
 func (w *world) step() {
 	w.now++
+	w.stepping = true
+	defer func() { w.stepping = false }()
 	w.deliver()
 	for _, n := range w.nodes {
-		if p := n.running(); p != nil && w.now >= n.pausedUntil {
-			p.work()
+		for _, p := range n.members {
+			if p != nil && n.running(p.shard) != nil && w.now >= n.pausedUntil {
+				p.work()
+			}
 		}
 	}
 	w.stepClients()
@@ -143,7 +175,9 @@ func (w *world) step() {
 			t.f()
 		}
 	}
-	w.repeatChange()
+	for _, r := range w.shards {
+		w.repeatChange(r.From)
+	}
 	if w.faulty && w.chance(4) {
 		w.injectFault()
 	}
@@ -162,18 +196,23 @@ func (w *world) await(what string, done func() bool) {
 
 func (w *world) describe() (s string) {
 	for _, n := range w.nodes {
-		if p := n.running(); p != nil {
-			status := p.group.Status()
-			s += fmt.Sprintf("\n%s: leader %q, commit %d, %+v", n.address, status.LeaderAddress(), status.Commit, p.report())
-		} else if n.wanted {
-			s += fmt.Sprintf("\n%s: has no group", n.address)
+		for _, p := range n.members {
+			if p != nil && n.running(p.shard) != nil {
+				status := p.group.Status()
+				s += fmt.Sprintf("\n%v: %v, leader %q, commit %d, %+v", p, p.id, status.LeaderAddress(), status.Commit, p.report())
+			} else if p != nil {
+				s += fmt.Sprintf("\n%v: %v has no group", p, p.id)
+			}
 		}
+	}
+	for _, r := range w.shards {
+		s += fmt.Sprintf("\nshard %v: %+v", r, w.histories[r.From].members)
 	}
 	return s
 }
 
-// call runs f, which may wait in a process. The world goes on meanwhile, and f fails if that takes long.
-func (w *world) call(p *process, f func(ctx context.Context) error) error {
+// call runs f, which may wait in a member. The world goes on meanwhile, and f fails if that takes long.
+func (w *world) call(p *member, f func(ctx context.Context) error) error {
 	w.calling, w.callEnds, p.busy = p, w.after(25), true
 	err := f(context.Background())
 	if w.calling, p.busy = nil, true; p.mount.dead {
@@ -183,9 +222,9 @@ func (w *world) call(p *process, f func(ctx context.Context) error) error {
 }
 
 // drive is engine.Replica.Drive.
-func (p *process) drive() bool {
+func (p *member) drive() bool {
 	w := p.w
-	if w.calling != p || p.mount.dead || w.now >= w.callEnds || w.err != nil {
+	if w.calling != p || w.stepping || p.mount.dead || w.now >= w.callEnds || w.err != nil {
 		return false
 	}
 	p.busy = true
@@ -208,9 +247,9 @@ func pick[T any](w *world, list []T) (x T) {
 }
 
 // event counts something, and keeps it for the report of a failure.
-func (w *world) event(n *node, what string, details ...any) {
+func (w *world) event(where fmt.Stringer, what string, details ...any) {
 	w.counts[what]++
-	line := fmt.Sprintf("%7.3fs %s: %s %v", (time.Duration(w.now) * stepTime).Seconds(), n.address, what, details)
+	line := fmt.Sprintf("%7.3fs %v: %s %v", (time.Duration(w.now) * stepTime).Seconds(), where, what, details)
 	if w.events = append(w.events, line); w.trace != nil {
 		_, _ = fmt.Fprintln(w.trace, line)
 	}
