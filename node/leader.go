@@ -132,7 +132,7 @@ func (l *leader) restOptions() rest.Options {
 		o.Passages = l.passages
 	}
 	if l.term != nil {
-		o.Confirm, o.Shared, o.Routes = l.term.Wait, l.config.Media.Shared, l.term.store.spareRoutes.Swap(nil)
+		o.Confirm, o.Shared, o.Routes = l.term.Wait, l.config.Media.Shared, l.term.node.spareRoutes.take()
 	}
 	// Set even if no key can sign yet: a reloaded key file may add one.
 	o.Sign = func(tenant parley.TenantID, subject string, expires time.Time) (string, error) {

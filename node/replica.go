@@ -80,6 +80,8 @@ type Replica struct {
 	replicas sync.Map // the open *replicaStore for each shard.ID
 	stopping atomic.Bool
 
+	spareRoutes spareRoutes
+
 	draining sync.WaitGroup // the push and Kafka clients of stopped layers
 
 	seen     sync.Map    // the *observations for each shard.ID that the node hosts
@@ -97,6 +99,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	r := &Replica{
 		config: c, page: newPage(web.Files(), c.Login), ports: newPorts(c.Logger),
 		joined: make(chan struct{}), opened: make(chan struct{}), closing: make(chan struct{}),
+		spareRoutes: make(spareRoutes, spareRoutesMax),
 	}
 	r.stores.wrap(&r.config.Config)
 	public, err := listenPublic(c.Listen, nil)
@@ -120,6 +123,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	r.stores.start(c.Logger)
 	r.watching.Go(func() { r.watch(r.closing) })
 	r.watching.Go(r.fetchSecrets)
+	r.watching.Go(r.prepareRoutes)
 	r.openTools()
 	if r.adminAt != nil {
 		r.ports.openInner(r.adminAt, adminRoutes(promhttp.HandlerFor(r.metrics(), promhttp.HandlerOpts{})))

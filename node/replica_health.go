@@ -11,7 +11,6 @@ import (
 	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/shard"
-	"github.com/parleychat/parley/rest"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -28,21 +27,14 @@ type observations struct {
 
 const watchEvery = 50 * time.Millisecond
 
-// watch updates r.seen and prepares the next term, until stop is closed.
+// watch updates r.seen until stop is closed.
 func (r *Replica) watch(stop <-chan struct{}) {
-	tick, prepare := time.NewTicker(watchEvery), time.NewTicker(time.Second) // seldom right after an election
+	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
-	defer prepare.Stop()
 	for {
 		select {
 		case <-stop:
 			return
-		case <-prepare.C:
-			for _, s := range r.openStores() {
-				if s.spareRoutes.Load() == nil && !r.stopping.Load() {
-					s.spareRoutes.Store(rest.NewRoutes())
-				}
-			}
 		case <-tick.C:
 		}
 		r.observe()

@@ -19,7 +19,6 @@ import (
 	"github.com/parleychat/parley/internal/replica"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/media"
-	"github.com/parleychat/parley/rest"
 )
 
 // replicaStore is a node's copy of a shard. The member closes it to install a snapshot, and
@@ -29,9 +28,8 @@ type replicaStore struct {
 	node *Replica
 	id   shard.ID
 
-	term        atomic.Pointer[term]        // nil on a follower
-	spareRoutes atomic.Pointer[rest.Routes] // for the next term; see watch
-	sharers     int                         // see shareMemory; owned by watch
+	term    atomic.Pointer[term] // nil on a follower
+	sharers int                  // see shareMemory; owned by watch
 
 	mu     sync.RWMutex // held by Close, and shared by use
 	closed bool

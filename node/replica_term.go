@@ -181,6 +181,7 @@ var errLeaderChanged = errors.New("the leader has changed; try again")
 // pauseFor stops the layers, calls apply, and starts them again. ctx limits only the wait for
 // an earlier change.
 func (t *term) pauseFor(ctx context.Context, apply func(*chat.Service) error) error {
+	t.node.spareRoutes.add()
 	c := change{apply, make(chan error, 1)}
 	select {
 	case t.changes <- c:
