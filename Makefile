@@ -207,7 +207,7 @@ chaos: ## kills, restarts, stalls and full disks for LENGTH (1h)
 
 ##@ Benchmarks (reports go to bin/results/)
 .PHONY: bench-run bench-short bench-compare bench-engine bench-gateway bench-50k bench-lists bench-moving bench-events bench-peers
-.PHONY: bench-cluster bench-encryption
+.PHONY: bench-cluster bench-shards bench-encryption
 .PHONY: cluster-availability years capacity build-peers
 
 bench-run: ## run the load scenarios
@@ -245,6 +245,11 @@ bench-peers: ## compare with other servers, including crashes
 bench-cluster: build ## three replicas, paired with a standalone server
 	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape pipelined --duration 8s
 	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape spread --users 198 --rate 500 --duration 6s
+
+bench-shards: ## one load on 3 to 6 nodes and 1 to 16 shards, in five minutes; then run make capacity
+	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley
+	bin/parley bench gateway --shape spread --users 2400 --rate 1000 --replicas 3 --layouts 3x1,3x16,6x2,4x1 \
+		--pairs $(or $(PAIRS),5) --warmup 1s --duration 6s --json docs/bench/shards.json
 
 bench-encryption: build $(JS_DEPS) ## client CPU in an encrypted group of 1,000 devices, with both SDKs
 	$(GO) test ./client/e2ee -run '^$$' -bench LargeGroup -benchtime 1x

@@ -18,27 +18,36 @@ const baselineSingle = "single"
 // nodes are the server processes of one run. There are several only in a cluster.
 type nodes []*Server
 
-// startCluster starts a development cluster on loopback and waits until every node is a voter.
+// startNodes starts the nodes of a development cluster on loopback, and returns their --peers.
 // The caller stops the returned nodes, also after an error.
-func startCluster(ctx context.Context, o ServerOptions, size int) (started nodes, err error) {
+func startNodes(ctx context.Context, o ServerOptions, size int) (started nodes, list string, err error) {
 	var peers []string
 	for len(peers) < size {
 		port, err := ports.FreePort()
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
 		if address := fmt.Sprint("127.0.0.1:", port); !slices.Contains(peers, address) {
 			peers = append(peers, address)
 		}
 	}
-	common := o.Arguments
+	common, list := o.Arguments, strings.Join(peers, ",")
 	for _, address := range peers {
-		o.Arguments = append(slices.Clone(common), "--peers", strings.Join(peers, ","), "--cluster-listen", address)
+		o.Arguments = append(slices.Clone(common), "--peers", list, "--cluster-listen", address)
 		s, err := StartServer(ctx, o)
 		if err != nil {
-			return started, err
+			return started, "", err
 		}
 		started = append(started, s)
+	}
+	return started, list, nil
+}
+
+// startCluster is startNodes, and waits until every node is a voter.
+func startCluster(ctx context.Context, o ServerOptions, size int) (nodes, error) {
+	started, _, err := startNodes(ctx, o, size)
+	if err != nil {
+		return started, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, startMax)
 	defer cancel()
@@ -54,8 +63,12 @@ func startCluster(ctx context.Context, o ServerOptions, size int) (started nodes
 
 // votes reports whether the node serves clients in a cluster with that many voters.
 func (s *Server) votes(ctx context.Context, voters int) bool {
+	return s.ready(ctx) && int(s.metrics(ctx)["parley_replica_voters_reachable"]) == voters
+}
+
+func (s *Server) ready(ctx context.Context) bool {
 	_, err := get(ctx, http.MethodGet, "http://"+s.address+"/readyz", nil)
-	return err == nil && int(s.metrics(ctx)["parley_replica_voters_reachable"]) == voters
+	return err == nil
 }
 
 // pids returns the processes of all nodes, with their children.
@@ -81,6 +94,19 @@ func (n nodes) stop() error {
 	var err error
 	for _, s := range n {
 		err = errors.Join(err, s.Stop())
+	}
+	return err
+}
+
+// kill is stop without the seconds that leaders spend on looking for a successor.
+func (n nodes) kill() (err error) {
+	for _, s := range n {
+		if s.command.Process.Kill() != nil {
+			<-s.exited
+			err = errors.Join(err, fmt.Errorf("a node exited with %v%s: %s", s.command.ProcessState, s.left(), s.errors))
+		}
+		<-s.exited
+		err = errors.Join(err, s.removeData())
 	}
 	return err
 }

@@ -23,6 +23,9 @@ func Gateway(ctx context.Context, o GatewayOptions) (*Report, error) {
 		}
 	}
 	o = o.withDefaults()
+	if len(o.Layouts) > 0 {
+		return o.compareLayouts(ctx)
+	}
 	targets := append([]string{o.Backend}, o.Baselines...)
 	if o.Deaf > 0 {
 		targets = append(targets, deafAway)
@@ -100,18 +103,8 @@ func (o *GatewayOptions) compare(targets []string, reports [][]*Report) *Report 
 // addRatios compares runs that stood side by side.
 func addRatios(m map[string]float64, ours, theirs []*Report) {
 	add := func(name, of string, compare func(our, their float64) float64) {
-		var values []float64
-		for round := range ours {
-			our, their := ours[round].Metrics[of], theirs[round].Metrics[of]
-			if our > 0 && their > 0 {
-				values = append(values, compare(our, their))
-			}
-		}
-		if len(values) > 0 {
-			m[name], m[name+"_min"], m[name+"_max"] = median(values), slices.Min(values), slices.Max(values)
-		}
+		addRatio(m, name, of, ours, theirs, compare)
 	}
-	divide := func(our, their float64) float64 { return our / their }
 	add("ratio", "msgs_per_s", divide)
 	add("cpu_ratio", "cpu_us_per_msg", divide)
 	add("cpu_more_us", "cpu_us_per_msg", func(our, their float64) float64 { return our - their })
@@ -120,6 +113,22 @@ func addRatios(m map[string]float64, ours, theirs []*Report) {
 	add("p99_ratio", "deliver_ms_p99", divide)
 	add("return_cpu_ratio", "cpu_us_per_return", divide)
 }
+
+// addRatio adds the median, minimum and maximum of one comparison over the rounds.
+func addRatio(m map[string]float64, name, of string, ours, theirs []*Report, compare func(our, their float64) float64) {
+	var values []float64
+	for round := range ours {
+		our, their := ours[round].Metrics[of], theirs[round].Metrics[of]
+		if our > 0 && their > 0 {
+			values = append(values, compare(our, their))
+		}
+	}
+	if len(values) > 0 {
+		m[name], m[name+"_min"], m[name+"_max"] = median(values), slices.Min(values), slices.Max(values)
+	}
+}
+
+func divide(our, their float64) float64 { return our / their }
 
 func (o *GatewayOptions) params() map[string]any {
 	p := map[string]any{

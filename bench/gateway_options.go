@@ -57,6 +57,7 @@ type GatewayOptions struct {
 	Clients  int           // processes of clients; 0 is as many as are needed
 	Gateways int           // processes with sockets of the whole server; 0 is one for all
 	Replicas int           // nodes of a cluster; 0 is a standalone server
+	Layouts  []string      // clusters to compare, as NODESxSHARDS; Replicas is then that of each shard
 	Rounds   int           // how often each is run, in turns; at least 1
 	Serve    []string      // more arguments of the server
 	Seed     uint64
@@ -65,6 +66,8 @@ type GatewayOptions struct {
 	Peers      string    // the program of bench/peers
 	Data       string    // parent of the server's folders; empty is that of temporary files
 	Progress   io.Writer // where set, gets a line now and then
+
+	layout layout // of one run, with Layouts
 }
 
 func (o GatewayOptions) withDefaults() GatewayOptions {
@@ -137,6 +140,9 @@ func (o GatewayOptions) Check() error {
 		return fmt.Errorf("%w: --trouble %q must be a known fault, and requires a shape that sends messages, --backend server and no --baseline", ErrOptions, o.Trouble)
 	case o.Clients < 1 || o.Clients > 200:
 		return fmt.Errorf("%w: --clients (%d) must be between 1 and 200", ErrOptions, o.Clients)
+	}
+	if _, err := o.layouts(); err != nil {
+		return err
 	}
 	for _, name := range o.Baselines {
 		if name != baselineSingle && !slices.Contains(GatewayBaselines, name) {

@@ -56,7 +56,11 @@ func (o *GatewayOptions) run(ctx context.Context, target string) (*Report, error
 	if err == nil {
 		err = r.load(ctx)
 	}
-	err = errors.Join(err, r.crews.end(), r.nodes.stop())
+	stop := r.nodes.stop
+	if o.layout.nodes > 0 {
+		stop = r.nodes.kill
+	}
+	err = errors.Join(err, r.crews.end(), stop())
 	if err != nil {
 		return nil, err
 	}
@@ -78,6 +82,8 @@ func (o *GatewayOptions) dataParent() string {
 func (r *gatewayRun) start(ctx context.Context) (err error) {
 	members := strconv.Itoa(r.members())
 	switch {
+	case r.layout.nodes > 0:
+		r.nodes, err = r.layout.start(ctx, ServerOptions{Executable: r.Executable, Parent: r.Data, Arguments: r.Serve}, r.Replicas)
 	case r.target == BackendServer && r.Replicas > 0 && !r.single:
 		r.nodes, err = startCluster(ctx, ServerOptions{Executable: r.Executable, Parent: r.Data, Arguments: r.Serve}, r.Replicas)
 	case r.target == BackendServer:
@@ -163,6 +169,13 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	if err := sleep(ctx, r.Warmup); err != nil {
 		return err
 	}
+	var nodesBefore []nodeUsage
+	if r.layout.nodes > 0 {
+		var err error
+		if nodesBefore, err = r.nodes.usage(ctx); err != nil {
+			return err
+		}
+	}
 	if _, err := r.ask("mark"); err != nil {
 		return err
 	}
@@ -180,6 +193,13 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	}
 	after := r.read(ctx)
 	r.addLoad(h, &loaded, &after)
+	if rate := r.metrics["msgs_per_s"]; nodesBefore != nil && rate > 0 {
+		nodesAfter, err := r.nodes.usage(ctx)
+		if err != nil {
+			return err
+		}
+		addNodes(r.metrics, nodesBefore, nodesAfter, rate, r.layout.shards)
+	}
 	last, err := r.ask("stop")
 	if err != nil {
 		return err

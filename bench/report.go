@@ -77,6 +77,7 @@ var rows = []struct {
 	{"reconnects", []string{"returns_per_s", "cpu_us_per_return", "turned_away"}, "%.0f/s, %.0f µs server CPU each; %.0f handshakes deferred"},
 	{"memory", []string{"rss_kib_per_connection", "kernel_kib_per_connection"}, "%.2f KiB/connection in the server, %.2f KiB in the kernel"},
 	{"gateways", []string{"gateway_kib_per_connection"}, "%.2f KiB of that in gateway processes, the rest in the store process"},
+	{"load average", []string{"load_average_before", "load_average_after"}, "%.2f before, %.2f after"},
 	{"idle", []string{"idle_cores"}, "%.3f cores"},
 	{"messages", []string{"msgs_per_s", "frames_per_write"}, "%.0f/s, %.2f frames/write"},
 	{"messages", []string{"msgs_per_s", "deliveries_per_s"}, "%.0f acknowledged/s, %.0f delivered/s"},

@@ -22,6 +22,16 @@ var columns = []struct{ metric, head, format string }{
 	{"list_writes_per_msg", "list entries/message", "%.2f"},
 	{"engine_bytes_per_msg", "log and segment bytes/message", "%.0f"},
 	{"cpu_us_per_msg", "µs CPU/message", "%.2f"},
+	{"cpu_ratio", "ratio", "%.2f"},
+	{"busiest_cpu_us_per_msg", "busiest node: µs", "%.0f"},
+	{"busiest_cpu_ratio", "ratio", "%.2f"},
+	{"busiest_disk_bytes_per_msg", "disk bytes", "%.0f"},
+	{"busiest_disk_ratio", "ratio", "%.2f"},
+	{"msgs_per_s", "acknowledged/s", "%.0f"},
+	{"ack_ms_p50", "ack p50, ms", "%.3g"},
+	{"leader_cpu_us_per_msg", "leader µs", "%.0f"},
+	{"follower_cpu_us_per_msg", "follower µs", "%.0f"},
+	{"gateway_cpu_us_per_msg", "gateway µs", "%.0f"},
 	{"read_us_p50", "list read, µs", "%.0f"},
 	{"list_cold_ms_p50", "list cold, ms", "%.2f"},
 	{"list_cold_ms_p99", "p99, ms", "%.2f"},
@@ -93,6 +103,9 @@ func (r *Report) writeRowsSVG(w io.Writer) error {
 	}
 	if _, ok := r.Rows[0].Metrics["stored_bytes_per_msg"]; ok {
 		title = "Storage and page latency by tier"
+	}
+	if _, ok := r.Rows[0].Metrics["busiest_cpu_us_per_msg"]; ok {
+		title = "Cost per message by nodes and shards"
 	}
 	const bar, gap, between = 14, 4, 38
 	known := r.known()

@@ -43,6 +43,7 @@ in order, or if a connection was lost unexpectedly.`,
 		Example: `  parley bench gateway --shape idle --users 15000
   parley bench gateway --shape spread --baseline relay-ack --pairs 5
   parley bench gateway --shape pipelined --replicas 3 --baseline single --pairs 5
+  parley bench gateway --shape spread --rate 1000 --replicas 3 --layouts 3x1,6x2
   parley bench gateway --shape spread --gateways 3 --rate 5000 --trouble store`,
 		Args: exactly(0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return benchGateway(cmd, o, f) },
@@ -66,6 +67,7 @@ in order, or if a connection was lost unexpectedly.`,
 	flags.IntVar(&o.Clients, "clients", 0, "number of client processes (default: one per 16,000 users, and at least one per node)")
 	flags.IntVar(&o.Gateways, "gateways", 0, "number of gateway processes (default: a single-process server)")
 	flags.IntVar(&o.Replicas, "replicas", 0, "run a cluster of 3 or 5 nodes, with the clients spread over them (default: a standalone server)")
+	flags.StringSliceVar(&o.Layouts, "layouts", nil, "compare clusters of NODESxSHARDS with the first, such as 3x1,6x2; requires --rate, and --replicas for each shard")
 	flags.IntVar(&o.Rounds, "pairs", 1, "number of interleaved rounds")
 	flags.StringArrayVar(&o.Serve, "serve", nil, "extra argument for parley serve (repeatable)")
 	flags.StringVar(&o.Peers, "peers", "", "path of parley-peers, needed for the gws, nbhttp and coder baselines (default: next to this program)")

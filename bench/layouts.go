@@ -1,0 +1,154 @@
+package bench
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// layout is the size of a cluster.
+type layout struct{ nodes, shards int }
+
+// layoutNodesMax limits the processes that one machine is asked to run.
+const layoutNodesMax = 32
+
+// layouts parses o.Layouts.
+func (o *GatewayOptions) layouts() (all []layout, err error) {
+	if len(o.Layouts) > 0 && (o.Replicas == 0 || o.Rate <= 0 || o.silent() || o.Deaf > 0 || len(o.Baselines) > 0) {
+		return nil, fmt.Errorf("%w: --layouts requires --replicas, --rate and a shape that sends messages, and cannot be combined with --baseline or --deaf", ErrOptions)
+	}
+	for _, text := range o.Layouts {
+		var l layout
+		_, err := fmt.Sscanf(text, "%dx%d", &l.nodes, &l.shards)
+		if err != nil || text != fmt.Sprintf("%dx%d", l.nodes, l.shards) || l.nodes < o.Replicas || l.nodes > layoutNodesMax || l.shards < 1 || l.shards > 256 {
+			return nil, fmt.Errorf("%w: layout %q must be NODESxSHARDS, with %d to %d nodes and 1 to 256 shards", ErrOptions, text, o.Replicas, layoutNodesMax)
+		}
+		all = append(all, l)
+	}
+	return all, nil
+}
+
+// compareLayouts offers the same load to each layout in interleaved rounds. The report has a row
+// of medians for each, and its ratios divide a layout's cost by the first one's in the same round.
+func (o *GatewayOptions) compareLayouts(ctx context.Context) (*Report, error) {
+	layouts, err := o.layouts()
+	if err != nil {
+		return nil, err
+	}
+	load := loadAverage()
+	reports := make([][]*Report, len(layouts))
+	for round := range o.Rounds {
+		for i, l := range layouts {
+			o.say("round %d of %d: %s", round+1, o.Rounds, o.Layouts[i])
+			one := *o
+			one.layout, one.Clients = l, max(o.Clients, l.nodes)
+			r, err := one.run(ctx, BackendServer)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", o.Layouts[i], err)
+			}
+			reports[i] = append(reports[i], r)
+		}
+	}
+	r := o.compare(o.Layouts, reports)
+	r.Baselines, r.Intervals = map[string]map[string]float64{}, nil
+	r.Metrics = map[string]float64{"violations": r.Metrics["violations"], "load_average_before": load, "load_average_after": loadAverage()}
+	delete(r.Params, "clients")
+	for i, l := range layouts {
+		m := medians(reports[i])
+		for name, of := range map[string]string{"cpu_ratio": "cpu_us_per_msg", "busiest_cpu_ratio": "busiest_cpu_us_per_msg", "busiest_disk_ratio": "busiest_disk_bytes_per_msg"} {
+			addRatio(m, name, of, reports[i], reports[0], divide)
+		}
+		r.Rows = append(r.Rows, Row{fmt.Sprintf("nodes%d-shards%d", l.nodes, l.shards), m})
+	}
+	return r, nil
+}
+
+// loadAverage returns that of the last minute, or -1 if it is unknown.
+func loadAverage() (load float64) {
+	b, _ := os.ReadFile("/proc/loadavg") // without it, the scan fails
+	if _, err := fmt.Sscan(string(b), &load); err != nil {
+		return -1
+	}
+	return load
+}
+
+// start starts a cluster and waits until its shards are placed. The caller stops the returned
+// nodes, also after an error.
+func (l layout) start(ctx context.Context, o ServerOptions, replicas int) (nodes, error) {
+	o.Arguments = append(slices.Clone(o.Arguments), "--shards", strconv.Itoa(l.shards), "--replicas", strconv.Itoa(replicas))
+	started, peers, err := startNodes(ctx, o, l.nodes)
+	if err != nil {
+		return started, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, startMax)
+	defer cancel()
+	for {
+		var status struct {
+			Available     bool
+			Voters        int `json:"reachable_voters"` // only with one shard
+			Shards, Steps []struct{}
+		}
+		out, err := exec.CommandContext(ctx, o.Executable, "cluster", "status", "--json", "--peers", peers).Output()
+		if err == nil && json.Unmarshal(out, &status) == nil && status.Available && len(status.Steps) == 0 &&
+			(len(status.Shards) == l.shards || l.shards == 1 && status.Voters == replicas) &&
+			!slices.ContainsFunc(started, func(s *Server) bool { return !s.ready(ctx) }) {
+			return started, nil
+		}
+		if err := sleep(ctx, 200*time.Millisecond); err != nil {
+			return started, fmt.Errorf("the shards are not placed: %w: %s: %s", err, strings.Join(strings.Fields(string(out)), " "), started[0].errors)
+		}
+	}
+}
+
+// nodeUsage is what one node has used so far, and its roles.
+type nodeUsage struct {
+	usage
+	replicas, leads float64
+}
+
+func (n nodes) usage(ctx context.Context) (all []nodeUsage, err error) {
+	for _, s := range n {
+		u, err := s.used()
+		if err != nil {
+			return nil, err
+		}
+		m := s.metrics(ctx)
+		all = append(all, nodeUsage{u, m["parley_replica_shards"], m["parley_replica_leader"]})
+	}
+	return all, nil
+}
+
+// addNodes adds the costs of the nodes between two readings, at a rate of messages per second.
+// With one shard and a node that holds no replica, it also splits the CPU by role: every node
+// has an equal share of the clients, and that node does nothing else.
+func addNodes(m map[string]float64, before, after []nodeUsage, rate float64, shards int) {
+	var leaders, followers, spares []float64
+	for i, now := range after {
+		messages := rate * now.at.Sub(before[i].at).Seconds()
+		cpu, disk := float64((now.server-before[i].server).Microseconds())/messages, float64(now.written-before[i].written)/messages
+		m["busiest_cpu_us_per_msg"] = max(m["busiest_cpu_us_per_msg"], cpu)
+		m["busiest_disk_bytes_per_msg"] = max(m["busiest_disk_bytes_per_msg"], disk)
+		m["nodes_disk_bytes_per_msg"] += disk
+		switch {
+		case now.leads != before[i].leads:
+			shards = 0 // the node had two roles
+		case now.leads > 0:
+			leaders = append(leaders, cpu)
+		case now.replicas > 0:
+			followers = append(followers, cpu)
+		default:
+			spares = append(spares, cpu)
+		}
+	}
+	if shards == 1 && len(leaders) == 1 && len(followers) > 0 && len(spares) > 0 {
+		gateway := median(spares)
+		m["gateway_cpu_us_per_msg"] = gateway * float64(len(after))
+		m["leader_cpu_us_per_msg"], m["follower_cpu_us_per_msg"] = leaders[0]-gateway, median(followers)-gateway
+	}
+}
