@@ -51,7 +51,7 @@ type Deliverer struct {
 func New(opts Options) *Deliverer {
 	d := &Deliverer{opts: opts, pusher: newPusher(opts)}
 	d.prefetcher, _ = opts.Sockets.(prefetcher)
-	if chat.PeersOf(opts.Service) != nil {
+	if peers := chat.PeersOf(opts.Service); peers != nil && len(peers.Map()) > 1 {
 		d.backlog = newBacklog(opts)
 	}
 	return d
