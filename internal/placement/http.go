@@ -39,7 +39,7 @@ func (c *Controller) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	switch report, err := c.Request(r.Context(), change); {
-	case errors.Is(err, parley.NotAllowed):
+	case errors.As(err, new(refusal)):
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	case err != nil:
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)

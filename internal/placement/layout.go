@@ -78,6 +78,7 @@ func (l *Layout) Holds(address string) (ids []shard.ID) {
 
 func size(r shard.Range) int { return int(r.To - r.From) }
 
-func refuse(format string, args ...any) error {
-	return fmt.Errorf("%w: %s", parley.NotAllowed, fmt.Sprintf(format, args...))
-}
+// refusal says why a change is impossible.
+type refusal struct{ error }
+
+func refuse(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
