@@ -23,6 +23,7 @@ type clients struct {
 	boxes  []*outbox
 	reads  []func() // confirmed, and not yet done
 
+	newcomers        []*user // created after a split
 	devices, offline []*device
 
 	drafts, written int // the last number of a draft, and the last value
@@ -35,6 +36,7 @@ type clients struct {
 // user is connected to a gateway of their own.
 type user struct {
 	parley.Identity
+	home   parley.PartitionID
 	shards shard.Map // as far as redirects have shown them
 }
 
@@ -71,7 +73,7 @@ func (w *world) createClients(s *chat.Service) error {
 		if c.guest = l.Identity; err != nil {
 			return err
 		}
-		c.users = append(c.users, &user{Identity: l.Identity, shards: w.shards})
+		c.users = append(c.users, &user{Identity: l.Identity, home: chat.DirectoryOf(s).Home(l.User), shards: w.shards})
 	}
 	c.users = c.users[:4]
 	for _, u := range c.users {
@@ -180,6 +182,12 @@ func (w *world) sendTo(p *member, s *chat.Service, box *outbox) {
 		default:
 			for i := from; i < to; i++ {
 				o := b.Outcome(i - from)
+				if o.Code == parley.NotMember { // it comes from memory, and counts only if the leader is confirmed
+					if s == p.led {
+						w.confirm(p, func(*chat.Service) { w.fail("%v has lost conversation %v", p, box.room.id) })
+					}
+					continue
+				}
 				w.receipt(box, i, o, acked, newest)
 				for id := floor.From; id < floor.To && o.Code == parley.OK; id++ {
 					c.newest[id] = max(c.newest[id], o.At)

@@ -42,6 +42,7 @@ type session struct {
 	led           *chat.Service // nil while the leader's services do not run
 	serves        shard.Range   // fixed for the life of led
 	stopped       *chat.Service // led, while a split is in flight
+	unsure        bool          // a change of the values may still be applied in this term
 	rules         uint32        // that led was asked to enable
 }
 
@@ -204,7 +205,7 @@ func (p *member) lead() {
 	w := p.w
 	if p.term != nil && isClosed(p.term.Done()) {
 		p.stopServices()
-		p.term, p.stopped = nil, nil
+		p.term, p.stopped, p.unsure = nil, nil, false
 	}
 	if t := p.elected; t != nil && p.term == nil {
 		if p.elected = nil; t.Begin() {

@@ -31,7 +31,7 @@ func (w *world) planPlacement(ticks int) {
 func (p *member) splitIfDue() {
 	w, term := p.w, p.term
 	i := slices.IndexFunc(w.splitsDue, func(at shard.ID) bool { return p.serves.Has(at) && at != p.shard })
-	if i < 0 || !w.chance(30) {
+	if i < 0 || !w.chance(30) || p.history().stableVoters() == 0 && w.chance(80) { // that is often refused
 		return
 	}
 	at := w.splitsDue[i]

@@ -23,13 +23,19 @@ func (w *world) believedLeader(id shard.ID) *member {
 	return pick(w, leading)
 }
 
-// acked returns the last acknowledged sequence of each room.
-func (w *world) acked() []parley.Seq {
-	last := make([]parley.Seq, len(w.clients.rooms))
-	for i, r := range w.clients.rooms {
-		last[i] = r.last
+// acked is the last acknowledged sequence of a room at some time.
+type acked struct {
+	room *room
+	last parley.Seq
+}
+
+func (w *world) acked(match func(*room) bool) (list []acked) {
+	for _, r := range w.clients.rooms {
+		if match(r) {
+			list = append(list, acked{r, r.last})
+		}
 	}
-	return last
+	return list
 }
 
 // confirm calls read if a majority confirms a leader whose services still run. That leader must
@@ -62,15 +68,12 @@ func (w *world) confirm(p *member, read func(*chat.Service)) {
 
 // probe reads a leader's conversations, which must have all that was acknowledged before.
 func (w *world) probe(p *member) {
-	acked := w.acked()
+	before := w.acked(func(r *room) bool { return p.serves.Has(r.partition) })
 	w.confirm(p, func(led *chat.Service) {
-		for i, r := range w.clients.rooms[:len(acked)] {
-			if !p.serves.Has(r.partition) {
-				continue
-			}
-			s, err := led.State(context.Background(), r.members[0].Identity, r.id)
-			if p.checkRead(err); err == nil && s.Last < acked[i] {
-				w.fail("%v: a confirmed read ends at sequence %d, but %d was acknowledged before it", p, s.Last, acked[i])
+		for _, a := range before {
+			s, err := led.State(context.Background(), a.room.members[0].Identity, a.room.id)
+			if p.checkRead(err); err == nil && s.Last < a.last {
+				w.fail("%v: a confirmed read ends at sequence %d, but %d was acknowledged before it", p, s.Last, a.last)
 			}
 		}
 	})

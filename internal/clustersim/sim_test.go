@@ -35,6 +35,7 @@ func TestCluster(t *testing.T) {
 	// A fixed heap saves a third of the time, which otherwise goes to page faults.
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(int64(runtime.GOMAXPROCS(0)) * 100 << 20))
+	runtime.MemProfileRate = 0 // sampling takes 3 % of the time
 	first, seeds := setting(t, "PARLEY_FIRST_SEED", 1), setting(t, "PARLEY_SEEDS", testenv.Size[uint64](10, 150, 2000))
 	var trace io.Writer
 	if seed := setting(t, "PARLEY_SEED", 0); seed != 0 {
@@ -79,6 +80,9 @@ func TestCluster(t *testing.T) {
 		"sends acknowledged", "sends acknowledged again", "sends with an unknown outcome", "confirmed reads", "merges", "rows loaded",
 		"needs a snapshot: behind", "needs a snapshot: damaged", "kills during a snapshot install", "starts as a suspect", "rules upgrades",
 		"erased messages found on no disk", "injected divergences that stopped the replica", "unknown commands that stopped a follower",
+		"splits of a child", "kills during a split", "snapshots from after a split", "fault: asleep during a split", "replicas deleted", "redirects",
+		"sends refused as foreign", "syncs of several shards", "syncs with a silent shard", "syncs that skip a shard", "calls between shards",
+		"members added after a split", "erased messages found on no disk, with several shards",
 	}
 	for _, f := range faults {
 		expected = append(expected, "fault: "+f.name)

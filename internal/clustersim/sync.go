@@ -33,7 +33,9 @@ func newDevice(u *user) *device {
 type request struct {
 	began, deadline int
 	limit           int
-	acked           []parley.Seq // by room, before it began
+	acked           []acked // before it began
+	need            shard.Set
+	needMissing     bool
 	shards          shard.Map
 	answers         [partitions][]answer // by shard, in order
 	missing         [partitions]bool
@@ -66,14 +68,24 @@ func (w *world) startSync(d *device) {
 }
 
 func (w *world) requestPage(d *device, limit int) {
-	d.request = &request{began: w.now, deadline: w.after(pick(w, []int{10, 10, 100})), limit: limit, acked: w.acked(), shards: d.user.shards}
-	w.merge(d)
+	u := d.user
+	q := &request{began: w.now, deadline: w.after(pick(w, []int{10, 10, 100})), limit: limit, shards: u.shards}
+	d.request, q.acked = q, w.acked(func(r *room) bool { return slices.Contains(r.members, u) })
+	home := u.shards.Owner(u.home)
+	if p := w.believedLeader(home.From); p != nil && slices.Contains(w.clients.newcomers, u) && w.reaches(u, p, home) {
+		q.needMissing = true
+		w.confirm(p, func(*chat.Service) {
+			if q.needMissing {
+				q.need, q.needMissing = w.partitionsOf(u, p), false
+			}
+		})
+	}
 }
 
 // stepSync continues a request that has its answers, or has waited long enough.
 func (w *world) stepSync(d *device) {
 	q := d.request
-	if q == nil || w.now < q.deadline && slices.Contains(q.missing[:], true) {
+	if q == nil || w.now < q.deadline && (q.needMissing || slices.Contains(q.missing[:], true)) {
 		return
 	}
 	if !slices.Equal(q.shards, d.user.shards) {
@@ -85,7 +97,7 @@ func (w *world) stepSync(d *device) {
 			q.answers[id], q.missing[id] = append(q.answers[id], answer{err: parley.Unavailable}), false
 		}
 	}
-	q.deadline = max(q.deadline, w.after(5))
+	q.deadline, q.needMissing = max(q.deadline, w.after(5)), false
 	w.merge(d)
 }
 
@@ -100,7 +112,8 @@ func (w *world) merge(d *device) {
 		used [partitions]int
 		asks [partitions]func()
 	)
-	page, err := merge.Sync(context.Background(), merge.Shards{Map: func() shard.Map { return q.shards }}, d.cursor, merge.Limits{States: q.limit}, summarize,
+	shards := merge.Shards{Map: func() shard.Map { return q.shards }, Need: q.need}
+	page, err := merge.Sync(context.Background(), shards, d.cursor, merge.Limits{States: q.limit}, summarize,
 		func(_ context.Context, r shard.Range, cursor []byte, limit int) (merge.SyncPage[chat.State], error) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -172,14 +185,14 @@ func (w *world) applyPage(d *device, page merge.SyncPage[chat.State]) {
 		w.requestPage(d, q.limit)
 		return
 	}
-	for i, r := range w.clients.rooms[:len(q.acked)] {
+	for _, a := range q.acked {
+		r := a.room
 		switch last, known := d.last[r.id]; {
-		case !slices.Contains(r.members, d.user):
 		case page.Authoritative && !d.named[r.id]:
 			w.fail("an authoritative sync omits conversation %v in partition %d, so the device drops it", r.id, r.partition)
 		case page.Unavailable && d.silent.Has(r.partition):
-		case !known || last < q.acked[i]:
-			w.fail("a sync of partition %d ends at sequence %d (listed: %v), but %d was acknowledged before it", r.partition, last, known, q.acked[i])
+		case !known || last < a.last:
+			w.fail("a sync of partition %d ends at sequence %d (listed: %v), but %d was acknowledged before it", r.partition, last, known, a.last)
 		}
 	}
 	clear(d.named)
@@ -187,6 +200,8 @@ func (w *world) applyPage(d *device, page merge.SyncPage[chat.State]) {
 	case page.Unavailable:
 		w.counts["syncs with a silent shard"]++
 		return
+	case q.need != nil && slices.ContainsFunc(q.shards, func(r shard.Range) bool { return !q.need.Meets(r) }):
+		w.counts["syncs that skip a shard"]++
 	case len(q.shards) > 1:
 		w.counts["syncs of several shards"]++
 	}

@@ -105,9 +105,9 @@ type timer struct {
 func (w *world) run() {
 	size := []int{3, 3, 3, 3, 5}[w.random.IntN(5)]
 	w.erases, w.seals = w.chance(25), w.chance(25)
-	ticks := 200 + w.random.IntN(300)
+	ticks := 150 + w.random.IntN(280)
 	if w.sharded = w.chance(50); w.sharded { // each shard costs as much as a cluster of one
-		ticks /= 2
+		ticks = ticks * 3 / 5
 	}
 	mixed := w.chance(30)
 	for i := range nodesMax {
@@ -141,6 +141,9 @@ func (w *world) advance() {
 	}
 	if w.clients.active && w.chance(4) {
 		w.callLeader()
+	}
+	if w.clients.active && len(w.shards) > 1 && w.chance(3) {
+		w.callShards()
 	}
 	for _, r := range w.shards {
 		if h := &w.histories[r.From]; h.cutsDue > 0 && w.now%(10*stepsPerTick) == 0 {
@@ -213,9 +216,12 @@ func (w *world) describe() (s string) {
 
 // call runs f, which may wait in a member. The world goes on meanwhile, and f fails if that takes long.
 func (w *world) call(p *member, f func(ctx context.Context) error) error {
-	w.calling, w.callEnds, p.busy = p, w.after(25), true
+	outer := w.calling
+	if w.calling, p.busy = p, true; outer == nil {
+		w.callEnds = w.after(25)
+	}
 	err := f(context.Background())
-	if w.calling, p.busy = nil, true; p.mount.dead {
+	if w.calling, p.busy = outer, true; p.mount.dead {
 		return errDead
 	}
 	return err
