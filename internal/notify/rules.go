@@ -86,8 +86,8 @@ func (g *page) notify(ctx context.Context, who parley.Identity) error {
 	}
 	if !g.read {
 		g.read = true
-		if g.recent, err = g.readMessages(ctx); errors.Is(err, parley.Unavailable) || g.shards != nil && errors.Is(err, context.DeadlineExceeded) {
-			g.silent = errHome
+		if g.recent, err = g.readMessages(ctx); g.shards != nil && (errors.Is(err, parley.Unavailable) || errors.Is(err, context.DeadlineExceeded)) {
+			g.silent = g.shards.lookupFailed()
 		} else if err != nil {
 			return err
 		}
@@ -135,7 +135,7 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 	}
 	if g.shards != nil { // the authors' names may be in a shard that is down
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, callTimeout)
+		ctx, cancel = context.WithTimeout(ctx, g.shards.readTimeout(g.job.author))
 		defer cancel()
 	}
 	for !want.Empty() {

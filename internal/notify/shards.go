@@ -22,8 +22,9 @@ var (
 const (
 	// callTimeout is how long a shard can hold up all notifications, and silentPause how long it
 	// is then left out.
-	callTimeout = 1500 * time.Millisecond
-	silentPause = 3 * time.Second
+	callTimeout  = 1500 * time.Millisecond
+	silentPause  = 3 * time.Second
+	briefTimeout = 10 * time.Millisecond
 
 	delayPause = time.Second // between two attempts for a user whose home is down
 	delayedMax = 200_000
@@ -44,6 +45,7 @@ type shards struct {
 	peers  *shard.Peers
 	users  chat.Directory
 	silent map[shard.ID]time.Time // until when a shard is left out
+	brief  time.Time              // until when authors are looked up only briefly
 
 	// Of this turn:
 	known    map[parley.UserID]recipient // lacks the users whose home has not answered
@@ -165,6 +167,23 @@ func (s *shards) fetch(ctx context.Context, users []parley.UserID) {
 			delete(s.known, u)
 		}
 	}
+}
+
+// readTimeout limits the reading of messages, which looks up their authors. The author is zero if
+// there are several.
+func (s *shards) readTimeout(author parley.UserID) time.Duration {
+	if time.Now().Before(s.brief) && (author.IsZero() || !s.users.Cached(author)) {
+		return briefTimeout
+	}
+	return callTimeout
+}
+
+// lookupFailed keeps the authors of a shard that is down from holding up each job in turn.
+func (s *shards) lookupFailed() error {
+	if now := time.Now(); now.After(s.brief) {
+		s.brief = now.Add(silentPause)
+	}
+	return errHome
 }
 
 // addBadges sets the badge of each notification in a draft. A shard that is down must not stop
