@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wal"
 )
@@ -469,7 +470,7 @@ func (e *Engine) Look(ctx context.Context, at parley.PartitionID, id parley.Conv
 		p.mu.Unlock()
 		return ErrClosed
 	}
-	if p.foreign {
+	if p.foreign && !mutant.On(mutant.SplitForeignRead) {
 		p.mu.Unlock()
 		return ErrForeign
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/internal/shard"
 )
 
@@ -78,7 +79,11 @@ func (r *Replica) WriteChild(dir string) error {
 	if c.db, err = c.openPebble(false); err != nil {
 		return err
 	}
-	_, err = c.narrow(r.Cut(), shard.Range{From: s.At, To: s.Parent.To}, r.feeder.time)
+	upper := shard.Range{From: s.At, To: s.Parent.To}
+	if mutant.On(mutant.SplitRangeNotFromLog) {
+		upper.To = parley.PartitionID(len(e.partitions))
+	}
+	_, err = c.narrow(r.Cut(), upper, r.feeder.time)
 	return errors.Join(err, c.close())
 }
 

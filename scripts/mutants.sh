@@ -39,6 +39,9 @@ faults() {
 		split-foreign-applied             engine  TestCommandAfterSplit
 		split-foreign-data-kept           engine  TestSplitPurges
 		split-shared-object-deleted       engine  TestSplitPurges
+		shard-joined-before-split         internal/member  TestParentCoversItsChild
+		shard-settings-not-polled         node    TestSettingsReachAllShards
+		shard-call-range-unchecked        internal/shard  TestStaleMapGivesNoPartialAnswer
 		gateway-order-ignores-term        link    TestSessionsAreOrderedAcrossLeaders
 		gateway-resends-nothing           link    TestFailoverResendsInOrder
 		gateway-trusts-refusal            link    TestRefusalOfAResentSend
@@ -76,12 +79,15 @@ faults() {
 		grep -v '^gateway-\|^leader-\|^merge-\|^route-\|^shard-\|^split-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
 		simulate "$name" 200
 	done
+	for name in split-range-not-from-log split-foreign-read split-foreign-applied shard-partition-not-recorded merge-hides-silent; do
+		simulate "$name" 200
+	done
 }
 
 # simulate FAULT SEEDS prints the row of the simulator that runs the fault's code.
 simulate() {
 	case $1 in
-	replica-*) echo "$1 internal/clustersim TestCluster PARLEY_SEEDS=$2" ;;
+	replica-* | split-* | shard-* | merge-*) echo "$1 internal/clustersim TestCluster PARLEY_SEEDS=$2" ;;
 	*) echo "$1 internal/sim TestSimulator PARLEY_SEEDS=$2" ;;
 	esac
 }

@@ -84,7 +84,7 @@ func (y *syncer[T]) page(ctx context.Context) (page SyncPage[T], err error) {
 	if err != nil {
 		return SyncPage[T]{}, err
 	}
-	if page.Unavailable = y.partial; !page.More {
+	if page.Unavailable = y.partial && !mutant.On(mutant.MergeHidesSilent); !page.More {
 		page.Authoritative = y.end()
 	}
 	page.States, page.Cursor = y.states(), y.encode()

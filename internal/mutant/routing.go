@@ -4,7 +4,10 @@ package mutant
 const (
 	MergeSkipsFinished Name = "merge-skips-finished"
 	MergeTrustsResumed Name = "merge-trusts-resumed"
+	MergeHidesSilent   Name = "merge-hides-silent"
 	MergeForgetsLeft   Name = "merge-forgets-left"
+
+	ShardCallRangeUnchecked Name = "shard-call-range-unchecked"
 
 	RouteForgetsUncertain Name = "route-forgets-uncertain"
 	RouteWatchOvertaken   Name = "route-watch-overtaken"

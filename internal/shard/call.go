@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/mutant"
 )
 
 // Path is the prefix of the calls' URLs.
@@ -171,7 +172,7 @@ func (p *Peers) handler(name string) handler {
 func (p *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, Path)
 	h := p.handler(name)
-	if r.Header.Get(rangeHeader) != p.own.String() {
+	if r.Header.Get(rangeHeader) != p.own.String() && !mutant.On(mutant.ShardCallRangeUnchecked) {
 		http.Error(w, "it owns the partitions "+p.own.String(), http.StatusMisdirectedRequest)
 		return
 	} else if h.remote == nil {
