@@ -38,22 +38,34 @@ type Peers struct {
 	own       Range
 	cluster   Cluster
 	transport *http.Transport
+	ctx       context.Context // ends with Close
+	cancel    context.CancelFunc
 
 	mu       sync.Mutex // guards below
 	handlers map[string]handler
-	down     map[ID]time.Time // since when a shard has been unreachable
+	down     map[ID]outage
+}
+
+// outage is a period in which a shard is unreachable.
+type outage struct {
+	since time.Time
+	end   context.CancelFunc // stops its redial
 }
 
 // NewPeers returns the peers of the shard that owns a range. Serve it at Path, behind a check
 // that a majority has confirmed the leader.
 func NewPeers(own Range, c Cluster) *Peers {
-	p := &Peers{own: own, cluster: c, handlers: map[string]handler{}, down: map[ID]time.Time{}}
+	p := &Peers{own: own, cluster: c, handlers: map[string]handler{}, down: map[ID]outage{}}
+	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.transport = &http.Transport{DialContext: p.dial, MaxIdleConnsPerHost: 16, IdleConnTimeout: 30 * time.Second, DisableCompression: true}
 	return p
 }
 
-// Close closes the idle connections.
-func (p *Peers) Close() { p.transport.CloseIdleConnections() }
+// Close closes the idle connections, and stops dialing unreachable shards.
+func (p *Peers) Close() {
+	p.cancel()
+	p.transport.CloseIdleConnections()
+}
 
 // Own returns the partitions of this shard.
 func (p *Peers) Own() Range { return p.own }
@@ -89,22 +101,54 @@ func (p *Peers) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	if err = errors.Join(err, parseErr); err != nil {
 		return nil, err
 	}
-	id, began := ID(n), time.Now()
+	id, began, limit := ID(n), time.Now(), hold
 	p.mu.Lock()
-	since, down := p.down[id]
-	if !down {
-		since = began
+	if o, down := p.down[id]; down {
+		limit = max(hold-began.Sub(o.since), probe)
 	}
 	p.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, max(hold-began.Sub(since), probe))
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	conn, err := p.cluster.DialLeader(ctx, id)
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	if err != nil {
-		p.down[id] = since
+		p.markDown(id, began)
 		return nil, fmt.Errorf("%w for shard %d", ErrUnreachable, id)
 	}
-	delete(p.down, id)
+	p.markUp(id)
 	return conn, nil
+}
+
+func (p *Peers) markDown(id ID, since time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if _, down := p.down[id]; !down {
+		ctx, cancel := context.WithCancel(p.ctx)
+		p.down[id] = outage{since, cancel}
+		go p.redial(ctx, id)
+	}
+}
+
+func (p *Peers) markUp(id ID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if o, down := p.down[id]; down {
+		o.end()
+		delete(p.down, id)
+	}
+}
+
+// redial ends an outage once the shard answers. The calls cannot be relied on for that, because
+// a handshake with a distant or busy node takes longer than probe.
+func (p *Peers) redial(ctx context.Context, id ID) {
+	for ctx.Err() == nil {
+		if conn, err := p.cluster.DialLeader(ctx, id); err == nil {
+			_ = conn.Close() // it was never used
+			p.markUp(id)
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(probe):
+		}
+	}
 }
