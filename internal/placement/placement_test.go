@@ -23,7 +23,8 @@ type fake struct {
 	nodes  []Node
 	shards []State
 	plan   []byte
-	fewest int // voters that a shard has had
+	fewest int      // voters that a shard has had
+	unled  shard.ID // a shard without a leader; 0 for none
 }
 
 // newFake returns one shard on the first three nodes. Each node is "ZONE" or "ZONE/REGION".
@@ -52,6 +53,9 @@ func (f *fake) index(id shard.ID) int {
 func (f *fake) State(_ context.Context, id shard.ID) (State, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if id != 0 && id == f.unled {
+		return State{}, errors.New("no leader")
+	}
 	s := f.shards[f.index(id)]
 	if len(s.Joining) > 0 {
 		f.shards[f.index(id)] = s.after(Step{Action: Add, Node: s.Joining[0]})[0]
@@ -174,6 +178,29 @@ func TestResumeAfterRestartsAndPause(t *testing.T) {
 	checkSpread(t, l, 128, 64)
 	if r, err := c.Request(t.Context(), &grow); err != nil || len(r.Steps) > 0 || len(l.Shards) != 8 || f.fewest < 3 {
 		t.Error("repeating the change:", r, err, f.fewest)
+	}
+}
+
+// A voter of the parent makes its replica of the child only when it applies the split.
+func TestVoterStaysUntilTheChildHasALeader(t *testing.T) {
+	t.Parallel()
+	f := newFake("", "", "", "")
+	f.unled = 128
+	c := f.start(t, 1)
+	change := &Change{Add: "n3", SplitAt: 128, Move: &Move{From: "n2", To: "n3"}, Parallel: 1}
+	for waits := false; !waits; change = nil {
+		r, err := c.Request(t.Context(), change)
+		if err != nil || !slices.Contains(r.Shards[0].Replicas, "n2") {
+			t.Fatal(r, err)
+		}
+		waits = strings.Contains(r.Shards[0].Problem, "until shard 128 has a leader")
+		time.Sleep(5 * time.Millisecond)
+	}
+	f.mu.Lock()
+	f.unled = 0
+	f.mu.Unlock()
+	if l := finish(t, c, nil); !slices.Equal(l.Holds("n2"), []shard.ID{128}) {
+		t.Error(l.Shards)
 	}
 }
 

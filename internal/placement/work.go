@@ -2,6 +2,8 @@ package placement
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,11 +30,13 @@ func (w *work) run(ctx context.Context) {
 func (w *work) drive(ctx context.Context, r shard.Range) {
 	var last Step
 	turn, pause := false, time.Duration(0)
-	defer func() {
+	yield := func() {
 		if turn {
 			<-w.turns
 		}
-	}()
+		turn = false
+	}
+	defer yield()
 	for ; ctx.Err() == nil; sleep(ctx, pause) {
 		s, err := w.state(ctx, r.From)
 		if m := w.opts.Cluster.Map(); err != nil && m != nil {
@@ -51,6 +55,11 @@ func (w *work) drive(ctx context.Context, r shard.Range) {
 		if !ok {
 			return
 		}
+		if w.endangersChild(ctx, s, step) {
+			w.note(s.From, fmt.Sprintf("the replica on %s stays until shard %d has a leader", step.Node, s.To))
+			yield()
+			continue
+		}
 		if !turn {
 			select {
 			case w.turns <- struct{}{}:
@@ -65,6 +74,17 @@ func (w *work) drive(ctx context.Context, r shard.Range) {
 		}
 		w.do(ctx, step) // also while a node joins: a new leader must be told the rate
 	}
+}
+
+// endangersChild reports whether a step removes a voter while the next shard has no leader. That
+// shard may come from a split which the voter has yet to apply, and may need it for a majority.
+// Splits are applied in order, so a leader of the next shard vouches for the earlier children too.
+func (w *work) endangersChild(ctx context.Context, s State, step Step) bool {
+	if step.Action != Remove || !slices.Contains(s.Replicas, step.Node) || w.plan.owner(s.To) < 0 {
+		return false
+	}
+	_, err := w.state(ctx, s.To)
+	return err != nil
 }
 
 func (w *work) state(ctx context.Context, id shard.ID) (State, error) {
