@@ -35,7 +35,7 @@ const (
 )
 
 // otherReplicaFiles are what a replica may have besides replica.StoreDirs.
-var otherReplicaFiles = []string{replica.Dir, replica.Incoming, "installing", "splitting", outgoingDir, standaloneLog, "INCARNATION", "TORN"}
+var otherReplicaFiles = []string{replica.Dir, replica.Incoming, "installing", "splitting", "splitting.old", outgoingDir, standaloneLog, "INCARNATION", "TORN"}
 
 var errNoStore = errors.New("the data directory has no store")
 

@@ -121,6 +121,7 @@ func TestWipedNodeRejoinsAllShards(t *testing.T) {
 	// Crashes in the middle of deleting both replicas.
 	c.stop(n)
 	check(t, errors.Join(os.WriteFile(filepath.Join(n.opts.Data, deletingFile), nil, 0o600), os.RemoveAll(filepath.Join(n.opts.Data, "segments")),
+		os.Rename(filepath.Join(n.opts.Data, catalogueDir), filepath.Join(n.opts.Data, "splitting.old")), // and a discarded child
 		os.Rename(Dir(n.opts.Data, 1), Dir(n.opts.Data, 1)+deletedSuffix)))
 	d, err := lockData(n.opts.Data)
 	check(t, err)
