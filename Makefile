@@ -128,7 +128,7 @@ cross-compile: ## check that the server compiles for macOS
 ##@ Long tests
 .PHONY: test-go-long test-race-long test-peers-long test-years released-clients dist-check mls-check scenarios mutants frame-mutants fuzz
 .PHONY: crash crash-long crash-counts crash-tiers crash-events sim-long model-long soak chaos
-.PHONY: cluster-sim cluster-faults
+.PHONY: cluster-sim cluster-faults cluster-shards
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
@@ -147,7 +147,7 @@ test-peers-long: ## the comparison harness with SQLite, NATS and PostgreSQL
 test-years: ## store and read back 5 million messages over three simulated years
 	PARLEY_YEARS=5000000 $(GO) test -count=1 -timeout 1h -run TestYears ./bench
 
-released-clients: $(JS_DEPS) $(E2EE_DEPS) ## run the first release's SDKs against the current server
+released-clients: $(JS_DEPS) $(E2EE_DEPS) ## run the first release's SDKs against the current server; PARLEY_SHARDS=4 for a cluster
 	scripts/released-clients.sh
 
 dist-check: dist ## install from the archive, the Debian package and go install, and sign in
@@ -194,6 +194,9 @@ cluster-sim: ## the cluster simulator with SEEDS (20,000) seeds
 
 cluster-faults: ## inject about 140 faults into three server processes under load
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run TestFaults ./internal/clustertest
+
+cluster-shards: tools ## grow a cluster, take shards down and cut two regions apart under load; prints pauses and latencies
+	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run 'TestGrow|TestShardDown|TestRegions' ./internal/clustertest
 
 WORLDS ?= 3000
 model-long: ## compare the server with the reference model for WORLDS (3,000) seeds

@@ -170,7 +170,7 @@ var testLayers = map[string][]string{
 	"internal/replica":     {"chat"},
 	"internal/deploytest":  {"internal/child"},
 	"internal/gatewaytest": {"client", "internal/child", "internal/peer"},
-	"internal/clustertest": {"client", "internal/child", "internal/peer"},
+	"internal/clustertest": {"client", "chat", "internal/child", "internal/natstest", "internal/peer", "internal/placement", "internal/shard"},
 }
 
 const simulatedDisk = "github.com/cockroachdb/pebble/v2/vfs"

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -15,6 +16,7 @@ import (
 
 // check stops the load, and compares what the users saw with what the cluster has.
 func (c *cluster) check(l *load) {
+	c.await("every kind of request to succeed", l.complete)
 	l.cancel()
 	l.running.Wait()
 	total := 0
@@ -25,9 +27,15 @@ func (c *cluster) check(l *load) {
 	for _, u := range l.users {
 		c.await(u.name+" to receive everything", func() bool { return locked(u, func() bool { return len(u.received) >= total }) })
 	}
-	c.compareDigests()
-	for _, n := range c.nodes { // only the leader serves reads
-		c.lead(n)
+	shards := c.settleShards()
+	for _, s := range shards {
+		c.compareDigests(s)
+	}
+	c.checkStored(l, total)
+	for i := 1; i < 3 && !c.gentle; i++ { // only a leader serves reads
+		for _, s := range shards {
+			c.leadShard(s.From, s.Replicas[i])
+		}
 		c.checkStored(l, total)
 	}
 	for _, u := range l.users {
@@ -38,6 +46,17 @@ func (c *cluster) check(l *load) {
 	}
 }
 
+// complete reports whether each user has had an edit, an attachment, a read and a receipt in every room acknowledged.
+func (l *load) complete() bool {
+	return !slices.ContainsFunc(l.users, func(u *user) bool {
+		return !locked(u, func() bool {
+			return len(u.reads) > 0 && slices.ContainsFunc(u.sends, func(s *send) bool { return s.edited }) &&
+				slices.ContainsFunc(u.sends, func(s *send) bool { return len(s.media) > 0 }) &&
+				!slices.ContainsFunc(l.rooms, func(room parley.ConversationID) bool { return u.marked[room] == 0 })
+		})
+	})
+}
+
 func (c *cluster) newDevice(u *user, rooms int) *client.Client {
 	device := c.openDevice(u, u.address)
 	c.await("a new device to sync", func() bool { return len(device.Conversations()) == rooms })
@@ -46,7 +65,7 @@ func (c *cluster) newDevice(u *user, rooms int) *client.Client {
 
 // checkStored reads all messages and attachments on a new device.
 func (c *cluster) checkStored(l *load, total int) {
-	ctx, device, stored := c.t.Context(), c.newDevice(l.users[0], len(l.rooms)), make(map[place]client.Message)
+	ctx, device, stored := c.t.Context(), c.newDevice(l.users[1], len(l.rooms)), make(map[place]client.Message)
 	for _, room := range device.Conversations() {
 		for from := parley.Seq(1); from <= room.Last; from += 200 {
 			page, err := device.History(ctx, room.ID, parley.SeqRange{From: from, To: from + 199})
@@ -58,6 +77,9 @@ func (c *cluster) checkStored(l *load, total int) {
 			}
 		}
 	}
+	var downloads sync.WaitGroup
+	defer downloads.Wait()
+	turns := make(chan struct{}, 8)
 	if len(stored) != total {
 		c.t.Errorf("%d messages were acknowledged, but %d are stored", total, len(stored))
 	}
@@ -78,22 +100,29 @@ func (c *cluster) checkStored(l *load, total int) {
 				}
 			}
 			for _, id := range s.media {
-				url, err := device.MediaURL(ctx, s.room, id)
-				c.must(err)
-				var file bytes.Buffer
-				if err := request(ctx, web, http.MethodGet, url, "", "", &file); err != nil || !bytes.Equal(file.Bytes(), attachment) {
-					c.t.Fatalf("the attachment of %s has %d bytes: %v", name, file.Len(), err)
-				}
+				turns <- struct{}{}
+				downloads.Go(func() {
+					defer func() { <-turns }()
+					var file bytes.Buffer
+					url, err := device.MediaURL(ctx, s.room, id)
+					if err == nil {
+						err = request(ctx, web, http.MethodGet, url, "", "", &file)
+					}
+					if err != nil || !bytes.Equal(file.Bytes(), attachment) {
+						c.t.Errorf("the attachment of %s has %d bytes: %v", name, file.Len(), err)
+					}
+				})
 			}
 		}
 	}
+	downloads.Wait()
 	c.must(device.Close())
 }
 
 func (c *cluster) checkReceipts(u *user, rooms int) {
 	marked := locked(u, func() map[parley.ConversationID]parley.Seq { return maps.Clone(u.marked) })
 	for _, room := range c.newDevice(u, rooms).Conversations() {
-		if marked[room.ID] == 0 || room.Confirmed.Read < marked[room.ID] {
+		if room.Confirmed.Read < marked[room.ID] {
 			c.t.Errorf("%s's read receipt for message %d was acknowledged, but the cluster has %d", u.name, marked[room.ID], room.Confirmed.Read)
 		}
 	}
@@ -152,8 +181,5 @@ func (c *cluster) report(l *load) {
 		who := map[bool]string{true: "users of the load balancer", false: "users of a single node"}[balanced]
 		c.t.Logf("%s: %d sends, %.3f %% acknowledged within 2 s, slowest %v; %d edits, %d attachments, %d reads",
 			who, sends, 100*float64(fast)/float64(sends), slowest.Round(time.Millisecond), edits, attachments, reads)
-		if min(sends, edits, attachments, reads) == 0 {
-			c.t.Errorf("one kind of request never succeeded for %s", who)
-		}
 	}
 }

@@ -115,7 +115,7 @@ func (c *cluster) finish(l *load) {
 func TestFaults(t *testing.T) {
 	testenv.SkipSlow(t)
 	c := startCluster(t)
-	l := c.startLoad(testenv.Size(3, 3, 12))
+	l := c.startLoad(testenv.Size(3, 3, 12), evenShards(1), c.nodes...)
 	var plan []fault
 	for _, f := range []fault{killLeader, pauseLeader, isolateLeader, killAll, wipeDisk, fillDisk, flipBit, truncateFile, stopLeader} {
 		if f.name == fillDisk.name && c.disk == nil {
@@ -148,7 +148,7 @@ func TestAvailability(t *testing.T) {
 		t.Fatalf("PARLEY_AVAILABILITY is %q, but must be a duration of at least 1m", setting)
 	}
 	c := startCluster(t)
-	l := c.startLoad(30)
+	l := c.startLoad(30, evenShards(1), c.nodes...)
 	faults := []fault{killLeader, {"any node killed", 1, anyNode, killLeader.inject}, stopLeader, {"any node stopped with SIGTERM", 1, anyNode, stopLeader.inject}}
 	minutes := time.Tick(time.Minute)
 	for i := range int(duration / time.Minute) {

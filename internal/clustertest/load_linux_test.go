@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // sendInterval is the time between a user's messages, whether or not they are acknowledged.
@@ -40,6 +42,7 @@ type user struct {
 	acked    *send            // the last one that was
 	reads    []read
 	received map[place]string // sender and text
+	arrived  map[place]time.Time
 	marked   map[parley.ConversationID]parley.Seq
 	pause    time.Duration // the longest time with a send in flight and no acknowledgement
 	synced   bool
@@ -69,48 +72,46 @@ const editMark = " (edited)"
 
 var attachment = bytes.Repeat([]byte("attachment "), 400)
 
-// startLoad connects one user to each node, and as many through a load balancer.
-func (c *cluster) startLoad(rooms int) *load {
+// startLoad connects one user to each of the given processes, and as many through a load balancer
+// to the nodes. It creates at least the given number of rooms. Rooms and the users' homes are
+// spread over the shards that are given.
+func (c *cluster) startLoad(rooms int, over shard.Map, at ...*node) *load {
 	ctx, cancel := context.WithCancel(c.t.Context())
-	l, balancer := &load{cancel: cancel}, c.listen("127.0.0.1:0", c.balance).Addr().String()
+	nodes := c.nodes
+	l, balancer := &load{cancel: cancel}, c.listen("127.0.0.1:0", func(conn net.Conn) { balance(conn, nodes) }).Addr().String()
 	c.t.Cleanup(l.running.Wait)
+	for i, n := range at {
+		l.users = append(l.users,
+			&user{name: nameIn(over[i%len(over)], "at-"+n.name), address: n.public, node: n},
+			&user{name: nameIn(over[(i+len(at))%len(over)], fmt.Sprint("balanced", i+1)), address: balancer})
+	}
 	var names []string
-	for i, n := range c.nodes {
-		l.users = append(l.users, &user{name: "at-" + n.name, address: n.public, node: n}, &user{name: fmt.Sprint("balanced", i+1), address: balancer})
-	}
 	for _, u := range l.users {
-		var reply struct{ Token string }
-		c.await("a token", func() bool {
-			return request(ctx, web, http.MethodPost, "http://"+u.address+"/v1/dev/token", "", `{"user":"`+u.name+`"}`, &reply) == nil
-		})
-		u.token, names = reply.Token, append(names, u.name)
-		u.pending, u.received, u.marked = make(map[uint64]*send), make(map[place]string), make(map[parley.ConversationID]parley.Seq)
-		var receiving sync.WaitGroup
-		c.t.Cleanup(receiving.Wait)
-		u.Client = c.openDevice(u, u.address)
-		receiving.Go(func() {
-			for e := range u.Events(c.t.Context()) {
-				if err := u.handle(e); err != nil {
-					c.t.Errorf("%s: %v", u.name, err)
-					return
-				}
-			}
-		})
-		c.await(u.name+" to connect", func() bool { return locked(u, func() bool { return u.synced }) })
+		c.connect(u)
+		names = append(names, u.name)
 	}
-	for range rooms {
+	for covered := make(map[shard.Range]bool); len(l.rooms) < rooms || len(covered) < len(over); {
 		room, err := l.users[0].CreateGroup(ctx, "room", names[1:]...)
 		c.must(err)
-		l.rooms = append(l.rooms, room.ID)
+		l.rooms, covered[over.Owner(partitionOf(room.ID))] = append(l.rooms, room.ID), true
 	}
+	rooms = len(l.rooms)
 	for _, u := range l.users {
 		c.await(u.name+" to see the rooms", func() bool { return len(u.Conversations()) == rooms })
 		for interval, action := range map[time.Duration]func(context.Context, parley.ConversationID) error{
-			sendInterval:      func(_ context.Context, room parley.ConversationID) error { return u.send(room, nil) },
+			sendInterval: func(_ context.Context, room parley.ConversationID) error {
+				if c.gentle && len(u.Drafts(room)) >= 3 {
+					return nil
+				}
+				return u.send(room, nil)
+			},
 			5 * sendInterval:  u.read,
 			10 * sendInterval: u.edit,
 			25 * sendInterval: u.attach,
 		} {
+			if c.gentle {
+				interval *= 4
+			}
 			l.running.Go(func() {
 				for peer.Sleep(ctx, interval) {
 					if err := action(ctx, l.rooms[rand.IntN(rooms)]); isFinal(err) {
@@ -122,6 +123,34 @@ func (c *cluster) startLoad(rooms int) *load {
 		}
 	}
 	return l
+}
+
+// connect signs a user in, and records what their device receives.
+func (c *cluster) connect(u *user) *user {
+	u.token = c.token(u.address, u.name)
+	u.pending, u.received, u.arrived = make(map[uint64]*send), make(map[place]string), make(map[place]time.Time)
+	u.marked = make(map[parley.ConversationID]parley.Seq)
+	var receiving sync.WaitGroup
+	c.t.Cleanup(receiving.Wait)
+	u.Client = c.openDevice(u, u.address)
+	receiving.Go(func() {
+		for e := range u.Events(c.t.Context()) {
+			if err := u.handle(e); err != nil {
+				c.t.Errorf("%s: %v", u.name, err)
+				return
+			}
+		}
+	})
+	c.await(u.name+" to connect", func() bool { return locked(u, func() bool { return u.synced }) })
+	return u
+}
+
+func (c *cluster) token(address, name string) string {
+	var reply struct{ Token string }
+	c.await("a token", func() bool {
+		return request(c.t.Context(), web, http.MethodPost, "http://"+address+"/v1/dev/token", "", `{"user":"`+name+`"}`, &reply) == nil
+	})
+	return reply.Token
 }
 
 // isFinal reports whether an error tells a client not to retry. No fault justifies that.
@@ -224,9 +253,10 @@ func (u *user) handle(e client.Event) error {
 			}
 			if m.Kind == parley.KindText {
 				u.received[place{m.Conversation, m.Seq}] = summary(m.From, m.Text())
+				u.arrived[place{m.Conversation, m.Seq}] = time.Now()
 			}
 		}
-		if len(e.Messages) > 0 && rand.IntN(10) == 0 {
+		if len(e.Messages) > 0 && (u.marked[e.Conversation] == 0 || rand.IntN(10) == 0) {
 			return u.MarkRead(e.Conversation, e.Messages[len(e.Messages)-1].Seq)
 		}
 	case client.Changed:

@@ -42,8 +42,11 @@ func (c *cluster) listen(address string, handle func(net.Conn)) net.Listener {
 }
 
 // forwardTo connects to a node's cluster port. As in TCP, data that cannot cross a partition
-// is delivered when the partition ends.
+// is delivered when the partition ends. Processes of other regions are refused, as by a firewall.
 func (c *cluster) forwardTo(n *node, conn net.Conn) {
+	if n.region != "" && c.fromOtherRegion(conn, n.region) {
+		return
+	}
 	forward(conn, n.listen, func() {
 		if p := c.isolated.Load(); p != nil && p.separates(conn, n) {
 			for c.isolated.Load() == p {
@@ -53,10 +56,19 @@ func (c *cluster) forwardTo(n *node, conn net.Conn) {
 	})
 }
 
+func (c *cluster) fromOtherRegion(conn net.Conn, region string) bool {
+	for pid, other := range c.regions.Range {
+		if other != region && openedBy(conn, pid.(int)) {
+			return true
+		}
+	}
+	return false
+}
+
 // balance connects to a random healthy node, as a layer-4 load balancer does.
-func (c *cluster) balance(conn net.Conn) {
-	for _, i := range rand.Perm(len(c.nodes)) {
-		if n := c.nodes[i]; n.healthy.Load() && forward(conn, n.public, func() {}) {
+func balance(conn net.Conn, nodes []*node) {
+	for _, i := range rand.Perm(len(nodes)) {
+		if n := nodes[i]; n.healthy.Load() && forward(conn, n.public, func() {}) {
 			return
 		}
 	}
@@ -91,15 +103,20 @@ func forward(conn net.Conn, address string, wait func()) bool {
 func (p *partition) separates(conn net.Conn, to *node) bool {
 	inside, known := p.callers.Load(conn)
 	if !known {
-		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", p.pid)) // the pattern is valid
-		socket := callerSocket(conn)
-		inside = slices.ContainsFunc(files, func(file string) bool {
-			target, err := os.Readlink(file)
-			return err == nil && target == socket
-		})
+		inside = openedBy(conn, p.pid)
 		p.callers.Store(conn, inside)
 	}
 	return inside != (to == p.node)
+}
+
+// openedBy reports whether a process has the other end of a loopback connection.
+func openedBy(conn net.Conn, pid int) bool {
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
+	socket := callerSocket(conn)
+	return slices.ContainsFunc(files, func(file string) bool {
+		target, err := os.Readlink(file)
+		return err == nil && target == socket
+	})
 }
 
 // callerSocket returns the name in /proc/PID/fd of the other end of a loopback connection, or ""
