@@ -54,7 +54,9 @@ var layers = map[string][]string{
 	"auth":                     {"internal/shared"},
 	"web":                      {},
 	"spans":                    {},
-	"presence":                 {},
+	"presence":                 {"internal/redisdial"},
+	"internal/redisdial":       {},
+	"internal/registry":        {"wire", "internal/redisdial"},
 	"media":                    {"internal/shard", "internal/shared", "tiering/object", "internal/durable"},
 	"engine":                   {"internal/shard", "internal/pebblecheck", "wal", "tiering/segment", "tiering/object", "internal/durable", "internal/offheap", "internal/prefetch", "internal/timing"},
 	"backup":                   {"engine", "wal", "tiering/object", "internal/durable"},
@@ -83,12 +85,12 @@ var layers = map[string][]string{
 	"cluster":                  {"internal/leader", "internal/leader/work", "internal/hook", "chat", "wire", "media"},
 	"rest":                     {"internal/shard", "internal/merge", "internal/shared", "internal/events", "internal/hook", "internal/importer/digest", "chat", "auth", "media", "internal/timing", "internal/tokenid"},
 	"gateway":                  {"wire", "internal/prefetch", "internal/timing"},
-	"link":                     {"wire", "internal/tokenid", "internal/shard"},
-	"internal/route":           {"link", "wire", "internal/merge", "internal/shard"},
+	"link":                     {"internal/registry", "wire", "internal/tokenid", "internal/shard"},
+	"internal/route":           {"internal/registry", "link", "wire", "internal/merge", "internal/shard"},
 	"internal/replica":         {"engine", "wal", "internal/durable", "internal/shard"},
 	"internal/peer":            {"internal/shard", "internal/replica", "internal/durable"},
 	"internal/member":          {"internal/shard", "internal/peer", "internal/replica", "engine", "wal", "internal/durable"},
-	"node":                     {"internal/bus", "internal/placement", "internal/route", "internal/shard", "internal/member", "internal/peer", "internal/replica", "internal/shared", "internal/durable", "wal", "internal/events", "internal/hook", "internal/kafka", "internal/notify", "internal/push", "internal/webhook", "backup", "tiering/object", "client", "gateway", "link", "cluster", "rest", "presence", "media", "chat", "engine", "auth", "wire", "web", "spans", "internal/timing"},
+	"node":                     {"internal/registry", "internal/bus", "internal/placement", "internal/route", "internal/shard", "internal/member", "internal/peer", "internal/replica", "internal/shared", "internal/durable", "wal", "internal/events", "internal/hook", "internal/kafka", "internal/notify", "internal/push", "internal/webhook", "backup", "tiering/object", "client", "gateway", "link", "cluster", "rest", "presence", "media", "chat", "engine", "auth", "wire", "web", "spans", "internal/timing"},
 	"verify":                   {"internal/pebblecheck", "wal", "tiering/segment"},
 	"demo":                     {"chat", "engine", "client", "media"},
 	"cmd/parley":               {"internal/placement", "internal/shard", "node", "client/e2ee", "internal/member", "internal/peer", "internal/replica", "internal/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
@@ -97,7 +99,7 @@ var layers = map[string][]string{
 	"internal/leader/attach":     {"chat", "internal/leader/convert", "internal/leader/work", "internal/shard", "media", "wire"},
 	"internal/leader/badge":      {"chat", "wire"},
 	"internal/leader/convert":    {"chat", "wire"},
-	"internal/leader/deliver":    {"chat", "internal/leader/convert", "internal/leader/watch", "internal/leader/work", "internal/shard", "wire"},
+	"internal/leader/deliver":    {"internal/registry", "chat", "internal/leader/convert", "internal/leader/watch", "internal/leader/work", "internal/shard", "wire"},
 	"internal/leader/encryption": {"chat", "internal/leader/convert", "internal/leader/work", "internal/shard", "wire"},
 	"internal/leader/expiry":     {"chat", "internal/leader/work"},
 	"internal/leader/lastseen":   {"chat"},
@@ -146,7 +148,8 @@ var testLayers = map[string][]string{
 	"internal/leader/send":   {"engine"},
 	"internal/leader/status": {"presence", "internal/shard/shardtest"},
 
-	"presence": {"internal/redistest"}, // a cluster to lose
+	"internal/registry": {"internal/redistest"},
+	"presence":          {"internal/redistest"}, // a cluster to lose
 
 	"backup":         {"internal/s3test"}, // a place to keep them
 	"tiering/object": {"internal/s3test"}, // servers to lose
@@ -184,7 +187,7 @@ var foreign = map[string]struct {
 	"github.com/lesismal/nbio":         {[]string{"gateway"}, "the poller stays in gateway/nbio*.go; our logic is tested without it"},
 	"github.com/danielgtaylor/huma/v2": {[]string{"rest"}, "what derives the specification reads requests, and nothing else"},
 	"github.com/minio/minio-go/v7":     {[]string{"tiering/object", "internal/s3test"}, "a store is an interface; who uses one knows nothing of S3"},
-	"github.com/redis/rueidis":         {[]string{"presence"}, "a registry is an interface; who uses one knows nothing of Redis"},
+	"github.com/redis/rueidis":         {[]string{"presence", "internal/registry", "internal/redisdial"}, "a registry is an interface; who uses one knows nothing of Redis"},
 	"github.com/cockroachdb/pebble/v2": {[]string{"engine", "verify", "internal/pebblecheck", "internal/importer", "bench"}, "the catalogue is the engine's; its judge reads it alone, and bench compares itself with it"},
 	"github.com/twmb/franz-go":         {[]string{"internal/kafka"}, "other packages see only sinks and queues"},
 	"github.com/nats-io":               {[]string{"internal/bus"}, "other packages see only connections"},

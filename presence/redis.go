@@ -15,6 +15,7 @@ import (
 	"github.com/redis/rueidis"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/redisdial"
 )
 
 const (
@@ -180,25 +181,16 @@ func newEpoch() epoch {
 // dial makes the client. It needs one of the nodes to answer.
 func (r *Redis) dial() (rueidis.Client, error) {
 	o := rueidis.ClientOption{
-		InitAddress:         r.options.Addresses,
-		Username:            r.options.Username,
-		Password:            r.options.Password,
-		TLSConfig:           r.options.TLS,
-		CacheSizeEachConn:   r.options.CacheBytes,
-		ReadBufferEachConn:  64 << 10,
-		WriteBufferEachConn: 64 << 10,
-		ConnWriteTimeout:    2 * time.Second,
-		OnInvalidations:     r.invalidated,
-		PipelineMultiplex:   -1, // one connection and one cache, also for a standalone server
+		InitAddress:       r.options.Addresses,
+		Username:          r.options.Username,
+		Password:          r.options.Password,
+		TLSConfig:         r.options.TLS,
+		CacheSizeEachConn: r.options.CacheBytes,
+		OnInvalidations:   r.invalidated,
 	}
-	o.Dialer.Timeout = time.Second
 	o.Dialer.KeepAlive = 5 * time.Second
 	o.ClusterOption.ShardsRefreshInterval = r.options.Heartbeat // masters come and go
-	client, err := rueidis.NewClient(o)
-	if err != nil && strings.Contains(err.Error(), "cluster support disabled") {
-		return nil, fmt.Errorf("%d addresses are configured, but a standalone Redis server must be the only one: %w", len(o.InitAddress), err)
-	}
-	return client, err
+	return redisdial.Dial(o)
 }
 
 // invalidated hears which keys changed that this process has read; nil says that a
