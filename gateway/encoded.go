@@ -100,11 +100,16 @@ func (s *Server) PushesLost() {
 }
 
 // PushesLostFor is PushesLost for some sessions.
-func (s *Server) PushesLostFor(sessions []wire.SessionID) {
+func (s *Server) PushesLostFor(sessions []wire.SessionID) { s.pushesLost(sessions, 0) }
+
+// SyncSoon is PushesLostFor without the usual pause before a check. The checks are still spread out.
+func (s *Server) SyncSoon(sessions []wire.SessionID) { s.pushesLost(sessions, checkTicks-1) }
+
+func (s *Server) pushesLost(sessions []wire.SessionID, earlier int64) {
 	spread := s.syncSpread(len(sessions))
 	for _, id := range sessions {
 		if c := s.registry.find(id); c != nil {
-			c.pushLost(rand.Int64N(spread))
+			c.pushLost(rand.Int64N(spread) - earlier)
 		}
 	}
 }

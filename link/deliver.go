@@ -42,6 +42,8 @@ func (l *Uplink) handle(o *outlet, k kind, f *fields) error {
 		session, code, reason := f.u64(), f.u32(), f.bytes()
 		l.gateway.EndSession(l.restore(session), wire.CloseCode(code), string(reason))
 		return nil
+	case kindReach, kindRelease:
+		return l.handleRegistry(k, f)
 	case kindLost:
 		l.gateway.PushesLost()
 		return nil

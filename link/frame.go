@@ -38,6 +38,8 @@ const (
 	kindEnded                          // a session is gone, or none came of a call
 	kindStats                          // figures of the gateway, as JSON
 	kindAskPartitions                  // a call, in version 2
+	kindRegister                       // its name in the connection registry
+	kindIdle                           // may a session be detached?
 )
 
 // To a gateway.
@@ -52,6 +54,8 @@ const (
 	kindLost       // pushes were dropped
 	kindRefused    // why the gateway is not accepted; in place of kindStore, in version 2
 	kindPartitions // the answer to kindAskPartitions
+	kindReach      // which of its registry entries the leader cannot read
+	kindRelease    // yes to kindIdle
 )
 
 var (

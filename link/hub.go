@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/registry"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wire"
 )
@@ -59,6 +60,9 @@ type HubOptions struct {
 	// acknowledged before the call. The default returns nil.
 	UserPartitions func(ctx context.Context, who parley.Identity) (shard.Set, error)
 
+	// Registry, if set, finds the gateways of sessions that are not attached to this leader.
+	Registry *registry.Reader
+
 	// UserSessionsMax bounds the sessions of one user in all gateways; past it a
 	// handshake is refused with parley.Overloaded. Default 16.
 	UserSessionsMax int
@@ -101,6 +105,7 @@ type Hub struct {
 	ports   []atomic.Pointer[port]  // by number - 1
 	linked  atomic.Pointer[[]*port] // the ports in use; replaced under mu
 	dirty   dirtyPorts
+	fanout  *registry.Fanout // nil without HubOptions.Registry
 
 	// owed counts the requests under each number that the backend has not answered
 	// yet. A number is not given again before that: an answer that comes late would
@@ -133,12 +138,19 @@ func NewHub(o HubOptions) *Hub {
 	}
 	h.ports, h.owed = make([]atomic.Pointer[port], n), make([]atomic.Int64, n)
 	h.linked.Store(new([]*port))
+	if o.Registry != nil {
+		h.fanout = o.Registry.NewFanout(hubLinks{h}, h.isHome)
+	}
 	return h
 }
 
 // Start gives the hub its backend. It is called once, before the first request
 // comes to ServeHTTP.
-func (h *Hub) Start(b Backend) { h.backend = b }
+func (h *Hub) Start(b Backend) {
+	if h.backend = b; h.fanout != nil {
+		h.fanout.Start()
+	}
+}
 
 var (
 	errClosed   = errors.New("link: store process is shutting down")
@@ -210,6 +222,9 @@ func (h *Hub) finish(p *port) {
 func (h *Hub) Close() error {
 	h.endLinks()
 	h.serving.Wait()
+	if h.fanout != nil {
+		h.fanout.Close()
+	}
 	return nil
 }
 

@@ -3,6 +3,7 @@ package link
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/wire"
@@ -14,7 +15,8 @@ const pendingKept = 16
 // line is one session, as the link of its gateway remembers it.
 type line struct {
 	*Session
-	up *Uplink
+	up   *Uplink
+	idle atomic.Int32 // see ReleaseIdle
 
 	mu      sync.Mutex // guards below
 	told    *outlet    // the link that has heard of the session
@@ -25,6 +27,7 @@ type line struct {
 
 	// In a cluster, in place of pending; also guarded by mu.
 	stalled bool // the holder's next sweep visits it
+	synced  bool // it has sent a sync request
 	alias   uint32
 	stream  uint64 // of the last send
 	backlog *backlog
@@ -137,6 +140,8 @@ func (l *line) note(r *wire.Request) (alias uint32) {
 	switch {
 	case r.Send != nil:
 		l.stream = r.Send.Stream
+	case r.Sync != nil:
+		l.synced = true
 	case r.Watch != nil:
 		if l.remember(r); r.Id == 0 {
 			return 0 // the store answers such a watch with a hint

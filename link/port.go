@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/registry"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -25,7 +26,8 @@ type port struct {
 	incarnation parley.Incarnation // of the store
 	gone        chan struct{}      // closed when everything of it has ended
 
-	decoder wire.RequestDecoder // owned by the goroutine that reads
+	decoder    wire.RequestDecoder // owned by the goroutine that reads
+	registered registry.Gateway    // likewise; 0 unless it has joined the hub's fanout
 
 	calls   sync.WaitGroup
 	calling chan struct{} // a place for each of HandshakesMax
@@ -75,6 +77,9 @@ func (p *port) leave() {
 	if p.number == 0 {
 		return
 	}
+	if p.registered != 0 {
+		p.hub.fanout.Leave(p.registered)
+	}
 	for _, s := range p.seats {
 		p.hub.people.remove(s)
 		p.hub.backend.Ended(s.session, s.who, s.device)
@@ -110,6 +115,8 @@ func (p *port) handle(k kind, f *fields) error {
 		b := slices.Clone(f.rest())
 		p.stats.Store(&b)
 		return nil
+	case kindRegister, kindIdle:
+		return p.handleRegistry(k, f)
 	case kindAskPartitions:
 		if p.hub.leads() {
 			p.partitions(f.u32(), f.identity())

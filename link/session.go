@@ -42,8 +42,12 @@ func (l *Uplink) attach(s *Session) *line {
 	for place := &l.lines[uint32(s.session)]; ; {
 		last := place.Load()
 		if last != nil && last.Session == s {
-			return last
-		} else if s.ended.Load() {
+			if last.use() {
+				return last
+			}
+			last.end() // the leader must see the detachment before the next attachment
+		}
+		if s.ended.Load() {
 			return nil
 		}
 		next := &line{Session: s, up: l}

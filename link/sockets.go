@@ -61,6 +61,10 @@ var addresses = sync.Pool{New: func() any { return new(address) }}
 // Push implements cluster.Sockets. Each gateway with a session of the users gets
 // the message once.
 func (h *Hub) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage) {
+	if h.fanout != nil {
+		h.pushRegistered(to, but, m)
+		return
+	}
 	a := addresses.Get().(*address)
 	defer addresses.Put(a)
 	for _, u := range to {
@@ -69,36 +73,44 @@ func (h *Hub) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage
 	if len(a.ports) > 0 {
 		a.item = wire.AppendServerMessage(a.item[:0], wire.Binary, m)
 	}
-	for _, number := range a.ports {
-		if p := h.ports[number-1].Load(); p != nil {
-			p.push(a.users[number], but, a.item)
-		}
-		a.users[number] = a.users[number][:0]
-	}
-	a.ports = a.ports[:0]
+	a.send(h, but, a.item)
 	if cap(a.item) > keptMax {
 		a.item = nil
 	}
 }
 
+// send pushes an item to the gateways that were added, and forgets them.
+func (a *address) send(h *Hub, but wire.SessionID, item []byte) {
+	for _, number := range a.ports {
+		if p := h.ports[number-1].Load(); p != nil {
+			p.push(a.users[number], but, item)
+		}
+		a.users[number] = a.users[number][:0]
+	}
+	a.ports = a.ports[:0]
+}
+
 // add names a user to the gateways where he has a session, besides one.
 func (a *address) add(h *Hub, u parley.UserID, but wire.SessionID) {
 	for _, s := range h.people.of(u) {
-		if s.session == but {
-			continue
+		if s.session != but {
+			a.addAt(h.number(s.session), u)
 		}
-		number := h.number(s.session)
-		for int(number) >= len(a.users) {
-			a.users = append(a.users, nil)
-		}
-		users := a.users[number]
-		if len(users) == 0 {
-			a.ports = append(a.ports, number)
-		} else if users[len(users)-1] == u {
-			continue
-		}
-		a.users[number] = append(users, u)
 	}
+}
+
+// addAt adds a user to one gateway, unless they were the last one added there.
+func (a *address) addAt(number uint32, u parley.UserID) {
+	for int(number) >= len(a.users) {
+		a.users = append(a.users, nil)
+	}
+	users := a.users[number]
+	if len(users) == 0 {
+		a.ports = append(a.ports, number)
+	} else if users[len(users)-1] == u {
+		return
+	}
+	a.users[number] = append(users, u)
 }
 
 // push drops also what comes between a push that was dropped and the word of it: a client

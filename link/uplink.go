@@ -50,6 +50,9 @@ type UplinkOptions struct {
 	// is sent to it, and may call Take. An error ends the link.
 	Handshake func(own shard.Range, partitions int) error
 
+	// Registrant is set if the gateway keeps its users in the connection registry. It requires Hold.
+	Registrant Registrant
+
 	// Stats, where set, is what the other process is told of this one, once a
 	// second, for its metrics.
 	Stats func() []byte
@@ -261,6 +264,7 @@ func (l *Uplink) connect(ctx context.Context) error {
 	if b, ok := o.begin(kindGateway, always); ok {
 		o.end(appendBytes(append(b, l.id[:]...), l.options.Name))
 	}
+	l.register(o)
 	o.flush()
 	err = in.run(func(k kind, f *fields) error { return l.handle(o, k, f) }, l.gateway.Flush)
 	o.finish(err)

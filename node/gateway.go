@@ -23,6 +23,7 @@ import (
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/presence"
 	"github.com/parleychat/parley/rest"
 )
 
@@ -45,6 +46,11 @@ type GatewayConfig struct {
 	Region string
 	NATS   NATSConfig
 	dialer peer.Dialer // of the node that the gateway is part of
+
+	// Redis, if it has Addresses, holds the connection registry. It requires Peers. Only the
+	// connection settings and Prefix are used.
+	Redis        presence.RedisOptions
+	registryIdle time.Duration // for tests
 
 	// AdminListen, if set, is the address for /metrics and /debug/pprof/. It has no
 	// authentication.
@@ -110,6 +116,9 @@ func OpenGateway(c GatewayConfig) (*Gateway, error) {
 	if (c.Store == "") == (len(c.Peers) == 0) {
 		return nil, errors.New("node: either the store's data directory (GatewayConfig.Store) or a cluster's addresses (GatewayConfig.Peers) are required, but not both")
 	}
+	if c.Store != "" && len(c.Redis.Addresses) > 0 {
+		return nil, errors.New("node: GatewayConfig.Redis requires GatewayConfig.Peers")
+	}
 	c.Listen = cmp.Or(c.Listen, "127.0.0.1:8080")
 	c.DrainTimeout, c.Logger = cmp.Or(c.DrainTimeout, 10*time.Second), cmp.Or(c.Logger, slog.Default())
 	c.Gateway.SessionsMax = cmp.Or(c.Gateway.SessionsMax, 16_000)
@@ -118,12 +127,16 @@ func OpenGateway(c GatewayConfig) (*Gateway, error) {
 	var dial hostDial
 	var start func()
 	if len(c.Peers) > 0 {
+		writer, err := c.registryWriter()
+		if err != nil {
+			return nil, fmt.Errorf("node: %w", err)
+		}
 		leaders, err := followLeaders(&c)
 		if err != nil {
 			return nil, err
 		}
 		o.Hold = electionHold
-		g.cluster, g.shards = &leaders, route.New(route.Options{Cluster: leaders, Local: c.leads, Uplink: o})
+		g.cluster, g.shards = &leaders, route.New(route.Options{Cluster: leaders, Local: c.leads, Uplink: o, Registry: writer})
 		g.uplink, dial, start = g.shards, leaders.dialHost, func() { g.shards.Start(g.gateway) }
 	} else {
 		store := link.Dialer(c.Store)
@@ -310,7 +323,7 @@ func (g *Gateway) health() health {
 		}
 		return because(reason{"store_away", "the store is unreachable: " + err.Error(), true})
 	}
-	return because()
+	return because(g.registryReasons()...)
 }
 
 // storeConnectionsMax bounds the requests for REST that the store's process has of a

@@ -7,6 +7,9 @@ type gatewayCollector struct{ gateway *Gateway }
 
 // Describe implements prometheus.Collector.
 func (gatewayCollector) Describe(to chan<- *prometheus.Desc) {
+	for i := range exportedOfRegistryWriters {
+		to <- exportedOfRegistryWriters[i].desc()
+	}
 	for i := range exportedOfSockets {
 		to <- exportedOfSockets[i].desc()
 	}
@@ -14,6 +17,7 @@ func (gatewayCollector) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c gatewayCollector) Collect(to chan<- prometheus.Metric) {
+	c.gateway.collectRegistry(to)
 	stats := c.gateway.Stats()
 	for i := range exportedOfSockets {
 		to <- exportedOfSockets[i].value(exportedOfSockets[i].desc(), &stats)

@@ -67,6 +67,7 @@ func (l *leader) build() {
 		if l.term != nil {
 			o.Term, o.Deposed, o.TokenRevoked = l.term.Number, l.term.Done(), l.tokenRevoked
 			o.Partitions, o.Shard = l.term.store.Engine().Partitions(), l.peers.Own()
+			o.Registry = l.term.node.registry
 			o.UserPartitions = func(ctx context.Context, who parley.Identity) (shard.Set, error) {
 				if err := l.term.Wait(ctx); err != nil { // a deposed home must not answer
 					return nil, err
@@ -145,7 +146,7 @@ func (l *leader) restOptions() rest.Options {
 func (l *leader) registry() (presence.Registry, error) {
 	o := l.config.Presence
 	o.Changed, o.Logger = l.router.Changed, l.config.Logger
-	if len(o.Addresses) == 0 {
+	if len(o.Addresses) == 0 || l.term != nil { // a user's home knows all their sessions
 		return presence.NewMemory(o.Options), nil
 	}
 	return presence.OpenRedis(context.Background(), o)

@@ -110,6 +110,13 @@ func metricsPage() string {
 	for _, m := range exportedOfMembers {
 		row(m.name, m.kind, m.help)
 	}
+	section("Connection registry")
+	for _, m := range exportedOfRegistryWriters {
+		row(m.name, m.kind, m.help)
+	}
+	for _, m := range exportedOfRegistryReaders {
+		row(m.name, m.kind, m.help)
+	}
 	section("Build")
 	row("parley_build_info", "gauge", "Always 1. The version label is the server version.")
 	return page.String()

@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/placement"
+	"github.com/parleychat/parley/internal/registry"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/web"
@@ -31,7 +32,7 @@ const DefaultSnapshotRate = member.DefaultSnapshotRate
 //
 // The settings that are stored in the log (the edit and delete windows, the retention and
 // RefuseBlocked) are taken from the Config of the node that founds the cluster, and are
-// ignored from then on.
+// ignored from then on. The Redis of Config.Presence holds the connection registry.
 type ReplicaConfig struct {
 	Config
 
@@ -57,23 +58,26 @@ type ReplicaConfig struct {
 	Zone, Region string
 	// NATS carries the connections to other regions.
 	NATS NATSConfig
+
+	registryIdle time.Duration // for tests
 }
 
 // Replica is one node of a cluster. It keeps replicas of some shards and runs a gateway for its own
 // clients. For the shards that it leads it also serves the gateways of all nodes. Close stops it.
 type Replica struct {
 	// Fixed by OpenReplica.
-	config  ReplicaConfig
-	stores  storeMonitors
-	sampler *sampler // nil if no spans are wanted
-	page    *page
-	host    *member.Host
-	regions regions
-	joined  chan struct{} // closed when host is set
-	gateway *Gateway
-	opened  chan struct{} // closed when gateway is set
-	ports   *ports        // the admin port and the socket for tools
-	adminAt net.Listener  // nil without Config.AdminListen
+	config   ReplicaConfig
+	stores   storeMonitors
+	sampler  *sampler // nil if no spans are wanted
+	page     *page
+	host     *member.Host
+	regions  regions
+	registry *registry.Reader // nil without Redis
+	joined   chan struct{}    // closed when host is set
+	gateway  *Gateway
+	opened   chan struct{} // closed when gateway is set
+	ports    *ports        // the admin port and the socket for tools
+	adminAt  net.Listener  // nil without Config.AdminListen
 
 	keys     atomic.Pointer[tokenKeys] // with Config.Dev, nil until the node has the cluster's secrets
 	secrets  secrets
@@ -115,6 +119,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 			err = errors.Join(err, r.adminAt.Close())
 		}
 		r.regions.close()
+		r.registry.Close()
 		r.draining.Wait()
 		r.keys.Load().close()
 		return nil, errors.Join(err, r.sampler.close())
@@ -150,8 +155,6 @@ func (c *ReplicaConfig) prepare() (err error) {
 		return errors.New("node: --peers requires --cluster-credentials, except with --dev on loopback")
 	case c.wantsEvents() && c.Chat.Rules != 0 && c.Chat.Rules < eventsRules:
 		return fmt.Errorf("node: events need rules version %d, but --rules-version is %d", eventsRules, c.Chat.Rules)
-	case len(c.Presence.Addresses) > 0:
-		return errors.New("node: --redis cannot be combined with --peers; remove it, because the leader knows who is online on every node")
 	}
 	if c.Config, err = c.withDefaults(); err != nil {
 		return err
@@ -188,6 +191,9 @@ func (r *Replica) open(public net.Listener) (err error) {
 	if err != nil {
 		return fmt.Errorf("node: %w", err)
 	}
+	if r.registry, err = c.registryReader(); err != nil {
+		return fmt.Errorf("node: %w", err)
+	}
 	if r.regions, err = openRegions(c.NATS, c.Region, credentials, c.Logger); err != nil {
 		return err
 	}
@@ -216,7 +222,7 @@ func (r *Replica) open(public net.Listener) (err error) {
 	}
 	r.gateway, err = OpenGateway(GatewayConfig{
 		Peers: c.Peers, Credentials: c.Credentials, Name: r.gatewayName(), Listener: public,
-		Front: c.Front, Gateway: c.Gateway, DrainTimeout: c.DrainTimeout, Logger: c.Logger,
+		Front: c.Front, Gateway: c.Gateway, DrainTimeout: c.DrainTimeout, Logger: c.Logger, Redis: c.Presence, registryIdle: c.registryIdle,
 		dialer: r.regions.dialer(), wrapDial: r.preferLocal, leads: func(id shard.ID) bool { return r.termOf(id) != nil }, wrapRoutes: r.routes,
 	})
 	if err != nil {
@@ -327,6 +333,7 @@ func (r *Replica) Close() error {
 	r.watching.Wait()
 	err := errors.Join(r.gateway.close(true), r.sampler.close(), r.ports.close(), r.host.Close())
 	r.regions.close()
+	r.registry.Close()
 	r.draining.Wait()
 	r.keys.Load().close()
 	return err

@@ -298,7 +298,7 @@ func TestReplicaRefusals(t *testing.T) {
 	}
 	for want, change := range map[string]func(*ReplicaConfig){
 		"--gateways":            func(c *ReplicaConfig) { c.Gateways = true },
-		"--redis":               func(c *ReplicaConfig) { c.Presence.Addresses = peers[2:] },
+		"Redis prefix":          func(c *ReplicaConfig) { c.Presence.Addresses, c.Presence.Prefix = peers[2:], "{" },
 		"--cluster-credentials": func(c *ReplicaConfig) { c.Dev, c.Keys = false, "keys.json" },
 		"--rules-version":       func(c *ReplicaConfig) { c.Events.Feed, c.Chat.Rules = true, 1 },
 		"secret":                func(c *ReplicaConfig) { c.Webhooks = []Webhook{{URL: "http://" + peers[2], Secret: "short"}} },

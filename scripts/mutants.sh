@@ -51,6 +51,9 @@ faults() {
 		route-forgets-uncertain           internal/route  TestSplitMovesHeldRequestsInOrder
 		route-watch-overtaken             internal/route  TestWatch
 		route-skips-audit                 internal/route  TestShardDown
+		registry-hides-failure            internal/registry  TestFailover
+		registry-ignores-loss             node  TestConnectionRegistry
+		registry-skips-audit              node  TestConnectionRegistry
 		shard-invalidation-not-awaited    internal/directory  TestHomeWaitsForSilentCache
 		shard-inherited-lease-ignored     internal/directory  TestDeposedHomeGrantsNoLease
 		shard-lease-unconfirmed           internal/directory  TestDeposedHomeGrantsNoLease

@@ -48,6 +48,7 @@ only to gateways are ignored.`,
 
 func gatewayCommand() *cobra.Command {
 	c, supervised := node.GatewayConfig{}, false
+	var redis redisFlags
 	cmd := &cobra.Command{
 		Use:   "gateway (--store DIR | --peers ADDRESSES)",
 		Short: "Run only a gateway process, for a local store or a cluster",
@@ -70,7 +71,12 @@ only to the store are ignored.`,
 			case c.Store != "" && len(c.Peers) > 0:
 				return usagef("--store cannot be combined with --peers; remove one")
 			case c.Store != "":
-				c.AdminListen = "" // the store shares this configuration, and serves its gateways' metrics there
+				c.AdminListen = ""      // the store shares this configuration, and serves its gateways' metrics there
+				c.Redis.Addresses = nil // likewise the store's
+			default:
+				if err := redis.apply(cmd.Flags(), &c.Redis); err != nil {
+					return err
+				}
 			}
 			if err := checkSocketFlags(&c); err != nil {
 				return err
@@ -94,6 +100,9 @@ only to the store are ignored.`,
 	cmd.Flags().StringVar(&c.Credentials, "cluster-credentials", "", "`directory` with the cluster's TLS credentials; required unless all --peers are on loopback")
 	addRegionFlags(cmd.Flags(), &c.Region, &c.NATS)
 	group(cmd.Flags(), groupNetwork)
+	redis.add(cmd.Flags(), &c.Redis)
+	cmd.Flags().Lookup("redis").Usage = "`addresses` (HOST:PORT) of the Redis that the cluster's nodes use for the connection registry; used only with --peers (default: attach every session to every shard)"
+	group(cmd.Flags(), groupPresence)
 	cmd.Flags().StringVar(&c.AdminListen, "admin-listen", "", "`address` (HOST:PORT, or PORT for loopback) for /metrics and /debug/pprof/, used only with --peers; it has no authentication, so keep it private (default: disabled)")
 	group(cmd.Flags(), groupMonitoring)
 	addSupervised(cmd, &supervised)

@@ -92,8 +92,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.BoolVar(&c.Chat.Engine.ArchiveAlone, "archive-alone", false, "let a restored store delete archive objects left by the original store; set only if the original is permanently gone")
 	group(f, groupArchive)
 
-	s.redis.add(f, c)
-	f.StringVar(&c.Presence.Prefix, "redis-prefix", "parley:presence:", "prefix of all Redis keys, so that installations can share a cluster")
+	s.redis.add(f, &c.Presence)
 	f.StringVar(&c.Presence.Gateway, "gateway", "", "unique `name` of this server among those that share Redis (default: derived from the host name and data directory)")
 	group(f, groupPresence)
 
@@ -135,7 +134,7 @@ func (s *storeFlags) config(f *pflag.FlagSet) (node.Config, error) {
 		return c, fmt.Errorf("%w: --archive-local requires --archive", errUsage)
 	}
 	c.Chat.Engine.ArchiveRate, c.Chat.Engine.ArchiveLocal = int(s.archiveRate), int64(s.archiveLocal)
-	err := cmp.Or(s.redis.apply(f, &c), s.events.apply(f, &c))
+	err := cmp.Or(s.redis.apply(f, &c.Presence), s.events.apply(f, &c))
 	return c, err
 }
 

@@ -9,26 +9,26 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/parleychat/parley/internal/config"
-	"github.com/parleychat/parley/node"
+	"github.com/parleychat/parley/presence"
 )
 
-// redisFlags are the Redis settings that node.Config does not take as they are.
+// redisFlags are the Redis settings that presence.RedisOptions does not take as they are.
 type redisFlags struct {
 	passwordFile string
 	tls          clientTLSFlags
 }
 
-func (r *redisFlags) add(f *pflag.FlagSet, c *node.Config) {
-	f.StringSliceVar(&c.Presence.Addresses, "redis", nil, "`addresses` (HOST:PORT) of one Redis server, or of Redis Cluster nodes, for sharing presence between servers (default: presence is kept in memory)")
-	f.StringVar(&c.Presence.Username, "redis-user", "", "user `name` for Redis")
+func (r *redisFlags) add(f *pflag.FlagSet, o *presence.RedisOptions) {
+	f.StringSliceVar(&o.Addresses, "redis", nil, "`addresses` (HOST:PORT) of one Redis server, or of Redis Cluster nodes, for a cluster's connection registry, or for sharing presence between standalone servers (default: no Redis)")
+	f.StringVar(&o.Username, "redis-user", "", "user `name` for Redis")
 	f.StringVar(&r.passwordFile, "redis-password-file", "", "`file` that contains the Redis password")
 	r.tls.add(f, "redis-tls", "Redis")
 	f.StringVar(&r.tls.serverName, "redis-tls-server-name", "", "host `name` to expect in the certificates of Redis servers (default: the host of each address)")
+	f.StringVar(&o.Prefix, "redis-prefix", "parley:presence:", "prefix of all Redis keys, so that installations can share a cluster")
 }
 
-// apply checks the flags and completes c.Presence.
-func (r *redisFlags) apply(f *pflag.FlagSet, c *node.Config) error {
-	o := &c.Presence
+// apply checks the flags and completes o.
+func (r *redisFlags) apply(f *pflag.FlagSet, o *presence.RedisOptions) error {
 	if len(o.Addresses) == 0 {
 		return checkNoRedis(f)
 	}

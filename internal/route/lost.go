@@ -119,7 +119,7 @@ func (r *Router) audit() {
 		}
 		workers.Wait()
 		if outdated = slices.DeleteFunc(outdated, func(id wire.SessionID) bool { return id == 0 }); len(outdated) > 0 {
-			r.sockets.PushesLostFor(outdated)
+			r.sockets.SyncSoon(outdated)
 		}
 	}
 }

@@ -308,6 +308,8 @@ func (w *world) EndSession(id wire.SessionID, code wire.CloseCode, _ string) {
 	w.set(func() { w.closed[id] = code })
 }
 
+func (w *world) SyncSoon(sessions []wire.SessionID) { w.PushesLostFor(sessions) }
+
 func (w *world) PushesLostFor(sessions []wire.SessionID) {
 	w.set(func() {
 		for _, id := range sessions {

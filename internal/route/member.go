@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/registry"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/wire"
@@ -25,13 +26,19 @@ type member struct {
 	ready   chan struct{} // closed when the sessions are attached, and it may dial
 	waiting atomic.Int32  // logins and merged requests that wait for its next link
 	dialed  shard.Range   // its partitions when it last connected; owned by the uplink's goroutine
+
+	// What the leader last said of the registry.
+	down     atomic.Pointer[registry.Buckets] // that it cannot read
+	stranger atomic.Bool                      // it does not use this gateway's
 }
 
 // newMember starts the uplink of a shard. Only the first has no sibling.
 func (r *Router) newMember(id shard.ID, sibling *member) *member {
 	m := &member{Sockets: r.sockets, router: r, id: id, ready: make(chan struct{})}
 	o := r.options.Uplink
-	o.Handshake = m.handshake
+	if o.Handshake = m.handshake; r.options.Registry != nil {
+		o.Registrant = m
+	}
 	if sibling == nil {
 		m.uplink = link.NewUplink(m.dial, o)
 	} else {
@@ -42,8 +49,12 @@ func (r *Router) newMember(id shard.ID, sibling *member) *member {
 	return m
 }
 
-// subscribe makes a session get the shard's pushes. A session is also attached by its first request.
-func (m *member) subscribe(s *session) { m.uplink.Attach(s.link) }
+// subscribe attaches a session, unless the registry gets it the shard's pushes. A session is also attached by its first request.
+func (m *member) subscribe(s *session) {
+	if m.wants(s) {
+		m.uplink.Attach(s.link)
+	}
+}
 
 func (m *member) dial(ctx context.Context) (net.Conn, error) {
 	select {
@@ -62,6 +73,7 @@ func (m *member) handshake(own shard.Range, partitions int) error {
 	if !ok || own.From != m.id || own.To > known.To && known != m.dialed {
 		return fmt.Errorf("the leader of shard %d owns the partitions %s, expected %s", m.id, own, known)
 	}
+	m.down.Store(nil) // so that the new leader's first report counts as a change
 	return m.router.adopt(m, own, partitions)
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/registry"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/wire"
@@ -29,6 +30,7 @@ type Leader interface {
 type Sockets interface {
 	link.Gateway
 	PushesLostFor(sessions []wire.SessionID)
+	SyncSoon(sessions []wire.SessionID)
 }
 
 // Options configure a cluster's Router.
@@ -39,6 +41,8 @@ type Options struct {
 	Local func(shard.ID) bool
 	// Uplink configures each shard's uplink. Hold and SessionsMax are required. Stats go to shard 0 only.
 	Uplink link.UplinkOptions
+	// Registry, if set, lets sessions be attached on demand. The router starts and closes it.
+	Registry *registry.Writer
 }
 
 // Router implements gateway.Backend.
@@ -55,6 +59,8 @@ type Router struct {
 	turn     atomic.Uint32 // rotates among the leaders
 	merges   atomic.Int32  // merged requests in progress
 	audits   audits
+
+	registration registration
 
 	// routing is shared while requests are passed to uplinks, and exclusive while the table
 	// changes, so that no request overtakes a held one. Opened and Ended never take it.
@@ -75,6 +81,10 @@ type session struct {
 	all    bool       // a sync has needed all partitions
 
 	audited bool // it is in Router.audits, whose lock guards this
+
+	entry   *registry.Entry // nil without Options.Registry
+	removed atomic.Bool     // from the registry
+	checked time.Duration   // when maintain last had it audited
 }
 
 // Standalone returns the router of a store that is one shard and is never split.
@@ -100,6 +110,10 @@ func (r *Router) Start(s Sockets) {
 	close(first.ready)
 	r.running.Go(r.follow)
 	r.running.Go(r.audit)
+	if w := r.options.Registry; w != nil {
+		w.Start(r.entriesLost)
+		r.running.Go(r.maintain)
+	}
 }
 
 // Close ends all links. The gateway must have been closed.
@@ -111,12 +125,18 @@ func (r *Router) Close() (err error) {
 		err = errors.Join(err, m.uplink.Close())
 	}
 	r.running.Wait()
+	if w := r.options.Registry; w != nil {
+		w.Close()
+	}
 	return err
 }
 
 // Opened is for gateway.Options.Opened.
 func (r *Router) Opened(id wire.SessionID, who parley.Identity, device parley.DeviceID) {
 	s := &session{link: r.table.Load().home(who).uplink.Open(id, who, device), id: id, who: who}
+	if w := r.options.Registry; w != nil {
+		s.entry, s.checked = w.Add(who.User), registry.Now()
+	}
 	if last := r.sessions[uint32(id)].Swap(s); last != nil { // its place is free before Ended is called
 		r.end(last)
 	}
@@ -139,6 +159,9 @@ func (r *Router) Ended(id wire.SessionID, who parley.Identity, device parley.Dev
 
 func (r *Router) end(s *session) {
 	s.link.End()
+	if s.entry != nil && !s.removed.Swap(true) {
+		r.options.Registry.Remove(s.entry)
+	}
 	for _, m := range r.table.Load().members {
 		m.uplink.Detach(s.link)
 	}

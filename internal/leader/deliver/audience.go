@@ -110,20 +110,37 @@ func (a *Audience) dropIfIdle(u parley.UserID, l *listener) {
 }
 
 // update applies a change of a channel. Members with a role are recipients anyway, and indexing
-// them too is harmless.
-func (a *Audience) update(t *chat.Told) {
+// them too is harmless. It returns the user, if any, who follows the channel and had none in the index.
+func (a *Audience) update(t *chat.Told) (first parley.UserID) {
 	e := t.Message.Event
+	follow := func(u parley.UserID) {
+		if !a.has(u) {
+			first = u
+		}
+		a.set(u, t.Conversation, true)
+	}
 	switch {
+	case !t.Public && len(t.To) == 1 && t.Follows:
+		follow(t.To[0])
 	case !t.Public && len(t.To) == 1:
-		a.set(t.To[0], t.Conversation, t.Follows)
+		a.set(t.To[0], t.Conversation, false)
 	case e == nil:
 	case e.Type == parley.EventRole:
-		a.set(e.Users[0], t.Conversation, true)
+		follow(e.Users[0])
 	case e.Type == parley.EventRemoved:
 		a.set(e.Users[0], t.Conversation, false)
 	case e.Type == parley.EventLeft:
 		a.set(t.Message.From, t.Conversation, false)
 	}
+	return first
+}
+
+// has reports whether a user has channels in the index.
+func (a *Audience) has(u parley.UserID) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	l := a.users[u]
+	return l != nil && len(l.channels) > 0
 }
 
 func (a *Audience) set(u parley.UserID, c parley.ConversationID, follows bool) {

@@ -8,6 +8,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/registry"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -24,6 +25,11 @@ type prefetcher interface {
 	Expect(users []parley.UserID)
 }
 
+// registered is implemented by the Sockets of a cluster. Their Online knows only attached sessions.
+type registered interface {
+	Registry() *registry.Fanout
+}
+
 // Options are the parts that a Deliverer works with.
 type Options struct {
 	Service  *chat.Service
@@ -33,6 +39,13 @@ type Options struct {
 	Watches  *watch.Table
 	// FirstMessage is called when a user first takes part in a conversation. It must not wait.
 	FirstMessage func(who parley.Identity, c parley.ConversationID)
+
+	registry *registry.Fanout // nil if every session is attached
+}
+
+// online reports whether a user may have a session other than the given one.
+func (o *Options) online(u parley.UserID, but wire.SessionID) bool {
+	return o.Sockets.Online(u, but) || o.registry.Online(u)
 }
 
 // Deliverer runs on the applier. It never waits, and allocates nothing for a plain message.
@@ -49,6 +62,10 @@ type Deliverer struct {
 
 // New returns a deliverer.
 func New(opts Options) *Deliverer {
+	if r, ok := opts.Sockets.(registered); ok && r.Registry() != nil {
+		opts.registry = r.Registry()
+		opts.registry.Retain(opts.Audience.has)
+	}
 	d := &Deliverer{opts: opts, pusher: newPusher(opts)}
 	d.prefetcher, _ = opts.Sockets.(prefetcher)
 	if peers := chat.PeersOf(opts.Service); peers != nil && len(peers.Map()) > 1 {
@@ -111,7 +128,10 @@ func (d *Deliverer) recipients(t *chat.Told) []parley.UserID {
 	if !t.Conversation.IsChannel() {
 		return t.To
 	}
-	d.opts.Audience.update(t)
+	// The audience holds only attached users. A sync attaches a session, which then stays attached.
+	if u := d.opts.Audience.update(t); !u.IsZero() && d.opts.registry.Covers(u) {
+		pushLost(d.opts.Sockets, []parley.UserID{u}, 0)
+	}
 	if !t.Public {
 		return t.To
 	}
@@ -121,7 +141,7 @@ func (d *Deliverer) recipients(t *chat.Told) []parley.UserID {
 
 func (d *Deliverer) anyOnline(users []parley.UserID) bool {
 	for _, u := range users {
-		if d.opts.Sockets.Online(u, 0) {
+		if d.opts.online(u, 0) {
 			return true
 		}
 	}

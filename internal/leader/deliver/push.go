@@ -144,7 +144,7 @@ func (p *pusher) pushMarks(t *chat.Told) {
 // know that already.
 func (p *pusher) markChanged(t *chat.Told, but wire.SessionID, users ...parley.UserID) {
 	for _, u := range users {
-		if !p.Sockets.Online(u, but) {
+		if !p.online(u, but) {
 			continue
 		}
 		k := stateKey{u, t.Conversation}
