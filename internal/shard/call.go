@@ -76,8 +76,9 @@ func (m Method[In, Out]) Each(ctx context.Context, p *Peers, want Set, ask func(
 		defer cancel()
 	}
 	var (
-		mu      sync.Mutex // guards failed and the calls of ask and got
+		mu      sync.Mutex // guards failed, retried and the calls of ask and got
 		failed  error
+		retried Set // the partitions to which an earlier attempt may have been sent
 		running sync.WaitGroup
 		cover   func(Range)
 	)
@@ -88,12 +89,20 @@ func (m Method[In, Out]) Each(ctx context.Context, p *Peers, want Set, ask func(
 		mu.Unlock()
 		out, again, err := m.attempt(ctx, p, r, in)
 		if again && ctx.Err() == nil && time.Now().Before(giveUp) {
+			mu.Lock()
+			for p := r.From; p < r.To; p++ {
+				retried.Add(p)
+			}
+			mu.Unlock()
 			time.Sleep(retryPause)
 			cover(r)
 			return
 		}
 		mu.Lock()
 		defer mu.Unlock()
+		if errors.Is(err, ErrUnreachable) && retried.Meets(r) { // it would say that nothing was sent
+			err = unavailable(r, "its leader has stopped answering")
+		}
 		if failed = errors.Join(failed, err); err == nil && got != nil {
 			got(r, out)
 		}

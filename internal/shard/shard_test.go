@@ -65,8 +65,23 @@ func TestErrors(t *testing.T) {
 	}
 	c.Stop(128)
 	answers := 0
+	p.Close() // an attempt on a broken connection may have been sent
 	err := owner.Each(t.Context(), p, p.All(), func(shard.Range) string { return "" }, func(_, _ shard.Range) { answers++ })
 	if !errors.Is(err, shard.ErrUnreachable) || !errors.Is(err, parley.Unavailable) || answers != 1 {
 		t.Error(answers, err)
+	}
+}
+
+// A caller takes ErrUnreachable as permission to do the work elsewhere, such as creating a group.
+func TestLostAnswerIsNotUnreachable(t *testing.T) {
+	m := shard.NewMap(256, 128)
+	c := shardtest.New(t, m)
+	p := c.Lead(m[0])
+	owner.Handle(c.Lead(m[1]), func(context.Context, string) (shard.Range, error) {
+		c.Stop(128)
+		return m[1], nil
+	})
+	if _, err := owner.Call(t.Context(), p, 200, ""); errors.Is(err, shard.ErrUnreachable) || !errors.Is(err, parley.Unavailable) {
+		t.Error(err)
 	}
 }
