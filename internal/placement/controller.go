@@ -48,6 +48,9 @@ const (
 	defaultParallel = 4
 	pollEvery       = 50 * time.Millisecond
 	retryMax        = time.Second
+	// splitRest is how long the halves of a split serve before their next step, so that a
+	// conversation's pauses do not add up.
+	splitRest = time.Second
 	// askMax limits an observation, and stepMax one attempt at a step.
 	askMax  = 2 * time.Second
 	stepMax = 30 * time.Second
@@ -61,6 +64,7 @@ type plan struct {
 	Incarnation parley.Incarnation `json:"incarnation"`
 	Pending     bool               `json:"pending,omitempty"`
 	Paused      bool               `json:"paused,omitempty"`
+	Founding    bool               `json:"founding,omitempty"` // the first plan of a cluster, which has no load yet
 	Rate        int64              `json:"rate,omitempty"`
 	Parallel    int                `json:"parallel,omitempty"`
 }
@@ -146,6 +150,7 @@ func (c *Controller) load() error {
 	if i := slices.IndexFunc(p.Nodes, func(n Node) bool { return n.Down }); i >= 0 {
 		return fmt.Errorf("%s does not answer", p.Nodes[i].Address)
 	}
+	p.Founding = true
 	return c.store(p)
 }
 

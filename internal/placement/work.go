@@ -21,13 +21,13 @@ type work struct {
 // run returns when every shard is as planned, or ctx ends.
 func (w *work) run(ctx context.Context) {
 	all := shard.Range{To: w.plan.Shards[len(w.plan.Shards)-1].To}
-	w.shards.Go(func() { w.drive(ctx, all) })
+	w.shards.Go(func() { w.drive(ctx, all, false) })
 	w.shards.Wait()
 }
 
 // drive changes the first shard of a range until it is as planned. Whenever that shard turns out to
-// end within the range, the rest gets a drive of its own.
-func (w *work) drive(ctx context.Context, r shard.Range) {
+// end within the range, the rest gets a drive of its own. split says that a split has just made the shard.
+func (w *work) drive(ctx context.Context, r shard.Range, split bool) {
 	var last Step
 	turn, pause := false, time.Duration(0)
 	yield := func() {
@@ -44,8 +44,9 @@ func (w *work) drive(ctx context.Context, r shard.Range) {
 		}
 		if r.From < s.To && s.To < r.To {
 			rest := shard.Range{From: s.To, To: r.To}
-			w.shards.Go(func() { w.drive(ctx, rest) })
-			r.To = s.To
+			made := last.Action == Split
+			w.shards.Go(func() { w.drive(ctx, rest, made) })
+			r.To, split = s.To, made
 		}
 		pause = min(pause+pollEvery/2, retryMax)
 		if err != nil {
@@ -58,6 +59,10 @@ func (w *work) drive(ctx context.Context, r shard.Range) {
 		if w.endangersChild(ctx, s, step) {
 			w.note(s.From, fmt.Sprintf("the replica on %s stays until shard %d has a leader", step.Node, s.To))
 			yield()
+			continue
+		}
+		if split && !w.plan.Founding {
+			split, pause = false, splitRest
 			continue
 		}
 		if !turn {
