@@ -82,7 +82,7 @@ test-go: build $(LINT_DEPS) $(JS_DEPS) $(E2EE_DEPS) ## the Go tests
 	$(GO) test -count=1 -vet=off -p 3 -timeout 30m ./...
 
 # The message path. test-race-long covers the other packages.
-RACE := wal engine cluster gateway link node auth client
+RACE := wal engine cluster internal/leader/... internal/route gateway link node auth client
 
 test-race: ## the most concurrent packages, under the race detector
 	CGO_ENABLED=1 $(GO) test -race -short -count=1 -vet=off -timeout 30m $(addprefix ./,$(RACE))
@@ -128,11 +128,11 @@ cross-compile: ## check that the server compiles for macOS
 ##@ Long tests
 .PHONY: test-go-long test-race-long test-peers-long test-years released-clients dist-check mls-check scenarios mutants frame-mutants fuzz
 .PHONY: crash crash-long crash-counts crash-tiers crash-events sim-long model-long soak chaos
-.PHONY: cluster-sim cluster-faults cluster-shards
+.PHONY: cluster-sim cluster-faults cluster-shards shard-suites
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
-		scenarios web-test rest-check released-clients dist-check mls-check mutants fuzz
+		scenarios shard-suites web-test rest-check released-clients dist-check mls-check mutants fuzz
 
 test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...
@@ -168,6 +168,11 @@ frame-mutants: ## only the injected WebSocket faults
 
 scenarios: js ## run clients/scenarios with both SDKs and print a table
 	cd clients/js && node scenario/run.mjs --with-go
+
+shard-suites: export PARLEY_SHARDS := 4
+shard-suites: export PARLEY_NODES := 6
+shard-suites: scenarios ## the model test and both SDKs' scenarios against four shards on six nodes
+	$(GO) test -count=1 -timeout 1h ./internal/model
 
 N ?= 200
 crash: tools ## N (200) kills under load, with power cuts and disk errors
