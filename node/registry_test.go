@@ -190,6 +190,7 @@ func TestConnectionRegistry(t *testing.T) {
 	w.follow(gateways)
 
 	// A node without Redis has all sessions attached.
+	raw = connect(t, aside, "raw", wire.Binary) // the first answers no pings, so a long outage closes it
 	w.stop(0)
 	w.configs[0].Presence.Addresses = nil
 	w.start(0)
