@@ -45,7 +45,8 @@ type cluster struct {
 	disk     *disk // of the last node; nil without user namespaces
 	isolated atomic.Pointer[partition]
 	pauses   map[string][]time.Duration // by fault
-	gentle   bool                       // less load, which backs off, and fewer reads, so that many processes can share a slow machine
+	slowdown time.Duration              // factor of the load's intervals, so that many processes can share two cores
+	gentle   bool                       // the load backs off, and is read back only once
 	damaged  int                        // files so far
 }
 
@@ -62,7 +63,7 @@ type node struct {
 }
 
 func newCluster(t *testing.T) *cluster {
-	c := &cluster{t: t, dir: t.TempDir(), gentle: !testenv.Long(), pauses: make(map[string][]time.Duration)}
+	c := &cluster{t: t, dir: t.TempDir(), slowdown: testenv.Size[time.Duration](4, 4, 3), gentle: !testenv.Long(), pauses: make(map[string][]time.Duration)}
 	c.must(testenv.BuildServer(c.path("parley")))
 	c.must(peer.Create(c.path("credentials")))
 	c.must(os.Mkdir(c.path("media"), 0o700))
@@ -72,7 +73,7 @@ func newCluster(t *testing.T) *cluster {
 // startCluster starts one shard on three nodes.
 func startCluster(t *testing.T) *cluster {
 	c := newCluster(t)
-	c.disk, c.gentle = c.mountDisk(), false
+	c.disk, c.slowdown, c.gentle = c.mountDisk(), 1, false
 	c.start(c.addNodes(3, "")...)
 	c.settle()
 	return c

@@ -109,11 +109,8 @@ func (c *cluster) startLoad(rooms int, over shard.Map, at ...*node) *load {
 			10 * sendInterval: u.edit,
 			25 * sendInterval: u.attach,
 		} {
-			if c.gentle {
-				interval *= 4
-			}
 			l.running.Go(func() {
-				for peer.Sleep(ctx, interval) {
+				for peer.Sleep(ctx, interval*c.slowdown) {
 					if err := action(ctx, l.rooms[rand.IntN(rooms)]); isFinal(err) {
 						c.t.Errorf("%s: %v", u.name, err)
 						return
