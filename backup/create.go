@@ -36,6 +36,7 @@ type CreateOptions struct {
 type run struct {
 	store    object.Store
 	fs       vfs.FS
+	scratch  string // a directory for temporary files
 	now      func() time.Time
 	pace     pace
 	progress progress
@@ -61,10 +62,13 @@ func Create(ctx context.Context, s object.Store, from Source, o CreateOptions) (
 		o.Now = time.Now
 	}
 	at := o.Now().UTC()
-	r := &run{store: s, fs: from.FS, now: o.Now, pace: pace{rate: o.Rate}, backup: Backup{
+	r := &run{store: s, fs: from.FS, scratch: from.Data, now: o.Now, pace: pace{rate: o.Rate}, backup: Backup{
 		Format: format, Time: at, Member: from.Member,
 		Incarnation: from.Snapshot.Incarnation, Record: uint64(from.Snapshot.Record), Newest: from.Snapshot.Newest,
 	}}
+	if c := from.Cluster; c != nil {
+		r.backup.Format, r.backup.Shards, r.backup.Partitions = shardsFormat, c.describe(), c.Partitions
+	}
 	if err := r.create(ctx, from, o.Progress); err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
@@ -94,7 +98,7 @@ func (r *run) create(ctx context.Context, from Source, tell func(done, total int
 	err = each(ctx, len(rest), func(ctx context.Context, i int) error { return r.take(ctx, &rest[i]) })
 	r.saves.Wait() // or one would come behind the end
 	if err == nil {
-		err = (&noticeSender{store: r.store, fs: from.FS, dir: from.notices()}).send(ctx)
+		err = (&noticeSender{store: r.store, fs: from.FS, dir: from.notices(), cluster: from.Cluster}).send(ctx)
 	}
 	if err == nil {
 		slices.SortFunc(r.backup.Files, func(a, b File) int { return cmp.Compare(a.Path, b.Path) })
@@ -124,6 +128,9 @@ func (r *run) takeOver(all []item) (rest []item) {
 
 // take sends a file, unless another one with the same bytes was.
 func (r *run) take(ctx context.Context, i *item) error {
+	if i.shard != nil {
+		return r.takeOfShard(ctx, i)
+	}
 	h, err := r.fs.Open(i.at)
 	if i.fleeting && errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -16,6 +16,9 @@
 //	log/…                pieces of the log, which SendLog sends; see piece
 //	files/…              files that these need, by their paths in the data folder
 //
+// A backup of a cluster with several shards is one list too, of format 2. Its paths are those of a
+// node that has every shard; see Cluster.
+//
 // Ids begin with the time at which the run began, so they sort by it.
 //
 // Nothing is changed once it is there, and no run writes where another one has. So a

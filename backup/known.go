@@ -82,7 +82,7 @@ func (k *known) add(b *Backup, err error) error {
 		if size, ok := k.sizes[f.object()]; !ok || size != f.Size {
 			continue
 		}
-		k.files[knownFile{b.Incarnation, b.Member, f.Path, f.Size, f.Modified}] = f
+		k.files[knownFile{b.Incarnation, b.memberOf(f.Path), f.Path, f.Size, f.Modified}] = f
 		k.runs[f.SHA256] = f.Run
 	}
 	return nil
@@ -90,7 +90,7 @@ func (k *known) add(b *Backup, err error) error {
 
 // file is one that stands in an earlier list and has not changed since.
 func (k *known) file(b *Backup, f *File) (File, bool) {
-	is, ok := k.files[knownFile{b.Incarnation, b.Member, f.Path, f.Size, f.Modified}]
+	is, ok := k.files[knownFile{b.Incarnation, b.memberOf(f.Path), f.Path, f.Size, f.Modified}]
 	return is, ok
 }
 

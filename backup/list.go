@@ -29,6 +29,10 @@ type Backup struct {
 
 	// Member is as in Source.
 	Member string `json:"member,omitempty"`
+
+	// Shards have each of the Partitions once. Both are set only for a cluster with several shards.
+	Shards     []Shard `json:"shards,omitempty"`
+	Partitions int     `json:"partitions,omitempty"`
 }
 
 // File is one file of a backup.
@@ -197,8 +201,11 @@ func decode(r io.Reader) (*Backup, error) {
 
 // check refuses a list that would have files written outside of a folder.
 func (b *Backup) check(id string) error {
-	if b.Format != format {
-		return fmt.Errorf("backup %s has format version %d, but this build supports version %d", id, b.Format, format)
+	if b.Format != format && b.Format != shardsFormat {
+		return fmt.Errorf("backup %s has format version %d, but this build supports versions %d and %d", id, b.Format, format, shardsFormat)
+	}
+	if err := checkShards(b.Shards, b.Partitions); err != nil && b.Format == shardsFormat {
+		return fmt.Errorf("%w: backup %s: %w", ErrDamaged, id, err)
 	}
 	for i := range b.Files {
 		if f := &b.Files[i]; b.ID != id || !filepath.IsLocal(filepath.FromSlash(f.Path)) {

@@ -63,7 +63,8 @@ func SendLog(ctx context.Context, s object.Store, disk vfs.FS, dir string, o Log
 // that SendLog could send.
 func CheckStandalone(disk vfs.FS, dir string) error {
 	_, err := disk.Stat(disk.PathJoin(dir, "raft"))
-	if files, _ := wal.List(disk, disk.PathJoin(dir, "wal")); err == nil && len(files) == 0 {
+	shards, _ := disk.List(disk.PathJoin(dir, "shards"))
+	if files, _ := wal.List(disk, disk.PathJoin(dir, "wal")); err == nil && len(files) == 0 || len(shards) > 0 {
 		return fmt.Errorf(`%s belongs to a cluster, which does not support log shipping; schedule frequent runs of "parley backup create" instead`, dir)
 	}
 	return nil

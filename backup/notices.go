@@ -34,14 +34,15 @@ func noticesOf(ctx context.Context, s object.Store, list string) (names []string
 
 // noticeSender sends what a data folder has of both lists.
 type noticeSender struct {
-	store object.Store
-	fs    vfs.FS
-	dir   string          // the data folder
-	sent  map[string]bool // by object; nil before the place was asked
+	store   object.Store
+	fs      vfs.FS
+	dir     string          // the data folder
+	cluster *Cluster        // if not nil, it replaces dir
+	sent    map[string]bool // by object; nil before the place was asked
 }
 
 func (s *noticeSender) send(ctx context.Context) error {
-	noted, err := s.noted()
+	noted, err := s.noted(ctx)
 	if err != nil || len(noted) == 0 {
 		return err
 	}
@@ -71,22 +72,30 @@ func (s *noticeSender) send(ctx context.Context) error {
 }
 
 // noted are the objects of what the data folder has.
-func (s *noticeSender) noted() (all []string, err error) {
+func (s *noticeSender) noted(ctx context.Context) ([]string, error) {
+	if s.cluster != nil {
+		return s.cluster.notices(ctx)
+	}
 	erased, err := s.fs.List(s.fs.PathJoin(s.dir, parley.ErasuresFolder))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
-	}
-	for _, name := range erased {
-		if _, err := parley.ParseErasure(name); err == nil { // others are not ours
-			all = append(all, erasures+name)
-		}
 	}
 	text, err := readAll(s.fs, s.fs.PathJoin(s.dir, revokedFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	for _, id := range strings.Fields(string(text)) {
+	return noticeNames(erased, text), nil
+}
+
+// noticeNames returns the objects for the names in a directory of erasures, and for the content of revokedFile.
+func noticeNames(erased []string, revokedKeys []byte) (all []string) {
+	for _, name := range erased {
+		if _, err := parley.ParseErasure(name); err == nil { // others are not ours
+			all = append(all, erasures+name)
+		}
+	}
+	for _, id := range strings.Fields(string(revokedKeys)) {
 		all = append(all, revoked+id)
 	}
-	return all, nil
+	return all
 }

@@ -148,6 +148,9 @@ func (r *restore) catchUp(ctx context.Context, b *Backup, o RestoreOptions, want
 			return nil, &GapError{done.Until}
 		}
 	}
+	if b.Format == shardsFormat {
+		return done, nil // restoreShards has erased the users
+	}
 	return done, w.erase(ctx, all)
 }
 

@@ -100,6 +100,9 @@ func Restore(ctx context.Context, s object.Store, id string, disk vfs.FS, dir st
 	if b.Member != "" && o.Rules == nil {
 		return nil, fmt.Errorf("restore: backup %s is of a cluster, and needs RestoreOptions.Rules", b.ID)
 	}
+	if _, ok := o.Rules.(ShardRules); !ok && b.Format == shardsFormat {
+		return nil, fmt.Errorf("restore: backup %s has several shards, so RestoreOptions.Rules must implement ShardRules", b.ID)
+	}
 	r.next = next
 	lock, err := r.lock(begun)
 	if err != nil {
@@ -127,7 +130,12 @@ func (r *restore) whole(ctx context.Context, b *Backup, o RestoreOptions, logged
 		if err := r.write(replayFile, ""); err != nil {
 			return nil, err
 		}
-		if err := r.rules.Replay(r.dir); err != nil {
+		if rules, ok := r.rules.(ShardRules); ok && b.Format == shardsFormat {
+			err = r.restoreShards(ctx, b, rules)
+		} else {
+			err = r.rules.Replay(r.dir)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -26,13 +26,17 @@ type Source struct {
 	// Member is the ID of the cluster member whose store this is, or empty for a standalone
 	// one. A member's API keys and erasures are in Folder instead of Data.
 	Member string
+
+	// Cluster replaces Folder for a cluster with several shards. Member is then that of shard 0.
+	Cluster *Cluster
 }
 
 // item is a file that a backup is to have.
 type item struct {
 	File
-	at       string // where it is
-	fleeting bool   // it may go at any moment
+	at       string       // where it is
+	fleeting bool         // it may go at any moment
+	shard    *ShardSource // that has it; nil for a local file
 }
 
 // vapidKeyFile is the generated Web Push key. Every subscription depends on it.
@@ -41,8 +45,12 @@ const vapidKeyFile = "vapid.key"
 // beside is what is copied of the data folder.
 var beside = []string{"media", keysFile, vapidKeyFile}
 
-func (s *Source) items() ([]item, error) {
-	all, err := walk(s.FS, nil, s.Folder, "", false)
+func (s *Source) items() (all []item, err error) {
+	if s.Cluster != nil {
+		all, err = s.Cluster.items(), s.Cluster.Check()
+	} else {
+		all, err = walk(s.FS, nil, s.Folder, "", false)
+	}
 	for _, name := range beside {
 		if err == nil && (s.Member == "" || name == vapidKeyFile) {
 			all, err = walk(s.FS, all, s.FS.PathJoin(s.Data, name), name, true)
@@ -73,7 +81,7 @@ func walk(disk vfs.FS, all []item, at, to string, fleeting bool) ([]item, error)
 	}
 	if !info.IsDir() {
 		f := File{Path: to, Size: info.Size(), Modified: info.ModTime().UnixNano()}
-		return append(all, item{f, at, fleeting}), nil
+		return append(all, item{f, at, fleeting, nil}), nil
 	}
 	names, err := disk.List(at)
 	if err != nil {

@@ -78,7 +78,8 @@ func DeletedBy(users []parley.Erasure) func(c *engine.Command) bool {
 // with them. What the rules refuse is left out.
 //
 // A shard takes only its own deletions and users. Give every shard the deletions first, and then
-// every shard the users.
+// every shard the users. It erases even those whom it does not have, because the copies of the
+// other shards may be of another moment.
 func (s *Service) EraseAgain(ctx context.Context, users []parley.Erasure, deletions []engine.Command) error {
 	deletions = slices.DeleteFunc(slices.Clone(deletions), func(c engine.Command) bool { return !s.owns(c.Partition) })
 	if err := s.appendSome(ctx, deletions); err != nil {
@@ -90,7 +91,7 @@ func (s *Service) EraseAgain(ctx context.Context, users []parley.Erasure, deleti
 			if s.foreign(u.User) {
 				continue
 			}
-			if _, there := s.Subject(u.User); !there || u.Messages != messages {
+			if _, there := s.Subject(u.User); !there && s.shards == nil || u.Messages != messages {
 				continue
 			}
 			if err := s.eraseAgain(ctx, parley.Identity{Tenant: u.Tenant, User: u.User}, messages); err != nil {

@@ -64,6 +64,9 @@ func (r replicaSnapshots) take(ctx context.Context, to string) (s snapshotInfo, 
 	if r.store() == nil {
 		return s, errors.New("this node has no replica of shard 0, or is still fetching it; back up another node, or try again later")
 	}
+	if e := r.store(); e != nil && int(engine.Owned(e).To) < e.Partitions() {
+		return s, errSeveralShards
+	}
 	index, err := r.checkpoint(ctx)
 	if err != nil {
 		return s, fmt.Errorf("the cluster has no leader, so this node cannot tell whether it has the latest data; to back up what it has, stop it and run this again: %w", err)
@@ -72,7 +75,7 @@ func (r replicaSnapshots) take(ctx context.Context, to string) (s snapshotInfo, 
 	if err != nil {
 		return s, err
 	}
-	return snapshotReplica(ctx, e, r.data, to)
+	return onlyShard(snapshotReplica(ctx, e, r.data, to))
 }
 
 // checkpoint has the leader close the head, and returns the index of that cut.
@@ -107,12 +110,18 @@ func (r replicaSnapshots) catchUp(ctx context.Context, index uint64) (*engine.En
 	}
 }
 
-var errSeveralShards = errors.New("the cluster has several shards, and a backup of one node would hold only some of them")
+var errSeveralShards = errors.New("the cluster has several shards, and a snapshot of one store would hold only some of them")
+
+// onlyShard refuses a snapshot that lacks partitions.
+func onlyShard(s snapshotInfo, err error) (snapshotInfo, error) {
+	if err == nil && int(s.Range.To-s.Range.From) != s.Partitions {
+		return snapshotInfo{}, errSeveralShards
+	}
+	return s, err
+}
 
 func snapshotReplica(ctx context.Context, e *engine.Engine, data, to string) (s snapshotInfo, err error) {
-	if own := engine.Owned(e); int(own.To-own.From) != e.Partitions() {
-		return s, errSeveralShards
-	}
+	s.Range, s.Partitions = engine.Owned(e), e.Partitions()
 	id, err := replica.ReadID(vfs.Default, data)
 	if err != nil {
 		return s, err
@@ -120,6 +129,9 @@ func snapshotReplica(ctx context.Context, e *engine.Engine, data, to string) (s 
 	s.Member = id.String()
 	if s.Snapshot, err = e.Snapshot(ctx, to); err != nil {
 		return s, err
+	}
+	if engine.Owned(e) != s.Range {
+		return s, errors.New("the shard was split during the snapshot; try again")
 	}
 	return s, exportShared(e, to)
 }

@@ -63,12 +63,15 @@ type Initialized struct {
 // InitCluster makes the data directory of a stopped standalone server the first node of a new
 // cluster, which keeps its incarnation and its settings. One write to the catalogue commits the
 // conversion. Until then the directory still opens as a standalone store, and at any point
-// InitCluster can be run again.
+// InitCluster can be run again. It also accepts the restored backup of a cluster with several shards.
 func InitCluster(ctx context.Context, c InitConfig) (*Initialized, error) {
 	if c.Logger = cmp.Or(c.Logger, slog.Default()); c.Progress == nil {
 		c.Progress = func(string, int64, int64) {}
 	}
-	if n := len(c.Addresses); n == 0 || n > replica.MembersMax {
+	if hasRestoredShards(c.Data) && len(c.Addresses) > 0 {
+		return c.refound(ctx)
+	}
+	if n := len(c.Addresses); n == 0 || n > replica.MembersMax && !hasShards(c.Data) {
 		return nil, fmt.Errorf("a cluster has 1 to %d nodes, not %d", replica.MembersMax, n)
 	}
 	if _, err := os.Stat(filepath.Join(c.Data, "catalogue")); err != nil {
@@ -78,7 +81,7 @@ func InitCluster(ctx context.Context, c InitConfig) (*Initialized, error) {
 		return nil, fmt.Errorf("%s already belongs to a cluster, and was stopped while it installed a snapshot", c.Data)
 	}
 	c.Progress("opening the store", 0, 0)
-	e, err := c.open(false)
+	e, err := c.open(c.Data, false)
 	already := errors.Is(err, engine.ErrReplicated)
 	if err == nil {
 		err = c.convert(ctx, e)
@@ -86,7 +89,7 @@ func InitCluster(ctx context.Context, c InitConfig) (*Initialized, error) {
 	if err != nil && !already {
 		return nil, err
 	}
-	if e, err = c.open(true); err != nil {
+	if e, err = c.open(c.Data, true); err != nil {
 		return nil, err
 	}
 	done, err := c.finish(e)
@@ -97,8 +100,8 @@ func InitCluster(ctx context.Context, c InitConfig) (*Initialized, error) {
 	return done, nil
 }
 
-func (c *InitConfig) open(replicated bool) (*engine.Engine, error) {
-	e, err := engine.Open(vfs.Default, c.Data, &chat.Machine{}, engine.Options{
+func (c *InitConfig) open(dir string, replicated bool) (*engine.Engine, error) {
+	e, err := engine.Open(vfs.Default, dir, &chat.Machine{}, engine.Options{
 		Replicated: replicated, HeadSize: c.HeadSize, ScrubEvery: -1, Logger: c.Logger,
 		// The server's own periods are not known here, so nothing is sealed, uploaded or deleted meanwhile.
 		Archive: c.Archive, SealAfter: math.MaxInt64, ArchiveAfter: math.MaxInt64, ArchiveKeep: math.MaxInt64,
@@ -114,15 +117,12 @@ func (c *InitConfig) open(replicated bool) (*engine.Engine, error) {
 
 // convert closes the engine.
 func (c *InitConfig) convert(ctx context.Context, e *engine.Engine) error {
-	err := copyObjects(ctx, c.FormerArchive, c.Archive, c.Data, func(done, total int64) { c.Progress("copying the archive", done, total) })
+	err := c.copyStores(ctx)
 	if err == nil {
 		err = c.checkArchive(ctx, e)
 	}
 	if err == nil {
-		err = copyObjects(ctx, c.FormerMedia, c.Media, c.Data, func(done, total int64) { c.Progress("copying the attachment store", done, total) })
-	}
-	if err == nil {
-		err = c.checkMedia(ctx)
+		err = c.checkMedia(ctx, filepath.Join(c.Data, mediaDir))
 	}
 	if err != nil {
 		return errors.Join(err, e.Close())
@@ -133,6 +133,14 @@ func (c *InitConfig) convert(ctx context.Context, e *engine.Engine) error {
 	}
 	c.Progress("converting the store", 0, 0)
 	return replica.Found(ctx, vfs.Default, c.Data, e, c.Addresses, false, rand.Reader, values)
+}
+
+func (c *InitConfig) copyStores(ctx context.Context) error {
+	err := copyObjects(ctx, c.FormerArchive, c.Archive, c.Data, func(done, total int64) { c.Progress("copying the archive", done, total) })
+	if err != nil {
+		return err
+	}
+	return copyObjects(ctx, c.FormerMedia, c.Media, c.Data, func(done, total int64) { c.Progress("copying the attachment store", done, total) })
 }
 
 // checkArchive refuses an archive that lacks some of the store's archived segments.
@@ -161,11 +169,11 @@ func (c *InitConfig) checkArchive(ctx context.Context, e *engine.Engine) error {
 }
 
 // checkMedia refuses an object store that lacks attachments of which the server has no local file.
-func (c *InitConfig) checkMedia(ctx context.Context) error {
+func (c *InitConfig) checkMedia(ctx context.Context, records string) error {
 	if c.Media == nil || c.AllowMissingMedia {
 		return nil
 	}
-	attachments, err := media.NewConversion(vfs.Default, filepath.Join(c.Data, mediaDir), c.Media)
+	attachments, err := media.NewConversion(vfs.Default, records, c.Media)
 	if err != nil {
 		return err
 	}

@@ -143,6 +143,8 @@ const eventsRules = 3
 // node is elected.
 func (c *ReplicaConfig) prepare() (err error) {
 	switch {
+	case hasRestoredShards(c.Data):
+		return errRestoredShards(c.Data)
 	case c.Gateways:
 		return errors.New("node: --gateways cannot be combined with --peers")
 	case len(c.Peers) == 0 || c.ClusterListen == "":

@@ -10,8 +10,12 @@ import (
 // also through splits.
 func (r *Replica) startPlacement(table shared.Table, incarnation parley.Incarnation) *placement.Controller {
 	c := &r.config
+	replicas := c.replicas()
+	if replicas == 0 && hasShards(c.Data) { // they were restored, unless the cluster has a plan
+		replicas = min(defaultReplicas, len(c.Peers))
+	}
 	return placement.Start(placement.Options{
 		Cluster: placement.Peers{Client: r.host.Client()}, Incarnation: incarnation, Table: table, Logger: c.Logger,
-		Peers: c.Peers, Shards: c.Shards, Replicas: c.replicas(),
+		Peers: c.Peers, Shards: c.Shards, Replicas: replicas,
 	})
 }

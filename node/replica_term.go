@@ -323,6 +323,7 @@ func (s *serving) routes() http.Handler {
 	if s.peers.Owns(shard.Meta) {
 		serveKeys(tools, s.table, s.rest.KeysChanged)
 	}
+	s.serveSnapshots(tools)
 	serveCheckpoint(tools, s.service.Engine(), s.term.Term)
 	mux := s.mux(s.term.node.page)
 	mux.Handle("/cluster/", s.confirmed(tools))

@@ -22,6 +22,7 @@ func (r *Replica) openTools() {
 	}
 	mux := http.NewServeMux()
 	serveReplicaSnapshots(mux, c.Data, c.Logger, r.engine, r.host.Client().Shard(0).Dial)
+	proxySnapshots(mux, r.host.Client())
 	forwardKeys(mux, r.host.Client().Shard(0).Dial)
 	mux.Handle("GET "+tiersPath, r.withStores(r.tiers))
 	mux.Handle("POST "+tiersPath, r.withStores(settleStores))

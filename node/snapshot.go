@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/link"
 )
 
@@ -66,6 +67,10 @@ func dropSnapshot(data string, logger *slog.Logger) {
 type snapshotInfo struct {
 	engine.Snapshot
 	Member string `json:",omitempty"`
+
+	// These are set for a member.
+	Range      shard.Range `json:",omitzero"`
+	Partitions int         `json:",omitempty"`
 }
 
 func (n *Node) snapshot(ctx context.Context, to string) (s snapshotInfo, err error) {
@@ -101,7 +106,7 @@ type Snapshot struct {
 
 // TakeSnapshot makes a snapshot of the store in a data folder: by the server that has it
 // open, or else by itself, for which it replays the log as a server does. One at a time can be
-// there. It is to be made by the server's user.
+// there. It is to be made by the server's user. It refuses a cluster with several shards; see OpenBackupSource.
 func TakeSnapshot(ctx context.Context, data string, logger *slog.Logger) (*Snapshot, error) {
 	if _, err := vfs.Default.Stat(filepath.Join(data, "catalogue")); err != nil {
 		return nil, fmt.Errorf("node: no store found: %w", err)
@@ -198,13 +203,15 @@ func askOn(ctx context.Context, dial func(context.Context) (net.Conn, error), me
 	return r, nil
 }
 
+var errInstalling = errors.New("this node was stopped while it installed a snapshot from its cluster; start it once to complete that")
+
 // snapshotOffline opens the store, but not for clients.
 func snapshotOffline(ctx context.Context, data, to string, logger *slog.Logger) (s snapshotInfo, err error) {
 	if err := member.CheckMeta(data); err != nil {
 		return s, err
 	}
 	if replica.Installing(vfs.Default, data) {
-		return s, errors.New("this node was stopped while it installed a snapshot from its cluster; start it once to complete that")
+		return s, errInstalling
 	}
 	o := engine.Options{WithoutArchive: true, ScrubEvery: -1, Logger: logger}
 	e, err := engine.Open(vfs.Default, data, &chat.Machine{}, o)
@@ -212,7 +219,7 @@ func snapshotOffline(ctx context.Context, data, to string, logger *slog.Logger) 
 		if err := vfs.Default.RemoveAll(to); err != nil {
 			return s, err
 		}
-		return snapshotStoppedReplica(ctx, data, to, o)
+		return onlyShard(snapshotStoppedReplica(ctx, data, to, o))
 	}
 	if errors.Is(err, engine.ErrLocked) {
 		return s, fmt.Errorf("%w, and that process is not answering snapshot requests; it may still be starting", err)

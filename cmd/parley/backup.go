@@ -19,6 +19,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/spf13/cobra"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/node"
@@ -78,6 +79,9 @@ func inUnits(n int64) string {
 	return fmt.Sprintf("%d B", n)
 }
 
+// backupTries limits the attempts at a backup of several shards, which a change of a leader interrupts.
+const backupTries = 5
+
 func backupCreateCommand() *cobra.Command {
 	from, rate, fresh := "", size(0), false
 	cmd := &cobra.Command{
@@ -85,7 +89,7 @@ func backupCreateCommand() *cobra.Command {
 		Short: "Create a backup, even while the server runs",
 		Long: `Create an incremental backup: files that an earlier backup uploaded are not uploaded
 again. The server can keep running. Run this on its machine, as its user. In a cluster,
-run it on any node; all nodes can use the same location.
+run it on any node: the backup has every shard, and all nodes can use the same location.
 
 Unless you pass --new, the command fails in two cases: the location is empty although
 this data directory has been backed up before (its disk may not be mounted), or the
@@ -103,12 +107,19 @@ latest backup there belongs to another store.`,
 					}
 				}
 				b, err := createBackup(ctx, s, from, int64(rate), fresh)
+				for tries := 1; tries < backupTries && errors.Is(err, parley.Unavailable) && ctx.Err() == nil; tries++ {
+					slog.Warn("starting again with new snapshots; what was uploaded is kept", "err", err)
+					b, err = createBackup(ctx, s, from, int64(rate), fresh)
+				}
 				if err != nil {
 					return err
 				}
 				files, bytes := b.Sent()
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "backup   %s\nholds    %d files, %s\nsent     %d files, %s\nnewest   %s\n",
 					b.ID, len(b.Files), inUnits(b.Size()), files, inUnits(bytes), b.Newest.Format(time.RFC3339))
+				if len(b.Shards) > 0 && err == nil {
+					_, err = fmt.Fprintf(cmd.OutOrStdout(), "shards   %d\n", len(b.Shards))
+				}
 				return err
 			})
 		},
@@ -139,6 +150,9 @@ func checkUser(from string) error { return checkOwner(from, "backup") }
 // checkOwner is checkUser for any command.
 func checkOwner(from, command string) error {
 	info, err := os.Stat(filepath.Join(from, "catalogue"))
+	if err != nil { // a node need not have shard 0
+		info, err = os.Stat(filepath.Join(from, "cluster.json"))
+	}
 	if err != nil || os.Geteuid() != 0 {
 		return nil // where there is no store, others say so
 	}
@@ -162,11 +176,11 @@ func checkRival(from string, b *backup.Backup, err error) error {
 }
 
 func createBackup(ctx context.Context, s object.Store, from string, rate int64, fresh bool) (b *backup.Backup, err error) {
-	taken, err := node.TakeSnapshot(ctx, from, slog.Default())
+	taken, err := node.OpenBackupSource(ctx, from, slog.Default())
 	if err != nil {
 		return nil, err
 	}
-	source := backup.Source{FS: vfs.Default, Folder: taken.Folder, Snapshot: taken.Snapshot, Data: from, Member: taken.Member}
+	source := taken.Source
 	if !fresh {
 		rival, failed := source.Rival(ctx, s) // now, for a copy that was never started has begun its incarnation with the snapshot
 		err = checkRival(from, rival, failed)
@@ -291,7 +305,8 @@ func backupRestoreCommand() *cobra.Command {
 		Long: `Restore the latest backup into DIR, then replay the log uploaded after it, up to --to.
 If the restore is interrupted, run it again to resume. When you start a server on DIR,
 clients detect the restore and resynchronize. A cluster's backup is restored as a
-standalone directory; "parley cluster init" makes that the first node of a new cluster.`,
+standalone directory; "parley cluster init" makes that the first node of a new cluster.
+If it has several shards, DIR gets all of them, and only a cluster can serve it.`,
 		Example: `  parley backup restore /mnt/backups /var/lib/parley
   parley backup restore /mnt/backups /var/lib/parley --to 2026-12-24T18:00:00Z`,
 		Args: exactly(2, "a backup location and an empty directory"),
@@ -324,6 +339,9 @@ standalone directory; "parley cluster init" makes that the first node of a new c
 					return err
 				}
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "backup   %s\nholds    %d files, %s\nlog      %d records replayed\nnewest   %s\n", b.ID, len(b.Files), inUnits(b.Size()), b.Records, b.Until.Format(time.RFC3339Nano))
+				if len(b.Shards) > 0 {
+					_, _ = fmt.Fprintf(cmd.OutOrStdout(), "shards   %d; run \"parley cluster init\" next\n", len(b.Shards))
+				}
 				for _, name := range b.Lost {
 					_, _ = fmt.Fprintf(cmd.OutOrStdout(), "lost     %s: missing or corrupt in the backup location\n", name)
 				}

@@ -34,7 +34,10 @@ with the same flags on this node, and with empty data directories on the others.
 
 The cluster keeps the server's data, keys and settings, and clients notice no change.
 Attachments in the data directory move to --media-store. The conversion cannot be undone,
-so make a backup first. If the command is interrupted, run it again.`,
+so make a backup first. If the command is interrupted, run it again.
+
+A restored backup of several shards keeps its shards and its head size. They spread over
+--peers once all of those run.`,
 		Example: `  parley cluster init --config /etc/parley/parley.yaml
   parley cluster init --data /var/lib/parley --cluster-listen 10.0.0.1:7400 \
     --peers 10.0.0.1:7400,10.0.0.2:7400,10.0.0.3:7400 \

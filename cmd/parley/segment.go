@@ -18,7 +18,8 @@ func segmentCommand() *cobra.Command {
 		Short: "Inspect segment files, which store messages",
 		Long: `Inspect the .seg files under segments/, rest/ and pages/ in a data directory. These
 commands are read-only and segments are immutable, so the server can be running,
-although it deletes segments after merging them.
+although it deletes segments after merging them. A cluster node keeps the files of
+shards other than 0 under shards/ID/.
 
 Each file is checked on its own; "parley verify" checks a whole data directory. The
 exit status is 1 if any file is corrupt or unreadable. The other files are still read.`,

@@ -28,7 +28,8 @@ func tierCommand() *cobra.Command {
 		Short: "Inspect storage tiers and move data between them",
 		Long: `Inspect the storage tiers of a running server. Hot segments are still being merged,
 warm segments are sealed and immutable, and cold segments are in the server's --archive.
-Run these commands on the server's machine, as its user.`,
+Run these commands on the server's machine, as its user. On a cluster node they cover
+all shards of which that node has a replica, and no others.`,
 		Example: `  parley tier plan --data /var/lib/parley
   parley tier stats --data /var/lib/parley --per-day 1000000 --years 3`,
 		Args: exactly(0, "plan, run, stats or verify"),

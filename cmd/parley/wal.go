@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -42,6 +43,9 @@ func logFolder(dir string) (string, error) {
 	}
 	if _, err := vfs.Default.List(dir); err != nil {
 		return "", err
+	}
+	if member.IsNode(dir) {
+		return "", fmt.Errorf(`no log files in %s: a cluster node has a raft log for each shard instead, which "parley verify" checks`, dir)
 	}
 	return "", fmt.Errorf("no log files in %s; pass a server's data directory", dir)
 }

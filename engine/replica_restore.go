@@ -1,0 +1,59 @@
+package engine
+
+import (
+	"crypto/rand"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley"
+)
+
+// BeginIncarnation draws the incarnation for the restored shards of a cluster, and records it in
+// a directory for IncarnationBegan.
+func BeginIncarnation(fs vfs.FS, dir string) (parley.Incarnation, error) {
+	return newIncarnation(fs, dir, incarnationFile, rand.Reader)
+}
+
+// Reincarnate prepares a restored copy of a shard for a new cluster, and closes the engine, which
+// must never have been fed. It gives the store an incarnation, and drops the values with the given
+// prefixes. It also forgets a split that is not finished, and which archive objects were unused:
+// the copy of another shard may be older, and still use them.
+func Reincarnate(e *Engine, incarnation parley.Incarnation, dropped ...string) error {
+	return rewriteCut(e, func(b *pebble.Batch, at *ReplicaCut) (err error) {
+		at.incarnation, at.tear, at.Splits = incarnation, 0, at.ownership().splits
+		for _, prefix := range append([]string{deletePrefix}, dropped...) {
+			err = errors.Join(err, b.DeleteRange(valueKey(prefix), valueKey(prefix+"\xff"), nil))
+		}
+		return errors.Join(err, b.Delete([]byte{keyRange}, nil)) // put writes it again if there are splits
+	})
+}
+
+// ReplaceMembers replaces the configuration (see Entry) of a store that no consensus protocol
+// uses, and closes the engine, which must never have been fed.
+func ReplaceMembers(e *Engine, members []byte) error {
+	return rewriteCut(e, func(_ *pebble.Batch, at *ReplicaCut) error {
+		at.Members = members
+		return nil
+	})
+}
+
+func rewriteCut(e *Engine, change func(*pebble.Batch, *ReplicaCut) error) (err error) {
+	defer func() { err = errors.Join(err, e.Close()) }()
+	if e.replica == nil {
+		return ErrNotReplicated
+	}
+	if err := e.catalogue.makeWritable(); err != nil {
+		return err
+	}
+	at, b := e.replica.Cut(), e.catalogue.db.NewBatch()
+	defer func() { _ = b.Close() }()
+	if err := change(b, &at); err != nil {
+		return err
+	}
+	if err := at.put(b); err != nil {
+		return err
+	}
+	return b.Commit(pebble.Sync)
+}
