@@ -40,6 +40,9 @@ func Open(config Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	if hasRestoredShards(config.Data) {
+		return nil, errRestoredShards(config.Data)
+	}
 	if err := member.CheckMeta(config.Data); err != nil {
 		return nil, fmt.Errorf("node: %w; start it with --peers", err)
 	}

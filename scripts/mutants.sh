@@ -70,6 +70,8 @@ faults() {
 		shard-push-address-kept           node  TestRESTAcrossShards
 		shard-feed-skips-silent           node  TestRESTWhileAShardIsDown  PARLEY_LONG=1
 		shard-sync-order-unstable         chat  TestShardReturnsDuringSync
+		restore-keeps-partition-sets      node  TestBackupOfShards
+		restore-skips-unknown-users       node  TestBackupOfShards
 		leader-name-left-empty            cluster TestPushesWaitForUsers
 		leader-push-overtakes             cluster TestPushesWaitForUsers
 		leader-receipt-not-held           cluster TestPushesWaitForUsers
