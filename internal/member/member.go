@@ -172,7 +172,9 @@ func (m *Member) recover(cause error) error {
 		return err
 	}
 	m.identify(id)
-	if err := m.obtainSnapshot(m.host.ctx, id); err != nil {
+	if err := m.obtainSnapshot(m.host.ctx, id); errors.Is(err, errNewID) {
+		return nil // it starts again
+	} else if err != nil {
 		return err
 	}
 	return m.dir.install()

@@ -151,6 +151,31 @@ func TestNodeMissesASplit(t *testing.T) {
 	}
 }
 
+// Only one node has the child: the other that made it is wiped, and the third skips the split.
+func TestMissedSplitAndWipedNode(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	last := c.leader()
+	others := c.except(last)
+	id := others[0].self().ID
+	c.stop(others[0])
+	check(t, c.client.Shard(0).Split(c.ctx(), 1))
+	await(t, "both other nodes have the child", func() bool {
+		return !slices.ContainsFunc(c.except(others[0]), func(n *testNode) bool { return n.Member(1).Group() == nil })
+	})
+	c.stop(others[1])
+	check(t, errors.Join(os.RemoveAll(filepath.Join(others[0].opts.Data, catalogueDir)), os.RemoveAll(others[1].opts.Data)))
+	await(t, "the last node has no leader", func() bool {
+		return last.Host.Status(0).Leader == "" && last.Host.Status(1).Leader == ""
+	})
+	c.start(others...)
+	c.awaitReplicas(lower, c.nodes...)
+	c.awaitReplicas(upper, c.nodes...)
+	if own := others[0].Host.Status(1).Node(others[0].Address()); own.ID != id {
+		t.Errorf("the child's member is %v, and the parent's %v", own.ID, id)
+	}
+}
+
 func TestFailedReplicaStopsAlone(t *testing.T) {
 	t.Parallel()
 	c := startSplit(t, 3)

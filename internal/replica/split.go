@@ -142,7 +142,7 @@ func (g *Group) makeChild(s engine.Split) error {
 	}
 	fs, data := g.storage.fs, g.storage.data
 	staged, dir := fs.PathJoin(data, splittingDir, fmt.Sprint(s.At)), g.opts.ChildDir(s.At)
-	marker := fs.PathJoin(data, Dir, fmt.Sprintf("child-%d", s.At))
+	marker := g.childMarker(s.At)
 	made, err := exists(fs, marker)
 	if err == nil && (!made || mutant.On(mutant.SplitChildRecreated)) {
 		if err = g.writeChild(s, staged); err == nil {
