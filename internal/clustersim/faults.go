@@ -2,11 +2,14 @@ package clustersim
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // fault is something that goes wrong with a node for some ticks. It reports false if it cannot happen now.
@@ -85,6 +88,7 @@ func (w *world) stopFaults() {
 	for _, n := range w.nodes {
 		n.startAt, n.pausedUntil, n.slowLogUntil, n.slowApplyUntil, n.fullUntil, n.fuse = 0, 0, 0, 0, 0, 0
 		n.killAfter(0)
+		n.killIfDoomed()
 	}
 	w.splitsDue = nil
 }
@@ -172,6 +176,22 @@ func (w *world) impaired() (count int) {
 
 // impair damages the disk of a node, as long as that leaves a majority of each shard intact.
 func (w *world) impair(n *node, damage func()) bool {
+	ok := w.impairLater(n, damage)
+	if ok {
+		n.killIfDoomed()
+	}
+	return ok
+}
+
+// killIfDoomed ends the process if damage is waiting for that.
+func (n *node) killIfDoomed() {
+	if n.onDisk != nil {
+		n.kill(n.w.chance(50))
+	}
+}
+
+// impairLater is impair for the time when the node's process ends.
+func (w *world) impairLater(n *node, damage func()) bool {
 	if n.impaired() || n.leaving {
 		return false
 	}
@@ -181,13 +201,19 @@ func (w *world) impair(n *node, damage func()) bool {
 			return false
 		}
 	}
-	n.kill(w.chance(50))
 	mark(&n.behind, allPartitions, true)
 	n.onDisk = damage
 	return true
 }
 
 func (n *node) wipe() { n.disk, n.badSegment = newDirectory(), [partitions]bool{} }
+
+func (n *node) loseCatalogue(id shard.ID) {
+	m := &mount{root: n.disk}
+	if err := errors.Join(m.RemoveAll(dirOf(id)+"/catalogue"), durable.SyncDir(m, dirOf(id))); err != nil {
+		n.w.fail("%v: damage: %w", n, err)
+	}
+}
 
 // damage flips a bit in a file, or truncates it. Of the catalogue only the newest log is the
 // same in every run of a seed.

@@ -112,7 +112,7 @@ func (p *member) check(doing string, err error) {
 		w.event(p, "stops because it was removed")
 		n.wanted = false
 		n.kill(false)
-	case errors.Is(err, replica.ErrReleased) && p.history().released[n.number]:
+	case errors.Is(err, replica.ErrNotMember) && p.history().released[n.number]:
 		p.delete()
 	case errors.Is(err, replica.ErrBehind):
 		w.event(p, "needs a snapshot: behind")

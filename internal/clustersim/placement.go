@@ -69,6 +69,12 @@ func (w *world) beforeSplit(leader *member) {
 	if w.chance(50) { // so that the log no longer has the split
 		leader.history().cutsDue = 5
 	}
+	// The third member then loses its store after it has acknowledged the split; see feed.
+	third := pick(w, w.members(leader.shard, func(p *member) bool { return p != leader && p != sleeper }))
+	if third != nil && w.chance(50) && w.impairLater(third.node, func() { third.node.loseCatalogue(third.shard) }) {
+		w.event(third, "fault: store lost during a split")
+		w.later(10, third.node.killIfDoomed)
+	}
 }
 
 // splitChanges is about how many changes to the disk a split and the start of its child make.
@@ -79,6 +85,7 @@ func (p *member) feed() bool {
 	w, n := p.w, p.node
 	s := engine.ReplicaOf(p.engine).Splitting()
 	if s != nil && s.Index != p.split {
+		n.killIfDoomed()
 		if p.split = s.Index; w.faulty && w.chance(15) {
 			n.killAfter(1 + w.random.IntN(splitChanges))
 			n.powerless = w.chance(60)

@@ -80,7 +80,7 @@ func TestCluster(t *testing.T) {
 		"sends acknowledged", "sends acknowledged again", "sends with an unknown outcome", "confirmed reads", "merges", "rows loaded",
 		"needs a snapshot: behind", "needs a snapshot: damaged", "kills during a snapshot install", "starts as a suspect", "rules upgrades",
 		"erased messages found on no disk", "injected divergences that stopped the replica", "unknown commands that stopped a follower",
-		"splits of a child", "kills during a split", "snapshots from after a split", "fault: asleep during a split", "replicas deleted", "redirects",
+		"splits of a child", "kills during a split", "snapshots from after a split", "fault: store lost during a split", "replicas deleted", "redirects",
 		"sends refused as foreign", "syncs of several shards", "syncs with a silent shard", "syncs that skip a shard", "calls between shards",
 		"members added after a split", "erased messages found on no disk, with several shards",
 	}

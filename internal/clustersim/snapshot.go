@@ -52,18 +52,42 @@ func (p *member) fetchSnapshot() {
 		return
 	}
 	status := peer.group.Status()
-	votes := slices.ContainsFunc(status.Members, func(m replica.MemberStatus) bool { return m.ID == p.id && !m.Learner })
 	switch {
-	case p.fetch.joined && status.Leader == status.Self, votes && status.Leader == 0 && !p.fetch.repair:
+	case p.fetch.joined && status.Leader == status.Self, votes(status, p.id) && status.Leader == 0 && !p.fetch.repair:
 		p.fetch.copied = p.copySnapshot(peer) == nil
 		if w.faulty && (p.fetch.repair || w.chance(20)) {
 			p.fetch.at = w.after(w.random.IntN(100))
 		}
+	case status.Leader == 0 && p.inheritID(status):
 	default:
 		peer.group.Join(p.id, n.address, func(err error) {
 			p.fetch.joined, p.fetch.refused = p.fetch.joined || err == nil, errors.Is(err, parley.NotAllowed)
 		})
 	}
+}
+
+func votes(s *replica.Status, id replica.ID) bool {
+	return slices.ContainsFunc(s.Members, func(m replica.MemberStatus) bool { return m.ID == id && !m.Learner })
+}
+
+// inheritID reports whether the member has taken the ID of a parent that missed the split, or has failed to.
+func (p *member) inheritID(s *replica.Status) bool {
+	for id := range p.shard {
+		parent := p.node.running(id)
+		if parent == nil || p.group != nil || !votes(s, parent.id) {
+			continue
+		}
+		passed, err := parent.group.PassID(p.shard)
+		if p.check("inherit an ID", err); passed && err == nil {
+			p.id, p.fetch = parent.id, fetch{}
+			p.history().released[p.node.number] = true // its request to join may have removed that ID
+			p.w.event(p, "IDs inherited after a missed split")
+		}
+		if passed || err != nil {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *member) copySnapshot(from *member) error {
