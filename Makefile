@@ -256,7 +256,7 @@ bench-cluster: build ## three replicas, paired with a standalone server
 
 bench-shards: ## one load on 3 to 6 nodes and 1 to 16 shards, in five minutes; then run make capacity
 	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley
-	bin/parley bench gateway --shape spread --users 2400 --rate 1000 --replicas 3 --layouts 3x1,3x16,6x2,4x1 \
+	bin/parley bench gateway --shape spread --users 1200 --rate 1000 --replicas 3 --layouts 3x1,3x16,6x2,4x1 \
 		--pairs $(or $(PAIRS),5) --warmup 1s --duration 6s --json docs/bench/shards.json
 
 bench-encryption: build $(JS_DEPS) ## client CPU in an encrypted group of 1,000 devices, with both SDKs

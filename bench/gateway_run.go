@@ -126,15 +126,25 @@ type glance struct {
 	gateways        footprint // the part of the server's that only holds sockets, where it has processes of its own
 	machine         time.Duration
 	kernel          uint64
+	nodes           []usage // only with a layout
 	told            map[string]float64
 }
 
 func (r *gatewayRun) read(ctx context.Context) glance {
 	machine, _ := machineCPU()
-	return glance{
+	g := glance{
 		server: footprintOf(r.nodes.pids()), clients: footprintOf(r.crews.pids()),
-		gateways: footprintOf(r.processes("gateway")), machine: machine, kernel: kernelMemory(), told: r.nodes.metrics(ctx),
+		gateways: footprintOf(r.processes("gateway")), machine: machine, kernel: kernelMemory(),
 	}
+	if r.layout.nodes == 0 {
+		g.told = r.nodes.metrics(ctx)
+		return g
+	}
+	for _, s := range r.nodes { // without metrics, whose cost grows with the shards
+		u, _ := s.used() // a node that has exited fails the run at its end
+		g.nodes = append(g.nodes, u)
+	}
+	return g
 }
 
 // foreignSince is the share of the machine that neither side took.
@@ -163,18 +173,12 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	case ShapeConnect:
 		return r.connectAgain(ctx)
 	}
+	roles := r.roles(ctx)
 	if _, err := r.ask("load"); err != nil {
 		return err
 	}
 	if err := sleep(ctx, r.Warmup); err != nil {
 		return err
-	}
-	var nodesBefore []nodeUsage
-	if r.layout.nodes > 0 {
-		var err error
-		if nodesBefore, err = r.nodes.usage(ctx); err != nil {
-			return err
-		}
 	}
 	if _, err := r.ask("mark"); err != nil {
 		return err
@@ -187,19 +191,22 @@ func (r *gatewayRun) load(ctx context.Context) error {
 		}
 	}
 	loaded := r.read(ctx)
+	steady := make(chan []float64, 1)
+	if r.layout.nodes > 0 {
+		go func() { steady <- r.nodes.steadyWrites(ctx, r.Duration) }()
+	} else {
+		close(steady)
+	}
 	h, err := r.watch(ctx, &loaded)
 	if err != nil {
 		return err
 	}
 	after := r.read(ctx)
 	r.addLoad(h, &loaded, &after)
-	if rate := r.metrics["msgs_per_s"]; nodesBefore != nil && rate > 0 {
-		nodesAfter, err := r.nodes.usage(ctx)
-		if err != nil {
-			return err
-		}
-		addNodes(r.metrics, nodesBefore, nodesAfter, rate, r.layout.shards)
+	if !slices.Equal(roles, r.roles(ctx)) {
+		roles = nil
 	}
+	addNodes(r.metrics, loaded.nodes, after.nodes, <-steady, float64(r.messages(h)), roles)
 	last, err := r.ask("stop")
 	if err != nil {
 		return err
@@ -338,7 +345,9 @@ func (r *gatewayRun) watch(ctx context.Context, start *glance) (*heard, error) {
 			Resident: float64(footprintOf(r.nodes.pids()).resident) / (1 << 20),
 		}
 		last = now
-		r.outbox = max(r.outbox, r.nodes.metrics(ctx)["parley_gateway_outbox_bytes"])
+		if r.Deaf > 0 {
+			r.outbox = max(r.outbox, r.nodes.metrics(ctx)["parley_gateway_outbox_bytes"])
+		}
 		if parts > 1 {
 			r.series = append(r.series, interval)
 			r.say("  %3.0f s: %.0f messages/s, delivery p50 %.3g, p99 %.3g, max %.3g ms, %d connected, %.0f MiB",

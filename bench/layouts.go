@@ -106,47 +106,63 @@ func (l layout) start(ctx context.Context, o ServerOptions, replicas int) (nodes
 	}
 }
 
-// nodeUsage is what one node has used so far, and its roles.
-type nodeUsage struct {
-	usage
-	replicas, leads float64
-}
+// nodeRole is what a node does for a cluster's only shard.
+type nodeRole struct{ replica, leader bool }
 
-func (n nodes) usage(ctx context.Context) (all []nodeUsage, err error) {
-	for _, s := range n {
-		u, err := s.used()
-		if err != nil {
-			return nil, err
-		}
-		m := s.metrics(ctx)
-		all = append(all, nodeUsage{u, m["parley_replica_shards"], m["parley_replica_leader"]})
+// roles returns those of the nodes, or nil unless the layout has one shard.
+func (r *gatewayRun) roles(ctx context.Context) (all []nodeRole) {
+	if r.layout.shards != 1 {
+		return nil
 	}
-	return all, nil
+	for _, s := range r.nodes {
+		m := s.metrics(ctx)
+		all = append(all, nodeRole{m["parley_replica_shards"] > 0, m["parley_replica_leader"] > 0})
+	}
+	return all
 }
 
-// addNodes adds the costs of the nodes between two readings, at a rate of messages per second.
-// With one shard and a node that holds no replica, it also splits the CPU by role: every node
-// has an equal share of the clients, and that node does nothing else.
-func addNodes(m map[string]float64, before, after []nodeUsage, rate float64, shards int) {
-	var leaders, followers, spares []float64
+// diskSamples is the number of parts of the measurement whose disk writes are compared.
+const diskSamples = 12
+
+// steadyWrites returns the bytes that each node writes during d, from the median of its parts.
+// That omits the zeros of a new log file, which would be most of the bytes if they fell into d.
+func (n nodes) steadyWrites(ctx context.Context, d time.Duration) []float64 {
+	last, rates, bytes := make([]usage, len(n)), make([][]float64, len(n)), make([]float64, len(n))
+	start := time.Now()
+	for part := range diskSamples + 1 {
+		if sleep(ctx, time.Until(start.Add(d*time.Duration(part)/diskSamples))) != nil {
+			return bytes
+		}
+		for i, s := range n {
+			now := usage{at: time.Now()}
+			now.written, _ = writtenBytes(s.pid()) // a node that has exited fails the run at its end
+			if part > 0 {
+				rates[i] = append(rates[i], float64(now.written-last[i].written)/now.at.Sub(last[i].at).Seconds())
+			}
+			last[i] = now
+		}
+	}
+	for i := range n {
+		bytes[i] = median(rates[i]) * d.Seconds()
+	}
+	return bytes
+}
+
+// addNodes adds the costs of the nodes between two readings. If a node has no role, it also splits
+// the CPU by role: every node has an equal share of the clients, and that one does nothing else.
+func addNodes(m map[string]float64, before, after []usage, steady []float64, messages float64, roles []nodeRole) {
+	byRole := map[nodeRole][]float64{}
 	for i, now := range after {
-		messages := rate * now.at.Sub(before[i].at).Seconds()
-		cpu, disk := float64((now.server-before[i].server).Microseconds())/messages, float64(now.written-before[i].written)/messages
+		cpu, disk := float64((now.server-before[i].server).Microseconds())/max(messages, 1), steady[i]/max(messages, 1)
+		m["all_disk_bytes_per_msg"] += float64(now.written-before[i].written) / max(messages, 1)
 		m["busiest_cpu_us_per_msg"] = max(m["busiest_cpu_us_per_msg"], cpu)
 		m["busiest_disk_bytes_per_msg"] = max(m["busiest_disk_bytes_per_msg"], disk)
 		m["nodes_disk_bytes_per_msg"] += disk
-		switch {
-		case now.leads != before[i].leads:
-			shards = 0 // the node had two roles
-		case now.leads > 0:
-			leaders = append(leaders, cpu)
-		case now.replicas > 0:
-			followers = append(followers, cpu)
-		default:
-			spares = append(spares, cpu)
+		if roles != nil {
+			byRole[roles[i]] = append(byRole[roles[i]], cpu)
 		}
 	}
-	if shards == 1 && len(leaders) == 1 && len(followers) > 0 && len(spares) > 0 {
+	if leaders, followers, spares := byRole[nodeRole{true, true}], byRole[nodeRole{replica: true}], byRole[nodeRole{}]; len(leaders) == 1 && len(followers) > 0 && len(spares) > 0 {
 		gateway := median(spares)
 		m["gateway_cpu_us_per_msg"] = gateway * float64(len(after))
 		m["leader_cpu_us_per_msg"], m["follower_cpu_us_per_msg"] = leaders[0]-gateway, median(followers)-gateway

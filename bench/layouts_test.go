@@ -25,26 +25,21 @@ func TestLayoutOptions(t *testing.T) {
 }
 
 func TestCostsByRole(t *testing.T) {
-	var before, after []nodeUsage
-	start := time.Now()
-	for _, n := range []struct {
-		ms, written     uint64
-		replicas, leads float64
-	}{{300, 4000, 1, 0}, {700, 2000, 1, 1}, {500, 2000, 1, 0}, {100, 0, 0, 0}} {
-		before = append(before, nodeUsage{usage{at: start}, n.replicas, n.leads})
-		after = append(after, nodeUsage{usage{at: start.Add(2 * time.Second), server: time.Duration(n.ms) * time.Millisecond, written: n.written}, n.replicas, n.leads})
+	before, after := make([]usage, 4), []usage{
+		{server: 300 * time.Millisecond, written: 9000}, {server: 700 * time.Millisecond, written: 2000},
+		{server: 500 * time.Millisecond, written: 2000}, {server: 100 * time.Millisecond},
 	}
+	steady := []float64{4000, 2000, 2000, 0}
 	got, want := map[string]float64{}, map[string]float64{
-		"busiest_cpu_us_per_msg": 700, "busiest_disk_bytes_per_msg": 4, "nodes_disk_bytes_per_msg": 8,
+		"busiest_cpu_us_per_msg": 700, "busiest_disk_bytes_per_msg": 4, "nodes_disk_bytes_per_msg": 8, "all_disk_bytes_per_msg": 13,
 		"gateway_cpu_us_per_msg": 400, "leader_cpu_us_per_msg": 600, "follower_cpu_us_per_msg": 300,
 	}
-	if addNodes(got, before, after, 500, 1); !maps.Equal(got, want) {
+	if addNodes(got, before, after, steady, 1000, []nodeRole{{replica: true}, {true, true}, {replica: true}, {}}); !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	after[0].leads, after[1].leads = 1, 0
 	clear(got)
-	if addNodes(got, before, after, 500, 1); len(got) != 3 {
-		t.Errorf("costs by role despite a change of leader: %v", got)
+	if addNodes(got, before, after, steady, 1000, nil); len(got) != 4 {
+		t.Errorf("costs by role without roles: %v", got)
 	}
 }
 
