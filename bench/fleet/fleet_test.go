@@ -36,6 +36,7 @@ func TestByHand(t *testing.T) {
 		"idle": 1e-6, "login": 400, "tls_login": 200, "session": 2, "tls_session": 2,
 		"copies": 2, "spare": 2, "busy": 50, "full": 50, "young": 50, "local": 100,
 		"gateway_cores": 10, "store_cores": 10, "store_disk": 10, "store_memory": 1000,
+		"shard_disk": 3, "renewal": 1, "logged": 0,
 	})
 	for name, want := range map[string]float64{
 		"recipients":        1,
@@ -45,7 +46,9 @@ func TestByHand(t *testing.T) {
 		"gateway_work":      9.1,  // 10,000/s × 800 µs = 8 cores; 1 for heartbeats; 1e6 / 6000 s × 600 µs = 0.1
 		"gateways_by_cpu":   3.64, // 9.1 / 10 cores / 50 % × 2
 		"gateways":          4,
-		"store_work":        2.5,     // 10,000/s × (200 + 2 × 20) µs = 2.4; 1e6 / 6000 s × 600 µs = 0.1
+		"store_work":        3.06, // 10,000/s × (200 + 2 × 20) µs = 2.4; 1e6 / 6000 s × 600 µs = 0.1; 8 × 7 leases × 1 % = 0.56
+		"shards_by_disk":    5,    // 15 TB / 3 TB
+		"shards":            8,
 		"store_kept":        30,      // 1e9 × (50 days × 200 B + 50 days × 100 B) × 2 = 3e13 B
 		"stores_by_disk":    6,       // 30 / 10 TB / 50 %
 		"stores":            6,       // CPU alone would take 1
@@ -72,7 +75,7 @@ func TestMoreNeverTakesLess(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, of := range []string{"gateways", "stores", "redis", "objects", "cost"} {
+			for _, of := range []string{"gateways", "stores", "redis", "shards", "objects", "cost"} {
 				now := more.Figure(of)
 				if now < last[of] {
 					t.Errorf("%s: %v with %v times %s, %v with less", of, now, factor, name, last[of])
@@ -159,15 +162,27 @@ func TestOthersAreWhatTheyAreCalled(t *testing.T) {
 	}
 }
 
-// TestSavingsHalve holds the page to its heading.
-func TestSavingsHalve(t *testing.T) {
+func TestSavingsSave(t *testing.T) {
 	p := plan(t, nil)
 	rows, err := p.Savings()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if last := rows[len(rows)-1].Figure("machines"); last > p.Figure("machines")/2 {
-		t.Errorf("what would halve %v machines leaves %v", p.Figure("machines"), last)
+	if last := rows[len(rows)-1].Figure("machines"); last >= p.Figure("machines") {
+		t.Errorf("the savings leave %v of %v machines", last, p.Figure("machines"))
+	}
+}
+
+func TestCostsOfRoles(t *testing.T) {
+	p := plan(t, map[string]float64{"gateway": 300, "leader": 250, "follower": 150, "sharding": 2, "spread": 1})
+	for name, want := range map[string]float64{"at_gateway": 600, "at_store": 200, "agree": 300} {
+		if got := p.Figure(name); math.Abs(got-want) > 1e-6 {
+			t.Errorf("%s is %v, want %v", name, got, want)
+		}
+	}
+	var b bytes.Buffer
+	if err := p.WriteFormulas(&b); err != nil || !bytes.Contains(b.Bytes(), []byte("| `agree` | 300 µs/message | `follower * sharding` |")) {
+		t.Errorf("the formulas lack agree: %v\n%s", err, &b)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 var errUnits = errors.New("units do not match")
 
 // formula is an expression in Go's syntax: numbers, names of lines, measurements as
-// file.field, + - * /, min, max and ceil.
+// file.field, + - * /, min, max, ceil and power2, which rounds up to a power of two.
 type formula struct {
 	tree         ast.Expr
 	names        []string // of lines
@@ -61,6 +61,8 @@ var functions = map[string]func(a, b float64) float64{
 	"min":  math.Min,
 	"max":  math.Max,
 	"ceil": func(a, _ float64) float64 { return math.Ceil(a - 1e-9) }, // 3.0000000001 machines are three
+
+	"power2": func(a, _ float64) float64 { return math.Exp2(math.Ceil(math.Log2(a) - 1e-9)) },
 }
 
 // compute evaluates an expression; look says what names and measurements are.

@@ -21,7 +21,7 @@ type Limit struct {
 func (l Limit) Whole() float64 { return math.Ceil(l.Machines) }
 
 // Limits are the resources of a kind of machine, the one that runs out first in front.
-// Kinds are gateways, stores and redis.
+// Kinds are gateways, stores, redis and shards.
 func (p *Plan) Limits(kind string) []Limit {
 	var list []Limit
 	for _, name := range find(kind).names {

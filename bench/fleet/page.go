@@ -14,16 +14,20 @@ import (
 //go:embed page.tmpl
 var pageText string
 
-// WritePage writes all of it for a person, in Markdown: the answer, what it hangs on,
-// the arithmetic line by line, and what is not known.
-func (p *Plan) WritePage(w io.Writer) error {
+// WritePage writes the estimate in Markdown, with its main inputs and its limits.
+func (p *Plan) WritePage(w io.Writer) error { return p.write(w, "page") }
+
+// WriteFormulas writes every input and formula in Markdown, and the possible savings.
+func (p *Plan) WriteFormulas(w io.Writer) error { return p.write(w, "formulas") }
+
+func (p *Plan) write(w io.Writer, name string) error {
 	t, err := template.New("page").Funcs(template.FuncMap{
-		"round": round, "say": p.say, "of": p.Figure,
+		"round": round, "say": p.say, "of": p.Figure, "measured": p.measured.value,
 	}).Parse(pageText)
 	if err != nil {
 		return err
 	}
-	return t.Execute(w, p)
+	return t.ExecuteTemplate(w, name, p)
 }
 
 // WriteJSON writes every figure by its name, with its unit, as one object.

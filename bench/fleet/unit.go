@@ -32,6 +32,7 @@ var units = map[string]struct {
 	"user": {1, user}, "users": {1, user},
 	"USD": {1, dollar},
 	"":    {1, pure}, "%": {0.01, pure}, "cores": {1, pure}, "machines": {1, pure}, "copies": {1, pure}, "pages": {1, pure}, "commands": {1, pure},
+	"shards": {1, pure}, "partitions": {1, pure},
 }
 
 // parseUnit reads one such as USD/TB/month: what follows a stroke divides.

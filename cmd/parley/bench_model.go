@@ -14,6 +14,7 @@ import (
 // modelFlags say what is computed, and where it goes.
 type modelFlags struct {
 	measurements, page, svg, json string
+	formulas                      bool
 	set                           map[string]string
 }
 
@@ -25,8 +26,9 @@ func benchModelCommand() *cobra.Command {
 		Long: `Estimate the machines, storage, network and cost of a large deployment from
 recorded benchmark results and stated assumptions. This command runs no benchmark.
 
-The output is a Markdown page that lists every input and formula. Override any of
-them by name with --set. Run it in the source tree, or set --measurements.`,
+The output is a Markdown page. --formulas lists every input and formula instead.
+Override any of them by name with --set. Run it in the source tree, or set
+--measurements.`,
 		Example: `  parley bench model --set peak=1e6 --set local=90
   parley bench model --json -`,
 		Args: exactly(0, "no arguments"),
@@ -34,7 +36,8 @@ them by name with --set. Run it in the source tree, or set --measurements.`,
 	}
 	flags := c.Flags()
 	flags.StringVar(&f.measurements, "measurements", "docs/bench", "directory with the JSON benchmark results")
-	flags.StringToStringVar(&f.set, "set", nil, "override a model value as NAME=NUMBER, in the unit shown on the page (repeatable)")
+	flags.StringToStringVar(&f.set, "set", nil, "override a model value as NAME=NUMBER, in the unit that --formulas shows (repeatable)")
+	flags.BoolVar(&f.formulas, "formulas", false, "list every input and formula instead of the estimate")
 	flags.StringVar(&f.page, "page", "", "write the page to this file instead of standard output")
 	flags.StringVar(&f.svg, "svg", "", "write a chart of machines per resource to this file")
 	flags.StringVar(&f.json, "json", "", "write all values as JSON to this file; - prints them instead of the page")
@@ -74,8 +77,12 @@ func benchModel(out io.Writer, f modelFlags) error {
 			return err
 		}
 	}
-	if f.page != "" {
-		return writeFile(f.page, plan.WritePage)
+	write := plan.WritePage
+	if f.formulas {
+		write = plan.WriteFormulas
 	}
-	return plan.WritePage(out)
+	if f.page != "" {
+		return writeFile(f.page, write)
+	}
+	return write(out)
 }
