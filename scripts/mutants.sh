@@ -92,6 +92,7 @@ faults() {
 # simulate FAULT SEEDS prints the row of the simulator that runs the fault's code.
 simulate() {
 	case $1 in
+	replica-damaged-votes) echo "$1 internal/clustersim TestCluster PARLEY_SEEDS=$(($2 * 5))" ;; # few seeds meet it
 	replica-* | split-* | shard-* | merge-*) echo "$1 internal/clustersim TestCluster PARLEY_SEEDS=$2" ;;
 	*) echo "$1 internal/sim TestSimulator PARLEY_SEEDS=$2" ;;
 	esac
