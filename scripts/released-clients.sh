@@ -7,6 +7,9 @@
 #   scripts/released-clients.sh --build   only build
 #   scripts/released-clients.sh --encryption   only the encrypted group
 #
+# With PARLEY_SHARDS, and optionally PARLEY_NODES, each scenario runs against a cluster, except
+# those that restore a copy of a standalone server's data directory.
+#
 # The builds are bin/released/internal/scenario/scenario.test (run it in its directory) and
 # bin/released/clients/js/dist. Both runners start the program that RELEASED_CLIENTS_SERVER
 # names, with the arguments of `parley serve`. The default is a build of this checkout.
@@ -40,6 +43,13 @@ func main() {
 GO
 	# This scenario expects a name of 51 characters in 101 bytes to be too long. The limit is 100 characters.
 	sed -i -E 's/"((é)+)x", "fails"/"\1\1x", "fails"/' "$dir/clients/scenarios/profiles.json"
+	# For a cluster, the runners use the current stage, which starts the servers, and play one
+	# scenario at a time.
+	sed -i -E -e 's/^\tcontrol = server.URL$/\tif control = os.Getenv("RELEASED_CLIENTS_CONTROL"); control == "" { control = server.URL }/' \
+		-e '/flag.Set\("test.parallel"/d' "$dir/internal/scenario/scenario_test.go"
+	sed -i 's/spawn(join(bin, "stage"),/spawn(process.env.RELEASED_CLIENTS_STAGE ?? join(bin, "stage"),/' "$dir/clients/js/scenario/stage.mjs"
+	sed -i -e 's/^const atOnce = 4/const atOnce = process.env.PARLEY_SHARDS ? 1 : 4/' \
+		-e 's/s.file.includes(options.only)/& \&\& !(process.env.PARLEY_SHARDS \&\& s.file.includes("restored"))/' "$dir/clients/js/scenario/run.mjs"
 	(cd "$dir/internal/scenario" && go test -c)
 	(cd "$dir/clients/js" && npm ci --loglevel error >/dev/null && npm run --silent build)
 	echo "$released" >"$dir/built"
@@ -69,8 +79,18 @@ fi
 # conversation, which the server hides by default.
 export PARLEY_SHARED_PRESENCE=members
 
+options=(-test.parallel 4)
+if [ -n "${PARLEY_SHARDS-}" ]; then
+	export RELEASED_CLIENTS_STAGE=$dir/current-stage
+	go build -o "$RELEASED_CLIENTS_STAGE" ./internal/scenario/stage
+	coproc stage { "$RELEASED_CLIENTS_STAGE" "$RELEASED_CLIENTS_SERVER"; } # it ends with this script
+	read -r RELEASED_CLIENTS_CONTROL <&"${stage[0]}"
+	export RELEASED_CLIENTS_CONTROL
+	options=(-test.parallel 1 -test.skip 'TestScenarios/restored|TestScenarios/././gateways')
+fi
+
 echo "Go SDK of ${released:0:7}:"
-(cd "$dir/internal/scenario" && ./scenario.test -test.timeout 30m -test.run "^TestScenarios$/$only") || status=1
+(cd "$dir/internal/scenario" && ./scenario.test -test.timeout 30m "${options[@]}" -test.run "^TestScenarios$/$only") || status=1
 echo "JavaScript SDK of ${released:0:7}:"
 (cd "$dir/clients/js" && node scenario/run.mjs --only "$only") || status=1
 exit $status
