@@ -14,6 +14,7 @@
 package leader
 
 import (
+	"context"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -115,6 +116,8 @@ func Start(o Options) *Leader {
 	common := people.Options{Service: s, Sockets: o.Sockets, Pool: l.Pool, Replies: l.Replies, Watches: l.Watches, Status: l.Status, Hints: &l.Hints}
 	l.Sessions = &people.Sessions{Service: s, Replies: l.Replies, Verify: o.Verify, Registry: o.Registry, Seen: l.Seen, BodyMax: o.BodyMax}
 	l.Devices = &people.Devices{Service: s, Sockets: o.Sockets, Seen: l.Seen, Push: o.Push}
+	revocations := &people.Revocations{Devices: l.Devices}
+	l.Sessions.Revocations = revocations
 	l.Presence = people.NewPresence(common)
 	l.Profiles = people.NewProfiles(l.Presence, l.Files)
 
@@ -134,8 +137,17 @@ func Start(o Options) *Leader {
 		o.Hook.Start(s, o.Media)
 	}
 	l.Status.Start(l.Presence)
-	directory.OnChange(l.Presence.ProfileChanged)
-	directory.OnErase(l.Files.Erase)
+	directory.OnChange(func(u parley.UserID, before, now chat.Profile) {
+		revocations.Recheck(u)
+		l.Presence.ProfileChanged(u, before, now)
+	})
+	directory.OnErase(func(ctx context.Context, who parley.Identity, files ...parley.MediaID) error {
+		revocations.Recheck(who.User)
+		return l.Files.Erase(ctx, who, files...)
+	})
+	if chat.PeersOf(s) != nil {
+		l.Pool.Loop(func() { revocations.Run(l.Pool.Sleep) })
+	}
 	l.Pool.Loop(func() { l.Seen.Run(l.Pool.Sleep) })
 	l.Expirer.Start()
 	return l

@@ -28,6 +28,8 @@ type Sessions struct {
 	Registry Registry
 	Seen     *lastseen.Tracker
 	BodyMax  int
+
+	Revocations *Revocations
 }
 
 // elsewhereError rejects the login of another shard's user.
@@ -85,6 +87,7 @@ func (s *Sessions) connect(u parley.UserID, d parley.DeviceID) {
 func (s *Sessions) Attach(who parley.Identity, subject string, device parley.DeviceID) error {
 	if d := chat.DirectoryOf(s.Service); !d.IsHome(who.User) {
 		d.Pin(who, subject)
+		s.Revocations.Recheck(who.User)
 		return nil
 	}
 	if err := s.Service.Admits(who, device); err != nil {
