@@ -162,7 +162,7 @@ func (r *Router) Claim(ctx context.Context, who parley.Identity, d *parley.Draft
 // EraseFiles deletes this shard's uploads of a user who is being erased, without the grace periods
 // of Release and Sweep. Given the files of the user's deleted messages, it deletes those that the
 // user uploaded, even if others have attached them too. Given none, it deletes the user's
-// recent uploads to which no message refers.
+// profile picture, and their recent uploads to which no message refers.
 func (r *Router) EraseFiles(ctx context.Context, who parley.Identity, files ...parley.MediaID) error {
 	return r.leader.Files.Erase(ctx, who, files...)
 }

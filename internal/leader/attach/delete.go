@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/media"
 )
@@ -120,7 +121,14 @@ func (f *Files) Erase(ctx context.Context, who parley.Identity, files ...parley.
 		return nil
 	}
 	if len(files) == 0 {
-		return store.Erase(ctx, who.Tenant, who.User, f.Referenced)
+		var err error
+		if chat.DirectoryOf(f.service).IsHome(who.User) { // an erasure in the background has not cleared the profile
+			profile, _ := f.service.Profile(who.User)
+			if id, ok := f.uploaded(who, profile.Picture); ok {
+				err = store.EraseFile(ctx, id, who.Tenant, who.User)
+			}
+		}
+		return errors.Join(err, store.Erase(ctx, who.Tenant, who.User, f.Referenced))
 	}
 	for _, id := range files {
 		if err := store.EraseFile(ctx, id, who.Tenant, who.User); err != nil {
