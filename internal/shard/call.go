@@ -3,7 +3,6 @@ package shard
 import (
 	"bytes"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"io"
@@ -29,8 +28,8 @@ const (
 )
 
 // Method is a call from one shard's leader to another's. In and Out are encoded with gob, which
-// omits unexported fields, and turns a pointer to a zero value into nil. An error keeps its text
-// and its parley.Code; one without a code becomes parley.Unavailable.
+// omits unexported fields, and turns a pointer to a zero value into nil. They must contain no
+// interface. An error keeps its text and its parley.Code; one without a code becomes parley.Unavailable.
 type Method[In, Out any] struct {
 	Name string
 	// Once says that the call must not be repeated if it may have been carried out.
@@ -39,23 +38,27 @@ type Method[In, Out any] struct {
 
 type handler struct {
 	local  any // the func(context.Context, In) (Out, error)
-	remote func(ctx context.Context, in io.Reader, out io.Writer) error
+	remote func(ctx context.Context, in io.Reader) ([]byte, error)
 }
 
 // Handle makes f answer the method on this shard.
 func (m Method[In, Out]) Handle(p *Peers, f func(context.Context, In) (Out, error)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.handlers[m.Name] = handler{f, func(ctx context.Context, r io.Reader, w io.Writer) error {
+	p.handlers[m.Name] = handler{f, func(ctx context.Context, r io.Reader) ([]byte, error) {
 		var in In
-		if err := gob.NewDecoder(r).Decode(&in); err != nil {
-			return err
+		body, err := io.ReadAll(r)
+		if err != nil {
+			return nil, err
+		}
+		if err := decode(body, &in); err != nil {
+			return nil, err
 		}
 		out, err := f(ctx, in)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		return gob.NewEncoder(w).Encode(&out)
+		return encode(&out)
 	}}
 }
 
@@ -129,11 +132,11 @@ func (m Method[In, Out]) attempt(ctx context.Context, p *Peers, r Range, in In) 
 		out, err = f(ctx, in)
 		return out, false, err
 	}
-	var body bytes.Buffer
-	if err := gob.NewEncoder(&body).Encode(&in); err != nil {
+	body, err := encode(&in)
+	if err != nil {
 		return out, false, err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+Host(r.From)+Path+m.Name, &body)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+Host(r.From)+Path+m.Name, bytes.NewReader(body))
 	if err != nil {
 		return out, false, err
 	}
@@ -151,7 +154,8 @@ func (m Method[In, Out]) attempt(ctx context.Context, p *Peers, r Range, in In) 
 	case err != nil:
 		return out, !m.Once, unavailable(r, err.Error())
 	case response.StatusCode == http.StatusOK:
-		return out, false, gob.NewDecoder(bytes.NewReader(answer)).Decode(&out)
+		err = decode(answer, &out)
+		return out, false, err
 	case notCoded != nil: // it has another range, or no longer leads, and has not run the method
 		return out, true, unavailable(r, text)
 	default:
@@ -188,8 +192,8 @@ func (p *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "it does not serve "+name, http.StatusNotFound)
 		return
 	}
-	var out bytes.Buffer
-	if err := h.remote(r.Context(), http.MaxBytesReader(w, r.Body, bodyMax), &out); err != nil {
+	out, err := h.remote(r.Context(), http.MaxBytesReader(w, r.Body, bodyMax))
+	if err != nil {
 		code, ok := errors.AsType[parley.Code](err)
 		if !ok {
 			code, err = parley.Unavailable, unavailable(p.own, "the call failed")
@@ -198,5 +202,5 @@ func (p *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
-	_, _ = w.Write(out.Bytes()) // a caller that has gone needs no answer
+	_, _ = w.Write(out) // a caller that has gone needs no answer
 }
