@@ -67,14 +67,15 @@ type request struct {
 	Holder uint64 // identifies the Cache
 	Home   uint64 // identifies the Home whose log the cache follows; 0 if there is none
 	Seen   uint64 // the changes that the cache has applied
-	Wait   bool   // for a change, up to a quarter of the lease
+	Wait   bool   // for a change, up to half of the lease
 
 	IDs   []parley.UserID
 	Names []Name
 }
 
-// response grants a lease, which counts from when the request was sent.
+// response grants a lease, which counts from Held after the request was sent.
 type response[E any] struct {
+	Held    time.Duration // for which the home has waited for a change
 	Home    uint64
 	Changes changes     // up to the newest; from Seen if the log reaches that far, otherwise empty
 	Records []Record[E] // read after those changes; none for an unknown name

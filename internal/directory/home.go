@@ -33,6 +33,9 @@ type holder struct {
 	expires time.Time
 }
 
+// started aligns the renewals of all leases, which thus share confirmations and wake-ups.
+var started = time.Now()
+
 var errEnded = fmt.Errorf("%w: the shard's leader has stopped", parley.Unavailable)
 
 // NewHome starts to answer the caches. It grants no lease after life has ended, which must
@@ -94,18 +97,20 @@ func (h *Home[E]) Settle(ctx context.Context) error {
 }
 
 func (h *Home[E]) answer(ctx context.Context, q request) (r response[E], err error) {
-	expires := time.Now().Add(h.opts.Lease)
-	logged := h.acknowledge(&q)
+	arrived := time.Now()
+	if logged := h.acknowledge(&q); q.Wait && logged != nil {
+		period := h.opts.Lease / 2
+		select {
+		case <-logged:
+		case <-time.After(period - arrived.Sub(started)%period):
+		case <-ctx.Done():
+		}
+	}
+	r.Held = time.Since(arrived)
+	expires := arrived.Add(r.Held + h.opts.Lease)
 	// A later leader starts after this confirmation began, so it waits until the lease has ended.
 	if err := h.opts.Confirm(); err != nil && !mutant.On(mutant.ShardLeaseUnconfirmed) {
 		return r, err
-	}
-	if q.Wait && logged != nil {
-		select {
-		case <-logged:
-		case <-time.After(h.opts.Lease / 4):
-		case <-ctx.Done():
-		}
 	}
 	r.Home, r.Changes = h.id, h.grant(&q, expires)
 	for _, name := range q.Names {

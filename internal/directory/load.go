@@ -166,8 +166,8 @@ func (c *Cache[E]) accept(r shard.Range, sent time.Duration, a *response[E], got
 		}
 	}
 	s.log.add(fresh...)
-	s.leased = max(s.leased, sent+c.opts.Lease*9/10) // the margin is for clocks that run at different rates
-	later, known := s.log.after(a.Changes.end())     // applied while this response was in flight
+	s.leased = max(s.leased, sent+(a.Held+c.opts.Lease)*9/10) // the margin is for clocks that run at different rates
+	later, known := s.log.after(a.Changes.end())              // applied while this response was in flight
 	for _, record := range a.Records {
 		switch {
 		case (!known || slices.Contains(later, record.ID)) && !mutant.On(mutant.ShardLookupRaceIgnored):
@@ -232,7 +232,7 @@ func (c *Cache[E]) renew(r shard.Range, s *stream) {
 
 // want has a user loaded in the background. The caller holds the lock.
 func (c *Cache[E]) want(u parley.UserID) {
-	p := c.opts.Place(u)
+	p := c.opts.Peers.Map().Owner(c.opts.Place(u)).From
 	if c.wanted[p] == nil {
 		c.wanted[p] = map[parley.UserID]bool{}
 		go c.refresh(p)
@@ -242,7 +242,7 @@ func (c *Cache[E]) want(u parley.UserID) {
 	}
 }
 
-// refresh loads the wanted users of a partition until none is left. It gives up on those that
+// refresh loads the wanted users of a shard until none is left. It gives up on those that
 // are not pinned.
 func (c *Cache[E]) refresh(p parley.PartitionID) {
 	for c.life.Err() == nil {
