@@ -23,7 +23,15 @@ type stream struct {
 	mu     sync.Mutex // guards below
 	queue  []envelope
 	bytes  map[shard.ID]int
+	held   map[shard.ID]*notice
 	failed error // the last dial
+}
+
+// notice is a shard's replica.Message.Notice, which is sent only if no append follows soon. That
+// saves a busy shard half of its messages.
+type notice struct {
+	message *replica.Message // nil if there is none
+	timer   *time.Timer
 }
 
 type envelope struct {
@@ -35,22 +43,51 @@ const (
 	redialMin = 4 * time.Millisecond
 	redialMax = 250 * time.Millisecond
 
+	noticeDelay = 20 * time.Millisecond
+
 	// writeTarget is the size up to which messages share a write.
 	writeTarget = 256 << 10
 )
 
 func (s *Server) startStream(ctx context.Context, address string, limit int) *stream {
-	st := &stream{server: s, address: address, limit: limit, some: make(chan struct{}, 1), redial: make(chan struct{}, 1), bytes: make(map[shard.ID]int)}
+	st := &stream{server: s, address: address, limit: limit, some: make(chan struct{}, 1), redial: make(chan struct{}, 1), bytes: make(map[shard.ID]int), held: make(map[shard.ID]*notice)}
 	s.running.Go(func() { st.run(ctx) })
 	return st
 }
 
-// add drops the message if the shard's part of the queue is full. Raft sends again what is needed.
 func (s *stream) add(id shard.ID, m *replica.Message) {
-	size := m.Size()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if size += s.bytes[id]; size <= s.limit {
+	n := s.held[id]
+	switch {
+	case !m.Notice:
+		if s.enqueue(id, m); n != nil && n.message != nil {
+			n.message = nil
+			n.timer.Stop()
+		}
+	case n == nil:
+		s.held[id] = &notice{m, time.AfterFunc(noticeDelay, func() { s.release(id) })}
+	case n.message == nil:
+		n.timer.Reset(noticeDelay)
+		fallthrough
+	default:
+		n.message = m
+	}
+}
+
+// release sends a shard's notice.
+func (s *stream) release(id shard.ID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n := s.held[id]; n.message != nil {
+		s.enqueue(id, n.message)
+		n.message = nil
+	}
+}
+
+// enqueue drops the message if the shard's part of the queue is full. Raft sends again what is needed.
+func (s *stream) enqueue(id shard.ID, m *replica.Message) {
+	if size := m.Size() + s.bytes[id]; size <= s.limit {
 		s.queue, s.bytes[id] = append(s.queue, envelope{id, m}), size
 		signal(s.some)
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"log/slog"
 	mathrand "math/rand/v2"
@@ -244,13 +245,20 @@ func (g *Group) do(f func()) bool {
 	return true
 }
 
+var started = time.Now()
+
 func (g *Group) run() {
-	ticks := time.NewTicker(TickInterval)
+	// The groups of a node tick at the same moments, and so share a wake-up. Other nodes have other
+	// moments, also within one process, because simultaneous campaigns split the vote.
+	phase := time.Duration(crc32.ChecksumIEEE([]byte(g.opts.Address)))
+	untilTick := func() time.Duration { return TickInterval - (time.Since(started)+phase)%TickInterval }
+	ticks := time.NewTimer(untilTick())
 	defer ticks.Stop()
 	for {
 		select {
 		case <-g.wake:
 		case <-ticks.C:
+			ticks.Reset(untilTick())
 			g.Poll() // what has arrived counts before any timeout
 			g.Tick()
 		case <-g.done:

@@ -20,6 +20,10 @@ type Message struct {
 	Cluster, From, To ID
 	Address           string // of the sender
 
+	// Notice marks an append without entries, which mostly says what is committed. No client waits
+	// for it, and the next append to the same member makes it redundant. It is not encoded.
+	Notice bool
+
 	raft   *pb.Message
 	report *Report
 }

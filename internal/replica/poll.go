@@ -134,7 +134,7 @@ func (g *Group) send(m *pb.Message) {
 	if m.GetType() == pb.MsgTransferLeader { // raft forwards the request of a leader that was just deposed
 		return
 	}
-	g.transmit(&Message{To: to, raft: m})
+	g.transmit(&Message{To: to, raft: m, Notice: g.isNotice(m)})
 	if m.GetType() == pb.MsgSnap { // the member fetches one by itself, and raft goes on probing meanwhile
 		g.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
 	}
