@@ -93,7 +93,7 @@ var layers = map[string][]string{
 	"node":                     {"internal/registry", "internal/bus", "internal/placement", "internal/route", "internal/shard", "internal/member", "internal/peer", "internal/replica", "internal/shared", "internal/durable", "wal", "internal/events", "internal/hook", "internal/kafka", "internal/notify", "internal/push", "internal/webhook", "backup", "tiering/object", "client", "gateway", "link", "cluster", "rest", "presence", "media", "chat", "engine", "auth", "wire", "web", "spans", "internal/timing"},
 	"verify":                   {"internal/pebblecheck", "wal", "tiering/segment"},
 	"demo":                     {"chat", "engine", "client", "media"},
-	"cmd/parley":               {"internal/placement", "internal/shard", "node", "client/e2ee", "internal/member", "internal/peer", "internal/replica", "internal/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
+	"cmd/parley":               {"presence", "internal/placement", "internal/shard", "node", "client/e2ee", "internal/member", "internal/peer", "internal/replica", "internal/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
 
 	"internal/leader":            {"chat", "internal/hook", "internal/leader/attach", "internal/leader/badge", "internal/leader/deliver", "internal/leader/encryption", "internal/leader/expiry", "internal/leader/lastseen", "internal/leader/people", "internal/leader/request", "internal/leader/send", "internal/leader/status", "internal/leader/watch", "internal/leader/work", "wire"},
 	"internal/leader/attach":     {"chat", "internal/leader/convert", "internal/leader/work", "internal/shard", "media", "wire"},
@@ -154,7 +154,7 @@ var testLayers = map[string][]string{
 	"backup":         {"internal/s3test"}, // a place to keep them
 	"tiering/object": {"internal/s3test"}, // servers to lose
 	"media":          {"internal/s3test", "internal/shard/shardtest"},
-	"cmd/parley":     {"chat", "internal/child", "internal/compat", "presence", "internal/redistest", "internal/s3test"}, // a store of last year; the released flags
+	"cmd/parley":     {"chat", "internal/child", "internal/compat", "internal/redistest", "internal/s3test"}, // a store of last year; the released flags
 
 	"internal/shard":     {"internal/shard/shardtest"},
 	"internal/directory": {"internal/shard/shardtest"},
