@@ -141,9 +141,19 @@ func TestShardsCreateOnce(t *testing.T) {
 	}
 	f.stop(1)
 	f.stop(2)
-	for range 5 {
-		if c := f.on[0].group(by); f.owner(c) != 0 {
-			t.Error("a group was created on a stopped shard")
+	// A call on a connection that has only just broken may have arrived, so it is not made elsewhere.
+	for made, failed := 0, 0; made < 20; {
+		c, err := Create(ctx, f.on[0].Service, by.Identity, Creation{Kind: parley.Group, Title: "t"})
+		switch {
+		case err != nil:
+			want(t, err, parley.Unavailable)
+			if failed++; failed > 10 {
+				t.Fatal("new groups do not avoid the stopped shards")
+			}
+		case f.owner(c) != 0:
+			t.Fatal("a group was created on a stopped shard")
+		default:
+			made++
 		}
 	}
 }
