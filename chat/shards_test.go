@@ -309,7 +309,7 @@ func TestShardsRevokeKeys(t *testing.T) {
 	}
 	got, err := KeysOf(w.Service).Claim(ctx, ann.Identity, c, []DeviceKey{{User: f.user(0).User}, bob.key(), eve.key()})
 	if f.check(err); got[0].Package != nil || !slices.Equal(got[1].Package, bobs.OneTime[0]) || !slices.Equal(got[2].Package, eves.OneTime[0]) {
-		t.Errorf("claimed %.16x", got)
+		t.Errorf("claimed %.16v", got)
 	}
 	want(t, KeysOf(w.Service).Publish(ctx, bob.Identity, bob.id, bobs), parley.Unavailable)
 

@@ -88,7 +88,7 @@ func (c call[In, Out]) serve(a *API) {
 		case err != nil && a.closing.Err() != nil:
 			err = parley.Stopping
 		case err != nil && !coded:
-			a.problemOf(err) // logs it
+			_ = a.problemOf(err) // logs it
 			err = parley.Unavailable
 		case err == nil && !c.Once:
 			err = a.named(failures)
