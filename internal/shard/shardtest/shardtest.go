@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 	"net/http/httptest"
 	"sync"
 	"testing"
@@ -30,7 +31,17 @@ func New(t testing.TB, m shard.Map) *Cluster {
 func (c *Cluster) Lead(r shard.Range) *shard.Peers {
 	c.Stop(r.From)
 	p := shard.NewPeers(r, c)
-	s := httptest.NewServer(p)
+	s := httptest.NewUnstartedServer(nil)
+	s.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		c.mu.Lock()
+		stopped := c.servers[r.From] != s
+		c.mu.Unlock()
+		if stopped { // Stop cannot close a connection that the server has not accepted yet
+			panic(http.ErrAbortHandler)
+		}
+		p.ServeHTTP(w, q)
+	})
+	s.Start()
 	c.t.Cleanup(func() {
 		p.Close()
 		s.CloseClientConnections()
