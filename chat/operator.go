@@ -100,7 +100,7 @@ func (s *Service) operatorSight(ctx context.Context, tenant parley.TenantID, c p
 }
 
 // Conversations are the ids of all conversations in a user's list, in their order, with
-// those that he left a while ago. It may wait for the list, and covers the partitions of this shard.
+// those that the user left a while ago. It may wait for the list, and covers the partitions of this shard.
 func (s *Service) Conversations(ctx context.Context, by parley.Identity) ([]parley.ConversationID, error) {
 	list, err := s.engine.Conversations(ctx, by.User)
 	ids := make([]parley.ConversationID, len(list))

@@ -43,7 +43,7 @@ func (c ProfileChange) Check(s *Service) error {
 	return nil
 }
 
-// Profile is a user's, and whether he is known. It waits only where Subject does.
+// Profile returns a user's profile, and whether the user exists. It waits only where Subject does.
 func (s *Service) Profile(u parley.UserID) (p Profile, ok bool) {
 	if s.foreign(u) {
 		subject, p := s.Person(u)
