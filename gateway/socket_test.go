@@ -438,7 +438,8 @@ func TestSlowReaderGetsEverything(t *testing.T) {
 	s, _, addr := newServer(t, Options{PushBytesMax: 64 << 20, ReplyBytesMax: 64 << 20})
 	c := dial(t, addr, "ann", wire.Binary)
 	body := strings.Repeat("y", 10<<10)
-	const pushes = 3000 // 30 MB: more than any socket holds
+	// 3 MB: far more than an unread socket holds, and queued long before pushAgeMax.
+	const pushes = 300
 	for i := range uint64(pushes) {
 		s.Push([]parley.UserID{user("ann")}, 0, &wire.ServerMessage{Message: &wire.Message{Seq: i + 1, Text: body}})
 		s.Flush()

@@ -44,9 +44,12 @@ func TestTrace(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := regexp.MustCompile(`"id":"([0-9a-f-]+)"`).FindStringSubmatch(o.out.(*bytes.Buffer).String())[1]
-	text, err := traced(t, "--url", url, "--key", key, id, "1")
-	if err != nil {
-		t.Fatal(err)
+	// The timings are recorded after the reply has left.
+	var text string
+	for end := time.Now().Add(time.Minute); !strings.Contains(text, " ms ") && time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		if text, err = traced(t, "--url", url, "--key", key, id, "1"); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, want := range []string{"message 1 of " + id + ", from ann, ", "disk write started\n", "synced to disk\n", "recipients: 0, delivered: 0, read: 0\n"} {
 		if !strings.Contains(text, want) {

@@ -27,6 +27,8 @@ for (const fault of ["third", "replaced"]) {
   test(`a direct conversation claims no keys of a ${fault} user`, async () => {
     const [ann, bob, id] = await pair(fault, "direct");
     await ann.c.close();
+    // Bob would rejoin each group that Ann creates without him, and she sends to no group with an unlisted user.
+    if (fault === "replaced") await bob.c.close();
     ann.incoming = (m) => {
       const [members, devices] = [m.members?.members, m.group?.devices];
       const peer = members?.find((x) => x.user === bob.user);
