@@ -132,7 +132,7 @@ cross-compile: ## check that the server compiles for macOS
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
-		scenarios web-test rest-check released-clients dist-check mls-check mutants fuzz
+		scenarios shard-suites web-test rest-check released-clients dist-check mls-check mutants fuzz
 
 test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...
@@ -171,7 +171,7 @@ scenarios: js ## run clients/scenarios with both SDKs and print a table
 
 shard-suites: export PARLEY_SHARDS := 4
 shard-suites: export PARLEY_NODES := 6
-shard-suites: scenarios ## the model test and both SDKs' scenarios against four shards on six nodes; the two restore scenarios cannot run there
+shard-suites: scenarios ## the model test and both SDKs' scenarios against four shards on six nodes
 	$(GO) test -count=1 -timeout 1h ./internal/model
 
 N ?= 200

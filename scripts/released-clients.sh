@@ -7,8 +7,7 @@
 #   scripts/released-clients.sh --build   only build
 #   scripts/released-clients.sh --encryption   only the encrypted group
 #
-# With PARLEY_SHARDS, and optionally PARLEY_NODES, each scenario runs against a cluster, except
-# those that restore a copy of a standalone server's data directory.
+# With PARLEY_SHARDS, and optionally PARLEY_NODES, each scenario runs against a cluster.
 #
 # The builds are bin/released/internal/scenario/scenario.test (run it in its directory) and
 # bin/released/clients/js/dist. Both runners start the program that RELEASED_CLIENTS_SERVER
@@ -43,13 +42,12 @@ func main() {
 GO
 	# This scenario expects a name of 51 characters in 101 bytes to be too long. The limit is 100 characters.
 	sed -i -E 's/"((é)+)x", "fails"/"\1\1x", "fails"/' "$dir/clients/scenarios/profiles.json"
-	# For a cluster, the runners use the current stage, which starts the servers, and play one
-	# scenario at a time.
+	# For a cluster, the runners use the current stage, which starts the servers, and play two
+	# scenarios at a time.
 	sed -i -E -e 's/^\tcontrol = server.URL$/\tif control = os.Getenv("RELEASED_CLIENTS_CONTROL"); control == "" { control = server.URL }/' \
 		-e '/flag.Set\("test.parallel"/d' "$dir/internal/scenario/scenario_test.go"
 	sed -i 's/spawn(join(bin, "stage"),/spawn(process.env.RELEASED_CLIENTS_STAGE ?? join(bin, "stage"),/' "$dir/clients/js/scenario/stage.mjs"
-	sed -i -e 's/^const atOnce = 4/const atOnce = process.env.PARLEY_SHARDS ? 1 : 4/' \
-		-e 's/s.file.includes(options.only)/& \&\& !(process.env.PARLEY_SHARDS \&\& s.file.includes("restored"))/' "$dir/clients/js/scenario/run.mjs"
+	sed -i 's/^const atOnce = 4/const atOnce = process.env.PARLEY_SHARDS ? 2 : 4/' "$dir/clients/js/scenario/run.mjs"
 	(cd "$dir/internal/scenario" && go test -c)
 	(cd "$dir/clients/js" && npm ci --loglevel error >/dev/null && npm run --silent build)
 	echo "$released" >"$dir/built"
@@ -86,7 +84,7 @@ if [ -n "${PARLEY_SHARDS-}" ]; then
 	coproc stage { "$RELEASED_CLIENTS_STAGE" "$RELEASED_CLIENTS_SERVER"; } # it ends with this script
 	read -r RELEASED_CLIENTS_CONTROL <&"${stage[0]}"
 	export RELEASED_CLIENTS_CONTROL
-	options=(-test.parallel 1 -test.skip 'TestScenarios/restored|TestScenarios/././gateways')
+	options=(-test.parallel 2 -test.skip 'TestScenarios/././gateways')
 fi
 
 echo "Go SDK of ${released:0:7}:"

@@ -3,16 +3,15 @@ package scenario
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
+	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/parleychat/parley/internal/testcluster"
 )
-
-// errNeedsStandalone is the error of a step that saves or restores the data directory of a
-// cluster. A copy of all its directories would keep the incarnation, and so be no restore.
-var errNeedsStandalone = errors.New("the save and restore steps need a standalone server")
 
 // servers is one run of a standalone server, or of all nodes of a cluster.
 type servers []*server
@@ -48,6 +47,44 @@ func startServers(bin, dir string, flags []string, l *testcluster.Layout) (all s
 		return nil, errors.Join(err, errors.New(all.log()))
 	}
 	return all, nil
+}
+
+// saveCluster takes a backup. A copy of all directories would keep the incarnation, so clients
+// could not detect its restore.
+func (s *Stage) saveCluster() error {
+	if err := os.Mkdir(s.saved(), 0o700); err != nil {
+		return err
+	}
+	return s.command("backup", "create", s.saved(), "--data", testcluster.Data(s.data(), 0))
+}
+
+// restoreCluster replaces all nodes with a new cluster that starts from the backup.
+func (s *Stage) restoreCluster() error {
+	s.kill()
+	first, peers := testcluster.Data(s.data(), 0), s.cluster.Peers
+	attachments, err := testcluster.Attachments(s.data())
+	for i := range peers {
+		err = errors.Join(err, os.RemoveAll(testcluster.Data(s.data(), i)))
+	}
+	if err != nil {
+		return err
+	}
+	if err := s.command("backup", "restore", s.saved(), first); err != nil {
+		return err
+	}
+	err = s.command("cluster", "init", "--data", first, "--peers", strings.Join(peers, ","), "--cluster-listen", peers[0],
+		"--media-store", attachments, "--head-size", headSize)
+	if err != nil {
+		return err
+	}
+	return s.start()
+}
+
+func (s *Stage) command(args ...string) error {
+	if out, err := exec.Command(s.bin, args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("parley %s: %w:\n%s", strings.Join(args, " "), err, out)
+	}
+	return nil
 }
 
 func (all servers) log() string {

@@ -75,9 +75,6 @@ func TestScenarios(t *testing.T) {
 				name += "/gateways"
 			}
 			t.Run(s.File+"/"+name, func(t *testing.T) {
-				if testcluster.Wanted() && slices.ContainsFunc(s.Steps, func(step Step) bool { return step.Stage == "restore" }) {
-					t.Skip(errNeedsStandalone)
-				}
 				t.Parallel()
 				begun := time.Now()
 				if err := Play(t.Context(), control, &s, subprotocol); err != nil {

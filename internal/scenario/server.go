@@ -14,6 +14,8 @@ import (
 // startMax is how long a server may take until it is ready, and to stop.
 const startMax = time.Minute
 
+const headSize = "1MiB"
+
 // server is one run of `parley serve`.
 type server struct {
 	cmd    *exec.Cmd
@@ -25,7 +27,7 @@ type server struct {
 // startServer runs a server on a folder and waits until it is ready.
 func startServer(bin, dir string, flags []string) (*server, error) {
 	args := append([]string{"serve", "--dev", "--data", dir, "--listen", "127.0.0.1:0",
-		"--head-size", "1MiB", "--partitions", "16", "--disk-reserve", "16MiB", "--drain-timeout", "2s"}, flags...)
+		"--head-size", headSize, "--partitions", "16", "--disk-reserve", "16MiB", "--drain-timeout", "2s"}, flags...)
 	s := &server{cmd: exec.Command(bin, args...), log: &logged{}, ended: make(chan struct{})}
 	s.cmd.Stderr = s.log
 	// With --gateways it is several processes: a crash takes them all.

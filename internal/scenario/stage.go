@@ -19,11 +19,11 @@ type Stage struct {
 	root    string // holds data, and copy once it was saved
 	flags   []string
 	cluster *testcluster.Layout // nil for a standalone server
-	key     *auth.Key           // of the folder, which may be away while it is restored
 
 	mu      sync.Mutex // guards below
 	server  servers    // nil while it is down
 	proxies map[string]*proxy
+	key     *auth.Key // of the last run; a cluster's restore replaces it
 }
 
 // newStage starts a server that the binary bin is.
@@ -38,13 +38,6 @@ func newStage(bin string, flags []string) (*Stage, error) {
 	}
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(root))
-	}
-	keys := s.data()
-	if s.cluster != nil {
-		keys = testcluster.Data(keys, 0)
-	}
-	if s.key, _, err = auth.LoadOrCreateDevelopmentKey(keys); err != nil {
-		return nil, errors.Join(err, s.close())
 	}
 	return s, nil
 }
@@ -101,13 +94,18 @@ func (s *Stage) actor(name string) (url string, connections int, err error) {
 
 // token is one for a user.
 func (s *Stage) token(user string, ttl time.Duration) (string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return auth.Sign(s.key, auth.Claims{Tenant: parley.DefaultTenant, Subject: user, Expires: time.Now().Add(ttl)})
 }
 
 // do carries out a step that is about the network or the server.
 func (s *Stage) do(step *Step) error {
-	if s.cluster != nil && (step.Stage == "save" || step.Stage == "restore") {
-		return errNeedsStandalone
+	switch {
+	case s.cluster != nil && step.Stage == "save":
+		return s.saveCluster()
+	case s.cluster != nil && step.Stage == "restore":
+		return s.restoreCluster()
 	}
 	switch step.Stage {
 	case "start":
@@ -190,9 +188,18 @@ func (s *Stage) start() error {
 	if err != nil {
 		return err
 	}
+	keys := s.data()
+	if s.cluster != nil {
+		keys = testcluster.Data(keys, 0)
+	}
+	key, _, err := auth.LoadOrCreateDevelopmentKey(keys)
+	if err != nil {
+		run.kill()
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.server = run
+	s.server, s.key = run, key
 	return nil
 }
 

@@ -16,7 +16,7 @@ import { play } from "./play.mjs";
 import { Control } from "./stage.mjs";
 
 /** How many scenarios are played at once: most of each is waiting. */
-const atOnce = 4;
+const atOnce = process.env.PARLEY_SHARDS ? 2 : 4;
 
 const { values: options } = parseArgs({ options: { only: { type: "string", default: "" }, "with-go": { type: "boolean", default: false } } });
 
