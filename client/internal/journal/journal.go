@@ -222,10 +222,16 @@ func (d *DB) Update(f func(Tx) error) error {
 	if err != nil {
 		return err
 	}
+	failed := true
+	defer func() {
+		if failed { // also by a panic, as bbolt raises for a corrupt page: a deferred Close must not hang
+			tx.Rollback()
+		}
+	}()
 	if err := f(tx); err != nil {
-		tx.Rollback()
 		return err
 	}
+	failed = false
 	return tx.Commit(Synced)
 }
 

@@ -151,3 +151,20 @@ func TestFailedWriteIsPermanent(t *testing.T) {
 		t.Errorf("Begin after Close: %v", err)
 	}
 }
+
+func TestPanicRollsBack(t *testing.T) {
+	d := open(t, nil)
+	put(t, d, Synced, "a", "1")
+	func() {
+		defer func() { _ = recover() }()
+		check(t, d.Update(func(tx Tx) error {
+			check(t, tx.Set(bucket, []byte("b"), []byte("2")))
+			panic("a corrupt page")
+		}))
+	}()
+	locked := !d.mu.TryLock()
+	if d.mu.Unlock(); locked {
+		t.Error("the transaction has not ended")
+	}
+	expect(t, d, map[string]string{"a": "1"})
+}
