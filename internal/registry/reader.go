@@ -183,7 +183,7 @@ func (r *Reader) fill(u parley.UserID, flight uint64, gateways []Gateway) {
 
 // probe returns the buckets that cannot be read, and the first error.
 func (r *Reader) probe(ctx context.Context) (down Buckets, first error) {
-	first = r.connect()
+	first = r.connect(ctx)
 	for i, result := range r.do(ctx, lookupTimeout, BucketCount, func(b rueidis.Builder, i int) rueidis.Completed {
 		return b.Zrange().Key(r.bucketKey(Bucket(i))).Min("0").Max("0").Build()
 	}) {

@@ -17,7 +17,6 @@ import (
 	"math/bits"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -111,7 +110,7 @@ const retryEvery = 250 * time.Millisecond
 type store struct {
 	Options
 	option  rueidis.ClientOption
-	dialing sync.Mutex
+	dialing chan struct{} // holds a value during a dial
 	client  atomic.Pointer[rueidis.Client]
 }
 
@@ -121,16 +120,38 @@ func (s *store) init(o Options, invalidated func([]rueidis.RedisMessage)) (err e
 		InitAddress: o.Addresses, Username: o.Username, Password: o.Password, TLSConfig: o.TLS,
 		OnInvalidations: invalidated, DisableRetry: true,
 	}
+	s.dialing = make(chan struct{}, 1)
 	s.option.Dialer.KeepAlive = time.Second // also the interval of the client's pings
 	s.option.ClusterOption.ShardsRefreshInterval = 3 * time.Second
 	s.Options, err = o.withDefaults()
 	return err
 }
 
-// connect makes the client if there is none. It can take seconds.
-func (s *store) connect() error {
-	s.dialing.Lock()
-	defer s.dialing.Unlock()
+// connect makes the client if there is none. A dial can take seconds and cannot be canceled, so it
+// goes on alone when ctx ends: a leader that stops must not wait for Redis.
+func (s *store) connect(ctx context.Context) error {
+	if s.client.Load() != nil {
+		return nil
+	}
+	select {
+	case s.dialing <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	done := make(chan error, 1)
+	go func() {
+		defer func() { <-s.dialing }()
+		done <- s.dial()
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s *store) dial() error {
 	if s.client.Load() != nil {
 		return nil
 	}
@@ -141,7 +162,10 @@ func (s *store) connect() error {
 	return err
 }
 
+// close waits for a dial, and closes the client.
 func (s *store) close() {
+	s.dialing <- struct{}{}
+	defer func() { <-s.dialing }()
 	if c := s.client.Swap(nil); c != nil {
 		(*c).Close()
 	}

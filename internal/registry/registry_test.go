@@ -1,8 +1,11 @@
 package registry
 
 import (
+	"context"
+	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -255,6 +258,46 @@ func TestLostWrite(t *testing.T) {
 	if s := w.writer.Stats(); s.Rewrites != 1 {
 		t.Errorf("only one bucket lost data: %+v", s)
 	}
+}
+
+// With noeviction, a full Redis still renews leases. The entries that it refuses would expire unnoticed.
+func TestRedisOutOfMemory(t *testing.T) {
+	w := newWorld(t, standalone, time.Hour)
+	old := w.writer.Add(user(1))
+	eventually(t, "the write", func() bool { return old.Since() != 0 })
+	w.ask("CONFIG", "SET", "maxmemory", "1")
+	refused := w.writer.Add(parley.UserID{0: 2, 15: 1})
+	w.await("the failure", func() bool { return w.lost.Has(1) })
+	if s := w.writer.Stats(); s.Unreachable == 0 || old.Since() != 0 {
+		t.Errorf("the bucket still counts as written: %+v", s)
+	}
+	w.ask("CONFIG", "SET", "maxmemory", "0")
+	eventually(t, "the recovery", func() bool {
+		return old.Since() != 0 && refused.Since() != 0 && w.writer.Stats().Unreachable == 0
+	})
+	w.reaches("[{0 1}]", refused.user)
+}
+
+// A shard stops leading at every split and failover, and serves again only after that.
+func TestCloseDoesNotWaitForDial(t *testing.T) {
+	w := offline(t)
+	dialing, release := make(chan struct{}, 1), make(chan struct{})
+	defer close(release)
+	w.reader.option.InitAddress = []string{"never-dialed:1"}
+	w.reader.option.DialCtxFn = func(context.Context, string, *net.Dialer, *tls.Config) (net.Conn, error) {
+		signal(dialing)
+		<-release
+		return nil, net.ErrClosed
+	}
+	w.fanout.Leave(7)
+	w.fanout.Start()
+	<-dialing
+	closed := false
+	go func() {
+		w.fanout.Close()
+		w.locked(func() { closed = true })
+	}()
+	w.await("the fanout to close", func() bool { return closed })
 }
 
 func TestFailover(t *testing.T) {

@@ -79,6 +79,7 @@ type bucket struct {
 
 	confirmed, sent uint64 // write numbers
 	failures        int    // in a row
+	answered        bool   // Redis has renewed the lease since the last failure
 	renew, refresh  time.Duration
 }
 
@@ -209,7 +210,7 @@ type write struct {
 
 // round writes one batch, and returns its first error.
 func (w *Writer) round(ctx context.Context) error {
-	err := w.connect()
+	err := w.connect(ctx)
 	writes := w.plan()
 	results := w.do(ctx, writeTimeout, len(writes), func(b rueidis.Builder, i int) rueidis.Completed { return w.command(b, &writes[i]) })
 	if ctx.Err() != nil {
@@ -254,7 +255,7 @@ func (w *Writer) plan() (writes []write) {
 			continue
 		}
 		v := write{bucket: Bucket(i), confirmed: b.confirmed, number: b.confirmed}
-		if b.failures == 0 {
+		if b.failures == 0 || b.answered {
 			b.take(&v)
 		}
 		if len(v.add)+len(v.remove) > 0 || b.confirmed == 0 {
@@ -306,12 +307,19 @@ func (w *Writer) finish(v *write, intact bool, err error) bool {
 				b.pending[e] = struct{}{}
 			}
 		}
+		b.answered = false
 		if b.failures++; b.failures != failuresMax {
 			return true
 		}
 		b.since.Store(0)
 		w.stats.Unreachable++
 		return false
+	}
+	// A renewal does not end a failure: a Redis that is out of memory allows it, and refuses entries.
+	if intact && b.failures > 0 && !b.answered && len(b.pending) > 0 {
+		b.answered, b.confirmed = true, v.number
+		signal(w.wake)
+		return true
 	}
 	if b.failures >= failuresMax {
 		w.stats.Unreachable--
