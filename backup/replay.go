@@ -160,6 +160,9 @@ func (w *relog) isAll(ctx context.Context, b *Backup) (bool, error) {
 	if next := w.r.next; next != nil && (next.Incarnation != b.Incarnation || next.Record >= uint64(w.next)) {
 		return false, nil
 	}
+	if next := w.r.next; next != nil && next.Format == shardsFormat && next.Newest.After(b.Newest) { // it has no Record
+		return false, nil
+	}
 	for info, err := range w.r.store.List(ctx, logs) {
 		if err != nil {
 			return false, err
