@@ -79,7 +79,7 @@ func verifyStore(out io.Writer, dir string, source func(name string) segment.Sou
 	if c := r.Replica; c != nil {
 		_, _ = fmt.Fprintf(out, "cluster        %s, member %s\nraft log       to term %d, entry %d; digest %016x at entry %d\n", c.Cluster, cmp.Or(c.Member, "unknown"), c.LastTerm, c.Last, c.Digest, c.Index)
 		if c.From > 0 || int(c.To) < r.Partitions {
-			_, _ = fmt.Fprintf(out, "shard          partitions %d to %d; %d rows and messages of other shards are waiting to be removed\n", c.From, c.To-1, c.Foreign)
+			_, _ = fmt.Fprintf(out, "foreign        %d rows and messages of other shards, waiting to be removed\n", c.Foreign)
 		}
 		remedy = "if the other nodes have a majority, move the directory aside and start this node with an empty one"
 	}
