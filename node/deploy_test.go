@@ -37,6 +37,12 @@ func exposed(t *testing.T) map[string]bool {
 	for _, m := range exportedOfMembers {
 		names[m.name] = true
 	}
+	for _, m := range exportedOfRegistryWriters {
+		names[m.name] = true
+	}
+	for _, m := range exportedOfRegistryReaders {
+		names[m.name] = true
+	}
 	return names
 }
 

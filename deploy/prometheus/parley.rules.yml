@@ -189,6 +189,15 @@ groups:
           summary: "{{ $labels.instance }} cannot reach Redis."
           description: Messages are still delivered. Presence covers only users connected to this server.
 
+      - alert: ParleyRegistryFailing
+        # The counter catches lookups that keep failing while the gauges are 0 at each scrape.
+        expr: parley_registry_unreachable_buckets > 0 or parley_registry_impaired_shards > 0 or rate(parley_registry_lookups_failed_total[2m]) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the connection registry in Redis."
+          description: Messages are still delivered, some only by sync, and leaders hold more sessions. The log names the cause. Check Redis, its memory and its ACL, and that all processes have the same --redis and --redis-prefix.
+
       - alert: ParleyArchiveAway
         expr: parley_archive_failing == 1 or rate(parley_archive_reads_failed_total[5m]) > 0 or increase(parley_archive_sends_failed_total[1h]) > 2
         for: 5m
