@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // The limits of a commit.
@@ -130,7 +131,7 @@ func (s *Service) foreignDeviceKeys(ctx context.Context, users []parley.UserID) 
 	if err := d.Load(ctx, users...); err != nil {
 		return nil, err
 	}
-	return keys, scatter(ctx, s, callDeviceKeys, users, d.Home, func(some []parley.UserID) []parley.UserID { return some }, func(_ []int, found []DeviceKey) {
+	return keys, shard.Scatter(ctx, s.peers, callDeviceKeys, users, d.Home, func(some []parley.UserID) []parley.UserID { return some }, func(_ []int, found []DeviceKey) {
 		for _, k := range found {
 			keys[k.User] = append(keys[k.User], k)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // CreateDirects makes the conversations between pairs of users of a tenant, or
@@ -28,7 +29,7 @@ func (s *Service) CreateDirects(ctx context.Context, tenant parley.TenantID, pai
 	place := func(pair [2]parley.UserID) parley.PartitionID {
 		return s.engine.Partition(tenant, parley.DirectConversation(tenant, pair[0], pair[1]))
 	}
-	return scatter(ctx, s, callDirects, pairs, place, func(some [][2]parley.UserID) directsRequest { return directsRequest{tenant, some} }, nil)
+	return shard.Scatter(ctx, s.peers, callDirects, pairs, place, func(some [][2]parley.UserID) directsRequest { return directsRequest{tenant, some} }, nil)
 }
 
 // createDirects makes conversations of this shard.

@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/mlswire"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // KeyDirectory stores the MLS key packages of devices, and hands them out to the members of
@@ -187,7 +188,7 @@ func (x KeyDirectory) Claim(ctx context.Context, by parley.Identity, c parley.Co
 		return q
 	}
 	if x.s.shards != nil {
-		err = scatter(ctx, x.s, callClaim, members, func(i int) parley.PartitionID { return x.s.place(devices[i].User) }, ask, func(asked []int, keys []ClaimedKey) {
+		err = shard.Scatter(ctx, x.s.peers, callClaim, members, func(i int) parley.PartitionID { return x.s.place(devices[i].User) }, ask, func(asked []int, keys []ClaimedKey) {
 			for n, k := range keys {
 				claimed[members[asked[n]]] = k
 			}

@@ -76,7 +76,7 @@ const enrolTogether = 200
 // erased, so it belongs before the fence, on the shard that appends the command.
 func (x *shards) enrol(ctx context.Context, list []enrolment) error {
 	s := x.service
-	return scatter(ctx, s, callEnrol, list, func(e enrolment) parley.PartitionID { return s.place(e.User) },
+	return shard.Scatter(ctx, s.peers, callEnrol, list, func(e enrolment) parley.PartitionID { return s.place(e.User) },
 		func(some []enrolment) []enrolment { return some }, nil)
 }
 
@@ -146,7 +146,7 @@ func (s *Service) admitTo(ctx context.Context, t parley.TenantID, c parley.Conve
 func (s *Service) pass(users []parley.UserID, f func() error) error {
 	return s.fence.pass(users, func() error {
 		if s.shards != nil && s.shards.life.Err() != nil {
-			return errStopped
+			return shard.ErrStopped
 		}
 		return f()
 	})

@@ -27,7 +27,7 @@ var (
 // ServeShards answers the other shards of a cluster, if there are any. It must precede all other methods.
 func (p *PushAddresses) ServeShards() {
 	peers := PeersOf(p.service)
-	if peers == nil || len(peers.Map()) == 1 {
+	if !peers.Several() {
 		return
 	}
 	p.peers = peers

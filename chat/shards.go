@@ -39,8 +39,6 @@ type shards struct {
 // leaseTime replaces the directory's default in tests.
 var leaseTime time.Duration
 
-var errStopped = fmt.Errorf("%w: the shard's leader has stopped", parley.Unavailable)
-
 // PeersOf returns Options.Shard, which is nil on a standalone server.
 func PeersOf(s *Service) *shard.Peers { return s.peers }
 
@@ -133,16 +131,7 @@ type none = struct{}
 
 // handle answers a method with f. Refusals name their cause, since they arrive wrapped anyway.
 func handle[In, Out any](x *shards, m shard.Method[In, Out], f func(context.Context, In) (Out, error)) {
-	m.Handle(x.peers, func(ctx context.Context, in In) (Out, error) {
-		out, err := f(WithExplanations(ctx), in)
-		switch {
-		case x.life.Err() == nil:
-			return out, err
-		case m.Once:
-			return out, errStopped // the store may have been split meanwhile
-		}
-		return out, fmt.Errorf("%w: %w", parley.Stopping, errStopped) // the caller asks the next leader
-	})
+	m.HandleDuring(x.life, x.peers, func(ctx context.Context, in In) (Out, error) { return f(WithExplanations(ctx), in) })
 }
 
 // perform is handle for a method without a result.
@@ -161,31 +150,6 @@ func askAll[In, Out any](ctx context.Context, s *Service, m shard.Method[In, Out
 	return m.Each(ctx, s.peers, want, func(shard.Range) In { return in }, func(_ shard.Range, out Out) {
 		if got != nil {
 			got(out)
-		}
-	})
-}
-
-// scatter sends each item to the owner of its partition. ask makes a shard's request from its
-// items. got, which may be nil, is given their indexes and the answer.
-func scatter[T, In, Out any](ctx context.Context, s *Service, m shard.Method[In, Out], items []T, place func(T) parley.PartitionID, ask func([]T) In, got func([]int, Out)) error {
-	var want shard.Set
-	places, asked := make([]parley.PartitionID, len(items)), map[shard.Range][]int{}
-	for i, item := range items {
-		places[i] = place(item)
-		want.Add(places[i])
-	}
-	return m.Each(ctx, s.peers, want, func(r shard.Range) In {
-		var some []T
-		asked[r] = nil
-		for i, p := range places {
-			if r.Has(p) {
-				some, asked[r] = append(some, items[i]), append(asked[r], i)
-			}
-		}
-		return ask(some)
-	}, func(r shard.Range, out Out) {
-		if got != nil {
-			got(asked[r], out)
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 func (a *API) registerAdminUsers() {
@@ -84,7 +85,7 @@ func (a *API) importUsers(ctx context.Context, tenant parley.TenantID, in *users
 		}
 		changes[u.User] = change
 	}
-	return done(scatter(ctx, a, callPut, slices.Sorted(maps.Keys(changes)),
+	return done(shard.Scatter(ctx, a.peers, callPut.of(a), slices.Sorted(maps.Keys(changes)),
 		func(subject string) parley.PartitionID { return a.directory().HomeOf(tenant, subject) },
 		func(subjects []string) userImport {
 			q := userImport{Tenant: tenant}
@@ -92,7 +93,7 @@ func (a *API) importUsers(ctx context.Context, tenant parley.TenantID, in *users
 				q.Users = append(q.Users, importedUser{subject, optionalOf(changes[subject].Name), optionalOf(changes[subject].Picture)})
 			}
 			return q
-		}, func([]string, bool) {}))
+		}, nil))
 }
 
 type userImport struct {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -45,7 +44,7 @@ const callsPerRequest = 4
 // joinShards prepares the API for a cluster of several shards, if it is in one.
 func (a *API) joinShards() {
 	p := chat.PeersOf(a.service)
-	if p == nil || len(p.Map()) == 1 {
+	if !p.Several() {
 		return
 	}
 	a.peers, a.forwards, a.calls = p, make(chan struct{}, a.opts.RequestsMax), make(chan struct{}, callsPerRequest*a.opts.RequestsMax)
@@ -68,10 +67,7 @@ func (a *API) leaveShards() {
 }
 
 func (c call[In, Out]) serve(a *API) {
-	c.Handle(a.peers, func(ctx context.Context, in In) (out Out, err error) {
-		if a.closing.Err() != nil {
-			return out, parley.Stopping
-		}
+	c.HandleDuring(a.closing, a.peers, func(ctx context.Context, in In) (out Out, err error) {
 		select {
 		case a.calls <- struct{}{}:
 			defer func() { <-a.calls }()
@@ -81,13 +77,10 @@ func (c call[In, Out]) serve(a *API) {
 		}
 		ctx, cancel := context.WithTimeout(chat.WithExplanations(ctx), timeout)
 		defer cancel()
-		defer context.AfterFunc(a.closing, cancel)()
 		failures := a.directory().Failures()
 		out, err = c.run(a, ctx, in)
 		switch _, coded := errors.AsType[parley.Code](err); {
-		case err != nil && a.closing.Err() != nil:
-			err = parley.Stopping
-		case err != nil && !coded:
+		case err != nil && !coded && a.closing.Err() == nil:
 			_ = a.problemOf(err) // logs it
 			err = parley.Unavailable
 		case err == nil && !c.Once:
@@ -120,24 +113,10 @@ func (c call[In, Out]) exactly(ctx context.Context, a *API, r shard.Range, in In
 	return out, err
 }
 
-// scatter gives each shard the items in its partitions, concurrently. It calls got for the
-// shards that succeed, and returns an error if any fails.
-func scatter[T, In, Out any](ctx context.Context, a *API, c call[In, Out], items []T, partition func(T) parley.PartitionID, ask func([]T) In, got func([]T, Out)) error {
-	if a.peers == nil {
-		out, err := c.run(a, ctx, ask(items))
-		if err == nil {
-			got(items, out)
-		}
-		return err
-	}
-	var want shard.Set
-	for _, item := range items {
-		want.Add(partition(item))
-	}
-	in := func(r shard.Range) []T {
-		return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !r.Has(partition(item)) })
-	}
-	return c.Each(ctx, a.peers, want, func(r shard.Range) In { return ask(in(r)) }, func(r shard.Range, out Out) { got(in(r), out) })
+// of returns the method for shard.Scatter.
+func (c call[In, Out]) of(a *API) shard.Method[In, Out] {
+	c.Alone = func(ctx context.Context, in In) (Out, error) { return c.run(a, ctx, in) }
+	return c.Method
 }
 
 func (a *API) directory() chat.Directory { return chat.DirectoryOf(a.service) }

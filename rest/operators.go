@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 func (a *API) registerOperators() {
@@ -187,13 +188,13 @@ type inspection struct {
 
 func (a *API) inspectAll(ctx context.Context, q inspection) ([]Inspected, error) {
 	list := make([]Inspected, len(q.Conversations))
-	return list, scatter(ctx, a, callInspect, q.Conversations,
+	return list, shard.Scatter(ctx, a.peers, callInspect.of(a), q.Conversations,
 		func(c parley.ConversationID) parley.PartitionID { return a.partition(q.Tenant, c) },
 		func(some []parley.ConversationID) inspection { return inspection{q.Tenant, some, q.Listed} },
-		func(some []parley.ConversationID, out []Inspected) {
-			for i, c := range some {
+		func(asked []int, out []Inspected) {
+			for i, at := range asked {
 				out[i].Members = append([]Member{}, out[i].Members...) // gob turns an empty list into nil
-				list[slices.Index(q.Conversations, c)] = out[i]
+				list[at] = out[i]
 			}
 		})
 }
@@ -285,12 +286,12 @@ func (a *API) sendAs(ctx context.Context, tenant parley.TenantID, in *sendAsInpu
 		}
 	}
 	outcomes := make(map[parley.ConversationID]Outcome, len(distinct))
-	err = scatter(ctx, a, callSend, distinct,
+	err = shard.Scatter(ctx, a.peers, callSend.of(a), distinct,
 		func(c parley.ConversationID) parley.PartitionID { return a.partition(tenant, c) },
 		func(some []parley.ConversationID) mailing { return mailing{from, d, some, in.Key} },
-		func(some []parley.ConversationID, out []Outcome) {
-			for i, c := range some {
-				outcomes[c] = out[i]
+		func(asked []int, out []Outcome) {
+			for i, at := range asked {
+				outcomes[distinct[at]] = out[i]
 			}
 		})
 	if err != nil && (in.Key != "" || len(outcomes) == 0) { // without a key, a retry would repeat what other shards have stored

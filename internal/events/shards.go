@@ -34,36 +34,21 @@ const (
 
 // peersOf returns nil unless the store is one of several shards.
 func peersOf(s *chat.Service) *shard.Peers {
-	if p := chat.PeersOf(s); p != nil && len(p.Map()) > 1 {
+	if p := chat.PeersOf(s); p.Several() {
 		return p
 	}
 	return nil
 }
 
 func (h *Hub) serveShards() {
-	handle(h, callRead, h.read)
-	handle(h, callStats, func(context.Context, bool) (Stats, error) { return h.Stats(), nil })
-	handle(h, callEnable, func(ctx context.Context, _ bool) (bool, error) { return true, h.Enable(ctx) })
-	handle(h, callReplay, func(ctx context.Context, r replay) (bool, error) { return true, h.replay(ctx, r) })
-	handle(h, callTime, func(_ context.Context, p chat.Position) (at int64, _ error) {
+	term, p := h.opts.Term, h.peers
+	callRead.HandleDuring(term, p, h.read)
+	callStats.HandleDuring(term, p, func(context.Context, bool) (Stats, error) { return h.Stats(), nil })
+	callEnable.HandleDuring(term, p, func(ctx context.Context, _ bool) (bool, error) { return true, h.Enable(ctx) })
+	callReplay.HandleDuring(term, p, func(ctx context.Context, r replay) (bool, error) { return true, h.replay(ctx, r) })
+	callTime.HandleDuring(term, p, func(_ context.Context, p chat.Position) (at int64, _ error) {
 		_ = h.outbox.Read(p-1, func(c *chat.Change) bool { at = c.Time; return false }) // 0 if it is gone
 		return at, nil
-	})
-}
-
-// handle answers a method until the term ends.
-func handle[In, Out any](h *Hub, m shard.Method[In, Out], f func(context.Context, In) (Out, error)) {
-	m.Handle(h.peers, func(ctx context.Context, in In) (out Out, err error) {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		defer context.AfterFunc(h.opts.Term, cancel)()
-		if h.opts.Term.Err() == nil {
-			out, err = f(ctx, in)
-		}
-		if h.opts.Term.Err() != nil {
-			err = parley.Stopping
-		}
-		return out, err
 	})
 }
 

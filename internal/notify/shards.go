@@ -65,7 +65,7 @@ type delay struct {
 // joinShards returns nil unless there are other shards.
 func joinShards(s *chat.Service, addresses *chat.PushAddresses) *shards {
 	peers := chat.PeersOf(s)
-	if peers == nil || len(peers.Map()) == 1 {
+	if !peers.Several() {
 		return nil
 	}
 	callDevices.Handle(peers, func(ctx context.Context, users []parley.UserID) (map[parley.UserID]recipient, error) {

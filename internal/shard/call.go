@@ -34,6 +34,8 @@ type Method[In, Out any] struct {
 	Name string
 	// Once says that the call must not be repeated if it may have been carried out.
 	Once bool
+	// Alone answers Scatter in a store that has no other shards.
+	Alone func(context.Context, In) (Out, error)
 }
 
 type handler struct {
@@ -60,6 +62,30 @@ func (m Method[In, Out]) Handle(p *Peers, f func(context.Context, In) (Out, erro
 		}
 		return encode(&out)
 	}}
+}
+
+// ErrStopped says that a leader has stopped serving, and may have carried out the call.
+var ErrStopped = fmt.Errorf("%w: the shard's leader has stopped", parley.Unavailable)
+
+// HandleDuring is Handle for a function that is valid only during a term. The end of the term
+// cancels f and discards its result, because the store may have been split meanwhile. The
+// caller then asks the next leader, unless the method is Once.
+func (m Method[In, Out]) HandleDuring(term context.Context, p *Peers, f func(context.Context, In) (Out, error)) {
+	m.Handle(p, func(ctx context.Context, in In) (out Out, err error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(term, cancel)()
+		if term.Err() == nil {
+			out, err = f(ctx, in)
+		}
+		switch {
+		case term.Err() == nil:
+			return out, err
+		case m.Once:
+			return out, ErrStopped
+		}
+		return out, fmt.Errorf("%w: %w", parley.Stopping, ErrStopped)
+	})
 }
 
 // Call asks the owner of a partition.

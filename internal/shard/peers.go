@@ -83,6 +83,9 @@ func (p *Peers) Map() Map {
 	return m
 }
 
+// Several reports whether there are other shards. p may be nil.
+func (p *Peers) Several() bool { return p != nil && len(p.Map()) > 1 }
+
 // All returns the set of all partitions.
 func (p *Peers) All() Set { return Range{To: parley.PartitionID(p.cluster.Map().Partitions())}.Set() }
 

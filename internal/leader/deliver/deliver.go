@@ -68,7 +68,7 @@ func New(opts Options) *Deliverer {
 	}
 	d := &Deliverer{opts: opts, pusher: newPusher(opts)}
 	d.prefetcher, _ = opts.Sockets.(prefetcher)
-	if peers := chat.PeersOf(opts.Service); peers != nil && len(peers.Map()) > 1 {
+	if peers := chat.PeersOf(opts.Service); peers.Several() {
 		d.backlog = newBacklog(opts)
 	}
 	return d
