@@ -144,7 +144,7 @@ var testLayers = map[string][]string{
 	"bench":  {"internal/s3test"},                                                                                                                                          // a server for what is old
 	"link":   {"gateway"},                                                                                                                                                  // sockets at the other end
 
-	"cluster":                {"engine", "presence", "internal/mlswire/mlstest", "internal/leader/convert", "internal/leader/people", "internal/leader/request", "internal/leader/watch", "internal/shard", "internal/shard/shardtest", "internal/shared"},
+	"cluster":                {"link", "internal/tokenid", "engine", "presence", "internal/mlswire/mlstest", "internal/leader/convert", "internal/leader/people", "internal/leader/request", "internal/leader/watch", "internal/shard", "internal/shard/shardtest", "internal/shared"},
 	"internal/leader/send":   {"engine"},
 	"internal/leader/status": {"presence", "internal/shard/shardtest"},
 

@@ -68,6 +68,15 @@ func (s *Service) Admits(by parley.Identity, d parley.DeviceID) error {
 	return s.admit(by, &Device{ID: d})
 }
 
+// AdmitsToken returns parley.Revoked if a user has revoked the token with an ID; see Device.
+// It may wait for the user's home if that is another shard.
+func (d Directory) AdmitsToken(u parley.UserID, token [16]byte) error {
+	if d.s.foreign(u) {
+		return d.s.shards.admits(d.s.shards.life, u, &Device{Token: token})
+	}
+	return d.s.admit(parley.Identity{User: u}, &Device{Token: token})
+}
+
 // admits is Admits for a user of another shard.
 func (x *shards) admits(ctx context.Context, u parley.UserID, d *Device) error {
 	users, err := x.exact(ctx, u)

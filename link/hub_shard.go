@@ -88,9 +88,9 @@ func (h *Hub) home(who parley.Identity) parley.PartitionID {
 
 // admit checks a session that did not log in on its link. It returns why the session must be
 // closed, or 0.
-func (h *Hub) admit(s *seat, subject string, token [16]byte) (code wire.CloseCode, reason string) {
+func (h *Hub) admit(s *seat, subject string) (code wire.CloseCode, reason string) {
 	revoked := h.options.TokenRevoked
-	if revoked != nil && token != [16]byte{} && h.options.Shard.Has(h.home(s.who)) && revoked(s.who, token) {
+	if revoked != nil && s.token != [16]byte{} && h.options.Shard.Has(h.home(s.who)) && revoked(s.who, s.token) {
 		return wire.CloseRevoked, parley.Revoked.String()
 	}
 	var err error
@@ -106,6 +106,19 @@ func (h *Hub) admit(s *seat, subject string, token [16]byte) (code wire.CloseCod
 		return wire.CloseGoingAway, c.String()
 	}
 	return wire.CloseRevoked, parley.Revoked.String()
+}
+
+// EndRevokedTokens closes those of a user's sessions without a device ID for whose token ID
+// revoked returns true. Only a hub with a term knows the tokens.
+func (h *Hub) EndRevokedTokens(u parley.UserID, revoked func(token [16]byte) bool) {
+	for _, s := range h.people.of(u) {
+		if s.token == [16]byte{} || !revoked(s.token) {
+			continue
+		}
+		if p := h.port(s.session); p != nil {
+			p.end(s, wire.CloseRevoked, parley.Revoked.String())
+		}
+	}
 }
 
 // askingMax limits a gateway's concurrent calls of UserPartitions.

@@ -14,6 +14,7 @@ type seat struct {
 	session wire.SessionID
 	who     parley.Identity
 	device  parley.DeviceID
+	token   [16]byte // its ID, only in a cluster and without a device ID
 	opened  rank
 
 	// Guarded by the claim of the user.

@@ -259,9 +259,9 @@ func (p *port) settle(l login) bool {
 func (p *port) opened(f *fields) error {
 	id := wire.SessionID(f.u64())
 	s := &seat{session: p.global(id), who: f.identity(), device: parley.DeviceID(f.id()), opened: rank{time: int64(f.u64())}}
-	stream, token, subject := uint64(0), [16]byte{}, []byte(nil)
+	stream, subject := uint64(0), []byte(nil)
 	if p.hub.leads() {
-		s.opened.term, stream, token, subject = f.u64(), f.u64(), f.id(), f.bytes()
+		s.opened.term, stream, s.token, subject = f.u64(), f.u64(), f.id(), f.bytes()
 	}
 	if f.torn {
 		return f.err(kindOpened)
@@ -274,7 +274,7 @@ func (p *port) opened(f *fields) error {
 			p.end(s, e.code, e.reason)
 			return nil
 		}
-		if code, reason := p.hub.admit(s, string(subject), token); code != 0 {
+		if code, reason := p.hub.admit(s, string(subject)); code != 0 {
 			p.end(s, code, reason)
 			return nil
 		}

@@ -10,9 +10,15 @@ import (
 	"github.com/parleychat/parley/chat"
 )
 
-// Revocations closes the sessions of revoked devices and erased users that the request for the
-// revocation has not closed. That happens if their gateway has no link to the user's home, or if
-// a background job has begun the erasure. Set Devices before use.
+// TokenSockets are Sockets that know the token of each session without a device ID, as those
+// of a cluster do; see link.Hub.
+type TokenSockets interface {
+	EndRevokedTokens(u parley.UserID, revoked func(token [16]byte) bool)
+}
+
+// Revocations closes the sessions of revoked devices, revoked tokens and erased users that the
+// request for the revocation has not closed. That happens if their gateway has no link to the
+// user's home, or if a background job has begun the erasure. Set Devices before use.
 type Revocations struct {
 	Devices *Devices
 
@@ -51,13 +57,13 @@ func (r *Revocations) Run(sleep func(time.Duration) bool) {
 
 // check returns false if it must be repeated, because the user's home has not answered.
 func (r *Revocations) check(u parley.UserID) bool {
-	d := r.Devices
+	d, directory := r.Devices, chat.DirectoryOf(r.Devices.Service)
 	for _, session := range d.Sockets.Sessions(u, nil) {
 		id, open := d.Sockets.Device(session)
 		if !open {
 			continue
 		}
-		if !chat.DirectoryOf(d.Service).Current(u) { // Admits would wait
+		if !directory.Current(u) { // Admits would wait
 			return false
 		}
 		if err := d.Service.Admits(parley.Identity{User: u}, id); errors.Is(err, parley.Revoked) {
@@ -66,5 +72,14 @@ func (r *Revocations) check(u parley.UserID) bool {
 			return false
 		}
 	}
-	return true
+	answered := true
+	if sockets, ok := d.Sockets.(TokenSockets); ok {
+		sockets.EndRevokedTokens(u, func(token [16]byte) bool {
+			err := directory.AdmitsToken(u, token)
+			revoked := errors.Is(err, parley.Revoked)
+			answered = answered && (err == nil || revoked)
+			return revoked
+		})
+	}
+	return answered
 }
