@@ -145,6 +145,7 @@ var testLayers = map[string][]string{
 	"link":   {"gateway"},                                                                                                                                                  // sockets at the other end
 
 	"cluster":                {"link", "internal/tokenid", "engine", "presence", "internal/mlswire/mlstest", "internal/leader/convert", "internal/leader/people", "internal/leader/request", "internal/leader/watch", "internal/shard", "internal/shard/shardtest", "internal/shared"},
+	"rest":                   {"internal/shard/shardtest"},
 	"internal/leader/send":   {"engine"},
 	"internal/leader/status": {"presence", "internal/shard/shardtest"},
 

@@ -21,15 +21,21 @@ import (
 	"github.com/parleychat/parley/internal/replica"
 	"github.com/parleychat/parley/internal/shared"
 	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/rest"
 )
 
 // keysPath is where the leader lists (GET), adds (POST) and revokes (DELETE ?id=) API keys.
 // Each request may be repeated. The caller generates a key, and sends only its hash.
 const keysPath = "/cluster/keys"
 
+// keysChange is the answer to a POST or DELETE.
+type keysChange struct {
+	Unconfirmed []parley.PartitionID `json:"unconfirmed,omitempty"` // the shards that may not have it
+}
+
 // serveKeys adds the routes for API keys to the handler of shard 0's leader. It calls changed
-// before it answers a request that may have changed them.
-func serveKeys(mux *http.ServeMux, t shared.Table, changed func(context.Context)) {
+// before it answers a request that may have changed them; see rest.API.KeysChanged.
+func serveKeys(mux *http.ServeMux, t shared.Table, changed func(context.Context) []parley.PartitionID) {
 	keys := auth.NewSharedAPIKeys(t)
 	answer := func(w http.ResponseWriter, body any, err error) {
 		switch {
@@ -52,13 +58,11 @@ func serveKeys(mux *http.ServeMux, t shared.Table, changed func(context.Context)
 			return
 		}
 		err := keys.Add(key)
-		changed(r.Context())
-		answer(w, nil, err)
+		answer(w, keysChange{changed(r.Context())}, err)
 	})
 	mux.HandleFunc("DELETE "+keysPath, func(w http.ResponseWriter, r *http.Request) {
 		err := keys.Revoke(r.URL.Query().Get("id"))
-		changed(r.Context())
-		answer(w, nil, err)
+		answer(w, keysChange{changed(r.Context())}, err)
 	})
 }
 
@@ -90,6 +94,9 @@ func keysTransport(dial func(context.Context) (net.Conn, error)) *http.Transport
 
 // APIKeyClient manages the API keys of a standalone server or of a cluster.
 type APIKeyClient struct {
+	// Warn, unless it is nil, is called after a change that some shards have not confirmed.
+	Warn func(message string)
+
 	data   string          // of a standalone server
 	leader *http.Transport // nil for a standalone server
 }
@@ -128,7 +135,7 @@ func (c *APIKeyClient) Create(ctx context.Context, name string, tenant parley.Te
 	}
 	body, err := json.Marshal(key)
 	if err == nil {
-		_, err = c.call(ctx, http.MethodPost, "", body)
+		err = c.change(ctx, http.MethodPost, "", body, "rejects the key until it reaches shard 0")
 	}
 	return text, err
 }
@@ -150,8 +157,26 @@ func (c *APIKeyClient) Revoke(ctx context.Context, id string) error {
 	if c.leader == nil {
 		return auth.RevokeAPIKey(c.data, id)
 	}
-	_, err := c.call(ctx, http.MethodDelete, "?id="+url.QueryEscape(id), nil)
-	return err
+	return c.change(ctx, http.MethodDelete, "?id="+url.QueryEscape(id), nil,
+		fmt.Sprintf("accepts the key until it reaches shard 0, for at most %v; repeat the command to check again", rest.KeyCopyMaxAge))
+}
+
+// change is call for a change of the keys. effect says what a shard without the change does.
+func (c *APIKeyClient) change(ctx context.Context, method, query string, body []byte, effect string) error {
+	answer, err := c.call(ctx, method, query, body)
+	if err != nil {
+		return err
+	}
+	var change keysChange
+	if err := json.Unmarshal(answer, &change); err != nil {
+		return fmt.Errorf("read the leader's answer: %w", err)
+	}
+	if c.Warn != nil {
+		for _, id := range change.Unconfirmed {
+			c.Warn(fmt.Sprintf("shard %d has not confirmed the change, and %s", id, effect))
+		}
+	}
+	return nil
 }
 
 // call repeats a request until a leader has accepted or refused it.

@@ -229,7 +229,7 @@ func TestSharedOldDaysExpire(t *testing.T) {
 // serveKeysOf serves the leader's routes, and a node's tools socket that leads to them.
 func serveKeysOf(m *soleMember) (stop func()) {
 	leader, tools := http.NewServeMux(), http.NewServeMux()
-	serveKeys(leader, m.table, func(context.Context) {})
+	serveKeys(leader, m.table, func(context.Context) []parley.PartitionID { return nil })
 	port := httptest.NewServer(leader)
 	forwardKeys(tools, func(ctx context.Context) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", port.Listener.Addr().String())

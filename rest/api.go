@@ -160,7 +160,9 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	a.users = newRates(o.Rate, o.Burst, max(o.RequestsMax/8, 1))
 	a.admins = newRates(10*o.Rate, 10*o.Burst, max(o.RequestsMax/2, 1))
 	a.polls = newLongPolls(a.closing, o.RequestsMax)
-	a.joinShards()
+	if err := a.joinShards(); err != nil {
+		return nil, errors.Join(err, a.Close())
+	}
 	return a, nil
 }
 

@@ -42,18 +42,21 @@ var (
 const callsPerRequest = 4
 
 // joinShards prepares the API for a cluster of several shards, if it is in one.
-func (a *API) joinShards() {
+func (a *API) joinShards() (err error) {
 	p := chat.PeersOf(a.service)
 	if !p.Several() {
-		return
+		return nil
 	}
 	a.peers, a.forwards, a.calls = p, make(chan struct{}, a.opts.RequestsMax), make(chan struct{}, callsPerRequest*a.opts.RequestsMax)
-	a.copies = startKeyCopies(a.closing, p, a.opts.Shared)
+	if a.copies, err = startKeyCopies(a.closing, p, a.opts.Shared); err != nil {
+		return err
+	}
 	for _, c := range []interface{ serve(*API) }{
 		callEnter, callShow, callInspect, callExport, callPut, callSend, callList, callSync, callBadge, callJoined, callUsers, callConversations,
 	} {
 		c.serve(a)
 	}
+	return nil
 }
 
 // leaveShards waits for what joinShards has started. a.closing must be done.

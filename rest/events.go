@@ -102,7 +102,7 @@ func (f feedRoutes) await(ctx context.Context, tenant parley.TenantID, q events.
 		return events.Page{Cursor: q.Cursor}, nil
 	}
 	if err == nil { // the key may have been revoked meanwhile
-		_, err = f.api.keys.Check(ctx.Value(apiKeyKey{}).(string))
+		_, err = f.api.checkKey(ctx.Value(apiKeyKey{}).(string))
 	}
 	return page, err
 }

@@ -47,12 +47,16 @@ type keyLocation struct {
 // run makes a command's RunE from a function that uses the keys.
 func (l *keyLocation) run(f func(cmd *cobra.Command, keys *node.APIKeyClient, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
+		use := func(keys *node.APIKeyClient) error {
+			keys.Warn = func(message string) { cmd.PrintErrln("warning:", message) }
+			return f(cmd, keys, args)
+		}
 		if len(l.peers) == 0 {
 			keys, err := node.OpenAPIKeyClient(cmd.Context(), l.data)
 			if err != nil {
 				return err
 			}
-			return f(cmd, keys, args)
+			return use(keys)
 		}
 		credentials, err := peer.Load(l.credentials)
 		if err != nil {
@@ -66,7 +70,7 @@ func (l *keyLocation) run(f func(cmd *cobra.Command, keys *node.APIKeyClient, ar
 		cluster := peer.NewClient(l.peers, credentials)
 		cluster.Logger = slog.New(slog.DiscardHandler) // the command's error has the reason
 		defer cluster.Close()
-		return f(cmd, node.NewClusterAPIKeyClient(cluster.Shard(0).Dial), args)
+		return use(node.NewClusterAPIKeyClient(cluster.Shard(0).Dial))
 	}
 }
 

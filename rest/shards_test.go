@@ -1,0 +1,139 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/shard/shardtest"
+	"github.com/parleychat/parley/internal/shared"
+)
+
+// memoryTable is a shared.Table without replication.
+type memoryTable struct {
+	mu     sync.Mutex
+	values map[string][]byte
+}
+
+func (m *memoryTable) Get(key string) ([]byte, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.values[key]), nil
+}
+
+func (m *memoryTable) List(prefix, after string, limit int) (page []shared.Value, _ error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, key := range slices.Sorted(maps.Keys(m.values)) {
+		if strings.HasPrefix(key, prefix) && key > after && len(page) < limit {
+			page = append(page, shared.Value{Key: key, Value: m.values[key]})
+		}
+	}
+	return page, nil
+}
+
+func (m *memoryTable) Set(changes ...shared.Value) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, v := range changes {
+		if m.values[v.Key] = v.Value; v.Value == nil {
+			delete(m.values, v.Key)
+		}
+	}
+	return nil
+}
+
+func (*memoryTable) Confirm() error { return nil }
+
+// twoShards has the shards 0 and 1, of one partition each.
+type twoShards struct {
+	server
+	cluster *shardtest.Cluster
+	tables  [2]*memoryTable
+	key     string // an API key that both have
+}
+
+func newTwoShards(t *testing.T) *twoShards {
+	t.Parallel()
+	w := &twoShards{server: server{t: t}, cluster: shardtest.New(t, shard.NewMap(2, 1))}
+	key, text, err := auth.NewAPIKey("test", 0, auth.Scopes...)
+	w.check(err)
+	w.key = text
+	for i := range w.tables {
+		w.tables[i] = &memoryTable{values: map[string][]byte{}}
+		w.check(auth.NewSharedAPIKeys(w.tables[i]).Add(key))
+	}
+	return w
+}
+
+// lead starts a leader of a shard, with an empty store.
+func (w *twoShards) lead(i int) *API {
+	quiet := slog.New(slog.DiscardHandler)
+	o := chat.Options{Shard: w.cluster.Lead(w.cluster.Map()[i]), Shared: w.tables[i]}
+	o.Engine.Partitions, o.Engine.HeadSize, o.Engine.Logger = 2, 1<<20, quiet
+	s, err := chat.Open(vfs.NewMem(), "data", o)
+	w.check(err)
+	a, err := Open(s, alone{&server{service: s}}, Options{Shared: w.tables[i], Logger: quiet})
+	w.check(err)
+	w.t.Cleanup(func() { w.check(errors.Join(a.Close(), s.Close())) })
+	return a
+}
+
+func (w *twoShards) await(what string, holds func() bool) {
+	w.t.Helper()
+	for giveUp := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
+		if time.Now().After(giveUp) {
+			w.t.Fatal("never true:", what)
+		}
+	}
+}
+
+func TestKeyCopyExpires(t *testing.T) {
+	w := newTwoShards(t)
+	want := func(a *API, want error) {
+		t.Helper()
+		if _, err := a.checkKey(w.key); !errors.Is(err, want) {
+			t.Fatalf("the key's check returned %v, want %v", err, want)
+		}
+	}
+	a := w.lead(1)
+	want(a, nil)
+	a.copies.refreshed.Store(new(time.Now().Add(-KeyCopyMaxAge - time.Second)))
+	want(a, parley.Unavailable)
+	if a.copies.refresh(t.Context()) == nil {
+		t.Fatal("a refresh without shard 0 succeeded")
+	}
+	a.stop()
+	a = w.lead(1)
+	want(a, parley.Unavailable)
+
+	w.lead(0)
+	w.await("a refresh", func() bool { return a.copies.refresh(t.Context()) == nil })
+	want(a, nil)
+	a.stop()
+	a.copies.running.Wait()
+	w.cluster.Stop(0)
+	want(w.lead(1), nil)
+}
+
+func TestKeysChangedNamesSilentShards(t *testing.T) {
+	w := newTwoShards(t)
+	a := w.lead(0)
+	if got := a.KeysChanged(context.Background()); !slices.Equal(got, []parley.PartitionID{1}) {
+		t.Errorf("the unconfirmed shards are %v", got)
+	}
+	w.lead(1)
+	w.await("all shards confirm", func() bool { return a.KeysChanged(context.Background()) == nil })
+}
