@@ -235,12 +235,20 @@ func (s *Service) LastSeen(u parley.UserID) time.Time {
 // conversations are marked. If that fails the device stays revoked; repeat the call, or
 // KeyDirectory.FinishRevocations completes it.
 func (s *Service) Revoke(ctx context.Context, by parley.Identity, d parley.DeviceID) error {
+	finish, err := BeginRevoke(ctx, s, by, d)
+	return cmp.Or(finish(), err)
+}
+
+// BeginRevoke is the part of Service.Revoke after which the device is no longer admitted. Call
+// finish for the rest, also after an error. It waits for all of the user's shards.
+func BeginRevoke(ctx context.Context, s *Service, by parley.Identity, d parley.DeviceID) (finish func() error, err error) {
+	finish = func() error { return nil }
 	if s.foreign(by.User) {
-		return forward(ctx, s, callRevoke, s.place(by.User), deviceRequest{by, d})
+		return finish, forward(ctx, s, callRevoke, s.place(by.User), deviceRequest{by, d})
 	}
-	err := s.appendAccount(ctx, by, kindRevoke, appendDevice(nil, by.User, d))
-	if err != nil && !errors.Is(err, parley.BadRequest) { // an evicted device is unknown, but can be pending
-		return err
+	err = s.appendAccount(ctx, by, kindRevoke, appendDevice(nil, by.User, d))
+	if err == nil || errors.Is(err, parley.BadRequest) { // an evicted device is unknown, but can be pending
+		finish = func() error { return KeysOf(s).finishRevocationsOf(ctx, by.User) }
 	}
-	return cmp.Or(KeysOf(s).finishRevocationsOf(ctx, by.User), err)
+	return finish, err
 }

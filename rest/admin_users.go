@@ -163,13 +163,15 @@ func (a *API) revokeDevices(ctx context.Context, tenant parley.TenantID, in *OfU
 	if err != nil {
 		return nil, err
 	}
-	for _, d := range a.service.Devices(who) {
-		if err := a.sessions.RevokeDevice(ctx, who, d.ID); err != nil {
-			return nil, err
-		}
+	devices := a.service.Devices(who)
+	errs := make([]error, len(devices))
+	var revoking sync.WaitGroup
+	for i, d := range devices { // concurrently, because each can wait for a shard that is down
+		revoking.Go(func() { errs[i] = a.sessions.RevokeDevice(ctx, who, d.ID) })
 	}
+	revoking.Wait()
 	a.sessions.Dismiss(who.User) // also devices beyond the number that an account lists
-	return done(nil)
+	return done(cmp.Or(errs...))
 }
 
 // OfDevice names a device in the path.

@@ -117,7 +117,7 @@ func Start(o Options) *Leader {
 	l.Sessions = &people.Sessions{Service: s, Replies: l.Replies, Verify: o.Verify, Registry: o.Registry, Seen: l.Seen, BodyMax: o.BodyMax}
 	l.Devices = &people.Devices{Service: s, Sockets: o.Sockets, Seen: l.Seen, Push: o.Push}
 	revocations := &people.Revocations{Devices: l.Devices}
-	l.Sessions.Revocations = revocations
+	l.Sessions.Revocations, l.Devices.Revocations = revocations, revocations
 	l.Presence = people.NewPresence(common)
 	l.Profiles = people.NewProfiles(l.Presence, l.Files)
 

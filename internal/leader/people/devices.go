@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,8 @@ type Devices struct {
 	Sockets Sockets
 	Seen    *lastseen.Tracker
 	Push    chat.PushRegistry // nil if the server sends no notifications
+
+	Revocations *Revocations
 }
 
 // List is the work.Handler of a request for the user's devices. Clients without a device ID appear
@@ -51,35 +54,38 @@ func (d *Devices) List(_ context.Context, j *work.Job) (*wire.ServerMessage, err
 	return &wire.ServerMessage{Devices: out}, nil
 }
 
-// HandleRevoke is the work.Handler of a request to revoke a device. Its sessions are closed after
-// the reply, so that a client which revokes itself still gets that.
+// HandleRevoke is the work.Handler of a request to revoke a device. A device that revokes itself
+// is closed after the reply, unless other shards delay that for seconds.
 func (d *Devices) HandleRevoke(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	var id parley.DeviceID
 	copy(id[:], j.Request.RevokeDevice.Device)
-	revoked, err := d.revoke(ctx, j.Who, id)
-	if revoked {
-		j.Then = func() { d.disconnect(j.Who.User, id) }
+	if own, open := d.Sockets.Device(j.Session); !open || own != id {
+		return work.Done(d.Revoke(ctx, j.Who, id))
 	}
-	return work.Done(err)
+	return work.Done(d.revoke(ctx, j.Who, id, func() {
+		j.Then = func() { d.disconnect(j.Who.User, id) }
+		if chat.PeersOf(d.Service).Several() {
+			d.Revocations.Recheck(j.Who.User)
+		}
+	}))
 }
 
 // Revoke revokes a device and closes its sessions.
 func (d *Devices) Revoke(ctx context.Context, who parley.Identity, id parley.DeviceID) error {
-	revoked, err := d.revoke(ctx, who, id)
-	if revoked {
-		d.disconnect(who.User, id)
-	}
-	return err
+	return d.revoke(ctx, who, id, func() { d.disconnect(who.User, id) })
 }
 
-// revoke reports whether the device's sessions must be closed. That can be so after an error, if
-// not all of its encrypted conversations are marked yet.
-func (d *Devices) revoke(ctx context.Context, who parley.Identity, id parley.DeviceID) (bool, error) {
-	err := d.Service.Revoke(ctx, who, id)
+// revoke calls revoked if the device's sessions must be closed. It does so before it marks the
+// user's encrypted conversations, which can fail or wait for another shard.
+func (d *Devices) revoke(ctx context.Context, who parley.Identity, id parley.DeviceID, revoked func()) error {
+	finish, err := chat.BeginRevoke(ctx, d.Service, who, id)
 	if errors.Is(err, parley.BadRequest) && d.Seen.Connected(who.User, id) {
 		err = nil // it was evicted from the list; if it reconnects, it is listed and can be revoked
 	}
-	return err == nil || errors.Is(d.Service.Admits(who, id), parley.Revoked), err
+	if err == nil || errors.Is(d.Service.Admits(who, id), parley.Revoked) {
+		revoked()
+	}
+	return cmp.Or(finish(), err)
 }
 
 func (d *Devices) disconnect(u parley.UserID, id parley.DeviceID) {
