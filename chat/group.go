@@ -67,6 +67,9 @@ func (s *Service) Add(ctx context.Context, by parley.Identity, c parley.Conversa
 	if len(fresh) == 0 {
 		fresh = users // it changes nothing, if the user may at all
 	}
+	if err := s.mayEnrol(ctx, by, c, kindAdd, fresh); err != nil {
+		return err
+	}
 	return s.admitTo(ctx, by.Tenant, c, fresh, func() error { return s.appendTo(ctx, by, c, kindAdd, appendAdd(nil, c, by.User, fresh)) })
 }
 
@@ -76,6 +79,9 @@ func (s *Service) follow(ctx context.Context, by parley.Identity, c parley.Conve
 		return err
 	}
 	if err := s.checkActor(by); err != nil {
+		return err
+	}
+	if err := s.mayEnrol(ctx, by, c, kindFollow, users); err != nil {
 		return err
 	}
 	p, cmds := s.engine.Partition(by.Tenant, c), make([]engine.Command, len(users))

@@ -127,6 +127,28 @@ func (x *shards) recordSome(list []enrolment) error {
 	return x.values.Set(changes...)
 }
 
+// mayEnrol refuses a caller whose role does not allow adding users, as apply would. A recorded
+// partition is never removed, so this must precede admitTo. Apply checks the role again.
+func (s *Service) mayEnrol(ctx context.Context, by parley.Identity, c parley.ConversationID, kind uint8, users []parley.UserID) error {
+	if s.shards == nil || len(users) == 0 {
+		return nil
+	}
+	code := parley.OK
+	err := s.lookRow(ctx, by.Tenant, c, func(row conversation, _ parley.Seq) {
+		switch caller := row.member(by.User); {
+		case by.User.IsZero(): // the backend
+		case caller.none():
+			code = parley.NotMember
+		case !caller.may(toAdd):
+			code = parley.NotAllowed
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return explain(ctx, kind, code)
+}
+
 // admitTo runs f, which gives users a conversation of this shard, unless one is being erased.
 func (s *Service) admitTo(ctx context.Context, t parley.TenantID, c parley.ConversationID, users []parley.UserID, f func() error) error {
 	if s.shards != nil {
