@@ -351,7 +351,7 @@ func register[I, O any](a *API, op huma.Operation, f func(ctx context.Context, i
 		defer cancel()
 		failures := a.directory().Failures()
 		out, err := f(ctx, in)
-		if err == nil && op.Method == http.MethodGet {
+		if err == nil && (op.Method == http.MethodGet || lacksName(out)) {
 			err = a.named(failures)
 		}
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -135,4 +136,18 @@ func (a *API) named(failures uint64) error {
 		return fmt.Errorf("%w: the home shard of a user does not answer", parley.Unavailable)
 	}
 	return nil
+}
+
+// lacksName reports whether the answer to a write shows a user as erased. Other writes must not
+// fail with named: they have been carried out, and the lookup was another request's.
+func lacksName(out any) bool {
+	switch o := out.(type) {
+	case *content[Conversation]:
+		return o.Body.Peer != nil && o.Body.Peer.User == ""
+	case *content[Inspected]:
+		return slices.ContainsFunc(o.Body.Members, func(m Member) bool { return m.User == "" })
+	case *content[Invitation]:
+		return o.Body.By == ""
+	}
+	return false
 }

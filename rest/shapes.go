@@ -182,8 +182,8 @@ func (a *API) conversations(list []chat.State) []Conversation {
 }
 
 func (a *API) member(m *chat.Member) Member {
-	p, _ := a.service.Profile(m.User)
-	return Member{a.subject(m.User), roleOf(m.Role), uint64(m.Delivered), uint64(m.Read), p.Name, p.Picture}
+	subject, p := a.service.Person(m.User)
+	return Member{subject, roleOf(m.Role), uint64(m.Delivered), uint64(m.Read), p.Name, p.Picture}
 }
 
 func (a *API) members(list []chat.Member) []Member {

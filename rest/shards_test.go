@@ -5,6 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -136,4 +138,29 @@ func TestKeysChangedNamesSilentShards(t *testing.T) {
 	}
 	w.lead(1)
 	w.await("all shards confirm", func() bool { return a.KeysChanged(context.Background()) == nil })
+}
+
+// The handlers stand for one whose user has left the cache while its shard is down.
+func TestWriteFailsIfItsAnswerLacksAName(t *testing.T) {
+	w := newTwoShards(t)
+	a := w.lead(0)
+	var peer chat.Member
+	for peer.User[0] = 1; a.directory().IsHome(peer.User); {
+		peer.User[0]++
+	}
+	for path, show := range map[string]func(Member) Conversation{
+		"/direct": func(m Member) Conversation { return Conversation{Peer: &m} },
+		"/group":  func(Member) Conversation { return Conversation{} },
+	} {
+		forOperators(a, operation(http.MethodPost, path, path, ""), auth.ScopeUsers, func(context.Context, parley.TenantID, *struct{}) (*content[Conversation], error) {
+			return answer(show(a.member(&peer)), nil)
+		})
+	}
+	for path, want := range map[string]int{"/v1/direct": http.StatusServiceUnavailable, "/v1/group": http.StatusOK} {
+		q, got := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, nil), httptest.NewRecorder()
+		q.Header.Set("Authorization", "Bearer "+w.key)
+		if a.ServeHTTP(got, q); got.Code != want {
+			t.Errorf("%s: status %d, want %d: %s", path, got.Code, want, got.Body)
+		}
+	}
 }
