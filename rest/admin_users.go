@@ -170,8 +170,11 @@ func (a *API) revokeDevices(ctx context.Context, tenant parley.TenantID, in *OfU
 		revoking.Go(func() { errs[i] = a.sessions.RevokeDevice(ctx, who, d.ID) })
 	}
 	revoking.Wait()
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
+	}
 	a.sessions.Dismiss(who.User) // also devices beyond the number that an account lists
-	return done(cmp.Or(errs...))
+	return done(nil)
 }
 
 // OfDevice names a device in the path.
