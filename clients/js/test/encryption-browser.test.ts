@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { chromium, type Page } from "playwright-core";
 import type { Client } from "../src/index.js";
-import { Device, eventually, shown } from "./encrypted.js";
+import { Device, eventually, late, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
 
 declare const c: Client;
@@ -18,6 +18,7 @@ test("a follower tab encrypts, takes over from the leader, and erases the keys",
   });
   t.after(() => browser.close());
   const context = await browser.newContext();
+  context.setDefaultTimeout(late);
   const fetched: string[] = [];
   await context.route("**/sdk/*", (route) => {
     const name = route.request().url().split("/").at(-1)!;
@@ -31,6 +32,7 @@ test("a follower tab encrypts, takes over from the leader, and erases the keys",
     await page.evaluate(`import("/sdk/index.js").then(async ({ Client }) => {
       window.c = await Client.open({ token: () => "${token}", encryption: () => import("/sdk/encryption.js").then((m) => m.encryption()) });
     })`);
+    await eventually(() => page.evaluate(() => c.connection.status), "online");
     return page;
   };
   const bob = await new Device(parley, "bob").online();

@@ -4,8 +4,7 @@ import { after, before, test } from "node:test";
 import { fromHex } from "../src/wire/bytes.js";
 import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
-import { Device, eventually, shown } from "./encrypted.js";
-import { until } from "./fake.js";
+import { agree, Device, eventually, shown, until } from "./encrypted.js";
 import { Parley } from "./parley.js";
 
 let parley: Parley;
@@ -147,6 +146,8 @@ for (const proof of ["listed", "sent", "decrypted"]) {
       return [m];
     };
     await ann.c.describe(id, { encrypted: true });
+    // A page that arrives before Ann has the group would be taken as it is, because it precedes the false start.
+    await agree(id, ann, bob);
     const secrets = proof === "listed" ? [] : ["secret"];
     await (proof === "sent" ? ann : bob).say(id, ...secrets);
     await bob.c.send(id, "reply", { replyTo: 1 });

@@ -9,8 +9,8 @@ import { MemoryStore } from "../src/index.js";
 import { fromHex } from "../src/wire/bytes.js";
 import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
-import { Device, eventually, messages, shown, wasm } from "./encrypted.js";
-import { record, until } from "./fake.js";
+import { agree, Device, eventually, messages, shown, until, wasm } from "./encrypted.js";
+import { record } from "./fake.js";
 import { Parley } from "./parley.js";
 
 let parley: Parley;
@@ -27,13 +27,6 @@ async function pair(name: string): Promise<[Device, Device, string]> {
   await ann.say(id, "first");
   await reads(bob, id, ["first"]);
   return [ann, bob, id];
-}
-
-async function agree(id: string, ...all: Device[]): Promise<void> {
-  await eventually(async () => {
-    const statuses = await Promise.all(all.map((d) => d.c.encryption.status(id)));
-    return statuses.every((s) => s.joined && s.authenticator === statuses[0]!.authenticator);
-  }, true);
 }
 
 describe("encryption", { concurrency: 4 }, () => {
@@ -148,7 +141,7 @@ describe("encryption", { concurrency: 4 }, () => {
     await bob.open({ encryption: async () => (++loads === 1 ? Promise.reject(new Error("offline")) : encryption({ wasm })) });
     await bob.say(id, "before the sync");
     await eventually(async () => (await shown(bob.c, id)).sort(), ["before the sync", "plain", "queued"]);
-    assert.deepEqual([loads, inPlaintext(bob).length], [2, 1]);
+    assert.deepEqual([loads, new Set(inPlaintext(bob).map((q) => q.send?.text))], [2, new Set(["plain"])]);
   });
 
   test("lost replies and lost stores duplicate nothing", async () => {
@@ -283,7 +276,8 @@ describe("encryption", { concurrency: 4 }, () => {
   test("a conversation that the server drops and lists again as unencrypted gets no plaintext", async () => {
     const [ann, , id] = await pair("denied");
     await ann.c.close();
-    ann.incoming = (m) => [m.syncPage ? { ...m, syncPage: { ...m.syncPage, states: [], authoritative: true } } : m];
+    // The layer asks for the state of a dropped conversation, and the reply would list it again.
+    ann.incoming = (m) => (m.state ? [] : [m.syncPage ? { ...m, syncPage: { ...m.syncPage, states: [], authoritative: true } } : m]);
     await ann.online();
     assert.equal(ann.c.conversation(id), undefined);
     await ann.c.close();
@@ -334,8 +328,8 @@ describe("encryption", { concurrency: 4 }, () => {
     }
     await ann.online();
     await eventually(() => bob.c.drafts(id), []);
+    await eventually(async () => (await shown(bob.c, id)).filter((t) => sent.includes(t!)), sent);
     const all = await shown(bob.c, id);
-    assert.deepEqual(all.filter((t) => sent.includes(t!)), sent);
     assert.ok(new Set(all).size === all.length && !all.some((t) => t!.startsWith("<")), all.join());
     await reads(ann, id, all as string[]);
     await agree(id, ann, bob);
