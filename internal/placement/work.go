@@ -16,6 +16,10 @@ type work struct {
 	plan   *plan
 	turns  chan struct{} // one for each shard that is changing
 	shards sync.WaitGroup
+
+	// splitting is held until a split's child has a leader. A split pauses its shard while the
+	// nodes write and open a store, and splits at the same time would lengthen each other's pauses.
+	splitting sync.Mutex
 }
 
 // run returns when every shard is as planned, or ctx ends.
@@ -99,6 +103,11 @@ func (w *work) state(ctx context.Context, id shard.ID) (State, error) {
 }
 
 func (w *work) do(ctx context.Context, step Step) {
+	paced := step.Action == Split && !w.plan.Founding
+	if paced {
+		w.splitting.Lock()
+		defer w.splitting.Unlock()
+	}
 	attempt, cancel := context.WithTimeout(ctx, stepMax)
 	defer cancel()
 	// A deposed leader must not follow a plan that its successor has replaced.
@@ -110,5 +119,19 @@ func (w *work) do(ctx context.Context, step Step) {
 		w.note(step.Shard, "")
 	} else if ctx.Err() == nil {
 		w.note(step.Shard, err.Error())
+	}
+	if paced && err == nil {
+		w.awaitLeader(ctx, step.At)
+	}
+}
+
+// awaitLeader returns when a shard has a leader, or after askMax.
+func (w *work) awaitLeader(ctx context.Context, id shard.ID) {
+	ctx, cancel := context.WithTimeout(ctx, askMax)
+	defer cancel()
+	for ; ctx.Err() == nil; sleep(ctx, pollEvery) {
+		if _, err := w.state(ctx, id); err == nil {
+			return
+		}
 	}
 }
