@@ -137,12 +137,12 @@ var layers = map[string][]string{
 // thing that is tested. Every test may also import the one file system, to be on
 // a disk in memory.
 var testLayers = map[string][]string{
-	"verify": {"chat", "engine", "tiering/object", "internal/replica", "internal/mlswire/mlstest"},                                                                         // a folder to judge
-	"chat":   {"tiering/object", "internal/shard/shardtest", "tiering/segment", "internal/mlswire/mlstest"},                                                                // a place for what is old, to lose it
-	"demo":   {"node", "verify"},                                                                                                                                           // a server to live on, and a judge of the folder
-	"node":   {"internal/redistest", "internal/s3test", "internal/push/pushtest", "internal/kafkatest", "tiering/segment", "internal/mlswire", "internal/mlswire/mlstest"}, // a cluster to lose, and a place for files
-	"bench":  {"internal/s3test"},                                                                                                                                          // a server for what is old
-	"link":   {"gateway"},                                                                                                                                                  // sockets at the other end
+	"verify": {"chat", "engine", "tiering/object", "internal/replica", "internal/mlswire/mlstest"},                                                                                           // a folder to judge
+	"chat":   {"tiering/object", "internal/shard/shardtest", "tiering/segment", "internal/mlswire/mlstest"},                                                                                  // a place for what is old, to lose it
+	"demo":   {"node", "verify"},                                                                                                                                                             // a server to live on, and a judge of the folder
+	"node":   {"internal/child", "internal/redistest", "internal/s3test", "internal/push/pushtest", "internal/kafkatest", "tiering/segment", "internal/mlswire", "internal/mlswire/mlstest"}, // a cluster to lose, and a place for files
+	"bench":  {"internal/s3test"},                                                                                                                                                            // a server for what is old
+	"link":   {"gateway"},                                                                                                                                                                    // sockets at the other end
 
 	"cluster":                {"link", "internal/tokenid", "engine", "presence", "internal/mlswire/mlstest", "internal/leader/convert", "internal/leader/people", "internal/leader/request", "internal/leader/watch", "internal/shard", "internal/shard/shardtest", "internal/shared"},
 	"rest":                   {"internal/shard/shardtest"},
@@ -159,7 +159,8 @@ var testLayers = map[string][]string{
 
 	"internal/shard":     {"internal/shard/shardtest"},
 	"internal/directory": {"internal/shard/shardtest"},
-	"internal/bus":       {"internal/natstest"},
+	"internal/bus":       {"internal/child", "internal/natstest"},
+	"internal/member":    {"internal/child"},
 	"internal/push":      {"internal/push/pushtest"},
 	"internal/kafka":     {"internal/kafkatest", "internal/child"},
 	"internal/crashtest": {"internal/kafkatest", "internal/child"},

@@ -3,6 +3,7 @@ package bus
 import (
 	"bytes"
 	"crypto/rand"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/natstest"
 )
 
@@ -22,7 +24,7 @@ func must[T any](v T, err error) T {
 }
 
 // The node's address is a closed port, so only a tunnel reaches it.
-const node = "127.0.0.1:1"
+var node = fmt.Sprint("127.0.0.1:", must(child.FreePort()))
 
 // start returns a bus in each region. The first serves an echo server as node, and under its own address.
 func start(t *testing.T) (regions *natstest.Regions, buses [2]*Bus, echo string) {

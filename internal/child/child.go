@@ -7,15 +7,25 @@ import (
 	"math/rand/v2"
 	"net"
 	"strconv"
+	"sync"
 )
 
+// claims keeps the sockets of FreePort open until the process ends.
+var claims sync.Map
+
 // FreePort finds one below those that the system gives to outgoing connections,
-// so that a server which comes back finds its port free.
+// so that a server which comes back finds its port free. It holds the UDP port of
+// the same number, so that no other call returns it, in this process or another.
 func FreePort() (int, error) {
 	for range 100 {
 		port := 20000 + rand.IntN(12000)
-		l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
-		if err == nil {
+		address := "127.0.0.1:" + strconv.Itoa(port)
+		claim, err := net.ListenPacket("udp", address)
+		if err != nil {
+			continue
+		}
+		claims.Store(port, claim)
+		if l, err := net.Listen("tcp", address); err == nil {
 			return port, l.Close()
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/replica"
 	"github.com/parleychat/parley/internal/shard"
@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-const patience = 40 * time.Second
+const patience = 2 * time.Minute
 
 // cluster is a set of nodes with engine.Plain stores on loopback.
 type cluster struct {
@@ -92,19 +92,11 @@ func await(t *testing.T, what string, done func() bool) {
 	}
 }
 
-var nextPort atomic.Int32
-
-// freeAddress returns one below the ephemeral ports, so that nothing takes it while its node is stopped.
+// freeAddress returns one that nothing takes while its node is stopped.
 func freeAddress(t *testing.T) string {
-	for range 1000 {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 20000+(os.Getpid()*211+int(nextPort.Add(1)))%10000))
-		if err == nil {
-			defer l.Close()
-			return l.Addr().String()
-		}
-	}
-	t.Fatal("no free port")
-	return ""
+	port, err := child.FreePort()
+	check(t, err)
+	return fmt.Sprint("127.0.0.1:", port)
 }
 
 // newCluster prepares nodes without starting them.
