@@ -40,14 +40,14 @@ func openLink(to string, delay time.Duration) (*link, error) {
 				continue
 			}
 			context.AfterFunc(ctx, func() { _ = out.Close() })
-			l.copy(out, in, delay, cancel)
-			l.copy(in, out, delay, cancel)
+			l.copy(ctx, out, in, delay, cancel)
+			l.copy(ctx, in, out, delay, cancel)
 		}
 	})
 	return l, nil
 }
 
-func (l *link) copy(to, from net.Conn, delay time.Duration, done func()) {
+func (l *link) copy(ctx context.Context, to, from net.Conn, delay time.Duration, done func()) {
 	type chunk struct {
 		due  time.Time
 		data []byte
@@ -67,6 +67,9 @@ func (l *link) copy(to, from net.Conn, delay time.Duration, done func()) {
 		defer done()
 		for c := range chunks {
 			time.Sleep(time.Until(c.due))
+			if ctx.Err() != nil { // the connections are closed only some time after a cut
+				continue
+			}
 			if _, err := to.Write(c.data); err != nil {
 				done()
 			}
