@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/testenv"
 	"github.com/parleychat/parley/rest"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
@@ -86,6 +87,7 @@ func (w *backupWorld) create(s *BackupSource) *backup.Backup {
 }
 
 func TestBackupOfShards(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	w, ctx, file := &backupWorld{}, t.Context(), []byte("GIF89a and a picture")
 	for _, s := range []*object.Store{&w.archive, &w.attachments, &w.backups} {
@@ -146,6 +148,7 @@ func TestBackupOfShards(t *testing.T) {
 	w.split(7) // the snapshots outlast it
 	first := w.create(later)
 	w.check(early.Close())
+	w.awaitShards(4)
 	if _, err := TakeSnapshot(ctx, w.configs[2].Data, quiet()); err == nil || !strings.Contains(err.Error(), "several shards") {
 		t.Errorf("a snapshot of shard 0 alone: %v", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/shard"
@@ -15,11 +16,13 @@ import (
 // syncAll runs one listing. It returns the last sequence of each conversation, and the last page.
 func (d *device) syncAll(cursor []byte) (last map[string]uint64, page *wire.SyncPage) {
 	d.t.Helper()
-	last = map[string]uint64{}
+	last, giveUp := map[string]uint64{}, time.Now().Add(late)
 	for page = (&wire.SyncPage{Cursor: cursor, More: true}); page.More; {
 		m := d.persist(&wire.Request{Sync: &wire.Sync{Cursor: page.Cursor, Limit: 2}})
 		if page = m.SyncPage; page == nil || len(page.States) > 2 || page.Incarnation != d.conn.Welcome().Incarnation {
 			d.t.Fatalf("sync: %v", m)
+		} else if page.Unavailable && time.Now().Before(giveUp) { // a shard has lost its leader
+			last, page = map[string]uint64{}, &wire.SyncPage{Cursor: cursor, More: true}
 		}
 		for _, s := range page.States {
 			last[string(s.Conversation)] = s.Last

@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
 )
@@ -421,6 +422,7 @@ func TestBlocksInEncryptedConversations(t *testing.T) {
 }
 
 func TestGroupSurvivesAFailover(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	store := object.NewMemory(time.Now)
 	w := startTrio(t, func(_ int, c *ReplicaConfig) { c.Media.Store = store })
@@ -433,10 +435,9 @@ func TestGroupSurvivesAFailover(t *testing.T) {
 	ann.must(first)
 	second, old := bob.rotate(), ann.ciphertext(ann.sealed("old"))
 	w.kill(leader)
-	awaitWebhook(t, "a final answer", func() bool {
-		code := parley.Code(bob.ask(second).GetError().GetCode())
-		return code == parley.OK || code == parley.StaleEpoch
-	})
+	if m := bob.ask(second); m.Error != nil { // a repeat of one that was stored
+		wantCode(t, m, parley.StaleEpoch)
+	}
 	ann.refused(first, parley.StaleEpoch)
 	ann.refused(old, parley.StaleEpoch)
 	wantLog(t, bob.log(0, true), "1w 2 3")

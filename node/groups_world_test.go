@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
@@ -36,14 +35,10 @@ func connectGroupDevice(t *testing.T, n server, user string, id byte) *groupDevi
 	t.Helper()
 	d := &groupDevice{server: n, user: user, id: parley.DeviceID{id}}
 	_, token := askToken(t, n, "application/json", `{"user":"`+user+`"}`)
-	ctx, cancel := context.WithTimeout(t.Context(), late)
-	defer cancel()
-	conn, err := client.Dial(ctx, "ws"+strings.TrimPrefix(n.URL(), "http")+"/ws", client.DialOptions{Token: token, DeviceID: d.id})
-	if err != nil {
+	var err error
+	if d.device, err = dialServer(t, n, "", client.DialOptions{Token: token, DeviceID: d.id}); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = conn.Close() })
-	d.device = &device{t: t, conn: conn}
 	d.publish(0)
 	return d
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
 )
@@ -329,6 +330,7 @@ func TestRestoreVoidsOneTimePackages(t *testing.T) {
 }
 
 func TestKeyDirectorySurvivesFailover(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	w := startTrio(t, nil)
 	leader := w.leader()

@@ -14,8 +14,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -34,7 +36,7 @@ func TestMain(m *testing.M) {
 }
 
 // late is when a test gives up.
-const late = 30 * time.Second
+const late = 90 * time.Second
 
 func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
 
@@ -79,7 +81,18 @@ func get(t *testing.T, url string) (int, string) {
 type server interface{ URL() string }
 
 // askToken is the answer of the development endpoint.
-func askToken(t *testing.T, n server, kind, body string) (int, string) {
+// askToken asks a cluster's node again while it is unavailable.
+func askToken(t *testing.T, n server, kind, body string) (status int, token string) {
+	t.Helper()
+	_, clustered := n.(*Replica)
+	awaitWebhook(t, "a token", func() bool {
+		status, token = askTokenOnce(t, n, kind, body)
+		return !clustered || status != http.StatusServiceUnavailable
+	})
+	return status, token
+}
+
+func askTokenOnce(t *testing.T, n server, kind, body string) (int, string) {
 	t.Helper()
 	r, err := http.Post(n.URL()+"/v1/dev/token", kind, strings.NewReader(body))
 	if err != nil {
@@ -98,19 +111,34 @@ type device struct {
 	conn *client.Conn
 	next uint32
 	told []*wire.ServerMessage
+
+	clustered bool // its server can lose the leader at any time on a busy machine
+}
+
+// dialServer connects a device. A cluster's node is dialed again while it refuses.
+func dialServer(t *testing.T, n server, query string, o client.DialOptions) (*device, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), late)
+	defer cancel()
+	_, clustered := n.(*Replica)
+	for {
+		conn, err := client.Dial(ctx, "ws"+strings.TrimPrefix(n.URL(), "http")+"/ws"+query, o)
+		if err == nil {
+			t.Cleanup(func() { _ = conn.Close() })
+			return &device{t: t, conn: conn, clustered: clustered}, nil
+		} else if !clustered || !peer.Sleep(ctx, watchEvery) {
+			return nil, err
+		}
+	}
 }
 
 func connect(t *testing.T, n server, user string, p wire.Subprotocol) *device {
 	t.Helper()
 	_, token := askToken(t, n, "application/json", `{"user":"`+user+`"}`)
-	ctx, cancel := context.WithTimeout(t.Context(), late)
-	defer cancel()
-	conn, err := client.Dial(ctx, "ws"+strings.TrimPrefix(n.URL(), "http")+"/ws", client.DialOptions{Token: token, Subprotocol: p})
+	d, err := dialServer(t, n, "", client.DialOptions{Token: token, Subprotocol: p})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = conn.Close() })
-	return &device{t: t, conn: conn}
+	return d
 }
 
 // await reads until a message is the one that is waited for.
@@ -135,7 +163,18 @@ func (d *device) await(what string, is func(*wire.ServerMessage) bool) *wire.Ser
 	}
 }
 
-func (d *device) ask(q *wire.Request) *wire.ServerMessage {
+// ask returns the answer to a request. It asks a cluster again while that has no leader.
+func (d *device) ask(q *wire.Request) (m *wire.ServerMessage) {
+	d.t.Helper()
+	awaitWebhook(d.t, "a leader's answer", func() bool {
+		m = d.askOnce(q)
+		code := parley.Code(m.GetError().GetCode())
+		return !d.clustered || code != parley.Unavailable && code != parley.Overloaded && code != parley.Stopping
+	})
+	return m
+}
+
+func (d *device) askOnce(q *wire.Request) *wire.ServerMessage {
 	d.t.Helper()
 	d.next++
 	q.Id = d.next

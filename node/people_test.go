@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -20,16 +19,8 @@ import (
 // dialDevice connects a user's device, named by hexadecimal digits, with a token.
 func dialDevice(t *testing.T, n server, token, id string) (*device, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), late)
-	defer cancel()
 	query := url.Values{"device": {id}, "name": {"Änn's phone"}, "platform": {"test"}}
-	at := "ws" + strings.TrimPrefix(n.URL(), "http") + "/ws?" + query.Encode()
-	conn, err := client.Dial(ctx, at, client.DialOptions{Token: token})
-	if err != nil {
-		return nil, err
-	}
-	t.Cleanup(func() { _ = conn.Close() })
-	return &device{t: t, conn: conn}, nil
+	return dialServer(t, n, "?"+query.Encode(), client.DialOptions{Token: token})
 }
 
 func onDevice(t *testing.T, n server, token, id string) *device {

@@ -83,7 +83,7 @@ func (w *registryWorld) send(rooms ...*registryRoom) (delivered func() bool) {
 	last := make([]parley.Seq, len(rooms))
 	for i, r := range rooms {
 		r.sent++
-		m := w.sender.ask(w.sender.text(r.id[:], r.sent, "hello"))
+		m := w.sender.askOnce(w.sender.text(r.id[:], r.sent, "hello"))
 		if last[i] = parley.Seq(m.GetSent().GetSeq()); last[i] == 0 {
 			w.t.Fatalf("a send failed: %v", m)
 		}
@@ -161,6 +161,7 @@ func TestConnectionRegistry(t *testing.T) {
 
 	// A conversation on a shard that the session has never used arrives live.
 	awaitWebhook(t, "the entry", func() bool { s := registryStatsOf(aside); return s.Written > 0 && s.Impaired == 0 })
+	w.awaitDetached("raw") // it was attached if Redis was slow at first
 	fresh := w.room((shardOfUser("raw")+2)%8, []string{"raw"})
 	before := registryStatsOf(aside).Pushes
 	w.send(fresh)

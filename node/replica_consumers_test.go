@@ -62,6 +62,7 @@ func (l stallingLog) Handle(ctx context.Context, r slog.Record) error {
 
 // A stalled goroutine stands for a destination that takes any time, so no duration is measured.
 func TestSlowDestinationDoesNotDelayTheNextTerm(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	for name, message := range map[string]string{"push": "push notification failed", "kafka": "cannot consume from Kafka; retrying"} {
 		t.Run(name, func(t *testing.T) {

@@ -18,11 +18,13 @@ import (
 	"github.com/parleychat/parley/internal/member"
 	"github.com/parleychat/parley/internal/push"
 	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
 // Node 3 starts as a spare, and node 0 ends as one. The session on node 3 lasts throughout.
 func TestNodesHostSeveralShards(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	w := startShards(t, 4, 1, nil)
 	for _, name := range []string{auth.DevelopmentKeyFile, push.VAPIDKeyFile} {
@@ -89,9 +91,7 @@ func TestNodesHostSeveralShards(t *testing.T) {
 	w.transferShard(4, 2)
 	w.stop(2)
 	for _, id := range []shard.ID{0, 4} {
-		if leader := w.nodes[1].host.Status(id).Leader; leader == w.configs[2].ClusterListen {
-			t.Errorf("the stopped node has not handed over shard %d", id)
-		}
+		w.wantHandedOver(id, 2, 1, 3)
 	}
 	send("moved")
 	w.awaitShards(2)
@@ -104,6 +104,7 @@ func TestNodesHostSeveralShards(t *testing.T) {
 }
 
 func TestSettingsReachAllShards(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	w := startShards(t, 2, 2, nil)
 	set := func(window time.Duration) {

@@ -102,8 +102,11 @@ func (w *trio) shardLeader(id shard.ID) (node int, l *leader) {
 // transferShard makes a node the leader of a shard.
 func (w *trio) transferShard(id shard.ID, to int) {
 	w.t.Helper()
-	w.insist("transfer", func(ctx context.Context) error { return w.client().Shard(id).Transfer(ctx, w.configs[to].Peers[to]) })
-	awaitWebhook(w.t, "the transfer", func() bool { node, _ := w.shardLeader(id); return node == to })
+	awaitWebhook(w.t, "the transfer", func() bool { // an election may undo it
+		w.insist("transfer", func(ctx context.Context) error { return w.client().Shard(id).Transfer(ctx, w.configs[to].Peers[to]) })
+		node, _ := w.shardLeader(id)
+		return node == to
+	})
 }
 
 // move replaces one node's replica of a shard by another's.

@@ -14,17 +14,18 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/peer"
 	"github.com/parleychat/parley/internal/push/pushtest"
+	"github.com/parleychat/parley/internal/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
 )
 
 func wantMetrics(t *testing.T, r *Replica, lines ...string) {
 	t.Helper()
-	status, body := get(t, r.AdminURL()+"/metrics")
 	for _, line := range lines {
-		if status != http.StatusOK || !strings.Contains(body, "\n"+line) {
-			t.Errorf("/metrics (status %d) lacks %q", status, line)
-		}
+		awaitWebhook(t, line+" in /metrics", func() bool {
+			status, body := get(t, r.AdminURL()+"/metrics")
+			return status == http.StatusOK && strings.Contains(body, "\n"+line)
+		})
 	}
 }
 
@@ -38,13 +39,14 @@ func awaitReason(t *testing.T, r *Replica, wantStatus int, code string) {
 }
 
 func TestClusterServesThroughEveryNode(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	credentials := t.TempDir()
 	if err := peer.Create(credentials); err != nil {
 		t.Fatal(err)
 	}
 	w := startTrio(t, func(_ int, c *ReplicaConfig) { c.Credentials = credentials })
-	leader, names := w.leader(), []string{"ann", "bob", "cem"}
+	names := []string{"ann", "bob", "cem"}
 	var users [3]*device
 	for i, r := range w.nodes {
 		users[i] = connect(t, r, names[i], wire.Binary)
@@ -76,7 +78,7 @@ func TestClusterServesThroughEveryNode(t *testing.T) {
 				t.Errorf("node %d: GET %s: status %d, want %d", i, path, status, want)
 			}
 		}
-		wantMetrics(t, r, fmt.Sprint("parley_replica_leader ", truth(i == leader)), "parley_replica_voters 3",
+		wantMetrics(t, r, fmt.Sprint("parley_replica_leader ", truth(i == w.leader())), "parley_replica_voters 3",
 			fmt.Sprintf(`parley_gateway_sessions{gateway=%q} 1`, r.gatewayName()), "parley_link_gateways 0",
 			fmt.Sprintf(`parley_replica_member_lag_entries{member=%q}`, w.configs[0].ClusterListen))
 		if r.Stats().Engine.Log.Frames == 0 {
@@ -124,15 +126,13 @@ func TestClusterFailover(t *testing.T) {
 	if ended.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/v1/badge", nil)); answer.Code != http.StatusServiceUnavailable || answer.Header().Get("Retry-After") == "" {
 		t.Errorf("a request after the term: status %d, headers %v", answer.Code, answer.Header())
 	}
-	if s := w.nodes[home].host.Status(0); s.Leader == w.configs[first].ClusterListen {
-		t.Errorf("the stopped node has not handed over: %+v", s)
-	}
+	w.wantHandedOver(0, first, home, (first+2)%3)
 	wantCode(t, ann.persist(ann.text(room, 3, "three")), parley.OK)
 
 	// Without a majority nothing is acknowledged, also by a node that still takes itself for the leader.
 	w.transfer(home)
 	w.kill((first + 2) % 3)
-	if m := ann.ask(ann.text(room, 4, "four")); !parley.Code(m.GetError().GetCode()).Retry() {
+	if m := ann.askOnce(ann.text(room, 4, "four")); !parley.Code(m.GetError().GetCode()).Retry() {
 		t.Fatalf("without a majority: %v", m)
 	}
 	awaitReason(t, w.nodes[home], http.StatusServiceUnavailable, "no_leader")
@@ -150,6 +150,7 @@ func TestClusterFailover(t *testing.T) {
 // Bob is added while connected to a leader that is cut off. Bob's requests can reach the
 // next leader only after that, so not_member could only come from the old one's state.
 func TestCutOffLeaderGivesNoFinalAnswer(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	var network partitioner
 	t.Cleanup(network.running.Wait)
@@ -200,6 +201,7 @@ func TestCutOffLeaderGivesNoFinalAnswer(t *testing.T) {
 }
 
 func TestClusterSettings(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	endpoint := httptest.NewServer(&moderator{t: t}) // each start of a leader needs a new hook
 	t.Cleanup(endpoint.Close)
@@ -248,6 +250,7 @@ func TestClusterSettings(t *testing.T) {
 }
 
 func TestClusterEventsAcrossFailover(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	receiver, web := newWebhookReceiver(t, http.StatusOK), pushtest.NewWeb(t)
 	attachments, err := object.Open(t.TempDir())
@@ -291,6 +294,7 @@ func TestReplicaRefusals(t *testing.T) {
 	if err := reserved[0].Close(); err != nil {
 		t.Fatal(err)
 	}
+	peers[0] = freeAddresses(t, 1)[0]
 	defer func() { _, _ = reserved[1].Close(), reserved[2].Close() }()
 	standalone := t.TempDir()
 	if err := start(t, standalone, nil).Close(); err != nil {

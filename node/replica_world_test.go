@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -14,7 +15,9 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/peer"
+	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -44,11 +47,9 @@ func (b *lockedBuffer) String() string {
 }
 
 // sortedListeners opens three loopback ports.
-func sortedListeners(t *testing.T) ([]net.Listener, []string) { return listenersOf(t, 3) }
-
-func listenersOf(t *testing.T, n int) (all []net.Listener, addresses []string) {
+func sortedListeners(t *testing.T) (all []net.Listener, addresses []string) {
 	t.Helper()
-	for range n {
+	for range 3 {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -60,6 +61,20 @@ func listenersOf(t *testing.T, n int) (all []net.Listener, addresses []string) {
 		addresses = append(addresses, l.Addr().String())
 	}
 	return all, addresses
+}
+
+// freeAddresses returns sorted addresses that nothing takes while their nodes are stopped.
+func freeAddresses(t *testing.T, n int) (addresses []string) {
+	t.Helper()
+	for range n {
+		port, err := child.FreePort()
+		if err != nil {
+			t.Fatal(err)
+		}
+		addresses = append(addresses, fmt.Sprint("127.0.0.1:", port))
+	}
+	slices.Sort(addresses)
+	return addresses
 }
 
 func replicaConfig(t *testing.T, address string, peers []string) ReplicaConfig {
@@ -78,7 +93,7 @@ func startTrio(t *testing.T, change func(i int, c *ReplicaConfig)) *trio {
 func startNodes(t *testing.T, n int, change func(i int, c *ReplicaConfig)) *trio {
 	t.Helper()
 	w := &trio{t: t, configs: make([]ReplicaConfig, n), nodes: make([]*Replica, n), logs: make([]lockedBuffer, n)}
-	reserved, peers := listenersOf(t, n)
+	peers := freeAddresses(t, n)
 	for i := range w.configs {
 		w.configs[i] = replicaConfig(t, peers[i], peers)
 		w.configs[i].Logger = slog.New(slog.NewTextHandler(&w.logs[i], nil))
@@ -94,7 +109,6 @@ func startNodes(t *testing.T, n int, change func(i int, c *ReplicaConfig)) *trio
 		}
 	})
 	for i := range slices.Backward(w.nodes) {
-		w.check(reserved[i].Close())
 		w.start(i)
 	}
 	w.awaitReady()
@@ -156,13 +170,19 @@ func (w *trio) leader(excluded ...int) (leader int) {
 
 func (w *trio) transfer(to int) {
 	w.t.Helper()
-	ctx, cancel := context.WithTimeout(w.t.Context(), late)
-	defer cancel()
-	w.check(w.nodes[to].host.Client().Transfer(ctx, w.configs[to].Peers[to]))
-	w.leader((to+1)%3, (to+2)%3)
+	w.transferShard(shard.Meta, to)
 }
 
-// tool sends a request to the leader's cluster port, as "parley cluster" does.
+// wantHandedOver checks that a stopped node no longer leads a shard. Only its successor is sure to know.
+func (w *trio) wantHandedOver(id shard.ID, stopped int, voters ...int) {
+	w.t.Helper()
+	if !slices.ContainsFunc(voters, func(i int) bool { return w.nodes[i].host.Status(id).Leader != w.configs[stopped].ClusterListen }) {
+		w.t.Errorf("the stopped node has not handed over shard %d", id)
+	}
+}
+
+// tool sends a request to the leader's cluster port, as "parley cluster" does. It repeats
+// the request while the leader is unavailable.
 func (w *trio) tool(method, path, body string, header ...string) (int, string) {
 	w.t.Helper()
 	credentials, err := peer.Load(w.configs[0].Credentials)
@@ -171,24 +191,32 @@ func (w *trio) tool(method, path, body string, header ...string) (int, string) {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(w.t.Context(), late)
 	defer cancel()
-	q, err := http.NewRequestWithContext(ctx, method, "http://leader"+path, strings.NewReader(body))
-	w.check(err)
-	for pair := range slices.Chunk(header, 2) {
-		q.Header.Set(pair[0], pair[1])
-	}
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return client.DialLeader(ctx, 0) }}
-	r, err := transport.RoundTrip(q)
-	w.check(err)
-	b, err := io.ReadAll(r.Body)
-	w.check(errors.Join(err, r.Body.Close()))
-	return r.StatusCode, strings.TrimSpace(string(b))
+	for {
+		q, err := http.NewRequestWithContext(ctx, method, "http://leader"+path, strings.NewReader(body))
+		w.check(err)
+		for pair := range slices.Chunk(header, 2) {
+			q.Header.Set(pair[0], pair[1])
+		}
+		var b []byte
+		r, err := transport.RoundTrip(q)
+		if err == nil {
+			b, err = io.ReadAll(r.Body)
+			if err = errors.Join(err, r.Body.Close()); err == nil && r.StatusCode != http.StatusServiceUnavailable {
+				return r.StatusCode, strings.TrimSpace(string(b))
+			}
+		}
+		if !peer.Sleep(ctx, watchEvery) {
+			w.t.Fatalf("%s %s: %s, %v", method, path, b, err)
+		}
+	}
 }
 
 // persist repeats a request while its error is retryable, as clients do.
 func (d *device) persist(q *wire.Request) (m *wire.ServerMessage) {
 	d.t.Helper()
 	awaitWebhook(d.t, "a final answer", func() bool {
-		m = d.ask(q)
+		m = d.askOnce(q)
 		return !parley.Code(m.GetError().GetCode()).Retry()
 	})
 	return m

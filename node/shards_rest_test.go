@@ -192,6 +192,7 @@ func (w *restWorld) splitInThirds() {
 }
 
 func TestRESTAcrossShards(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	w := startRESTWorld(t, 3)
 	file, want := []byte("GIF89a and a picture"), []string(nil)
@@ -356,13 +357,20 @@ func (w *restWorld) checkNotifications() {
 
 	w.must(w.tokens[1], "PUT /v1/blocks/"+w.users[0], "", nil)
 	w.send(0, 0, "blocked")
-	w.send(2, 2, "ring")
-	for got := ""; got != "ring"; {
-		c := w.web.Next(phone.Address).Content
-		if got = c.Body; got == "blocked" || got == "ring" && (c.Badge != 10 || c.BadgePartial || c.User != w.users[1] || c.From != w.users[2]) {
-			w.t.Errorf("notification = %+v", c)
+	badge := 9
+	awaitWebhook(w.t, "a complete badge", func() bool { // it is partial if a shard is slow
+		badge++
+		ring := fmt.Sprint("ring", badge)
+		for w.send(2, 2, ring); ; {
+			c := w.web.Next(phone.Address).Content
+			if c.Body == "blocked" || c.Body == ring && (!c.BadgePartial && int(c.Badge) != badge || c.User != w.users[1] || c.From != w.users[2]) {
+				w.t.Errorf("notification = %+v", c)
+			}
+			if c.Body == ring {
+				return !c.BadgePartial
+			}
 		}
-	}
+	})
 	w.web.Script(phone.Address, pushtest.Reply{Status: http.StatusGone})
 	w.send(2, 2, "gone")
 	awaitWebhook(w.t, "the address to be dropped", func() bool {

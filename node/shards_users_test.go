@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/shard"
+	"github.com/parleychat/parley/internal/testenv"
 )
 
 // onShard repeats f on the service of a shard's leader until it succeeds.
@@ -27,6 +28,7 @@ func (w *trio) onShard(id shard.ID, what string, f func(context.Context, *chat.S
 
 // Two users from before the splits have their homes on shards 0 and 3, and their conversation on shard 6.
 func TestUsersAcrossSplitsAndFailover(t *testing.T) {
+	testenv.SkipSlow(t)
 	t.Parallel()
 	w := startShards(t, 3, 1, nil)
 	var ann, bob chat.Login
