@@ -155,6 +155,7 @@ func (f *fleet) current(i int, users ...Login) {
 // lapse waits until a shard has lost its lease for a user.
 func (f *fleet) lapse(i int, u Login) {
 	f.Helper()
+	time.Sleep(leaseTime) // until then, a response that was in flight can renew it
 	f.eventually("the lease is over", func() bool { return !DirectoryOf(f.on[i].Service).Current(u.User) })
 }
 

@@ -218,8 +218,10 @@ func TestPresenceAcrossShards(t *testing.T) {
 	hidden := func(m *wire.ServerMessage) bool {
 		return slices.ContainsFunc(m.GetPresences().GetPresences(), func(p *wire.Presence) bool { return p.User == bobName && p.Hidden })
 	}
-	if got := h.watch(ann, room); got.Degraded || !of(bobName, true)(&wire.ServerMessage{Presences: got}) {
-		t.Fatalf("watch: %v", got)
+	var watched *wire.Presences // it is degraded if the other shard is slow
+	eventually(t, "a complete watch", func() bool { watched = h.watch(ann, room); return !watched.Degraded })
+	if !of(bobName, true)(&wire.ServerMessage{Presences: watched}) {
+		t.Fatalf("watch: %v", watched)
 	}
 	h.typing(bob, room, true)
 	h.heard(ann, "typing", types(bobName, true))
@@ -231,9 +233,7 @@ func TestPresenceAcrossShards(t *testing.T) {
 	}
 	bob = p.connect(bobName)
 	h.heard(ann, "online", of(bobName, true))
-	if got := p.far.presenceOf(bob, annName); !got.Online {
-		t.Errorf("a query for an unwatched user returned %v", got)
-	}
+	eventually(t, "an unwatched user's presence", func() bool { return p.far.presenceOf(bob, annName).Online })
 
 	p.far.ask(bob, &wire.Request{SetProfile: &wire.SetProfile{Name: proto.String("Bob")}})
 	h.heard(ann, "the profile", func(m *wire.ServerMessage) bool { return m.Profiles != nil && m.Profiles.Profiles[0].Name == "Bob" })

@@ -32,7 +32,7 @@ type world struct {
 	home    *leader
 
 	values  sync.Map                        // parley.UserID to int
-	read    atomic.Pointer[func()]          // called once, after a user was read
+	read    atomic.Pointer[func()]          // called once, after ann was read
 	changed atomic.Pointer[[2]*Record[int]] // the last call of Options.Changed
 }
 
@@ -70,6 +70,9 @@ func (w *world) options(p *shard.Peers) Options[int] {
 			r := Record[int]{ID: u}
 			if v, ok := w.values.Load(u); ok {
 				r.Name, r.Value = nameOf(u), v.(int)
+			}
+			if u != ann {
+				return r
 			}
 			if f := w.read.Swap(nil); f != nil {
 				(*f)()

@@ -246,6 +246,7 @@ func TestGatewayOfAnotherRegistry(t *testing.T) {
 func TestLostWrite(t *testing.T) {
 	w := newWorld(t, standalone, time.Hour)
 	lease := w.reader.leaseKey(1, w.writer.ID())
+	eventually(t, "the lease", func() bool { return w.ask("EXISTS", lease) == "1" })
 	before, e := w.ask("GET", lease), w.writer.Add(user(1))
 	eventually(t, "the write", func() bool { return e.Since() != 0 })
 	written := e.Since()

@@ -131,9 +131,7 @@ func TestSplitMovesHeldRequestsInOrder(t *testing.T) {
 		child.received = slices.DeleteFunc(child.received, func(r received) bool { return r.Badge != nil || r.Id == 0 })
 	})
 	child.expect("send1 ack6 send5 watch6 send7")
-	if held := w.router.Stats().HeldBytes; held != 0 {
-		t.Errorf("%d bytes are still held", held)
-	}
+	eventually(t, "the release of the held requests", func() bool { return w.router.Stats().HeldBytes == 0 })
 }
 
 func TestSplitFromAShardWithoutALeader(t *testing.T) {

@@ -120,7 +120,7 @@ func TestSubscriptionsAreLimited(t *testing.T) {
 		t.Error("a query is limited, too")
 	}
 	watcher.Close()
-	home.publisher.dropIdle(time.Now().Add(idleMax))
+	home.publisher.dropIdle(time.Now().Add(idleMax + time.Hour)) // a last poll may still arrive
 	if n := home.registry.Stats().Watched; n != 0 {
 		t.Errorf("an idle subscription keeps %d users", n)
 	}

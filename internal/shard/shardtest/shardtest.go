@@ -20,6 +20,7 @@ type Cluster struct {
 	mu      sync.Mutex // guards below
 	shards  shard.Map
 	servers map[shard.ID]*httptest.Server
+	peers   []*shard.Peers
 }
 
 // New returns a cluster with the given map, and no leaders.
@@ -49,18 +50,22 @@ func (c *Cluster) Lead(r shard.Range) *shard.Peers {
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.servers[r.From] = s
+	c.servers[r.From], c.peers = s, append(c.peers, p)
 	return p
 }
 
 // Stop makes a shard unreachable.
 func (c *Cluster) Stop(id shard.ID) {
 	c.mu.Lock()
-	s := c.servers[id]
+	s, peers := c.servers[id], c.peers
 	delete(c.servers, id)
 	c.mu.Unlock()
-	if s != nil {
-		s.CloseClientConnections()
+	if s == nil {
+		return
+	}
+	s.CloseClientConnections()
+	for _, p := range peers { // or a later call could take a connection whose end is not noticed yet
+		(&http.Client{Transport: p.Transport()}).CloseIdleConnections()
 	}
 }
 
