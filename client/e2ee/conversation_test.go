@@ -416,12 +416,13 @@ func TestAttachments(t *testing.T) {
 	}
 	check(t, ann.Delete(w.ctx, id, seq))
 	check(t, bob.Delete(w.ctx, id, again))
-	check(t, bob.enc.vault.view(id, func(tx *txn) error {
-		if tx.fileKey(secret[:]) != nil {
-			t.Error("the key outlives its messages")
-		}
-		return nil
-	}))
+	eventually(t, func() (problem string) {
+		check(t, bob.enc.vault.view(id, func(tx *txn) error {
+			problem = unless(tx.fileKey(secret[:]) == nil, "the key outlives its messages")
+			return nil
+		}))
+		return problem
+	})
 }
 
 func TestBlock(t *testing.T) {

@@ -182,7 +182,8 @@ func TestOwnCommitInvalid(t *testing.T) {
 	ann.say(id, "one")
 	r := w.raw("bob", bob.id())
 	broken.Store(r.group(id).Latest.Handshake)
-	check(t, ann.AddMembers(w.ctx, id, w.device("cem").user))
+	w.device("cem").stop() // or it could join before ann commits
+	check(t, ann.AddMembers(w.ctx, id, "cem"))
 	ann.say(id, "two")
 	bob.reads(id, "one", "two")
 	if h := r.group(id).Latest.Handshake; bytes.Equal(h.Group, broken.Load().Group) {

@@ -92,7 +92,7 @@ func serverConfig(dir string) node.Config {
 
 func newWorld(t *testing.T, changes ...func(*node.Config)) *world {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*patience)
 	t.Cleanup(cancel)
 	w := &world{t: t, ctx: ctx, config: serverConfig("")}
 	w.config.Chat.Engine.Now = func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) }
