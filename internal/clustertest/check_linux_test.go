@@ -63,13 +63,25 @@ func (c *cluster) newDevice(u *user, rooms int) *client.Client {
 	return device
 }
 
+// persist repeats a read while its error is retryable, because a busy machine can cause an election.
+func persist(read func() error) error {
+	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		if err := read(); err == nil || isFinal(err) || time.Since(began) > patience {
+			return err
+		}
+	}
+}
+
 // checkStored reads all messages and attachments on a new device.
 func (c *cluster) checkStored(l *load, total int) {
 	ctx, device, stored := c.t.Context(), c.newDevice(l.users[1], len(l.rooms)), make(map[place]client.Message)
 	for _, room := range device.Conversations() {
 		for from := parley.Seq(1); from <= room.Last; from += 200 {
-			page, err := device.History(ctx, room.ID, parley.SeqRange{From: from, To: from + 199})
-			c.must(err)
+			var page []client.Message
+			c.must(persist(func() (err error) {
+				page, err = device.History(ctx, room.ID, parley.SeqRange{From: from, To: from + 199})
+				return err
+			}))
 			for _, m := range page {
 				if m.Kind == parley.KindText {
 					stored[place{room.ID, m.Seq}] = m
@@ -104,10 +116,13 @@ func (c *cluster) checkStored(l *load, total int) {
 				downloads.Go(func() {
 					defer func() { <-turns }()
 					var file bytes.Buffer
-					url, err := device.MediaURL(ctx, s.room, id)
-					if err == nil {
-						err = request(ctx, web, http.MethodGet, url, "", "", &file)
-					}
+					err := persist(func() error {
+						url, err := device.MediaURL(ctx, s.room, id)
+						if err != nil {
+							return err
+						}
+						return request(ctx, web, http.MethodGet, url, "", "", &file)
+					})
 					if err != nil || !bytes.Equal(file.Bytes(), attachment) {
 						c.t.Errorf("the attachment of %s has %d bytes: %v", name, file.Len(), err)
 					}

@@ -5,6 +5,7 @@ import (
 	"context"
 	secure "crypto/rand"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
@@ -56,13 +57,13 @@ func grow(t *testing.T, kills int) {
 		c.flowing(l, l.rooms)
 	})}
 	member := caller{c, c.nodes[2].public, l.users[0].token}
-	before := member.sync("")
+	before := member.fullSync("")
 
 	drained := c.nodes[rand.IntN(3)]
 	c.join(c.addNodes(3, "", flags...))
 	var shards []placement.State
 	for _, args := range [][]string{{"split", "--into", "4"}, {"rebalance"}, {"drain", drained.address}} {
-		if args[0] == "drain" && len(filesWith(c, drained.data, secret)) == 0 {
+		if args[0] == "drain" && c.checkAbsent(drained, secret) == nil {
 			t.Fatalf("%s does not have the text before it is drained", drained.name)
 		}
 		periods = append(periods, during(args[0], func() {
@@ -88,7 +89,7 @@ func grow(t *testing.T, kills int) {
 	if !maps.Equal(c.awaitEvents(events, l), c.awaitEvents(backend.follow(events.start), l)) {
 		t.Error("events have other IDs when they are read again with the cursor from before the splits")
 	}
-	if since, all := member.sync(before.cursor), member.sync(""); !maps.Equal(since.last, all.last) || len(all.last) != len(l.rooms) {
+	if since, all := member.fullSync(before.cursor), member.fullSync(""); !maps.Equal(since.last, all.last) || len(all.last) != len(l.rooms) {
 		t.Errorf("a sync with the cursor from before the splits returns %+v, and a full one %+v", since, all)
 	}
 	for _, p := range secrets {
@@ -180,22 +181,27 @@ func (u caller) checkDeleted(p place) {
 	})
 }
 
-// awaitErased waits until a text is in no file of a node, whether plain or compressed.
+// awaitErased waits until a text is in no file of a node.
 func (c *cluster) awaitErased(n *node, text string) {
 	c.t.Helper()
 	for deadline := time.Now().Add(time.Minute + patience); ; time.Sleep(time.Second) {
-		files := filesWith(c, n.data, text)
-		var report string
-		var err error
-		if len(files) == 0 {
-			if report, err = execute(c.t.Context(), c.path("parley"), "tier", "verify", "--deep", text, "--data", n.data); err == nil {
-				return
-			}
-		}
-		if time.Now().After(deadline) {
-			c.t.Fatalf("%s still has the erased text in %v: %v\n%s", n.name, files, err, report)
+		if err := c.checkAbsent(n, text); err == nil {
+			return
+		} else if time.Now().After(deadline) {
+			c.t.Fatalf("%s still has the erased text: %v", n.name, err)
 		}
 	}
+}
+
+// checkAbsent returns an error if a text is in a file of a node, whether plain or compressed.
+func (c *cluster) checkAbsent(n *node, text string) error {
+	if files := filesWith(c, n.data, text); len(files) > 0 {
+		return fmt.Errorf("it is in %v", files)
+	}
+	if report, err := execute(c.t.Context(), c.path("parley"), "tier", "verify", "--deep", text, "--data", n.data); err != nil {
+		return fmt.Errorf("%w\n%s", err, report)
+	}
+	return nil
 }
 
 // filesWith lists the files below a directory, which may be in use, that contain a text.

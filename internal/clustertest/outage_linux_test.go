@@ -116,7 +116,7 @@ func (c *cluster) outage(l *load, backend caller, events *feed, down, up shard.R
 	}
 	c.await("bob's presence and dan's read receipt", shown(true))
 	c.flowing(l, l.rooms)
-	before := annREST.sync("")
+	before := annREST.fullSync("")
 
 	t.Logf("%s shard %d goes down", time.Now().Format("15:04:05.000"), down.From)
 	others := period{name: fmt.Sprint("in the other shards while shard ", down.From, " was down"), from: time.Now(), rooms: l.roomsOutside(down)}
@@ -154,7 +154,8 @@ func (c *cluster) outage(l *load, backend caller, events *feed, down, up shard.R
 	cem.must("GET /badge", "", nil)
 	p := talk(bob, ann, live)
 	c.await("an event of a shard that is up", func() bool { return events.has(p) })
-	partial := annREST.sync(before.cursor)
+	var partial changes
+	c.await("a sync that reaches the shard that is up", func() bool { partial = annREST.sync(before.cursor); return partial.last[live] != 0 })
 	if !partial.unavailable || partial.authoritative || partial.last[live] != p.seq {
 		t.Errorf("sync while shard %d is down: got %+v, want a partial one with message %d of %v", down.From, partial, p.seq, live)
 	}

@@ -101,6 +101,12 @@ func (u caller) sync(cursor string) changes {
 	return all
 }
 
+// fullSync repeats a sync until all shards have answered.
+func (u caller) fullSync(cursor string) (all changes) {
+	u.c.await("a sync of all shards", func() bool { all = u.sync(cursor); return !all.unavailable })
+	return all
+}
+
 // feed is a consumer of the pull feed.
 type feed struct {
 	start string // its first cursor

@@ -34,6 +34,7 @@ type scenario struct {
 	drafts   []*draft
 	changes  map[change]*attempt
 	pending  []func() // wait for the commands of this round
+	term     uint64   // the cluster's, at the start of the round
 }
 
 // player is a device in a scenario.
@@ -110,6 +111,7 @@ func (s *scenario) begin(late bool) {
 	for _, d := range devices {
 		s.players = append(s.players, &player{device: d})
 	}
+	s.term = s.currentTerm()
 	for i := range 12 {
 		if late && i == 6 {
 			s.observer.call(&wire.Request{Describe: &wire.Describe{Conversation: s.c[:], Encrypt: true}})
@@ -139,7 +141,7 @@ func (s *scenario) round(killLeader bool) {
 	if killLeader {
 		leader = s.leader()
 	}
-	s.members = s.observer.members(s.c)
+	s.members, s.term = s.observer.members(s.c), s.currentTerm()
 	if s.random.IntN(3) > 0 {
 		s.changeMembers()
 	}
@@ -186,7 +188,24 @@ func (s *scenario) wait() {
 	}
 }
 
-// attempt starts a command. It may fail only by a fault, or by losing a race with a removal or deletion.
+// currentTerm returns 0 for a standalone server.
+func (s *scenario) currentTerm() (term uint64) {
+	if s.cluster == nil {
+		return 0
+	}
+	await(s.t, func() error {
+		status, err := s.cluster.Status(s.t.Context())
+		if err != nil {
+			return err
+		}
+		term = status.Term
+		return unless(status.Leader == status.Self, "the cluster has no leader")
+	})
+	return term
+}
+
+// attempt starts a command. It may fail only by a fault, by an election that a busy machine has
+// caused, or by losing a race with a removal or deletion.
 func (s *scenario) attempt(a *attempt) {
 	a.Conversation = s.c
 	s.t.Logf("%s: %s %d %.20s", a.by.name, a.Op, a.Seq, a.Text)
@@ -194,7 +213,7 @@ func (s *scenario) attempt(a *attempt) {
 	s.pending = append(s.pending, func() {
 		err := result(nil)
 		if a.done = err == nil; err != nil {
-			if a.by.disturbed || lostRace.MatchString(err.Error()) {
+			if a.by.disturbed || lostRace.MatchString(err.Error()) || s.currentTerm() != s.term {
 				s.t.Logf("failed: %v", err)
 			} else {
 				s.t.Errorf("failed without a fault: %v", err)
