@@ -202,6 +202,7 @@ cluster-faults: ## inject about 140 faults into three server processes under loa
 
 cluster-shards: tools ## grow a cluster, take shards down and cut two regions apart under load; prints pauses and latencies
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run 'TestGrow|TestShardDown|TestRegions' ./internal/clustertest
+	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run 'TestKafkaAcrossShards|TestHookAcrossShards|TestRegistryAcrossSplits' ./node
 
 WORLDS ?= 3000
 model-long: ## compare the server with the reference model for WORLDS (3,000) seeds
