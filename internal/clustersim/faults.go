@@ -3,6 +3,7 @@ package clustersim
 import (
 	"bytes"
 	"errors"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -210,6 +211,9 @@ func (n *node) wipe() { n.disk, n.badSegment = newDirectory(), [partitions]bool{
 
 func (n *node) loseCatalogue(id shard.ID) {
 	m := &mount{root: n.disk}
+	if _, err := m.Stat(dirOf(id)); errors.Is(err, os.ErrNotExist) { // the replica has moved away
+		return
+	}
 	if err := errors.Join(m.RemoveAll(dirOf(id)+"/catalogue"), durable.SyncDir(m, dirOf(id))); err != nil {
 		n.w.fail("%v: damage: %w", n, err)
 	}
