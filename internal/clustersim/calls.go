@@ -192,7 +192,12 @@ func (w *world) request(at parley.PartitionID, what string, f func(context.Conte
 		if err != nil {
 			return err
 		}
-		return f(context.WithValue(ctx, inExchange{}, true), s)
+		err = f(context.WithValue(ctx, inExchange{}, true), s)
+		// The server gives a final answer only from a confirmed leader.
+		if code, ok := errors.AsType[parley.Code](err); ok && !retryable(code) && (table{p}).Confirm() != nil {
+			return parley.Unavailable
+		}
+		return err
 	})
 	if code, ok := errors.AsType[parley.Code](err); ok && !retryable(code) {
 		w.fail("%v: %s: %w", p, what, err)
