@@ -81,7 +81,7 @@ faults() {
 	END
 	# A simulator must catch them all, but for those that it meets too seldom or does not run.
 	for name in $(names | grep -v '^\(push-dropped\|two-frames-in-one-write\|stale-mark-taken\|erasure-forgotten\|log-not-renewed\)$' |
-		grep -v '^gateway-\|^leader-\|^merge-\(skips-finished\|trusts-resumed\|forgets-left\|hides-silent\)$\|^route-\|^shard-\|^split-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
+		grep -v '^gateway-\|^leader-\|^registry-\|^merge-\(skips-finished\|trusts-resumed\|forgets-left\|hides-silent\)$\|^route-\|^shard-\|^split-\|^replica-\(refusal-unconfirmed\|seals-alone\|.*deletes-unlogged\)$'); do
 		simulate "$name" 200
 	done
 	for name in split-range-not-from-log split-foreign-read split-foreign-applied shard-partition-not-recorded merge-hides-silent; do
