@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/replica"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // The directories of a snapshot on its source and on its target, below the member's.
@@ -143,7 +144,12 @@ func (p *member) install() {
 		w.event(p, "snapshots installed")
 		end := p.end
 		if err = p.open(); p.engine != nil {
-			mark(&n.badSegment, engine.Owned(p.engine), false)
+			own := engine.Owned(p.engine)
+			// A snapshot from before a split does not repair the child that this node has made.
+			if i := slices.IndexFunc(n.members[own.From+1:own.To], func(child *member) bool { return child != nil }); i >= 0 {
+				own.To = own.From + 1 + shard.ID(i)
+			}
+			mark(&n.badSegment, own, false)
 		}
 		if p.end < end && p.history().terms[p.id] > 0 {
 			w.event(p, "snapshots from after a split")
