@@ -167,10 +167,14 @@ func (m Method[In, Out]) attempt(ctx context.Context, p *Peers, r Range, in In) 
 		return out, false, err
 	}
 	request.Header.Set(rangeHeader, r.String())
+	began := time.Now()
 	response, err := p.transport.RoundTrip(request)
 	if errors.Is(err, ErrUnreachable) {
 		return out, false, err
 	} else if err != nil {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			p.timedOut(r.From, began)
+		}
 		return out, !m.Once, unavailable(r, err.Error())
 	}
 	defer func() { _ = response.Body.Close() }() // all that matters has been read

@@ -131,6 +131,13 @@ func (p *Peers) markDown(id ID, since time.Time) {
 	}
 }
 
+// timedOut starts an outage after a call that got no answer. Otherwise each idle connection to a
+// hung leader would hold another worker for a whole timeout.
+func (p *Peers) timedOut(id ID, since time.Time) {
+	p.markDown(id, since)
+	p.transport.CloseIdleConnections()
+}
+
 func (p *Peers) markUp(id ID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -3,7 +3,9 @@ package shard
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,6 +46,36 @@ func TestDistantShardIsReachedAfterAnOutage(t *testing.T) {
 		time.Sleep(time.Second)
 		if _, err := p.dial(t.Context(), "tcp", "1:80"); err != nil {
 			t.Fatal(err)
+		}
+	})
+}
+
+// hanging is a cluster whose other shard accepts one connection, and then answers nothing.
+type hanging struct{ dials atomic.Int32 }
+
+func (*hanging) Map() Map { return NewMap(2, 1) }
+
+func (h *hanging) DialLeader(ctx context.Context, _ ID) (net.Conn, error) {
+	if h.dials.Add(1) > 1 {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	near, far := net.Pipe()
+	go func() { _, _ = io.Copy(io.Discard, far) }()
+	return near, nil
+}
+
+func TestCallsFailFastAfterATimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := NewPeers(Range{To: 1}, &hanging{})
+		defer p.Close()
+		for _, want := range []time.Duration{hold + time.Second, probe} {
+			ctx, cancel := context.WithTimeout(t.Context(), hold+time.Second)
+			began := time.Now()
+			_, err := Method[int, int]{Name: "any"}.Call(ctx, p, 1, 0)
+			if cancel(); err == nil || time.Since(began) != want {
+				t.Fatalf("the call returned %v after %v, want a failure after %v", err, time.Since(began), want)
+			}
 		}
 	})
 }
