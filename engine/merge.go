@@ -301,6 +301,8 @@ func (e *Engine) Settle(ctx context.Context) error {
 
 func (e *Engine) settleMerges(ctx context.Context) error {
 	m := &e.merges
+	m.merger.throttle.settling.Add(1)
+	defer m.merger.throttle.settling.Add(-1)
 	e.rewrites.look()
 	e.rewrites.await(ctx)
 	for e.opts.Manual && (m.step(false) || m.step(true)) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -20,12 +21,14 @@ type merger struct {
 	stats      *counters
 	clear      func(path string) error // sets aside a file that has the name of an output
 	flushesLag func() bool
+	throttle   *throttle
 	stopping   atomic.Bool // running work gives up
 }
 
 // merge writes one segment in place of several: first the file, then the
 // catalogue, and only then are the old files deleted.
 func (m *merger) merge(from []*openSegment) error {
+	defer m.throttle.merged()
 	first, id := from[0].first, from[len(from)-1].id
 	level := from[0].level + 1
 	if err := m.space.roomToMerge(from); err != nil {
@@ -158,8 +161,8 @@ func (m *merger) putMerged(from []*openSegment, erased []erasure, outputs ...*ou
 // compresses says whether merged segments of a level are compressed.
 func (o *Options) compresses(level uint8) bool { return !o.MergeRaw && level > 0 }
 
-// pacer lets what waits for senders go first: a merge sleeps while heads wait for their flush. One that is quiet can
-// wait for days. While somebody sends it rests quietRest times as long as it worked, or less where it would fall behind:
+// pacer lets what waits for senders go first: a merge sleeps while heads wait for their flush, or the throttle says so.
+// One that is quiet can wait for days. While somebody sends it rests quietRest times as long as it worked, or less where it would fall behind:
 // for each message that comes it may read and write quietBytes.
 type pacer struct {
 	m     *merger
@@ -204,7 +207,7 @@ func (p *pacer) pace(n int) error {
 		p.seen = p.m.stats.applied.Load()
 		messages := p.m.stats.messages.Load()
 		rests := p.quiet && p.seen != before && messages < enough && time.Now().Before(until)
-		if !rests && !p.m.flushesLag() {
+		if !rests && !p.m.flushesLag() && (p.quiet || !p.m.throttle.wait(timing.Now())) {
 			if p.since = time.Now(); messages >= enough {
 				p.sent, p.owed = max(enough, messages-min(messages, quietAhead)), 0
 			}

@@ -1,0 +1,88 @@
+package engine
+
+import (
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/parleychat/parley/internal/timing"
+)
+
+// throttle makes merges wait during a peak, so that senders get the CPU. Merges use only what
+// keeps the whole process within two thirds of the cores, as long as the debt is within its limits.
+type throttle struct {
+	cores    int
+	deferMax time.Duration // from the first wait until the debt is paid
+	sample   func() activity
+	settling atomic.Int32 // callers of Settle, who wait for the merges
+
+	mu     sync.Mutex // guards below
+	last   activity
+	budget time.Duration // CPU time; merges wait while it is negative
+	waits  bool
+	since  time.Duration // of the first wait; 0 without one
+}
+
+// activity is a reading of the process and the store. Its first four fields only grow.
+type activity struct {
+	at, cpu           time.Duration
+	messages, lookups uint64 // lookups of conversations that were not in memory
+	segments          int    // that wait for a merge
+	room              bool   // the disk has room for those twice more
+}
+
+const (
+	// debtMax limits the segments that wait. With the default heads, that is about 25 million messages.
+	debtMax = 128
+	// probesMax limits the filter probes per message. A lookup probes each segment, and beyond
+	// this the debt costs about half of what merging it would.
+	probesMax = 8
+	// deferMax limits a debt's age. Seals and erasure wait for the merges that are due.
+	deferMax = 10 * time.Minute
+
+	throttleEvery = 20 * time.Millisecond
+)
+
+func (e *Engine) newThrottle() *throttle {
+	return &throttle{
+		cores: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), deferMax: min(deferMax, e.opts.EraseWithin/10),
+		sample: func() activity {
+			segments, bytes := mergeDebt(e.segments.current.Load().all, mergeWidth, e.opts.SealEvery)
+			return activity{
+				at: timing.Now(), cpu: processCPU(),
+				messages: e.stats.messages.Load(), lookups: e.stats.loads.Load() + e.stats.conversations.Load(),
+				segments: segments, room: e.diskFree.Load() > e.opts.ReserveBytes+2*uint64(bytes),
+			}
+		},
+	}
+}
+
+// wait reports whether a merge should wait at a time.
+func (t *throttle) wait(at time.Duration) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if at-t.last.at < throttleEvery {
+		return t.waits
+	}
+	now, cores := t.sample(), time.Duration(t.cores)
+	earned := (now.at-t.last.at)*cores*2/3 - (now.cpu - t.last.cpu)
+	t.budget = min(max(t.budget+earned, -5*throttleEvery*cores), throttleEvery*cores/3)
+	messages, probes := now.messages-t.last.messages, (now.lookups-t.last.lookups)*uint64(now.segments)
+	t.last = now
+	t.waits = t.budget < 0 && t.settling.Load() == 0 && now.segments < debtMax && now.room && probes < probesMax*messages &&
+		(t.since == 0 || now.at-t.since < t.deferMax)
+	if t.waits && t.since == 0 {
+		t.since = now.at
+	}
+	return t.waits
+}
+
+// merged notes the end of a merge. Once no debt is left, merges may wait again.
+func (t *throttle) merged() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.since != 0 && t.sample().segments == 0 {
+		t.since = 0
+	}
+}
