@@ -21,6 +21,10 @@ const bodiesPool = 200_000
 // reports what it did and what it cost, with all that the load left to do
 // included. A report with violations is no error.
 func Engine(ctx context.Context, o EngineOptions) (*Report, error) {
+	return runTrial(ctx, o, func(t *trial) (*Report, error) { return t.measure(ctx) })
+}
+
+func runTrial(ctx context.Context, o EngineOptions, measure func(*trial) (*Report, error)) (*Report, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
@@ -33,7 +37,7 @@ func Engine(ctx context.Context, o EngineOptions) (*Report, error) {
 		return nil, err
 	}
 	t := &trial{o: &o, folder: f, bodies: newBodies(o.Seed, o.Bodies, o.Ciphertext)}
-	report, err := t.run(ctx)
+	report, err := t.run(ctx, measure)
 	return report, errors.Join(err, f.close())
 }
 
@@ -49,11 +53,11 @@ type trial struct {
 	series []Interval
 }
 
-func (t *trial) run(ctx context.Context) (*Report, error) {
+func (t *trial) run(ctx context.Context, measure func(*trial) (*Report, error)) (*Report, error) {
 	if err := t.ready(ctx); err != nil {
 		return nil, err
 	}
-	report, err := t.measure(ctx)
+	report, err := measure(t)
 	if err == nil {
 		err = t.readBack(ctx)
 	}
@@ -112,7 +116,7 @@ func (t *trial) measure(ctx context.Context) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	watch := t.startWatch()
+	watch := t.startWatch(watchEvery)
 	err = t.load.run(ctx)
 	loaded, readErr := t.reading()
 	t.series = watch.stop()

@@ -84,6 +84,9 @@ const (
 	LocalityOne     = "one"     // all in one conversation
 )
 
+// openInFlight is the default InFlight with a rate, which must not wait for answers.
+const openInFlight = 1024
+
 // The bounds of a run.
 const (
 	engineBatchMax    = 2048
@@ -153,7 +156,7 @@ func (o EngineOptions) withDefaults() EngineOptions {
 	if o.InFlight == 0 {
 		o.InFlight = 64
 		if o.Rate > 0 {
-			o.InFlight = 1024 // who offers a rate does not wait for answers
+			o.InFlight = openInFlight
 		}
 	}
 	if o.Duration == 0 && o.Messages == 0 {

@@ -30,6 +30,8 @@ type load struct {
 
 	shared sharedHistogram // of callers
 	cold   coldTally
+
+	slowest atomic.Int64 // the longest append since the watch last looked, as a time.Duration
 }
 
 // loadTally is what one goroutine did. It is read after it has ended, but for
@@ -102,6 +104,11 @@ func newLoad(o *EngineOptions, s store, c *crowd, p *bodies, say func(*flaw)) *l
 		l.talks = append(l.talks, newTalk(o, c, part, o.producers(), say))
 	}
 	return l
+}
+
+// next returns a load that continues the same conversations with other options.
+func (l *load) next(o *EngineOptions) *load {
+	return &load{o: o, store: l.store, bodies: l.bodies, say: l.say, talks: l.talks, asks: make(chan markDue, cap(l.asks)), tally: make([]loadTally, len(l.tally))}
 }
 
 // sent is the messages acknowledged so far.
@@ -420,6 +427,9 @@ func (l *load) answers(t *talk, f *flight, n int) error {
 	}
 	tally.sent.Add(acknowledged)
 	tally.marks += int64(len(f.marks))
+	if int64(f.took) > l.slowest.Load() {
+		l.slowest.Store(int64(f.took))
+	}
 	if acknowledged > 0 {
 		_ = tally.ack.RecordValues(min(max(f.took, 0), latencyMax).Microseconds(), acknowledged)
 	}

@@ -25,6 +25,9 @@ func (r *Report) WriteSVG(w io.Writer) error {
 	if len(r.Intervals) > 1 && len(r.Baselines) == 0 {
 		return r.writeCourse(w)
 	}
+	if _, daily := r.Metrics["peak_msgs_per_s"]; daily && len(r.Series) > 0 {
+		return r.writeDaily(w)
+	}
 	if len(r.Rows) > 0 {
 		return r.writeRowsSVG(w)
 	}

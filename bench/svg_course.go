@@ -16,12 +16,12 @@ const (
 )
 
 // curve is one figure over time.
-type curve struct {
+type curve[T any] struct {
 	name, format string
-	of           func(*GatewayInterval) float64
+	of           func(*T) float64
 }
 
-var curves = []curve{
+var curves = []curve[GatewayInterval]{
 	{"messages/s", "%.0f", func(i *GatewayInterval) float64 { return i.Messages }},
 	{"delivery p99, ms", "%.3g", func(i *GatewayInterval) float64 { return i.P99 }},
 	{"connections", "%.0f", func(i *GatewayInterval) float64 { return float64(i.Connected) }},
@@ -30,30 +30,34 @@ var curves = []curve{
 
 // writeCourse draws how a load on a gateway went, each figure above its own zero.
 func (r *Report) writeCourse(w io.Writer) error {
+	title := fmt.Sprintf("%v connected users for %.0f seconds", r.Params["users"], r.Intervals[len(r.Intervals)-1].At)
+	return writeCurves(w, r, title, curves, r.Intervals, func(i *GatewayInterval) float64 { return i.At })
+}
+
+func writeCurves[T any](w io.Writer, r *Report, title string, curves []curve[T], points []T, at func(*T) float64) error {
 	var b strings.Builder
 	height := picture.Top + len(curves)*(curveHeight+curveGap) + picture.Foot
-	title := fmt.Sprintf("%v connected users for %.0f seconds", r.Params["users"], r.Intervals[len(r.Intervals)-1].At)
 	r.beginSVG(&b, height, title, title)
 	for i := range curves {
-		r.drawCurve(&b, &curves[i], picture.Top+i*(curveHeight+curveGap))
+		curves[i].draw(&b, points, at, picture.Top+i*(curveHeight+curveGap))
 	}
 	picture.End(&b, height, r.Command)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-func (r *Report) drawCurve(b *strings.Builder, c *curve, y int) {
+func (c *curve[T]) draw(b *strings.Builder, points []T, at func(*T) float64, y int) {
 	most := 0.0
-	for i := range r.Intervals {
-		most = max(most, c.of(&r.Intervals[i]))
+	for i := range points {
+		most = max(most, c.of(&points[i]))
 	}
-	last := &r.Intervals[len(r.Intervals)-1]
+	last := &points[len(points)-1]
 	fmt.Fprintf(b, `<text x="0" y="%d">%s: max `+c.format+`, final `+c.format+`</text>`+"\n", y+12, html.EscapeString(c.name), most, c.of(last))
 	bottom := y + 20 + curveHeight
 	fmt.Fprintf(b, `<line class="grid" x1="0" y1="%d" x2="%d" y2="%d"/><polyline class="line" points="`, bottom, picture.Width, bottom)
-	for i := range r.Intervals {
-		at := &r.Intervals[i]
-		fmt.Fprintf(b, "%.1f,%.1f ", at.At/last.At*picture.Width, float64(bottom)-c.of(at)/max(most, 1e-9)*curveHeight)
+	for i := range points {
+		p := &points[i]
+		fmt.Fprintf(b, "%.1f,%.1f ", at(p)/at(last)*picture.Width, float64(bottom)-c.of(p)/max(most, 1e-9)*curveHeight)
 	}
 	b.WriteString("\"/>\n")
 }

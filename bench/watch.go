@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"os"
 	"sync"
 	"time"
 )
@@ -13,6 +14,10 @@ type Interval struct {
 	// wait to be merged.
 	Heads    int `json:"heads_waiting"`
 	Segments int `json:"merges_due"`
+
+	Debt     float64 `json:"merge_debt_mb"` // the size of those segments
+	Slowest  float64 `json:"ack_ms_max"`    // of the appends that ended in it
+	Resident float64 `json:"rss_mb"`        // of the process, at its end
 }
 
 // watchEvery is the length of an interval; a short load has ten.
@@ -25,10 +30,9 @@ type watch struct {
 }
 
 // startWatch begins to write down how the load goes.
-func (t *trial) startWatch() *watch {
-	every := watchEvery
+func (t *trial) startWatch(every time.Duration) *watch {
 	if d := t.o.Duration; d > 0 {
-		every = min(every, max(d/10, 10*time.Millisecond))
+		every = max(min(every, d/10), 10*time.Millisecond)
 	}
 	w := &watch{end: make(chan struct{})}
 	bar := newProgress(t.o.Progress, "load", t.steps())
@@ -46,7 +50,8 @@ func (t *trial) startWatch() *watch {
 				stats := t.store.engine().Stats()
 				w.series = append(w.series, Interval{
 					At: now.Sub(began).Seconds(), Messages: float64(all-sent) / now.Sub(last).Seconds(),
-					Heads: stats.HeadsWaiting, Segments: stats.MergesDue,
+					Heads: stats.HeadsWaiting, Segments: stats.MergesDue, Debt: float64(stats.MergeDebt) / (1 << 20),
+					Slowest: float64(t.load.slowest.Swap(0)) / 1e6, Resident: float64(footprintOf([]int{os.Getpid()}).resident) / (1 << 20),
 				})
 				last, sent = now, all
 				if t.o.Messages > 0 {
@@ -65,7 +70,7 @@ func (t *trial) steps() int {
 	if t.o.Messages > 0 {
 		return t.o.Messages
 	}
-	return int(t.o.Duration / time.Millisecond)
+	return int(t.load.o.Duration / time.Millisecond)
 }
 
 func (w *watch) stop() []Interval {

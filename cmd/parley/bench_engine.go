@@ -30,6 +30,7 @@ type engineFlags struct {
 	one       bool
 	recovery  bool
 	reads     bool
+	daily     bool
 	cold      float64
 	limit     size
 }
@@ -52,9 +53,9 @@ CPU. The results include the load generator and the final flushes and compaction
   uniform  all conversations equally likely
   human    bursts of about six messages in conversations stored on disk
 
---recovery, --reads and --cold-loads each select a different benchmark. With
---baseline, --price or --pairs, runs are interleaved, each in its own process, and
-ratios compare adjacent runs.
+--daily, --recovery, --reads and --cold-loads each select a different benchmark.
+With --baseline, --price or --pairs, runs are interleaved, each in its own process,
+and ratios compare adjacent runs.
 
 Exits with status 1 if an acknowledged message was lost, duplicated, reordered or
 altered.`,
@@ -94,6 +95,7 @@ altered.`,
 	flags.StringVar(&f.peers, "peers", "", "path of parley-peers, needed for the bbolt and sqlite baselines (default: next to this program)")
 	flags.IntVar(&f.pairs, "pairs", 1, "number of interleaved rounds")
 	flags.BoolVar(&f.recovery, "recovery", false, "kill a process with --messages unflushed (default 5,000,000) and measure recovery time; --on-disk uses cold conversations")
+	flags.BoolVar(&f.daily, "daily", false, "measure the peak rate, then offer 0.8 of it for --duration (default 1m) between periods at a third of it")
 	flags.BoolVar(&f.reads, "reads", false, "measure read latency from memtables and segments")
 	flags.Float64Var(&f.cold, "cold-loads", 0, "also send this many messages per second to conversations that are only on disk; requires --on-disk and --data")
 	flags.Var(&f.limit, "memory-limit", "memory limit for --cold-loads, including the page cache")
@@ -141,16 +143,16 @@ func benchEngine(cmd *cobra.Command, o bench.EngineOptions, f *engineFlags) erro
 		o.Locality = bench.LocalityOne
 	}
 	modes := 0
-	for _, on := range []bool{f.recovery, f.reads, f.cold > 0, f.price || len(f.baselines) > 0} {
+	for _, on := range []bool{f.daily, f.recovery, f.reads, f.cold > 0, f.price || len(f.baselines) > 0} {
 		if on {
 			modes++
 		}
 	}
 	if modes > 1 {
-		return fmt.Errorf("%w: use only one of --recovery, --reads, --cold-loads and a comparison (--baseline, --price)", errUsage)
+		return fmt.Errorf("%w: use only one of --daily, --recovery, --reads, --cold-loads and a comparison (--baseline, --price)", errUsage)
 	}
-	if (f.recovery || f.reads) && f.pairs > 1 {
-		return fmt.Errorf("%w: --pairs cannot be combined with --recovery or --reads", errUsage)
+	if (f.daily || f.recovery || f.reads) && f.pairs > 1 {
+		return fmt.Errorf("%w: --pairs cannot be combined with --daily, --recovery or --reads", errUsage)
 	}
 	o.ColdRate = f.cold
 	if o.Locality == bench.LocalityHuman && o.OnDisk == 0 {
@@ -181,6 +183,8 @@ func runEngine(ctx context.Context, o bench.EngineOptions, f *engineFlags) (*ben
 	switch {
 	case f.recovery:
 		return bench.EngineRecovery(ctx, o, executable, "bench", "victim")
+	case f.daily:
+		return bench.EngineDaily(ctx, o)
 	case f.reads:
 		return bench.EngineReads(ctx, o)
 	}
