@@ -195,7 +195,9 @@ func (l *load) produce(ctx context.Context, t *talk, n int) error {
 	for range flights {
 		f := &flight{fresh: true}
 		f.batch = l.store.newBatch(func() {
-			f.took = time.Since(f.intended)
+			if f.took = time.Since(f.intended); int64(f.took) > l.slowest.Load() {
+				l.slowest.Store(int64(f.took))
+			}
 			ready <- f
 		})
 		ready <- f
@@ -427,9 +429,6 @@ func (l *load) answers(t *talk, f *flight, n int) error {
 	}
 	tally.sent.Add(acknowledged)
 	tally.marks += int64(len(f.marks))
-	if int64(f.took) > l.slowest.Load() {
-		l.slowest.Store(int64(f.took))
-	}
 	if acknowledged > 0 {
 		_ = tally.ack.RecordValues(min(max(f.took, 0), latencyMax).Microseconds(), acknowledged)
 	}

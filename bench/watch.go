@@ -40,14 +40,16 @@ func (t *trial) startWatch(every time.Duration) *watch {
 		defer bar.end()
 		ticker := time.NewTicker(every)
 		defer ticker.Stop()
-		began, last, sent := time.Now(), time.Now(), int64(0)
+		// The engine counts a message at once. At a low rate, the load takes its answers seconds later.
+		began, last, first := time.Now(), time.Now(), t.store.engine().Stats().Stages.Sync.Count
+		sent := int64(0)
 		for {
 			select {
 			case <-w.end:
 				return
 			case now := <-ticker.C:
-				all := t.load.sent()
 				stats := t.store.engine().Stats()
+				all := int64(stats.Stages.Sync.Count - first)
 				w.series = append(w.series, Interval{
 					At: now.Sub(began).Seconds(), Messages: float64(all-sent) / now.Sub(last).Seconds(),
 					Heads: stats.HeadsWaiting, Segments: stats.MergesDue, Debt: float64(stats.MergeDebt) / (1 << 20),
