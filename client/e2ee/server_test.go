@@ -116,8 +116,12 @@ func TestQueueOverflow(t *testing.T) {
 	ann.say(id, "one")
 	bob.reads(id, "one")
 	worker := bob.session().worker(id)
-	resume := make(chan struct{})
-	worker.post(task{run: func() error { return worker.s.await(w.ctx, resume) }})
+	blocked, resume := make(chan struct{}), make(chan struct{})
+	worker.post(task{run: func() error {
+		close(blocked)
+		return worker.s.await(w.ctx, resume)
+	}})
+	check(t, worker.s.await(w.ctx, blocked)) // taking a task clears the flag
 	for range queueMax + 1 {
 		worker.post(task{run: func() error { return nil }})
 	}
