@@ -29,7 +29,8 @@ type activity struct {
 	at, cpu           time.Duration
 	messages, lookups uint64 // lookups of conversations that were not in memory
 	segments          int    // that wait for a merge
-	room              bool   // the disk has room for those twice more
+	room              bool   // the disk has space for those twice more
+	erasing           bool   // an erasure is due, whose rewrite must wait neither itself nor for merges
 }
 
 const (
@@ -38,7 +39,7 @@ const (
 	// probesMax limits the filter probes per message. A lookup probes each segment, and beyond
 	// this the debt costs about half of what merging it would.
 	probesMax = 8
-	// deferMax limits a debt's age. Seals and erasure wait for the merges that are due.
+	// deferMax limits a debt's age, because seals wait for the merges that are due.
 	deferMax = 10 * time.Minute
 
 	throttleEvery = 20 * time.Millisecond
@@ -49,7 +50,10 @@ func (e *Engine) newThrottle() *throttle {
 		cores: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), deferMax: min(deferMax, e.opts.EraseWithin/10),
 		sample: func() activity {
 			segments, bytes := mergeDebt(e.segments.current.Load().all, mergeWidth, e.opts.SealEvery)
+			erased := e.rewrites.oldest.Load()
 			return activity{
+				erasing: erased != 0 && erased <= e.opts.Now().Add(-e.opts.eraseAfter()).UnixMicro(),
+
 				at: timing.Now(), cpu: processCPU(),
 				messages: e.stats.messages.Load(), lookups: e.stats.loads.Load() + e.stats.conversations.Load(),
 				segments: segments, room: e.diskFree.Load() > e.opts.ReserveBytes+2*uint64(bytes),
@@ -70,8 +74,8 @@ func (t *throttle) wait(at time.Duration) bool {
 	t.budget = min(max(t.budget+earned, -5*throttleEvery*cores), throttleEvery*cores/3)
 	messages, probes := now.messages-t.last.messages, (now.lookups-t.last.lookups)*uint64(now.segments)
 	t.last = now
-	t.waits = t.budget < 0 && t.settling.Load() == 0 && now.segments < debtMax && now.room && probes < probesMax*messages &&
-		(t.since == 0 || now.at-t.since < t.deferMax)
+	t.waits = t.budget < 0 && t.settling.Load() == 0 && now.segments < debtMax && now.room && !now.erasing &&
+		probes < probesMax*messages && (t.since == 0 || now.at-t.since < t.deferMax)
 	if t.waits && t.since == 0 {
 		t.since = now.at
 	}

@@ -48,6 +48,7 @@ func TestMergesUseSpareCPU(t *testing.T) {
 		{name: "many lookups", cores: 1.5, messages: 100, lookups: 100, want: 1},
 		{name: "full debt", cores: 1.5, messages: 100, change: func(x *throttled) { x.now.segments = debtMax }, want: 1},
 		{name: "little disk space", cores: 1.5, messages: 100, change: func(x *throttled) { x.now.room = false }, want: 1},
+		{name: "an erasure is due", cores: 1.5, messages: 100, change: func(x *throttled) { x.now.erasing = true }, want: 1},
 		{name: "Settle", cores: 1.5, messages: 100, change: func(x *throttled) { x.settling.Add(1) }, want: 1},
 	} {
 		x := newThrottled()
