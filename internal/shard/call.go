@@ -172,7 +172,7 @@ func (m Method[In, Out]) attempt(ctx context.Context, p *Peers, r Range, in In) 
 	if errors.Is(err, ErrUnreachable) {
 		return out, false, err
 	} else if err != nil {
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(began) >= hold {
 			p.timedOut(r.From, began)
 		}
 		return out, !m.Once, unavailable(r, err.Error())

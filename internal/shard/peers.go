@@ -131,8 +131,8 @@ func (p *Peers) markDown(id ID, since time.Time) {
 	}
 }
 
-// timedOut starts an outage after a call that got no answer. Otherwise each idle connection to a
-// hung leader would hold another worker for a whole timeout.
+// timedOut starts an outage after a call that got no answer for as long as hold. Otherwise each
+// idle connection to a hung leader would hold another worker for a whole timeout.
 func (p *Peers) timedOut(id ID, since time.Time) {
 	p.markDown(id, since)
 	p.transport.CloseIdleConnections()
