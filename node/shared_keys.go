@@ -158,7 +158,7 @@ func (c *APIKeyClient) Revoke(ctx context.Context, id string) error {
 		return auth.RevokeAPIKey(c.data, id)
 	}
 	return c.change(ctx, http.MethodDelete, "?id="+url.QueryEscape(id), nil,
-		fmt.Sprintf("accepts the key until it reaches shard 0, for at most %v; repeat the command to check again", rest.KeyCopyMaxAge))
+		fmt.Sprintf("accepts the key until it reaches shard 0, for at most %v of running without it; repeat the command to check again", rest.KeyCopyMaxAge))
 }
 
 // change is call for a change of the keys. effect says what a shard without the change does.
