@@ -13,6 +13,10 @@ func TestEngineDaily(t *testing.T) {
 		t.Errorf("with a number of messages: %v", err)
 	}
 	o.Messages, o.Duration, o.HeadSize = 0, 600*time.Millisecond, 16<<20
+	if _, err := EngineDaily(t.Context(), o); !errors.Is(err, ErrOptions) {
+		t.Errorf("with reads that are due within a period: %v", err)
+	}
+	o.Late = time.Hour
 	r, err := EngineDaily(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
