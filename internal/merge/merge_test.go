@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -132,6 +133,7 @@ func (w *world) sync(_ context.Context, r shard.Range, cursor []byte, limit int)
 		return page, err
 	}
 	var c shardCursor
+	cursor = bytes.TrimPrefix(cursor, []byte{shard.BorrowedCursor}) // these shards have one clock
 	if _, err := binary.Decode(cursor, binary.LittleEndian, &c); len(cursor) > 0 && err != nil {
 		return page, parley.BadRequest
 	}
@@ -205,6 +207,20 @@ func (d *device) sync(w *world, limits Limits, between func(page int)) (complete
 		return !partial, nil
 	}
 	return false, errors.New("the listing does not end")
+}
+
+func TestFirstConversationInAShardCausesNoFullListing(t *testing.T) {
+	w, d := newWorld(1, 2), device{states: map[parley.ConversationID]state{}}
+	w.shards = shard.NewMap(2, 1)
+	for p := range parley.PartitionID(3) {
+		if p > 0 { // the user joins and leaves, first in the home and then in the other shard
+			w.create(p - 1)
+			w.states[p-1].left = true
+		}
+		if _, err := d.sync(w, Limits{States: 10}, func(int) {}); err != nil || len(d.states) != int(p) {
+			t.Fatalf("sync %d: %v; the device has %v", p, err, d.states)
+		}
+	}
 }
 
 func TestSyncAgainstModel(t *testing.T) {

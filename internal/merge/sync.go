@@ -211,8 +211,18 @@ func (y *syncer[T]) restart() (restarted bool) {
 // end prepares the position for the next listing, and reports whether this one is authoritative.
 func (y *syncer[T]) end() bool {
 	whole := !y.partial
+	// Without a cursor, the first conversation in another shard would cause a full listing, which
+	// removes from the device every conversation that the user has left.
+	var borrowed []byte
+	if listed := y.needed(current); len(listed) > 0 {
+		borrowed = append([]byte{shard.BorrowedCursor}, listed[0].cursor...)
+	}
 	for i := range y.parts {
 		v := &y.parts[i]
+		if borrowed != nil && !y.shards.needs(v.Range) {
+			*v = part{Range: v.Range, cursor: borrowed}
+			continue
+		}
 		whole = whole && (v.whole || !y.shards.needs(v.Range))
 		if v.progress == underway || len(v.then) > 0 { // it is silent, or no longer needed
 			v.cursor = v.then
