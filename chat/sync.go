@@ -13,8 +13,8 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/shard"
 )
 
 // State is what a list shows of a conversation, for one user.
