@@ -31,7 +31,7 @@ func EngineDaily(ctx context.Context, o EngineOptions) (*Report, error) {
 	if o.Duration == 0 {
 		o.Duration = time.Minute
 	}
-	if o.Late > 0 && o.TimeScale > 0 && o.Late.Seconds()/o.TimeScale <= o.Duration.Seconds() {
+	if o.Late > 0 && o.Late.Seconds()/o.withDefaults().TimeScale <= o.Duration.Seconds() {
 		return nil, fmt.Errorf("%w: --daily plays no delayed reads; --late divided by --time-scale must exceed --duration", ErrOptions)
 	}
 	return runTrial(ctx, o, func(t *trial) (*Report, error) { return (&dailyRun{trial: t, acks: newHistogram()}).play(ctx) })
