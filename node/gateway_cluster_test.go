@@ -138,9 +138,11 @@ func TestGatewayHoldsRESTRequests(t *testing.T) {
 	if body, err := io.ReadAll(response.Body); err != nil || string(body) != "hello" || current.Load().requests.Load() != 1 {
 		t.Errorf("%s: %q, %v", response.Status, body, err)
 	}
-	if _, body := get(t, g.AdminURL()+"/metrics"); !strings.Contains(body, "\nparley_uplink_links_total 2\n") {
-		t.Errorf("the gateway's metrics lack its two links:\n%s", body)
-	}
+	// REST has its own connections, so the second link can come after the answer.
+	awaitWebhook(t, "two links in the gateway's metrics", func() bool {
+		_, body := get(t, g.AdminURL()+"/metrics")
+		return strings.Contains(body, "\nparley_uplink_links_total 2\n")
+	})
 }
 
 func TestGatewayConfigErrors(t *testing.T) {
