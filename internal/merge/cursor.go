@@ -45,6 +45,7 @@ type position struct {
 // partitions (uvarint), a byte of flags, the sum (4 bytes, if it is not 0), and one or two
 // cursors, each as a change to the previous one: the lengths of the common prefix, the common suffix and the
 // bytes between them (1 byte each), and those bytes. Equal neighbors are one part.
+// A borrowed cursor's first byte is stored as a flag, so that the rest lines up with its neighbors.
 const (
 	marker         = 0x80 // no shard's cursor begins with it
 	shardCursorMax = 255
@@ -57,6 +58,7 @@ const (
 	flagResumed  = 8
 	flagSum      = 16
 	flagThen     = 32
+	flagBorrowed = 64
 )
 
 func flag(set bool, bit byte) byte {
@@ -117,11 +119,12 @@ func (p *position) encode() []byte {
 		for n < len(parts) && parts[n].equal(v) {
 			n++
 		}
-		b = append(binary.AppendUvarint(b, uint64(parts[n-1].To-v.From)), v.flags())
+		cursor, borrowed := bytes.CutPrefix(v.cursor, []byte{shard.BorrowedCursor})
+		b = append(binary.AppendUvarint(b, uint64(parts[n-1].To-v.From)), v.flags()|flag(borrowed, flagBorrowed))
 		if v.sum != 0 {
 			b = binary.LittleEndian.AppendUint32(b, v.sum)
 		}
-		if b = last.encode(b, v.cursor); len(v.then) > 0 {
+		if b = last.encode(b, cursor); len(v.then) > 0 {
 			b = last.encode(b, v.then)
 		}
 		parts = parts[n:]
@@ -162,7 +165,7 @@ func decodeParts(b []byte, partitions int) (parts []part, ok bool) {
 	from := 0
 	for len(b) > 0 {
 		count, n := binary.Uvarint(b)
-		if n <= 0 || count == 0 || count > uint64(partitions-from) || len(b) == n || b[n] >= 2*flagThen {
+		if n <= 0 || count == 0 || count > uint64(partitions-from) || len(b) == n || b[n] >= 2*flagBorrowed {
 			return nil, false
 		}
 		flags, to := b[n], from+int(count)
@@ -181,6 +184,9 @@ func decodeParts(b []byte, partitions int) (parts []part, ok bool) {
 		}
 		if !ok {
 			return nil, false
+		}
+		if flags&flagBorrowed != 0 {
+			v.cursor = append([]byte{shard.BorrowedCursor}, v.cursor...)
 		}
 		parts, from = append(parts, v), to
 	}

@@ -305,6 +305,35 @@ func TestSyncIsIncrementalAndItsCursorSmall(t *testing.T) {
 	}
 }
 
+func TestBorrowedCursorsAreSmall(t *testing.T) {
+	w, d := newWorld(1, 256), device{states: map[parley.ConversationID]state{}}
+	for p := range parley.PartitionID(256) {
+		if w.shards = w.shards.With(shard.Range{From: p, To: p}); p%2 == 0 {
+			w.create(p)
+		}
+	}
+	if ok, err := d.sync(w, Limits{States: 200}, func(int) {}); !ok {
+		t.Fatal(err)
+	}
+	page, err := Sync(t.Context(), w.cluster(), d.cursor, Limits{States: 200}, summarize, func(ctx context.Context, r shard.Range, c []byte, n int) (SyncPage[state], error) {
+		page, err := w.sync(ctx, r, c, n)
+		binary.LittleEndian.PutUint32(page.Cursor[10:], rand.Uint32()) // the shards' clocks differ by an hour
+		return page, err
+	})
+	if err != nil || len(page.Cursor) > 2400 {
+		t.Fatalf("the cursor has %d bytes: %v", len(page.Cursor), err)
+	}
+	p, err := decode(page.Cursor, w.shards)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := 1; i < len(p.parts); i += 2 {
+		if got := p.parts[i].cursor; !bytes.Equal(got, append([]byte{shard.BorrowedCursor}, p.parts[0].cursor...)) {
+			t.Fatalf("shard %d has the cursor %x, and shard 0 has %x", i, got, p.parts[0].cursor)
+		}
+	}
+}
+
 func TestBadCursors(t *testing.T) {
 	w := newWorld(1, 24)
 	for range 30 {
