@@ -14,7 +14,6 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/mutant"
-	"github.com/parleychat/parley/internal/shard"
 )
 
 // State is what a list shows of a conversation, for one user.
@@ -78,10 +77,6 @@ const SyncMax = 200
 
 // tombstones is how long a conversation that was left is told of.
 const tombstones = 90 * 24 * time.Hour
-
-// clockSkewMax is by how much the clocks of two shards may differ for a borrowed cursor to miss
-// nothing. Its shard has nothing older to list, so a wide margin costs nothing.
-const clockSkewMax = tombstones / 3
 
 // A cursor, little-endian: version (1), flags (1), incarnation (8), since (8),
 // until (8), and of the last conversation listed its change (8) and id (16).
@@ -150,9 +145,8 @@ func (c cursor) encode() Cursor {
 
 // decode reads a cursor. One of another version is none at all.
 func (b Cursor) decode() (cursor, error) {
-	if len(b) == 1+cursorSize && b[0] == shard.BorrowedCursor {
-		c, err := b[1:].decode()
-		return cursor{incarnation: c.incarnation, since: max(c.since-clockSkewMax.Microseconds(), min(c.since, 1))}, err
+	if b.borrowed() {
+		return b.decodeBorrowed()
 	}
 	if len(b) == 0 || b[0] != cursorVersion && b[0] != cursorUnderWay {
 		return cursor{}, nil
