@@ -32,7 +32,7 @@ var layers = map[string][]string{
 	"internal/tokenid":         {},
 	"internal/shared":          {},
 	"internal/shard":           {},
-	"internal/shard/shardtest": {"internal/shard"},
+	"internal/shard/shardtest": {"internal/shard", "internal/shared"},
 	"internal/directory":       {"internal/shard"},
 	"internal/merge":           {"internal/shard"},
 	"internal/placement":       {"internal/shard", "internal/shared", "internal/peer"},

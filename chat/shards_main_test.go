@@ -2,71 +2,20 @@ package chat
 
 import (
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/shard/shardtest"
-	"github.com/parleychat/parley/internal/shared"
 )
-
-// memoryTable is the replicated values of a shard whose engine is not replicated.
-type memoryTable struct {
-	mu     sync.Mutex
-	values map[string][]byte
-	before func(changes []shared.Value) // called by Set, unless nil
-}
-
-func (m *memoryTable) Get(key string) ([]byte, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return slices.Clone(m.values[key]), nil
-}
-
-func (m *memoryTable) List(prefix, after string, limit int) (page []shared.Value, _ error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, key := range slices.Sorted(maps.Keys(m.values)) {
-		if strings.HasPrefix(key, prefix) && key > after && len(page) < limit {
-			page = append(page, shared.Value{Key: key, Value: m.values[key]})
-		}
-	}
-	return page, nil
-}
-
-func (m *memoryTable) Set(changes ...shared.Value) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.before != nil {
-		m.before(changes)
-	}
-	for _, v := range changes {
-		if m.values[v.Key] = v.Value; v.Value == nil {
-			delete(m.values, v.Key)
-		}
-	}
-	return nil
-}
-
-func (*memoryTable) Confirm() error { return nil }
-
-func (m *memoryTable) onSet(f func([]shared.Value)) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.before = f
-}
 
 // fleet is three shards of two partitions, each with an engine of its own.
 type fleet struct {
 	*testing.T
 	cluster *shardtest.Cluster
 	on      []*world
-	tables  []*memoryTable
+	tables  []*shardtest.Table
 	names   int
 }
 
@@ -75,7 +24,7 @@ func newFleet(t *testing.T, opts Options) *fleet {
 	f := &fleet{T: t, cluster: shardtest.New(t, shard.NewMap(6, 2, 4))}
 	opts.Engine.Partitions, opts.Engine.Now = 6, newClock().now
 	for _, r := range f.cluster.Map() {
-		table := &memoryTable{values: map[string][]byte{}}
+		table := shardtest.NewTable()
 		opts.Shard, opts.Shared = f.cluster.Lead(r), table
 		f.on, f.tables = append(f.on, open(t, opts)), append(f.tables, table)
 	}

@@ -3,7 +3,6 @@ package chat
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -162,12 +161,12 @@ func TestShardStopsDuringAdd(t *testing.T) {
 	f, ctx := newFleet(t, Options{}), t.Context()
 	owner, bob := f.user(0), f.user(1)
 	c := f.create(2, parley.Group, owner)
-	f.tables[1].onSet(func([]shared.Value) { f.stop(1) }) // the partition is recorded, and the answer lost
+	f.tables[1].OnSet(func([]shared.Value) { f.stop(1) }) // the partition is recorded, and the answer lost
 	want(t, f.on[0].Add(ctx, owner.Identity, c, bob.User), parley.Unavailable)
 	if n := f.on[2].state(owner, c).Members; n != 1 {
 		t.Errorf("%d members although the home did not answer", n)
 	}
-	f.tables[1].onSet(nil)
+	f.tables[1].OnSet(nil)
 	f.failOver(1)
 	f.check(f.on[0].Add(ctx, owner.Identity, c, bob.User))
 	f.wantRecorded(bob)
@@ -344,7 +343,7 @@ func TestSplitCarriesRows(t *testing.T) {
 	}
 	f.failOver(1)
 	f.check(child.shards.prune(partitionsPrefix))
-	keys := slices.Sorted(maps.Keys(f.tables[1].values))
+	keys := f.tables[1].Keys()
 	if !slices.Equal(keys, []string{beatsValue, outboxValue, child.userValueKey(partitionsPrefix, kept.User)}) {
 		t.Errorf("the child keeps %v", keys)
 	}
@@ -375,9 +374,9 @@ func TestShardEnablesOutboxWhileStopped(t *testing.T) {
 	f := newFleet(t, Options{})
 	w := f.on[1]
 	w.shards.close()
-	f.tables[1].onSet(func([]shared.Value) { t.Error("a stopped Service writes a value") })
+	f.tables[1].OnSet(func([]shared.Value) { t.Error("a stopped Service writes a value") })
 	f.check(Outbox{w.Service}.SetEnabled(t.Context(), true))
-	f.tables[1].onSet(nil)
+	f.tables[1].OnSet(nil)
 	f.failOver(1)
 	f.check(Outbox{w.Service}.SavePosition(t.Context(), "consumer", 0))
 }

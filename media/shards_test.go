@@ -3,10 +3,6 @@ package media
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -15,56 +11,13 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/shard/shardtest"
-	"github.com/parleychat/parley/internal/shared"
 	"github.com/parleychat/parley/tiering/object"
 )
-
-// memoryTable is the shared.Table of a term that never ends.
-type memoryTable struct {
-	mu     sync.Mutex
-	values map[string][]byte
-}
-
-func (m *memoryTable) Get(key string) ([]byte, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.values[key], nil
-}
-
-func (m *memoryTable) List(prefix, after string, limit int) (list []shared.Value, _ error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, key := range slices.Sorted(maps.Keys(m.values)) {
-		if strings.HasPrefix(key, prefix) && key > after && len(list) < limit {
-			list = append(list, shared.Value{Key: key, Value: m.values[key]})
-		}
-	}
-	return list, nil
-}
-
-func (m *memoryTable) Set(changes ...shared.Value) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, v := range changes {
-		if m.values[v.Key] = v.Value; v.Value == nil {
-			delete(m.values, v.Key)
-		}
-	}
-	return nil
-}
-
-func (*memoryTable) Confirm() error { return nil }
-
-func (m *memoryTable) clone() *memoryTable {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return &memoryTable{values: maps.Clone(m.values)}
-}
 
 // splitFolders uploads a file, whose ID names no partition, and then splits two partitions into
 // two shards. It returns the half that has the file, and the other.
 func splitFolders(t *testing.T, o Options) (owner, other *house, c *shardtest.Cluster, id parley.MediaID) {
-	table, clock := &memoryTable{values: map[string][]byte{}}, newClock()
+	table, clock := shardtest.NewTable(), newClock()
 	o.Store, o.Shared, o.Relay = object.NewMemory(time.Now), table, true
 	parent := open(t, vfs.NewMem(), clock, o)
 	id = parent.upload(picture(1), "image/png")
@@ -74,7 +27,7 @@ func splitFolders(t *testing.T, o Options) (owner, other *house, c *shardtest.Cl
 	c = shardtest.New(t, shard.NewMap(2, 1))
 	var halves []*house
 	for _, r := range c.Map() {
-		o.Shared, o.Shard = table.clone(), c.Lead(r)
+		o.Shared, o.Shard = table.Clone(), c.Lead(r)
 		halves = append(halves, open(t, vfs.NewMem(), clock, o))
 	}
 	p := shard.Partition(0, room, 2)

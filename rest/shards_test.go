@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,50 +17,13 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/shard"
 	"github.com/parleychat/parley/internal/shard/shardtest"
-	"github.com/parleychat/parley/internal/shared"
 )
-
-// memoryTable is a shared.Table without replication.
-type memoryTable struct {
-	mu     sync.Mutex
-	values map[string][]byte
-}
-
-func (m *memoryTable) Get(key string) ([]byte, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return slices.Clone(m.values[key]), nil
-}
-
-func (m *memoryTable) List(prefix, after string, limit int) (page []shared.Value, _ error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, key := range slices.Sorted(maps.Keys(m.values)) {
-		if strings.HasPrefix(key, prefix) && key > after && len(page) < limit {
-			page = append(page, shared.Value{Key: key, Value: m.values[key]})
-		}
-	}
-	return page, nil
-}
-
-func (m *memoryTable) Set(changes ...shared.Value) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, v := range changes {
-		if m.values[v.Key] = v.Value; v.Value == nil {
-			delete(m.values, v.Key)
-		}
-	}
-	return nil
-}
-
-func (*memoryTable) Confirm() error { return nil }
 
 // twoShards has the shards 0 and 1, of one partition each.
 type twoShards struct {
 	server
 	cluster *shardtest.Cluster
-	tables  [2]*memoryTable
+	tables  [2]*shardtest.Table
 	key     string // an API key that both have
 }
 
@@ -74,7 +34,7 @@ func newTwoShards(t *testing.T) *twoShards {
 	w.check(err)
 	w.key = text
 	for i := range w.tables {
-		w.tables[i] = &memoryTable{values: map[string][]byte{}}
+		w.tables[i] = shardtest.NewTable()
 		w.check(auth.NewSharedAPIKeys(w.tables[i]).Add(key))
 	}
 	return w
