@@ -29,7 +29,7 @@ func talk(ctx context.Context, out, progress io.Writer, arguments []string) erro
 	flags.DurationVar(&o.Duration, "duration", 10*time.Second, "measurement time per server and round")
 	flags.DurationVar(&o.Warmup, "warmup", 5*time.Second, "warm-up time before each measurement")
 	flags.IntVar(&o.Rounds, "rounds", 3, "number of interleaved rounds")
-	flags.BoolVar(&o.Crashes, "crashes", true, "also kill each server and simulate a power cut (the power cut requires root)")
+	flags.BoolVar(&o.Crashes, "crashes", true, "also kill each server and simulate a power cut (the power cut requires root); of a cluster, kill the leader")
 	flags.StringVar(&o.Data, "data", "", "parent of the servers' temporary data directories")
 	if err := flags.Parse(arguments); err != nil {
 		return err

@@ -43,40 +43,63 @@ const natsStreams = 8
 type natsServer struct {
 	place
 	processes
-	sync    string
-	address string // of WebSockets
+	nodes // with the addresses of WebSockets
+	sync  string
 }
 
 func (s *natsServer) family() *processes { return &s.processes }
 
 func (s *natsServer) start(ctx context.Context) error {
-	addresses, err := freeAddresses(2)
+	n := max(1, s.size)
+	addresses, err := freeAddresses(3 * n)
 	if err != nil {
 		return err
 	}
-	s.address = addresses[1]
-	file := filepath.Join(s.dir, "nats.conf")
-	config := fmt.Sprintf("listen: %q\nwebsocket { listen: %q, no_tls: true }\njetstream { store_dir: %q, sync_interval: %q }\n",
-		addresses[0], s.address, s.dir, s.sync)
-	if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
-		return err
-	}
-	return s.run(ctx, command{program: s.program, dir: s.dir, arguments: []string{"-c", file}}, addresses...)
-}
-
-func (s *natsServer) prepare(ctx context.Context, _ int) error {
-	c, err := s.dial(ctx, "_maker")
-	if err != nil {
-		return err
-	}
-	defer func() { _ = c.close() }()
-	for n := range natsStreams {
-		config := fmt.Sprintf(`{"name":"chat%d","subjects":["chat.%[1]d.*"],"storage":"file","retention":"limits","max_bytes":-1,"max_msgs":-1,"num_replicas":1}`, n)
-		if _, err := c.ask(fmt.Sprintf("$JS.API.STREAM.CREATE.chat%d", n), config); err != nil {
+	s.addresses = addresses[:n]
+	routes := addresses[2*n:]
+	for node := range n {
+		dir, err := s.nodeDir(node)
+		if err != nil {
+			return err
+		}
+		file := filepath.Join(dir, "nats.conf")
+		config := fmt.Sprintf("listen: %q\nwebsocket { listen: %q, no_tls: true }\njetstream { store_dir: %q, sync_interval: %q }\n",
+			addresses[n+node], s.address(node), dir, s.sync)
+		if n > 1 {
+			config += fmt.Sprintf("server_name: \"%d\"\ncluster { name: chat, listen: %q, routes: [\"nats://%s\"] }\n",
+				node, routes[node], strings.Join(routes, `", "nats://`))
+		}
+		if err := os.WriteFile(file, []byte(config), 0o644); err != nil {
+			return err
+		}
+		if err := s.run(ctx, command{program: s.program, dir: dir, arguments: []string{"-c", file}}, addresses[n+node], s.address(node)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (s *natsServer) prepare(ctx context.Context, users int) error {
+	for n := range min(natsStreams, (users+1)/2) {
+		config := fmt.Sprintf(`{"name":"chat%d","subjects":["chat.%[1]d.*"],"storage":"file","retention":"limits","max_bytes":-1,"max_msgs":-1,"num_replicas":%d}`, n, max(1, s.size))
+		if err := attempts(ctx, func(ctx context.Context) error { // a new cluster first elects a leader
+			_, err := s.request(ctx, fmt.Sprintf("$JS.API.STREAM.CREATE.chat%d", n), config)
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// request calls the JetStream API on a connection of its own.
+func (s *natsServer) request(ctx context.Context, subject, body string) (natsAnswer, error) {
+	c, err := s.dial(ctx, s.address(0), "_maker")
+	if err != nil {
+		return natsAnswer{}, err
+	}
+	defer func() { _ = c.close() }()
+	return c.ask(subject, body)
 }
 
 // subject is where a user's messages are published. A pair is in one stream.
@@ -94,8 +117,8 @@ type natsConnection struct {
 	body  []byte
 }
 
-func (s *natsServer) dial(ctx context.Context, user string) (*natsConnection, error) {
-	socket, err := dialSocket(ctx, s.address, "/", "")
+func (s *natsServer) dial(ctx context.Context, address, user string) (*natsConnection, error) {
+	socket, err := dialSocket(ctx, address, "/", "")
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +147,7 @@ func (s *natsServer) connect(ctx context.Context, user int) (connection, error) 
 
 // consume has a user get his messages, and says how many there are already.
 func (s *natsServer) consume(ctx context.Context, user int, from string) (*natsConnection, int, error) {
-	c, err := s.dial(ctx, strconv.Itoa(user))
+	c, err := s.dial(ctx, s.address(user), strconv.Itoa(user))
 	if err != nil {
 		return nil, 0, err
 	}
@@ -143,6 +166,7 @@ func (s *natsServer) consume(ctx context.Context, user int, from string) (*natsC
 type natsAnswer struct {
 	Error   *struct{ Description string }
 	Pending int `json:"num_pending"`
+	Cluster struct{ Leader string }
 }
 
 func (c *natsConnection) ask(subject, body string) (a natsAnswer, err error) {
@@ -184,22 +208,28 @@ func (c *natsConnection) message() (to, body []byte, err error) {
 	switch {
 	case bytes.HasPrefix(line, []byte("PING")):
 		return nil, nil, c.write(binaryFrame, []byte("PONG\r\n"))
-	case !bytes.HasPrefix(line, []byte("MSG ")): // HMSG is an answer without a responder
-		if bytes.HasPrefix(line, []byte("HMSG ")) {
-			return nil, nil, fmt.Errorf("nats: %s", line)
-		}
+	case !bytes.HasPrefix(line, []byte("MSG ")) && !bytes.HasPrefix(line, []byte("HMSG ")):
 		return nil, nil, nil
 	}
-	// MSG subject subscription [reply] size
-	subject, _, _ := bytes.Cut(line[4:], []byte(" "))
-	size, err := strconv.Atoi(string(line[bytes.LastIndexByte(line, ' ')+1:]))
+	// MSG subject subscription [reply] size, or HMSG with the size of the header before the total
+	_, fields, _ := bytes.Cut(line, []byte(" "))
+	subject, _, _ := bytes.Cut(fields, []byte(" "))
+	last := bytes.LastIndexByte(line, ' ')
+	size, err := strconv.Atoi(string(line[last+1:]))
 	if err != nil {
 		return nil, nil, err
+	}
+	header := 0
+	if line[0] == 'H' {
+		header, err = strconv.Atoi(string(line[bytes.LastIndexByte(line[:last], ' ')+1 : last]))
+		if err != nil || header >= size { // a header alone is an answer without a responder
+			return nil, nil, fmt.Errorf("nats: %s", line)
+		}
 	}
 	start := len(subject)
 	c.body = append(append(c.body[:0], subject...), make([]byte, size+2)...)
 	_, err = io.ReadFull(c.lines, c.body[start:])
-	return c.body[:start], c.body[start : start+size], err
+	return c.body[:start], c.body[start+header : start+size], err
 }
 
 func (c *natsConnection) send(messages []message) error {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/parleychat/parley/wire"
 )
@@ -28,23 +29,40 @@ var parleyReceipts = Rival{
 type parleyServer struct {
 	place
 	processes
+	nodes
 	receipts      bool
-	address       string
+	admins        []string // addresses, by node
 	conversations [][]byte // of each pair
 }
 
 func (s *parleyServer) family() *processes { return &s.processes }
 
 func (s *parleyServer) start(ctx context.Context) error {
-	addresses, err := freeAddresses(2)
+	n := max(1, s.size)
+	addresses, err := freeAddresses(3 * n)
 	if err != nil {
 		return err
 	}
-	s.address = addresses[0]
-	if err := s.run(ctx, command{program: s.program, dir: s.dir, arguments: []string{
-		"serve", "--dev", "--listen", s.address, "--admin-listen", addresses[1], "--data", s.dir + "/data",
-	}}, s.address); err != nil {
+	s.addresses, s.admins = addresses[:n], addresses[n:2*n]
+	peers := addresses[2*n:]
+	for node := range n {
+		dir, err := s.nodeDir(node)
+		if err != nil {
+			return err
+		}
+		arguments := []string{"serve", "--dev", "--listen", s.address(node), "--admin-listen", s.admins[node], "--data", dir + "/data"}
+		if n > 1 {
+			arguments = append(arguments, "--peers", strings.Join(peers, ","), "--cluster-listen", peers[node])
+		}
+		if err := s.run(ctx, command{program: s.program, dir: dir, arguments: arguments}); err != nil {
+			return err
+		}
+	}
+	if err := s.listening(ctx, s.addresses); err != nil {
 		return err
+	}
+	if n > 1 {
+		return s.formed(ctx)
 	}
 	// It listens before it has read its log.
 	return until(ctx, func() error { _, err := s.token(ctx, 0); return err })
@@ -102,7 +120,7 @@ func (s *parleyServer) dial(ctx context.Context, user int) (*parleyConnection, e
 	if err != nil {
 		return nil, err
 	}
-	socket, err := dialSocket(ctx, s.address, "/ws", wire.Binary.String(), "Authorization: Bearer "+token)
+	socket, err := dialSocket(ctx, s.address(user), "/ws", wire.Binary.String(), "Authorization: Bearer "+token)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +136,7 @@ func (s *parleyServer) dial(ctx context.Context, user int) (*parleyConnection, e
 
 func (s *parleyServer) token(ctx context.Context, user int) (string, error) {
 	body := fmt.Appendf(nil, `{"user":%q}`, parleyUser(user))
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.address+"/v1/dev/token", bytes.NewReader(body))
+	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.address(user)+"/v1/dev/token", bytes.NewReader(body))
 	if err != nil {
 		return "", err
 	}

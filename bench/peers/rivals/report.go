@@ -17,7 +17,7 @@ import (
 func (r *Report) Failed() bool {
 	return slices.ContainsFunc(r.Rows, func(w Row) bool {
 		whole := func(s string) bool { return s == "" || strings.HasPrefix(s, "0 of ") && !strings.Contains(s, ",") }
-		return w.ours() && (w.Figures.flaws() > 0 || !whole(w.Killed) || !whole(w.PowerCut))
+		return w.ours() && (w.Figures.flaws() > 0 || !whole(w.Killed) || !whole(w.PowerCut) || !whole(w.Failover))
 	})
 }
 
@@ -28,7 +28,9 @@ const busyAt = 10
 // Busy reports whether the machine had other things to do.
 func (r *Report) Busy() bool { return r.ForeignCPU > busyAt }
 
-func (w *Row) ours() bool { return w.Name == parley.Name || w.Name == parleyReceipts.Name }
+func (w *Row) ours() bool {
+	return w.Name == parley.Name || w.Name == parleyReceipts.Name || w.Name == parleyCluster.Name
+}
 
 func (r *Rival) ours() bool { return r.Program == parley.Program }
 
@@ -79,6 +81,9 @@ func (r *Report) WriteText(w io.Writer) error {
 		fmt.Fprintf(w, "\n%s: %s\n", row.Name, strings.TrimPrefix(row.Version+"; "+row.Settings, "; "))
 		if row.Lacks != "" {
 			fmt.Fprintf(w, "  lacks: %s\n", row.Lacks)
+		}
+		if row.Failover != "" {
+			fmt.Fprintf(w, "  leader killed: %s\n", row.Failover)
 		}
 		if f := row.Figures; f.flaws() > 0 {
 			fmt.Fprintf(w, "  under load: %.0f messages missing, %.0f early, %.0f duplicated or late\n", f["missing"], f["gaps"], f["repeats"])

@@ -20,7 +20,8 @@ type Rival struct {
 	// Lacks is what Parley does besides, in words.
 	Lacks string
 
-	open func(place) server
+	cluster bool // its server has three nodes, and implements cluster
+	open    func(place) server
 }
 
 // Promise is where a message is when its sender is told that it was taken.
@@ -36,7 +37,7 @@ const (
 // Rivals are all that there are, Parley first.
 var Rivals = []Rival{
 	parley, parleyReceipts, wukong, tinode, ejabberd, natsAlways, natsDefault, centrifugoMemory, centrifugoRedis, mosquitto,
-	redisAlways, redisEverySecond, postgres,
+	redisAlways, redisEverySecond, postgres, parleyCluster, natsClusterAlways, natsCluster,
 }
 
 // named finds rivals by name; without names it is all of them.

@@ -31,6 +31,7 @@ var cheap = []string{"parley", "redis-always", "nats-always", "postgresql"}
 // TestRivals has users talk through each server that is there, for a moment, and
 // kills it.
 func TestRivals(t *testing.T) {
+	t.Parallel()
 	cheap := cheap[:testenv.Size(1, 2, len(cheap))]
 	o := Options{Programs: programs(t), Users: 10, InFlight: 4, Warmup: 100 * time.Millisecond, Duration: 3 * time.Second}
 	for _, r := range Rivals {
@@ -51,6 +52,9 @@ func TestRivals(t *testing.T) {
 			if f.flaws() > 0 || f["cpu_us_per_msg"] <= 0 {
 				t.Errorf("figures: %v", f)
 			}
+			if r.cluster { // see TestFailover
+				return
+			}
 			found, err := r.crash(t.Context(), &o, false)
 			if err != nil {
 				t.Fatal(err)
@@ -60,6 +64,22 @@ func TestRivals(t *testing.T) {
 			}
 			t.Logf("%.0f messages/s, %.1f µs CPU each; killed: %v", f["msgs_per_s"], f["cpu_us_per_msg"], found)
 		})
+	}
+}
+
+// TestFailover kills the leader of a cluster. NATS is installed only for make test-long.
+func TestFailover(t *testing.T) {
+	t.Parallel() // with TestRivals, which takes longer
+	o := Options{Programs: programs(t)}
+	for _, r := range []Rival{parleyCluster, natsClusterAlways}[:testenv.Size(1, 1, 2)] {
+		var found loss
+		gap, err := r.failover(t.Context(), o, &found)
+		if err != nil {
+			t.Fatal(r.Name, err)
+		}
+		if gap <= 0 || found.acknowledged < 4*failoverAcks || found != (loss{acknowledged: found.acknowledged}) {
+			t.Errorf("%s: gap %v, %v", r.Name, gap, found)
+		}
 	}
 }
 
