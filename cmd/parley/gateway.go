@@ -146,6 +146,7 @@ func runGateway(cmd *cobra.Command, c node.GatewayConfig, supervised bool) error
 	if admin := g.AdminURL(); admin != "" {
 		slog.Info("metrics and profiles", "at", admin)
 	}
+	go releaseIdleMemory(ctx)
 	go func() {
 		select {
 		case <-g.Joined():

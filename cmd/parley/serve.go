@@ -121,6 +121,7 @@ func serveWith(cmd *cobra.Command, c node.Config, supervised bool, open func(nod
 	if admin := n.AdminURL(); admin != "" {
 		slog.Info("metrics and profiles", "at", admin)
 	}
+	go releaseIdleMemory(ctx)
 	sayListening(cmd, n.URL())
 	return n.Run(ctx)
 }
