@@ -102,8 +102,8 @@ func (p *partition) overlay(rows map[parley.PartitionID]map[parley.ConversationI
 }
 
 func (p *partition) sortedKeys() []Key {
-	keys := make([]Key, 0, len(p.slots.all))
-	for k, s := range p.slots.all {
+	keys := make([]Key, 0, p.slots.count)
+	for k, s := range p.slots.all() {
 		if s.row != nil {
 			keys = append(keys, k)
 		}

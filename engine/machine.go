@@ -67,8 +67,10 @@ const TableConversation uint8 = 1
 // Slot is the place of a row in memory. It is valid while its partition is
 // locked: inside Apply and View.
 type Slot struct {
-	key Key
-	row Row // nil once removed
+	key  Key
+	hash uint32 // of key
+	next *Slot  // in the same bucket of slots
+	row  Row    // nil once removed
 
 	dirty   *head // the head in which the row changed last, if not yet flushed
 	dirtyAt int   // where, in dirty.slots

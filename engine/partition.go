@@ -84,7 +84,7 @@ func (v *View) Find(k Key) *Slot {
 // Each calls f for every row of a table other than that of conversations, in no
 // order.
 func (v *View) Each(table uint8, f func(k Key, s *Slot)) {
-	for k, s := range v.p.slots.all {
+	for k, s := range v.p.slots.all() {
 		if k.Table == table && s.row != nil {
 			f(k, s)
 		}

@@ -102,7 +102,7 @@ func (r *Replica) FinishSplit() error {
 	}
 	for _, p := range e.partitions[s.At:s.Parent.To] {
 		p.mu.Lock()
-		e.rowCount.Add(-int64(len(p.slots.all)))
+		e.rowCount.Add(-int64(p.slots.count))
 		p.foreign, p.slots = true, newSlots()
 		p.mu.Unlock()
 	}
