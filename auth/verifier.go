@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -38,7 +39,7 @@ type Options struct {
 	Logger *slog.Logger
 
 	// RememberedMax is how many tokens that held are remembered, so that they
-	// need not be checked again. Each takes about 200 bytes; checking one takes
+	// need not be checked again. Each takes about 120 bytes; checking one takes
 	// 70 µs with EdDSA, 10 µs with HS256. Default 65536.
 	RememberedMax int
 
@@ -87,7 +88,7 @@ func newVerifier(file string, o Options, transport http.RoundTripper) (*Verifier
 	if o.RememberedMax == 0 {
 		o.RememberedMax = 1 << 16
 	}
-	v.remembered = memory{max: o.RememberedMax, claims: make(map[digest]Claims)}
+	v.remembered = newMemory(o.RememberedMax)
 	logger := cmp.Or(o.Logger, slog.Default())
 	if o.JWKSURL != "" {
 		if o.Issuer == "" {
@@ -134,7 +135,7 @@ func (v *Verifier) setKeys(source int, keys []*Key) {
 	ring := *v.keys.Load()
 	ring[source] = keys
 	v.keys.Store(&ring)
-	v.remembered = memory{max: v.remembered.max, claims: make(map[digest]Claims)}
+	v.remembered = newMemory(v.remembered.max)
 }
 
 // Verify says who a token is. The error of one that is not believed matches
@@ -180,7 +181,7 @@ func (v *Verifier) Sign(c Claims) (string, error) {
 func (v *Verifier) recall(id digest, now time.Time) (Claims, bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	c, ok := v.remembered.claims[id]
+	c, ok := v.remembered.find(id)
 	if !ok || !now.Before(c.Expires) {
 		return Claims{}, false
 	}
@@ -238,7 +239,7 @@ func (v *Verifier) Stats() Stats {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	s := v.stats
-	s.Entries = len(v.remembered.claims)
+	s.Entries = len(v.remembered.index)
 	return s
 }
 
@@ -250,23 +251,41 @@ type digest [sha256.Size]byte
 // one, whether it has expired or not: tokens are given out for about the same
 // time each, so the oldest is the first to expire.
 type memory struct {
-	max    int
-	claims map[digest]Claims
-	order  []digest // a ring, from next on, once there are max
-	next   int
+	max   int
+	order []memoryEntry // a ring, from next on, once there are max
+	next  int
+
+	// index finds an entry by the prefix of its digest. Of two with the same prefix only
+	// the newer is found, and the other token is verified again.
+	index map[uint32]uint32
+}
+
+type memoryEntry struct {
+	id     digest
+	claims Claims
+}
+
+func newMemory(limit int) memory { return memory{max: limit, index: make(map[uint32]uint32)} }
+
+func (d *digest) prefix() uint32 { return binary.LittleEndian.Uint32(d[:]) }
+
+func (m *memory) find(id digest) (Claims, bool) {
+	if at, ok := m.index[id.prefix()]; ok && m.order[at].id == id {
+		return m.order[at].claims, true
+	}
+	return Claims{}, false
 }
 
 // add remembers a token.
 func (m *memory) add(id digest, c Claims) {
-	if _, known := m.claims[id]; known { // checked twice at once
+	if _, known := m.find(id); known { // checked twice at once
 		return
 	}
-	m.claims[id] = c
 	if len(m.order) < m.max {
-		m.order = append(m.order, id)
-		return
+		m.order = append(m.order, memoryEntry{})
+	} else if oldest := m.order[m.next].id.prefix(); m.index[oldest] == uint32(m.next) {
+		delete(m.index, oldest)
 	}
-	delete(m.claims, m.order[m.next])
-	m.order[m.next] = id
+	m.order[m.next], m.index[id.prefix()] = memoryEntry{id, c}, uint32(m.next)
 	m.next = (m.next + 1) % m.max
 }
