@@ -154,8 +154,9 @@ func (x *shards) identify(ctx context.Context, home parley.PartitionID, q subjec
 // drawUser draws an id in a partition. It takes as many draws as there are
 // partitions, a tenth of a microsecond each.
 func (s *Service) drawUser(p parley.PartitionID) parley.UserID {
+	var id [16]byte // escapes to the heap, so all draws share it
 	for {
-		if id := s.randomUUID(); s.place(id) == p {
+		if s.drawUUID(&id); s.place(id) == p {
 			return id
 		}
 	}
@@ -239,10 +240,14 @@ func (s *Service) Subject(u parley.UserID) (text string, ok bool) {
 }
 
 func (s *Service) randomUUID() (id [16]byte) {
+	s.drawUUID(&id)
+	return id
+}
+
+func (s *Service) drawUUID(id *[16]byte) {
 	s.drawBytes(id[:])
 	id[6] = id[6]&0x0f | 0x40
 	id[8] = id[8]&0x3f | 0x80
-	return id
 }
 
 // NewStream gives out an outbox: its birth, so that a forgotten stream is known
