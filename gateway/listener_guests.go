@@ -136,8 +136,9 @@ func (g *guests) hear(c *accepted) bool {
 	return true
 }
 
-// settle makes a session of a connection.
-func (g *guests) settle(c *accepted) {
+// settle makes a session of a connection. It reports whether the connection still
+// counts toward a limit; if not, it needs no leave.
+func (g *guests) settle(c *accepted) (counted bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if c.place.stage == waiting {
@@ -145,6 +146,7 @@ func (g *guests) settle(c *accepted) {
 		g.serveLocked(c)
 		g.lessLocked()
 	}
+	return c.place.refused || c.place.address.IsValid()
 }
 
 // leave strikes a connection out, whatever it was. A second leave does nothing.

@@ -15,7 +15,7 @@ type nbioConn struct {
 	poller   *poller
 	conn     *nbio.Conn
 	session  *session
-	accepted *accepted // nil if it came by a listener that is not ours
+	accepted *accepted // nil unless a Listener counts the connection
 	secured  *secured  // nil without TLS
 }
 
@@ -38,12 +38,15 @@ func (c *nbioConn) settle(conn net.Conn) {
 	if c.accepted == nil {
 		return
 	}
-	c.accepted.listener.guests.settle(c.accepted)
+	counted := c.accepted.listener.guests.settle(c.accepted)
 	if secure, ok := conn.(*tls.Conn); ok {
 		c.secured = &secured{conn: secure, out: c.conn}
 		c.accepted.secured = c.secured
 	}
 	c.accepted.TCPConn = nil
+	if !counted {
+		c.accepted = nil
+	}
 }
 
 // begin hands over what was read before the poller had the connection.

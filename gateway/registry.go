@@ -51,36 +51,21 @@ type userShard struct {
 // person is a user with sessions here. He is forgotten soon after the last of them:
 // who connects again at once finds his meters as they were.
 type person struct {
-	sessions atomic.Pointer[company] // changed under the shard's lock, and never in place
-	left     int                     // sessions that left, and that forget has not been told of
-	meters   meters                  // of all sessions
-}
-
-// company is the sessions of a user. Mostly they are few, and stand beside the slice.
-type company struct {
-	all []*session
-	few [3]*session
-}
-
-// all is the sessions of the user. They may leave at any moment.
-func (p *person) all() []*session {
-	if s := p.sessions.Load(); s != nil {
-		return s.all
-	}
-	return nil
+	sessions []*session // guarded by the shard's lock, and never changed in place
+	left     int        // sessions that left, and that forget has not been told of
+	meters   meters     // of all sessions
 }
 
 // set has the user of a session have these. The lock of his shard is held.
 func (r *registry) set(of *session, sessions []*session) {
-	c := new(company)
-	c.all = append(c.few[:0], sessions...)
-	of.user.sessions.Store(c)
 	entry := r.entry(&of.who.User)
 	if len(sessions) == 1 {
+		sessions = sessions[0].self[:] // takes no memory of its own
 		entry.Store(sessions[0])
 	} else if was := entry.Load(); was != nil && was.who.User == of.who.User {
 		entry.Store(nil)
 	}
+	of.user.sessions = sessions
 }
 
 // entry is a user's in lone.
@@ -160,7 +145,7 @@ func (r *registry) join(c *session) bool {
 		p = new(person)
 		shard.users[c.who.User] = p
 	}
-	before := p.all()
+	before := p.sessions
 	if len(before) >= r.userMax {
 		return false
 	}
@@ -175,7 +160,7 @@ func (r *registry) leave(c *session) bool {
 	shard := r.shard(c.who.User)
 	shard.mu.Lock()
 	defer shard.mu.Unlock()
-	before := c.user.all()
+	before := c.user.sessions
 	i := slices.Index(before, c)
 	if i < 0 {
 		return false
@@ -191,7 +176,7 @@ func (r *registry) forget(c *session) {
 	shard.mu.Lock()
 	defer shard.mu.Unlock()
 	c.user.left--
-	if c.user.left == 0 && len(c.user.all()) == 0 {
+	if c.user.left == 0 && len(c.user.sessions) == 0 {
 		delete(shard.users, c.who.User)
 	}
 }
@@ -205,7 +190,7 @@ func (r *registry) of(u parley.UserID) []*session {
 	shard.mu.RLock()
 	defer shard.mu.RUnlock()
 	if p := shard.users[u]; p != nil {
-		return p.all()
+		return p.sessions
 	}
 	return nil
 }
