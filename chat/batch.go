@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"encoding/binary"
 	"sync/atomic"
 	"time"
 
@@ -28,15 +29,23 @@ type Batch struct {
 	done    func(*Batch)
 	batch   engine.Batch
 	items   []item      // of the commands of batch
+	calls   []call      // the sends and acknowledgements, in the order in which they were added
+	marks   []int32     // hash table of commands that may be marks; nil in a small batch
 	bodies  []byte      // of all commands, one behind the other
 	now     int64       // seconds since 1970, when the first send was added
 	idle    atomic.Bool // no command needed the log, so far; loaders prepare some, beside Append
 }
 
-// item is one send or acknowledgement.
+// call is one send or acknowledgement.
+type call struct {
+	command int
+	asked   parley.Watermarks // of an acknowledgement
+}
+
+// item is one command.
 type item struct {
 	from, to int               // where its body stands in bodies
-	asked    parley.Watermarks // of an acknowledgement
+	asked    parley.Watermarks // the highest of its acknowledgements
 	facts    bool              // the log must be read for it
 }
 
@@ -76,7 +85,7 @@ func (s *Service) NewBatch(done func(*Batch)) *Batch {
 func (b *Batch) Reset() {
 	clear(b.batch.Commands)
 	b.batch.Commands, b.batch.Err = b.batch.Commands[:0], nil
-	b.items, b.bodies, b.now = b.items[:0], b.bodies[:0], 0
+	b.items, b.calls, b.bodies, b.now = b.items[:0], b.calls[:0], b.bodies[:0], 0
 	if cap(b.bodies) > keptBytesMax {
 		b.bodies = nil
 	}
@@ -86,7 +95,7 @@ func (b *Batch) Reset() {
 func (b *Batch) Idle() bool { return b.idle.Load() }
 
 // Len is the number of sends and acknowledgements.
-func (b *Batch) Len() int { return len(b.items) }
+func (b *Batch) Len() int { return len(b.calls) }
 
 // Send adds a message, whose body is copied, and returns where its outcome will
 // be. An error refuses it at once, and nothing was added.
@@ -106,8 +115,15 @@ func (b *Batch) Send(from parley.Identity, d *parley.Draft) (at int, err error) 
 	return b.add(c, item{from: start, to: len(b.bodies)}), nil
 }
 
-// Acknowledge adds an acknowledgement, and returns where its outcome will be.
+// Acknowledge adds an acknowledgement, and returns where its outcome will be. A member's
+// acknowledgements of one conversation may be combined, and then have the same outcome.
 func (b *Batch) Acknowledge(id parley.Identity, a Acknowledgement) (at int) {
+	if i := b.earlierMark(&id, &a.Conversation); i >= 0 {
+		highest := &b.items[i].asked
+		highest.Delivered, highest.Read = max(highest.Delivered, a.Delivered), max(highest.Read, a.Read)
+		b.calls = append(b.calls, call{i, a.Watermarks})
+		return len(b.calls) - 1
+	}
 	l := lookup{partition: b.service.engine.Partition(id.Tenant, a.Conversation)}
 	l.conversation, l.user = a.Conversation, id.User
 	start := len(b.bodies)
@@ -117,15 +133,50 @@ func (b *Batch) Acknowledge(id parley.Identity, a Acknowledgement) (at int) {
 	return b.add(l.command(id, nil), it)
 }
 
+// From indexedMin commands on, a batch finds its marks through a table.
+const (
+	indexedMin = 16
+	indexBits  = 10
+)
+
+// earlierMark returns the command with a member's mark for a conversation, or -1 if the next
+// command is to be that. It may miss one. Stale table entries do no harm, because it compares.
+func (b *Batch) earlierMark(id *parley.Identity, c *parley.ConversationID) int {
+	is := func(i int) bool {
+		if i < 0 || i >= len(b.items) {
+			return false
+		}
+		command, body := &b.batch.Commands[i], b.bodies[b.items[i].from:]
+		return command.Kind == kindMark && command.Tenant == id.Tenant && parley.ConversationID(body) == *c && parley.UserID(body[16:]) == id.User
+	}
+	if last := len(b.items) - 1; is(last) {
+		return last
+	}
+	if len(b.items) < indexedMin {
+		return -1
+	}
+	if b.marks == nil {
+		b.marks = make([]int32, 1<<indexBits)
+	}
+	hash := (binary.LittleEndian.Uint64(c[8:]) + binary.LittleEndian.Uint64(id.User[8:])) * 0x9e3779b97f4a7c15
+	entry := &b.marks[hash>>(64-indexBits)]
+	if is(int(*entry)) {
+		return int(*entry)
+	}
+	*entry = int32(len(b.items))
+	return -1
+}
+
 // markRoom is what the body of a mark can grow by.
 var markRoom [markSizeMax - markSizeMin]byte
 
 // add adds a command whose body is the newest of bodies. Commands are given their
 // bodies by Append: until then bodies may move.
 func (b *Batch) add(c engine.Command, it item) (at int) {
+	b.calls = append(b.calls, call{len(b.items), it.asked})
 	b.items = append(b.items, it)
 	b.batch.Commands = append(b.batch.Commands, c)
-	return len(b.items) - 1
+	return len(b.calls) - 1
 }
 
 // Append hands the batch over. It waits for no disk. After an error nothing of
@@ -197,6 +248,7 @@ func (b *Batch) Err() error { return b.batch.Err }
 // Outcome is what became of the send or acknowledgement at a place. It is valid
 // from done to Reset, if Err is nil.
 func (b *Batch) Outcome(at int) Outcome {
+	at = b.calls[at].command
 	if b.items[at].facts {
 		return Outcome{Facts: true}
 	}
@@ -209,17 +261,17 @@ func (b *Batch) Outcome(at int) Outcome {
 
 // Acknowledgement is the one at a place as it was added, for Service.Acknowledge.
 func (b *Batch) Acknowledgement(at int) Acknowledgement {
-	c := &b.batch.Commands[at]
+	c := &b.batch.Commands[b.calls[at].command]
 	if c.Kind != kindMark {
 		return Acknowledgement{}
 	}
-	return Acknowledgement{parley.ConversationID(c.Body), b.items[at].asked}
+	return Acknowledgement{parley.ConversationID(c.Body), b.calls[at].asked}
 }
 
 // Draft is the send at a place as it was added, for Service.Repeated. Its body
 // is the batch's own, until Reset.
 func (b *Batch) Draft(at int) parley.Draft {
-	c := &b.batch.Commands[at]
+	c := &b.batch.Commands[b.calls[at].command]
 	if c.Kind != kindSend {
 		return parley.Draft{}
 	}

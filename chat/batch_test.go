@@ -271,6 +271,54 @@ func TestMarksOfOneConversation(t *testing.T) {
 	}
 }
 
+func TestBatchCombinesMarks(t *testing.T) {
+	w := open(t, Options{})
+	u := w.users(3)
+	c, other := w.direct(u[0], u[1]), w.direct(u[0], u[2])
+	for range 5 {
+		w.say(u[1], c, "one")
+		w.say(u[2], other, "one")
+	}
+	done := make(chan struct{}, 1)
+	b := w.NewBatch(func(*Batch) { done <- struct{}{} })
+	stranger := u[0].Identity
+	stranger.Tenant++
+	for range 100 {
+		b.Acknowledge(u[0].Identity, acknowledgement(c, 0, 3))
+		b.Acknowledge(u[2].Identity, acknowledgement(c, 5, 5))
+		b.Acknowledge(stranger, acknowledgement(other, 5, 5))
+		b.Acknowledge(u[0].Identity, acknowledgement(other, 0, 2))
+	}
+	last := b.Acknowledge(u[0].Identity, acknowledgement(c, 4, 1))
+	d := parley.Draft{Conversation: c, Stream: u[0].Stream, Number: 1, Kind: parley.KindText, Body: []byte("two")}
+	sent, err := b.Send(u[0].Identity, &d)
+	w.check(err)
+	w.check(b.Append())
+	<-done
+	if b.Len() != 402 || b.Acknowledgement(last) != acknowledgement(c, 4, 1) || string(b.Draft(sent).Body) != "two" || b.Outcome(sent).Seq != 6 {
+		t.Errorf("%d calls; the last are %+v and %+v", b.Len(), b.Acknowledgement(last), b.Outcome(sent))
+	}
+	for i := range last {
+		if code, want := b.Outcome(i).Code, []parley.Code{parley.OK, parley.NotMember, parley.NotMember, parley.OK}[i%4]; code != want {
+			t.Fatalf("outcome %d is %v, want %v", i, code, want)
+		}
+	}
+	if m, o := w.state(u[0], c).Marks, w.state(u[0], other).Marks; m.Delivered != 4 || m.Read != 3 || o.Delivered != 2 || o.Read != 2 {
+		t.Errorf("marks %+v and %+v", m, o)
+	}
+	// Random ids can share a table entry, and then only neighbours are combined.
+	b.Reset()
+	for read := range parley.Seq(6) {
+		b.Acknowledge(u[0].Identity, acknowledgement(other, 0, read))
+	}
+	before := w.Engine().Stats().Applied
+	w.check(b.Append())
+	<-done
+	if n := w.Engine().Stats().Applied - before; n != 1 || w.state(u[0], other).Marks.Read != 5 {
+		t.Errorf("%d commands were applied, want 1", n)
+	}
+}
+
 // A batch is bounded, and does not keep what a large one took.
 func TestBatchIsBounded(t *testing.T) {
 	w := open(t, Options{Engine: engine.Options{HeadSize: 16 << 20}})
