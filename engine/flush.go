@@ -200,10 +200,11 @@ func (e *Engine) writeSegment(h *head) (*listed, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := e.writeRows(w, h, order); err != nil {
+	pace := &flushPacer{e: e}
+	if err := e.writeRows(w, h, order, pace); err != nil {
 		return nil, errors.Join(err, w.Abort(), e.unwrite(h))
 	}
-	if err := e.writeRuns(w, h, order); err != nil {
+	if err := e.writeRuns(w, h, order, pace); err != nil {
 		return nil, errors.Join(err, w.Abort(), e.unwrite(h))
 	}
 	info, err := w.Finish()
@@ -226,10 +227,11 @@ func (e *Engine) clear(path string) error {
 }
 
 // writeRows writes the rows as they were when the head was closed.
-func (e *Engine) writeRows(w *segment.Writer, h *head, order []ordered) error {
+func (e *Engine) writeRows(w *segment.Writer, h *head, order []ordered, pace *flushPacer) error {
 	var image []byte
 	h.rowsSum = 0
 	for i, o := range order {
+		pace.step()
 		e.changesAhead(h, order, i)
 		ch, p := h.changes.at(o.at), e.partitions[o.partition]
 		p.mu.Lock()
@@ -253,9 +255,9 @@ func (e *Engine) writeRows(w *segment.Writer, h *head, order []ordered) error {
 }
 
 // writeRuns writes the messages, a conversation's behind each other.
-func (e *Engine) writeRuns(w *segment.Writer, h *head, order []ordered) error {
+func (e *Engine) writeRuns(w *segment.Writer, h *head, order []ordered, pace *flushPacer) error {
 	h.sort(order)
-	r := &runs{e: e, w: w, h: h}
+	r := &runs{e: e, w: w, h: h, pace: pace}
 	for i, o := range order {
 		e.runsAhead(h, order, i)
 		if err := r.write(o); err != nil {
@@ -271,6 +273,7 @@ type runs struct {
 	e       *Engine
 	w       *segment.Writer
 	h       *head
+	pace    *flushPacer
 	at      uint32  // in the head's sorted
 	command Command // one for all
 	bodies  uint64  // bytes of the messages so far
@@ -290,6 +293,7 @@ func (r *runs) write(o ordered) error {
 		return err
 	}
 	for range ch.count {
+		r.pace.step()
 		r.h.recordAhead(r.at)
 		if err := r.message(r.h.sorted.at(r.at)); err != nil {
 			return err

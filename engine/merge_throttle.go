@@ -10,7 +10,7 @@ import (
 )
 
 // throttle makes merges wait during a peak, so that senders get the CPU. Merges use only what
-// keeps the whole process within two thirds of the cores, as long as the debt is within its limits.
+// keeps the whole process within two thirds of the cores and the log uncongested, as long as the debt is within its limits.
 type throttle struct {
 	cores    int
 	deferMax time.Duration // from the first wait until the debt is paid
@@ -30,6 +30,7 @@ type activity struct {
 	messages, lookups uint64 // lookups of conversations that were not in memory
 	segments          int    // that wait for a merge
 	room              bool   // the disk has space for those twice more
+	congested         bool   // commands wait long for the log
 	erasing           bool   // an erasure is due, whose rewrite must wait neither itself nor for merges
 }
 
@@ -54,7 +55,7 @@ func (e *Engine) newThrottle() *throttle {
 			return activity{
 				erasing: erased != 0 && erased <= e.opts.Now().Add(-e.opts.eraseAfter()).UnixMicro(),
 
-				at: timing.Now(), cpu: processCPU(),
+				at: timing.Now(), cpu: processCPU(), congested: e.logDelay() > congestedAfter,
 				messages: e.stats.messages.Load(), lookups: e.stats.loads.Load() + e.stats.conversations.Load(),
 				segments: segments, room: e.diskFree.Load() > e.opts.ReserveBytes+2*uint64(bytes),
 			}
@@ -72,6 +73,9 @@ func (t *throttle) wait(at time.Duration) bool {
 	now, cores := t.sample(), time.Duration(t.cores)
 	earned := (now.at-t.last.at)*cores*2/3 - (now.cpu - t.last.cpu)
 	t.budget = min(max(t.budget+earned, -5*throttleEvery*cores), throttleEvery*cores/3)
+	if now.congested { // the disk may be the limit, with CPU to spare
+		t.budget = min(t.budget, -throttleEvery*cores)
+	}
 	messages, probes := now.messages-t.last.messages, (now.lookups-t.last.lookups)*uint64(now.segments)
 	t.last = now
 	t.waits = t.budget < 0 && t.settling.Load() == 0 && now.segments < debtMax && now.room && !now.erasing &&

@@ -44,6 +44,7 @@ func TestMergesUseSpareCPU(t *testing.T) {
 		{name: "light load", cores: 0.3, messages: 100, want: 1},
 		{name: "half of the machine", cores: 1, messages: 100, want: 0.33},
 		{name: "peak", cores: 1.5, messages: 100, want: 0},
+		{name: "congested log", cores: 0.3, messages: 100, change: func(x *throttled) { x.now.congested = true }, want: 0},
 		{name: "busy with no messages", cores: 1.5, want: 1},
 		{name: "many lookups", cores: 1.5, messages: 100, lookups: 100, want: 1},
 		{name: "full debt", cores: 1.5, messages: 100, change: func(x *throttled) { x.now.segments = debtMax }, want: 1},

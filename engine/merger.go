@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"os"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -185,6 +186,7 @@ func (p *pacer) pace(n int) error {
 	if p.m.opts.Manual {
 		return nil // nobody else works meanwhile
 	}
+	runtime.Gosched() // as a flush does
 	now := time.Now()
 	if p.since.IsZero() {
 		p.since = now

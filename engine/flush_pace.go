@@ -1,0 +1,55 @@
+package engine
+
+import (
+	"runtime"
+	"time"
+
+	"github.com/parleychat/parley/internal/timing"
+)
+
+const (
+	// congestedAfter is the wait of a command at which flushes and merges give way to the log.
+	congestedAfter = 8 * time.Millisecond
+
+	flushPaceEvery = 512 // rows or messages
+	flushPause     = time.Millisecond
+	flushPausesMax = 1000 // of one flush
+)
+
+// logDelay is how long the oldest proposed command has waited to be applied.
+func (e *Engine) logDelay() time.Duration {
+	e.intake.Lock()
+	defer e.intake.Unlock()
+	if e.pending.len() == 0 {
+		return 0
+	}
+	return timing.Now() - e.pending.pieces[e.pending.first].proposed
+}
+
+// flushPacer spreads a flush over the time in which the next head fills. At full speed, a flush
+// takes so much of the disk and the CPU that sends queue up behind it.
+type flushPacer struct {
+	e             *Engine
+	items, pauses int
+}
+
+// step is called for each row and message, with no lock held.
+func (p *flushPacer) step() {
+	if p.items++; p.items%flushPaceEvery == 0 && !p.e.opts.Manual {
+		p.giveWay()
+	}
+}
+
+func (p *flushPacer) giveWay() {
+	runtime.Gosched() // Go would let it keep a processor for 10 ms
+	for p.pauses < flushPausesMax && !p.urgent() && p.e.logDelay() > congestedAfter {
+		p.pauses++
+		time.Sleep(flushPause)
+	}
+}
+
+// urgent reports whether sends may soon be refused for want of this flush.
+func (p *flushPacer) urgent() bool {
+	e := p.e
+	return e.stats.headsWaiting.Load() > 1 || e.flushesLag() || e.rowBytes.Load() > e.rowLimit.Load()/8*9
+}
