@@ -57,11 +57,11 @@ func (all crews) pids() []int {
 // heard is what all crews have told, added up.
 type heard struct {
 	sockets.Tally
-	ack, deliver, late, spread *hdrhistogram.Histogram
+	ack, deliver, late, spread, accepted *hdrhistogram.Histogram
 }
 
 func newHeard() *heard {
-	return &heard{ack: sockets.NewHistogram(), deliver: sockets.NewHistogram(), late: sockets.NewHistogram(), spread: sockets.NewHistogram()}
+	return &heard{ack: sockets.NewHistogram(), deliver: sockets.NewHistogram(), late: sockets.NewHistogram(), spread: sockets.NewHistogram(), accepted: sockets.NewHistogram()}
 }
 
 // ask gives every crew a command, and waits until all have answered.
@@ -105,18 +105,19 @@ func (h *heard) add(t *sockets.Tally) error {
 	h.BackMs = max(h.BackMs, t.BackMs)
 	h.Flaws += t.Flaws
 	h.Words = append(h.Words, t.Words...)
-	return errors.Join(sockets.Merge(h.ack, t.Ack), sockets.Merge(h.deliver, t.Deliver), sockets.Merge(h.late, t.Late), sockets.Merge(h.spread, t.Spread))
+	return errors.Join(sockets.Merge(h.ack, t.Ack), sockets.Merge(h.deliver, t.Deliver), sockets.Merge(h.late, t.Late), sockets.Merge(h.spread, t.Spread), sockets.Merge(h.accepted, t.Accepted))
 }
 
 // join adds what was heard later.
 func (h *heard) join(later *heard) {
 	flaws, words := later.Flaws, later.Words // of the whole time
 	t := later.Tally
-	t.Ack, t.Deliver, t.Late, t.Spread = nil, nil, nil, nil
+	t.Ack, t.Deliver, t.Late, t.Spread, t.Accepted = nil, nil, nil, nil, nil
 	_ = h.add(&t) // without histograms nothing can fail
 	h.Connected, h.Flaws, h.Words = later.Connected, flaws, words
 	h.ack.Merge(later.ack)
 	h.deliver.Merge(later.deliver)
 	h.late.Merge(later.late)
 	h.spread.Merge(later.spread)
+	h.accepted.Merge(later.accepted)
 }

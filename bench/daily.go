@@ -95,9 +95,7 @@ func (d *dailyRun) play(ctx context.Context) (*Report, error) {
 // period offers a rate, or all that the store takes if that is 0. It returns the acknowledged rate.
 func (d *dailyRun) period(ctx context.Context, length time.Duration, rate float64) (float64, error) {
 	o := *d.o
-	if o.Duration, o.Rate = length, rate; rate > 0 {
-		o.InFlight = max(o.InFlight, openInFlight)
-	}
+	o.Duration, o.Rate = length, rate // InFlight stays: more would delay the receipts, which makes them dearer
 	d.load = d.load.next(&o)
 	began, w := time.Now(), d.startWatch(d.o.Duration/60)
 	err := d.load.run(ctx)

@@ -397,6 +397,10 @@ func (r *gatewayRun) addLoad(h *heard, before, after *glance) {
 	addPercentiles(m, "deliver", h.deliver)
 	addPercentiles(m, "late", h.late)
 	addPercentiles(m, "spread", h.spread)
+	if r.Share > 1 {
+		m["capacity_share"], m["refused_per_s"] = m["msgs_per_s"]/(r.Rate/r.Share), float64(h.Again)/seconds
+		addPercentiles(m, "accepted", h.accepted)
+	}
 	if r.Deaf > 0 {
 		deaf := float64(r.Deaf * (r.Users / r.members()))
 		m["rss_kib_per_deaf"] = max(0, float64(after.server.resident)-float64(before.server.resident)) / 1024 / deaf

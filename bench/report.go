@@ -83,6 +83,7 @@ var rows = []struct {
 	{"messages", []string{"msgs_per_s", "deliveries_per_s"}, "%.0f acknowledged/s, %.0f delivered/s"},
 	{"send→ack", []string{"ack_ms_p50", "ack_ms_p90", "ack_ms_p99", "ack_ms_p999", "ack_ms_max"}, "p50 %.3g, p90 %.3g, p99 %.3g, p99.9 %.3g, max %.3g ms"},
 	{"send→deliver", []string{"deliver_ms_p50", "deliver_ms_p90", "deliver_ms_p99", "deliver_ms_p999", "deliver_ms_max"}, "p50 %.3g, p90 %.3g, p99 %.3g, p99.9 %.3g, max %.3g ms"},
+	{"overload", []string{"capacity_share", "refused_per_s", "accepted_ms_p50", "accepted_ms_p99"}, "%.2f of the capacity completed, %.0f sends/s refused; accepted send→deliver p50 %.3g, p99 %.3g ms"},
 	{"first→last", []string{"spread_ms_p50", "spread_ms_p99", "spread_ms_max"}, "p50 %.3g, p99 %.3g, max %.3g ms between a message's first and last recipient"},
 	{"availability", []string{"availability_pct", "available_seconds_pct"}, "%.4f %% of sends acknowledged within 1 s; %.4f %% of seconds met the 99.99 %% target"},
 	{"", []string{"seconds_below_goal", "availability_worst_pct"}, "%.0f seconds missed the target, the worst at %.2f %%"},

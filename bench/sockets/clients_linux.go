@@ -51,6 +51,7 @@ type clients struct {
 	arrive *latency
 	late   *latency
 	spread *latency
+	taken  *latency
 	flaws  flaws
 
 	// Of writing.
@@ -153,7 +154,7 @@ func (c *clients) prepare() (err error) {
 	c.request.Send, c.handed.Message = new(wire.Send), new(wire.Message)
 	c.marks.Acknowledge = &wire.Acknowledge{Marks: []*wire.Mark{{}}}
 	c.ack, c.arrive, c.late = newLatency(), newLatency(), newLatency()
-	c.spread = newLatency()
+	c.spread, c.taken = newLatency(), newLatency()
 	c.all = make([]client, c.Users)
 	c.conversations = make([]conversation, c.Users/c.Members)
 	for i := range c.conversations {
@@ -388,6 +389,9 @@ func (c *clients) answer() (err error) {
 		t.Spread, err = encode(c.spread.h)
 	}
 	if err == nil {
+		t.Accepted, err = encode(c.taken.h)
+	}
+	if err == nil {
 		err = json.NewEncoder(c.answers).Encode(t)
 	}
 	*t = Tally{}
@@ -396,5 +400,6 @@ func (c *clients) answer() (err error) {
 	c.arrive.h.Reset()
 	c.late.h.Reset()
 	c.spread.h.Reset()
+	c.taken.h.Reset()
 	return err
 }

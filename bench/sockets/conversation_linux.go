@@ -37,6 +37,7 @@ type conversation struct {
 // flight is a message on its way.
 type flight struct {
 	at    time.Duration // when it was to be sent
+	sent  time.Duration // when it was sent last
 	first time.Duration // when somebody had it
 	left  int16         // recipients who have not got it
 	acked bool

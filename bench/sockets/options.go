@@ -117,7 +117,8 @@ type Tally struct {
 
 	// Histograms of microseconds, as hdrhistogram encodes them.
 	// Spread is from the first recipient of a message to the last.
-	Ack, Deliver, Late, Spread []byte
+	// Accepted is from the last time that a message was sent to its delivery.
+	Ack, Deliver, Late, Spread, Accepted []byte
 
 	Flaws int      // since the beginning
 	Words []string // of the first of them

@@ -236,6 +236,9 @@ func (c *clients) got(u *client, m *wire.Message) {
 	}
 	c.arrive.record(c.now - at)
 	f := t.flight(number)
+	if c.Rate > 0 {
+		c.taken.record(c.now - f.sent)
+	}
 	if f.first == 0 {
 		f.first = c.now
 	}

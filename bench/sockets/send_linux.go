@@ -102,6 +102,7 @@ func (c *clients) sendAll(t *conversation) {
 }
 
 func (c *clients) send(t *conversation, number uint32) {
+	t.flight(number).sent = c.now
 	if c.Serves == Frames {
 		m := c.handed.Message
 		m.Conversation, m.Seq, m.Number, m.Kind = t.id[:], uint64(number), number, wire.Kind_KIND_CIPHERTEXT
