@@ -36,7 +36,7 @@ func (s *Server) ReplyEncoded(session wire.SessionID, item []byte) error {
 // PushEncoded is Push with an encoded message.
 func (s *Server) PushEncoded(to []parley.UserID, but wire.SessionID, item []byte) error {
 	var e translation
-	count := uint64(0)
+	count, at := uint64(0), stampFor(len(to))
 	for _, user := range to {
 		for _, c := range s.registry.of(user) {
 			if c.id == but {
@@ -46,7 +46,7 @@ func (s *Server) PushEncoded(to []parley.UserID, but wire.SessionID, item []byte
 			if err != nil {
 				return err
 			}
-			c.push(b, len(to) >= crowdMin)
+			c.push(b, at)
 			count++
 		}
 	}

@@ -32,15 +32,9 @@ type flusher struct {
 	first  time.Duration // when the first of them did
 	wrote  time.Time     // when the crowd was written last
 	waiter *time.Timer   // has it written again; nil while that is not due
-}
 
-// A push to so many users is written to them at once if none such was just before, and else
-// together with those that come in the same moment: a write for each recipient is what a
-// message to many costs.
-const (
-	crowdMin   = 64
-	crowdEvery = 20 * time.Millisecond
-)
+	backoff crowdBackoff
+}
 
 // start says how to wake the poller, and has it write what there is already.
 func (f *flusher) start(wake func()) {
@@ -76,10 +70,12 @@ func (f *flusher) take() {
 		return
 	}
 	now := time.Now()
-	if rest := crowdEvery - now.Sub(f.wrote); rest > 0 {
+	if rest := crowdEvery - now.Sub(f.wrote); rest > 0 && f.backoff.skips == 0 {
+		f.backoff.waited = true
 		f.waiter = time.AfterFunc(rest, f.endWait)
 		return
 	}
+	f.backoff.wrote()
 	f.wrote, f.crowdedDue = now, f.first
 	f.list = append(f.list, f.crowd...)
 	clear(f.crowd)
@@ -125,14 +121,6 @@ func (f *flusher) ask() {
 	f.due.Store(int64(timing.Now()))
 	if wake := f.wake.Load(); wake != nil {
 		(*wake)()
-	}
-}
-
-// markCrowdLocked puts the session in the list of those that may wait, once.
-func (c *session) markCrowdLocked() {
-	if !c.dirty && !c.crowd {
-		c.crowd = true
-		c.server.flusher.addCrowd(c)
 	}
 }
 

@@ -39,14 +39,15 @@ func TestPushesToManyShareWrites(t *testing.T) {
 			}
 		}
 		ann.got()
+		push(many, 0)
 		push(many, 1)
-		has("the first", ann, 1)
+		has("the first two", ann, 0, 1)
 		writes := ann.written()
 		push(many, 2)
 		push(many, 3)
 		has("a moment later", ann)
 		push([]parley.UserID{user("bob")}, 4)
-		has("with something else", bob, 1, 2, 3, 4)
+		has("with something else", bob, 0, 1, 2, 3, 4)
 		time.Sleep(crowdEvery)
 		synctest.Wait()
 		has("when the moment is over", ann, 2, 3)
@@ -57,6 +58,47 @@ func TestPushesToManyShareWrites(t *testing.T) {
 		push(many, 5)
 		has("after a silence", ann, 5)
 		has("after a silence", bob, 5)
+		closeFake(t, s, b, ann, bob)
+	})
+}
+
+func TestCrowdsWaitOnlyWhereItSavesWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, b := newFakeServer(t, Options{Heartbeat: time.Hour})
+		ann, bob := connect(t, s, "ann", wire.Binary, time.Time{}), connect(t, s, "bob", wire.Binary, time.Time{})
+		synctest.Wait()
+		push := func(name string) {
+			s.Push(append(make([]parley.UserID, crowdMin), user(name)), 0, message(1))
+			s.Flush()
+			synctest.Wait()
+		}
+		began := time.Now()
+		for range 500 { // the sender waits for each delivery
+			before := ann.written()
+			for push("ann"); ann.written() == before; synctest.Wait() {
+				time.Sleep(time.Millisecond)
+			}
+		}
+		if took := time.Since(began); took > 15*crowdEvery {
+			t.Errorf("500 messages, one at a time, waited for %v", took)
+		}
+		writes := 0
+		for i := range 2000 {
+			if i == 1000 {
+				writes = ann.written()
+			}
+			push("ann")
+			if before := bob.written(); i%100 == 0 {
+				if push("bob"); bob.written() == before {
+					t.Fatal("a quiet group waits for a busy one")
+				}
+			}
+			time.Sleep(time.Millisecond)
+		}
+		if writes = ann.written() - writes; writes > 55 {
+			t.Errorf("%d writes in a second of steady load", writes)
+		}
+		time.Sleep(crowdEvery)
 		closeFake(t, s, b, ann, bob)
 	})
 }
@@ -83,6 +125,7 @@ func TestIdlenessIsNoDelay(t *testing.T) {
 			synctest.Wait()
 		}
 		synctest.Wait()
+		push(many, 0)
 		push(many, 1)
 		push(many, 2) // waits for its moment
 		ann.stall()

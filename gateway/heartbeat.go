@@ -86,11 +86,30 @@ func (h *heart) run(stop <-chan struct{}) {
 			return
 		case <-ticker.C:
 		}
-		for _, e := range h.turn() {
-			h.happen(e)
-		}
-		h.server.Flush()
+		h.spread(h.turn())
 	}
+}
+
+// Most events cause a write, and messages wait behind those. A tick's events therefore run in
+// up to slicesMax slices of at least sliceMin, over most of the tick.
+const (
+	sliceMin   = 16
+	slicesMax  = 50
+	sliceEvery = tick * 4 / 5 / slicesMax
+)
+
+// spread runs the events of one tick. After a delay it catches up, so that the wheel keeps its time.
+func (h *heart) spread(events []event) {
+	size, next := max(sliceMin, len(events)/slicesMax+1), time.Now()
+	for i, e := range events {
+		if i > 0 && i%size == 0 {
+			h.server.Flush()
+			next = next.Add(sliceEvery)
+			time.Sleep(time.Until(next))
+		}
+		h.happen(e)
+	}
+	h.server.Flush()
 }
 
 // turn goes on to the next slot and empties it. Its memory is not used again: in the

@@ -89,8 +89,7 @@ func openPoller(s *Server) (*poller, error) {
 		return nil, err
 	}
 	p.engine = nbio.NewEngine(nbio.Config{Name: "parley", NPoller: 1, LockPoller: true, ReadBufferSize: readBufferSize, EpollMod: nbio.EPOLLLT})
-	p.engine.OnReadBufferAlloc(p.beforeRead)
-	p.engine.OnData(p.onData)
+	p.engine.OnRead(p.onReadable)
 	p.engine.OnWrittenSize(onWritten)
 	p.engine.OnClose(p.onClose)
 	err := p.engine.Start()
@@ -196,6 +195,7 @@ func (p *poller) post(t task) bool {
 	p.tasks = append(p.tasks, t)
 	if !p.rung {
 		p.rung = true
+		p.server.input.Waking(timing.Now())
 		// A byte always fits: one is on its way at most. It fails only when the
 		// poller has been stopped, and then stop does what is left.
 		_, _ = p.ring.Write([]byte{1})
@@ -215,6 +215,7 @@ func (p *poller) work() {
 	p.mu.Lock()
 	tasks := p.tasks
 	p.tasks, p.spare, p.rung = p.spare[:0], nil, false
+	p.server.input.Woken()
 	p.mu.Unlock()
 	for _, t := range tasks {
 		p.do(t)
@@ -264,12 +265,6 @@ func (p *poller) join(t task) {
 	t.conn.session.open(t.conn)
 	t.conn.begin(t.buffered)
 	p.server.Flush()
-}
-
-// beforeRead is where nbio asks for the buffer that it reads into: the engine's own.
-func (p *poller) beforeRead(c *nbio.Conn) *[]byte {
-	p.server.passages.reading = timing.Now()
-	return p.engine.PollerBufferPtr(c)
 }
 
 func (p *poller) onData(c *nbio.Conn, data []byte) {

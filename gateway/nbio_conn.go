@@ -72,7 +72,7 @@ func (c *nbioConn) received(b []byte) {
 // write hands b to the kernel; nbio copies and keeps what does not fit.
 func (c *nbioConn) write(b []byte) {
 	if c.secured == nil {
-		_, _ = c.conn.Write(b) // after an error nbio closes it, and onClose says so
+		c.writePlain(b)
 		return
 	}
 	if c.secured.write(b) != nil {

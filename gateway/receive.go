@@ -187,7 +187,7 @@ func (c *session) submit(requests []*wire.Request) {
 		c.refuseRequests(requests[room:], parley.Overloaded)
 		requests = requests[:room]
 	}
-	if len(requests) == 0 {
+	if requests = c.shedSends(requests); len(requests) == 0 {
 		return
 	}
 	// Drain looks at unanswered after it has set draining, and we look at

@@ -44,7 +44,7 @@ func (c *session) takesAnswerLocked() bool {
 
 // push puts a push in the outbox, or drops it. It is counted either way. What many get may
 // wait a little.
-func (c *session) push(item []byte, many bool) {
+func (c *session) push(item []byte, at crowdStamp) {
 	s := c.server
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,12 +63,9 @@ func (c *session) push(item []byte, many bool) {
 		s.counters.stale.Add(1)
 	case c.crowdedLocked():
 		s.counters.memory.Add(1)
-	case many:
-		c.outbox.addEncoded(s, item)
-		c.markCrowdLocked()
 	default:
 		c.outbox.addEncoded(s, item)
-		c.markLocked()
+		c.markPushLocked(at)
 	}
 }
 
@@ -194,7 +191,7 @@ func (s *Server) Reply(session wire.SessionID, m *wire.ServerMessage) {
 // used again afterwards.
 func (s *Server) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage) {
 	var e *encoding
-	count := uint64(0)
+	count, at := uint64(0), stampFor(len(to))
 	for _, user := range to {
 		for _, c := range s.registry.of(user) {
 			if c.id == but {
@@ -203,7 +200,7 @@ func (s *Server) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMess
 			if e == nil {
 				e = encodings.Get().(*encoding)
 			}
-			c.push(e.of(m, c.protocol), len(to) >= crowdMin)
+			c.push(e.of(m, c.protocol), at)
 			count++
 		}
 	}

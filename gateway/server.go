@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/shed"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
 )
@@ -18,6 +19,7 @@ type Server struct {
 	began    time.Time // what meters count from
 	registry *registry
 	flusher  flusher
+	input    shed.Input
 	heart    *heart
 	shutOut  shutOut
 	counters counters

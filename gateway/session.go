@@ -54,10 +54,11 @@ type session struct {
 
 	mu       sync.Mutex // guards below
 	state    state
-	dirty    bool   // in the flusher's list
-	crowd    bool   // in that of those that may wait
-	waiting  bool   // a flush came while the backlog was not empty
-	checkSet bool   // the wheel has an event for checkAt
+	dirty    bool // in the flusher's list
+	crowd    bool // in that of those that may wait
+	waiting  bool // a flush came while the backlog was not empty
+	checkSet bool // the wheel has an event for checkAt
+	crowdAt  crowdStamp
 	pushes   uint64 // sent or dropped
 	told     uint64 // pushes in the last check
 	backlog  int    // bytes that the transport holds

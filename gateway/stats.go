@@ -49,6 +49,7 @@ type Refused struct {
 	Messages uint64 // sessions closed for a payload that is no row of requests
 	Requests uint64 // requests past RequestsMax
 	Crowded  uint64 // requests past OutboxBytesMax
+	Shed     uint64 // sends that came while the gateway was behind in reading its sockets
 
 	Rate         uint64 // requests past RequestsPerSecond
 	ByteRate     uint64 // requests past BytesPerSecond
@@ -98,7 +99,7 @@ type counters struct {
 	replaced, revoked      atomic.Uint64
 	hints, hintsDropped    atomic.Uint64
 	outboxes, stale        atomic.Uint64
-	memory                 atomic.Uint64
+	memory, shed           atomic.Uint64
 }
 
 // wrote counts one write.
@@ -129,7 +130,7 @@ func (s *Server) Stats() Stats {
 			Sessions: c.sessions.Load(), UserSessions: c.userSessions.Load(),
 			Stopping: c.stopping.Load(),
 			Frames:   c.badFrames.Load(), Bombs: c.bombs.Load(), Messages: c.badMessages.Load(),
-			Requests: c.tooManyRequests.Load(), Crowded: c.crowded.Load(),
+			Requests: c.tooManyRequests.Load(), Crowded: c.crowded.Load(), Shed: c.shed.Load(),
 			Rate: c.rate.Load(), ByteRate: c.byteRate.Load(),
 			UserRate: c.userRate.Load(), UserByteRate: c.userByteRate.Load(), Floods: c.floods.Load(),
 			SlowReplies: c.slowReplies.Load(), SlowReads: c.slowReads.Load(),

@@ -371,6 +371,7 @@ var exportedOfSockets = []metric[SocketStats]{
 	counter("parley_gateway_refused_messages_total", "Sessions closed for a payload that cannot be decoded.", func(s *SocketStats) uint64 { return s.Gateway.Refused.Messages }),
 	counter("parley_gateway_refused_requests_total", "Requests rejected because the session had too many in flight.", func(s *SocketStats) uint64 { return s.Gateway.Refused.Requests }),
 	counter("parley_gateway_refused_crowded_total", "Requests rejected at the memory limit for all outboxes.", func(s *SocketStats) uint64 { return s.Gateway.Refused.Crowded }),
+	counter("parley_gateway_refused_shed_total", "Sends rejected because the gateway was behind in reading its sockets.", func(s *SocketStats) uint64 { return s.Gateway.Refused.Shed }),
 	counter("parley_gateway_refused_rate_total", "Requests rejected by the per-session request rate limit.", func(s *SocketStats) uint64 { return s.Gateway.Refused.Rate }),
 	counter("parley_gateway_refused_byte_rate_total", "Requests rejected by the per-session byte rate limit.", func(s *SocketStats) uint64 { return s.Gateway.Refused.ByteRate }),
 	counter("parley_gateway_refused_user_rate_total", "Requests rejected by the per-user request rate limit.", func(s *SocketStats) uint64 { return s.Gateway.Refused.UserRate }),

@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/hook"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/shed"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/wire"
 )
@@ -41,6 +42,7 @@ type Path struct {
 
 	free     sync.Pool    // of *submission; the demand swings by thousands under load
 	inFlight atomic.Int64 // submissions
+	backlog  shed.Backlog
 
 	requests, repeats, overloaded atomic.Uint64
 }
@@ -48,7 +50,7 @@ type Path struct {
 // Stats are the counters of a Path.
 type Stats struct {
 	Requests, Repeats          uint64
-	Overloaded, OverloadedRate uint64 // rejected at SubmissionsMax and at ConversationRate
+	Overloaded, OverloadedRate uint64 // rejected at SubmissionsMax or for the backlog, and at ConversationRate
 	Submissions                int    // in flight
 	Held                       int    // sessions with queued sends
 }
@@ -81,8 +83,16 @@ func (p *Path) Submit(session wire.SessionID, who parley.Identity, requests []*w
 	p.requests.Add(uint64(len(requests)))
 	s := p.begin(session, who)
 	replied := false
+	var refusal *wire.ServerMessage // for sends, while the log is behind
+	if s != nil && !p.backlog.Admit(s.batch.Asked, requests) {
+		refusal = &wire.ServerMessage{Error: new(shed.Refusal())}
+	}
 	for _, q := range requests {
-		if err := p.route(s, session, who, q); err != nil {
+		if refusal != nil && q.Send != nil {
+			p.overloaded.Add(1)
+			p.opts.Replies.Shed(session, q.Id, refusal)
+			replied = true
+		} else if err := p.route(s, session, who, q); err != nil {
 			p.opts.Replies.Refuse(session, q.Id, err)
 			replied = true
 		}

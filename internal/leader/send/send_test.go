@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -66,6 +67,26 @@ func TestSubmissionsAreLimited(t *testing.T) {
 	p.Submit(1, parley.Identity{}, []*wire.Request{marks(1)})
 	if e := <-out; parley.Code(e.GetCode()) != parley.NotMember {
 		t.Fatalf("below the limit: %v", e)
+	}
+}
+
+func TestSendsAreShedBehindABacklog(t *testing.T) {
+	p, out := newPath(t, 8)
+	p.backlog.Add(-time.Minute, 1<<20)
+	send := &wire.Request{Id: 1, Send: &wire.Send{Conversation: make([]byte, 16), Stream: 1, Number: 1, Kind: wire.Kind_KIND_TEXT, Text: "x"}}
+	ask := func(q *wire.Request, want parley.Code) {
+		t.Helper()
+		p.Submit(1, parley.Identity{}, []*wire.Request{q})
+		if e := <-out; parley.Code(e.GetCode()) != want {
+			t.Fatalf("got %v, want %v", e, want)
+		}
+	}
+	ask(send, parley.Overloaded)
+	ask(marks(1), parley.NotMember) // receipts are not shed
+	p.backlog.Done(0, 1<<20, false)
+	ask(send, parley.NotMember)
+	if n := p.Stats().Overloaded; n != 1 {
+		t.Errorf("%d refusals were counted", n)
 	}
 }
 

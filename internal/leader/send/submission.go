@@ -123,8 +123,10 @@ func (s *submission) append() bool {
 		s.release()
 		return true
 	}
+	s.path.backlog.Add(s.batch.Asked, s.batch.Len())
 	err := s.batch.Append()
 	if err != nil {
+		s.path.backlog.Done(s.batch.Asked, s.batch.Len(), false)
 		s.refuseAll(err)
 		s.release()
 	}
@@ -135,6 +137,7 @@ func (s *submission) append() bool {
 // afterwards. If no command needed the log, Append calls it.
 func (s *submission) complete(b *chat.Batch) {
 	replies, idle := s.replies, b.Idle()
+	s.path.backlog.Done(b.Asked, b.Len(), !idle)
 	if err := b.Err(); err != nil {
 		s.refuseAll(err)
 	} else {

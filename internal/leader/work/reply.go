@@ -93,6 +93,13 @@ func (r *Replier) Refuse(session wire.SessionID, id uint32, err error) {
 	r.sockets.Reply(session, m)
 }
 
+// Shed is Refuse with a message that may be used again, and whose code is parley.Overloaded.
+func (r *Replier) Shed(session wire.SessionID, id uint32, m *wire.ServerMessage) {
+	r.Refused.Add(1)
+	m.ReplyTo = id
+	r.sockets.Reply(session, m)
+}
+
 // replyConfirmed sends a reply once the leader is confirmed, and never if it is deposed.
 func (r *Replier) replyConfirmed(session wire.SessionID, m *wire.ServerMessage) {
 	r.leadership.Confirm(func(err error) {

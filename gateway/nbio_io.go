@@ -1,0 +1,57 @@
+package gateway
+
+import (
+	"errors"
+	"net"
+	"syscall"
+
+	"github.com/lesismal/nbio"
+
+	"github.com/parleychat/parley/internal/timing"
+)
+
+// readsPerEvent limits the reads of one socket before the next has its turn.
+const readsPerEvent = 3
+
+// onReadable reads a socket. At the end of a stream, nbio closes the connection afterwards.
+func (p *poller) onReadable(c *nbio.Conn) {
+	buffer := *p.engine.PollerBufferPtr(c)
+	for range readsPerEvent {
+		p.server.passages.reading = timing.Now()
+		n, err := withSocket(c, socketRead, buffer)
+		switch {
+		case n > 0:
+			p.onData(c, buffer[:n])
+		case errors.Is(err, syscall.EINTR):
+			continue
+		case err != nil && !errors.Is(err, syscall.EAGAIN):
+			_ = c.CloseWithError(err)
+		}
+		if n < len(buffer) {
+			return
+		}
+	}
+}
+
+// writePlain writes without TLS. A session writes only when nbio holds none of its bytes, so the
+// kernel can be tried first. nbio gets what is left, and with it any error.
+func (c *nbioConn) writePlain(b []byte) {
+	n, _ := withSocket(c.conn, socketWrite, b)
+	if n > 0 {
+		c.written(n)
+		b = b[n:]
+	}
+	if len(b) > 0 {
+		_, _ = c.conn.Write(b) // after an error nbio closes it, and onClose says so
+	}
+}
+
+// withSocket holds nbio's lock during a call, so that the descriptor cannot be closed and reused.
+func withSocket(c *nbio.Conn, call func(fd int, b []byte) (int, error), b []byte) (int, error) {
+	c.Lock()
+	defer c.Unlock()
+	if closed, _ := c.IsClosed(); closed {
+		return 0, net.ErrClosed
+	}
+	return call(c.Hash(), b) // the hash is the descriptor
+}

@@ -1,0 +1,42 @@
+package gateway
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/wire"
+)
+
+func TestSendsAreShedWhileThePollerIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, b := newFakeServer(t, Options{})
+		var asked []uint32
+		b.submit = func(_ wire.SessionID, _ parley.Identity, requests []*wire.Request) {
+			for _, r := range requests {
+				asked = append(asked, r.Id)
+			}
+		}
+		f := connect(t, s, "ann", wire.Binary, time.Time{})
+		s.input.Waking(time.Second)
+		s.input.Admit(time.Second, 1<<20)
+		s.passages.reading = time.Minute
+		f.request(send(1, 1), getState(2), send(3, 1))
+		synctest.Wait()
+		got := f.got()
+		if len(got) != 2 || got[0].ReplyTo != 1 || got[1].ReplyTo != 3 || s.Stats().Refused.Shed != 2 {
+			t.Fatalf("the client got %v", got)
+		}
+		if e := got[1].Error; e.GetCode() != uint32(parley.Overloaded) || e.RetryAfterMs == 0 {
+			t.Errorf("the error is %v", e)
+		}
+		s.input.Woken()
+		f.request(send(4, 1))
+		if !slices.Equal(asked, []uint32{2, 4}) || f.session.unanswered.Load() != 2 {
+			t.Errorf("the backend got %v, and %d are unanswered", asked, f.session.unanswered.Load())
+		}
+		closeFake(t, s, b, f)
+	})
+}
