@@ -17,6 +17,7 @@ import (
 type heart struct {
 	server *Server
 	now    atomic.Int64 // ticks since the start
+	large  atomic.Bool  // the gateway has eagerChecksMin sessions or more
 	period int64        // ticks of a heartbeat
 	slow   int64        // ticks of Options.SlowAfter
 	dead   int64        // ticks without a byte after which a session is dead
@@ -86,6 +87,7 @@ func (h *heart) run(stop <-chan struct{}) {
 			return
 		case <-ticker.C:
 		}
+		h.large.Store(h.server.registry.len() >= eagerChecksMin)
 		h.spread(h.turn())
 	}
 }
@@ -255,6 +257,20 @@ func (h *heart) checkLater(c *session, later int64) {
 	if !c.checkSet {
 		c.checkSet = true
 		h.after(checkTicks+later, event{session: c, kind: eventCheck})
+	}
+}
+
+// eagerChecksMin is the number of sessions from which the writes of checks matter.
+const eagerChecksMin = 1024
+
+// checkPush is checkLater for a push. On a large gateway, the check of a session that was quiet
+// is due at once, so that it shares the write of the push. JSON is left out, because simple
+// clients expect a lone push to be alone in its WebSocket message.
+func (h *heart) checkPush(c *session) {
+	quiet := !c.checkSet
+	h.checkLater(c, 0)
+	if quiet && c.protocol == wire.Binary && h.large.Load() {
+		c.checkAt = h.now.Load()
 	}
 }
 

@@ -52,7 +52,7 @@ func (c *session) push(item []byte, at crowdStamp) {
 		return
 	}
 	if c.pushes == c.told {
-		s.heart.checkLater(c, 0)
+		s.heart.checkPush(c)
 	}
 	c.pushes++
 	switch {
