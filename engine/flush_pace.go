@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// congestedAfter is the wait of a command at which flushes and merges give way to the log.
-	congestedAfter = 8 * time.Millisecond
+	// flushWaitsAfter is the wait of a command at which a flush gives way to the log.
+	flushWaitsAfter = 8 * time.Millisecond
 
 	flushPaceEvery = 512 // rows or messages
 	flushPause     = time.Millisecond
@@ -42,7 +42,7 @@ func (p *flushPacer) step() {
 
 func (p *flushPacer) giveWay() {
 	runtime.Gosched() // Go would let it keep a processor for 10 ms
-	for p.pauses < flushPausesMax && !p.urgent() && p.e.logDelay() > congestedAfter {
+	for p.pauses < flushPausesMax && !p.urgent() && p.e.logDelay() > flushWaitsAfter {
 		p.pauses++
 		time.Sleep(flushPause)
 	}

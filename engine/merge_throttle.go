@@ -43,6 +43,10 @@ const (
 	// deferMax limits a debt's age, because seals wait for the merges that are due.
 	deferMax = 10 * time.Minute
 
+	// mergeWaitsAfter is the wait of a command at which the log is congested. Merges themselves
+	// cause waits of several milliseconds, and must still run at an average load.
+	mergeWaitsAfter = 25 * time.Millisecond
+
 	throttleEvery = 20 * time.Millisecond
 )
 
@@ -55,7 +59,7 @@ func (e *Engine) newThrottle() *throttle {
 			return activity{
 				erasing: erased != 0 && erased <= e.opts.Now().Add(-e.opts.eraseAfter()).UnixMicro(),
 
-				at: timing.Now(), cpu: processCPU(), congested: e.logDelay() > congestedAfter,
+				at: timing.Now(), cpu: processCPU(), congested: e.logDelay() > mergeWaitsAfter,
 				messages: e.stats.messages.Load(), lookups: e.stats.loads.Load() + e.stats.conversations.Load(),
 				segments: segments, room: e.diskFree.Load() > e.opts.ReserveBytes+2*uint64(bytes),
 			}
