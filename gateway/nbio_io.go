@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"errors"
+	"io"
 	"net"
 	"syscall"
 
@@ -13,7 +14,7 @@ import (
 // readsPerEvent limits the reads of one socket before the next has its turn.
 const readsPerEvent = 3
 
-// onReadable reads a socket. At the end of a stream, nbio closes the connection afterwards.
+// onReadable reads a socket.
 func (p *poller) onReadable(c *nbio.Conn) {
 	buffer := *p.engine.PollerBufferPtr(c)
 	for range readsPerEvent {
@@ -22,9 +23,11 @@ func (p *poller) onReadable(c *nbio.Conn) {
 		switch {
 		case n > 0:
 			p.onData(c, buffer[:n])
+		case err == nil: // with kqueue, nbio would not notice the end of the stream
+			_ = c.CloseWithError(io.EOF)
 		case errors.Is(err, syscall.EINTR):
 			continue
-		case err != nil && !errors.Is(err, syscall.EAGAIN):
+		case !errors.Is(err, syscall.EAGAIN):
 			_ = c.CloseWithError(err)
 		}
 		if n < len(buffer) {
