@@ -18,7 +18,7 @@ type Stats struct {
 	TypingDropped    uint64 // typing that came too often
 	FarewellsDropped uint64 // ends of sessions that were not written down, at FarewellsMax
 
-	OverloadedSubmissions uint64 // requests refused at SubmissionsMax
+	OverloadedSubmissions uint64 // requests refused at SubmissionsMax, and sends that were shed
 	OverloadedQueue       uint64 // requests refused at QueueMax
 	OverloadedUsers       uint64 // requests refused at UserQueueMax
 	OverloadedWatches     uint64 // requests refused at WatchesMax or WatchedMax

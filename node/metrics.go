@@ -279,7 +279,7 @@ var exported = []metric[Stats]{
 	duration("parley_cluster_expire_late_seconds", "How overdue the deletion of expired messages was at the last check, in seconds.", func(s *Stats) time.Duration { return s.Cluster.ExpireLate }),
 	counter("parley_cluster_typing_dropped_total", "Typing notifications dropped by the rate limit.", func(s *Stats) uint64 { return s.Cluster.TypingDropped }),
 	counter("parley_cluster_farewells_dropped_total", "Last-seen updates dropped because their queue was full.", func(s *Stats) uint64 { return s.Cluster.FarewellsDropped }),
-	counter("parley_cluster_overloaded_submissions_total", "Requests rejected because too many batches were in flight.", func(s *Stats) uint64 { return s.Cluster.OverloadedSubmissions }),
+	counter("parley_cluster_overloaded_submissions_total", "Requests rejected because too many batches were in flight, or they waited too long for the log.", func(s *Stats) uint64 { return s.Cluster.OverloadedSubmissions }),
 	counter("parley_cluster_overloaded_queue_total", "Requests rejected because the worker queue was full.", func(s *Stats) uint64 { return s.Cluster.OverloadedQueue }),
 	counter("parley_cluster_overloaded_users_total", "Requests rejected because the user had too many in the worker queue.", func(s *Stats) uint64 { return s.Cluster.OverloadedUsers }),
 	counter("parley_cluster_overloaded_watches_total", "Requests rejected at the limit on watched conversations or members.", func(s *Stats) uint64 { return s.Cluster.OverloadedWatches }),
