@@ -386,8 +386,12 @@ func (r *gatewayRun) addLoad(h *heard, before, after *glance) {
 	if n > 0 && r.Gateways > 0 && r.target == BackendServer {
 		m["gateway_cpu_us_per_msg"] = float64((after.gateways.cpu - before.gateways.cpu).Microseconds()) / n
 	}
-	if writes := after.server.writes - before.server.writes; writes > 0 {
-		m["frames_per_write"] = float64(h.Frames) / float64(writes)
+	written := after.server.writes - before.server.writes
+	if r.target == BackendServer || r.target == BackendEcho {
+		written = h.Reads // the kernel does not count our sendto calls; a read may join several
+	}
+	if written > 0 {
+		m["frames_per_write"] = float64(h.Frames) / float64(written)
 	}
 	const frames, writes = "parley_gateway_frames_total", "parley_gateway_writes_total"
 	if told := after.told[writes] - before.told[writes]; told > 0 { // the log has writes of its own
