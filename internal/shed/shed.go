@@ -76,7 +76,7 @@ func (q *Input) Admit(now time.Duration, sends int) bool {
 	return true
 }
 
-// Backlog watches the commands on their way through a log. It is safe for concurrent use.
+// Backlog watches the commands that wait for a log. It is safe for concurrent use.
 type Backlog struct {
 	commands atomic.Int64
 	oldest   atomic.Int64 // about when the oldest of them arrived
