@@ -15,6 +15,7 @@ import (
 
 const (
 	failoverKills = 3                     // each in a new cluster
+	failoverTries = 5                     // of one kill, if a stall causes an election before it
 	failoverPause = 10 * time.Millisecond // between an acknowledgement and the user's next message
 	failoverAcks  = 50                    // per user, before the kill and again after it
 	// attemptMax limits a request that a cluster without a leader may never answer.
@@ -28,7 +29,7 @@ type cluster interface {
 	leader(ctx context.Context) (int, error)
 	// avoid keeps later connections away from a node.
 	avoid(node int)
-	// sender connects a user with the product's own Go client, in its default settings.
+	// sender connects a user with the product's own Go client.
 	sender(ctx context.Context, user int) (*sender, error)
 }
 
@@ -85,6 +86,16 @@ func (r *Rival) failovers(ctx context.Context, o *Options) string {
 // failover starts a cluster, connects one user to each follower, and kills the leader while they
 // send. It returns the longest gap in a user's acknowledgements, and adds what was lost to found.
 func (r *Rival) failover(ctx context.Context, o Options, found *loss) (time.Duration, error) {
+	for try := 1; ; try++ {
+		if gap, err := r.tryFailover(ctx, o, found); !errors.Is(err, errLeaderChanged) || try == failoverTries {
+			return gap, err
+		}
+	}
+}
+
+var errLeaderChanged = errors.New("the leader changed before the kill")
+
+func (r *Rival) tryFailover(ctx context.Context, o Options, found *loss) (time.Duration, error) {
 	dir, err := o.folder()
 	if err != nil {
 		return 0, err
@@ -120,7 +131,8 @@ type steady struct {
 
 func killLeader(ctx context.Context, c cluster) (*[2]steady, error) {
 	var leader int
-	if err := attempts(ctx, func(ctx context.Context) (err error) { leader, err = c.leader(ctx); return err }); err != nil {
+	findLeader := func(ctx context.Context) (err error) { leader, err = c.leader(ctx); return err }
+	if err := attempts(ctx, findLeader); err != nil {
 		return nil, err
 	}
 	c.avoid(leader)
@@ -147,15 +159,12 @@ func killLeader(ctx context.Context, c cluster) (*[2]steady, error) {
 	if err := progress(); err != nil {
 		return nil, err
 	}
-	err := attempts(ctx, func(ctx context.Context) error {
-		now, err := c.leader(ctx)
-		if err == nil && now != leader {
-			err = fmt.Errorf("the leader changed from node %d to %d before the kill", leader, now)
-		}
-		return err
-	})
-	if err != nil {
+	first := leader
+	if err := attempts(ctx, findLeader); err != nil {
 		return nil, err
+	}
+	if leader != first {
+		return nil, errLeaderChanged
 	}
 	killed.Store(true)
 	process := c.family().started[leader]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -40,8 +41,8 @@ func (s *natsServer) leader(ctx context.Context) (int, error) {
 	return strconv.Atoi(answer.Cluster.Leader)
 }
 
-// sender repeats a Publish that fails. The library waits 5 s for an acknowledgement, and retries
-// after 250 ms if the stream has no leader. The message ID lets the stream drop duplicates.
+// sender repeats a Publish that fails. Each attempt gets 250 ms, so that the library's default
+// timeout of 5 s does not count as failover time. The message ID lets the stream drop duplicates.
 func (s *natsServer) sender(_ context.Context, user int) (*sender, error) {
 	c, err := nats.Connect("ws://" + s.address(user))
 	if err != nil {
@@ -56,6 +57,8 @@ func (s *natsServer) sender(_ context.Context, user int) (*sender, error) {
 		close: func() error { c.Close(); return nil },
 		send: func(ctx context.Context, m message) error {
 			return until(ctx, func() error {
+				ctx, cancel := context.WithTimeout(ctx, 250*time.Millisecond)
+				defer cancel()
 				_, err := js.Publish(ctx, s.subject(other(user)), m.body, jetstream.WithMsgID(fmt.Sprint(user, ".", m.number)))
 				return err
 			})
