@@ -26,6 +26,10 @@ type merger struct {
 	stopping   atomic.Bool // running work gives up
 }
 
+// mergeConcurrency is the number of blocks that a merge compresses at once. Compression is two thirds
+// of its work. Seals and rewrites compress on their own thread, which has a low priority.
+const mergeConcurrency = 4
+
 // merge writes one segment in place of several: first the file, then the
 // catalogue, and only then are the old files deleted.
 func (m *merger) merge(from []*openSegment) error {
@@ -35,7 +39,7 @@ func (m *merger) merge(from []*openSegment) error {
 	if err := m.space.roomToMerge(from); err != nil {
 		return err
 	}
-	out, err := m.output(listed{first: first, id: id, level: level}, m.opts.compresses(level))
+	out, err := m.output(listed{first: first, id: id, level: level}, segment.WriterOptions{Compress: m.opts.compresses(level), Concurrency: mergeConcurrency})
 	if err != nil {
 		return err
 	}
@@ -64,14 +68,14 @@ type output struct {
 	files []string
 }
 
-func (m *merger) output(l listed, compress bool) (*output, error) {
+func (m *merger) output(l listed, options segment.WriterOptions) (*output, error) {
 	o := &output{listed: l, m: m, files: l.files(m.fs, m.dir)}
 	for _, path := range o.files {
 		if err := m.clear(path); err != nil {
 			return nil, err
 		}
 	}
-	w, err := segment.Create(m.fs, o.files[0], l.id, l.first, segment.WriterOptions{Compress: compress})
+	w, err := segment.Create(m.fs, o.files[0], l.id, l.first, options)
 	o.Writer = w
 	return o, err
 }

@@ -356,10 +356,9 @@ func (b *block) message(m *Message, p *piece, i int, scratch []byte) []byte {
 		from = b.apart
 	}
 	rest := from[e.at : e.at+e.n : e.at+e.n]
-	*m = Message{
-		Seq: p.First + parley.Seq(i-p.from), Index: e.index, Ordinal: e.ordinal, Time: e.time,
-		Kind: e.kind, Version: e.version, Tenant: e.tenant, Key: e.key, Term: e.term, Erased: e.erased, Body: rest,
-	}
+	m.Seq, m.Index, m.Ordinal, m.Time = p.First+parley.Seq(i-p.from), e.index, e.ordinal, e.time
+	m.Kind, m.Version, m.Tenant, m.Key, m.Term = e.kind, e.version, e.tenant, e.key, e.term
+	m.Repeats, m.Erased, m.Body = 0, e.erased, rest
 	if e.start == 0 {
 		return scratch
 	}

@@ -175,8 +175,9 @@ func (c *columns) add(m *Message, apart bool) {
 	c.times = binary.AppendVarint(c.times, m.Time-c.last.Time)
 	c.lengths = binary.AppendUvarint(c.lengths, uint64(len(rest)))
 	c.start = start
-	c.last = *m
-	c.last.Body = nil
+	l := &c.last
+	l.Index, l.Ordinal, l.Time, l.Kind, l.Version = m.Index, m.Ordinal, m.Time, m.Kind, m.Version
+	l.Tenant, l.Key, l.Term = m.Tenant, m.Key, m.Term
 	c.inPiece++
 	c.count++
 }

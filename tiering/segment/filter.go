@@ -52,14 +52,15 @@ func (f filter) line(h uint64) []byte {
 // add reports whether the key was not there, as far as a filter knows.
 func (f filter) add(h uint64) (added bool) {
 	line, g := f.line(h), mix(h+filterConstant)
+	var missing byte
 	for range probes {
 		bit := byte(1) << (g & 7)
 		at := g >> 3 & 63
-		added = added || line[at]&bit == 0
+		missing |= bit &^ line[at]
 		line[at] |= bit
 		g >>= 9
 	}
-	return added
+	return missing != 0
 }
 
 func (f filter) has(h uint64) bool {

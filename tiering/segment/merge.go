@@ -373,12 +373,9 @@ func (j *joined) add(c *runCursor) error {
 }
 
 func (j *joined) messages(c *runCursor, p *piece) error {
-	if err := c.r.open(c.block-1, &c.decoded); err != nil {
-		return err
-	}
 	// What is packed already, and fills a block, need not be packed again. A block
 	// that is cut short for it is the price.
-	if b := &c.decoded; j.w.pack != nil && b.packed != nil && len(b.pieces) == 1 && len(b.columns)+len(b.apart) >= blockTarget/2 && (j.to != nil || j.mayLeave(c.r) && p.to-p.from >= PageMessages) && !j.erases(p.First, p.end()-1) {
+	if b := &c.decoded; j.w.compress && b.packed != nil && len(b.pieces) == 1 && b.unpacked+len(b.apart) >= blockTarget/2 && (j.to != nil || j.mayLeave(c.r) && p.to-p.from >= PageMessages) && !j.erases(p.First, p.end()-1) {
 		if j.to == nil {
 			if err := j.begin(j.pages); err != nil {
 				return err
@@ -388,6 +385,9 @@ func (j *joined) messages(c *runCursor, p *piece) error {
 			return err
 		}
 		return j.written()
+	}
+	if err := c.r.open(c.block-1, &c.decoded); err != nil {
+		return err
 	}
 	for i := p.from; i < p.to; i++ {
 		j.scratch = c.decoded.message(&j.message, p, i, j.scratch)

@@ -18,7 +18,13 @@ type WriterOptions struct {
 	// about a microsecond a message: it is for merges, never for the way to an
 	// acknowledgement.
 	Compress bool
+
+	// Concurrency is the number of blocks that other goroutines may compress at once, at most 16.
+	// With 0 or 1, the caller compresses them. It does not change the file.
+	Concurrency int
 }
+
+const concurrencyMax = 16
 
 // Writer writes one segment: first all rows, then all runs with their messages.
 // It is used from one goroutine.
@@ -26,7 +32,11 @@ type Writer struct {
 	out  *direct.Writer
 	name string
 	info Info
-	pack *packer // nil: raw
+
+	compress       bool
+	pending        []pendingBlock // a ring
+	oldest, queued int            // in pending
+	first          Run            // of the block in columns
 
 	lastRow    Key
 	row        []byte // the row block being filled, with its header; empty for none
@@ -48,8 +58,12 @@ func Create(fs vfs.FS, path string, id, first uint64, o WriterOptions) (*Writer,
 	if first == 0 || first > id {
 		invariant.Violated("invalid segment ID range %d to %d", first, id)
 	}
+	w.compress, w.pending = o.Compress, make([]pendingBlock, 1)
 	if o.Compress {
-		w.pack = newPacker()
+		w.pending = make([]pendingBlock, min(max(o.Concurrency, 1), concurrencyMax))
+		for i := range w.pending {
+			w.pending[i].pack = newPacker()
+		}
 	}
 	out, err := direct.Create(fs, path)
 	if err != nil {
@@ -117,11 +131,11 @@ func (w *Writer) add(m *Message) error {
 	}
 	if !c.open {
 		if c.count == 0 {
-			w.enter(c.run)
+			w.first = c.run
 		}
 		c.begin(c.run)
 	}
-	c.add(m, w.pack != nil && !compresses(m.Body[max(0, min(m.Repeats, len(m.Body))):]))
+	c.add(m, w.compress && !compresses(m.Body[max(0, min(m.Repeats, len(m.Body))):]))
 	w.info.Messages++
 	return nil
 }
@@ -135,73 +149,36 @@ func (w *Writer) enter(r Run) {
 	w.blockIndex = b
 }
 
-// flush writes the message block.
-func (w *Writer) flush() error {
-	c := &w.columns
-	c.end()
-	if c.count == 0 {
-		return nil
-	}
-	b := append(w.block[:0], make([]byte, blockHeaderSize+payloadHeaderSize)...)
-	b = append(b, c.directory...)
-	at := len(b)
-	b = c.appendColumns(b)
-	size, codec := len(b)-at, byte(codecRaw)
-	if w.pack != nil {
-		packed, ok := w.pack.pack(b, b[at:])
-		if ok {
-			n := copy(packed[at:], packed[len(b):])
-			b, codec = packed[:at+n], codecZstd
-		} else {
-			b = packed[:len(b)]
-		}
-	}
-	h := b[blockHeaderSize:]
-	binary.LittleEndian.PutUint32(h, uint32(len(c.directory)))
-	binary.LittleEndian.PutUint32(h[4:], uint32(len(b)-at))
-	binary.LittleEndian.PutUint32(h[8:], uint32(size))
-	binary.LittleEndian.PutUint32(h[12:], c.pieces)
-	w.info.Raw += uint64(at + size + len(c.apart))
-	b = append(b, c.apart...)
-	sealBlock(b, w.info.ID, w.out.Offset(), len(b)-blockHeaderSize, codec, kindMessages, c.count)
-	w.block = b
-	w.info.Blocks++
-	c.reset()
-	return w.write(b)
-}
-
 // copy appends a block of another segment that is packed, as it is: all of it is
 // one piece, which goes on with the open run.
 func (w *Writer) copy(from *block) error {
-	if err := w.flush(); err != nil {
+	if err := w.flushAll(); err != nil {
 		return err
 	}
 	c, p := &w.columns, &from.pieces[0]
-	w.enter(c.run)
+	first := c.run
 	b := append(w.block[:0], make([]byte, blockHeaderSize+payloadHeaderSize)...)
 	b = appendPiece(b, &c.run, p.to-p.from)
 	b = append(b, from.directory[p.begins:]...)
 	h, directory := b[blockHeaderSize:], len(b)-blockHeaderSize-payloadHeaderSize
 	binary.LittleEndian.PutUint32(h, uint32(directory))
 	binary.LittleEndian.PutUint32(h[4:], uint32(len(from.packed)))
-	binary.LittleEndian.PutUint32(h[8:], uint32(len(from.columns)))
+	binary.LittleEndian.PutUint32(h[8:], uint32(from.unpacked))
 	binary.LittleEndian.PutUint32(h[12:], 1)
-	w.info.Raw += uint64(len(b) + len(from.columns) + len(from.apart))
+	w.info.Raw += uint64(len(b) + from.unpacked + len(from.apart))
 	b = append(append(b, from.packed...), from.apart...)
-	sealBlock(b, w.info.ID, w.out.Offset(), len(b)-blockHeaderSize, codecZstd, kindMessages, uint32(p.to-p.from))
 	w.block = b
-	w.info.Blocks++
 	w.info.Messages += uint64(p.to - p.from)
 	w.copied++
 	c.run.First = p.end()
-	return w.write(b)
+	return w.writeBlock(first, b, codecZstd, uint32(p.to-p.from))
 }
 
 // Finish completes the segment and syncs it. The name in its folder is the
 // caller's to sync. The writer is closed, whatever the error.
 func (w *Writer) Finish() (Info, error) {
 	if err := w.finish(); err != nil {
-		return Info{}, errors.Join(err, w.out.Abort())
+		return Info{}, errors.Join(err, w.Abort())
 	}
 	w.info.Size = w.out.Offset()
 	if err := w.out.Finish(); err != nil {
@@ -216,7 +193,7 @@ func (w *Writer) finish() error {
 			return err
 		}
 	}
-	if err := w.flush(); err != nil {
+	if err := w.flushAll(); err != nil {
 		return err
 	}
 	lines := w.filter.finish()
@@ -233,4 +210,9 @@ func (w *Writer) finish() error {
 }
 
 // Abort closes an unfinished segment; its file is the caller's to remove.
-func (w *Writer) Abort() error { return w.out.Abort() }
+func (w *Writer) Abort() error {
+	for i := range w.pending {
+		w.pending[i].encoding.Wait()
+	}
+	return w.out.Abort()
+}
