@@ -9,8 +9,8 @@ import (
 	"github.com/parleychat/parley/internal/timing"
 )
 
-// throttle makes merges wait during a peak, so that senders get the CPU. Merges use only what
-// keeps the whole process within two thirds of the cores and the log uncongested, as long as the debt is within its limits.
+// throttle makes merges wait during a peak, so that senders get the CPU. They stop when the process uses
+// five sixths of the cores or the log is congested, and resume below two thirds, or when the debt reaches a limit.
 type throttle struct {
 	cores    int
 	deferMax time.Duration // from the first wait until the debt is paid
@@ -50,9 +50,12 @@ const (
 	throttleEvery = 20 * time.Millisecond
 )
 
+// initialProcs reflects a container's CPU limit, even if the program raises GOMAXPROCS later.
+var initialProcs = runtime.GOMAXPROCS(0)
+
 func (e *Engine) newThrottle() *throttle {
 	return &throttle{
-		cores: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), deferMax: min(deferMax, e.opts.EraseWithin/10),
+		cores: min(runtime.NumCPU(), initialProcs, runtime.GOMAXPROCS(0)), deferMax: min(deferMax, e.opts.EraseWithin/10),
 		sample: func() activity {
 			segments, bytes := mergeDebt(e.segments.current.Load().all, mergeWidth, e.opts.SealEvery)
 			erased := e.rewrites.oldest.Load()
@@ -75,7 +78,11 @@ func (t *throttle) wait(at time.Duration) bool {
 		return t.waits
 	}
 	now, cores := t.sample(), time.Duration(t.cores)
-	earned := (now.at-t.last.at)*cores*2/3 - (now.cpu - t.last.cpu)
+	allowed := (now.at - t.last.at) * cores * 5 / 6
+	if t.waits { // the CPU time is then that of everything else
+		allowed = (now.at - t.last.at) * cores * 2 / 3
+	}
+	earned := allowed - (now.cpu - t.last.cpu)
 	t.budget = min(max(t.budget+earned, -5*throttleEvery*cores), throttleEvery*cores/3)
 	if now.congested { // the disk may be the limit, with CPU to spare
 		t.budget = min(t.budget, -throttleEvery*cores)

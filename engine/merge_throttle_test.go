@@ -42,7 +42,7 @@ func TestMergesUseSpareCPU(t *testing.T) {
 		want              float64
 	}{
 		{name: "light load", cores: 0.3, messages: 100, want: 1},
-		{name: "half of the machine", cores: 1, messages: 100, want: 0.33},
+		{name: "half of the machine", cores: 1, messages: 100, want: 0.5},
 		{name: "peak", cores: 1.5, messages: 100, want: 0},
 		{name: "congested log", cores: 0.3, messages: 100, change: func(x *throttled) { x.now.congested = true }, want: 0},
 		{name: "busy with no messages", cores: 1.5, want: 1},
