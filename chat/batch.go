@@ -2,6 +2,7 @@ package chat
 
 import (
 	"encoding/binary"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -46,6 +47,7 @@ type call struct {
 type item struct {
 	from, to int               // where its body stands in bodies
 	asked    parley.Watermarks // the highest of its acknowledgements
+	calls    uint8             // that were combined into it
 	facts    bool              // the log must be read for it
 }
 
@@ -103,8 +105,7 @@ func (b *Batch) Send(from parley.Identity, d *parley.Draft) (at int, err error) 
 	if b.now == 0 {
 		b.now = b.service.now().Unix()
 	}
-	c, err := b.service.check(from, d, b.now)
-	if err != nil {
+	if err := b.service.check(d, b.now); err != nil {
 		return 0, err
 	}
 	if len(b.bodies) > 0 && len(b.bodies)+sendHeaderSize+extrasMax+len(d.Body) > batchBytesMax {
@@ -112,26 +113,29 @@ func (b *Batch) Send(from parley.Identity, d *parley.Draft) (at int, err error) 
 	}
 	start := len(b.bodies)
 	b.bodies = appendSend(b.bodies, from.User, d)
-	return b.add(c, item{from: start, to: len(b.bodies)}), nil
+	return b.add(kindSend, from.Tenant, &d.Conversation, start, parley.Watermarks{}), nil
 }
 
 // Acknowledge adds an acknowledgement, and returns where its outcome will be. A member's
 // acknowledgements of one conversation may be combined, and then have the same outcome.
 func (b *Batch) Acknowledge(id parley.Identity, a Acknowledgement) (at int) {
 	if i := b.earlierMark(&id, &a.Conversation); i >= 0 {
+		b.items[i].calls++
 		highest := &b.items[i].asked
 		highest.Delivered, highest.Read = max(highest.Delivered, a.Delivered), max(highest.Read, a.Read)
 		b.calls = append(b.calls, call{i, a.Watermarks})
 		return len(b.calls) - 1
 	}
-	l := lookup{partition: b.service.engine.Partition(id.Tenant, a.Conversation)}
-	l.conversation, l.user = a.Conversation, id.User
 	start := len(b.bodies)
-	b.bodies = appendMark(b.bodies, l.mark) // for Prepare to complete
-	it := item{from: start, to: len(b.bodies), asked: a.Watermarks}
-	b.bodies = append(b.bodies, markRoom[:]...)
-	return b.add(l.command(id, nil), it)
+	b.bodies = append(appendActor(b.bodies, a.Conversation, id.User), markRoom[:]...) // for Prepare to complete
+	at = b.add(kindMark, id.Tenant, &a.Conversation, start, a.Watermarks)
+	b.items[len(b.items)-1].to = start + markSizeMin
+	return at
 }
+
+// combinedMax limits the acknowledgements in one command. If one of them needs a read of the log,
+// the caller must retry all of them that way.
+const combinedMax = 16
 
 // From indexedMin commands on, a batch finds its marks through a table.
 const (
@@ -143,7 +147,7 @@ const (
 // command is to be that. It may miss one. Stale table entries do no harm, because it compares.
 func (b *Batch) earlierMark(id *parley.Identity, c *parley.ConversationID) int {
 	is := func(i int) bool {
-		if i < 0 || i >= len(b.items) {
+		if i < 0 || i >= len(b.items) || b.items[i].calls == combinedMax {
 			return false
 		}
 		command, body := &b.batch.Commands[i], b.bodies[b.items[i].from:]
@@ -167,15 +171,19 @@ func (b *Batch) earlierMark(id *parley.Identity, c *parley.ConversationID) int {
 	return -1
 }
 
-// markRoom is what the body of a mark can grow by.
-var markRoom [markSizeMax - markSizeMin]byte
+// markRoom is the space for the numbers of a mark, which are 0 at first.
+var markRoom [markSizeMax - 32]byte
 
 // add adds a command whose body is the newest of bodies. Commands are given their
 // bodies by Append: until then bodies may move.
-func (b *Batch) add(c engine.Command, it item) (at int) {
-	b.calls = append(b.calls, call{len(b.items), it.asked})
-	b.items = append(b.items, it)
-	b.batch.Commands = append(b.batch.Commands, c)
+func (b *Batch) add(kind uint8, tenant parley.TenantID, id *parley.ConversationID, from int, asked parley.Watermarks) (at int) {
+	n := len(b.items)
+	b.calls = append(b.calls, call{n, asked})
+	b.items = slices.Grow(b.items, 1)[:n+1]
+	b.batch.Commands = slices.Grow(b.batch.Commands, 1)[:n+1] // Reset has cleared it
+	it, c := &b.items[n], &b.batch.Commands[n]
+	it.from, it.to, it.asked, it.calls = from, len(b.bodies), asked, 1
+	c.Partition, c.Kind, c.Version, c.Tenant = b.service.engine.Partition(tenant, *id), kind, commandVersion, tenant
 	return len(b.calls) - 1
 }
 
@@ -218,7 +226,8 @@ func (b *Batch) prepare(_ *engine.Batch, i int, v *engine.View, at *engine.Conve
 		b.busy()
 		return engine.Result{}
 	}
-	l := lookup{mark: mark{conversation: parley.ConversationID(c.Body[:16]), user: user}}
+	var l lookup
+	l.conversation, l.user = parley.ConversationID(c.Body), user
 	code := l.find(v, at, c.Tenant, it.asked)
 	switch {
 	case code == parley.Unavailable || code == parley.OK && l.asks():

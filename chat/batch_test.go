@@ -319,6 +319,29 @@ func TestBatchCombinesMarks(t *testing.T) {
 	}
 }
 
+func TestMarkThatNeedsTheLogAffectsFewOthers(t *testing.T) {
+	w := open(t, Options{})
+	u := w.users(2)
+	c := w.direct(u[0], u[1])
+	for range 5 {
+		w.say(u[1], c, "one")
+	}
+	w.flush()
+	done := make(chan struct{}, 1)
+	b := w.NewBatch(func(*Batch) { done <- struct{}{} })
+	b.Acknowledge(u[0].Identity, acknowledgement(c, 0, 2))
+	for range 200 {
+		b.Acknowledge(u[0].Identity, acknowledgement(c, 5, 0))
+	}
+	w.check(b.Append())
+	<-done
+	for i := range b.Len() {
+		if o := b.Outcome(i); o.Code != parley.OK || o.Facts != (i < combinedMax) {
+			t.Fatalf("outcome %d is %+v", i, o)
+		}
+	}
+}
+
 // A batch is bounded, and does not keep what a large one took.
 func TestBatchIsBounded(t *testing.T) {
 	w := open(t, Options{Engine: engine.Options{HeadSize: 16 << 20}})

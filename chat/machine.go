@@ -176,8 +176,14 @@ func (*Machine) Stays(c *engine.Command) int {
 
 // Apply implements engine.Machine.
 func (m *Machine) Apply(tx *engine.Tx, c *engine.Command) engine.Result {
-	if emitting(tx) {
+	switch {
+	case emitting(tx):
 		return m.applyAndEmit(tx, c)
+	case c.Version != commandVersion:
+	case c.Kind == kindSend: // saves a copy of the result for nearly all commands
+		return m.send(tx, c)
+	case c.Kind == kindMark:
+		return m.mark(tx, c, &decoder{b: c.Body})
 	}
 	return m.apply(tx, c)
 }
@@ -330,19 +336,20 @@ func refuse(c parley.Code) engine.Result { return engine.Result{Code: c} }
 var settingsKey = engine.Key{Table: tableSettings}
 
 // obeyedBy is what a partition obeys, as a reader sees it.
-func obeyedBy(v *engine.View) settings {
-	if slot := v.Find(settingsKey); slot != nil {
-		return *slot.Row().(*settings)
+func obeyedBy(v *engine.View) *settings { return settingsOf(v.Singleton(tableSettings)) }
+
+// settingsOf returns a partition's settings, which must not be changed or kept.
+func settingsOf(row engine.Row) *settings {
+	if row == nil {
+		return &defaultSettings
 	}
-	return defaultSettings
+	return row.(*settings)
 }
 
-func (m *Machine) obeyed(tx *engine.Tx) settings {
-	s := defaultSettings
-	if slot := tx.Find(settingsKey); slot != nil {
-		s = *slot.Row().(*settings)
-	}
+func (m *Machine) obeyed(tx *engine.Tx) *settings {
+	s := settingsOf(tx.Singleton(tableSettings))
 	if mutant.On(mutant.OptionInApply) && m.options.BodyMax > 0 {
+		s = new(*s)
 		s.bodyMax = uint32(m.options.BodyMax)
 	}
 	return s

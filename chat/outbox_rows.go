@@ -32,7 +32,10 @@ func decodeEmitting(b []byte) (engine.Row, error) {
 
 func isOn(slot *engine.Slot) bool { return slot != nil && slot.Row().(*emittingRow).on }
 
-func emitting(tx *engine.Tx) bool { return isOn(tx.Find(emittingKey)) }
+func emitting(tx *engine.Tx) bool {
+	row, ok := tx.Singleton(tableEmitting).(*emittingRow)
+	return ok && row.on
+}
 
 func applyOutbox(tx *engine.Tx, d *decoder) engine.Result {
 	on, slot := d.u8(), tx.Find(emittingKey)

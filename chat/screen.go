@@ -33,8 +33,8 @@ func (x Screen) Unnumbered(ctx context.Context, from parley.Identity, d parley.D
 // send makes the checks of Batch.prepare and Machine.send, in their order.
 func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft, numbered bool) (repeat bool, err error) {
 	s := x.service
-	c, err := s.check(from, d, s.now().Unix())
-	if err != nil {
+	c := sendCommand(s.engine.Partition(from.Tenant, d.Conversation), from, nil)
+	if err := s.check(d, s.now().Unix()); err != nil {
 		return false, err
 	}
 	body := appendSend(nil, from.User, d)

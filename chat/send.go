@@ -12,24 +12,22 @@ import (
 // nodes differ, but a birth far ahead would have later streams forgotten.
 const birthSlack = 300 // seconds
 
-// check refuses what is plainly wrong with a send, and makes its command, but
-// for the body. The check that counts is apply's.
-func (s *Service) check(from parley.Identity, d *parley.Draft, now int64) (engine.Command, error) {
+// check refuses what is plainly wrong with a send. The check that counts is apply's.
+func (s *Service) check(d *parley.Draft, now int64) error {
 	switch {
 	case !d.Kind.BySender():
-		return engine.Command{}, fmt.Errorf("%w: kind %v cannot be sent", parley.BadRequest, d.Kind)
+		return fmt.Errorf("%w: kind %v cannot be sent", parley.BadRequest, d.Kind)
 	case d.Number == 0 || d.Stream == 0:
-		return engine.Command{}, fmt.Errorf("%w: stream and number must both be set, and not 0", parley.BadRequest)
+		return fmt.Errorf("%w: stream and number must both be set, and not 0", parley.BadRequest)
 	case int64(d.Stream.Birth()) > now+birthSlack:
-		return engine.Command{}, fmt.Errorf("%w: the stream's creation time is ahead of the server's clock", parley.Unavailable)
+		return fmt.Errorf("%w: the stream's creation time is ahead of the server's clock", parley.Unavailable)
 	case len(d.Body) > s.bodyMax:
-		return engine.Command{}, fmt.Errorf("%w: message body is %d bytes, the limit is %d", parley.TooLarge, len(d.Body), s.bodyMax)
+		return fmt.Errorf("%w: message body is %d bytes, the limit is %d", parley.TooLarge, len(d.Body), s.bodyMax)
 	}
-	c := sendCommand(s.engine.Partition(from.Tenant, d.Conversation), from, nil)
 	if d.Extras.Empty() {
-		return c, nil
+		return nil
 	}
-	return c, s.checkExtras(&d.Extras)
+	return s.checkExtras(&d.Extras)
 }
 
 // rowOf is the row of a conversation, if it is one of the tenant: whoever asks may name

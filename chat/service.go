@@ -240,7 +240,7 @@ func (s *Service) proposeWanted() error {
 
 // obeyed is what the first partition obeys, and all others do.
 func (s *Service) obeyed() (now settings) {
-	s.engine.View(s.own().From, func(v *engine.View) { now = obeyedBy(v) })
+	s.engine.View(s.own().From, func(v *engine.View) { now = *obeyedBy(v) })
 	return now
 }
 
@@ -249,7 +249,7 @@ func (s *Service) propose(ctx context.Context, want settings) error {
 	var cmds []engine.Command
 	for p, end := s.own().From, s.own().To; p < end; p++ {
 		var now settings
-		s.engine.View(p, func(v *engine.View) { now = obeyedBy(v) })
+		s.engine.View(p, func(v *engine.View) { now = *obeyedBy(v) })
 		if now != want {
 			cmds = append(cmds, engine.Command{
 				Partition: p, Kind: kindSettings, Version: commandVersion, Body: want.appendBody(nil),

@@ -256,7 +256,7 @@ func (a *applying) lock(p *partition) {
 func (a *applying) apply(record []byte) (err error) {
 	e, tx := a.e, &a.e.tx
 	c := &tx.cmd
-	if *c, err = ParseRecord(record); err != nil || int(c.Partition) >= len(e.partitions) {
+	if err = c.parse(record); err != nil || int(c.Partition) >= len(e.partitions) {
 		return fmt.Errorf("%w: cannot decode record", ErrCorrupt)
 	}
 	tx.offset = uint32(a.off)
@@ -273,11 +273,11 @@ func (a *applying) apply(record []byte) (err error) {
 	b := a.pieces[0].batch
 	asked := &b.Commands[a.pieces[0].from+a.at]
 	tx.origin, tx.place, tx.beside = b.Origin, asked.place, asked.beside
-	var r Result
+	r := &b.Results[a.pieces[0].from+a.at]
 	if tx.live = !b.foreign; e.replica == nil {
-		r = e.machine.Apply(tx, c)
+		*r = e.machine.Apply(tx, c)
 	} else {
-		r = e.replica.apply(tx, c)
+		*r = e.replica.apply(tx, c)
 	}
 	r.Time = p.time
 	a.resolve(r)
@@ -285,11 +285,10 @@ func (a *applying) apply(record []byte) (err error) {
 	return nil
 }
 
-// resolve gives a result to the command whose turn it is.
-func (a *applying) resolve(r Result) {
+// resolve ends the command whose turn it is, which has its result.
+func (a *applying) resolve(r *Result) {
 	e, x := a.e, &a.pieces[0]
 	at := x.from + a.at
-	x.batch.Results[at] = r
 	if r.Seq > 0 && r.Code == parley.OK && !r.Repeat {
 		a.messages++
 		e.timings.message(&e.tx, r.Seq, e.opts.SampleEvery)

@@ -428,7 +428,7 @@ func putSlots(b *pebble.Batch, h *head) error {
 		if s.removed {
 			err = b.Delete(key, nil)
 		} else {
-			err = b.Set(key, s.image, nil)
+			err = b.Set(key, *s.image, nil)
 		}
 		if err != nil {
 			return err

@@ -51,18 +51,15 @@ func appendRecordHeader(dst []byte, c *Command) []byte {
 	if full {
 		version |= versionBit
 	}
-	var h [recordFullSize]byte
-	h[0], h[1] = c.Kind, version
-	binary.LittleEndian.PutUint16(h[2:], uint16(c.Partition))
-	binary.LittleEndian.PutUint64(h[4:], c.Index)
-	binary.LittleEndian.PutUint64(h[10:], uint64(c.Time)) // behind it, so that each is cut to its bytes
+	dst = binary.LittleEndian.AppendUint16(append(dst, c.Kind, version), uint16(c.Partition))
+	dst = binary.LittleEndian.AppendUint64(dst, c.Index&indexMax|uint64(c.Time)<<48)
+	dst = append(binary.LittleEndian.AppendUint32(dst, uint32(c.Time>>16)), byte(c.Time>>48))
 	if !full {
-		return append(dst, h[:recordShortSize]...)
+		return dst
 	}
-	binary.LittleEndian.PutUint32(h[17:], uint32(c.Tenant))
-	binary.LittleEndian.PutUint32(h[21:], c.Key)
-	binary.LittleEndian.PutUint32(h[25:], c.Term)
-	return append(dst, h[:]...)
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(c.Tenant))
+	dst = binary.LittleEndian.AppendUint32(dst, c.Key)
+	return binary.LittleEndian.AppendUint32(dst, c.Term)
 }
 
 // indexMax is the highest index: at a million commands a second it lasts nine
@@ -75,25 +72,26 @@ func AppendRecord(dst []byte, c *Command) []byte {
 }
 
 // ParseRecord reads a record. The body points into it.
-func ParseRecord(b []byte) (Command, error) {
+func ParseRecord(b []byte) (c Command, err error) {
+	err = c.parse(b)
+	return c, err
+}
+
+// parse is ParseRecord in place. Copying a struct that was just built from small fields stalls the CPU.
+func (c *Command) parse(b []byte) error {
 	if len(b) < recordShortSize || b[1]&versionBit != 0 && len(b) < recordFullSize {
-		return Command{}, fmt.Errorf("%w: invalid record (%d bytes)", ErrCorrupt, len(b))
+		return fmt.Errorf("%w: invalid record (%d bytes)", ErrCorrupt, len(b))
 	}
-	c := Command{
-		Kind:      b[0],
-		Version:   b[1] &^ versionBit,
-		Partition: recordPartition(b),
-		Index:     recordIndex(b),
-		Time:      int64(binary.LittleEndian.Uint64(b[9:])) >> 8,
-		Body:      b[recordShortSize:],
-	}
+	c.Kind, c.Version, c.Partition, c.Index = b[0], b[1]&^versionBit, recordPartition(b), recordIndex(b)
+	c.Time = int64(binary.LittleEndian.Uint64(b[9:])) >> 8
+	c.Tenant, c.Key, c.Term, c.Body = 0, 0, 0, b[recordShortSize:]
 	if b[1]&versionBit != 0 {
 		c.Tenant = parley.TenantID(binary.LittleEndian.Uint32(b[17:]))
 		c.Key = binary.LittleEndian.Uint32(b[21:])
 		c.Term = binary.LittleEndian.Uint32(b[25:])
 		c.Body = b[recordFullSize:]
 	}
-	return c, nil
+	return nil
 }
 
 // recordPartition is the partition of a record that ParseRecord would read.

@@ -305,7 +305,7 @@ func (r *runs) write(o ordered) error {
 
 func (r *runs) message(x *linked) (err error) {
 	c := &r.command
-	if *c, err = ParseRecord(wal.RecordAt(r.h.buffer, int(x.offset))); err != nil {
+	if err = c.parse(wal.RecordAt(r.h.buffer, int(x.offset))); err != nil {
 		return err
 	}
 	r.bodies += uint64(len(c.Body))

@@ -155,9 +155,8 @@ func (c *change) run() parley.SeqRange {
 type slotChange struct {
 	slot      *Slot
 	partition parley.PartitionID
-	captured  bool
 	removed   bool
-	image     []byte // as of the closing, once captured
+	image     *[]byte // as of the closing, once captured; a pointer, because most wait long for that
 }
 
 // addSlot notes that a row of another table changes, and returns where.
@@ -298,15 +297,15 @@ func (h *head) capture(p *partition, c *Conversation) (size int) {
 
 // capture copies a row of another table.
 func (c *slotChange) capture() {
-	if c.captured {
+	if c.image != nil {
 		return
 	}
-	c.captured = true
+	c.image = new([]byte)
 	if c.slot.row == nil {
 		c.removed = true
 		return
 	}
-	c.image = c.slot.row.AppendTo(nil)
+	*c.image = c.slot.row.AppendTo(nil)
 }
 
 // positions appends the entries of a change's messages in a range, in the order of

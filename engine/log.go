@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"slices"
+
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/wal"
@@ -32,7 +34,7 @@ func openLocalLog(fs vfs.FS, dir string, opts Options) OpenLog {
 
 // Propose implements Log. The engine serialises it.
 func (l *localLog) Propose(cmds []Command) error {
-	l.records = l.records[:0]
+	l.records = slices.Grow(l.records[:0], len(cmds))[:len(cmds)]
 	if need := len(cmds) * recordFullSize; cap(l.headers) < need {
 		l.headers = make([]byte, 0, need)
 	}
@@ -43,7 +45,7 @@ func (l *localLog) Propose(cmds []Command) error {
 		c.Term, c.Index = 0, l.next[c.Partition]
 		from := len(l.headers)
 		l.headers = appendRecordHeader(l.headers, c) // has room: the slices stay where they are
-		l.records = append(l.records, wal.Record{Head: l.headers[from:len(l.headers):len(l.headers)], Body: c.Body})
+		l.records[i].Head, l.records[i].Body = l.headers[from:], c.Body
 	}
 	_, err := l.Append(l.records)
 	if err != nil {

@@ -216,6 +216,9 @@ func (tx *Tx) Find(k Key) *Slot {
 	return s
 }
 
+// Singleton returns the row with the key Key{Table: table}, or nil. It is faster than Find.
+func (tx *Tx) Singleton(table uint8) Row { return tx.p.slots.singleton(table) }
+
 // Change returns the row, which may be changed until Apply returns.
 func (tx *Tx) Change(s *Slot) Row {
 	tx.touch(s)

@@ -81,6 +81,9 @@ func (v *View) Find(k Key) *Slot {
 	return s
 }
 
+// Singleton returns the row with the key Key{Table: table}, or nil. It is faster than Find.
+func (v *View) Singleton(table uint8) Row { return v.p.slots.singleton(table) }
+
 // Each calls f for every row of a table other than that of conversations, in no
 // order.
 func (v *View) Each(table uint8, f func(k Key, s *Slot)) {

@@ -8,7 +8,9 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/prefetch"
 	"github.com/parleychat/parley/tiering/segment"
+	"github.com/parleychat/parley/wal"
 )
 
 // Message is a linked command as a reader sees it.
@@ -71,16 +73,15 @@ func (v *View) Newest(c *Conversation, f func(m Message) bool) {
 		if w.change.last == 0 {
 			continue
 		}
-		for at := w.change.last; at != 0; at = w.head.entries.at(at - 1).prev {
-			cmd, err := ParseRecord(w.head.record(at - 1))
-			if err != nil {
+		for at := w.change.last; at != 0; m.Seq-- {
+			x := w.head.entries.at(at - 1)
+			if at = x.prev; at != 0 {
+				prefetch.Line(prefetch.Address(w.head.entries.at(at - 1)))
+			}
+			m.Ordinal = x.ordinal
+			if m.parse(wal.RecordAt(w.head.buffer, int(x.offset))) != nil || !f(m) {
 				return
 			}
-			m.Command, m.Ordinal = cmd, w.head.entries.at(at-1).ordinal
-			if !f(m) {
-				return
-			}
-			m.Seq--
 		}
 	}
 }

@@ -167,7 +167,7 @@ func (r *Replica) closeAt(at *ReplicaCut) {
 func (r *Replica) seal(h *head) {
 	sum := h.rowsSum
 	for i := range h.slots {
-		sum = crc32.Update(crc32.Update(sum, castagnoli, h.slots[i].slot.key.A[:]), castagnoli, h.slots[i].image)
+		sum = crc32.Update(crc32.Update(sum, castagnoli, h.slots[i].slot.key.A[:]), castagnoli, *h.slots[i].image)
 	}
 	h.replica.Digest = stir(stir(r.Cut().Digest^h.results) ^ h.number<<32 ^ uint64(sum))
 }

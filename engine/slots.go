@@ -44,6 +44,20 @@ func (s *slots) find(k *Key) *Slot {
 	return x
 }
 
+// singleton returns the row whose key has only a table, or nil.
+func (s *slots) singleton(table uint8) Row {
+	var x *Slot
+	if table < aloneMax {
+		x = s.alone[table]
+	} else {
+		x = s.find(&Key{Table: table})
+	}
+	if x == nil {
+		return nil
+	}
+	return x.row
+}
+
 // put adds a slot, and replaces any with the same key.
 func (s *slots) put(x *Slot) {
 	if old := s.find(&x.key); old != nil {
