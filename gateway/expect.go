@@ -20,7 +20,7 @@ func (s *Server) Expect(users []parley.UserID) {
 	}
 	for i := range users {
 		if c := s.registry.entry(&users[i]).Load(); c != nil {
-			prefetch.Lines(prefetch.Address(&c.who))
+			prefetch.Lines(prefetch.Field(c, unsafe.Offsetof(c.who)))
 		}
 	}
 	for i := range users {
@@ -29,6 +29,31 @@ func (s *Server) Expect(users []parley.UserID) {
 			if b := c.outbox.b; b != nil {
 				prefetch.Lines(prefetch.Address(unsafe.SliceData(b)) + uintptr(len(b)))
 			}
+		}
+	}
+}
+
+// prefetchWrites is the number of sessions whose writes are prefetched together.
+const prefetchWrites = 16
+
+// expectWrites loads what the writes to some sessions need into the CPU cache. The poller calls it.
+func expectWrites(sessions []*session) {
+	if !prefetch.Peeks {
+		return
+	}
+	for _, c := range sessions {
+		prefetch.Line(prefetch.Field(c, unsafe.Offsetof(c.admitted)))
+		prefetch.Lines(prefetch.Field(c, unsafe.Offsetof(c.who)))
+	}
+	for _, c := range sessions {
+		conn, _ := c.conn.(*nbioConn)
+		prefetch.Line(prefetch.Address(conn))
+		prefetch.Line(prefetch.Address(c.outbox.buffer))
+		prefetch.Lines(prefetch.Address(unsafe.SliceData(c.outbox.b)))
+	}
+	for _, c := range sessions {
+		if conn, ok := c.conn.(*nbioConn); ok {
+			prefetch.Lines(prefetch.Address(conn.conn))
 		}
 	}
 }

@@ -97,7 +97,10 @@ func (f *flusher) flush() {
 	f.asked.Store(false)
 	f.take()
 	now := timing.Now()
-	for _, c := range f.list {
+	for i, c := range f.list {
+		if i%prefetchWrites == 0 {
+			expectWrites(f.list[i:min(i+prefetchWrites, len(f.list))])
+		}
 		now = c.flush(now)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/lesismal/nbio"
@@ -44,12 +45,13 @@ type poller struct {
 	bell   *nbio.Conn      // this end of the pair
 	ring   net.Conn        // the other
 	room   [recordMax]byte // for what is decrypted; owned by the poller
+	reads  readBatch
 
 	mu      sync.Mutex // guards below
 	tasks   []task
 	spare   []task
-	rung    bool // a byte is on its way
-	stopped bool // no more adoptions
+	rung    atomic.Bool // a byte is on its way
+	stopped bool        // no more adoptions
 }
 
 // task is something for the poller to do.
@@ -72,7 +74,7 @@ const (
 	taskBarrier
 )
 
-// readBufferSize is nbio's, one for the poller. Three reads of it are made in a
+// readBufferSize is the most that one read takes. Three reads are made in a
 // row, so it also bounds what a client may send just before it closes.
 const readBufferSize = 64 << 10
 
@@ -88,7 +90,7 @@ func openPoller(s *Server) (*poller, error) {
 	if err := p.makeBell(); err != nil {
 		return nil, err
 	}
-	p.engine = nbio.NewEngine(nbio.Config{Name: "parley", NPoller: 1, LockPoller: true, ReadBufferSize: readBufferSize, EpollMod: nbio.EPOLLLT})
+	p.engine = nbio.NewEngine(nbio.Config{Name: "parley", NPoller: 1, LockPoller: true, EpollMod: nbio.EPOLLLT})
 	p.engine.OnRead(p.onReadable)
 	p.engine.OnWrittenSize(onWritten)
 	p.engine.OnClose(p.onClose)
@@ -193,8 +195,7 @@ func (p *poller) post(t task) bool {
 		return false
 	}
 	p.tasks = append(p.tasks, t)
-	if !p.rung {
-		p.rung = true
+	if !p.rung.Swap(true) {
 		p.server.input.Waking(timing.Now())
 		// A byte always fits: one is on its way at most. It fails only when the
 		// poller has been stopped, and then stop does what is left.
@@ -212,9 +213,11 @@ func (p *poller) barrier() {
 
 // work does the tasks.
 func (p *poller) work() {
+	p.reads.handle() // first, because a task may end their sessions
 	p.mu.Lock()
 	tasks := p.tasks
-	p.tasks, p.spare, p.rung = p.spare[:0], nil, false
+	p.tasks, p.spare = p.spare[:0], nil
+	p.rung.Store(false)
 	p.server.input.Woken()
 	p.mu.Unlock()
 	for _, t := range tasks {
@@ -265,16 +268,6 @@ func (p *poller) join(t task) {
 	t.conn.session.open(t.conn)
 	t.conn.begin(t.buffered)
 	p.server.Flush()
-}
-
-func (p *poller) onData(c *nbio.Conn, data []byte) {
-	if c == p.bell {
-		p.work()
-		return
-	}
-	conn := c.Session().(*nbioConn)
-	defer conn.session.guard()
-	conn.received(data)
 }
 
 func onWritten(c *nbio.Conn, _ []byte, n int) {

@@ -14,15 +14,20 @@ import (
 // readsPerEvent limits the reads of one socket before the next has its turn.
 const readsPerEvent = 3
 
-// onReadable reads a socket.
+// onReadable reads a socket. While a wakeup is pending, the bytes can wait for it, because the poller
+// will not sleep before then.
 func (p *poller) onReadable(c *nbio.Conn) {
-	buffer := *p.engine.PollerBufferPtr(c)
+	conn, _ := c.Session().(*nbioConn)
 	for range readsPerEvent {
-		p.server.passages.reading = timing.Now()
+		buffer, began := p.reads.next(), timing.Now()
 		n, err := withSocket(c, socketRead, buffer)
 		switch {
+		case n > 0 && c == p.bell:
+			p.work()
 		case n > 0:
-			p.onData(c, buffer[:n])
+			if !p.reads.add(conn, n, began) || !p.rung.Load() {
+				p.reads.handle()
+			}
 		case err == nil: // with kqueue, nbio would not notice the end of the stream
 			_ = c.CloseWithError(io.EOF)
 		case errors.Is(err, syscall.EINTR):

@@ -22,7 +22,6 @@ type session struct {
 	user     *person
 	expires  time.Time     // zero is never
 	admitted time.Duration // as timing.Now has it
-	deflate  deflateWindow
 
 	// Owned by the poller.
 	frames   wire.Reassembler
@@ -34,20 +33,21 @@ type session struct {
 	inflated int           // bytes by which compressed messages exceeded their ratio
 	answered bool          // something was put in the outbox that no backend flushes
 
-	stream     atomic.Uint64 // of the last send
-	heard      atomic.Int64  // tick of the last byte
-	halfSince  atomic.Int64  // tick since which a message is coming, 0 if none is
-	unanswered atomic.Int32  // requests
-	ending     atomic.Bool   // nothing is read any more
-
 	// Owned by the heartbeat.
 	warned    bool // that the token expires
 	expirySet bool // the wheel has an event for the token
+
+	unanswered atomic.Int32  // requests
+	stream     atomic.Uint64 // of the last send
+	heard      atomic.Int64  // tick of the last byte
+	halfSince  atomic.Int64  // tick since which a message is coming, 0 if none is
+	ending     atomic.Bool   // nothing is read any more
 
 	// What a push looks at stands together, from here to the outbox, in few lines of the
 	// processor's cache: each goes to another session. These are fixed when it is admitted.
 	who      parley.Identity
 	protocol wire.Subprotocol
+	deflate  deflateWindow
 	id       wire.SessionID
 	server   *Server
 	self     [1]*session // the sessions of a user who has no other

@@ -22,17 +22,16 @@ type Frame struct {
 // the fragments of one message need; messages in one frame, which is nearly all
 // of them, are returned where they lie.
 type Reassembler struct {
-	// Server says that this is the server's side: frames must be masked. A
-	// client's must not be.
-	Server bool
 	// Limit is the length of the longest message; more is refused when a header
 	// announces it, before it is read. Default FrameMax.
 	Limit int
+	// Server says that this is the server's side: frames must be masked. A
+	// client's must not be.
+	Server bool
 	// Compression says that permessage-deflate was agreed at the handshake.
 	// Without it a compressed message is refused.
 	Compression bool
 
-	err    error
 	closed bool
 
 	fragmented Opcode // of the message whose fragments are coming; OpContinuation if none
@@ -41,6 +40,8 @@ type Reassembler struct {
 
 	seen int // payload bytes of the frame at hand that were unmasked and checked
 	text utf8Checker
+
+	err error
 }
 
 // Next looks at what a connection received. It consumes n bytes of b, at most

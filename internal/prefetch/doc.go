@@ -7,3 +7,6 @@ import "unsafe"
 
 // Address is that of what a pointer leads to.
 func Address[T any](p *T) uintptr { return uintptr(unsafe.Pointer(p)) }
+
+// Field returns the address at an offset from p. Unlike &p.field, it does not load *p to check for nil.
+func Field[T any](p *T, offset uintptr) uintptr { return Address(p) + offset }
