@@ -197,14 +197,16 @@ func (c *EngineComparison) report(legs []leg) *Report {
 		}
 		m := medians(l.reports)
 		m["msgs_per_s_spread"] = spread(l.reports)
-		var ratios []float64
-		for round := range l.reports {
-			if other := l.reports[round].Metrics["msgs_per_s"]; other > 0 {
-				ratios = append(ratios, legs[l.against].reports[round].Metrics["msgs_per_s"]/other)
+		for name, rate := range map[string]string{"ratio": "msgs_per_s", "load_ratio": "load_msgs_per_s"} {
+			var ratios []float64
+			for round := range l.reports {
+				if other := l.reports[round].Metrics[rate]; other > 0 {
+					ratios = append(ratios, legs[l.against].reports[round].Metrics[rate]/other)
+				}
 			}
-		}
-		if len(ratios) > 0 {
-			m["ratio"], m["ratio_min"], m["ratio_max"] = median(ratios), slices.Min(ratios), slices.Max(ratios)
+			if len(ratios) > 0 {
+				m[name], m[name+"_min"], m[name+"_max"] = median(ratios), slices.Min(ratios), slices.Max(ratios)
+			}
 		}
 		r.Baselines[l.name] = m
 	}

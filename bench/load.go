@@ -85,12 +85,15 @@ func stageLabel(stage string) context.Context {
 	return pprof.WithLabels(context.Background(), pprof.Labels("stage", stage))
 }
 
+// initialProcs leaves out the processors that the program adds for blocked threads.
+var initialProcs = runtime.GOMAXPROCS(0)
+
 // producers is how many goroutines make the load. They share the conversations.
 func (o *EngineOptions) producers() int {
 	if o.Locality == LocalityOne {
 		return 1
 	}
-	return min(runtime.GOMAXPROCS(0), 4, max(o.InFlight, 1), max(o.Conversations, o.Bursts))
+	return min(initialProcs, 4, max(o.InFlight, 1), max(o.Conversations, o.Bursts))
 }
 
 func newLoad(o *EngineOptions, s store, c *crowd, p *bodies, say func(*flaw)) *load {

@@ -53,6 +53,7 @@ var comparisons = []column{
 	{"ratio", "ratio", "%.2f"},
 	{"min", "ratio_min", "%.2f"},
 	{"max", "ratio_max", "%.2f"},
+	{"under load", "load_ratio", "%.2f"},
 	{"CPU ratio", "cpu_ratio", "%.2f"},
 	{"min", "cpu_ratio_min", "%.2f"},
 	{"max", "cpu_ratio_max", "%.2f"},

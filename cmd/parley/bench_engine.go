@@ -112,6 +112,7 @@ func benchLegCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
+			addProcessors()
 			return bench.RunLeg(ctx, cmd.InOrStdin(), cmd.OutOrStdout(), terminalOnly(), bench.Engine)
 		},
 	}
@@ -174,6 +175,7 @@ func benchEngine(cmd *cobra.Command, o bench.EngineOptions, f *engineFlags) erro
 }
 
 func runEngine(ctx context.Context, o bench.EngineOptions, f *engineFlags) (*bench.Report, error) {
+	addProcessors() // as the server does
 	progress := terminalOnly()
 	o.Progress = progress
 	executable, err := os.Executable()

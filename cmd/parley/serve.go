@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"sync"
 	"syscall"
 	"time"
 
@@ -106,7 +107,7 @@ type storeProcess interface {
 func serveWith(cmd *cobra.Command, c node.Config, supervised bool, open func(node.Config) (storeProcess, error)) error {
 	outliveReaders()
 	raiseDescriptors()
-	addProcessor()
+	addProcessors()
 	collectSooner()
 	fitStoreMemory(&c, cmd.Flags(), memoryLimit(), slog.Default())
 	ctx := untilTold(supervised)
@@ -145,13 +146,13 @@ func longStart() func(phase string, done, total int64) {
 	}
 }
 
-// addProcessor lets one thread more run than there are cores. The store moves old messages in a thread that the system
-// has wait for others: while it does, that one would keep a core's place from those that serve.
-func addProcessor() {
+// addProcessors lets two more threads run than there are cores. A thread that waits for the disk or for sockets
+// keeps its Go processor for up to 10 ms, and so does a low-priority one that waits for a core.
+var addProcessors = sync.OnceFunc(func() {
 	if os.Getenv("GOMAXPROCS") == "" {
-		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
+		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 2)
 	}
-}
+})
 
 // collectSooner lets garbage be half of what is in use, where Go lets it be as much again. Most of
 // that are blocks and indexes of segments: they grow with the store, and hold no pointers to follow.
