@@ -118,10 +118,15 @@ func (c *session) hint(item []byte) {
 	}
 }
 
+var checks = sync.Pool{New: func() any { return &wire.ServerMessage{Check: new(wire.Check)} }}
+
 // checkLocked tells the client how many pushes there were.
 func (c *session) checkLocked() {
 	c.told = c.pushes
-	c.outbox.add(c.server, c.protocol, &wire.ServerMessage{Check: &wire.Check{Pushes: c.pushes}})
+	m := checks.Get().(*wire.ServerMessage)
+	m.Check.Pushes = c.pushes
+	c.outbox.add(c.server, c.protocol, m)
+	checks.Put(m)
 	c.markLocked()
 }
 
