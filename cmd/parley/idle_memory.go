@@ -14,9 +14,10 @@ import (
 // Go collects garbage when the heap has grown, and keeps enough free pages to grow that far
 // again. After a burst, such as all clients reconnecting, an idle process would keep both.
 const (
-	// idleWindow is how long the process must have used at most idleCPU.
+	// idleWindow is how long the process must have used at most idleCPU. The heartbeats of 10,000
+	// idle connections alone take up to a twentieth of a core.
 	idleWindow = 3 * time.Second
-	idleCPU    = idleWindow / 20
+	idleCPU    = idleWindow / 5
 
 	// burstMin is the least allocation since the last release that is worth another.
 	burstMin = 16 << 20
