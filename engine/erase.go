@@ -82,7 +82,7 @@ func (r *rewrites) write(o *openSegment, in *segment.Reader) (*output, []erasure
 	l := o.listed
 	l.away, l.upload = 0, upload{}
 	l.edition++
-	out, err := r.merger.output(l, segment.WriterOptions{Compress: r.opts.compresses(l.level) || l.role != young && r.opts.compresses(1)})
+	out, err := r.merger.output(l, r.opts.compresses(l.level) || l.role != young && r.opts.compresses(1))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -26,10 +26,6 @@ type merger struct {
 	stopping   atomic.Bool // running work gives up
 }
 
-// mergeConcurrency is the number of blocks that a merge compresses at once. Compression is two thirds
-// of its work. Seals and rewrites compress on their own thread, which has a low priority.
-const mergeConcurrency = 4
-
 // merge writes one segment in place of several: first the file, then the
 // catalogue, and only then are the old files deleted.
 func (m *merger) merge(from []*openSegment) error {
@@ -39,7 +35,7 @@ func (m *merger) merge(from []*openSegment) error {
 	if err := m.space.roomToMerge(from); err != nil {
 		return err
 	}
-	out, err := m.output(listed{first: first, id: id, level: level}, segment.WriterOptions{Compress: m.opts.compresses(level), Concurrency: mergeConcurrency})
+	out, err := m.output(listed{first: first, id: id, level: level}, m.opts.compresses(level))
 	if err != nil {
 		return err
 	}
@@ -68,14 +64,14 @@ type output struct {
 	files []string
 }
 
-func (m *merger) output(l listed, options segment.WriterOptions) (*output, error) {
+func (m *merger) output(l listed, compress bool) (*output, error) {
 	o := &output{listed: l, m: m, files: l.files(m.fs, m.dir)}
 	for _, path := range o.files {
 		if err := m.clear(path); err != nil {
 			return nil, err
 		}
 	}
-	w, err := segment.Create(m.fs, o.files[0], l.id, l.first, options)
+	w, err := segment.Create(m.fs, o.files[0], l.id, l.first, segment.WriterOptions{Compress: compress})
 	o.Writer = w
 	return o, err
 }
@@ -223,11 +219,17 @@ func (p *pacer) pace(n int) error {
 	}
 }
 
+// mergeConcurrency is the number of blocks that a merge compresses at once. That is two thirds of its work.
+const mergeConcurrency = 4
+
 // mergeSegments is segment.Merge without the bodies that are to go, of which it returns the
 // messages.
 func (m *merger) mergeSegments(pace *pacer, w *segment.Writer, from []*segment.Reader, pages *segment.Writer) ([]erasure, error) {
 	x := eraser{machine: m.machine, lines: &erasureLines{c: m.catalogue}} // which the first run opens
 	o := segment.MergeOptions{Pace: pace.pace, Pages: pages, PagesByCount: m.opts.Replicated, Eraser: &x}
+	if !pace.quiet { // other goroutines would not have the low priority
+		o.Concurrency = mergeConcurrency
+	}
 	if m.catalogue.wasSplit() {
 		o.Keep = m.catalogue.owned().Has
 	}

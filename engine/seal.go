@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/mutant"
-
-	"github.com/parleychat/parley/tiering/segment"
 )
 
 // Messages are read less the older they are, and there are more of them each day. So a
@@ -113,11 +111,11 @@ func (s *sealer) seal(from []*openSegment) error {
 	}
 	first, id := from[firstYoung(from)].first, from[len(from)-1].id
 	compress := s.opts.compresses(1)
-	kept, err := s.merger.output(listed{first: from[0].first, id: id, role: rest}, segment.WriterOptions{Compress: compress})
+	kept, err := s.merger.output(listed{first: from[0].first, id: id, role: rest}, compress)
 	if err != nil {
 		return err
 	}
-	full, err := s.merger.output(listed{first: first, id: id, role: pages}, segment.WriterOptions{Compress: compress})
+	full, err := s.merger.output(listed{first: first, id: id, role: pages}, compress)
 	if err != nil {
 		return errors.Join(err, kept.abort())
 	}

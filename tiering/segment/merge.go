@@ -31,6 +31,10 @@ type MergeOptions struct {
 	// Eraser, where set, takes bodies away on the way.
 	Eraser Eraser
 
+	// Concurrency is the number of blocks that other goroutines may compress at once, at most 16.
+	// With 0 or 1, and for Pages, the caller compresses them. It does not change the file.
+	Concurrency int
+
 	// Keep, where set, chooses the partitions whose rows and messages are written.
 	Keep func(parley.PartitionID) bool
 }
@@ -82,6 +86,7 @@ func Merge(w *Writer, inputs []*Reader, o MergeOptions) error {
 		return inputs[n-1].corrupt(16, "segment ends with ID %d, expected %d", inputs[n-1].info.ID, w.info.ID)
 	}
 	w.filter.expect(keys)
+	w.setConcurrency(o.Concurrency)
 	m := merge{w: w, pace: o.Pace, pages: o.Pages, byCount: o.PagesByCount, eraser: o.Eraser, keeps: o.Keep}
 	if o.Pages != nil {
 		o.Pages.filter.expect(keys)

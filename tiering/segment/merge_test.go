@@ -205,7 +205,7 @@ func TestMergeCopiesBlocks(t *testing.T) {
 		all = append(all, s)
 		write(t, fs, FileName(id+1, id+1), id+1, id+1, s, WriterOptions{Compress: true})
 	}
-	w, err := Create(fs, "to", 3, 1, WriterOptions{Compress: true, Concurrency: 4})
+	w, err := Create(fs, "to", 3, 1, WriterOptions{Compress: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -49,6 +49,15 @@ func (p *pendingBlock) encode() {
 	p.bytes = append(b, p.apart...)
 }
 
+const concurrencyMax = 16
+
+// setConcurrency must be called before the first message is added.
+func (w *Writer) setConcurrency(n int) {
+	for w.compress && len(w.pending) < min(n, concurrencyMax) {
+		w.pending = append(w.pending, pendingBlock{pack: newPacker()})
+	}
+}
+
 // flush ends the message block that is being filled. It leaves at least one pending block free.
 func (w *Writer) flush() error {
 	c := &w.columns

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/parleychat/parley"
 )
 
@@ -19,10 +21,33 @@ func TestConcurrencyDoesNotChangeTheFile(t *testing.T) {
 		run.add(rng, 3*blockTarget)
 		s.runs = append(s.runs, run)
 	}
-	want := encode(t, 1, s, WriterOptions{Compress: true})
-	for _, n := range []int{-1, 2, 4, 1000} {
-		if !bytes.Equal(encode(t, 1, s, WriterOptions{Compress: true, Concurrency: n}), want) {
-			t.Errorf("the file differs with concurrency %d", n)
+	for _, copies := range []bool{false, true} {
+		input, err := openBytes(t, encode(t, 1, s, WriterOptions{Compress: copies}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		merge := func(concurrency int) []byte {
+			fs := vfs.NewMem()
+			w, err := Create(fs, "to", 1, 1, WriterOptions{Compress: true})
+			if err == nil {
+				err = Merge(w, []*Reader{input}, MergeOptions{Concurrency: concurrency})
+			}
+			if err == nil {
+				_, err = w.Finish()
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			if (w.copied > 0) != copies {
+				t.Errorf("compressed input %v: %d blocks were copied", copies, w.copied)
+			}
+			return fileBytes(t, fs, "to")
+		}
+		want := merge(0)
+		for _, n := range []int{-1, 2, 4, 1000} {
+			if !bytes.Equal(merge(n), want) {
+				t.Errorf("compressed input %v: the file differs with concurrency %d", copies, n)
+			}
 		}
 	}
 }

@@ -18,13 +18,7 @@ type WriterOptions struct {
 	// about a microsecond a message: it is for merges, never for the way to an
 	// acknowledgement.
 	Compress bool
-
-	// Concurrency is the number of blocks that other goroutines may compress at once, at most 16.
-	// With 0 or 1, the caller compresses them. It does not change the file.
-	Concurrency int
 }
-
-const concurrencyMax = 16
 
 // Writer writes one segment: first all rows, then all runs with their messages.
 // It is used from one goroutine.
@@ -60,10 +54,7 @@ func Create(fs vfs.FS, path string, id, first uint64, o WriterOptions) (*Writer,
 	}
 	w.compress, w.pending = o.Compress, make([]pendingBlock, 1)
 	if o.Compress {
-		w.pending = make([]pendingBlock, min(max(o.Concurrency, 1), concurrencyMax))
-		for i := range w.pending {
-			w.pending[i].pack = newPacker()
-		}
+		w.pending[0].pack = newPacker()
 	}
 	out, err := direct.Create(fs, path)
 	if err != nil {
