@@ -266,6 +266,7 @@ func (p *poller) join(t task) {
 		return
 	}
 	t.conn.session.open(t.conn)
+	p.server.passages.reading = timing.Now()
 	t.conn.begin(t.buffered)
 	p.server.Flush()
 }

@@ -344,7 +344,7 @@ var exportedOfSockets = []metric[SocketStats]{
 	level("parley_gateway_sessions", "Open WebSocket sessions.", func(s *SocketStats) int { return s.Gateway.Sessions }),
 	level("parley_gateway_outbox_bytes", "Bytes queued in all session outboxes.", func(s *SocketStats) int64 { return s.Gateway.OutboxBytes }),
 	level("parley_gateway_partial_bytes", "Bytes buffered for partially received messages.", func(s *SocketStats) int64 { return s.Gateway.PartialBytes }),
-	stage("parley_stage_in_seconds", "Time to read a message from its socket and decrypt it.", func(s *SocketStats) *timing.Histogram { return &s.Gateway.Stages.In }),
+	stage("parley_stage_in_seconds", "Time to read a message from its socket and decrypt it, including the wait for its batch of reads.", func(s *SocketStats) *timing.Histogram { return &s.Gateway.Stages.In }),
 	stage("parley_stage_decode_seconds", "Time to decode a message after it is read.", func(s *SocketStats) *timing.Histogram { return &s.Gateway.Stages.Decode }),
 	stage("parley_stage_out_seconds", "Time from queuing a receipt or push in an outbox until the kernel accepts it.", func(s *SocketStats) *timing.Histogram { return &s.Gateway.Stages.Out }),
 	counter("parley_gateway_opened_total", "Sessions opened.", func(s *SocketStats) uint64 { return s.Gateway.Opened }),
