@@ -7,7 +7,8 @@
 #   scripts/released-clients.sh --build   only build
 #   scripts/released-clients.sh --encryption   only the encrypted group
 #
-# With PARLEY_SHARDS, and optionally PARLEY_NODES, each scenario runs against a cluster.
+# With PARLEY_SHARDS, and optionally PARLEY_NODES, each scenario runs against a cluster. The
+# encrypted group always has a standalone server.
 #
 # The builds are bin/released/internal/scenario/scenario.test (run it in its directory) and
 # bin/released/clients/js/dist. Both runners start the program that RELEASED_CLIENTS_SERVER
@@ -69,7 +70,7 @@ if [ -z "$only" ] || [ "$only" = --encryption ]; then
 	cp internal/e2eetest/testdata/released/main.go "$dir/cmd/device.go"
 	go build -C "$dir" -o device cmd/device.go
 	RELEASED_CLIENTS_DIR=$dir PARLEY_TEST_BINARY=$RELEASED_CLIENTS_SERVER \
-		go test -vet=off -count=1 -run '^TestReleasedClients$' ./internal/e2eetest || status=1
+		env -u PARLEY_SHARDS -u PARLEY_NODES go test -vet=off -count=1 -run '^TestReleasedClients$' ./internal/e2eetest || status=1
 	[ -z "$only" ] || exit $status
 fi
 
