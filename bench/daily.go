@@ -18,8 +18,9 @@ const (
 	dailyQuiet = 1.0 / 3
 )
 
-// dailyRecoveryMax limits the quiet periods after the busy one.
-const dailyRecoveryMax = 10
+// dailyRecoveryMax limits the quiet periods after the busy one. With the default duration, they
+// outlast the 10 minutes for which the engine may defer compaction.
+const dailyRecoveryMax = 30
 
 // EngineDaily measures the peak rate of an engine, and then offers it a third of that rate, 0.8 of
 // it for o.Duration (default one minute), and a third again until no compaction is due. The peak
