@@ -33,7 +33,9 @@ func (l *Log) prepareLoop() {
 // prepareNext makes the next file, if one is wanted and may be. Trim or Close
 // will say when there is more to do.
 func (l *Log) prepareNext() step {
-	l.dropExcess()
+	if !l.dropExcess() {
+		return stepFailed
+	}
 	return l.prepareFile()
 }
 
@@ -88,29 +90,43 @@ func (l *Log) Step() (worked bool) {
 func (l *Log) takeBack(number uint64, old *file) {
 	if old != nil {
 		if _, err := l.fs.Stat(l.fs.PathJoin(l.dir, old.name)); err == nil {
-			l.mu.Lock()
-			l.free = append([]*file{old}, l.free...)
-			l.mu.Unlock()
+			l.requeue(old)
 		}
 	}
-	if err := l.fs.Remove(l.fs.PathJoin(l.dir, fileName(number))); err != nil && !errors.Is(err, os.ErrNotExist) {
+	path := l.fs.PathJoin(l.dir, fileName(number))
+	if err := l.fs.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		l.opts.Logger.Warn("cannot remove log file", "file", fileName(number), "err", err)
+		if _, err := l.fs.Stat(path); err == nil {
+			l.requeue(&file{number: number, name: fileName(number)}) // without a size, it is not recycled
+		}
 	}
 }
 
-// dropExcess removes files that are not to be used again.
-func (l *Log) dropExcess() {
+// requeue makes f the next file to be recycled or removed.
+func (l *Log) requeue(f *file) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.free = append([]*file{f}, l.free...)
+}
+
+// dropExcess removes files that are not to be used again. It stops and reports false at a failure:
+// that file may hold erased text, and removing later ones would leave a gap in the log.
+func (l *Log) dropExcess() bool {
 	for f := l.takeExcess(); f != nil; f = l.takeExcess() {
 		f.close()
 		freeBuffer(f.buffer)
+		f.buffer = nil
 		err := l.fs.Remove(l.fs.PathJoin(l.dir, f.name))
-		if err == nil {
+		if err == nil || errors.Is(err, os.ErrNotExist) {
 			err = l.syncDir()
 		}
 		if err != nil {
 			l.opts.Logger.Warn("cannot remove log file", "file", f.name, "err", err)
+			l.requeue(f)
+			return false
 		}
 	}
+	return true
 }
 
 // files counts those that stand on the disk.
