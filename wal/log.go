@@ -38,7 +38,7 @@ type Log struct {
 	early    *waiter  // those for records that are not appended yet
 	next     *file    // prepared, empty
 	full     []*file  // hold records, are not current; oldest first
-	free     []*file  // to be recycled; lowest number first
+	free     []*file  // to be recycled; in the order of reuse
 	worn     uint64   // files up to this number are deleted in place of that
 	deleting *file    // by the preparer
 	spare    [][]byte // buffers without a file

@@ -89,14 +89,14 @@ func (l *Log) Step() (worked bool) {
 // longer: each further try would add one.
 func (l *Log) takeBack(number uint64, old *file) {
 	if old != nil {
-		if _, err := l.fs.Stat(l.fs.PathJoin(l.dir, old.name)); err == nil {
+		if _, err := l.fs.Stat(l.fs.PathJoin(l.dir, old.name)); !errors.Is(err, os.ErrNotExist) {
 			l.requeue(old)
 		}
 	}
 	path := l.fs.PathJoin(l.dir, fileName(number))
 	if err := l.fs.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		l.opts.Logger.Warn("cannot remove log file", "file", fileName(number), "err", err)
-		if _, err := l.fs.Stat(path); err == nil {
+		if _, err := l.fs.Stat(path); !errors.Is(err, os.ErrNotExist) {
 			l.requeue(&file{number: number, name: fileName(number)}) // without a size, it is not recycled
 		}
 	}
@@ -118,10 +118,10 @@ func (l *Log) dropExcess() bool {
 		f.buffer = nil
 		err := l.fs.Remove(l.fs.PathJoin(l.dir, f.name))
 		if err == nil || errors.Is(err, os.ErrNotExist) {
-			err = l.syncDir()
+			err = l.syncDir() // may be a retry: no acknowledged record depends on it
 		}
 		if err != nil {
-			l.opts.Logger.Warn("cannot remove log file", "file", f.name, "err", err)
+			l.opts.Logger.Warn("cannot remove log file; retrying, and refusing writes once the open files are full", "file", f.name, "err", err)
 			l.requeue(f)
 			return false
 		}
@@ -254,7 +254,7 @@ func (l *Log) place(path string, size int, old *file, p pace) error {
 			}
 			return l.syncDir()
 		}
-		if err := l.fs.Remove(former); err != nil {
+		if err := l.fs.Remove(former); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("remove %s: %w", old.name, err)
 		}
 	}

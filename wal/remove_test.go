@@ -14,7 +14,7 @@ func TestFailedRemovalIsRetried(t *testing.T) {
 		t.Run(during, func(t *testing.T) {
 			mem, broken := vfs.NewMem(), false
 			l := open(t, hooked(mem, func(op errorfs.Op) error {
-				if broken && (op.Kind == errorfs.OpRemove || op.Kind == errorfs.OpFileSync) {
+				if broken && (op.Kind == errorfs.OpRemove || op.Kind == errorfs.OpStat || op.Kind == errorfs.OpFileSync) {
 					return syscall.EIO
 				}
 				return nil
