@@ -162,6 +162,28 @@ describe("resends", { concurrency: 4 }, () => {
     await eventually(tick, "read");
   });
 
+  test("a request that the author reads while its user is no member is answered when they return", async () => {
+    const [ann, bob, old] = [await device("ann-away"), await device("bob-away"), await device("cem-away")];
+    await old.c.logOut();
+    const { id } = await ann.c.createGroup("g", [bob.user, old.user], { encrypted: true });
+    await ann.say(id, "one");
+    const seq = ann.c.conversation(id)!.last;
+    await ann.c.close();
+    const cem = new Device(parley, old.user);
+    let stored = false;
+    cem.incoming = (m) => {
+      stored ||= !!m.done && cem.requests.some((q) => q.sendNote && q.id === m.replyTo);
+      return [m];
+    };
+    await cem.online();
+    await until("the request", () => stored);
+    await cem.c.leave(id);
+    await ann.online();
+    await eventually(async () => /"want":\[\[\d+,\d+\]\],"rest":\[\]/.test(await ann.stored()), true);
+    await ann.c.addMembers(id, [cem.user]);
+    await eventually(() => asked(ann, id), [[cem.user, [seq]]]);
+  });
+
   test("a device that deleted the conversation while its user was no member asks again when they return", async () => {
     const [ann, bob, old] = [await device("ann-back"), await device("bob-back"), await device("cem-back")];
     await old.c.logOut();

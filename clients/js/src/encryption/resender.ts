@@ -92,10 +92,14 @@ interface Pass {
 
 async function answer(c: Context, room: Room, q: Request): Promise<void> {
   const user = room.nameOf(q.userHash);
-  const todo = user === undefined ? [] : subtract(q.rest, q.tries[triesMax - 1] ?? []);
+  if (user === undefined) { // until `listMembers` finds that they have returned
+    room.news ||= q.asked.length > 0;
+    return room.putRequest({ ...q, rest: [], asked: [] });
+  }
+  const todo = subtract(q.rest, q.tries[triesMax - 1] ?? []);
   let pass = await plan(c, room, q, todo);
   if (pass.asked.length > 0) { // the device may have been linked since
-    await c.lists.fetch(room, [user!]);
+    await c.lists.fetch(room, [user]);
     pass = await plan(c, room, q, todo);
   }
   const { end, asked, declined, files } = pass;

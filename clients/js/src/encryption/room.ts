@@ -338,7 +338,10 @@ export class Room {
     if (users.join("\0") !== people.members.join("\0") || unlisted.length !== (people.unlisted?.length ?? 0)) {
       mark(this, "recheck", Object.values(r.lacking).flat());
       const known = new Set(people.members);
-      if (users.some((user) => !known.has(user))) mark(this, "recheck", r.excused);
+      const gained = new Set(users.filter((user) => !known.has(user)).map((user) => vault.hash(user)));
+      if (gained.size > 0) mark(this, "recheck", r.excused);
+      // A device that stayed in the group while its user was no member got no answer, and does not ask again.
+      for (const q of this.requests.values()) if (gained.has(q.userHash)) this.putRequest({ ...q, rest: q.want });
       this.addFormer(people.members.filter((user) => !listed.has(user)).map((user) => vault.hash(user)));
       Object.assign(people, { members: users, unlisted });
       vault.put(this.prefix + "people", people);
