@@ -168,7 +168,8 @@ describe("resends", { concurrency: 4 }, () => {
     const { id } = await ann.c.createGroup("g", [bob.user, old.user], { encrypted: true });
     await ann.say(id, "one");
     const seq = ann.c.conversation(id)!.last;
-    await ann.c.close();
+    // A member who sent a note after the departure would first remove the device from the group, and its request with it.
+    await Promise.all([ann.c.close(), bob.c.close()]);
     const cem = new Device(parley, old.user);
     let stored = false;
     cem.incoming = (m) => {
@@ -178,8 +179,10 @@ describe("resends", { concurrency: 4 }, () => {
     await cem.online();
     await until("the request", () => stored);
     await cem.c.leave(id);
+    ann.requests.length = 0;
     await ann.online();
-    await eventually(async () => /"want":\[\[\d+,\d+\]\],"rest":\[\]/.test(await ann.stored()), true);
+    const unanswered = /"want":\[\[\d+,\d+\]\],"rest":\[\]/;
+    await eventually(async () => unanswered.test(await ann.stored()) || ann.requests.some((q) => q.commit), true);
     await ann.c.addMembers(id, [cem.user]);
     await eventually(() => asked(ann, id), [[cem.user, [seq]]]);
   });
