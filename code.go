@@ -38,10 +38,13 @@ const (
 	OverQuota     Code = 2014 // the user has uploaded as much as he may today
 	Rejected      Code = 2015 // the moderation hook did not allow the send or edit
 	Encrypted     Code = 2016 // the conversation is end-to-end encrypted and takes no plaintext
+	WrongOffset   Code = 2017 // the server lacks the start of a streamed reply; send it again from offset 0
 
 	// Log in again.
 	BadToken Code = 3001
 	Revoked  Code = 3002 // the device, or the token, was shut out by its user
+
+	Suspended Code = 3003 // the application's backend has suspended the user; their tokens work again once they are reinstated
 )
 
 var codeNames = map[Code]string{
@@ -52,7 +55,7 @@ var codeNames = map[Code]string{
 	GroupFull: "group_full", UnknownUser: "unknown_user", Unsupported: "unsupported",
 	TooLate: "too_late", BadInvite: "bad_invite", Blocked: "blocked",
 	NoMedia: "no_media", OverQuota: "over_quota", Rejected: "rejected",
-	StaleEpoch: "stale_epoch", Encrypted: "encrypted",
+	StaleEpoch: "stale_epoch", Encrypted: "encrypted", WrongOffset: "wrong_offset", Suspended: "suspended",
 	BadToken: "bad_token", Revoked: "revoked",
 }
 

@@ -77,6 +77,8 @@ type Extras struct {
 	// Quiet marks an imported message that is not pushed, and that is already read for
 	// members who had nothing unread. It requires Imported.
 	Quiet bool
+	// Streaming marks the placeholder of a streamed reply that is not finished.
+	Streaming bool
 }
 
 // What a message may have of them.
@@ -89,7 +91,7 @@ const (
 // Empty reports whether there are none.
 func (x *Extras) Empty() bool {
 	return x.ReplyTo == 0 && !x.Forwarded && len(x.Mentions) == 0 && len(x.Media) == 0 && x.Imported.IsZero() &&
-		x.Metadata == "" && !x.Quiet
+		x.Metadata == "" && !x.Quiet && !x.Streaming
 }
 
 // Message is what a user sent, once it has a sequence.

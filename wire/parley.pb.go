@@ -610,6 +610,12 @@ type Request struct {
 	SetDeviceList   *SetDeviceList         `protobuf:"bytes,51,opt,name=set_device_list,json=setDeviceList,proto3" json:"set_device_list,omitempty"`
 	GetDeviceLists  *GetDeviceLists        `protobuf:"bytes,52,opt,name=get_device_lists,json=getDeviceLists,proto3" json:"get_device_lists,omitempty"`
 	SendNote        *SendNote              `protobuf:"bytes,53,opt,name=send_note,json=sendNote,proto3" json:"send_note,omitempty"`
+	SearchMessages  *SearchMessages        `protobuf:"bytes,54,opt,name=search_messages,json=searchMessages,proto3" json:"search_messages,omitempty"`
+	ForwardFile     *ForwardFile           `protobuf:"bytes,55,opt,name=forward_file,json=forwardFile,proto3" json:"forward_file,omitempty"`
+	AppendText      *AppendText            `protobuf:"bytes,56,opt,name=append_text,json=appendText,proto3" json:"append_text,omitempty"`
+	FinishText      *FinishText            `protobuf:"bytes,57,opt,name=finish_text,json=finishText,proto3" json:"finish_text,omitempty"`
+	StopText        *StopText              `protobuf:"bytes,58,opt,name=stop_text,json=stopText,proto3" json:"stop_text,omitempty"`
+	GetText         *GetText               `protobuf:"bytes,59,opt,name=get_text,json=getText,proto3" json:"get_text,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1015,6 +1021,48 @@ func (x *Request) GetSendNote() *SendNote {
 	return nil
 }
 
+func (x *Request) GetSearchMessages() *SearchMessages {
+	if x != nil {
+		return x.SearchMessages
+	}
+	return nil
+}
+
+func (x *Request) GetForwardFile() *ForwardFile {
+	if x != nil {
+		return x.ForwardFile
+	}
+	return nil
+}
+
+func (x *Request) GetAppendText() *AppendText {
+	if x != nil {
+		return x.AppendText
+	}
+	return nil
+}
+
+func (x *Request) GetFinishText() *FinishText {
+	if x != nil {
+		return x.FinishText
+	}
+	return nil
+}
+
+func (x *Request) GetStopText() *StopText {
+	if x != nil {
+		return x.StopText
+	}
+	return nil
+}
+
+func (x *Request) GetGetText() *GetText {
+	if x != nil {
+		return x.GetText
+	}
+	return nil
+}
+
 // Send sends a message. The reply is Sent.
 //
 // stream is the client's outbox, number its position there and in the
@@ -1030,9 +1078,10 @@ type Send struct {
 	Data          []byte                 `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`                       // of every other kind
 	ReplyTo       uint64                 `protobuf:"varint,7,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"` // the sequence of the message that this one answers
 	Forwarded     bool                   `protobuf:"varint,8,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	Mentions      []string               `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`  // up to 50 members, who are told though they muted it
-	Media         [][]byte               `protobuf:"bytes,10,rep,name=media,proto3" json:"media,omitempty"`       // up to 10 files that were uploaded; see Upload
-	Metadata      string                 `protobuf:"bytes,11,opt,name=metadata,proto3" json:"metadata,omitempty"` // the application's JSON object, up to 2,048 bytes
+	Mentions      []string               `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`     // up to 50 members, who are told though they muted it
+	Media         [][]byte               `protobuf:"bytes,10,rep,name=media,proto3" json:"media,omitempty"`          // up to 10 files that were uploaded; see Upload
+	Metadata      string                 `protobuf:"bytes,11,opt,name=metadata,proto3" json:"metadata,omitempty"`    // the application's JSON object, up to 2,048 bytes
+	Streaming     bool                   `protobuf:"varint,12,opt,name=streaming,proto3" json:"streaming,omitempty"` // a placeholder of KIND_TEXT without text; see AppendText
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1142,6 +1191,13 @@ func (x *Send) GetMetadata() string {
 		return x.Metadata
 	}
 	return ""
+}
+
+func (x *Send) GetStreaming() bool {
+	if x != nil {
+		return x.Streaming
+	}
+	return false
 }
 
 // Edit gives one of the user's own messages another body. The reply is Done.
@@ -1767,10 +1823,11 @@ type Create struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Peer          string                 `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
 	Title         string                 `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"`
-	Members       []string               `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`   // of a group, besides the maker
-	Channel       bool                   `protobuf:"varint,4,opt,name=channel,proto3" json:"channel,omitempty"`  // in place of a group; without members, who follow it later
-	Key           string                 `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`           // idempotency key, up to 128 bytes: the same user and key get the same group or channel
-	Metadata      string                 `protobuf:"bytes,6,opt,name=metadata,proto3" json:"metadata,omitempty"` // the application's JSON object, up to 2,048 bytes; ignored if the conversation exists
+	Members       []string               `protobuf:"bytes,3,rep,name=members,proto3" json:"members,omitempty"`                             // of a group, besides the maker
+	Channel       bool                   `protobuf:"varint,4,opt,name=channel,proto3" json:"channel,omitempty"`                            // in place of a group; without members, who follow it later
+	Key           string                 `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`                                     // idempotency key, up to 128 bytes: the same user and key get the same group or channel
+	Metadata      string                 `protobuf:"bytes,6,opt,name=metadata,proto3" json:"metadata,omitempty"`                           // the application's JSON object, up to 2,048 bytes; ignored if the conversation exists
+	OpenHistory   bool                   `protobuf:"varint,7,opt,name=open_history,json=openHistory,proto3" json:"open_history,omitempty"` // of a group: later members can read earlier messages
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1847,6 +1904,13 @@ func (x *Create) GetMetadata() string {
 	return ""
 }
 
+func (x *Create) GetOpenHistory() bool {
+	if x != nil {
+		return x.OpenHistory
+	}
+	return false
+}
+
 // ListMembers asks who belongs to a conversation. The reply is Members.
 type ListMembers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1899,6 +1963,7 @@ type ChangeMembers struct {
 	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	Add           []string               `protobuf:"bytes,2,rep,name=add,proto3" json:"add,omitempty"`
 	Remove        []string               `protobuf:"bytes,3,rep,name=remove,proto3" json:"remove,omitempty"`
+	ShareHistory  bool                   `protobuf:"varint,4,opt,name=share_history,json=shareHistory,proto3" json:"share_history,omitempty"` // those who are added can read the earlier messages
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1952,6 +2017,13 @@ func (x *ChangeMembers) GetRemove() []string {
 		return x.Remove
 	}
 	return nil
+}
+
+func (x *ChangeMembers) GetShareHistory() bool {
+	if x != nil {
+		return x.ShareHistory
+	}
+	return false
 }
 
 // SetRole gives a member of a group a role. The reply is Done.
@@ -3894,7 +3966,7 @@ func (x *SetProfile) GetHideReads() bool {
 // ServerMessage is a reply, with the id of its request in reply_to; or one of
 // the messages that come unasked, with reply_to 0. Of those the pushes
 // (message, marks, amendment, expired, state) are counted; see Check. Hints (presences, typing,
-// profiles) are not: what one said is asked for again when it matters.
+// profiles, text_part) are not: what one said is asked for again when it matters.
 type ServerMessage struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	ReplyTo uint32                 `protobuf:"varint,1,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
@@ -3923,6 +3995,9 @@ type ServerMessage struct {
 	GroupLog     *GroupLog     `protobuf:"bytes,32,opt,name=group_log,json=groupLog,proto3" json:"group_log,omitempty"`
 	UserFiles    *UserFiles    `protobuf:"bytes,33,opt,name=user_files,json=userFiles,proto3" json:"user_files,omitempty"`
 	DeviceLists  *DeviceLists  `protobuf:"bytes,34,opt,name=device_lists,json=deviceLists,proto3" json:"device_lists,omitempty"`
+	SearchPage   *SearchPage   `protobuf:"bytes,35,opt,name=search_page,json=searchPage,proto3" json:"search_page,omitempty"`
+	Appended     *Appended     `protobuf:"bytes,36,opt,name=appended,proto3" json:"appended,omitempty"`
+	TextPart     *TextPart     `protobuf:"bytes,37,opt,name=text_part,json=textPart,proto3" json:"text_part,omitempty"` // also a hint
 	// Pushes.
 	Message   *Message      `protobuf:"bytes,10,opt,name=message,proto3" json:"message,omitempty"`
 	Marks     *MarksChanged `protobuf:"bytes,11,opt,name=marks,proto3" json:"marks,omitempty"`
@@ -4140,6 +4215,27 @@ func (x *ServerMessage) GetUserFiles() *UserFiles {
 func (x *ServerMessage) GetDeviceLists() *DeviceLists {
 	if x != nil {
 		return x.DeviceLists
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetSearchPage() *SearchPage {
+	if x != nil {
+		return x.SearchPage
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetAppended() *Appended {
+	if x != nil {
+		return x.Appended
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetTextPart() *TextPart {
+	if x != nil {
+		return x.TextPart
 	}
 	return nil
 }
@@ -4403,8 +4499,9 @@ type Message struct {
 	Forwarded    bool                   `protobuf:"varint,14,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
 	Mentions     []string               `protobuf:"bytes,15,rep,name=mentions,proto3" json:"mentions,omitempty"`
 	Media        [][]byte               `protobuf:"bytes,16,rep,name=media,proto3" json:"media,omitempty"`
-	Imported     int64                  `protobuf:"varint,17,opt,name=imported,proto3" json:"imported,omitempty"` // when it was sent elsewhere, if it was brought here
-	Metadata     string                 `protobuf:"bytes,22,opt,name=metadata,proto3" json:"metadata,omitempty"`  // the application's JSON object, if any
+	Imported     int64                  `protobuf:"varint,17,opt,name=imported,proto3" json:"imported,omitempty"`   // when it was sent elsewhere, if it was brought here
+	Metadata     string                 `protobuf:"bytes,22,opt,name=metadata,proto3" json:"metadata,omitempty"`    // the application's JSON object, if any
+	Streaming    bool                   `protobuf:"varint,23,opt,name=streaming,proto3" json:"streaming,omitempty"` // a streamed reply that is not finished; its text comes in TextPart
 	// What was changed since it was sent.
 	Amended       uint64      `protobuf:"varint,18,opt,name=amended,proto3" json:"amended,omitempty"` // version with the newest change, 0 for none
 	EditedAt      int64       `protobuf:"varint,19,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
@@ -4570,6 +4667,13 @@ func (x *Message) GetMetadata() string {
 	return ""
 }
 
+func (x *Message) GetStreaming() bool {
+	if x != nil {
+		return x.Streaming
+	}
+	return false
+}
+
 func (x *Message) GetAmended() uint64 {
 	if x != nil {
 		return x.Amended
@@ -4676,7 +4780,7 @@ type Amendment struct {
 	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
 	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	EditedAt      int64                  `protobuf:"varint,5,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
-	Body          *Body                  `protobuf:"bytes,6,opt,name=body,proto3" json:"body,omitempty"` // where it was edited: the newest; in pushes only with the edit itself
+	Body          *Body                  `protobuf:"bytes,6,opt,name=body,proto3" json:"body,omitempty"` // where it was edited: the newest; in pushes only with the edit itself. Without edited_at, it ends a streamed reply
 	Reactions     []*Reaction            `protobuf:"bytes,7,rep,name=reactions,proto3" json:"reactions,omitempty"`
 	By            string                 `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`       // in pushes: who changed it
 	Emoji         string                 `protobuf:"bytes,9,opt,name=emoji,proto3" json:"emoji,omitempty"` // in pushes of a reaction: what he answers with now, empty for nothing
@@ -6636,6 +6740,7 @@ type Profile struct {
 	Picture       string                 `protobuf:"bytes,3,opt,name=picture,proto3" json:"picture,omitempty"`
 	LastSeenTo    Audience               `protobuf:"varint,4,opt,name=last_seen_to,json=lastSeenTo,proto3,enum=parley.v1.Audience" json:"last_seen_to,omitempty"` // in one's own
 	HideReads     bool                   `protobuf:"varint,5,opt,name=hide_reads,json=hideReads,proto3" json:"hide_reads,omitempty"`                              // in one's own
+	Metadata      string                 `protobuf:"bytes,6,opt,name=metadata,proto3" json:"metadata,omitempty"`                                                  // in one's own: the JSON object that the application's backend has set
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6703,6 +6808,13 @@ func (x *Profile) GetHideReads() bool {
 		return x.HideReads
 	}
 	return false
+}
+
+func (x *Profile) GetMetadata() string {
+	if x != nil {
+		return x.Metadata
+	}
+	return ""
 }
 
 type Profiles struct {
@@ -6850,6 +6962,7 @@ type Welcome struct {
 	Device           []byte                 `protobuf:"bytes,8,opt,name=device,proto3" json:"device,omitempty"`                                                  // as the client named it
 	TokenExpiresInMs int64                  `protobuf:"varint,9,opt,name=token_expires_in_ms,json=tokenExpiresInMs,proto3" json:"token_expires_in_ms,omitempty"` // 0 is never
 	CannotEncrypt    bool                   `protobuf:"varint,10,opt,name=cannot_encrypt,json=cannotEncrypt,proto3" json:"cannot_encrypt,omitempty"`             // the operator does not let users turn on end-to-end encryption
+	CannotSetName    bool                   `protobuf:"varint,11,opt,name=cannot_set_name,json=cannotSetName,proto3" json:"cannot_set_name,omitempty"`           // only the application's backend sets display names
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -6950,6 +7063,13 @@ func (x *Welcome) GetTokenExpiresInMs() int64 {
 func (x *Welcome) GetCannotEncrypt() bool {
 	if x != nil {
 		return x.CannotEncrypt
+	}
+	return false
+}
+
+func (x *Welcome) GetCannotSetName() bool {
+	if x != nil {
+		return x.CannotSetName
 	}
 	return false
 }
@@ -7091,6 +7211,677 @@ func (x *TokenExpiring) GetExpiresInMs() uint32 {
 	return 0
 }
 
+// SearchMessages scans a part of the user's history. The reply is SearchPage.
+type SearchMessages struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Query         string                 `protobuf:"bytes,1,opt,name=query,proto3" json:"query,omitempty"`               // every part must occur; spaces separate the parts, except within double quotes
+	Conversation  []byte                 `protobuf:"bytes,2,opt,name=conversation,proto3" json:"conversation,omitempty"` // empty for all of the user's
+	Sender        string                 `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`
+	Kind          Kind                   `protobuf:"varint,4,opt,name=kind,proto3,enum=parley.v1.Kind" json:"kind,omitempty"`
+	Since         int64                  `protobuf:"varint,5,opt,name=since,proto3" json:"since,omitempty"`     // messages sent at this time or later
+	Until         int64                  `protobuf:"varint,6,opt,name=until,proto3" json:"until,omitempty"`     // messages sent before this time; 0 for no limit
+	Cursor        []byte                 `protobuf:"bytes,7,opt,name=cursor,proto3" json:"cursor,omitempty"`    // of the previous page of the same search
+	Limit         uint32                 `protobuf:"varint,8,opt,name=limit,proto3" json:"limit,omitempty"`     // hits; 0 means 20, more than 100 means 100
+	Archive       bool                   `protobuf:"varint,9,opt,name=archive,proto3" json:"archive,omitempty"` // also read archived messages, which is slower
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchMessages) Reset() {
+	*x = SearchMessages{}
+	mi := &file_wire_parley_proto_msgTypes[87]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchMessages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchMessages) ProtoMessage() {}
+
+func (x *SearchMessages) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[87]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchMessages.ProtoReflect.Descriptor instead.
+func (*SearchMessages) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{87}
+}
+
+func (x *SearchMessages) GetQuery() string {
+	if x != nil {
+		return x.Query
+	}
+	return ""
+}
+
+func (x *SearchMessages) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *SearchMessages) GetSender() string {
+	if x != nil {
+		return x.Sender
+	}
+	return ""
+}
+
+func (x *SearchMessages) GetKind() Kind {
+	if x != nil {
+		return x.Kind
+	}
+	return Kind_KIND_UNSPECIFIED
+}
+
+func (x *SearchMessages) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *SearchMessages) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+func (x *SearchMessages) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
+func (x *SearchMessages) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *SearchMessages) GetArchive() bool {
+	if x != nil {
+		return x.Archive
+	}
+	return false
+}
+
+// SearchPage has the hits that one request found within its budget, which may be none. Hits are
+// not sorted by time across conversations.
+type SearchPage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Hits          []*Hit                 `protobuf:"bytes,1,rep,name=hits,proto3" json:"hits,omitempty"`
+	Cursor        []byte                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`            // of the next page; empty after the last
+	Encrypted     [][]byte               `protobuf:"bytes,3,rep,name=encrypted,proto3" json:"encrypted,omitempty"`      // conversations whose encrypted messages were not searched
+	Archived      bool                   `protobuf:"varint,4,opt,name=archived,proto3" json:"archived,omitempty"`       // archived messages were not searched
+	Unavailable   bool                   `protobuf:"varint,5,opt,name=unavailable,proto3" json:"unavailable,omitempty"` // some conversations were not searched, because their shard did not answer
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SearchPage) Reset() {
+	*x = SearchPage{}
+	mi := &file_wire_parley_proto_msgTypes[88]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SearchPage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SearchPage) ProtoMessage() {}
+
+func (x *SearchPage) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[88]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SearchPage.ProtoReflect.Descriptor instead.
+func (*SearchPage) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{88}
+}
+
+func (x *SearchPage) GetHits() []*Hit {
+	if x != nil {
+		return x.Hits
+	}
+	return nil
+}
+
+func (x *SearchPage) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
+func (x *SearchPage) GetEncrypted() [][]byte {
+	if x != nil {
+		return x.Encrypted
+	}
+	return nil
+}
+
+func (x *SearchPage) GetArchived() bool {
+	if x != nil {
+		return x.Archived
+	}
+	return false
+}
+
+func (x *SearchPage) GetUnavailable() bool {
+	if x != nil {
+		return x.Unavailable
+	}
+	return false
+}
+
+// Hit is a message that matches a search.
+type Hit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Message       *Message               `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`       // with its conversation
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`             // what was searched: the text, or the caption and the file name
+	Ranges        []uint32               `protobuf:"varint,3,rep,packed,name=ranges,proto3" json:"ranges,omitempty"` // the start and the end of each match in text, in UTF-16 code units
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Hit) Reset() {
+	*x = Hit{}
+	mi := &file_wire_parley_proto_msgTypes[89]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Hit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Hit) ProtoMessage() {}
+
+func (x *Hit) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[89]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Hit.ProtoReflect.Descriptor instead.
+func (*Hit) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{89}
+}
+
+func (x *Hit) GetMessage() *Message {
+	if x != nil {
+		return x.Message
+	}
+	return nil
+}
+
+func (x *Hit) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Hit) GetRanges() []uint32 {
+	if x != nil {
+		return x.Ranges
+	}
+	return nil
+}
+
+// ForwardFile gives a file that the user can download a new ID in another conversation, as if
+// they had uploaded it there. The reply is Ticket, without a URL.
+type ForwardFile struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"` // the target
+	Source        []byte                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`             // the conversation that has the file
+	Media         []byte                 `protobuf:"bytes,3,opt,name=media,proto3" json:"media,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ForwardFile) Reset() {
+	*x = ForwardFile{}
+	mi := &file_wire_parley_proto_msgTypes[90]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ForwardFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ForwardFile) ProtoMessage() {}
+
+func (x *ForwardFile) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[90]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ForwardFile.ProtoReflect.Descriptor instead.
+func (*ForwardFile) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{90}
+}
+
+func (x *ForwardFile) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *ForwardFile) GetSource() []byte {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
+func (x *ForwardFile) GetMedia() []byte {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
+// AppendText adds to the user's own streamed reply, which a Send with streaming has started. The
+// text is passed to watchers and is not stored. The reply is Appended, or wrong_offset if the
+// server has less than offset bytes: then send the whole text again from offset 0.
+type AppendText struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Offset        uint32                 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"` // UTF-8 bytes before this part
+	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppendText) Reset() {
+	*x = AppendText{}
+	mi := &file_wire_parley_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppendText) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppendText) ProtoMessage() {}
+
+func (x *AppendText) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppendText.ProtoReflect.Descriptor instead.
+func (*AppendText) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *AppendText) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *AppendText) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *AppendText) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *AppendText) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+// Appended answers AppendText.
+type Appended struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Size          uint32                 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"` // UTF-8 bytes that the server has
+	Stop          bool                   `protobuf:"varint,2,opt,name=stop,proto3" json:"stop,omitempty"` // a reader has asked the writer to finish
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Appended) Reset() {
+	*x = Appended{}
+	mi := &file_wire_parley_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Appended) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Appended) ProtoMessage() {}
+
+func (x *Appended) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Appended.ProtoReflect.Descriptor instead.
+func (*Appended) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{92}
+}
+
+func (x *Appended) GetSize() uint32 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *Appended) GetStop() bool {
+	if x != nil {
+		return x.Stop
+	}
+	return false
+}
+
+// FinishText stores the whole text of a streamed reply, which ends it. The reply is Done.
+type FinishText struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishText) Reset() {
+	*x = FinishText{}
+	mi := &file_wire_parley_proto_msgTypes[93]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishText) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishText) ProtoMessage() {}
+
+func (x *FinishText) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[93]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishText.ProtoReflect.Descriptor instead.
+func (*FinishText) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{93}
+}
+
+func (x *FinishText) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *FinishText) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *FinishText) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+// StopText asks the writer of a streamed reply to finish. The reply is Done.
+type StopText struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StopText) Reset() {
+	*x = StopText{}
+	mi := &file_wire_parley_proto_msgTypes[94]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StopText) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StopText) ProtoMessage() {}
+
+func (x *StopText) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[94]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StopText.ProtoReflect.Descriptor instead.
+func (*StopText) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{94}
+}
+
+func (x *StopText) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *StopText) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+// GetText asks for the text so far of a streamed reply. The reply is TextPart, with offset 0.
+type GetText struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetText) Reset() {
+	*x = GetText{}
+	mi := &file_wire_parley_proto_msgTypes[95]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetText) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetText) ProtoMessage() {}
+
+func (x *GetText) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[95]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetText.ProtoReflect.Descriptor instead.
+func (*GetText) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{95}
+}
+
+func (x *GetText) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *GetText) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+// TextPart is a part of a streamed reply. As a hint, it goes to those who watch the conversation.
+// A reader that misses a part sends GetText.
+type TextPart struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Offset        uint32                 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"` // UTF-8 bytes before this part
+	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TextPart) Reset() {
+	*x = TextPart{}
+	mi := &file_wire_parley_proto_msgTypes[96]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TextPart) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TextPart) ProtoMessage() {}
+
+func (x *TextPart) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[96]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TextPart.ProtoReflect.Descriptor instead.
+func (*TextPart) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{96}
+}
+
+func (x *TextPart) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *TextPart) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *TextPart) GetOffset() uint32 {
+	if x != nil {
+		return x.Offset
+	}
+	return 0
+}
+
+func (x *TextPart) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 // PublishKeys adds key packages for this session's device. Each is an MLSMessage. Without
 // any, it only asks for the status. The reply is KeyStatus.
 type PublishKeys struct {
@@ -7104,7 +7895,7 @@ type PublishKeys struct {
 
 func (x *PublishKeys) Reset() {
 	*x = PublishKeys{}
-	mi := &file_wire_parley_proto_msgTypes[87]
+	mi := &file_wire_parley_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7116,7 +7907,7 @@ func (x *PublishKeys) String() string {
 func (*PublishKeys) ProtoMessage() {}
 
 func (x *PublishKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[87]
+	mi := &file_wire_parley_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7129,7 +7920,7 @@ func (x *PublishKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishKeys.ProtoReflect.Descriptor instead.
 func (*PublishKeys) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{87}
+	return file_wire_parley_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *PublishKeys) GetSerial() uint64 {
@@ -7167,7 +7958,7 @@ type KeyStatus struct {
 
 func (x *KeyStatus) Reset() {
 	*x = KeyStatus{}
-	mi := &file_wire_parley_proto_msgTypes[88]
+	mi := &file_wire_parley_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7179,7 +7970,7 @@ func (x *KeyStatus) String() string {
 func (*KeyStatus) ProtoMessage() {}
 
 func (x *KeyStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[88]
+	mi := &file_wire_parley_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7192,7 +7983,7 @@ func (x *KeyStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyStatus.ProtoReflect.Descriptor instead.
 func (*KeyStatus) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{88}
+	return file_wire_parley_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *KeyStatus) GetSignatureKey() []byte {
@@ -7242,7 +8033,7 @@ type DeviceKey struct {
 
 func (x *DeviceKey) Reset() {
 	*x = DeviceKey{}
-	mi := &file_wire_parley_proto_msgTypes[89]
+	mi := &file_wire_parley_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7254,7 +8045,7 @@ func (x *DeviceKey) String() string {
 func (*DeviceKey) ProtoMessage() {}
 
 func (x *DeviceKey) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[89]
+	mi := &file_wire_parley_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7267,7 +8058,7 @@ func (x *DeviceKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceKey.ProtoReflect.Descriptor instead.
 func (*DeviceKey) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{89}
+	return file_wire_parley_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *DeviceKey) GetUser() string {
@@ -7303,7 +8094,7 @@ type ClaimKeys struct {
 
 func (x *ClaimKeys) Reset() {
 	*x = ClaimKeys{}
-	mi := &file_wire_parley_proto_msgTypes[90]
+	mi := &file_wire_parley_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7315,7 +8106,7 @@ func (x *ClaimKeys) String() string {
 func (*ClaimKeys) ProtoMessage() {}
 
 func (x *ClaimKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[90]
+	mi := &file_wire_parley_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7328,7 +8119,7 @@ func (x *ClaimKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClaimKeys.ProtoReflect.Descriptor instead.
 func (*ClaimKeys) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{90}
+	return file_wire_parley_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ClaimKeys) GetConversation() []byte {
@@ -7356,7 +8147,7 @@ type KeyPackages struct {
 
 func (x *KeyPackages) Reset() {
 	*x = KeyPackages{}
-	mi := &file_wire_parley_proto_msgTypes[91]
+	mi := &file_wire_parley_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7368,7 +8159,7 @@ func (x *KeyPackages) String() string {
 func (*KeyPackages) ProtoMessage() {}
 
 func (x *KeyPackages) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[91]
+	mi := &file_wire_parley_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7381,7 +8172,7 @@ func (x *KeyPackages) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyPackages.ProtoReflect.Descriptor instead.
 func (*KeyPackages) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{91}
+	return file_wire_parley_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *KeyPackages) GetPackages() [][]byte {
@@ -7402,7 +8193,7 @@ type GetGroup struct {
 
 func (x *GetGroup) Reset() {
 	*x = GetGroup{}
-	mi := &file_wire_parley_proto_msgTypes[92]
+	mi := &file_wire_parley_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7414,7 +8205,7 @@ func (x *GetGroup) String() string {
 func (*GetGroup) ProtoMessage() {}
 
 func (x *GetGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[92]
+	mi := &file_wire_parley_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7427,7 +8218,7 @@ func (x *GetGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroup.ProtoReflect.Descriptor instead.
 func (*GetGroup) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{92}
+	return file_wire_parley_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *GetGroup) GetConversation() []byte {
@@ -7452,7 +8243,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_wire_parley_proto_msgTypes[93]
+	mi := &file_wire_parley_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7464,7 +8255,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[93]
+	mi := &file_wire_parley_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7477,7 +8268,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{93}
+	return file_wire_parley_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Group) GetVersion() uint64 {
@@ -7533,7 +8324,7 @@ type Part struct {
 
 func (x *Part) Reset() {
 	*x = Part{}
-	mi := &file_wire_parley_proto_msgTypes[94]
+	mi := &file_wire_parley_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7545,7 +8336,7 @@ func (x *Part) String() string {
 func (*Part) ProtoMessage() {}
 
 func (x *Part) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[94]
+	mi := &file_wire_parley_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7558,7 +8349,7 @@ func (x *Part) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Part.ProtoReflect.Descriptor instead.
 func (*Part) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{94}
+	return file_wire_parley_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Part) GetData() []byte {
@@ -7597,7 +8388,7 @@ type Handshake struct {
 
 func (x *Handshake) Reset() {
 	*x = Handshake{}
-	mi := &file_wire_parley_proto_msgTypes[95]
+	mi := &file_wire_parley_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7609,7 +8400,7 @@ func (x *Handshake) String() string {
 func (*Handshake) ProtoMessage() {}
 
 func (x *Handshake) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[95]
+	mi := &file_wire_parley_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7622,7 +8413,7 @@ func (x *Handshake) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Handshake.ProtoReflect.Descriptor instead.
 func (*Handshake) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{95}
+	return file_wire_parley_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Handshake) GetType() HandshakeType {
@@ -7724,7 +8515,7 @@ type Commit struct {
 
 func (x *Commit) Reset() {
 	*x = Commit{}
-	mi := &file_wire_parley_proto_msgTypes[96]
+	mi := &file_wire_parley_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7736,7 +8527,7 @@ func (x *Commit) String() string {
 func (*Commit) ProtoMessage() {}
 
 func (x *Commit) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[96]
+	mi := &file_wire_parley_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7749,7 +8540,7 @@ func (x *Commit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Commit.ProtoReflect.Descriptor instead.
 func (*Commit) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{96}
+	return file_wire_parley_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Commit) GetConversation() []byte {
@@ -7800,7 +8591,7 @@ type GetGroupLog struct {
 
 func (x *GetGroupLog) Reset() {
 	*x = GetGroupLog{}
-	mi := &file_wire_parley_proto_msgTypes[97]
+	mi := &file_wire_parley_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7812,7 +8603,7 @@ func (x *GetGroupLog) String() string {
 func (*GetGroupLog) ProtoMessage() {}
 
 func (x *GetGroupLog) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[97]
+	mi := &file_wire_parley_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7825,7 +8616,7 @@ func (x *GetGroupLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroupLog.ProtoReflect.Descriptor instead.
 func (*GetGroupLog) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{97}
+	return file_wire_parley_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *GetGroupLog) GetConversation() []byte {
@@ -7870,7 +8661,7 @@ type GroupLog struct {
 
 func (x *GroupLog) Reset() {
 	*x = GroupLog{}
-	mi := &file_wire_parley_proto_msgTypes[98]
+	mi := &file_wire_parley_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7882,7 +8673,7 @@ func (x *GroupLog) String() string {
 func (*GroupLog) ProtoMessage() {}
 
 func (x *GroupLog) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[98]
+	mi := &file_wire_parley_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7895,7 +8686,7 @@ func (x *GroupLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupLog.ProtoReflect.Descriptor instead.
 func (*GroupLog) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{98}
+	return file_wire_parley_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *GroupLog) GetEntries() []*Entry {
@@ -7951,7 +8742,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_wire_parley_proto_msgTypes[99]
+	mi := &file_wire_parley_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7963,7 +8754,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[99]
+	mi := &file_wire_parley_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7976,7 +8767,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{99}
+	return file_wire_parley_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Entry) GetNumber() uint64 {
@@ -8054,7 +8845,7 @@ type SendNote struct {
 
 func (x *SendNote) Reset() {
 	*x = SendNote{}
-	mi := &file_wire_parley_proto_msgTypes[100]
+	mi := &file_wire_parley_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8066,7 +8857,7 @@ func (x *SendNote) String() string {
 func (*SendNote) ProtoMessage() {}
 
 func (x *SendNote) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[100]
+	mi := &file_wire_parley_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8079,7 +8870,7 @@ func (x *SendNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SendNote.ProtoReflect.Descriptor instead.
 func (*SendNote) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{100}
+	return file_wire_parley_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SendNote) GetConversation() []byte {
@@ -8108,7 +8899,7 @@ type SetDeviceList struct {
 
 func (x *SetDeviceList) Reset() {
 	*x = SetDeviceList{}
-	mi := &file_wire_parley_proto_msgTypes[101]
+	mi := &file_wire_parley_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8120,7 +8911,7 @@ func (x *SetDeviceList) String() string {
 func (*SetDeviceList) ProtoMessage() {}
 
 func (x *SetDeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[101]
+	mi := &file_wire_parley_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8133,7 +8924,7 @@ func (x *SetDeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDeviceList.ProtoReflect.Descriptor instead.
 func (*SetDeviceList) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{101}
+	return file_wire_parley_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SetDeviceList) GetList() []byte {
@@ -8162,7 +8953,7 @@ type GetDeviceLists struct {
 
 func (x *GetDeviceLists) Reset() {
 	*x = GetDeviceLists{}
-	mi := &file_wire_parley_proto_msgTypes[102]
+	mi := &file_wire_parley_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8174,7 +8965,7 @@ func (x *GetDeviceLists) String() string {
 func (*GetDeviceLists) ProtoMessage() {}
 
 func (x *GetDeviceLists) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[102]
+	mi := &file_wire_parley_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8187,7 +8978,7 @@ func (x *GetDeviceLists) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDeviceLists.ProtoReflect.Descriptor instead.
 func (*GetDeviceLists) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{102}
+	return file_wire_parley_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *GetDeviceLists) GetConversation() []byte {
@@ -8214,7 +9005,7 @@ type DeviceLists struct {
 
 func (x *DeviceLists) Reset() {
 	*x = DeviceLists{}
-	mi := &file_wire_parley_proto_msgTypes[103]
+	mi := &file_wire_parley_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8226,7 +9017,7 @@ func (x *DeviceLists) String() string {
 func (*DeviceLists) ProtoMessage() {}
 
 func (x *DeviceLists) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[103]
+	mi := &file_wire_parley_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8239,7 +9030,7 @@ func (x *DeviceLists) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceLists.ProtoReflect.Descriptor instead.
 func (*DeviceLists) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{103}
+	return file_wire_parley_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *DeviceLists) GetLists() []*DeviceList {
@@ -8260,7 +9051,7 @@ type DeviceList struct {
 
 func (x *DeviceList) Reset() {
 	*x = DeviceList{}
-	mi := &file_wire_parley_proto_msgTypes[104]
+	mi := &file_wire_parley_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8272,7 +9063,7 @@ func (x *DeviceList) String() string {
 func (*DeviceList) ProtoMessage() {}
 
 func (x *DeviceList) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[104]
+	mi := &file_wire_parley_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8285,7 +9076,7 @@ func (x *DeviceList) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeviceList.ProtoReflect.Descriptor instead.
 func (*DeviceList) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{104}
+	return file_wire_parley_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *DeviceList) GetUser() string {
@@ -8331,7 +9122,7 @@ type Content struct {
 
 func (x *Content) Reset() {
 	*x = Content{}
-	mi := &file_wire_parley_proto_msgTypes[105]
+	mi := &file_wire_parley_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8343,7 +9134,7 @@ func (x *Content) String() string {
 func (*Content) ProtoMessage() {}
 
 func (x *Content) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[105]
+	mi := &file_wire_parley_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8356,7 +9147,7 @@ func (x *Content) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Content.ProtoReflect.Descriptor instead.
 func (*Content) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{105}
+	return file_wire_parley_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Content) GetType() ContentType {
@@ -8463,7 +9254,7 @@ type FileKey struct {
 
 func (x *FileKey) Reset() {
 	*x = FileKey{}
-	mi := &file_wire_parley_proto_msgTypes[106]
+	mi := &file_wire_parley_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8475,7 +9266,7 @@ func (x *FileKey) String() string {
 func (*FileKey) ProtoMessage() {}
 
 func (x *FileKey) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[106]
+	mi := &file_wire_parley_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8488,7 +9279,7 @@ func (x *FileKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileKey.ProtoReflect.Descriptor instead.
 func (*FileKey) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{106}
+	return file_wire_parley_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *FileKey) GetMedia() []byte {
@@ -8530,7 +9321,7 @@ type Span struct {
 
 func (x *Span) Reset() {
 	*x = Span{}
-	mi := &file_wire_parley_proto_msgTypes[107]
+	mi := &file_wire_parley_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8542,7 +9333,7 @@ func (x *Span) String() string {
 func (*Span) ProtoMessage() {}
 
 func (x *Span) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[107]
+	mi := &file_wire_parley_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8555,7 +9346,7 @@ func (x *Span) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Span.ProtoReflect.Descriptor instead.
 func (*Span) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{107}
+	return file_wire_parley_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Span) GetFrom() uint64 {
@@ -8585,7 +9376,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_wire_parley_proto_msgTypes[108]
+	mi := &file_wire_parley_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8597,7 +9388,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[108]
+	mi := &file_wire_parley_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8610,7 +9401,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{108}
+	return file_wire_parley_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Note) GetHave() []*Span {
@@ -8655,7 +9446,7 @@ type Resend struct {
 
 func (x *Resend) Reset() {
 	*x = Resend{}
-	mi := &file_wire_parley_proto_msgTypes[109]
+	mi := &file_wire_parley_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8667,7 +9458,7 @@ func (x *Resend) String() string {
 func (*Resend) ProtoMessage() {}
 
 func (x *Resend) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[109]
+	mi := &file_wire_parley_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8680,7 +9471,7 @@ func (x *Resend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resend.ProtoReflect.Descriptor instead.
 func (*Resend) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{109}
+	return file_wire_parley_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Resend) GetRecipient() string {
@@ -8734,7 +9525,7 @@ type ArchiveRecord struct {
 
 func (x *ArchiveRecord) Reset() {
 	*x = ArchiveRecord{}
-	mi := &file_wire_parley_proto_msgTypes[110]
+	mi := &file_wire_parley_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8746,7 +9537,7 @@ func (x *ArchiveRecord) String() string {
 func (*ArchiveRecord) ProtoMessage() {}
 
 func (x *ArchiveRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[110]
+	mi := &file_wire_parley_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8759,7 +9550,7 @@ func (x *ArchiveRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveRecord.ProtoReflect.Descriptor instead.
 func (*ArchiveRecord) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{110}
+	return file_wire_parley_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ArchiveRecord) GetHeader() *ArchiveHeader {
@@ -8819,7 +9610,7 @@ type ArchiveHeader struct {
 
 func (x *ArchiveHeader) Reset() {
 	*x = ArchiveHeader{}
-	mi := &file_wire_parley_proto_msgTypes[111]
+	mi := &file_wire_parley_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8831,7 +9622,7 @@ func (x *ArchiveHeader) String() string {
 func (*ArchiveHeader) ProtoMessage() {}
 
 func (x *ArchiveHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[111]
+	mi := &file_wire_parley_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8844,7 +9635,7 @@ func (x *ArchiveHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveHeader.ProtoReflect.Descriptor instead.
 func (*ArchiveHeader) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{111}
+	return file_wire_parley_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ArchiveHeader) GetVersion() uint32 {
@@ -8900,7 +9691,7 @@ type ArchiveBackup struct {
 
 func (x *ArchiveBackup) Reset() {
 	*x = ArchiveBackup{}
-	mi := &file_wire_parley_proto_msgTypes[112]
+	mi := &file_wire_parley_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8912,7 +9703,7 @@ func (x *ArchiveBackup) String() string {
 func (*ArchiveBackup) ProtoMessage() {}
 
 func (x *ArchiveBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[112]
+	mi := &file_wire_parley_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8925,7 +9716,7 @@ func (x *ArchiveBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveBackup.ProtoReflect.Descriptor instead.
 func (*ArchiveBackup) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{112}
+	return file_wire_parley_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ArchiveBackup) GetRecipient() string {
@@ -8955,7 +9746,7 @@ type ArchivePart struct {
 
 func (x *ArchivePart) Reset() {
 	*x = ArchivePart{}
-	mi := &file_wire_parley_proto_msgTypes[113]
+	mi := &file_wire_parley_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8967,7 +9758,7 @@ func (x *ArchivePart) String() string {
 func (*ArchivePart) ProtoMessage() {}
 
 func (x *ArchivePart) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[113]
+	mi := &file_wire_parley_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8980,7 +9771,7 @@ func (x *ArchivePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivePart.ProtoReflect.Descriptor instead.
 func (*ArchivePart) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{113}
+	return file_wire_parley_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ArchivePart) GetName() string {
@@ -9024,7 +9815,7 @@ type ArchiveConversation struct {
 
 func (x *ArchiveConversation) Reset() {
 	*x = ArchiveConversation{}
-	mi := &file_wire_parley_proto_msgTypes[114]
+	mi := &file_wire_parley_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9036,7 +9827,7 @@ func (x *ArchiveConversation) String() string {
 func (*ArchiveConversation) ProtoMessage() {}
 
 func (x *ArchiveConversation) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[114]
+	mi := &file_wire_parley_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9049,7 +9840,7 @@ func (x *ArchiveConversation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveConversation.ProtoReflect.Descriptor instead.
 func (*ArchiveConversation) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{114}
+	return file_wire_parley_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ArchiveConversation) GetConversation() []byte {
@@ -9096,7 +9887,7 @@ type ArchiveMessage struct {
 
 func (x *ArchiveMessage) Reset() {
 	*x = ArchiveMessage{}
-	mi := &file_wire_parley_proto_msgTypes[115]
+	mi := &file_wire_parley_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9108,7 +9899,7 @@ func (x *ArchiveMessage) String() string {
 func (*ArchiveMessage) ProtoMessage() {}
 
 func (x *ArchiveMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[115]
+	mi := &file_wire_parley_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9121,7 +9912,7 @@ func (x *ArchiveMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveMessage.ProtoReflect.Descriptor instead.
 func (*ArchiveMessage) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{115}
+	return file_wire_parley_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ArchiveMessage) GetSeq() uint64 {
@@ -9185,7 +9976,7 @@ type ArchiveAmendment struct {
 
 func (x *ArchiveAmendment) Reset() {
 	*x = ArchiveAmendment{}
-	mi := &file_wire_parley_proto_msgTypes[116]
+	mi := &file_wire_parley_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9197,7 +9988,7 @@ func (x *ArchiveAmendment) String() string {
 func (*ArchiveAmendment) ProtoMessage() {}
 
 func (x *ArchiveAmendment) ProtoReflect() protoreflect.Message {
-	mi := &file_wire_parley_proto_msgTypes[116]
+	mi := &file_wire_parley_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9210,7 +10001,7 @@ func (x *ArchiveAmendment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchiveAmendment.ProtoReflect.Descriptor instead.
 func (*ArchiveAmendment) Descriptor() ([]byte, []int) {
-	return file_wire_parley_proto_rawDescGZIP(), []int{116}
+	return file_wire_parley_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *ArchiveAmendment) GetSender() []byte {
@@ -9238,7 +10029,7 @@ var File_wire_parley_proto protoreflect.FileDescriptor
 
 const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
-	"\x11wire/parley.proto\x12\tparley.v1\"\xd0\x14\n" +
+	"\x11wire/parley.proto\x12\tparley.v1\"\xa0\x17\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12#\n" +
 	"\x04send\x18\x02 \x01(\v2\x0f.parley.v1.SendR\x04send\x128\n" +
@@ -9297,7 +10088,15 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x0fwithdraw_device\x182 \x01(\v2\x19.parley.v1.WithdrawDeviceR\x0ewithdrawDevice\x12@\n" +
 	"\x0fset_device_list\x183 \x01(\v2\x18.parley.v1.SetDeviceListR\rsetDeviceList\x12C\n" +
 	"\x10get_device_lists\x184 \x01(\v2\x19.parley.v1.GetDeviceListsR\x0egetDeviceLists\x120\n" +
-	"\tsend_note\x185 \x01(\v2\x13.parley.v1.SendNoteR\bsendNote\"\xae\x02\n" +
+	"\tsend_note\x185 \x01(\v2\x13.parley.v1.SendNoteR\bsendNote\x12B\n" +
+	"\x0fsearch_messages\x186 \x01(\v2\x19.parley.v1.SearchMessagesR\x0esearchMessages\x129\n" +
+	"\fforward_file\x187 \x01(\v2\x16.parley.v1.ForwardFileR\vforwardFile\x126\n" +
+	"\vappend_text\x188 \x01(\v2\x15.parley.v1.AppendTextR\n" +
+	"appendText\x126\n" +
+	"\vfinish_text\x189 \x01(\v2\x15.parley.v1.FinishTextR\n" +
+	"finishText\x120\n" +
+	"\tstop_text\x18: \x01(\v2\x13.parley.v1.StopTextR\bstopText\x12-\n" +
+	"\bget_text\x18; \x01(\v2\x12.parley.v1.GetTextR\agetText\"\xcc\x02\n" +
 	"\x04Send\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12\x16\n" +
@@ -9310,7 +10109,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bmentions\x18\t \x03(\tR\bmentions\x12\x14\n" +
 	"\x05media\x18\n" +
 	" \x03(\fR\x05media\x12\x1a\n" +
-	"\bmetadata\x18\v \x01(\tR\bmetadata\"d\n" +
+	"\bmetadata\x18\v \x01(\tR\bmetadata\x12\x1c\n" +
+	"\tstreaming\x18\f \x01(\bR\tstreaming\"d\n" +
 	"\x04Edit\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -9350,20 +10150,22 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x05limit\x18\x05 \x01(\rR\x05limit\"4\n" +
 	"\x04Sync\x12\x16\n" +
 	"\x06cursor\x18\x01 \x01(\fR\x06cursor\x12\x14\n" +
-	"\x05limit\x18\x02 \x01(\rR\x05limit\"\x94\x01\n" +
+	"\x05limit\x18\x02 \x01(\rR\x05limit\"\xb7\x01\n" +
 	"\x06Create\x12\x12\n" +
 	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x18\n" +
 	"\amembers\x18\x03 \x03(\tR\amembers\x12\x18\n" +
 	"\achannel\x18\x04 \x01(\bR\achannel\x12\x10\n" +
 	"\x03key\x18\x05 \x01(\tR\x03key\x12\x1a\n" +
-	"\bmetadata\x18\x06 \x01(\tR\bmetadata\"1\n" +
+	"\bmetadata\x18\x06 \x01(\tR\bmetadata\x12!\n" +
+	"\fopen_history\x18\a \x01(\bR\vopenHistory\"1\n" +
 	"\vListMembers\x12\"\n" +
-	"\fconversation\x18\x01 \x01(\fR\fconversation\"]\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\"\x82\x01\n" +
 	"\rChangeMembers\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03add\x18\x02 \x03(\tR\x03add\x12\x16\n" +
-	"\x06remove\x18\x03 \x03(\tR\x06remove\"f\n" +
+	"\x06remove\x18\x03 \x03(\tR\x06remove\x12#\n" +
+	"\rshare_history\x18\x04 \x01(\bR\fshareHistory\"f\n" +
 	"\aSetRole\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04user\x18\x02 \x01(\tR\x04user\x12#\n" +
@@ -9504,7 +10306,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
 	"\b_pictureB\x0f\n" +
 	"\r_last_seen_toB\r\n" +
-	"\v_hide_reads\"\xca\f\n" +
+	"\v_hide_reads\"\xe5\r\n" +
 	"\rServerMessage\x12\x19\n" +
 	"\breply_to\x18\x01 \x01(\rR\areplyTo\x12&\n" +
 	"\x05error\x18\x02 \x01(\v2\x10.parley.v1.ErrorR\x05error\x12#\n" +
@@ -9534,7 +10336,11 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tgroup_log\x18  \x01(\v2\x13.parley.v1.GroupLogR\bgroupLog\x123\n" +
 	"\n" +
 	"user_files\x18! \x01(\v2\x14.parley.v1.UserFilesR\tuserFiles\x129\n" +
-	"\fdevice_lists\x18\" \x01(\v2\x16.parley.v1.DeviceListsR\vdeviceLists\x12,\n" +
+	"\fdevice_lists\x18\" \x01(\v2\x16.parley.v1.DeviceListsR\vdeviceLists\x126\n" +
+	"\vsearch_page\x18# \x01(\v2\x15.parley.v1.SearchPageR\n" +
+	"searchPage\x12/\n" +
+	"\bappended\x18$ \x01(\v2\x13.parley.v1.AppendedR\bappended\x120\n" +
+	"\ttext_part\x18% \x01(\v2\x13.parley.v1.TextPartR\btextPart\x12,\n" +
 	"\amessage\x18\n" +
 	" \x01(\v2\x12.parley.v1.MessageR\amessage\x12-\n" +
 	"\x05marks\x18\v \x01(\v2\x17.parley.v1.MarksChangedR\x05marks\x122\n" +
@@ -9556,7 +10362,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x0e\n" +
 	"\x02at\x18\x03 \x01(\x03R\x02at\"\x06\n" +
-	"\x04Done\"\xe3\x04\n" +
+	"\x04Done\"\x81\x05\n" +
 	"\aMessage\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -9576,7 +10382,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bmentions\x18\x0f \x03(\tR\bmentions\x12\x14\n" +
 	"\x05media\x18\x10 \x03(\fR\x05media\x12\x1a\n" +
 	"\bimported\x18\x11 \x01(\x03R\bimported\x12\x1a\n" +
-	"\bmetadata\x18\x16 \x01(\tR\bmetadata\x12\x18\n" +
+	"\bmetadata\x18\x16 \x01(\tR\bmetadata\x12\x1c\n" +
+	"\tstreaming\x18\x17 \x01(\bR\tstreaming\x12\x18\n" +
 	"\aamended\x18\x12 \x01(\x04R\aamended\x12\x1b\n" +
 	"\tedited_at\x18\x13 \x01(\x03R\beditedAt\x12\x18\n" +
 	"\adeleted\x18\x14 \x01(\bR\adeleted\x121\n" +
@@ -9754,7 +10561,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\acurrent\x18\a \x01(\bR\acurrent\x12+\n" +
 	"\x04push\x18\b \x01(\x0e2\x17.parley.v1.PushProviderR\x04push\"6\n" +
 	"\aDevices\x12+\n" +
-	"\adevices\x18\x01 \x03(\v2\x11.parley.v1.DeviceR\adevices\"\xa1\x01\n" +
+	"\adevices\x18\x01 \x03(\v2\x11.parley.v1.DeviceR\adevices\"\xbd\x01\n" +
 	"\aProfile\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -9762,7 +10569,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\flast_seen_to\x18\x04 \x01(\x0e2\x13.parley.v1.AudienceR\n" +
 	"lastSeenTo\x12\x1d\n" +
 	"\n" +
-	"hide_reads\x18\x05 \x01(\bR\thideReads\":\n" +
+	"hide_reads\x18\x05 \x01(\bR\thideReads\x12\x1a\n" +
+	"\bmetadata\x18\x06 \x01(\tR\bmetadata\":\n" +
 	"\bProfiles\x12.\n" +
 	"\bprofiles\x18\x01 \x03(\v2\x12.parley.v1.ProfileR\bprofiles\"\xca\x01\n" +
 	"\bSyncPage\x12(\n" +
@@ -9771,7 +10579,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12$\n" +
 	"\rauthoritative\x18\x04 \x01(\bR\rauthoritative\x12 \n" +
 	"\vunavailable\x18\x05 \x01(\bR\vunavailable\x12 \n" +
-	"\vincarnation\x18\x06 \x01(\x06R\vincarnation\"\xc3\x02\n" +
+	"\vincarnation\x18\x06 \x01(\x06R\vincarnation\"\xeb\x02\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12 \n" +
@@ -9783,13 +10591,64 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06device\x18\b \x01(\fR\x06device\x12-\n" +
 	"\x13token_expires_in_ms\x18\t \x01(\x03R\x10tokenExpiresInMs\x12%\n" +
 	"\x0ecannot_encrypt\x18\n" +
-	" \x01(\bR\rcannotEncrypt\"\x1f\n" +
+	" \x01(\bR\rcannotEncrypt\x12&\n" +
+	"\x0fcannot_set_name\x18\v \x01(\bR\rcannotSetName\"\x1f\n" +
 	"\x05Check\x12\x16\n" +
 	"\x06pushes\x18\x01 \x01(\x04R\x06pushes\"1\n" +
 	"\tGoingAway\x12$\n" +
 	"\x0eretry_after_ms\x18\x01 \x01(\rR\fretryAfterMs\"3\n" +
 	"\rTokenExpiring\x12\"\n" +
-	"\rexpires_in_ms\x18\x01 \x01(\rR\vexpiresInMs\"a\n" +
+	"\rexpires_in_ms\x18\x01 \x01(\rR\vexpiresInMs\"\xfb\x01\n" +
+	"\x0eSearchMessages\x12\x14\n" +
+	"\x05query\x18\x01 \x01(\tR\x05query\x12\"\n" +
+	"\fconversation\x18\x02 \x01(\fR\fconversation\x12\x16\n" +
+	"\x06sender\x18\x03 \x01(\tR\x06sender\x12#\n" +
+	"\x04kind\x18\x04 \x01(\x0e2\x0f.parley.v1.KindR\x04kind\x12\x14\n" +
+	"\x05since\x18\x05 \x01(\x03R\x05since\x12\x14\n" +
+	"\x05until\x18\x06 \x01(\x03R\x05until\x12\x16\n" +
+	"\x06cursor\x18\a \x01(\fR\x06cursor\x12\x14\n" +
+	"\x05limit\x18\b \x01(\rR\x05limit\x12\x18\n" +
+	"\aarchive\x18\t \x01(\bR\aarchive\"\xa4\x01\n" +
+	"\n" +
+	"SearchPage\x12\"\n" +
+	"\x04hits\x18\x01 \x03(\v2\x0e.parley.v1.HitR\x04hits\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\x12\x1c\n" +
+	"\tencrypted\x18\x03 \x03(\fR\tencrypted\x12\x1a\n" +
+	"\barchived\x18\x04 \x01(\bR\barchived\x12 \n" +
+	"\vunavailable\x18\x05 \x01(\bR\vunavailable\"_\n" +
+	"\x03Hit\x12,\n" +
+	"\amessage\x18\x01 \x01(\v2\x12.parley.v1.MessageR\amessage\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\x12\x16\n" +
+	"\x06ranges\x18\x03 \x03(\rR\x06ranges\"_\n" +
+	"\vForwardFile\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
+	"\x06source\x18\x02 \x01(\fR\x06source\x12\x14\n" +
+	"\x05media\x18\x03 \x01(\fR\x05media\"n\n" +
+	"\n" +
+	"AppendText\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\rR\x06offset\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\"2\n" +
+	"\bAppended\x12\x12\n" +
+	"\x04size\x18\x01 \x01(\rR\x04size\x12\x12\n" +
+	"\x04stop\x18\x02 \x01(\bR\x04stop\"V\n" +
+	"\n" +
+	"FinishText\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\"@\n" +
+	"\bStopText\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"?\n" +
+	"\aGetText\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\"l\n" +
+	"\bTextPart\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
+	"\x06offset\x18\x03 \x01(\rR\x06offset\x12\x12\n" +
+	"\x04text\x18\x04 \x01(\tR\x04text\"a\n" +
 	"\vPublishKeys\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\x04R\x06serial\x12\x19\n" +
 	"\bone_time\x18\x02 \x03(\fR\aoneTime\x12\x1f\n" +
@@ -10033,7 +10892,7 @@ func file_wire_parley_proto_rawDescGZIP() []byte {
 }
 
 var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 117)
+var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 127)
 var file_wire_parley_proto_goTypes = []any{
 	(Kind)(0),                   // 0: parley.v1.Kind
 	(Role)(0),                   // 1: parley.v1.Role
@@ -10131,36 +10990,46 @@ var file_wire_parley_proto_goTypes = []any{
 	(*Check)(nil),               // 93: parley.v1.Check
 	(*GoingAway)(nil),           // 94: parley.v1.GoingAway
 	(*TokenExpiring)(nil),       // 95: parley.v1.TokenExpiring
-	(*PublishKeys)(nil),         // 96: parley.v1.PublishKeys
-	(*KeyStatus)(nil),           // 97: parley.v1.KeyStatus
-	(*DeviceKey)(nil),           // 98: parley.v1.DeviceKey
-	(*ClaimKeys)(nil),           // 99: parley.v1.ClaimKeys
-	(*KeyPackages)(nil),         // 100: parley.v1.KeyPackages
-	(*GetGroup)(nil),            // 101: parley.v1.GetGroup
-	(*Group)(nil),               // 102: parley.v1.Group
-	(*Part)(nil),                // 103: parley.v1.Part
-	(*Handshake)(nil),           // 104: parley.v1.Handshake
-	(*Commit)(nil),              // 105: parley.v1.Commit
-	(*GetGroupLog)(nil),         // 106: parley.v1.GetGroupLog
-	(*GroupLog)(nil),            // 107: parley.v1.GroupLog
-	(*Entry)(nil),               // 108: parley.v1.Entry
-	(*SendNote)(nil),            // 109: parley.v1.SendNote
-	(*SetDeviceList)(nil),       // 110: parley.v1.SetDeviceList
-	(*GetDeviceLists)(nil),      // 111: parley.v1.GetDeviceLists
-	(*DeviceLists)(nil),         // 112: parley.v1.DeviceLists
-	(*DeviceList)(nil),          // 113: parley.v1.DeviceList
-	(*Content)(nil),             // 114: parley.v1.Content
-	(*FileKey)(nil),             // 115: parley.v1.FileKey
-	(*Span)(nil),                // 116: parley.v1.Span
-	(*Note)(nil),                // 117: parley.v1.Note
-	(*Resend)(nil),              // 118: parley.v1.Resend
-	(*ArchiveRecord)(nil),       // 119: parley.v1.ArchiveRecord
-	(*ArchiveHeader)(nil),       // 120: parley.v1.ArchiveHeader
-	(*ArchiveBackup)(nil),       // 121: parley.v1.ArchiveBackup
-	(*ArchivePart)(nil),         // 122: parley.v1.ArchivePart
-	(*ArchiveConversation)(nil), // 123: parley.v1.ArchiveConversation
-	(*ArchiveMessage)(nil),      // 124: parley.v1.ArchiveMessage
-	(*ArchiveAmendment)(nil),    // 125: parley.v1.ArchiveAmendment
+	(*SearchMessages)(nil),      // 96: parley.v1.SearchMessages
+	(*SearchPage)(nil),          // 97: parley.v1.SearchPage
+	(*Hit)(nil),                 // 98: parley.v1.Hit
+	(*ForwardFile)(nil),         // 99: parley.v1.ForwardFile
+	(*AppendText)(nil),          // 100: parley.v1.AppendText
+	(*Appended)(nil),            // 101: parley.v1.Appended
+	(*FinishText)(nil),          // 102: parley.v1.FinishText
+	(*StopText)(nil),            // 103: parley.v1.StopText
+	(*GetText)(nil),             // 104: parley.v1.GetText
+	(*TextPart)(nil),            // 105: parley.v1.TextPart
+	(*PublishKeys)(nil),         // 106: parley.v1.PublishKeys
+	(*KeyStatus)(nil),           // 107: parley.v1.KeyStatus
+	(*DeviceKey)(nil),           // 108: parley.v1.DeviceKey
+	(*ClaimKeys)(nil),           // 109: parley.v1.ClaimKeys
+	(*KeyPackages)(nil),         // 110: parley.v1.KeyPackages
+	(*GetGroup)(nil),            // 111: parley.v1.GetGroup
+	(*Group)(nil),               // 112: parley.v1.Group
+	(*Part)(nil),                // 113: parley.v1.Part
+	(*Handshake)(nil),           // 114: parley.v1.Handshake
+	(*Commit)(nil),              // 115: parley.v1.Commit
+	(*GetGroupLog)(nil),         // 116: parley.v1.GetGroupLog
+	(*GroupLog)(nil),            // 117: parley.v1.GroupLog
+	(*Entry)(nil),               // 118: parley.v1.Entry
+	(*SendNote)(nil),            // 119: parley.v1.SendNote
+	(*SetDeviceList)(nil),       // 120: parley.v1.SetDeviceList
+	(*GetDeviceLists)(nil),      // 121: parley.v1.GetDeviceLists
+	(*DeviceLists)(nil),         // 122: parley.v1.DeviceLists
+	(*DeviceList)(nil),          // 123: parley.v1.DeviceList
+	(*Content)(nil),             // 124: parley.v1.Content
+	(*FileKey)(nil),             // 125: parley.v1.FileKey
+	(*Span)(nil),                // 126: parley.v1.Span
+	(*Note)(nil),                // 127: parley.v1.Note
+	(*Resend)(nil),              // 128: parley.v1.Resend
+	(*ArchiveRecord)(nil),       // 129: parley.v1.ArchiveRecord
+	(*ArchiveHeader)(nil),       // 130: parley.v1.ArchiveHeader
+	(*ArchiveBackup)(nil),       // 131: parley.v1.ArchiveBackup
+	(*ArchivePart)(nil),         // 132: parley.v1.ArchivePart
+	(*ArchiveConversation)(nil), // 133: parley.v1.ArchiveConversation
+	(*ArchiveMessage)(nil),      // 134: parley.v1.ArchiveMessage
+	(*ArchiveAmendment)(nil),    // 135: parley.v1.ArchiveAmendment
 }
 var file_wire_parley_proto_depIdxs = []int32{
 	10,  // 0: parley.v1.Request.send:type_name -> parley.v1.Send
@@ -10202,126 +11071,138 @@ var file_wire_parley_proto_depIdxs = []int32{
 	56,  // 36: parley.v1.Request.search_users:type_name -> parley.v1.SearchUsers
 	52,  // 37: parley.v1.Request.set_push:type_name -> parley.v1.SetPush
 	53,  // 38: parley.v1.Request.push:type_name -> parley.v1.GetPush
-	96,  // 39: parley.v1.Request.publish_keys:type_name -> parley.v1.PublishKeys
-	99,  // 40: parley.v1.Request.claim_keys:type_name -> parley.v1.ClaimKeys
-	101, // 41: parley.v1.Request.group:type_name -> parley.v1.GetGroup
-	105, // 42: parley.v1.Request.commit:type_name -> parley.v1.Commit
-	106, // 43: parley.v1.Request.group_log:type_name -> parley.v1.GetGroupLog
+	106, // 39: parley.v1.Request.publish_keys:type_name -> parley.v1.PublishKeys
+	109, // 40: parley.v1.Request.claim_keys:type_name -> parley.v1.ClaimKeys
+	111, // 41: parley.v1.Request.group:type_name -> parley.v1.GetGroup
+	115, // 42: parley.v1.Request.commit:type_name -> parley.v1.Commit
+	116, // 43: parley.v1.Request.group_log:type_name -> parley.v1.GetGroupLog
 	38,  // 44: parley.v1.Request.put_user_file:type_name -> parley.v1.PutUserFile
 	39,  // 45: parley.v1.Request.get_user_file:type_name -> parley.v1.GetUserFile
 	40,  // 46: parley.v1.Request.list_user_files:type_name -> parley.v1.ListUserFiles
 	41,  // 47: parley.v1.Request.delete_user_files:type_name -> parley.v1.DeleteUserFiles
 	51,  // 48: parley.v1.Request.withdraw_device:type_name -> parley.v1.WithdrawDevice
-	110, // 49: parley.v1.Request.set_device_list:type_name -> parley.v1.SetDeviceList
-	111, // 50: parley.v1.Request.get_device_lists:type_name -> parley.v1.GetDeviceLists
-	109, // 51: parley.v1.Request.send_note:type_name -> parley.v1.SendNote
-	0,   // 52: parley.v1.Send.kind:type_name -> parley.v1.Kind
-	13,  // 53: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
-	18,  // 54: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
-	1,   // 55: parley.v1.SetRole.role:type_name -> parley.v1.Role
-	27,  // 56: parley.v1.Describe.policy:type_name -> parley.v1.Policy
-	2,   // 57: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
-	2,   // 58: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
-	3,   // 59: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
-	59,  // 60: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
-	60,  // 61: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
-	61,  // 62: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
-	79,  // 63: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
-	91,  // 64: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
-	82,  // 65: parley.v1.ServerMessage.state:type_name -> parley.v1.State
-	84,  // 66: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
-	86,  // 67: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
-	88,  // 68: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
-	90,  // 69: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
-	66,  // 70: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
-	68,  // 71: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
-	70,  // 72: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
-	71,  // 73: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
-	72,  // 74: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
-	73,  // 75: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
-	74,  // 76: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
-	54,  // 77: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
-	97,  // 78: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
-	100, // 79: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
-	102, // 80: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
-	107, // 81: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
-	75,  // 82: parley.v1.ServerMessage.user_files:type_name -> parley.v1.UserFiles
-	112, // 83: parley.v1.ServerMessage.device_lists:type_name -> parley.v1.DeviceLists
-	62,  // 84: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
-	78,  // 85: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
-	64,  // 86: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
-	67,  // 87: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
-	48,  // 88: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
-	92,  // 89: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
-	93,  // 90: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
-	94,  // 91: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
-	95,  // 92: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
-	0,   // 93: parley.v1.Message.kind:type_name -> parley.v1.Kind
-	77,  // 94: parley.v1.Message.event:type_name -> parley.v1.Event
-	63,  // 95: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
-	65,  // 96: parley.v1.Amendment.body:type_name -> parley.v1.Body
-	63,  // 97: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
-	64,  // 98: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
-	13,  // 99: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
-	13,  // 100: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
-	65,  // 101: parley.v1.Edits.bodies:type_name -> parley.v1.Body
-	69,  // 102: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
-	5,   // 103: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
-	82,  // 104: parley.v1.ListPage.pinned:type_name -> parley.v1.State
-	82,  // 105: parley.v1.ListPage.states:type_name -> parley.v1.State
-	76,  // 106: parley.v1.UserFiles.files:type_name -> parley.v1.UserFile
-	4,   // 107: parley.v1.Event.type:type_name -> parley.v1.EventType
-	1,   // 108: parley.v1.Event.role:type_name -> parley.v1.Role
-	27,  // 109: parley.v1.Event.policy:type_name -> parley.v1.Policy
-	80,  // 110: parley.v1.Page.items:type_name -> parley.v1.Item
-	62,  // 111: parley.v1.Item.message:type_name -> parley.v1.Message
-	81,  // 112: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
-	8,   // 113: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
-	5,   // 114: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
-	1,   // 115: parley.v1.State.role:type_name -> parley.v1.Role
-	83,  // 116: parley.v1.State.peer:type_name -> parley.v1.Member
-	27,  // 117: parley.v1.State.policy:type_name -> parley.v1.Policy
-	62,  // 118: parley.v1.State.preview:type_name -> parley.v1.Message
-	1,   // 119: parley.v1.Member.role:type_name -> parley.v1.Role
-	83,  // 120: parley.v1.Members.members:type_name -> parley.v1.Member
-	85,  // 121: parley.v1.Presences.presences:type_name -> parley.v1.Presence
-	2,   // 122: parley.v1.Device.push:type_name -> parley.v1.PushProvider
-	87,  // 123: parley.v1.Devices.devices:type_name -> parley.v1.Device
-	3,   // 124: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
-	89,  // 125: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
-	82,  // 126: parley.v1.SyncPage.states:type_name -> parley.v1.State
-	98,  // 127: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
-	108, // 128: parley.v1.Group.latest:type_name -> parley.v1.Entry
-	98,  // 129: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
-	6,   // 130: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
-	103, // 131: parley.v1.Handshake.commit:type_name -> parley.v1.Part
-	103, // 132: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
-	103, // 133: parley.v1.Handshake.tree:type_name -> parley.v1.Part
-	104, // 134: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
-	108, // 135: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
-	104, // 136: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
-	113, // 137: parley.v1.DeviceLists.lists:type_name -> parley.v1.DeviceList
-	7,   // 138: parley.v1.Content.type:type_name -> parley.v1.ContentType
-	0,   // 139: parley.v1.Content.kind:type_name -> parley.v1.Kind
-	115, // 140: parley.v1.Content.files:type_name -> parley.v1.FileKey
-	117, // 141: parley.v1.Content.note:type_name -> parley.v1.Note
-	116, // 142: parley.v1.Note.have:type_name -> parley.v1.Span
-	116, // 143: parley.v1.Note.want:type_name -> parley.v1.Span
-	118, // 144: parley.v1.Note.resend:type_name -> parley.v1.Resend
-	116, // 145: parley.v1.Resend.declined:type_name -> parley.v1.Span
-	120, // 146: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
-	121, // 147: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
-	122, // 148: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
-	123, // 149: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
-	124, // 150: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
-	114, // 151: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
-	125, // 152: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
-	114, // 153: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
-	154, // [154:154] is the sub-list for method output_type
-	154, // [154:154] is the sub-list for method input_type
-	154, // [154:154] is the sub-list for extension type_name
-	154, // [154:154] is the sub-list for extension extendee
-	0,   // [0:154] is the sub-list for field type_name
+	120, // 49: parley.v1.Request.set_device_list:type_name -> parley.v1.SetDeviceList
+	121, // 50: parley.v1.Request.get_device_lists:type_name -> parley.v1.GetDeviceLists
+	119, // 51: parley.v1.Request.send_note:type_name -> parley.v1.SendNote
+	96,  // 52: parley.v1.Request.search_messages:type_name -> parley.v1.SearchMessages
+	99,  // 53: parley.v1.Request.forward_file:type_name -> parley.v1.ForwardFile
+	100, // 54: parley.v1.Request.append_text:type_name -> parley.v1.AppendText
+	102, // 55: parley.v1.Request.finish_text:type_name -> parley.v1.FinishText
+	103, // 56: parley.v1.Request.stop_text:type_name -> parley.v1.StopText
+	104, // 57: parley.v1.Request.get_text:type_name -> parley.v1.GetText
+	0,   // 58: parley.v1.Send.kind:type_name -> parley.v1.Kind
+	13,  // 59: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
+	18,  // 60: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
+	1,   // 61: parley.v1.SetRole.role:type_name -> parley.v1.Role
+	27,  // 62: parley.v1.Describe.policy:type_name -> parley.v1.Policy
+	2,   // 63: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
+	2,   // 64: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
+	3,   // 65: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
+	59,  // 66: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
+	60,  // 67: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
+	61,  // 68: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
+	79,  // 69: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
+	91,  // 70: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
+	82,  // 71: parley.v1.ServerMessage.state:type_name -> parley.v1.State
+	84,  // 72: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
+	86,  // 73: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
+	88,  // 74: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
+	90,  // 75: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
+	66,  // 76: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
+	68,  // 77: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
+	70,  // 78: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
+	71,  // 79: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
+	72,  // 80: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
+	73,  // 81: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
+	74,  // 82: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
+	54,  // 83: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
+	107, // 84: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
+	110, // 85: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
+	112, // 86: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
+	117, // 87: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
+	75,  // 88: parley.v1.ServerMessage.user_files:type_name -> parley.v1.UserFiles
+	122, // 89: parley.v1.ServerMessage.device_lists:type_name -> parley.v1.DeviceLists
+	97,  // 90: parley.v1.ServerMessage.search_page:type_name -> parley.v1.SearchPage
+	101, // 91: parley.v1.ServerMessage.appended:type_name -> parley.v1.Appended
+	105, // 92: parley.v1.ServerMessage.text_part:type_name -> parley.v1.TextPart
+	62,  // 93: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
+	78,  // 94: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
+	64,  // 95: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
+	67,  // 96: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
+	48,  // 97: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
+	92,  // 98: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
+	93,  // 99: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
+	94,  // 100: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
+	95,  // 101: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
+	0,   // 102: parley.v1.Message.kind:type_name -> parley.v1.Kind
+	77,  // 103: parley.v1.Message.event:type_name -> parley.v1.Event
+	63,  // 104: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
+	65,  // 105: parley.v1.Amendment.body:type_name -> parley.v1.Body
+	63,  // 106: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
+	64,  // 107: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
+	13,  // 108: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
+	13,  // 109: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
+	65,  // 110: parley.v1.Edits.bodies:type_name -> parley.v1.Body
+	69,  // 111: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
+	5,   // 112: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
+	82,  // 113: parley.v1.ListPage.pinned:type_name -> parley.v1.State
+	82,  // 114: parley.v1.ListPage.states:type_name -> parley.v1.State
+	76,  // 115: parley.v1.UserFiles.files:type_name -> parley.v1.UserFile
+	4,   // 116: parley.v1.Event.type:type_name -> parley.v1.EventType
+	1,   // 117: parley.v1.Event.role:type_name -> parley.v1.Role
+	27,  // 118: parley.v1.Event.policy:type_name -> parley.v1.Policy
+	80,  // 119: parley.v1.Page.items:type_name -> parley.v1.Item
+	62,  // 120: parley.v1.Item.message:type_name -> parley.v1.Message
+	81,  // 121: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
+	8,   // 122: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
+	5,   // 123: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
+	1,   // 124: parley.v1.State.role:type_name -> parley.v1.Role
+	83,  // 125: parley.v1.State.peer:type_name -> parley.v1.Member
+	27,  // 126: parley.v1.State.policy:type_name -> parley.v1.Policy
+	62,  // 127: parley.v1.State.preview:type_name -> parley.v1.Message
+	1,   // 128: parley.v1.Member.role:type_name -> parley.v1.Role
+	83,  // 129: parley.v1.Members.members:type_name -> parley.v1.Member
+	85,  // 130: parley.v1.Presences.presences:type_name -> parley.v1.Presence
+	2,   // 131: parley.v1.Device.push:type_name -> parley.v1.PushProvider
+	87,  // 132: parley.v1.Devices.devices:type_name -> parley.v1.Device
+	3,   // 133: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
+	89,  // 134: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
+	82,  // 135: parley.v1.SyncPage.states:type_name -> parley.v1.State
+	0,   // 136: parley.v1.SearchMessages.kind:type_name -> parley.v1.Kind
+	98,  // 137: parley.v1.SearchPage.hits:type_name -> parley.v1.Hit
+	62,  // 138: parley.v1.Hit.message:type_name -> parley.v1.Message
+	108, // 139: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
+	118, // 140: parley.v1.Group.latest:type_name -> parley.v1.Entry
+	108, // 141: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
+	6,   // 142: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
+	113, // 143: parley.v1.Handshake.commit:type_name -> parley.v1.Part
+	113, // 144: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
+	113, // 145: parley.v1.Handshake.tree:type_name -> parley.v1.Part
+	114, // 146: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
+	118, // 147: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
+	114, // 148: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
+	123, // 149: parley.v1.DeviceLists.lists:type_name -> parley.v1.DeviceList
+	7,   // 150: parley.v1.Content.type:type_name -> parley.v1.ContentType
+	0,   // 151: parley.v1.Content.kind:type_name -> parley.v1.Kind
+	125, // 152: parley.v1.Content.files:type_name -> parley.v1.FileKey
+	127, // 153: parley.v1.Content.note:type_name -> parley.v1.Note
+	126, // 154: parley.v1.Note.have:type_name -> parley.v1.Span
+	126, // 155: parley.v1.Note.want:type_name -> parley.v1.Span
+	128, // 156: parley.v1.Note.resend:type_name -> parley.v1.Resend
+	126, // 157: parley.v1.Resend.declined:type_name -> parley.v1.Span
+	130, // 158: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
+	131, // 159: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
+	132, // 160: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
+	133, // 161: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
+	134, // 162: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
+	124, // 163: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
+	135, // 164: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
+	124, // 165: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
+	166, // [166:166] is the sub-list for method output_type
+	166, // [166:166] is the sub-list for method input_type
+	166, // [166:166] is the sub-list for extension type_name
+	166, // [166:166] is the sub-list for extension extendee
+	0,   // [0:166] is the sub-list for field type_name
 }
 
 func init() { file_wire_parley_proto_init() }
@@ -10338,7 +11219,7 @@ func file_wire_parley_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_parley_proto_rawDesc), len(file_wire_parley_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   117,
+			NumMessages:   127,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

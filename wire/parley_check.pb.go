@@ -549,6 +549,70 @@ func (m *SendNote) check() error {
 	return nil
 }
 
+func (m *SearchMessages) check() error {
+	if m.Query != "" {
+		if err := checkText(m.Query); err != nil {
+			return err
+		}
+	}
+	if len(m.Conversation) > 0 {
+		if err := checkConversation(m.Conversation); err != nil {
+			return err
+		}
+	}
+	if m.Sender != "" {
+		if err := checkText(m.Sender); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *ForwardFile) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (m *AppendText) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	if m.Text != "" {
+		if err := checkText(m.Text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *FinishText) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	if m.Text != "" {
+		if err := checkText(m.Text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *StopText) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (m *GetText) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	return nil
+}
+
 // checkBodies counts the bodies of a request, and checks the shape of the last one.
 func (r *Request) checkBodies() (bodies int, err error) {
 	if r.Send != nil {
@@ -751,6 +815,30 @@ func (r *Request) checkBodies() (bodies int, err error) {
 	if r.SendNote != nil {
 		bodies++
 		err = r.SendNote.check()
+	}
+	if r.SearchMessages != nil {
+		bodies++
+		err = r.SearchMessages.check()
+	}
+	if r.ForwardFile != nil {
+		bodies++
+		err = r.ForwardFile.check()
+	}
+	if r.AppendText != nil {
+		bodies++
+		err = r.AppendText.check()
+	}
+	if r.FinishText != nil {
+		bodies++
+		err = r.FinishText.check()
+	}
+	if r.StopText != nil {
+		bodies++
+		err = r.StopText.check()
+	}
+	if r.GetText != nil {
+		bodies++
+		err = r.GetText.check()
 	}
 	return bodies, err
 }

@@ -111,6 +111,18 @@ func Target(q *wire.Request) (to Shard, conversation []byte) {
 		return ConversationOrHome, q.GetDeviceLists.Conversation
 	case q.SendNote != nil:
 		return Conversation, q.SendNote.Conversation
+	case q.SearchMessages != nil:
+		return ConversationOrHome, q.SearchMessages.Conversation
+	case q.ForwardFile != nil:
+		return Conversation, q.ForwardFile.Conversation
+	case q.AppendText != nil:
+		return Conversation, q.AppendText.Conversation
+	case q.FinishText != nil:
+		return Conversation, q.FinishText.Conversation
+	case q.StopText != nil:
+		return Conversation, q.StopText.Conversation
+	case q.GetText != nil:
+		return Conversation, q.GetText.Conversation
 	}
 	return Unknown, nil
 }
@@ -143,5 +155,10 @@ func Repeatable(q *wire.Request) bool {
 		q.GroupLog != nil ||
 		q.GetUserFile != nil ||
 		q.ListUserFiles != nil ||
-		q.GetDeviceLists != nil
+		q.GetDeviceLists != nil ||
+		q.SearchMessages != nil ||
+		q.AppendText != nil ||
+		q.FinishText != nil ||
+		q.StopText != nil ||
+		q.GetText != nil
 }

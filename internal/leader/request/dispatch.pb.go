@@ -108,6 +108,18 @@ func (h *handlers) call(ctx context.Context, j *work.Job) (*wire.ServerMessage, 
 		return h.HandleGetDeviceLists(ctx, j)
 	case q.SendNote != nil:
 		return h.HandleSendNote(ctx, j)
+	case q.SearchMessages != nil:
+		return h.HandleSearchMessages(ctx, j)
+	case q.ForwardFile != nil:
+		return h.HandleForwardFile(ctx, j)
+	case q.AppendText != nil:
+		return h.HandleAppendText(ctx, j)
+	case q.FinishText != nil:
+		return h.HandleFinishText(ctx, j)
+	case q.StopText != nil:
+		return h.HandleStopText(ctx, j)
+	case q.GetText != nil:
+		return h.HandleGetText(ctx, j)
 	}
 	return nil, errUnknown
 }

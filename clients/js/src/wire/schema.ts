@@ -129,6 +129,12 @@ export interface Request {
   setDeviceList?: SetDeviceList | undefined;
   getDeviceLists?: GetDeviceLists | undefined;
   sendNote?: SendNote | undefined;
+  searchMessages?: SearchMessages | undefined;
+  forwardFile?: ForwardFile | undefined;
+  appendText?: AppendText | undefined;
+  finishText?: FinishText | undefined;
+  stopText?: StopText | undefined;
+  getText?: GetText | undefined;
 }
 
 /**
@@ -156,6 +162,8 @@ export interface Send {
   media: Uint8Array[];
   /** the application's JSON object, up to 2,048 bytes */
   metadata: string;
+  /** a placeholder of KIND_TEXT without text; see AppendText */
+  streaming: boolean;
 }
 
 /** Edit gives one of the user's own messages another body. The reply is Done. */
@@ -269,6 +277,8 @@ export interface Create {
   key: string;
   /** the application's JSON object, up to 2,048 bytes; ignored if the conversation exists */
   metadata: string;
+  /** of a group: later members can read earlier messages */
+  openHistory: boolean;
 }
 
 /** ListMembers asks who belongs to a conversation. The reply is Members. */
@@ -284,6 +294,8 @@ export interface ChangeMembers {
   conversation: Uint8Array;
   add: string[];
   remove: string[];
+  /** those who are added can read the earlier messages */
+  shareHistory: boolean;
 }
 
 /** SetRole gives a member of a group a role. The reply is Done. */
@@ -600,7 +612,7 @@ export interface SetProfile {
  * ServerMessage is a reply, with the id of its request in reply_to; or one of
  * the messages that come unasked, with reply_to 0. Of those the pushes
  * (message, marks, amendment, expired, state) are counted; see Check. Hints (presences, typing,
- * profiles) are not: what one said is asked for again when it matters.
+ * profiles, text_part) are not: what one said is asked for again when it matters.
  */
 export interface ServerMessage {
   replyTo: number;
@@ -632,6 +644,10 @@ export interface ServerMessage {
   groupLog?: GroupLog | undefined;
   userFiles?: UserFiles | undefined;
   deviceLists?: DeviceLists | undefined;
+  searchPage?: SearchPage | undefined;
+  appended?: Appended | undefined;
+  /** also a hint */
+  textPart?: TextPart | undefined;
   message?: Message | undefined;
   marks?: MarksChanged | undefined;
   amendment?: Amendment | undefined;
@@ -699,6 +715,8 @@ export interface Message {
   imported: number;
   /** the application's JSON object, if any */
   metadata: string;
+  /** a streamed reply that is not finished; its text comes in TextPart */
+  streaming: boolean;
   /** version with the newest change, 0 for none */
   amended: number;
   editedAt: number;
@@ -728,7 +746,7 @@ export interface Amendment {
   version: number;
   deleted: boolean;
   editedAt: number;
-  /** where it was edited: the newest; in pushes only with the edit itself */
+  /** where it was edited: the newest; in pushes only with the edit itself. Without edited_at, it ends a streamed reply */
   body?: Body | undefined;
   reactions: Reaction[];
   /** in pushes: who changed it */
@@ -1003,6 +1021,8 @@ export interface Profile {
   lastSeenTo: Audience;
   /** in one's own */
   hideReads: boolean;
+  /** in one's own: the JSON object that the application's backend has set */
+  metadata: string;
 }
 
 export interface Profiles {
@@ -1049,6 +1069,8 @@ export interface Welcome {
   tokenExpiresInMs: number;
   /** the operator does not let users turn on end-to-end encryption */
   cannotEncrypt: boolean;
+  /** only the application's backend sets display names */
+  cannotSetName: boolean;
 }
 
 /**
@@ -1070,6 +1092,116 @@ export interface GoingAway {
  */
 export interface TokenExpiring {
   expiresInMs: number;
+}
+
+/** SearchMessages scans a part of the user's history. The reply is SearchPage. */
+export interface SearchMessages {
+  /** every part must occur; spaces separate the parts, except within double quotes */
+  query: string;
+  /** empty for all of the user's */
+  conversation: Uint8Array;
+  sender: string;
+  kind: Kind;
+  /** messages sent at this time or later */
+  since: number;
+  /** messages sent before this time; 0 for no limit */
+  until: number;
+  /** of the previous page of the same search */
+  cursor: Uint8Array;
+  /** hits; 0 means 20, more than 100 means 100 */
+  limit: number;
+  /** also read archived messages, which is slower */
+  archive: boolean;
+}
+
+/**
+ * SearchPage has the hits that one request found within its budget, which may be none. Hits are
+ * not sorted by time across conversations.
+ */
+export interface SearchPage {
+  hits: Hit[];
+  /** of the next page; empty after the last */
+  cursor: Uint8Array;
+  /** conversations whose encrypted messages were not searched */
+  encrypted: Uint8Array[];
+  /** archived messages were not searched */
+  archived: boolean;
+  /** some conversations were not searched, because their shard did not answer */
+  unavailable: boolean;
+}
+
+/** Hit is a message that matches a search. */
+export interface Hit {
+  /** with its conversation */
+  message?: Message | undefined;
+  /** what was searched: the text, or the caption and the file name */
+  text: string;
+  /** the start and the end of each match in text, in UTF-16 code units */
+  ranges: number[];
+}
+
+/**
+ * ForwardFile gives a file that the user can download a new ID in another conversation, as if
+ * they had uploaded it there. The reply is Ticket, without a URL.
+ */
+export interface ForwardFile {
+  /** the target */
+  conversation: Uint8Array;
+  /** the conversation that has the file */
+  source: Uint8Array;
+  media: Uint8Array;
+}
+
+/**
+ * AppendText adds to the user's own streamed reply, which a Send with streaming has started. The
+ * text is passed to watchers and is not stored. The reply is Appended, or wrong_offset if the
+ * server has less than offset bytes: then send the whole text again from offset 0.
+ */
+export interface AppendText {
+  conversation: Uint8Array;
+  seq: number;
+  /** UTF-8 bytes before this part */
+  offset: number;
+  text: string;
+}
+
+/** Appended answers AppendText. */
+export interface Appended {
+  /** UTF-8 bytes that the server has */
+  size: number;
+  /** a reader has asked the writer to finish */
+  stop: boolean;
+}
+
+/** FinishText stores the whole text of a streamed reply, which ends it. The reply is Done. */
+export interface FinishText {
+  conversation: Uint8Array;
+  seq: number;
+  text: string;
+}
+
+/** StopText asks the writer of a streamed reply to finish. The reply is Done. */
+export interface StopText {
+  conversation: Uint8Array;
+  seq: number;
+}
+
+/** GetText asks for the text so far of a streamed reply. The reply is TextPart, with offset 0. */
+export interface GetText {
+  conversation: Uint8Array;
+  seq: number;
+}
+
+/**
+ * TextPart is a part of a streamed reply. As a hint, it goes to those who watch the conversation.
+ * A reader that misses a part sends GetText.
+ */
+export interface TextPart {
+  conversation: Uint8Array;
+  seq: number;
+  /** UTF-8 bytes before this part */
+  offset: number;
+  text: string;
 }
 
 /**
@@ -1441,8 +1573,8 @@ export const WITHHELDREASON = 8;
 
 /** The fields of each message; see codec.ts. */
 export const messages: readonly string[] = [
-  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m87,claimKeys ?m90,group ?m92,commit ?m96,groupLog ?m97,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m101,getDeviceLists ?m102,sendNote ?m100", // 0 Request
-  "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s", // 1 Send
+  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m111,getDeviceLists ?m112,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95", // 0 Request
+  "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s,streaming b", // 1 Send
   "conversation y,seq l,text s,data y", // 2 Edit
   "conversation y,ranges *m4,forEveryone b", // 3 Delete
   "from l,to l", // 4 SeqRange
@@ -1453,9 +1585,9 @@ export const messages: readonly string[] = [
   "conversation y,delivered l,read l", // 9 Mark
   "conversation y,from l,to l,backward b,limit u", // 10 History
   "cursor y,limit u", // 11 Sync
-  "peer s,title s,members *s,channel b,key s,metadata s", // 12 Create
+  "peer s,title s,members *s,channel b,key s,metadata s,openHistory b", // 12 Create
   "conversation y", // 13 ListMembers
-  "conversation y,add *s,remove *s", // 14 ChangeMembers
+  "conversation y,add *s,remove *s,shareHistory b", // 14 ChangeMembers
   "conversation y,user s,role e1", // 15 SetRole
   "conversation y,muteUntil ?l,markUnread ?b,archive ?b,pin ?b", // 16 Prefer
   "conversation y,description ?s,picture ?s,policy ?m18,timer ?u,metadata ?s,encrypt b", // 17 Describe
@@ -1490,11 +1622,11 @@ export const messages: readonly string[] = [
   "users *s", // 46 GetProfiles
   "query s,limit u", // 47 SearchUsers
   "name ?s,picture ?s,lastSeenTo ?e3,hideReads ?b", // 48 SetProfile
-  "replyTo u,error ?m50,sent ?m51,done ?m52,page ?m70,syncPage ?m82,state ?m73,members ?m75,presences ?m77,15 devices ?m79,profiles ?m81,20 amendments ?m57,edits ?m59,invites ?m61,invited ?m62,listPage ?m63,badge ?m64,ticket ?m65,28 pushSettings ?m45,keyStatus ?m88,keyPackages ?m91,group ?m93,groupLog ?m98,userFiles ?m66,deviceLists ?m103,10 message ?m53,marks ?m69,19 amendment ?m55,27 expired ?m58,17 typing ?m39,12 welcome ?m83,check ?m84,goingAway ?m85,18 tokenExpiring ?m86", // 49 ServerMessage
+  "replyTo u,error ?m50,sent ?m51,done ?m52,page ?m70,syncPage ?m82,state ?m73,members ?m75,presences ?m77,15 devices ?m79,profiles ?m81,20 amendments ?m57,edits ?m59,invites ?m61,invited ?m62,listPage ?m63,badge ?m64,ticket ?m65,28 pushSettings ?m45,keyStatus ?m98,keyPackages ?m101,group ?m103,groupLog ?m108,userFiles ?m66,deviceLists ?m113,searchPage ?m88,appended ?m92,textPart ?m96,10 message ?m53,marks ?m69,19 amendment ?m55,27 expired ?m58,17 typing ?m39,12 welcome ?m83,check ?m84,goingAway ?m85,18 tokenExpiring ?m86", // 49 ServerMessage
   "code u,name s,message s,expected u,retryAfterMs u", // 50 Error
   "seq l,version l,at l", // 51 Sent
   "", // 52 Done
-  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,18 amended l,editedAt l,deleted b,reactions *m54", // 53 Message
+  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,18 amended l,editedAt l,deleted b,reactions *m54", // 53 Message
   "emoji s,count u,mine b,users *s", // 54 Reaction
   "conversation y,seq l,version l,deleted b,editedAt l,body ?m56,reactions *m54,by s,emoji s", // 55 Amendment
   "text s,data y,at l", // 56 Body
@@ -1521,51 +1653,61 @@ export const messages: readonly string[] = [
   "presences *m76,degraded b", // 77 Presences
   "device y,name s,platform s,created l,lastSeen l,online b,current b,push e2", // 78 Device
   "devices *m78", // 79 Devices
-  "user s,name s,picture s,lastSeenTo e3,hideReads b", // 80 Profile
+  "user s,name s,picture s,lastSeenTo e3,hideReads b,metadata s", // 80 Profile
   "profiles *m80", // 81 Profiles
   "states *m73,cursor y,more b,authoritative b,unavailable b,incarnation f", // 82 SyncPage
-  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l,cannotEncrypt b", // 83 Welcome
+  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l,cannotEncrypt b,cannotSetName b", // 83 Welcome
   "pushes l", // 84 Check
   "retryAfterMs u", // 85 GoingAway
   "expiresInMs u", // 86 TokenExpiring
-  "serial l,oneTime *y,lastResort y", // 87 PublishKeys
-  "signatureKey y,serial l,oneTime u,expires l,now l", // 88 KeyStatus
-  "user s,device y,signatureKey y", // 89 DeviceKey
-  "conversation y,devices *m89", // 90 ClaimKeys
-  "packages *y", // 91 KeyPackages
-  "conversation y", // 92 GetGroup
-  "version l,stale b,latest ?m99,devices *m89,remove *y,now l", // 93 Group
-  "data y,media y", // 94 Part
-  "type e6,version l,group y,epoch l,commit ?m94,welcome ?m94,tree ?m94,groupInfo y,signatureKey y,roster y,count l,incarnation f", // 95 Handshake
-  "conversation y,handshake ?m95,add *y,remove *y,more b", // 96 Commit
-  "conversation y,from l,welcome b,notes b", // 97 GetGroupLog
-  "entries *m99,next l,more b,last l,handshakes l", // 98 GroupLog
-  "number l,after l,at l,from s,handshake ?m95,seq l,data y,note b,delivered l", // 99 Entry
-  "conversation y,data y", // 100 SendNote
-  "list y,version l", // 101 SetDeviceList
-  "conversation y,users *s", // 102 GetDeviceLists
-  "lists *m104", // 103 DeviceLists
-  "user s,list y,version l", // 104 DeviceList
-  "type e7,kind e0,text s,data y,metadata s,replyTo l,forwarded b,mentions *s,files *m106,target y,replyDigest y,timer u,note ?m108", // 105 Content
-  "media y,key y,sha256 y,type s", // 106 FileKey
-  "from l,to l", // 107 Span
-  "have *m107,want *m107,recipient s,resend ?m109", // 108 Note
-  "recipient s,declined *m107,data y,part u,parts u", // 109 Resend
-  "header ?m111,accounts y,backup ?m112,part ?m113,conversation ?m114,message ?m115", // 110 ArchiveRecord
-  "version u,secret y,user y,name s,number l,at l", // 111 ArchiveHeader
-  "recipient s,secret y", // 112 ArchiveBackup
-  "name s,sha256 y,size l,messages l", // 113 ArchivePart
-  "conversation y,encryptedSince l,peer y,ledger y", // 114 ArchiveConversation
-  "seq l,at l,sender y,digest y,content ?m105,audience y,amendments *m116", // 115 ArchiveMessage
-  "sender y,digest y,content ?m105", // 116 ArchiveAmendment
+  "query s,conversation y,sender s,kind e0,since l,until l,cursor y,limit u,archive b", // 87 SearchMessages
+  "hits *m89,cursor y,encrypted *y,archived b,unavailable b", // 88 SearchPage
+  "message ?m53,text s,ranges *u", // 89 Hit
+  "conversation y,source y,media y", // 90 ForwardFile
+  "conversation y,seq l,offset u,text s", // 91 AppendText
+  "size u,stop b", // 92 Appended
+  "conversation y,seq l,text s", // 93 FinishText
+  "conversation y,seq l", // 94 StopText
+  "conversation y,seq l", // 95 GetText
+  "conversation y,seq l,offset u,text s", // 96 TextPart
+  "serial l,oneTime *y,lastResort y", // 97 PublishKeys
+  "signatureKey y,serial l,oneTime u,expires l,now l", // 98 KeyStatus
+  "user s,device y,signatureKey y", // 99 DeviceKey
+  "conversation y,devices *m99", // 100 ClaimKeys
+  "packages *y", // 101 KeyPackages
+  "conversation y", // 102 GetGroup
+  "version l,stale b,latest ?m109,devices *m99,remove *y,now l", // 103 Group
+  "data y,media y", // 104 Part
+  "type e6,version l,group y,epoch l,commit ?m104,welcome ?m104,tree ?m104,groupInfo y,signatureKey y,roster y,count l,incarnation f", // 105 Handshake
+  "conversation y,handshake ?m105,add *y,remove *y,more b", // 106 Commit
+  "conversation y,from l,welcome b,notes b", // 107 GetGroupLog
+  "entries *m109,next l,more b,last l,handshakes l", // 108 GroupLog
+  "number l,after l,at l,from s,handshake ?m105,seq l,data y,note b,delivered l", // 109 Entry
+  "conversation y,data y", // 110 SendNote
+  "list y,version l", // 111 SetDeviceList
+  "conversation y,users *s", // 112 GetDeviceLists
+  "lists *m114", // 113 DeviceLists
+  "user s,list y,version l", // 114 DeviceList
+  "type e7,kind e0,text s,data y,metadata s,replyTo l,forwarded b,mentions *s,files *m116,target y,replyDigest y,timer u,note ?m118", // 115 Content
+  "media y,key y,sha256 y,type s", // 116 FileKey
+  "from l,to l", // 117 Span
+  "have *m117,want *m117,recipient s,resend ?m119", // 118 Note
+  "recipient s,declined *m117,data y,part u,parts u", // 119 Resend
+  "header ?m121,accounts y,backup ?m122,part ?m123,conversation ?m124,message ?m125", // 120 ArchiveRecord
+  "version u,secret y,user y,name s,number l,at l", // 121 ArchiveHeader
+  "recipient s,secret y", // 122 ArchiveBackup
+  "name s,sha256 y,size l,messages l", // 123 ArchivePart
+  "conversation y,encryptedSince l,peer y,ledger y", // 124 ArchiveConversation
+  "seq l,at l,sender y,digest y,content ?m115,audience y,amendments *m126", // 125 ArchiveMessage
+  "sender y,digest y,content ?m115", // 126 ArchiveAmendment
 ];
 
 /** The messages that stand in no other, by their place above. */
 export const roots = {
   Request: 0,
   ServerMessage: 49,
-  Content: 105,
-  ArchiveRecord: 110,
+  Content: 115,
+  ArchiveRecord: 120,
 } as const;
 
 export interface Roots {

@@ -1,0 +1,13 @@
+package request
+
+import (
+	"context"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/wire"
+)
+
+func (*handlers) HandleForwardFile(context.Context, *work.Job) (*wire.ServerMessage, error) {
+	return nil, parley.Unsupported
+}
