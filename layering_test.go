@@ -47,6 +47,7 @@ var layers = map[string][]string{
 	"internal/durable":                 {},
 	"internal/text/textfile":           {},
 	"internal/text/textfold":           {},
+	"internal/text/match":              {},
 	"internal/text/textcut":            {},
 	"internal/config/awskeys":          {},
 	"internal/config":                  {},
