@@ -6058,6 +6058,7 @@ type State struct {
 	ExternalId     string                 `protobuf:"bytes,33,opt,name=external_id,json=externalId,proto3" json:"external_id,omitempty"`              // the ID that the application's backend gave it, if any
 	EncryptedSince uint64                 `protobuf:"varint,34,opt,name=encrypted_since,json=encryptedSince,proto3" json:"encrypted_since,omitempty"` // the sequence of EVENT_ENCRYPTED; 0 if the conversation is not encrypted
 	GroupEntries   uint64                 `protobuf:"varint,35,opt,name=group_entries,json=groupEntries,proto3" json:"group_entries,omitempty"`       // the number of the last entry of its group log
+	Deleted        bool                   `protobuf:"varint,36,opt,name=deleted,proto3" json:"deleted,omitempty"`                                     // with left: the backend has deleted the conversation, so drop its messages
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -6335,6 +6336,13 @@ func (x *State) GetGroupEntries() uint64 {
 		return x.GroupEntries
 	}
 	return 0
+}
+
+func (x *State) GetDeleted() bool {
+	if x != nil {
+		return x.Deleted
+	}
+	return false
 }
 
 // Member is what members see of each other.
@@ -10494,7 +10502,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tNOT_YOURS\x10\x01\x12\n" +
 	"\n" +
 	"\x06HIDDEN\x10\x02\x12\v\n" +
-	"\aEXPIRED\x10\x03\"\x99\b\n" +
+	"\aEXPIRED\x10\x03\"\xb3\b\n" +
 	"\x05State\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12/\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1b.parley.v1.ConversationKindR\x04kind\x12\x14\n" +
@@ -10533,7 +10541,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\vexternal_id\x18! \x01(\tR\n" +
 	"externalId\x12'\n" +
 	"\x0fencrypted_since\x18\" \x01(\x04R\x0eencryptedSince\x12#\n" +
-	"\rgroup_entries\x18# \x01(\x04R\fgroupEntries\"\xa1\x01\n" +
+	"\rgroup_entries\x18# \x01(\x04R\fgroupEntries\x12\x18\n" +
+	"\adeleted\x18$ \x01(\bR\adeleted\"\xa1\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12#\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x1c\n" +
