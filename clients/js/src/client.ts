@@ -19,6 +19,7 @@ import { encodeMetadata } from "./metadata.js";
 import { Mirror } from "./mirror.js";
 import { ownerOf, storeName } from "./owner.js";
 import { pushApi } from "./push.js";
+import type { SearchOptions, SearchResult } from "./search-api.js";
 import { Alone, Tabs, type Link } from "./tabs.js";
 import { ConversationView, kindNumber } from "./views.js";
 import { randomHex, utf8, wellFormed } from "./wire/bytes.js";
@@ -168,6 +169,23 @@ export class Client implements ClientApi {
 
   async history(id: ConversationId, query: HistoryQuery = {}): Promise<Page> {
     return this.#link.call("history", plainId(id), { ...query });
+  }
+
+  /**
+   * Finds messages whose text, caption or file names contain every part of the query. The server searches
+   * plain messages. This device searches encrypted ones, and everything that it holds while it is offline.
+   */
+  async search(query: string, options: SearchOptions = {}): Promise<SearchResult> {
+    const conversation = options.conversation && checked(options.conversation);
+    return (await import("./search.js")).search(this.#link, query, { ...options, conversation });
+  }
+
+  /**
+   * Puts a copy of a message, marked as forwarded, into the outbox of another conversation. Files need a connection.
+   * The server can read what is forwarded from an encrypted conversation to a plain one.
+   */
+  async forward(from: ConversationId, seq: number, to: ConversationId): Promise<Draft> {
+    return (await import("./forward.js")).forward(this, this.#link, checked(from), seq, checked(to));
   }
 
   async edit(id: ConversationId, seq: number, body: string | Uint8Array): Promise<void> {

@@ -1,6 +1,7 @@
 // The client of Parley, for browsers and Node. docs/CLIENT-JS.md is its manual.
 export type * from "./api.js";
 export type * from "./encryption-api.js";
+export type * from "./search-api.js";
 export type {
   AmendmentRecord, Changes, ConversationRecord, DraftRecord, ExtrasRecord, LaneRecord, MemberRecord, MessageRecord, MetaRecord, PolicyRecord, ReactionRecord, Saved, Span,
   Store, TallyRecord,
@@ -8,6 +9,7 @@ export type {
 export { amend, byMessage } from "./amend.js";
 export { ParleyError, StoreError } from "./errors.js";
 export { messageIdOf } from "./ids.js";
+export { matchRanges } from "./match.js";
 export { Client } from "./client.js";
 export { MemoryStore } from "./memory-store.js";
 export { IndexedDBStore } from "./indexeddb-store.js";

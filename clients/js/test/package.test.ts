@@ -8,11 +8,11 @@ import { build } from "esbuild";
 
 const here = process.env.PARLEY_JS!;
 
-test("the bundle is below 40 kB, minified and gzipped", async (t) => {
+test("the bundle is below 44 kB, minified and gzipped", async (t) => {
   const r = await build({ entryPoints: [here + "dist/index.js"], bundle: true, minify: true, format: "esm", write: false });
   const size = gzipSync(r.outputFiles[0]!.contents, { level: 9 }).length;
   t.diagnostic(`${size} bytes`);
-  assert.ok(size < 40_000, `${size} bytes`);
+  assert.ok(size < 44_000, `${size} bytes`);
 });
 
 test("what nobody uses is left out", async () => {
@@ -39,7 +39,7 @@ test("the package has no dependencies, and the lock file no addresses", () => {
 });
 
 test("the public types name no any, and need nothing of Node's", () => {
-  for (const name of ["api", "client", "store", "errors", "memory-store", "indexeddb-store", "index", "web-push", "encryption-api", "encryption", "encryption-node"]) {
+  for (const name of ["api", "search-api", "client", "store", "errors", "memory-store", "indexeddb-store", "index", "web-push", "encryption-api", "encryption", "encryption-node"]) {
     const text = readFileSync(here + `dist/${name}.d.ts`, "utf8").replace(/\/\*[^]*?\*\/|\/\/.*/g, "");
     assert.doesNotMatch(text, /\bany\b/, name);
     assert.doesNotMatch(text, /NodeJS|node:/, name);

@@ -11,6 +11,7 @@ import { messageOf, type Conv } from "./conversation.js";
 import { GovernCalls } from "./govern.js";
 import type { Entry } from "./outbox.js";
 import { pageMax } from "./pull.js";
+import type { Filter, Host, Steps } from "./search.js";
 
 /** How many users one request names. */
 const usersMax = 200;
@@ -123,6 +124,12 @@ export class Calls extends GovernCalls {
     }
   }
 
+  /** Takes one step of a search, whose code is loaded on demand. */
+  async search(step: keyof Steps, filter: Filter, argument: unknown): Promise<unknown> {
+    const host: Host = { core: this.core, ask: (q) => this.ask(q, false), fill: (v, span) => this.#fill(v, span, true) };
+    return (await import("./search.js")).steps[step](host, filter, argument as never);
+  }
+
   previews(ids: readonly string[]): void {
     this.core.pulls.previews(ids);
   }
@@ -180,6 +187,10 @@ export class Calls extends GovernCalls {
 
   async download(id: string, media: string): Promise<Ticket> {
     return ticketOf(await this.ask({ download: { conversation: fromHex(id), media: fromHex(media) } }, true));
+  }
+
+  async forwardFile(id: string, source: string, media: string): Promise<string> {
+    return ticketOf(await this.ask({ forwardFile: { conversation: fromHex(id), source: fromHex(source), media: fromHex(media) } }, false)).media;
   }
 
   // The list

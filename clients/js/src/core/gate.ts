@@ -140,7 +140,7 @@ export class Gate {
   /** Sends a request of the core. */
   ask(s: Session, q: Init<wire.Request>, answer: Answer): void {
     const core = this.#core;
-    const content = q.send ?? q.edit ?? q.react ?? q.upload;
+    const content = q.send ?? q.edit ?? q.react ?? q.upload ?? q.forwardFile;
     const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete)?.conversation;
     const id = conversation ? toHex(conversation) : "";
     if (!id || !core.o.encryption && !(content && this.pins.has(id))) return s.write(q, answer);

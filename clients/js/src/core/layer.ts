@@ -1,7 +1,7 @@
 // The interface between the core and the encryption layer, which is a separate entry point.
 import type { DevicesApi, Encryption, EncryptionApi } from "../encryption-api.js";
 import type { Owner } from "../owner.js";
-import type { Store } from "../store.js";
+import type { MessageRecord, Span, Store } from "../store.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
 import type { Ticket } from "./calls.js";
@@ -53,6 +53,10 @@ export interface LayerCalls extends EncryptionApi, Pick<DevicesApi, "resendReque
   sealFile(id: string, file: Blob, type: string): Promise<Ticket & { readonly blob: Blob }>;
   /** Downloads and decrypts a file. Resolves with undefined if it is from before encryption began. */
   openFile(id: string, media: string): Promise<Blob | undefined>;
+  /** For a search: the sequences that the key store may have a message for, and those that it does not lack. */
+  decryptedRanges(id: string): Promise<{ readonly stored: Span[]; readonly have: Span[] }>;
+  /** For a search: the key store's messages in some spans. `names` are candidates for their authors. */
+  decrypted(id: string, spans: readonly Span[], names: readonly string[]): Promise<MessageRecord[]>;
 }
 
 /** The calls about the user's account. `call` names one for its progress and for `abort`; the argument is a code or a device. */

@@ -20,6 +20,7 @@ import * as incoming from "./incoming.js";
 import { forget, hasExpired, recordOf, recordsAt } from "./plaintext.js";
 import { approve, openRequests } from "./resender.js";
 import { Room, roomRecord, type RoomRecord } from "./room.js";
+import { decrypted, decryptedRanges } from "./search.js";
 import { edit, react, send } from "./sender.js";
 import { OPAQUE, Refused } from "./server.js";
 import { excludedFrom, lackingOf, showTicks } from "./ticks.js";
@@ -247,7 +248,7 @@ export class MlsLayer implements Layer {
     if (q.send) return send(c, room, q.send).finally(() => this.#followUp(room));
     if (q.edit) return edit(c, room, q.edit).finally(() => this.#followUp(room));
     if (q.react) return react(c, room, q.react).finally(() => this.#followUp(room));
-    if (q.upload && !this.#sealed.has(q.upload.sha256!)) throw Refused.as("encrypted", "files must be encrypted in this conversation");
+    if (q.forwardFile || q.upload && !this.#sealed.has(q.upload.sha256!)) throw Refused.as("encrypted", "files must be encrypted in this conversation");
     if (q.history) {
       const page = await c.server.ask(q, "page");
       await this.#translate(s, id, () => incoming.page(c, room, page));
@@ -296,6 +297,8 @@ export class MlsLayer implements Layer {
       return lackingOf(room, seq, await recordOf(room, seq)).flatMap((hash) => room.nameOf(hash) ?? []);
     }),
     excluded: (id, seq) => this.#within(id, async (room) => (seq > 0 ? excludedFrom(room, await recordOf(room, seq)) : [])),
+    decryptedRanges: async (id) => decryptedRanges(this.#room(id)),
+    decrypted: (id, spans, names) => this.#within(id, (room) => decrypted(room, this.#core.meta.user, spans, names)),
     sealFile: async (id, file, type) => {
       if (!/^[ -~]*$/.test(type) || type.length > typeMax) throw new ParleyError("bad_request", `a file's type has at most ${typeMax} ASCII characters`);
       const { key, sha256, blob } = await encryptFile(file);

@@ -1,0 +1,155 @@
+// The steps of a search that need the core. Their arguments and results can be posted to another tab.
+import { ParleyError } from "../errors.js";
+import { isDirect } from "../ids.js";
+import { attachedText, partsOf, rangesOf } from "../match.js";
+import * as ranges from "../ranges.js";
+import type { MatchRange, SearchHit } from "../search-api.js";
+import type { MessageRecord, Span } from "../store.js";
+import { messageView } from "../views.js";
+import { fromHex, toHex } from "../wire/bytes.js";
+import type { Init } from "../wire/codec.js";
+import * as wire from "../wire/schema.js";
+import { messageOf, type Conv } from "./conversation.js";
+import type { Core } from "./core.js";
+import type { LayerCalls } from "./layer.js";
+
+/** How many sequences one step reads from the device. */
+const scanMax = 1_000;
+/** How long a search waits for a connection that is being made. */
+const connectWait = 2_000;
+
+/** A search, with the fields of `wire.SearchMessages`. */
+export interface Filter extends Omit<wire.SearchMessages, "conversation" | "cursor"> {
+  readonly conversation: string;
+}
+
+/** A conversation to search on the device. */
+export interface Scope {
+  readonly id: string;
+  /** The first encrypted sequence, or Infinity. */
+  readonly encrypted: number;
+  /** What the key store may have, and the encrypted messages that the device lacks. */
+  readonly stored: Span[];
+  lacking: Span[];
+  /** The highest sequence that is left to search, and a time in milliseconds after which none of those was sent. */
+  to: number;
+  newest: number;
+}
+
+/** What the steps need. */
+export interface Host {
+  readonly core: Core;
+  ask(request: Init<wire.Request>): Promise<wire.ServerMessage>;
+  /** Reads the newest page of a range into the store. */
+  fill(v: Conv, span: Span): Promise<unknown>;
+}
+
+/** Returns the first encrypted sequence. A server's word on messages from there on counts for nothing. */
+function encryptedFrom(core: Core, id: string): number {
+  return core.conversations.get(id)?.r.encryptedSince || (core.gate.pins.has(id) ? 1 : Infinity);
+}
+
+/** Calls the encryption layer, and resolves with undefined if there is none that works. */
+function layerCall<N extends "decryptedRanges" | "decrypted">(core: Core, name: N, ...[id, ...args]: Parameters<LayerCalls[N]>) {
+  return core.calls.encryption(name, id, ...args).catch(() => core.usable()) as Promise<Awaited<ReturnType<LayerCalls[N]>> | undefined>;
+}
+
+async function isOnline(core: Core): Promise<boolean> {
+  return core.online(core.connection.status === "offline" ? 0 : connectWait).then(() => true, () => false);
+}
+
+async function scopeOf(core: Core, { r }: Conv): Promise<Scope> {
+  const encrypted = encryptedFrom(core, r.id);
+  const keys = encrypted < r.last ? await layerCall(core, "decryptedRanges", r.id) : undefined;
+  let lacking = ranges.missing(keys?.have ?? [], encrypted + 1, r.last);
+  for (const known of core.o.encryption ? [r.hidden, r.held] : []) lacking = lacking.flatMap((span) => ranges.missing(known, ...span));
+  return { id: r.id, encrypted, stored: keys?.stored ?? [], lacking, to: r.last, newest: Infinity };
+}
+
+/** Returns the messages from before encryption that may match, and that the device does not hold. */
+async function plainGap(core: Core, { r }: Conv, f: Filter): Promise<Span | undefined> {
+  const encrypted = encryptedFrom(core, r.id);
+  if (encrypted === Infinity) return [1, r.last];
+  const gap = ranges.missing(r.held, isDirect(r.id) ? 1 : 2, encrypted - 1).at(-1); // a group begins with the event of its creation
+  const [next] = gap && f.since ? await core.store.messages(r.id, gap[1] + 1, r.last, 1) : [];
+  return next && next.at < f.since ? undefined : gap;
+}
+
+/** Decides what is searched where. The server gets the query only if it has something to search. */
+async function plan({ core, fill }: Host, f: Filter, deviceOnly: boolean): Promise<{ scopes: Scope[]; server: boolean }> {
+  core.usable();
+  const one = core.conversations.get(f.conversation);
+  if (f.conversation && !one) throw new ParleyError("unknown", `unknown conversation ${f.conversation}`);
+  const all = one ? [one] : [...core.conversations.values()].filter((v) => v.stated).sort((a, b) => b.r.active - a.r.active);
+  await core.settled();
+  if (one && !deviceOnly && core.gate.pins.has(one.r.id)) {
+    // One page shows whether the user can read anything from before encryption, and is often all of it.
+    const gap = await plainGap(core, one, f);
+    if (gap && await isOnline(core)) await fill(one, [1, gap[1]]);
+    await core.settled();
+  }
+  let server = !one && !core.session?.synced && all.length === 0;
+  for (const v of all) server ||= !!(await plainGap(core, v, f));
+  const scopes: Scope[] = [];
+  for (const v of all) scopes.push(await scopeOf(core, v));
+  return { scopes, server: server && !deviceOnly };
+}
+
+function hitOf(core: Core, m: MessageRecord, text: string, found: readonly MatchRange[]): SearchHit {
+  return { conversation: m.conversation, message: messageView(m, core.meta.user), text, ranges: found };
+}
+
+/** Asks the server for one page. It resolves with undefined if the server is unreachable or cannot search. */
+async function ask(host: Host, f: Filter, cursor: Uint8Array): Promise<(Omit<wire.SearchPage, "hits"> & { hits: SearchHit[] }) | undefined> {
+  const { core } = host;
+  if (!(await isOnline(core))) return undefined;
+  const reply = await host.ask({ searchMessages: { ...f, conversation: fromHex(f.conversation), cursor } }).catch((e: ParleyError) => {
+    if (!["network", "interrupted", "unsupported"].includes(e.code)) throw e;
+  });
+  const page = reply?.searchPage;
+  return page && {
+    ...page,
+    hits: page.hits.flatMap(({ message: w, text, ranges: at }) => {
+      const id = w ? toHex(w.conversation) : "";
+      if (!w || w.seq >= encryptedFrom(core, id)) return [];
+      w.reactions = w.reactions.filter((r) => !/^🔒\w{32}$/u.test(r.emoji)); // encrypted, on an older message
+      return hitOf(core, messageOf(id, w), text, at.flatMap((end, i): MatchRange[] => (i % 2 ? [[at[i - 1]!, end]] : [])));
+    }),
+  };
+}
+
+function searchedText(m: MessageRecord, f: Filter): string {
+  if (m.deleted || "streaming" in m && m.streaming || f.sender && m.from !== f.sender || f.kind && m.kind !== f.kind) return "";
+  if (m.at < f.since || f.until && m.at >= f.until) return "";
+  return m.kind === wire.KIND_TEXT ? m.text ?? "" : m.kind >= wire.KIND_IMAGE && m.kind <= wire.KIND_DOCUMENT && m.data ? attachedText(m.data) : "";
+}
+
+/** Searches the next messages of a conversation, backwards, in the core's store and in the key store. */
+async function scan({ core }: Host, f: Filter, s: Scope & { from: number }): Promise<Pick<Scope, "to" | "newest"> & { hits: SearchHit[]; unreadable: number[] }> {
+  core.usable();
+  await core.settled();
+  const r = core.conversations.get(s.id)?.r;
+  const to = Math.max(...[r?.held ?? [], s.stored].map((spans) => ranges.top(ranges.within(spans, s.from, s.to))));
+  if (!r || to === 0) return { to: 0, newest: 0, hits: [], unreadable: [] };
+  const from = Math.max(to - scanMax + 1, s.from);
+  const { held } = r;
+  const all = (await core.store.messages(s.id, from, to, scanMax)).filter((m) => ranges.run(held, m.seq));
+  const rest = ranges.missing(held, from, to).flatMap((span) => ranges.within(s.stored, ...span));
+  if (rest.length > 0) all.push(...(await layerCall(core, "decrypted", s.id, rest, [f.sender, ...r.members.map((m) => m.user)])) ?? []);
+  all.sort((a, b) => b.seq - a.seq);
+
+  const parts = partsOf(f.query);
+  const out = { to: from - 1, newest: s.newest, hits: [] as SearchHit[], unreadable: [] as number[] };
+  for (const m of all) {
+    if (ranges.run(r.hidden, m.seq)) continue;
+    if (m.unreadable === "history") out.unreadable.push(m.seq);
+    out.newest = m.at / 1000;
+    const text = searchedText(m, f);
+    const found = text ? rangesOf(parts, text) : [];
+    if (found.length > 0 && out.hits.push(hitOf(core, m, text, found)) === f.limit) return { ...out, to: m.seq - 1 };
+  }
+  return out;
+}
+
+export const steps = { plan, ask, scan };
+export type Steps = typeof steps;
