@@ -19,7 +19,7 @@ func withDeviceRequests(all map[string]*Request) map[string]*Request {
 		"group_log_notes":   {Id: 75, GroupLog: &GetGroupLog{Conversation: conversation, From: 11, Notes: true}},
 		"report_quotes":     {Id: 76, Report: &Report{Conversation: conversation, Seqs: []uint64{41, 42}, Quotes: []string{"", "Grüße"}}},
 	})
-	return all
+	return withSearchRequests(all)
 }
 
 // withDeviceMessages adds the replies to those requests.
@@ -33,5 +33,5 @@ func withDeviceMessages(all map[string]*ServerMessage) map[string]*ServerMessage
 
 		"welcome_cannot_encrypt": {Welcome: &Welcome{User: "ann", CannotEncrypt: true}},
 	})
-	return all
+	return withSearchMessages(all)
 }
