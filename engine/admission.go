@@ -506,6 +506,7 @@ func (e *Engine) Look(ctx context.Context, at parley.PartitionID, id parley.Conv
 	c.pins++
 	p.waiting[c] = append(p.waiting[c], waiter{look: l})
 	p.mu.Unlock()
+	noteLoad(ctx, p, id)
 	if err := e.stepUntil(func() bool { return len(l.shown) > 0 }); err != nil {
 		return p.goFrom(l, err)
 	}

@@ -210,6 +210,7 @@ func newAPI() *API {
 	a.registerPeople()
 	a.registerOperators()
 	a.registerReports()
+	a.registerSearch()
 	a.registerMedia()
 	pushRoutes{a}.register()
 	feedRoutes{a}.register()

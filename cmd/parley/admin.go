@@ -61,6 +61,7 @@ or any item in it, fails.`,
 		o.getCommand("conversation ID", "Show a conversation, without its messages", "a conversation ID", "/conversations/%s"),
 		o.exportCommand(), o.reportsCommand(), o.eventsCommand(),
 	)
+	cmd.AddCommand(o.searchCommand())
 	cmd.AddCommand(o.manageCommands()...)
 	return cmd
 }

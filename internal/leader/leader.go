@@ -10,6 +10,7 @@
 //   - people: sessions, devices, profiles, presence and typing
 //   - deliver: pushes, and the followers of channels
 //   - send: sends and acknowledgements
+//   - search: message search
 //   - request: all other requests
 package leader
 
@@ -30,6 +31,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/lastseen"
 	"github.com/parleychat/parley/internal/leader/people"
 	"github.com/parleychat/parley/internal/leader/request"
+	"github.com/parleychat/parley/internal/leader/search"
 	"github.com/parleychat/parley/internal/leader/send"
 	"github.com/parleychat/parley/internal/leader/status"
 	"github.com/parleychat/parley/internal/leader/watch"
@@ -75,6 +77,7 @@ type Options struct {
 type Leader struct {
 	Replies   *work.Replier
 	Pool      *work.Pool
+	Searches  *work.Pool
 	Seen      *lastseen.Tracker
 	Status    *status.Source
 	Watches   *watch.Table
@@ -101,6 +104,8 @@ func Start(o Options) *Leader {
 	s, directory := o.Service, chat.DirectoryOf(o.Service)
 	l := &Leader{hook: o.Hook, Replies: work.NewReplier(o.Sockets, o.Leadership, o.Logger)}
 	l.Pool = work.NewPool(l.Replies, o.Pool)
+	l.Searches = work.NewPool(l.Replies, request.SearchPool)
+	search.Serve(l.Searches.Context(), s)
 	l.Seen = lastseen.NewTracker(s, o.LastSeenMax)
 	l.Status = status.NewSource(status.Options{
 		Registry: o.Registry, LastSeen: l.Seen.LastSeen, Peers: chat.PeersOf(s), Directory: directory, SubscribedMax: o.WatchedMax,
@@ -126,6 +131,7 @@ func Start(o Options) *Leader {
 	})
 	l.Requests = request.NewDispatcher(request.Options{
 		Service: s, Pool: l.Pool, Audience: l.Audience, Badges: l.Badges, Files: l.Files, Groups: l.Groups, Keys: l.Keys,
+		Searches: l.Searches,
 		Presence: l.Presence, Typing: &people.Typing{Options: common}, Profiles: l.Profiles, Devices: l.Devices,
 	})
 	l.Sends = send.NewPath(send.Options{
@@ -167,10 +173,12 @@ func (l *Leader) Ended(session wire.SessionID, u parley.UserID, device parley.De
 
 // Close stops all goroutines; see cluster.Router.Close.
 func (l *Leader) Close() {
-	l.Pool.Close(func() {
-		if l.hook != nil {
-			l.hook.Drain()
-		}
+	l.Searches.Close(func() { // nested, so that both pools finish their queues at once
+		l.Pool.Close(func() {
+			if l.hook != nil {
+				l.hook.Drain()
+			}
+		})
 	})
 	l.Deliverer.Close()
 	l.Status.Close()

@@ -74,6 +74,14 @@ func (c Conversation) withGroupState(since parley.Seq) Conversation {
 	return out
 }
 
+// EncryptedSince returns the sequence of parley.EventEncrypted, or 0 if there is none.
+func (c Conversation) EncryptedSince() parley.Seq {
+	if !c.Encrypted() {
+		return 0
+	}
+	return c.Group().since()
+}
+
 func (g GroupState) since() parley.Seq { return parley.Seq(u40(g[atSince:])) }
 
 // Flag reports whether a flag is set.

@@ -23,6 +23,7 @@ import (
 type Options struct {
 	Service  *chat.Service
 	Pool     *work.Pool
+	Searches *work.Pool // see SearchPool
 	Audience *deliver.Audience
 	Badges   *badge.Cache
 	Files    *attach.Files
@@ -74,6 +75,8 @@ func (d *Dispatcher) Submit(session wire.SessionID, who parley.Identity, q *wire
 	switch {
 	case q.Typing != nil:
 		return d.opts.Typing.Submit(session, who, q)
+	case q.SearchMessages != nil:
+		return d.opts.Searches.Submit(session, who, q, d.Handle)
 	case q.Watch != nil:
 		return d.opts.Presence.SubmitWatch(session, who, q)
 	}

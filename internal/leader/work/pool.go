@@ -3,6 +3,7 @@
 package work
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -34,6 +35,8 @@ type Job struct {
 // Options are the limits of a pool. cluster.Options describes them.
 type Options struct {
 	Workers, QueueMax, UserQueueMax int
+	// UserWorkers is how many workers one user may occupy. Default: a quarter of them.
+	UserWorkers int
 }
 
 // Pool is a fixed number of workers with a bounded queue, which users share fairly.
@@ -53,8 +56,9 @@ type Pool struct {
 	loops    sync.WaitGroup
 	closed   chan struct{} // closed when the workers have ended
 
-	mu     sync.Mutex // guards below, and the closing of jobs
-	shares map[parley.UserID]share
+	mu      sync.Mutex // guards below, and the closing of jobs
+	shares  map[parley.UserID]share
+	closing bool
 }
 
 // share is one user's part of the queue and of the workers.
@@ -138,13 +142,13 @@ func (p *Pool) work() {
 	}
 }
 
-// mayRun reports whether a job may run now, and holds it otherwise. One user occupies at most a
-// quarter of the workers.
+// mayRun reports whether a job may run now, and holds it otherwise. One user occupies at most
+// Options.UserWorkers workers.
 func (p *Pool) mayRun(j *Job) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.shares[j.Who.User]
-	may := s.running < max(p.opts.Workers/4, 1)
+	may := s.running < cmp.Or(p.opts.UserWorkers, max(p.opts.Workers/4, 1))
 	if may {
 		s.queued, s.running = s.queued-1, s.running+1
 	} else {
@@ -244,8 +248,9 @@ const closeWait = time.Second
 // It may be called more than once.
 func (p *Pool) Close(drain func()) {
 	p.mu.Lock()
-	again := p.replies.stopping.Swap(true)
-	if !again {
+	p.replies.stopping.Store(true)
+	again := p.closing
+	if p.closing = true; !again {
 		close(p.jobs)
 	}
 	p.mu.Unlock()

@@ -1,0 +1,124 @@
+package search
+
+import (
+	"context"
+	"fmt"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+)
+
+// Limits of the searches that run at once.
+const (
+	runningMax = 32 // in the process
+	userMax    = 1  // of a user, at one shard
+	backendMax = 4  // of a tenant's backend, at one shard
+)
+
+// A search measures its work in bytes of text, which saves reading the clock for each message.
+const (
+	sliceWork        = 32 << 10 // between two rests: about 0.2 ms
+	messageWork      = 48       // besides the body
+	conversationWork = 1 << 10
+	hitWork          = 8 // for each byte
+)
+
+const (
+	// cpuShare says that searches get one in this many CPU cycles when they compete.
+	cpuShare = 8
+	// sliceMax limits the time that one slice is charged. The rest was spent waiting for a disk or a CPU.
+	sliceMax = time.Millisecond
+	// busyFor is how long after a write the store counts as busy.
+	busyFor = 100 * time.Millisecond
+)
+
+// limiter admits searches, and shares out their CPU time.
+type limiter struct {
+	mu      sync.Mutex // guards below
+	callers map[caller]int
+	running int
+	free    time.Time // when the slices so far are paid for
+}
+
+type caller struct {
+	service *chat.Service
+	who     parley.Identity // without a user for the backend
+}
+
+// process is the only limiter, because the socket, the REST API and all shards of a node share its CPUs.
+var process = &limiter{callers: make(map[caller]int)}
+
+func (l *limiter) admit(s *chat.Service, q *Query) (leave func(), err error) {
+	c, limit, whose := caller{s, q.By}, userMax, "user"
+	if q.Backend {
+		c.who.User, limit, whose = parley.UserID{}, backendMax, "backend"
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.callers[c] >= limit {
+		return nil, fmt.Errorf("%w: limit of %d concurrent message searches for one %s reached; retry later", parley.Overloaded, limit, whose)
+	}
+	if l.running >= runningMax {
+		return nil, fmt.Errorf("%w: limit of %d concurrent message searches reached; retry later", parley.Overloaded, runningMax)
+	}
+	l.callers[c]++
+	l.running++
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.running--
+		if l.callers[c]--; l.callers[c] == 0 {
+			delete(l.callers, c)
+		}
+	}, nil
+}
+
+// charge books a slice of work, and returns how long the search must rest. Searches take turns in
+// the order of their charges. A search that has an idle store to itself does not rest.
+func (l *limiter) charge(began, now time.Time, busy bool) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !busy && l.running <= 1 {
+		return 0
+	}
+	worked := min(now.Sub(began), sliceMax)
+	if paid := now.Add(-worked); l.free.Before(paid) {
+		l.free = paid
+	}
+	l.free = l.free.Add(worked * cpuShare / time.Duration(runtime.GOMAXPROCS(0)))
+	return l.free.Sub(now)
+}
+
+// pace makes one search work in short slices, so that sends never wait long for a CPU.
+type pace struct {
+	limiter *limiter
+	service *chat.Service
+	began   time.Time // the current slice
+	work    int       // in it
+}
+
+func (l *limiter) pace(s *chat.Service) pace { return pace{limiter: l, service: s, began: time.Now()} }
+
+func (p *pace) worked(ctx context.Context, work int) {
+	if p.work += work; p.work >= sliceWork {
+		p.rest(ctx)
+	}
+}
+
+// rest ends a slice.
+func (p *pace) rest(ctx context.Context) {
+	now := time.Now()
+	busy := now.Sub(time.UnixMicro(p.service.Engine().Floor())) < busyFor
+	if d := p.limiter.charge(p.began, now, busy); d > 0 {
+		select {
+		case <-time.After(d):
+		case <-ctx.Done():
+		}
+	} else {
+		runtime.Gosched()
+	}
+	p.began, p.work = time.Now(), 0
+}

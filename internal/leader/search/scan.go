@@ -1,0 +1,207 @@
+package search
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/text/match"
+)
+
+// The budget of a request at one shard, besides its time.
+const (
+	messagesMax      = 50_000
+	conversationsMax = 500
+)
+
+// chunk is how many messages are read at once. The engine reads forwards, and a search backwards.
+const chunk = 256
+
+// scanner does one part.
+type scanner struct {
+	service *chat.Service
+	matcher *match.Matcher
+	query   Query
+	pace    pace
+	result
+
+	deadline                time.Time
+	messages, conversations int              // read so far
+	found                   []parley.Message // in the current chunk
+}
+
+// scan reads this shard's conversations from a position to the end of its pass, or of the budget.
+func scan(ctx context.Context, s *chat.Service, m *match.Matcher, p part) (result, error) {
+	x := &scanner{service: s, matcher: m, query: p.Query, pace: process.pace(s), result: result{At: p.At, Bytes: p.Bytes}, deadline: time.Now().Add(p.Time)}
+	defer x.pace.rest(ctx)
+	ctx, giveBack := engine.BorrowRows(ctx)
+	defer giveBack()
+	if x.At.Seq != 0 {
+		if err := x.conversation(ctx); err != nil || x.Spent || !x.query.Conversation.IsZero() {
+			return x.result, err
+		}
+	}
+	list, next, err := x.list(ctx)
+	if err != nil {
+		return result{}, err
+	}
+	for _, key := range list {
+		giveBack()
+		if x.Spent = x.spent(); x.Spent {
+			return x.result, nil
+		}
+		x.At.Partition, x.At.Conversation, x.At.Seq = key.Partition, key.Conversation, newest
+		if err := x.conversation(ctx); err != nil || x.Spent {
+			return x.result, err
+		}
+	}
+	if x.Spent = next != nil; x.Spent {
+		x.At.Partition, x.At.Conversation = next.Partition, next.Conversation
+	} else {
+		x.At = x.At.startOf(own(s).To)
+	}
+	return x.result, nil
+}
+
+// spent reports whether the part must end. It is false before anything was read, unless the page is full.
+func (x *scanner) spent() bool {
+	return x.full() || x.messages >= messagesMax || x.conversations >= conversationsMax || x.conversations > 0 && !time.Now().Before(x.deadline)
+}
+
+func (x *scanner) full() bool { return len(x.Page.Hits) >= x.query.Limit || x.Bytes <= 0 }
+
+// list returns this shard's conversations after the position. If it has more, they come after next.
+func (x *scanner) list(ctx context.Context) (list []engine.Position, next *engine.Position, err error) {
+	s, by, after := x.service, x.query.By, engine.Position{Partition: x.At.Partition, Conversation: x.At.Conversation}
+	var ids []parley.ConversationID
+	if by.User.IsZero() {
+		cursor := append(binary.LittleEndian.AppendUint16(nil, uint16(after.Partition)), after.Conversation[:]...)
+		if ids, cursor, err = (chat.Admin{Service: s, Tenant: by.Tenant}).Conversations(ctx, cursor, conversationsMax); len(cursor) > 0 {
+			next = &engine.Position{Partition: parley.PartitionID(binary.LittleEndian.Uint16(cursor)), Conversation: parley.ConversationID(cursor[2:])}
+		}
+	} else {
+		ids, err = s.Conversations(ctx, by)
+	}
+	list, partitions := make([]engine.Position, 0, len(ids)), own(s)
+	for _, c := range ids {
+		key := engine.Position{Partition: s.Engine().Partition(by.Tenant, c), Conversation: c}
+		if partitions.Has(key.Partition) && compareKeys(key, after) > 0 {
+			list = append(list, key)
+		}
+	}
+	slices.SortFunc(list, compareKeys)
+	return list, next, err
+}
+
+// conversation reads backwards from the position to the end of the pass's window, or of the budget.
+func (x *scanner) conversation(ctx context.Context) error {
+	x.conversations++
+	x.pace.worked(ctx, conversationWork)
+	one := !x.query.Conversation.IsZero()
+	history, err := chat.NewScan(ctx, x.service, x.query.By, x.At.Conversation)
+	if errors.Is(err, parley.NotMember) && !one { // a channel that the user has left, for example
+		x.At.Seq = 0
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if history.Encrypted && x.At.Pass == 0 && x.At.Seq == newest {
+		x.Page.Encrypted = append(x.Page.Encrypted, x.At.Conversation)
+	}
+	window := history.Range
+	if !one {
+		window = x.At.window(window)
+	}
+	for x.At.Seq = min(x.At.Seq, window.To); x.At.Seq >= window.From; {
+		last, err := x.chunk(ctx, &history, parley.SeqRange{From: max(window.From, x.At.Seq-min(x.At.Seq, chunk)+1), To: x.At.Seq})
+		if err != nil || last {
+			x.At.Seq = 0
+			return err
+		}
+		if x.Spent = x.At.Seq >= window.From && (x.full() || x.messages >= messagesMax || !time.Now().Before(x.deadline)); x.Spent {
+			return nil
+		}
+	}
+	x.At.Seq, x.At.Deeper = 0, x.At.Deeper || window.From > history.Range.From
+	return nil
+}
+
+// chunk adds the hits in a range to the page, newest first, and moves the position below what it
+// has dealt with. last says that no older message of the conversation is wanted.
+func (x *scanner) chunk(ctx context.Context, history *chat.Scan, want parley.SeqRange) (last bool, err error) {
+	q := &x.query
+	x.messages += int(want.Len())
+	from := want.From
+	if !q.Archive {
+		if from, err = x.firstLocal(ctx, want); err != nil {
+			return false, err
+		}
+	}
+	x.found = x.found[:0]
+	err = history.Read(ctx, parley.SeqRange{From: from, To: want.To}, func(m *parley.Message) {
+		x.pace.worked(ctx, messageWork+len(m.Body))
+		if m.At.Before(q.Since) {
+			last = true // times never decrease within a conversation
+		} else if x.wants(m) {
+			if len(x.found) == q.Limit-len(x.Page.Hits) {
+				x.found = x.found[1:]
+			}
+			x.found = append(x.found, *m)
+			x.found[len(x.found)-1].Body = bytes.Clone(m.Body)
+		}
+	})
+	if err != nil {
+		return false, err
+	}
+	for _, m := range slices.Backward(x.found) {
+		if x.At.Seq = m.Seq; x.add(ctx, &m) {
+			x.At.Seq--
+		}
+		if x.full() {
+			return false, nil
+		}
+	}
+	x.At.Seq, x.Page.Archived = want.From-1, x.Page.Archived || from > want.From && !last
+	return last || from > want.From, nil
+}
+
+func (x *scanner) wants(m *parley.Message) bool {
+	q := &x.query
+	return (q.Kind == 0 || m.Kind == q.Kind) && (q.Sender.IsZero() || m.From == q.Sender) &&
+		(q.Until.IsZero() || m.At.Before(q.Until)) && x.matcher.Message(m.Kind, m.Body)
+}
+
+// add puts a hit on the page, or marks the page as full.
+func (x *scanner) add(ctx context.Context, m *parley.Message) bool {
+	const fixed, name = 256, 32 // about the bytes of the other fields, and of a user
+	text, item, first := match.Text(m.Kind, m.Body), chat.Item{Message: *m}, x.Bytes == pageBytesMax
+	if x.Bytes -= fixed + item.Bytes() + len(text) + name*len(m.Mentions); x.Bytes < 0 && !first {
+		return false
+	}
+	x.Page.Hits = append(x.Page.Hits, Hit{*m, text, match.UTF16(text, x.matcher.Ranges(text))})
+	x.pace.worked(ctx, hitWork*len(text))
+	return true
+}
+
+// firstLocal returns the first sequence of a range that is not in the archive, or the one after the range.
+func (x *scanner) firstLocal(ctx context.Context, want parley.SeqRange) (_ parley.Seq, failed error) {
+	local := func(i int) bool {
+		away, err := x.service.Engine().Away(ctx, x.At.Partition, x.At.Conversation, want.From+parley.Seq(i))
+		if err != nil {
+			failed = err
+		}
+		return !away
+	}
+	archived := 0
+	if !local(0) {
+		archived = sort.Search(int(want.Len()), local)
+	}
+	return want.From + parley.Seq(archived), failed
+}
