@@ -160,9 +160,13 @@ func (f *Folder) fetchAway(w http.ResponseWriter, r *http.Request, record *Recor
 	return nil
 }
 
-// fetchedByScript reports whether a page's script asks for an opaque file, as it does to decrypt one.
+// fetchedByScript reports whether a page's script asks for an opaque file, as it does to decrypt one,
+// or says with ?relay that it reads the file, as it does to forward one to an encrypted conversation.
 // The page's Content-Security-Policy and the store's CORS rules would stop it at a redirect.
 func fetchedByScript(w http.ResponseWriter, r *http.Request, record *Record) bool {
+	if r.URL.Query().Has("relay") {
+		return true
+	}
 	if record.Type != "application/octet-stream" {
 		return false
 	}

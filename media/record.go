@@ -130,18 +130,26 @@ func (f *Folder) Upload(file *File) (Ticket, error) {
 	if err == nil && file.IsPicture() {
 		err = checkPicture(t, file.Size)
 	}
-	switch {
-	case err != nil:
+	if err == nil {
+		err = f.checkSize(file.Size)
+	}
+	if err != nil {
 		return Ticket{}, err
-	case file.Size < 1:
-		return Ticket{}, fmt.Errorf("%w: invalid attachment size %d", parley.BadRequest, file.Size)
-	case file.Size > f.opts.SizeMax:
-		f.counters.refusedSize.Add(1)
-		return Ticket{}, fmt.Errorf("%w: attachment is %d bytes, the limit is %d", parley.TooLarge, file.Size, f.opts.SizeMax)
 	}
 	g := grant{file: *file}
 	g.file.Type = t
 	return f.admit(&g)
+}
+
+func (f *Folder) checkSize(size int64) error {
+	switch {
+	case size < 1:
+		return fmt.Errorf("%w: invalid attachment size %d", parley.BadRequest, size)
+	case size > f.opts.SizeMax:
+		f.counters.refusedSize.Add(1)
+		return fmt.Errorf("%w: attachment is %d bytes, the limit is %d", parley.TooLarge, size, f.opts.SizeMax)
+	}
+	return nil
 }
 
 // admit completes and signs the grant for an upload, if disk space and the daily quota allow it.

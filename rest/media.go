@@ -16,6 +16,7 @@ func (a *API) registerMedia() {
 	upload.Description = "Returns a signed URL. Upload the file to it with PUT. The file is kept once a message refers to it."
 	forUsers(a, upload, a.upload)
 	forUsers(a, toConversation.get(files+"/{media}", "download-media", "Download an attachment"), a.download)
+	a.registerForwardFile()
 	picture := toCaller.post("/me/picture", "upload-picture", "Start a profile picture upload")
 	picture.Description = "Returns a signed URL. Upload the image to it with PUT, then set the profile's picture to `media:` followed by the returned ID."
 	forUsers(a, picture, func(ctx context.Context, who parley.Identity, in *struct{ Body Upload }) (*content[Ticket], error) {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
@@ -37,6 +38,8 @@ type Files struct {
 	groups  chat.Groups
 	pool    *work.Pool
 	logger  *slog.Logger
+
+	forwards atomic.Int32 // workers that are copying a file
 }
 
 // Start returns the files of a store, which may be nil, and sweeps it until the pool closes.
@@ -48,6 +51,7 @@ func Start(store Store, s *chat.Service, pool *work.Pool, logger *slog.Logger) *
 	pool.Loop(f.sweep)
 	if peers := chat.PeersOf(s); peers != nil {
 		pictureCall.Handle(peers, f.localPicture)
+		readableCall.Handle(peers, f.readable)
 	}
 	return f
 }

@@ -120,6 +120,8 @@ func (r route) request(w *world) restRequest {
 		q.body = object{"messages": list{w.seq + 1}}
 	case "upload-media", "upload-picture":
 		q.body = describeFile(png)
+	case "forward-media":
+		q.body = object{"source": w.group, "media": w.media}
 	case "set-push-address":
 		q.body = subscription(webAddress())
 	case "replay-consumer":

@@ -85,6 +85,7 @@ func socketExamples(w *world, s *socket) []socketExample {
 		{writes, &wire.Request{Join: &wire.Join{Code: w.code}}},
 		{writes, &wire.Request{Report: &wire.Report{Conversation: c, Seqs: []uint64{w.seq + 1}}}},
 		{writes, &wire.Request{Upload: &wire.Upload{Conversation: c, Size: 1, Type: "image/png", Sha256: make([]byte, 32)}}},
+		{writes, &wire.Request{ForwardFile: &wire.ForwardFile{Conversation: c, Source: c, Media: idBytes(w.media)}}},
 		{removes, &wire.Request{ChangeMembers: &wire.ChangeMembers{Conversation: c, Add: names(w.cem)}}},
 		{removes, &wire.Request{SetRole: &wire.SetRole{Conversation: c, User: bob, Role: wire.Role_ROLE_OWNER}}},
 		{removes, &wire.Request{RevokeDevice: &wire.RevokeDevice{Device: w.device[:]}}},
