@@ -72,7 +72,7 @@ var layers = map[string][]string{
 	"internal/userfile":                {},
 	"engine":                           {"internal/cluster/clock", "internal/cluster/shard", "internal/pebblecheck", "wal", "tiering/segment", "tiering/object", "internal/durable", "internal/offheap", "internal/prefetch", "internal/timing"},
 	"backup":                           {"internal/access/revocation", "engine", "wal", "tiering/object", "internal/durable"},
-	"client":                           {"wire", "client/internal/journal", "client/internal/layer"},
+	"client":                           {"wire", "client/internal/journal", "client/internal/layer", "internal/text/match"},
 	"client/internal/archive":          {"wire"},
 	"client/internal/journal":          {},
 	"client/internal/layer":            {"wire"},

@@ -222,23 +222,7 @@ func (c *Client) History(ctx context.Context, id parley.ConversationID, r parley
 			return messages, err
 		}
 		hole := holes[len(holes)-1]
-		filled := false
-		q := &wire.History{Conversation: id[:], From: uint64(hole.From), To: uint64(hole.To), Backward: true, Limit: pageMax}
-		amended := parley.Version(0)
-		ask := func() *wire.Request {
-			if v := c.conversations[id]; v != nil {
-				amended = v.Amended
-			}
-			return &wire.Request{History: proto.Clone(q).(*wire.History)}
-		}
-		err = c.callAs(ctx, ask, true, func(m *wire.ServerMessage) {
-			if v := c.conversations[id]; v != nil && m.Page != nil && v.Incarnation == c.meta.Incarnation {
-				c.takePage(v, m.Page)
-				v.heldAsOf(amended)
-				c.wantPull(v)
-				filled = ranges(v.Held).missing(hole).size() < hole.Len()
-			}
-		})
+		filled, err := c.readHole(ctx, id, hole)
 		if err != nil {
 			return nil, err
 		}
@@ -246,4 +230,25 @@ func (c *Client) History(ctx context.Context, id parley.ConversationID, r parley
 			return messages, fmt.Errorf("client: history of %v from %d to %d: server returned an empty page: %w", id, hole.From, hole.To, parley.Unavailable)
 		}
 	}
+}
+
+// readHole reads the newest page of a range into the store, and reports whether it brought anything.
+func (c *Client) readHole(ctx context.Context, id parley.ConversationID, hole parley.SeqRange) (filled bool, err error) {
+	q := &wire.History{Conversation: id[:], From: uint64(hole.From), To: uint64(hole.To), Backward: true, Limit: pageMax}
+	amended := parley.Version(0)
+	ask := func() *wire.Request {
+		if v := c.conversations[id]; v != nil {
+			amended = v.Amended
+		}
+		return &wire.Request{History: proto.Clone(q).(*wire.History)}
+	}
+	err = c.callAs(ctx, ask, true, func(m *wire.ServerMessage) {
+		if v := c.conversations[id]; v != nil && m.Page != nil && v.Incarnation == c.meta.Incarnation {
+			c.takePage(v, m.Page)
+			v.heldAsOf(amended)
+			c.wantPull(v)
+			filled = ranges(v.Held).missing(hole).size() < hole.Len()
+		}
+	})
+	return filled, err
 }

@@ -33,6 +33,12 @@ type Layer interface {
 	Upload(id parley.ConversationID, mediaType string, file io.Reader, put func([]byte) (parley.MediaID, error)) (parley.MediaID, error)
 	// Download returns the plaintext of a message's attachment. It takes over closing the file.
 	Download(id parley.ConversationID, seq parley.Seq, media parley.MediaID, file io.ReadCloser) (io.ReadCloser, error)
+	// Since returns the lowest sequence at which a conversation was seen to start encryption, or 0.
+	Since(parley.ConversationID) parley.Seq
+	// Coverage returns the sequences that the key store may have a message for, and those that it lacks.
+	Coverage(parley.ConversationID) (stored parley.SeqRange, lacking []parley.SeqRange, err error)
+	// Decrypted returns the readable messages of a range, without reactions. Names are candidates for their authors.
+	Decrypted(id parley.ConversationID, r parley.SeqRange, names []string) ([]*wire.Message, error)
 	// Erase removes an erased user's name from the layer's records about people.
 	Erase(user string) error
 	// Leave begins to log out: it stops confirming messages, and updates the backup.
