@@ -43,6 +43,9 @@ const chatCommands = `  /to NAME               open the direct conversation with
   /who                   list the other members and their presence
   /list                  list conversations with their unread counts
   /history [N]           show the last N messages (default 20)
+  /search TEXT           search the messages of all conversations
+  /find TEXT             search the open conversation
+  /more                  show the next hits of the search
   /reply N TEXT          reply to message N
   /edit N TEXT           edit your message N
   /delete N              delete message N for everyone

@@ -32,6 +32,8 @@ type chatSession struct {
 	open  parley.ConversationID
 	shown map[parley.ConversationID]*chatShown
 
+	searched *chatSearch // set while a search has more pages
+
 	explicit bool // only a command may open a conversation; see openToAnswer
 
 	picture func(string) // shows a text as a QR code
@@ -335,6 +337,10 @@ func (s *chatSession) do(line string) error {
 		return nil
 	case "/history":
 		return s.history(ctx, rest)
+	case "/search", "/find":
+		return s.search(ctx, words[0], strings.Join(rest, " "))
+	case "/more":
+		return s.showHits(ctx)
 	case "/retry":
 		return s.retry()
 	case "/rename":
