@@ -17,6 +17,8 @@ import type { LayerCalls } from "./layer.js";
 const scanMax = 1_000;
 /** How long a search waits for a connection that is being made. */
 const connectWait = 2_000;
+/** How many pages from before encryption are read to find out whether the server has anything to search. */
+const probeMax = 50;
 
 /** A search, with the fields of `wire.SearchMessages`. */
 export interface Filter extends Omit<wire.SearchMessages, "conversation" | "cursor"> {
@@ -40,8 +42,8 @@ export interface Scope {
 export interface Host {
   readonly core: Core;
   ask(request: Init<wire.Request>): Promise<wire.ServerMessage>;
-  /** Reads the newest page of a range into the store. */
-  fill(v: Conv, span: Span): Promise<unknown>;
+  /** Reads the newest page of a range into the store, and resolves with whether it brought anything. */
+  fill(v: Conv, span: Span): Promise<boolean>;
 }
 
 /** Returns the first encrypted sequence. A server's word on messages from there on counts for nothing. */
@@ -75,19 +77,25 @@ async function plainGap(core: Core, { r }: Conv, f: Filter): Promise<Span | unde
   return next && next.at < f.since ? undefined : gap;
 }
 
+/** Reads back from the start of encryption until a message shows. A member who joined later finds none, and need not ask the server. */
+async function probe({ core, fill }: Host, v: Conv, f: Filter): Promise<void> {
+  for (let pages = 0; pages < probeMax; pages++) {
+    const gap = await plainGap(core, v, f);
+    if (!gap || (await core.store.messages(v.r.id, 1, encryptedFrom(core, v.r.id) - 1, 1)).length > 0) return;
+    if (!(await isOnline(core)) || !(await fill(v, gap))) return;
+    await core.settled();
+  }
+}
+
 /** Decides what is searched where. The server gets the query only if it has something to search. */
-async function plan({ core, fill }: Host, f: Filter, deviceOnly: boolean): Promise<{ scopes: Scope[]; server: boolean }> {
+async function plan(host: Host, f: Filter, deviceOnly: boolean): Promise<{ scopes: Scope[]; server: boolean }> {
+  const { core } = host;
   core.usable();
   const one = core.conversations.get(f.conversation);
   if (f.conversation && !one) throw new ParleyError("unknown", `unknown conversation ${f.conversation}`);
   const all = one ? [one] : [...core.conversations.values()].filter((v) => v.stated).sort((a, b) => b.r.active - a.r.active);
   await core.settled();
-  if (one && !deviceOnly && core.gate.pins.has(one.r.id)) {
-    // One page shows whether the user can read anything from before encryption, and is often all of it.
-    const gap = await plainGap(core, one, f);
-    if (gap && await isOnline(core)) await fill(one, [1, gap[1]]);
-    await core.settled();
-  }
+  if (one && !deviceOnly && core.gate.pins.has(one.r.id)) await probe(host, one, f);
   let server = !one && !core.session?.synced && all.length === 0;
   for (const v of all) server ||= !!(await plainGap(core, v, f));
   const scopes: Scope[] = [];
