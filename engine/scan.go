@@ -24,8 +24,8 @@ type Position struct {
 // starting after the given position (nil: at the beginning). Pass next to the following call; it is nil at the
 // end. A call examines a limited number of rows, so it can return fewer than limit, or none, before the end.
 //
-// Everything that was applied before the call is included, flushed or not. keep may be shown any version of a row,
-// so it must depend only on properties that never change. It must not block or retain the row.
+// Everything that was applied before the call is included, flushed or not. keep is called once for each row, in
+// order, with a version that is no older than the call. It must not block or retain the row.
 func Scan(ctx context.Context, e *Engine, after *Position, limit int, keep func(row []byte) bool) (found []Position, next *Position, err error) {
 	if limit < 1 {
 		return nil, nil, fmt.Errorf("engine: scan limit must be at least 1, got %d", limit)
@@ -57,7 +57,7 @@ func Scan(ctx context.Context, e *Engine, after *Position, limit int, keep func(
 		ok = ok && row.Partition < own.To
 		var kept bool
 		switch {
-		case ok && (len(resident) == 0 || row.Compare(resident[0]) <= 0):
+		case ok && (len(resident) == 0 || row.Compare(resident[0]) < 0):
 			if err = e.checkImage(row.Image); err == nil {
 				kept = keep(row.Image[imageHeaderSize:])
 				err = stored.skip(row.Key)
@@ -65,6 +65,9 @@ func Scan(ctx context.Context, e *Engine, after *Position, limit int, keep func(
 		case len(resident) > 0:
 			row.Key = resident[0]
 			err = e.Look(ctx, row.Partition, row.Conversation, func(_ *View, c *Conversation) { kept = c != nil && keep(c.Row()) })
+			if err == nil {
+				err = stored.skip(row.Key)
+			}
 		default:
 			return found, nil, nil
 		}
@@ -158,10 +161,10 @@ func mergeRows(set *segmentSet, after *segment.Key) (*rowMerge, error) {
 	return m, err
 }
 
-// first returns the row with the lowest key. Its image is valid until skip is called.
+// first returns the newest row with the lowest key. Its image is valid until skip is called.
 func (m *rowMerge) first() (row segment.RowEntry, ok bool) {
 	for _, c := range m.cursors {
-		if !ok || c.row.Compare(row.Key) < 0 {
+		if !ok || c.row.Compare(row.Key) <= 0 {
 			row, ok = c.row, true
 		}
 	}
