@@ -97,7 +97,7 @@ var layers = map[string][]string{
 	"internal/test/kafkatest":          {"internal/child"},
 	"internal/test/eventbench":         {"internal/child", "internal/test/kafkatest"},
 	"cluster":                          {"internal/leader", "internal/leader/work", "internal/events/hook", "chat", "wire", "media"},
-	"rest":                             {"internal/leader/search", "internal/cluster/clock", "internal/leader/usecase", "internal/cluster/shard", "internal/cluster/merge", "internal/cluster/values", "internal/events", "internal/events/hook", "internal/importer/digest", "chat", "auth", "media", "internal/timing", "internal/access/tokenid"},
+	"rest":                             {"internal/leader/activity", "internal/leader/search", "internal/cluster/clock", "internal/leader/usecase", "internal/cluster/shard", "internal/cluster/merge", "internal/cluster/values", "internal/events", "internal/events/hook", "internal/importer/digest", "chat", "auth", "media", "internal/timing", "internal/access/tokenid"},
 	"gateway":                          {"internal/text/textfile", "internal/access/tokenid", "wire", "internal/prefetch", "internal/shed", "internal/timing"},
 	"link":                             {"internal/requests", "internal/cluster/registry", "wire", "internal/access/tokenid", "internal/cluster/shard"},
 	"internal/cluster/route":           {"internal/requests", "internal/cluster/registry", "link", "wire", "internal/cluster/merge", "internal/cluster/shard"},
@@ -110,6 +110,7 @@ var layers = map[string][]string{
 	"cmd/parley":                       {"internal/text/textfile", "internal/cluster/clock", "internal/rules", "internal/release", "presence", "internal/cluster/placement", "internal/cluster/shard", "node", "client/e2ee", "internal/cluster/member", "internal/cluster/peer", "internal/cluster/replica", "internal/events/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
 
 	"internal/leader":            {"internal/leader/search", "chat", "internal/events/hook", "internal/leader/attach", "internal/leader/badge", "internal/leader/deliver", "internal/leader/encryption", "internal/leader/expiry", "internal/leader/lastseen", "internal/leader/people", "internal/leader/request", "internal/leader/send", "internal/leader/status", "internal/leader/watch", "internal/leader/work", "wire"},
+	"internal/leader/activity":   {"engine", "internal/rules"},
 	"internal/leader/attach":     {"chat", "internal/leader/convert", "internal/leader/work", "internal/cluster/shard", "internal/userfile", "media", "wire"},
 	"internal/leader/badge":      {"chat", "wire"},
 	"internal/leader/convert":    {"internal/leader/usecase", "chat", "wire"},
@@ -117,7 +118,7 @@ var layers = map[string][]string{
 	"internal/leader/encryption": {"internal/access/ratelimit", "chat", "internal/leader/convert", "internal/leader/work", "internal/cluster/shard", "wire"},
 	"internal/leader/expiry":     {"chat", "internal/leader/work"},
 	"internal/leader/lastseen":   {"chat"},
-	"internal/leader/people":     {"chat", "internal/leader/convert", "internal/leader/lastseen", "internal/leader/status", "internal/leader/watch", "internal/leader/work", "internal/access/tokenid", "wire"},
+	"internal/leader/people":     {"internal/leader/usecase", "chat", "internal/leader/convert", "internal/leader/lastseen", "internal/leader/status", "internal/leader/watch", "internal/leader/work", "internal/access/tokenid", "wire"},
 	"internal/leader/request":    {"internal/leader/search", "internal/text/textcut", "internal/leader/usecase", "internal/requests", "chat", "internal/leader/attach", "internal/leader/badge", "internal/leader/convert", "internal/leader/deliver", "internal/leader/encryption", "internal/leader/people", "internal/leader/work", "internal/cluster/shard", "wire"},
 	"internal/leader/search":     {"chat", "engine", "internal/cluster/shard", "internal/text/match"},
 	"internal/leader/send":       {"chat", "internal/events/hook", "internal/leader/convert", "internal/leader/work", "internal/shed", "internal/timing", "wire"},
@@ -164,9 +165,12 @@ var testLayers = map[string][]string{
 	"bench":  {"internal/s3test"},                                                                                                                                                                                                                           // a server for what is old
 	"link":   {"gateway"},                                                                                                                                                                                                                                   // sockets at the other end
 
-	"cluster":                {"link", "internal/access/tokenid", "engine", "presence", "internal/mlswire/mlstest", "internal/leader/convert", "internal/leader/people", "internal/leader/request", "internal/leader/watch", "internal/cluster/shard", "internal/cluster/shard/shardtest", "internal/cluster/values"},
-	"rest":                   {"internal/cluster/shard/shardtest"},
-	"internal/leader/send":   {"engine"},
+	"cluster":              {"link", "internal/access/tokenid", "engine", "presence", "internal/mlswire/mlstest", "internal/leader/convert", "internal/leader/people", "internal/leader/request", "internal/leader/watch", "internal/cluster/shard", "internal/cluster/shard/shardtest", "internal/cluster/values"},
+	"rest":                 {"engine", "internal/rules", "internal/cluster/shard/shardtest"},
+	"internal/leader/send": {"engine"},
+
+	"internal/leader/activity": {"chat"},
+
 	"internal/leader/status": {"presence", "internal/cluster/shard/shardtest"},
 
 	"internal/cluster/registry": {"internal/redistest"},

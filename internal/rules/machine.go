@@ -3,6 +3,7 @@ package rules
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -15,6 +16,8 @@ type Machine struct {
 	effects *Effects
 	hiders  UserFilter
 	renamed nameChanges
+	// activity is nil unless the backend lists conversations by activity.
+	activity atomic.Pointer[Activity]
 	// bodyMax is the Service's option. Apply must not obey it; it is here so
 	// that a test can prove that it would be noticed.
 	bodyMax int
@@ -287,6 +290,9 @@ const (
 func (m *Machine) changed(tx *engine.Tx, id parley.ConversationID, row Conversation) {
 	row.setVersion(row.Version() + 1)
 	row.setChanged(tx.Time())
+	if a := m.activity.Load(); a != nil && row.Active() == tx.Time() {
+		a.Note(row.Tenant(), id)
+	}
 	hour := uint32(tx.Time() / HourMicros)
 	if row.hour() == hour {
 		return // also where it has become large since: the lists are right for this hour
