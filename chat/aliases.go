@@ -58,7 +58,7 @@ const (
 	UserErased          = rules.UserErased
 	OutboxResumed       = rules.OutboxResumed // the outbox was off before, so changes may be missing
 	UserCreated         = rules.UserCreated
-	UserUpdated         = rules.UserUpdated // the name or the picture
+	UserUpdated         = rules.UserUpdated // the name, the picture or the metadata
 )
 
 // The types of handshake.

@@ -28,6 +28,9 @@ type Creation struct {
 	// ExternalID is the backend's own ID for a group or channel, unique in the tenant.
 	// It also makes the creation idempotent.
 	ExternalID string
+
+	// OpenHistory starts a group with the policy parley.OpenHistory, which a channel always has.
+	OpenHistory bool
 }
 
 // usersMax bounds the users named in one command.
@@ -98,6 +101,10 @@ func (n *Creation) check(s *Service, by parley.Identity) error {
 		return fmt.Errorf("%w: %d users in one request, the limit is %d", parley.GroupFull, len(n.Users), usersMax)
 	case n.ExternalID != "" && direct:
 		return fmt.Errorf("%w: a direct conversation cannot have an external_id, because its two users identify it; create a group", parley.BadRequest)
+	case n.OpenHistory && direct:
+		return fmt.Errorf("%w: a direct conversation cannot have open_history, because nobody can join it; create a group", parley.BadRequest)
+	case n.OpenHistory && n.Kind == parley.Group && !s.has(rules.Version5):
+		return s.require(rules.Version5, "open_history at creation")
 	case n.ExternalID != "" && !n.Backend:
 		return fmt.Errorf("%w: only the application's backend can set external_id", parley.NotAllowed)
 	case n.ExternalID != "" && !s.has(rules.Version2):
@@ -192,6 +199,12 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 	}
 	if n.Backend {
 		flags |= rules.CreateByBackend
+	}
+	if n.OpenHistory && n.Kind == parley.Group {
+		if err := s.require(rules.Version5, "open_history at creation"); err != nil { // another shard may have checked its own version
+			return err
+		}
+		flags |= rules.CreateOpenHistory
 	}
 	body := rules.AppendCreate(nil, id, by.User, n.Kind, n.Title, distinct(n.Users))
 	if x := (rules.CreateExtras{Flags: flags, Metadata: n.Metadata, ExternalID: n.ExternalID}); x != (rules.CreateExtras{}) && s.has(rules.Version2) {

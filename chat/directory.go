@@ -43,7 +43,7 @@ func (s *Service) readRecord(u parley.UserID) userRecord {
 		row := slot.Row().(*rules.User)
 		r.Name, r.Value.Retired = directory.Name{Tenant: row.Tenant, Subject: row.Subject}, row.Retired
 		if a := rules.AccountOf(v, u); a != nil {
-			r.Value.Profile, r.Value.Blocked = Profile{a.Name, a.Picture, a.Privacy, a.HideReads}, slices.Clone(a.Blocked)
+			r.Value.Profile, r.Value.Blocked = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata}, slices.Clone(a.Blocked)
 			for _, d := range a.Revoked {
 				r.Value.Revoked = append(r.Value.Revoked, Device{ID: d.ID, Token: d.Token, TokenExpires: rules.TimeOf(d.Expires)})
 			}

@@ -54,6 +54,11 @@ func (s *Service) Add(ctx context.Context, by parley.Identity, c parley.Conversa
 	if c.IsChannel() {
 		return s.follow(ctx, by, c, users)
 	}
+	return s.addMembers(ctx, by, c, users, s.dated)
+}
+
+// addMembers adds users to a group of this shard. complete appends the end of the command's body.
+func (s *Service) addMembers(ctx context.Context, by parley.Identity, c parley.ConversationID, users []parley.UserID, complete func([]byte) []byte) error {
 	fresh := distinct(users)
 	if err := s.lookRow(ctx, by.Tenant, c, func(row rules.Conversation, _ parley.Seq) {
 		if by.User.IsZero() || !row.Member(by.User).None() {
@@ -72,7 +77,7 @@ func (s *Service) Add(ctx context.Context, by parley.Identity, c parley.Conversa
 		return err
 	}
 	return s.admitTo(ctx, by.Tenant, c, fresh, func() error {
-		return s.appendTo(ctx, by, c, rules.KindAdd, s.dated(rules.AppendAdd(nil, c, by.User, fresh)))
+		return s.appendTo(ctx, by, c, rules.KindAdd, complete(rules.AppendAdd(nil, c, by.User, fresh)))
 	})
 }
 

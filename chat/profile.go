@@ -19,13 +19,20 @@ type Profile struct {
 	// HideReads has nobody see in direct conversations what he has read, nor him what
 	// they have.
 	HideReads bool
+	// Metadata is the backend's JSON object, or empty. It must not be shown to other users.
+	Metadata string
 }
+
+// UsersCanSetNames reports whether Options.BackendNames lets users set their own display names.
+// SetProfile does not check that, because it also serves the backend.
+func UsersCanSetNames(s *Service) bool { return !s.opts.BackendNames }
 
 // ProfileChange says what becomes of a profile. Nil leaves a part as it is.
 type ProfileChange struct {
 	Name, Picture *string
 	LastSeenTo    *parley.Privacy
 	HideReads     *bool
+	Metadata      *string // only for the backend; an empty text or object removes it
 }
 
 // Check returns the error with which SetProfile would reject the change.
@@ -37,6 +44,11 @@ func (c ProfileChange) Check(s *Service) error {
 	}
 	if c.LastSeenTo != nil && *c.LastSeenTo > parley.Nobody {
 		return fmt.Errorf("%w: last_seen_to has the unknown value %d", parley.BadRequest, *c.LastSeenTo)
+	}
+	if c.Metadata != nil {
+		if err := cmp.Or(s.checkMetadata(*c.Metadata), s.require(rules.Version5, "metadata on a user")); err != nil {
+			return err
+		}
 	}
 	if c.Picture != nil {
 		return checkText("picture", *c.Picture, rules.PictureMax)
@@ -55,7 +67,7 @@ func (s *Service) Profile(u parley.UserID) (p Profile, ok bool) {
 			return
 		}
 		if a := rules.AccountOf(v, u); a != nil {
-			p = Profile{a.Name, a.Picture, a.Privacy, a.HideReads}
+			p = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata}
 		}
 	})
 	return p, ok
@@ -76,7 +88,7 @@ func (s *Service) Person(u parley.UserID) (subject string, p Profile) {
 		}
 		subject = slot.Row().(*rules.User).Subject
 		if a := rules.AccountOf(v, u); a != nil {
-			p = Profile{a.Name, a.Picture, a.Privacy, a.HideReads}
+			p = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata}
 		}
 	})
 	return subject, p
@@ -98,6 +110,11 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 	if to.HideReads != nil {
 		what, p.HideReads = what|rules.ChangeHideReads, *to.HideReads
 	}
+	if to.Metadata != nil {
+		if what |= rules.ChangeMetadata; *to.Metadata != "{}" {
+			p.Metadata = *to.Metadata
+		}
+	}
 	if err := to.Check(s); err != nil {
 		return Profile{}, err
 	}
@@ -107,7 +124,7 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 		}
 	}
 	if what != 0 {
-		stored := rules.Account{Privacy: p.LastSeenTo, HideReads: p.HideReads, Name: p.Name, Picture: p.Picture}
+		stored := rules.Account{Privacy: p.LastSeenTo, HideReads: p.HideReads, Name: p.Name, Picture: p.Picture, Metadata: p.Metadata}
 		err := s.appendAccount(ctx, by, rules.KindProfile, rules.AppendProfile(nil, by.User, what, &stored))
 		if err != nil {
 			return Profile{}, err

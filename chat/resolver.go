@@ -43,9 +43,12 @@ type Content struct {
 	Event                                   *parley.Event
 	Field, Description, Picture, ExternalID string
 
+	// OpenHistory is set by a parley.EventCreated or EventAdded that asked for open or shared history.
+	OpenHistory bool
+
 	Report *Report // of a ReportCreated, without its copies
 
-	// A UserUpdated has Name and Picture, and the ConversationCreated of a direct conversation can
+	// A UserUpdated has Name, Picture and Metadata, and the ConversationCreated of a direct conversation can
 	// have Metadata, Timer and Encrypted. These are the current values.
 	Name      string
 	Timer     time.Duration
@@ -102,7 +105,7 @@ func (r *Resolver) Resolve(ctx context.Context, changes []Change) ([]Content, er
 			err = r.report(ctx, c, &r.contents[i])
 		case c.Type == UserUpdated:
 			p, _ := r.Service.Profile(c.User) // this shard is the user's home
-			r.contents[i].Name, r.contents[i].Picture = p.Name, p.Picture
+			r.contents[i].Name, r.contents[i].Picture, r.contents[i].Metadata = p.Name, p.Picture, p.Metadata
 		case rules.HasSettings(c):
 			err = r.settings(ctx, c, &r.contents[i])
 		case c.Size > 0 && c.Seq > 0:
@@ -274,7 +277,10 @@ func (c *Content) system(id parley.ConversationID, m engine.Message) bool {
 	case rules.KindCreate:
 		_, _, _ = d.U8(), d.Text(), d.Users()
 		x := d.CreateExtras()
-		c.Metadata, c.ExternalID = x.Metadata, x.ExternalID
+		c.Metadata, c.ExternalID, c.OpenHistory = x.Metadata, x.ExternalID, x.Flags&rules.CreateOpenHistory != 0
+	case rules.KindAdd:
+		d.Users()
+		c.OpenHistory = d.Shared()
 	case rules.KindDescribe:
 		switch what, text := d.U8(), d.LongText(); what {
 		case rules.DescribeText:

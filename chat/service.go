@@ -64,6 +64,9 @@ type Options struct {
 	// BackendCreates allows only the backend to create conversations; see Creation.Backend.
 	BackendCreates bool
 
+	// BackendNames allows only the backend to set display names; see UsersCanSetNames.
+	BackendNames bool
+
 	// Encrypt says who can turn on end-to-end encryption. Default: anyone.
 	Encrypt EncryptPolicy
 
@@ -220,6 +223,9 @@ func (s *Service) Close() error {
 
 // Engine is the engine below, for its figures, checkpoints and state.
 func (s *Service) Engine() *engine.Engine { return s.engine }
+
+// MachineOf returns the state machine of a service's engine.
+func MachineOf(s *Service) *Machine { return s.machine }
 
 // proposeSettings has the log say what the options want, where it does not say
 // so already.

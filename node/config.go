@@ -53,6 +53,9 @@ type Config struct {
 	// strangers. Empty: there is none.
 	AdminListen string
 
+	// ListIndexMemory is rest.Options.ListIndexMemory, for each shard that the node leads.
+	ListIndexMemory int
+
 	// Dev trusts a key that is made in the data folder, and gives tokens to
 	// whoever asks. It is for trying Parley out.
 	Dev bool

@@ -15,13 +15,14 @@ import (
 
 func (a *API) registerAdminConversations() {
 	const one = "/admin/conversations/{conversation}"
-	list := anyShard.get("/admin/conversations", "list-all-conversations", "List conversations, or find one by its external ID")
-	list.Description = "The order is stable but arbitrary. A page can be short or empty before the end."
+	list := anyShard.get("/admin/conversations", "list-all-conversations", "List or filter conversations, or find one by its external ID")
+	list.Description = "With a filter or `order`, the most recently active conversations come first. Otherwise the order is stable but arbitrary. " +
+		"A page can be short or empty before the end. An unknown query parameter is an error."
 	forOperators(a, list, auth.ScopeConversations, a.listAll)
 	asBackend(a, toConversation.patch(one, "update-conversation", "Update any conversation"), a.describe)
 	add := toConversation.post(one+"/members", "admin-add-members", "Add members to any group, or followers to any channel")
 	add.Description = "If the conversation has no owner, one of the users becomes its owner."
-	asBackend(a, add, a.adminAdd)
+	asBackend(a, add, a.addMembers)
 	asBackend(a, toConversation.delete(one+"/members/{user}", "admin-remove-member", "Remove any member"), a.removeMember)
 	asBackend(a, toConversation.put(one+"/members/{user}/role", "admin-set-role", "Set any member's role"), a.setRole)
 	asBackend(a, toConversation.get(one+"/bans", "list-bans", "List the users who are banned from a conversation"), a.listBans)
@@ -43,11 +44,6 @@ func (a *API) admin(tenant parley.TenantID) chat.Admin {
 	return chat.Admin{Service: a.service, Tenant: tenant}
 }
 
-type listAllInput struct {
-	Paging
-	ExternalID string `query:"external_id" maxLength:"128" doc:"Return only the conversation with this external ID, if there is one."`
-}
-
 // ConversationList is a page of a tenant's conversations.
 type ConversationList struct {
 	Conversations []Inspected `json:"conversations"`
@@ -58,6 +54,9 @@ type ConversationList struct {
 const listedMembersMax = 100
 
 func (a *API) listAll(ctx context.Context, tenant parley.TenantID, in *listAllInput) (*content[ConversationList], error) {
+	if in.byActivity() {
+		return a.listByActivity(ctx, tenant, in)
+	}
 	ids, next, err := a.pageOf(ctx, tenant, in)
 	if err != nil {
 		return nil, err
@@ -79,14 +78,6 @@ func (a *API) pageOf(ctx context.Context, tenant parley.TenantID, in *listAllInp
 		return nil, nil, err
 	}
 	return a.tenantConversations(ctx, tenant, cursor, in.Limit)
-}
-
-func (a *API) adminAdd(ctx context.Context, backend parley.Identity, in *addInput) (*nothing, error) {
-	users, err := a.service.Users(backend.Tenant, in.Body.Users)
-	if err != nil {
-		return nil, err
-	}
-	return done(a.admin(backend.Tenant).Add(ctx, in.id(), users...))
 }
 
 // Bans lists the users who are banned from a conversation.

@@ -43,6 +43,8 @@ type ListedUser struct {
 	Name    string    `json:"name,omitempty"`
 	Picture string    `json:"picture,omitempty"`
 	Created time.Time `json:"created"`
+
+	Metadata Metadata `json:"metadata,omitempty"`
 }
 
 func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging) (*content[UserList], error) {
@@ -62,7 +64,7 @@ func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging)
 		out.Cursor = cursorText(page[in.Limit-1].ID[:])
 	}
 	for _, u := range page {
-		out.Users = append(out.Users, ListedUser{u.Subject, u.Profile.Name, u.Profile.Picture, u.Created})
+		out.Users = append(out.Users, ListedUser{u.Subject, u.Profile.Name, u.Profile.Picture, u.Created, Metadata(u.Profile.Metadata)})
 	}
 	return answer(out, nil)
 }
@@ -75,7 +77,10 @@ func (a *API) importUsers(ctx context.Context, tenant parley.TenantID, in *users
 	changes := make(map[string]chat.ProfileChange, len(in.Body.Users))
 	for i, u := range in.Body.Users {
 		earlier := changes[u.User]
-		change := chat.ProfileChange{Name: cmp.Or(u.Name, earlier.Name), Picture: cmp.Or(u.Picture, earlier.Picture)}
+		change := chat.ProfileChange{Name: cmp.Or(u.Name, earlier.Name), Picture: cmp.Or(u.Picture, earlier.Picture), Metadata: earlier.Metadata}
+		if u.Metadata != "" {
+			change.Metadata = new(string(u.Metadata))
+		}
 		err := change.Check(a.service)
 		if !auth.ValidSubject(u.User) {
 			err = errSubject
@@ -90,7 +95,8 @@ func (a *API) importUsers(ctx context.Context, tenant parley.TenantID, in *users
 		func(subjects []string) userImport {
 			q := userImport{Tenant: tenant}
 			for _, subject := range subjects {
-				q.Users = append(q.Users, importedUser{subject, optionalOf(changes[subject].Name), optionalOf(changes[subject].Picture)})
+				c := changes[subject]
+				q.Users = append(q.Users, importedUser{subject, optionalOf(c.Name), optionalOf(c.Picture), optionalOf(c.Metadata)})
 			}
 			return q
 		}, nil))
@@ -102,8 +108,8 @@ type userImport struct {
 }
 
 type importedUser struct {
-	Subject       string
-	Name, Picture optional
+	Subject                 string
+	Name, Picture, Metadata optional
 }
 
 // optional replaces *string in calls, because gob turns a pointer to "" into nil.
@@ -132,7 +138,8 @@ func (a *API) putHere(ctx context.Context, q userImport) (bool, error) {
 		var writes sync.WaitGroup
 		for i, u := range users {
 			writes.Go(func() {
-				if err := a.putUser(ctx, q.Tenant, u.Subject, chat.ProfileChange{Name: u.Name.pointer(), Picture: u.Picture.pointer()}); err != nil {
+				change := chat.ProfileChange{Name: u.Name.pointer(), Picture: u.Picture.pointer(), Metadata: u.Metadata.pointer()}
+				if err := a.putUser(ctx, q.Tenant, u.Subject, change); err != nil {
 					errs[i] = fmt.Errorf("user %q: %w", u.Subject, err)
 				}
 			})
@@ -152,7 +159,8 @@ func (a *API) putUser(ctx context.Context, tenant parley.TenantID, subject strin
 		return err
 	}
 	now, _ := a.service.Profile(who.User)
-	if change.Name != nil && *change.Name != now.Name || change.Picture != nil && *change.Picture != now.Picture {
+	if change.Name != nil && *change.Name != now.Name || change.Picture != nil && *change.Picture != now.Picture ||
+		change.Metadata != nil && *change.Metadata != cmp.Or(now.Metadata, "{}") {
 		_, err = a.sessions.SetProfile(ctx, who, change)
 	}
 	return err

@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	replicated "github.com/parleychat/parley/internal/cluster/values"
 	"github.com/parleychat/parley/internal/events"
+	"github.com/parleychat/parley/internal/leader/activity"
 	"github.com/parleychat/parley/media"
 )
 
@@ -64,6 +65,10 @@ type Options struct {
 	// row. An API key has ten times as many. Default 50 and 200.
 	Rate, Burst int
 
+	// ListIndexMemory limits the index that serves the filters of the admin list of conversations,
+	// in bytes. It is built on first use. Default 512 MiB.
+	ListIndexMemory int
+
 	// Clock, which a node sets, keeps a jump of the time from expiring idempotency keys. Default: the system clock is trusted.
 	Clock *clock.Monitor
 
@@ -103,6 +108,7 @@ type API struct {
 	sessions Sessions
 	keys     *auth.APIKeys
 	outboxes *outboxes
+	activity *activity.Index
 	mux      *http.ServeMux
 	routing  *http.ServeMux // replaces mux while there are other shards
 	huma     huma.API
@@ -159,6 +165,7 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	a := o.Routes.api
 	a.opts, a.service, a.sessions, a.keys = o, s, sessions, apiKeys
 	a.outboxes = newOutboxes(s, sessions, keys, o.Clock)
+	a.activity = activity.New(s.Engine(), chat.MachineOf(s), o.ListIndexMemory)
 	a.places = make(chan struct{}, o.RequestsMax)
 	a.closing, a.stop = context.WithCancel(context.Background())
 	a.users = newRates(o.Rate, o.Burst, max(o.RequestsMax/8, 1))
@@ -182,6 +189,7 @@ func (a *API) Close() error {
 		a.places <- struct{}{}
 	}
 	a.leaveShards()
+	a.activity.Close()
 	return a.outboxes.keys.close()
 }
 

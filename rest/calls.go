@@ -38,6 +38,7 @@ var (
 	callJoined        = newCall("joined", false, (*API).joinedHere)
 	callUsers         = newCall("users", false, (*API).usersHere)
 	callConversations = newCall("conversations", false, (*API).conversationsHere)
+	callFilter        = newCall("filter-conversations", false, (*API).filterHere)
 )
 
 // callsPerRequest times Options.RequestsMax limits the calls that are answered at once.
@@ -55,6 +56,7 @@ func (a *API) joinShards() (err error) {
 	}
 	for _, c := range []interface{ serve(*API) }{
 		callEnter, callShow, callInspect, callExport, callPut, callSend, callList, callSync, callBadge, callJoined, callUsers, callConversations,
+		callFilter,
 		callSent,
 	} {
 		c.serve(a)

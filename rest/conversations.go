@@ -85,6 +85,8 @@ type NewConversation struct {
 	Members []string `json:"members,omitempty" maxItems:"1000" doc:"Initial members of a group, in addition to its creator."`
 
 	Metadata Metadata `json:"metadata,omitempty"`
+
+	OpenHistory bool `json:"open_history,omitempty" doc:"Start a group with the policy open_history: members who join later can read earlier messages."`
 }
 
 type createInput struct {
@@ -109,7 +111,7 @@ var conversationKinds = map[string]parley.ConversationKind{"direct": parley.Dire
 
 // createFor completes n from the request's body, and creates the conversation.
 func (a *API) createFor(ctx context.Context, who parley.Identity, in *NewConversation, n chat.Creation) (id parley.ConversationID, err error) {
-	n.Kind, n.Title, n.Metadata = conversationKinds[in.Kind], in.Title, string(in.Metadata)
+	n.Kind, n.Title, n.Metadata, n.OpenHistory = conversationKinds[in.Kind], in.Title, string(in.Metadata), in.OpenHistory
 	return usecase.Create(ctx, a.service, who, n, in.Peer, in.Members)
 }
 

@@ -36,6 +36,8 @@ type addInput struct {
 	OfConversation
 	Body struct {
 		Users []string `json:"users" minItems:"1" maxItems:"1000"`
+
+		ShareHistory bool `json:"share_history,omitempty" doc:"Let the new members read the earlier messages. Needs an API key, or an admin who can read all of them."`
 	}
 }
 
@@ -44,7 +46,7 @@ func (a *API) addMembers(ctx context.Context, who parley.Identity, in *addInput)
 	if err != nil {
 		return nil, err
 	}
-	return done(a.service.Add(ctx, who, in.id(), users...))
+	return done(usecase.Add(ctx, a.service, who, in.id(), users, in.Body.ShareHistory))
 }
 
 // OfMember names a member in the path.

@@ -90,6 +90,8 @@ type NewUser struct {
 	User    string  `json:"user" minLength:"1" maxLength:"128" doc:"The subject of the user's tokens, at most 128 bytes." example:"ann"`
 	Name    *string `json:"name,omitempty" maxLength:"100" example:"Ann"`
 	Picture *string `json:"picture,omitempty" maxLength:"512" doc:"At most 512 bytes."`
+
+	Metadata Metadata `json:"metadata,omitempty" doc:"Replaces the user's metadata, which only the backend and the user can read. An empty object removes it."`
 }
 
 // User is what an operator sees of one.

@@ -32,12 +32,14 @@ type Profile struct {
 	Picture    string `json:"picture,omitempty"`
 	LastSeenTo string `json:"last_seen_to,omitempty" enum:"shared,everybody,nobody" doc:"Who can see the user's last-seen time. Only in the user's own profile."`
 	HideReads  bool   `json:"hide_reads,omitempty" doc:"Turns off read receipts in direct conversations, in both directions. Only in the user's own profile."`
+
+	Metadata Metadata `json:"metadata,omitempty" doc:"Set by the application's backend. Only in the user's own profile."`
 }
 
 var audiences = []string{parley.Shared: "shared", parley.Everybody: "everybody", parley.Nobody: "nobody"}
 
 func ownProfile(user string, p chat.Profile) Profile {
-	return Profile{user, p.Name, p.Picture, audiences[p.LastSeenTo], p.HideReads}
+	return Profile{user, p.Name, p.Picture, audiences[p.LastSeenTo], p.HideReads, Metadata(p.Metadata)}
 }
 
 func (a *API) ownProfile(_ context.Context, who parley.Identity, _ *struct{}) (*content[Profile], error) {
@@ -47,7 +49,7 @@ func (a *API) ownProfile(_ context.Context, who parley.Identity, _ *struct{}) (*
 
 type profileInput struct {
 	Body struct {
-		Name       *string `json:"name,omitempty" maxLength:"100" doc:"Display name. An empty string clears it."`
+		Name       *string `json:"name,omitempty" maxLength:"100" doc:"Display name. An empty string clears it. With --set-names=backend, users cannot change it."`
 		Picture    *string `json:"picture,omitempty" maxLength:"512" doc:"Reference to a picture, at most 512 bytes: a URL, or media: and the ID from upload-picture. An empty string clears it."`
 		LastSeenTo *string `json:"last_seen_to,omitempty" enum:"shared,everybody,nobody"`
 		HideReads  *bool   `json:"hide_reads,omitempty"`
@@ -55,11 +57,15 @@ type profileInput struct {
 }
 
 func (a *API) setProfile(ctx context.Context, who parley.Identity, in *profileInput) (*content[Profile], error) {
-	shown := hook.Shown{Name: hook.Value(in.Body.Name), Picture: hook.Value(in.Body.Picture)}
+	newName, err := usecase.OwnName(a.service, who, in.Body.Name)
+	if err != nil {
+		return nil, err
+	}
+	shown := hook.Shown{Name: hook.Value(newName), Picture: hook.Value(in.Body.Picture)}
 	if err := a.opts.Hook.Check(ctx, who, hook.Text{Action: hook.Profile, Shown: shown}); err != nil {
 		return nil, err
 	}
-	change := chat.ProfileChange{Name: in.Body.Name, Picture: in.Body.Picture, HideReads: in.Body.HideReads}
+	change := chat.ProfileChange{Name: newName, Picture: in.Body.Picture, HideReads: in.Body.HideReads}
 	if in.Body.LastSeenTo != nil {
 		for to, name := range audiences {
 			if name == *in.Body.LastSeenTo {

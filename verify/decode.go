@@ -22,6 +22,8 @@ type Command struct {
 	Body      any     // *Settings, *User, *Create … ; nil for a kind unknown here
 
 	dated bool // an add, role or join that ends with the byte 1
+
+	shared bool // an add that ends with the byte 2; it is dated too
 }
 
 // The bodies of commands.
@@ -50,6 +52,8 @@ type (
 		// From rules version 2 on.
 		Backend, Dormant     bool
 		Metadata, ExternalID string
+
+		OpenHistory bool // from rules version 5 on
 	}
 	// Add makes users members.
 	Add struct {
@@ -308,6 +312,9 @@ func (c *Command) decodeBody(f *fields) {
 		return
 	}
 	c.Body = f.body(c.Kind)
+	if c.Kind == 4 && len(f.b) == 1 && f.b[0] == 2 {
+		c.shared, c.dated, f.b = true, true, nil
+	}
 	if (c.Kind == 4 || c.Kind == 6 || c.Kind == 20) && len(f.b) == 1 && f.b[0] == 1 {
 		c.dated, f.b = true, nil
 	}
@@ -386,8 +393,9 @@ func (f *fields) create() *Create {
 	c := &Create{Conversation: f.conv(), Actor: f.user(), Kind: parley.ConversationKind(f.num(1)), Title: f.text(), Users: f.users()}
 	if len(f.b) > 0 {
 		flags := f.num(1)
-		c.Backend, c.Dormant, c.Metadata, c.ExternalID = flags == 1, flags == 2, f.longText(), f.text()
-		f.short = f.short || flags > 2 || !c.extended()
+		c.Backend, c.Dormant, c.Metadata, c.ExternalID = flags&1 != 0, flags == 2, f.longText(), f.text()
+		c.OpenHistory = flags == 4 || flags == 5
+		f.short = f.short || !c.OpenHistory && (flags > 2 || !c.extended())
 	}
 	return c
 }

@@ -56,7 +56,7 @@ func TestGoldenCommands(t *testing.T) {
 		{1, "settings", &Settings{1 << 16, 300, 20, 900, 172800, true, 0, 0}},
 		{1, "settings-with-retention", &Settings{1 << 16, 300, 20, 900, 172800, true, 31536000, 7776000}},
 		{2, "user", &User{ann, "ann"}},
-		{3, "create", &Create{room, ann, parley.Group, "títle", []parley.UserID{bob}, false, false, "", ""}},
+		{3, "create", &Create{room, ann, parley.Group, "títle", []parley.UserID{bob}, false, false, "", "", false}},
 		{4, "add", &Add{room, ann, []parley.UserID{bob, {15: 3}}}},
 		{5, "remove", &Remove{room, ann, bob}},
 		{6, "role", &Role{room, ann, bob, parley.RoleAdmin}},

@@ -59,7 +59,7 @@ func (conv *Conversation) join(u parley.UserID, r parley.Role, seq parley.Seq) {
 
 // date records when a member who reads all of the history has joined.
 func (conv *Conversation) date(c *Command, u parley.UserID, seq parley.Seq) {
-	if c.dated && conv.Policy&parley.OpenHistory != 0 {
+	if c.shared || c.dated && conv.Policy&parley.OpenHistory != 0 {
 		conv.Members[u].Belongs = []parley.SeqRange{{From: 1, To: seq - 1}, {From: seq}}
 	}
 }
@@ -72,6 +72,7 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		b.Kind == parley.Group && channel,
 		len(b.Title) > m.textMax(c, 200), len(b.Metadata) > metadataMax, len(b.ExternalID) > externalIDMax,
 		b.extended() && !m.allows(c, rules2),
+		b.OpenHistory && (b.Kind != parley.Group || !m.allows(c, rules5)),
 		b.Kind == parley.Direct && b.ExternalID != "", b.Kind != parley.Direct && b.Dormant,
 		b.Kind == parley.Channel && (!channel || len(b.Users) > 0):
 		return 0, parley.BadRequest
@@ -103,6 +104,9 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if b.Kind == parley.Channel {
 		conv.Policy, conv.Followers = parley.OpenHistory, make(map[parley.UserID]*Follower)
 	}
+	if b.OpenHistory {
+		conv.Policy = parley.OpenHistory
+	}
 	conv.Title = b.Title
 	seq := conv.system(c, b.Actor)
 	conv.join(b.Actor, parley.RoleOwner, seq)
@@ -126,6 +130,8 @@ func (b *Add) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.NotAllowed
 	case conv.Kind == parley.Channel:
 		return 0, parley.BadRequest
+	case c.shared && !conv.mayShare(by):
+		return 0, parley.NotAllowed
 	}
 	fresh, code := m.room(c, conv, b.Users)
 	if code != parley.OK || len(fresh) == 0 {
@@ -147,6 +153,19 @@ func (b *Add) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		conv.handOver()
 	}
 	return seq, parley.OK
+}
+
+// mayShare reports whether an actor may give new members the earlier messages.
+func (conv *Conversation) mayShare(by *Member) bool {
+	if by.isBackend() || conv.Policy&parley.OpenHistory != 0 {
+		return true
+	}
+	for i := 1; i < len(by.Belongs); i++ {
+		if by.Belongs[i].From != by.Belongs[i-1].To+1 {
+			return false
+		}
+	}
+	return by.Role >= parley.RoleAdmin && by.Belongs[0].From == 1
 }
 
 // room finds those of some users who are no members, if there is room for them.

@@ -52,6 +52,7 @@ type accountRow struct {
 	partition parley.PartitionID
 	pushes    int // devices with a push address
 	devices   map[[16]byte]bool
+	metadata  bool
 }
 
 // decodeAccountRow holds an account to its bounds.
@@ -59,6 +60,12 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	f := &fields{b: b}
 	v, privacy, name := f.num(1), f.num(1)&^0x80, f.text() // the top bit hides what he has read
 	picture := f.next(int(f.num(2)))
+	metadata := privacy&0x40 != 0
+	if privacy &^= 0x40; metadata {
+		if n := len(f.longText()); n == 0 || n > metadataMax {
+			return accountRow{}, fmt.Errorf("invalid metadata length %d", n)
+		}
+	}
 	named := 0
 	ids := make(map[[16]byte]bool)
 	for range f.num(1) {
@@ -92,7 +99,7 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	if err != nil {
 		return accountRow{}, err
 	}
-	return accountRow{pushes: pushes, devices: ids}, f.end(b, v)
+	return accountRow{pushes: pushes, devices: ids, metadata: metadata}, f.end(b, v)
 }
 
 // decodeBeatsRow holds the epochs of server processes to their order.

@@ -18,7 +18,7 @@ import (
 func (o *operator) manageCommands() []*cobra.Command {
 	const conversationAndUser = "a conversation ID and a user name"
 	return []*cobra.Command{
-		o.usersCommand(), o.conversationsCommand(), o.createCommand(), o.updateCommand(), o.addCommand(), o.roleCommand(), o.revokeCommand(),
+		o.usersCommand(), o.profileCommand(), o.conversationsCommand(), o.createCommand(), o.updateCommand(), o.addCommand(), o.roleCommand(), o.revokeCommand(),
 		o.pathCommand("remove CONVERSATION USER", "Remove a member from a conversation", conversationAndUser, http.MethodDelete, "/conversations/%s/members/%s"),
 		o.pathCommand("ban CONVERSATION USER", "Remove a user from a conversation and keep them from rejoining", conversationAndUser, http.MethodPut, "/conversations/%s/bans/%s"),
 		o.pathCommand("unban CONVERSATION USER", "Allow a banned user to join a conversation again", conversationAndUser, http.MethodDelete, "/conversations/%s/bans/%s"),
@@ -54,27 +54,6 @@ func (o *operator) usersCommand() *cobra.Command {
 			return o.printAll(cmd.Context(), "/users", url.Values{})
 		},
 	}
-}
-
-func (o *operator) conversationsCommand() *cobra.Command {
-	externalID := ""
-	cmd := &cobra.Command{
-		Use: "conversations", Short: "List all conversations, as JSON Lines", Args: exactly(0, "no arguments"),
-		Example: `  parley admin conversations
-  parley admin conversations --external-id order-17 | jq -r .id`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			query := url.Values{}
-			if cmd.Flags().Changed("external-id") {
-				if externalID == "" { // an unset shell variable must not select every conversation
-					return usagef("--external-id is empty")
-				}
-				query.Set("external_id", externalID)
-			}
-			return o.printAll(cmd.Context(), "/conversations", query)
-		},
-	}
-	cmd.Flags().StringVar(&externalID, "external-id", "", "list only the conversation that was created with this external `ID`")
-	return cmd
 }
 
 // printAll follows the cursors of a list, and prints each item on its own line.
@@ -115,7 +94,7 @@ func setMetadata(cmd *cobra.Command, body map[string]any, text string) error {
 func (o *operator) createCommand() *cobra.Command {
 	var owner, title, externalID, metadata string
 	var members []string
-	var channel bool
+	var channel, openHistory bool
 	cmd := &cobra.Command{
 		Use: "create --as USER", Short: "Create a group or channel", Args: exactly(0, "no arguments"),
 		Long: `Create a group or channel on behalf of its owner, and print it.
@@ -131,6 +110,9 @@ creating another.`,
 			body := map[string]any{"as": owner, "kind": "group", "title": title}
 			if channel {
 				body["kind"] = "channel"
+			}
+			if openHistory {
+				body["open_history"] = true
 			}
 			if len(members) > 0 {
 				body["members"] = members
@@ -150,6 +132,7 @@ creating another.`,
 	flags.StringVar(&title, "title", "", "title of the conversation")
 	flags.StringSliceVar(&members, "members", nil, "`users` who are members of the group, besides its owner")
 	flags.BoolVar(&channel, "channel", false, "create a channel instead of a group")
+	flags.BoolVar(&openHistory, "open-history", false, "let members who join the group later read its earlier messages")
 	flags.StringVar(&externalID, "external-id", "", "your application's own `ID` for the conversation")
 	flags.StringVar(&metadata, "metadata", "", "`JSON` object to store with the conversation")
 	return cmd
@@ -210,16 +193,23 @@ func (o *operator) updateCommand() *cobra.Command {
 }
 
 func (o *operator) addCommand() *cobra.Command {
-	return &cobra.Command{
+	shareHistory := false
+	cmd := &cobra.Command{
 		Use: "add CONVERSATION USER...", Short: "Add members to a conversation",
 		Example: `  parley admin add "$CONVERSATION" ann bob`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			return exactly(max(len(args), 2), "a conversation ID and at least one user name")(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.call(cmd.Context(), http.MethodPost, adminPath("/conversations/%s/members", args[0]), map[string]any{"users": args[1:]}, "")
+			body := map[string]any{"users": args[1:]}
+			if shareHistory {
+				body["share_history"] = true
+			}
+			return o.call(cmd.Context(), http.MethodPost, adminPath("/conversations/%s/members", args[0]), body, "")
 		},
 	}
+	cmd.Flags().BoolVar(&shareHistory, "share-history", false, "let the new members read the conversation's earlier messages")
+	return cmd
 }
 
 func (o *operator) roleCommand() *cobra.Command {

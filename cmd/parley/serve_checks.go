@@ -57,6 +57,7 @@ func (s *storeFlags) checkRanges() error {
 		positive("row-memory", s.rowMemory),
 		positive("rows-max", e.RowsMax),
 		positive("block-cache", s.blockCache),
+		positive("list-index-memory", s.listIndex),
 		positive("seal-after", e.SealAfter),
 		positive("archive-rate", s.archiveRate),
 		positive("archive-keep", e.ArchiveKeep),

@@ -17,6 +17,7 @@ import (
 type storeFlags struct {
 	node                                            node.Config
 	head, reserve, rowMemory, blockCache, scrubRate size
+	listIndex                                       size
 	archive                                         string
 	archiveRate, archiveLocal                       size
 	media                                           mediaSizes
@@ -58,6 +59,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.IntVar(&c.Chat.ReportRate, "report-rate", node.DefaultReportRate, "maximum reports per hour from one user; -1 for no limit")
 	f.IntVar(&c.Cluster.ConversationRate, "conversation-rate", 0, "maximum WebSocket sends per second to one conversation; clients retry the excess (default: only the per-user rate limit)")
 	f.Var(choice{&c.Chat.BackendCreates, "anyone", "backend"}, "create-conversations", "`who` can create conversations: anyone, or only your backend, with an API key")
+	f.Var(choice{&c.Chat.BackendNames, "anyone", "backend"}, "set-names", "`who` can set display names: anyone, each their own, or only your backend, with an API key")
 	f.Var((*encryptPolicy)(&c.Chat.Encrypt), "encrypt-conversations",
 		"`who` can turn on end-to-end encryption: anyone, backend (with an API key) or nobody; encrypted conversations stay encrypted")
 	f.BoolVar(&c.Chat.UserSearch, "user-search", false, "let users find the other users of their tenant by display name (default: only with --dev)")
@@ -91,6 +93,9 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.Var(&s.rowMemory, "row-memory", "memory for conversation state; conversations that do not fit are loaded from disk on demand; a container memory limit can lower the default")
 	f.IntVar(&c.Chat.Engine.RowsMax, "rows-max", 20_000_000, "maximum user, account and token rows, which all stay in memory (three per user); at the limit, new users are rejected")
 	f.Var(&s.blockCache, "block-cache", "memory for caching recently read message blocks; a container memory limit can lower the default")
+	s.listIndex = 512 << 20
+	f.Var(&s.listIndex, "list-index-memory",
+		"maximum memory for the index that filters the admin list of conversations, built on first use; a container memory limit can lower the default")
 	group(f, groupMemory)
 
 	f.StringVar(&s.archive, "archive", "", "`location` to move old messages to: s3://BUCKET/PREFIX or a directory (default: keep them in the data directory)")
@@ -128,6 +133,7 @@ func (s *storeFlags) config(f *pflag.FlagSet) (node.Config, error) {
 		c.Chat.Engine.ScrubEvery = -1 // the engine's 0 is its default
 	}
 	c.Chat.Engine.RowMemory, c.Chat.Engine.BlockCache, c.Chat.Engine.MergeRaw = int(s.rowMemory), int(s.blockCache), !s.compress
+	c.ListIndexMemory = int(s.listIndex)
 	m := &s.media
 	c.Media.SizeMax, c.Media.UserBytesMax, c.Media.BytesMax, c.Media.ReserveBytes = int64(m.file), int64(m.user), int64(m.all), int64(m.reserve)
 	c.Media.UserStorageMax = int64(m.storage)

@@ -43,6 +43,9 @@ func fitStoreMemory(c *node.Config, flags *pflag.FlagSet, limit int, log *slog.L
 	fit("row-memory", &e.RowMemory, (limit-2*baseMemory)/4) // fragmentation can double it
 	fit("head-size", &e.HeadSize, limit/8/e.HeadsMax)
 	fit("block-cache", &e.BlockCache, limit/32)
+	if !flags.Changed("list-index-memory") { // not logged or counted below, because most servers never build the index
+		c.ListIndexMemory = fitted(c.ListIndexMemory, limit/8)
+	}
 	log = log.With("limit", size(limit).String())
 	if len(lowered) > 0 {
 		log.Info("lowered defaults to fit the cgroup memory limit", lowered...)

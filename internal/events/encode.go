@@ -139,6 +139,9 @@ func (e *encoder) specific(c *chat.Change, content *chat.Content) {
 		e.users("users", c.User)
 		e.text("name", content.Name)
 		e.text("picture", content.Picture)
+		if content.Metadata != "" {
+			e.object("metadata", content.Metadata)
+		}
 	case c.Type == chat.ConversationCreated && !c.User.IsZero():
 		e.users("users", c.User)
 		e.settings(content)
@@ -227,6 +230,14 @@ func (e *encoder) system(c *chat.Content) {
 		if c.ExternalID != "" {
 			e.text("external_id", c.ExternalID)
 		}
+		if c.OpenHistory {
+			e.policy(parley.OpenHistory)
+		}
+	case parley.EventAdded:
+		e.users("users", s.Users...)
+		if c.OpenHistory {
+			e.boolean("share_history", true)
+		}
 	case parley.EventRenamed:
 		e.word("changed", "title")
 		e.text("title", s.Title)
@@ -238,12 +249,7 @@ func (e *encoder) system(c *chat.Content) {
 		}
 	case parley.EventPolicy:
 		e.word("changed", "policy")
-		e.raw(`,"policy":{`)
-		e.boolean("admins_send", s.Policy&parley.AdminsSend != 0)
-		e.boolean("members_add", s.Policy&parley.MembersAdd != 0)
-		e.boolean("members_edit", s.Policy&parley.MembersEdit != 0)
-		e.boolean("open_history", s.Policy&parley.OpenHistory != 0)
-		e.raw("}")
+		e.policy(s.Policy)
 	case parley.EventTimer:
 		e.word("changed", "timer")
 		e.number("timer", uint64(s.Timer/time.Second))
@@ -256,4 +262,13 @@ func (e *encoder) system(c *chat.Content) {
 	default:
 		e.users("users", s.Users...)
 	}
+}
+
+func (e *encoder) policy(p parley.Policy) {
+	e.raw(`,"policy":{`)
+	e.boolean("admins_send", p&parley.AdminsSend != 0)
+	e.boolean("members_add", p&parley.MembersAdd != 0)
+	e.boolean("members_edit", p&parley.MembersEdit != 0)
+	e.boolean("open_history", p&parley.OpenHistory != 0)
+	e.raw("}")
 }

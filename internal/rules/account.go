@@ -27,6 +27,7 @@ const (
 // made when one of them is there, so a user of before has none.
 //
 //	version (1) privacy (1) name (text) picture: length (2) and bytes
+//	[metadata: length (2) and bytes, if privacy has hasMetadataBit]
 //	devices: count (1), each
 //	  device (16) name (text) platform (text) created (8) at (8) epoch (8)
 //	  token (16) token expires (8)
@@ -43,6 +44,7 @@ type Account struct {
 	HideReads bool
 	Name      string
 	Picture   string
+	Metadata  string // the backend's JSON object, or empty
 	Devices   []AccountDevice
 	Revoked   []Revoked
 	Gone      int64           // when a device that is forgotten was there last, 0 if none is
@@ -51,6 +53,9 @@ type Account struct {
 
 // hideReadsBit is set in the byte of the privacy.
 const hideReadsBit = 0x80
+
+// hasMetadataBit is set in the same byte of a row, from Version5 on.
+const hasMetadataBit = 0x40
 
 func privacyBits(p parley.Privacy, hideReads bool) byte {
 	if hideReads {
@@ -84,10 +89,13 @@ func accountKey(u parley.UserID) engine.Key { return engine.Key{Table: TableAcco
 
 // AppendTo implements engine.Row.
 func (a *Account) AppendTo(b []byte) []byte {
-	b = append(b, rowVersion, privacyBits(a.Privacy, a.HideReads))
+	b = append(b, rowVersion, privacyBits(a.Privacy, a.HideReads)|flagIf(hasMetadataBit, a.Metadata != ""))
 	b = AppendText(b, a.Name)
 	b = AppendU16(b, uint16(len(a.Picture)))
 	b = append(b, a.Picture...)
+	if a.Metadata != "" {
+		b = AppendLongText(b, a.Metadata)
+	}
 	b = append(b, byte(len(a.Devices)))
 	for i := range a.Devices {
 		d := &a.Devices[i]
@@ -110,8 +118,12 @@ func decodeAccount(b []byte) (*Account, error) {
 	d := Decoder{Rest: b}
 	v, privacy := d.U8(), d.U8()
 	a := &Account{
-		Privacy: parley.Privacy(privacy &^ hideReadsBit), HideReads: privacy&hideReadsBit != 0,
+		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit)), HideReads: privacy&hideReadsBit != 0,
 		Name: d.Text(), Picture: d.LongText(),
+	}
+	if privacy&hasMetadataBit != 0 {
+		a.Metadata = d.LongText()
+		d.Bad = d.Bad || a.Metadata == ""
 	}
 	for range d.U8() {
 		a.Devices = append(a.Devices, AccountDevice{
@@ -294,21 +306,26 @@ const (
 	ChangePicture
 	ChangePrivacy
 	ChangeHideReads
+	ChangeMetadata // Version5
 )
 
 // profile changes what a user shows of himself.
 func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	u, what, bits, name, picture := d.User(), d.U8(), d.U8(), d.Text(), d.LongText()
 	privacy := parley.Privacy(bits &^ hideReadsBit)
-	if !d.Whole() || len(name) > textLimit(tx, NameMax) || len(picture) > PictureMax || privacy > parley.Nobody ||
-		what&^(ChangeName|ChangePicture|ChangePrivacy|ChangeHideReads) != 0 || !known(tx, c, u) {
+	metadata, changes := "", ChangeName|ChangePicture|ChangePrivacy|ChangeHideReads
+	if what&ChangeMetadata != 0 && enabled(tx, Version5) {
+		metadata, changes = d.LongText(), changes|ChangeMetadata
+	}
+	if !d.Whole() || len(metadata) > parley.MetadataMax || len(name) > textLimit(tx, NameMax) || len(picture) > PictureMax || privacy > parley.Nobody ||
+		what&^changes != 0 || !known(tx, c, u) {
 		return refuse(parley.BadRequest)
 	}
-	if retired(tx, u) && name+picture != "" {
+	if retired(tx, u) && name+picture+metadata != "" {
 		return refuse(parley.Revoked)
 	}
 	a := changeAccount(tx, u)
-	if what&ChangeName != 0 && a.Name != name || what&ChangePicture != 0 && a.Picture != picture {
+	if what&ChangeName != 0 && a.Name != name || what&ChangePicture != 0 && a.Picture != picture || what&ChangeMetadata != 0 && a.Metadata != metadata {
 		emitUser(tx, UserUpdated, c.Tenant, u)
 	}
 	if what&ChangeName != 0 {
@@ -317,6 +334,9 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	}
 	if what&ChangePicture != 0 {
 		a.Picture = picture
+	}
+	if what&ChangeMetadata != 0 {
+		a.Metadata = metadata
 	}
 	if what&ChangePrivacy != 0 {
 		a.Privacy = privacy

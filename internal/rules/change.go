@@ -28,7 +28,7 @@ const (
 	UserErased          ChangeType = 16
 	OutboxResumed       ChangeType = 17 // the outbox was off before, so changes may be missing
 	UserCreated         ChangeType = 18
-	UserUpdated         ChangeType = 19 // the name or the picture
+	UserUpdated         ChangeType = 19 // the name, the picture or the metadata
 )
 
 // Change is an entry of the Outbox. Apart from an emoji it holds no text: a Resolver reads

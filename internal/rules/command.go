@@ -149,7 +149,11 @@ func AppendDevice(b []byte, u parley.UserID, d parley.DeviceID) []byte {
 // AppendProfile appends the body of a profile command, which sets the fields that what selects.
 func AppendProfile(b []byte, u parley.UserID, what uint8, a *Account) []byte {
 	b = AppendText(append(append(b, u[:]...), what, privacyBits(a.Privacy, a.HideReads)), a.Name)
-	return append(AppendU16(b, uint16(len(a.Picture))), a.Picture...)
+	b = append(AppendU16(b, uint16(len(a.Picture))), a.Picture...)
+	if what&ChangeMetadata != 0 {
+		b = AppendLongText(b, a.Metadata)
+	}
+	return b
 }
 
 // AppendBeat appends the body of a beat command.
@@ -288,7 +292,7 @@ func showCreate(d Decoder) (parley.Event, bool) {
 
 func showAdd(d Decoder) (parley.Event, bool) {
 	e := parley.Event{Type: parley.EventAdded, Users: d.Users()}
-	d.dated()
+	_ = d.Shared() || d.dated()
 	return e, d.Whole()
 }
 

@@ -20,13 +20,16 @@ type CreateExtras struct {
 const (
 	CreateByBackend uint8 = 1 << iota // all members count as participants
 	CreateDormant                     // for a block: the peer is not told of the conversation
+
+	// CreateOpenHistory gives a group the policy parley.OpenHistory. It needs Version5.
+	CreateOpenHistory
 )
 
 // CreateExtras reads the end of a create command, which may be empty.
 func (d *Decoder) CreateExtras() (x CreateExtras) {
 	if len(d.Rest) > 0 {
 		x = CreateExtras{d.U8(), d.LongText(), d.Text()}
-		d.Bad = d.Bad || x == CreateExtras{} || x.Flags > CreateDormant
+		d.Bad = d.Bad || x == CreateExtras{} || x.Flags > CreateDormant && x.Flags&^CreateByBackend != CreateOpenHistory
 	}
 	return x
 }
@@ -37,7 +40,8 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	title, users, x := d.Text(), d.Users(), d.CreateExtras()
 	texts := Info{Title: title, Metadata: x.Metadata, ExternalID: x.ExternalID}
 	direct, current := kind == parley.Direct, enabled(tx, Version2)
-	if !d.Whole() || !texts.fits(textLimit(tx, 1)) || !creatable(c, id, actor, kind, users) ||
+	open := x.Flags&CreateOpenHistory != 0
+	if !d.Whole() || open && (kind != parley.Group || !enabled(tx, Version5)) || !texts.fits(textLimit(tx, 1)) || !creatable(c, id, actor, kind, users) ||
 		x != (CreateExtras{}) && !current || direct && x.ExternalID != "" || !direct && x.Flags == CreateDormant {
 		return refuse(parley.BadRequest)
 	}
@@ -60,7 +64,7 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 		seq = 1
 	}
 	row := newConversation(c.Tenant, kind, texts, tx.Time())
-	if kind == parley.Channel {
+	if kind == parley.Channel || open {
 		row.setPolicy(parley.OpenHistory)
 	}
 	fresh, _, _ := newcomers(row, append(users, actor))
@@ -71,7 +75,7 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	switch {
 	case x.Flags == CreateDormant:
 		row.makeDormant(tx, id, users[0])
-	case x.Flags == CreateByBackend:
+	case x.Flags&CreateByBackend != 0:
 		row.takePart(fresh...)
 	case current:
 		row.takePart(actor)

@@ -26,7 +26,8 @@ func replace(tx *engine.Tx, at *engine.Conversation, with Conversation) Conversa
 
 // add makes users members. Who is one already stays as he is.
 func (m *Machine) add(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
-	id, actor, users, dated := d.Conversation(), d.User(), d.Users(), d.dated()
+	id, actor, users, shared := d.Conversation(), d.User(), d.Users(), d.Shared()
+	dated := shared || d.dated()
 	if !d.Whole() || len(users) == 0 || dated && !enabled(tx, Version5) {
 		return refuse(parley.BadRequest)
 	}
@@ -39,6 +40,8 @@ func (m *Machine) add(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result
 	switch {
 	case row.Kind() == parley.Channel:
 		return refuse(parley.BadRequest) // see follow
+	case shared && !by.mayShare():
+		return refuse(parley.NotAllowed)
 	case code != parley.OK:
 		return refuse(code)
 	case len(fresh) == 0:
@@ -47,7 +50,7 @@ func (m *Machine) add(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result
 		return refuse(parley.NotAllowed)
 	}
 	seq := tx.Link(at, row.Ordinal())
-	row = replace(tx, at, Conversation(at.Row()).joinedDated(fresh, seq, dated))
+	row = replace(tx, at, Conversation(at.Row()).joinedOpen(fresh, seq, dated, shared))
 	if by.None() { // the backend
 		row.takePart(fresh...)
 		row.handOver()

@@ -480,11 +480,16 @@ func (c Conversation) joined(users []parley.UserID, seq parley.Seq) Conversation
 
 // joinedDated is joined for a command that may be dated; see dated.go.
 func (c Conversation) joinedDated(users []parley.UserID, seq parley.Seq, dated bool) Conversation {
+	return c.joinedOpen(users, seq, dated, false)
+}
+
+// joinedOpen is joinedDated for a command that may share the history; see share.go.
+func (c Conversation) joinedOpen(users []parley.UserID, seq parley.Seq, dated, shared bool) Conversation {
 	users = slices.SortedFunc(slices.Values(users), CompareUsers)
 	room := len(c) + len(users)*(memberSize+IntervalSize)
 	b := builder{places: append(make([]byte, 0, room), c[:c.Places()]...), parts: make([]byte, 0, room)}
 	next := 0 // of the places that there are
-	from, open := max(seq, 1), c.Policy()&parley.OpenHistory != 0
+	from, open := max(seq, 1), shared || c.Policy()&parley.OpenHistory != 0
 	if open {
 		from = 1 // in one interval, whatever he had
 	}

@@ -136,7 +136,8 @@ func (p *Presence) ProfileChanged(u parley.UserID, before, now chat.Profile) {
 func (p *Presence) notifyProfile(u parley.UserID, before, now chat.Profile) {
 	viewers := p.Watches.Viewers(u)
 	name, exists := p.Service.Subject(u)
-	if len(viewers) == 0 || !exists {
+	before.Metadata = now.Metadata // others do not even learn that it has changed
+	if len(viewers) == 0 || !exists || before == now {
 		return
 	}
 	var to []wire.SessionID

@@ -8,6 +8,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
@@ -34,11 +35,11 @@ func profiles(list ...*wire.Profile) *wire.ServerMessage {
 	return &wire.ServerMessage{Profiles: &wire.Profiles{Profiles: list}}
 }
 
-// wireProfile includes the privacy settings only for the profile's owner.
+// wireProfile includes the privacy settings and the metadata only for the profile's owner.
 func wireProfile(subject string, p chat.Profile, own bool) *wire.Profile {
 	out := &wire.Profile{User: subject, Name: p.Name, Picture: p.Picture}
 	if own {
-		out.LastSeenTo, out.HideReads = wire.Audience(p.LastSeenTo), p.HideReads
+		out.LastSeenTo, out.HideReads, out.Metadata = wire.Audience(p.LastSeenTo), p.HideReads, p.Metadata
 	}
 	return out
 }
@@ -91,7 +92,11 @@ func (p *Profiles) HandleSearchUsers(ctx context.Context, j *work.Job) (*wire.Se
 // HandleSetProfile is the work.Handler of a request to change the user's profile.
 func (p *Profiles) HandleSetProfile(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.SetProfile
-	change := chat.ProfileChange{Name: q.Name, Picture: q.Picture, HideReads: q.HideReads}
+	newName, err := usecase.OwnName(p.Service, j.Who, q.Name)
+	if err != nil {
+		return nil, err
+	}
+	change := chat.ProfileChange{Name: newName, Picture: q.Picture, HideReads: q.HideReads}
 	if q.LastSeenTo != nil {
 		if *q.LastSeenTo < wire.Audience_AUDIENCE_SHARED || *q.LastSeenTo > wire.Audience_AUDIENCE_NOBODY {
 			return nil, fmt.Errorf("%w: unknown last-seen audience %d", parley.BadRequest, *q.LastSeenTo)

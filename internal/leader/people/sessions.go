@@ -74,7 +74,7 @@ func (s *Sessions) Authenticate(ctx context.Context, token string, d *wire.Devic
 	s.connect(login.User, device.ID)
 	return login.Identity, &wire.Welcome{
 		User: subject, Stream: uint64(login.Stream), Incarnation: uint64(login.Incarnation), BodyMax: uint32(s.BodyMax),
-		CannotEncrypt: !chat.Groups{Service: s.Service}.UsersCanEncrypt(),
+		CannotEncrypt: !chat.Groups{Service: s.Service}.UsersCanEncrypt(), CannotSetName: !chat.UsersCanSetNames(s.Service),
 	}, expires, nil
 }
 

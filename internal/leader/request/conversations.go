@@ -80,7 +80,7 @@ func (h conversations) HandleState(ctx context.Context, j *work.Job) (_ *wire.Se
 
 func (h conversations) HandleCreate(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q, who := j.Request.Create, j.Who
-	n := chat.Creation{Kind: convert.CreatedKind(q), Title: q.Title, Metadata: q.Metadata, Key: q.Key}
+	n := chat.Creation{Kind: convert.CreatedKind(q), Title: q.Title, Metadata: q.Metadata, Key: q.Key, OpenHistory: q.OpenHistory}
 	c, err := usecase.Create(ctx, h.service, who, n, q.Peer, q.Members)
 	if err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (h conversations) HandleChangeMembers(ctx context.Context, j *work.Job) (*w
 		return nil, err
 	}
 	if len(added) > 0 {
-		if err := h.service.Add(ctx, who, c, added...); err != nil {
+		if err := usecase.Add(ctx, h.service, who, c, added, q.ShareHistory); err != nil {
 			return nil, err
 		}
 	}

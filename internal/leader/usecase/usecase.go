@@ -37,6 +37,17 @@ func Create(
 	return chat.Create(ctx, s, who, n)
 }
 
+// Add adds members or followers. With shareHistory, they can read the earlier messages.
+func Add(ctx context.Context, s *chat.Service, who parley.Identity, c parley.ConversationID, users []parley.UserID, shareHistory bool) error {
+	switch {
+	case shareHistory && !c.IsChannel():
+		return chat.AddWithHistory(ctx, s, who, c, users...)
+	case who.User.IsZero():
+		return chat.Admin{Service: s, Tenant: who.Tenant}.Add(ctx, c, users...)
+	}
+	return s.Add(ctx, who, c, users...)
+}
+
 // Settings is a change to what all members see of a conversation. Nil fields stay as they are.
 type Settings struct {
 	Title, Description, Picture, Metadata *string
