@@ -226,7 +226,7 @@ func presencesOf(w *wire.Presences) []Presence {
 func profileOf(w *wire.Profile) Profile {
 	return Profile{
 		User: strings.Clone(w.User), Name: strings.Clone(w.Name), Picture: strings.Clone(w.Picture),
-		LastSeenTo: parley.Privacy(w.LastSeenTo), HideReads: w.HideReads,
+		LastSeenTo: parley.Privacy(w.LastSeenTo), HideReads: w.HideReads, Metadata: strings.Clone(w.Metadata),
 	}
 }
 

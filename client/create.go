@@ -17,6 +17,9 @@ type NewConversation struct {
 	Members []string // of a group, besides the user
 	Channel bool
 
+	// OpenHistory lets members who join a group later read its earlier messages.
+	OpenHistory bool
+
 	// Encrypted turns on end-to-end encryption, also if the conversation exists. It needs
 	// Options.Encryption, and is not available for channels. If Create fails, the conversation
 	// may exist without encryption: call Create again with the same Peer or Key.
@@ -48,12 +51,18 @@ func (c *Client) Create(ctx context.Context, n NewConversation) (Conversation, e
 		n.Key = rand.Text()
 	}
 	v, err := c.create(ctx, &wire.Request{Create: &wire.Create{
-		Peer: n.Peer, Title: n.Title, Members: n.Members, Channel: n.Channel, Key: n.Key, Metadata: n.Metadata,
+		Peer: n.Peer, Title: n.Title, Members: n.Members, Channel: n.Channel, Key: n.Key, Metadata: n.Metadata, OpenHistory: n.OpenHistory,
 	}})
 	if err != nil || !n.Encrypted || v.EncryptedSince > 0 {
 		return v, err
 	}
 	return c.encrypt(ctx, &wire.Describe{Conversation: v.ID[:]})
+}
+
+// AddMembersWithHistory is AddMembers, and lets the new members read the group's earlier messages,
+// except encrypted ones. The user must be an admin who can read all of them.
+func (c *Client) AddMembersWithHistory(ctx context.Context, id parley.ConversationID, users ...string) error {
+	return c.done(ctx, &wire.Request{ChangeMembers: &wire.ChangeMembers{Conversation: id[:], Add: users, ShareHistory: true}}, false)
 }
 
 // FindConversation asks for the conversation to which the application's backend gave an

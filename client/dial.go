@@ -235,6 +235,7 @@ func (c *Conn) readWelcome() error {
 		User: strings.Clone(w.User), Stream: w.Stream, Incarnation: w.Incarnation, HeartbeatMs: w.HeartbeatMs,
 		BodyMax: w.BodyMax, FrameMax: w.FrameMax, RequestsMax: w.RequestsMax,
 		Device: bytes.Clone(w.Device), TokenExpiresInMs: w.TokenExpiresInMs, CannotEncrypt: w.CannotEncrypt,
+		CannotSetName: w.CannotSetName,
 	}
 	c.first = messages[1:]
 	c.patience = silenceMax

@@ -32,6 +32,8 @@ type Profile struct {
 	// HideReads says that in direct conversations nobody sees what the user has read,
 	// nor he what they have; it is set in one's own alone.
 	HideReads bool
+	// Metadata is the JSON object that the application's backend has set. Only the user's own profile has it.
+	Metadata string
 }
 
 // ProfileChange changes what is not nil.

@@ -39,6 +39,8 @@ export interface Connection {
   readonly error?: Failure;
   /** While online: the operator does not let users turn encryption on. */
   readonly cannotEncrypt?: true;
+  /** While online: only the application's backend sets display names. */
+  readonly cannotSetName?: true;
 }
 
 /**
@@ -290,6 +292,8 @@ export interface CreateOptions {
   readonly metadata?: Metadata;
   /** Turns on end-to-end encryption, also if the conversation exists. Needs `Options.encryption`. */
   readonly encrypted?: boolean;
+  /** Lets members who join a group later read its earlier messages. */
+  readonly openHistory?: boolean;
 }
 
 /** A message on its way. */
@@ -430,6 +434,8 @@ export interface Profile {
   readonly lastSeenTo?: Audience;
   /** In the user's own: in direct conversations nobody sees what he has read, nor he what they have. */
   readonly hideReads?: boolean;
+  /** In the user's own: what the application's backend has set. */
+  readonly metadata?: Metadata;
 }
 
 /** One of the user's own devices. */
@@ -709,7 +715,9 @@ export interface ClientApi {
   /** Has messages that are sent from now on disappear for everybody after so many seconds: an
    * hour at least and a year at most, or 0 for never. */
   setTimer(id: ConversationId, seconds: number): Promise<void>;
-  addMembers(id: ConversationId, users: readonly UserId[]): Promise<void>;
+  /** With `shareHistory`, the new members can read the earlier messages, except encrypted ones.
+   * That needs an admin who can read all of them. */
+  addMembers(id: ConversationId, users: readonly UserId[], options?: { readonly shareHistory?: boolean }): Promise<void>;
   removeMembers(id: ConversationId, users: readonly UserId[]): Promise<void>;
   leave(id: ConversationId): Promise<void>;
   setRole(id: ConversationId, user: UserId, role: Exclude<Role, "none">): Promise<void>;

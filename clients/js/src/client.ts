@@ -300,7 +300,7 @@ export class Client implements ClientApi {
   }
 
   async createGroup(title: string, users: readonly UserId[], options: CreateOptions = {}): Promise<Conversation> {
-    return this.#create(options, () => this.#link.call("createGroup", title, [...users], options.key || randomHex(16), encodeMetadata(options.metadata)));
+    return this.#create(options, () => this.#link.call("createGroup", title, [...users], options.key || randomHex(16), encodeMetadata(options.metadata), options.openHistory));
   }
 
   async #create({ encrypted }: CreateOptions, create: () => Promise<ConversationId>): Promise<Conversation> {
@@ -354,8 +354,8 @@ export class Client implements ClientApi {
     return this.#link.call("setTimer", checked(id), seconds);
   }
 
-  async addMembers(id: ConversationId, users: readonly UserId[]): Promise<void> {
-    return this.#link.call("changeMembers", checked(id), [...users], []);
+  async addMembers(id: ConversationId, users: readonly UserId[], options: { readonly shareHistory?: boolean } = {}): Promise<void> {
+    return this.#link.call("changeMembers", checked(id), [...users], [], options.shareHistory);
   }
 
   async removeMembers(id: ConversationId, users: readonly UserId[]): Promise<void> {

@@ -125,7 +125,7 @@ export function presenceView(p: wire.Presence): Presence {
 }
 
 export function profileView(p: wire.Profile, own: boolean): Profile {
-  return { user: p.user, name: p.name, picture: p.picture, ...(own && { lastSeenTo: audiences[p.lastSeenTo] ?? "shared", hideReads: p.hideReads }) };
+  return { user: p.user, name: p.name, picture: p.picture, ...(own && { lastSeenTo: audiences[p.lastSeenTo] ?? "shared", hideReads: p.hideReads, ...metadataView(p.metadata) }) };
 }
 
 /** The push providers, indexed by their numbers on the wire. */

@@ -15,8 +15,8 @@ export class GovernCalls extends Asker {
   }
 
   /** The key makes a retry safe. A tab that runs an older SDK sends none. */
-  async createGroup(title: string, members: readonly string[], key?: string, metadata?: string): Promise<string> {
-    return this.#made(await this.ask({ create: { title, members, key, metadata } }, !!key));
+  async createGroup(title: string, members: readonly string[], key?: string, metadata?: string, openHistory?: boolean): Promise<string> {
+    return this.#made(await this.ask({ create: { title, members, key, metadata, openHistory } }, !!key));
   }
 
   async createChannel(title: string, key?: string, metadata?: string): Promise<string> {
@@ -142,8 +142,8 @@ export class GovernCalls extends Asker {
     await this.ask({ describe: { conversation: fromHex(id), ...change } }, true);
   }
 
-  async changeMembers(id: string, add: readonly string[], remove: readonly string[]): Promise<void> {
-    await this.ask({ changeMembers: { conversation: fromHex(id), add, remove } }, false);
+  async changeMembers(id: string, add: readonly string[], remove: readonly string[], shareHistory?: boolean): Promise<void> {
+    await this.ask({ changeMembers: { conversation: fromHex(id), add, remove, shareHistory } }, false);
   }
 
   async leave(id: string): Promise<void> {
