@@ -80,7 +80,7 @@ func (p *play) backendActs() error {
 	case 2:
 		return p.backendCreates()
 	case 3, 4:
-		q = &wire.Request{ChangeMembers: &wire.ChangeMembers{Conversation: c.id, Add: p.some(1 + p.rng.IntN(3))}}
+		q = &wire.Request{ChangeMembers: &wire.ChangeMembers{Conversation: c.id, Add: p.some(1 + p.rng.IntN(3)), ShareHistory: p.oneIn(3)}}
 	case 5, 6:
 		q = &wire.Request{ChangeMembers: &wire.ChangeMembers{Conversation: c.id, Remove: p.some(1)}}
 	case 7, 8:

@@ -102,8 +102,12 @@ func (e *episode) rejoin() {
 	e.do(e.b, e.sending(e.b, c))
 	e.do(e.b, removing(c, e.b.user))
 	e.maybe(e.a, &wire.Request{Describe: &wire.Describe{Conversation: c.id, Policy: &wire.Policy{OpenHistory: true}}})
-	e.do(e.a, adding(c, e.b.user))
+	e.do(e.a, e.sending(e.a, c))
+	add := adding(c, e.b.user)
+	add.ChangeMembers.ShareHistory = e.oneIn(2)
+	e.do(e.a, add)
 	e.do(e.a, watch)
+	e.do(e.b, &wire.Request{History: &wire.History{Conversation: c.id}})
 }
 
 // blockPeer has a blocked user change messages that the blocker already has.

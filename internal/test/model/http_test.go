@@ -209,7 +209,8 @@ func callForMessages(q *wire.Request) *call {
 func callForMembers(q *wire.Request) *call {
 	switch {
 	case q.ChangeMembers != nil && len(q.ChangeMembers.Remove) == 0:
-		return &call{method: "POST", path: in(q.ChangeMembers.Conversation, "/members"), body: object{"users": q.ChangeMembers.Add}}
+		body := object{"users": q.ChangeMembers.Add, "share_history": q.ChangeMembers.ShareHistory}
+		return &call{method: "POST", path: in(q.ChangeMembers.Conversation, "/members"), body: body}
 	case q.ChangeMembers != nil && len(q.ChangeMembers.Add) == 0 && len(q.ChangeMembers.Remove) == 1:
 		return &call{method: "DELETE", path: in(q.ChangeMembers.Conversation, "/members/%s", q.ChangeMembers.Remove[0])}
 	case q.SetRole != nil:
@@ -265,7 +266,7 @@ func newConversation(q *wire.Create) object {
 	case q.Channel:
 		return object{"kind": "channel", "title": q.Title}.withMetadata(q.Metadata)
 	}
-	return object{"kind": "group", "title": q.Title, "members": q.Members}.withMetadata(q.Metadata)
+	return object{"kind": "group", "title": q.Title, "members": q.Members, "open_history": q.OpenHistory}.withMetadata(q.Metadata)
 }
 
 func preferences(q *wire.Prefer) object {

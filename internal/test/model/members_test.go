@@ -58,6 +58,15 @@ func (c *conversation) mayAdd(m *member) bool {
 	return m.role > wire.Role_ROLE_MEMBER || c.policy.GetMembersAdd()
 }
 
+// mayShare reports whether a member can give new members the earlier messages.
+func (c *conversation) mayShare(m *member) bool {
+	all := m.role > wire.Role_ROLE_MEMBER
+	for seq := uint64(1); seq <= c.last(); seq++ {
+		all = all && m.maySee(seq)
+	}
+	return all || c.policy.GetOpenHistory()
+}
+
 // mayEdit reports whether a member changes title, description and picture.
 func (c *conversation) mayEdit(m *member) bool {
 	return m.role > wire.Role_ROLE_MEMBER || c.policy.GetMembersEdit()
@@ -73,7 +82,7 @@ func (w *world) changeMembers(by string, q *wire.ChangeMembers) reasons {
 	}
 	no.when(c.isDirect(), parley.NotAllowed)
 	if len(no) == 0 && len(q.Add) > 0 {
-		no = w.add(by, c, m, q.Add)
+		no = w.add(by, c, m, q.Add, q.ShareHistory)
 	}
 	if len(no) == 0 && len(q.Remove) > 0 {
 		no = w.remove(by, c, m, q.Remove)
@@ -81,10 +90,10 @@ func (w *world) changeMembers(by string, q *wire.ChangeMembers) reasons {
 	return no
 }
 
-func (w *world) add(by string, c *conversation, m *member, names []string) reasons {
+func (w *world) add(by string, c *conversation, m *member, names []string, shareHistory bool) reasons {
 	others := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), c.has)
 	var no reasons
-	no.when(!c.mayAdd(m), parley.NotAllowed)
+	no.when(!c.mayAdd(m) || shareHistory && by != backend && !c.mayShare(m), parley.NotAllowed)
 	no.when(c.isFollower(by), parley.NotMember)
 	no.when(!c.isChannel() && c.count()+len(others) > w.limits.GroupMax, parley.GroupFull)
 	no.when(w.anyBlocks(others, by) || c.isChannel() && w.anyBlocks(names, by), parley.Blocked)
@@ -100,6 +109,9 @@ func (w *world) add(by string, c *conversation, m *member, names []string) reaso
 		for _, u := range others {
 			c.enter(u, wire.Role_ROLE_MEMBER)
 			c.members[u].tookPart = by == backend
+			if mine := c.members[u].mine; shareHistory {
+				mine[len(mine)-1].from = 1
+			}
 		}
 	})
 	return nil

@@ -258,7 +258,7 @@ func (w *world) create(by string, q *wire.Create, got *wire.ServerMessage) *wire
 	if len(no) > 0 {
 		return w.answer(no)
 	}
-	c := &conversation{kind: wire.ConversationKind_CONVERSATION_GROUP, title: q.Title, metadata: q.Metadata, policy: &wire.Policy{}, members: map[string]*member{}}
+	c := &conversation{kind: wire.ConversationKind_CONVERSATION_GROUP, title: q.Title, metadata: q.Metadata, policy: &wire.Policy{OpenHistory: q.OpenHistory}, members: map[string]*member{}}
 	if q.Channel {
 		c.kind, c.policy = wire.ConversationKind_CONVERSATION_CHANNEL, &wire.Policy{OpenHistory: true}
 	}

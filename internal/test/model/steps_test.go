@@ -236,7 +236,7 @@ func (p *play) aChangeOfMembers(d *device) *wire.Request {
 	q := &wire.ChangeMembers{Conversation: p.somewhere(d).id}
 	switch p.rng.IntN(8) {
 	case 0, 1, 2:
-		q.Add = p.some(1 + p.rng.IntN(2))
+		q.Add, q.ShareHistory = p.some(1+p.rng.IntN(2)), p.oneIn(4)
 	case 3, 4:
 		q.Remove = p.some(1 + p.rng.IntN(2))
 	case 5, 6:
@@ -398,7 +398,7 @@ func (p *play) aLook(d *device) *wire.Request {
 
 func (p *play) aGroup(*device) *wire.Request {
 	q := &wire.Create{Title: p.orLong(fmt.Sprintf("group %d", p.rng.IntN(100)), 200), Metadata: p.metadata(3, "group")}
-	q.Members = p.some(p.rng.IntN(4))
+	q.Members, q.OpenHistory = p.some(p.rng.IntN(4)), p.oneIn(5)
 	return &wire.Request{Create: q}
 }
 
