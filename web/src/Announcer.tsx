@@ -1,9 +1,11 @@
 import { useEffect, useState } from "preact/hooks";
-import type { ConversationId, Message } from "@parleychat/client";
+import type { ConversationId, Events, Message } from "@parleychat/client";
 import { mutedNow } from "./mute.ts";
 import { summary } from "./summary.ts";
 import { setBadge } from "./tray.ts";
 import { useLive } from "./live.ts";
+
+const unfinishedMax = 1_000;
 
 /**
  * Announcer tells of new messages where they are not seen: screen readers hear
@@ -20,8 +22,15 @@ export function Announcer({ open }: { open: ConversationId | null }) {
     void setBadge(unread);
   }, [unread]);
 
-  useEffect(() => live.client.on("messages", (e) => {
-    const fresh = e.items.filter((i): i is Message => i.type === "message" && !i.own && i.kind !== "system" && i.unreadable !== "history");
+  const [unfinished] = useState(() => new Set<string>()); // streamed replies, which are announced when they end
+  useEffect(() => live.client.on("amended", ({ id, items }) => {
+    announce({ id, items: items.filter((i) => i.type === "message" && !i.streaming && unfinished.delete(`${id} ${i.seq}`)) });
+  }), [live, open]);
+  useEffect(() => live.client.on("messages", announce), [live, open]);
+
+  function announce(e: Pick<Events["messages"], "id" | "items">): void {
+    for (const i of e.items) if (i.type === "message" && i.streaming && unfinished.size < unfinishedMax) unfinished.add(`${e.id} ${i.seq}`);
+    const fresh = e.items.filter((i): i is Message => i.type === "message" && !i.own && i.kind !== "system" && i.unreadable !== "history" && !i.streaming);
     const last = fresh[fresh.length - 1];
     const c = live.client.conversation(e.id);
     if (!last || !c) return;
@@ -31,7 +40,7 @@ export function Announcer({ open }: { open: ConversationId | null }) {
     // Also while catching up: the server sends no push for a message that this page has received.
     const due = document.hidden && live.client.leader && last.seq > c.read && !last.deleted && (mentioned || !mutedNow(c));
     if (due) void live.notifications.show(e.id, last.seq, live.face(c).name, line);
-  }), [live, open]);
+  }
 
   return <div class="hidden-text" role="log" aria-live="polite" aria-label="New messages">{said}</div>;
 }

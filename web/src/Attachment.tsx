@@ -1,13 +1,16 @@
 import type { ComponentChildren } from "preact";
+import { useContext } from "preact/hooks";
 import type { ConversationId, Draft, MediaId, Message } from "@parleychat/client";
 import { attachedOf, thumbnailOf, type AttachedFile } from "./attached.ts";
 import { Download } from "./Download.tsx";
 import { durationOf, sizeOf } from "./format.ts";
+import { highlighted, Matches } from "./highlight.tsx";
 import { Icon } from "./Icon.tsx";
 import type { Live, Person } from "./live.ts";
 import { kindTitle } from "./summary.ts";
 import { Text } from "./Text.tsx";
 import { useFile } from "./usefile.ts";
+import { VoiceNote } from "./VoiceNote.tsx";
 
 interface Props {
   message: Message | Draft;
@@ -74,12 +77,14 @@ function File({ live, id, media, file: f }: FileProps) {
   const sound = f.kind === "audio";
   const onDemand = !sound && !!live.client.conversation(id)?.encrypted; // its URL costs a whole download
   const src = useFile(live, id, onDemand ? undefined : media);
+  const matches = useContext(Matches);
   const name = f.name || kindTitle(f.kind);
   const about = [sound && f.duration ? durationOf(f.duration) : "", sizeOf(f.size)].filter(Boolean).join(" · ");
+  if (sound && f.waveform && f.duration && !src.missing) return <VoiceNote file={f} url={src.url} failed={src.failed} />;
   return (
     <div class="file">
       <span class="file-icon"><Icon name={sound ? "play" : "file"} /></span>
-      <span class="file-text"><bdi class="one-line">{name}</bdi><small>{src.missing ? "Couldn’t load this file" : about}</small></span>
+      <span class="file-text"><bdi class="one-line">{highlighted(name, matches)}</bdi><small>{src.missing ? "Couldn’t load this file" : about}</small></span>
       {(onDemand || src.url) && <Download live={live} id={id} media={media} url={src.url} name={name} label={`Download ${name}`} />}
       {sound && src.url && <audio controls preload="none" src={src.url} onError={src.failed} />}
     </div>

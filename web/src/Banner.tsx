@@ -35,6 +35,7 @@ export function Banner() {
 
 function offline(code: string | undefined): string {
   if (!navigator.onLine) return "You are offline. Your messages will be sent when you reconnect.";
+  if (code === "suspended") return "Your account is suspended. Your messages are kept until it is reinstated.";
   if (code === "overloaded" || code === "stopping" || code === "unavailable") return "The server is busy. Your messages will be sent when you reconnect.";
   return "No connection to the server. Your messages will be sent when you reconnect.";
 }

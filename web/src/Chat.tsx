@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
-import type { Conversation, ConversationId, Message, UserId } from "@parleychat/client";
+import type { Conversation, ConversationId, Message, SearchHit, UserId } from "@parleychat/client";
 import type { Act, Action } from "./actions.ts";
 import { AttachDialog } from "./AttachDialog.tsx";
 import { attachedOf } from "./attached.ts";
@@ -12,7 +12,7 @@ import { useLive, type Live } from "./live.ts";
 import { may, peerErased } from "./may.ts";
 import { MessageDialog } from "./MessageDialog.tsx";
 import { MessageList } from "./MessageList.tsx";
-import { VerifyDialog } from "./on-demand.tsx";
+import { VerifyDialog, VoiceDialog } from "./on-demand.tsx";
 import { ResendNotice } from "./ResendNotice.tsx";
 import { firstUnread, Timeline } from "./timeline.ts";
 import { attempt, toast } from "./Toasts.tsx";
@@ -23,10 +23,12 @@ interface Props {
   back: () => void;
   details: boolean;
   setDetails: (on: boolean) => void;
+  search: () => void;
+  hit: SearchHit | undefined; // the search result to show
 }
 
 /** Chat is the open conversation: its head, its messages, and where to write. */
-export function Chat({ id, back, details, setDetails }: Props) {
+export function Chat({ id, back, details, setDetails, search, hit }: Props) {
   const live = useLive(id, "connection", "people", "outbox", "minute");
   const conversation = live.client.conversation(id)!;
   const [, redraw] = useState(0);
@@ -36,6 +38,7 @@ export function Chat({ id, back, details, setDetails }: Props) {
   const [asking, ask] = useState<{ what: Action; message: Message; which: string | undefined } | null>(null);
   const [files, attach] = useState<readonly File[] | null>(null);
   const [over, setOver] = useState(false); // files are held over the page
+  const [recording, setRecording] = useState(false);
   const [verifying, verify] = useState<UserId | null>(null);
   const encryption = useEncryptionStatus(conversation);
   const list = useRef<MessageList>(null);
@@ -46,9 +49,10 @@ export function Chat({ id, back, details, setDetails }: Props) {
     const start = firstUnread(c);
     setUnread(start);
     setTimeline(t);
-    void t.open(start !== undefined && c!.unread > 15 ? start : undefined);
+    if (!hit) void t.open(start !== undefined && c!.unread > 15 ? start : undefined);
     return () => t.close();
   }, [live, id]);
+  useEffect(() => { if (hit) list.current?.show(hit.message.seq); }, [hit, timeline]);
 
   // Who belongs, and how far each has read: for names, mentions and ticks in a group.
   const group = conversation.kind === "group" && !conversation.left;
@@ -107,7 +111,7 @@ export function Chat({ id, back, details, setDetails }: Props) {
       onDragLeave={(e) => { if (!e.currentTarget.contains(e.relatedTarget as Node | null)) setOver(false); }}
       onDrop={(e) => { setOver(false); if (holdsFiles(e)) { e.preventDefault(); attach([...e.dataTransfer!.files]); } }}
     >
-      <ChatBar conversation={conversation} back={back} details={details} setDetails={setDetails} />
+      <ChatBar conversation={conversation} back={back} details={details} setDetails={setDetails} search={search} />
       <div class="scroll">
         {timeline && (
           <MessageList
@@ -121,9 +125,10 @@ export function Chat({ id, back, details, setDetails }: Props) {
       {conversation.encrypted && <ResendNotice conversation={conversation} verify={verify} />}
       {write && conversation.encrypted && <WaitingNotice conversation={conversation} status={encryption} live={live} />}
       {write
-        ? <Composer key={editing ? `edit ${editing.seq}` : "new"} live={live} conversation={conversation} editing={editing} done={() => edit((now) => (now === editing ? null : now))} editLast={editLast} attach={attach} sent={sent} />
+        ? <Composer key={editing ? `edit ${editing.seq}` : "new"} live={live} conversation={conversation} editing={editing} done={() => edit((now) => (now === editing ? null : now))} editLast={editLast} attach={attach} record={() => setRecording(true)} sent={sent} />
         : <Closed conversation={conversation} live={live} />}
       {files && <AttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
+      {recording && <VoiceDialog conversation={id} close={() => setRecording(false)} sent={sent} />}
       {verifying !== null && <VerifyDialog conversation={conversation} user={verifying} close={() => verify(null)} />}
       {asking && <MessageDialog {...asking} live={live} conversation={conversation} items={timeline!.items} close={() => ask(null)} />}
     </main>

@@ -11,10 +11,11 @@ interface Props {
   back: () => void;
   details: boolean;
   setDetails: (on: boolean) => void;
+  search: () => void;
 }
 
 /** ChatBar names the conversation, and says who is here or writes. */
-export function ChatBar({ conversation: c, back, details, setDetails }: Props) {
+export function ChatBar({ conversation: c, back, details, setDetails, search }: Props) {
   const live = useLive("presence", "people", "connection", `typing ${c.id}`, c.id);
   const face = live.face(c);
   const typing = live.typing(c.id);
@@ -29,6 +30,7 @@ export function ChatBar({ conversation: c, back, details, setDetails }: Props) {
           <span class={`status one-line ${now ? "now" : ""}`} aria-live="polite">{now ? typingText(c, typing, live) : statusText(c, live)}</span>
         </span>
       </button>
+      <button class="icon-button" aria-label="Search this chat" onClick={search}><Icon name="search" /></button>
       <ConversationMenu conversation={c} details={() => setDetails(true)} />
     </header>
   );

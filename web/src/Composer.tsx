@@ -20,11 +20,12 @@ interface Props {
   done: () => void; // with editing
   editLast: () => void;
   attach: (files: File[]) => void;
+  record: () => void;
   sent: () => void;
 }
 
 /** Composer is where one writes. Enter sends, Shift and Enter makes a line. */
-export function Composer({ live, conversation: c, editing, done, editLast, attach, sent }: Props) {
+export function Composer({ live, conversation: c, editing, done, editLast, attach, record, sent }: Props) {
   const { id } = c;
   const [text, setText] = useState(() => (editing ? textOf(editing) : live.begun(id)));
   const [error, setError] = useState("");
@@ -147,6 +148,7 @@ export function Composer({ live, conversation: c, editing, done, editLast, attac
         onBlur={() => live.client.typing(id, false)}
         onKeyDown={keys} onPaste={paste}
       />
+      {!editing && !text && <button type="button" class="icon-button clip" aria-label="Record a voice message" onClick={record}><Icon name="microphone" /></button>}
       <button class="send" aria-label={editing ? "Save" : "Send"} disabled={!text.trim()}><Icon name={editing ? "check" : "send"} /></button>
     </form>
   );

@@ -1,6 +1,6 @@
 import type { RefObject } from "preact";
-import { useMemo, useState } from "preact/hooks";
-import type { Conversation, ConversationId } from "@parleychat/client";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import type { Conversation, ConversationId, SearchHit } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { ConversationRows } from "./ConversationRows.tsx";
 import { composing } from "./device.ts";
@@ -10,20 +10,27 @@ import { useLive, type Live } from "./live.ts";
 import type { Login } from "./login.ts";
 import { MainMenu } from "./MainMenu.tsx";
 import type { DialogName } from "./Messenger.tsx";
+import { MessageSearch } from "./on-demand.tsx";
 import { RowMenus } from "./RowMenus.tsx";
 import { SetUpLine } from "./SetUpLine.tsx";
+
+/** SearchScope is what the search field looks in: the names of the chats, all messages, or those of one conversation. */
+export type SearchScope = "chats" | "messages" | { readonly conversation: ConversationId };
 
 interface Props {
   open: ConversationId | null;
   go: (id: ConversationId | null) => void;
   search: RefObject<HTMLInputElement | null>;
+  scope: SearchScope;
+  setScope: (scope: SearchScope) => void;
+  jump: (hit: SearchHit) => void;
   show: (dialog: DialogName) => void;
   login: Login;
 }
 
 /** ConversationList is the pane of all conversations: the pinned ones, then the newest; or
  * of those in the archive. */
-export function ConversationList({ open, go, search, show, login }: Props) {
+export function ConversationList({ open, go, search, scope, setScope, jump, show, login }: Props) {
   const live = useLive("list", "connection", "people");
   const [sought, setSought] = useState("");
   const [inArchive, enterArchive] = useState(false);
@@ -34,6 +41,10 @@ export function ConversationList({ open, go, search, show, login }: Props) {
   const me = live.person(live.client.user);
   const waiting = archive.filter((c) => c.unread > 0 || c.markedUnread).length;
   const loading = all.length === 0 && live.client.connection.status !== "online";
+  const within = typeof scope === "object" ? live.client.conversation(scope.conversation) : undefined;
+  const searching = !!sought || scope !== "chats";
+  const clear = () => { setSought(""); setScope("chats"); };
+  useEffect(() => { if (within) search.current?.focus(); }, [scope, !open]); // a phone shows this pane once the chat is closed
   return (
     <nav class="pane list" aria-label="Conversations">
       <div class="bar">
@@ -53,21 +64,30 @@ export function ConversationList({ open, go, search, show, login }: Props) {
           onInput={(e) => setSought(e.currentTarget.value)}
           onKeyDown={(e) => {
             if (composing(e)) return;
-            if (e.key === "Escape" && sought) { e.preventDefault(); setSought(""); }
-            if (e.key === "Enter" && rows[0]) { go(rows[0].id); setSought(""); }
-            if (e.key === "ArrowDown") { e.preventDefault(); document.querySelector<HTMLElement>(".conversation")?.focus(); }
+            if (e.key === "Escape" && searching) { e.preventDefault(); clear(); }
+            if (e.key === "Enter" && scope === "chats" && rows[0]) { go(rows[0].id); setSought(""); }
+            else if (e.key === "Enter" && scope === "chats" && sought) setScope("messages");
+            if (e.key === "ArrowDown") { e.preventDefault(); document.querySelector<HTMLElement>(".conversation, .hit")?.focus(); }
           }}
         />
-        {sought && <button class="icon-button" aria-label="Clear search" onClick={() => { setSought(""); search.current?.focus(); }}><Icon name="close" /></button>}
+        {searching && <button class="icon-button" aria-label="Clear search" onClick={() => { clear(); search.current?.focus(); }}><Icon name="close" /></button>}
       </div>
+      {searching && (
+        <div class="search-scope" role="group" aria-label="Search in">
+          <button aria-pressed={scope === "chats"} onClick={() => setScope("chats")}>Chats</button>
+          <button aria-pressed={scope === "messages"} onClick={() => setScope("messages")}>Messages</button>
+          {within && <button class="one-line" aria-pressed>In <bdi>{live.face(within).name}</bdi></button>}
+        </div>
+      )}
       <SetUpLine />
-      {!archived && archive.length > 0 && !sought && (
+      {!archived && archive.length > 0 && !searching && (
         <button class="archive-line" onClick={() => enterArchive(true)}>
           <Icon name="archive" /><span>Archive</span>
           {waiting > 0 && <span class="badge quiet">{waiting.toLocaleString()}<span class="hidden-text"> with unread messages</span></span>}
         </button>
       )}
-      {loading ? <Skeleton /> : rows.length === 0 ? <Nothing sought={sought} show={show} /> : <RowMenus><ConversationRows key={String(archived)} rows={rows} open={open} go={go} live={live} /></RowMenus>}
+      {scope !== "chats" ? <MessageSearch query={sought} conversation={typeof scope === "object" ? scope.conversation : undefined} jump={jump} close={clear} />
+        : loading ? <Skeleton /> : rows.length === 0 ? <Nothing sought={sought} show={show} /> : <RowMenus><ConversationRows key={String(archived)} rows={rows} open={open} go={go} live={live} /></RowMenus>}
     </nav>
   );
 }

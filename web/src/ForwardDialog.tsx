@@ -12,7 +12,7 @@ import { attempt, toast } from "./Toasts.tsx";
 const shown = 50; // conversations
 const most = 5; // to which one sends at once
 
-/** ForwardDialog sends a text on to other conversations. */
+/** ForwardDialog sends a message on to other conversations. */
 export function ForwardDialog({ message: m, live, close }: { message: Message; live: Live; close: () => void }) {
   const [sought, setSought] = useState("");
   const [chosen, setChosen] = useState<readonly ConversationId[]>([]);
@@ -25,7 +25,7 @@ export function ForwardDialog({ message: m, live, close }: { message: Message; l
 
   async function send() {
     close();
-    const all = chosen.map((id) => live.uploads.send(id, [], m.text ?? "", { forwarded: true }));
+    const all = chosen.map((id) => (m.kind === "text" ? live.uploads.send(id, [], m.text ?? "", { forwarded: true }) : live.client.forward(m.conversation, m.seq, id)));
     if (await attempt(Promise.all(all))) toast(chosen.length === 1 ? "Forwarded" : `Forwarded to ${chosen.length} conversations`);
   }
 

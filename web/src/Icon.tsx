@@ -29,6 +29,8 @@ const paths = {
   file: "M6 3h8l4 4v14H6zM14 3v4h4",
   download: "M12 4v11M7 10.5l5 5 5-5M5 20h14",
   play: "M8 5l11 7-11 7z",
+  pause: "M9 5v14M15 5v14",
+  microphone: "M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0zM5.5 11a6.5 6.5 0 0 0 13 0M12 17.5V21",
   pin: "M9 4h6M10 4l-.5 6L6.5 13.5v1.5h11v-1.5L14.5 10 14 4M12 15v6",
   archive: "M4 5h16v4H4zM5.5 9v10h13V9M10 13h4",
   block: "M12 21a9 9 0 1 0 0-18 9 9 0 0 0 0 18zM5.7 5.7l12.6 12.6",

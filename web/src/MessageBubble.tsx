@@ -13,6 +13,7 @@ import { ReadBy } from "./ReadBy.tsx";
 import { kindTitle, summary } from "./summary.ts";
 import { Text } from "./Text.tsx";
 import { Ticks } from "./Ticks.tsx";
+import { Writing } from "./Writing.tsx";
 
 interface Props {
   message: Message;
@@ -36,7 +37,7 @@ interface Props {
  * and Preact, which keeps an old tree here and there, then keeps all between them. */
 export function MessageBubble({ message: m, first, last, person, answered, tick, receipts, group, mayReact, opened, rowKey, readers, act, live }: Props) {
   const plain = !m.replyTo && !m.forwarded;
-  const emoji = plain && m.kind === "text" && !m.deleted && fewEmoji(m.text ?? "") > 0;
+  const emoji = plain && m.kind === "text" && !m.deleted && !m.streaming && fewEmoji(m.text ?? "") > 0;
   const meta = <Meta {...{ message: m, tick, group, opened, rowKey, readers, act }} />;
   return (
     <>
@@ -62,7 +63,8 @@ function Body({ message: m, live, act, children }: { message: Message; live: Liv
   if (m.deleted) return <p class="body neutral">{summary(m, live)}{children}</p>;
   if (m.waiting) return <p class="body neutral waiting"><Icon name="timer" />{summary(m, live)}{children}</p>;
   if (m.unreadable) return <p class="body neutral"><Icon name="alert" />{summary(m, live)}{children}</p>;
-  if (m.kind === "text") return <Text text={m.text ?? ""} mentions={mentions}>{children}</Text>;
+  if (m.text === "" && !m.streaming) return <p class="body neutral">{summary(m, live)}{children}</p>;
+  if (m.kind === "text") return <Text text={m.text ?? ""} mentions={mentions} unfolded={!!m.streaming}>{m.streaming ? <Writing message={m} live={live} /> : children}</Text>;
   if (fileKinds.has(m.kind)) return <Attachment message={m} live={live} mentions={mentions} view={(media) => act("view", m, media)}>{children}</Attachment>;
   return <p class="body neutral">{kindTitle(m.kind)}{children}</p>;
 }

@@ -1,9 +1,8 @@
 import type { Conversation, Item, Message } from "@parleychat/client";
 import type { Action } from "./actions.ts";
 import { DeleteDialog } from "./DeleteDialog.tsx";
-import { ForwardDialog } from "./ForwardDialog.tsx";
 import type { Live } from "./live.ts";
-import { EditsDialog, ReactedDialog, ReportDialog } from "./on-demand.tsx";
+import { EditsDialog, ForwardDialog, ReactedDialog, ReportDialog } from "./on-demand.tsx";
 import { Viewer } from "./Viewer.tsx";
 
 interface Props {

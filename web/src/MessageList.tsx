@@ -207,7 +207,8 @@ export class MessageList extends Component<Props, State> {
     this.placed = true;
     const b = this.box.current!;
     const line = this.list.current!.querySelector<HTMLElement>(".unread-line");
-    b.scrollTop = line ? line.offsetTop - b.clientHeight * 0.2 : b.scrollHeight;
+    if (this.isHere(this.sought)) this.reveal(this.sought);
+    else b.scrollTop = line ? line.offsetTop - b.clientHeight * 0.2 : b.scrollHeight;
     this.following = this.distance() < near && !this.props.timeline.after;
     this.setState({ away: !this.following && this.distance() > 300 });
     this.look();

@@ -31,7 +31,7 @@ export function MessageMenu({ conversation: c, message: m, at, emoji, act, close
         <>
           {!m.deleted && may.write(c) && item("reply", "reply", "Reply")}
           {!m.deleted && (m.text || attachedOf(m).caption) && item("copy", "copy", "Copy text")}
-          {!m.deleted && m.kind === "text" && item("forward", "forward", "Forward")}
+          {may.forward(m) && item("forward", "forward", "Forward")}
           {may.edit(c, m) && may.write(c) && item("edit", "pencil", "Edit")}
           {m.reactions.length > 0 && item("who", "smile", "View reactions")}
           {!m.own && !m.deleted && item("report", "flag", "Report")}

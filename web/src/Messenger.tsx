@@ -1,11 +1,12 @@
-import { useEffect, useRef, useState } from "preact/hooks";
-import type { ConversationId } from "@parleychat/client";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { ConversationId, SearchHit } from "@parleychat/client";
 import { Announcer } from "./Announcer.tsx";
 import { Banner } from "./Banner.tsx";
 import { Chat } from "./Chat.tsx";
-import { ConversationList } from "./ConversationList.tsx";
+import { ConversationList, type SearchScope } from "./ConversationList.tsx";
 import { Details } from "./Details.tsx";
-import { composing } from "./device.ts";
+import { composing, phone } from "./device.ts";
+import { Matches } from "./highlight.tsx";
 import icon from "./icon.svg";
 import { JoinDialog } from "./JoinDialog.tsx";
 import { useLive } from "./live.ts";
@@ -26,9 +27,14 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
   const [code, putAway] = useInvitation();
   const [dialog, setDialog] = useState<DialogName | null>(null);
   const search = useRef<HTMLInputElement>(null);
+  const [scope, setScope] = useState<SearchScope>("chats");
+  const [found, setFound] = useState<SearchHit | undefined>(undefined);
+  const hit = found?.conversation === open ? found : undefined;
+  const matches = useMemo(() => hit?.ranges.map(([from, to]) => hit.text.slice(from, to)) ?? [], [hit]);
   const conversation = open ? live.client.conversation(open) : undefined;
 
   useEffect(() => { live.client.watch(open ? [open] : []); }, [live, open]);
+  useEffect(() => { if (!hit || scope === "chats") setFound(undefined); }, [open, scope]);
 
   // A conversation that is gone is closed, once the list is known.
   const online = live.client.connection.status === "online";
@@ -62,14 +68,23 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
     return () => removeEventListener("beforeunload", ask);
   }, [live]);
 
+  const jump = (to: SearchHit) => { setFound({ ...to }); go(to.conversation); }; // a copy, so that a second click jumps again
+  const searchOpen = () => {
+    setScope({ conversation: open! });
+    if (phone()) close();
+  };
   const begin = (id: ConversationId) => { setDialog(null); putAway(); go(id); };
   return (
     <div class="app">
       <Banner />
       <div class={`panes ${open ? "reading" : ""} ${open && details ? "with-details" : ""}`}>
-        <ConversationList open={open} go={go} search={search} show={setDialog} login={login} />
+        <ConversationList open={open} go={go} search={search} scope={scope} setScope={setScope} jump={jump} show={setDialog} login={login} />
         {open && conversation
-          ? <Chat key={open} id={open} back={close} details={details} setDetails={setDetails} />
+          ? (
+            <Matches.Provider value={matches}>
+              <Chat key={open} id={open} back={close} details={details} setDetails={setDetails} search={searchOpen} hit={hit} />
+            </Matches.Provider>
+          )
           : <main class="pane chat">{!open && <NothingOpen />}</main>}
         {open && conversation && details && <Details key={`details ${open}`} id={open} close={() => setDetails(false)} go={begin} left={close} />}
       </div>

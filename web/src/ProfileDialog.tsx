@@ -14,6 +14,7 @@ const audiences: Record<Audience, string> = { shared: "People I share a conversa
 export function ProfileDialog({ close }: { close: () => void }) {
   const live = useLive();
   const me = live.client.user;
+  const { cannotSetName } = live.client.connection;
   const [own, setOwn] = useState<Profile | null>(null);
   const [photo, setPhoto] = useState<Blob | null>(null); // uploaded on save; own.picture is its preview
   const chooser = useRef<HTMLInputElement>(null);
@@ -35,7 +36,7 @@ export function ProfileDialog({ close }: { close: () => void }) {
     setBusy(true);
     try {
       const picture = photo ? await live.client.uploadPicture(photo) : own.picture;
-      await live.client.setProfile({ name, picture, ...(own.lastSeenTo ? { lastSeenTo: own.lastSeenTo } : {}), hideReads: !!own.hideReads });
+      await live.client.setProfile({ ...(!cannotSetName && { name }), picture, ...(own.lastSeenTo ? { lastSeenTo: own.lastSeenTo } : {}), hideReads: !!own.hideReads });
       close();
     } catch (e) {
       setError(explain(e as Failure));
@@ -71,7 +72,8 @@ export function ProfileDialog({ close }: { close: () => void }) {
           </div>
           <input ref={chooser} type="file" accept="image/*" hidden aria-label="Picture" disabled={!own} onChange={(e) => choose(e.currentTarget)} />
         </div>
-        <label class="field"><span>Name</span><input class="input" data-first disabled={!own} autocomplete="name" dir="auto" placeholder={me} value={own?.name ?? ""} onInput={(e) => change({ name: e.currentTarget.value })} /></label>
+        <label class="field"><span>Name</span><input class="input" data-first disabled={!own} readOnly={cannotSetName} autocomplete="name" dir="auto" placeholder={me} value={own?.name ?? ""} onInput={(e) => change({ name: e.currentTarget.value })} /></label>
+        {cannotSetName && <p class="lead">Your name is set by the app that you signed in with.</p>}
         <fieldset class="choices" disabled={!own}>
           <legend>Who can see my last seen and online status</legend>
           {(Object.keys(audiences) as Audience[]).map((a) => (

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useContext, useState } from "preact/hooks";
+import { highlighted, Matches } from "./highlight.tsx";
 import { linked } from "./links.ts";
 import type { Person } from "./live.ts";
 import { marked } from "./mentions.ts";
@@ -9,27 +10,29 @@ const long = 1600; // characters; what is longer is folded, so that it costs not
 interface Props {
   text: string;
   mentions?: readonly Person[];
+  unfolded?: boolean; // also after it is no longer set
   children?: ComponentChildren;
 }
 
 /** Text shows what somebody wrote, as text: links can be followed, who is mentioned stands
  * out, nothing else does anything. Its children, the time, stand at the end of the last line. */
-export function Text({ text, mentions = [], children }: Props) {
-  const [whole, setWhole] = useState(false);
-  const folded = !whole && text.length > long + 400;
+export function Text({ text, mentions = [], unfolded = false, children }: Props) {
+  const [whole, setWhole] = useState(unfolded);
+  const matches = useContext(Matches);
+  const folded = !whole && text.length > long + 400 && !matches.some((match) => text.includes(match));
   return (
     <p class="body" dir="auto">
       {linked(folded ? cut(text) : text).map((p) =>
-        typeof p === "string" ? withMentions(p, mentions) : <a href={p.href} target="_blank" rel="noopener noreferrer nofollow">{p.text}</a>)}
+        typeof p === "string" ? withMentions(p, mentions, matches) : <a href={p.href} target="_blank" rel="noopener noreferrer nofollow">{highlighted(p.text, matches)}</a>)}
       {folded && <>… <button class="more" onClick={() => setWhole(true)}>Read more</button></>}
       {children}
     </p>
   );
 }
 
-function withMentions(text: string, people: readonly Person[]): ComponentChildren {
-  if (people.length === 0) return text;
-  return marked(text, people).map((p) => (typeof p === "string" ? p : <b class="mention">{p.text}</b>));
+function withMentions(text: string, people: readonly Person[], matches: readonly string[]): ComponentChildren {
+  if (people.length === 0) return highlighted(text, matches);
+  return marked(text, people).map((p) => (typeof p === "string" ? highlighted(p, matches) : <b class="mention">{p.text}</b>));
 }
 
 /** cut ends a text near the limit, between two words and never inside a character. */

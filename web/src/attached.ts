@@ -15,11 +15,13 @@ export interface AttachedFile {
   readonly height?: number;
   readonly duration?: number; // of a film or recording, in seconds
   readonly thumbnail?: string; // the same very small, in base64
+  readonly waveform?: readonly number[]; // of a voice message: levels from 0 to 255
 }
 
 const none: Attached = { caption: "", files: [] };
 const unknown: AttachedFile = { kind: "document", name: "", type: "", size: 0 };
 const filesMax = 10;
+const waveformMax = 64;
 const sideMax = 20_000; // pixels
 
 const kinds: readonly string[] = ["image", "video", "audio", "document"] satisfies DataKind[];
@@ -67,6 +69,7 @@ function file(said: unknown): AttachedFile {
     kind, name: text(f.name, 255).replace(/[/\\\p{Cc}\p{Bidi_Control}]/gu, " ").trim(), type: text(f.type, 100), size: number(f.size),
     width: Math.min(number(f.width), sideMax), height: Math.min(number(f.height), sideMax), duration: number(f.duration),
     ...(/^[A-Za-z0-9+/]+=*$/.test(thumbnail) && { thumbnail }),
+    ...(Array.isArray(f.waveform) && { waveform: f.waveform.slice(0, waveformMax).map((level) => Math.min(number(level), 255)) }),
   };
 }
 

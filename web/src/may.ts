@@ -16,6 +16,7 @@ export const may = {
   govern: (c: Conversation): boolean => c.kind === "group" && isAdmin(c),
   encrypt: (c: Conversation): boolean => (c.kind === "direct" ? may.write(c) : may.govern(c)),
   react: (c: Conversation, m: Message): boolean => !c.left && !c.blocked && !m.deleted && !m.unreadable,
-  edit: (c: Conversation, m: Message): boolean => m.own && !c.left && !m.deleted && !m.unreadable && (m.kind === "text" || m.media.length > 0),
+  edit: (c: Conversation, m: Message): boolean => m.own && !c.left && !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
+  forward: (m: Message): boolean => !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
   deleteForEveryone: (c: Conversation, m: Message): boolean => !c.left && !m.deleted && (m.own || (c.kind !== "direct" && isAdmin(c))),
 };

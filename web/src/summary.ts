@@ -17,8 +17,9 @@ export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, li
   if (m.deleted) return m.own ? "You deleted this message" : "This message was deleted";
   if (m.waiting) return "Waiting for this message";
   if (m.unreadable) return m.unreadable === "history" ? "Message not available on this device" : "This message couldn’t be decrypted";
+  if (m.kind === "audio" && !attachedOf(m).caption && attachedOf(m).files[0]?.waveform) return "Voice message";
   if (m.kind !== "text") return inLine(attachedOf(m).caption || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds[m.kind]);
-  return inLine(m.text ?? "");
+  return inLine(m.text ?? "") || (m.streaming ? "Writing…" : "Empty message");
 }
 
 const inLine = (text: string): string => text.slice(0, 200).replace(/\s+/gu, " ").trim();

@@ -6,6 +6,7 @@ export const flags = [
   "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
   "--disable-background-networking", "--disable-component-update", "--disable-sync",
   "--disable-software-rasterizer", // the messenger needs no WebGL, and emulating a GPU is expensive
+  "--use-fake-device-for-media-stream=device-count=0", "--use-fake-ui-for-media-stream", // a microphone, and no camera
 ];
 
 /** late is when a step is given up: a client may pause for half a minute before it connects again. */

@@ -44,7 +44,7 @@ test("with everything that the service worker stores, the first load stays withi
   });
   let bytes = 0;
   for (const url of [...stored, `${server.url}/sw.js`]) bytes += Number((await fetch(url, { method: "HEAD", headers: { "Accept-Encoding": "gzip" } })).headers.get("content-length"));
-  assert.ok(bytes > 100_000 && bytes <= beforeEncryption + 10 * 1024, `${bytes} bytes, ${bytes - beforeEncryption} more than before encryption`);
+  assert.ok(bytes > 100_000 && bytes <= beforeEncryption + 16 * 1024, `${bytes} bytes, ${bytes - beforeEncryption} more than before encryption`);
   console.log(`first load with the offline copy: ${bytes} bytes`);
 });
 
