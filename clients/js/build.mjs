@@ -1,9 +1,23 @@
 // Makes dist/: an ES module for each entry point, their source maps, the declarations, and the MLS module with its license notices.
 import { execFileSync } from "node:child_process";
-import { copyFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { notices } from "./notices.mjs";
+
+// An app that bundles the sources loads search and forwarding on demand. Within one file, esbuild would wrap those
+// modules and all that they import in initializers, which no later bundler can drop. So the package imports them statically.
+const inline = {
+  name: "inline",
+  setup: (b) => b.onLoad({ filter: /src[\\/](client|core[\\/]calls)\.ts$/ }, ({ path }) => {
+    let imports = "";
+    const code = readFileSync(path, "utf8").replace(/\(await import\("\.\/(search|forward)\.js"\)\)/g, (_, name) => {
+      imports += `import * as ${name}Module from "./${name}.js";\n`;
+      return name + "Module";
+    });
+    return { contents: code + imports, loader: "ts" };
+  }),
+};
 
 const here = fileURLToPath(new URL(".", import.meta.url));
 rmSync(here + "dist", { recursive: true, force: true });
@@ -13,7 +27,7 @@ await build({
   entryPoints: ["src/index.ts", "src/web-push.ts", "src/encryption.ts", "src/encryption-node.ts", "src/age.ts"],
   outdir: "dist",
   external: ["./index.js", "node:*"], // so that entry points have the same error classes
-  plugins: [{ name: "age", setup: (b) => b.onResolve({ filter: /^\.\.\/age\.js$/ }, () => ({ path: "./age.js", external: true })) }], // loaded on demand
+  plugins: [inline, { name: "age", setup: (b) => b.onResolve({ filter: /^\.\.\/age\.js$/ }, () => ({ path: "./age.js", external: true })) }], // loaded on demand
   bundle: true,
   format: "esm",
   platform: "neutral",
