@@ -20,6 +20,7 @@ type found struct {
 	editsIn        parley.ConversationID // the companion of edit
 	encryptedSince parley.Seq            // of the conversation, as far as the user may know
 	blocker        bool                  // the user blocks the peer
+	streamed       bool                  // it is a finished streamed reply
 }
 
 // editsMax bounds the edits of rules.AmendedTogether messages: each change of one of them reads and writes what is known
@@ -60,7 +61,7 @@ func (s *Service) targetIn(ctx context.Context, by parley.Identity, c parley.Con
 		return f, fmt.Errorf("%w: message %d not found, or is a system message", parley.BadRequest, seq)
 	}
 	if a := o.of(&f.Message); a != nil {
-		f.edit, f.editsIn = a.Edit, a.EditsIn(c, seq)
+		f.edit, f.editsIn, f.streamed = a.Edit, a.EditsIn(c, seq), a.Streamed()
 	}
 	f.encryptedSince, f.blocker = sees.encryptedSince, sees.blocker
 	for _, list := range o.blocks {
@@ -87,6 +88,9 @@ func (s *Service) Edit(ctx context.Context, by parley.Identity, c parley.Convers
 	f, err := s.targetOf(ctx, by, c, seq)
 	if err != nil {
 		return err
+	}
+	if f.Streaming {
+		return errStillOpen
 	}
 	kind, err := f.editKind(by.User, body)
 	if kind == 0 {

@@ -176,6 +176,7 @@ var notInMatrix = map[uint8]string{
 	rules.KindNote: "any member's; see TestNoteAuthority", rules.KindEraseNotes: "the server's own",
 	rules.KindWithdraw: "one's own device", rules.KindSetDeviceList: "one's own account", rules.KindEraseDeviceLists: "the operator's",
 	rules.KindRetime: "the operator's",
+	rules.KindFinish: "the author's or the server's; see the streaming tests of package node",
 }
 
 func TestEveryCommandIsInTheMatrix(t *testing.T) {

@@ -182,6 +182,7 @@ func (o *overlay) hides(s parley.Seq) bool {
 // lay puts over a message what was changed about it.
 func (o *overlay) lay(ctx context.Context, m *parley.Message) error {
 	a := o.of(m)
+	m.Streaming = m.Streaming && o.until == rules.CountMax && (a == nil || a.Edit == 0) // a former member or a blocker would not see it end
 	if a == nil {
 		return nil
 	}
@@ -355,6 +356,9 @@ func (s *Service) Edits(ctx context.Context, by parley.Identity, c parley.Conver
 			room += len(edits[1].Body)
 			edits = slices.Delete(edits, 1, 2)
 		}
+	}
+	if t.streamed && len(edits) > 1 { // without the placeholder
+		edits = edits[1:]
 	}
 	return t.Kind, edits, nil
 }

@@ -101,6 +101,8 @@ func (r *Resolver) Resolve(ctx context.Context, changes []Change) ([]Content, er
 		switch c := &changes[i]; {
 		case c.Type == MessageEdited || c.Type == ReactionAdded:
 			err = r.amendment(ctx, c, &r.contents[i])
+		case rules.IsStreamed(c):
+			err = r.streamed(ctx, int32(i))
 		case c.Type == ReportCreated:
 			err = r.report(ctx, c, &r.contents[i])
 		case c.Type == UserUpdated:

@@ -89,6 +89,9 @@ func (x Screen) Edit(ctx context.Context, by parley.Identity, c parley.Conversat
 	if err != nil {
 		return 0, false, err
 	}
+	if f.Streaming {
+		return 0, false, errStillOpen
+	}
 	command, err := f.editKind(by.User, body)
 	if command == 0 {
 		return f.Kind, err == nil, err

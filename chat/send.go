@@ -31,6 +31,11 @@ func (s *Service) check(d *parley.Draft, now int64) error {
 	if d.Extras.Empty() {
 		return nil
 	}
+	if d.Streaming {
+		if err := s.checkPlaceholder(d); err != nil {
+			return err
+		}
+	}
 	return s.checkExtras(&d.Extras)
 }
 

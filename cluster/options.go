@@ -63,6 +63,9 @@ type Options struct {
 	// ExpireEvery is how often it is looked for messages whose time is over. Default 10 s.
 	ExpireEvery time.Duration
 
+	// StreamTimeout is how long a streamed reply stays open without an append. Default 1 minute.
+	StreamTimeout time.Duration
+
 	// Media keeps the files that messages show. Nil: this server has none.
 	Media Media
 
@@ -86,6 +89,7 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	o.ExpireEvery = cmp.Or(o.ExpireEvery, 10*time.Second)
+	o.StreamTimeout = cmp.Or(o.StreamTimeout, time.Minute)
 	o.Workers = cmp.Or(o.Workers, 8)
 	o.QueueMax = cmp.Or(o.QueueMax, 1024)
 	o.UserQueueMax = cmp.Or(o.UserQueueMax, 128)

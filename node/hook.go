@@ -36,6 +36,9 @@ type HookConfig struct {
 
 	// AllText also asks the endpoint about reactions, titles, descriptions and profiles.
 	AllText bool
+
+	// LiveText shows users' streamed replies as they grow. The endpoint still checks only the final text.
+	LiveText bool
 }
 
 type sendHook struct {
@@ -61,7 +64,7 @@ func (h *sendHook) build(config *Config) error {
 		return fmt.Errorf("hook secret: %w", err)
 	}
 	h.endpoint = hook.NewEndpoint(hook.Options{
-		URL: c.URL, Signer: signer, Timeout: timeout, FailOpen: c.FailOpen, AllText: c.AllText, Logger: config.Logger,
+		URL: c.URL, Signer: signer, Timeout: timeout, FailOpen: c.FailOpen, AllText: c.AllText, LiveText: c.LiveText, Logger: config.Logger,
 	})
 	h.gate = hook.NewGate(h.endpoint)
 	return nil

@@ -220,6 +220,7 @@ func newAPI() *API {
 	a.registerReports()
 	a.registerSearch()
 	a.registerMedia()
+	replyRoutes{a}.register()
 	pushRoutes{a}.register()
 	feedRoutes{a}.register()
 	consumerRoutes{a}.register()

@@ -46,7 +46,7 @@ var statuses = map[parley.Code]int{
 	parley.TooLarge: http.StatusRequestEntityTooLarge, parley.BadRequest: http.StatusUnprocessableEntity, parley.Unsupported: http.StatusUnprocessableEntity,
 	parley.NumberReused: http.StatusConflict, parley.AlreadyExists: http.StatusConflict,
 	parley.GroupFull: http.StatusConflict, parley.TooLate: http.StatusConflict,
-	parley.Encrypted: http.StatusConflict, parley.StaleEpoch: http.StatusConflict,
+	parley.Encrypted: http.StatusConflict, parley.StaleEpoch: http.StatusConflict, parley.WrongOffset: http.StatusConflict,
 
 	parley.BadToken: http.StatusUnauthorized, parley.Revoked: http.StatusUnauthorized,
 }

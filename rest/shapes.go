@@ -81,6 +81,7 @@ type Message struct {
 	Imported  time.Time `json:"imported,omitzero" doc:"For an imported message, when it was originally sent."`
 	Event     *Event    `json:"event,omitempty" doc:"The event that a system message describes."`
 
+	Streaming bool       `json:"streaming,omitempty" doc:"The message is a streamed reply that is not finished, and has no text yet."`
 	Edited    time.Time  `json:"edited,omitzero"`
 	Deleted   bool       `json:"deleted,omitempty" doc:"The message was deleted for everyone."`
 	Reactions []Reaction `json:"reactions,omitempty"`
@@ -200,6 +201,7 @@ func (a *API) message(m *parley.Message) Message {
 		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: a.subjects(m.Mentions), Imported: m.Imported,
 		Edited: m.EditedAt, Deleted: m.Deleted, Metadata: Metadata(m.Metadata), ID: parley.MessageIDOf(m.Conversation, m.Seq).String(),
 	}
+	out.Streaming = m.Streaming
 	for _, f := range m.Media {
 		out.Media = append(out.Media, f.String())
 	}

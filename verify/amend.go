@@ -118,13 +118,18 @@ func (t *Target) late(now int64, seconds uint32) bool {
 }
 
 func (b *Edit) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
+	if b.finishes {
+		return 0, m.finish(c, b)
+	} else if b.Actor.IsZero() && !b.encrypted && m.allows(c, rules5) {
+		return 0, m.editAny(c, b)
+	}
 	conv, by, code := m.amends(c, &b.Target)
 	switch {
 	case b.encrypted && !m.allows(c, rules4):
 		return 0, parley.Unsupported
 	case code != parley.OK:
 		return 0, code
-	case b.Author != b.Actor || !conv.may(by, toSend):
+	case b.Author != b.Actor || !conv.may(by, toSend) || m.findReply(c, b.Conversation, b.Seq) >= 0:
 		return 0, parley.NotAllowed
 	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked():
 		return 0, parley.Blocked
@@ -172,6 +177,7 @@ func (b *Delete) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.TooLate
 	}
 	conv.delete(b.Seq)
+	m.closeReply(c, b.Conversation, b.Seq)
 	return 0, parley.OK
 }
 
@@ -185,6 +191,7 @@ func (m *Model) deleteAny(c *Command, t *Target) parley.Code {
 		return parley.BadRequest
 	case !conv.IsGone(t.Seq):
 		conv.delete(t.Seq)
+		m.closeReply(c, t.Conversation, t.Seq)
 	case conv.Amendments[t.Seq].Expired:
 		return parley.TooLate
 	}

@@ -25,6 +25,8 @@ type edit struct {
 	time   int64
 	erased bool
 	number parley.Seq // in its companion
+
+	finishes bool
 }
 
 func (f *folder) companion(id parley.ConversationID, p parley.PartitionID) *companion {
@@ -46,7 +48,7 @@ func (f *folder) foldEdit(n int, m *segment.Placed, c *Command, e *Edit) {
 	if int(m.Seq) != len(x.edits)+1 || m.Ordinal != 0 {
 		f.report.flaw("%v: edit with sequence %d in %s should have sequence %d and ordinal 0 (its ordinal is %d)", m.Conversation, m.Seq, f.name(n), len(x.edits)+1, m.Ordinal)
 	}
-	x.edits = append(x.edits, edit{e.Target, e.Hash, c.Time, m.Erased, parley.Seq(len(x.edits) + 1)})
+	x.edits = append(x.edits, edit{e.Target, e.Hash, c.Time, m.Erased, parley.Seq(len(x.edits) + 1), e.finishes})
 }
 
 // keepCompanion keeps a companion's row until all segments are folded.
@@ -71,6 +73,7 @@ func (f *folder) checkCompanions() {
 		}
 		j := judge{f, id, conv}
 		j.amendments(j.groupLog())
+		j.openReplies()
 		j.timers()
 		j.members()
 		j.bans()
@@ -192,6 +195,12 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 		if e.Seq != s || a.flags&flagDeleted != 0 {
 			continue
 		}
+		if e.finishes != (m.placeholder && want.edit == 0) {
+			j.flaw("message %d has edit %d with finish=%v, but placeholder=%v", s, e.number, e.finishes, m.placeholder)
+		}
+		if e.finishes {
+			want.flags |= flagStreamed
+		}
 		if want.edit != 0 {
 			want.flags, want.earlier = want.flags|flagEarlier, append(want.earlier, want.edit)
 		}
@@ -199,7 +208,7 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 		if e.erased {
 			j.flaw("message %d is missing edit %d but was not deleted", s, e.number)
 		}
-		if e.Actor != m.From || e.Author != m.From || e.At != m.At || e.Kind != m.Kind {
+		if e.Actor != m.From && !e.Actor.IsZero() || e.Author != m.From || e.At != m.At || e.Kind != m.Kind {
 			j.flaw("message %d from %v has a mismatched edit by %v", s, m.From, e.Actor)
 		}
 	}

@@ -87,8 +87,9 @@ type (
 		Quiet        bool
 		Metadata     string
 
-		erased bool
-		data   ciphertext // if that is its kind
+		streaming bool
+		erased    bool
+		data      ciphertext // if that is its kind
 	}
 	// Mark raises watermarks.
 	Mark struct {
@@ -162,6 +163,7 @@ type (
 		Hash uint32
 		Size int
 
+		finishes  bool // a streamed reply
 		encrypted bool
 		data      ciphertext
 	}
@@ -468,7 +470,8 @@ func (f *fields) extras(s *Send) {
 		s.Metadata = f.longText()
 		f.short = f.short || s.Metadata == "" || len(s.Metadata) > metadataMax
 	}
-	f.short = f.short || what < 1 || what > 127 || s.Quiet && !s.Imported || what&1 != 0 && s.ReplyTo == 0
+	s.streaming = what&128 != 0
+	f.short = f.short || what < 1 || s.Quiet && !s.Imported || what&1 != 0 && s.ReplyTo == 0
 }
 
 func (f *fields) mark() *Mark {

@@ -72,7 +72,10 @@ func (b *Expire) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	case b.To > conv.last():
 		return 0, parley.BadRequest
 	}
-	b.each(func(s parley.Seq, _ parley.UserID) { conv.expire(s) })
+	b.each(func(s parley.Seq, _ parley.UserID) {
+		conv.expire(s)
+		m.closeReply(c, b.Conversation, s)
+	})
 	return 0, parley.OK
 }
 

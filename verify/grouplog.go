@@ -256,7 +256,7 @@ func (r *groupReplay) compareRoster(e *Encryption, entries []entry) {
 func encryptedEdits(entries []entry) (list []edit) {
 	for _, x := range entries {
 		if b, ok := x.Body.(*Edit); ok {
-			list = append(list, edit{b.Target, b.Hash, x.Time, x.erased, x.number})
+			list = append(list, edit{b.Target, b.Hash, x.Time, x.erased, x.number, false})
 		}
 	}
 	return list

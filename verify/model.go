@@ -21,6 +21,7 @@ type Model struct {
 	rules         map[parley.PartitionID]uint32  // the rules version, if it is above 1
 	recorded      uint32                         // the rules version in the catalogue
 	reports       map[parley.TenantID]parley.Seq // how many there are
+	replies       map[parley.PartitionID][]openReply
 	taken         map[parley.UserID]bool
 	partitions    int // of the store; 0: not known
 
@@ -74,6 +75,8 @@ type Message struct {
 
 	ordinal parley.Ordinal // how many count up to it
 	timer   uint32         // under which it came
+
+	placeholder bool // of a streamed reply
 }
 
 // Member is a user's place.
@@ -121,6 +124,7 @@ func NewModel() *Model {
 		Outbox:        Outbox{On: make(map[parley.PartitionID]bool), Consumers: make(map[string]wal.LSN)},
 		rules:         make(map[parley.PartitionID]uint32),
 		settings:      make(map[parley.PartitionID]Settings),
+		replies:       make(map[parley.PartitionID][]openReply),
 		taken:         make(map[parley.UserID]bool),
 		reports:       make(map[parley.TenantID]parley.Seq),
 	}
@@ -243,6 +247,9 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if !b.Kind.BySender() || b.Number == 0 || b.ReplyTo > conv.last() || (b.Quiet || b.Metadata != "") && !m.allows(c, rules2) {
 		return 0, parley.BadRequest
 	}
+	if b.streaming && (!m.allows(c, rules5) || b.Kind != parley.KindText || b.Size > 0 || b.Imported) {
+		return 0, parley.BadRequest
+	}
 	at := slices.IndexFunc(from.streams, func(s stream) bool { return s.id == b.Stream })
 	switch {
 	case at < 0 && from.forgotten != 0 && b.Stream.Birth() <= from.forgotten:
@@ -267,7 +274,10 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if code := m.acceptSend(conv, b); code != parley.OK {
 		return 0, code
 	}
-	conv.append(Message{Index: c.Index, From: b.From, Stream: b.Stream, Number: b.Number, Hash: b.Hash, Kind: b.Kind, At: c.Time, Counts: true})
+	if code := m.openReply(c, conv, b); code != parley.OK {
+		return 0, code
+	}
+	conv.append(Message{Index: c.Index, From: b.From, Stream: b.Stream, Number: b.Number, Hash: b.Hash, Kind: b.Kind, At: c.Time, Counts: true, placeholder: b.streaming})
 	if at >= 0 {
 		from.streams = slices.Delete(from.streams, at, at+1)
 	} else if len(from.streams) == streamsMax {

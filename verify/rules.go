@@ -53,6 +53,8 @@ func (f *fields) rulesBody(kind uint8) any {
 		return &Account{}
 	case 70:
 		return &retime{f.conv()}
+	case 71:
+		return f.finish()
 	case 57:
 		return f.note()
 	case 58:

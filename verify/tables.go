@@ -113,6 +113,8 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 		return f.readOutboxRow(p, table, id, v)
 	case 10, 11:
 		return f.readKeysRow(p, table, id, v)
+	case 21:
+		return f.readOpenReplies(p, id, v)
 	case 20:
 		return f.readRewindRow(p, id, v)
 	default:

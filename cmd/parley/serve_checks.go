@@ -52,6 +52,7 @@ func (s *storeFlags) checkRanges() error {
 		atLeast("scrub-every", e.ScrubEvery, 0),
 		atLeast("edit-window", c.Chat.EditWindow, 0),
 		atLeast("delete-window", c.Chat.DeleteWindow, 0),
+		atLeast("stream-timeout", c.Cluster.StreamTimeout, 5*time.Second),
 		atLeast("conversation-rate", c.Cluster.ConversationRate, 0),
 		positive("head-size", s.head),
 		positive("row-memory", s.rowMemory),

@@ -21,6 +21,7 @@ func (s *hookFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&s.secretFile, "hook-secret-file", "", "`file` with the whsec_ secret that signs requests to --hook-url; one secret per line during rotation")
 	f.DurationVar(&c.Timeout, "hook-timeout", node.DefaultHookTimeout, "how long a message waits for the response of --hook-url, including its time in the queue")
 	f.BoolVar(&c.AllText, "hook-all-text", false, "also ask --hook-url about reactions, titles, descriptions, display names and pictures")
+	f.BoolVar(&c.LiveText, "hook-live-text", false, "show users' streamed replies as they grow, although --hook-url checks only the final text")
 	f.BoolVar(&c.FailOpen, "hook-fail-open", false, "store messages unchecked when --hook-url fails or times out, instead of making senders retry")
 }
 
@@ -30,7 +31,7 @@ func (s *hookFlags) apply(_ *pflag.FlagSet, config *node.Config) error {
 	case c == node.HookConfig{Timeout: node.DefaultHookTimeout} && s.secretFile == "":
 		return nil
 	case c.URL == "":
-		return usagef("--hook-all-text, --hook-secret-file, --hook-timeout and --hook-fail-open require --hook-url")
+		return usagef("--hook-live-text, --hook-all-text, --hook-secret-file, --hook-timeout and --hook-fail-open require --hook-url")
 	case s.secretFile == "":
 		return usagef(`--hook-url requires --hook-secret-file; create one with: echo "whsec_$(openssl rand -base64 32)" > hook.secret`)
 	case c.Timeout < node.HookTimeoutMin || c.Timeout > node.HookTimeoutMax:

@@ -66,6 +66,10 @@ func (e *encoder) common(c *chat.Change) {
 	if !c.Actor.IsZero() {
 		e.key("actor")
 		e.user(c.Actor)
+	} else if c.Type == chat.MessageEdited { // its schema promises an actor
+		e.key("actor")
+		e.user(c.User)
+		e.boolean("by_operator", true)
 	}
 	if c.Seq != 0 && c.Type != chat.ReportCreated && c.Type != chat.MessagesExpired {
 		e.number("seq", uint64(c.Seq))

@@ -8,6 +8,7 @@
 //   - watch, lastseen, status: open conversations, connected devices, who is online on any shard
 //   - badge, attach, expiry, encryption: unread totals, attachments, expiry, keys and MLS groups
 //   - people: sessions, devices, profiles, presence and typing
+//   - streaming: the text of open streamed replies
 //   - deliver: pushes, and the followers of channels
 //   - send: sends and acknowledgements
 //   - search: message search
@@ -34,6 +35,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/search"
 	"github.com/parleychat/parley/internal/leader/send"
 	"github.com/parleychat/parley/internal/leader/status"
+	"github.com/parleychat/parley/internal/leader/streaming"
 	"github.com/parleychat/parley/internal/leader/watch"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
@@ -70,7 +72,7 @@ type Options struct {
 	SubmissionsMax, ConversationRate, BodyMax int
 	WatchesMax, WatchedMax                    int
 	FollowersMax, BadgesMax, LastSeenMax      int
-	ExpireEvery                               time.Duration
+	ExpireEvery, StreamTimeout                time.Duration
 }
 
 // Leader holds the running parts.
@@ -91,6 +93,8 @@ type Leader struct {
 	Devices   *people.Devices
 	Presence  *people.Presence
 	Profiles  *people.Profiles
+	Typing    *people.Typing
+	Streaming *streaming.Replies
 	Deliverer *deliver.Deliverer
 	Requests  *request.Dispatcher
 	Sends     *send.Path
@@ -125,6 +129,11 @@ func Start(o Options) *Leader {
 	l.Sessions.Revocations, l.Devices.Revocations = revocations, revocations
 	l.Presence = people.NewPresence(common)
 	l.Profiles = people.NewProfiles(l.Presence, l.Files)
+	l.Typing = &people.Typing{Options: common}
+	l.Streaming = streaming.New(streaming.Options{
+		Service: s, Sockets: o.Sockets, Pool: l.Pool, Watches: l.Watches, Hook: o.Hook, Hints: &l.Hints, Logger: o.Logger,
+		BodyMax: o.BodyMax, Timeout: o.StreamTimeout,
+	})
 
 	l.Deliverer = deliver.New(deliver.Options{
 		Service: s, Sockets: o.Sockets, Pool: l.Pool, Audience: l.Audience, Watches: l.Watches, FirstMessage: l.Presence.FirstMessage,
@@ -132,10 +141,10 @@ func Start(o Options) *Leader {
 	l.Requests = request.NewDispatcher(request.Options{
 		Service: s, Pool: l.Pool, Audience: l.Audience, Badges: l.Badges, Files: l.Files, Groups: l.Groups, Keys: l.Keys,
 		Searches: l.Searches,
-		Presence: l.Presence, Typing: &people.Typing{Options: common}, Profiles: l.Profiles, Devices: l.Devices,
+		Presence: l.Presence, Typing: l.Typing, Profiles: l.Profiles, Devices: l.Devices, Streams: l.Streaming,
 	})
 	l.Sends = send.NewPath(send.Options{
-		Service: s, Pool: l.Pool, Replies: l.Replies, Hook: o.Hook, Claim: l.Files.Claim, Other: l.Requests.Submit,
+		Service: s, Pool: l.Pool, Replies: l.Replies, Hook: o.Hook, Claim: l.Files.Claim, Finish: l.Streaming.FinishInTurn, Other: l.Requests.Submit,
 		SubmissionsMax: o.SubmissionsMax, QueueMax: o.Pool.QueueMax, ConversationRate: o.ConversationRate,
 	})
 
@@ -153,6 +162,7 @@ func Start(o Options) *Leader {
 	})
 	l.Pool.Loop(func() { revocations.Run(l.Pool.Sleep) })
 	l.Pool.Loop(func() { l.Seen.Run(l.Pool.Sleep) })
+	l.Pool.Loop(l.Streaming.Run)
 	l.Expirer.Start()
 	return l
 }

@@ -97,6 +97,7 @@ const (
 
 	flagEncryptedEdits     // the edits are entries of the group log
 	flagEncryptedReactions // each reaction is stored with its entry
+	flagStreamed           // the first edit finished a streamed reply
 )
 
 // The bounds of what may be changed.
@@ -113,9 +114,7 @@ const (
 // Edits is how many there were.
 func (list AmendedBlock) Edits() (n int) {
 	for i := range list {
-		if list[i].Edit != 0 {
-			n += 1 + len(list[i].earlier)
-		}
+		n += list[i].edits()
 	}
 	return n
 }
@@ -305,6 +304,8 @@ func AppendTarget(b []byte, t *Target) []byte {
 // TargetSize is the length of an encoded Target.
 const TargetSize = 16 + 16 + 8 + 16 + 8 + 1
 
+const targetAuthorAt = 16 + 16 + 8
+
 // Target reads what AppendTarget wrote.
 func (d *Decoder) Target() Target {
 	return Target{
@@ -351,12 +352,15 @@ func (m *Machine) edit(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 	if d.Bad {
 		return refuse(parley.BadRequest)
 	}
+	if t.Actor.IsZero() && c.Kind == KindEdit && enabled(tx, Version5) {
+		return m.editAny(tx, c, &t, d.Rest)
+	}
 	s := m.obeyed(tx)
 	at, by, x, code := amends(tx, c, &t)
 	switch {
 	case code != parley.OK:
 		return refuse(code)
-	case t.Author != t.Actor || !by.May(ToSend): // or it would be a way to send
+	case t.Author != t.Actor || !by.May(ToSend) || isOpen(tx, c, &t): // or it would be a way to send
 		return refuse(parley.NotAllowed)
 	case s.RefuseBlocked && by.IsBlocked():
 		return refuse(parley.Blocked)
@@ -437,6 +441,7 @@ func (m *Machine) deleteAny(tx *engine.Tx, c *engine.Command, t *Target) engine.
 // deleted ends a deletion that is allowed.
 func (m *Machine) deleted(tx *engine.Tx, at *engine.Conversation, x *change, c *engine.Command, t *Target) engine.Result {
 	tx.Erase(at, parley.SeqRange{From: t.Seq, To: t.Seq})
+	closeReplies(tx, c.Tenant, t.Conversation, parley.SeqRange{From: t.Seq, To: t.Seq})
 	x.eraseEdits(tx, t.Conversation, t.Seq)
 	*x.AmendedMessage = AmendedMessage{Place: x.Place, Flags: FlagDeleted, at: tx.Time()}
 	if t.Kind.Counts() {
@@ -563,7 +568,9 @@ func (a *AmendedMessage) By(u, author parley.UserID) *AmendedMessage {
 }
 
 // IsEdit reports whether a kind of command gives a message a new body.
-func IsEdit(kind uint8) bool { return kind == KindEdit || kind == KindEncryptedEdit }
+func IsEdit(kind uint8) bool {
+	return kind == KindEdit || kind == KindEncryptedEdit || kind == KindFinish
+}
 
 // emojiOf returns the reaction that a command with a Target sets, or "" if it sets none.
 func emojiOf(c *engine.Command) string {

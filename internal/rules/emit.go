@@ -127,6 +127,9 @@ func sent(x Change, a accepted) Change {
 	if x.opens {
 		a.openDirect(&x)
 	}
+	if a.Body[SendHeaderSize-1]&extrasBit != 0 && a.Body[SendHeaderSize]&extraStreaming != 0 {
+		return started(x)
+	}
 	return x
 }
 
@@ -175,7 +178,11 @@ func edited(x Change, a accepted) Change {
 	if a.Kind == KindEncryptedEdit {
 		edits = GroupLogOf(x.Conversation)
 	}
-	x.value, x.Blocked = uint64(a.tx.Conversation(edits).Last()), a.blocked(&x)
+	authored := Change{Actor: parley.UserID(a.Body[targetAuthorAt:]), Seq: x.Seq} // the actor may be the backend
+	x.value, x.Blocked = uint64(a.tx.Conversation(edits).Last()), a.blocked(&authored)
+	if x.Actor.IsZero() && a.Kind == KindEdit {
+		x.User = authored.Actor
+	}
 	return x
 }
 

@@ -99,6 +99,9 @@ func (m *Machine) expire(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if len(fresh) == 0 {
 		return engine.Result{Version: row.Version()}
 	}
+	for _, r := range fresh {
+		closeReplies(tx, c.Tenant, x.Conversation, r)
+	}
 	row = tx.Alter(at)
 	m.changed(tx, x.Conversation, row)
 	row.setAmended(row.Version())

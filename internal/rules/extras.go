@@ -19,8 +19,7 @@ const (
 	extraImported
 	extraQuiet
 	extraMetadata
-
-	extrasAll = extraReply | extraForwarded | extraMentions | extraMedia | extraImported | extraQuiet | extraMetadata
+	extraStreaming
 )
 
 // ExtrasMax is the most bytes that they take.
@@ -57,6 +56,9 @@ func appendExtras(b []byte, x *parley.Extras) []byte {
 	if x.Quiet {
 		b[at] |= extraQuiet
 	}
+	if x.Streaming {
+		b[at] |= extraStreaming
+	}
 	if x.Metadata != "" {
 		b[at] |= extraMetadata
 		b = AppendLongText(b, x.Metadata)
@@ -67,7 +69,7 @@ func appendExtras(b []byte, x *parley.Extras) []byte {
 // extras reads them, and leaves the body.
 func (d *Decoder) extras() (x parley.Extras) {
 	what := d.U8()
-	if what == 0 || what&^extrasAll != 0 {
+	if what == 0 {
 		d.Bad = true
 		return x
 	}
@@ -89,7 +91,7 @@ func (d *Decoder) extras() (x parley.Extras) {
 	if what&extraImported != 0 {
 		x.Imported = TimeOf(int64(d.U64()))
 	}
-	x.Quiet = what&extraQuiet != 0
+	x.Quiet, x.Streaming = what&extraQuiet != 0, what&extraStreaming != 0
 	d.Bad = d.Bad || x.Quiet && what&extraImported == 0
 	if what&extraMetadata != 0 {
 		x.Metadata = d.LongText()

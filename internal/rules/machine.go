@@ -56,6 +56,8 @@ func (m *Machine) DecodeRow(k engine.Key, b []byte) (engine.Row, error) {
 		return decodeKeyRing(b)
 	case tableRevocations:
 		return decodeRevocations(b)
+	case tableOpenReplies:
+		return decodeOpenReplies(b)
 	case tableRewind:
 		return decodeRewind(b)
 	}
@@ -192,6 +194,9 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 	if !kind.BySender() || number == 0 || !ok || extras.ReplyTo > at.Last() || (extras.Quiet || extras.Metadata != "") && !enabled(tx, Version2) {
 		return refuse(parley.BadRequest)
 	}
+	if extras.Streaming && (!enabled(tx, Version5) || !IsPlaceholder(kind, &extras, content)) {
+		return refuse(parley.BadRequest)
+	}
 	hash := SendHash(c.Body)
 	streams := sender.Streams()
 	if r := streams.Decide(stream, number, hash); r.Code != parley.OK || r.Repeat {
@@ -210,6 +215,11 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 		return refuse(parley.Blocked)
 	case sender.Row.Encrypted():
 		if code := sender.Row.Group().CheckSend(c.Body); code != parley.OK {
+			return refuse(code)
+		}
+	}
+	if extras.Streaming {
+		if code := openReply(tx, OpenReply{c.Tenant, id, at.Last() + 1, from, tx.Time()}); code != parley.OK {
 			return refuse(code)
 		}
 	}

@@ -76,6 +76,7 @@ const (
 	KindEraseDeviceLists uint8 = 60 // erases the lists of a user who is being erased
 
 	KindRetime uint8 = 70 // moves the times of a conversation back after a rewind
+	KindFinish uint8 = 71 // stores the text of a streamed reply
 )
 
 // command defines one kind of command. Its functions take values, because a pointer that is passed
@@ -171,6 +172,7 @@ func init() {
 		KindEraseDeviceLists: {name: "erase-device-lists", since: Version5, load: loadInternal, apply: (*Machine).eraseDeviceLists},
 
 		KindRetime: {name: "retime", since: Version5, load: loadRow, apply: (*Machine).retime},
+		KindFinish: {name: "finish", since: Version5, load: loadRow | loadTarget, apply: (*Machine).finish, event: finished, stays: TargetSize},
 	}
 }
 

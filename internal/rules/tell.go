@@ -151,7 +151,7 @@ func (m *Machine) tellAmended(tx *engine.Tx, t *Target, x *change, c *engine.Com
 // Amended is what a reader sees of it.
 func (a *AmendedMessage) Amended(reader parley.UserID) parley.Amended {
 	out := parley.Amended{Version: a.Version, Deleted: a.Flags&FlagDeleted != 0, Reactions: slices.Clone(a.Counts)}
-	if a.Edit != 0 {
+	if a.edits() > 0 {
 		out.EditedAt = TimeOf(a.at)
 	}
 	for _, r := range a.Reactions {

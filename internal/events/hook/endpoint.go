@@ -23,13 +23,14 @@ const (
 	logEvery = 10 * time.Second
 )
 
-// Options describe an endpoint. All but FailOpen and AllText are required.
+// Options describe an endpoint. All but FailOpen, AllText and LiveText are required.
 type Options struct {
 	URL      string
 	Signer   webhook.Signer
 	Timeout  time.Duration // from the arrival of a message to the end of the response
 	FailOpen bool          // store a message when the endpoint fails
 	AllText  bool          // also ask about each Action
+	LiveText bool          // see Gate.ShowsUnchecked
 	Logger   *slog.Logger
 }
 

@@ -190,7 +190,7 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 			case !exists(&read.Items[i]):
 			case m.Event != nil && m.Event.Type == parley.EventEncrypted && m.At.After(oldest):
 				list = append(list, message{seq: m.Seq, at: m.At, author: &authors[i], encrypts: true, byBackend: m.From.IsZero()})
-			case m.Kind.Counts() && !m.Quiet && (m.Imported.IsZero() || m.Imported.After(oldest)):
+			case m.Kind.Counts() && !m.Quiet && !m.Streaming && (m.Imported.IsZero() || m.Imported.After(oldest)):
 				list = append(list, message{seq: m.Seq, at: m.At, author: &authors[i], mentions: m.Mentions, preview: preview(m.Kind, m.Body)})
 			}
 		}

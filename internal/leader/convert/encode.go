@@ -31,7 +31,7 @@ func (e *Encoder) Message(w *wire.Message, m *parley.Message) {
 		w.Media = append(w.Media, m.Media[i][:])
 	}
 	w.Amended, w.EditedAt, w.Deleted = uint64(m.Version), Micros(m.EditedAt), m.Deleted
-	w.Reactions = e.reactions(m.Reactions)
+	w.Reactions, w.Streaming = e.reactions(m.Reactions), m.Streaming
 	switch v := m.Event; {
 	case v != nil:
 		w.Event = &wire.Event{

@@ -3,6 +3,7 @@ package people
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -81,4 +82,17 @@ func (t *Typing) notify(who parley.Identity, c parley.ConversationID, active boo
 		name, _ := t.Service.Subject(who.User)
 		t.hint(sessions, &wire.ServerMessage{Typing: &wire.Typing{Conversation: c[:], Active: active, User: name}})
 	}
+}
+
+// Show is a typing notification that the backend sends for a member. It may wait.
+func (t *Typing) Show(ctx context.Context, who parley.Identity, c parley.ConversationID, active bool) error {
+	if err := t.Service.MaySend(ctx, who, c); err != nil {
+		return err
+	}
+	to := t.Watches.Watchers(watch.Key{Tenant: who.Tenant, Conversation: c})
+	to = slices.DeleteFunc(to, func(v watch.Viewer) bool { return v.Who.User == who.User })
+	t.refresh(usersOf(who.User, to)...)
+	t.notify(who, c, active, to)
+	t.Replies.Flush()
+	return nil
 }

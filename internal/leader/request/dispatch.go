@@ -14,6 +14,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/deliver"
 	"github.com/parleychat/parley/internal/leader/encryption"
 	"github.com/parleychat/parley/internal/leader/people"
+	"github.com/parleychat/parley/internal/leader/streaming"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/internal/requests"
 	"github.com/parleychat/parley/wire"
@@ -33,6 +34,7 @@ type Options struct {
 	Typing   *people.Typing
 	Profiles *people.Profiles
 	Devices  *people.Devices
+	Streams  *streaming.Replies
 }
 
 // Dispatcher finds the handler of a request.
@@ -54,6 +56,7 @@ type handlers struct {
 	*people.Presence
 	*people.Profiles
 	*people.Devices
+	*streaming.Replies
 }
 
 var errUnknown = fmt.Errorf("%w: request is empty or of an unknown type", parley.BadRequest)
@@ -66,7 +69,7 @@ func NewDispatcher(o Options) *Dispatcher {
 	}
 	return &Dispatcher{o, handlers{
 		c, invitations{o.Service, c}, lists{o.Service, o.Audience, o.Badges}, messages{o.Service, o.Pool, o.Files},
-		o.Files, o.Groups, o.Keys, o.Presence, o.Profiles, o.Devices,
+		o.Files, o.Groups, o.Keys, o.Presence, o.Profiles, o.Devices, o.Streams,
 	}}
 }
 

@@ -68,6 +68,18 @@ func (m moderated) edit(q *wire.Edit) error {
 	})
 }
 
+// finish queues the end of a streamed reply. An error is its reply.
+func (m moderated) finish(q *wire.FinishText) error {
+	c, err := convert.ConversationID(q.Conversation)
+	if err != nil {
+		return err
+	}
+	seq, text := parley.Seq(q.Seq), []byte(q.Text)
+	return m.queue(c, func(ctx context.Context, t *hook.Turn) (*wire.ServerMessage, error) {
+		return work.Done(m.path.opts.Finish(ctx, t, m.who, c, seq, text))
+	})
+}
+
 // queue runs f in its turn, and replies with its result if it has one.
 func (m moderated) queue(c parley.ConversationID, f func(context.Context, *hook.Turn) (*wire.ServerMessage, error)) error {
 	o := &m.path.opts

@@ -30,6 +30,8 @@ type Options struct {
 
 	// Claim durably keeps a draft's attachments from being deleted.
 	Claim func(ctx context.Context, who parley.Identity, d *parley.Draft) error
+	// Finish has the hook check a streamed reply, and stores it.
+	Finish func(ctx context.Context, t *hook.Turn, who parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte) error
 	// Other dispatches every other request without waiting. An error is the reply.
 	Other func(session wire.SessionID, who parley.Identity, q *wire.Request) error
 
@@ -113,6 +115,8 @@ func (p *Path) route(s *submission, session wire.SessionID, who parley.Identity,
 	case q.Send != nil || q.Acknowledge != nil:
 	case q.Edit != nil && p.opts.Hook != nil: // first, or a request with a second field would avoid the hook
 		return moderated{p, session, who, q.Id}.edit(q.Edit)
+	case q.FinishText != nil && p.opts.Hook != nil:
+		return moderated{p, session, who, q.Id}.finish(q.FinishText)
 	case p.opts.Hook.ChecksAllText() && mayShowText(q):
 		return moderated{p, session, who, q.Id}.other(q)
 	default:

@@ -7,6 +7,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/leader/streaming"
 	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
@@ -167,6 +168,8 @@ func (s *submission) replyToSend(e *entry) {
 	case o.Code == parley.BadRequest:
 		d := s.batch.Draft(e.first)
 		s.replies.Refuse(s.session, e.id, chat.ExplainBadSend(&d))
+	case o.Code == parley.TooLarge && s.batch.Draft(e.first).Streaming:
+		s.replies.Refuse(s.session, e.id, streaming.ErrTooMany)
 	case o.Code == parley.NumberReused && len(s.batch.Draft(e.first).Mentions) > 0: // an erased user's name may have a new user
 		s.queueRepeat(e)
 	case o.Code != parley.OK:

@@ -177,6 +177,18 @@ func (w *Table) IsWatched(k Key) bool {
 	return w.open[k] != nil
 }
 
+// Watchers returns the sessions that watch a conversation.
+func (w *Table) Watchers(k Key) (list []Viewer) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if c := w.open[k]; c != nil {
+		for _, s := range c.watchers {
+			list = append(list, Viewer{s.id, s.who, k.Conversation})
+		}
+	}
+	return list
+}
+
 // Leave ends one watch of a session.
 func (w *Table) Leave(session wire.SessionID, k Key) {
 	w.mu.Lock()

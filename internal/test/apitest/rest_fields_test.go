@@ -72,6 +72,8 @@ func (r route) effect() effect {
 		return reads
 	case r.method == "DELETE" || r.OperationID == "ban" || strings.HasSuffix(r.OperationID, "set-role"):
 		return removes
+	case r.OperationID == "append-reply" || r.OperationID == "finish-reply":
+		return removes
 	}
 	return writes
 }
@@ -114,6 +116,14 @@ func (r route) request(w *world) restRequest {
 		q.body = object{"role": "owner"}
 	case "send-message", "edit-message":
 		q.body = object{"text": "hello"}
+	case "edit-any-message":
+		q.body = object{"text": "corrected"}
+	case "start-reply", "show-typing":
+		q.body = object{"from": w.ann.name}
+	case "append-reply":
+		q.params["seq"], q.body = w.reply, object{"offset": 0, "text": "part"}
+	case "finish-reply":
+		q.params["seq"], q.body = w.reply, object{"text": "whole"}
 	case "react":
 		q.body = object{"emoji": "👍"}
 	case "report":

@@ -23,7 +23,7 @@ const patience = time.Minute
 const appOrigin = "https://app.example.com"
 
 // devFlags are those of the shared development server, which has user search.
-var devFlags = []string{"--dev", "--shared-presence", "members", "--events", "--push-allow", "127.0.0.1/32"}
+var devFlags = []string{"--dev", "--stream-timeout", "1h", "--shared-presence", "members", "--events", "--push-allow", "127.0.0.1/32"}
 
 // gatewayFlags are those of the shared server whose sockets are in another process.
 var gatewayFlags = []string{"--gateways", "1", "--events", "--push-contact", "mailto:ops@example.com", "--push-allow", "127.0.0.1/32"}

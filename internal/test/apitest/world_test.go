@@ -37,6 +37,7 @@ type world struct {
 	group, direct, channel conversation
 	encrypted              conversation // has no MLS group yet
 	seq                    uint64       // of a message by ann
+	reply                  uint64       // of an open streamed reply by ann
 	external, code         string
 	media, picture         string
 	device                 parley.DeviceID
@@ -67,6 +68,9 @@ func newWorld(b backend, routes []route) *world {
 	}
 	w.code = w.ann.must("POST "+w.group.path("invitations"), object{}).text("code")
 	w.media, w.picture = w.ann.attach(w.group, "file"), w.cem.upload("/me/picture", "picture")
+	placeholder := w.sockets[0].draft(w.group, "")
+	placeholder.Send.Streaming = true
+	w.reply = w.sockets[0].must(placeholder).Sent.Seq
 	w.cem.must("PATCH /profile", object{"picture": "media:" + w.picture})
 	return w
 }
@@ -197,6 +201,7 @@ func (w *world) readAll(after string, mayRefuse bool, created conversation) map[
 			if err != nil || m.Error != nil && (!mayRefuse || m.Error.Code < 2000) {
 				w.t.Fatalf("after %s: %v: %v %v", after, e.request, m, err)
 			}
+			seen[m.TextPart.GetText()] = true // no route returns it
 		}
 	}
 	return seen

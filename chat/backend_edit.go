@@ -1,0 +1,65 @@
+package chat
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// EditAny replaces the body of any plaintext message, for the backend of its tenant. The edit
+// window does not apply, and the author need not be a member any more.
+func EditAny(ctx context.Context, s *Service, tenant parley.TenantID, c parley.ConversationID, seq parley.Seq, body []byte) error {
+	if err := s.require(rules.Version5, "editing a message as the backend"); err != nil {
+		return err
+	}
+	backend := parley.Identity{Tenant: tenant}
+	f, err := s.targetFor(ctx, backend, c, seq)
+	if err != nil {
+		return err
+	}
+	switch err := s.checkBody(f.Kind, body); {
+	case err != nil:
+		return err
+	case f.repeatsEdit(body):
+		return nil
+	case f.encryptedSince != 0:
+		return fmt.Errorf("%w: the backend cannot edit messages in an encrypted conversation", parley.Encrypted)
+	case f.Streaming:
+		return errStillOpen
+	case f.edits >= editsMax:
+		return fmt.Errorf("%w: edit limit reached: message %d and the messages stored with it were edited %d times", parley.TooLarge, seq, f.edits)
+	}
+	return s.amendFound(ctx, backend, &f, rules.KindEdit, func(b []byte) []byte { return append(b, body...) })
+}
+
+// targetFor is targetOf for a user or the backend. It also finds what the user has hidden.
+func (s *Service) targetFor(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq) (_ found, err error) {
+	var sees sight
+	if by.User.IsZero() {
+		sees, err = s.sightOfAll(ctx, by.Tenant, c)
+	} else {
+		sees, err = s.sight(ctx, by, c)
+	}
+	if err != nil {
+		return found{}, err
+	}
+	sees.hides = false
+	return s.targetIn(ctx, by, c, &sees, seq)
+}
+
+// sightOfAll is operatorSight with an encryptedSince of 1 in an encrypted conversation.
+func (s *Service) sightOfAll(ctx context.Context, tenant parley.TenantID, c parley.ConversationID) (sight, error) {
+	sees, err := s.operatorSight(ctx, tenant, c)
+	if err != nil {
+		return sees, err
+	}
+	err = s.engine.Look(ctx, s.engine.Partition(tenant, c), c, func(_ *engine.View, at *engine.Conversation) {
+		if row, ok := rules.RowOf(at, tenant); ok && row.Encrypted() {
+			sees.encryptedSince = 1
+		}
+	})
+	return sees, err
+}

@@ -1,0 +1,31 @@
+package hook
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+)
+
+// ShowsUnchecked reports whether readers may see a user's streamed reply before the endpoint has.
+// It is true for a nil gate.
+func (g *Gate) ShowsUnchecked() bool { return g == nil || g.endpoint.opts.LiveText }
+
+// showsNothing reports whether a draft is a placeholder that can wait for its text to be checked.
+func showsNothing(d *parley.Draft) bool { return d.Streaming && d.Metadata == "" && len(d.Media) == 0 }
+
+// Finish checks a streamed reply as a new message with its final text, and stores it if it is allowed.
+func (t *Turn) Finish(ctx context.Context, seq parley.Seq, text []byte) error {
+	replies := chat.Streamed{Service: t.gate.service}
+	m, repeat, err := replies.Screen(ctx, t.who, t.conversation, seq, text)
+	if err != nil || repeat {
+		return err
+	}
+	d := parley.Draft{Kind: m.Kind, Body: m.Body, Extras: m.Extras}
+	d.Streaming = false
+	if err := t.askSend(ctx, &d, fmt.Appendf(nil, "finish %d", seq)); err != nil {
+		return err
+	}
+	return replies.Finish(ctx, t.who, t.conversation, seq, text)
+}

@@ -1,0 +1,188 @@
+// Package streaming keeps the text of open streamed replies in the leader's memory, passes it to
+// the sessions that watch, and ends the replies whose writer has gone.
+//
+// The log decides which replies are open. Everything here may be lost: the writer then gets
+// parley.WrongOffset and sends its text again.
+package streaming
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unicode/utf8"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/events/hook"
+	"github.com/parleychat/parley/internal/leader/watch"
+	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/wire"
+)
+
+// The limits on the text in memory, in bytes. One reply is limited like any message.
+const (
+	userBytesMax    = 1 << 20  // of one author
+	backendBytesMax = 32 << 20 // of one author, when the backend writes
+	bytesMax        = 128 << 20
+)
+
+// ErrTooMany explains parley.TooLarge in the outcome of a placeholder.
+var ErrTooMany = fmt.Errorf("%w: too many streamed replies are open; finish one, or send an ordinary message", parley.TooLarge)
+
+// Sockets is the part of cluster.Sockets that carries hints.
+type Sockets interface {
+	Hint(to []wire.SessionID, m *wire.ServerMessage)
+	Flush()
+}
+
+// Options are the parts and limits of Replies.
+type Options struct {
+	Service *chat.Service
+	Sockets Sockets
+	Pool    *work.Pool
+	Watches *watch.Table
+	Hook    *hook.Gate     // may be nil
+	Hints   *atomic.Uint64 // counts the hints
+	Logger  *slog.Logger
+
+	BodyMax int
+	Timeout time.Duration // without an append, after which a reply is ended
+}
+
+// Replies holds the open replies of a shard. An identity without a user is the tenant's backend.
+type Replies struct {
+	opts   Options
+	stored chat.Streamed
+
+	mu      sync.Mutex // guards below, and the fields of each reply
+	open    map[chat.OpenReply]*reply
+	authors map[parley.UserID]int // bytes of text
+	bytes   int
+}
+
+// reply is what the leader knows of an open reply.
+type reply struct {
+	text      []byte
+	began     time.Time // when this leader learned of it
+	heard     time.Time // from the writer
+	stop      bool      // a reader has asked for it
+	unchecked bool      // a user has written text that the moderation hook has not seen
+	ending    bool      // it takes no more text
+}
+
+// New returns an empty table. Run ends its abandoned replies.
+func New(o Options) *Replies {
+	return &Replies{opts: o, stored: chat.Streamed{Service: o.Service}, open: make(map[chat.OpenReply]*reply), authors: make(map[parley.UserID]int)}
+}
+
+// entry finds or adds a reply. x.mu is held.
+func (x *Replies) entry(id chat.OpenReply) *reply {
+	r := x.open[id]
+	if r == nil {
+		now := time.Now()
+		r = &reply{began: now, heard: now}
+		x.open[id] = r
+	}
+	return r
+}
+
+// forget removes a reply. x.mu is held.
+func (x *Replies) forget(id chat.OpenReply) {
+	if r := x.open[id]; r != nil {
+		delete(x.open, id)
+		x.bytes -= len(r.text)
+		if x.authors[id.Author] -= len(r.text); x.authors[id.Author] == 0 {
+			delete(x.authors, id.Author)
+		}
+	}
+}
+
+// shown reports whether readers may see a reply before it is finished.
+func (x *Replies) shown(r *reply) bool { return !r.unchecked || x.opts.Hook.ShowsUnchecked() }
+
+// Append adds text at an offset, and passes what is new to the watchers. It returns the size of
+// the reply, and whether a reader wants it to stop. Empty text postpones the timeout, and its
+// empty hint shows a watcher that it has missed a part, as it does just after a failover.
+func (x *Replies) Append(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, offset int, text string) (size int, stop bool, err error) {
+	if !utf8.ValidString(text) {
+		return 0, false, fmt.Errorf("%w: text is not valid UTF-8", parley.BadRequest)
+	}
+	id, err := x.stored.Writable(ctx, by, c, seq)
+	if err != nil {
+		x.endSoon(id)
+		return 0, false, err
+	}
+	x.mu.Lock()
+	r := x.entry(id)
+	had := len(r.text)
+	err = x.add(id.Author, r, by.User.IsZero(), offset, text)
+	size, stop, shown := len(r.text), r.stop, x.shown(r)
+	x.mu.Unlock()
+	if err == nil && shown && size > 0 && (size > had || text == "") {
+		x.hint(ctx, id, had, text[len(text)-(size-had):])
+	}
+	return size, stop, err
+}
+
+// add is the part of Append that needs x.mu.
+func (x *Replies) add(author parley.UserID, r *reply, backend bool, offset int, text string) error {
+	had := len(r.text)
+	grows, quota := max(offset+len(text)-had, 0), userBytesMax
+	if backend {
+		quota = backendBytesMax
+	}
+	switch {
+	case r.ending:
+		return fmt.Errorf("%w: the server has ended the streamed reply", parley.TooLate)
+	case offset > had:
+		return fmt.Errorf("%w: offset is %d, but the server has %d bytes; send the whole text again from offset 0", parley.WrongOffset, offset, had)
+	case string(r.text[offset:offset+len(text)-grows]) != text[:len(text)-grows]:
+		return fmt.Errorf("%w: the text at offset %d differs from what was appended there before", parley.BadRequest, offset)
+	case had+grows > x.opts.BodyMax:
+		return fmt.Errorf("%w: the reply would have %d bytes, the limit is %d; finish it with less", parley.TooLarge, had+grows, x.opts.BodyMax)
+	}
+	r.heard = time.Now()
+	if grows == 0 {
+		return nil
+	}
+	if x.authors[author]+grows > max(quota, x.opts.BodyMax) || x.bytes+grows > bytesMax {
+		return fmt.Errorf("%w: too much streamed text is in memory; retry later, or finish the reply", parley.Overloaded)
+	}
+	r.text = append(r.text, text[len(text)-grows:]...)
+	r.unchecked = r.unchecked || !backend && x.opts.Hook != nil
+	x.authors[author] += grows
+	x.bytes += grows
+	return nil
+}
+
+// Finish stores the whole text. It does not ask the moderation hook.
+func (x *Replies) Finish(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte) error {
+	return x.finish(ctx, by, c, seq, func() error { return x.stored.Finish(ctx, by, c, seq, text) })
+}
+
+// FinishInTurn is Finish through the moderation hook. A rejected reply ends without text.
+func (x *Replies) FinishInTurn(ctx context.Context, t *hook.Turn, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte) error {
+	return x.finish(ctx, by, c, seq, func() error { return t.Finish(ctx, seq, text) })
+}
+
+func (x *Replies) finish(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, store func() error) error {
+	id, refusal := x.stored.Writable(ctx, by, c, seq)
+	if refusal != nil {
+		x.endSoon(id)
+	}
+	err := store() // also after a refusal, because it may be a repeat
+	switch {
+	case err == nil:
+		x.mu.Lock()
+		x.forget(id)
+		x.mu.Unlock()
+	case errors.Is(err, parley.Rejected) && refusal == nil:
+		x.endSoon(id)
+		x.end(ctx, id)
+	}
+	return err
+}

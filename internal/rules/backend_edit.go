@@ -1,0 +1,33 @@
+package rules
+
+import (
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// editAny is an edit without an actor: the backend's. It can change any plaintext message,
+// whatever its age, and also if its author has left.
+func (m *Machine) editAny(tx *engine.Tx, c *engine.Command, t *Target, body []byte) engine.Result {
+	at, row := conversationIn(tx, c, t.Conversation)
+	switch {
+	case at == nil:
+		return refuse(parley.NotMember)
+	case t.Seq == 0 || t.Seq > at.Last() || !t.Kind.BySender():
+		return refuse(parley.BadRequest)
+	}
+	x, hash := changeOf(tx, t.Conversation, t.Seq), bodyHash(body)
+	switch {
+	case x.gone(t.Seq):
+		return refuse(parley.TooLate)
+	case row.Full() || isOpen(tx, c, t):
+		return refuse(parley.NotAllowed)
+	case row.Encrypted():
+		return refuse(parley.Encrypted)
+	case x.Edit != 0 && x.hash == hash:
+		return engine.Result{Repeat: true, Version: row.Version()}
+	case len(body) > int(m.obeyed(tx).BodyMax) || !x.fits(AmendedTogether):
+		return refuse(parley.TooLarge)
+	}
+	x.hash, x.AmendedMessage.at = hash, tx.Time()
+	return m.amended(tx, at, &x, c, t, true)
+}
