@@ -63,6 +63,7 @@ or any item in it, fails.`,
 	)
 	cmd.AddCommand(o.searchCommand())
 	cmd.AddCommand(o.manageCommands()...)
+	cmd.AddCommand(o.replyCommands()...)
 	return cmd
 }
 
