@@ -61,7 +61,7 @@ func (a *Amendment) Lay(m *Message) bool {
 	case a.Deleted:
 		m.Body, m.Extras, m.EditedAt, m.Unreadable = nil, Extras{}, time.Time{}, ""
 	case a.Body != nil && m.Unreadable == "":
-		m.Body, m.EditedAt = a.Body, a.EditedAt
+		m.Body, m.EditedAt, m.Streaming = a.Body, a.EditedAt, false
 	}
 	return true
 }

@@ -53,6 +53,7 @@ type Client struct {
 	pulls      []*conversation
 	unmarked   map[*conversation]bool // with marks that the server does not know
 	people     people
+	replies    []*openReply // the oldest first
 	encrypting encrypting
 	freshToken string // for the next login; empty to ask for one
 	stopErr    error
@@ -502,5 +503,5 @@ func (c *Client) Messages(id parley.ConversationID, r parley.SeqRange) (messages
 		}
 		messages = append(messages, part...)
 	}
-	return messages, holes, nil
+	return c.withReplies(messages), holes, nil
 }

@@ -55,7 +55,7 @@ func messageOf(c parley.ConversationID, w *wire.Message) Message {
 		Extras:  Extras{ReplyTo: parley.Seq(w.ReplyTo), Forwarded: w.Forwarded, Mentions: textsOf(w.Mentions), Media: mediaOf(w.Media)},
 		Amended: parley.Version(w.Amended), EditedAt: timeOf(w.EditedAt), Deleted: w.Deleted, Reactions: reactionsOf(w.Reactions),
 	}
-	m.Metadata = strings.Clone(w.Metadata)
+	m.Metadata, m.Streaming = strings.Clone(w.Metadata), w.Streaming
 	if m.Kind == parley.KindText {
 		m.Body = []byte(w.Text)
 	} else if len(w.Data) > 0 {
@@ -152,6 +152,7 @@ func wireOf(m *Message) *wire.Message {
 		Kind: wire.Kind(m.Kind), At: microsOf(m.At), Imported: microsOf(m.Imported),
 		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: m.Mentions, Media: wireMedia(m.Media), Metadata: m.Metadata,
 		Amended: uint64(m.Amended), EditedAt: microsOf(m.EditedAt), Deleted: m.Deleted, Reactions: wireReactions(m.Reactions),
+		Streaming: m.Streaming,
 	}
 	if m.Kind == parley.KindText {
 		w.Text = string(m.Body)
@@ -188,6 +189,7 @@ func sendOf(d *Draft) *wire.Request {
 	s := &wire.Send{
 		Conversation: bytes.Clone(d.Conversation[:]), Stream: uint64(d.Stream), Number: uint32(d.Number), Kind: wire.Kind(d.Kind),
 		ReplyTo: uint64(d.ReplyTo), Forwarded: d.Forwarded, Mentions: d.Mentions, Media: wireMedia(d.Media), Metadata: d.Metadata,
+		Streaming: d.Streaming,
 	}
 	if d.Kind == parley.KindText {
 		s.Text = string(d.Body)

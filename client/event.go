@@ -336,6 +336,7 @@ func (c *Client) received(id parley.ConversationID) (Event, error) {
 	if err != nil || len(e.Messages) == 0 && e.Hole.Empty() {
 		return nil, err
 	}
+	e.Messages = c.withReplies(e.Messages)
 	return e, nil
 }
 
@@ -353,5 +354,6 @@ func (c *Client) amended(x note) (Event, error) {
 	c.mu.Unlock()
 	var err error
 	e.Messages, err = c.store.Messages(x.conversation, e.Range, eventMessagesMax)
+	e.Messages = c.withReplies(e.Messages)
 	return e, err
 }

@@ -208,6 +208,7 @@ func (c *Client) rewatch(s *session) {
 
 // watchedAre takes over who belongs to what is watched. c.mu is held.
 func (c *Client) watchedAre(presences []Presence) {
+	c.askTexts()
 	before := c.people.presences
 	c.people.presences = make(map[string]Presence, len(presences))
 	for _, p := range presences {

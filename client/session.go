@@ -568,6 +568,8 @@ func (c *Client) handle(s *session, m *wire.ServerMessage) {
 		c.hintPresences(m.Presences)
 	case m.Typing != nil:
 		c.hintTyping(m.Typing)
+	case m.TextPart != nil:
+		c.hintText(m.TextPart)
 	case m.Profiles != nil:
 		c.hintProfiles(m.Profiles)
 	case m.Error != nil:

@@ -43,6 +43,10 @@ type Extras struct {
 
 	// Metadata is the application's JSON object of at most parley.MetadataMax bytes, or empty.
 	Metadata string
+
+	// Streaming marks a streamed reply that is not finished; see Client.StreamReply. While the
+	// conversation is watched, its body grows with each Amended event.
+	Streaming bool `json:",omitempty"`
 }
 
 // ID identifies the message among all conversations. The REST API calls it message_id.

@@ -192,7 +192,9 @@ func (c *change) sealDrafts(attempts []*attempt) error {
 			content.Files = append(content.Files, c.fileKey(media))
 		}
 		err := refuse(parley.NoMedia, "this device has no key for an attachment; upload it again")
-		if !slices.Contains(content.Files, nil) {
+		if s.Streaming {
+			err = refuse(parley.Encrypted, "an encrypted conversation takes only the final text of a streamed reply")
+		} else if !slices.Contains(content.Files, nil) {
 			err = checkContent(content)
 		}
 		if err != nil {

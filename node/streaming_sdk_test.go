@@ -1,0 +1,147 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
+)
+
+func openApp(t *testing.T, n server, user string) *client.Client {
+	t.Helper()
+	_, token := askToken(t, n, "application/json", `{"user":"`+user+`"}`)
+	c, err := client.Open(client.Options{
+		URL: "ws" + strings.TrimPrefix(n.URL(), "http") + "/ws", Logger: quiet(), Token: func(context.Context) (string, error) { return token, nil },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	awaitWebhook(t, "a login", func() bool { return c.User() != "" })
+	return c
+}
+
+// awaitReply reads events until one shows a reply with a text. No event may show what is not a prefix of it.
+func awaitReply(ctx context.Context, t *testing.T, c *client.Client, seq parley.Seq, text string, streaming bool) {
+	t.Helper()
+	for e := range c.Events(ctx) {
+		var messages []client.Message
+		switch e := e.(type) {
+		case client.Received:
+			messages = e.Messages
+		case client.Amended:
+			messages = e.Messages
+		}
+		for _, m := range messages {
+			switch {
+			case m.Seq != seq:
+			case !strings.HasPrefix(text, m.Text()) || !m.EditedAt.IsZero():
+				t.Fatalf("%s sees %+v, want a prefix of %q", c.User(), m, text)
+			case m.Text() == text && m.Streaming == streaming:
+				return
+			}
+		}
+	}
+	t.Fatalf("%s never sees %q with streaming=%v", c.User(), text, streaming)
+}
+
+// streamThrough streams a reply to a reader from the start and to one who joins in the middle, and calls interrupt after that.
+func streamThrough(t *testing.T, n server, interrupt func()) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*late)
+	defer cancel()
+	check := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ann, bob := openApp(t, n, "ann"), openApp(t, n, "bob")
+	check(nil, openApp(t, n, "cem").Close())
+	room, err := ann.CreateGroup(ctx, "help", "bob", "cem")
+	check(nil, err)
+	check(bob.Watch(ctx, room.ID))
+	w, err := ann.StreamReply(ctx, room.ID, client.Extras{})
+	check(nil, err)
+	write := func(from, to int) {
+		for i := from; i < to; i++ {
+			part := fmt.Appendf(nil, "🙂%d ", i)
+			check(w.Write(part[:2])) // in the middle of a character
+			check(w.Write(part[2:]))
+		}
+	}
+	write(0, 100)
+	awaitReply(ctx, t, bob, w.Seq(), w.Text(), true)
+	cem := openApp(t, n, "cem")
+	check(cem.Watch(ctx, room.ID))
+	awaitReply(ctx, t, cem, w.Seq(), w.Text(), true)
+
+	interrupt()
+	write(100, 200)
+	for _, reader := range []*client.Client{bob, cem} {
+		awaitReply(ctx, t, reader, w.Seq(), w.Text(), true)
+	}
+	awaitWebhook(t, "the stop", func() bool { // a new leader does not know of an earlier request
+		check(nil, cem.StopReply(ctx, room.ID, w.Seq()))
+		select {
+		case <-w.Done():
+			return true
+		case <-time.After(100 * time.Millisecond):
+			return false
+		}
+	})
+	if _, err := w.Write([]byte("more")); !errors.Is(err, client.ErrReplyStopped) {
+		t.Fatalf("Write after a stop = %v", err)
+	}
+	check(nil, w.Finish(ctx))
+	for _, reader := range []*client.Client{ann, bob, cem} {
+		awaitReply(ctx, t, reader, w.Seq(), w.Text(), false)
+	}
+}
+
+func TestReaderJoinsInTheMiddleOfAReply(t *testing.T) {
+	t.Parallel()
+	streamThrough(t, start(t, t.TempDir(), nil), func() {})
+}
+
+func TestLeaderIsKilledInTheMiddleOfAReply(t *testing.T) {
+	testenv.SkipSlow(t)
+	t.Parallel()
+	w := startTrio(t, func(_ int, c *ReplicaConfig) { c.Cluster.StreamTimeout = time.Hour })
+	leader := w.leader()
+	streamThrough(t, w.nodes[(leader+1)%3], func() {
+		w.transfer(leader) // it may have changed on a busy machine
+		w.kill(leader)
+		w.leader(leader)
+	})
+}
+
+func TestReplyIsSentWholeIfTheServerCannotStream(t *testing.T) {
+	t.Parallel()
+	n := start(t, t.TempDir(), func(c *Config) { c.Chat.Rules = 4 })
+	ctx, cancel := context.WithTimeout(t.Context(), late)
+	defer cancel()
+	ann, bob := openApp(t, n, "ann"), openApp(t, n, "bob")
+	room, err := ann.CreateDirect(ctx, "bob")
+	if err != nil {
+		t.Fatal(err)
+	}
+	w, err := ann.StreamReply(ctx, room.ID, client.Extras{})
+	if err != nil || w.Seq() != 0 {
+		t.Fatalf("StreamReply = %+v, %v", w, err)
+	}
+	_, err = fmt.Fprint(w, "all at once")
+	if err = errors.Join(err, w.Finish(ctx), w.Finish(ctx)); err != nil {
+		t.Fatal(err)
+	}
+	awaitReply(ctx, t, bob, 1, "all at once", false)
+	if drafts := ann.Drafts(room.ID); len(drafts) > 1 {
+		t.Errorf("drafts = %+v", drafts)
+	}
+}
