@@ -28,6 +28,7 @@ function one(m: MessageRecord, a: AmendmentRecord): MessageRecord {
   if (a.deleted) return { conversation, seq, from, at, kind, stream, number, ...(mentions && { mentions }), amended: a.version, deleted: true };
   const next: MessageRecord = {
     ...m, amended: a.version,
+    ...(a.body && m.streaming && { streaming: false }),
     ...(a.editedAt > 0 && { editedAt: a.editedAt }),
     ...(a.body && !m.unreadable && (m.text === undefined ? { data: a.body.data } : { text: a.body.text })),
     reactions: a.news ? a.reactions.map((r) => ({ ...r, mine: r.emoji === mineOf(m, a.news!) })) : a.reactions,

@@ -57,6 +57,8 @@ export type FailureCode =
   | "rejected"
   /** The conversation is encrypted, and this client has no `Options.encryption`. */
   | "encrypted"
+  /** The server lacks the start of a streamed reply. `ReplyWriter` handles it. */
+  | "wrong_offset"
   /** The conversation's keys kept changing during the call. Try again. */
   | "stale_epoch"
   /** A refusal whose code this package does not know; the message names it. */
@@ -237,6 +239,8 @@ export interface Message {
   readonly importedAt?: Date;
   /** Set when its body is not the first one; `Client.edits` has all. */
   readonly editedAt?: Date;
+  /** True for a streamed reply that is not finished. While the conversation is watched, `text` grows with each `amended` event. */
+  readonly streaming?: boolean;
   /** For everyone: only its place is left, without text, data or media. */
   readonly deleted: boolean;
   readonly reactions: readonly Reaction[];
@@ -281,6 +285,20 @@ export interface SendOptions extends Extras {
   /** An idempotency key, for apps with a queue of their own. A send with the same conversation and
    * key returns the first draft, while that is in the outbox or among this device's last 1,000 sent. */
   readonly key?: string;
+}
+
+/** Writes a streamed reply: a text message that readers see grow, and that is stored once. */
+export interface ReplyWriter {
+  /** Resolves when the placeholder is stored, or with 0 if only the final text is sent. */
+  readonly seq: Promise<number>;
+  /** All that was appended. */
+  readonly text: string;
+  /** Aborted when a reader stops the reply, or with a `ParleyError` when the server refuses it. Pass it to what produces the text, and then call `finish`. */
+  readonly signal: AbortSignal;
+  /** Adds text without waiting. Throws `too_large` for a part that does not fit, and keeps the rest. */
+  append(text: string): void;
+  /** Stores the reply, by default with all that was appended. After a failure it can be called again. */
+  finish(text?: string): Promise<void>;
 }
 
 /** Options for creating a conversation. */

@@ -1,5 +1,5 @@
 import type {
-  AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events,
+  AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, ReplyWriter,
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
 } from "./api.js";
 import { Blobs } from "./blobs.js";
@@ -19,6 +19,7 @@ import { encodeMetadata } from "./metadata.js";
 import { Mirror } from "./mirror.js";
 import { ownerOf, storeName } from "./owner.js";
 import { pushApi } from "./push.js";
+import { Writer } from "./reply-writer.js";
 import type { SearchOptions, SearchResult } from "./search-api.js";
 import { Alone, Tabs, type Link } from "./tabs.js";
 import { ConversationView, kindNumber } from "./views.js";
@@ -192,6 +193,16 @@ export class Client implements ClientApi {
     id = checked(id);
     if (typeof body === "string") return this.#link.call("edit", id, seq, body, undefined);
     return this.#link.call("edit", id, seq, undefined, copyOf(body));
+  }
+
+  /** Starts a streamed reply. In an encrypted conversation, or without a connection, only the final text is sent. */
+  streamReply(id: ConversationId, { replyTo = 0, mentions = [], media = [], metadata }: Extras = {}): ReplyWriter {
+    return new Writer(this.#link, checked(id), { replyTo, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(metadata) }, this.bodyMax);
+  }
+
+  /** Asks the writer of a streamed reply to finish it. */
+  async stopReply(id: ConversationId, seq: number): Promise<void> {
+    return this.#link.call("stopText", checked(id), seq);
   }
 
   async edits(id: ConversationId, seq: number): Promise<readonly Edit[]> {

@@ -8,6 +8,8 @@ export type Span = readonly [from: number, to: number];
 export interface ExtrasRecord {
   readonly replyTo?: number;
   readonly forwarded?: boolean;
+  /** It is the placeholder of a streamed reply that is not finished. */
+  readonly streaming?: boolean;
   readonly mentions?: readonly string[];
   readonly media?: readonly string[];
   /** A JSON object, as text. */

@@ -91,6 +91,7 @@ export function messageView(m: MessageRecord, user: string): Message {
     deleted: m.deleted === true, reactions: m.reactions ?? [],
     ...(m.replyTo && { replyTo: m.replyTo }), ...(m.imported && { importedAt: dateOf(m.imported) }), ...(m.editedAt && { editedAt: dateOf(m.editedAt) }),
     ...(m.text !== undefined && { text: m.text }), ...(m.data !== undefined && { data: m.data }),
+    ...(m.streaming && { streaming: true }),
     ...(m.unreadable && { unreadable: m.unreadable }), ...(m.waiting && { waiting: true }),
     ...(m.event && { event: eventView(m.event) }), ...metadataView(m.metadata),
   };

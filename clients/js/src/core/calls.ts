@@ -8,9 +8,9 @@ import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { onlineWait } from "./ask.js";
 import { messageOf, type Conv } from "./conversation.js";
-import { GovernCalls } from "./govern.js";
 import type { Entry } from "./outbox.js";
 import { pageMax } from "./pull.js";
+import { ReplyCalls } from "./reply-calls.js";
 import type { Filter, Host, Steps } from "./search.js";
 
 /** How many users one request names. */
@@ -22,7 +22,7 @@ const messagesMax = 1_000;
 const historyMax = 500;
 
 /** What a tab may ask of the device. Everything here can be posted. */
-export class Calls extends GovernCalls {
+export class Calls extends ReplyCalls {
   // The outbox
 
   async send(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord): Promise<Draft> {
@@ -85,7 +85,7 @@ export class Calls extends GovernCalls {
   }
 
   async #items(id: string, span: Span): Promise<Item[]> {
-    return itemsOf(id, span, await this.core.store.messages(id, span[0], span[1], messagesMax), this.core.meta.user);
+    return this.core.replies.items(itemsOf(id, span, await this.core.store.messages(id, span[0], span[1], messagesMax), this.core.meta.user));
   }
 
   async history(id: string, q: HistoryQuery): Promise<Page> {

@@ -175,6 +175,8 @@ function take(core: Core, s: Session, m: wire.ServerMessage, next: { token?: str
     core.live.presences(m.presences);
   } else if (m.typing) {
     core.live.typed(m.typing);
+  } else if (m.textPart) {
+    core.replies.part(m.textPart);
   } else if (m.profiles) {
     core.live.profiled(m.profiles);
   } else if (m.keyStatus) {

@@ -331,6 +331,6 @@ export function messageOf(conversation: string, w: Translated): MessageRecord {
     ...(w.mentions.length > 0 && { mentions: w.mentions }), ...(w.media.length > 0 && { media: w.media.map(toHex) }),
     ...(w.imported > 0 && { imported: w.imported }), ...(w.metadata && { metadata: w.metadata }),
     amended: w.amended, ...(w.editedAt > 0 && { editedAt: w.editedAt }), ...(w.deleted && { deleted: true }),
-    ...(w.reactions.length > 0 && { reactions: w.reactions }),
+    ...(w.reactions.length > 0 && { reactions: w.reactions }), ...(w.streaming && { streaming: true }),
   };
 }

@@ -19,6 +19,7 @@ import { Marks } from "./marks.js";
 import { Outbox } from "./outbox.js";
 import { Pending } from "./pending.js";
 import { Puller } from "./pull.js";
+import { Replies } from "./replies.js";
 import { Restorer } from "./restore.js";
 import type { Session } from "./session.js";
 import { Syncer } from "./sync.js";
@@ -75,6 +76,7 @@ export class Core {
   readonly marks = new Marks(this);
   readonly restorer = new Restorer(this);
   readonly live = new Live(this);
+  readonly replies = new Replies(this);
   readonly calls = new Calls(this);
   readonly gate = new Gate(this);
 
@@ -379,7 +381,7 @@ export class Core {
       user, device, bodyMax, conversations, drafts, settled,
       gone: p.changes.gone.filter((id) => !this.conversations.has(id)),
       discarded: p.dropped.map((d) => draftView(d.r)),
-      events: [...p.events, ...messages],
+      events: this.replies.events([...p.events, ...messages]),
     });
   }
 

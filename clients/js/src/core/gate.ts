@@ -140,7 +140,7 @@ export class Gate {
   /** Sends a request of the core. */
   ask(s: Session, q: Init<wire.Request>, answer: Answer): void {
     const core = this.#core;
-    const content = q.send ?? q.edit ?? q.react ?? q.upload ?? q.forwardFile;
+    const content = q.send ?? q.edit ?? q.react ?? q.upload ?? q.forwardFile ?? q.appendText ?? q.finishText;
     const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete)?.conversation;
     const id = conversation ? toHex(conversation) : "";
     if (!id || !core.o.encryption && !(content && this.pins.has(id))) return s.write(q, answer);
@@ -171,6 +171,7 @@ export class Gate {
       if (m?.error?.code === ENCRYPTED) this.pins.add(id);
       else if (content || !this.pins.has(id)) return m; // a reply can be held back until encryption is on
     }
+    if (q.send?.streaming || q.appendText || q.finishText) return encryptedRefusal(); // the writer sends only the final text
     return (await this.load()).request(s, id, q);
   }
 

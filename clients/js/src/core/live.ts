@@ -66,9 +66,14 @@ export class Live {
     this.#watched = key;
     s.ask({ watch: { conversations: ids.map(fromHex) } }, (m) => {
       if (m?.presences !== undefined) this.presences(m.presences);
+      if (m && !m.error) this.#core.replies.watched();
       if (!m?.error || !isRetry(m.error.code) || this.#watched !== key) return;
       setTimeout(() => this.watchAgain(s), Math.max(backoff(1), m.error.retryAfterMs));
     });
+  }
+
+  watches(id: string): boolean {
+    return this.#watched.includes(id);
   }
 
   /** Names anew what is watched; what the server knows of it is over. */

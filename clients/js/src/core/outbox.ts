@@ -603,11 +603,11 @@ function sizeOf(d: { text?: string | undefined; data?: Uint8Array | undefined })
 }
 
 /** What a message has besides its body, without the rest. */
-function extrasOf({ replyTo, forwarded, mentions, media, metadata }: ExtrasRecord): ExtrasRecord {
-  return { ...(replyTo && { replyTo }), ...(forwarded && { forwarded }), ...(mentions?.length && { mentions }), ...(media?.length && { media }), ...(metadata && { metadata }) };
+function extrasOf({ replyTo, forwarded, mentions, media, metadata, streaming }: ExtrasRecord): ExtrasRecord {
+  return { ...(replyTo && { replyTo }), ...(forwarded && { forwarded }), ...(mentions?.length && { mentions }), ...(media?.length && { media }), ...(metadata && { metadata }), ...(streaming && { streaming }) };
 }
 
 function sendOf(d: DraftRecord): Init<wire.Request> {
-  const { stream, number, kind, text, data, replyTo, forwarded, mentions, media, metadata } = d;
-  return { send: { conversation: fromHex(d.conversation), stream, number, kind, text, data, replyTo, forwarded, mentions, media: media?.map(fromHex), metadata } };
+  const { stream, number, kind, text, data, replyTo, forwarded, mentions, media, metadata, streaming } = d;
+  return { send: { conversation: fromHex(d.conversation), stream, number, kind, text, data, replyTo, forwarded, mentions, media: media?.map(fromHex), metadata, streaming } };
 }

@@ -1,0 +1,81 @@
+import type { ReplyWriter } from "./api.js";
+import { pause } from "./core/clock.js";
+import { ParleyError } from "./errors.js";
+import type { ExtrasRecord } from "./store.js";
+import type { Link } from "./tabs.js";
+import { randomHex, utf8, wellFormed } from "./wire/bytes.js";
+import * as wire from "./wire/schema.js";
+
+/** The pause after each append, in which small parts are combined. */
+const appendEvery = 50;
+/** How often an idle writer tells the server that it is alive, and learns of a stop. */
+const keepAlive = 2_000;
+
+/** Writes one streamed reply. It holds the whole text, because a new leader of the server needs it again. */
+export class Writer implements ReplyWriter {
+  readonly #abort = new AbortController();
+  readonly signal = this.#abort.signal;
+  readonly seq: Promise<number>;
+  text = "";
+
+  #size = 0;
+  #finishing = false;
+  #wake = () => {};
+  /** Of the ordinary message that is sent if the reply cannot be streamed. */
+  readonly #draft = randomHex(16);
+  readonly #link: Link;
+  readonly #id: string;
+  readonly #extras: ExtrasRecord;
+  readonly #bodyMax: number;
+
+  constructor(link: Link, id: string, extras: ExtrasRecord, bodyMax: number) {
+    [this.#link, this.#id, this.#extras, this.#bodyMax] = [link, id, extras, bodyMax];
+    this.seq = link.call("startReply", randomHex(16), id, extras);
+    this.seq.then((seq) => (seq ? this.#run(seq) : undefined)).catch((e: unknown) => this.#abort.abort(e));
+  }
+
+  append(text: string): void {
+    const size = this.#size + utf8(text).length;
+    if (this.#finishing) throw new ParleyError("too_late", "the reply is finished");
+    if (size > this.#bodyMax) throw new ParleyError("too_large", `reply too large (${size} bytes)`);
+    this.#size = size;
+    this.text += text;
+    this.#wake();
+  }
+
+  async #run(seq: number): Promise<void> {
+    let [sent, offset] = [0, 0]; // what the server has, in code units and in bytes
+    while (!this.#finishing) {
+      const { length } = this.text;
+      const part = wellFormed(this.text.slice(sent).replace(/[\ud800-\udbff]$/, "")); // the other half follows
+      try {
+        if (await this.#link.call("appendText", this.#id, seq, offset, part)) this.#abort.abort();
+        sent += part.length;
+        offset += utf8(part).length;
+      } catch (e) {
+        const { code } = e as ParleyError;
+        // These two leave the text to finish: encryption was turned on, or the server is older than streaming.
+        if (this.#finishing || code === "encrypted" || code === "bad_request") return;
+        if (code === "wrong_offset") sent = offset = 0;
+        else if (!["network", "interrupted", "overloaded", "unavailable", "stopping"].includes(code)) throw e;
+      }
+      await pause(appendEvery, () => {});
+      if (this.text.length === length && sent >= length - 1 && !this.#finishing) await pause(keepAlive, (over) => (this.#wake = over));
+    }
+  }
+
+  async finish(text = this.text): Promise<void> {
+    this.#finishing = true;
+    this.#wake();
+    text = wellFormed(text);
+    const [link, id, seq] = [this.#link, this.#id, await this.seq];
+    try {
+      if (seq) return await link.call("finishText", id, seq, text);
+    } catch (e) {
+      const { code } = e as ParleyError;
+      if (code === "bad_request") return link.call("edit", id, seq, text, undefined);
+      if (code !== "encrypted") throw e;
+    }
+    await link.call("send", this.#draft, id, wire.KIND_TEXT, text, undefined, this.#extras);
+  }
+}
