@@ -69,7 +69,7 @@ func newWorld(b backend, routes []route) *world {
 	w.code = w.ann.must("POST "+w.group.path("invitations"), object{}).text("code")
 	w.media, w.picture = w.ann.attach(w.group, "file"), w.cem.upload("/me/picture", "picture")
 	placeholder := w.sockets[0].draft(w.group, "")
-	placeholder.Send.Streaming = true
+	placeholder.Send.Number, placeholder.Send.Streaming = 2, true
 	w.reply = w.sockets[0].must(placeholder).Sent.Seq
 	w.cem.must("PATCH /profile", object{"picture": "media:" + w.picture})
 	return w
