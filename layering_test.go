@@ -160,12 +160,13 @@ var layers = map[string][]string{
 // thing that is tested. Every test may also import the one file system, to be on
 // a disk in memory.
 var testLayers = map[string][]string{
-	"verify": {"chat", "engine", "tiering/object", "internal/cluster/replica", "internal/mlswire/mlstest"},                                                                                                                                                  // a folder to judge
-	"chat":   {"tiering/object", "internal/cluster/shard/shardtest", "tiering/segment", "internal/mlswire/mlstest"},                                                                                                                                         // a place for what is old, to lose it
-	"demo":   {"node", "verify"},                                                                                                                                                                                                                            // a server to live on, and a judge of the folder
-	"node":   {"internal/access/tokenid", "internal/child", "internal/redistest", "internal/s3test", "internal/events/push/pushtest", "internal/test/kafkatest", "internal/test/compat", "tiering/segment", "internal/mlswire", "internal/mlswire/mlstest"}, // a cluster to lose, and a place for files
-	"bench":  {"internal/s3test"},                                                                                                                                                                                                                           // a server for what is old
-	"link":   {"gateway"},                                                                                                                                                                                                                                   // sockets at the other end
+	"verify":             {"chat", "engine", "tiering/object", "internal/cluster/replica", "internal/mlswire/mlstest"},          // a folder to judge
+	"chat":               {"tiering/object", "internal/cluster/shard/shardtest", "tiering/segment", "internal/mlswire/mlstest"}, // a place for what is old, to lose it
+	"demo":               {"node", "verify"},                                                                                    // a server to live on, and a judge of the folder
+	"examples/assistant": {"node"},
+	"node":               {"verify", "internal/access/tokenid", "internal/child", "internal/redistest", "internal/s3test", "internal/events/push/pushtest", "internal/test/kafkatest", "internal/test/compat", "tiering/segment", "internal/mlswire", "internal/mlswire/mlstest"}, // a cluster to lose, and a place for files
+	"bench":              {"internal/s3test"},                                                                                                                                                                                                                                     // a server for what is old
+	"link":               {"gateway"},                                                                                                                                                                                                                                             // sockets at the other end
 
 	"cluster":              {"link", "internal/access/tokenid", "engine", "presence", "internal/mlswire/mlstest", "internal/leader/convert", "internal/leader/people", "internal/leader/request", "internal/leader/watch", "internal/cluster/shard", "internal/cluster/shard/shardtest", "internal/cluster/values"},
 	"rest":                 {"engine", "internal/rules", "internal/cluster/shard/shardtest"},
