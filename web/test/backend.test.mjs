@@ -1,7 +1,7 @@
 // Finding users, and what the messenger shows when an app's backend runs the chat.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { begin, Device, launch, logIn, longOnly, menu, online, open, title, until } from "./browser.mjs";
+import { begin, bubble, Device, launch, logIn, longOnly, menu, online, open, title, until } from "./browser.mjs";
 import { binary, startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -9,7 +9,7 @@ let server, browser, ann, admin;
 
 /** adminOf returns a function that calls a server's admin API. */
 async function adminOf(s) {
-  const key = execFileSync(binary, ["key", "create", "test", "--scope", "users,conversations", "--data", s.data], { encoding: "utf8", stdio: "pipe" }).trim();
+  const key = execFileSync(binary, ["key", "create", "test", "--scope", "users,conversations,messages", "--data", s.data], { encoding: "utf8", stdio: "pipe" }).trim();
   const headers = { Authorization: `Bearer ${key}`, "Content-Type": "application/json" };
   return async (method, path, body) => {
     const call = () => fetch(`${s.url}/v1/admin/${path}`, { method, headers, body: JSON.stringify(body) });
@@ -52,6 +52,27 @@ test("a user is found by display name, and shown as deleted once erased", async 
   await title(ann.page, "Deleted user");
   await shows(ann.page, "This account was deleted.");
   assert.equal(await ann.page.getByText("Cemal").count(), 0);
+});
+
+test("a streamed reply grows, survives a reload, and is stopped by its reader", async () => {
+  await recipient(ann.page, "Maya Roth");
+  await title(ann.page, "Maya Roth");
+  const replies = `conversations/${new URL(ann.page.url()).hash.slice(1)}/replies`;
+  const { seq } = await admin("POST", replies, { from: "u56" });
+  const append = (offset, text) => admin("POST", `${replies}/${seq}/append`, { offset, text });
+  await append(0, "One <b>");
+  await bubble(ann.page, "One <b>").waitFor();
+  await append(7, " word");
+  await bubble(ann.page, "One <b> word").waitFor();
+  await ann.page.reload();
+  await online(ann.page);
+  const stop = bubble(ann.page, "One <b> word").getByRole("button", { name: "Stop this reply" });
+  await stop.click();
+  await until("the writer is asked to stop", () => append(12, ""), (appended) => appended.stop);
+  await admin("POST", `${replies}/${seq}/finish`, { text: "One <b> word." });
+  await stop.waitFor({ state: "detached" });
+  assert.doesNotMatch(await bubble(ann.page, "One <b> word.").textContent(), /edited/);
+  await ann.page.locator(".conversation .preview", { hasText: "One <b> word." }).waitFor();
 });
 
 test("an ambiguous name lists the users", longOnly, async () => {
