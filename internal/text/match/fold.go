@@ -1,10 +1,12 @@
 package match
 
 import (
+	"encoding/binary"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
@@ -128,14 +130,8 @@ func appendSteps(dst []byte, steps []step) []byte {
 	return dst
 }
 
-// A block has the folds of 256 consecutive characters.
-type block struct {
-	short [256]struct {
-		bytes [3]byte
-		size  uint8 // 0: use steps, because the fold is longer, empty, or depends on what precedes it
-	}
-	steps [256][]step // nil for a character that folds to itself or is in short
-}
+// A block has the steps of 256 consecutive characters, and nil for those that fold to themselves.
+type block [256][]step
 
 // blocks are built at first use. Those that change nothing share one block.
 var (
@@ -143,8 +139,15 @@ var (
 	unchanged block
 )
 
+// short has the folds of the characters below U+10000 whose blocks are built: the bytes from the
+// lowest up, then their number, then shortValid. It has 0 for a fold that is longer than 3 bytes,
+// or that depends on what precedes it.
+var short [1 << 16]atomic.Uint32
+
+const shortValid = 1 << 31
+
 func buildBlock(n rune) *block {
-	b, changes := new(block), false
+	b := &unchanged
 	for i := range rune(256) {
 		r := n<<8 | i
 		var steps []step
@@ -152,19 +155,18 @@ func buildBlock(n rune) *block {
 			steps = append(steps, step{d, simplify(d)})
 		}
 		folded := appendSteps(nil, steps)
-		alone := !joins(steps[0].r) && steps[0].folded != "" && steps[0].folded != " "
-		switch {
-		case alone && string(folded) == string(r):
-			continue
-		case alone && len(folded) <= len(b.short[i].bytes):
-			b.short[i].size = uint8(copy(b.short[i].bytes[:], folded))
-		default:
-			b.steps[i] = steps
+		alone := !joins(steps[0].r) && steps[0].folded != " " && (steps[0].folded != "" || len(steps) == 1)
+		if alone && len(folded) <= 3 && int(r) < len(short) && !utf16.IsSurrogate(r) {
+			entry := [4]byte{3: byte(len(folded))}
+			copy(entry[:], folded)
+			short[r].Store(binary.LittleEndian.Uint32(entry[:]) | shortValid)
 		}
-		changes = true
-	}
-	if !changes {
-		b = &unchanged
+		if !alone || string(folded) != string(r) {
+			if b == &unchanged {
+				b = new(block)
+			}
+			b[i] = steps
+		}
 	}
 	blocks[n].Store(b)
 	return b
@@ -179,34 +181,61 @@ var ascii = func() (folds [utf8.RuneSelf]byte) {
 
 // appendFold appends the fold of text to dst, which has the fold of the text before it.
 func appendFold(dst, text []byte) []byte {
-	for i := 0; i < len(text); {
-		if c := text[i]; c < utf8.RuneSelf {
-			if c = ascii[c]; c != ' ' || len(dst) == 0 || dst[len(dst)-1] != ' ' {
-				dst = append(dst, c)
-			}
-			i++
-			continue
+	for {
+		if dst, text = appendShort(dst, text); len(text) == 0 {
+			return dst
 		}
-		r, size := utf8.DecodeRune(text[i:])
+		r, size := utf8.DecodeRune(text)
 		b := blocks[r>>8].Load()
 		if b == nil {
 			b = buildBlock(r >> 8)
 		}
-		switch short := &b.short[r&255]; {
-		case short.size != 0:
-			dst = append(dst, short.bytes[0], short.bytes[1], short.bytes[2])[:len(dst)+int(short.size)]
-		case b.steps[r&255] != nil:
-			dst = appendSteps(dst, b.steps[r&255])
-		case size == 3:
-			dst = append(dst, text[i], text[i+1], text[i+2])
-		case size == 2:
-			dst = append(dst, text[i], text[i+1])
-		default:
+		if text = text[size:]; b[r&255] != nil {
+			dst = appendSteps(dst, b[r&255])
+		} else {
 			dst = utf8.AppendRune(dst, r)
 		}
-		i += size
 	}
-	return dst
+}
+
+// appendShort is the fast path of appendFold, where a search spends most of its time. It stops at
+// a character that short does not have. It decodes UTF-8 itself to save a call for each.
+func appendShort(dst, text []byte) (_, rest []byte) {
+	n, i := len(dst), 0
+	dst = slices.Grow(dst, len(text)*3/2+4) // 2 bytes fold to at most 3, and each store writes 4
+	dst = dst[:cap(dst)]
+	for i < len(text) {
+		c := uint32(text[i])
+		if c < utf8.RuneSelf {
+			folded, last := ascii[c], byte(0)
+			if n > 0 {
+				last = dst[n-1]
+			}
+			if dst[n] = folded; (folded^' ')|(last^' ') != 0 {
+				n++
+			}
+			i++
+			continue
+		}
+		var r uint32
+		size := 2
+		if c >= 0xc2 && c < 0xe0 && i+1 < len(text) && text[i+1]&0xc0 == 0x80 {
+			r = c&0x1f<<6 | uint32(text[i+1]&0x3f)
+		} else if c&0xf0 == 0xe0 && i+2 < len(text) && text[i+1]&0xc0 == 0x80 && text[i+2]&0xc0 == 0x80 {
+			if r, size = c&0xf<<12|uint32(text[i+1]&0x3f)<<6|uint32(text[i+2]&0x3f), 3; r < 0x800 {
+				break
+			}
+		} else {
+			break
+		}
+		entry := short[uint16(r)].Load()
+		if entry == 0 {
+			break
+		}
+		binary.LittleEndian.PutUint32(dst[n:], entry)
+		n, i = n+int(entry>>24&3), i+size
+	}
+	return dst[:n], text[i:]
 }
 
 // Fold removes case, accents, character width and invisible characters, and reduces each run of

@@ -108,20 +108,34 @@ func TestMessageDoesNotAllocate(t *testing.T) {
 	}
 }
 
+// plainFold is Fold without tables.
+func plainFold(text string) string {
+	var folded []byte
+	for _, r := range text {
+		for _, d := range decompose(r) {
+			folded = appendSteps(folded, []step{{d, simplify(d)}})
+		}
+	}
+	return string(folded)
+}
+
+func TestTablesHaveEveryCharacter(t *testing.T) {
+	for r := range rune(0x10500) {
+		text := strings.ReplaceAll("*и*か* *\u1112*하*\u0306", "*", string(r))
+		if got, want := Fold(text), plainFold(text); got != want {
+			t.Fatalf("Fold(%+q) = %+q, want %+q", text, got, want)
+		}
+	}
+}
+
 // FuzzMatch compares the table with the definition of the fold, and checks the ranges.
 func FuzzMatch(f *testing.F) {
 	for _, v := range readVectors(f).Matches {
 		f.Add(v.Query, v.Text)
 	}
-	f.Add("\ufffd", "a\xffb")
+	f.Add("\ufffd", "a\xffb \xc1\x81 \xe0\x81\x81 \xed\xa0\x80 \xed\xa0\x80 \xe3\x81")
 	f.Fuzz(func(t *testing.T, query, body string) {
-		var want []byte
-		for _, r := range body {
-			for _, d := range decompose(r) {
-				want = appendSteps(want, []step{{d, simplify(d)}})
-			}
-		}
-		if got := Fold(body); got != string(want) {
+		if got, want := Fold(body), plainFold(body); got != want {
 			t.Fatalf("Fold(%q) = %q, want %q", body, got, want)
 		}
 		m, err := New(query)
