@@ -144,7 +144,7 @@ var layers = map[string][]string{
 	"internal/test/crashtest":         {"verify", "client", "auth", "wire"},
 	"internal/test/apitest":           {},
 	"internal/test/e2eetest":          {},
-	"internal/test/model":             {"tiering/object", "node", "client", "auth", "wire"},
+	"internal/test/model":             {"internal/cluster/shard", "tiering/object", "node", "client", "auth", "wire"},
 	"internal/test/wsconform":         {"auth", "wire"},
 	"internal/test/wsconform/mutants": {},
 	"internal/benchwatch":             {},

@@ -148,7 +148,7 @@ func (x *scanner) chunk(ctx context.Context, history *chat.Scan, want parley.Seq
 	err = history.Read(ctx, parley.SeqRange{From: from, To: want.To}, func(m *parley.Message) {
 		x.pace.worked(ctx, messageWork+len(m.Body))
 		if m.At.Before(q.Since) {
-			last = true // times never decrease within a conversation
+			last = true // an older message has a later time only if the clock was wrong
 		} else if x.wants(m) {
 			if len(x.found) == q.Limit-len(x.Page.Hits) {
 				x.found = x.found[1:]

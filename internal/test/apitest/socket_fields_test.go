@@ -47,6 +47,7 @@ func socketExamples(w *world, s *socket) []socketExample {
 		{reads, &wire.Request{List: &wire.GetList{}}},
 		{reads, &wire.Request{Badge: &wire.GetBadge{}}},
 		{reads, &wire.Request{Download: &wire.Download{Conversation: c, Media: idBytes(w.media)}}},
+		{reads, &wire.Request{SearchMessages: &wire.SearchMessages{Query: "a"}}},
 		{reads, &wire.Request{SearchUsers: &wire.SearchUsers{Query: "a"}}},
 		{reads, &wire.Request{Push: &wire.GetPush{}}},
 		{reads, &wire.Request{Group: &wire.GetGroup{Conversation: encrypted}}},

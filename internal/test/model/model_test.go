@@ -65,15 +65,17 @@ func TestModel(t *testing.T) {
 // figures are what happened in all worlds.
 type figures struct {
 	failed, worlds, done, refused, overHTTP, together, kills, compared, lost, backend, erased, hidden atomic.Int64
+
+	searches, hits, splits atomic.Int64
 }
 
 // String tells them.
 func (f *figures) String() string {
 	return fmt.Sprintf("%d worlds: %d requests were granted and %d refused, %d of them over HTTP; %d times several users at once; "+
 		"%d servers killed; %d devices compared, old and new; %d times pushes were lost; "+
-		"%d requests by the backend; %d users erased; %d hidden actions observed",
+		"%d requests by the backend; %d users erased; %d hidden actions observed; %d searches with %d hits; %d shards split",
 		f.worlds.Load(), f.done.Load(), f.refused.Load(), f.overHTTP.Load(), f.together.Load(), f.kills.Load(), f.compared.Load(), f.lost.Load(),
-		f.backend.Load(), f.erased.Load(), f.hidden.Load())
+		f.backend.Load(), f.erased.Load(), f.hidden.Load(), f.searches.Load(), f.hits.Load(), f.splits.Load())
 }
 
 // failuresMax is after how many worlds that went wrong no more are begun.
@@ -96,6 +98,7 @@ func playAll(t *testing.T, l limits, seeds []uint64, sum *figures, aloud bool) {
 	for _, seed := range seeds {
 		p := newPlay(s, seed)
 		p.aloud, p.sum = aloud, sum
+		p.splits = s.cluster != nil && seed == seeds[len(seeds)-1]
 		sum.worlds.Add(1)
 		err := p.run()
 		if aloud {

@@ -31,6 +31,8 @@ type play struct {
 
 	aloud bool // the log has all pushes, too
 	sum   *figures
+
+	splits bool // the world ends with a split of every shard
 }
 
 func newPlay(s *instance, seed uint64) *play {
@@ -64,7 +66,10 @@ func (p *play) run() error {
 			return fmt.Errorf("step %d: %w", n, err)
 		}
 	}
-	return p.check(true)
+	if err := p.check(true); err != nil || !p.splits {
+		return err
+	}
+	return p.searchAcrossSplits()
 }
 
 // steps are in a world.

@@ -205,6 +205,9 @@ func (p *play) isShownTo(user string) error {
 	if err := p.listsAll(d); err != nil {
 		return err
 	}
+	if err := p.searches(d); err != nil {
+		return err
+	}
 	for _, m := range d.waiting {
 		if err := p.secrets.check(user, d.asked[m.ReplyTo], m); err != nil {
 			return err

@@ -119,7 +119,7 @@ func (p *play) aSend(d *device) *wire.Request {
 	c := p.somewhere(d)
 	q := &wire.Send{Conversation: c.id, Stream: d.stream, Number: d.numbers[string(c.id)] + 1, Kind: wire.Kind_KIND_TEXT, Text: p.words(d)}
 	if p.oneIn(8) {
-		q.Kind, q.Text, q.Data = wire.Kind(p.rng.IntN(8)), "", []byte(p.words(d))
+		q.Kind, q.Text, q.Data = wire.Kind(p.rng.IntN(8)), "", p.data(d)
 	}
 	if p.oneIn(6) {
 		q.ReplyTo = p.aSeq(c)
@@ -182,7 +182,7 @@ func (p *play) anEdit(d *device) *wire.Request {
 	c, seq := p.aMessage(d)
 	q := &wire.Edit{Conversation: c.id, Seq: seq, Text: p.words(d)}
 	if seq > 0 && seq <= c.last() && c.messages[seq-1].kind != wire.Kind_KIND_TEXT && !p.oneIn(5) {
-		q.Text, q.Data = "", []byte(p.words(d))
+		q.Text, q.Data = "", p.data(d)
 	}
 	return &wire.Request{Edit: q}
 }
