@@ -17,7 +17,8 @@ const forwardMax = 1 << 30
 
 // Forward puts a copy of a message, marked as forwarded, into the outbox of another conversation.
 // The copy has the body and the files, and nothing that points to the source. A message that is
-// deleted or not there is ErrUnknown, and one that is neither text nor an attachment parley.BadRequest.
+// deleted or not there is ErrUnknown. One that is still streaming, or is neither text nor an
+// attachment, is parley.BadRequest.
 //
 // The server copies files between plain conversations. If either is encrypted, this device
 // downloads and uploads them. The server can read what is forwarded to a plain conversation.
@@ -33,6 +34,9 @@ func (c *Client) Forward(ctx context.Context, from parley.ConversationID, seq pa
 		return Draft{}, fmt.Errorf("%w: message %d", ErrUnknown, seq)
 	}
 	m := &messages[0]
+	if m.Streaming {
+		return Draft{}, fmt.Errorf("client: %w: message %d is still being written", parley.BadRequest, seq)
+	}
 	if m.Kind < parley.KindText || m.Kind > parley.KindDocument {
 		return Draft{}, fmt.Errorf("client: %w: cannot forward a message of kind %v", parley.BadRequest, m.Kind)
 	}

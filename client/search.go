@@ -152,7 +152,7 @@ func (s *search) counted() (n int) {
 // take adds a message if it matches and is new.
 func (s *search) take(m *Message) bool {
 	switch o := &s.o; {
-	case m.Deleted, o.Sender != "" && m.From != o.Sender, o.Kind != 0 && m.Kind != o.Kind:
+	case m.Deleted, m.Streaming, o.Sender != "" && m.From != o.Sender, o.Kind != 0 && m.Kind != o.Kind:
 		return false
 	case m.At.Before(o.Since), !o.Until.IsZero() && !m.At.Before(o.Until):
 		return false

@@ -51,6 +51,28 @@ func TestForward(t *testing.T) {
 	}
 }
 
+func TestOpenReplyIsNeitherFoundNorForwarded(t *testing.T) {
+	w := newWorld(t)
+	ann, bob := w.plainDevice("ann"), w.plainDevice("bob")
+	id := ann.newGroup(false, "bob")
+	reply, err := ann.StreamReply(w.ctx, id, client.Extras{})
+	check(t, err)
+	_, err = io.WriteString(reply, "half")
+	check(t, err)
+	bob.awaitMessage(id, reply.Seq())
+	_, err = bob.Watch(w.ctx, id)
+	check(t, err)
+	eventually(t, func() string { return unless(bob.awaitMessage(id, reply.Seq()).Text() == "half", "the reply does not grow") })
+	bob.finds("half", client.SearchOptions{DeviceOnly: true})
+	if _, err := bob.Forward(w.ctx, id, reply.Seq(), id); !errors.Is(err, parley.BadRequest) {
+		t.Errorf("Forward: %v", err)
+	}
+	check(t, reply.Finish(w.ctx))
+	bob.finds("half", client.SearchOptions{DeviceOnly: true}, "half")
+	_, err = bob.Forward(w.ctx, id, reply.Seq(), id)
+	check(t, err)
+}
+
 func (d *device) awaitMessage(id parley.ConversationID, seq parley.Seq) client.Message {
 	d.t.Helper()
 	var messages []client.Message

@@ -9,7 +9,7 @@ export async function forward(c: ClientApi, link: Link, from: ConversationId, se
   const [m] = items;
   if (!m && partial) throw new ParleyError("network", `not connected, and this device does not hold message ${seq}`);
   if (m?.type !== "message" || m.seq !== seq || m.deleted) throw new ParleyError("unknown", `there is no message ${seq}`);
-  if ("streaming" in m && m.streaming) throw new ParleyError("bad_request", `message ${seq} is still being written`);
+  if (m.streaming) throw new ParleyError("bad_request", `message ${seq} is still being written`);
   if (!["text", "image", "video", "audio", "document"].includes(m.kind)) throw new ParleyError("bad_request", `cannot forward a message of kind ${m.kind}`);
   const media: MediaId[] = [];
   for (const file of m.media) media.push(await copyFile(c, link, from, file, to));

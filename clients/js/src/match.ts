@@ -9,6 +9,7 @@ const cacheMax = 65_536;
 
 /** Lower-case characters that Unicode does not decompose, each followed by what people type instead. */
 const letters = ` ßss æae œoe þth ðd đd ħh łl øo əe ґг ٱا ىي یي کك ةه ךכ םמ ןנ ףפ ץצ ‘' ’' ʼ' “" ”" „"`;
+// eslint-disable-next-line no-misleading-character-class -- it matches marks one by one
 const omitted = /[\u0640\p{Cf}]|(?=\p{M})[\u0300-\u036f\u0591-\u05c7\u0610-\u06ed\u1ab0-\u1aff\u1dc0-\u1dff\u20d0-\u20ff\ufe00-\ufe2f]/u;
 /** These pairs stay one letter, so that и does not match й, か does not match が, and 하 does not match 한. */
 const joined = /^(?:и\u0306|[ぁ-ゖ][\u3099\u309a]|[\u1100-\u1112가-힣][\u1161-\u1175\u11a8-\u11c2])$/;

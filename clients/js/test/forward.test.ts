@@ -49,6 +49,22 @@ for (const [source, target] of [[false, false], [false, true], [true, false], [t
   });
 }
 
+test("a streamed reply is found and forwarded only once it is finished", async () => {
+  const { id } = await ann.c.createGroup("g", [bob.user]);
+  const reply = ann.c.streamReply(id);
+  reply.append("half");
+  const seq = await reply.seq;
+  await newest(bob, id, 1);
+  bob.c.watch([id]);
+  await eventually(async () => (await newest(bob, id, 1)).text, "half");
+  const hits = async () => (await bob.c.search("half", { deviceOnly: true })).hits.length;
+  assert.equal(await hits(), 0);
+  await assert.rejects(bob.c.forward(id, seq, id), { code: "bad_request" });
+  await reply.finish();
+  await eventually(hits, 1);
+  assert.equal((await bob.c.forward(id, seq, id)).text, "half");
+});
+
 test("a text is forwarded as edited, also offline; what is not a user's message is not", async () => {
   const [from, to] = [(await ann.c.createGroup("from", [])).id, (await ann.c.createGroup("to", [bob.user])).id];
   await ann.say(from, "helo");

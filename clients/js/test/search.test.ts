@@ -85,7 +85,7 @@ test("the key store is searched for what the client's store lacks", async () => 
   bob.store = new MemoryStore();
   await bob.online({ catchUpMax: 1 });
   await eventually(() => found(bob, "rare", { conversation: id }), ["rare 2", "rare one"]);
-  assert.equal((await bob.c.messages(id)).holes[0]?.to! >= three!.seq, true);
+  assert.ok((await bob.c.messages(id)).holes[0]!.to >= three!.seq, "the client's store lacks them");
   const { hits, skipped } = await bob.c.search("rare one", { conversation: id });
   assert.deepEqual([hits[0]!.message.from, skipped.encrypted, asked(bob)], [ann.user, [], 0]);
 

@@ -127,7 +127,7 @@ async function ask(host: Host, f: Filter, cursor: Uint8Array): Promise<(Omit<wir
 }
 
 function searchedText(m: MessageRecord, f: Filter): string {
-  if (m.deleted || "streaming" in m && m.streaming || f.sender && m.from !== f.sender || f.kind && m.kind !== f.kind) return "";
+  if (m.deleted || m.streaming || f.sender && m.from !== f.sender || f.kind && m.kind !== f.kind) return "";
   if (m.at < f.since || f.until && m.at >= f.until) return "";
   return m.kind === wire.KIND_TEXT ? m.text ?? "" : m.kind >= wire.KIND_IMAGE && m.kind <= wire.KIND_DOCUMENT && m.data ? attachedText(m.data) : "";
 }
