@@ -109,7 +109,7 @@ var layers = map[string][]string{
 	"demo":                             {"chat", "engine", "client", "client/e2ee", "media"},
 	"cmd/parley":                       {"internal/text/textfile", "internal/cluster/clock", "internal/rules", "internal/release", "presence", "internal/cluster/placement", "internal/cluster/shard", "node", "client/e2ee", "internal/cluster/member", "internal/cluster/peer", "internal/cluster/replica", "internal/events/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
 
-	"internal/leader":            {"internal/leader/search", "chat", "internal/events/hook", "internal/leader/attach", "internal/leader/badge", "internal/leader/deliver", "internal/leader/encryption", "internal/leader/expiry", "internal/leader/lastseen", "internal/leader/people", "internal/leader/request", "internal/leader/send", "internal/leader/status", "internal/leader/watch", "internal/leader/work", "wire", "internal/leader/streaming"},
+	"internal/leader":            {"internal/leader/search", "chat", "internal/events/hook", "internal/leader/attach", "internal/leader/badge", "internal/leader/deliver", "internal/leader/encryption", "internal/leader/expiry", "internal/leader/lastseen", "internal/leader/people", "internal/leader/purge", "internal/leader/request", "internal/leader/send", "internal/leader/status", "internal/leader/watch", "internal/leader/work", "wire", "internal/leader/streaming"},
 	"internal/leader/activity":   {"engine", "internal/rules"},
 	"internal/leader/streaming":  {"chat", "internal/events/hook", "internal/leader/watch", "internal/leader/work", "wire"},
 	"internal/leader/attach":     {"chat", "internal/leader/convert", "internal/leader/work", "internal/cluster/shard", "internal/userfile", "media", "wire"},
@@ -120,6 +120,7 @@ var layers = map[string][]string{
 	"internal/leader/expiry":     {"chat", "internal/leader/work"},
 	"internal/leader/lastseen":   {"chat"},
 	"internal/leader/people":     {"internal/leader/usecase", "chat", "internal/leader/convert", "internal/leader/lastseen", "internal/leader/status", "internal/leader/watch", "internal/leader/work", "internal/access/tokenid", "wire"},
+	"internal/leader/purge":      {"chat", "engine", "internal/rules", "internal/leader/work", "internal/cluster/shard"},
 	"internal/leader/request":    {"internal/leader/search", "internal/text/textcut", "internal/leader/usecase", "internal/requests", "chat", "internal/leader/attach", "internal/leader/badge", "internal/leader/convert", "internal/leader/deliver", "internal/leader/encryption", "internal/leader/people", "internal/leader/work", "internal/cluster/shard", "wire", "internal/leader/streaming"},
 	"internal/leader/search":     {"chat", "engine", "internal/cluster/shard", "internal/text/match"},
 	"internal/leader/send":       {"chat", "internal/events/hook", "internal/leader/convert", "internal/leader/work", "internal/shed", "internal/timing", "wire", "internal/leader/streaming"},

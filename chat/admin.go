@@ -41,6 +41,8 @@ type ListedUser struct {
 	Subject string
 	Created time.Time
 	Profile Profile
+
+	Suspended bool
 }
 
 // Users lists up to limit users after the given one, or from the start for the zero ID.
@@ -56,7 +58,7 @@ func (a Admin) Users(after parley.UserID, limit int) (page []ListedUser) {
 		s.engine.View(parley.PartitionID(p), func(v *engine.View) {
 			v.Each(rules.TableUser, func(k engine.Key, slot *engine.Slot) {
 				if u := slot.Row().(*rules.User); u.Tenant == a.Tenant && (p != first || rules.CompareUsers(k.A, after) > 0) {
-					found = append(found, ListedUser{ID: k.A, Subject: u.Subject, Created: rules.TimeOf(u.Created)})
+					found = append(found, ListedUser{ID: k.A, Subject: u.Subject, Created: rules.TimeOf(u.Created), Suspended: u.Suspended})
 				}
 			})
 		})
@@ -81,7 +83,8 @@ func (a Admin) Conversations(ctx context.Context, cursor []byte, limit int) (pag
 		}
 	}
 	found, end, err := engine.Scan(ctx, a.Service.engine, after, limit, func(row []byte) bool {
-		return row[0] == rules.ConversationVersion && rules.Conversation(row).Tenant() == a.Tenant && !rules.Conversation(row).Dormant()
+		return row[0] == rules.ConversationVersion && rules.Conversation(row).Tenant() == a.Tenant && !rules.Conversation(row).Dormant() &&
+			!rules.Conversation(row).Deleted()
 	})
 	for _, p := range found {
 		if !rules.HoldsCopies(p.Conversation) {

@@ -59,6 +59,9 @@ const (
 	OutboxResumed       = rules.OutboxResumed // the outbox was off before, so changes may be missing
 	UserCreated         = rules.UserCreated
 	UserUpdated         = rules.UserUpdated // the name, the picture or the metadata
+	UserSuspended       = rules.UserSuspended
+	UserReinstated      = rules.UserReinstated
+	ConversationDeleted = rules.ConversationDeleted
 )
 
 // The types of handshake.

@@ -177,6 +177,9 @@ var notInMatrix = map[uint8]string{
 	rules.KindWithdraw: "one's own device", rules.KindSetDeviceList: "one's own account", rules.KindEraseDeviceLists: "the operator's",
 	rules.KindRetime: "the operator's",
 	rules.KindFinish: "the author's or the server's; see the streaming tests of package node",
+
+	rules.KindSuspend: "the operator's", rules.KindDeleteConversation: "the operator's",
+	rules.KindPurgeMessages: "the server's own", rules.KindPurgeFollower: "the server's own", rules.KindEndPurge: "the server's own",
 }
 
 func TestEveryCommandIsInTheMatrix(t *testing.T) {

@@ -23,13 +23,6 @@ const ReportKeeps = 30 * 24 * time.Hour
 // copyMax is how many bytes of a message's body are copied.
 const copyMax = 8 << 10
 
-// copiesOf returns the group for an author. Only these groups have UUIDs of version 5.
-func copiesOf(author parley.UserID) parley.ConversationID {
-	id := rules.CompanionID('c', parley.ConversationID{}, author)
-	id[6] = id[6]&0x0f | 0x50
-	return id
-}
-
 // storeCopies copies messages, but not deleted ones and not those of authors who are being
 // erased.
 func storeCopies(ctx context.Context, s *Service, tenant parley.TenantID, messages []parley.Message) ([]rules.CopyRef, error) {
@@ -66,7 +59,7 @@ func storeCopies(ctx context.Context, s *Service, tenant parley.TenantID, messag
 // the copies' sequences. It returns none if the author is being erased.
 func copyMessages(ctx context.Context, s *Service, tenant parley.TenantID, messages []*parley.Message) (seqs []parley.Seq, err error) {
 	author := messages[0].From
-	if p, foreign := s.elsewhere(tenant, copiesOf(author)); foreign {
+	if p, foreign := s.elsewhere(tenant, rules.CopiesOf(author)); foreign {
 		return callCopy.Call(ctx, s.peers, p, copyRequest{tenant, messages})
 	}
 	if err := DirectoryOf(s).LoadCurrent(ctx, author); err != nil || s.isRetired(author) {
@@ -90,7 +83,7 @@ func copyMessages(ctx context.Context, s *Service, tenant parley.TenantID, messa
 
 // appendCopies appends copies of one author's messages in one batch, and returns their results.
 func appendCopies(ctx context.Context, s *Service, tenant parley.TenantID, messages []*parley.Message) ([]engine.Result, error) {
-	c := copiesOf(messages[0].From)
+	c := rules.CopiesOf(messages[0].From)
 	keeper := parley.UserID(c)
 	defer s.copying.lock(c)()
 	var cmds []engine.Command
@@ -137,7 +130,7 @@ func readCopies(ctx context.Context, s *Service, tenant parley.TenantID, r *Repo
 		if ref.Seq == 0 {
 			continue
 		}
-		page, err := readCopy(ctx, s, tenant, copiesOf(ref.Author), ref.Seq)
+		page, err := readCopy(ctx, s, tenant, rules.CopiesOf(ref.Author), ref.Seq)
 		if err != nil {
 			return 0, err
 		}

@@ -25,7 +25,7 @@ func TestReportedCopiesAreStoredOnceAndExpire(t *testing.T) {
 	if got := copies(); got != "first second first " {
 		t.Errorf("the copies are %q", got)
 	}
-	if group, err := w.Inspect(ctx, 0, copiesOf(u[1].User)); err != nil || group.Last != 3 { // creation, timer, copy
+	if group, err := w.Inspect(ctx, 0, rules.CopiesOf(u[1].User)); err != nil || group.Last != 3 { // creation, timer, copy
 		t.Errorf("a message that was listed twice is stored up to sequence %d: %v", group.Last, err)
 	}
 	w.clock.pass(ReportKeeps + time.Second)

@@ -138,25 +138,28 @@ func FindExternal(ctx context.Context, s *Service, tenant parley.TenantID, exter
 	if err := checkText("external_id", externalID, rules.KeyMax); err != nil {
 		return parley.ConversationID{}, err
 	}
-	return findDerived(ctx, s, tenant, derivedID('K', tenant, parley.UserID{}, externalID))
-}
-
-// findDerived returns the group or the channel with a derived ID, or parley.NotMember.
-func findDerived(ctx context.Context, s *Service, tenant parley.TenantID, group parley.ConversationID) (parley.ConversationID, error) {
-	for _, id := range []parley.ConversationID{group, withKind(group, parley.Channel)} {
-		if err := s.exists(ctx, tenant, id); !errors.Is(err, parley.NotMember) {
-			return id, err
-		}
+	id, err := findDerived(ctx, s, tenant, derivedID('K', tenant, parley.UserID{}, externalID))
+	if err != nil {
+		return parley.ConversationID{}, err
 	}
-	return parley.ConversationID{}, parley.NotMember
+	return id, nil
 }
 
 // exists returns parley.NotMember unless a tenant has a conversation, on any shard.
+// For a deleted group or channel it returns errDeleted.
 func (s *Service) exists(ctx context.Context, tenant parley.TenantID, c parley.ConversationID) error {
 	if p, foreign := s.elsewhere(tenant, c); foreign {
 		return forward(ctx, s, callExists, p, conversationRequest{By: parley.Identity{Tenant: tenant}, Conversation: c})
 	}
-	return s.lookRow(ctx, tenant, c, func(rules.Conversation, parley.Seq) {})
+	var result error = parley.NotMember
+	err := s.lookStored(ctx, tenant, c, func(row rules.Conversation) {
+		if !row.Deleted() {
+			result = nil
+		} else if !c.IsDirect() {
+			result = errDeleted
+		}
+	})
+	return cmp.Or(err, result)
 }
 
 func (n *Creation) createOnce(ctx context.Context, s *Service, by parley.Identity, group parley.ConversationID) (parley.ConversationID, error) {
@@ -165,8 +168,8 @@ func (n *Creation) createOnce(ctx context.Context, s *Service, by parley.Identit
 	}
 	// A group and a channel with the same key have different IDs, so apply cannot exclude one.
 	defer s.creating.lock(group)()
-	id := withKind(group, n.Kind)
 	found, err := findDerived(ctx, s, by.Tenant, group)
+	id := withKind(found, n.Kind)
 	switch {
 	case err == nil && found != id:
 		return parley.ConversationID{}, fmt.Errorf("%w: the key or external_id belongs to a conversation of another kind", parley.AlreadyExists)

@@ -59,6 +59,7 @@ func (s *Service) connect(ctx context.Context, by parley.Identity, d *Device) er
 }
 
 // Admits is parley.Revoked for a device that is shut out, and for any of a user who was erased.
+// Otherwise it is parley.Suspended for a suspended user.
 // It may wait for the user's home if that is another shard.
 func (s *Service) Admits(by parley.Identity, d parley.DeviceID) error {
 	if s.foreign(by.User) {
@@ -67,14 +68,17 @@ func (s *Service) Admits(by parley.Identity, d parley.DeviceID) error {
 	if _, known := s.Subject(by.User); !known || s.isRetired(by.User) {
 		return parley.Revoked
 	}
-	return s.admit(by, &Device{ID: d})
+	return cmp.Or(s.admit(by, &Device{ID: d}), s.checkSuspension(by.User))
 }
 
 // AdmitsToken returns parley.Revoked if a user has revoked the token with an ID; see Device.
 // It may wait for the user's home if that is another shard.
 func (d Directory) AdmitsToken(u parley.UserID, token [16]byte) error {
 	if d.s.foreign(u) {
-		return d.s.shards.admits(d.s.shards.life, u, &Device{Token: token})
+		if err := d.s.shards.admits(d.s.shards.life, u, &Device{Token: token}); !errors.Is(err, parley.Suspended) {
+			return err
+		}
+		return nil
 	}
 	return d.s.admit(parley.Identity{User: u}, &Device{Token: token})
 }
@@ -91,6 +95,9 @@ func (x *shards) admits(ctx context.Context, u parley.UserID, d *Device) error {
 	}
 	if !users[0].Exists() || users[0].Value.Retired || a.Barred(d.ID, d.Token, x.service.safeNow()) {
 		return parley.Revoked
+	}
+	if users[0].Value.Suspended {
+		return parley.Suspended
 	}
 	return nil
 }

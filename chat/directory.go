@@ -28,6 +28,8 @@ type userEntry struct {
 	Profile Profile
 	Blocked []parley.UserID // in ascending order
 	Revoked []Device        // with ID, Token and TokenExpires
+
+	Suspended bool
 }
 
 type userRecord = directory.Record[userEntry]
@@ -42,6 +44,7 @@ func (s *Service) readRecord(u parley.UserID) userRecord {
 		}
 		row := slot.Row().(*rules.User)
 		r.Name, r.Value.Retired = directory.Name{Tenant: row.Tenant, Subject: row.Subject}, row.Retired
+		r.Value.Suspended = row.Suspended
 		if a := rules.AccountOf(v, u); a != nil {
 			r.Value.Profile, r.Value.Blocked = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata}, slices.Clone(a.Blocked)
 			for _, d := range a.Revoked {

@@ -78,7 +78,7 @@ func (e *Eraser) Begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	e.todo = append(e.todo, copiesOf(e.User.User))
+	e.todo = append(e.todo, rules.CopiesOf(e.User.User))
 	e.todo = slices.DeleteFunc(e.todo, func(c parley.ConversationID) bool { return erasureOrder(c, e.Conversation) < 0 })
 	slices.SortFunc(e.todo, erasureOrder)
 	e.todo = slices.Compact(e.todo)

@@ -209,7 +209,7 @@ func (e *GroupEntry) size() int {
 
 // show returns an entry as the device gets it, or false if it is omitted.
 func (r *logReader) show(ctx context.Context, m *engine.Message) (GroupEntry, bool, error) {
-	if m.Erased || !r.sees.hasEntry(parley.Seq(m.Ordinal)) {
+	if m.Erased || !r.sees.hasEntry(parley.Seq(m.Ordinal)) || m.Seq <= r.sees.deletion.Entries && m.Kind != rules.KindHandshake {
 		return GroupEntry{}, false, nil
 	}
 	if m.Kind == rules.KindNote {
@@ -269,7 +269,12 @@ func (g Groups) Keeps(ctx context.Context, t parley.TenantID, c parley.Conversat
 	if err != nil {
 		return false, err
 	}
-	_, h, err := g.readHandshake(ctx, t, c, index.EntryOf(count))
+	entry, deleted := index.EntryOf(count), parley.Seq(0)
+	err = g.Service.lookStored(ctx, t, c, func(row rules.Conversation) { deleted = row.Deletion().Entries })
+	if err != nil || entry <= deleted && entry != rules.KeptHandshake(c, index) {
+		return false, err
+	}
+	_, h, err := g.readHandshake(ctx, t, c, entry)
 	return h != nil && slices.Contains(h.Files(), file), err
 }
 

@@ -30,11 +30,11 @@ func (s *Service) Media(ctx context.Context, t parley.TenantID, c parley.Convers
 	one, nobody := parley.SeqRange{From: seq, To: seq}, parley.Identity{Tenant: t}
 	sees := sight{amended: true}
 	err = s.engine.Look(ctx, s.engine.Partition(t, c), c, func(_ *engine.View, at *engine.Conversation) {
-		if row, ok := rules.RowOf(at, t); ok {
-			sees.timers = row.Timers()
+		if row, ok := rules.StoredRow(at, t); ok {
+			sees.timers, sees.deletion = row.Timers(), row.Deletion()
 		}
 	})
-	if err != nil {
+	if err != nil || seq <= sees.deletion.Floor {
 		return nil, false, err
 	}
 	o, err := s.overlay(ctx, nobody, c, &sees, one)

@@ -90,7 +90,7 @@ func (s *Service) DeleteAny(ctx context.Context, tenant parley.TenantID, c parle
 func (s *Service) operatorSight(ctx context.Context, tenant parley.TenantID, c parley.ConversationID) (sees sight, err error) {
 	err = s.engine.Look(ctx, s.engine.Partition(tenant, c), c, func(_ *engine.View, at *engine.Conversation) {
 		if row, ok := rules.RowOf(at, tenant); ok {
-			all := []parley.SeqRange{{From: 1}}
+			all := []parley.SeqRange{{From: row.Floor() + 1}}
 			sees = sight{belongs: all, last: at.Last(), version: row.Version(), amended: row.Amends(), timers: row.Timers()}
 		}
 	})

@@ -24,11 +24,13 @@ type sight struct {
 
 	encryptedSince parley.Seq // 0 if the conversation is not encrypted
 	logEnd         rules.LogEnd
+	deletion       rules.Deletion
 }
 
 func sightOf(m rules.Member, last parley.Seq) sight {
 	s := sight{belongs: m.Belongs(), last: last, version: m.Row.Version(), amended: m.Row.Amends(), hides: m.Flag(rules.FlagHides), former: m.Role() == 0, blocker: m.Flag(rules.FlagBlocks), cutoff: m.Cutoff(), timers: m.Row.Timers()}
 	s.encryptedSince, s.logEnd = m.Encryption()
+	s.deletion = m.Row.Deletion()
 	switch {
 	case s.former || s.blocker: // what came after is not his to know
 		s.last, s.version = m.Newest().To, m.Left()
@@ -51,6 +53,7 @@ type overlay struct {
 	blocks  []rules.AmendedBlock
 	hidden  rules.Hidden
 	reacted []rules.Reacted // by the reader, in a channel
+	floor   parley.Seq      // see rules.Deletion
 
 	// What no command has said yet of messages whose time is over, the clock does.
 	timers rules.Timers
@@ -60,7 +63,7 @@ type overlay struct {
 // overlay reads what lies over a range.
 func (s *Service) overlay(ctx context.Context, by parley.Identity, c parley.ConversationID, sees *sight, over parley.SeqRange) (*overlay, error) {
 	o := &overlay{service: s, reader: by.User, p: s.engine.Partition(by.Tenant, c), c: c, until: rules.CountMax, first: over.From / rules.AmendedTogether, timers: sees.timers, now: s.expiryNow(&sees.timers)}
-	if sees.former || sees.blocker {
+	if o.floor = sees.deletion.Floor; sees.former || sees.blocker {
 		o.until, o.blocker = sees.version, sees.blocker
 	}
 	if sees.blocker && sees.cutoff != 0 {
@@ -291,6 +294,9 @@ func (o *overlay) hiddenIn(want parley.SeqRange, sees *sight) (list rules.Hidden
 		if r.To >= want.From && r.From <= want.To {
 			list = append(list, parley.SeqRange{From: max(r.From, want.From), To: min(r.To, want.To)})
 		}
+	}
+	if want.From <= o.floor { // the device may not have learned of the deletion
+		list = list.With(parley.SeqRange{From: want.From, To: min(o.floor, want.To)})
 	}
 	for i, block := range o.blocks {
 		first := (o.first + parley.Seq(i)) * rules.AmendedTogether

@@ -159,13 +159,13 @@ func (p *PushAddresses) drop(ctx context.Context, u parley.UserID, digest [16]by
 	return s.append(ctx, s.place(u), s.tenant(u), rules.KindDropPush, rules.AppendU64(append(u[:], digest[:]...), uint64(before)))
 }
 
-// Of returns the devices of a user that have an address. A user who is being erased has
-// none. It reads only memory.
+// Of returns the devices of a user that have an address. A user who is being erased or is
+// suspended has none. It reads only memory.
 func (p *PushAddresses) Of(u parley.UserID) (targets []PushTarget) {
 	p.service.engine.View(p.service.place(u), func(v *engine.View) {
 		a := rules.AccountOf(v, u)
 		for i := 0; a != nil && i < len(a.Devices); i++ {
-			if d := &a.Devices[i]; d.Push != nil && !v.Find(rules.UserKey(u)).Row().(*rules.User).Retired {
+			if d, user := &a.Devices[i], v.Find(rules.UserKey(u)).Row().(*rules.User); d.Push != nil && !user.Retired && !user.Suspended {
 				targets = append(targets, PushTarget{d.ID, d.Push.CopyAddress(), rules.TimeOf(d.Push.At)})
 			}
 		}

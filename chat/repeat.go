@@ -90,8 +90,7 @@ func (x Screen) FirstCreation(ctx context.Context, by parley.Identity, n Creatio
 	if !errors.Is(refusal, parley.UnknownUser) || n.Kind != parley.Group || n.Key == "" && n.ExternalID == "" || n.check(x.service, by) != nil {
 		return parley.ConversationID{}, refusal
 	}
-	id := n.groupID(by)
-	if err := x.service.exists(ctx, by.Tenant, id); !errors.Is(err, parley.NotMember) {
+	if id, err := findDerived(ctx, x.service, by.Tenant, n.groupID(by)); !errors.Is(err, parley.NotMember) && !id.IsChannel() {
 		return id, err
 	}
 	return parley.ConversationID{}, refusal

@@ -58,7 +58,8 @@ func SubmitReport(ctx context.Context, s *Service, by parley.Identity, q Complai
 			return err
 		}
 	}
-	return s.storeReport(ctx, by, rules.AppendReport(nil, by.Tenant, &r))
+	err = s.storeReport(ctx, by, rules.AppendReport(nil, by.Tenant, &r))
+	return cmp.Or(err, s.dropLateCopies(ctx, by.Tenant, &r))
 }
 
 // countReport applies Options.ReportRate.

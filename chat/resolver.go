@@ -182,8 +182,8 @@ func (r *Resolver) overlay(ctx context.Context, c *Change, over parley.SeqRange)
 	s := r.Service
 	var sees sight
 	err := s.engine.Look(ctx, c.Partition, c.Conversation, func(_ *engine.View, at *engine.Conversation) {
-		if row, ok := rules.RowOf(at, c.Tenant); ok && mayRedact(s, row) {
-			sees = sight{amended: row.Amends(), timers: row.Timers()}
+		if row, ok := rules.StoredRow(at, c.Tenant); ok && mayRedact(s, row) {
+			sees = sight{amended: row.Amends(), timers: row.Timers(), deletion: row.Deletion()}
 		}
 	})
 	if err != nil || sees.timers.Terms == nil {
@@ -197,7 +197,7 @@ func (o *overlay) redaction(seq parley.Seq, sent int64) Redaction {
 	if o == nil {
 		return 0
 	}
-	if a := o.of(&parley.Message{Seq: seq}); a != nil && a.Flags&rules.FlagDeleted != 0 {
+	if a := o.of(&parley.Message{Seq: seq}); seq <= o.floor || a != nil && a.Flags&rules.FlagDeleted != 0 {
 		return RedactedDeleted
 	}
 	if o.expired(&engine.Message{Seq: seq, Command: engine.Command{Kind: rules.KindSend, Time: cmp.Or(sent, o.now)}}) {
@@ -252,6 +252,8 @@ func (r *Resolver) messages(ctx context.Context, run []int32, bodies *bodyBuffer
 		out, ok := &r.contents[run[m.Seq-first.Seq]], true
 		*out = Content{} // recent may have filled it
 		switch {
+		case o != nil && m.Seq <= o.floor:
+			out.Redacted = RedactedDeleted
 		case m.Kind != rules.KindSend:
 			ok = out.system(first.Conversation, m)
 		case m.Erased:

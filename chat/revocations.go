@@ -38,6 +38,13 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 		e.Kind = [...]revocation.Kind{revocation.Unblock, revocation.Block}[b[32]]
 	case rules.KindBan:
 		e.Kind = [...]revocation.Kind{revocation.Unban, revocation.Ban}[b[32]]
+	case rules.KindSuspend:
+		kind := [...]revocation.Kind{revocation.Reinstatement, revocation.Suspension}[b[16]]
+		return revocation.Entry{Tenant: c.Tenant, Kind: kind, Of: [16]byte(b)}, true
+	case rules.KindDeleteConversation:
+		e = revocation.Entry{Tenant: c.Tenant, Kind: revocation.Deletion, Of: [16]byte(b)}
+		copy(e.Target[:], b[16:])
+		return e, true
 	case rules.KindUninvite:
 		e.Kind, target = revocation.Invitation, 32
 	case rules.KindRemove:

@@ -35,13 +35,13 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		if err != nil && (!refused || code.Retry() || code == parley.DiskFull) {
 			return n, lost, fmt.Errorf("repeat the %s: %w", e.Describe(), err)
 		}
-		if n++; err == nil || e.Kind == revocation.Unban || e.Kind == revocation.Unblock {
+		if n++; err == nil || e.Kind == revocation.Unban || e.Kind == revocation.Unblock || e.Kind == revocation.Reinstatement {
 			continue
 		}
 		switch {
 		case code != parley.UnknownUser && code != parley.NotMember:
 			lost = append(lost, fmt.Sprintf("%s: %v", e.Describe(), err))
-		case e.Kind == revocation.Device || e.Kind == revocation.Ban || e.Kind == revocation.Block: // the others have nothing to undo
+		case e.Kind == revocation.Device || e.Kind == revocation.Ban || e.Kind == revocation.Block || e.Kind == revocation.Suspension: // the others have nothing to undo
 			lost = append(lost, e.Describe()+": the user or conversation is newer than the restored data")
 		}
 	}
@@ -54,7 +54,7 @@ func (s *Service) revokeAgain(ctx context.Context, e *revocation.Entry) error {
 	if e.OfUser() {
 		users = append(users, e.Of)
 	}
-	if e.Kind != revocation.Device && e.Kind != revocation.Logout && e.Kind != revocation.Invitation {
+	if e.TargetsUser() {
 		users = append(users, e.Target)
 	}
 	if err := DirectoryOf(s).Load(ctx, users...); err != nil {
@@ -65,7 +65,16 @@ func (s *Service) revokeAgain(ctx context.Context, e *revocation.Entry) error {
 			return parley.UnknownUser
 		}
 	}
+	if e.Kind == revocation.Suspension || e.Kind == revocation.Deletion { // the backup may precede an upgrade
+		if err := RaiseRules(ctx, s, rules.Version5); err != nil {
+			return err
+		}
+	}
 	switch e.Kind {
+	case revocation.Suspension, revocation.Reinstatement:
+		return admin.Suspend(ctx, e.Of, e.Kind == revocation.Suspension)
+	case revocation.Deletion:
+		return s.appendTo(ctx, admin.Identity(), e.Of, rules.KindDeleteConversation, append(e.Of[:], e.Target[:8]...))
 	case revocation.Device:
 		return s.revokeDeviceAgain(ctx, who, e)
 	case revocation.Logout:

@@ -120,7 +120,7 @@ func (s *Service) sent(ctx context.Context, q *search, from parley.Identity, c p
 			return
 		}
 		if m, _, ok := row.Find(from.User); ok {
-			within.To = m.LastOwn()
+			within.To, q.floor = m.LastOwn(), row.Floor()
 			newest, _ = m.Streams().Known(stream)
 		}
 	})
@@ -151,6 +151,7 @@ type search struct {
 	stream       parley.StreamID
 	number       parley.Number
 	near         parley.Seq // where the one stands that was sent just before it, or 0
+	floor        parley.Seq // see rules.Deletion
 
 	places chan struct{} // of which it takes one to go on past pagesFree; may be nil
 	wait   bool          // for a place
@@ -267,6 +268,7 @@ func (q *search) read(ctx context.Context, page parley.SeqRange) (found, near pa
 			continue
 		}
 		if number == q.number {
+			m.Erased = m.Erased || m.Seq <= q.floor
 			found, _ = rules.MessageOf(q.conversation, &m)
 			found.Body = append([]byte(nil), found.Body...)
 			return found, near, nil

@@ -52,6 +52,8 @@ type State struct {
 	// by History; of the other fields only Conversation, Version, of the moment
 	// he left, and Changed, by the hour, are set.
 	Left bool
+	// Deleted, with Left, says that the backend has deleted the conversation. Nothing of it is readable.
+	Deleted bool
 
 	recount parley.SeqRange // see member.recount
 }
@@ -269,6 +271,11 @@ func (s *Service) states(ctx context.Context, by parley.Identity, told []place) 
 // settle completes what the row of a channel does not know: how many messages were deleted
 // that one who follows it has not read, and with which version he left.
 func (s *Service) settle(ctx context.Context, by parley.Identity, st *State) (err error) {
+	if st.Left {
+		if err := s.markDeleted(ctx, by.Tenant, st); err != nil || st.Deleted {
+			return err
+		}
+	}
 	if st.Left && st.Version == 0 && st.Conversation.IsChannel() {
 		p := s.engine.Partition(by.Tenant, st.Conversation)
 		return s.engine.Look(ctx, p, rules.FollowerOf(st.Conversation, by.User), func(_ *engine.View, at *engine.Conversation) {

@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -39,6 +40,9 @@ func (s *Service) Login(ctx context.Context, tenant parley.TenantID, subject str
 	if err != nil {
 		return Login{}, err
 	}
+	if err := s.checkSuspension(who.User); err != nil {
+		return Login{Identity: who}, cmp.Or(s.admit(who, &d), err)
+	}
 	if err := s.connect(ctx, who, &d); err != nil {
 		return Login{Identity: who}, err
 	}
@@ -62,7 +66,10 @@ func (s *Service) Enter(ctx context.Context, tenant parley.TenantID, subject str
 		}
 		return who, s.shards.admits(ctx, who.User, &Device{Token: token})
 	}
-	return who, s.admit(who, &Device{Token: token})
+	if token == [16]byte{} { // the backend can act for a suspended user
+		return who, nil
+	}
+	return who, cmp.Or(s.admit(who, &Device{Token: token}), s.checkSuspension(who.User))
 }
 
 // identify finds the user of a subject, or makes one.

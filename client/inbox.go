@@ -100,6 +100,10 @@ func (c *Client) takeState(id parley.ConversationID, w *wire.State) *conversatio
 	}
 	left := v.Left
 	v.adopt(w)
+	if w.Deleted && v.Left {
+		c.gone(v)
+		return nil
+	}
 	c.encryptedAt(v, parley.Seq(w.EncryptedSince))
 	if left && !v.Left && slices.Contains(c.people.watched, id) {
 		c.watchAgain() // the server's watch has ended with the membership

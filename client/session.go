@@ -298,6 +298,8 @@ func (c *Client) connect() {
 		switch {
 		case isRevoked(err):
 			err, fatal = fmt.Errorf("%w: %w", ErrRevoked, err), true
+		case isSuspended(err):
+			err = fmt.Errorf("%w: %w", parley.Suspended, err)
 		case isLogin(err) && !welcomed: // else it has only ended
 			again = token == refused // the app has no other yet, or a clock is behind
 			fatal = refused != "" && !again
@@ -343,6 +345,15 @@ func isRevoked(err error) bool {
 		return e.Status == http.StatusForbidden && strings.HasPrefix(e.Body, parley.Revoked.String())
 	}
 	return false
+}
+
+// isSuspended reports that the backend has suspended the user. The client retries until they are reinstated.
+func isSuspended(err error) bool {
+	if e, ok := errors.AsType[*CloseError](err); ok {
+		return e.Code == wire.CloseSuspended
+	}
+	e, ok := errors.AsType[*HandshakeError](err)
+	return ok && e.Status == http.StatusLocked && strings.HasPrefix(e.Body, parley.Suspended.String())
 }
 
 // isLogin reports an error that another token may cure.

@@ -31,6 +31,7 @@ import (
 //	"c"                                          the cut
 //	"d" minute(4) partition(2) conversation(16)  a line of the agenda
 //	"e" partition(2) conversation(16) from(8)    messages whose bodies are to leave the disk
+//	"i" partition(2) conversation(16)            a row whose older images are erased
 //	"f"                                          the progress of a purge, after a split
 //	"n"                                          the range of partitions, after a split
 //	"g"                                          the cut of a replica, in format 5
@@ -66,6 +67,8 @@ const (
 	keyListed  = 'u'
 	keySummary = 'w'
 	keyHand    = 'h'
+
+	keyRowErasure = 'i'
 
 	storeFormat   = 3
 	rulesFormat   = 4 // format 3 with a rules version; see RequireRules
@@ -383,7 +386,7 @@ func (c *catalogue) flush(h *head, s *listed, summaries map[parley.UserID][]byte
 	c.erasures.Lock()
 	defer c.erasures.Unlock()
 	fresh, err := c.putErasures(b, h.erasures())
-	if err := errors.Join(err, c.logged(b, h)); err != nil {
+	if err := errors.Join(err, c.putRowErasures(b, h), c.logged(b, h)); err != nil {
 		return err
 	}
 	if err := errors.Join(h.replica.put(b), h.values.put(b), putEventFile(b, h.written), putSlots(b, h)); err != nil {

@@ -29,6 +29,9 @@ type eraser struct {
 	at      segment.Key
 	command Command // one for all
 	erased  []erasure
+
+	rows       map[segment.Key]struct{} // see loadRows
+	erasedRows bool
 }
 
 // erasedMax bounds the stretches that one merge erases. What is beyond waits for another.
@@ -87,8 +90,8 @@ func (r *rewrites) write(o *openSegment, in *segment.Reader) (*output, []erasure
 		return nil, nil, err
 	}
 	purges := r.catalogue.hasForeign(o)
-	erased, err := r.merger.mergeSegments(r.pacer(), out.Writer, []*segment.Reader{in}, nil)
-	if err != nil || len(erased) == 0 && !purges {
+	erased, rows, err := r.merger.mergeSegments(r.pacer(), out.Writer, []*segment.Reader{in}, nil)
+	if err != nil || len(erased) == 0 && !rows && !purges {
 		return nil, nil, errors.Join(err, out.abort())
 	}
 	if err := out.finish(from); err != nil {
@@ -149,7 +152,11 @@ func (r *rewrites) look() {
 	foreign, since := r.purge(r.ctx)
 	due, oldest, err := r.dueRewrites(before)
 	due = append(due, slices.DeleteFunc(foreign, func(o *openSegment) bool { return slices.Contains(due, o) })...)
+	var oldestRow int64
 	if err == nil {
+		due, oldestRow, err = r.dueRows(due, before.UnixMicro())
+	}
+	if since = older(since, oldestRow); err == nil {
 		err = r.renewLog(r.ctx, before)
 	}
 	if err != nil {

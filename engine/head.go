@@ -72,8 +72,11 @@ type share struct {
 	touches  touches
 	plans    plans
 	erasures []erasure
-	images   images   // of rows that changed behind the closing
-	_        [64]byte // no line of the processor's cache is in two
+
+	rowErasures []rowErasure
+
+	images images   // of rows that changed behind the closing
+	_      [64]byte // no line of the processor's cache is in two
 }
 
 func (h *head) share(p parley.PartitionID) *share {

@@ -38,7 +38,7 @@ func (m *merger) merge(from []*openSegment) error {
 	if err != nil {
 		return err
 	}
-	erased, err := m.mergeSegments(&pacer{m: m}, out.Writer, readersOf(from), nil)
+	erased, _, err := m.mergeSegments(&pacer{m: m}, out.Writer, readersOf(from), nil)
 	if err != nil {
 		return errors.Join(err, out.abort())
 	}
@@ -222,9 +222,12 @@ func (p *pacer) pace(n int) error {
 const mergeConcurrency = 4
 
 // mergeSegments is segment.Merge without the bodies that are to go, of which it returns the
-// messages.
-func (m *merger) mergeSegments(pace *pacer, w *segment.Writer, from []*segment.Reader, pages *segment.Writer) ([]erasure, error) {
+// messages. It also reports whether it has erased the image of a row.
+func (m *merger) mergeSegments(pace *pacer, w *segment.Writer, from []*segment.Reader, pages *segment.Writer) ([]erasure, bool, error) {
 	x := eraser{machine: m.machine, lines: &erasureLines{c: m.catalogue}} // which the first run opens
+	if err := x.loadRows(m.catalogue, from[len(from)-1].Info().ID); err != nil {
+		return nil, false, err
+	}
 	o := segment.MergeOptions{Pace: pace.pace, Pages: pages, PagesByCount: m.opts.Replicated, Eraser: &x}
 	if !pace.quiet { // other goroutines would not have the low priority
 		o.Concurrency = mergeConcurrency
@@ -233,7 +236,7 @@ func (m *merger) mergeSegments(pace *pacer, w *segment.Writer, from []*segment.R
 		o.Keep = m.catalogue.owned().Has
 	}
 	if err := segment.Merge(w, from, o); err != nil {
-		return nil, errors.Join(inputError{err}, x.lines.close())
+		return nil, false, errors.Join(inputError{err}, x.lines.close())
 	}
-	return x.erased, x.lines.close()
+	return x.erased, x.erasedRows, x.lines.close()
 }

@@ -119,7 +119,7 @@ func (s *sealer) seal(from []*openSegment) error {
 	if err != nil {
 		return errors.Join(err, kept.abort())
 	}
-	erased, err := s.merger.mergeSegments(&pacer{m: s.merger, quiet: true}, kept.Writer, readersOf(from), full.Writer)
+	erased, _, err := s.merger.mergeSegments(&pacer{m: s.merger, quiet: true}, kept.Writer, readersOf(from), full.Writer)
 	if err != nil {
 		return errors.Join(err, kept.abort(), full.abort())
 	}

@@ -83,9 +83,9 @@ func plain(s string) bool {
 }
 
 // EndDevice closes the sessions of one of a user's devices. A handshake of it
-// that was under way is refused as revoked.
+// that was under way is refused as revoked, or as suspended if that is the code.
 func (s *Server) EndDevice(u parley.UserID, d parley.DeviceID, code wire.CloseCode, reason string) {
-	s.shutOut.add(u, d)
+	s.shutOut.add(ended{u, d, code == wire.CloseSuspended})
 	for _, c := range s.registry.of(u) {
 		if c.device == d && c.end(code, reason) {
 			s.counters.revoked.Add(1)
@@ -125,6 +125,11 @@ func refuseRevoked() *refusal {
 	return refuse(http.StatusForbidden, parley.Revoked.String()).closing(wire.CloseRevoked)
 }
 
+// refuseSuspended avoids 401, 403 and the 43xx close codes, after which released SDKs stop reconnecting.
+func refuseSuspended() *refusal {
+	return refuse(http.StatusLocked, parley.Suspended.String()).closing(wire.CloseSuspended)
+}
+
 // shutOut remembers the devices that EndDevice named last. A session of one may
 // not be among its user's sessions yet: its token was believed a moment before.
 // So whoever admits a session looks here afterwards.
@@ -137,16 +142,18 @@ type shutOut struct {
 type ended struct {
 	user   parley.UserID
 	device parley.DeviceID
+
+	suspended bool
 }
 
 // shutOutKept is how many may be named during one handshake; where there were
 // more, it has to be tried again.
 const shutOutKept = 256
 
-func (o *shutOut) add(u parley.UserID, d parley.DeviceID) {
+func (o *shutOut) add(e ended) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.last[o.count%shutOutKept] = ended{u, d}
+	o.last[o.count%shutOutKept] = e
 	o.count++
 }
 
@@ -165,8 +172,11 @@ func (o *shutOut) since(mark uint64, u parley.UserID, d parley.DeviceID) *refusa
 		return again(http.StatusServiceUnavailable, "too many device revocations in progress; retry later")
 	}
 	for ; mark < o.count; mark++ {
-		if o.last[mark%shutOutKept] == (ended{u, d}) {
+		switch o.last[mark%shutOutKept] {
+		case ended{u, d, false}:
 			return refuseRevoked()
+		case ended{u, d, true}:
+			return refuseSuspended()
 		}
 	}
 	return nil

@@ -136,6 +136,8 @@ func (s *Server) refuseToken(err error) *refusal {
 		return refuse(http.StatusUnauthorized, code.String()).with("WWW-Authenticate", `Bearer error="invalid_token"`).closing(wire.CloseBadToken)
 	case ok && code == parley.Revoked:
 		return refuseRevoked()
+	case ok && code == parley.Suspended:
+		return refuseSuspended()
 	case ok && !code.Retry():
 		return refuse(http.StatusForbidden, code.String())
 	case ok:

@@ -105,6 +105,9 @@ func (h *Hub) admit(s *seat, subject string) (code wire.CloseCode, reason string
 	if c, ok := errors.AsType[parley.Code](err); ok && c.Retry() {
 		return wire.CloseGoingAway, c.String()
 	}
+	if errors.Is(err, parley.Suspended) {
+		return wire.CloseSuspended, parley.Suspended.String()
+	}
 	return wire.CloseRevoked, parley.Revoked.String()
 }
 

@@ -44,7 +44,8 @@ type ListedUser struct {
 	Picture string    `json:"picture,omitempty"`
 	Created time.Time `json:"created"`
 
-	Metadata Metadata `json:"metadata,omitempty"`
+	Metadata  Metadata `json:"metadata,omitempty"`
+	Suspended bool     `json:"suspended,omitempty"`
 }
 
 func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging) (*content[UserList], error) {
@@ -64,7 +65,7 @@ func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging)
 		out.Cursor = cursorText(page[in.Limit-1].ID[:])
 	}
 	for _, u := range page {
-		out.Users = append(out.Users, ListedUser{u.Subject, u.Profile.Name, u.Profile.Picture, u.Created, Metadata(u.Profile.Metadata)})
+		out.Users = append(out.Users, ListedUser{u.Subject, u.Profile.Name, u.Profile.Picture, u.Created, Metadata(u.Profile.Metadata), u.Suspended})
 	}
 	return answer(out, nil)
 }

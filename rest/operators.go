@@ -25,6 +25,8 @@ func (a *API) registerOperators() {
 	a.registerWay()
 	a.registerModeration()
 	a.registerErasure()
+	a.registerSuspension()
+	a.registerDeletion()
 	a.registerAdminUsers()
 	a.registerAdminConversations()
 	create := anyShard.post(conversations, "create-conversation-as", "Create a conversation on behalf of a user")
@@ -99,11 +101,13 @@ type User struct {
 	Profile
 	Devices []Device  `json:"devices"`
 	Seen    time.Time `json:"seen,omitzero" doc:"When any of the user's devices was last online. For an online user, when the device connected."`
+
+	Suspended bool `json:"suspended,omitempty"`
 }
 
 func (a *API) user(who parley.Identity) User {
 	p, _ := a.service.Profile(who.User)
-	return User{ownProfile(a.subject(who.User), p), a.devicesOf(who), a.service.LastSeen(who.User)}
+	return User{ownProfile(a.subject(who.User), p), a.devicesOf(who), a.service.LastSeen(who.User), a.admin(who.Tenant).Suspended(who.User)}
 }
 
 func (a *API) inspectUser(_ context.Context, tenant parley.TenantID, in *OfUser) (*content[User], error) {

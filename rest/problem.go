@@ -48,11 +48,12 @@ var statuses = map[parley.Code]int{
 	parley.GroupFull: http.StatusConflict, parley.TooLate: http.StatusConflict,
 	parley.Encrypted: http.StatusConflict, parley.StaleEpoch: http.StatusConflict, parley.WrongOffset: http.StatusConflict,
 
-	parley.BadToken: http.StatusUnauthorized, parley.Revoked: http.StatusUnauthorized,
+	parley.BadToken: http.StatusUnauthorized, parley.Revoked: http.StatusUnauthorized, parley.Suspended: http.StatusForbidden,
 }
 
 // explanations are the details of errors that are only a code.
 var explanations = map[parley.Code]string{
+	parley.Suspended:  "the user is suspended; the same token works again once they are reinstated",
 	parley.Encrypted:  "the conversation is end-to-end encrypted and accepts no plaintext or metadata; use an SDK with encryption",
 	parley.StaleEpoch: "the ciphertext is not for the current epoch of the conversation's MLS group, or the group needs a commit; encrypt it again",
 }

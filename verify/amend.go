@@ -189,6 +189,8 @@ func (m *Model) deleteAny(c *Command, t *Target) parley.Code {
 		return parley.NotMember
 	case t.Seq == 0 || t.Seq > conv.last() || !t.Kind.BySender():
 		return parley.BadRequest
+	case t.Seq <= conv.floor():
+		return parley.TooLate
 	case !conv.IsGone(t.Seq):
 		conv.delete(t.Seq)
 		m.closeReply(c, t.Conversation, t.Seq)

@@ -42,6 +42,9 @@ func (f *folder) checkImage(n int, e *segment.RowEntry) bool {
 		f.report.flaw("direct conversation %v: ID does not match its two members", id)
 		return at.run == n
 	}
+	if f.checkDeletedRow(id, r, at) {
+		return at.run == n
+	}
 	if conv := f.report.Model.Conversations[id]; conv == nil {
 		f.report.flaw("%v: %s has its row, but its creation event is missing", id, f.name(n))
 	} else if !at.broken {
@@ -64,7 +67,7 @@ func (conv *Conversation) line(u parley.UserID) (note uint8, ok bool) {
 	who, w := conv.Members[u], conv.Followers[u]
 	flags := uint8(0)
 	switch {
-	case who != nil && who.Role == 0 && conv.Dormant && !who.Erased:
+	case who != nil && who.Role == 0 && conv.Dormant && !who.Erased && conv.deletion == nil:
 		return 0, false // the stranger
 	case who != nil && who.Role != 0:
 		flags = who.claims.flags
@@ -89,7 +92,7 @@ func (conv *Conversation) line(u parley.UserID) (note uint8, ok bool) {
 func (f *folder) checkLists() {
 	f.checkListPlaces()
 	for line, note := range f.lists {
-		if f.isDormantEntry(line) && note == 0 {
+		if f.isDormantEntry(line) && note == 0 || f.checkDeletedLine(line, note) {
 			continue
 		}
 		if f.report.Model.isChannel(parley.ConversationID(line.user)) {
@@ -112,6 +115,9 @@ func (f *folder) checkLists() {
 	}
 	for id, conv := range f.report.Model.Conversations {
 		for _, u := range slices.AppendSeq(slices.Collect(maps.Keys(conv.Members)), maps.Keys(conv.Followers)) {
+			if who := conv.Members[u]; conv.deletion != nil && who.Erased {
+				continue
+			}
 			if conv.Dormant && conv.member(u) == nil {
 				f.checkStranger(id, u)
 				continue
@@ -146,6 +152,9 @@ func (f *folder) checkRow(id parley.ConversationID, r *row, conv *Conversation, 
 		f.takeDirect(id, r, conv)
 	}
 	if f.mayHaveWoken(id, r) && r.active > active && r.active <= r.changed || f.rewound && r.active < active {
+		active = r.active
+	}
+	if conv.created = r.created; r.deletion != nil && r.last == r.deletion.floor && r.active <= r.changed {
 		active = r.active
 	}
 	f.checkRules2(id, r, conv)
@@ -238,7 +247,8 @@ func (f *folder) checkMember(id parley.ConversationID, same func(string, any, an
 // while he blocks the other one, he writes nothing outside, and what came before one
 // begins counts as read.
 func (f *folder) checkIntervals(id parley.ConversationID, conv *Conversation, m *rowMember) {
-	blocks, next, own := m.flags&flagBlocks != 0, parley.Seq(1), 0
+	own, _ := slices.BinarySearch(conv.own[m.user], conv.floor()+1)
+	blocks, next := m.flags&flagBlocks != 0, conv.floor()+1
 	sound := len(m.belongs) > 0 && len(m.belongs) <= intervalsMax
 	for i, r := range m.belongs {
 		newest := i == len(m.belongs)-1

@@ -82,6 +82,7 @@ func (f *folder) checkCompanions() {
 			j.reactions()
 		}
 	}
+	f.checkPurges()
 	for id, x := range f.companions {
 		if !x.judged && !broken {
 			f.report.flaw("%v: orphaned companion with %d edits: no conversation refers to it", id, len(x.edits))
@@ -139,12 +140,18 @@ func (j *judge) amendments(entries map[parley.Seq][]entry) {
 		conv.edits[block] = parley.Seq(len(x.edits))
 		for i := range list {
 			s := block*amendedTogether + parley.Seq(list[i].place)
+			if s != 0 && s <= conv.floor() { // it awaits its purge
+				continue
+			}
 			j.amendment(x, s, &list[i], entries[s])
 			newest = max(newest, list[i].version)
 		}
 		j.expired(block, gone)
 		expires = expires || len(gone) > 0
 		for _, e := range x.edits {
+			if e.Seq != 0 && e.Seq <= conv.floor() {
+				continue
+			}
 			if conv.Amendments[e.Seq] == nil {
 				j.flaw("message %d was edited, but its row has no record of the edit", e.Seq)
 			}
@@ -154,18 +161,18 @@ func (j *judge) amendments(entries map[parley.Seq][]entry) {
 		}
 	}
 	for s := range entries {
-		if conv.Amendments[s] == nil {
+		if conv.Amendments[s] == nil && (s == 0 || s > conv.floor()) {
 			j.flaw("message %d has entries in the group log, but no amendment", s)
 		}
 	}
-	if expires { // which no row has the version of
+	if expires || conv.deletion != nil { // which no row has the version of
 		newest = max(newest, conv.claims.amended)
 	}
 	if conv.Kind != parley.Channel { // where reactions change no version
 		j.same("last amendment version", conv.claims.amended, newest)
 	}
 	for s := range conv.erased {
-		if !conv.IsGone(s) {
+		if !conv.IsGone(s) && s > conv.floor() {
 			j.flaw("message %d has no body but was not deleted", s)
 		}
 	}

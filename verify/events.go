@@ -57,7 +57,7 @@ func (e *event) change(b []byte) error {
 	if e.flags&64 != 0 {
 		e.heir = f.user()
 	}
-	if e.kind < 1 || e.kind > 19 || (e.tenant|e.size)>>32 != 0 {
+	if e.kind < 1 || e.kind > 22 || (e.tenant|e.size)>>32 != 0 {
 		return fmt.Errorf("invalid change (type %d, flags %#x, tenant %d, size %d)", e.kind, e.flags, e.tenant, e.size)
 	}
 	return f.left(b)
@@ -189,6 +189,9 @@ func (f *folder) checkEvent(e *event, after wal.LSN) error {
 	case e.partition >= uint64(f.report.Partitions):
 		return fmt.Errorf("belongs to partition %d, but there are %d partitions", e.partition, f.report.Partitions)
 	case e.kind != 1 || f.damaged || !f.owns(parley.PartitionID(e.partition)) || f.at[e.conversation].broken:
+		return nil
+	}
+	if t, gone := f.report.Model.tombstones[e.conversation]; gone && e.seq <= uint64(t.floor) {
 		return nil
 	}
 	conv := f.report.Model.Conversations[e.conversation]

@@ -71,6 +71,8 @@ func (b *Expire) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.NotMember
 	case b.To > conv.last():
 		return 0, parley.BadRequest
+	case b.From != 0 && b.From <= conv.floor():
+		return 0, parley.OK
 	}
 	b.each(func(s parley.Seq, _ parley.UserID) {
 		conv.expire(s)
@@ -119,7 +121,9 @@ func (j *judge) expired(block parley.Seq, list []expired) {
 			j.flaw("message %d from %v is wrongly recorded as expired", s, author)
 			return
 		}
-		j.conv.expire(s)
+		if s > j.conv.floor() {
+			j.conv.expire(s)
+		}
 	})
 }
 
@@ -137,7 +141,7 @@ func (j *judge) timers() {
 		}
 		a := conv.Amendments[s]
 		switch gone, in := a != nil && a.Expired, s >= terms[n].From; {
-		case !m.Counts:
+		case !m.Counts || s <= conv.floor():
 		case in && gone == (terms[n].seconds == m.timer):
 			j.flaw("message %d was sent with a timer of %d s, but is in a timer period of %d s with expired=%v", s, m.timer, terms[n].seconds, gone)
 		case !in && !gone:

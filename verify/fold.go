@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/parleychat/parley"
@@ -12,7 +13,7 @@ import (
 func (f *folder) foldSegments() {
 	f.report.Model.past = true
 	defer func() { f.report.Model.past = false }()
-	if err := f.seedOld(); err != nil {
+	if err := cmp.Or(f.seedOld(), f.findDeleted()); err != nil {
 		f.report.flaw("%v", err)
 		f.damaged = true
 		return
@@ -160,7 +161,7 @@ func (f *folder) foldStored(n int, m *segment.Placed) {
 	case *setDeviceList:
 		f.foldDeviceList(n, m, b)
 	default:
-		if !before.broken {
+		if !before.broken && !f.foldDeleted(&before, m, c) {
 			f.foldMessage(&before, n, m, c)
 		}
 	}
@@ -188,7 +189,7 @@ func (f *folder) foldMessage(at *placement, n int, m *segment.Placed, c *Command
 	}
 	if m.Erased {
 		f.report.Model.Conversations[conv].erased[m.Seq] = true
-		if !sent {
+		if !sent && f.deleted[conv] == nil {
 			f.report.flaw("%v/%d: system message was erased", conv, m.Seq)
 		}
 	}

@@ -89,6 +89,9 @@ type folder struct {
 	agenda     map[parley.ConversationID]uint32    // the minute in which it is due
 	at         map[parley.ConversationID]placement // from segments
 
+	deleted map[parley.ConversationID]*deleted
+	erasing map[parley.ConversationID][]parley.SeqRange // the pending erasures
+
 	companions map[parley.ConversationID]*companion
 	keys       keyDirectory
 	rewound    bool // the log's time was set back before the checkpoint
@@ -128,6 +131,7 @@ func Folder(fs vfs.FS, dir string, archive func(name string) segment.Source) (re
 		users: make(map[parley.UserID]userRow), accounts: make(map[parley.UserID]accountRow), subjects: make(map[[16]byte]subjectRow),
 		lists: make(map[listKey]uint8), at: make(map[parley.ConversationID]placement),
 		companions: make(map[parley.ConversationID]*companion), agenda: make(map[parley.ConversationID]uint32),
+		deleted: make(map[parley.ConversationID]*deleted), erasing: make(map[parley.ConversationID][]parley.SeqRange),
 		keys: newKeyDirectory(), listPlaces: make(map[listKey]parley.PartitionID),
 	}
 	f.report.Model = NewModel()

@@ -77,12 +77,18 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		b.Kind == parley.Channel && (!channel || len(b.Users) > 0):
 		return 0, parley.BadRequest
 	}
+	if _, gone := m.tombstones[b.Conversation]; gone {
+		return 0, parley.AlreadyExists
+	}
 	if conv := m.Conversations[b.Conversation]; conv != nil {
 		if b.Kind != parley.Direct {
 			return 0, parley.AlreadyExists
 		}
 		if m.allows(c, rules2) {
-			conv.reopen(b)
+			cleared := conv.Dormant && conv.deletion != nil
+			if conv.reopen(b); cleared && !conv.Dormant && b.Metadata != "" {
+				conv.Metadata = b.Metadata
+			}
 		}
 		return 0, parley.OK
 	}
@@ -90,7 +96,7 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.GroupFull
 	}
 	conv := &Conversation{
-		Tenant: c.Tenant, Kind: b.Kind, Metadata: b.Metadata, ExternalID: b.ExternalID,
+		Tenant: c.Tenant, Kind: b.Kind, Metadata: b.Metadata, ExternalID: b.ExternalID, created: c.Time,
 		Members: make(map[parley.UserID]*Member), own: make(map[parley.UserID][]parley.Seq), mentions: make(map[parley.UserID][]parley.Seq), erased: make(map[parley.Seq]bool),
 		Amendments: make(map[parley.Seq]*Amendment), edits: make(map[parley.Seq]parley.Seq),
 	}

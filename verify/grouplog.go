@@ -240,7 +240,7 @@ func (r *groupReplay) compareRoster(e *Encryption, entries []entry) {
 	if !slices.Equal(row.index, kept) || row.count != r.end.handshakes || row.incarnation != r.incarnation {
 		j.flaw("the roster's index, count (%d) or incarnation (%x) does not match the group log", row.count, row.incarnation)
 	}
-	if i := slices.IndexFunc(kept, func(n parley.Seq) bool { return entries[n-1].erased }); i >= 0 {
+	if i := slices.IndexFunc(kept, func(n parley.Seq) bool { return entries[n-1].erased && !j.conv.purges(n) }); i >= 0 {
 		j.flaw("group log entry %d is erased, but is one of the last %d handshakes", kept[i], handshakesKept)
 	}
 	sorted := slices.IsSortedFunc(row.leaves, func(a, b leaf) int { return bytes.Compare(a.key[:], b.key[:]) })

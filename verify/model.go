@@ -16,6 +16,7 @@ type Model struct {
 	Conversations map[parley.ConversationID]*Conversation
 	Users         map[string]parley.UserID // by tenant and subject
 	Retired       map[parley.UserID]bool   // users whose erasure has begun and not ended
+	Suspended     map[parley.UserID]bool
 	Outbox        Outbox
 	settings      map[parley.PartitionID]Settings
 	rules         map[parley.PartitionID]uint32  // the rules version, if it is above 1
@@ -23,7 +24,9 @@ type Model struct {
 	reports       map[parley.TenantID]parley.Seq // how many there are
 	replies       map[parley.PartitionID][]openReply
 	taken         map[parley.UserID]bool
-	partitions    int // of the store; 0: not known
+	tombstones    map[parley.ConversationID]tombstone
+	purges        map[parley.PartitionID]map[parley.ConversationID]parley.Seq // the next message of each
+	partitions    int                                                         // of the store; 0: not known
 
 	// past says that messages of segments are folded. What was decided by rows of their
 	// day (settings, invitations, who followed) was allowed then.
@@ -56,6 +59,9 @@ type Conversation struct {
 	edits    map[parley.Seq]parley.Seq      // how many there were, by block of messages
 	deleted  []parley.Seq                   // or expired, in the order in which they did
 	erased   map[parley.Seq]bool            // whose bodies have left the disk
+
+	created  int64
+	deletion *deletion // nil unless it is a direct conversation that was deleted
 
 	metadataUnknown bool // the creation of a direct conversation is not stored in segments
 
@@ -121,6 +127,9 @@ func NewModel() *Model {
 		Conversations: make(map[parley.ConversationID]*Conversation),
 		Users:         make(map[string]parley.UserID),
 		Retired:       make(map[parley.UserID]bool),
+		Suspended:     make(map[parley.UserID]bool),
+		tombstones:    make(map[parley.ConversationID]tombstone),
+		purges:        make(map[parley.PartitionID]map[parley.ConversationID]parley.Seq),
 		Outbox:        Outbox{On: make(map[parley.PartitionID]bool), Consumers: make(map[string]wal.LSN)},
 		rules:         make(map[parley.PartitionID]uint32),
 		settings:      make(map[parley.PartitionID]Settings),
@@ -188,7 +197,7 @@ func userKey(t parley.TenantID, subject string) string { return fmt.Sprintf("%d/
 
 // of finds a conversation of the tenant, nil where there is none.
 func (m *Model) of(c *Command, id parley.ConversationID) *Conversation {
-	if conv := m.Conversations[id]; conv != nil && conv.Tenant == c.Tenant {
+	if conv := m.Conversations[id]; conv != nil && conv.Tenant == c.Tenant && (conv.deletion == nil || m.past || conv.size() > 0) {
 		return conv
 	}
 	return nil
@@ -471,6 +480,7 @@ func (b *Erase) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if key, ok := m.keyOf(c.Tenant, b.User); ok {
 		delete(m.Users, key)
 		delete(m.Retired, b.User)
+		delete(m.Suspended, b.User)
 	}
 	return 0, parley.OK
 }

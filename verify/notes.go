@@ -89,7 +89,7 @@ func (j *judge) notes(row []byte, entries []entry) {
 	for _, x := range entries {
 		n, ok := x.Body.(*note)
 		e.hasNotes = e.hasNotes || ok
-		if ok && x.erased && uint64(x.number) >= next && !slices.Contains(erased, n.from) {
+		if ok && x.erased && uint64(x.number) >= next && !slices.Contains(erased, n.from) && !j.conv.purges(x.number) {
 			j.flaw("note %d is erased, but the group log's row keeps it", x.number)
 		}
 	}

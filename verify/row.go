@@ -49,6 +49,7 @@ type row struct {
 	invites                     []Invitation
 	members                     []rowMember
 	group                       *GroupState // nil unless it is encrypted
+	deletion                    *deletion   // nil unless it was ever deleted
 }
 
 type rowMember struct {
@@ -106,10 +107,15 @@ func decodeConversationRow(i image) (*row, error) {
 	r.followers = uint32(f.num(4))
 	r.asks, r.answered = flags&1 != 0, flags&2 != 0
 	r.dormant, r.closed = flags&8 != 0, flags&16 != 0
-	if flags > 63 || (r.dormant || r.closed) && r.kind != parley.Direct || r.answered && r.kind != parley.Channel || r.policy > 15 {
+	if flags > 127 || (r.dormant || r.closed) && r.kind != parley.Direct || r.answered && r.kind != parley.Channel || r.policy > 15 {
 		return nil, fmt.Errorf("invalid flags %d or policy %d", flags, r.policy)
 	}
 	t := &fields{b: f.next(int(texts))}
+	if flags&64 != 0 {
+		if r.deletion = (&deletion{parley.Seq(t.num(5)), parley.Seq(t.num(5))}); t.short {
+			return nil, errors.New("text fields: too short for a deletion")
+		}
+	}
 	if flags&32 != 0 {
 		var err error
 		if r.group, err = t.groupState(); err != nil {

@@ -51,6 +51,8 @@ func (f *fields) rulesBody(kind uint8) any {
 	case 56, 60: // withdraw and erase-device-lists
 		f.next(16 + 16)
 		return &Account{}
+	case 81, 82, 83, 84, 85:
+		return f.deletionBody(kind)
 	case 70:
 		return &retime{f.conv()}
 	case 71:

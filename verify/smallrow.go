@@ -15,14 +15,15 @@ type userRow struct {
 	created   int64
 	subject   string
 	retired   bool
+	suspended bool
 }
 
 func decodeUserRow(b []byte) (userRow, error) {
 	f := &fields{b: b}
 	v := f.num(1)
 	u := userRow{tenant: parley.TenantID(f.num(4)), created: int64(f.num(8)), subject: f.text()}
-	if u.retired = len(f.b) == 1 && f.b[0] == 1; u.retired {
-		f.b = nil
+	if len(f.b) == 1 && f.b[0] >= 1 && f.b[0] <= 3 {
+		u.retired, u.suspended, f.b = f.b[0]&1 != 0, f.b[0]&2 != 0, nil
 	}
 	return u, f.end(b, v)
 }

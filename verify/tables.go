@@ -87,6 +87,9 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 		if u.retired {
 			f.report.Model.Retired[id] = true
 		}
+		if u.suspended {
+			f.report.Model.Suspended[id] = true
+		}
 	case 5:
 		a, err := decodeAccountRow(v)
 		if err != nil {
@@ -117,6 +120,8 @@ func (f *folder) readRow(p parley.PartitionID, table uint8, id [16]byte, v []byt
 		return f.readOpenReplies(p, id, v)
 	case 20:
 		return f.readRewindRow(p, id, v)
+	case 23:
+		return f.readPurgesRow(p, id, v)
 	default:
 		return errors.New("unknown table")
 	}
@@ -195,6 +200,14 @@ func (f *folder) readErasures() error {
 	} else if v != nil && len(v) != 8 && len(v) != 12 {
 		f.report.flaw("catalogue: invalid log erasure timestamp (%d bytes)", len(v))
 	}
+	err := f.each('i', func(k, v []byte) {
+		if len(k) != 18 || len(v) != 16 {
+			f.report.flaw("invalid row erasure entry (%d-byte key, %d-byte value)", len(k), len(v))
+		}
+	})
+	if err != nil {
+		return err
+	}
 	var last []byte // of the conversation before
 	until := uint64(0)
 	return f.each('e', func(k, v []byte) {
@@ -213,6 +226,8 @@ func (f *folder) readErasures() error {
 			f.report.flaw("invalid erasure range %d to %d for %x; the previous range ends at %d", from, to, k[2:18], until)
 		}
 		until = to
+		id := parley.ConversationID(k[2:18])
+		f.erasing[id] = append(f.erasing[id], parley.SeqRange{From: parley.Seq(from), To: parley.Seq(to)})
 		f.report.Erasing += to - from + 1
 	})
 }
@@ -238,7 +253,7 @@ func (f *folder) readObjects() error {
 
 // readUnknown names keys of the catalogue that the format does not know.
 func (f *folder) readUnknown() error {
-	known := []byte("cdefghklmnoprsuvwx")
+	known := []byte("cdefghiklmnoprsuvwx")
 	for i := range len(known) + 1 {
 		var o pebble.IterOptions
 		if i > 0 {

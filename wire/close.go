@@ -27,6 +27,7 @@ const (
 	CloseGoingAway  CloseCode = 4100 // after the delay that GoingAway named
 	CloseSlow       CloseCode = 4101 // what was sent was not read; sync after connecting
 	CloseOverloaded CloseCode = 4102 // later
+	CloseSuspended  CloseCode = 4103 // with backoff, until the user is reinstated
 
 	// Fix the client.
 	CloseBadMessage      CloseCode = 4200 // a payload that is no row of valid messages
@@ -43,7 +44,7 @@ var closeNames = map[CloseCode]string{
 	CloseNormal: "normal", CloseLeaving: "leaving", CloseProtocol: "protocol_error",
 	CloseUnsupported: "unsupported_data", CloseNoStatus: "no_status", CloseNotUTF8: "not_utf8",
 	ClosePolicy: "policy", CloseTooLarge: "too_large", CloseInternal: "internal_error",
-	CloseGoingAway: "going_away", CloseSlow: "slow", CloseOverloaded: "overloaded",
+	CloseGoingAway: "going_away", CloseSlow: "slow", CloseOverloaded: "overloaded", CloseSuspended: "suspended",
 	CloseBadMessage: "bad_message", CloseTooManyRequests: "too_many_requests", CloseReplaced: "replaced",
 	CloseBadToken: "bad_token", CloseExpired: "expired", CloseRevoked: "revoked",
 }

@@ -29,6 +29,7 @@ func (w *worker) observe(st *wire.State) {
 	s.listed, s.entries, s.amended = true, max(s.entries, st.GroupEntries), max(s.amended, st.Amended)
 	if st.Version >= s.version || st.Version == 0 {
 		s.version, s.away = max(s.version, st.Version), st.Left || st.Blocked
+		s.listed, s.omitted = !st.Deleted, s.omitted || st.Deleted // its plaintext goes as after a full sync without it
 	}
 	w.s.mu.Unlock()
 	w.schedule(0)

@@ -23,6 +23,10 @@ func (o *operator) manageCommands() []*cobra.Command {
 		o.pathCommand("ban CONVERSATION USER", "Remove a user from a conversation and keep them from rejoining", conversationAndUser, http.MethodPut, "/conversations/%s/bans/%s"),
 		o.pathCommand("unban CONVERSATION USER", "Allow a banned user to join a conversation again", conversationAndUser, http.MethodDelete, "/conversations/%s/bans/%s"),
 		o.pathCommand("bans CONVERSATION", "List the users who are banned from a conversation", "a conversation ID", http.MethodGet, "/conversations/%s/bans"),
+		o.pathCommand("suspend USER", "Disconnect a user and reject their tokens until they are reinstated", "a user name", http.MethodPut, "/users/%s/suspension"),
+		o.pathCommand("reinstate USER", "End the suspension of a user", "a user name", http.MethodDelete, "/users/%s/suspension"),
+		o.pathCommand("delete-conversation CONVERSATION", "Delete a conversation with its messages and attachments, permanently", "a conversation ID",
+			http.MethodDelete, "/conversations/%s"),
 	}
 }
 

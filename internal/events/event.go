@@ -32,6 +32,7 @@ var typeNames = [...]string{
 	chat.MemberBanned: "member.banned", chat.MemberUnbanned: "member.unbanned",
 	chat.ReportCreated: "report.created", chat.UserErased: "user.erased", Gap: "gap",
 	chat.UserCreated: "user.created", chat.UserUpdated: "user.updated",
+	chat.UserSuspended: "user.suspended", chat.UserReinstated: "user.reinstated", chat.ConversationDeleted: "conversation.deleted",
 }
 
 // TypeMax is the highest type.

@@ -31,6 +31,7 @@ import (
 	"github.com/parleychat/parley/internal/leader/expiry"
 	"github.com/parleychat/parley/internal/leader/lastseen"
 	"github.com/parleychat/parley/internal/leader/people"
+	"github.com/parleychat/parley/internal/leader/purge"
 	"github.com/parleychat/parley/internal/leader/request"
 	"github.com/parleychat/parley/internal/leader/search"
 	"github.com/parleychat/parley/internal/leader/send"
@@ -164,6 +165,7 @@ func Start(o Options) *Leader {
 	l.Pool.Loop(func() { l.Seen.Run(l.Pool.Sleep) })
 	l.Pool.Loop(l.Streaming.Run)
 	l.Expirer.Start()
+	(&purge.Purger{Service: s, Files: l.Files, Logger: o.Logger}).Start(l.Pool, o.ExpireEvery)
 	return l
 }
 

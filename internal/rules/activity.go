@@ -47,7 +47,7 @@ func (a *Activity) Stop() { a.machine.activity.CompareAndSwap(a, nil) }
 
 // LastSender returns the author of the newest message that is not a system message, or zero.
 func (c Conversation) LastSender() (u parley.UserID) {
-	var newest parley.Seq
+	newest := c.Floor()
 	for i := range c.Members() {
 		if m := c.Place(i); m.LastOwn() > newest {
 			newest, u = m.LastOwn(), m.User()

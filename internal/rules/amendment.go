@@ -427,7 +427,7 @@ func (m *Machine) deleteAny(tx *engine.Tx, c *engine.Command, t *Target) engine.
 		return refuse(parley.BadRequest)
 	}
 	switch x := changeOf(tx, t.Conversation, t.Seq); {
-	case x.expired(t.Seq):
+	case x.expired(t.Seq) || t.Seq <= row.Floor():
 		return refuse(parley.TooLate)
 	case row.Full():
 		return refuse(parley.NotAllowed)

@@ -29,6 +29,9 @@ const (
 	OutboxResumed       ChangeType = 17 // the outbox was off before, so changes may be missing
 	UserCreated         ChangeType = 18
 	UserUpdated         ChangeType = 19 // the name, the picture or the metadata
+	UserSuspended       ChangeType = 20
+	UserReinstated      ChangeType = 21
+	ConversationDeleted ChangeType = 22
 )
 
 // Change is an entry of the Outbox. Apart from an emoji it holds no text: a Resolver reads
@@ -136,5 +139,5 @@ func DecodeChange(c *Change, b []byte) (opens, ok bool) {
 	if flags&changeHasHeir != 0 {
 		c.heir = d.User()
 	}
-	return c.opens, d.Whole() && c.Type != 0 && c.Type <= UserUpdated
+	return c.opens, d.Whole() && c.Type != 0 && c.Type <= ConversationDeleted
 }

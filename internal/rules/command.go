@@ -273,6 +273,9 @@ func MessageOf(c parley.ConversationID, m *engine.Message) (parley.Message, bool
 	d := Decoder{Rest: m.Body}
 	d.Conversation()
 	out.From = d.User()
+	if out.Deleted = m.Erased; m.Erased { // with its conversation
+		return out, true
+	}
 	read := commands[m.Kind].system
 	if read == nil {
 		return out, false

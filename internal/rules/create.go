@@ -50,7 +50,7 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 		case !direct:
 			return refuse(parley.AlreadyExists)
 		case current:
-			return m.reopen(tx, c, at, actor, x.Flags)
+			return m.restart(tx, c, at, actor, x)
 		}
 		return engine.Result{Repeat: true, Version: Conversation(at.Row()).Version()}
 	}

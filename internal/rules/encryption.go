@@ -48,25 +48,25 @@ func (c Conversation) Encrypted() bool { return c[atRowFlags]&flagEncrypted != 0
 // timersAt is the offset of the texts that follow the GroupState, if there is one.
 func (c Conversation) timersAt() int {
 	if c.Encrypted() {
-		return conversationSize + groupStateSize
+		return c.groupAt() + groupStateSize
 	}
-	return conversationSize
+	return c.groupAt()
 }
 
 // Group must be called only for an encrypted conversation.
 func (c Conversation) Group() GroupState {
-	return GroupState(c[conversationSize : conversationSize+groupStateSize])
+	return GroupState(c[c.groupAt() : c.groupAt()+groupStateSize])
 }
 
 // hasGroupState reports whether the GroupState is valid, if the row needs one.
 func (c Conversation) hasGroupState() bool {
-	return !c.Encrypted() || c.texts() >= groupStateSize && c.Kind() != parley.Channel &&
+	return !c.Encrypted() || conversationSize+c.texts() >= c.timersAt() && c.Kind() != parley.Channel &&
 		c.Group().since() != 0 && c.Group()[atGroupFlags]&^(GroupStale|groupResetDue) == 0
 }
 
 // withGroupState returns the row of a conversation that is encrypted after the message since.
 func (c Conversation) withGroupState(since parley.Seq) Conversation {
-	out := slices.Concat(c[:conversationSize], make(Conversation, groupStateSize), c[conversationSize:])
+	out := slices.Concat(c[:c.groupAt()], make(Conversation, groupStateSize), c[c.groupAt():])
 	out[atRowFlags] |= flagEncrypted
 	binary.LittleEndian.PutUint16(out[atTexts:], uint16(c.texts()+groupStateSize))
 	put40(out.Group()[atSince:], uint64(since))

@@ -58,6 +58,8 @@ func (m *Machine) DecodeRow(k engine.Key, b []byte) (engine.Row, error) {
 		return decodeRevocations(b)
 	case tableOpenReplies:
 		return decodeOpenReplies(b)
+	case tablePurges:
+		return decodePurges(b)
 	case tableRewind:
 		return decodeRewind(b)
 	}

@@ -97,3 +97,16 @@ type CopyRef struct {
 	Seq    parley.Seq
 	Author parley.UserID
 }
+
+// CopiesOf returns the group with the copies of an author's messages. Only these groups have UUIDs of version 5.
+func CopiesOf(author parley.UserID) parley.ConversationID {
+	id := CompanionID('c', parley.ConversationID{}, author)
+	id[6] = id[6]&0x0f | 0x50
+	return id
+}
+
+// Target names the copy for a deletion by the operator.
+func (r CopyRef) Target() Target {
+	c := CopiesOf(r.Author)
+	return Target{Conversation: c, Seq: r.Seq, Author: parley.UserID(c), Kind: parley.KindText}
+}

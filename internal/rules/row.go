@@ -28,7 +28,7 @@ import (
 //	| members | present | flags | texts | invites | followers |
 //	+---------+---------+-------+-------+---------+-----------+
 //
-// Behind that stand the texts, so many bytes: the GroupState and the timers, if there are some,
+// Behind that stand the texts, so many bytes: the Deletion, the GroupState and the timers, if there are some,
 // then title, description and picture, each a length (2) and bytes; of those a direct
 // conversation has none. Then the invites, 44
 // bytes each (see invite), the members' places, 72 bytes each, and the parts of them
@@ -676,10 +676,10 @@ func CheckConversation(c Conversation) error {
 	switch {
 	case len(c) < conversationSize || c[0] != ConversationVersion:
 		return fmt.Errorf("%w: invalid conversation row (%d bytes, version %d)", engine.ErrCorrupt, len(c), c[:min(len(c), 1)])
-	case c.Kind() < parley.Direct || c.Kind() > parley.Channel || c.Policy()&^parley.Policies != 0 || c[atRowFlags]&^(flagAsks|flagAnswered|flagTimed|flagDormant|flagClosed|flagEncrypted) != 0,
+	case c.Kind() < parley.Direct || c.Kind() > parley.Channel || c.Policy()&^parley.Policies != 0 || c[atRowFlags]&^(flagAsks|flagAnswered|flagTimed|flagDormant|flagClosed|flagEncrypted|flagDeletion) != 0,
 		(c.Dormant() || c.Closed()) && c.Kind() != parley.Direct, c.Kind() == parley.Direct && c.Members() != 2:
 		return fmt.Errorf("%w: invalid conversation row (kind %d, policy %x, flags %x)", engine.ErrCorrupt, c[atKind], c[atPolicy], c[atRowFlags])
-	case c.Members() > PlacesMax || c.Invites() > InvitesMax || len(c) < c.parts() || !c.hasGroupState() || !c.hasTimers() || !c.hasInfo():
+	case c.Members() > PlacesMax || c.Invites() > InvitesMax || len(c) < c.parts() || c.groupAt() > conversationSize+c.texts() || !c.hasGroupState() || !c.hasTimers() || !c.hasInfo():
 		return fmt.Errorf("%w: invalid conversation row (%d bytes, %d members)", engine.ErrCorrupt, len(c), c.Members())
 	}
 	present, end := 0, c.parts()
@@ -718,11 +718,8 @@ func (m Member) check(part int) error {
 }
 
 // RowOf is the row of a conversation, if it is one of the tenant: whoever asks may name
-// a companion, whose id he can compute.
+// a companion, whose id he can compute. A deleted conversation counts as absent.
 func RowOf(at *engine.Conversation, tenant parley.TenantID) (row Conversation, ok bool) {
-	if at == nil || at.Row()[0] != ConversationVersion {
-		return nil, false
-	}
-	row = at.Row()
-	return row, row.Tenant() == tenant
+	row, ok = StoredRow(at, tenant)
+	return row, ok && !row.Deleted()
 }

@@ -46,20 +46,28 @@ func decodeSubject(b []byte) (engine.Row, error) {
 // User is the row of a user, by his id, and the only place where his subject
 // stands: without it nothing says who he is.
 //
-//	version (1) tenant (4) created (8) subject (text) [retired (1)]
+//	version (1) tenant (4) created (8) subject (text) [flags (1)]
 type User struct {
 	Tenant  parley.TenantID
 	Created int64
 	Subject string
 	Retired bool // the user is being erased
+
+	Suspended bool
 }
+
+// The flags of a User.
+const (
+	userRetired uint8 = 1 << iota
+	userSuspended
+)
 
 // AppendTo implements engine.Row.
 func (u *User) AppendTo(b []byte) []byte {
 	b = AppendU32(append(b, rowVersion), uint32(u.Tenant))
 	b = AppendText(AppendU64(b, uint64(u.Created)), u.Subject)
-	if u.Retired {
-		b = append(b, 1)
+	if flags := flagIf(userRetired, u.Retired) | flagIf(userSuspended, u.Suspended); flags != 0 {
+		b = append(b, flags)
 	}
 	return b
 }
@@ -68,8 +76,9 @@ func decodeUser(b []byte) (engine.Row, error) {
 	d := Decoder{Rest: b}
 	v := d.U8()
 	u := &User{Tenant: parley.TenantID(d.U32()), Created: int64(d.U64()), Subject: d.Text()}
-	if u.Retired = len(d.Rest) == 1 && d.Rest[0] == 1; u.Retired {
-		d.U8()
+	if len(d.Rest) == 1 && d.Rest[0] != 0 && d.Rest[0] <= userRetired|userSuspended {
+		flags := d.U8()
+		u.Retired, u.Suspended = flags&userRetired != 0, flags&userSuspended != 0
 	}
 	if v != rowVersion || !d.Whole() {
 		return nil, fmt.Errorf("%w: invalid user row (%d bytes, version %d)", engine.ErrCorrupt, len(b), v)

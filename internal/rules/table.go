@@ -77,7 +77,16 @@ const (
 
 	KindRetime uint8 = 70 // moves the times of a conversation back after a rewind
 	KindFinish uint8 = 71 // stores the text of a streamed reply
+
+	KindSuspend            uint8 = 81 // suspends or reinstates a user
+	KindDeleteConversation uint8 = 82 // deletes a conversation, and starts its purge
+	KindPurgeMessages      uint8 = 83 // erases messages of a deleted conversation
+	KindPurgeFollower      uint8 = 84 // removes a follower of a deleted channel
+	KindEndPurge           uint8 = 85 // erases the group log of a deleted conversation, and ends its purge
 )
+
+// systemHeaderSize is what remains of an erased system message with a text: its conversation and its actor.
+const systemHeaderSize = 16 + 16
 
 // command defines one kind of command. Its functions take values, because a pointer that is passed
 // to a function value makes the caller allocate.
@@ -101,7 +110,7 @@ func init() {
 	commands = [256]command{
 		KindSettings: {name: "settings", apply: (*Machine).settings},
 		KindUser:     {name: "user", apply: (*Machine).user},
-		KindCreate:   {name: "create", load: loadRow, apply: (*Machine).create, event: created, system: showCreate},
+		KindCreate:   {name: "create", load: loadRow, apply: (*Machine).create, event: created, system: showCreate, stays: systemHeaderSize},
 		KindAdd:      {name: "add", load: loadRow | loadBans, apply: (*Machine).add, event: sized(MemberAdded), system: showAdd},
 		KindRemove: {name: "remove", load: loadRow | loadFollower,
 			apply: (*Machine).remove, event: withUser(MemberRemoved), system: showRemove},
@@ -109,13 +118,13 @@ func init() {
 		KindSend:     {name: "send", load: loadRow, apply: (*Machine).send, event: sent, stays: SendHeaderSize},
 		KindMark:     {name: "mark", load: loadRow | loadOwnFollower, apply: (*Machine).mark},
 		KindPrefer:   {name: "prefer", load: loadRow | loadOwnFollower, apply: (*Machine).prefer},
-		KindRename:   {name: "rename", load: loadRow, apply: (*Machine).rename, event: updated, system: showRename},
+		KindRename:   {name: "rename", load: loadRow, apply: (*Machine).rename, event: updated, system: showRename, stays: systemHeaderSize},
 		KindConnect:  {name: "connect", apply: (*Machine).connect},
 		KindSeen:     {name: "seen", apply: (*Machine).seen},
 		KindRevoke:   {name: "revoke", apply: (*Machine).revoke, changesUser: true},
 		KindProfile:  {name: "profile", apply: (*Machine).profile, changesUser: true},
 		KindBeat:     {name: "beat", apply: (*Machine).beat},
-		KindDescribe: {name: "describe", load: loadRow, apply: (*Machine).describe, event: updated, system: showDescribe},
+		KindDescribe: {name: "describe", load: loadRow, apply: (*Machine).describe, event: updated, system: showDescribe, stays: systemHeaderSize},
 		KindGovern:   {name: "govern", load: loadRow, apply: (*Machine).govern, event: updated, system: showGovern},
 		KindInvite:   {name: "invite", load: loadRow, apply: (*Machine).letIn},
 		KindUninvite: {name: "uninvite", load: loadRow, apply: (*Machine).shut},
@@ -173,6 +182,12 @@ func init() {
 
 		KindRetime: {name: "retime", since: Version5, load: loadRow, apply: (*Machine).retime},
 		KindFinish: {name: "finish", since: Version5, load: loadRow | loadTarget, apply: (*Machine).finish, event: finished, stays: TargetSize},
+
+		KindSuspend:            {name: "suspend", since: Version5, apply: (*Machine).suspend, event: suspensionChanged, changesUser: true},
+		KindDeleteConversation: {name: "delete-conversation", since: Version5, load: loadRow, apply: (*Machine).deleteConversation},
+		KindPurgeMessages:      {name: "purge-messages", since: Version5, load: loadRow | loadExpired | loadGroupLog, apply: (*Machine).purgeMessages},
+		KindPurgeFollower:      {name: "purge-follower", since: Version5, load: loadRow | loadOwnFollower, apply: (*Machine).purgeFollower},
+		KindEndPurge:           {name: "end-purge", since: Version5, load: loadRow | loadRoster | loadGroupLog, apply: (*Machine).endPurge},
 	}
 }
 

@@ -37,6 +37,9 @@ type Told struct {
 	// one: nothing is to be left of them anywhere.
 	Expired []parley.SeqRange
 
+	// Deleted says that the backend has deleted the conversation.
+	Deleted bool
+
 	// To are the members at that point of the log, and who was just removed, without
 	// those who have blocked the other one. It is valid until Deliver returns.
 	To []parley.UserID

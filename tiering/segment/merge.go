@@ -126,7 +126,13 @@ func (m *merge) written() error {
 	return m.pace(int(n))
 }
 
+// rowEraser is an Eraser that also decides which image of a row is written.
+type rowEraser interface {
+	EraseRow(k Key, image []byte) []byte
+}
+
 func (m *merge) rows(inputs []*Reader) error {
+	eraser, _ := m.eraser.(rowEraser)
 	var at []*rowCursor
 	var f front
 	for _, r := range inputs {
@@ -147,7 +153,11 @@ func (m *merge) rows(inputs []*Reader) error {
 			newest = at[same[0]]
 		}
 		if m.keeps == nil || m.keeps(newest.Partition) {
-			if err := m.w.Row(newest.Partition, newest.Conversation, newest.Image); err != nil {
+			image := newest.Image
+			if eraser != nil {
+				image = eraser.EraseRow(newest.Key, image)
+			}
+			if err := m.w.Row(newest.Partition, newest.Conversation, image); err != nil {
 				return err
 			}
 		}

@@ -52,7 +52,7 @@ export type FailureCode =
   | "overloaded" | "stopping" | "unavailable" | "disk_full" | "retry_in_order" | "resend_unknown"
   | "not_member" | "not_allowed" | "too_large" | "bad_request" | "number_reused" | "already_exists"
   | "group_full" | "unknown_user" | "unsupported" | "too_late" | "bad_invite" | "blocked" | "no_media" | "over_quota"
-  | "bad_token" | "revoked"
+  | "bad_token" | "revoked" | "suspended"
   /** The server's moderation hook refused a send or an edit. The message has its reason, as plain text for the user. */
   | "rejected"
   /** The conversation is encrypted, and this client has no `Options.encryption`. */

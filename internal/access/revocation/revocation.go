@@ -32,9 +32,13 @@ const (
 	Unban      Kind = "unban"      // conversation, user
 	Removal    Kind = "removal"    // conversation, user
 	Invitation Kind = "invitation" // conversation, the secret of the code
+
+	Suspension    Kind = "suspension"    // user, zero
+	Reinstatement Kind = "reinstatement" // user, zero
+	Deletion      Kind = "deletion"      // conversation, the time in its command (8) and zeros
 )
 
-var kinds = []Kind{Device, Logout, Block, Unblock, Ban, Unban, Removal, Invitation}
+var kinds = []Kind{Device, Logout, Block, Unblock, Ban, Unban, Removal, Invitation, Suspension, Reinstatement, Deletion}
 
 // Entry is one decision.
 type Entry struct {
@@ -50,7 +54,12 @@ type Entry struct {
 
 // OfUser reports whether Of is a user, and not a conversation.
 func (e *Entry) OfUser() bool {
-	return e.Kind == Device || e.Kind == Logout || e.Kind == Block || e.Kind == Unblock
+	return e.Kind == Device || e.Kind == Logout || e.Kind == Block || e.Kind == Unblock || e.Kind == Suspension || e.Kind == Reinstatement
+}
+
+// TargetsUser reports whether Target is a user.
+func (e *Entry) TargetsUser() bool {
+	return e.Kind == Block || e.Kind == Unblock || e.Kind == Ban || e.Kind == Unban || e.Kind == Removal
 }
 
 // String returns the stored form, which sorts by time.
@@ -79,6 +88,10 @@ func (e *Entry) Describe() string {
 		what = fmt.Sprintf("%s of user %v by user %v", e.Kind, target, user)
 	case Ban, Unban, Removal:
 		what = fmt.Sprintf("%s of user %v from conversation %v", e.Kind, target, conversation)
+	case Suspension, Reinstatement:
+		what = fmt.Sprintf("%s of user %v", e.Kind, user)
+	case Deletion:
+		what = fmt.Sprintf("deletion of conversation %v", conversation)
 	case Invitation:
 		what = fmt.Sprintf("revocation of an invitation to conversation %v", conversation)
 	}

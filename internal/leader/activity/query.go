@@ -63,7 +63,7 @@ func factsOf(row rules.Conversation) *facts {
 
 // listed reports whether a row, which may be a companion's, is that of a conversation that listings show.
 func listed(row rules.Conversation) bool {
-	return row[0] == rules.ConversationVersion && !row.Dormant()
+	return row[0] == rules.ConversationVersion && !row.Dormant() && !row.Deleted()
 }
 
 func (q *Query) matches(f *facts) bool {

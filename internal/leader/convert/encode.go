@@ -95,7 +95,7 @@ func (e *Encoder) SetState(w *wire.State, peer *wire.Member, st *chat.State) {
 	w.Timer = uint32(st.Timer / time.Second)
 	w.Metadata, w.ExternalId = st.Metadata, st.ExternalID
 	w.EncryptedSince, w.GroupEntries = uint64(st.EncryptedSince), st.GroupEntries
-	w.Peer, w.Left = nil, st.Left
+	w.Peer, w.Left, w.Deleted = nil, st.Left, st.Deleted
 	if st.Kind == parley.Direct {
 		e.Member(peer, &st.Peer)
 		w.Peer = peer

@@ -93,6 +93,9 @@ func (d *Deliverer) Deliver(changes []chat.Told) {
 		if t.Message.Event != nil {
 			d.updateWatches(t) // also if nobody is online: an ending session still has its watches
 		}
+		if t.Deleted {
+			d.opts.Watches.ChangeMembers(watch.Key{Tenant: t.Tenant, Conversation: t.Conversation}, nil, t.To)
+		}
 		to := d.recipients(t)
 		if t.Origin == 0 && !d.anyOnline(to) { // a change with an origin has an online author
 			continue

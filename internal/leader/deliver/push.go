@@ -45,6 +45,7 @@ type pendingState struct {
 	changed time.Time      // of a membership event, or zero
 	but     wire.SessionID // a session that knows the state already, or 0
 	pushed  bool
+	deleted bool // the conversation, unless the user is a member again
 }
 
 func newPusher(opts Options) *pusher {
@@ -159,7 +160,7 @@ func (p *pusher) markChanged(t *chat.Told, but wire.SessionID, users ...parley.U
 		if s.but != but {
 			s.but = 0
 		}
-		s.version = t.Version
+		s.version, s.deleted = t.Version, s.deleted || t.Deleted
 		if t.Seq > 0 {
 			s.changed = t.Message.At
 		}
@@ -198,7 +199,7 @@ func (p *pusher) pushState(s *pendingState) {
 		p.pushStateLater(*s)
 		return
 	case err != nil:
-		p.current = chat.State{Conversation: s.conversation, Version: s.version, Changed: s.changed, Left: true}
+		p.current = chat.State{Conversation: s.conversation, Version: s.version, Changed: s.changed, Left: true, Deleted: s.deleted}
 	}
 	p.encoder.SetState(&p.state, &p.peer, &p.current)
 	p.to = append(p.to[:0], s.user)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/wire"
 )
 
 // TokenSockets are Sockets that know the token of each session.
@@ -15,7 +16,7 @@ type TokenSockets interface {
 	EndRevokedTokens(u parley.UserID, revoked func(token [16]byte) bool)
 }
 
-// Revocations closes the sessions of revoked devices, revoked tokens and erased users that the
+// Revocations closes the sessions of revoked devices, revoked tokens, and erased or suspended users that the
 // request for the revocation has not closed. That happens if their gateway has no link to the
 // user's home, if their handshake was in progress, or if a background job has begun the erasure. Set Devices before use.
 type Revocations struct {
@@ -67,6 +68,8 @@ func (r *Revocations) check(u parley.UserID) bool {
 		}
 		if err := d.Service.Admits(parley.Identity{User: u}, id); errors.Is(err, parley.Revoked) {
 			d.disconnect(u, id)
+		} else if errors.Is(err, parley.Suspended) {
+			d.Sockets.EndDevice(u, id, wire.CloseSuspended, parley.Suspended.String())
 		} else if err != nil {
 			return false
 		}

@@ -70,6 +70,10 @@ export class Inbox {
     }
     const { left, members: [peer] } = v.r;
     v.adopt(w);
+    if (w.deleted && v.r.left) {
+      this.#core.sync.gone(v);
+      return undefined;
+    }
     if (w.peer?.user === "" && peer?.user) this.#core.change().erasures.push(new Erasure(this.#core, peer.user, v));
     // The server's watch ends with the membership.
     if (left && !v.r.left && this.#core.session) this.#core.live.watchAgain(this.#core.session);

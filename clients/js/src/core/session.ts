@@ -345,7 +345,7 @@ export function networkError(e: unknown): ParleyError {
   if (e instanceof CloseError) {
     const { code, message } = e;
     const kind = Math.floor(code / 100);
-    return new ParleyError(code === 4302 ? "revoked" : code === 4202 ? "replaced" : kind === 42 ? "protocol" : kind === 43 ? "bad_token" : "network", message);
+    return new ParleyError(code === 4302 ? "revoked" : code === 4103 ? "suspended" : code === 4202 ? "replaced" : kind === 42 ? "protocol" : kind === 43 ? "bad_token" : "network", message);
   }
   return new ParleyError("network", reasonOf(e), { cause: e });
 }
