@@ -175,6 +175,7 @@ var testLayers = map[string][]string{
 
 	"internal/leader/activity": {"chat"},
 
+	"internal/leader/purge":  {"verify"},
 	"internal/leader/status": {"presence", "internal/cluster/shard/shardtest"},
 
 	"internal/cluster/registry": {"internal/redistest"},

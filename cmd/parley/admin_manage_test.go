@@ -57,6 +57,12 @@ func TestAdminManagesConversations(t *testing.T) {
 	a.ok("unban", order.ID, "bob")
 	a.ok("add", order.ID, "bob")
 
+	a.ok("suspend", "bob")
+	a.prints([]string{"users"}, `"suspended":true`)
+	a.ok("reinstate", "bob")
+	a.fails("unknown_user", "reinstate", "nobody")
+	a.fails("not_member", "delete-conversation", "00000000-0000-4000-8000-000000000001")
+
 	a.ok("update", order.ID, "--encrypt")
 	a.prints(show, `"encrypted":true`)
 	if _, _, err := a.run(`{"from": "ann", "at": "2024-05-01T12:00:00Z", "text": "hello"}`, "import", order.ID); err == nil || !strings.Contains(err.Error(), "end-to-end encrypted") {

@@ -70,7 +70,7 @@ func (r route) effect() effect {
 	switch {
 	case r.method == "GET":
 		return reads
-	case r.method == "DELETE" || r.OperationID == "ban" || strings.HasSuffix(r.OperationID, "set-role"):
+	case r.method == "DELETE" || r.OperationID == "ban" || r.OperationID == "suspend-user" || strings.HasSuffix(r.OperationID, "set-role"):
 		return removes
 	case r.OperationID == "append-reply" || r.OperationID == "finish-reply":
 		return removes

@@ -195,7 +195,7 @@ func (w *world) readAll(after string, mayRefuse bool, created conversation) map[
 				continue
 			}
 			m, err := s.try(e.request)
-			if mayRefuse && closedWith(err, wire.CloseRevoked) {
+			if mayRefuse && closedWith(err, wire.CloseRevoked, wire.CloseSuspended) {
 				break
 			}
 			if err != nil || m.Error != nil && (!mayRefuse || m.Error.Code < 2000) {
