@@ -10,6 +10,8 @@ import (
 // This file checks what the segments have of deleted conversations. Their system messages may be
 // erased, so the messages up to the floor are not decided again, and older rows are not compared.
 
+const sendHeaderSize = 16 + 16 + 8 + 4 + 1
+
 // deleted is a conversation whose newest row has a deletion.
 type deleted struct {
 	*row
@@ -67,7 +69,7 @@ func (f *folder) foldDeleted(at *placement, m *segment.Placed, c *Command) bool 
 		f.clearOnce(d, conv)
 		return false
 	}
-	if !m.Erased {
+	if hasText := m.Kind == 3 || m.Kind == 10 || m.Kind == 16 || m.Kind == 7 && len(m.Body) > sendHeaderSize; hasText && !m.Erased {
 		d.bodies = append(d.bodies, m.Seq)
 	}
 	switch c.Body.(type) {
@@ -100,10 +102,7 @@ func (f *folder) checkDeletedRow(id parley.ConversationID, r *row, at placement)
 		f.report.flaw("%v: invalid deletion at message %d", id, r.deletion.floor)
 		return true
 	case r.kind == parley.Direct:
-		if conv := f.report.Model.Conversations[id]; conv != nil {
-			f.clearOnce(d, conv)
-			conv.metadataUnknown = conv.metadataUnknown || conv.Dormant // it may start again with metadata
-		}
+		f.clearOnce(d, f.report.Model.Conversations[id])
 		return false
 	}
 	if len(r.members)+len(r.invites) > 0 || r.present > 0 || r.followers > 0 || r.title+r.description+r.picture != "" || r.hasTail() || r.due != 0 {

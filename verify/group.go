@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/parleychat/parley"
@@ -86,8 +87,8 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		}
 		if m.allows(c, rules2) {
 			cleared := conv.Dormant && conv.deletion != nil
-			if conv.reopen(b); cleared && !conv.Dormant && b.Metadata != "" {
-				conv.Metadata = b.Metadata
+			if conv.reopen(b); cleared && !conv.Dormant {
+				conv.Metadata, conv.metadataUnknown = cmp.Or(b.Metadata, conv.Metadata), false
 			}
 		}
 		return 0, parley.OK

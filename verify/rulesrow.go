@@ -66,7 +66,7 @@ func (f *folder) takeDirect(id parley.ConversationID, r *row, conv *Conversation
 	}
 	conv.Dormant, conv.Closed = r.dormant, r.closed
 	if conv.metadataUnknown {
-		conv.Metadata, conv.metadataUnknown = r.metadata, false
+		conv.Metadata, conv.metadataUnknown = r.metadata, r.deletion != nil && r.dormant // it may start again with metadata
 	}
 }
 

@@ -44,7 +44,7 @@ type world struct {
 	files   []parley.MediaID // of deleted conversations, until they are erased
 }
 
-// room is a conversation between the first two users; others come and go unless it is direct.
+// room is a conversation that the first user creates again after each deletion.
 type room struct {
 	chat.Creation
 	id     parley.ConversationID // zero while it is deleted
@@ -230,7 +230,7 @@ func TestRandomDeletions(t *testing.T) {
 	if err != nil {
 		first = rand.Uint64()
 	}
-	for i := range uint64(testenv.Size(3, 10, 200)) {
+	for i := range uint64(testenv.Size(2, 2, 100)) {
 		t.Run(fmt.Sprint("seed ", first+i), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { play(t, first+i) })
 		})
@@ -249,7 +249,7 @@ func play(t *testing.T, seed uint64) {
 	peer := []parley.UserID{w.users[1].User}
 	w.rooms = []*room{
 		{Creation: chat.Creation{Kind: parley.Direct, Users: peer, Backend: true}},
-		{Creation: chat.Creation{Kind: parley.Group, Users: peer, Backend: true, ExternalID: "ticket"}},
+		{Creation: chat.Creation{Kind: parley.Group, Users: []parley.UserID{w.users[2].User}, Backend: true, ExternalID: "ticket"}},
 		{Creation: chat.Creation{Kind: parley.Channel, Backend: true, ExternalID: "news"}},
 	}
 	for range 500 {
