@@ -5,22 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/parleychat/parley"
 )
 
-// EraseDeleted deletes files of deleted conversations that nothing else refers to, without the
+// EraseDeleted deletes files of deleted conversations that no newer message refers to, without the
 // grace periods of Release and Sweep. With nil for files it looks for their unsent uploads, and reads
 // the record of every file that still awaits a sweep. It returns the first error.
 func (f *Folder) EraseDeleted(ctx context.Context, in map[parley.ConversationID]parley.TenantID, files []parley.MediaID, shown Shown) (first error) {
-	deleted := func(t parley.TenantID, c parley.ConversationID) bool {
-		tenant, ok := in[c]
-		return ok && tenant == t
-	}
-	search := files == nil
-	if search && len(in) > 0 {
+	if files == nil && len(in) > 0 {
 		files, first = f.unswept()
 	}
 	for _, id := range files {
@@ -28,8 +22,10 @@ func (f *Folder) EraseDeleted(ctx context.Context, in map[parley.ConversationID]
 			return err
 		}
 		r, err := f.Find(id)
-		if err == nil && (!search || deleted(r.Tenant, r.Conversation)) {
-			err = f.eraseDeleted(ctx, r, deleted, shown)
+		if err == nil {
+			if tenant, deleted := in[r.Conversation]; deleted && tenant == r.Tenant {
+				err = f.eraseUnshown(ctx, r, shown)
+			}
 		}
 		if err != nil && !errors.Is(err, parley.NoMedia) {
 			first = cmp.Or(first, fmt.Errorf("media: erase attachment %v: %w", id, err))
@@ -38,11 +34,7 @@ func (f *Folder) EraseDeleted(ctx context.Context, in map[parley.ConversationID]
 	return first
 }
 
-func (f *Folder) eraseDeleted(ctx context.Context, r *Record, deleted func(parley.TenantID, parley.ConversationID) bool, shown Shown) error {
-	inFlight := func(c Claim) bool { return c.Seq == 0 && !deleted(c.Tenant, c.Conversation) }
-	if f.safeNow()-r.claimed < undecidedTime && slices.ContainsFunc(r.Claims, inFlight) {
-		return f.unsettle(dayOf(r.Media))
-	}
+func (f *Folder) eraseUnshown(ctx context.Context, r *Record, shown Shown) error {
 	switch is, err := shown(ctx, r); {
 	case err != nil:
 		return errors.Join(err, f.unsettle(dayOf(r.Media)))

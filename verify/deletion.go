@@ -83,6 +83,7 @@ func (b *DeleteConversation) apply(m *Model, c *Command) (parley.Seq, parley.Cod
 			m.setPurge(c.Partition, id, conv.floor()+1)
 		}
 		m.deleteConversation(id, conv)
+		m.replies[c.Partition] = slices.DeleteFunc(m.replies[c.Partition], func(r openReply) bool { return r.conversation == id })
 		conv.created = max(c.Time, conv.created+1)
 	}
 	return 0, parley.OK

@@ -102,7 +102,7 @@ func (m *Model) editAny(c *Command, b *Edit) parley.Code {
 		return parley.NotMember
 	case b.Seq == 0 || b.Seq > conv.last() || !b.Kind.BySender():
 		return parley.BadRequest
-	case conv.IsGone(b.Seq):
+	case conv.IsGone(b.Seq) || b.Seq <= conv.floor():
 		return parley.TooLate
 	case m.findReply(c, b.Conversation, b.Seq) >= 0:
 		return parley.NotAllowed
@@ -160,7 +160,7 @@ func (j *judge) openReplies() {
 	for i := range j.conv.Messages {
 		m, s := &j.conv.Messages[i], parley.Seq(i+1)
 		a := j.conv.Amendments[s]
-		open := m.placeholder && !j.conv.IsGone(s) && (a == nil || a.Edit == 0)
+		open := m.placeholder && s > j.conv.floor() && !j.conv.IsGone(s) && (a == nil || a.Edit == 0)
 		if r, ok := listed[s]; ok != open || ok && (r.author != m.From || r.at != m.At) {
 			j.flaw("message %d does not match the row of open replies (open=%v, listed=%v)", s, open, ok)
 		}

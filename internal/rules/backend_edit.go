@@ -17,7 +17,7 @@ func (m *Machine) editAny(tx *engine.Tx, c *engine.Command, t *Target, body []by
 	}
 	x, hash := changeOf(tx, t.Conversation, t.Seq), bodyHash(body)
 	switch {
-	case x.gone(t.Seq):
+	case x.gone(t.Seq) || t.Seq <= row.Floor():
 		return refuse(parley.TooLate)
 	case row.Full() || isOpen(tx, c, t):
 		return refuse(parley.NotAllowed)

@@ -101,6 +101,7 @@ func (m *Machine) deleteConversation(tx *engine.Tx, c *engine.Command, d Decoder
 			tx.Leave(parley.UserID(id), parley.ConversationID(u))
 		}
 	}
+	closeReplies(tx, c.Tenant, id, parley.SeqRange{From: 1, To: at.Last()})
 	tx.Plan(at, old.Timers().Due, 0)
 	replace(tx, at, row)
 	tx.EraseRow(at)

@@ -150,6 +150,8 @@ func (w *world) send(r *room, u chat.Login) {
 	if w.rng.IntN(8) == 0 {
 		w.marks++
 		d.Media, d.Mentions = []parley.MediaID{{1, byte(w.marks), byte(w.marks >> 8)}}, []parley.UserID{w.users[1].User}
+	} else if d.Streaming = w.rng.IntN(30) == 0; d.Streaming {
+		d.Body = nil
 	}
 	receipt, err := w.s.Send(w.Context(), u.Identity, d)
 	if w.try(err); err != nil {
