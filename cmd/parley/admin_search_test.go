@@ -18,6 +18,8 @@ func TestAdminSearches(t *testing.T) {
 		}
 	}
 	a.prints([]string{"search", "sent refund"}, `"conversation":"`+order.ID, `"ranges":[0,6,7,11]`)
-	a.fails("--user is empty", "search", "refund", "--user", "")
+	if _, _, err := a.run("", "search", "refund", "--user", ""); err == nil || !strings.Contains(err.Error(), "--user is empty") {
+		t.Errorf("an empty --user: %v", err)
+	}
 	a.fails("the query is empty", "search", " ")
 }

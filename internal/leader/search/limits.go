@@ -31,6 +31,8 @@ const (
 	cpuShare = 8
 	// sliceMax limits the time that one slice is charged. The rest was spent waiting for a disk or a CPU.
 	sliceMax = time.Millisecond
+	// byteMax raises that limit for each byte by which a large message has prolonged the slice.
+	byteMax = 200 * time.Nanosecond
 	// busyFor is how long after a write the store counts as busy.
 	busyFor = 100 * time.Millisecond
 )
@@ -78,13 +80,12 @@ func (l *limiter) admit(s *chat.Service, q *Query) (leave func(), err error) {
 
 // charge books a slice of work, and returns how long the search must rest. Searches take turns in
 // the order of their charges. A search that has an idle store to itself does not rest.
-func (l *limiter) charge(began, now time.Time, busy bool) time.Duration {
+func (l *limiter) charge(worked time.Duration, now time.Time, busy bool) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !busy && l.running <= 1 {
 		return 0
 	}
-	worked := min(now.Sub(began), sliceMax)
 	if paid := now.Add(-worked); l.free.Before(paid) {
 		l.free = paid
 	}
@@ -112,7 +113,8 @@ func (p *pace) worked(ctx context.Context, work int) {
 func (p *pace) rest(ctx context.Context) {
 	now := time.Now()
 	busy := now.Sub(time.UnixMicro(p.service.Engine().Floor())) < busyFor
-	if d := p.limiter.charge(p.began, now, busy); d > 0 {
+	worked := min(now.Sub(p.began), sliceMax+byteMax*time.Duration(max(p.work-sliceWork, 0)))
+	if d := p.limiter.charge(worked, now, busy); d > 0 {
 		select {
 		case <-time.After(d):
 		case <-ctx.Done():

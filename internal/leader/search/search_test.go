@@ -233,16 +233,15 @@ func TestConcurrentSearchesAreLimited(t *testing.T) {
 func TestSearchesShareAnEighthOfTheCPUs(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	const slice = 200 * time.Microsecond
-	now := time.Now()
-	began, l := now.Add(-slice), limiter{running: 1}
-	if rest := l.charge(began, now, false); rest != 0 {
+	now, l := time.Now(), limiter{running: 1}
+	if rest := l.charge(slice, now, false); rest != 0 {
 		t.Errorf("the only search of an idle store rests for %v", rest)
 	}
-	if rest := l.charge(began, now, true); rest != 3*slice {
+	if rest := l.charge(slice, now, true); rest != 3*slice {
 		t.Errorf("the only search of a busy store rests for %v, want %v", rest, 3*slice)
 	}
 	l.running = 2
-	if rest := l.charge(began, now, false); rest != 7*slice {
+	if rest := l.charge(slice, now, false); rest != 7*slice {
 		t.Errorf("a second search rests for %v, want %v", rest, 7*slice)
 	}
 }
