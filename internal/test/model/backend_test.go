@@ -88,6 +88,9 @@ func (p *play) backendActs() error {
 	case 9:
 		seq := p.aSeq(c)
 		q = &wire.Request{Delete: &wire.Delete{Conversation: c.id, ForEveryone: true, Ranges: []*wire.SeqRange{{From: seq, To: seq}}}}
+		if p.oneIn(2) {
+			q = &wire.Request{Edit: &wire.Edit{Conversation: c.id, Seq: seq, Text: "corrected " + p.word()}}
+		}
 	default:
 		q = []func(*device) *wire.Request{p.aTitle, p.aDescription, p.aMetadata}[p.rng.IntN(3)](d)
 	}

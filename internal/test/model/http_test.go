@@ -177,7 +177,7 @@ func callOf(q *wire.Request) *call {
 
 func callForMessages(q *wire.Request) *call {
 	switch {
-	case q.Send != nil && q.Send.Kind != wire.Kind_KIND_UNSPECIFIED:
+	case q.Send != nil && !q.Send.Streaming && q.Send.Kind != wire.Kind_KIND_UNSPECIFIED:
 		return sendCall(q.Send)
 	case q.Edit != nil:
 		body := object{"text": q.Edit.Text}

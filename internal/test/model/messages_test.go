@@ -18,6 +18,7 @@ type message struct {
 	mentions  []string
 	media     [][]byte
 	metadata  string
+	streamed  bool // its first body is an empty placeholder
 	deleted   bool
 	reactions map[string]string // user → emoji
 	changes   int
@@ -62,10 +63,11 @@ func (w *world) send(by string, q *wire.Send) *wire.ServerMessage {
 	} else if int(q.Number) > len(box)+1 {
 		no = append(no, parley.RetryInOrder)
 	}
+	no.when(q.Streaming && len(c.openReplies(by)) >= 8, parley.TooLarge)
 	if len(no) > 0 {
 		return w.answer(no)
 	}
-	x := &message{from: by, kind: q.Kind, bodies: []string{bodyOf(q)}, replyTo: q.ReplyTo,
+	x := &message{streamed: q.Streaming, from: by, kind: q.Kind, bodies: []string{bodyOf(q)}, replyTo: q.ReplyTo,
 		forwarded: q.Forwarded, mentions: q.Mentions, media: q.Media, metadata: q.Metadata, reactions: map[string]string{}}
 	if c.timer > 0 {
 		x.ends = w.hour + int(c.timer)/3600
@@ -92,6 +94,7 @@ func (w *world) receipt(s sent, what string, no reasons) *wire.ServerMessage {
 // describeSend is all that belongs to a message.
 func describeSend(q *wire.Send) string {
 	own := &wire.Send{Kind: q.Kind, Text: q.Text, Data: q.Data, ReplyTo: q.ReplyTo, Forwarded: q.Forwarded, Mentions: q.Mentions, Media: q.Media, Metadata: q.Metadata}
+	own.Streaming = q.Streaming
 	return own.String()
 }
 
@@ -101,6 +104,7 @@ func (w *world) flaws(q *wire.Send) reasons {
 	no.when(q.Kind == wire.Kind_KIND_SYSTEM || q.Kind == wire.Kind_KIND_UNSPECIFIED, parley.BadRequest)
 	no.when(q.Kind == wire.Kind_KIND_TEXT && len(q.Data) > 0 || q.Kind != wire.Kind_KIND_TEXT && q.Text != "", parley.BadRequest)
 	no.when(len(bodyOf(q)) > w.limits.BodyMax, parley.TooLarge)
+	no.when(q.Streaming && bodyOf(q) != "", parley.BadRequest)
 	no.when(!w.allKnown(q.Mentions), parley.UnknownUser)
 	return no
 }
@@ -179,7 +183,7 @@ func (w *world) edit(by string, q *wire.Edit) reasons {
 		return append(no, parley.BadRequest)
 	}
 	no.when(!x.counts(), parley.BadRequest)
-	no.when(x.from != by, parley.NotAllowed)
+	no.when(x.from != by || x.isOpen(), parley.NotAllowed)
 	no.when(c.isFollower(by), parley.NotMember)
 	no.when(!c.maySend(m) || w.blocks(by, c), parley.NotAllowed) // or it would be a way to send
 	no.when(w.refused(by, c), parley.Blocked)

@@ -57,6 +57,7 @@ func (n names) strip(m protoreflect.Message) {
 	case *wire.Event:
 		slices.Sort(x.Users)
 	case *wire.Message:
+		x.Streaming = false // a device keeps the flag after its user has left or blocked the peer
 		sortReactions(x.Reactions)
 	case *wire.Members:
 		slices.SortFunc(x.Members, func(a, b *wire.Member) int { return strings.Compare(a.User, b.User) })

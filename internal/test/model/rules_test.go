@@ -129,6 +129,10 @@ func (w *world) change(by string, q *wire.Request, got *wire.ServerMessage) *wir
 	switch {
 	case q.Send != nil:
 		return w.send(by, q.Send)
+	case q.FinishText != nil:
+		return w.answer(w.finish(by, q.FinishText))
+	case q.Edit != nil && by == backend:
+		return w.answer(w.editAny(q.Edit))
 	case q.Edit != nil:
 		return w.answer(w.edit(by, q.Edit))
 	case q.Delete != nil && by == backend:

@@ -59,7 +59,7 @@ var signatures = regexp.MustCompile(`\(by \d+:\d+\)`)
 // keepFromBlocker makes a secret of what a blocked user has just written. Edits and reactions
 // appear when the block ends; messages never do. It precedes the model's own step.
 func (p *play) keepFromBlocker(by string, q *wire.Request, got *wire.ServerMessage) {
-	c := p.world.find(slices.Concat(q.Send.GetConversation(), q.Edit.GetConversation(), q.React.GetConversation()))
+	c := p.world.find(slices.Concat(q.Send.GetConversation(), q.Edit.GetConversation(), q.FinishText.GetConversation(), q.React.GetConversation()))
 	if c == nil || got.Error != nil || !c.isDirect() || !p.world.users[c.peer(by)].blocks[by] {
 		return
 	}

@@ -55,7 +55,7 @@ func serve(dir string) error {
 	}
 	later.Store(int64(ahead))
 	c.Chat.Engine.Now = func() time.Time { return time.Now().Add(time.Duration(later.Load())) }
-	c.Cluster.ExpireEvery = 10 * time.Millisecond
+	c.Cluster.ExpireEvery, c.Cluster.StreamTimeout = 10*time.Millisecond, 24*time.Hour
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); { // each is how much time passes

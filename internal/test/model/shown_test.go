@@ -230,7 +230,7 @@ func (c *conversation) shown(by string, seq uint64) *wire.Message {
 	} else {
 		s.Data = []byte(body)
 	}
-	if len(bodies) > 1 {
+	if len(x.withoutPlaceholder(bodies)) > 1 {
 		s.EditedAt = 1 // whenever it was
 	}
 	if !x.changedSince(c.members[by], seq) {
@@ -352,7 +352,7 @@ func (w *world) edits(by string, q *wire.GetEdits) *wire.ServerMessage {
 		return w.answer(reasons{parley.TooLate})
 	}
 	all := &wire.Edits{}
-	for _, body := range x.bodiesFor(m, q.Seq) {
+	for _, body := range x.withoutPlaceholder(x.bodiesFor(m, q.Seq)) {
 		if x.kind == wire.Kind_KIND_TEXT {
 			all.Bodies = append(all.Bodies, &wire.Body{Text: body})
 		} else {

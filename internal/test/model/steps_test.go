@@ -24,6 +24,7 @@ var acts = []act{
 	{6, (*play).aChannel},
 	{20, (*play).aDirect},
 	{40, (*play).anEdit},
+	{50, (*play).aReply},
 	{40, (*play).aDelete},
 	{30, (*play).aHide},
 	{60, (*play).aReaction},
