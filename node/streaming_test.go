@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/verify"
 	"github.com/parleychat/parley/wire"
@@ -396,4 +398,27 @@ func TestNotificationHasTheFinalTextOfAReply(t *testing.T) {
 	w.ann.gets(r.finish("the answer"), parley.OK)
 	w.drain()
 	w.want("bob", bob, "bob: the answer")
+}
+
+func TestExpiredReplyEnds(t *testing.T) {
+	t.Parallel()
+	var later atomic.Int64
+	n := start(t, t.TempDir(), func(c *Config) {
+		c.Chat.Engine.Now = func() time.Time { return time.Now().Add(time.Duration(later.Load())) }
+		c.Cluster.ExpireEvery, c.Cluster.StreamTimeout = 10*time.Millisecond, time.Hour
+	})
+	ann, bob := connect(t, n, "ann", wire.Binary), connect(t, n, "bob", wire.Binary)
+	room := ann.direct("bob")
+	ann.gets(&wire.Request{Describe: &wire.Describe{Conversation: room, Timer: new(uint32(3600))}}, parley.OK)
+	r := ann.startReply(room, 1)
+	ann.gets(r.add(0, "soon gone"), parley.OK)
+	later.Store(int64(2 * time.Hour))
+	bob.await("the expiry", func(m *wire.ServerMessage) bool { return m.Expired != nil })
+	bob.gets(r.get(), parley.TooLate)
+	ann.gets(r.add(9, "!"), parley.TooLate)
+	ann.gets(r.finish("soon gone"), parley.TooLate)
+	if open := (chat.Streamed{Service: n.service}).Open(); len(open) > 0 {
+		t.Errorf("open replies = %+v", open)
+	}
+	wantSound(t, n)
 }
