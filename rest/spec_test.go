@@ -51,6 +51,7 @@ var bodies = map[string]string{
 	"send-as": `{"from":"bot","users":["ann"],"text":"x"}`,
 
 	"update-conversation": `{"title":"x"}`, "admin-add-members": `{"users":["ann"]}`, "admin-set-role": `{"role":"admin"}`,
+	"start-reply": `{"from":"ann"}`, "append-reply": `{"offset":0}`, "finish-reply": `{"text":"x"}`, "edit-any-message": `{"text":"x"}`, "show-typing": `{"from":"ann"}`,
 	"set-push-address": `{"provider":"fcm","address":"x"}`, "replay-consumer": `{}`,
 	"upload-picture": `{"size":1,"type":"image/png","sha256":"` + strings.Repeat("0", 64) + `"}`,
 }

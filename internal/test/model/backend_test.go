@@ -117,7 +117,11 @@ func (p *play) backendBans(c *conversation, name string, on bool) error {
 	if err != nil {
 		return err
 	}
-	return p.backendGot(fmt.Sprintf("calls %s on the ban of %s in %s", method, name, c.name), got, p.world.ban(c, name, on))
+	no := p.world.ban(c, name, on)
+	if p.world.known(name) { // a ban gives an erased user's name to a new user
+		p.secrets.lift(name)
+	}
+	return p.backendGot(fmt.Sprintf("calls %s on the ban of %s in %s", method, name, c.name), got, no)
 }
 
 func (p *play) backendCreates() error {
