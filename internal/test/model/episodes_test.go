@@ -107,7 +107,7 @@ func (e *episode) rejoin() {
 	add.ChangeMembers.ShareHistory = e.oneIn(2)
 	e.do(e.a, add)
 	e.do(e.a, watch)
-	e.do(e.b, &wire.Request{History: &wire.History{Conversation: c.id}})
+	e.do(e.b, &wire.Request{History: &wire.History{Conversation: c.id, From: 1, To: 100}})
 }
 
 // blockPeer has a blocked user change messages that the blocker already has.
