@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 func TestReportedCopiesAreStoredOnceAndExpire(t *testing.T) {
