@@ -120,3 +120,21 @@ func TestPictureRef(t *testing.T) {
 		}
 	}
 }
+
+func TestHistoryOptionsAreSent(t *testing.T) {
+	s := newServer(t)
+	d := start(t, testOptions(s, wire.Binary, nil))
+	e := s.greetSynced(77, 5)
+	d.untilSynced()
+	create := func() error {
+		_, err := d.Create(t.Context(), NewConversation{Title: "ticket", OpenHistory: true})
+		return err
+	}
+	if q := e.exchange(create, &wire.ServerMessage{State: state(1, 0, 1, 0, 0, 0)}); !q.Create.OpenHistory {
+		t.Errorf("Create sent %v", q)
+	}
+	add := func() error { return d.AddMembersWithHistory(t.Context(), room(1), "bob") }
+	if q := e.exchange(add, &wire.ServerMessage{Done: &wire.Done{}}); !q.ChangeMembers.ShareHistory {
+		t.Errorf("AddMembersWithHistory sent %v", q)
+	}
+}

@@ -363,6 +363,7 @@ func (g *Gateway) proxy(t *http.Transport) http.Handler {
 		Transport: t,
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", hostOf(r.In)
+			r.Out.URL.RawQuery = r.In.URL.RawQuery // the proxy would drop a malformed filter, which the API must reject
 			r.Out.Header.Del("Connection")
 			r.Out.Header.Del("Upgrade")
 			r.SetXForwarded()

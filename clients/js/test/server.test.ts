@@ -282,6 +282,29 @@ test("metadata, idempotency keys, external IDs and changes by the backend", asyn
   assert.ok(added.type === "message" && added.from === "" && added.event!.byOperator);
 });
 
+test("new members get the earlier messages, and users their own metadata", async () => {
+  const [ann, bob] = [await parley.online("ann-history"), await parley.online("bob-history")];
+  for (const [openHistory, shareHistory] of [[false, false], [true, false], [false, true]] as const) {
+    const { id } = await ann.createGroup("Ticket", [], { openHistory });
+    await ann.send(id, "earlier");
+    await until("sent", () => ann.drafts(id).length === 0);
+    await ann.addMembers(id, [bob.user], { shareHistory });
+    await until("added", () => bob.conversation(id) !== undefined);
+    assert.deepEqual(await texts(bob, id), openHistory || shareHistory ? ["earlier"] : []);
+
+    await ann.removeMembers(id, [bob.user]);
+    await until("removed", () => !bob.conversation(id) || bob.conversation(id)!.left);
+    await ann.send(id, "meanwhile");
+    await until("sent", () => ann.drafts(id).length === 0);
+    await ann.addMembers(id, [bob.user], { shareHistory: true });
+    await until("added again", () => bob.conversation(id)?.last === 6);
+    assert.deepEqual(await texts(bob, id), ["earlier", "meanwhile"]);
+  }
+  await parley.admin("POST", "users", { users: [{ user: ann.user, metadata: { plan: "pro" } }] });
+  assert.deepEqual((await ann.setProfile({ name: "Ann" })).metadata, { plan: "pro" });
+  assert.equal((await bob.profiles([ann.user]))[0]!.metadata, undefined);
+});
+
 test("a user is found by name, shows an uploaded picture, and is erased", async () => {
   const [ann, cem] = [await parley.online("ann-search"), await parley.online("u55")];
   const gif = Buffer.from("R0lGODlhAQABAIAAAP///wAAACwAAAAAAQABAAACAkQBADs=", "base64");
