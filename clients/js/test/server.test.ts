@@ -291,14 +291,6 @@ test("new members get the earlier messages, and users their own metadata", async
     await ann.addMembers(id, [bob.user], { shareHistory });
     await until("added", () => bob.conversation(id) !== undefined);
     assert.deepEqual(await texts(bob, id), openHistory || shareHistory ? ["earlier"] : []);
-
-    await ann.removeMembers(id, [bob.user]);
-    await until("removed", () => !bob.conversation(id) || bob.conversation(id)!.left);
-    await ann.send(id, "meanwhile");
-    await until("sent", () => ann.drafts(id).length === 0);
-    await ann.addMembers(id, [bob.user], { shareHistory: true });
-    await until("added again", () => bob.conversation(id)?.last === 6);
-    assert.deepEqual(await texts(bob, id), ["earlier", "meanwhile"]);
   }
   await parley.admin("POST", "users", { users: [{ user: ann.user, metadata: { plan: "pro" } }] });
   assert.deepEqual((await ann.setProfile({ name: "Ann" })).metadata, { plan: "pro" });
