@@ -117,7 +117,7 @@ func (x *Index) catchUp(ctx context.Context) error {
 	defer x.idle.Reset(idleMax)
 	for complete := false; !complete; {
 		if x.state == nil { // the watch starts first, so that it reports whatever the scan misses
-			x.state = &state{table: table{slots: map[parley.ConversationID]uint32{}}, watch: rules.WatchActivity(x.machine, changedMax)}
+			x.state = &state{watch: rules.WatchActivity(x.machine, changedMax)}
 		}
 		if err := x.scan(ctx); err != nil {
 			return err
@@ -147,11 +147,16 @@ func (x *Index) scan(ctx context.Context) error {
 			return err
 		}
 		for i, p := range found {
-			if err := x.put(p.Conversation, rows[i]); err != nil {
-				return err
+			if !rules.HoldsCopies(p.Conversation) {
+				x.load(p.Conversation, rows[i])
 			}
 		}
-		x.next, x.scanned = next, next == nil
+		if err := x.checkSize(); err != nil {
+			return err
+		}
+		if x.next, x.scanned = next, next == nil; x.scanned {
+			x.finishLoad()
+		}
 	}
 	return nil
 }
@@ -170,22 +175,21 @@ func (x *Index) refresh(ctx context.Context) error {
 			return err
 		}
 		for i, r := range some {
-			if err := x.put(r.id, rows[i]); err != nil {
-				return err
+			if delete(x.stale, r.id); !rules.HoldsCopies(r.id) {
+				x.set(r.id, rows[i])
 			}
-			delete(x.stale, r.id)
+		}
+		if err := x.checkSize(); err != nil {
+			return err
 		}
 	}
 	x.stale = nil
 	return nil
 }
 
-// put updates the table, and drops the index if it exceeds its limit.
-func (x *Index) put(id parley.ConversationID, f *facts) error {
-	if rules.HoldsCopies(id) {
-		return nil
-	}
-	if x.set(id, f); x.bytes() <= x.memory {
+// checkSize drops the index if it exceeds its limit.
+func (x *Index) checkSize() error {
+	if x.bytes() <= x.memory {
 		return nil
 	}
 	x.drop()

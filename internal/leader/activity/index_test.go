@@ -227,14 +227,20 @@ func TestMemoryLimit(t *testing.T) {
 // The table alone is large enough for chunks to split and merge, and for walks to run out of steps.
 func TestTableWalks(t *testing.T) {
 	t.Parallel()
-	rng, tb := seeded(t), table{slots: map[parley.ConversationID]uint32{}}
+	rng, tb := seeded(t), table{}
 	users := make([]parley.UserID, membersMax+1)
 	for i := range users {
 		users[i] = parley.UserID{1, byte(i), byte(i >> 8)}
 	}
 	held := map[parley.ConversationID]*facts{}
+	for i := range 1000 {
+		id := parley.ConversationID{byte(i), byte(i >> 8)}
+		held[id] = &facts{active: int64(1 + rng.IntN(50)), members: []parley.UserID{users[0], users[3+rng.IntN(2)]}}
+		tb.load(id, held[id])
+	}
+	tb.finishLoad()
 	for step := range 20_000 {
-		id := parley.ConversationID{byte(rng.IntN(256)), byte(rng.IntN(8))}
+		id := parley.ConversationID{byte(rng.IntN(200)), byte(rng.IntN(8))}
 		held[id] = &facts{active: int64(1 + step/7), members: []parley.UserID{users[rng.IntN(3)], users[3+rng.IntN(3)]}}
 		if n := rng.IntN(100); n == 0 {
 			held[id].members = users

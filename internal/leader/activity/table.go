@@ -40,7 +40,39 @@ const (
 	postingBytes = 28
 )
 
-func (t *table) bytes() int { return len(t.slots)*entryBytes + t.postings*postingBytes }
+func (t *table) bytes() int { return (len(t.entries)-len(t.free))*entryBytes + t.postings*postingBytes }
+
+func entryOf(id parley.ConversationID, f *facts) entry {
+	return entry{Place{f.active, id}, f.sender, f.tenant, f.terms()}
+}
+
+// load adds a conversation to a new table, which cannot be used until finishLoad.
+func (t *table) load(id parley.ConversationID, f *facts) {
+	e := entryOf(id, f)
+	t.entries, t.postings = append(t.entries, e), t.postings+len(e.terms)
+}
+
+// finishLoad makes the postings by sorting, which is several times faster than inserting them.
+func (t *table) finishLoad() {
+	slices.SortFunc(t.entries, func(a, b entry) int { return a.compare(&b.Place) })
+	t.slots = make(map[parley.ConversationID]uint32, len(t.entries))
+	keys := make([]uint64, 0, t.postings)
+	for slot := range t.entries {
+		e := &t.entries[slot]
+		t.slots[e.Conversation] = uint32(slot)
+		for _, k := range e.terms {
+			keys = append(keys, uint64(k)<<32|uint64(slot))
+		}
+	}
+	slices.Sort(keys)
+	for some := range slices.Chunk(keys, chunkMax/2) {
+		c := make([]posting, len(some))
+		for i, key := range some {
+			c[i] = posting{t.entries[uint32(key)].Active, term(key >> 32), uint32(key)}
+		}
+		t.chunks = append(t.chunks, c)
+	}
+}
 
 // search returns the position of the first posting that is at or above a term and place. It can be
 // the end of a chunk. The table must not be empty.
@@ -110,7 +142,7 @@ func (t *table) set(id parley.ConversationID, f *facts) {
 	} else {
 		t.entries = append(t.entries, entry{})
 	}
-	t.slots[id], t.entries[slot] = slot, entry{Place{f.active, id}, f.sender, f.tenant, f.terms()}
+	t.slots[id], t.entries[slot] = slot, entryOf(id, f)
 	for _, k := range t.entries[slot].terms {
 		t.insert(k, slot)
 	}
