@@ -26,7 +26,6 @@ type store struct {
 	index   *Index
 	users   []parley.Identity
 	groups  []*group
-	streams parley.StreamID
 }
 
 type group struct {
@@ -34,6 +33,7 @@ type group struct {
 	members []parley.UserID
 	values  []string
 	sender  parley.UserID
+	sent    map[parley.UserID]parley.Number
 }
 
 func newStore(t *testing.T) *store {
@@ -73,13 +73,13 @@ func (s *store) close() {
 func (s *store) create(owner parley.Identity, metadata string, values ...string) *group {
 	id, err := chat.Create(s.t.Context(), s.service, owner, chat.Creation{Kind: parley.Group, Metadata: metadata})
 	s.check(err)
-	s.groups = append(s.groups, &group{id: id, members: []parley.UserID{owner.User}, values: values})
+	s.groups = append(s.groups, &group{id: id, members: []parley.UserID{owner.User}, values: values, sent: map[parley.UserID]parley.Number{}})
 	return s.groups[len(s.groups)-1]
 }
 
 func (s *store) send(g *group, from parley.Identity) {
-	s.streams++
-	_, err := s.service.Send(s.t.Context(), from, parley.Draft{Conversation: g.id, Stream: s.streams, Number: 1, Kind: parley.KindText, Body: []byte("hello")})
+	g.sent[from.User]++
+	_, err := s.service.Send(s.t.Context(), from, parley.Draft{Conversation: g.id, Stream: 1, Number: g.sent[from.User], Kind: parley.KindText, Body: []byte("hello")})
 	s.check(err)
 	g.sender = from.User
 }
