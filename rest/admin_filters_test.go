@@ -159,7 +159,7 @@ func BenchmarkFilteredList(b *testing.B) {
 			}
 			b.Run("build", func(b *testing.B) {
 				for b.Loop() {
-					rules.WatchActivity(chat.MachineOf(s), 0).Stop() // the index notices, and starts again
+					rules.OnActivity(chat.MachineOf(s)).Store(nil) // the index notices, and starts again
 					list(b, "order=activity")
 				}
 			})

@@ -17,7 +17,7 @@ type Machine struct {
 	hiders  UserFilter
 	renamed nameChanges
 	// activity is nil unless the backend lists conversations by activity.
-	activity atomic.Pointer[Activity]
+	activity atomic.Pointer[ActivityFunc]
 	// bodyMax is the Service's option. Apply must not obey it; it is here so
 	// that a test can prove that it would be noticed.
 	bodyMax int
@@ -302,8 +302,8 @@ const (
 func (m *Machine) changed(tx *engine.Tx, id parley.ConversationID, row Conversation) {
 	row.setVersion(row.Version() + 1)
 	row.setChanged(tx.Time())
-	if a := m.activity.Load(); a != nil && row.Active() == tx.Time() {
-		a.Note(row.Tenant(), id)
+	if note := m.activity.Load(); note != nil && row.Active() == tx.Time() {
+		(*note)(row.Tenant(), id)
 	}
 	hour := uint32(tx.Time() / HourMicros)
 	if row.hour() == hour {

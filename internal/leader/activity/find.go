@@ -36,7 +36,7 @@ func (x *Index) Find(ctx context.Context, q *Query) (page Page, err error) {
 			page.Next = w.at
 			break
 		}
-		places, watch, err := x.proposed(ctx, &w, q.Limit+1-len(page.Found)+rejected)
+		places, changes, err := x.proposed(ctx, &w, q.Limit+1-len(page.Found)+rejected)
 		if err != nil {
 			return Page{}, err
 		}
@@ -51,7 +51,7 @@ func (x *Index) Find(ctx context.Context, q *Query) (page Page, err error) {
 		for i, f := range rows {
 			switch {
 			case f == nil: // deleted; the next query removes it from the table
-				watch.Note(q.Tenant, places[i].Conversation)
+				changes.add(q.Tenant, places[i].Conversation)
 				rejected++
 			case !q.matches(f):
 				rejected++
@@ -67,7 +67,7 @@ func (x *Index) Find(ctx context.Context, q *Query) (page Page, err error) {
 }
 
 // proposed continues a walk. The rows are read without the lock, so that queries wait for the disk together.
-func (x *Index) proposed(ctx context.Context, w *walk, n int) ([]Place, *rules.Activity, error) {
+func (x *Index) proposed(ctx context.Context, w *walk, n int) ([]Place, *watch, error) {
 	if err := x.lock(ctx); err != nil {
 		return nil, nil, err
 	}

@@ -41,7 +41,7 @@ type Index struct {
 // state is nil until the first query, and after the index was dropped.
 type state struct {
 	table
-	watch   *rules.Activity
+	watch   *watch
 	scanned bool
 	next    *engine.Position                          // where the build continues
 	stale   map[parley.ConversationID]parley.TenantID // taken from watch, and not read yet
@@ -76,7 +76,7 @@ func (x *Index) unlock() { <-x.turn }
 
 func (x *Index) drop() {
 	if x.state != nil {
-		x.watch.Stop()
+		x.watch.stop()
 		x.state = nil
 	}
 }
@@ -117,7 +117,7 @@ func (x *Index) catchUp(ctx context.Context) error {
 	defer x.idle.Reset(idleMax)
 	for complete := false; !complete; {
 		if x.state == nil { // the watch starts first, so that it reports whatever the scan misses
-			x.state = &state{watch: rules.WatchActivity(x.machine, changedMax)}
+			x.state = &state{watch: startWatch(x.machine, changedMax)}
 		}
 		if err := x.scan(ctx); err != nil {
 			return err
@@ -125,7 +125,7 @@ func (x *Index) catchUp(ctx context.Context) error {
 		if err := x.refresh(ctx); err != nil { // what an earlier query has left
 			return err
 		}
-		if x.stale, complete = x.watch.Take(); !complete {
+		if x.stale, complete = x.watch.take(); !complete {
 			x.drop()
 		}
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/internal/rules"
 )
 
 // store is a service with an index, and a plain record of its groups.
@@ -201,7 +200,7 @@ func TestConversationWithTooManyValuesIsFound(t *testing.T) {
 func TestChangesBeyondTheLimitRebuild(t *testing.T) {
 	s := newStore(t)
 	s.compare(Query{Limit: 10})
-	s.index.watch = rules.WatchActivity(chat.MachineOf(s.service), 1)
+	s.index.watch = startWatch(chat.MachineOf(s.service), 1)
 	for range 4 {
 		s.create(s.users[0], "")
 	}
