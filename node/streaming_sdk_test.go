@@ -122,6 +122,17 @@ func TestLeaderIsKilledInTheMiddleOfAReply(t *testing.T) {
 	})
 }
 
+func TestShardsSplitInTheMiddleOfAReply(t *testing.T) {
+	testenv.SkipSlow(t)
+	t.Parallel()
+	w := startShards(t, 1, 2, func(_ int, c *ReplicaConfig) { c.Cluster.StreamTimeout = time.Hour })
+	streamThrough(t, w.nodes[0], func() {
+		w.split(2)
+		w.split(6)
+		w.awaitShards(4)
+	})
+}
+
 func TestReplyIsSentWholeIfTheServerCannotStream(t *testing.T) {
 	t.Parallel()
 	n := start(t, t.TempDir(), func(c *Config) { c.Chat.Rules = 4 })
