@@ -29,10 +29,11 @@ const (
 const (
 	// cpuShare says that searches get one in this many CPU cycles when they compete.
 	cpuShare = 8
-	// sliceMax limits the time that one slice is charged. The rest was spent waiting for a disk or a CPU.
-	sliceMax = time.Millisecond
-	// byteMax raises that limit for each byte by which a large message has prolonged the slice.
-	byteMax = 200 * time.Nanosecond
+	// sliceMax limits the time that one slice is charged. Waiting for a disk or a CPU counts, so
+	// that searches slow down when the node is short of either.
+	sliceMax = 10 * time.Millisecond
+	// lateFree is how late a timer may fire on an idle machine. More is time spent waiting for a CPU.
+	lateFree = 2 * time.Millisecond
 	// busyFor is how long after a write the store counts as busy.
 	busyFor = 100 * time.Millisecond
 )
@@ -97,8 +98,9 @@ func (l *limiter) charge(worked time.Duration, now time.Time, busy bool) time.Du
 type pace struct {
 	limiter *limiter
 	service *chat.Service
-	began   time.Time // the current slice
-	work    int       // in it
+	began   time.Time     // the current slice
+	work    int           // in it
+	late    time.Duration // how long it had to wait for a CPU
 }
 
 func (l *limiter) pace(s *chat.Service) pace { return pace{limiter: l, service: s, began: time.Now()} }
@@ -113,8 +115,9 @@ func (p *pace) worked(ctx context.Context, work int) {
 func (p *pace) rest(ctx context.Context) {
 	now := time.Now()
 	busy := now.Sub(time.UnixMicro(p.service.Engine().Floor())) < busyFor
-	worked := min(now.Sub(p.began), sliceMax+byteMax*time.Duration(max(p.work-sliceWork, 0)))
-	if d := p.limiter.charge(worked, now, busy); d > 0 {
+	worked := min(now.Sub(p.began)+p.late, sliceMax)
+	d := p.limiter.charge(worked, now, busy)
+	if d > 0 {
 		select {
 		case <-time.After(d):
 		case <-ctx.Done():
@@ -123,4 +126,5 @@ func (p *pace) rest(ctx context.Context) {
 		runtime.Gosched()
 	}
 	p.began, p.work = time.Now(), 0
+	p.late = max(p.began.Sub(now)-max(d, 0)-lateFree, 0)
 }
