@@ -374,7 +374,7 @@ func (d *device) sync() error {
 // the device does not hold yet.
 func (d *device) state(s *wire.State, synced bool) error {
 	h := d.shows[string(s.Conversation)]
-	if h != nil && s.Version < h.state.Version {
+	if h != nil && s.Version < h.state.Version && (!s.Deleted || s.Version > 0) {
 		return nil
 	}
 	if s.Left {

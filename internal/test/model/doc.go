@@ -11,6 +11,8 @@
 // is quiet, what each device has come to show by its pushes (device_test.go), and what a new
 // device is told, must be what the model shows.
 //
+// At the end the backend deletes groups and channels (deletion_test.go).
+//
 // Each search must equal a plain filter over the user's history (search_test.go).
 //
 // The backend manages conversations (backend_test.go) and erases users, also while they send

@@ -66,10 +66,13 @@ func (p *play) run() error {
 			return fmt.Errorf("step %d: %w", n, err)
 		}
 	}
-	if err := p.check(true); err != nil || !p.splits {
+	if err := p.check(true); err != nil {
 		return err
 	}
-	return p.searchAcrossSplits()
+	if p.splits {
+		return p.searchAcrossSplits()
+	}
+	return p.deleteSome()
 }
 
 // steps are in a world.
