@@ -1,4 +1,4 @@
-package verify
+package verify_test
 
 import (
 	"errors"
