@@ -59,6 +59,14 @@ func TestListTickets(t *testing.T) {
 	}
 	ann.must("DELETE "+first.path("members", "ann"), nil)
 	equal(t, "after leaving", b.filtered("member=ann"), []string{"third"})
+	b.must("DELETE "+third.admin(), nil)
+	equal(t, "after a deletion", b.filtered("metadata=status:open"), []string{"first", "second"})
+	direct := bob.direct(agent)
+	equal(t, "direct conversations", len(b.filtered("kind=direct")), 1)
+	b.must("DELETE "+direct.admin(), nil)
+	equal(t, "after its deletion", len(b.filtered("kind=direct")), 0)
+	bob.direct(agent)
+	equal(t, "after it has begun again", len(b.filtered("kind=direct&member=bob")), 1)
 
 	for query, word := range map[string]string{
 		"status=open": `"status"`, "member=": "empty", "kind=group&kind=direct": "one value", "metadata=open": "key:value",
