@@ -245,7 +245,11 @@ func (r *Resolver) messages(ctx context.Context, run []int32, bodies *bodyBuffer
 	if err != nil || r.fromAhead(run, o) {
 		return err
 	}
-	for m, err := range engine.OutboxOf(r.Service.engine).Messages(ctx, wal.LSN(last.Position), first.Partition, first.Conversation, want) {
+	stored := engine.OutboxOf(r.Service.engine).Messages(ctx, wal.LSN(last.Position), first.Partition, first.Conversation, want)
+	if rules.IsStreamed(last) { // its placeholder may be in an earlier segment than its event
+		stored = r.Service.engine.Read(ctx, first.Partition, first.Conversation, want)
+	}
+	for m, err := range stored {
 		if err != nil {
 			return err
 		}

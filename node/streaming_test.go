@@ -302,7 +302,7 @@ func TestHookChecksTheFinalTextOfAReply(t *testing.T) {
 			bob.wantParts("0:bad start")
 		}
 		bob.wantParts()
-		m.saw()
+		m.saw("")
 		ann.gets(r.finish("good end"), parley.OK)
 		ann.gets(r.finish("good end"), parley.OK)
 		if call := m.saw("good end")[0]; call.Type != "parley.hook.send.v1" {
@@ -313,7 +313,7 @@ func TestHookChecksTheFinalTextOfAReply(t *testing.T) {
 		r = ann.startReply(room, 2)
 		ann.gets(r.add(0, "bad"), parley.OK)
 		ann.gets(r.finish("bad end"), parley.Rejected)
-		m.saw("bad end")
+		m.saw("", "bad end")
 		bob.wantEnded(r, "")
 
 		bob.told = nil
@@ -321,7 +321,35 @@ func TestHookChecksTheFinalTextOfAReply(t *testing.T) {
 		askHTTP(t, m.Node, key, path+"/append", `{"offset":0,"text":"bad, but trusted"}`)
 		bob.wantParts("0:bad, but trusted")
 		askHTTP(t, m.Node, key, path+"/finish", `{"text":"bad, but trusted"}`)
-		m.saw()
+		m.saw("")
+
+		m.setDown(true) // so it allows nothing
+		if got := ann.ask(ann.placeholder(room, 4)); got.Error == nil {
+			t.Errorf("a placeholder was stored without the hook's consent: %v", got)
+		}
+	}
+}
+
+func TestEventOfAReplyThatSpansTwoSegments(t *testing.T) {
+	t.Parallel()
+	n := start(t, t.TempDir(), func(c *Config) { c.Events.Feed, c.Cluster.StreamTimeout = true, time.Hour })
+	flush := func() {
+		if err := n.service.Engine().Checkpoint(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ann, _ := connect(t, n, "ann", wire.Binary), connect(t, n, "bob", wire.Binary)
+	r := ann.startReply(ann.direct("bob"), 1)
+	flush()
+	ann.gets(r.finish("the answer"), parley.OK)
+	flush()
+	key, err := auth.CreateAPIKey(n.config.Data, "test", 0, auth.Scopes...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	feed := askHTTP(t, n, key, "GET /admin/events?types=message.*", "")
+	if !strings.Contains(string(feed), "the answer") {
+		t.Errorf("the event lacks the final text: %s", feed)
 	}
 }
 

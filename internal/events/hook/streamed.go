@@ -12,9 +12,6 @@ import (
 // It is true for a nil gate.
 func (g *Gate) ShowsUnchecked() bool { return g == nil || g.endpoint.opts.LiveText }
 
-// showsNothing reports whether a draft is a placeholder that can wait for its text to be checked.
-func showsNothing(d *parley.Draft) bool { return d.Streaming && d.Metadata == "" && len(d.Media) == 0 }
-
 // Finish checks a streamed reply as a new message with its final text, and stores it if it is allowed.
 func (t *Turn) Finish(ctx context.Context, seq parley.Seq, text []byte) error {
 	replies := chat.Streamed{Service: t.gate.service}

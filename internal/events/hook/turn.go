@@ -138,9 +138,6 @@ func (t *Turn) message(seq parley.Seq, kind parley.Kind, body []byte) message {
 }
 
 func (t *Turn) askSend(ctx context.Context, d *parley.Draft, identity []byte) error {
-	if showsNothing(d) {
-		return nil
-	}
 	if err := t.load(ctx, d.Mentions...); err != nil {
 		return err
 	}
