@@ -112,7 +112,7 @@ var layers = map[string][]string{
 	"internal/leader":            {"internal/leader/search", "chat", "internal/events/hook", "internal/leader/attach", "internal/leader/badge", "internal/leader/deliver", "internal/leader/encryption", "internal/leader/expiry", "internal/leader/lastseen", "internal/leader/people", "internal/leader/purge", "internal/leader/request", "internal/leader/send", "internal/leader/status", "internal/leader/watch", "internal/leader/work", "wire", "internal/leader/streaming"},
 	"internal/leader/activity":   {"engine", "internal/rules"},
 	"internal/leader/streaming":  {"chat", "internal/events/hook", "internal/leader/watch", "internal/leader/work", "wire"},
-	"internal/leader/attach":     {"chat", "internal/leader/convert", "internal/leader/work", "internal/cluster/shard", "internal/userfile", "media", "wire"},
+	"internal/leader/attach":     {"chat", "engine", "internal/rules", "internal/leader/convert", "internal/leader/work", "internal/cluster/shard", "internal/userfile", "media", "wire"},
 	"internal/leader/badge":      {"chat", "wire"},
 	"internal/leader/convert":    {"internal/leader/usecase", "chat", "wire"},
 	"internal/leader/deliver":    {"internal/cluster/registry", "chat", "internal/leader/convert", "internal/leader/watch", "internal/leader/work", "internal/cluster/shard", "wire"},

@@ -4,7 +4,9 @@ import (
 	"context"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/rules"
 	"github.com/parleychat/parley/media"
 )
 
@@ -18,10 +20,28 @@ func (f *Files) EraseDeleted(ctx context.Context, in map[parley.ConversationID]p
 		f.Release(files)
 		return nil
 	}
-	err := store.EraseDeleted(ctx, in, files, f.Referenced)
+	shown := f.Referenced
+	if files == nil {
+		shown = f.referencedOrRestarted
+	}
+	err := store.EraseDeleted(ctx, in, files, shown)
 	if err == nil || work.Transient(err) || ctx.Err() != nil {
 		return err
 	}
 	f.logger.Warn("cannot delete an attachment of a deleted conversation", "err", err)
 	return nil
+}
+
+// referencedOrRestarted is Referenced, but also keeps the files of a direct conversation that has
+// started again since the purge looked at it: an unsent upload may then be for a new message.
+func (f *Files) referencedOrRestarted(ctx context.Context, r *media.Record) (bool, error) {
+	e, cleared := f.service.Engine(), false
+	err := e.Look(ctx, e.Partition(r.Tenant, r.Conversation), r.Conversation, func(_ *engine.View, at *engine.Conversation) {
+		row, ok := rules.StoredRow(at, r.Tenant)
+		cleared = ok && row.Cleared()
+	})
+	if err != nil || !cleared {
+		return true, err
+	}
+	return f.Referenced(ctx, r)
 }
