@@ -51,6 +51,7 @@ func (in *listAllInput) check() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		switch list, known := listParameters[name]; {
+		case strings.HasPrefix(name, "_"): // a cache buster
 		case !known:
 			return fmt.Errorf("%w: unknown query parameter %.64q; the known ones are %s",
 				parley.BadRequest, name, strings.Join(slices.Sorted(maps.Keys(listParameters)), ", "))

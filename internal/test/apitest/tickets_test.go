@@ -48,6 +48,7 @@ func TestListTickets(t *testing.T) {
 		"order=activity":                        {"third", "second", "first", "news"},
 		"kind=channel":                          {"news"},
 		"kind=direct":                           nil,
+		"kind=channel&_=1&_t=":                  {"news"},
 		"member=ann":                            {"third", "first"},
 		"member=bob&member=cem":                 {"second"},
 		"metadata=status:closed":                nil,
