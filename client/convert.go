@@ -180,7 +180,7 @@ func memberOf(w *wire.Member) Member {
 func (c *Conversation) clone() Conversation {
 	d := *c
 	d.Held, d.Members, d.Doubt = slices.Clone(c.Held), slices.Clone(c.Members), slices.Clone(c.Doubt)
-	d.Hidden, d.Lacking = slices.Clone(c.Hidden), slices.Clone(c.Lacking)
+	d.Hidden, d.Lacking, d.Withheld = slices.Clone(c.Hidden), slices.Clone(c.Lacking), slices.Clone(c.Withheld)
 	return d
 }
 

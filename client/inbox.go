@@ -139,6 +139,9 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 	if m.Event != nil && m.Event.Type == parley.EventEncrypted && v.EncryptedSince == 0 {
 		c.encryptedAt(v, m.Seq)
 	}
+	if joins(&m, c.meta.User) {
+		v.joined(m.Seq)
+	}
 	c.wrote(v, &m)
 	if m.At.After(v.Changed) {
 		v.Changed = m.At

@@ -130,18 +130,23 @@ func (c *Client) pulled(v *conversation, m *wire.ServerMessage, doubt parley.Seq
 // takePage adds a page to what a conversation holds, whoever asked for it.
 // c.mu is held.
 func (c *Client) takePage(v *conversation, page *wire.Page) {
+	var withheld []parley.SeqRange
 	for _, it := range page.Items {
 		switch {
 		case it.Message != nil && it.Message.Seq >= page.From && it.Message.Seq <= page.To:
 			c.take(v, messageOf(v.ID, it.Message), it.Message.Ordinal)
 		case it.Withheld != nil:
 			r := parley.SeqRange{From: max(parley.Seq(it.Withheld.From), 1), To: min(parley.Seq(it.Withheld.To), parley.Seq(page.To))}
+			if it.Withheld.Reason == wire.Withheld_NOT_YOURS {
+				withheld = append(withheld, ranges(v.Held).missing(r)...)
+			}
 			v.hold(r)
 			if it.Withheld.Reason != wire.Withheld_NOT_YOURS {
 				c.hide(v, r)
 			}
 		}
 	}
+	v.withhold(withheld, parley.Seq(page.Last)) // last, so that a join in this page leaves them held
 	v.Last = max(v.Last, parley.Seq(page.Last))
 	c.grown(v)
 }

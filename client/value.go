@@ -129,6 +129,11 @@ type Conversation struct {
 	Held []parley.SeqRange
 	Tail parley.Seq
 
+	// Withheld is the part of Held that the user could not read when the conversation's last sequence
+	// was WithheldAt or later. It leaves Held if they join after that, because they may get the history.
+	Withheld   []parley.SeqRange `json:",omitempty"`
+	WithheldAt parley.Seq        `json:",omitempty"`
+
 	// Marks are the user's own watermarks. Those that the server has confirmed
 	// may be lower while the device is offline.
 	Marks     parley.Watermarks

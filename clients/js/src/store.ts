@@ -146,6 +146,9 @@ export interface ConversationRecord {
   known: number;
   hidden: Span[];
 
+  /** The part of `held` that the user could not read when the last sequence was `at` or later. */
+  withheld?: { readonly spans: readonly Span[]; readonly at: number } | undefined;
+
   /** Of the newest state, and of the store that it came from. `doubt` was held of an
    * earlier incarnation and is not compared yet. */
   version: number;

@@ -1,6 +1,6 @@
 import type { Message } from "../api.js";
 import * as ranges from "../ranges.js";
-import type { ConversationRecord, MemberRecord, MessageRecord, TallyRecord } from "../store.js";
+import type { ConversationRecord, MemberRecord, MessageRecord, Span, TallyRecord } from "../store.js";
 import type { ConversationData } from "../views.js";
 import { toHex } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
@@ -115,6 +115,22 @@ export class Conv {
   hold(from: number, to: number): void {
     this.r.held = ranges.add(this.r.held, from, to);
     if (to >= from) this.r.last = Math.max(this.r.last, to);
+  }
+
+  /** Records a range that the user cannot read. `last` is that of its page. */
+  withhold(span: Span, last: number): void {
+    const { withheld } = this.r;
+    this.r.withheld = { spans: ranges.add(withheld?.spans ?? [], ...span), at: Math.min(withheld?.at ?? last, last) };
+  }
+
+  /** Turns what was withheld before the user joined at `seq` into holes, because they may have been
+   * given the history. Encrypted messages stay withheld: the user never gets their keys. */
+  joined(seq: number): void {
+    const { r } = this;
+    if (!r.withheld || seq <= r.withheld.at) return;
+    const again = ranges.within(r.withheld.spans, 1, r.encryptedSince || seq);
+    r.held = r.held.flatMap((span) => ranges.missing(again, ...span));
+    r.withheld = undefined;
   }
 
   /** Moves the tail over what is held. */

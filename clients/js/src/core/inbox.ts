@@ -1,7 +1,7 @@
 import * as wire from "../wire/schema.js";
 import { isDirect } from "../ids.js";
 import * as ranges from "../ranges.js";
-import type { MessageRecord } from "../store.js";
+import type { MessageRecord, Span } from "../store.js";
 import { isRetry } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import { backoff, now } from "./clock.js";
@@ -90,6 +90,8 @@ export class Inbox {
     if (m.event?.type === wire.EVENT_ENCRYPTED) v.r.encryptedSince ||= m.seq;
     v.hold(m.seq, m.seq);
     if (ranges.run(v.r.hidden, m.seq)) return; // it was taken away before it came
+    const { user } = this.#core.meta;
+    if (m.event?.type === wire.EVENT_ADDED ? m.event.users.includes(user) : m.event?.type === wire.EVENT_JOINED && m.from === user) v.joined(m.seq);
     v.asOf(asOf);
     v.count(m.seq, this.tallyOf(m, ordinal));
     v.remember(m);
@@ -127,14 +129,18 @@ export class Inbox {
   /** Adds a page to what a conversation holds, whoever asked for it. What was changed is laid
    * over it, up to the version of which was heard when it was asked for, or a newer one. */
   takePage(v: Conv, page: wire.Page, asOf: number): void {
+    const unreadable: Span[] = [];
     for (const { message, withheld } of page.items) {
       if (message !== undefined && message.seq >= page.from && message.seq <= page.to) {
         this.take(v, messageOf(v.r.id, message), message.ordinal, asOf);
       } else if (withheld !== undefined) {
-        if (withheld.reason === wire.HIDDEN || withheld.reason === wire.EXPIRED) this.#core.amender.hide(v, Math.max(withheld.from, 1), Math.min(withheld.to, page.to));
-        v.hold(Math.max(withheld.from, 1), Math.min(withheld.to, page.to));
+        const [from, to] = [Math.max(withheld.from, 1), Math.min(withheld.to, page.to)];
+        if (withheld.reason === wire.HIDDEN || withheld.reason === wire.EXPIRED) this.#core.amender.hide(v, from, to);
+        else unreadable.push(...ranges.missing(v.r.held, from, to));
+        v.hold(from, to);
       }
     }
+    for (const span of unreadable) v.withhold(span, page.last); // last, so that a join in this page leaves them held
     v.r.last = Math.max(v.r.last, page.last);
     this.grown(v);
   }
