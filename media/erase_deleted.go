@@ -5,42 +5,55 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/tiering/object"
 )
 
 // EraseDeleted deletes files of deleted conversations that no newer message refers to, without the
-// grace periods of Release and Sweep. With nil for files it looks for their unsent uploads, and reads
-// the record of every file that still awaits a sweep. It returns the first error.
+// grace periods of Release and Sweep. It returns the first error.
+//
+// With nil for files it finds their unsent uploads and what an earlier call could not delete, by
+// reading the record of every file that awaits a sweep. It then returns parley.Unavailable if the
+// object store does not answer.
 func (f *Folder) EraseDeleted(ctx context.Context, in map[parley.ConversationID]parley.TenantID, files []parley.MediaID, shown Shown) (first error) {
-	if files == nil && len(in) > 0 {
+	search := files == nil
+	if search && len(in) > 0 {
 		files, first = f.unswept()
 	}
 	for _, id := range files {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		r, err := f.Find(id)
-		if err == nil {
+		r, err := f.load(id) // Find would miss a file whose deletion was interrupted
+		if err == nil && r.deleted && search { // a cluster's record no longer names its conversation then
+			err = f.delete(ctx, id)
+		} else if err == nil {
 			if tenant, deleted := in[r.Conversation]; deleted && tenant == r.Tenant {
-				err = f.eraseUnshown(ctx, r, shown)
+				err = f.eraseUnshown(ctx, r, shown, search)
 			}
 		}
-		if err != nil && !errors.Is(err, parley.NoMedia) {
+		switch {
+		case errors.Is(err, fs.ErrNotExist) || errors.Is(err, errForeign):
+		case search && errors.Is(err, object.ErrUnavailable):
+			return fmt.Errorf("%w: media: erase attachment %v: %w", parley.Unavailable, id, err)
+		case err != nil:
 			first = cmp.Or(first, fmt.Errorf("media: erase attachment %v: %w", id, err))
 		}
 	}
-	return first
+	return cmp.Or(f.meta.confirm(), first)
 }
 
-func (f *Folder) eraseUnshown(ctx context.Context, r *Record, shown Shown) error {
+// eraseUnshown waits only briefly for the object store, unless it is patient.
+func (f *Folder) eraseUnshown(ctx context.Context, r *Record, shown Shown, patient bool) error {
 	switch is, err := shown(ctx, r); {
 	case err != nil:
 		return errors.Join(err, f.unsettle(dayOf(r.Media)))
 	case is:
 		return nil
-	case r.away:
+	case r.away && !patient:
 		return f.releaseAway(ctx, r)
 	}
 	_, err := f.remove(ctx, r)
