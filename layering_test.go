@@ -200,7 +200,7 @@ var testLayers = map[string][]string{
 	"internal/events/notify": {"internal/mlswire/mlstest"},
 	"internal/mlswire":       {"internal/mlswire/mlstest"},
 	"internal/rules":         {"internal/mlswire/mlstest"},
-	"client/e2ee":            {"node", "chat", "auth", "backup", "tiering/object", "internal/mlswire/mlstest"},
+	"client/e2ee":            {"node", "chat", "auth", "backup", "verify", "tiering/object", "internal/mlswire/mlstest"},
 	"internal/test/e2eetest": {"client", "client/e2ee", "wire", "internal/child", "internal/mls", "internal/events/push/pushtest", "internal/s3test"},
 
 	"internal/cluster/replica":  {"chat"},

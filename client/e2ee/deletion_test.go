@@ -3,11 +3,15 @@ package e2ee
 import (
 	"net/http"
 	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/node"
+	"github.com/parleychat/parley/verify"
 )
 
 func (w *world) deleteConversation(key string, id parley.ConversationID) {
@@ -16,7 +20,7 @@ func (w *world) deleteConversation(key string, id parley.ConversationID) {
 }
 
 func TestDeletedConversation(t *testing.T) {
-	w := newWorld(t)
+	w := newWorld(t, func(c *node.Config) { c.Chat.Engine.EraseWithin = 500 * time.Millisecond })
 	keys, err := node.OpenAPIKeyClient(w.ctx, w.config.Data)
 	check(t, err)
 	key, err := keys.Create(w.ctx, "test", 0, auth.Scopes...)
@@ -24,9 +28,10 @@ func TestDeletedConversation(t *testing.T) {
 	ann, bob, away := w.device("ann"), w.device("bob"), w.device("bob")
 	direct, group := ann.direct("bob"), ann.group("bob")
 	for _, id := range []parley.ConversationID{direct, group} {
-		ann.say(id, "old secret")
-		bob.reads(id, "old secret")
-		away.reads(id, "old secret")
+		seq := ann.say(id, "old secret")
+		check(t, ann.React(w.ctx, id, seq, "👍"))
+		bob.reads(id, "old secret 👍1")
+		away.reads(id, "old secret 👍1")
 	}
 	away.stop()
 	w.deleteConversation(key, direct)
@@ -43,4 +48,11 @@ func TestDeletedConversation(t *testing.T) {
 	ann.say(direct, "reply")
 	bob.reads(direct, "new", "reply")
 	away.reads(direct, "new", "reply")
+
+	eventually(t, func() string { return unless(w.node.Stats().Engine.Erasing == 0, "messages wait for their erasure") })
+	check(t, w.node.Close())
+	report, err := verify.Folder(vfs.Default, w.config.Data, nil)
+	if check(t, err); len(report.Flaws) > 0 {
+		t.Errorf("verify: %q", report.Flaws)
+	}
 }
