@@ -97,7 +97,7 @@ func (c *Client) sendPlaceholder(ctx context.Context, id parley.ConversationID, 
 			err = d.Err()
 		}
 	}
-	if errors.Is(err, parley.Encrypted) || errors.Is(err, parley.Unsupported) || errors.Is(err, parley.TooLarge) {
+	if errors.Is(err, parley.Encrypted) || errors.Is(err, parley.Unsupported) || errors.Is(err, parley.TooLarge) || errors.Is(err, parley.Rejected) {
 		return 0, nil
 	}
 	return d.Seq, err

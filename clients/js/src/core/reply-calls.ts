@@ -23,7 +23,7 @@ export class ReplyCalls extends GovernCalls {
     const error = failureOf(d.r);
     if (!error) return d.r.seq;
     outbox.discard(draft);
-    if (["encrypted", "unsupported", "too_large"].includes(error.code)) return 0;
+    if (["encrypted", "unsupported", "too_large", "rejected"].includes(error.code)) return 0;
     throw new ParleyError(error.code, error.message);
   }
 
