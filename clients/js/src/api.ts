@@ -2,7 +2,8 @@
 // gets, and the events that it hears. docs/CLIENT-JS.md says how to use them.
 import type { Encryption, EncryptionApi } from "./encryption-api.js";
 
-/** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case. */
+/** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case.
+ * Compare it with an ID from your backend by `sameId`, not `===`. */
 export type ConversationId = string;
 
 /** A user, named by the `sub` of his token. */
@@ -571,6 +572,8 @@ export interface Events {
 
 export type EventName = keyof Events;
 export type AnyEvent = Events[EventName];
+/** An event about one conversation, as `Client.subscribe` delivers it. */
+export type ConversationEvent = Extract<AnyEvent, { readonly id: ConversationId }>;
 
 /** What a WebSocket must be able to do: that of browsers, of Node 22, or of `ws`. */
 export interface WebSocketLike {
@@ -601,6 +604,8 @@ export interface Options {
   /** How this device is named to its user. Default: what can be told of the
    * browser and its system. */
   device?: { readonly name?: string; readonly platform?: string };
+  /** The token claim that holds the user ID, if the server runs with `--subject-claim`. Default "sub". */
+  subjectClaim?: string;
   /** Makes another device of this one, which keeps the outbox. It is for a user who has
    * logged in again after `revoked`: the device that was shut out stays out. */
   newDevice?: boolean;
@@ -667,7 +672,8 @@ export interface ClientApi {
   /** What the device holds of a range, without asking the server. `to` is by default the
    * last, `from` 1; of more than 1,000 sequences it looks at the last. */
   messages(id: ConversationId, range?: Partial<Range>): Promise<Held>;
-  /** A stretch of the conversation; what the device lacks of it is read from the server. */
+  /** Returns a page of messages, and fetches those that the device lacks. It can be called right after `open`.
+   * Rejects with "unknown" if the user is not a member, or if the device has never seen the conversation and is offline. */
   history(id: ConversationId, query?: HistoryQuery): Promise<Page>;
 
   // What changes messages resolves when the server has stored it; `amended` follows, here

@@ -1,5 +1,5 @@
 import type {
-  AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, ReplyWriter,
+  AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationEvent, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, ReplyWriter,
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
 } from "./api.js";
 import { Blobs } from "./blobs.js";
@@ -62,7 +62,7 @@ export class Client implements ClientApi {
   /** Opens what the device holds, and starts. It does not wait for a connection. */
   static async open(options: Options): Promise<Client> {
     const token = await fetchToken(options);
-    const owner = ownerOf(token);
+    const owner = ownerOf(token, options.subjectClaim);
     const core = coreOptions(options, reuse(token, options.token));
     const c = new Client();
     [c.#encryption, c.#store] = [options.encryption, options.store];
@@ -90,10 +90,10 @@ export class Client implements ClientApi {
 
   /** Closes all tabs' clients of the token's user, and deletes what this browser holds for him: for
    * logging out where `open` rejects, so that there is no client to `erase`. */
-  static async erase(options: Pick<Options, "url" | "token" | "encryption">): Promise<void> {
+  static async erase(options: Pick<Options, "url" | "token" | "encryption" | "subjectClaim">): Promise<void> {
     if (typeof options.encryption === "object") await (await providerOf(options.encryption)).erase(undefined);
     if (!canShare()) return; // then nothing is kept
-    const name = storeName(new URL(options.url ?? pageURL()).host, ownerOf(await fetchToken(options)));
+    const name = storeName(new URL(options.url ?? pageURL()).host, ownerOf(await fetchToken(options), options.subjectClaim));
     await Tabs.erase(name, new IndexedDBStore(name));
   }
 
@@ -169,7 +169,7 @@ export class Client implements ClientApi {
   }
 
   async history(id: ConversationId, query: HistoryQuery = {}): Promise<Page> {
-    return this.#link.call("history", plainId(id), { ...query });
+    return this.#link.call("history", checked(id), { ...query });
   }
 
   /**
@@ -274,7 +274,7 @@ export class Client implements ClientApi {
   }
 
   async markRead(id: ConversationId, seq = Infinity): Promise<void> {
-    return this.#link.call("markRead", plainId(id), seq);
+    return this.#link.call("markRead", checked(id), seq);
   }
 
   async mute(id: ConversationId, until: Date | null): Promise<void> {
@@ -441,6 +441,14 @@ export class Client implements ClientApi {
     return this.#emitter.on(name, listener);
   }
 
+  /**
+   * Calls the listener with every event of one conversation, and returns a function that unsubscribes.
+   * The ID may be the SDK's or the backend's UUID, and the conversation need not be loaded yet.
+   */
+  subscribe(id: ConversationId, listener: (event: ConversationEvent) => void): () => void {
+    return this.#emitter.subscribe(checked(id), listener);
+  }
+
   events(): AsyncIterableIterator<AnyEvent> {
     return this.#emitter.stream();
   }
@@ -489,7 +497,7 @@ function coreOptions(o: Options, token: Options["token"]): CoreOptions {
   const webSocket = o.webSocket ?? (globalThis as { WebSocket?: Options["webSocket"] }).WebSocket;
   if (webSocket === undefined) throw new ParleyError("bad_request", "the webSocket option is required");
   return {
-    url, token, webSocket, subprotocol: o.subprotocol ?? "proto",
+    url, token, subjectClaim: o.subjectClaim, webSocket, subprotocol: o.subprotocol ?? "proto",
     device: { name: atMost(o.device?.name ?? deviceName(), 64), platform: atMost(o.device?.platform ?? (globalThis.document ? "web" : "node"), 32) },
     newDevice: o.newDevice, encryption: o.encryption, messagesMax: Math.max(o.messagesMax ?? messagesMax, 1), catchUpMax: Math.max(o.catchUpMax ?? catchUpMax, 1),
   };

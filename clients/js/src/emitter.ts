@@ -1,4 +1,4 @@
-import type { AnyEvent, EventName, Events, Item } from "./api.js";
+import type { AnyEvent, ConversationEvent, ConversationId, EventName, Events, Item } from "./api.js";
 
 type Listener = (event: AnyEvent) => void;
 
@@ -7,17 +7,27 @@ const mergedMax = 1_000;
 
 /** Tells events to whoever listens. */
 export class Emitter {
-  readonly #listeners = new Map<EventName, Set<Listener>>();
+  /** By event name, or by conversation ID. */
+  readonly #listeners = new Map<string, Set<Listener>>();
   readonly #streams = new Set<Stream>();
   #queue: AnyEvent[] = [];
   #ended = false;
 
   on<N extends EventName>(name: N, listener: (event: Events[N]) => void): () => void {
-    const own: Listener = (e) => listener(e as Events[N]); // one that is added twice is called twice
-    let all = this.#listeners.get(name);
-    if (all === undefined) this.#listeners.set(name, (all = new Set()));
+    return this.#add(name, (e) => listener(e as Events[N])); // one that is added twice is called twice
+  }
+
+  subscribe(id: ConversationId, listener: (event: ConversationEvent) => void): () => void {
+    return this.#add(id, (e) => listener(e as ConversationEvent));
+  }
+
+  #add(key: string, own: Listener): () => void {
+    let all = this.#listeners.get(key);
+    if (all === undefined) this.#listeners.set(key, (all = new Set()));
     all.add(own);
-    return () => void all.delete(own);
+    return () => {
+      if (all.delete(own) && all.size === 0) this.#listeners.delete(key);
+    };
   }
 
   stream(): AsyncIterableIterator<AnyEvent> {
@@ -37,13 +47,18 @@ export class Emitter {
   #flush(): void {
     for (const e of this.#queue.splice(0)) {
       for (const s of this.#streams) s.put(e);
-      for (const listener of this.#listeners.get(e.type) ?? []) {
-        try {
-          listener(e);
-        } catch (error) {
-          // Another's fault must not be ours.
-          (globalThis.reportError ?? console.error)(error);
-        }
+      this.#call(e.type, e);
+      if ("id" in e) this.#call(e.id, e);
+    }
+  }
+
+  #call(key: string, e: AnyEvent): void {
+    for (const listener of this.#listeners.get(key) ?? []) {
+      try {
+        listener(e);
+      } catch (error) {
+        // Another's fault must not be ours.
+        (globalThis.reportError ?? console.error)(error);
       }
     }
   }

@@ -8,7 +8,7 @@ export type {
 } from "./store.js";
 export { amend, byMessage } from "./amend.js";
 export { ParleyError, StoreError } from "./errors.js";
-export { messageIdOf } from "./ids.js";
+export { messageIdOf, normalizeId, sameId, toUuid } from "./ids.js";
 export { matchRanges } from "./match.js";
 export { Client } from "./client.js";
 export { MemoryStore } from "./memory-store.js";

@@ -9,9 +9,9 @@ export interface Owner {
 
 /** Whom a token names. The server alone checks it; here it says which of the device's
  * stores is his, so that the app can draw before there is a connection. */
-export function ownerOf(token: string): Owner {
+export function ownerOf(token: string, claim = "sub"): Owner {
   try {
-    const { sub, tenant } = JSON.parse(textOf(fromBase64(token.split(".")[1]!))) as { sub?: unknown; tenant?: unknown };
+    const { [claim]: sub, tenant } = JSON.parse(textOf(fromBase64(token.split(".")[1]!))) as Record<string, unknown>;
     return { user: String(sub ?? ""), tenant: Number(tenant) || 0 };
   } catch {
     return { user: "", tenant: 0 };

@@ -60,6 +60,19 @@ export class Calls extends ReplyCalls {
     return v;
   }
 
+  /** Asks the server for a conversation that no sync has brought yet. If that fails, the conversation stays unknown. */
+  async #load(id: string): Promise<void> {
+    const { core } = this;
+    if (!core.session && core.connection.status === "offline") return;
+    try {
+      const { state } = await this.ask({ state: { conversation: fromHex(id) } }, true);
+      if (state && core.session) core.inbox.state(core.session, state);
+      await core.committed();
+    } catch (e) {
+      if (!["not_member", "network"].includes((e as ParleyError).code)) throw e;
+    }
+  }
+
   async messages(id: string, from: number, to: number): Promise<Held> {
     const v = this.#conversation(id);
     to = Math.min(to, v.r.last);
@@ -89,6 +102,7 @@ export class Calls extends ReplyCalls {
   }
 
   async history(id: string, q: HistoryQuery): Promise<Page> {
+    if (!this.core.conversations.has(id)) await this.#load(id);
     const v = this.#conversation(id);
     return this.#reading(v, () => this.#page(v, stretch(q, v.r.last)));
   }
@@ -126,6 +140,7 @@ export class Calls extends ReplyCalls {
 
   /** Takes one step of a search, whose code is loaded on demand. */
   async search(step: keyof Steps, filter: Filter, argument: unknown): Promise<unknown> {
+    if (filter.conversation && !this.core.conversations.has(filter.conversation)) await this.#load(filter.conversation);
     const host: Host = { core: this.core, ask: (q) => this.ask(q, false), fill: (v, span) => this.#fill(v, span, true) };
     return (await import("./search.js")).steps[step](host, filter, argument as never);
   }
@@ -228,6 +243,7 @@ export class Calls extends ReplyCalls {
   // What the user alone sees
 
   async markRead(id: string, seq: number): Promise<void> {
+    if (!this.core.conversations.has(id)) await this.#load(id);
     await this.core.marks.read(this.#conversation(id), seq);
   }
 

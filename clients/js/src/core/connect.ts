@@ -85,14 +85,14 @@ async function attempt(core: Core, next: { token?: string }): Promise<End> {
 }
 
 /** Asks the app for a token. It must name a user, or a store would belong to nobody. */
-export async function fetchToken(o: Pick<Options, "token">): Promise<string> {
+export async function fetchToken(o: { readonly token: Options["token"]; readonly subjectClaim?: string | undefined }): Promise<string> {
   try {
     const token = await o.token();
-    if (/^[\w.~+/=-]+$/.test(token) && ownerOf(token).user) return token;
+    if (/^[\w.~+/=-]+$/.test(token) && ownerOf(token, o.subjectClaim).user) return token;
   } catch (e) {
     throw tokenError(e);
   }
-  throw tokenError("token has no sub");
+  throw tokenError(`token has no ${o.subjectClaim ?? "sub"}`);
 }
 
 /** Where to connect, and as which device. */

@@ -47,6 +47,7 @@ export interface CoreOptions {
   readonly url: string;
   readonly token: Options["token"];
   readonly device: { readonly name: string; readonly platform: string };
+  readonly subjectClaim?: string | undefined;
   readonly newDevice?: boolean | undefined;
   readonly subprotocol: Subprotocol;
   readonly webSocket: NonNullable<Options["webSocket"]>;
