@@ -8,7 +8,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export PATH := $(CURDIR)/bin/node/node_modules/.bin:$(PATH)
 
 JS_DEPS := clients/js/node_modules/.package-lock.json
-WEB_DEPS := web/node_modules/.package-lock.json $(JS_DEPS)
+WEB_DEPS := web/node_modules/.package-lock.json clients/react/node_modules/.package-lock.json $(JS_DEPS)
 LINT_DEPS := tools/js/node_modules/.package-lock.json
 PUSH_DEPS := internal/events/push/node_modules/.package-lock.json
 E2EE_DEPS := internal/test/e2eetest/node_modules/.package-lock.json

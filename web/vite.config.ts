@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { defineConfig, type Plugin } from "vite";
 import { notices as licenses } from "../clients/js/notices.mjs";
+import { scopeCss } from "../clients/react/scope-css.mjs";
 import { bundleWorker } from "./bundle-worker.ts";
 import { pack } from "./pack.ts";
 
@@ -25,8 +26,12 @@ export default defineConfig({
       "@parleychat/client/encryption": here("../clients/js/src/encryption.ts"),
       "@parleychat/client/web-push": here("../clients/js/src/web-push.ts"),
       "@parleychat/client": here("../clients/js/src/index.ts"),
+      "@parleychat/react/src": here("../clients/react/src"),
+      react: "preact/compat",
     },
+    dedupe: ["preact"], // clients/react finds it here
   },
+  css: { postcss: { plugins: [scopeCss((file: string) => [here("src"), here("../clients/react/src")].some((directory) => file.startsWith(directory)))] } },
   plugins: [bundleWorker(), pack(), notices],
   oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
   build: {
@@ -39,7 +44,7 @@ export default defineConfig({
     reportCompressedSize: false,
   },
   server: {
-    fs: { allow: [here("."), here("../clients/js"), here("../internal/mls/mls.wasm")] },
+    fs: { allow: [here("."), here("../clients/js"), here("../clients/react"), here("../internal/mls/mls.wasm")] },
     proxy: { "/ws": { target: "ws://127.0.0.1:8080", ws: true }, "/v1": "http://127.0.0.1:8080" },
   },
 });

@@ -7,12 +7,12 @@ import { LoginScreen } from "./LoginScreen.tsx";
 import { Messenger } from "./Messenger.tsx";
 import { StoppedScreen } from "./StoppedScreen.tsx";
 import { markTab } from "./demo-tabs.ts";
-import { deviceName, platform } from "./device.ts";
-import { tabKept } from "./kept.ts";
+import { deviceName, platform } from "@parleychat/react/src/device.ts";
+import { tabKept } from "@parleychat/react/src/kept.ts";
 import { appAt, demoUsers, forget, forgetAppUser, keyOf, LoggedOut, nameOf, offlineToken, remember, remembered, tokenOf, type Login } from "./login.ts";
 import { unreachable } from "./offline.ts";
 import { signOutOfPush } from "./subscription.ts";
-import { UploadStore } from "./upload-store.ts";
+import { UploadStore } from "@parleychat/react/src/upload-store.ts";
 
 /** App is the login, the messenger, or why it stopped. */
 export function App() {

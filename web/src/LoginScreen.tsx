@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Avatar } from "./Avatar.tsx";
+import { Avatar } from "@parleychat/react/src/Avatar.tsx";
 import icon from "./icon.svg";
 import { demoToken, demoUsers, NoDemo, Refused, subjectOf, type Login } from "./login.ts";
 

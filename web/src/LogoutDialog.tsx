@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import { Dialog } from "./Dialog.tsx";
-import { listed } from "./format.ts";
+import { Dialog } from "@parleychat/react/src/Dialog.tsx";
+import { listed } from "@parleychat/react/src/format.ts";
 import { useLive, type Live } from "./live.ts";
-import { BackupDialog } from "./on-demand.tsx";
-import { TransferStatus } from "./TransferStatus.tsx";
-import { useAccount } from "./use-account.ts";
-import { useTransfer } from "./use-transfer.ts";
+import { BackupDialog } from "@parleychat/react/src/on-demand.tsx";
+import { TransferStatus } from "@parleychat/react/src/TransferStatus.tsx";
+import { useAccount } from "@parleychat/react/src/use-account.ts";
+import { useTransfer } from "@parleychat/react/src/use-transfer.ts";
 
 /** LogoutDialog asks before this browser forgets what it keeps. */
 export function LogoutDialog({ close, logOut }: { close: () => void; logOut: (force: boolean) => Promise<void> }) {

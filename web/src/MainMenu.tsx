@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Login } from "./login.ts";
-import { Menu, MenuItem } from "./Menu.tsx";
+import { Menu, MenuItem } from "@parleychat/react/src/Menu.tsx";
 import type { DialogName } from "./Messenger.tsx";
 import { setTheme, theme } from "./theme.ts";
 

@@ -1,6 +1,6 @@
 import { useEffect } from "preact/hooks";
-import { platform } from "./device.ts";
-import { Dialog } from "./Dialog.tsx";
+import { platform } from "@parleychat/react/src/device.ts";
+import { Dialog } from "@parleychat/react/src/Dialog.tsx";
 import { useLive } from "./live.ts";
 import { askForNotifications, notificationsOn, permission, previewsOn, setPreviews } from "./notifications.ts";
 import type { PushStatus } from "./subscription.ts";

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Failure, FailureCode } from "@parleychat/client";
-import { Icon } from "./Icon.tsx";
+import { Icon } from "@parleychat/react/src/Icon.tsx";
 import { nameOf, subjectOf, type Login } from "./login.ts";
 
 type Way = "login" | "reload" | "leave" | "erase";

@@ -1,4 +1,4 @@
-import { kept, tabKept } from "./kept.ts";
+import { kept, tabKept } from "@parleychat/react/src/kept.ts";
 import { unsignedToken } from "./offline.ts";
 
 /** Login is who uses this tab: a demo user, for whom a server that runs with --dev

@@ -1,5 +1,5 @@
 import type { Client, ConversationId } from "@parleychat/client";
-import { kept } from "./kept.ts";
+import { kept } from "@parleychat/react/src/kept.ts";
 import { workerTray } from "./service-worker.ts";
 import type { NoticeData, WorkerMessage } from "./tray.ts";
 

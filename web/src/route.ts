@@ -1,6 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import type { ConversationId } from "@parleychat/client";
-import { phone } from "./device.ts";
+import { phone } from "@parleychat/react/src/device.ts";
+import type { Route } from "@parleychat/react/src/Panes.tsx";
 
 // The open conversation stands in the address (#id), so that a reload shows it
 // again, and the browser's and the phone's way back closes it. On a phone, where the
@@ -12,36 +13,7 @@ interface Entry {
   readonly details?: boolean;
 }
 
-interface Route {
-  open: ConversationId | null;
-  go: (id: ConversationId | null) => void;
-  details: boolean;
-  setDetails: (on: boolean) => void;
-}
-
 const here = (): ConversationId | null => /^#([0-9a-f]{32})$/.exec(location.hash.replaceAll("-", "").toLowerCase())?.[1] ?? null;
-/** linkOf is the address by which an invitation is followed. */
-export const linkOf = (code: string): string => `${location.origin}${location.pathname}#join-${encodeURIComponent(code)}`;
-
-/** useInvitation is the code in the address, until it is put away. */
-export function useInvitation(): [string | null, () => void] {
-  const [code, set] = useState(invitation);
-  useEffect(() => {
-    const follow = () => set(invitation());
-    addEventListener("hashchange", follow);
-    return () => removeEventListener("hashchange", follow);
-  }, []);
-  return [code, () => { if (invitation()) history.replaceState(null, "", location.pathname); set(null); }];
-}
-
-function invitation(): string | null {
-  const code = /^#join-(.+)$/.exec(location.hash)?.[1];
-  try {
-    return code ? decodeURIComponent(code) : null;
-  } catch {
-    return null; // no address of ours
-  }
-}
 
 const entry = (): Entry => (history.state as Entry | null) ?? {};
 const detailsHere = () => here() !== null && !!entry().details;

@@ -1,4 +1,4 @@
-import { kept } from "./kept.ts";
+import { kept } from "@parleychat/react/src/kept.ts";
 
 export type Theme = "system" | "light" | "dark";
 

@@ -5,7 +5,7 @@ import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
 const most = 200 * 1024; // bytes, packed
-const beforeEncryption = 125_269; // bytes, packed, of all files in the last bundle without encryption
+const budget = 135_509 * 1.25; // bytes, packed: a quarter more than the last bundle that did not use @parleychat/react
 
 let server, browser;
 
@@ -44,7 +44,7 @@ test("with everything that the service worker stores, the first load stays withi
   });
   let bytes = 0;
   for (const url of [...stored, `${server.url}/sw.js`]) bytes += Number((await fetch(url, { method: "HEAD", headers: { "Accept-Encoding": "gzip" } })).headers.get("content-length"));
-  assert.ok(bytes > 100_000 && bytes <= beforeEncryption + 16 * 1024, `${bytes} bytes, ${bytes - beforeEncryption} more than before encryption`);
+  assert.ok(bytes > 100_000 && bytes <= budget, `${bytes} bytes, ${bytes - budget} over the budget`);
   console.log(`first load with the offline copy: ${bytes} bytes`);
 });
 

@@ -1,0 +1,19 @@
+import type { Conversation } from "@parleychat/client";
+import { Avatar } from "./Avatar.tsx";
+import { seenTime } from "./format.ts";
+import { useLive } from "./live.ts";
+
+/** AboutPerson heads the details of a direct conversation. */
+export function AboutPerson({ conversation: c }: { conversation: Conversation }) {
+  const live = useLive("people", "presence");
+  const face = live.face(c);
+  const presence = live.presence(face.id);
+  return (
+    <div className="panel-head">
+      <Avatar {...face} size="huge" />
+      <h3 dir="auto">{face.name}</h3>
+      {face.id && face.name !== face.id && <p dir="auto">{face.id}</p>}
+      {presence && !presence.hidden && <p>{presence.online ? "online" : presence.lastSeen ? seenTime(presence.lastSeen.getTime()) : ""}</p>}
+    </div>
+  );
+}

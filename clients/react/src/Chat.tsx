@@ -1,0 +1,150 @@
+import { useCallback, useEffect, useRef, useState, type DragEvent, type KeyboardEvent } from "react";
+import type { Conversation, ConversationId, Message, SearchHit, UserId } from "@parleychat/client";
+import type { Act, Action } from "./actions.ts";
+import { AttachDialog } from "./AttachDialog.tsx";
+import { attachedOf } from "./attached.ts";
+import { ChatBar } from "./ChatBar.tsx";
+import { Composer } from "./Composer.tsx";
+import { covered } from "./device.ts";
+import { WaitingNotice } from "./EncryptionNotices.tsx";
+import { Icon } from "./Icon.tsx";
+import { useLive, type Live } from "./live.ts";
+import { may, peerErased } from "./may.ts";
+import { MessageDialog } from "./MessageDialog.tsx";
+import { MessageList } from "./MessageList.tsx";
+import { VerifyDialog, VoiceDialog } from "./on-demand.tsx";
+import { ResendNotice } from "./ResendNotice.tsx";
+import { firstUnread, Timeline } from "./timeline.ts";
+import { attempt, toast } from "./Toasts.tsx";
+import { useEncryptionStatus } from "./use-encryption.ts";
+
+interface Props {
+  id: ConversationId;
+  back: () => void;
+  details: boolean;
+  setDetails: (on: boolean) => void;
+  search: () => void;
+  hit: SearchHit | undefined; // the search result to show
+  wholePage?: boolean;
+}
+
+/** Chat is the open conversation: its head, its messages, and where to write. */
+export function Chat({ id, back, details, setDetails, search, hit, wholePage }: Props) {
+  const live = useLive(id, "connection", "people", "outbox", "minute");
+  const conversation = live.client.conversation(id)!;
+  const [, redraw] = useState(0);
+  const [timeline, setTimeline] = useState<Timeline | null>(null);
+  const [unread, setUnread] = useState<number | undefined>(undefined);
+  const [editing, edit] = useState<Message | null>(null);
+  const [asking, ask] = useState<{ what: Action; message: Message; which: string | undefined } | null>(null);
+  const [files, attach] = useState<readonly File[] | null>(null);
+  const [over, setOver] = useState(false); // files are held over the page
+  const [recording, setRecording] = useState(false);
+  const [verifying, verify] = useState<UserId | null>(null);
+  const encryption = useEncryptionStatus(conversation);
+  const pane = useRef<HTMLElement>(null);
+  const list = useRef<MessageList>(null);
+
+  useEffect(() => {
+    const t = new Timeline(live.client, id, () => redraw((n) => n + 1));
+    const c = live.client.conversation(id);
+    const start = firstUnread(c);
+    setUnread(start);
+    setTimeline(t);
+    if (!hit) void t.open(start !== undefined && c!.unread > 15 ? start : undefined);
+    return () => t.close();
+  }, [live, id]);
+  useEffect(() => { if (hit) list.current?.show(hit.message.seq); }, [hit, timeline]);
+
+  // Who belongs, and how far each has read: for names, mentions and ticks in a group.
+  const group = conversation.kind === "group" && !conversation.left;
+  const online = live.client.connection.status === "online";
+  useEffect(() => { if (group && online) live.client.members(id).catch(() => undefined); }, [live, id, group, online]);
+
+  // What comes while nobody looks is marked as new, once.
+  useEffect(() => live.client.on("messages", (e) => {
+    const first = e.items.find((i) => i.type === "message" && !i.own && i.kind !== "system");
+    if (e.id === id && document.hidden && first?.type === "message") setUnread((u) => (u !== undefined && live.client.conversation(id)!.unread > e.items.length ? u : first.seq));
+  }), [live, id]);
+
+  const seen = useCallback((seq: number) => {
+    const c = live.client.conversation(id);
+    if (c && !document.hidden && !(details && covered(pane.current)) && seq > c.read) void live.client.markRead(id, seq).catch(() => undefined);
+  }, [live, id, details]);
+
+  // To open it takes the mark away that it is unread; one made while it is open stays.
+  const marked = useRef(conversation.markedUnread);
+  useEffect(() => {
+    if (!marked.current || !online) return;
+    live.client.markUnread(id, false).then(() => { marked.current = false; }, () => undefined);
+  }, [live, id, online]);
+
+  const sent = useCallback(() => {
+    setUnread(undefined);
+    list.current?.toNewest();
+  }, []);
+
+  const act = useCallback<Act>((what, m, which) => {
+    switch (what) {
+      case "react": return void attempt(live.client.react(id, m.seq, which ?? ""));
+      case "reply": edit(null); return live.answer(id, m);
+      case "copy": return void navigator.clipboard.writeText(m.text ?? attachedOf(m).caption).then(() => toast("Copied"), () => toast("Couldn’t copy to the clipboard."));
+      case "edit": return edit(m);
+      case "show": return list.current?.show(m.replyTo!);
+      default: ask({ what, message: m, which });
+    }
+  }, [live, id]);
+
+  const write = may.write(conversation);
+  const editLast = () => {
+    const m = timeline?.items.findLast((i): i is Message => i.type === "message" && i.own && may.edit(conversation, i));
+    if (m && !timeline!.after) edit(m);
+  };
+  // Who begins to write while the messages have the focus writes in the field.
+  const keys = (e: KeyboardEvent) => {
+    const on = e.target as HTMLElement;
+    if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li")) on.closest(".chat")!.querySelector("textarea")?.focus();
+  };
+  const holdsFiles = (e: DragEvent) => write && !!e.dataTransfer?.types.includes("Files");
+  const Pane = wholePage ? "main" : "section";
+  return (
+    <Pane
+      ref={pane} className="pane chat" aria-label={live.face(conversation).name} onKeyDown={keys}
+      onDragOver={(e) => { if (holdsFiles(e)) { e.preventDefault(); setOver(true); } }}
+      onDragLeave={(e) => { if (!e.currentTarget.contains(e.relatedTarget as Node | null)) setOver(false); }}
+      onDrop={(e) => { setOver(false); if (holdsFiles(e)) { e.preventDefault(); attach([...e.dataTransfer!.files]); } }}
+    >
+      <ChatBar conversation={conversation} back={back} details={details} setDetails={setDetails} search={search} />
+      <div className="scroll">
+        {timeline && (
+          <MessageList
+            self={list} live={live} conversation={conversation} timeline={timeline} items={timeline.items}
+            drafts={timeline.after ? none : live.client.drafts(id)} uploads={timeline.after ? none : live.uploads.of(id)} unread={unread} seen={seen} act={act}
+            notices={encryption?.notices ?? none} unverified={encryption?.unverified ?? none} verify={verify}
+          />
+        )}
+        {over && <div className="drop"><Icon name="clip" />Drop files here</div>}
+      </div>
+      {conversation.encrypted && <ResendNotice conversation={conversation} verify={verify} />}
+      {write && conversation.encrypted && <WaitingNotice conversation={conversation} status={encryption} live={live} />}
+      {write
+        ? <Composer key={editing ? `edit ${editing.seq}` : "new"} live={live} conversation={conversation} editing={editing} done={() => edit((now) => (now === editing ? null : now))} editLast={editLast} attach={attach} record={() => setRecording(true)} sent={sent} />
+        : <Closed conversation={conversation} live={live} />}
+      {files && <AttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
+      {recording && <VoiceDialog conversation={id} close={() => setRecording(false)} sent={sent} />}
+      {verifying !== null && <VerifyDialog conversation={conversation} user={verifying} close={() => verify(null)} />}
+      {asking && <MessageDialog {...asking} live={live} conversation={conversation} items={timeline!.items} close={() => ask(null)} />}
+    </Pane>
+  );
+}
+
+/** Closed stands in the place of the field where the user can not write. */
+function Closed({ conversation: c, live }: { conversation: Conversation; live: Live }) {
+  const { peer } = c;
+  if (c.left) return <div className="composer closed">You are no longer a member of this {c.kind}.</div>;
+  if (peerErased(c)) return <div className="composer closed">This account was deleted.</div>;
+  if (c.blocked && peer) return <div className="composer closed">You have blocked {live.name(peer.user)}.<button className="button plain small" onClick={() => attempt(live.client.block(peer.user, false))}>Unblock</button></div>;
+  return <div className="composer closed">Only admins can send messages.</div>;
+}
+
+const none: readonly never[] = [];

@@ -1,0 +1,171 @@
+import { useEffect, useId, useLayoutEffect, useRef, useState, type ClipboardEvent, type KeyboardEvent } from "react";
+import type { Conversation, Failure, Message } from "@parleychat/client";
+import { attachedBytes, attachedOf } from "./attached.ts";
+import { composing, touch } from "./device.ts";
+import { bytesOf } from "./format.ts";
+import { Icon } from "./Icon.tsx";
+import type { Live, Person } from "./live.ts";
+import { MentionList } from "./MentionList.tsx";
+import { mentionAt, mentioned } from "./mentions.ts";
+import { matching, membersOf } from "./people.ts";
+import { Quote } from "./Quote.tsx";
+import { explain } from "./Toasts.tsx";
+
+const near = 0.8; // of the longest message: from here on the counter shows
+
+interface Props {
+  live: Live;
+  conversation: Conversation;
+  editing: Message | null; // one's own message that gets another text
+  done: () => void; // with editing
+  editLast: () => void;
+  attach: (files: File[]) => void;
+  record: () => void;
+  sent: () => void;
+}
+
+/** Composer is where one writes. Enter sends, Shift and Enter makes a line. */
+export function Composer({ live, conversation: c, editing, done, editLast, attach, record, sent }: Props) {
+  const { id } = c;
+  const [text, setText] = useState(() => (editing ? textOf(editing) : live.begun(id)));
+  const [error, setError] = useState("");
+  const [place, setPlace] = useState(0); // of the caret
+  const [chosen, choose] = useState(0); // of those who could be mentioned
+  const [put, putAway] = useState(-1); // the @ at which they were put away
+  const field = useRef<HTMLTextAreaElement>(null);
+  const listId = useId();
+  const max = live.client.bodyMax;
+  const size = text.length * 3 > max * near ? bytesOf(text) : 0; // three bytes at most for a unit
+  const over = size > max;
+  const answers = editing ? undefined : live.answers(id);
+  const people = membersOf(c, live);
+  const begun = c.kind === "direct" ? null : mentionAt(text, place);
+  const found = begun && begun.from !== put ? matching(people, begun.name, 8) : [];
+
+  useEffect(() => { if (!touch() || editing || answers) field.current?.focus(); }, [id, answers]);
+  useEffect(() => { if (editing) field.current!.setSelectionRange(text.length, text.length); }, []);
+  useEffect(() => () => live.client.typing(id, false), [live, id]);
+  useLayoutEffect(() => {
+    const f = field.current!;
+    if (CSS.supports("field-sizing", "content")) return;
+    f.style.height = "auto";
+    f.style.height = `${Math.min(f.scrollHeight + 2, 168)}px`;
+  }, [text]);
+
+  function write(value: string) {
+    setText(value);
+    setError("");
+    if (editing) return;
+    live.begin(id, value);
+    live.client.typing(id, value.trim() !== "");
+  }
+
+  function mention(p: Person) {
+    const alone = people.every((o) => o.user === p.user || o.name.toLocaleLowerCase() !== p.name.toLocaleLowerCase());
+    const name = `@${alone ? p.name : p.user} `;
+    write(text.slice(0, begun!.from) + name + text.slice(begun!.to).replace(/^ /, ""));
+    const caret = begun!.from + name.length;
+    setPlace(caret);
+    requestAnimationFrame(() => { field.current?.focus(); field.current?.setSelectionRange(caret, caret); });
+  }
+
+  function send() {
+    const body = text.trim();
+    if (!body) return;
+    if (over) return setError(`This message is too long: ${(size - max).toLocaleString()} bytes over the limit.`);
+    if (editing) return void edit(body);
+    const mentions = c.kind === "direct" ? [] : mentioned(body, people).slice(0, 50);
+    setText("");
+    setError("");
+    live.client.typing(id, false);
+    live.answer(id, undefined);
+    live.leave(id, body, { mentions, ...(answers && { replyTo: answers.seq }) }).catch((e: Failure) => {
+      setError(explain(e));
+      const since = live.begun(id);
+      const all = since ? `${text}\n${since}` : text;
+      live.begin(id, all);
+      live.answer(id, answers);
+      setText(all);
+    });
+    sent();
+    field.current?.focus();
+  }
+
+  async function edit(body: string) {
+    const m = editing!;
+    if (body === textOf(m)) return done();
+    try {
+      await live.client.edit(id, m.seq, m.kind === "text" ? body : attachedBytes({ ...attachedOf(m), caption: body }));
+      done();
+    } catch (e) {
+      setError(explain(e as Failure));
+    }
+  }
+
+  function keys(e: KeyboardEvent) {
+    if (composing(e)) return;
+    const step = e.key === "ArrowDown" ? 1 : e.key === "ArrowUp" ? -1 : 0;
+    const stop = () => { e.preventDefault(); e.stopPropagation(); };
+    if (found.length > 0) {
+      if (step) { stop(); return choose((chosen + step + found.length) % found.length); }
+      if (e.key === "Enter" || e.key === "Tab") { stop(); return mention(found[Math.min(chosen, found.length - 1)]!); }
+      if (e.key === "Escape") { stop(); return putAway(begun!.from); }
+    }
+    if (e.key === "Enter" && !e.shiftKey && !touch()) { e.preventDefault(); send(); }
+    else if (e.key === "Escape" && editing) { stop(); done(); }
+    else if (e.key === "Escape" && answers) { stop(); live.answer(id, undefined); }
+    else if (e.key === "ArrowUp" && !text && !editing && !e.altKey) { stop(); editLast(); }
+  }
+
+  function paste(e: ClipboardEvent) {
+    const files = [...(e.clipboardData?.files ?? [])];
+    // Cells have a picture of them beside their text. A file's name may be text as well, but is no HTML.
+    const cells = ["text/plain", "text/html"].every((t) => e.clipboardData?.types.includes(t));
+    if (files.length === 0 || editing || cells) return;
+    e.preventDefault();
+    attach(files);
+  }
+
+  const caret = () => { setPlace(field.current!.selectionStart); choose(0); };
+  return (
+    <form className="composer" onSubmit={(e) => { e.preventDefault(); send(); }}>
+      {found.length > 0 && <MentionList id={listId} people={found} at={Math.min(chosen, found.length - 1)} choose={mention} />}
+      {error && <p className="composer-error" role="alert">{error}</p>}
+      {size > max * near && !error && <span className={`counter ${over ? "over" : ""}`} role="status">{(max - size).toLocaleString()} bytes left</span>}
+      {(editing || answers) && (
+        <div className="about">
+          <Icon name={editing ? "pencil" : "reply"} />
+          <Quote message={editing ?? answers} live={live} />
+          <button type="button" className="icon-button" aria-label={editing ? "Cancel editing" : "Cancel reply"} onClick={() => (editing ? done() : live.answer(id, undefined))}><Icon name="close" /></button>
+        </div>
+      )}
+      {!editing && <AttachButton attach={attach} />}
+      <textarea
+        ref={field} className="field-text" rows={1} dir="auto" placeholder="Message" aria-label={editing ? "Edit message" : "Message"} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
+        aria-autocomplete={found.length > 0 ? "list" : undefined} aria-controls={found.length > 0 ? listId : undefined} aria-activedescendant={found.length > 0 ? `${listId}-${Math.min(chosen, found.length - 1)}` : undefined}
+        onChange={(e) => { write(e.currentTarget.value); caret(); }}
+        onSelect={() => { if (field.current!.selectionStart !== place) caret(); }}
+        onBlur={() => live.client.typing(id, false)}
+        onKeyDown={keys} onPaste={paste}
+      />
+      {!editing && !text && <button type="button" className="icon-button clip" aria-label="Record a voice message" onClick={record}><Icon name="microphone" /></button>}
+      <button className="send" aria-label={editing ? "Save" : "Send"} disabled={!text.trim()}><Icon name={editing ? "check" : "send"} /></button>
+    </form>
+  );
+}
+
+/** textOf is what the user wrote: of a message with files the caption. */
+const textOf = (m: Message): string => m.text ?? attachedOf(m).caption;
+
+function AttachButton({ attach }: { attach: (files: File[]) => void }) {
+  const input = useRef<HTMLInputElement>(null);
+  return (
+    <>
+      <button type="button" className="icon-button clip" aria-label="Attach files" onClick={() => input.current!.click()}><Icon name="clip" /></button>
+      <input
+        ref={input} type="file" multiple hidden aria-label="Files"
+        onChange={(e) => { const files = [...(e.currentTarget.files ?? [])]; e.currentTarget.value = ""; if (files.length > 0) attach(files); }}
+      />
+    </>
+  );
+}

@@ -1,0 +1,50 @@
+import { useState, type SyntheticEvent } from "react";
+import type { Conversation, Failure } from "@parleychat/client";
+import { Avatar } from "./Avatar.tsx";
+import { Dialog } from "./Dialog.tsx";
+import { bytesOf, charactersOf } from "./format.ts";
+import { picture as pictureOf } from "./links.ts";
+import { useLive } from "./live.ts";
+import { explain } from "./Toasts.tsx";
+
+const descriptionMax = 2000; // characters, as docs/PROTOCOL.md says
+
+/** DescribeDialog changes what a group or channel says of itself. */
+export function DescribeDialog({ conversation: c, description: before, close }: { conversation: Conversation; description: string; close: () => void }) {
+  const live = useLive();
+  const [picture, setPicture] = useState(c.picture);
+  const [description, setDescription] = useState(before);
+  const [error, setError] = useState("");
+  const [busy, setBusy] = useState(false);
+
+  async function save(e: SyntheticEvent) {
+    e.preventDefault();
+    const change = { picture: picture.trim(), description: description.trim() };
+    if (change.picture && change.picture !== c.picture && (bytesOf(change.picture) > 512 || !pictureOf(change.picture))) return setError("The picture must be an HTTPS URL of up to 512 characters.");
+    if (charactersOf(change.description) > descriptionMax) return setError("The description is too long.");
+    setBusy(true);
+    try {
+      await live.client.describe(c.id, { ...(change.picture !== c.picture && { picture: change.picture }), ...(change.description !== before && { description: change.description }) });
+      close();
+    } catch (e) {
+      setError(explain(e as Failure));
+      setBusy(false);
+    }
+  }
+
+  return (
+    <Dialog title={`Edit ${c.kind} info`} close={close} footer={
+      <>
+        <button className="button plain" type="button" onClick={close}>Cancel</button>
+        <button className="button primary" form="describe" disabled={busy}>Save</button>
+      </>
+    }>
+      <form id="describe" className="field-stack" onSubmit={save}>
+        <div className="profile-face"><Avatar {...live.face(c)} picture={picture} size="huge" /></div>
+        <label className="field"><span>Description</span><textarea className="input" data-first rows={4} dir="auto" value={description} onChange={(e) => { setDescription(e.currentTarget.value); setError(""); }} /></label>
+        <label className="field"><span>Picture</span><input className="input" type="text" inputMode="url" autoComplete="off" spellCheck="false" placeholder="https://…" value={picture} onChange={(e) => { setPicture(e.currentTarget.value); setError(""); }} /><small>An image URL. Anyone who views the {c.kind} loads the image from that site.</small></label>
+        <p className="error-text" role="alert">{error}</p>
+      </form>
+    </Dialog>
+  );
+}

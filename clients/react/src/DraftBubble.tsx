@@ -1,0 +1,57 @@
+import type { Draft, Message } from "@parleychat/client";
+import { Attachment } from "./Attachment.tsx";
+import { fileKinds } from "./attached.ts";
+import { clockTime, fewEmoji } from "./format.ts";
+import type { Live } from "./live.ts";
+import { Quote } from "./Quote.tsx";
+import { kindTitle } from "./summary.ts";
+import { Text } from "./Text.tsx";
+import { Ticks } from "./Ticks.tsx";
+import { attempt, rejection } from "./Toasts.tsx";
+
+const refusals: Record<string, string> = {
+  too_large: "Not sent: the message is too long.",
+  not_member: "Not sent: you are no longer a member.",
+  not_allowed: "Not sent: only admins can send messages.",
+  blocked: "Not sent: you can’t message this person.",
+  unknown_user: "Not sent: this account was deleted.",
+  restored: "Message lost: the server was restored from a backup, or lost power.",
+  no_media: "Not sent: attach the file again.",
+  number_reused: "Not sent.",
+};
+
+interface Props {
+  live: Live;
+  draft: Draft;
+  answered: Message | null | undefined; // what it answers
+  first: boolean;
+  last: boolean;
+}
+
+/** DraftBubble is a message on its way: a clock while it waits, and what to do when it was refused. */
+export function DraftBubble({ live, draft: d, answered, first, last }: Props) {
+  const emoji = d.kind === "text" && !d.replyTo && !d.forwarded && fewEmoji(d.text ?? "") > 0;
+  const meta = <span className="meta" dir="ltr"><time>{clockTime(d.createdAt.getTime())}</time><Ticks mark={d.status} /></span>;
+  const failed = d.status === "failed";
+  const mentions = (d.mentions ?? []).map((u) => live.person(u));
+  return (
+    <>
+      <div className={`message own ${first ? "first" : ""} ${last ? "last" : ""}`}>
+        <div className={`bubble ${emoji ? "emoji" : ""}`}>
+          <span className="hidden-text">You: </span>
+          {d.replyTo && <Quote message={answered} live={live} />}
+          {d.kind === "text" && <Text text={d.text ?? ""} mentions={mentions}>{meta}</Text>}
+          {fileKinds.has(d.kind) && <Attachment message={d} live={live} mentions={mentions} view={undefined}>{meta}</Attachment>}
+          {d.kind !== "text" && !fileKinds.has(d.kind) && <p className="body neutral">{kindTitle(d.kind)}{meta}</p>}
+        </div>
+      </div>
+      {failed && (
+        <div className="failed-line" role="alert">
+          <span>{d.error?.code === "rejected" ? <>Not sent: <bdi>{rejection(d.error)}</bdi></> : refusals[d.error?.code ?? ""] ?? "Not sent."}</span>
+          {d.error?.code !== "too_large" && <button className="button plain small" onClick={() => attempt(live.client.resend(d))}>Resend</button>}
+          <button className="button danger small" onClick={() => attempt(live.client.discard(d))}>Discard</button>
+        </div>
+      )}
+    </>
+  );
+}

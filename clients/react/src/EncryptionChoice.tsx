@@ -1,0 +1,53 @@
+import { useState } from "react";
+import type { Conversation } from "@parleychat/client";
+import { Confirm } from "./Dialog.tsx";
+import { Icon } from "./Icon.tsx";
+import { useLive } from "./live.ts";
+import { may } from "./may.ts";
+import { VerifyDialog } from "./on-demand.tsx";
+import { attempt } from "./Toasts.tsx";
+import { UnverifiedNotice } from "./UnverifiedNotice.tsx";
+import { Verified } from "./Verified.tsx";
+
+/** Turns encryption on from the details, and afterwards leads to the safety numbers. */
+export function EncryptionChoice({ conversation: c }: { conversation: Conversation }) {
+  const { client } = useLive("connection");
+  const [verifying, verify] = useState(false);
+  if (!c.encrypted && (!may.encrypt(c) || client.connection.cannotEncrypt)) return null;
+  return (
+    <div className="section">
+      {c.encrypted
+        ? (
+          <button className="option" onClick={() => verify(true)}>
+            <Icon name="lock" /><span>End-to-end encrypted<small>Verify safety number{c.kind === "group" && "s"}</small></span>
+            {c.peer && <Verified conversation={c} user={c.peer.user} />}
+          </button>
+        )
+        : <EncryptionSwitch on={false} set={() => void attempt(client.describe(c.id, { encrypted: true }))} />}
+      <UnverifiedNotice conversation={c} />
+      {verifying && <VerifyDialog conversation={c} close={() => verify(false)} />}
+    </div>
+  );
+}
+
+/** A switch that asks for confirmation before it turns on. Keep it outside forms, which its dialog would submit. */
+export function EncryptionSwitch({ on, set }: { on: boolean; set: (on: boolean) => void }) {
+  const { client } = useLive("connection");
+  const [asking, ask] = useState(false);
+  if (client.connection.cannotEncrypt && !on) return null;
+  return (
+    <>
+      <button className="option" role="switch" aria-checked={on} disabled={!isSecureContext} onClick={() => (on ? set(false) : ask(true))}>
+        <Icon name="lock" />
+        <span>End-to-end encryption<small>{isSecureContext ? "Only members can read the messages" : "Needs HTTPS"}</small></span>
+        <span className="toggle" />
+      </button>
+      {asking && (
+        <Confirm
+          title="Turn on end-to-end encryption?" action="Turn on" close={() => ask(false)} act={() => set(true)}
+          text="This is permanent: it can’t be turned off for this conversation. Only the members’ devices will be able to read new messages and files. A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted."
+        />
+      )}
+    </>
+  );
+}

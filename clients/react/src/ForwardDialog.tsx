@@ -1,0 +1,56 @@
+import { useState } from "react";
+import type { ConversationId, Message } from "@parleychat/client";
+import { Avatar } from "./Avatar.tsx";
+import { Dialog } from "./Dialog.tsx";
+import { fold } from "./fold.ts";
+import { Icon } from "./Icon.tsx";
+import type { Live } from "./live.ts";
+import { WithLock } from "./Lock.tsx";
+import { may } from "./may.ts";
+import { attempt, toast } from "./Toasts.tsx";
+
+const shown = 50; // conversations
+const most = 5; // to which one sends at once
+
+/** ForwardDialog sends a message on to other conversations. */
+export function ForwardDialog({ message: m, live, close }: { message: Message; live: Live; close: () => void }) {
+  const [sought, setSought] = useState("");
+  const [chosen, setChosen] = useState<readonly ConversationId[]>([]);
+  const words = fold(sought);
+  const all = [...live.list(), ...live.list(true)].filter((c) => may.write(c) && fold(live.face(c).name).includes(words)).slice(0, shown);
+  const toggle = (id: ConversationId) => setChosen(chosen.includes(id) ? chosen.filter((c) => c !== id) : [...chosen, id].slice(-most));
+
+  const encrypted = (id: ConversationId) => live.client.conversation(id)?.encrypted;
+  const exposed = encrypted(m.conversation) && !chosen.every(encrypted);
+
+  async function send() {
+    close();
+    const all = chosen.map((id) => (m.kind === "text" ? live.uploads.send(id, [], m.text ?? "", { forwarded: true }) : live.client.forward(m.conversation, m.seq, id)));
+    if (await attempt(Promise.all(all))) toast(chosen.length === 1 ? "Forwarded" : `Forwarded to ${chosen.length} conversations`);
+  }
+
+  return (
+    <Dialog title="Forward" close={close} tall flush footer={
+      <>
+        <p className="error-text footer-note" role="status">{exposed ? "The server can read what you forward to a conversation without a lock." : null}</p>
+        <button className="button plain" onClick={close}>Cancel</button>
+        <button className="button primary" disabled={chosen.length === 0} onClick={send}>Send{chosen.length > 1 && ` to ${chosen.length}`}</button>
+      </>
+    }>
+      <div className="dialog-search"><input className="input" data-first placeholder="Search" aria-label="Search recipients" autoComplete="off" dir="auto" value={sought} onChange={(e) => setSought(e.currentTarget.value)} /></div>
+      <ul>
+        {all.map((c) => {
+          const face = live.face(c);
+          return (
+            <li key={c.id}>
+              <button className="option" role="checkbox" aria-checked={chosen.includes(c.id)} onClick={() => toggle(c.id)}>
+                <Avatar {...face} size="medium" /><WithLock conversation={c}><bdi className={`one-line ${c.encrypted ? "" : "picker-name"}`}>{face.name}</bdi></WithLock>
+                <span className="box">{chosen.includes(c.id) && <Icon name="check" />}</span>
+              </button>
+            </li>
+          );
+        })}
+      </ul>
+    </Dialog>
+  );
+}

@@ -1,0 +1,48 @@
+import { useEffect, useState } from "react";
+import type { ConversationId, Failure, Invited } from "@parleychat/client";
+import { Avatar } from "./Avatar.tsx";
+import { Dialog } from "./Dialog.tsx";
+import { useLive } from "./live.ts";
+import { Text } from "./Text.tsx";
+import { explain, refusals } from "./Toasts.tsx";
+
+/** JoinDialog shows where an invitation leads to, and has the user join. */
+export function JoinDialog({ code, close, go }: { code: string; close: () => void; go: (id: ConversationId) => void }) {
+  const live = useLive();
+  const [to, setTo] = useState<Invited | null>(null);
+  const [error, setError] = useState("");
+  const [busy, setBusy] = useState(false);
+  useEffect(() => { live.client.lookAtInvitation(code).then(setTo, (e: Failure) => setError(explain(e, refusals.join))); }, [live, code]);
+  const known = to && live.client.conversation(to.conversation);
+  const there = !!known && !known.left;
+
+  async function join() {
+    setBusy(true);
+    try {
+      go((there ? known : await live.client.join(code)).id);
+    } catch (e) {
+      setError(explain(e as Failure, refusals.join));
+      setBusy(false);
+    }
+  }
+
+  return (
+    <Dialog title="Invitation" close={close} footer={
+      <>
+        <button className="button plain" onClick={close}>{to ? "Not now" : "Close"}</button>
+        {to && <button className="button primary" disabled={busy} onClick={join}>{there ? "Open" : to.kind === "channel" ? "Follow channel" : "Join group"}</button>}
+      </>
+    }>
+      {!to && !error && <span className="spinner" />}
+      {to && (
+        <div className="panel-head">
+          <Avatar id={to.conversation} name={to.title} picture={to.picture} group size="huge" />
+          <h3 dir="auto">{to.title}</h3>
+          <p>{to.size.toLocaleString()} {to.kind === "channel" ? (to.size === 1 ? "follower" : "followers") : to.size === 1 ? "member" : "members"}</p>
+          {to.description && <div className="description"><Text text={to.description} /></div>}
+        </div>
+      )}
+      <p className="error-text" role="alert">{error}</p>
+    </Dialog>
+  );
+}

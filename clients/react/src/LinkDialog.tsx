@@ -1,0 +1,53 @@
+import { useEffect, useState } from "react";
+import type { Device } from "@parleychat/client";
+import { CodeForm } from "./CodeForm.tsx";
+import { DeviceRow } from "./DeviceRow.tsx";
+import { Dialog } from "./Dialog.tsx";
+import { DoneDialog } from "./DoneDialog.tsx";
+import { useLive } from "./live.ts";
+import { TransferStatus } from "./TransferStatus.tsx";
+import { useTransfer } from "./use-transfer.ts";
+
+/** The old device's side of linking: takes the new device's code, asks for confirmation, and uploads the history. */
+export function LinkDialog({ interrupted, close }: { interrupted?: string; close: () => void }) {
+  const { client: { encryption }, unfinished } = useLive();
+  const [request, setRequest] = useState<{ code: string; device: Device }>();
+  const [linked, setLinked] = useState(false);
+  const transfer = useTransfer();
+  const check = (code: string) => transfer.run(() => encryption.describeLink(code), (device) => setRequest({ code, device }));
+  const link = (code: string) => transfer.run(async (options) => {
+    unfinished.start({ kind: "send", code });
+    await encryption.link(code, options);
+    unfinished.end();
+  }, () => setLinked(true));
+  useEffect(() => { if (interrupted) check(interrupted); }, []);
+
+  if (linked) return <DoneDialog title="Device linked" text="Keep Parley open on the new device while it imports your history." close={close} />;
+  if (!request) {
+    return (
+      <Dialog key="code" title="Link a device" close={close}>
+        <p className="lead">
+          Log in on the new device. To get its code, open <b>Menu → Your devices → Set up this browser → Link from another device</b> there.
+        </p>
+        <CodeForm label="Link code" action="Continue" scannable busy={transfer.busy} submit={check}>
+          <TransferStatus transfer={transfer} idle="Checking the code…" />
+        </CodeForm>
+      </Dialog>
+    );
+  }
+  return (
+    <Dialog key="confirm" title="Link this device?" close={close} footer={
+      <>
+        <button className="button plain" data-first onClick={close}>{transfer.busy ? "Pause" : "Cancel"}</button>
+        <button className="button primary" disabled={transfer.busy} onClick={() => link(request.code)}>{transfer.error ? "Try again" : "Link"}</button>
+      </>
+    }>
+      <ul className="full-width"><DeviceRow device={request.device} /></ul>
+      <p className="lead">
+        It will get all your encrypted messages, and your contacts will trust it as you. Continue only if the code is from a device in
+        front of you. Never use a code that someone sent you.
+      </p>
+      <TransferStatus transfer={transfer} idle="Preparing your history…" />
+    </Dialog>
+  );
+}

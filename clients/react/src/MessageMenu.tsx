@@ -1,0 +1,43 @@
+import { useState } from "react";
+import type { Conversation, Message } from "@parleychat/client";
+import type { Act, Action } from "./actions.ts";
+import { attachedOf } from "./attached.ts";
+import { EmojiGrid } from "./EmojiGrid.tsx";
+import type { IconName } from "./Icon.tsx";
+import { may } from "./may.ts";
+import { FloatingMenu, MenuItem, type Place } from "./Menu.tsx";
+import { QuickReactions } from "./QuickReactions.tsx";
+
+interface Props {
+  conversation: Conversation;
+  message: Message;
+  at: Place;
+  emoji: boolean; // begin with all emoji
+  act: Act;
+  close: () => void;
+}
+
+/** MessageMenu is what one may do with a message. */
+export function MessageMenu({ conversation: c, message: m, at, emoji, act, close }: Props) {
+  const [grid, setGrid] = useState(emoji);
+  const doing: Act = (what, m, e) => { close(); act(what, m, e); };
+  const item = (what: Action, icon: IconName, text: string, danger = false) => <MenuItem icon={icon} danger={danger} act={() => doing(what, m)}>{text}</MenuItem>;
+  const mine = m.reactions.find((r) => r.mine)?.emoji;
+  return (
+    <FloatingMenu label="Message options" at={at} close={close}>
+      {may.react(c, m) && !grid && <QuickReactions item message={m} act={doing} more={() => setGrid(true)} />}
+      {grid && <EmojiGrid mine={mine} choose={(e) => doing("react", m, e === mine ? "" : e)} />}
+      {!grid && (
+        <>
+          {!m.deleted && may.write(c) && item("reply", "reply", "Reply")}
+          {!m.deleted && (m.text || attachedOf(m).caption) && item("copy", "copy", "Copy text")}
+          {may.forward(m) && item("forward", "forward", "Forward")}
+          {may.edit(c, m) && may.write(c) && item("edit", "pencil", "Edit")}
+          {m.reactions.length > 0 && item("who", "smile", "View reactions")}
+          {!m.own && !m.deleted && item("report", "flag", "Report")}
+          {item("delete", "trash", "Delete", true)}
+        </>
+      )}
+    </FloatingMenu>
+  );
+}

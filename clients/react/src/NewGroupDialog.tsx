@@ -1,0 +1,59 @@
+import { useState, type SyntheticEvent } from "react";
+import type { ConversationId, Failure } from "@parleychat/client";
+import { Dialog } from "./Dialog.tsx";
+import { EncryptionSwitch } from "./EncryptionChoice.tsx";
+import { charactersOf } from "./format.ts";
+import { useLive } from "./live.ts";
+import { PeoplePicker } from "./PeoplePicker.tsx";
+import { explain, refusals } from "./Toasts.tsx";
+
+export const titleMax = 200; // characters, as docs/PROTOCOL.md says
+
+interface Props {
+  kind: "group" | "channel";
+  encrypt?: boolean; // the user has already chosen encryption
+  close: () => void;
+  go: (id: ConversationId) => void;
+}
+
+/** NewGroupDialog makes a group: its name, and who belongs from the start. A channel is
+ * followed later, by invitation. */
+export function NewGroupDialog({ kind, encrypt = false, close, go }: Props) {
+  const live = useLive();
+  const [title, setTitle] = useState("");
+  const [chosen, setChosen] = useState<string[]>([]);
+  const [encrypted, setEncrypted] = useState(encrypt);
+  const [error, setError] = useState("");
+  const [busy, setBusy] = useState(false);
+
+  async function make(e: SyntheticEvent) {
+    e.preventDefault();
+    const name = title.trim();
+    if (!name || busy) return;
+    if (charactersOf(name) > titleMax) return setError("The name is too long.");
+    setBusy(true);
+    setError("");
+    try {
+      go((await (kind === "group" ? live.client.createGroup(name, chosen, { encrypted }) : live.client.createChannel(name))).id);
+    } catch (e) {
+      setError(explain(e as Failure, refusals.create));
+      setBusy(false);
+    }
+  }
+
+  return (
+    <Dialog title={`New ${kind}`} close={close} tall={kind === "group"} footer={
+      <>
+        <button className="button plain" type="button" onClick={close}>Cancel</button>
+        <button className="button primary" form="new-group" disabled={!title.trim() || busy}>{busy ? "Creating…" : `Create ${kind}`}</button>
+      </>
+    }>
+      {kind === "group" && <EncryptionSwitch on={encrypted} set={setEncrypted} />}
+      <form id="new-group" className="field-stack" onSubmit={make}>
+        <label className="field"><span>{kind === "channel" ? "Channel name" : "Group name"}</span><input className="input" data-first autoComplete="off" dir="auto" value={title} onChange={(e) => { setTitle(e.currentTarget.value); setError(""); }} /></label>
+        <p className="error-text" role="alert">{error}</p>
+        {kind === "group" ? <PeoplePicker chosen={chosen} choose={setChosen} /> : <p className="lead">Only admins can post in a channel. Add followers or invite them with a link.</p>}
+      </form>
+    </Dialog>
+  );
+}

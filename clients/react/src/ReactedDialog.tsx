@@ -1,0 +1,28 @@
+import type { Message } from "@parleychat/client";
+import { Avatar } from "./Avatar.tsx";
+import { Dialog } from "./Dialog.tsx";
+import type { Live } from "./live.ts";
+
+/** ReactedDialog says who has answered a message with what. */
+export function ReactedDialog({ message: m, live, close }: { message: Message; live: Live; close: () => void }) {
+  const count = m.reactions.reduce((n, r) => n + r.count, 0);
+  return (
+    <Dialog title={count === 1 ? "1 reaction" : `${count.toLocaleString()} reactions`} close={close} flush>
+      <ul>
+        {m.reactions.flatMap((r) => [
+          ...r.users.map((u) => {
+            const p = live.person(u);
+            return (
+              <li className="person" key={`${r.emoji} ${u}`}>
+                <Avatar id={u} name={p.name} picture={p.picture} size="medium" />
+                <span className="text"><bdi className="one-line">{live.name(u)}</bdi></span>
+                <span className="big-emoji">{r.emoji}</span>
+              </li>
+            );
+          }),
+          ...(r.count > r.users.length ? [<li className="person" key={r.emoji}><span className="text">{(r.count - r.users.length).toLocaleString()} {r.users.length > 0 ? "more" : "people"}</span><span className="big-emoji">{r.emoji}</span></li>] : []),
+        ])}
+      </ul>
+    </Dialog>
+  );
+}

@@ -1,0 +1,49 @@
+import type { Conversation, Member } from "@parleychat/client";
+import { Avatar } from "./Avatar.tsx";
+import type { Live } from "./live.ts";
+import { Ticks } from "./Ticks.tsx";
+import { useExcluded, useLacking } from "./use-encryption.ts";
+
+/** ReadBy says who has read a message, to whom it came, and who has not got it yet; unless
+ * it is opened, only "Read by 3 of 5". A member who cannot decrypt it has not got it, and one who
+ * joined after an encrypted message is left out. */
+export function ReadBy({ conversation, seq, opened, live }: { conversation: Conversation; seq: number; opened: boolean; live: Live }) {
+  const excluded = useExcluded(conversation, seq);
+  const members = excluded && conversation.members?.filter((m) => !excluded.includes(m.user));
+  const lacking = useLacking(conversation, seq);
+  if (!members || !lacking) return opened ? <div className="read-by"><div>Read receipts are not available.</div></div> : null;
+  const without = new Set(lacking);
+  const reached = members.filter((m) => m.read >= seq || m.delivered >= seq);
+  const read = reached.filter((m) => m.read >= seq && !without.has(m.user));
+  if (!opened) return read.length > 0 ? <p className="read-line">{readLine(read.length, members.length)}</p> : null;
+  const delivered = reached.filter((m) => m.read < seq && !without.has(m.user));
+  const waiting = reached.filter((m) => without.has(m.user));
+  const sent = members.filter((m) => m.delivered < seq && m.read < seq);
+  return (
+    <div className="read-by">
+      <div>
+        <People title={`Read by ${read.length} of ${members.length}`} mark="read" people={read} live={live} />
+        <People title={`Delivered to ${delivered.length} more`} mark="delivered" people={delivered} live={live} />
+        <People title={`Not yet readable by ${waiting.length}`} mark="sent" people={waiting} live={live} />
+        <People title={`Not yet delivered to ${sent.length}`} mark="sent" people={sent} live={live} />
+      </div>
+    </div>
+  );
+}
+
+const readLine = (read: number, of: number): string => (read < of ? `Read by ${read} of ${of}` : read === 1 ? "Read" : "Read by all");
+
+function People({ title, mark, people, live }: { title: string; mark: "read" | "delivered" | "sent"; people: Member[]; live: Live }) {
+  if (people.length === 0 && mark !== "read") return null;
+  return (
+    <>
+      <h3><Ticks mark={mark} />{title}</h3>
+      <ul>
+        {people.slice(0, 50).map((m) => {
+          const p = live.person(m.user);
+          return <li key={m.user}><Avatar id={p.user} name={p.name} picture={p.picture} size="small" /><bdi className="one-line">{p.name}</bdi></li>;
+        })}
+      </ul>
+    </>
+  );
+}

@@ -1,0 +1,36 @@
+import { useState } from "react";
+import type { Conversation, UserId } from "@parleychat/client";
+import { Icon } from "./Icon.tsx";
+import { useLive } from "./live.ts";
+import { attempt } from "./Toasts.tsx";
+import { useResendRequests } from "./use-encryption.ts";
+
+const shownMost = 3; // the next members appear as these are answered
+
+/** Lists, above the input, the members whose unverified devices ask for the user's messages. */
+export function ResendNotice({ conversation: c, verify }: { conversation: Conversation; verify: (user: UserId) => void }) {
+  const live = useLive("people");
+  const requests = useResendRequests(c) ?? [];
+  const [busy, setBusy] = useState(false);
+  function resend(user: UserId) {
+    setBusy(true);
+    void attempt(live.client.encryption.approveResend(c.id, user)).then(() => setBusy(false));
+  }
+  return (
+    <div className="encryption-status" role="status">
+      {[...new Set(requests.map((r) => r.user))].slice(0, shownMost).map((user) => {
+        const count = new Set(requests.flatMap((r) => (r.user === user ? r.seqs : []))).size;
+        return (
+          <p key={user}>
+            <Icon name="alert" />
+            <span>Not delivered: <bdi>{live.name(user)}</bdi> has a new device.</span>
+            <span className="actions">
+              <button className="button small" aria-haspopup="dialog" onClick={() => verify(user)}>Verify</button>
+              <button className="button small primary" disabled={busy} onClick={() => resend(user)}>Resend{count > 1 && ` ${count}`}</button>
+            </span>
+          </p>
+        );
+      })}
+    </div>
+  );
+}

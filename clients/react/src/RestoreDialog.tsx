@@ -1,0 +1,37 @@
+import { useState } from "react";
+import { CodeForm } from "./CodeForm.tsx";
+import { Dialog } from "./Dialog.tsx";
+import { DoneDialog } from "./DoneDialog.tsx";
+import { useLive } from "./live.ts";
+import { TransferStatus } from "./TransferStatus.tsx";
+import { useTransfer } from "./use-transfer.ts";
+
+/** Brings the history and the account key back from the backup. The recovery code is never stored. */
+export function RestoreDialog({ close, done }: { close: () => void; done: () => void }) {
+  const { client: { encryption }, unfinished } = useLive();
+  const [outcome, setOutcome] = useState("");
+  const transfer = useTransfer();
+  const restore = (code: string) => transfer.run(async (options) => {
+    await encryption.restore(code, {
+      ...options,
+      onProgress(progress) {
+        unfinished.start({ kind: "restore" }); // only now is the code known to be right
+        options.onProgress?.(progress);
+      },
+    });
+    unfinished.end();
+    return encryption.account();
+  }, ({ canLink }) => setOutcome(canLink
+    ? "This browser has your history, and your safety numbers stay the same."
+    : "This browser has your history. Your account key has changed since the backup, so link this browser or start over to verify it."));
+
+  if (outcome) return <DoneDialog title="Backup restored" text={outcome} close={done} />;
+  return (
+    <Dialog title="Restore your backup" close={close}>
+      <p className="lead">Enter the recovery code that you saved when you turned on the backup. Spaces and letter case don’t matter.</p>
+      <CodeForm label="Recovery code" action="Restore" busy={transfer.busy} submit={restore}>
+        <TransferStatus transfer={transfer} idle="Looking for your backup…" />
+      </CodeForm>
+    </Dialog>
+  );
+}

@@ -1,0 +1,36 @@
+import { useState } from "react";
+import { Icon } from "./Icon.tsx";
+import { useLive } from "./live.ts";
+import { SetUpDialog, UnfinishedDialog } from "./on-demand.tsx";
+import type { Task } from "./unfinished.ts";
+import { useAccount } from "./use-account.ts";
+
+const reminders: Record<Task["kind"], string> = {
+  receive: "Finish linking this browser",
+  send: "Finish linking your new device",
+  restore: "Finish restoring your backup",
+  backup: "Your recovery code isn’t confirmed",
+};
+
+/** Offers, above the conversations, to continue an interrupted transfer or to set up a browser that is not linked. */
+export function SetUpLine() {
+  const live = useLive("list", "unfinished");
+  const account = useAccount(live.client.conversations().some((c) => c.encrypted));
+  const [open, setOpen] = useState<Task | "set up" | null>(null);
+  const { task } = live.unfinished;
+  const close = () => setOpen(null);
+  return (
+    <>
+      {(task || account?.state === "unlinked") && (
+        <div className="set-up-line">
+          <button aria-haspopup="dialog" onClick={() => setOpen(task ?? "set up")}>
+            <Icon name="key" />
+            <span>{task ? reminders[task.kind] : <>Set up this browser<small>Get your encrypted history</small></>}</span>
+          </button>
+          {task && <button className="icon-button" aria-label="Dismiss" onClick={() => live.unfinished.end()}><Icon name="close" /></button>}
+        </div>
+      )}
+      {open === "set up" ? <SetUpDialog close={close} /> : open && <UnfinishedDialog task={open} close={close} />}
+    </>
+  );
+}

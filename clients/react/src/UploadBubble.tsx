@@ -1,0 +1,53 @@
+import { DraftBubble } from "./DraftBubble.tsx";
+import { sizeOf } from "./format.ts";
+import { Icon } from "./Icon.tsx";
+import { useLive, type Live } from "./live.ts";
+import type { Timeline } from "./timeline.ts";
+import { explain } from "./Toasts.tsx";
+import { topic, type Upload } from "./uploads.ts";
+
+/** UploadBubble is a message in the upload queue: its progress, and what to do if it was refused. */
+export function UploadBubble({ upload: u, timeline, live }: { upload: Upload; timeline: Timeline; live: Live }) {
+  useLive(topic(u), "connection");
+  const { replyTo } = u.extras;
+  return (
+    <>
+      {u.files.length > 0
+        ? <Files upload={u} live={live} />
+        : (
+          <DraftBubble
+            live={live} answered={replyTo ? timeline.message(replyTo) : undefined} first last
+            draft={{ ...u.extras, id: u.id, conversation: u.conversation, kind: "text", text: u.caption, status: "queued", createdAt: new Date(u.at) }}
+          />
+        )}
+      {u.error && (
+        <div className="failed-line" role="alert">
+          <span>Not sent. {explain(u.error)}</span>
+          <button className="button plain small" onClick={() => live.uploads.again(u)}>Resend</button>
+          <button className="button danger small" onClick={() => live.uploads.discard(u)}>Discard</button>
+        </div>
+      )}
+    </>
+  );
+}
+
+function Files({ upload: u, live }: { upload: Upload; live: Live }) {
+  const name = u.files.length === 1 ? u.files[0]!.about.name : `${u.files.length} files`;
+  const { status } = live.client.connection;
+  const state = status === "offline" || status === "connecting" ? "Waiting for connection"
+    : u.failures > 0 && u.sent === 0 ? "Upload failed. Retrying…" : `${sizeOf(u.sent) || "0 kB"} of ${sizeOf(u.size)}`;
+  return (
+    <div className="message own first last">
+      <div className="bubble upload">
+        {u.picture ? <img src={u.picture} alt={name} /> : <bdi className="one-line">{name}</bdi>}
+        {!u.error && (
+          <div className="progress">
+            <progress max={u.size || 1} value={u.sent} aria-label={`Sending ${name}`} />
+            <small>{state}</small>
+            <button className="icon-button" aria-label="Cancel upload" onClick={() => live.uploads.discard(u)}><Icon name="close" /></button>
+          </div>
+        )}
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,65 @@
+import { useEffect, useRef, useState } from "react";
+import type { ConversationId } from "@parleychat/client";
+import { Dialog } from "./Dialog.tsx";
+import { durationOf } from "./format.ts";
+import { useLive } from "./live.ts";
+import type { Prepared } from "./prepare.ts";
+import { record } from "./recorder.ts";
+import { attempt } from "./Toasts.tsx";
+import { VoiceNote, Waveform } from "./VoiceNote.tsx";
+
+const errors: Record<string, string> = {
+  NotAllowedError: "Allow this page to use the microphone in your browser’s settings, then try again.",
+  NotFoundError: "No microphone was found.",
+  NotReadableError: "The microphone is in use by another app.",
+  RangeError: "The recording was too short.",
+};
+
+/** VoiceDialog records a voice message. The user can send it at once, or stop and listen first. */
+export function VoiceDialog({ conversation: id, close, sent }: { conversation: ConversationId; close: () => void; sent: () => void }) {
+  const live = useLive();
+  const [stop] = useState(() => new AbortController());
+  const [progress, setProgress] = useState<{ seconds: number; levels: number[] } | null>(null);
+  const [note, setNote] = useState<{ file: Prepared; url: string } | null>(null);
+  const [error, setError] = useState("");
+  const sendWhenStopped = useRef(false);
+
+  async function send(file: Prepared) {
+    const answers = live.answers(id);
+    if (!await attempt(live.uploads.send(id, [file], "", answers ? { replyTo: answers.seq } : {}))) return;
+    live.answer(id, undefined);
+    sent();
+    close();
+  }
+
+  useEffect(() => {
+    record(stop.signal, (seconds, levels) => setProgress({ seconds, levels })).then((file) => {
+      if (sendWhenStopped.current) void send(file);
+      setNote({ file, url: URL.createObjectURL(file.blob) });
+    }, (e: Error) => setError(errors[e.name] ?? (isSecureContext ? "This browser can’t record audio." : "Recording needs an HTTPS connection.")));
+    return () => stop.abort();
+  }, []);
+  useEffect(() => () => { if (note) URL.revokeObjectURL(note.url); }, [note]);
+
+  const recording = !!progress && !note && !error;
+  const submit = () => {
+    if (sendWhenStopped.current && !note) return;
+    sendWhenStopped.current = true;
+    if (note) void send(note.file);
+    else stop.abort();
+  };
+  return (
+    <Dialog title="Voice message" close={recording ? () => stop.abort() : close} footer={
+      <>
+        <button className="button plain" onClick={close}>Discard</button>
+        {recording && <button className="button plain" onClick={() => stop.abort()}>Stop</button>}
+        <button className="button primary" disabled={!progress || !!error} onClick={submit}>Send</button>
+      </>
+    }>
+      {note && <VoiceNote file={note.file.about} url={note.url} />}
+      {recording && <div className="voice recording"><Waveform levels={progress.levels} played={1} /><small role="timer">{durationOf(progress.seconds)}</small></div>}
+      {!progress && !error && <p className="lead">Waiting for the microphone…</p>}
+      <p className="error-text" role="alert">{error}</p>
+    </Dialog>
+  );
+}

@@ -1,0 +1,6 @@
+import type { Translations } from "../i18n.ts";
+
+/** The catalogs by language. Each is fetched when it is first used. */
+export const catalogs = new Map<string, () => Promise<{ default: Translations }>>([
+  ["de", () => import("./de.ts")],
+]);
