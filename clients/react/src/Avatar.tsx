@@ -3,6 +3,7 @@ import { hueOf, initials } from "./format.ts";
 import { Icon } from "./Icon.tsx";
 import { picture as pictureOf } from "./links.ts";
 import { useLive } from "./live.ts";
+import { Part } from "./parts.tsx";
 
 interface Props {
   /** What the colour is made of: it stays when the name changes. */
@@ -20,11 +21,13 @@ export function Avatar({ id, name, picture, group, online, size }: Props) {
   const [broken, setBroken] = useState("");
   const src = usePicture(picture);
   return (
-    <span className={`avatar hue-${hueOf(id)} ${size ?? ""}`} aria-hidden="true">
-      {initials(name) || <Icon name={group ? "people" : "person"} />}
-      {src && src !== broken && <img className="face" src={src} alt="" loading="lazy" decoding="async" onError={() => setBroken(src)} />}
-      {online && <span className="online" />}
-    </span>
+    <Part part="Avatar" id={id} name={name} picture={src ?? ""}>
+      <span className={`avatar hue-${hueOf(id)} ${size ?? ""}`} aria-hidden="true">
+        {initials(name) || <Icon name={group ? "people" : "person"} />}
+        {src && src !== broken && <img className="face" src={src} alt="" loading="lazy" decoding="async" onError={() => setBroken(src)} />}
+        {online && <span className="online" />}
+      </span>
+    </Part>
   );
 }
 

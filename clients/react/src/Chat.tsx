@@ -1,4 +1,4 @@
-import { useCallback, useEffect, useRef, useState, type DragEvent, type KeyboardEvent } from "react";
+import { useCallback, useEffect, useRef, useState, type DragEvent, type KeyboardEvent, type ReactNode } from "react";
 import type { Conversation, ConversationId, Message, SearchHit, UserId } from "@parleychat/client";
 import type { Act, Action } from "./actions.ts";
 import { AttachDialog } from "./AttachDialog.tsx";
@@ -13,47 +13,51 @@ import { may, peerErased } from "./may.ts";
 import { MessageDialog } from "./MessageDialog.tsx";
 import { MessageList } from "./MessageList.tsx";
 import { VerifyDialog, VoiceDialog } from "./on-demand.tsx";
+import { Part } from "./parts.tsx";
 import { ResendNotice } from "./ResendNotice.tsx";
-import { firstUnread, Timeline } from "./timeline.ts";
+import { firstUnread } from "./timeline.ts";
 import { attempt, toast } from "./Toasts.tsx";
+import { useTimeline } from "./use-conversation.ts";
 import { useEncryptionStatus } from "./use-encryption.ts";
 
 interface Props {
   id: ConversationId;
-  back: () => void;
+  back?: (() => void) | undefined;
   details: boolean;
   setDetails: (on: boolean) => void;
-  search: () => void;
-  hit: SearchHit | undefined; // the search result to show
+  search?: () => void;
+  hit?: SearchHit | undefined; // the search result to show
   wholePage?: boolean;
+  only?: "messages" | "composer" | undefined; // renders just this part
+  header?: ReactNode; // in place of the bar
+  autoFocus?: boolean;
 }
 
 /** Chat is the open conversation: its head, its messages, and where to write. */
-export function Chat({ id, back, details, setDetails, search, hit, wholePage }: Props) {
+export function Chat({ id, back, details, setDetails, search, hit, wholePage, only, header, autoFocus = true }: Props) {
   const live = useLive(id, "connection", "people", "outbox", "minute");
   const conversation = live.client.conversation(id)!;
-  const [, redraw] = useState(0);
-  const [timeline, setTimeline] = useState<Timeline | null>(null);
   const [unread, setUnread] = useState<number | undefined>(undefined);
-  const [editing, edit] = useState<Message | null>(null);
+  const editing = live.editing(id);
+  const edit = (m: Message | null) => live.edit(id, m);
+  const edited = useRef(false); // the input gets the focus back after an edit
+  edited.current ||= !!editing;
   const [asking, ask] = useState<{ what: Action; message: Message; which: string | undefined } | null>(null);
   const [files, attach] = useState<readonly File[] | null>(null);
   const [over, setOver] = useState(false); // files are held over the page
   const [recording, setRecording] = useState(false);
   const [verifying, verify] = useState<UserId | null>(null);
   const encryption = useEncryptionStatus(conversation);
-  const pane = useRef<HTMLElement>(null);
+  const pane = useRef<HTMLDivElement>(null);
   const list = useRef<MessageList>(null);
 
-  useEffect(() => {
-    const t = new Timeline(live.client, id, () => redraw((n) => n + 1));
+  const timeline = useTimeline(id, (opened) => {
     const c = live.client.conversation(id);
     const start = firstUnread(c);
     setUnread(start);
-    setTimeline(t);
-    if (!hit) void t.open(start !== undefined && c!.unread > 15 ? start : undefined);
-    return () => t.close();
-  }, [live, id]);
+    if (!hit) void opened.open(start !== undefined && c!.unread > 15 ? start : undefined);
+  });
+  useEffect(() => () => edit(null), [live, id]);
   useEffect(() => { if (hit) list.current?.show(hit.message.seq); }, [hit, timeline]);
 
   // Who belongs, and how far each has read: for names, mentions and ticks in a group.
@@ -81,8 +85,10 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage }: 
 
   const sent = useCallback(() => {
     setUnread(undefined);
-    list.current?.toNewest();
-  }, []);
+    if (list.current) list.current.toNewest();
+    else live.changed(`sent ${id}`); // to a list that is rendered separately
+  }, [live, id]);
+  useEffect(() => (only === "messages" ? live.subscribe(`sent ${id}`, sent) : undefined), [only, sent]);
 
   const act = useCallback<Act>((what, m, which) => {
     switch (what) {
@@ -106,17 +112,21 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage }: 
     if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li")) on.closest(".chat")!.querySelector("textarea")?.focus();
   };
   const holdsFiles = (e: DragEvent) => write && !!e.dataTransfer?.types.includes("Files");
-  const Pane = wholePage ? "main" : "section";
+  const Pane = wholePage ? "main" : only ? "div" : "section";
   return (
     <Pane
-      ref={pane} className="pane chat" aria-label={live.face(conversation).name} onKeyDown={keys}
+      ref={pane} className="pane chat" aria-label={only ? undefined : live.face(conversation).name} onKeyDown={keys}
       onDragOver={(e) => { if (holdsFiles(e)) { e.preventDefault(); setOver(true); } }}
       onDragLeave={(e) => { if (!e.currentTarget.contains(e.relatedTarget as Node | null)) setOver(false); }}
       onDrop={(e) => { setOver(false); if (holdsFiles(e)) { e.preventDefault(); attach([...e.dataTransfer!.files]); } }}
     >
-      <ChatBar conversation={conversation} back={back} details={details} setDetails={setDetails} search={search} />
-      <div className="scroll">
-        {timeline && (
+      {!only && (
+        <Part part="Header" conversation={conversation}>
+          {header ?? <ChatBar conversation={conversation} back={back} details={details} setDetails={setDetails} search={search} />}
+        </Part>
+      )}
+      <div className="scroll" hidden={only === "composer"}>
+        {timeline && only !== "composer" && (
           <MessageList
             self={list} live={live} conversation={conversation} timeline={timeline} items={timeline.items}
             drafts={timeline.after ? none : live.client.drafts(id)} uploads={timeline.after ? none : live.uploads.of(id)} unread={unread} seen={seen} act={act}
@@ -125,11 +135,15 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage }: 
         )}
         {over && <div className="drop"><Icon name="clip" />Drop files here</div>}
       </div>
-      {conversation.encrypted && <ResendNotice conversation={conversation} verify={verify} />}
-      {write && conversation.encrypted && <WaitingNotice conversation={conversation} status={encryption} live={live} />}
-      {write
-        ? <Composer key={editing ? `edit ${editing.seq}` : "new"} live={live} conversation={conversation} editing={editing} done={() => edit((now) => (now === editing ? null : now))} editLast={editLast} attach={attach} record={() => setRecording(true)} sent={sent} />
-        : <Closed conversation={conversation} live={live} />}
+      {only !== "composer" && conversation.encrypted && <ResendNotice conversation={conversation} verify={verify} />}
+      {only !== "composer" && write && conversation.encrypted && <WaitingNotice conversation={conversation} status={encryption} live={live} />}
+      {only !== "messages" && (
+        <Part part="Composer" conversation={conversation}>
+          {write
+            ? <Composer key={editing ? `edit ${editing.seq}` : "new"} live={live} conversation={conversation} autoFocus={autoFocus || edited.current} editLast={editLast} attach={attach} record={() => setRecording(true)} sent={sent} />
+            : <Closed conversation={conversation} live={live} />}
+        </Part>
+      )}
       {files && <AttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
       {recording && <VoiceDialog conversation={id} close={() => setRecording(false)} sent={sent} />}
       {verifying !== null && <VerifyDialog conversation={conversation} user={verifying} close={() => verify(null)} />}

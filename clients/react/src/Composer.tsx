@@ -1,23 +1,21 @@
 import { useEffect, useId, useLayoutEffect, useRef, useState, type ClipboardEvent, type KeyboardEvent } from "react";
-import type { Conversation, Failure, Message } from "@parleychat/client";
-import { attachedBytes, attachedOf } from "./attached.ts";
+import type { Conversation } from "@parleychat/client";
 import { composing, touch } from "./device.ts";
 import { bytesOf } from "./format.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live, Person } from "./live.ts";
 import { MentionList } from "./MentionList.tsx";
-import { mentionAt, mentioned } from "./mentions.ts";
+import { mentionAt } from "./mentions.ts";
 import { matching, membersOf } from "./people.ts";
 import { Quote } from "./Quote.tsx";
-import { explain } from "./Toasts.tsx";
+import { useComposer } from "./use-composer.ts";
 
 const near = 0.8; // of the longest message: from here on the counter shows
 
 interface Props {
   live: Live;
   conversation: Conversation;
-  editing: Message | null; // one's own message that gets another text
-  done: () => void; // with editing
+  autoFocus: boolean;
   editLast: () => void;
   attach: (files: File[]) => void;
   record: () => void;
@@ -25,10 +23,10 @@ interface Props {
 }
 
 /** Composer is where one writes. Enter sends, Shift and Enter makes a line. */
-export function Composer({ live, conversation: c, editing, done, editLast, attach, record, sent }: Props) {
+export function Composer({ live, conversation: c, autoFocus, editLast, attach, record, sent }: Props) {
   const { id } = c;
-  const [text, setText] = useState(() => (editing ? textOf(editing) : live.begun(id)));
-  const [error, setError] = useState("");
+  const { text, setText: write, send: submit, error, replyTo: answers, editing, setEditing } = useComposer(id);
+  const done = () => setEditing(null);
   const [place, setPlace] = useState(0); // of the caret
   const [chosen, choose] = useState(0); // of those who could be mentioned
   const [put, putAway] = useState(-1); // the @ at which they were put away
@@ -37,28 +35,18 @@ export function Composer({ live, conversation: c, editing, done, editLast, attac
   const max = live.client.bodyMax;
   const size = text.length * 3 > max * near ? bytesOf(text) : 0; // three bytes at most for a unit
   const over = size > max;
-  const answers = editing ? undefined : live.answers(id);
   const people = membersOf(c, live);
   const begun = c.kind === "direct" ? null : mentionAt(text, place);
   const found = begun && begun.from !== put ? matching(people, begun.name, 8) : [];
 
-  useEffect(() => { if (!touch() || editing || answers) field.current?.focus(); }, [id, answers]);
+  useEffect(() => { if ((autoFocus && !touch()) || editing || answers) field.current?.focus(); }, [id, answers]);
   useEffect(() => { if (editing) field.current!.setSelectionRange(text.length, text.length); }, []);
-  useEffect(() => () => live.client.typing(id, false), [live, id]);
   useLayoutEffect(() => {
     const f = field.current!;
     if (CSS.supports("field-sizing", "content")) return;
     f.style.height = "auto";
     f.style.height = `${Math.min(f.scrollHeight + 2, 168)}px`;
   }, [text]);
-
-  function write(value: string) {
-    setText(value);
-    setError("");
-    if (editing) return;
-    live.begin(id, value);
-    live.client.typing(id, value.trim() !== "");
-  }
 
   function mention(p: Person) {
     const alone = people.every((o) => o.user === p.user || o.name.toLocaleLowerCase() !== p.name.toLocaleLowerCase());
@@ -70,36 +58,10 @@ export function Composer({ live, conversation: c, editing, done, editLast, attac
   }
 
   function send() {
-    const body = text.trim();
-    if (!body) return;
-    if (over) return setError(`This message is too long: ${(size - max).toLocaleString()} bytes over the limit.`);
-    if (editing) return void edit(body);
-    const mentions = c.kind === "direct" ? [] : mentioned(body, people).slice(0, 50);
-    setText("");
-    setError("");
-    live.client.typing(id, false);
-    live.answer(id, undefined);
-    live.leave(id, body, { mentions, ...(answers && { replyTo: answers.seq }) }).catch((e: Failure) => {
-      setError(explain(e));
-      const since = live.begun(id);
-      const all = since ? `${text}\n${since}` : text;
-      live.begin(id, all);
-      live.answer(id, answers);
-      setText(all);
-    });
+    void submit();
+    if (editing || over || !text.trim()) return;
     sent();
     field.current?.focus();
-  }
-
-  async function edit(body: string) {
-    const m = editing!;
-    if (body === textOf(m)) return done();
-    try {
-      await live.client.edit(id, m.seq, m.kind === "text" ? body : attachedBytes({ ...attachedOf(m), caption: body }));
-      done();
-    } catch (e) {
-      setError(explain(e as Failure));
-    }
   }
 
   function keys(e: KeyboardEvent) {
@@ -153,9 +115,6 @@ export function Composer({ live, conversation: c, editing, done, editLast, attac
     </form>
   );
 }
-
-/** textOf is what the user wrote: of a message with files the caption. */
-const textOf = (m: Message): string => m.text ?? attachedOf(m).caption;
 
 function AttachButton({ attach }: { attach: (files: File[]) => void }) {
   const input = useRef<HTMLInputElement>(null);

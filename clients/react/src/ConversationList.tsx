@@ -10,6 +10,7 @@ import { MessageSearch } from "./on-demand.tsx";
 import type { DialogName } from "./Panes.tsx";
 import { RowMenus } from "./RowMenus.tsx";
 import { SetUpLine } from "./SetUpLine.tsx";
+import { useConversations } from "./use-conversations.ts";
 
 /** SearchScope is what the search field looks in: the names of the chats, all messages, or those of one conversation. */
 export type SearchScope = "chats" | "messages" | { readonly conversation: ConversationId };
@@ -28,16 +29,15 @@ interface Props {
 /** ConversationList is the pane of all conversations: the pinned ones, then the newest; or
  * of those in the archive. */
 export function ConversationList({ open, go, search, scope, setScope, jump, show, menu }: Props) {
-  const live = useLive("list", "connection", "people");
+  const live = useLive("people");
   const [sought, setSought] = useState("");
   const [inArchive, enterArchive] = useState(false);
-  const archive = live.list(true);
+  const archive = useConversations({ archived: true }).conversations;
   const archived = inArchive && archive.length > 0;
-  const all = live.list(archived);
+  const { conversations: all, loading } = useConversations({ archived });
   const rows = useMemo(() => filter(sought && !archived ? [...all, ...archive] : all, sought, live), [all, archive, sought, live]);
   const me = live.person(live.client.user);
   const waiting = archive.filter((c) => c.unread > 0 || c.markedUnread).length;
-  const loading = all.length === 0 && live.client.connection.status !== "online";
   const within = typeof scope === "object" ? live.client.conversation(scope.conversation) : undefined;
   const searching = !!sought || scope !== "chats";
   const clear = () => { setSought(""); setScope("chats"); };

@@ -5,6 +5,7 @@ import { Icon, type IconName } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
 import { WithLock } from "./Lock.tsx";
 import { mutedNow } from "./mute.ts";
+import { Part } from "./parts.tsx";
 import { summary } from "./summary.ts";
 import { Ticks } from "./Ticks.tsx";
 import { useResendRequests } from "./use-encryption.ts";
@@ -28,11 +29,8 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
   const muted = !!mutedNow(c);
   const undelivered = !!useResendRequests(c)?.length;
   const online = c.kind === "direct" && live.client.connection.status === "online" && !!live.presence(face.id)?.online;
-  return (
-    <button
-      className={`conversation ${unread ? "unread" : ""} ${muted ? "muted" : ""}`} data-id={c.id} tabIndex={stop ? 0 : -1}
-      aria-current={current ? "true" : undefined} onClick={() => go(c.id)} onFocus={() => focused(c.id)}
-    >
+  const content = (
+    <>
       <Avatar {...face} online={online} />
       <span className="text">
         <span className="line"><WithLock conversation={c}><span className="name one-line" dir="auto">{face.name}</span></WithLock><time className="time">{listTime(at.getTime())}</time></span>
@@ -48,6 +46,14 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
           </span>
         </span>
       </span>
+    </>
+  );
+  return (
+    <button
+      className={`conversation ${unread ? "unread" : ""} ${muted ? "muted" : ""}`} data-id={c.id} tabIndex={stop ? 0 : -1}
+      aria-current={current ? "true" : undefined} onClick={() => go(c.id)} onFocus={() => focused(c.id)}
+    >
+      <Part part="ConversationRow" conversation={c}>{content}</Part>
     </button>
   );
 }

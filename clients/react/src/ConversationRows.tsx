@@ -2,6 +2,7 @@ import { useEffect, useLayoutEffect, useRef, useState, type KeyboardEvent } from
 import type { Conversation, ConversationId } from "@parleychat/client";
 import { ConversationRow } from "./ConversationRow.tsx";
 import type { Live } from "./live.ts";
+import { usePresencePolling } from "./use-presence.ts";
 
 const height = 72; // of a row; the style sheet has the same
 const beyond = 6; // rows drawn above and below what is in sight
@@ -22,7 +23,7 @@ export function ConversationRows({ rows, open, go, live }: Props) {
   const [held, setHeld] = useState<ConversationId | null>(null); // has the focus, or gets it by Tab
 
   useLayoutEffect(() => {
-    const watch = new ResizeObserver(() => setRoom(box.current!.clientHeight));
+    const watch = new ResizeObserver(() => setRoom(box.current?.clientHeight ?? 0));
     watch.observe(box.current!);
     return () => watch.disconnect();
   }, []);
@@ -39,16 +40,7 @@ export function ConversationRows({ rows, open, go, live }: Props) {
     return () => clearTimeout(t);
   }, [wanted.join()]);
 
-  // Whether they are here is told of the members of what is open; of the others it is asked.
-  const peers = visible.flatMap((c) => c.peer?.user || []).sort();
-  const online = live.client.connection.status === "online";
-  useEffect(() => {
-    if (peers.length === 0 || !online) return;
-    const ask = () => { if (!document.hidden) void live.askPresences(peers); };
-    const soon = setTimeout(ask, 80);
-    const again = setInterval(ask, 60_000);
-    return () => { clearTimeout(soon); clearInterval(again); };
-  }, [peers.join("\n"), online]);
+  usePresencePolling(visible.flatMap((c) => c.peer?.user || []).sort());
 
   // What is opened comes into sight; what is closed gives the focus back to its row.
   const before = useRef<ConversationId | null>(null);

@@ -44,8 +44,10 @@ export function FloatingMenu({ label, at, close, children }: FloatingProps) {
     const b = box.current!;
     const menu = b.firstElementChild as HTMLElement;
     const place = () => {
-      b.style.left = `${Math.max(edge, Math.min(at.x, innerWidth - menu.offsetWidth - edge))}px`;
-      b.style.top = `${Math.max(edge, Math.min(at.y, innerHeight - menu.offsetHeight - edge))}px`;
+      b.style.left = b.style.top = "0";
+      const origin = b.getBoundingClientRect(); // not the window's corner if the app has transformed an ancestor
+      b.style.left = `${Math.max(edge, Math.min(at.x, innerWidth - menu.offsetWidth - edge)) - origin.left}px`;
+      b.style.top = `${Math.max(edge, Math.min(at.y, innerHeight - menu.offsetHeight - edge)) - origin.top}px`;
     };
     place();
     const watch = new ResizeObserver(place);
@@ -53,7 +55,10 @@ export function FloatingMenu({ label, at, close, children }: FloatingProps) {
     return () => watch.disconnect();
   }, [at]);
   const before = useRef(document.activeElement as HTMLElement | null);
-  useLayoutEffect(() => () => { if (box.current?.contains(document.activeElement)) before.current?.focus({ preventScroll: true }); }, []);
+  useLayoutEffect(() => {
+    const b = box.current!;
+    return () => { if (b.contains(document.activeElement)) before.current?.focus({ preventScroll: true }); };
+  }, []);
   return <div className="floating" ref={box}><Actions label={label} close={close} lose={close} inside={() => box.current}>{children}</Actions></div>;
 }
 

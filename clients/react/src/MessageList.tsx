@@ -13,6 +13,7 @@ import type { Place } from "./Menu.tsx";
 import { MessageBubble } from "./MessageBubble.tsx";
 import { MessageMenu } from "./MessageMenu.tsx";
 import { MessageTools } from "./MessageTools.tsx";
+import { Part } from "./parts.tsx";
 import { rowsOf, type Row } from "./rows.ts";
 import { eventText } from "./summary.ts";
 import type { Timeline } from "./timeline.ts";
@@ -68,7 +69,10 @@ export class MessageList extends Component<Props, State> {
 
   override componentDidMount(): void {
     this.props.self.current = this;
-    this.watch = new ResizeObserver(() => { if (this.following) this.follow(); });
+    this.watch = new ResizeObserver(() => {
+      if (this.following && this.box.current) this.follow();
+      this.look(); // an app may have hidden the list
+    });
     this.watch.observe(this.box.current!);
     this.watch.observe(this.list.current!);
     document.addEventListener("visibilitychange", this.look);
@@ -285,7 +289,7 @@ export class MessageList extends Component<Props, State> {
   private inSight(): number {
     const b = this.box.current;
     const { timeline } = this.props;
-    if (!b || !this.placed || document.hidden) return 0;
+    if (!b || !this.placed || document.hidden || b.clientHeight === 0) return 0;
     if (this.following && !timeline.after) return timeline.to;
     const all = this.list.current!.children;
     const bottom = b.scrollTop + b.clientHeight + 4;
@@ -356,12 +360,12 @@ export class MessageList extends Component<Props, State> {
         const person = c.kind !== "direct" && !m.own ? live.person(m.from) : undefined;
         return (
           <li key={r.key} data-key={r.key} data-seq={m.seq}>
-            <MessageBubble
+            <Part part="Message" message={m} conversation={c}><MessageBubble
               message={m} first={r.first} last={r.last} person={person} tick={m.own ? c.tick(m.seq) ?? "sent" : undefined}
               receipts={c.kind === "group" && m.own && (opened === r.key || lastOwn === r.key) ? c : undefined}
               group={c.kind === "group"} answered={m.replyTo ? this.props.timeline.message(m.replyTo) : undefined} mayReact={may.react(c, m)}
               opened={opened === r.key} rowKey={r.key} readers={this.readers} act={this.props.act} live={live}
-            />
+            /></Part>
           </li>
         );
       }

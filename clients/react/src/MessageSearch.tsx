@@ -1,4 +1,4 @@
-import { useState } from "react";
+import { useState, type ReactNode } from "react";
 import type { ConversationId, SearchHit, SearchResult } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { listTime } from "./format.ts";
@@ -25,7 +25,7 @@ export function MessageSearch({ query, conversation, jump }: Props) {
   const live = useLive("people", "list", "connection");
   const [deviceOnly, setDeviceOnly] = useState(kept.get(deviceOnlyKey) === "1");
   const [archive, setArchive] = useState(false);
-  const { hits, skipped, busy, error, more } = useSearch(live.client, query.trim(), { conversation, deviceOnly, archive });
+  const { hits, skipped, loading: busy, error, loadMore: more } = useSearch(query, { conversation, deviceOnly, archive });
   const keepOnDevice = (on: boolean) => {
     kept.set(deviceOnlyKey, on ? "1" : "");
     setDeviceOnly(on);
@@ -87,10 +87,10 @@ function excerpt({ text, ranges }: SearchHit) {
   const boundary = (i: number) => (/[\udc00-\udfff]/.test(text.charAt(i)) ? i + 1 : i);
   let at = boundary(Math.max(0, (ranges[0]?.[0] ?? 0) - lead));
   const end = boundary(at + shownMax);
-  const parts = [<>{at > 0 && "…"}</>];
+  const parts: ReactNode[] = [at > 0 && "…"];
   for (const [from, to] of ranges) {
     if (from < at || from >= end) continue;
-    parts.push(<>{text.slice(at, from)}<mark>{text.slice(from, to)}</mark></>);
+    parts.push(text.slice(at, from), <mark key={from}>{text.slice(from, to)}</mark>);
     at = to;
   }
   return <>{parts}{text.slice(at, end)}</>;

@@ -34,11 +34,13 @@ interface Props {
   /** Shown above the hint while no conversation is open. */
   logo: ReactNode;
   notify?: Notify;
+  /** Renders just the list, for an app that shows the open conversation itself. */
+  listOnly?: boolean;
 }
 
 /** Panes is the list, the open conversation, and its details. */
-export function Panes({ route: { open, go, details, setDetails }, wholePage = false, menu, logo, notify }: Props) {
-  const live = useLive("list");
+export function Panes({ route: { open, go, details, setDetails }, wholePage = false, menu, logo, notify, listOnly = false }: Props) {
+  const live = useLive("list", "connection");
   const box = useRef<HTMLDivElement>(null);
   const [code, putAway] = useInvitation();
   const [dialog, setDialog] = useState<DialogName | null>(null);
@@ -49,7 +51,6 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
   const matches = useMemo(() => hit?.ranges.map(([from, to]) => hit.text.slice(from, to)) ?? [], [hit]);
   const conversation = open ? live.client.conversation(open) : undefined;
 
-  useEffect(() => { live.client.watch(open ? [open] : []); }, [live, open]);
   useEffect(() => { if (!hit || scope === "chats") setFound(undefined); }, [open, scope]);
 
   // A conversation that is gone is closed, once the list is known.
@@ -95,9 +96,9 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
   return (
     <div className="app" ref={box}>
       <Banner />
-      <div className={`panes ${open ? "reading" : ""} ${open && details ? "with-details" : ""}`}>
+      <div className={listOnly ? "panes single" : `panes ${open ? "reading" : ""} ${open && details ? "with-details" : ""}`}>
         <ConversationList open={open} go={go} search={search} scope={scope} setScope={setScope} jump={jump} show={setDialog} menu={menu(setDialog)} />
-        {open && conversation
+        {listOnly ? null : open && conversation
           ? (
             <Matches.Provider value={matches}>
               <Chat key={open} id={open} back={close} details={details} setDetails={setDetails} search={searchOpen} hit={hit} wholePage={wholePage} />
@@ -106,7 +107,7 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
           : <div className="pane chat" role={wholePage ? "main" : undefined}>{!open && <NothingOpen logo={logo} />}</div>}
         {open && conversation && details && <Details key={`details ${open}`} id={open} close={() => setDetails(false)} go={begin} left={close} />}
       </div>
-      <Announcer open={open} notify={notify} />
+      {!listOnly && <Announcer open={open} notify={notify} />}
       <Toasts />
       {dialog === "chat" && <NewChatDialog close={() => setDialog(null)} go={begin} group={(encrypted) => setDialog(encrypted ? "encrypted group" : "group")} />}
       {(dialog === "group" || dialog === "channel") && <NewGroupDialog kind={dialog} close={() => setDialog(null)} go={begin} />}

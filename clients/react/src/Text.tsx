@@ -21,8 +21,8 @@ export function Text({ text, mentions = [], unfolded = false, children }: Props)
   const folded = !whole && text.length > long + 400 && !matches.some((match) => text.includes(match));
   return (
     <p className="body" dir="auto">
-      {linked(folded ? cut(text) : text).map((p) =>
-        typeof p === "string" ? withMentions(p, mentions, matches) : <a href={p.href} target="_blank" rel="noopener noreferrer nofollow">{highlighted(p.text, matches)}</a>)}
+      {linked(folded ? cut(text) : text).map((p, i) =>
+        typeof p === "string" ? withMentions(p, mentions, matches) : <a key={i} href={p.href} target="_blank" rel="noopener noreferrer nofollow">{highlighted(p.text, matches)}</a>)}
       {folded && <>… <button className="more" onClick={() => setWhole(true)}>Read more</button></>}
       {children}
     </p>
@@ -31,7 +31,7 @@ export function Text({ text, mentions = [], unfolded = false, children }: Props)
 
 function withMentions(text: string, people: readonly Person[], matches: readonly string[]): ReactNode {
   if (people.length === 0) return highlighted(text, matches);
-  return marked(text, people).map((p) => (typeof p === "string" ? highlighted(p, matches) : <b className="mention">{p.text}</b>));
+  return marked(text, people).map((p, i) => (typeof p === "string" ? highlighted(p, matches) : <b key={i} className="mention">{p.text}</b>));
 }
 
 /** cut ends a text near the limit, between two words and never inside a character. */

@@ -65,11 +65,11 @@ export function attempt(work: Promise<unknown>, texts?: Texts): Promise<boolean>
 }
 
 export function Toasts() {
-  const [, redraw] = useState(0);
+  const [shown, show] = useState<Toast[]>([]);
   useEffect(() => {
-    const d = () => redraw((n) => n + 1);
+    const d = () => show([...drawn][0] === d ? toasts : []); // once, if the page has several chats
     drawn.add(d);
     return () => { drawn.delete(d); };
   }, []);
-  return <div className="toasts" role="status" aria-live="polite">{toasts.map((t) => <div className="toast" key={t.id}>{t.text}</div>)}</div>;
+  return <div className="toasts" role="status" aria-live="polite">{shown.map((t) => <div className="toast" key={t.id}>{t.text}</div>)}</div>;
 }

@@ -2,11 +2,12 @@ import { useLayoutEffect } from "react";
 import type { Conversation } from "@parleychat/client";
 import { typingText } from "./ChatBar.tsx";
 import { useLive } from "./live.ts";
+import { useTyping } from "./use-typing.ts";
 
 /** TypingLine stands under the messages while somebody writes. */
 export function TypingLine({ conversation: c, grown }: { conversation: Conversation; grown: () => void }) {
-  const live = useLive(`typing ${c.id}`);
-  const typing = live.typing(c.id);
+  const live = useLive();
+  const typing = useTyping(c.id);
   useLayoutEffect(() => { if (typing.length > 0) grown(); }, [typing.length > 0]);
   if (typing.length === 0) return null;
   return (

@@ -18,7 +18,7 @@ const errors: Record<string, string> = {
 /** VoiceDialog records a voice message. The user can send it at once, or stop and listen first. */
 export function VoiceDialog({ conversation: id, close, sent }: { conversation: ConversationId; close: () => void; sent: () => void }) {
   const live = useLive();
-  const [stop] = useState(() => new AbortController());
+  const stop = useRef<AbortController | null>(null);
   const [progress, setProgress] = useState<{ seconds: number; levels: number[] } | null>(null);
   const [note, setNote] = useState<{ file: Prepared; url: string } | null>(null);
   const [error, setError] = useState("");
@@ -33,11 +33,13 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
   }
 
   useEffect(() => {
-    record(stop.signal, (seconds, levels) => setProgress({ seconds, levels })).then((file) => {
+    let closed = false;
+    const stopping = stop.current = new AbortController();
+    record(stopping.signal, (seconds, levels) => setProgress({ seconds, levels })).then((file) => {
       if (sendWhenStopped.current) void send(file);
       setNote({ file, url: URL.createObjectURL(file.blob) });
-    }, (e: Error) => setError(errors[e.name] ?? (isSecureContext ? "This browser can’t record audio." : "Recording needs an HTTPS connection.")));
-    return () => stop.abort();
+    }, (e: Error) => closed || setError(errors[e.name] ?? (isSecureContext ? "This browser can’t record audio." : "Recording needs an HTTPS connection.")));
+    return () => { closed = true; stopping.abort(); };
   }, []);
   useEffect(() => () => { if (note) URL.revokeObjectURL(note.url); }, [note]);
 
@@ -46,13 +48,13 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
     if (sendWhenStopped.current && !note) return;
     sendWhenStopped.current = true;
     if (note) void send(note.file);
-    else stop.abort();
+    else stop.current!.abort();
   };
   return (
-    <Dialog title="Voice message" close={recording ? () => stop.abort() : close} footer={
+    <Dialog title="Voice message" close={recording ? () => stop.current!.abort() : close} footer={
       <>
         <button className="button plain" onClick={close}>Discard</button>
-        {recording && <button className="button plain" onClick={() => stop.abort()}>Stop</button>}
+        {recording && <button className="button plain" onClick={() => stop.current!.abort()}>Stop</button>}
         <button className="button primary" disabled={!progress || !!error} onClick={submit}>Send</button>
       </>
     }>

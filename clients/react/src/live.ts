@@ -26,6 +26,7 @@ export interface News {
 interface Begun {
   text: string;
   answers?: Message | undefined; // is what the text will answer
+  editing?: Message | null;
   readonly leaving: string[];
 }
 
@@ -37,6 +38,10 @@ interface Begun {
  */
 export class Live {
   readonly news: News[] = [];
+  /** Whether the client has the encryption layer. */
+  canEncrypt = true;
+  /** Rises with every render that `changed` causes. */
+  version = 0;
   readonly files: Files;
   readonly uploads: Uploads;
   readonly unfinished: Unfinished;
@@ -45,6 +50,7 @@ export class Live {
   private readonly writing = new Map<ConversationId, Begun>();
   private readonly typists = new Map<ConversationId, Set<UserId>>();
   private readonly listeners = new Map<string, Set<() => void>>();
+  private readonly watched: ConversationId[] = [];
   private readonly stale = new Set<string>();
   private readonly wanted = new Set<UserId>();
   private readonly ends: (() => void)[] = [];
@@ -74,8 +80,8 @@ export class Live {
       on("trouble", (e) => this.tell(troubles[e.error.code] ?? { id: e.error.code, tone: "danger", text: `Something went wrong: ${e.error.message}` })),
     );
     const draw = () => this.draw(); // a page that was hidden meanwhile gets no frame
-    document.addEventListener("visibilitychange", draw);
-    this.ends.push(() => document.removeEventListener("visibilitychange", draw));
+    globalThis.document?.addEventListener("visibilitychange", draw);
+    this.ends.push(() => globalThis.document?.removeEventListener("visibilitychange", draw));
     const minute = setInterval(() => this.changed("list", "presence", "minute"), 60_000); // "today" and "3 min ago" get old
     this.ends.push(() => clearInterval(minute));
   }
@@ -98,13 +104,14 @@ export class Live {
     const first = this.stale.size === 0;
     for (const t of topics) this.stale.add(t);
     if (!first) return;
-    if (document.hidden) setTimeout(() => this.draw(), 50);
+    if (globalThis.document?.hidden !== false) setTimeout(() => this.draw(), 50);
     else requestAnimationFrame(() => this.draw());
   }
 
   private draw(): void {
     const topics = [...this.stale];
     this.stale.clear();
+    this.version++;
     const draws = new Set(topics.flatMap((t) => [...(this.listeners.get(t) ?? [])]));
     for (const d of draws) d();
   }
@@ -178,6 +185,17 @@ export class Live {
     } catch { /* asked again */ }
   }
 
+  /** watch asks for a conversation's typing and presence events, until the returned function is called. */
+  watch(id: ConversationId): () => void {
+    const apply = () => this.client.watch([...new Set(this.watched)].slice(-watchedMax));
+    this.watched.push(id);
+    apply();
+    return () => {
+      this.watched.splice(this.watched.lastIndexOf(id), 1);
+      apply();
+    };
+  }
+
   /** typing names who writes in a conversation now. */
   typing(id: ConversationId): UserId[] {
     return [...(this.typists.get(id) ?? [])];
@@ -213,6 +231,7 @@ export class Live {
 
   begin(id: ConversationId, text: string): void {
     this.begunOf(id).text = text;
+    this.changed(`text ${id}`);
     this.keepBegun(id);
   }
 
@@ -224,6 +243,17 @@ export class Live {
   answer(id: ConversationId, message: Message | undefined): void {
     this.begunOf(id).answers = message;
     this.changed(id);
+  }
+
+  /** editing is the message that the user is editing in a conversation. */
+  editing(id: ConversationId): Message | null {
+    return this.writing.get(id)?.editing ?? null;
+  }
+
+  edit(id: ConversationId, message: Message | null): void {
+    this.begunOf(id).editing = message;
+    this.changed(id);
+    this.draw(); // now, so that the next key goes to the right input
   }
 
   /** leave sends a text. Until it is safe in the outbox it is kept as one that was
@@ -266,6 +296,7 @@ export class Live {
   }
 }
 
+const watchedMax = 8; // the SDK's limit
 const erasedName = "Deleted user";
 
 const troubles: Record<string, News> = {
@@ -274,16 +305,27 @@ const troubles: Record<string, News> = {
   store_broken: { id: "store_broken", tone: "calm", text: "Browser storage was cleared. Reloading your conversations from the server." },
 };
 
-export const LiveContext = createContext<Live>(null!);
+/** The value is null while a provider opens its client, and undefined without a provider. */
+export const LiveContext = createContext<Live | null | undefined>(undefined);
 
 /** useLive is the client, and draws the component again when a topic changes. */
 export function useLive(...topics: string[]): Live {
-  const live = useContext(LiveContext);
+  const live = useContext(LiveContext)!;
   useLanguage();
   const [, set] = useState(0);
+  const version = live?.version;
   useEffect(() => {
+    if (!live) return;
+    if (topics.length > 0 && live.version !== version) set((n) => n + 1); // changed between the render and this effect
     const ends = topics.map((t) => live.subscribe(t, () => set((n) => n + 1)));
     return () => ends.forEach((end) => end());
   }, [live, topics.join("\n")]);
+  return live;
+}
+
+/** useProvided is `useLive` for the public hooks, which also run before the client is open. */
+export function useProvided(...topics: string[]): Live | null {
+  const live = useLive(...topics) as Live | null | undefined;
+  if (live === undefined) throw new Error("Parley's hooks and components must be rendered inside a <ParleyProvider>.");
   return live;
 }

@@ -35,13 +35,13 @@ export class Uploads {
   private readonly removing = new Set<string>();
   private readonly running = new Set<ConversationId>();
   private readonly retries = new Map<ConversationId, ReturnType<typeof setTimeout>>();
-  private readonly channel: BroadcastChannel;
+  private readonly channel: BroadcastChannel | undefined;
   private readonly ends: (() => void)[];
   private closed = false;
 
   constructor(private readonly client: Client, private readonly files: Files, private readonly store: UploadStore, private readonly changed: (...topics: string[]) => void) {
-    this.channel = new BroadcastChannel(store.name);
-    this.channel.onmessage = ({ data }: MessageEvent<Progress | null>) => (data ? this.progressed(data) : void this.load());
+    this.channel = client.durable && typeof BroadcastChannel === "function" ? new BroadcastChannel(store.name) : undefined;
+    if (this.channel) this.channel.onmessage = ({ data }: MessageEvent<Progress | null>) => (data ? this.progressed(data) : void this.load());
     this.ends = [
       client.on("connection", () => this.resume()),
       client.on("leader", () => void this.load()),
@@ -54,7 +54,7 @@ export class Uploads {
     this.closed = true;
     for (const end of this.ends) end();
     for (const u of this.all) this.drop(u);
-    this.channel.close();
+    this.channel?.close();
   }
 
   of(id: ConversationId): readonly Upload[] {
@@ -117,7 +117,7 @@ export class Uploads {
   }
 
   private post(progress: Progress | null): void {
-    if (!this.closed) this.channel.postMessage(progress);
+    if (!this.closed) this.channel?.postMessage(progress);
   }
 
   private add(r: UploadRecord, place: Upload["place"]): Upload {
