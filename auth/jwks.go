@@ -51,6 +51,8 @@ type jwks struct {
 	publish func([]*Key)
 	wake    chan struct{} // asks run to fetch now
 
+	discovery *discovery // names the URL, unless it is nil
+
 	body []byte // the response last published; owned by run
 
 	mu      sync.Mutex    // guards below; never held during a fetch
@@ -124,6 +126,13 @@ func (j *jwks) fetch(ctx context.Context) error {
 }
 
 func (j *jwks) update(ctx context.Context) error {
+	if j.discovery != nil {
+		u, err := j.discovery.keysURL(ctx)
+		if err != nil {
+			return err
+		}
+		j.client.url = u
+	}
 	body, err := j.client.get(ctx)
 	if err != nil || j.body != nil && bytes.Equal(body, j.body) {
 		return err

@@ -39,6 +39,10 @@ type Options struct {
 	// set is fetched in the background until Close.
 	JWKSURL string
 
+	// Discover reads Issuer's OpenID discovery document in the background until Close.
+	// Its jwks_uri is used unless JWKSURL is set.
+	Discover bool
+
 	// Reload watches the key file for changes until Close.
 	Reload bool
 
@@ -66,12 +70,14 @@ type Stats struct {
 type Verifier struct {
 	// Fixed by Open.
 	file     *keyFile // nil unless the key file is watched
-	jwks     *jwks    // nil without Options.JWKSURL
+	jwks     *jwks    // nil without Options.JWKSURL and Options.Discover
 	stop     context.CancelFunc
 	issuer   string
 	audience []string
 	subject  string // the name of the claim
 	now      func() time.Time
+
+	discovery *discovery // nil without Options.Discover
 
 	watchers sync.WaitGroup
 	keys     atomic.Pointer[keyring] // replaced under mu
@@ -82,12 +88,18 @@ type Verifier struct {
 }
 
 // Open makes a Verifier of the keys in a file; docs/AUTH.md describes it. keyFile
-// may be empty if Options.JWKSURL is set. Open does not wait for that URL.
+// may be empty if Options.JWKSURL or Options.Discover is set. Open does not wait for the provider.
 func Open(keyFile string, o Options) (*Verifier, error) {
 	return newVerifier(keyFile, o, jwksTransport())
 }
 
-func newVerifier(file string, o Options, transport http.RoundTripper) (*Verifier, error) {
+// Check returns the error that Open would, without contacting the provider.
+func Check(keyFile string, o Options) error {
+	_, err := prepareVerifier(keyFile, o, jwksTransport())
+	return err
+}
+
+func prepareVerifier(file string, o Options, transport http.RoundTripper) (*Verifier, error) {
 	v := &Verifier{issuer: o.Issuer, subject: cmp.Or(o.SubjectClaim, "sub"), now: o.Now}
 	v.audience = slices.DeleteFunc(append([]string{o.Audience}, o.Audiences...), func(a string) bool { return a == "" })
 	if slices.Contains([]string{"iss", "aud", "exp", "nbf", "iat", "jti", "tenant"}, v.subject) {
@@ -102,6 +114,12 @@ func newVerifier(file string, o Options, transport http.RoundTripper) (*Verifier
 	}
 	v.remembered = newMemory(o.RememberedMax)
 	logger := cmp.Or(o.Logger, slog.Default())
+	if o.Discover {
+		var err error
+		if v.discovery, err = newDiscovery(o.Issuer, transport); err != nil {
+			return nil, fmt.Errorf("auth: %w", err)
+		}
+	}
 	if o.JWKSURL != "" {
 		if o.Issuer == "" {
 			return nil, errors.New("auth: a JWKS URL requires an issuer")
@@ -111,6 +129,10 @@ func newVerifier(file string, o Options, transport http.RoundTripper) (*Verifier
 			return nil, fmt.Errorf("auth: %w", err)
 		}
 		v.jwks = newJWKS(client, logger, func(keys []*Key) { v.setKeys(fromJWKS, keys) })
+	} else if o.Discover {
+		client := *v.discovery.client // its URL is replaced before each fetch
+		v.jwks = newJWKS(&client, logger, func(keys []*Key) { v.setKeys(fromJWKS, keys) })
+		v.jwks.discovery = v.discovery
 	}
 	if file != "" || v.jwks == nil {
 		f := &keyFile{path: file, logger: logger, publish: func(keys []*Key) { v.setKeys(fromFile, keys) }}
@@ -121,8 +143,19 @@ func newVerifier(file string, o Options, transport http.RoundTripper) (*Verifier
 			v.file = f
 		}
 	}
+	return v, nil
+}
+
+func newVerifier(file string, o Options, transport http.RoundTripper) (*Verifier, error) {
+	v, err := prepareVerifier(file, o, transport)
+	if err != nil {
+		return nil, err
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	v.stop = stop
+	if v.discovery != nil {
+		v.watchers.Go(func() { v.discovery.run(ctx, cmp.Or(o.Logger, slog.Default())) })
+	}
 	if v.file != nil {
 		v.watchers.Go(func() { v.file.watch(ctx) })
 	}
@@ -133,7 +166,7 @@ func newVerifier(file string, o Options, transport http.RoundTripper) (*Verifier
 }
 
 // Close stops watching the key file and the JWKS URL. Verify keeps working with
-// the keys already loaded. Close is only needed with Options.Reload or JWKSURL.
+// the keys already loaded. Close is only needed with Options.Reload, JWKSURL or Discover.
 func (v *Verifier) Close() {
 	v.stop()
 	v.watchers.Wait()

@@ -32,7 +32,7 @@ const DefaultReportRate = chat.DefaultReportRate
 // NewestRules is the highest value of Config.Chat.Rules.
 const NewestRules = chat.NewestRules
 
-// Config is a node's. Data must be set, and either Dev or at least one of Keys and JWKSURL.
+// Config is a node's. Data must be set, and either Dev or at least one of Keys, JWKSURL and Issuer.
 type Config struct {
 	// Data is the folder of the store. It is made where it is missing.
 	Data string
@@ -80,12 +80,23 @@ type Config struct {
 	// on loopback. It requires Issuer, excludes Dev and may be combined with Keys.
 	JWKSURL string
 
-	// Issuer and Audience, where set, must stand in every token. They exclude Dev.
+	// Issuer and Audience, where set, must stand in every token. They exclude Dev. Without
+	// Keys and JWKSURL, the keys are found by OpenID discovery at Issuer.
 	Issuer, Audience string
 
 	// Audiences are accepted like Audience, and SubjectClaim replaces sub; see auth.Options. They exclude Dev.
 	Audiences    []string
 	SubjectClaim string
+
+	// OIDC makes the messenger sign users in at Issuer. It excludes Login.
+	OIDC OIDCConfig
+
+	// NameClaim and PictureClaim name the token claims that fill an empty profile when its user
+	// connects. With Chat.BackendNames, the name claim also replaces a name. Empty: none.
+	NameClaim, PictureClaim string
+
+	// Brand is the messenger's name, logo and colour.
+	Brand BrandConfig
 
 	// DrainTimeout bounds how long sessions are given to receive their answers
 	// when the node stops. Default 10 s.
@@ -131,6 +142,8 @@ type Config struct {
 	// Logger receives events a human should see. Default slog.Default().
 	Logger *slog.Logger
 
+	logo logo // of Brand
+
 	clockInjected bool                              // the caller has set Chat.Engine.Now
 	readClock     func() (time.Time, time.Duration) // for tests; see clock.Options
 }
@@ -141,8 +154,8 @@ func (c Config) withDefaults() (Config, error) {
 		return c, errors.New("node: a data directory (--data) is required")
 	case c.Dev && c.Keys+c.JWKSURL != "":
 		return c, errors.New("node: --dev cannot be combined with --keys or --jwks-url")
-	case !c.Dev && c.Keys+c.JWKSURL == "":
-		return c, errors.New("node: no keys to verify tokens with: set --keys or --jwks-url, or --dev for development")
+	case !c.Dev && c.Keys+c.JWKSURL == "" && auth.CheckJWKSURL(c.Issuer) != nil:
+		return c, errors.New("node: no keys to verify tokens with: set --keys or --jwks-url, an https:// --issuer for OpenID discovery, or --dev for development")
 	case c.Dev && (c.Issuer+c.Audience+c.SubjectClaim != "" || len(c.Audiences) > 0):
 		return c, errors.New("node: --dev cannot be combined with --issuer or --audience, nor with --subject-claim")
 	case c.JWKSURL != "" && c.Issuer == "":
@@ -154,6 +167,16 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if err := c.checkDev(); err != nil {
 		return c, err
+	}
+	var err error
+	if c.logo, err = c.Brand.load(); err != nil {
+		return c, fmt.Errorf("node: %w", err)
+	}
+	if err := c.checkOIDC(); err != nil {
+		return c, fmt.Errorf("node: %w", err)
+	}
+	if c.NameClaim+c.PictureClaim != "" {
+		c.Cluster.ProfileFromToken = profileClaims{c.NameClaim, c.PictureClaim, c.Chat.BackendNames}.change
 	}
 	if c.JWKSURL != "" {
 		if err := auth.CheckJWKSURL(c.JWKSURL); err != nil {
@@ -178,7 +201,6 @@ func (c Config) withDefaults() (Config, error) {
 	c.Gateway.Logger, c.Cluster.Logger, c.Chat.Engine.Logger, c.Media.Logger = c.Logger, c.Logger, c.Logger, c.Logger
 	c.Cluster.BodyMax = c.Chat.BodyMax
 	if c.Presence.Gateway == "" {
-		var err error
 		if c.Presence.Gateway, err = gatewayName(c.Data); err != nil {
 			return c, fmt.Errorf("node: derive the gateway name: %w", err)
 		}
@@ -209,10 +231,7 @@ func (c *Config) verifier() (v *auth.Verifier, development *auth.Key, err error)
 			return nil, nil, fmt.Errorf("node: development key: %w", err)
 		}
 	}
-	o := auth.Options{
-		Issuer: c.Issuer, Audience: c.Audience, Audiences: c.Audiences, SubjectClaim: c.SubjectClaim,
-		JWKSURL: c.JWKSURL, Reload: !c.Dev, Logger: c.Logger,
-	}
+	o := c.authOptions()
 	if m := c.systemClock(); m != nil {
 		o.Now = m.Agreed
 	}
@@ -220,7 +239,7 @@ func (c *Config) verifier() (v *auth.Verifier, development *auth.Key, err error)
 	if err != nil {
 		return nil, nil, fmt.Errorf("node: %w", err)
 	}
-	if c.JWKSURL != "" && c.Audience == "" && len(c.Audiences) == 0 {
+	if (c.JWKSURL != "" || o.Discover) && c.Audience+c.OIDC.ClientID == "" && len(c.Audiences) == 0 {
 		c.Logger.Warn("--audience is not set: tokens with an aud claim are refused, and tokens without one are accepted from every application of the issuer")
 	}
 	return v, development, nil

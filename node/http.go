@@ -14,7 +14,6 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
-	"github.com/parleychat/parley/web"
 )
 
 // serve opens the doors.
@@ -31,7 +30,7 @@ func (n *Node) serve() {
 
 // routes are those of the public port, or of the socket for gateways.
 func (n *Node) routes() http.Handler {
-	mux := n.mux(newPage(web.Files(), n.config.Login))
+	mux := n.mux(n.config.messenger(n.verifier.ProviderOrigins))
 	mux.HandleFunc("GET /healthz", n.alive)
 	mux.HandleFunc("GET /readyz", n.ready)
 	routes := n.whenOpen(mux)

@@ -22,6 +22,8 @@ import (
 type page struct {
 	files   map[string]*file
 	modules map[string]func() (*file, error) // WebAssembly, loaded at the first request
+
+	providerOrigins func() []string // nil without OpenID Connect
 }
 
 // file is a file of the page.
@@ -154,6 +156,9 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h := w.Header()
+	if name == "index.html" {
+		p.allowProvider(h)
+	}
 	h.Set("Content-Type", f.kind)
 	if f.forever {
 		h.Set("Cache-Control", "public, max-age=31536000, immutable")

@@ -24,25 +24,32 @@ type NATSConfig struct {
 type regions struct{ bus *bus.Bus }
 
 func openRegions(c NATSConfig, region string, credentials *peer.Credentials, logger *slog.Logger) (regions, error) {
-	if c.Servers == "" {
-		return regions{}, nil
-	} else if region == "" {
-		return regions{}, errors.New("node: --nats requires --region")
-	}
-	for server := range strings.SplitSeq(c.Servers, ",") {
-		u, err := url.Parse(strings.TrimSpace(server))
-		if err != nil || u.Hostname() == "" || u.Scheme != "nats" && u.Scheme != "tls" { // the text may hold a password
-			return regions{}, errors.New("node: --nats must list URLs such as nats://HOST:4222 or tls://HOST:4222")
-		}
-		if ip, _ := netip.ParseAddr(u.Hostname()); credentials == nil && !ip.IsLoopback() && u.Hostname() != "localhost" {
-			return regions{}, fmt.Errorf("node: the NATS server %s is not on loopback, so the cluster needs TLS; set --cluster-credentials", u.Host)
-		}
+	if err := checkNATS(c, region, credentials); err != nil || c.Servers == "" {
+		return regions{}, err
 	}
 	b, err := bus.Open(bus.Options{Servers: c.Servers, Credentials: c.Credentials, CA: c.CA, Region: region, Logger: logger})
 	if err != nil {
 		return regions{}, fmt.Errorf("node: %w", err)
 	}
 	return regions{b}, nil
+}
+
+func checkNATS(c NATSConfig, region string, credentials *peer.Credentials) error {
+	if c.Servers == "" {
+		return nil
+	} else if region == "" {
+		return errors.New("node: --nats requires --region")
+	}
+	for server := range strings.SplitSeq(c.Servers, ",") {
+		u, err := url.Parse(strings.TrimSpace(server))
+		if err != nil || u.Hostname() == "" || u.Scheme != "nats" && u.Scheme != "tls" { // the text may hold a password
+			return errors.New("node: --nats must list URLs such as nats://HOST:4222 or tls://HOST:4222")
+		}
+		if ip, _ := netip.ParseAddr(u.Hostname()); credentials == nil && !ip.IsLoopback() && u.Hostname() != "localhost" {
+			return fmt.Errorf("node: the NATS server %s is not on loopback, so the cluster needs TLS; set --cluster-credentials", u.Host)
+		}
+	}
+	return nil
 }
 
 func (r regions) dialer() peer.Dialer {

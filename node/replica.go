@@ -23,7 +23,6 @@ import (
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/release"
 	"github.com/parleychat/parley/link"
-	"github.com/parleychat/parley/web"
 )
 
 // DefaultSnapshotRate is the default of ReplicaConfig.SnapshotRate.
@@ -103,10 +102,11 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 		return nil, err
 	}
 	r := &Replica{
-		config: c, page: newPage(web.Files(), c.Login), ports: newPorts(c.Logger),
+		config: c, ports: newPorts(c.Logger),
 		joined: make(chan struct{}), opened: make(chan struct{}), closing: make(chan struct{}),
 		spareRoutes: make(spareRoutes, spareRoutesMax),
 	}
+	r.page = c.messenger(func() []string { return r.keys.Load().verifier.ProviderOrigins() }) // without Dev, the keys precede the ports
 	r.stores.wrap(&r.config.Config)
 	r.clock.wrap(&r.config.Config, true)
 	public, err := listenPublic(c.Listen, nil)

@@ -17,6 +17,7 @@ const (
 	groupNetwork    = "Network"
 	groupCluster    = "Cluster"
 	groupAuth       = "Authentication"
+	groupBrand      = "Branding"
 	groupMessages   = "Message"
 	groupMedia      = "Attachment"
 	groupStorage    = "Storage"
@@ -31,7 +32,7 @@ const (
 
 // groupOrder is the order of the groups in help. Flags without a group come last.
 var groupOrder = []string{
-	groupGeneral, groupNetwork, groupCluster, groupAuth, groupMessages, groupMedia,
+	groupGeneral, groupNetwork, groupCluster, groupAuth, groupBrand, groupMessages, groupMedia,
 	groupStorage, groupMemory, groupArchive, groupPresence, groupEvents, groupKafka, groupPush, groupMonitoring, "",
 }
 

@@ -60,7 +60,7 @@ func configurationReference(t *testing.T) string {
 	for _, g := range flagGroups(serveCommand().Flags()) {
 		text += "\n## " + g.title + " settings\n\n| Key | Variable | Type | Default | Description |\n|---|---|---|---|---|\n"
 		g.flags.VisitAll(func(f *pflag.Flag) {
-			if f.Name != config.FileFlag {
+			if f.Name != config.FileFlag && f.Name != config.CheckFlag {
 				text += fmt.Sprintf("| `%s` | `%s` | %s |\n", f.Name, config.Variable(f.Name), flagCells(f))
 			}
 		})

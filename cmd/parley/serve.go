@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/parleychat/parley/internal/config"
 	"github.com/parleychat/parley/node"
 )
 
@@ -28,15 +29,17 @@ func serveCommand() *cobra.Command {
 checks at /healthz and /readyz, and the web messenger at /. When the server is ready,
 it prints "listening on URL" to standard output.
 
-Choose how tokens are verified: --jwks-url, --keys or both; or --dev for development.
+Choose how tokens are verified: --issuer for an identity provider, --keys for a key
+file, or --dev for development. With --oidc-client-id, the web messenger signs users
+in at the provider.
 
 With --peers the server is one node of a cluster, which keeps a copy of the data on
 each node. Any node serves any client. A node prints "listening on URL" when its ports
 are open, and /readyz says when it has joined the cluster.
 
-Every flag can also be set by an environment variable (PARLEY_HEAD_SIZE for
---head-size) or in the --config file. A flag overrides the environment, which
-overrides the file.
+Every flag except --check can also be set by an environment variable
+(PARLEY_HEAD_SIZE for --head-size) or in the --config file. A flag overrides the
+environment, which overrides the file.
 
 SIGTERM or Ctrl-C starts a graceful shutdown, and a second signal exits immediately.
 With --gateways, SIGHUP upgrades the running processes to the binary now on disk.
@@ -48,6 +51,12 @@ failed. Acknowledged messages survive either way.`,
 
   # Read the settings from a file
   parley serve --config /etc/parley/parley.yaml
+
+  # Validate the file without starting
+  parley serve --config /etc/parley/parley.yaml --check
+
+  # Sign users in to the web messenger by OpenID Connect
+  parley serve --issuer https://id.example.com/ --oidc-client-id parley
 
   # Accept tokens from an identity provider
   parley serve --data /var/lib/parley --listen 0.0.0.0:8080 \
@@ -75,17 +84,22 @@ failed. Acknowledged messages survive either way.`,
 			if err := preflight(cmd.Flags()); err != nil {
 				return err
 			}
+			c.Listen, c.Front, c.Gateway, c.DrainTimeout = sockets.Listen, sockets.Front, sockets.Gateway, sockets.DrainTimeout
+			if store.check {
+				return checkOnly(cmd, c, &cluster)
+			}
 			logStart(cmd)
 			if gateways > 0 {
 				return supervise(cmd, gateways, &sockets)
 			}
-			c.Listen, c.Front, c.Gateway, c.DrainTimeout = sockets.Listen, sockets.Front, sockets.Gateway, sockets.DrainTimeout
 			if len(cluster.config.Peers) > 0 {
 				return serveWith(cmd, c, false, cluster.open)
 			}
 			return serve(cmd, c, false)
 		},
 	}
+	cmd.Flags().BoolVar(&store.check, config.CheckFlag, false,
+		"validate the settings and the files that they name, then exit; writes nothing, binds no port and contacts no other server")
 	store.add(cmd.Flags())
 	addSocketFlags(cmd.Flags(), &sockets)
 	cluster.add(cmd.Flags())

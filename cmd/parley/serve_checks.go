@@ -21,8 +21,12 @@ func (s *storeFlags) checkAuth() error {
 		return usagef("--dev cannot be combined with --keys; remove one")
 	case c.Dev && c.JWKSURL != "":
 		return usagef("--dev cannot be combined with --jwks-url; remove one")
-	case !c.Dev && c.Keys == "" && c.JWKSURL == "":
-		return usagef(`no keys to verify tokens: set --jwks-url for an identity provider, --keys for a key file (see "parley keygen"), or --dev for local development`)
+	case c.Dev && c.OIDC.ClientID != "":
+		return usagef("--dev cannot be combined with --oidc-client-id; remove one")
+	case c.OIDC.ClientID != "" && auth.CheckJWKSURL(c.Issuer) != nil:
+		return usagef("--oidc-client-id requires --issuer (%q) to be the https:// URL of your identity provider; http:// is allowed only on loopback", c.Issuer)
+	case !c.Dev && c.Keys == "" && c.JWKSURL == "" && auth.CheckJWKSURL(c.Issuer) != nil:
+		return usagef(`no keys to verify tokens: set --issuer to the https:// URL of an identity provider, --jwks-url for its keys, --keys for a key file (see "parley keygen"), or --dev for local development`)
 	case c.JWKSURL != "" && c.Issuer == "":
 		return usagef(`--jwks-url requires --issuer, the "iss" claim of your identity provider's tokens`)
 	case c.JWKSURL != "":

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/parleychat/parley/node"
-	"github.com/parleychat/parley/tiering/object"
 )
 
 // storeFlags are those of a process that holds a store.
@@ -25,6 +24,7 @@ type storeFlags struct {
 	compress                                        bool
 	redis                                           redisFlags
 	events                                          eventFlags
+	check                                           bool // serve --check: nothing may be written
 }
 
 // mediaSizes are the bounds of files that are numbers of bytes.
@@ -42,14 +42,18 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.BoolVar(&c.Dev, "dev", false, "development mode: generate a signing key in the data directory and issue tokens to anyone; never use in production")
 	f.BoolVar(&c.DevOnProductionData, "dev-on-production-data", false, "allow --dev on a data directory that was served without it, or restored from one; anyone can then sign in as its users")
 	f.StringVar(&c.Keys, "keys", "", "JWK Set `file` with the keys that verify tokens (see \"parley keygen\"); reloaded when it changes")
-	f.StringVar(&c.JWKSURL, "jwks-url", "", "`URL` of your identity provider's JWK Set: HTTPS, or HTTP on loopback; requires --issuer")
-	f.StringVar(&c.Issuer, "issuer", "", "required value of the iss claim in tokens (default: any issuer)")
+	f.StringVar(&c.JWKSURL, "jwks-url", "", "`URL` of your identity provider's JWK Set: HTTPS, or HTTP on loopback; requires --issuer (default: found by OpenID discovery at --issuer, unless only --keys is used)")
+	f.StringVar(&c.Issuer, "issuer", "", "required value of the iss claim in tokens: the URL of your identity provider (default: any issuer)")
 	f.Var((*audiences)(&c.Audiences), "audience",
 		"accepted `values` of the aud claim in tokens; set it so that tokens issued for other apps are rejected")
 	f.StringVar(&c.SubjectClaim, "subject-claim", "",
 		"`name` of the token claim that holds the user ID, such as oid for Microsoft Entra ID (default: sub)")
 	f.StringVar(&c.Login, "login", "", "`URL` or path from which the web messenger fetches a token for the user signed in to your app (default: users paste a token)")
+	addSignInFlags(f, c)
 	group(f, groupAuth)
+
+	addBrandFlags(f, &c.Brand)
+	group(f, groupBrand)
 
 	f.DurationVar(&c.Chat.EditWindow, "edit-window", 0, "how long after sending an author can edit a message (default: no limit)")
 	f.DurationVar(&c.Chat.DeleteWindow, "delete-window", 0, "how long after sending an author can delete a message for everyone; group admins always can (default: no limit)")
@@ -128,6 +132,7 @@ func (s *storeFlags) config(f *pflag.FlagSet) (node.Config, error) {
 	if _, err := url.Parse(c.Login); err != nil || !loginForm.MatchString(c.Login) {
 		return c, usagef("--login (%q) must be a URL such as https://app.example.com/chat-token or a path such as /chat-token", c.Login)
 	}
+	defaultClaims(f, &c)
 	c.Chat.UserSearch = c.Chat.UserSearch || c.Dev && !f.Changed("user-search")
 	c.Chat.Engine.HeadSize, c.Chat.Engine.ReserveBytes = int(s.head), uint64(s.reserve)
 	if c.Chat.Engine.ScrubRate = int(s.scrubRate); c.Chat.Engine.ScrubEvery == 0 {
@@ -143,7 +148,7 @@ func (s *storeFlags) config(f *pflag.FlagSet) (node.Config, error) {
 	}
 	if s.archive != "" {
 		var err error
-		if c.Chat.Engine.Archive, err = object.Open(s.archive); err != nil {
+		if c.Chat.Engine.Archive, err = s.openObjects(s.archive); err != nil {
 			return c, fmt.Errorf("%w: --archive: %w", errUsage, err)
 		}
 	}
@@ -167,7 +172,7 @@ func (s *storeFlags) openMediaStore(c *node.Config) (err error) {
 		}
 		return nil
 	}
-	if c.Media.Store, err = object.Open(s.mediaStore); err != nil {
+	if c.Media.Store, err = s.openObjects(s.mediaStore); err != nil {
 		return fmt.Errorf("%w: --media-store: %w", errUsage, err)
 	}
 	return nil

@@ -74,6 +74,11 @@ func checkConfigured(f *pflag.FlagSet, sources config.Sources) error {
 // logStart writes the first log line of a server process.
 func logStart(cmd *cobra.Command) {
 	slog.Info("starting parley", "version", version(), "command", cmd.Name())
+	warnAboutSettings(cmd)
+}
+
+// warnAboutSettings logs settings that are valid but probably mistakes.
+func warnAboutSettings(cmd *cobra.Command) {
 	for variable, nearest := range config.Unknown(configSchema(gatewayCommand())) {
 		if variable != keyVariable {
 			slog.Warn("ignoring unknown environment variable", "variable", variable, "nearest", nearest)

@@ -22,6 +22,9 @@ import (
 // FileFlag is the flag that names the config file.
 const FileFlag = "config"
 
+// CheckFlag is read only from the command line: as a setting, it would keep a server from starting.
+const CheckFlag = "check"
+
 const prefix = "PARLEY_"
 
 // Variable returns the name of the environment variable for a flag.
@@ -46,7 +49,7 @@ func Load(flags, schema *pflag.FlagSet) (Sources, error) {
 	flags.VisitAll(func(f *pflag.Flag) {
 		variable := Variable(f.Name)
 		value := strings.TrimSpace(os.Getenv(variable))
-		if f.Changed || unquote(value) == "" || f.Name == "help" {
+		if f.Changed || unquote(value) == "" || f.Name == "help" || f.Name == CheckFlag {
 			return
 		}
 		if !isPath(f) && !slices.Contains(sharedNames, f.Name) { // expandPath decides for a path

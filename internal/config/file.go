@@ -90,6 +90,9 @@ func (c file) apply(key, value *yaml.Node) error {
 	if name == FileFlag {
 		return c.errorf(key, "a config file cannot include another config file")
 	}
+	if name == CheckFlag {
+		return c.errorf(key, "--check is only valid on the command line")
+	}
 	if f == nil {
 		return c.errorf(key, "unknown key %q; the nearest valid key is %q", name, Nearest(c.schema, name))
 	}

@@ -69,6 +69,8 @@ type Options struct {
 	Hook       *hook.Gate
 	Leadership work.Leadership
 
+	ProfileFromToken func(token string, now chat.Profile) chat.ProfileChange // may be nil
+
 	Pool                                      work.Options
 	SubmissionsMax, ConversationRate, BodyMax int
 	WatchesMax, WatchedMax                    int
@@ -135,6 +137,7 @@ func Start(o Options) *Leader {
 		Service: s, Sockets: o.Sockets, Pool: l.Pool, Watches: l.Watches, Hook: o.Hook, Hints: &l.Hints, Logger: o.Logger,
 		BodyMax: o.BodyMax, Timeout: o.StreamTimeout,
 	})
+	l.Sessions.Profiles, l.Sessions.ProfileFromToken = l.Profiles, o.ProfileFromToken
 
 	l.Deliverer = deliver.New(deliver.Options{
 		Service: s, Sockets: o.Sockets, Pool: l.Pool, Audience: l.Audience, Watches: l.Watches, FirstMessage: l.Presence.FirstMessage,

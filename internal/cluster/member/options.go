@@ -101,3 +101,10 @@ func (o *Options) address() (string, error) {
 	}
 	return o.Advertise, nil
 }
+
+// Check returns the error that Start would for the addresses and labels.
+func (o Options) Check() error {
+	o.Peers = slices.Sorted(slices.Values(o.Peers))
+	_, err := o.address()
+	return err
+}

@@ -62,6 +62,12 @@ type vapidToken struct {
 	made   time.Time
 }
 
+// CheckContact returns the error that Open would for WebOptions.Contact.
+func CheckContact(contact string) error {
+	_, err := parseContact(contact)
+	return err
+}
+
 // parseContact checks a VAPID contact, and returns an https URL or a bare email address.
 func parseContact(contact string) (string, error) {
 	contact = strings.TrimSpace(contact)

@@ -30,6 +30,9 @@ type Sessions struct {
 	BodyMax  int
 
 	Revocations *Revocations
+
+	Profiles         *Profiles
+	ProfileFromToken func(token string, now chat.Profile) chat.ProfileChange // may be nil
 }
 
 // elsewhereError rejects the login of another shard's user.
@@ -71,11 +74,23 @@ func (s *Sessions) Authenticate(ctx context.Context, token string, d *wire.Devic
 		}
 		return who, nil, time.Time{}, fmt.Errorf("login: %w", err)
 	}
+	s.adoptProfile(ctx, login.Identity, token)
 	s.connect(login.User, device.ID)
 	return login.Identity, &wire.Welcome{
 		User: subject, Stream: uint64(login.Stream), Incarnation: uint64(login.Incarnation), BodyMax: uint32(s.BodyMax),
 		CannotEncrypt: !chat.Groups{Service: s.Service}.UsersCanEncrypt(), CannotSetName: !chat.UsersCanSetNames(s.Service),
 	}, expires, nil
+}
+
+// adoptProfile applies the token's name and picture. A failure must not lock the user out.
+func (s *Sessions) adoptProfile(ctx context.Context, who parley.Identity, token string) {
+	if s.ProfileFromToken == nil {
+		return
+	}
+	now, _ := s.Service.Profile(who.User)
+	if change := s.ProfileFromToken(token, now); change != (chat.ProfileChange{}) {
+		_, _ = s.Profiles.Set(ctx, who, change) // the next login tries again
+	}
 }
 
 func (s *Sessions) connect(u parley.UserID, d parley.DeviceID) {

@@ -1,0 +1,43 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/parleychat/parley/node"
+	"github.com/parleychat/parley/tiering/object"
+)
+
+// checkOnly finishes serve --check.
+func checkOnly(cmd *cobra.Command, c node.Config, cluster *clusterFlags) error {
+	warnAboutSettings(cmd)
+	check := c.Check
+	if replica := cluster.config; len(replica.Peers) > 0 {
+		replica.Config = c
+		check = replica.Check
+	}
+	if err := check(); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")
+	return err
+}
+
+// openObjects opens an object store. With --check it leaves a directory alone, which opening
+// would create and clean. Opening a bucket sends no request.
+func (s *storeFlags) openObjects(location string) (object.Store, error) {
+	dir := strings.TrimPrefix(location, "file://")
+	if !s.check || strings.Contains(dir, "://") {
+		return object.Open(location)
+	}
+	if dir != location && (!strings.HasPrefix(dir, "/") || strings.Contains(dir, "?")) {
+		return nil, fmt.Errorf("a directory URL must have the form file:///path, not %s", location)
+	}
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+		return nil, fmt.Errorf("%s is not a directory", dir)
+	}
+	return nil, nil //nolint:nilnil // a check uses no store
+}

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestCheckWritesBindsAndContactsNothing(t *testing.T) {
+	provider := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("--check requested %s", r.URL) }))
+	defer provider.Close()
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = taken.Close() }()
+	address := taken.Addr().String()
+	for _, more := range []string{
+		"dev: true",
+		"dev: true\ngateways: 2",
+		"dev: true\ncluster-listen: " + address + "\npeers: [" + address + "]",
+		"issuer: " + provider.URL,
+		"issuer: " + provider.URL + "\noidc-client-id: chat\nbrand-name: Acme\nbrand-color: '#5b3cc4'\npush-contact: ops@example.com",
+	} {
+		dir := t.TempDir()
+		file := writeConfig(t, "data: "+dir+"/data\narchive: "+dir+"/archive\nmedia-store: file://"+dir+"/media\nlisten: "+address+"\n"+more)
+		if out, err := execute("serve", "--config", file, "--check"); err != nil || out != "the configuration is valid\n" {
+			t.Errorf("%q: got %q, %v", more, out, err)
+		}
+		if written, _ := os.ReadDir(dir); len(written) > 0 {
+			t.Errorf("%q: --check created %v", more, written)
+		}
+	}
+}
+
+func TestCheckFindsMistakes(t *testing.T) {
+	dir := t.TempDir()
+	junk := filepath.Join(dir, "junk")
+	if err := os.WriteFile(junk, []byte("junk"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const dev, oidc = "dev: true\n", "issuer: https://127.0.0.1:1\noidc-client-id: chat\n"
+	for settings, want := range map[string]string{
+		"keys: " + junk: "junk",
+		dev + "tls-cert: " + junk + "\ntls-key: " + junk:        "--tls-cert",
+		dev + "archive: " + junk:                                "is not a directory",
+		dev + "push-contact: nobody":                            "--push-contact",
+		dev + "vapid-key-file: " + junk:                         "VAPID",
+		dev + "cluster-listen: 7081\npeers: [127.0.0.1:7082]":   "--peers",
+		dev + "check: true":                                     "only valid on the command line",
+		dev + "oidc-client-id: chat":                            "--dev cannot be combined",
+		dev + "brand-color: 'red;x'":                            "--brand-color",
+		dev + "brand-name: " + strings.Repeat("x", 61):          "--brand-name",
+		dev + "brand-logo: " + junk:                             "not a PNG or SVG",
+		"oidc-client-id: chat":                                  "requires --issuer",
+		"issuer: http://id.example\noidc-client-id: chat":       "https://",
+		"issuer: 'https://127.0.0.1:1/?a'\noidc-client-id: app": "without a query",
+		oidc + "login: /token":                                  "--login",
+		oidc + "oidc-scopes: [profile]":                         "must include openid",
+	} {
+		_, err := execute("serve", "--check", "--data", dir+"/data", "--config", writeConfig(t, settings))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want an error with %q", settings, err, want)
+		}
+	}
+}

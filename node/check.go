@@ -1,0 +1,79 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/cluster/member"
+	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/text/textfile"
+)
+
+// Check reports the mistakes for which Open would refuse the configuration, as far as
+// that is possible without opening the store. It reads the files that the configuration
+// names, but writes nothing, binds no port and contacts no other server.
+func (c Config) Check() error {
+	c, err := c.withDefaults()
+	if err != nil {
+		return err
+	}
+	if hasRestoredShards(c.Data) {
+		return errRestoredShards(c.Data)
+	}
+	if err := member.CheckMeta(c.Data); err != nil {
+		return fmt.Errorf("node: %w; start it with --peers", err)
+	}
+	var hook sendHook
+	defer hook.close()
+	return errors.Join(hook.build(&c), (&ReplicaConfig{Config: c}).checkConsumers(), c.checkFiles())
+}
+
+// Check is Config.Check for OpenReplica.
+func (c ReplicaConfig) Check() error {
+	if err := c.prepare(); err != nil {
+		return err
+	}
+	credentials, err := peer.Load(c.Credentials)
+	if err != nil {
+		return fmt.Errorf("node: %w", err)
+	}
+	o := member.Options{
+		Listen: c.ClusterListen, Peers: c.Peers, Advertise: c.Advertise, Credentials: credentials,
+		Zone: c.Zone, Region: c.Region, Replicas: c.replicas(),
+	}
+	return errors.Join(o.Check(), checkNATS(c.NATS, c.Region, credentials), c.checkFiles())
+}
+
+// checkFiles reads the keys and certificates.
+func (c *Config) checkFiles() error {
+	var errs []error
+	if info, err := os.Stat(c.Data); err == nil && !info.IsDir() {
+		errs = append(errs, fmt.Errorf("--data (%s) is not a directory", c.Data))
+	}
+	if !c.Dev {
+		errs = append(errs, auth.Check(c.Keys, c.authOptions()))
+	}
+	if f := &c.Front; f.CertFile != "" {
+		if _, err := textfile.KeyPair(f.CertFile, f.KeyFile); err != nil {
+			errs = append(errs, fmt.Errorf("--tls-cert %s with --tls-key %s: %w", f.CertFile, f.KeyFile, err))
+		}
+	}
+	return errors.Join(append(errs, c.checkPush())...)
+}
+
+func (c Config) checkPush() error {
+	if c.Push.VAPIDKeyFile == "" { // the start would create the key
+		if c.Push.Contact != "" {
+			if err := push.CheckContact(c.Push.Contact); err != nil {
+				return fmt.Errorf("push: %w", err)
+			}
+		}
+		c.Dev, c.Push.Contact = false, ""
+	}
+	d, err := c.openDispatcher(func(context.Context, push.Invalid) error { return nil })
+	return errors.Join(err, d.Close())
+}

@@ -1,0 +1,103 @@
+package node
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"html"
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/parleychat/parley/web"
+)
+
+// pageSettings is what index.html tells the messenger; see web/src/settings.ts.
+type pageSettings struct {
+	Name         string    `json:"name,omitempty"`
+	Logo         string    `json:"logo,omitempty"`
+	Color        string    `json:"color,omitempty"`
+	SubjectClaim string    `json:"subjectClaim,omitempty"`
+	OIDC         *pageOIDC `json:"oidc,omitempty"`
+}
+
+type pageOIDC struct {
+	Issuer       string `json:"issuer"`
+	ClientID     string `json:"clientId"`
+	Scope        string `json:"scope,omitempty"`
+	SkipConsent  bool   `json:"skipConsent,omitempty"`
+	NameClaim    string `json:"nameClaim,omitempty"`
+	PictureClaim string `json:"pictureClaim,omitempty"`
+}
+
+var (
+	iconLink      = regexp.MustCompile(`<link rel="icon"[^>]*>`)
+	touchIconLink = regexp.MustCompile(`<link rel="apple-touch-icon"[^>]*>`)
+)
+
+// messenger returns the messenger's files with the operator's settings. providerOrigins
+// is called for each load of the page, and only with OpenID Connect.
+func (c *Config) messenger(providerOrigins func() []string) *page {
+	p := newPage(web.Files(), c.Login)
+	s := pageSettings{Name: c.Brand.Name, Logo: c.logo.path, Color: c.Brand.Color, SubjectClaim: c.SubjectClaim}
+	if o := &c.OIDC; o.ClientID != "" {
+		s.OIDC = &pageOIDC{c.Issuer, o.ClientID, strings.Join(o.Scopes, " "), o.SkipConsent, c.NameClaim, c.PictureClaim}
+		p.providerOrigins = providerOrigins
+	}
+	if s == (pageSettings{}) {
+		return p
+	}
+	p.put("index.html", brandedIndex(string(p.files["index.html"].plain.body), s))
+	p.put("manifest.webmanifest", brandedManifest(p.files["manifest.webmanifest"].plain.body, c.Brand, c.logo))
+	if s.Logo != "" {
+		p.put(s.Logo, c.logo.body)
+	}
+	return p
+}
+
+// put adds or replaces a file.
+func (p *page) put(name string, body []byte) {
+	p.files[name] = &file{plain: tagged(body), kind: kindOf(name), forever: hashed.MatchString(name)}
+}
+
+func brandedIndex(index string, s pageSettings) []byte {
+	if s.Logo != "" {
+		index = iconLink.ReplaceAllLiteralString(index, `<link rel="icon" href="./`+s.Logo+`">`)
+	}
+	if strings.HasSuffix(s.Logo, ".png") { // iOS takes no SVG
+		index = touchIconLink.ReplaceAllLiteralString(index, `<link rel="apple-touch-icon" href="./`+s.Logo+`">`)
+	}
+	name := html.EscapeString(cmp.Or(s.Name, "Parley"))
+	settings, _ := json.Marshal(s) // strings always encode
+	return []byte(strings.NewReplacer(
+		"<title>Parley<", "<title>"+name+"<",
+		"use Parley.", "use "+name+".",
+		"</head>", `<meta name="parley-settings" content="`+html.EscapeString(string(settings))+`"></head>`,
+	).Replace(index))
+}
+
+func brandedManifest(original []byte, b BrandConfig, l logo) []byte {
+	var m map[string]any
+	if err := json.Unmarshal(original, &m); err != nil {
+		panic(fmt.Errorf("node: embedded web manifest: %w", err)) // it was whole when it was built
+	}
+	if b.Name != "" {
+		m["name"], m["short_name"] = b.Name, b.Name
+	}
+	if b.Color != "" {
+		m["theme_color"] = b.Color
+	}
+	if l.path != "" {
+		m["icons"] = []map[string]string{{"src": l.path, "sizes": l.sizes, "type": kindOf(l.path)}}
+	}
+	body, _ := json.Marshal(m) // it came from JSON
+	return body
+}
+
+// allowProvider lets the page call the identity provider, which discovery may name only after the start.
+func (p *page) allowProvider(h http.Header) {
+	const header, directive = "Content-Security-Policy", "connect-src "
+	if p.providerOrigins != nil {
+		h.Set(header, strings.Replace(h.Get(header), directive, directive+strings.Join(p.providerOrigins(), " ")+" ", 1))
+	}
+}
