@@ -21,11 +21,15 @@ export function bundleWorker(): Plugin {
       const page = readFileSync(join(outDir, "index.html"), "utf8");
       const lazy = files.filter((name) => /\.(js|css|wasm)$/.test(name) && !page.includes(name));
       const assets = files.filter((name) => name !== "index.html" && !lazy.includes(name));
+      const oidc = lazy.filter((name) => name.includes("oidc-requests"));
       await build({
         configFile: false,
         root: config.root,
         publicDir: false,
-        define: { ASSETS: JSON.stringify(assets), ENCRYPTION: JSON.stringify(lazy), VERSION: JSON.stringify(digest.digest("hex").slice(0, 16)) },
+        define: {
+          ASSETS: JSON.stringify(assets), ENCRYPTION: JSON.stringify(lazy.filter((name) => !oidc.includes(name))), OIDC: JSON.stringify(oidc),
+          VERSION: JSON.stringify(digest.digest("hex").slice(0, 16)),
+        },
         build: { outDir, target, emptyOutDir: false, reportCompressedSize: false, lib: { entry: "worker/main.ts", formats: ["iife"], name: "worker", fileName: () => "sw.js" } },
       });
     },

@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { defineConfig, type Plugin } from "vite";
 import { notices as licenses } from "../clients/js/notices.mjs";
@@ -9,11 +9,13 @@ import { pack } from "./pack.ts";
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const outDir = process.env.WEB_OUT ?? here("dist");
 
-// The license notices of the MLS module and of age. They are written last, so that the service worker does not cache them.
+const oidcLicense = () => `\n${"=".repeat(80)}\noauth4webapi (npm)\n\n${readFileSync(here("node_modules/oauth4webapi/LICENSE.md"), "utf8").trim()}\n`;
+
+// The license notices of the MLS module, age and oauth4webapi. They are written last, so that the service worker does not cache them.
 const notices: Plugin = {
   name: "notices",
   apply: "build",
-  closeBundle: () => writeFileSync(outDir + "/THIRD_PARTY_NOTICES.txt", licenses()),
+  closeBundle: () => writeFileSync(outDir + "/THIRD_PARTY_NOTICES.txt", licenses() + oidcLicense()),
 };
 
 // The bundle is committed, so the same source must give the same bytes: names

@@ -8,11 +8,20 @@ import { Messenger } from "./Messenger.tsx";
 import { StoppedScreen } from "./StoppedScreen.tsx";
 import { markTab } from "./demo-tabs.ts";
 import { deviceName, platform } from "@parleychat/react/src/device.ts";
+import { t } from "@parleychat/react/src/i18n.ts";
 import { tabKept } from "@parleychat/react/src/kept.ts";
 import { appAt, demoUsers, forget, forgetAppUser, keyOf, LoggedOut, nameOf, offlineToken, remember, remembered, tokenOf, type Login } from "./login.ts";
 import { unreachable } from "./offline.ts";
+import { OidcScreen } from "./oidc/OidcScreen.tsx";
+import { adoptUserInfo, endSession } from "./oidc/session.ts";
+import { settings, subjectClaim } from "./settings.ts";
 import { signOutOfPush } from "./subscription.ts";
 import { UploadStore } from "@parleychat/react/src/upload-store.ts";
+
+/** How long the start waits for a renewed token, in milliseconds. */
+const providerWait = 2_000;
+
+const failAfter = (ms: number) => new Promise<never>((_, reject) => { setTimeout(() => reject(new Error("timed out")), ms); });
 
 /** App is the login, the messenger, or why it stopped. */
 export function App() {
@@ -30,11 +39,13 @@ export function App() {
     let over = false;
     let current: Live | null = null;
     const newDevice = entered.current && tabKept.get("shutOut") === nameOf(login);
-    const token = () => tokenOf(login).catch(async (e: unknown) => {
+    // A provider that hangs must not keep the stored conversations from opening.
+    const fetchToken = () => (current || !("oidc" in login) ? tokenOf(login) : Promise.race([tokenOf(login), failAfter(providerWait)]));
+    const token = () => fetchToken().catch(async (e: unknown) => {
       if (e instanceof LoggedOut) {
         forgetAppUser();
         void signOutOfPush(keyOf(login));
-      } else if (!current && await unreachable()) {
+      } else if (!current && ("oidc" in login || await unreachable())) {
         return offlineToken(login);
       }
       if (e instanceof LoggedOut && current && !over) { // what he could read ends with his login
@@ -43,7 +54,7 @@ export function App() {
       }
       throw e;
     });
-    const opened = Client.open({ token, device: { name: deviceName(), platform: platform() }, newDevice, encryption: loadEncryption });
+    const opened = Client.open({ token, subjectClaim, device: { name: deviceName(), platform: platform() }, newDevice, encryption: loadEncryption });
     opened.then((client) => {
       if (newDevice) tabKept.remove("shutOut");
       if (over) return void client.close();
@@ -56,6 +67,8 @@ export function App() {
         setStopped(error); // only the user has another
         void client.close();
       });
+      if ("oidc" in login) current.tokenFailureText = t("Can’t reach the login provider. Your messages will be sent when it is back.");
+      if ("oidc" in login && login.info) adoptUserInfo(client, login.info).catch(() => undefined); // tried again at the next login
       setLive(current);
     }).catch((e: Failure) => { if (!over) setStopped(e); });
     return () => {
@@ -82,16 +95,19 @@ export function App() {
     if (login) forget(login, erase); // before other tabs hear of it, and may be loaded again
     // The next login makes another device. This precedes every wait, because the page may be reloaded during one.
     if (login && stopped?.code === "revoked") tabKept.set("shutOut", nameOf(login));
+    const ended = login && "oidc" in login && (erase || stopped?.code === "revoked") ? endSession() : undefined;
     if (erase) live?.forget();
     if (login) await signOutOfPush(keyOf(login), live?.client);
     if (erase && login) {
-      await (live ? live.client.erase() : Client.erase({ token: () => offlineToken(login) })).catch(() => undefined);
+      await (live ? live.client.erase() : Client.erase({ token: () => offlineToken(login), subjectClaim })).catch(() => undefined);
       await new UploadStore(keyOf(login)).erase().catch(() => undefined);
     }
+    const logoutPage = await ended;
     history.replaceState(null, "", location.pathname);
     setStopped(null);
     setLeft(erase);
     setLogin(null);
+    if (erase && logoutPage) location.assign(logoutPage);
   }, [live, login, stopped]);
 
   const logOut = async (force: boolean) => {
@@ -107,6 +123,7 @@ export function App() {
     await leave(true);
   };
 
+  if (!login && settings.oidc) return <OidcScreen enter={enter} left={left} />;
   if (!login && appAt !== null) return <AppLogin enter={enter} left={left} />;
   if (!login) return <LoginScreen enter={enter} />;
   if (stopped) return <StoppedScreen why={stopped} login={login} enter={enter} leave={leave} />;

@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useState } from "preact/hooks";
-import icon from "./icon.svg";
+import { t } from "@parleychat/react/src/i18n.ts";
+import { LoginCard } from "./LoginCard.tsx";
 import { appToken, forgetAppUser, LoggedOut, offlineAppLogin, type Login } from "./login.ts";
 import { unreachable } from "./offline.ts";
 import { signOutOfPush } from "./subscription.ts";
@@ -24,25 +25,17 @@ export function AppLogin({ enter, left }: { enter: (login: Login) => void; left:
     });
   }, [enter]);
   useEffect(() => {
-    document.title = "Parley";
     if (!left) ask();
   }, []);
 
   const page = why instanceof LoggedOut ? why.login : null;
-  const text = why instanceof LoggedOut ? "Log in to your app first."
-    : why ? "Can’t reach your app’s login service. Try again in a moment." : left ? "You have logged out." : "";
+  const text = why instanceof LoggedOut ? t("Log in to your app first.")
+    : why ? t("Can’t reach your app’s login service. Try again in a moment.") : left ? t("You have logged out.") : "";
   return (
-    <main class="login">
-      <div class="login-card">
-        <header>
-          <img src={icon} alt="" />
-          <h1>Parley</h1>
-          <p role="status">{busy ? "Logging in…" : text}</p>
-        </header>
-        {!busy && (page
-          ? <a class="button primary wide" href={page}>Log in</a>
-          : <button class="button primary wide" onClick={ask}>{why ? "Try again" : "Log in"}</button>)}
-      </div>
-    </main>
+    <LoginCard status={busy ? t("Logging in…") : text}>
+      {!busy && (page
+        ? <a class="button primary wide" href={page}>{t("Log in")}</a>
+        : <button class="button primary wide" onClick={ask}>{why ? t("Try again") : t("Log in")}</button>)}
+    </LoginCard>
   );
 }

@@ -4,6 +4,7 @@ import { useBadge } from "@parleychat/react/src/use-badge.ts";
 import icon from "./icon.svg";
 import { useLive } from "./live.ts";
 import type { Login } from "./login.ts";
+import { appName } from "./settings.ts";
 import { LogoutDialog } from "./LogoutDialog.tsx";
 import { MainMenu } from "./MainMenu.tsx";
 import { NotificationsDialog } from "./NotificationsDialog.tsx";
@@ -36,7 +37,7 @@ export function Messenger({ login, logOut }: { login: Login; logOut: (force: boo
 function UnreadCount() {
   const unread = useBadge();
   useEffect(() => {
-    document.title = unread ? `(${unread}) Parley` : "Parley";
+    document.title = unread ? `(${unread}) ${appName}` : appName;
     void setBadge(unread);
   }, [unread]);
   return null;

@@ -1,10 +1,12 @@
 import { kept, tabKept } from "@parleychat/react/src/kept.ts";
 import { unsignedToken } from "./offline.ts";
+import { currentToken, type OidcLogin } from "./oidc/session.ts";
+import { settings, subjectClaim } from "./settings.ts";
 
 /** Login is who uses this tab: a demo user, for whom a server that runs with --dev
  * makes a token whenever one is needed; whoever a pasted token names; or whoever is logged in at
- * the app of `--login`, with the first token that it gave. */
-export type Login = { demo: string } | { token: string } | { app: string };
+ * the app of `--login`, with the first token that it gave, or at the provider of `--issuer`. */
+export type Login = { demo: string } | { token: string } | { app: string } | OidcLogin;
 
 /** appAt is the endpoint that the server names with --login: whose page this is, it says. Else null. */
 export const appAt = document.querySelector<HTMLMetaElement>('meta[name="parley-login"]')?.content ?? null;
@@ -17,7 +19,7 @@ export const appAt = document.querySelector<HTMLMetaElement>('meta[name="parley-
  * from then on. A tab that was opened for somebody else (`#as-somebody-else`) begins with none.
  */
 export function remembered(): Login | null {
-  if (appAt !== null) return null; // the app remembers
+  if (appAt !== null || settings.oidc) return null; // the app or the OIDC session remembers
   if (location.hash === "#as-somebody-else") {
     history.replaceState(null, "", location.pathname);
     tabKept.set("login", "");
@@ -38,7 +40,7 @@ function loginOf(text: string | null): Login | null {
 }
 
 export function remember(login: Login): void {
-  if ("app" in login) return; // see appToken
+  if ("app" in login || "oidc" in login) return; // see appToken and oidc/session.ts
   const key = keyOf(login);
   kept.set(key, JSON.stringify(login));
   kept.set("login", key);
@@ -127,9 +129,10 @@ function loginPage(answer: unknown, base: string): string | null {
   return url.protocol === "https:" || url.protocol === "http:" ? url.href : null;
 }
 
-/** appTokenOf is the next token of the same user. */
-async function appTokenOf(first: string): Promise<string> {
-  const token = await appToken();
+/** nextToken returns a new token, if there is one and it is of the same user as the first. */
+async function nextToken(first: string, next: Promise<string | undefined>): Promise<string> {
+  const token = await next;
+  if (!token) throw new LoggedOut(null);
   const [was, is] = [claimsOf(first), claimsOf(token)];
   if (was.sub !== is.sub || (was.tenant ?? 0) !== (is.tenant ?? 0)) throw new LoggedOut(null);
   return token;
@@ -147,15 +150,19 @@ function claimsOf(token: string): Claims {
   try {
     const part = token.split(".")[1]!.replaceAll("-", "+").replaceAll("_", "/");
     const bytes = Uint8Array.from(atob(part), (c) => c.charCodeAt(0));
-    return Object(JSON.parse(new TextDecoder().decode(bytes)));
+    const claims = Object(JSON.parse(new TextDecoder().decode(bytes)));
+    return { ...claims, sub: claims[subjectClaim] };
   } catch {
     return {};
   }
 }
 
-const tokenIn = (login: { token: string } | { app: string }): string => ("app" in login ? login.app : login.token);
+const tokenIn = (login: Exclude<Login, { demo: string }>): string => ("app" in login ? login.app : "oidc" in login ? login.oidc : login.token);
 
-export const tokenOf = (login: Login): Promise<string> =>
-  "demo" in login ? demoToken(login.demo) : "app" in login ? appTokenOf(login.app) : Promise.resolve(login.token);
+export async function tokenOf(login: Login): Promise<string> {
+  if ("demo" in login) return demoToken(login.demo);
+  if ("token" in login) return login.token;
+  return nextToken(tokenIn(login), "app" in login ? appToken() : currentToken());
+}
 
 export const nameOf = (login: Login): string => ("demo" in login ? login.demo : subjectOf(tokenIn(login)) ?? "");

@@ -1,4 +1,5 @@
 // Opening the stored conversations while the server is unreachable, when no token can be fetched.
+import { subjectClaim } from "./settings.ts";
 
 /** unreachable reports whether the server that serves this page is down or out of reach. */
 export const unreachable = (): Promise<boolean> =>
@@ -6,6 +7,6 @@ export const unreachable = (): Promise<boolean> =>
 
 /** unsignedToken names a user, which is all that the SDK needs to open their store. No server accepts it. */
 export function unsignedToken(claims: { sub?: unknown; tenant?: unknown }): string {
-  const json = new TextEncoder().encode(JSON.stringify({ sub: claims.sub, tenant: claims.tenant }));
+  const json = new TextEncoder().encode(JSON.stringify({ [subjectClaim]: claims.sub, tenant: claims.tenant }));
   return `offline.${btoa(String.fromCharCode(...json)).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "")}.offline`;
 }

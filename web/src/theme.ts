@@ -1,4 +1,5 @@
 import { kept } from "@parleychat/react/src/kept.ts";
+import { applyBrandColor } from "./brand.ts";
 
 export type Theme = "system" | "light" | "dark";
 
@@ -12,6 +13,7 @@ export function theme(): Theme {
 function apply(): void {
   const t = theme();
   document.documentElement.dataset.theme = t === "system" ? (dark.matches ? "dark" : "light") : t;
+  applyBrandColor();
 }
 
 export function setTheme(t: Theme): void {

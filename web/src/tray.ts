@@ -61,14 +61,20 @@ export class Tray {
     });
   }
 
+  /** Returns the operator's name for the app, which a service worker finds only in the stored manifest. */
+  appName(): Promise<string> {
+    return caches.match(`${this.registration.scope}manifest.webmanifest`, { ignoreVary: true })
+      .then(async (manifest) => ((await manifest!.json()) as { name: string }).name).catch(() => "Parley");
+  }
+
   /** Shows a notification that reveals nothing. */
   showGeneric(): Promise<void> {
-    return this.locked(() => this.display("Parley", { body: "You may have new messages.", tag: "generic" }));
+    return this.locked(async () => this.display(await this.appName(), { body: "You may have new messages.", tag: "generic" }));
   }
 
   /** Shows a silent notification and removes it at once. */
   async flash(): Promise<void> {
-    await this.display("Parley", { tag: "flash", silent: true });
+    await this.display(await this.appName(), { tag: "flash", silent: true });
     for (const n of await this.registration.getNotifications({ tag: "flash" })) n.close();
   }
 

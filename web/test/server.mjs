@@ -1,6 +1,6 @@
 // A real server, in a process of its own, that a test may kill.
 import { execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -20,13 +20,23 @@ export async function startServer(command = ["serve", "--dev", "--compression"],
   return server;
 }
 
+/** startConfigured starts `parley serve --config` with no other flag. `settings` returns the file's other lines, given the server's URL and directory. */
+export async function startConfigured(settings) {
+  const server = new Server([], await freePort(), mkdtempSync(join(tmpdir(), "parley-web-test-")), "http");
+  const file = join(server.folder, "parley.yaml");
+  writeFileSync(file, `listen: 127.0.0.1:${server.port}\ndata: ${server.data}\n${await settings(server)}\n`);
+  server.args = ["serve", "--config", file];
+  await server.start();
+  return server;
+}
+
 class Server {
   constructor(command, port, folder, scheme) {
     Object.assign(this, { command, port, folder, data: join(folder, "data"), url: `${scheme}://127.0.0.1:${port}` });
   }
 
   async start() {
-    this.process = spawn(binary, [...this.command, "--listen", `127.0.0.1:${this.port}`, "--data", this.data], { stdio: ["ignore", "pipe", "pipe"] });
+    this.process = spawn(binary, this.args ?? [...this.command, "--listen", `127.0.0.1:${this.port}`, "--data", this.data], { stdio: ["ignore", "pipe", "pipe"] });
     let said = "";
     this.process.stderr.on("data", (b) => { said = (said + b).slice(-4000); });
     this.process.stdout.resume();
@@ -57,7 +67,7 @@ class Server {
 }
 
 /** freePort is below those that the system gives away, so that a server which comes back finds it free. */
-async function freePort() {
+export async function freePort() {
   for (;;) {
     const port = 20_000 + Math.floor(Math.random() * 12_000);
     const s = createServer();

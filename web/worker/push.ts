@@ -18,7 +18,7 @@ export async function onPush(data: PushMessageData | null): Promise<void> {
     const { seq, title, body, unread = 1 } = content;
     const about = { account: owner.account, conversation: content.conversation.replaceAll("-", "").toLowerCase(), seq };
     const text = (owner.previews && body) || (unread > 1 ? `${unread} new messages` : "New message");
-    const current = content.type === "clear" ? await tray.clear(about) : await tray.show(about, title || "Parley", text, true);
+    const current = content.type === "clear" ? await tray.clear(about) : await tray.show(about, title || await tray.appName(), text, true);
     if (current) await setBadge(content.badge);
     if (current && content.type === "message") return;
   }

@@ -5,15 +5,20 @@ declare const self: ServiceWorkerGlobalScope;
  * bundle-worker.ts defines them. */
 declare const ASSETS: readonly string[];
 declare const ENCRYPTION: readonly string[];
+/** The code that renews an OpenID Connect login. */
+declare const OIDC: readonly string[];
 declare const VERSION: string;
 
 /** How long a navigation waits for the server before the stored page is used, in milliseconds. */
 const networkWait = 3_000;
 
+/** The file of --brand-logo. */
+const logo = /assets\/logo-[0-9a-f]{16}\.\w+/;
+
 const { scope } = self.registration;
 const prefix = `parley-shell ${scope} `;
 const cacheName = prefix + VERSION;
-const assets = new Set([...ASSETS, ...ENCRYPTION].map((name) => scope + name));
+const assets = new Set([...ASSETS, ...ENCRYPTION, ...OIDC].map((name) => scope + name));
 
 /** Stores this version's files, or fails if the server has another version by now. */
 export async function storeShell(): Promise<void> {
@@ -23,9 +28,11 @@ export async function storeShell(): Promise<void> {
 }
 
 /** Stores the code and the module of encryption for the page. The worker never runs them. */
-export async function storeEncryption(): Promise<void> {
+export const storeEncryption = (): Promise<void> => storeMissing(ENCRYPTION);
+
+async function storeMissing(names: readonly string[]): Promise<void> {
   const cache = await caches.open(cacheName);
-  const urls = ENCRYPTION.map((name) => scope + name);
+  const urls = names.map((name) => scope + name);
   if (!(await Promise.all(urls.map(stored))).every(Boolean)) await cache.addAll(urls);
 }
 
@@ -41,8 +48,11 @@ async function encryptionUsed(): Promise<boolean> {
 async function storePage(response: Response): Promise<boolean> {
   const html = await response.text();
   if (!response.ok || !ASSETS.every((name) => !/\.(js|css)$/.test(name) || html.includes(name))) return false;
+  const before = await (await stored(scope))?.text();
+  if (before && before !== html) await (await caches.open(cacheName)).add(`${scope}manifest.webmanifest`); // the branding may have changed
   // A new response does not record the URL, whose query may be private.
   await (await caches.open(cacheName)).put(scope, new Response(html, { headers: response.headers }));
+  await storeMissing([...(logo.exec(html) ?? []), ...(html.includes("clientId") ? OIDC : [])]);
   return true;
 }
 
@@ -60,7 +70,7 @@ export function respond(event: FetchEvent): void {
   if (request.method !== "GET") return;
   const { url } = request;
   if (request.mode === "navigate" && isPage(url)) event.respondWith(page(event));
-  else if (assets.has(url)) event.respondWith(stored(url).then((response) => response ?? fetch(request)));
+  else if (assets.has(url) || logo.test(url)) event.respondWith(stored(url).then((response) => response ?? fetch(request)));
 }
 
 const stored = (url: string): Promise<Response | undefined> => caches.match(url, { cacheName, ignoreVary: true }).catch(() => undefined);

@@ -16,7 +16,7 @@ export function Banner() {
           <div className="banner">
             {status === "connecting" && <span className="spinner" />}
             <span>
-              {status === "connecting" ? "Connecting…" : offline(error?.code)}
+              {status === "connecting" ? "Connecting…" : (error?.code === "token" && navigator.onLine && live.tokenFailureText) || offline(error?.code)}
               {status === "offline" && seconds > 0 && <span aria-hidden="true"> Retrying in {seconds}s.</span>}
             </span>
             {status === "offline" && <button className="button small" onClick={() => live.client.reconnect()}>Retry now</button>}

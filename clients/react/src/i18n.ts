@@ -22,6 +22,12 @@ const rightToLeft = new Set(["ar", "ckb", "dv", "fa", "he", "ps", "sd", "ug", "u
 const listeners = new Set<() => void>();
 let current: Language = { locale: undefined, lang: "en", dir: "ltr", texts: {} };
 let requests = 0;
+let productName = "Parley";
+
+/** Replaces the word "Parley" in every text, in any language. */
+export function setProductName(name: string): void {
+  productName = name;
+}
 
 export const language = (): Language => current;
 
@@ -79,7 +85,7 @@ function pieces<T>(english: string, values: Readonly<Record<string, T>>): (strin
   const [one, other = one] = english.split("|") as [string, string?];
   const text = typeof found === "object" ? found[plurals().select(count)] ?? found.other : found ?? (count === 1 ? one : other);
   return text.split(/\{(\w+)\}/).map((piece, i) => {
-    if (i % 2 === 0) return piece;
+    if (i % 2 === 0) return piece.replaceAll("Parley", () => productName);
     const value = Object.hasOwn(values, piece) ? values[piece]! : `{${piece}}`;
     return typeof value === "number" ? formatNumber(value) : value;
   });

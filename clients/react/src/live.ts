@@ -42,6 +42,8 @@ export class Live {
   canEncrypt = true;
   /** Rises with every render that `changed` causes. */
   version = 0;
+  /** What the banner says while no token can be fetched, if tokens do not come from the server. */
+  tokenFailureText = "";
   readonly files: Files;
   readonly uploads: Uploads;
   readonly unfinished: Unfinished;
