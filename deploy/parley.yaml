@@ -1,5 +1,6 @@
 # Configuration for `parley serve --config`. Each key is the name of a flag: see
 # `parley serve --help`. Flags and PARLEY_* environment variables override this file.
+# Validate it with `parley serve --config FILE --check`.
 
 data: /var/lib/parley
 listen: 0.0.0.0:8080
@@ -15,6 +16,16 @@ keys: /etc/parley/keys.json
 # jwks-url: https://example.auth0.com/.well-known/jwks.json
 # issuer: https://example.auth0.com/
 # audience: https://chat.example.com
+
+# To sign users in to the web messenger by OpenID Connect, set issuer above and
+# register a public client whose redirect URI is the messenger's address:
+# oidc-client-id: parley
+# user-search: true # lets users find each other by name
+
+# The messenger's name, logo (PNG or SVG) and colour:
+# brand-name: Acme Chat
+# brand-logo: /etc/parley/logo.png
+# brand-color: "#5b3cc4"
 
 # Web pages that may connect, besides the server's own:
 # origin: [https://app.example.com]
