@@ -18,11 +18,11 @@ import (
 type discovery struct {
 	issuer  string
 	client  *jwksClient
-	current atomic.Pointer[provider] // nil until the first successful fetch
+	current atomic.Pointer[endpoints] // nil until the first successful fetch
 }
 
-// provider is the part of a discovery document that Parley uses.
-type provider struct {
+// endpoints is the part of a discovery document that Parley uses.
+type endpoints struct {
 	keys    *url.URL
 	origins []string // of the endpoints that a browser calls, other than the issuer's
 }
@@ -73,7 +73,7 @@ func (d *discovery) keysURL(ctx context.Context) (*url.URL, error) {
 	return p.keys, nil
 }
 
-func (d *discovery) load(ctx context.Context) (*provider, error) {
+func (d *discovery) load(ctx context.Context) (*endpoints, error) {
 	body, err := d.client.get(ctx)
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func (d *discovery) load(ctx context.Context) (*provider, error) {
 	if doc.Issuer != d.issuer { // OpenID Connect Discovery 1.0, section 4.3
 		return nil, fmt.Errorf("the provider's issuer is %.200q, not %q; set --issuer to exactly that value", doc.Issuer, d.issuer)
 	}
-	p := &provider{keys: d.endpoint(doc.Keys)}
+	p := &endpoints{keys: d.endpoint(doc.Keys)}
 	if p.keys == nil {
 		return nil, fmt.Errorf("jwks_uri (%.200q) must be an https:// URL", doc.Keys)
 	}

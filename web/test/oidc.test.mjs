@@ -181,8 +181,8 @@ test("logging out revokes the refresh token and ends the provider's session", as
   assert.equal(await session(page), undefined);
 });
 
-test("an invitation survives the redirect, and a name can come from UserInfo", longOnly, async () => {
-  const [server, provider] = await start({ namesInIdToken: false });
+test("an invitation survives the redirect, a name can come from UserInfo, and the user ID from another claim", longOnly, async () => {
+  const [server, provider] = await start({ namesInIdToken: false }, "subject-claim: oid");
   try {
     const dora = await Device.open(browser, server);
     const page = await dora.tab("#join-abc");
@@ -190,7 +190,7 @@ test("an invitation survives the redirect, and a name can come from UserInfo", l
     await page.getByRole("link", { name: "dora" }).click();
     await page.getByRole("dialog").waitFor();
     assert.equal(page.url(), `${server.url}/#join-abc`);
-    await begin((await person("cem", server)).page, "dora", "Dora Mertens");
+    await begin((await person("cem", server)).page, "oid-dora", "Dora Mertens");
   } finally {
     await server.stop();
     provider.stop();

@@ -22,10 +22,10 @@ export async function startProvider(messenger, { namesInIdToken = true } = {}) {
     }],
     jwks: { keys: [key] },
     cookies: { keys: ["test"] },
-    claims: { openid: ["sub"], profile: ["name", "picture"] },
+    claims: { openid: ["sub", "oid"], profile: ["name", "picture"] },
     conformIdTokenClaims: !namesInIdToken,
     clientBasedCORS: (_, origin) => origin === messenger,
-    findAccount: (_, sub) => (self.gone.has(sub) ? undefined : { accountId: sub, claims: () => ({ sub, name: people[sub] }) }),
+    findAccount: (_, sub) => (self.gone.has(sub) ? undefined : { accountId: sub, claims: () => ({ sub, oid: `oid-${sub}`, name: people[sub] }) }),
     ttl: { IdToken: () => self.lifetime, AccessToken: 3600, RefreshToken: 3600, Interaction: 3600, Session: 3600, Grant: 3600 },
     renderError: (ctx, { error }) => { ctx.body = page(error); },
     features: {
