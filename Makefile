@@ -9,6 +9,7 @@ export PATH := $(CURDIR)/bin/node/node_modules/.bin:$(PATH)
 
 JS_DEPS := clients/js/node_modules/.package-lock.json
 WEB_DEPS := web/node_modules/.package-lock.json clients/react/node_modules/.package-lock.json $(JS_DEPS)
+REACT_DEPS := clients/react/test/react18/node_modules/.package-lock.json $(WEB_DEPS)
 LINT_DEPS := tools/js/node_modules/.package-lock.json
 PUSH_DEPS := internal/events/push/node_modules/.package-lock.json
 E2EE_DEPS := internal/test/e2eetest/node_modules/.package-lock.json
@@ -22,7 +23,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-21s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 ##@ Build and run
-.PHONY: build run demo cluster dist js web mls screenshots generate docs fmt tools
+.PHONY: build run demo cluster dist npm-packages js react web mls screenshots generate docs fmt tools
 
 build: ## build bin/parley
 	$(GO) build -o bin/parley ./cmd/parley
@@ -36,11 +37,17 @@ demo: build ## the same with sample users and history, stored in demo-data/
 cluster: build ## start three development nodes and the messenger on 127.0.0.1:8080 to 8082; NODES and SHARDS for more
 	scripts/cluster.sh
 
-dist: $(JS_DEPS) ## build release archives, Debian packages and the JavaScript SDK into dist/
+dist: $(WEB_DEPS) ## build release archives, Debian packages and the npm packages into dist/
 	scripts/dist.sh
+
+npm-packages: $(WEB_DEPS) ## pack only the JavaScript SDK and the React package into dist/
+	scripts/npm-pack.sh
 
 js: $(JS_DEPS) ## build the JavaScript SDK
 	cd clients/js && npm run --silent build
+
+react: $(WEB_DEPS) ## build the React package
+	cd clients/react && npm run --silent build
 
 web: $(WEB_DEPS) ## rebuild the messenger's bundle, web/dist
 	cd web && npm run --silent build
@@ -64,15 +71,15 @@ tools: ## install the programs that the tests need
 	scripts/tools.sh
 
 ##@ Test
-.PHONY: test test-long test-go test-race test-peers js-test js-scenarios web-test web-check rest-check
+.PHONY: test test-long test-go test-race test-peers js-test js-scenarios react-test web-test web-check rest-check
 .PHONY: mutants-short check vet lint generate-check cross-compile
 
 # Suites run two at a time, because most of them spend much of their time waiting.
-SUITES := test-go test-race web-test js-test check js-scenarios rest-check test-peers mutants-short
+SUITES := test-go test-race web-test js-test react-test check js-scenarios rest-check test-peers mutants-short
 
 test: ## run every suite in its short form, as CI does
 	@$(MAKE) --no-print-directory --jobs=2 build tools
-	@$(MAKE) --no-print-directory --jobs=4 $(JS_DEPS) $(WEB_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
+	@$(MAKE) --no-print-directory --jobs=4 $(JS_DEPS) $(REACT_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
 	@$(MAKE) --no-print-directory --assume-old=build --jobs=2 --keep-going --output-sync=target $(SUITES)
 	@echo 'all suites passed'
 
@@ -96,6 +103,9 @@ js-test: build $(JS_DEPS) $(LINT_DEPS) ## the JavaScript SDK: types, released ex
 
 js-scenarios: js-test ## clients/scenarios with the JavaScript SDK
 	cd clients/js && node scenario/run.mjs
+
+react-test: build $(REACT_DEPS) ## the React package: types, and tests with React 18 and 19; LONG=1 for the long form
+	cd clients/react && npm test
 
 web-test: build $(WEB_DEPS) ## the messenger in a browser; LONG=1 for the long form
 	cd web && node --test --test-timeout=3600000 $(if $(LONG),--test-concurrency=1 test/*.test.mjs,test/short.mjs)
@@ -126,13 +136,13 @@ cross-compile: ## check that the server compiles for macOS
 	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/parley
 
 ##@ Long tests
-.PHONY: test-go-long test-race-long test-peers-long test-years released-clients rolling-upgrade dist-check mls-check scenarios mutants frame-mutants fuzz
+.PHONY: test-go-long test-race-long test-peers-long test-years released-clients rolling-upgrade dist-check react-apps mls-check scenarios mutants frame-mutants fuzz
 .PHONY: crash crash-long crash-counts crash-tiers crash-events sim-long model-long soak chaos
 .PHONY: cluster-sim cluster-faults cluster-shards shard-suites
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
-		scenarios shard-suites web-test rest-check released-clients dist-check mls-check mutants fuzz
+		scenarios shard-suites web-test react-test react-apps rest-check released-clients dist-check mls-check mutants fuzz
 
 test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...
@@ -152,6 +162,9 @@ released-clients: $(JS_DEPS) $(E2EE_DEPS) ## run the SDKs of every release again
 
 rolling-upgrade: ## upgrade a released cluster and gateway under load; test-go-long includes it
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run TestRollingUpgrade ./internal/test/clustertest
+
+react-apps: build npm-packages ## chat in a new Vite app and a new Next.js app, outside the checkout
+	node clients/react/test/new-apps.mjs
 
 dist-check: dist ## install from the archive, the Debian package and go install, and sign in
 	scripts/dist-check.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the release files into dist/: an archive for each platform, Debian packages,
-# the JavaScript SDK's tarball and their checksums. The version is $VERSION, else the
+# the npm packages and their checksums. The version is $VERSION, else the
 # commit's tag, else the number in internal/release, such as 0.3.0-dev.COMMIT_TIME.gCOMMIT.
 # $PLATFORMS narrows the list.
 set -euo pipefail
@@ -41,7 +41,7 @@ for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64};
 	fi
 done
 
-(cd clients/js && npm pack --silent --pack-destination ../../dist >/dev/null)
+scripts/npm-pack.sh
 (cd dist && sha256sum -- * >"$stage/checksums.txt")
 mv "$stage/checksums.txt" dist/
 ls dist

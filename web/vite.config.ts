@@ -33,7 +33,7 @@ export default defineConfig({
     },
     dedupe: ["preact"], // clients/react finds it here
   },
-  css: { postcss: { plugins: [scopeCss((file: string) => [here("src"), here("../clients/react/src")].some((directory) => file.startsWith(directory)))] } },
+  css: { postcss: { plugins: [scopeCss({ applies: (file: string) => [here("src"), here("../clients/react/src")].some((directory) => file.startsWith(directory)) })] } },
   plugins: [bundleWorker(), pack(), notices],
   oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
   build: {

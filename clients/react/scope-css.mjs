@@ -4,20 +4,34 @@
 /** The class is doubled so that the rules win over the page's rules for names such as `.badge`. */
 const root = ".parley.parley";
 
-function scoped(selector) {
+/** Excludes the elements of a part that the app has replaced, but not the built-in part inside it; see src/parts.tsx. */
+const builtIn = ":where(:not(.parley-part *), .parley-default :not(.parley-default .parley-part *), .parley-default .parley-default *)";
+
+function scoped(selector, embedded) {
   // The root's own rules have no specificity, so that any rule of the app overrides its variables.
   const own = /^:root(\[[^\]]*\])?$/.exec(selector);
   if (own) return `:where(.parley${own[1] ?? ""})`;
-  return selector.startsWith(":root") ? root + selector.slice(":root".length) : `${root} ${selector}`;
+  const inside = selector.startsWith(":root") ? root + selector.slice(":root".length) : `${root} ${selector}`;
+  return embedded ? inside.replace(/::.*|$/, (pseudoElement) => builtIn + pseudoElement) : inside;
 }
 
-/** Returns the plugin. It changes the files for which `applies` returns true. */
-export const scopeCss = (applies = () => true) => ({
+/** Repeats the dark theme's rules for `data-theme="system"`. */
+function followSystem(sheet, AtRule) {
+  const dark = '[data-theme="dark"]';
+  sheet.walkRules(/\[data-theme="dark"\]/, (rule) => {
+    const copy = rule.clone({ selector: rule.selector.replaceAll(dark, '[data-theme="system"]') });
+    rule.after(new AtRule({ name: "media", params: "(prefers-color-scheme: dark)" }).append(copy));
+  });
+}
+
+/** Returns the plugin. It changes the files for which `applies` returns true. `embedded` adds what only an app's page needs. */
+export const scopeCss = ({ applies = () => true, embedded = false }) => ({
   postcssPlugin: "parley-scope",
-  OnceExit(sheet) {
+  OnceExit(sheet, { AtRule }) {
     if (!applies(sheet.source?.input.file ?? "")) return;
+    if (embedded) followSystem(sheet, AtRule);
     sheet.walkAtRules("keyframes", (rule) => { rule.params = `parley-${rule.params}`; });
-    sheet.walkRules((rule) => { if (rule.parent.name !== "keyframes") rule.selectors = rule.selectors.map(scoped); });
+    sheet.walkRules((rule) => { if (rule.parent.name !== "keyframes") rule.selectors = rule.selectors.map((s) => scoped(s, embedded)); });
     sheet.walkDecls((d) => {
       d.prop = d.prop.replace(/^--/, "--parley-");
       d.value = d.value.replaceAll("var(--", "var(--parley-");

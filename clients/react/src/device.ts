@@ -36,7 +36,7 @@ export const still = (): boolean => matchMedia("(prefers-reduced-motion: reduce)
 const widthOf = (inside?: Element | null): number => inside?.closest(".app")?.clientWidth ?? innerWidth;
 
 /** covered says that the details, when they are open, lie on top of the conversation. */
-export const covered = (inside?: Element | null): boolean => widthOf(inside) < 1100;
+export const covered = (inside?: Element | null): boolean => widthOf(inside) < 1100 || !!inside?.closest(".panes.single");
 
 /** phone says that there is room for one pane. */
 export const phone = (inside?: Element | null): boolean => widthOf(inside) < 760;

@@ -1,0 +1,83 @@
+import { useEffect, useState } from "react";
+import type { ConversationId } from "@parleychat/client";
+import { Announcer } from "../Announcer.tsx";
+import { Banner } from "../Banner.tsx";
+import { Chat } from "../Chat.tsx";
+import { idOf } from "../conversation-id.ts";
+import { Details } from "../Details.tsx";
+import { t } from "../i18n.ts";
+import { useLive } from "../live.ts";
+import { Toasts } from "../Toasts.tsx";
+import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
+
+/** The props of `MessageList`. */
+export interface MessageListProps extends StyleProps {
+  /** The conversation's ID, as the SDK or the REST API spells it. With null, the component is empty. */
+  conversation: string | null | undefined;
+}
+
+/** The props of `Composer`. */
+export interface ComposerProps extends MessageListProps {
+  /** Focuses the input when the conversation appears. */
+  autoFocus?: boolean | undefined;
+}
+
+/** The props of `ConversationView`. */
+export interface ConversationViewProps extends ComposerProps {
+  /** Called when the user chooses another conversation in the details, or leaves this one. */
+  onConversationChange?: ((conversation: ConversationId | null) => void) | undefined;
+}
+
+/** One conversation, with its header, messages, input and details. */
+export const ConversationView = (props: ConversationViewProps) => <Framed {...props} />;
+
+/** The messages of a conversation, with their menus. It loads more on scrolling, and marks what is shown as read. */
+export const MessageList = (props: MessageListProps) => <Framed {...props} only="messages" />;
+
+/** The input of a conversation, with attachments, mentions and voice messages. */
+export const Composer = (props: ComposerProps) => <Framed {...props} only="composer" />;
+
+function Framed({ className, style, conversation, ...rest }: ConversationViewProps & Pick<PaneProps, "only">) {
+  return (
+    <Root kind={rest.only ?? "conversation"} className={className} style={style}>
+      {conversation && <WhenOpen><SinglePane key={idOf(conversation)} id={idOf(conversation)} {...rest} /></WhenOpen>}
+    </Root>
+  );
+}
+
+interface PaneProps extends Pick<ConversationViewProps, "autoFocus" | "onConversationChange"> {
+  id: ConversationId;
+  only?: "messages" | "composer";
+  header?: false; // omits the bar
+}
+
+/** SinglePane shows a conversation without the list, and fetches it if the device does not have it yet. */
+export function SinglePane({ id, only, header, autoFocus = false, onConversationChange }: PaneProps) {
+  const { client } = useLive(id, "connection");
+  const [details, setDetails] = useState(false);
+  const [missing, setMissing] = useState(!id);
+  const known = !!client.conversation(id);
+  const online = client.connection.status === "online";
+  useEffect(() => {
+    if (id && !known && online) client.history(id, { limit: 1 }).catch(() => setMissing(true));
+  }, [client, id, known, online]);
+
+  const go = (to: ConversationId | null) => {
+    setDetails(false);
+    onConversationChange?.(to);
+  };
+  const absent = missing ? <Notice>{t("This conversation isn’t available.")}</Notice> : <Waiting />;
+  return (
+    <div className="app">
+      {only === "composer" ? <div /> : <Banner />}
+      <div className={`panes single ${details ? "with-details" : ""}`}>
+        {known
+          ? <Chat id={id} only={only} header={header} autoFocus={autoFocus} details={details} setDetails={setDetails} />
+          : only !== "composer" && absent}
+        {known && details && <Details id={id} close={() => setDetails(false)} go={go} left={() => go(null)} />}
+      </div>
+      {only !== "composer" && <Announcer open={id} />}
+      <Toasts />
+    </div>
+  );
+}

@@ -1,0 +1,91 @@
+import { useEffect, useRef, useState, type KeyboardEvent } from "react";
+import type { Client, Failure } from "@parleychat/client";
+import { idOf } from "../conversation-id.ts";
+import { composing } from "../device.ts";
+import { formatNumber, t } from "../i18n.ts";
+import { Icon } from "../Icon.tsx";
+import { useProvided } from "../live.ts";
+import { explain } from "../Toasts.tsx";
+import { useBadge } from "../use-badge.ts";
+import { SinglePane } from "./ConversationView.tsx";
+import { useConnection } from "./ParleyProvider.tsx";
+import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
+
+/** The props of `SupportWidget`. */
+export interface SupportWidgetProps extends StyleProps {
+  /**
+   * The conversation's ID, or a function that finds or creates the conversation when the user first
+   * opens the widget, such as `(client) => client.createDirect("support")`.
+   */
+  conversation: string | ((client: Client) => Promise<string | { readonly id: string }>);
+  /** Default: "Support". */
+  title?: string | undefined;
+}
+
+/** A button in the corner of the window that counts unread messages and opens one conversation. */
+export function SupportWidget({ conversation, title = t("Support"), ...style }: SupportWidgetProps) {
+  const [mounted, setMounted] = useState(false); // its texts depend on the language, which a server does not know
+  const [open, setOpen] = useState(false);
+  const { id, error, retry } = useResolved(conversation, open);
+  const live = useProvided(id ?? "");
+  const all = useBadge();
+  const unread = id === undefined ? all : live?.client.conversation(id)?.unread ?? 0;
+  const launcher = useRef<HTMLButtonElement>(null);
+  const panel = useRef<HTMLDivElement>(null);
+  useEffect(() => setMounted(true), []);
+  useEffect(() => { if (open && !panel.current!.contains(document.activeElement)) panel.current!.focus(); }, [open]);
+
+  const close = () => {
+    setOpen(false);
+    launcher.current!.focus();
+  };
+  const keys = (e: KeyboardEvent) => {
+    if (e.key === "Escape" && !e.defaultPrevented && !composing(e) && !(e.target as Element).closest(".widget dialog")) close();
+  };
+  if (!mounted) return null;
+  return (
+    <Root kind="widget" {...style}>
+      {open && (
+        <div className="widget" ref={panel} role="dialog" aria-label={title} tabIndex={-1} onKeyDown={keys}>
+          <div className="bar">
+            <h2 className="grow one-line" dir="auto">{title}</h2>
+            <button type="button" className="icon-button" aria-label={t("Close")} onClick={close}><Icon name="close" /></button>
+          </div>
+          <WhenOpen>
+            {id !== undefined ? <SinglePane key={id} id={id} header={false} autoFocus />
+              : error ? <Notice>{explain(error)}<button type="button" className="button plain" onClick={retry}>{t("Try again")}</button></Notice> : <Waiting />}
+          </WhenOpen>
+        </div>
+      )}
+      <button
+        type="button" className="launcher" ref={launcher} aria-haspopup="dialog" aria-expanded={open} onClick={() => setOpen(!open)}
+        aria-label={unread > 0 ? t("{title}, {count} unread message|{title}, {count} unread messages", { title, count: unread }) : title}
+      >
+        <Icon name={open ? "down" : "chat"} />
+        {unread > 0 && <span className="badge" aria-hidden="true">{formatNumber(unread)}</span>}
+      </button>
+    </Root>
+  );
+}
+
+/** useResolved calls the app's function once it is wanted, and again after a failure when the client reconnects. */
+function useResolved(conversation: SupportWidgetProps["conversation"], wanted: boolean) {
+  const client = useProvided()?.client;
+  const { status } = useConnection();
+  const settled = status === "online" || status === "offline";
+  const [result, setResult] = useState<{ client: Client; id?: string; error?: Failure }>();
+  const [attempt, setAttempt] = useState(0);
+  const running = useRef<Client | undefined>(undefined);
+  const known = result?.client === client ? result : undefined;
+  const id = typeof conversation === "function" ? known?.id : idOf(conversation);
+  useEffect(() => {
+    if (typeof conversation !== "function" || id !== undefined || !wanted || !client || !settled || running.current === client) return;
+    running.current = client;
+    setResult({ client });
+    Promise.resolve(client).then(conversation)
+      .then((found) => setResult({ client, id: idOf(typeof found === "string" ? found : found.id) }))
+      .catch((error: Failure) => setResult({ client, error }))
+      .finally(() => { running.current = undefined; });
+  }, [client, wanted, status, attempt]);
+  return { id, error: known?.error, retry: () => setAttempt(attempt + 1) };
+}
