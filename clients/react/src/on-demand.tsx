@@ -1,12 +1,17 @@
 // The dialogs that few visits need, which are fetched when the first one opens.
-import { useEffect, useState, type ComponentProps, type FunctionComponent } from "react";
+import { useEffect, useState, type ComponentProps, type FunctionComponent, ReactNode } from "react";
 import type * as Dialogs from "./lazy-dialogs.ts";
 import { toast } from "./Toasts.tsx";
 
 let loaded: typeof Dialogs | undefined;
 
-function onDemand<Name extends keyof typeof Dialogs>(name: Name) {
-  return function OnDemand(props: ComponentProps<(typeof Dialogs)[Name]> & { close: () => void }) {
+/** This is an interface so that the declarations need not name each dialog's props. */
+interface LazyDialog<Name extends keyof typeof Dialogs> {
+  (props: ComponentProps<(typeof Dialogs)[Name]> & { close: () => void }): ReactNode;
+}
+
+function onDemand<Name extends keyof typeof Dialogs>(name: Name): LazyDialog<Name> {
+  return function OnDemand(props) {
     const [dialogs, setDialogs] = useState(loaded);
     useEffect(() => {
       import("./lazy-dialogs.ts").then((module) => {

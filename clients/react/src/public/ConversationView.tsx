@@ -59,7 +59,7 @@ export function SinglePane({ id, only, header, autoFocus = false, onConversation
   const known = !!client.conversation(id);
   const online = client.connection.status === "online";
   useEffect(() => {
-    if (id && !known && online) client.history(id, { limit: 1 }).catch(() => setMissing(true));
+    if (id && !known && online) void client.history(id, { limit: 1 }).catch(() => undefined).then(() => setMissing(!client.conversation(id)));
   }, [client, id, known, online]);
 
   const go = (to: ConversationId | null) => {
