@@ -1,7 +1,9 @@
 import { useEffect, useState } from "react";
 import type { Conversation } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
+import { sizeText } from "./format.ts";
 import { GroupTitle } from "./GroupTitle.tsx";
+import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { may } from "./may.ts";
 import { DescribeDialog } from "./on-demand.tsx";
@@ -19,14 +21,13 @@ export function AboutGroup({ conversation: c, size }: { conversation: Conversati
     live.client.description(c.id).then((d) => { if (!over) setDescription(d); }, () => undefined);
     return () => { over = true; };
   }, [live, c.id, c.left, c.version, online]);
-  const people = c.kind === "channel" ? "follower" : "member";
   return (
     <div className="panel-head">
       <Avatar {...live.face(c)} size="huge" />
       <GroupTitle conversation={c} may={may.describe(c)} />
-      <p>{size > 0 ? `${size.toLocaleString()} ${people}${size === 1 ? "" : "s"}` : "\u00a0"}</p>
+      <p>{size > 0 ? sizeText(c.kind, size) : "\u00a0"}</p>
       {description && <div className="description"><Text text={description} /></div>}
-      {may.describe(c) && <button className="button plain small" onClick={() => ask(true)}>{description ? "Edit picture and description" : "Add picture and description"}</button>}
+      {may.describe(c) && <button className="button plain small" onClick={() => ask(true)}>{description ? t("Edit picture and description") : t("Add picture and description")}</button>}
       {asking && <DescribeDialog conversation={c} description={description} close={() => ask(false)} />}
     </div>
   );

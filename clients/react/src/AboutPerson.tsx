@@ -1,6 +1,7 @@
 import type { Conversation } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { seenTime } from "./format.ts";
+import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 
 /** AboutPerson heads the details of a direct conversation. */
@@ -13,7 +14,7 @@ export function AboutPerson({ conversation: c }: { conversation: Conversation })
       <Avatar {...face} size="huge" />
       <h3 dir="auto">{face.name}</h3>
       {face.id && face.name !== face.id && <p dir="auto">{face.id}</p>}
-      {presence && !presence.hidden && <p>{presence.online ? "online" : presence.lastSeen ? seenTime(presence.lastSeen.getTime()) : ""}</p>}
+      {presence && !presence.hidden && <p>{presence.online ? t("online") : presence.lastSeen ? seenTime(presence.lastSeen.getTime()) : ""}</p>}
     </div>
   );
 }

@@ -1,6 +1,7 @@
 import { useState } from "react";
 import type { Conversation, Failure } from "@parleychat/client";
 import { Dialog } from "./Dialog.tsx";
+import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { PeoplePicker } from "./PeoplePicker.tsx";
 import { explain, refusals } from "./Toasts.tsx";
@@ -19,16 +20,16 @@ export function AddMembersDialog({ conversation: c, close }: { conversation: Con
       await live.client.addMembers(c.id, chosen);
       close();
     } catch (e) {
-      setError(explain(e as Failure, refusals.add));
+      setError(explain(e as Failure, refusals().add));
       setBusy(false);
     }
   }
 
   return (
-    <Dialog title="Add people" close={close} tall footer={
+    <Dialog title={t("Add people")} close={close} tall footer={
       <>
-        <button className="button plain" onClick={close}>Cancel</button>
-        <button className="button primary" disabled={chosen.length === 0 || busy} onClick={add}>Add{chosen.length > 0 && ` ${chosen.length}`}</button>
+        <button className="button plain" onClick={close}>{t("Cancel")}</button>
+        <button className="button primary" disabled={chosen.length === 0 || busy} onClick={add}>{chosen.length > 0 ? t("Add {count}", { count: chosen.length }) : t("Add")}</button>
       </>
     }>
       <p className="error-text" role="alert">{error}</p>

@@ -1,5 +1,6 @@
 import { useEffect, useState } from "react";
 import type { ConversationId, Events, Message } from "@parleychat/client";
+import { t } from "./i18n.ts";
 import { mutedNow } from "./mute.ts";
 import { summary } from "./summary.ts";
 import { useLive } from "./live.ts";
@@ -26,12 +27,12 @@ export function Announcer({ open, notify }: { open: ConversationId | null; notif
     const c = live.client.conversation(e.id);
     if (!last || !c) return;
     const line = `${live.name(last.from)}: ${summary(last, live)}`;
-    if (e.id === open && !document.hidden && live.client.connection.status === "online") say(fresh.length > 1 ? `${fresh.length} new messages. ${line}` : line);
+    if (e.id === open && !document.hidden && live.client.connection.status === "online") say(fresh.length > 1 ? `${t("{count} new message.|{count} new messages.", { count: fresh.length })} ${line}` : line);
     const mentioned = fresh.some((m) => m.mentions.includes(live.client.user));
     // Also while catching up: the server sends no push for a message that this page has received.
     const due = document.hidden && live.client.leader && last.seq > c.read && !last.deleted && (mentioned || !mutedNow(c));
     if (due) notify?.(e.id, last.seq, live.face(c).name, line);
   }
 
-  return <div className="hidden-text" role="log" aria-live="polite" aria-label="New messages">{said}</div>;
+  return <div className="hidden-text" role="log" aria-live="polite" aria-label={t("New messages")}>{said}</div>;
 }

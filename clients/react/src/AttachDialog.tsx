@@ -2,6 +2,7 @@ import { useEffect, useState, type SyntheticEvent } from "react";
 import type { Conversation } from "@parleychat/client";
 import { Dialog } from "./Dialog.tsx";
 import { sizeOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live } from "./live.ts";
 import { mentioned } from "./mentions.ts";
@@ -53,10 +54,10 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
 
   const count = ready?.length ?? files.length;
   return (
-    <Dialog title={count === 1 ? "Send file" : `Send ${count} files`} close={close} footer={
+    <Dialog title={t("Send file|Send {count} files", { count })} close={close} footer={
       <>
-        <button className="button plain" type="button" onClick={close}>Cancel</button>
-        <button className="button primary" form="attach" disabled={!ready}>Send</button>
+        <button className="button plain" type="button" onClick={close}>{t("Cancel")}</button>
+        <button className="button primary" form="attach" disabled={!ready}>{t("Send")}</button>
       </>
     }>
       <form id="attach" className="field-stack" onSubmit={send}>
@@ -68,8 +69,8 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
             </li>
           ))}
         </ul>
-        <input className="input" data-first placeholder="Caption" aria-label="Caption" dir="auto" autoComplete="off" maxLength={1000} value={caption} onChange={(e) => setCaption(e.currentTarget.value)} />
-        {files.length > filesMost && <p className="lead">Only the first {filesMost} files will be sent.</p>}
+        <input className="input" data-first placeholder={t("Caption")} aria-label={t("Caption")} dir="auto" autoComplete="off" maxLength={1000} value={caption} onChange={(e) => setCaption(e.currentTarget.value)} />
+        {files.length > filesMost && <p className="lead">{t("Only the first {count} files will be sent.", { count: filesMost })}</p>}
       </form>
     </Dialog>
   );

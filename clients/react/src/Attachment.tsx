@@ -4,6 +4,7 @@ import { attachedOf, thumbnailOf, type AttachedFile } from "./attached.ts";
 import { Download } from "./Download.tsx";
 import { durationOf, sizeOf } from "./format.ts";
 import { highlighted, Matches } from "./highlight.tsx";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live, Person } from "./live.ts";
 import { kindTitle } from "./summary.ts";
@@ -63,11 +64,11 @@ function Picture({ live, id, media, file: f, view }: FileProps & Pick<Props, "vi
   const src = useFile(live, id, film ? undefined : media);
   const thumbnail = thumbnailOf(f);
   return (
-    <button className="picture" aria-label={film ? "Play video" : "View photo"} disabled={!view} onClick={() => view?.(media)}>
+    <button className="picture" aria-label={film ? t("Play video") : t("View photo")} disabled={!view} onClick={() => view?.(media)}>
       {thumbnail && <img className="blurred" src={thumbnail} alt="" />}
       {src.url && <img src={src.url} alt="" decoding="async" onError={src.failed} />}
       {film && <span className="play"><Icon name="play" /></span>}
-      {src.missing && <span className="missing">Couldn’t load this file</span>}
+      {src.missing && <span className="missing">{t("Couldn’t load this file")}</span>}
     </button>
   );
 }
@@ -83,8 +84,8 @@ function File({ live, id, media, file: f }: FileProps) {
   return (
     <div className="file">
       <span className="file-icon"><Icon name={sound ? "play" : "file"} /></span>
-      <span className="file-text"><bdi className="one-line">{highlighted(name, matches)}</bdi><small>{src.missing ? "Couldn’t load this file" : about}</small></span>
-      {(onDemand || src.url) && <Download live={live} id={id} media={media} url={src.url} name={name} label={`Download ${name}`} />}
+      <span className="file-text"><bdi className="one-line">{highlighted(name, matches)}</bdi><small>{src.missing ? t("Couldn’t load this file") : about}</small></span>
+      {(onDemand || src.url) && <Download live={live} id={id} media={media} url={src.url} name={name} label={t("Download {name}", { name })} />}
       {sound && src.url && <audio controls preload="none" src={src.url} onError={src.failed} />}
     </div>
   );

@@ -2,6 +2,7 @@ import { useState } from "react";
 import type { Account } from "@parleychat/client";
 import { Confirm, Dialog } from "./Dialog.tsx";
 import { exactTime } from "./format.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { RecoveryCodeDialog } from "./RecoveryCodeDialog.tsx";
@@ -27,43 +28,43 @@ export function BackupDialog({ close }: { close: () => void }) {
   const { busy } = transfer;
 
   return (
-    <Dialog title="Encrypted backup" close={close} flush>
+    <Dialog title={t("Encrypted backup")} close={close} flush>
       {account === undefined ? <div className="padded"><span className="spinner" /></div> : <p className="lead padded" role="status">{stateOf(account)}</p>}
       {account?.backup && (
         <button className="option" disabled={busy} onClick={() => transfer.run((options) => encryption.backUp(options))}>
           <Icon name="archive" />
-          <span>Back up now{account.backedUpAt && <small>Last backup: {exactTime(account.backedUpAt.getTime())}</small>}</span>
+          <span>{t("Back up now")}{account.backedUpAt && <small>{t("Last backup: {time}", { time: exactTime(account.backedUpAt.getTime()) })}</small>}</span>
         </button>
       )}
       {account?.canLink && (account.backup
-        ? <button className="option" disabled={busy} onClick={() => setStep("replace")}><Icon name="key" /><span>Make a new recovery code</span></button>
+        ? <button className="option" disabled={busy} onClick={() => setStep("replace")}><Icon name="key" /><span>{t("Make a new recovery code")}</span></button>
         : (
           <button className="option accent" disabled={busy} onClick={enable}>
-            <Icon name="archive" /><span>Turn on backup<small>Replaces any backup that you made on another device</small></span>
+            <Icon name="archive" /><span>{t("Turn on backup")}<small>{t("Replaces any backup that you made on another device")}</small></span>
           </button>
         ))}
       {account && account.state !== "none" && (
         <>
           {!account.canLink && (
-            <button className="option accent" disabled={busy} onClick={() => setStep("set up")}><Icon name="link" /><span>Set up this browser</span></button>
+            <button className="option accent" disabled={busy} onClick={() => setStep("set up")}><Icon name="link" /><span>{t("Set up this browser")}</span></button>
           )}
-          <button className="option" disabled={busy} onClick={() => setStep("restore")}><Icon name="download" /><span>Restore your backup</span></button>
+          <button className="option" disabled={busy} onClick={() => setStep("restore")}><Icon name="download" /><span>{t("Restore your backup")}</span></button>
         </>
       )}
       {account?.backup && (
-        <button className="option danger" disabled={busy} onClick={() => setStep("disable")}><Icon name="trash" /><span>Turn off backup</span></button>
+        <button className="option danger" disabled={busy} onClick={() => setStep("disable")}><Icon name="trash" /><span>{t("Turn off backup")}</span></button>
       )}
-      <div className="padded"><TransferStatus transfer={transfer} idle="Updating your backup…" /></div>
+      <div className="padded"><TransferStatus transfer={transfer} idle={t("Updating your backup…")} /></div>
       {step === "replace" && (
         <Confirm
-          title="Make a new recovery code?" action="Make a new code" close={back} act={enable}
-          text="A new backup of the messages in this browser replaces the current one, and your current code stops working."
+          title={t("Make a new recovery code?")} action={t("Make a new code")} close={back} act={enable}
+          text={t("A new backup of the messages in this browser replaces the current one, and your current code stops working.")}
         />
       )}
       {step === "disable" && (
         <Confirm
-          title="Turn off backup?" action="Turn off" close={back} act={disable}
-          text="The backup is deleted from the server. If you then lose or log out of all your devices, your encrypted messages are lost."
+          title={t("Turn off backup?")} action={t("Turn off")} close={back} act={disable}
+          text={t("The backup is deleted from the server. If you then lose or log out of all your devices, your encrypted messages are lost.")}
         />
       )}
       {step === "restore" && <RestoreDialog close={back} done={back} />}
@@ -74,9 +75,8 @@ export function BackupDialog({ close }: { close: () => void }) {
 }
 
 function stateOf(account: Account | null): string {
-  if (!account) return "Encryption couldn’t start. Check your connection and reload the page.";
-  if (account.state === "none") return "Backups need a connection to a server that supports them.";
-  if (account.backup) return "Backup is on. New encrypted messages are added about once an hour while Parley is open, and when you log out.";
-  return "Backup is off in this browser. A backup brings your encrypted messages back if you lose all your devices. "
-    + "It is stored on the server, and only your recovery code can open it.";
+  if (!account) return t("Encryption couldn’t start. Check your connection and reload the page.");
+  if (account.state === "none") return t("Backups need a connection to a server that supports them.");
+  if (account.backup) return t("Backup is on. New encrypted messages are added about once an hour while Parley is open, and when you log out.");
+  return t("Backup is off in this browser. A backup brings your encrypted messages back if you lose all your devices. It is stored on the server, and only your recovery code can open it.");
 }

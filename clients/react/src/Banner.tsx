@@ -1,4 +1,5 @@
 import { useEffect, useState } from "react";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 
@@ -16,17 +17,17 @@ export function Banner() {
           <div className="banner">
             {status === "connecting" && <span className="spinner" />}
             <span>
-              {status === "connecting" ? "Connecting…" : (error?.code === "token" && navigator.onLine && live.tokenFailureText) || offline(error?.code)}
-              {status === "offline" && seconds > 0 && <span aria-hidden="true"> Retrying in {seconds}s.</span>}
+              {status === "connecting" ? t("Connecting…") : (error?.code === "token" && navigator.onLine && live.tokenFailureText) || offline(error?.code)}
+              {status === "offline" && seconds > 0 && <span aria-hidden="true"> {t("Retrying in {seconds}s.", { seconds })}</span>}
             </span>
-            {status === "offline" && <button className="button small" onClick={() => live.client.reconnect()}>Retry now</button>}
+            {status === "offline" && <button className="button small" onClick={() => live.client.reconnect()}>{t("Retry now")}</button>}
           </div>
         )}
       </div>
       {live.news.map((n) => (
         <div className={`banner ${n.tone}`} role="alert" key={n.id}>
           <span>{n.text}</span>
-          <button className="icon-button" aria-label="Dismiss" onClick={() => live.putAway(n.id)}><Icon name="close" /></button>
+          <button className="icon-button" aria-label={t("Dismiss")} onClick={() => live.putAway(n.id)}><Icon name="close" /></button>
         </div>
       ))}
     </div>
@@ -34,10 +35,10 @@ export function Banner() {
 }
 
 function offline(code: string | undefined): string {
-  if (!navigator.onLine) return "You are offline. Your messages will be sent when you reconnect.";
-  if (code === "suspended") return "Your account is suspended. Your messages are kept until it is reinstated.";
-  if (code === "overloaded" || code === "stopping" || code === "unavailable") return "The server is busy. Your messages will be sent when you reconnect.";
-  return "No connection to the server. Your messages will be sent when you reconnect.";
+  if (!navigator.onLine) return t("You are offline. Your messages will be sent when you reconnect.");
+  if (code === "suspended") return t("Your account is suspended. Your messages are kept until it is reinstated.");
+  if (code === "overloaded" || code === "stopping" || code === "unavailable") return t("The server is busy. Your messages will be sent when you reconnect.");
+  return t("No connection to the server. Your messages will be sent when you reconnect.");
 }
 
 /** useAfter is true once something has been so for a while: short losses need no banner. */
@@ -45,8 +46,8 @@ function useAfter(is: boolean, ms: number): boolean {
   const [after, set] = useState(false);
   useEffect(() => {
     if (!is) return set(false);
-    const t = setTimeout(() => set(true), ms);
-    return () => clearTimeout(t);
+    const timer = setTimeout(() => set(true), ms);
+    return () => clearTimeout(timer);
   }, [is, ms]);
   return is && after;
 }
@@ -56,8 +57,8 @@ function useSeconds(until: number | undefined): number {
   const [, tick] = useState(0);
   useEffect(() => {
     if (until === undefined) return;
-    const t = setInterval(() => tick((n) => n + 1), 500);
-    return () => clearInterval(t);
+    const timer = setInterval(() => tick((n) => n + 1), 500);
+    return () => clearInterval(timer);
   }, [until]);
   return until === undefined ? 0 : Math.max(0, Math.ceil((until - Date.now()) / 1000));
 }

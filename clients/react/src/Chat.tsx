@@ -7,6 +7,7 @@ import { ChatBar } from "./ChatBar.tsx";
 import { Composer } from "./Composer.tsx";
 import { covered } from "./device.ts";
 import { WaitingNotice } from "./EncryptionNotices.tsx";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
 import { may, peerErased } from "./may.ts";
@@ -94,7 +95,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
     switch (what) {
       case "react": return void attempt(live.client.react(id, m.seq, which ?? ""));
       case "reply": edit(null); return live.answer(id, m);
-      case "copy": return void navigator.clipboard.writeText(m.text ?? attachedOf(m).caption).then(() => toast("Copied"), () => toast("Couldn’t copy to the clipboard."));
+      case "copy": return void navigator.clipboard.writeText(m.text ?? attachedOf(m).caption).then(() => toast(t("Copied")), () => toast(t("Couldn’t copy to the clipboard.")));
       case "edit": return edit(m);
       case "show": return list.current?.show(m.replyTo!);
       default: ask({ what, message: m, which });
@@ -133,7 +134,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
             notices={encryption?.notices ?? none} unverified={encryption?.unverified ?? none} verify={verify}
           />
         )}
-        {over && <div className="drop"><Icon name="clip" />Drop files here</div>}
+        {over && <div className="drop"><Icon name="clip" />{t("Drop files here")}</div>}
       </div>
       {only !== "composer" && conversation.encrypted && <ResendNotice conversation={conversation} verify={verify} />}
       {only !== "composer" && write && conversation.encrypted && <WaitingNotice conversation={conversation} status={encryption} live={live} />}
@@ -155,10 +156,10 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
 /** Closed stands in the place of the field where the user can not write. */
 function Closed({ conversation: c, live }: { conversation: Conversation; live: Live }) {
   const { peer } = c;
-  if (c.left) return <div className="composer closed">You are no longer a member of this {c.kind}.</div>;
-  if (peerErased(c)) return <div className="composer closed">This account was deleted.</div>;
-  if (c.blocked && peer) return <div className="composer closed">You have blocked {live.name(peer.user)}.<button className="button plain small" onClick={() => attempt(live.client.block(peer.user, false))}>Unblock</button></div>;
-  return <div className="composer closed">Only admins can send messages.</div>;
+  if (c.left) return <div className="composer closed">{c.kind === "channel" ? t("You are no longer a member of this channel.") : t("You are no longer a member of this group.")}</div>;
+  if (peerErased(c)) return <div className="composer closed">{t("This account was deleted.")}</div>;
+  if (c.blocked && peer) return <div className="composer closed">{t("You have blocked {name}.", { name: live.name(peer.user) })}<button className="button plain small" onClick={() => attempt(live.client.block(peer.user, false))}>{t("Unblock")}</button></div>;
+  return <div className="composer closed">{t("Only admins can send messages.")}</div>;
 }
 
 const none: readonly never[] = [];

@@ -1,7 +1,7 @@
 import type { Conversation, Presence } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { ConversationMenu } from "./ConversationMenu.tsx";
-import { seenTime } from "./format.ts";
+import { seenTime, sizeText } from "./format.ts";
 import { formatList, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
@@ -48,12 +48,12 @@ export function typingText(c: Conversation, typing: readonly string[], live: Liv
 }
 
 function statusText(c: Conversation, p: Presence | undefined, live: Live): string {
-  if (c.kind === "channel") return c.left || !c.size ? "" : t("{count} follower|{count} followers", { count: c.size });
+  if (c.kind === "channel") return c.left || !c.size ? "" : sizeText(c.kind, c.size);
   if (c.kind === "group") {
     if (c.left) return "";
     if (!c.members) return t("Group");
     const names = c.members.map((m) => live.name(m.user)).slice(0, 30);
-    return [...names, t("you")].join(", ");
+    return formatList([...names, t("you")], true);
   }
   if (!p || p.hidden) return "";
   if (p.online) return t("online");

@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from "react";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 
 /** Keeps the browser from translating a code. React and Preact give this attribute different types. */
@@ -12,8 +13,8 @@ export function CodeText({ code, children }: { code: string; children?: ReactNod
     <div className="code-text">
       <code dir="ltr" {...untranslated}>{code}</code>
       <div>
-        <button className="button plain small" onClick={() => copy().then(() => setOutcome("Copied"), () => setOutcome("Couldn’t copy"))}>
-          <Icon name="copy" />Copy
+        <button className="button plain small" onClick={() => copy().then(() => setOutcome(t("Copied")), () => setOutcome(t("Couldn’t copy")))}>
+          <Icon name="copy" />{t("Copy")}
         </button>
         {children}
         <small role="status">{outcome}</small>

@@ -2,6 +2,7 @@ import { useEffect, useId, useLayoutEffect, useRef, useState, type ClipboardEven
 import type { Conversation } from "@parleychat/client";
 import { composing, touch } from "./device.ts";
 import { bytesOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live, Person } from "./live.ts";
 import { MentionList } from "./MentionList.tsx";
@@ -82,7 +83,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   function paste(e: ClipboardEvent) {
     const files = [...(e.clipboardData?.files ?? [])];
     // Cells have a picture of them beside their text. A file's name may be text as well, but is no HTML.
-    const cells = ["text/plain", "text/html"].every((t) => e.clipboardData?.types.includes(t));
+    const cells = ["text/plain", "text/html"].every((type) => e.clipboardData?.types.includes(type));
     if (files.length === 0 || editing || cells) return;
     e.preventDefault();
     attach(files);
@@ -93,25 +94,25 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
     <form className="composer" onSubmit={(e) => { e.preventDefault(); send(); }}>
       {found.length > 0 && <MentionList id={listId} people={found} at={Math.min(chosen, found.length - 1)} choose={mention} />}
       {error && <p className="composer-error" role="alert">{error}</p>}
-      {size > max * near && !error && <span className={`counter ${over ? "over" : ""}`} role="status">{(max - size).toLocaleString()} bytes left</span>}
+      {size > max * near && !error && <span className={`counter ${over ? "over" : ""}`} role="status">{t("{count} bytes left|{count} bytes left", { count: max - size })}</span>}
       {(editing || answers) && (
         <div className="about">
           <Icon name={editing ? "pencil" : "reply"} />
           <Quote message={editing ?? answers} live={live} />
-          <button type="button" className="icon-button" aria-label={editing ? "Cancel editing" : "Cancel reply"} onClick={() => (editing ? done() : live.answer(id, undefined))}><Icon name="close" /></button>
+          <button type="button" className="icon-button" aria-label={editing ? t("Cancel editing") : t("Cancel reply")} onClick={() => (editing ? done() : live.answer(id, undefined))}><Icon name="close" /></button>
         </div>
       )}
       {!editing && <AttachButton attach={attach} />}
       <textarea
-        ref={field} className="field-text" rows={1} dir="auto" placeholder="Message" aria-label={editing ? "Edit message" : "Message"} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
+        ref={field} className="field-text" rows={1} dir="auto" placeholder={t("Message")} aria-label={editing ? t("Edit message") : t("Message")} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
         aria-autocomplete={found.length > 0 ? "list" : undefined} aria-controls={found.length > 0 ? listId : undefined} aria-activedescendant={found.length > 0 ? `${listId}-${Math.min(chosen, found.length - 1)}` : undefined}
         onChange={(e) => { write(e.currentTarget.value); caret(); }}
         onSelect={() => { if (field.current!.selectionStart !== place) caret(); }}
         onBlur={() => live.client.typing(id, false)}
         onKeyDown={keys} onPaste={paste}
       />
-      {!editing && !text && <button type="button" className="icon-button clip" aria-label="Record a voice message" onClick={record}><Icon name="microphone" /></button>}
-      <button className="send" aria-label={editing ? "Save" : "Send"} disabled={!text.trim()}><Icon name={editing ? "check" : "send"} /></button>
+      {!editing && !text && <button type="button" className="icon-button clip" aria-label={t("Record a voice message")} onClick={record}><Icon name="microphone" /></button>}
+      <button className="send" aria-label={editing ? t("Save") : t("Send")} disabled={!text.trim()}><Icon name={editing ? "check" : "send"} /></button>
     </form>
   );
 }
@@ -120,9 +121,9 @@ function AttachButton({ attach }: { attach: (files: File[]) => void }) {
   const input = useRef<HTMLInputElement>(null);
   return (
     <>
-      <button type="button" className="icon-button clip" aria-label="Attach files" onClick={() => input.current!.click()}><Icon name="clip" /></button>
+      <button type="button" className="icon-button clip" aria-label={t("Attach files")} onClick={() => input.current!.click()}><Icon name="clip" /></button>
       <input
-        ref={input} type="file" multiple hidden aria-label="Files"
+        ref={input} type="file" multiple hidden aria-label={t("Files")}
         onChange={(e) => { const files = [...(e.currentTarget.files ?? [])]; e.currentTarget.value = ""; if (files.length > 0) attach(files); }}
       />
     </>

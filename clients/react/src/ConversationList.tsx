@@ -4,6 +4,7 @@ import { Avatar } from "./Avatar.tsx";
 import { ConversationRows } from "./ConversationRows.tsx";
 import { composing } from "./device.ts";
 import { fold } from "./fold.ts";
+import { formatNumber, rich, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
 import { MessageSearch } from "./on-demand.tsx";
@@ -43,21 +44,21 @@ export function ConversationList({ open, go, search, scope, setScope, jump, show
   const clear = () => { setSought(""); setScope("chats"); };
   useEffect(() => { if (within) search.current?.focus(); }, [scope, !open]); // a phone shows this pane once the chat is closed
   return (
-    <nav className="pane list" aria-label="Conversations">
+    <nav className="pane list" aria-label={t("Conversations")}>
       <div className="bar">
         {archived
-          ? <button className="icon-button" aria-label="Back to all chats" onClick={() => enterArchive(false)}><Icon name="back" /></button>
-          : <button className="own-profile" aria-label="Your profile" onClick={() => show("profile")}><Avatar id={me.user} name={me.name} picture={me.picture} size="medium" /></button>}
-        <h1 className="grow one-line">{archived ? "Archive" : "Chats"}</h1>
+          ? <button className="icon-button" aria-label={t("Back to all chats")} onClick={() => enterArchive(false)}><Icon name="back" /></button>
+          : <button className="own-profile" aria-label={t("Your profile")} onClick={() => show("profile")}><Avatar id={me.user} name={me.name} picture={me.picture} size="medium" /></button>}
+        <h1 className="grow one-line">{archived ? t("Archive#noun") : t("Chats")}</h1>
         <div className="actions">
-          <button className="icon-button" aria-label="New conversation" onClick={() => show("chat")}><Icon name="pencil" /></button>
+          <button className="icon-button" aria-label={t("New conversation")} onClick={() => show("chat")}><Icon name="pencil" /></button>
           {menu}
         </div>
       </div>
       <div className="search" role="search">
         <Icon name="search" />
         <input
-          ref={search} type="search" placeholder="Search" aria-label="Search conversations" autoComplete="off" dir="auto" value={sought}
+          ref={search} type="search" placeholder={t("Search")} aria-label={t("Search conversations")} autoComplete="off" dir="auto" value={sought}
           onChange={(e) => setSought(e.currentTarget.value)}
           onKeyDown={(e) => {
             if (composing(e)) return;
@@ -67,20 +68,20 @@ export function ConversationList({ open, go, search, scope, setScope, jump, show
             if (e.key === "ArrowDown") { e.preventDefault(); e.currentTarget.closest("nav")!.querySelector<HTMLElement>(".conversation, .hit")?.focus(); }
           }}
         />
-        {searching && <button className="icon-button" aria-label="Clear search" onClick={() => { clear(); search.current?.focus(); }}><Icon name="close" /></button>}
+        {searching && <button className="icon-button" aria-label={t("Clear search")} onClick={() => { clear(); search.current?.focus(); }}><Icon name="close" /></button>}
       </div>
       {searching && (
-        <div className="search-scope" role="group" aria-label="Search in">
-          <button aria-pressed={scope === "chats"} onClick={() => setScope("chats")}>Chats</button>
-          <button aria-pressed={scope === "messages"} onClick={() => setScope("messages")}>Messages</button>
-          {within && <button className="one-line" aria-pressed>In <bdi>{live.face(within).name}</bdi></button>}
+        <div className="search-scope" role="group" aria-label={t("Search in")}>
+          <button aria-pressed={scope === "chats"} onClick={() => setScope("chats")}>{t("Chats")}</button>
+          <button aria-pressed={scope === "messages"} onClick={() => setScope("messages")}>{t("Messages")}</button>
+          {within && <button className="one-line" aria-pressed>{rich("In {name}", { name: <bdi>{live.face(within).name}</bdi> })}</button>}
         </div>
       )}
       <SetUpLine />
       {!archived && archive.length > 0 && !searching && (
         <button className="archive-line" onClick={() => enterArchive(true)}>
-          <Icon name="archive" /><span>Archive</span>
-          {waiting > 0 && <span className="badge quiet">{waiting.toLocaleString()}<span className="hidden-text"> with unread messages</span></span>}
+          <Icon name="archive" /><span>{t("Archive#noun")}</span>
+          {waiting > 0 && <span className="badge quiet">{formatNumber(waiting)}<span className="hidden-text"> {t("with unread messages")}</span></span>}
         </button>
       )}
       {scope !== "chats" ? <MessageSearch query={sought} conversation={typeof scope === "object" ? scope.conversation : undefined} jump={jump} close={clear} />
@@ -100,7 +101,7 @@ function filter(all: readonly Conversation[], sought: string, live: Live): reado
 
 function Skeleton() {
   return (
-    <div role="status" aria-label="Loading conversations">
+    <div role="status" aria-label={t("Loading conversations")}>
       {[...Array(9).keys()].map((i) => (
         <div className="skeleton-row" key={i}><div className="skeleton round" /><div className="two"><div className="skeleton" /><div className="skeleton" /></div></div>
       ))}
@@ -109,11 +110,11 @@ function Skeleton() {
 }
 
 function Nothing({ sought, show }: { sought: string; show: (d: DialogName) => void }) {
-  if (sought) return <div className="empty"><Icon name="search" /><h2>No results</h2><p>No conversations match “<bdi>{sought}</bdi>”.</p></div>;
+  if (sought) return <div className="empty"><Icon name="search" /><h2>{t("No results")}</h2><p>{rich("No conversations match “{query}”.", { query: <bdi>{sought}</bdi> })}</p></div>;
   return (
     <div className="empty">
-      <Icon name="chat" /><h2>No conversations yet</h2><p>Message someone or create a group.</p>
-      <button className="button primary" onClick={() => show("chat")}>New conversation</button>
+      <Icon name="chat" /><h2>{t("No conversations yet")}</h2><p>{t("Message someone or create a group.")}</p>
+      <button className="button primary" onClick={() => show("chat")}>{t("New conversation")}</button>
     </div>
   );
 }

@@ -1,4 +1,5 @@
 import type { Conversation } from "@parleychat/client";
+import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { Menu, MenuItem } from "./Menu.tsx";
 import { mutedNow, muteFor } from "./mute.ts";
@@ -7,10 +8,10 @@ import { attempt, toast } from "./Toasts.tsx";
 /** ConversationMenu is what one may do with a conversation as a whole. */
 export function ConversationMenu({ conversation: c, details }: { conversation: Conversation; details: () => void }) {
   return (
-    <Menu label="Conversation menu">
+    <Menu label={t("Conversation menu")}>
       {(close) => (
         <>
-          <MenuItem icon={c.kind === "direct" ? "person" : c.kind === "group" ? "people" : "channel"} act={() => { close(); details(); }}>{detailsTitle[c.kind]}</MenuItem>
+          <MenuItem icon={c.kind === "direct" ? "person" : c.kind === "group" ? "people" : "channel"} act={() => { close(); details(); }}>{detailsTitle(c)}</MenuItem>
           <ConversationActions conversation={c} close={close} />
         </>
       )}
@@ -18,7 +19,7 @@ export function ConversationMenu({ conversation: c, details }: { conversation: C
   );
 }
 
-export const detailsTitle = { direct: "Contact details", group: "Group details", channel: "Channel details" } as const;
+export const detailsTitle = (c: Conversation): string => ({ direct: t("Contact details"), group: t("Group details"), channel: t("Channel details") })[c.kind];
 
 /** ConversationActions change how the user has a conversation in his list. */
 export function ConversationActions({ conversation: c, close }: { conversation: Conversation; close: () => void }) {
@@ -28,14 +29,14 @@ export function ConversationActions({ conversation: c, close }: { conversation: 
   const go = (work: () => Promise<unknown>) => () => { close(); void attempt(work()); };
   const archive = async () => {
     await client.archive(c.id, !c.archived);
-    toast(c.archived ? "Unarchived" : "Archived");
+    toast(c.archived ? t("Unarchived") : t("Archived"));
   };
   return (
     <>
-      {!c.archived && <MenuItem icon="pin" act={go(() => client.pin(c.id, !c.pinned))}>{c.pinned ? "Unpin" : "Pin"}</MenuItem>}
-      <MenuItem icon={muted ? "bell" : "muted"} act={go(() => client.mute(c.id, muted ? null : muteFor("always")))}>{muted ? "Unmute" : "Mute"}</MenuItem>
-      <MenuItem icon="envelope" act={go(() => client.markUnread(c.id, !c.markedUnread))}>{c.markedUnread ? "Mark as read" : "Mark as unread"}</MenuItem>
-      <MenuItem icon="archive" act={go(archive)}>{c.archived ? "Unarchive" : "Archive"}</MenuItem>
+      {!c.archived && <MenuItem icon="pin" act={go(() => client.pin(c.id, !c.pinned))}>{c.pinned ? t("Unpin") : t("Pin")}</MenuItem>}
+      <MenuItem icon={muted ? "bell" : "muted"} act={go(() => client.mute(c.id, muted ? null : muteFor("always")))}>{muted ? t("Unmute") : t("Mute")}</MenuItem>
+      <MenuItem icon="envelope" act={go(() => client.markUnread(c.id, !c.markedUnread))}>{c.markedUnread ? t("Mark as read") : t("Mark as unread")}</MenuItem>
+      <MenuItem icon="archive" act={go(archive)}>{c.archived ? t("Unarchive") : t("Archive")}</MenuItem>
     </>
   );
 }

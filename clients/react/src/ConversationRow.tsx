@@ -1,6 +1,8 @@
 import type { Conversation, ConversationId, Kind } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
+import { typingText } from "./ChatBar.tsx";
 import { listTime } from "./format.ts";
+import { formatBadge, t } from "./i18n.ts";
 import { Icon, type IconName } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
 import { WithLock } from "./Lock.tsx";
@@ -37,12 +39,12 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
         <span className="line">
           <Preview c={c} live={live} current={current} />
           <span className="marks">
-            {undelivered && <span className="undelivered"><Icon name="alert" /><span className="hidden-text">messages to resend</span></span>}
-            {muted && <><Icon name="muted" /><span className="hidden-text">muted</span></>}
-            {c.pinned && !unread && <><Icon name="pin" /><span className="hidden-text">pinned</span></>}
-            {c.mentions > 0 && <span className="badge mentioned">@<span className="hidden-text"> you were mentioned</span></span>}
-            {c.unread > 0 && <span className={`badge ${muted ? "quiet" : ""}`}>{c.unread > 999 ? "999+" : c.unread}<span className="hidden-text"> unread</span></span>}
-            {c.unread === 0 && c.markedUnread && <span className="badge dot"><span className="hidden-text">marked as unread</span></span>}
+            {undelivered && <span className="undelivered"><Icon name="alert" /><span className="hidden-text">{t("messages to resend")}</span></span>}
+            {muted && <><Icon name="muted" /><span className="hidden-text">{t("muted")}</span></>}
+            {c.pinned && !unread && <><Icon name="pin" /><span className="hidden-text">{t("pinned")}</span></>}
+            {c.mentions > 0 && <span className="badge mentioned">@<span className="hidden-text"> {t("you were mentioned")}</span></span>}
+            {c.unread > 0 && <span className={`badge ${muted ? "quiet" : ""}`}>{formatBadge(c.unread)}<span className="hidden-text"> {t("unread")}</span></span>}
+            {c.unread === 0 && c.markedUnread && <span className="badge dot"><span className="hidden-text">{t("marked as unread")}</span></span>}
           </span>
         </span>
       </span>
@@ -61,10 +63,10 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
 function Preview({ c, live, current }: { c: Conversation; live: Live; current: boolean }) {
   const typing = live.typing(c.id);
   if (typing.length > 0) {
-    return <span className="preview typing"><span className="one-line">{c.kind !== "direct" ? `${live.name(typing[0]!)} is typing…` : "typing…"}</span></span>;
+    return <span className="preview typing"><span className="one-line">{typingText(c, typing.slice(0, 1), live)}</span></span>;
   }
   const begun = current ? "" : live.begun(c.id);
-  if (begun) return <span className="preview"><span className="draft-word">Draft:</span><bdi className="one-line">{begun.slice(0, 120)}</bdi></span>;
+  if (begun) return <span className="preview"><span className="draft-word">{t("Draft:")}</span><bdi className="one-line">{begun.slice(0, 120)}</bdi></span>;
   const drafts = live.client.drafts(c.id);
   const draft = drafts[drafts.length - 1];
   if (draft) {
@@ -72,7 +74,7 @@ function Preview({ c, live, current }: { c: Conversation; live: Live; current: b
     return <span className="preview"><Ticks mark={mark} /><bdi className="one-line">{summary(draft, live)}</bdi></span>;
   }
   const m = c.preview;
-  if (!m) return <span className="preview">{c.last === 0 ? "No messages yet" : "\u00a0"}</span>;
+  if (!m) return <span className="preview">{c.last === 0 ? t("No messages yet") : "\u00a0"}</span>;
   return (
     <span className="preview">
       {m.own && m.kind !== "system" && !m.deleted && <Ticks mark={c.tick(m.seq) ?? "sent"} />}

@@ -3,6 +3,7 @@ import type { Conversation, Failure } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { bytesOf, charactersOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import { picture as pictureOf } from "./links.ts";
 import { useLive } from "./live.ts";
 import { explain } from "./Toasts.tsx";
@@ -20,8 +21,8 @@ export function DescribeDialog({ conversation: c, description: before, close }: 
   async function save(e: SyntheticEvent) {
     e.preventDefault();
     const change = { picture: picture.trim(), description: description.trim() };
-    if (change.picture && change.picture !== c.picture && (bytesOf(change.picture) > 512 || !pictureOf(change.picture))) return setError("The picture must be an HTTPS URL of up to 512 characters.");
-    if (charactersOf(change.description) > descriptionMax) return setError("The description is too long.");
+    if (change.picture && change.picture !== c.picture && (bytesOf(change.picture) > 512 || !pictureOf(change.picture))) return setError(t("The picture must be an HTTPS URL of up to 512 characters."));
+    if (charactersOf(change.description) > descriptionMax) return setError(t("The description is too long."));
     setBusy(true);
     try {
       await live.client.describe(c.id, { ...(change.picture !== c.picture && { picture: change.picture }), ...(change.description !== before && { description: change.description }) });
@@ -33,16 +34,16 @@ export function DescribeDialog({ conversation: c, description: before, close }: 
   }
 
   return (
-    <Dialog title={`Edit ${c.kind} info`} close={close} footer={
+    <Dialog title={c.kind === "channel" ? t("Edit channel info") : t("Edit group info")} close={close} footer={
       <>
-        <button className="button plain" type="button" onClick={close}>Cancel</button>
-        <button className="button primary" form="describe" disabled={busy}>Save</button>
+        <button className="button plain" type="button" onClick={close}>{t("Cancel")}</button>
+        <button className="button primary" form="describe" disabled={busy}>{t("Save")}</button>
       </>
     }>
       <form id="describe" className="field-stack" onSubmit={save}>
         <div className="profile-face"><Avatar {...live.face(c)} picture={picture} size="huge" /></div>
-        <label className="field"><span>Description</span><textarea className="input" data-first rows={4} dir="auto" value={description} onChange={(e) => { setDescription(e.currentTarget.value); setError(""); }} /></label>
-        <label className="field"><span>Picture</span><input className="input" type="text" inputMode="url" autoComplete="off" spellCheck="false" placeholder="https://…" value={picture} onChange={(e) => { setPicture(e.currentTarget.value); setError(""); }} /><small>An image URL. Anyone who views the {c.kind} loads the image from that site.</small></label>
+        <label className="field"><span>{t("Description")}</span><textarea className="input" data-first rows={4} dir="auto" value={description} onChange={(e) => { setDescription(e.currentTarget.value); setError(""); }} /></label>
+        <label className="field"><span>{t("Picture")}</span><input className="input" type="text" inputMode="url" dir="ltr" autoComplete="off" spellCheck="false" placeholder="https://…" value={picture} onChange={(e) => { setPicture(e.currentTarget.value); setError(""); }} /><small>{c.kind === "channel" ? t("An image URL. Anyone who views the channel loads the image from that site.") : t("An image URL. Anyone who views the group loads the image from that site.")}</small></label>
         <p className="error-text" role="alert">{error}</p>
       </form>
     </Dialog>

@@ -6,6 +6,7 @@ import { AddMembersDialog } from "./AddMembersDialog.tsx";
 import { detailsTitle } from "./ConversationMenu.tsx";
 import { Confirm } from "./Dialog.tsx";
 import { EncryptionChoice } from "./EncryptionChoice.tsx";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { isAdmin, may, peerErased } from "./may.ts";
@@ -33,21 +34,21 @@ export function Details({ id, close, go, left }: Props) {
   const many = c.kind !== "direct";
   const done = () => ask(null);
   return (
-    <aside className="pane details" aria-label={detailsTitle[c.kind]}>
+    <aside className="pane details" aria-label={detailsTitle(c)}>
       <div className="bar">
-        <button className="icon-button" aria-label="Close details" onClick={close}><Icon name="close" /></button>
-        <h2 className="grow one-line">{{ direct: "Contact", group: "Group", channel: "Channel" }[c.kind]}</h2>
+        <button className="icon-button" aria-label={t("Close details")} onClick={close}><Icon name="close" /></button>
+        <h2 className="grow one-line">{{ direct: t("Contact"), group: t("Group"), channel: t("Channel") }[c.kind]}</h2>
       </div>
-      <div className="panel" tabIndex={0} role="region" aria-label="Details">
+      <div className="panel" tabIndex={0} role="region" aria-label={t("Details")}>
         {many ? <AboutGroup conversation={c} size={c.kind === "channel" ? c.size : members.length} /> : <AboutPerson conversation={c} />}
         {!c.left && <EncryptionChoice conversation={c} />}
         {!c.left && <ForMe conversation={c} />}
         {many && !c.left && (c.kind === "group" || isAdmin(c)) && (
           <div className="section">
-            <h3>{c.kind === "channel" ? "Admins" : "Members"}</h3>
-            {may.add(c) && <button className="option accent" onClick={() => ask("add")}><Icon name="add" /><span>Add people</span></button>}
-            {may.add(c) && <button className="option accent" onClick={() => ask("invite")}><Icon name="link" /><span>Invite via link</span></button>}
-            {may.govern(c) && <button className="option accent" onClick={() => ask("policy")}><Icon name="settings" /><span>Member permissions</span></button>}
+            <h3>{c.kind === "channel" ? t("Admins") : t("Members")}</h3>
+            {may.add(c) && <button className="option accent" onClick={() => ask("add")}><Icon name="add" /><span>{t("Add people")}</span></button>}
+            {may.add(c) && <button className="option accent" onClick={() => ask("invite")}><Icon name="link" /><span>{t("Invite via link")}</span></button>}
+            {may.govern(c) && <button className="option accent" onClick={() => ask("policy")}><Icon name="settings" /><span>{t("Member permissions")}</span></button>}
             <ul>{members.map((m) => <MemberRow key={m.user} conversation={c} member={m} go={go} />)}</ul>
           </div>
         )}
@@ -55,10 +56,10 @@ export function Details({ id, close, go, left }: Props) {
           <div className="section">
             {may.time(c) && <TimerChoice conversation={c} />}
             {!many && !peerErased(c) && (c.blocked
-              ? <button className="option" onClick={() => attempt(live.client.block(c.peer!.user, false))}><Icon name="block" /><span>Unblock</span></button>
-              : <button className="option danger" onClick={() => ask("block")}><Icon name="block" /><span>Block</span></button>)}
-            {c.last > 0 && <button className="option danger" onClick={() => ask("report")}><Icon name="flag" /><span>Report</span></button>}
-            {many && <button className="option danger" onClick={() => ask("leave")}><Icon name="leave" /><span>Leave {c.kind}</span></button>}
+              ? <button className="option" onClick={() => attempt(live.client.block(c.peer!.user, false))}><Icon name="block" /><span>{t("Unblock")}</span></button>
+              : <button className="option danger" onClick={() => ask("block")}><Icon name="block" /><span>{t("Block")}</span></button>)}
+            {c.last > 0 && <button className="option danger" onClick={() => ask("report")}><Icon name="flag" /><span>{t("Report")}</span></button>}
+            {many && <button className="option danger" onClick={() => ask("leave")}><Icon name="leave" /><span>{c.kind === "channel" ? t("Leave channel") : t("Leave group")}</span></button>}
           </div>
         )}
       </div>
@@ -73,9 +74,9 @@ function ForMe({ conversation: c }: { conversation: Conversation }) {
   return (
     <div className="section">
       <MuteChoice conversation={c} />
-      <button className="option" role="switch" aria-checked={c.pinned} onClick={() => attempt(client.pin(c.id, !c.pinned))}><Icon name="pin" /><span>Pin</span><span className="toggle" /></button>
-      <button className="option" role="switch" aria-checked={c.archived} onClick={() => attempt(client.archive(c.id, !c.archived))}><Icon name="archive" /><span>Archive</span><span className="toggle" /></button>
-      <button className="option" onClick={() => attempt(client.markUnread(c.id, !c.markedUnread))}><Icon name="envelope" /><span>{c.markedUnread ? "Mark as read" : "Mark as unread"}</span></button>
+      <button className="option" role="switch" aria-checked={c.pinned} onClick={() => attempt(client.pin(c.id, !c.pinned))}><Icon name="pin" /><span>{t("Pin")}</span><span className="toggle" /></button>
+      <button className="option" role="switch" aria-checked={c.archived} onClick={() => attempt(client.archive(c.id, !c.archived))}><Icon name="archive" /><span>{t("Archive")}</span><span className="toggle" /></button>
+      <button className="option" onClick={() => attempt(client.markUnread(c.id, !c.markedUnread))}><Icon name="envelope" /><span>{c.markedUnread ? t("Mark as read") : t("Mark as unread")}</span></button>
     </div>
   );
 }
@@ -91,13 +92,16 @@ function Ask({ what, conversation: c, close, left }: { what: Asking; conversatio
     case "report": return <ReportDialog conversation={c} live={live} close={close} />;
     case "block":
       return (
-        <Confirm title={`Block ${name}?`} text={`You will no longer receive messages from ${name}. They won’t be notified.`} action="Block" close={close}
+        <Confirm title={t("Block {name}?", { name })} text={t("You will no longer receive messages from {name}. They won’t be notified.", { name })} action={t("Block")} close={close}
           act={() => void attempt(live.client.block(c.peer!.user, true))} />
       );
     case "leave":
       return (
-        <Confirm title={`Leave ${c.kind}?`} text={`You will no longer receive messages from “${name}”. To rejoin, ${c.kind === "group" ? "a member must add you" : "you need an invite link"}.`} action="Leave" close={close}
-          act={() => attempt(live.client.leave(c.id), refusals.leave).then((done) => { if (done) left(); })} />
+        <Confirm title={c.kind === "group" ? t("Leave group?") : t("Leave channel?")} action={t("Leave")} close={close}
+          text={c.kind === "group"
+            ? t("You will no longer receive messages from “{name}”. To rejoin, a member must add you.", { name })
+            : t("You will no longer receive messages from “{name}”. To rejoin, you need an invite link.", { name })}
+          act={() => attempt(live.client.leave(c.id), refusals().leave).then((done) => { if (done) left(); })} />
       );
   }
 }

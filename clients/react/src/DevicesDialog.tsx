@@ -2,6 +2,7 @@ import { useCallback, useEffect, useState } from "react";
 import type { Device, Failure } from "@parleychat/client";
 import { DeviceRow } from "./DeviceRow.tsx";
 import { Dialog } from "./Dialog.tsx";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { LinkDialog } from "./LinkDialog.tsx";
 import { useLive } from "./live.ts";
@@ -26,19 +27,19 @@ export function DevicesDialog({ close }: { close: () => void }) {
 
   const others = devices?.filter((d) => !d.current) ?? [];
   return (
-    <Dialog title="Your devices" close={close} flush>
+    <Dialog title={t("Your devices")} close={close} flush>
       {error && <p className="error-text padded" role="alert">{error}</p>}
       {!devices && !error && <div className="padded"><span className="spinner" /></div>}
       <ul>
         {devices?.filter((d) => d.current).map((d) => <DeviceRow key={d.id} device={d} unlinked={account?.state === "unlinked"} />)}
         {others.map((d) => <DeviceRow key={d.id} device={d} unlinked={unlinked.includes(d.id)} revoke={() => setRevoking(d)} />)}
       </ul>
-      {devices && others.length === 0 && <p className="lead padded">You are not logged in on any other devices.</p>}
+      {devices && others.length === 0 && <p className="lead padded">{t("You are not logged in on any other devices.")}</p>}
       {account?.canLink && (
-        <button className="option accent" onClick={() => setLinking("other")}><Icon name="link" /><span>Link a device<small>Give it your encrypted history</small></span></button>
+        <button className="option accent" onClick={() => setLinking("other")}><Icon name="link" /><span>{t("Link a device")}<small>{t("Give it your encrypted history")}</small></span></button>
       )}
       {account && account.state !== "none" && !account.canLink && (
-        <button className="option accent" onClick={() => setLinking("this")}><Icon name="link" /><span>Set up this browser<small>It doesn’t have your account key</small></span></button>
+        <button className="option accent" onClick={() => setLinking("this")}><Icon name="link" /><span>{t("Set up this browser")}<small>{t("It doesn’t have your account key")}</small></span></button>
       )}
       {linking === "other" && <LinkDialog close={() => { setLinking(null); void read(); }} />}
       {linking === "this" && <SetUpDialog close={() => setLinking(null)} />}

@@ -2,6 +2,7 @@ import type { Draft, Message } from "@parleychat/client";
 import { Attachment } from "./Attachment.tsx";
 import { fileKinds } from "./attached.ts";
 import { clockTime, fewEmoji } from "./format.ts";
+import { rich, t } from "./i18n.ts";
 import type { Live } from "./live.ts";
 import { Quote } from "./Quote.tsx";
 import { kindTitle } from "./summary.ts";
@@ -9,16 +10,16 @@ import { Text } from "./Text.tsx";
 import { Ticks } from "./Ticks.tsx";
 import { attempt, rejection } from "./Toasts.tsx";
 
-const refusals: Record<string, string> = {
-  too_large: "Not sent: the message is too long.",
-  not_member: "Not sent: you are no longer a member.",
-  not_allowed: "Not sent: only admins can send messages.",
-  blocked: "Not sent: you can’t message this person.",
-  unknown_user: "Not sent: this account was deleted.",
-  restored: "Message lost: the server was restored from a backup, or lost power.",
-  no_media: "Not sent: attach the file again.",
-  number_reused: "Not sent.",
-};
+const refusals = (): Record<string, string> => ({
+  too_large: t("Not sent: the message is too long."),
+  not_member: t("Not sent: you are no longer a member."),
+  not_allowed: t("Not sent: only admins can send messages."),
+  blocked: t("Not sent: you can’t message this person."),
+  unknown_user: t("Not sent: this account was deleted."),
+  restored: t("Message lost: the server was restored from a backup, or lost power."),
+  no_media: t("Not sent: attach the file again."),
+  number_reused: t("Not sent."),
+});
 
 interface Props {
   live: Live;
@@ -38,7 +39,7 @@ export function DraftBubble({ live, draft: d, answered, first, last }: Props) {
     <>
       <div className={`message own ${first ? "first" : ""} ${last ? "last" : ""}`}>
         <div className={`bubble ${emoji ? "emoji" : ""}`}>
-          <span className="hidden-text">You: </span>
+          <span className="hidden-text">{t("You")}: </span>
           {d.replyTo && <Quote message={answered} live={live} />}
           {d.kind === "text" && <Text text={d.text ?? ""} mentions={mentions}>{meta}</Text>}
           {fileKinds.has(d.kind) && <Attachment message={d} live={live} mentions={mentions} view={undefined}>{meta}</Attachment>}
@@ -47,9 +48,9 @@ export function DraftBubble({ live, draft: d, answered, first, last }: Props) {
       </div>
       {failed && (
         <div className="failed-line" role="alert">
-          <span>{d.error?.code === "rejected" ? <>Not sent: <bdi>{rejection(d.error)}</bdi></> : refusals[d.error?.code ?? ""] ?? "Not sent."}</span>
-          {d.error?.code !== "too_large" && <button className="button plain small" onClick={() => attempt(live.client.resend(d))}>Resend</button>}
-          <button className="button danger small" onClick={() => attempt(live.client.discard(d))}>Discard</button>
+          <span>{d.error?.code === "rejected" ? rich("Not sent: {reason}", { reason: <bdi>{rejection(d.error)}</bdi> }) : refusals()[d.error?.code ?? ""] ?? t("Not sent.")}</span>
+          {d.error?.code !== "too_large" && <button className="button plain small" onClick={() => attempt(live.client.resend(d))}>{t("Resend")}</button>}
+          <button className="button danger small" onClick={() => attempt(live.client.discard(d))}>{t("Discard")}</button>
         </div>
       )}
     </>

@@ -3,6 +3,7 @@ import type { Edit, Failure, Message } from "@parleychat/client";
 import { attachedOf } from "./attached.ts";
 import { Dialog } from "./Dialog.tsx";
 import { exactTime } from "./format.ts";
+import { t } from "./i18n.ts";
 import type { Live } from "./live.ts";
 import { Text } from "./Text.tsx";
 import { explain } from "./Toasts.tsx";
@@ -13,13 +14,13 @@ export function EditsDialog({ message: m, live, close }: { message: Message; liv
   const [error, setError] = useState("");
   useEffect(() => { live.client.edits(m.conversation, m.seq).then(setEdits, (e: Failure) => setError(explain(e))); }, [live, m]);
   return (
-    <Dialog title="Edit history" close={close}>
+    <Dialog title={t("Edit history")} close={close}>
       {error && <p className="error-text" role="alert">{error}</p>}
       {!edits && !error && <span className="spinner" />}
       <ol className="edits">
         {edits?.toReversed().map((e, i) => (
           <li key={i}>
-            <small>{i === edits.length - 1 ? "Original" : exactTime(e.at.getTime())}</small>
+            <small>{i === edits.length - 1 ? t("Original") : exactTime(e.at.getTime())}</small>
             <Text text={e.text ?? attachedOf({ kind: m.kind, data: e.data, media: m.media }).caption} />
           </li>
         ))}

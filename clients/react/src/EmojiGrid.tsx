@@ -1,5 +1,6 @@
 import { useLayoutEffect, useRef, type KeyboardEvent } from "react";
 import { more } from "./emoji.ts";
+import { mirror, t } from "./i18n.ts";
 
 const columns = 9; // the style sheet has the same
 
@@ -9,7 +10,7 @@ export function EmojiGrid({ choose, mine }: { choose: (emoji: string) => void; m
   useLayoutEffect(() => box.current!.querySelector<HTMLElement>("[tabindex='0']")?.focus({ preventScroll: true }), []);
 
   function keys(e: KeyboardEvent) {
-    const steps: Record<string, number> = { ArrowRight: 1, ArrowLeft: -1, ArrowDown: columns, ArrowUp: -columns };
+    const steps: Record<string, number> = { ArrowRight: mirror(1), ArrowLeft: mirror(-1), ArrowDown: columns, ArrowUp: -columns };
     const step = steps[e.key];
     if (!step) return;
     e.preventDefault();
@@ -20,7 +21,7 @@ export function EmojiGrid({ choose, mine }: { choose: (emoji: string) => void; m
 
   const first = mine && more.includes(mine) ? mine : more[0];
   return (
-    <div className="emoji-grid" ref={box} role="group" aria-label="Emoji" onKeyDown={keys}>
+    <div className="emoji-grid" ref={box} role="group" aria-label={t("Emoji")} onKeyDown={keys}>
       {more.map((e) => <button type="button" key={e} role="menuitemradio" tabIndex={e === first ? 0 : -1} aria-checked={e === mine} onClick={() => choose(e)}>{e}</button>)}
     </div>
   );

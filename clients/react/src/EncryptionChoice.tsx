@@ -1,6 +1,7 @@
 import { useState } from "react";
 import type { Conversation } from "@parleychat/client";
 import { Confirm } from "./Dialog.tsx";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { may } from "./may.ts";
@@ -19,7 +20,7 @@ export function EncryptionChoice({ conversation: c }: { conversation: Conversati
       {c.encrypted
         ? (
           <button className="option" onClick={() => verify(true)}>
-            <Icon name="lock" /><span>End-to-end encrypted<small>Verify safety number{c.kind === "group" && "s"}</small></span>
+            <Icon name="lock" /><span>{t("End-to-end encrypted")}<small>{c.kind === "group" ? t("Verify safety numbers") : t("Verify safety number")}</small></span>
             {c.peer && <Verified conversation={c} user={c.peer.user} />}
           </button>
         )
@@ -39,13 +40,13 @@ export function EncryptionSwitch({ on, set }: { on: boolean; set: (on: boolean) 
     <>
       <button className="option" role="switch" aria-checked={on} disabled={!isSecureContext} onClick={() => (on ? set(false) : ask(true))}>
         <Icon name="lock" />
-        <span>End-to-end encryption<small>{isSecureContext ? "Only members can read the messages" : "Needs HTTPS"}</small></span>
+        <span>{t("End-to-end encryption")}<small>{isSecureContext ? t("Only members can read the messages") : t("Needs HTTPS")}</small></span>
         <span className="toggle" />
       </button>
       {asking && (
         <Confirm
-          title="Turn on end-to-end encryption?" action="Turn on" close={() => ask(false)} act={() => set(true)}
-          text="This is permanent: it can’t be turned off for this conversation. Only the members’ devices will be able to read new messages and files. A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted."
+          title={t("Turn on end-to-end encryption?")} action={t("Turn on")} close={() => ask(false)} act={() => set(true)}
+          text={t("This is permanent: it can’t be turned off for this conversation. Only the members’ devices will be able to read new messages and files. A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted.")}
         />
       )}
     </>

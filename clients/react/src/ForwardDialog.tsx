@@ -3,6 +3,7 @@ import type { ConversationId, Message } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { fold } from "./fold.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live } from "./live.ts";
 import { WithLock } from "./Lock.tsx";
@@ -26,18 +27,18 @@ export function ForwardDialog({ message: m, live, close }: { message: Message; l
   async function send() {
     close();
     const all = chosen.map((id) => (m.kind === "text" ? live.uploads.send(id, [], m.text ?? "", { forwarded: true }) : live.client.forward(m.conversation, m.seq, id)));
-    if (await attempt(Promise.all(all))) toast(chosen.length === 1 ? "Forwarded" : `Forwarded to ${chosen.length} conversations`);
+    if (await attempt(Promise.all(all))) toast(chosen.length === 1 ? t("Forwarded") : t("Forwarded to {count} conversation|Forwarded to {count} conversations", { count: chosen.length }));
   }
 
   return (
-    <Dialog title="Forward" close={close} tall flush footer={
+    <Dialog title={t("Forward")} close={close} tall flush footer={
       <>
-        <p className="error-text footer-note" role="status">{exposed ? "The server can read what you forward to a conversation without a lock." : null}</p>
-        <button className="button plain" onClick={close}>Cancel</button>
-        <button className="button primary" disabled={chosen.length === 0} onClick={send}>Send{chosen.length > 1 && ` to ${chosen.length}`}</button>
+        <p className="error-text footer-note" role="status">{exposed ? t("The server can read what you forward to a conversation without a lock.") : null}</p>
+        <button className="button plain" onClick={close}>{t("Cancel")}</button>
+        <button className="button primary" disabled={chosen.length === 0} onClick={send}>{chosen.length > 1 ? t("Send to {count}", { count: chosen.length }) : t("Send")}</button>
       </>
     }>
-      <div className="dialog-search"><input className="input" data-first placeholder="Search" aria-label="Search recipients" autoComplete="off" dir="auto" value={sought} onChange={(e) => setSought(e.currentTarget.value)} /></div>
+      <div className="dialog-search"><input className="input" data-first placeholder={t("Search")} aria-label={t("Search recipients")} autoComplete="off" dir="auto" value={sought} onChange={(e) => setSought(e.currentTarget.value)} /></div>
       <ul>
         {all.map((c) => {
           const face = live.face(c);

@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState, type SyntheticEvent } from "react";
 import type { Conversation } from "@parleychat/client";
 import { charactersOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { titleMax } from "./NewGroupDialog.tsx";
@@ -20,21 +21,21 @@ export function GroupTitle({ conversation: c, may }: { conversation: Conversatio
     return (
       <h3 dir="auto">
         {live.face(c).name}
-        {may && <button ref={pencil} className="icon-button rename" aria-label={`Rename ${c.kind}`} onClick={() => setText(c.title)}><Icon name="pencil" /></button>}
+        {may && <button ref={pencil} className="icon-button rename" aria-label={c.kind === "channel" ? t("Rename channel") : t("Rename group")} onClick={() => setText(c.title)}><Icon name="pencil" /></button>}
       </h3>
     );
   }
   function save(e: SyntheticEvent) {
     e.preventDefault();
     const title = text!.trim();
-    if (charactersOf(title) > titleMax) return toast("The name is too long.");
+    if (charactersOf(title) > titleMax) return toast(t("The name is too long."));
     setText(null);
     if (title && title !== c.title) void attempt(live.client.rename(c.id, title));
   }
   return (
     <form className="rename-form" onSubmit={save} onKeyDown={(e) => { if (e.key === "Escape") { e.preventDefault(); e.stopPropagation(); setText(null); } }}>
-      <input className="input" aria-label={c.kind === "channel" ? "Channel name" : "Group name"} dir="auto" autoComplete="off" ref={(i) => { if (i && document.activeElement !== i && !i.dataset.begun) { i.dataset.begun = "yes"; i.focus(); } }} value={text} onChange={(e) => setText(e.currentTarget.value)} />
-      <button className="icon-button" aria-label="Save name"><Icon name="check" /></button>
+      <input className="input" aria-label={c.kind === "channel" ? t("Channel name") : t("Group name")} dir="auto" autoComplete="off" ref={(i) => { if (i && document.activeElement !== i && !i.dataset.begun) { i.dataset.begun = "yes"; i.focus(); } }} value={text} onChange={(e) => setText(e.currentTarget.value)} />
+      <button className="icon-button" aria-label={t("Save name")}><Icon name="check" /></button>
     </form>
   );
 }

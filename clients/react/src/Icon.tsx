@@ -50,6 +50,9 @@ const paths = {
 
 export type IconName = keyof typeof paths;
 
+/** These point in reading direction, and are mirrored for right-to-left languages. */
+const directional = new Set<IconName>(["back", "next", "reply", "forward", "leave", "channel"]);
+
 export function Icon({ name }: { name: IconName }) {
-  return <svg className="icon" viewBox="0 0 24 24" aria-hidden="true"><path d={paths[name]} strokeWidth={name === "dots" ? 3 : undefined} /></svg>;
+  return <svg className={directional.has(name) ? "icon directional" : "icon"} viewBox="0 0 24 24" aria-hidden="true"><path d={paths[name]} strokeWidth={name === "dots" ? 3 : undefined} /></svg>;
 }

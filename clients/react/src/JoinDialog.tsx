@@ -2,6 +2,8 @@ import { useEffect, useState } from "react";
 import type { ConversationId, Failure, Invited } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
+import { sizeText } from "./format.ts";
+import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { Text } from "./Text.tsx";
 import { explain, refusals } from "./Toasts.tsx";
@@ -12,7 +14,7 @@ export function JoinDialog({ code, close, go }: { code: string; close: () => voi
   const [to, setTo] = useState<Invited | null>(null);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
-  useEffect(() => { live.client.lookAtInvitation(code).then(setTo, (e: Failure) => setError(explain(e, refusals.join))); }, [live, code]);
+  useEffect(() => { live.client.lookAtInvitation(code).then(setTo, (e: Failure) => setError(explain(e, refusals().join))); }, [live, code]);
   const known = to && live.client.conversation(to.conversation);
   const there = !!known && !known.left;
 
@@ -21,16 +23,16 @@ export function JoinDialog({ code, close, go }: { code: string; close: () => voi
     try {
       go((there ? known : await live.client.join(code)).id);
     } catch (e) {
-      setError(explain(e as Failure, refusals.join));
+      setError(explain(e as Failure, refusals().join));
       setBusy(false);
     }
   }
 
   return (
-    <Dialog title="Invitation" close={close} footer={
+    <Dialog title={t("Invitation")} close={close} footer={
       <>
-        <button className="button plain" onClick={close}>{to ? "Not now" : "Close"}</button>
-        {to && <button className="button primary" disabled={busy} onClick={join}>{there ? "Open" : to.kind === "channel" ? "Follow channel" : "Join group"}</button>}
+        <button className="button plain" onClick={close}>{to ? t("Not now") : t("Close")}</button>
+        {to && <button className="button primary" disabled={busy} onClick={join}>{there ? t("Open") : to.kind === "channel" ? t("Follow channel") : t("Join group")}</button>}
       </>
     }>
       {!to && !error && <span className="spinner" />}
@@ -38,7 +40,7 @@ export function JoinDialog({ code, close, go }: { code: string; close: () => voi
         <div className="panel-head">
           <Avatar id={to.conversation} name={to.title} picture={to.picture} group size="huge" />
           <h3 dir="auto">{to.title}</h3>
-          <p>{to.size.toLocaleString()} {to.kind === "channel" ? (to.size === 1 ? "follower" : "followers") : to.size === 1 ? "member" : "members"}</p>
+          <p>{sizeText(to.kind, to.size)}</p>
           {to.description && <div className="description"><Text text={to.description} /></div>}
         </div>
       )}

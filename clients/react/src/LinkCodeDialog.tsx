@@ -2,6 +2,7 @@ import { useEffect, useState } from "react";
 import { CodeText } from "./CodeText.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { DoneDialog } from "./DoneDialog.tsx";
+import { rich, t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { QrCode } from "./QrCode.tsx";
 import { TransferStatus } from "./TransferStatus.tsx";
@@ -23,18 +24,18 @@ export function LinkCodeDialog({ close, done }: { close: () => void; done: () =>
   }, () => setLinked(true));
   useEffect(start, []);
 
-  if (linked) return <DoneDialog title="This browser is linked" text="It has your history, and your safety numbers stay the same." close={done} />;
+  if (linked) return <DoneDialog title={t("This browser is linked")} text={t("It has your history, and your safety numbers stay the same.")} close={done} />;
   return (
-    <Dialog title="Link this browser" close={close} tall>
+    <Dialog title={t("Link this browser")} close={close} tall>
       {code && transfer.busy && !transfer.progress && (
         <>
-          <p className="lead">On a device that you already use, open <b>Menu → Your devices → Link a device</b>, and scan or paste this code.</p>
-          <QrCode text={code} label="QR code for linking" />
+          <p className="lead">{rich("On a device that you already use, open {path}, and scan or paste this code.", { path: <b>{t("Menu → Your devices → Link a device")}</b> })}</p>
+          <QrCode text={code} label={t("QR code for linking")} />
           <CodeText code={code} />
         </>
       )}
-      <TransferStatus transfer={transfer} idle={code ? "Waiting for your other device…" : "Preparing a code…"} />
-      {transfer.error && <button className="button primary wide" onClick={start}>Try again</button>}
+      <TransferStatus transfer={transfer} idle={code ? t("Waiting for your other device…") : t("Preparing a code…")} />
+      {transfer.error && <button className="button primary wide" onClick={start}>{t("Try again")}</button>}
     </Dialog>
   );
 }

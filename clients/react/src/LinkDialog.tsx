@@ -4,6 +4,7 @@ import { CodeForm } from "./CodeForm.tsx";
 import { DeviceRow } from "./DeviceRow.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { DoneDialog } from "./DoneDialog.tsx";
+import { rich, t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { TransferStatus } from "./TransferStatus.tsx";
 import { useTransfer } from "./use-transfer.ts";
@@ -22,32 +23,31 @@ export function LinkDialog({ interrupted, close }: { interrupted?: string; close
   }, () => setLinked(true));
   useEffect(() => { if (interrupted) check(interrupted); }, []);
 
-  if (linked) return <DoneDialog title="Device linked" text="Keep Parley open on the new device while it imports your history." close={close} />;
+  if (linked) return <DoneDialog title={t("Device linked")} text={t("Keep Parley open on the new device while it imports your history.")} close={close} />;
   if (!request) {
     return (
-      <Dialog key="code" title="Link a device" close={close}>
+      <Dialog key="code" title={t("Link a device")} close={close}>
         <p className="lead">
-          Log in on the new device. To get its code, open <b>Menu → Your devices → Set up this browser → Link from another device</b> there.
+          {rich("Log in on the new device. To get its code, open {path} there.", { path: <b>{t("Menu → Your devices → Set up this browser → Link from another device")}</b> })}
         </p>
-        <CodeForm label="Link code" action="Continue" scannable busy={transfer.busy} submit={check}>
-          <TransferStatus transfer={transfer} idle="Checking the code…" />
+        <CodeForm label={t("Link code")} action={t("Continue")} scannable busy={transfer.busy} submit={check}>
+          <TransferStatus transfer={transfer} idle={t("Checking the code…")} />
         </CodeForm>
       </Dialog>
     );
   }
   return (
-    <Dialog key="confirm" title="Link this device?" close={close} footer={
+    <Dialog key="confirm" title={t("Link this device?")} close={close} footer={
       <>
-        <button className="button plain" data-first onClick={close}>{transfer.busy ? "Pause" : "Cancel"}</button>
-        <button className="button primary" disabled={transfer.busy} onClick={() => link(request.code)}>{transfer.error ? "Try again" : "Link"}</button>
+        <button className="button plain" data-first onClick={close}>{transfer.busy ? t("Pause") : t("Cancel")}</button>
+        <button className="button primary" disabled={transfer.busy} onClick={() => link(request.code)}>{transfer.error ? t("Try again") : t("Link")}</button>
       </>
     }>
       <ul className="full-width"><DeviceRow device={request.device} /></ul>
       <p className="lead">
-        It will get all your encrypted messages, and your contacts will trust it as you. Continue only if the code is from a device in
-        front of you. Never use a code that someone sent you.
+        {t("It will get all your encrypted messages, and your contacts will trust it as you. Continue only if the code is from a device in front of you. Never use a code that someone sent you.")}
       </p>
-      <TransferStatus transfer={transfer} idle="Preparing your history…" />
+      <TransferStatus transfer={transfer} idle={t("Preparing your history…")} />
     </Dialog>
   );
 }

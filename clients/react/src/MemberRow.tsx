@@ -2,6 +2,7 @@ import { useState } from "react";
 import type { Conversation, ConversationId, Member, Role } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Confirm } from "./Dialog.tsx";
+import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { rank } from "./may.ts";
 import { Menu, MenuItem } from "./Menu.tsx";
@@ -19,34 +20,37 @@ export function MemberRow({ conversation: c, member: m, go }: { conversation: Co
   const presence = live.presence(m.user);
   const mayRemove = !me && rank[c.role] >= rank.admin && rank[m.role] < rank[c.role];
   const mayRole = !me && c.role === "owner";
-  const give = (role: Exclude<Role, "none">) => attempt(live.client.setRole(c.id, m.user, role), refusals.role);
+  const give = (role: Exclude<Role, "none">) => attempt(live.client.setRole(c.id, m.user, role), refusals().role);
 
   return (
     <li className="person">
       <Avatar id={m.user} name={p.name} picture={p.picture} size="medium" online={!me && !!presence?.online} />
       <span className="text">
-        <bdi className="one-line">{me ? "You" : p.name}</bdi>
+        <bdi className="one-line">{me ? t("You") : p.name}</bdi>
         {p.name !== m.user && <small className="one-line" dir="auto">{m.user}</small>}
       </span>
       {c.encrypted && !me && <Verified conversation={c} user={m.user} />}
-      {m.role !== "member" && <span className="role">{m.role}</span>}
+      {m.role !== "member" && <span className="role">{m.role === "owner" ? t("owner") : t("admin")}</span>}
       {!me && (
-        <Menu label={`Options for ${p.name}`}>
+        <Menu label={t("Options for {name}", { name: p.name })}>
           {(close) => (
             <>
-              <MenuItem icon="chat" act={() => { close(); void attempt(live.client.createDirect(m.user).then((d) => go(d.id)), refusals.create); }}>Message {p.name}</MenuItem>
-              {c.encrypted && <MenuItem icon="lock" act={() => { close(); verify(true); }}>Verify safety number</MenuItem>}
-              {mayRole && m.role !== "admin" && <MenuItem icon="key" act={() => { close(); void give("admin"); }}>Make admin</MenuItem>}
-              {mayRole && m.role !== "owner" && <MenuItem icon="key" act={() => { close(); void give("owner"); }}>Make owner</MenuItem>}
-              {mayRole && m.role !== "member" && <MenuItem icon="person" act={() => { close(); void give("member"); }}>Change to member</MenuItem>}
-              {mayRemove && <MenuItem icon="trash" danger act={() => { close(); setRemoving(true); }}>Remove from {c.kind}</MenuItem>}
+              <MenuItem icon="chat" act={() => { close(); void attempt(live.client.createDirect(m.user).then((d) => go(d.id)), refusals().create); }}>{t("Message {name}", { name: p.name })}</MenuItem>
+              {c.encrypted && <MenuItem icon="lock" act={() => { close(); verify(true); }}>{t("Verify safety number")}</MenuItem>}
+              {mayRole && m.role !== "admin" && <MenuItem icon="key" act={() => { close(); void give("admin"); }}>{t("Make admin")}</MenuItem>}
+              {mayRole && m.role !== "owner" && <MenuItem icon="key" act={() => { close(); void give("owner"); }}>{t("Make owner")}</MenuItem>}
+              {mayRole && m.role !== "member" && <MenuItem icon="person" act={() => { close(); void give("member"); }}>{t("Change to member")}</MenuItem>}
+              {mayRemove && <MenuItem icon="trash" danger act={() => { close(); setRemoving(true); }}>{c.kind === "channel" ? t("Remove from channel") : t("Remove from group")}</MenuItem>}
             </>
           )}
         </Menu>
       )}
       {verifying && <VerifyDialog conversation={c} user={m.user} close={() => verify(false)} />}
       {removing && (
-        <Confirm title={`Remove ${p.name}?`} text={`${p.name} will no longer receive messages from this ${c.kind}.`} action="Remove" close={() => setRemoving(false)}
+        <Confirm title={t("Remove {name}?", { name: p.name })} action={t("Remove")} close={() => setRemoving(false)}
+          text={c.kind === "channel"
+            ? t("{name} will no longer receive messages from this channel.", { name: p.name })
+            : t("{name} will no longer receive messages from this group.", { name: p.name })}
           act={() => void attempt(live.client.removeMembers(c.id, [m.user]))} />
       )}
     </li>

@@ -1,5 +1,6 @@
 import { useLayoutEffect, useRef } from "react";
 import { Avatar } from "./Avatar.tsx";
+import { t } from "./i18n.ts";
 import type { Person } from "./live.ts";
 
 interface Props {
@@ -15,7 +16,7 @@ export function MentionList({ id, people, at, choose }: Props) {
   const box = useRef<HTMLUListElement>(null);
   useLayoutEffect(() => box.current!.children[at]?.scrollIntoView({ block: "nearest" }), [at]);
   return (
-    <ul className="mention-list" id={id} ref={box} role="listbox" aria-label="People to mention">
+    <ul className="mention-list" id={id} ref={box} role="listbox" aria-label={t("People to mention")}>
       {people.map((p, i) => (
         <li key={p.user} id={`${id}-${i}`} className="option" role="option" aria-selected={i === at} onPointerDown={(e) => { e.preventDefault(); choose(p); }}>
           <Avatar id={p.user} name={p.name} picture={p.picture} size="small" />

@@ -1,4 +1,5 @@
 import { useLayoutEffect, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
+import { mirror } from "./i18n.ts";
 import { Icon, type IconName } from "./Icon.tsx";
 
 interface Props {
@@ -88,7 +89,7 @@ function Actions({ label, close, lose, inside, children }: ActionsProps) {
   function keys(e: KeyboardEvent) {
     const all = items();
     const at = all.indexOf(document.activeElement as HTMLElement);
-    const step = e.key === "ArrowDown" || e.key === "ArrowRight" ? 1 : e.key === "ArrowUp" || e.key === "ArrowLeft" ? -1 : 0;
+    const step = { ArrowDown: 1, ArrowUp: -1, ArrowRight: mirror(1), ArrowLeft: mirror(-1) }[e.key];
     if (e.key === "Escape") { e.preventDefault(); e.stopPropagation(); close(); }
     else if (e.key === "Tab") lose();
     else if (step) { e.preventDefault(); all[(at + step + all.length) % all.length]?.focus(); }

@@ -5,7 +5,7 @@ import { fileKinds } from "./attached.ts";
 import { Avatar } from "./Avatar.tsx";
 import type { Act } from "./actions.ts";
 import { clockTime, exactTime, fewEmoji, hueOf } from "./format.ts";
-import { perLocale } from "./i18n.ts";
+import { perLocale, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live, Person } from "./live.ts";
 import { Quote } from "./Quote.tsx";
@@ -13,7 +13,7 @@ import { Reactions } from "./Reactions.tsx";
 import { ReadBy } from "./ReadBy.tsx";
 import { kindTitle, summary } from "./summary.ts";
 import { Text } from "./Text.tsx";
-import { Ticks } from "./Ticks.tsx";
+import { markText, Ticks } from "./Ticks.tsx";
 import { Writing } from "./Writing.tsx";
 
 interface Props {
@@ -47,9 +47,9 @@ export function MessageBubble({ message: m, first, last, person, answered, tick,
         <div className={`bubble ${emoji ? "emoji" : ""}`}>
           {person && first && <bdi className={`from hue-${hueOf(person.user)}`}>{person.name}</bdi>}
           {!person && !m.own && <span className="hidden-text">{live.name(m.from)}: </span>}
-          {m.own && <span className="hidden-text">You: </span>}
-          {m.forwarded && <p className="forwarded"><Icon name="forward" />Forwarded</p>}
-          {m.replyTo && !m.deleted && <button className="quote-button" onClick={() => act("show", m)}><span className="hidden-text">Replying to </span><Quote message={answered} live={live} /></button>}
+          {m.own && <span className="hidden-text">{t("You")}: </span>}
+          {m.forwarded && <p className="forwarded"><Icon name="forward" />{t("Forwarded")}</p>}
+          {m.replyTo && !m.deleted && <button className="quote-button" onClick={() => act("show", m)}><span className="hidden-text">{t("Replying to")} </span><Quote message={answered} live={live} /></button>}
           <Body message={m} live={live} act={act}>{meta}</Body>
         </div>
       </div>
@@ -79,9 +79,9 @@ function Meta({ message: m, tick, group, opened, rowKey, readers, act }: MetaPro
   const time = <><time title={exact}>{clock}</time>{tick && !m.deleted && <Ticks mark={tick} />}</>;
   return (
     <span className="meta" dir="ltr">
-      {m.editedAt && !m.deleted && <button aria-label="Edited. View edit history" onClick={() => act("edits", m)}>edited</button>}
+      {m.editedAt && !m.deleted && <button aria-label={t("Edited. View edit history")} onClick={() => act("edits", m)}>{t("edited")}</button>}
       {group && m.own && !m.deleted
-        ? <button aria-expanded={opened} aria-label={`${clock}, ${tick}. View read receipts`} onClick={() => readers(rowKey)}>{time}</button>
+        ? <button aria-expanded={opened} aria-label={t("{time}, {status}. View read receipts", { time: clock, status: markText(tick ?? "sent") })} onClick={() => readers(rowKey)}>{time}</button>
         : time}
     </span>
   );
@@ -91,7 +91,7 @@ const times = perLocale(() => new WeakMap<Message, { clock: string; exact: strin
 
 /** timesOf are the times as text, made once: formatting is dear. */
 function timesOf(m: Message): { clock: string; exact: string } {
-  let t = times().get(m);
-  if (!t) times().set(m, (t = { clock: clockTime(m.at.getTime()), exact: exactTime(m.at.getTime()) }));
-  return t;
+  let made = times().get(m);
+  if (!made) times().set(m, (made = { clock: clockTime(m.at.getTime()), exact: exactTime(m.at.getTime()) }));
+  return made;
 }

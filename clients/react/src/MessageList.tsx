@@ -4,8 +4,10 @@ import type { Act } from "./actions.ts";
 import { still, touch } from "./device.ts";
 import { DraftBubble } from "./DraftBubble.tsx";
 import { DevicesNotice, HistoryNotice } from "./EncryptionNotices.tsx";
+import { eventText } from "./event-text.ts";
 import { dayTitle } from "./format.ts";
 import { Fingers } from "./fingers.ts";
+import { formatBadge, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live } from "./live.ts";
 import { may } from "./may.ts";
@@ -15,7 +17,6 @@ import { MessageMenu } from "./MessageMenu.tsx";
 import { MessageTools } from "./MessageTools.tsx";
 import { Part } from "./parts.tsx";
 import { rowsOf, type Row } from "./rows.ts";
-import { eventText } from "./summary.ts";
 import type { Timeline } from "./timeline.ts";
 import { TypingLine } from "./TypingLine.tsx";
 import { UploadBubble } from "./UploadBubble.tsx";
@@ -311,10 +312,10 @@ export class MessageList extends Component<Props, State> {
     const lastOwn = c.kind === "group" ? this.lastOwn() : undefined;
     return (
       <>
-        <div className="messages" ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label="Messages" aria-busy={!timeline.loaded || timeline.busy === "older"}>
+        <div className="messages" ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label={t("Messages")} aria-busy={!timeline.loaded || timeline.busy === "older"}>
           {!timeline.loaded && <Loading />}
-          {timeline.before && <div className="loading">{timeline.busy === "older" && <span className="spinner" />}{timeline.partial && "Older messages will load when you reconnect."}</div>}
-          {empty && <div className="empty chat-empty"><Icon name="chat" /><h2>No messages yet</h2><p>Say hello.</p></div>}
+          {timeline.before && <div className="loading">{timeline.busy === "older" && <span className="spinner" />}{timeline.partial && t("Older messages will load when you reconnect.")}</div>}
+          {empty && <div className="empty chat-empty"><Icon name="chat" /><h2>{t("No messages yet")}</h2><p>{t("Say hello.")}</p></div>}
           <ol ref={this.list} role="list" onContextMenu={this.rightButton} {...this.fingers.handlers}>
             {this.rows.map((r) => this.row(r, live, c, opened, lastOwn))}
             {uploads.map((u) => <li key={`u${u.id}`} data-key={`u${u.id}`}><UploadBubble upload={u} timeline={timeline} live={live} /></li>)}
@@ -323,8 +324,8 @@ export class MessageList extends Component<Props, State> {
         </div>
         {!menu && <MessageTools box={this.box} find={this.find} mayReact={(m) => may.react(c, m)} mayReply={may.write(c)} act={act} menu={this.menu} />}
         {menu && chosen && <MessageMenu key={menu.seq} conversation={c} message={chosen} at={menu.at} emoji={menu.emoji} act={act} close={() => this.setState({ menu: null })} />}
-        <button className="to-newest" hidden={!away} aria-label={c.unread ? `Jump to latest message, ${c.unread} unread` : "Jump to latest message"} tabIndex={away ? 0 : -1} onClick={this.down}>
-          {c.unread > 0 && <span className="badge" aria-hidden="true">{c.unread > 999 ? "999+" : c.unread}</span>}
+        <button className="to-newest" hidden={!away} aria-label={c.unread ? t("Jump to latest message, {count} unread", { count: c.unread }) : t("Jump to latest message")} tabIndex={away ? 0 : -1} onClick={this.down}>
+          {c.unread > 0 && <span className="badge" aria-hidden="true">{formatBadge(c.unread)}</span>}
           <Icon name="down" />
         </button>
       </>
@@ -342,17 +343,17 @@ export class MessageList extends Component<Props, State> {
       case "day":
         return <li className="day" key={r.key}><span>{dayTitle(r.at)}</span></li>;
       case "unread":
-        return <li className="unread-line" key={r.key}>New messages</li>;
+        return <li className="unread-line" key={r.key}>{t("New messages")}</li>;
       case "system":
-        return <li className="system" key={r.key} data-key={r.key} data-seq={r.message.seq}><span dir="auto">{eventText(r.message.from, r.message.event, live, c.kind)}</span></li>;
+        return <li className="system" key={r.key} data-key={r.key} data-seq={r.message.seq}><span>{eventText(r.message.from, r.message.event, live, c.kind)}</span></li>;
       case "withheld":
-        return <li className="system" key={r.key}><span>Messages sent while you were not a member are hidden</span></li>;
+        return <li className="system" key={r.key}><span>{t("Messages sent while you were not a member are hidden")}</span></li>;
       case "unavailable":
         return <li className="system" key={r.key}><HistoryNotice /></li>;
       case "devices":
         return <li className="system" key={r.key}><DevicesNotice notice={r.notice} unverified={this.props.unverified} live={live} verify={this.props.verify} /></li>;
       case "waiting":
-        return <li className="system" key={r.key}><span>{r.count} more waiting to be sent</span></li>;
+        return <li className="system" key={r.key}><span>{t("{count} more waiting to be sent|{count} more waiting to be sent", { count: r.count })}</span></li>;
       case "draft":
         return <li key={r.key} data-key={r.key}><DraftBubble live={live} draft={r.draft} answered={r.draft.replyTo ? this.props.timeline.message(r.draft.replyTo) : undefined} first={r.first} last={r.last} /></li>;
       case "message": {
@@ -375,5 +376,5 @@ export class MessageList extends Component<Props, State> {
 
 function Loading() {
   const widths = ["a", "b", "c", "d", "e", "f"];
-  return <div className="skeleton-chat" role="status" aria-label="Loading messages">{widths.map((w) => <div className={`skeleton bubble-${w}`} key={w} />)}</div>;
+  return <div className="skeleton-chat" role="status" aria-label={t("Loading messages")}>{widths.map((w) => <div className={`skeleton bubble-${w}`} key={w} />)}</div>;
 }

@@ -3,6 +3,7 @@ import type { Conversation, Message } from "@parleychat/client";
 import type { Act, Action } from "./actions.ts";
 import { attachedOf } from "./attached.ts";
 import { EmojiGrid } from "./EmojiGrid.tsx";
+import { t } from "./i18n.ts";
 import type { IconName } from "./Icon.tsx";
 import { may } from "./may.ts";
 import { FloatingMenu, MenuItem, type Place } from "./Menu.tsx";
@@ -24,18 +25,18 @@ export function MessageMenu({ conversation: c, message: m, at, emoji, act, close
   const item = (what: Action, icon: IconName, text: string, danger = false) => <MenuItem icon={icon} danger={danger} act={() => doing(what, m)}>{text}</MenuItem>;
   const mine = m.reactions.find((r) => r.mine)?.emoji;
   return (
-    <FloatingMenu label="Message options" at={at} close={close}>
+    <FloatingMenu label={t("Message options")} at={at} close={close}>
       {may.react(c, m) && !grid && <QuickReactions item message={m} act={doing} more={() => setGrid(true)} />}
       {grid && <EmojiGrid mine={mine} choose={(e) => doing("react", m, e === mine ? "" : e)} />}
       {!grid && (
         <>
-          {!m.deleted && may.write(c) && item("reply", "reply", "Reply")}
-          {!m.deleted && (m.text || attachedOf(m).caption) && item("copy", "copy", "Copy text")}
-          {may.forward(m) && item("forward", "forward", "Forward")}
-          {may.edit(c, m) && may.write(c) && item("edit", "pencil", "Edit")}
-          {m.reactions.length > 0 && item("who", "smile", "View reactions")}
-          {!m.own && !m.deleted && item("report", "flag", "Report")}
-          {item("delete", "trash", "Delete", true)}
+          {!m.deleted && may.write(c) && item("reply", "reply", t("Reply"))}
+          {!m.deleted && (m.text || attachedOf(m).caption) && item("copy", "copy", t("Copy text"))}
+          {may.forward(m) && item("forward", "forward", t("Forward"))}
+          {may.edit(c, m) && may.write(c) && item("edit", "pencil", t("Edit"))}
+          {m.reactions.length > 0 && item("who", "smile", t("View reactions"))}
+          {!m.own && !m.deleted && item("report", "flag", t("Report"))}
+          {item("delete", "trash", t("Delete"), true)}
         </>
       )}
     </FloatingMenu>

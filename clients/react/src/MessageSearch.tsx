@@ -2,6 +2,7 @@ import { useState, type ReactNode } from "react";
 import type { ConversationId, SearchHit, SearchResult } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { listTime } from "./format.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { kept } from "./kept.ts";
 import { useLive, type Live } from "./live.ts";
@@ -31,31 +32,31 @@ export function MessageSearch({ query, conversation, jump }: Props) {
     setDeviceOnly(on);
   };
   return (
-    <section className="hits" aria-label="Search results" aria-busy={busy}>
+    <section className="hits" aria-label={t("Search results")} aria-busy={busy}>
       <label className="device-only">
-        <input type="checkbox" checked={deviceOnly} onChange={() => keepOnDevice(!deviceOnly)} />Search only on this device
+        <input type="checkbox" checked={deviceOnly} onChange={() => keepOnDevice(!deviceOnly)} />{t("Search only on this device")}
       </label>
       <ul>{hits.map((hit) => <Hit key={`${hit.conversation} ${hit.message.seq}`} hit={hit} live={live} jump={jump} />)}</ul>
       <div className="empty" role="status">
-        {busy && <span className="spinner" role="img" aria-label="Searching" />}
-        {error && <p className="error-text">{explain(error, refusals)}</p>}
-        {skipped && !busy && hits.length === 0 && <><Icon name="search" /><h2>No messages found</h2></>}
+        {busy && <span className="spinner" role="img" aria-label={t("Searching")} />}
+        {error && <p className="error-text">{explain(error, refusals())}</p>}
+        {skipped && !busy && hits.length === 0 && <><Icon name="search" /><h2>{t("No messages found")}</h2></>}
         {skipped && !deviceOnly && gaps(skipped).map((text) => <p key={text}>{text}</p>)}
-        {more && !busy && <button className="button plain" onClick={more}>{error ? "Try again" : "Show more"}</button>}
-        {skipped?.archive && !busy && !more && <button className="button plain" onClick={() => setArchive(true)}>Search older messages</button>}
+        {more && !busy && <button className="button plain" onClick={more}>{error ? t("Try again") : t("Show more")}</button>}
+        {skipped?.archive && !busy && !more && <button className="button plain" onClick={() => setArchive(true)}>{t("Search older messages")}</button>}
       </div>
     </section>
   );
 }
 
-const refusals = { bad_request: "Enter a shorter search, with at least one letter or number.", too_large: "Enter a shorter search." };
+const refusals = () => ({ bad_request: t("Enter a shorter search, with at least one letter or number."), too_large: t("Enter a shorter search.") });
 
 /** gaps says what was not searched. */
 function gaps({ offline, unavailable, encrypted }: SearchResult["skipped"]): string[] {
   return [
-    offline ? "You are offline, so only the messages on this device were searched." : "",
-    unavailable ? "Some conversations couldn’t be searched. Try again later." : "",
-    encrypted.length > 0 ? "Encrypted messages that this device doesn’t have were not searched." : "",
+    offline ? t("You are offline, so only the messages on this device were searched.") : "",
+    unavailable ? t("Some conversations couldn’t be searched. Try again later.") : "",
+    encrypted.length > 0 ? t("Encrypted messages that this device doesn’t have were not searched.") : "",
   ].filter(Boolean);
 }
 

@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState, type RefObject, type WheelEvent } from "react";
 import type { Message } from "@parleychat/client";
 import type { Act } from "./actions.ts";
+import { language, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Place } from "./Menu.tsx";
 import { QuickReactions } from "./QuickReactions.tsx";
@@ -17,7 +18,7 @@ interface Props {
 /** Where the tools stand: at the side of a message. */
 interface Beside {
   readonly seq: number;
-  readonly own: boolean;
+  readonly right: boolean; // the message is at the right edge
   readonly top: number;
   readonly side: number; // free pixels between the pane's edge and the message
 }
@@ -37,9 +38,9 @@ export function MessageTools({ box, find, mayReact, mayReply, act, menu }: Props
     const b = box.current!;
     const pane = b.parentElement!;
     const beside = (bubble: Element, seq: number): Beside => {
-      const own = bubble.parentElement!.classList.contains("own");
+      const right = bubble.parentElement!.classList.contains("own") === (language().dir === "ltr");
       const [r, p] = [bubble.getBoundingClientRect(), pane.getBoundingClientRect()];
-      return { seq, own, top: Math.max(4, r.top - p.top), side: own ? p.right - r.left : r.right - p.left };
+      return { seq, right, top: Math.max(4, r.top - p.top), side: right ? p.right - r.left : r.right - p.left };
     };
     // A message grows when its file can be fetched: they must not stand on the link.
     const grown = new ResizeObserver(([of]) => setAt((now) => (now && of!.target.isConnected ? beside(of!.target, now.seq) : now)));
@@ -74,7 +75,7 @@ export function MessageTools({ box, find, mayReact, mayReply, act, menu }: Props
   const open = (emoji: boolean) => {
     const r = self.current!.getBoundingClientRect();
     setAt(null);
-    menu(m.seq, { x: at.own ? r.right - 240 : r.left, y: r.top }, emoji);
+    menu(m.seq, { x: at.right ? r.right - 240 : r.left, y: r.top }, emoji);
   };
   const done: Act = (what, m, e) => { setAt(null); act(what, m, e); };
   const width = box.current!.parentElement!.clientWidth;
@@ -82,14 +83,14 @@ export function MessageTools({ box, find, mayReact, mayReply, act, menu }: Props
   // They do not scroll with the messages, and so would keep the wheel from them.
   const wheel = (e: WheelEvent) => box.current!.scrollBy({ top: e.deltaY * (e.deltaMode === globalThis.WheelEvent.DOM_DELTA_LINE ? 20 : 1), behavior: "instant" });
   return (
-    <div className="tools" ref={self} onWheel={wheel} style={{ top: `${at.top}px`, [at.own ? "right" : "left"]: `${gap}px` }}>
+    <div className="tools" ref={self} onWheel={wheel} style={{ top: `${at.top}px`, [at.right ? "right" : "left"]: `${gap}px` }}>
       {quick
         ? <QuickReactions message={m} act={done} more={() => open(true)} />
         : (
           <>
-            {mayReact(m) && <button tabIndex={-1} aria-label="React" onPointerEnter={() => setQuick(true)} onClick={() => setQuick(true)}><Icon name="smile" /></button>}
-            {mayReply && !m.deleted && <button tabIndex={-1} aria-label="Reply" onClick={() => done("reply", m)}><Icon name="reply" /></button>}
-            <button tabIndex={-1} aria-label="Message options" onClick={() => open(false)}><Icon name="dots" /></button>
+            {mayReact(m) && <button tabIndex={-1} aria-label={t("React")} onPointerEnter={() => setQuick(true)} onClick={() => setQuick(true)}><Icon name="smile" /></button>}
+            {mayReply && !m.deleted && <button tabIndex={-1} aria-label={t("Reply")} onClick={() => done("reply", m)}><Icon name="reply" /></button>}
+            <button tabIndex={-1} aria-label={t("Message options")} onClick={() => open(false)}><Icon name="dots" /></button>
           </>
         )}
     </div>

@@ -2,6 +2,7 @@ import { useState } from "react";
 import type { Conversation } from "@parleychat/client";
 import { Dialog } from "./Dialog.tsx";
 import { untilTime } from "./format.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { mutedForEver, mutedNow, muteFor, muteTimes, type MuteTime } from "./mute.ts";
@@ -17,20 +18,20 @@ export function MuteChoice({ conversation: c }: { conversation: Conversation }) 
     <>
       <button className="option" role="switch" aria-checked={!!until} onClick={() => (until ? attempt(live.client.mute(c.id, null)) : setAsking(true))}>
         <Icon name={until ? "muted" : "bell"} />
-        <span>Mute{until && !mutedForEver(until) && <small>until {untilTime(until.getTime())}</small>}</span>
+        <span>{t("Mute")}{until && !mutedForEver(until) && <small>{t("until {time}", { time: untilTime(until.getTime()) })}</small>}</span>
         <span className="toggle" />
       </button>
       {asking && (
-        <Dialog title="Mute" close={() => setAsking(false)} footer={
+        <Dialog title={t("Mute")} close={() => setAsking(false)} footer={
           <>
-            <button className="button plain" onClick={() => setAsking(false)}>Cancel</button>
-            <button className="button primary" data-first onClick={() => { setAsking(false); void attempt(live.client.mute(c.id, muteFor(time))); }}>Mute</button>
+            <button className="button plain" onClick={() => setAsking(false)}>{t("Cancel")}</button>
+            <button className="button primary" data-first onClick={() => { setAsking(false); void attempt(live.client.mute(c.id, muteFor(time))); }}>{t("Mute")}</button>
           </>
         }>
           <fieldset className="choices">
-            <legend>Others won’t see that you muted this conversation.</legend>
-            {(Object.keys(muteTimes) as MuteTime[]).map((t) => (
-              <label key={t}><input type="radio" name="mute" checked={t === time} onChange={() => setTime(t)} />{muteTimes[t]}</label>
+            <legend>{t("Others won’t see that you muted this conversation.")}</legend>
+            {Object.entries(muteTimes()).map(([choice, title]) => (
+              <label key={choice}><input type="radio" name="mute" checked={choice === time} onChange={() => setTime(choice as MuteTime)} />{title}</label>
             ))}
           </fieldset>
         </Dialog>

@@ -3,6 +3,7 @@ import type { ConversationId, Failure } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { EncryptionSwitch } from "./EncryptionChoice.tsx";
+import { rich, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { explain, refusals } from "./Toasts.tsx";
@@ -36,26 +37,26 @@ export function NewChatDialog({ close, go, group }: { close: () => void; go: (id
     try {
       const conversation = await create(user);
       if (conversation) return go(conversation.id);
-      setError("Several users have this name. Choose one from the list.");
+      setError(t("Several users have this name. Choose one from the list."));
     } catch (e) {
-      setError(explain(e as Failure, { ...refusals.create, unknown_user: `No user named “${user}”.` }));
+      setError(explain(e as Failure, { ...refusals().create, unknown_user: t("No user named “{name}”.", { name: user }) }));
     }
     setBusy(false);
   }
 
   const byId = other && (
     <button className="option" disabled={busy} onClick={() => begin(named)}>
-      <Avatar id={named} name={named} size="medium" /><span className="one-line">Message <b><bdi>{named}</bdi></b></span>
+      <Avatar id={named} name={named} size="medium" /><span className="one-line">{rich("Message {name}", { name: <b><bdi>{named}</bdi></b> })}</span>
     </button>
   );
   return (
-    <Dialog title="New conversation" close={close} tall flush>
+    <Dialog title={t("New conversation")} close={close} tall flush>
       <form className="dialog-search" onSubmit={(e) => { e.preventDefault(); if (other) void begin(named); else if (found[0]) void begin(found[0].user); }}>
-        <input className="input" data-first placeholder="Name" aria-label="Recipient" autoComplete="off" autoCapitalize="none" spellCheck="false" dir="auto" value={text} onChange={(e) => { setText(e.currentTarget.value); setError(""); }} />
+        <input className="input" data-first placeholder={t("Name")} aria-label={t("Recipient")} autoComplete="off" autoCapitalize="none" spellCheck="false" dir="auto" value={text} onChange={(e) => { setText(e.currentTarget.value); setError(""); }} />
         <p className="error-text" role="alert">{error}</p>
       </form>
       <EncryptionSwitch on={encrypted} set={setEncrypted} />
-      <button className="option accent" onClick={() => group(encrypted)}><Icon name="people" /><span>New group</span></button>
+      <button className="option accent" onClick={() => group(encrypted)}><Icon name="people" /><span>{t("New group")}</span></button>
       {!byName && byId}
       <ul>
         {found.map((p) => (

@@ -3,6 +3,7 @@ import type { ConversationId, Failure } from "@parleychat/client";
 import { Dialog } from "./Dialog.tsx";
 import { EncryptionSwitch } from "./EncryptionChoice.tsx";
 import { charactersOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { PeoplePicker } from "./PeoplePicker.tsx";
 import { explain, refusals } from "./Toasts.tsx";
@@ -30,29 +31,29 @@ export function NewGroupDialog({ kind, encrypt = false, close, go }: Props) {
     e.preventDefault();
     const name = title.trim();
     if (!name || busy) return;
-    if (charactersOf(name) > titleMax) return setError("The name is too long.");
+    if (charactersOf(name) > titleMax) return setError(t("The name is too long."));
     setBusy(true);
     setError("");
     try {
       go((await (kind === "group" ? live.client.createGroup(name, chosen, { encrypted }) : live.client.createChannel(name))).id);
     } catch (e) {
-      setError(explain(e as Failure, refusals.create));
+      setError(explain(e as Failure, refusals().create));
       setBusy(false);
     }
   }
 
   return (
-    <Dialog title={`New ${kind}`} close={close} tall={kind === "group"} footer={
+    <Dialog title={kind === "group" ? t("New group") : t("New channel")} close={close} tall={kind === "group"} footer={
       <>
-        <button className="button plain" type="button" onClick={close}>Cancel</button>
-        <button className="button primary" form="new-group" disabled={!title.trim() || busy}>{busy ? "Creating…" : `Create ${kind}`}</button>
+        <button className="button plain" type="button" onClick={close}>{t("Cancel")}</button>
+        <button className="button primary" form="new-group" disabled={!title.trim() || busy}>{busy ? t("Creating…") : kind === "group" ? t("Create group") : t("Create channel")}</button>
       </>
     }>
       {kind === "group" && <EncryptionSwitch on={encrypted} set={setEncrypted} />}
       <form id="new-group" className="field-stack" onSubmit={make}>
-        <label className="field"><span>{kind === "channel" ? "Channel name" : "Group name"}</span><input className="input" data-first autoComplete="off" dir="auto" value={title} onChange={(e) => { setTitle(e.currentTarget.value); setError(""); }} /></label>
+        <label className="field"><span>{kind === "channel" ? t("Channel name") : t("Group name")}</span><input className="input" data-first autoComplete="off" dir="auto" value={title} onChange={(e) => { setTitle(e.currentTarget.value); setError(""); }} /></label>
         <p className="error-text" role="alert">{error}</p>
-        {kind === "group" ? <PeoplePicker chosen={chosen} choose={setChosen} /> : <p className="lead">Only admins can post in a channel. Add followers or invite them with a link.</p>}
+        {kind === "group" ? <PeoplePicker chosen={chosen} choose={setChosen} /> : <p className="lead">{t("Only admins can post in a channel. Add followers or invite them with a link.")}</p>}
       </form>
     </Dialog>
   );

@@ -7,6 +7,7 @@ import { ConversationList, type SearchScope } from "./ConversationList.tsx";
 import { Details } from "./Details.tsx";
 import { composing, phone } from "./device.ts";
 import { Matches } from "./highlight.tsx";
+import { rich, t } from "./i18n.ts";
 import { useInvitation } from "./invitation.ts";
 import { JoinDialog } from "./JoinDialog.tsx";
 import { useLive } from "./live.ts";
@@ -129,9 +130,9 @@ function NothingOpen({ logo }: { logo: ReactNode }) {
   return (
     <div className="empty nothing-open">
       {logo}
-      <h2>Your conversations</h2>
-      <p>Select a conversation or start a new one.</p>
-      <p className="hint"><kbd>Ctrl</kbd> <kbd>K</kbd> to search · <kbd>Alt</kbd> <kbd>↓</kbd> for the next conversation</p>
+      <h2>{t("Your conversations")}</h2>
+      <p>{t("Select a conversation or start a new one.")}</p>
+      <p className="hint">{rich("{search} to search · {next} for the next conversation", { search: <bdi><kbd>{t("Ctrl")}</kbd> <kbd>K</kbd></bdi>, next: <bdi><kbd>Alt</kbd> <kbd>↓</kbd></bdi> })}</p>
     </div>
   );
 }

@@ -1,6 +1,7 @@
 import { useState } from "react";
 import { Avatar } from "./Avatar.tsx";
 import { composing } from "./device.ts";
+import { rich, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { usePeople } from "./user-search.ts";
@@ -27,7 +28,7 @@ export function PeoplePicker({ chosen, choose, without, first }: Props) {
     setText("");
   };
 
-  const byId = <li><button type="button" className="option" onClick={() => toggle(named)}><Avatar id={named} name={named} size="medium" /><span className="one-line">Add <b><bdi>{named}</bdi></b></span></button></li>;
+  const byId = <li><button type="button" className="option" onClick={() => toggle(named)}><Avatar id={named} name={named} size="medium" /><span className="one-line">{rich("Add {name}", { name: <b><bdi>{named}</bdi></b> })}</span></button></li>;
   return (
     <div className="picker">
       <div className="chips">
@@ -36,13 +37,13 @@ export function PeoplePicker({ chosen, choose, without, first }: Props) {
           return (
             <span className="chip" key={u}>
               <Avatar id={u} name={p.name} picture={p.picture} /><bdi className="one-line">{p.name}</bdi>
-              <button type="button" aria-label={`Remove ${p.name}`} onClick={() => toggle(u)}><Icon name="close" /></button>
+              <button type="button" aria-label={t("Remove {name}", { name: p.name })} onClick={() => toggle(u)}><Icon name="close" /></button>
             </span>
           );
         })}
       </div>
       <input
-        className="input" placeholder="Add people by name" aria-label="Add people by name" autoComplete="off" autoCapitalize="none" spellCheck="false" dir="auto" value={text} data-first={first || undefined}
+        className="input" placeholder={t("Add people by name")} aria-label={t("Add people by name")} autoComplete="off" autoCapitalize="none" spellCheck="false" dir="auto" value={text} data-first={first || undefined}
         onChange={(e) => setText(e.currentTarget.value)}
         onKeyDown={(e) => {
           if (composing(e)) return;

@@ -3,12 +3,13 @@ import type { Audience, Failure, Profile } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { charactersOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { portrait } from "./prepare.ts";
 import { explain } from "./Toasts.tsx";
 
 const nameMax = 100; // characters
-const audiences: Record<Audience, string> = { shared: "People I share a conversation with", everybody: "Everyone", nobody: "Nobody" };
+const audiences = (): Record<Audience, string> => ({ shared: t("People I share a conversation with"), everybody: t("Everyone"), nobody: t("Nobody") });
 
 /** ProfileDialog is what the user shows of himself. */
 export function ProfileDialog({ close }: { close: () => void }) {
@@ -32,7 +33,7 @@ export function ProfileDialog({ close }: { close: () => void }) {
     e.preventDefault();
     if (!own || busy) return;
     const name = own.name.trim();
-    if (charactersOf(name) > nameMax) return setError("The name is too long.");
+    if (charactersOf(name) > nameMax) return setError(t("The name is too long."));
     setBusy(true);
     try {
       const picture = photo ? await live.client.uploadPicture(photo) : own.picture;
@@ -51,38 +52,38 @@ export function ProfileDialog({ close }: { close: () => void }) {
     input.value = "";
     if (!file) return;
     const made = await portrait(file).catch(() => null);
-    if (!made) return setError("This file is not a picture that your browser can read.");
+    if (!made) return setError(t("This file is not a picture that your browser can read."));
     setPhoto(made.blob);
     change({ picture: made.preview });
   }
 
   return (
-    <Dialog title="Your profile" close={close} footer={
+    <Dialog title={t("Your profile")} close={close} footer={
       <>
-        <button className="button plain" type="button" onClick={close}>Cancel</button>
-        <button className="button primary" form="own-profile" disabled={!own || busy}>Save</button>
+        <button className="button plain" type="button" onClick={close}>{t("Cancel")}</button>
+        <button className="button primary" form="own-profile" disabled={!own || busy}>{t("Save")}</button>
       </>
     }>
       <form id="own-profile" className="field-stack" onSubmit={save}>
         <div className="profile-face">
           <Avatar id={me} name={own?.name || me} picture={own?.picture} size="huge" /><p>{me}</p>
           <div>
-            <button className="button plain small" type="button" disabled={!own} onClick={() => chooser.current!.click()}>Upload picture</button>
-            {own?.picture && <button className="button plain small" type="button" onClick={() => { setPhoto(null); change({ picture: "" }); }}>Remove picture</button>}
+            <button className="button plain small" type="button" disabled={!own} onClick={() => chooser.current!.click()}>{t("Upload picture")}</button>
+            {own?.picture && <button className="button plain small" type="button" onClick={() => { setPhoto(null); change({ picture: "" }); }}>{t("Remove picture")}</button>}
           </div>
-          <input ref={chooser} type="file" accept="image/*" hidden aria-label="Picture" disabled={!own} onChange={(e) => choose(e.currentTarget)} />
+          <input ref={chooser} type="file" accept="image/*" hidden aria-label={t("Picture")} disabled={!own} onChange={(e) => choose(e.currentTarget)} />
         </div>
-        <label className="field"><span>Name</span><input className="input" data-first disabled={!own} readOnly={cannotSetName} autoComplete="name" dir="auto" placeholder={me} value={own?.name ?? ""} onChange={(e) => change({ name: e.currentTarget.value })} /></label>
-        {cannotSetName && <p className="lead">Your name is set by the app that you signed in with.</p>}
+        <label className="field"><span>{t("Name")}</span><input className="input" data-first disabled={!own} readOnly={cannotSetName} autoComplete="name" dir="auto" placeholder={me} value={own?.name ?? ""} onChange={(e) => change({ name: e.currentTarget.value })} /></label>
+        {cannotSetName && <p className="lead">{t("Your name is set by the app that you signed in with.")}</p>}
         <fieldset className="choices" disabled={!own}>
-          <legend>Who can see my last seen and online status</legend>
-          {(Object.keys(audiences) as Audience[]).map((a) => (
-            <label key={a}><input type="radio" name="audience" checked={(own?.lastSeenTo ?? "shared") === a} onChange={() => change({ lastSeenTo: a })} />{audiences[a]}</label>
+          <legend>{t("Who can see my last seen and online status")}</legend>
+          {(Object.keys(audiences()) as Audience[]).map((a) => (
+            <label key={a}><input type="radio" name="audience" checked={(own?.lastSeenTo ?? "shared") === a} onChange={() => change({ lastSeenTo: a })} />{audiences()[a]}</label>
           ))}
         </fieldset>
         <fieldset className="choices" disabled={!own}>
-          <legend>Read receipts</legend>
-          <label><input type="checkbox" checked={!own?.hideReads} onChange={() => change({ hideReads: !own!.hideReads })} />Send and see read receipts in direct chats</label>
+          <legend>{t("Read receipts")}</legend>
+          <label><input type="checkbox" checked={!own?.hideReads} onChange={() => change({ hideReads: !own!.hideReads })} />{t("Send and see read receipts in direct chats")}</label>
         </fieldset>
         <p className="error-text" role="alert">{error}</p>
       </form>

@@ -1,6 +1,7 @@
 import type { Message } from "@parleychat/client";
 import type { Act } from "./actions.ts";
 import { quick } from "./emoji.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 
 interface Props {
@@ -16,11 +17,11 @@ export function QuickReactions({ message: m, act, more, item }: Props) {
   const offered = mine && !(quick as readonly string[]).includes(mine) ? [mine, ...quick.slice(0, -1)] : quick;
   const role = item ? "menuitem" as const : undefined;
   return (
-    <div className="quick" role="group" aria-label="React">
+    <div className="quick" role="group" aria-label={t("React")}>
       {offered.map((e) => (
-        <button type="button" key={e} role={role} tabIndex={item ? -1 : 0} className={e === mine ? "mine" : ""} aria-label={e === mine ? `Remove ${e} reaction` : `React with ${e}`} onClick={() => act("react", m, e === mine ? "" : e)}>{e}</button>
+        <button type="button" key={e} role={role} tabIndex={item ? -1 : 0} className={e === mine ? "mine" : ""} aria-label={e === mine ? t("Remove {emoji} reaction", { emoji: e }) : t("React with {emoji}", { emoji: e })} onClick={() => act("react", m, e === mine ? "" : e)}>{e}</button>
       ))}
-      <button type="button" role={role} tabIndex={item ? -1 : 0} className="more-emoji" aria-label="More emoji" onClick={more}><Icon name="plus" /></button>
+      <button type="button" role={role} tabIndex={item ? -1 : 0} className="more-emoji" aria-label={t("More emoji")} onClick={more}><Icon name="plus" /></button>
     </div>
   );
 }

@@ -1,13 +1,14 @@
 import type { Message } from "@parleychat/client";
 import { attachedOf, thumbnailOf } from "./attached.ts";
 import { hueOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import type { Live } from "./live.ts";
 import { summary } from "./summary.ts";
 
 /** Quote is the message that another one answers, in two lines: undefined while it is being
  * read, null when it can not be shown. */
 export function Quote({ message: m, live }: { message: Message | null | undefined; live: Live }) {
-  if (!m) return <span className="quote"><span className="quote-text"><span className="one-line">{m === null ? "Original message unavailable" : "\u00a0"}</span></span></span>;
+  if (!m) return <span className="quote"><span className="quote-text"><span className="one-line">{m === null ? t("Original message unavailable") : "\u00a0"}</span></span></span>;
   const preview = thumbnailOf(attachedOf(m).files[0]);
   return (
     <span className={`quote hue-${hueOf(m.from)}`}>

@@ -1,13 +1,14 @@
 import type { Message } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
+import { t } from "./i18n.ts";
 import type { Live } from "./live.ts";
 
 /** ReactedDialog says who has answered a message with what. */
 export function ReactedDialog({ message: m, live, close }: { message: Message; live: Live; close: () => void }) {
   const count = m.reactions.reduce((n, r) => n + r.count, 0);
   return (
-    <Dialog title={count === 1 ? "1 reaction" : `${count.toLocaleString()} reactions`} close={close} flush>
+    <Dialog title={t("{count} reaction|{count} reactions", { count })} close={close} flush>
       <ul>
         {m.reactions.flatMap((r) => [
           ...r.users.map((u) => {
@@ -20,7 +21,7 @@ export function ReactedDialog({ message: m, live, close }: { message: Message; l
               </li>
             );
           }),
-          ...(r.count > r.users.length ? [<li className="person" key={r.emoji}><span className="text">{(r.count - r.users.length).toLocaleString()} {r.users.length > 0 ? "more" : "people"}</span><span className="big-emoji">{r.emoji}</span></li>] : []),
+          ...(r.count > r.users.length ? [<li className="person" key={r.emoji}><span className="text">{r.users.length > 0 ? t("{count} more", { count: r.count - r.users.length }) : t("{count} people|{count} people", { count: r.count })}</span><span className="big-emoji">{r.emoji}</span></li>] : []),
         ])}
       </ul>
     </Dialog>

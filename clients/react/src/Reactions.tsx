@@ -1,5 +1,5 @@
 import type { Message } from "@parleychat/client";
-import { listed } from "./format.ts";
+import { formatList, formatNumber, t } from "./i18n.ts";
 import type { Live } from "./live.ts";
 
 interface Props {
@@ -19,11 +19,11 @@ export function Reactions({ message: m, live, react }: Props) {
         const who = whoReacted(r, live);
         return (
           <button key={r.emoji} className="reaction" aria-pressed={r.mine} title={who} aria-label={`${r.emoji} ${r.count}${who && `: ${who}`}`} disabled={!react} onClick={() => react?.(m, r.mine ? "" : r.emoji)}>
-            <span>{r.emoji}</span>{r.count > 1 && <span className="count">{r.count.toLocaleString()}</span>}
+            <span>{r.emoji}</span>{r.count > 1 && <span className="count">{formatNumber(r.count)}</span>}
           </button>
         );
       })}
-      {more > 0 && <span className="reaction">+{more.toLocaleString()}</span>}
+      {more > 0 && <span className="reaction">+{formatNumber(more)}</span>}
     </div>
   );
 }
@@ -31,8 +31,8 @@ export function Reactions({ message: m, live, react }: Props) {
 /** whoReacted names them: the user first, and how many there are besides. */
 function whoReacted(r: Message["reactions"][number], live: Live): string {
   const others = r.users.filter((u) => u !== live.client.user).map((u) => live.name(u));
-  const names = [...(r.mine ? ["You"] : []), ...others].slice(0, 10);
+  const names = [...(r.mine ? [t("You")] : []), ...others].slice(0, 10);
   const rest = r.count - names.length;
   if (names.length === 0) return "";
-  return rest > 0 ? `${names.join(", ")} and ${rest.toLocaleString()} more` : listed(names);
+  return rest > 0 ? t("{names} and {count} more", { names: formatList(names, true), count: rest }) : formatList(names);
 }

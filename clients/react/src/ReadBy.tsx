@@ -1,5 +1,6 @@
 import type { Conversation, Member } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
+import { t } from "./i18n.ts";
 import type { Live } from "./live.ts";
 import { Ticks } from "./Ticks.tsx";
 import { useExcluded, useLacking } from "./use-encryption.ts";
@@ -11,7 +12,7 @@ export function ReadBy({ conversation, seq, opened, live }: { conversation: Conv
   const excluded = useExcluded(conversation, seq);
   const members = excluded && conversation.members?.filter((m) => !excluded.includes(m.user));
   const lacking = useLacking(conversation, seq);
-  if (!members || !lacking) return opened ? <div className="read-by"><div>Read receipts are not available.</div></div> : null;
+  if (!members || !lacking) return opened ? <div className="read-by"><div>{t("Read receipts are not available.")}</div></div> : null;
   const without = new Set(lacking);
   const reached = members.filter((m) => m.read >= seq || m.delivered >= seq);
   const read = reached.filter((m) => m.read >= seq && !without.has(m.user));
@@ -22,16 +23,16 @@ export function ReadBy({ conversation, seq, opened, live }: { conversation: Conv
   return (
     <div className="read-by">
       <div>
-        <People title={`Read by ${read.length} of ${members.length}`} mark="read" people={read} live={live} />
-        <People title={`Delivered to ${delivered.length} more`} mark="delivered" people={delivered} live={live} />
-        <People title={`Not yet readable by ${waiting.length}`} mark="sent" people={waiting} live={live} />
-        <People title={`Not yet delivered to ${sent.length}`} mark="sent" people={sent} live={live} />
+        <People title={t("Read by {count} of {total}", { count: read.length, total: members.length })} mark="read" people={read} live={live} />
+        <People title={t("Delivered to {count} more", { count: delivered.length })} mark="delivered" people={delivered} live={live} />
+        <People title={t("Not yet readable by {count}", { count: waiting.length })} mark="sent" people={waiting} live={live} />
+        <People title={t("Not yet delivered to {count}", { count: sent.length })} mark="sent" people={sent} live={live} />
       </div>
     </div>
   );
 }
 
-const readLine = (read: number, of: number): string => (read < of ? `Read by ${read} of ${of}` : read === 1 ? "Read" : "Read by all");
+const readLine = (read: number, of: number): string => (read < of ? t("Read by {count} of {total}", { count: read, total: of }) : read === 1 ? t("Read") : t("Read by all"));
 
 function People({ title, mark, people, live }: { title: string; mark: "read" | "delivered" | "sent"; people: Member[]; live: Live }) {
   if (people.length === 0 && mark !== "read") return null;

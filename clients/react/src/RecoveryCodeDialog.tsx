@@ -2,6 +2,7 @@ import { useState } from "react";
 import { CodeForm } from "./CodeForm.tsx";
 import { CodeText } from "./CodeText.tsx";
 import { Confirm, Dialog } from "./Dialog.tsx";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 
@@ -13,7 +14,7 @@ export function RecoveryCodeDialog({ code, replaced, close }: { code: string; re
   const [error, setError] = useState("");
 
   function compare(entered: string) {
-    if (entered.replace(/\s/g, "").toUpperCase() !== code.toUpperCase()) return setError("This isn’t your new recovery code. Check what you saved.");
+    if (entered.replace(/\s/g, "").toUpperCase() !== code.toUpperCase()) return setError(t("This isn’t your new recovery code. Check what you saved."));
     unfinished.end();
     close();
   }
@@ -21,31 +22,31 @@ export function RecoveryCodeDialog({ code, replaced, close }: { code: string; re
   if (confirming) {
     const back = () => { setError(""); setConfirming(false); };
     return (
-      <Dialog key="confirm" title="Confirm your recovery code" close={back}>
-        <p className="lead">Paste or type the code from where you saved it.</p>
-        <CodeForm label="Recovery code" action="Confirm" submit={compare}><p className="error-text" role="alert">{error}</p></CodeForm>
-        <button className="button plain" onClick={back}>Show the code again</button>
+      <Dialog key="confirm" title={t("Confirm your recovery code")} close={back}>
+        <p className="lead">{t("Paste or type the code from where you saved it.")}</p>
+        <CodeForm label={t("Recovery code")} action={t("Confirm")} submit={compare}><p className="error-text" role="alert">{error}</p></CodeForm>
+        <button className="button plain" onClick={back}>{t("Show the code again")}</button>
       </Dialog>
     );
   }
   return (
     <Dialog
-      key="show" title="Save your recovery code" close={() => setLeaving(true)}
-      footer={<button className="button primary" onClick={() => setConfirming(true)}>I have saved it</button>}
+      key="show" title={t("Save your recovery code")} close={() => setLeaving(true)}
+      footer={<button className="button primary" onClick={() => setConfirming(true)}>{t("I have saved it")}</button>}
     >
       <p className="lead">
-        {replaced && <b>Your previous code no longer works. </b>}
-        Keep this code somewhere safe, such as a password manager. It is the only way to open your backup, and it is shown only once.
+        {replaced && <b>{t("Your previous code no longer works.")} </b>}
+        {t("Keep this code somewhere safe, such as a password manager. It is the only way to open your backup, and it is shown only once.")}
       </p>
       <CodeText code={code}>
         <a className="button plain small" download="parley-recovery-code.txt" href={`data:text/plain,${encodeURIComponent(code)}%0A`}>
-          <Icon name="download" />Download
+          <Icon name="download" />{t("Download")}
         </a>
       </CodeText>
       {leaving && (
         <Confirm
-          title="Close without confirming?" action="Close anyway" close={() => setLeaving(false)} act={close}
-          text="This code can’t be shown again. Without it, your backup is useless until you make a new code."
+          title={t("Close without confirming?")} action={t("Close anyway")} close={() => setLeaving(false)} act={close}
+          text={t("This code can’t be shown again. Without it, your backup is useless until you make a new code.")}
         />
       )}
     </Dialog>

@@ -3,12 +3,14 @@ import type { Conversation, ConversationId, Failure, Message } from "@parleychat
 import { attachedOf } from "./attached.ts";
 import { Dialog } from "./Dialog.tsx";
 import { charactersOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import type { Live } from "./live.ts";
 import { summary } from "./summary.ts";
 import { explain, toast } from "./Toasts.tsx";
 
 const reasonMax = 1000; // characters
-const reasons = ["Spam", "Harassment or threats", "Impersonation", "Other"];
+/** The labels by the reason that is sent. Reasons stay English, like the admin console that shows them. */
+const reasons = () => ({ "Spam": t("Spam"), "Harassment or threats": t("Harassment or threats"), "Impersonation": t("Impersonation"), "Other": t("Other") });
 
 interface Props {
   conversation: Conversation;
@@ -19,7 +21,7 @@ interface Props {
 
 /** ReportDialog tells whoever runs the server of messages. */
 export function ReportDialog({ conversation: c, message, live, close }: Props) {
-  const [reason, setReason] = useState(reasons[0]!);
+  const [reason, setReason] = useState("Spam");
   const [more, setMore] = useState("");
   const [block, setBlock] = useState(false);
   const [error, setError] = useState("");
@@ -29,18 +31,18 @@ export function ReportDialog({ conversation: c, message, live, close }: Props) {
   async function report(e: SyntheticEvent) {
     e.preventDefault();
     const text = [reason, more.trim()].filter(Boolean).join(": ");
-    if (charactersOf(text) > reasonMax) return setError("The details are too long.");
+    if (charactersOf(text) > reasonMax) return setError(t("The details are too long."));
     setBusy(true);
     try {
       const named = message ? [message] : await newest(live, c.id);
       if (named.length === 0) {
         setBusy(false);
-        return setError("There are no recent messages to report.");
+        return setError(t("There are no recent messages to report."));
       }
       const quotes = c.encrypted ? named.map((m) => m.text || attachedOf(m).caption || summary(m, live)) : undefined;
       await live.client.report(c.id, named.map((m) => m.seq), text, quotes);
       if (block && peer) await live.client.block(peer.user, true);
-      toast("Report submitted. Thank you.");
+      toast(t("Report submitted. Thank you."));
       close();
     } catch (e) {
       setError(explain(e as Failure));
@@ -49,20 +51,26 @@ export function ReportDialog({ conversation: c, message, live, close }: Props) {
   }
 
   return (
-    <Dialog title="Report" close={close} footer={
+    <Dialog title={t("Report")} close={close} footer={
       <>
-        <button className="button plain" type="button" onClick={close}>Cancel</button>
-        <button className="button primary" form="report" disabled={busy}>Report</button>
+        <button className="button plain" type="button" onClick={close}>{t("Cancel")}</button>
+        <button className="button primary" form="report" disabled={busy}>{t("Report")}</button>
       </>
     }>
       <form id="report" className="field-stack" onSubmit={report}>
         <fieldset className="choices">
-          <legend>The server’s administrators will see {message ? "this message" : "the most recent messages"} and your reason. No one else will be notified.</legend>
-          {reasons.map((r, i) => <label key={r}><input type="radio" name="reason" data-first={i === 0 || undefined} checked={r === reason} onChange={() => setReason(r)} />{r}</label>)}
+          <legend>{message
+            ? t("The server’s administrators will see this message and your reason. No one else will be notified.")
+            : t("The server’s administrators will see the most recent messages and your reason. No one else will be notified.")}</legend>
+          {Object.entries(reasons()).map(([r, label], i) => <label key={r}><input type="radio" name="reason" data-first={i === 0 || undefined} checked={r === reason} onChange={() => setReason(r)} />{label}</label>)}
         </fieldset>
-        {c.encrypted && <p className="lead">This conversation is end-to-end encrypted, so your report will quote the decrypted text of {message ? "this message" : "up to 5 recent messages"}. Files are not included.</p>}
-        <label className="field"><span>Additional details (optional)</span><input className="input" dir="auto" autoComplete="off" value={more} onChange={(e) => setMore(e.currentTarget.value)} /></label>
-        {peer && <div className="choices"><label><input type="checkbox" checked={block} onChange={() => setBlock(!block)} />Also block {live.name(peer.user)}</label></div>}
+        {c.encrypted && (
+          <p className="lead">{message
+            ? t("This conversation is end-to-end encrypted, so your report will quote the decrypted text of this message. Files are not included.")
+            : t("This conversation is end-to-end encrypted, so your report will quote the decrypted text of up to 5 recent messages. Files are not included.")}</p>
+        )}
+        <label className="field"><span>{t("Additional details (optional)")}</span><input className="input" dir="auto" autoComplete="off" value={more} onChange={(e) => setMore(e.currentTarget.value)} /></label>
+        {peer && <div className="choices"><label><input type="checkbox" checked={block} onChange={() => setBlock(!block)} />{t("Also block {name}", { name: live.name(peer.user) })}</label></div>}
         <p className="error-text" role="alert">{error}</p>
       </form>
     </Dialog>

@@ -1,5 +1,6 @@
 import { useState } from "react";
 import type { Conversation, UserId } from "@parleychat/client";
+import { rich, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { attempt } from "./Toasts.tsx";
@@ -23,10 +24,10 @@ export function ResendNotice({ conversation: c, verify }: { conversation: Conver
         return (
           <p key={user}>
             <Icon name="alert" />
-            <span>Not delivered: <bdi>{live.name(user)}</bdi> has a new device.</span>
+            <span>{rich("Not delivered: {name} has a new device.", { name: <bdi>{live.name(user)}</bdi> })}</span>
             <span className="actions">
-              <button className="button small" aria-haspopup="dialog" onClick={() => verify(user)}>Verify</button>
-              <button className="button small primary" disabled={busy} onClick={() => resend(user)}>Resend{count > 1 && ` ${count}`}</button>
+              <button className="button small" aria-haspopup="dialog" onClick={() => verify(user)}>{t("Verify")}</button>
+              <button className="button small primary" disabled={busy} onClick={() => resend(user)}>{count > 1 ? t("Resend {count}", { count }) : t("Resend")}</button>
             </span>
           </p>
         );

@@ -2,6 +2,7 @@ import { useState } from "react";
 import { CodeForm } from "./CodeForm.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { DoneDialog } from "./DoneDialog.tsx";
+import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { TransferStatus } from "./TransferStatus.tsx";
 import { useTransfer } from "./use-transfer.ts";
@@ -22,15 +23,15 @@ export function RestoreDialog({ close, done }: { close: () => void; done: () => 
     unfinished.end();
     return encryption.account();
   }, ({ canLink }) => setOutcome(canLink
-    ? "This browser has your history, and your safety numbers stay the same."
-    : "This browser has your history. Your account key has changed since the backup, so link this browser or start over to verify it."));
+    ? t("This browser has your history, and your safety numbers stay the same.")
+    : t("This browser has your history. Your account key has changed since the backup, so link this browser or start over to verify it.")));
 
-  if (outcome) return <DoneDialog title="Backup restored" text={outcome} close={done} />;
+  if (outcome) return <DoneDialog title={t("Backup restored")} text={outcome} close={done} />;
   return (
-    <Dialog title="Restore your backup" close={close}>
-      <p className="lead">Enter the recovery code that you saved when you turned on the backup. Spaces and letter case don’t matter.</p>
-      <CodeForm label="Recovery code" action="Restore" busy={transfer.busy} submit={restore}>
-        <TransferStatus transfer={transfer} idle="Looking for your backup…" />
+    <Dialog title={t("Restore your backup")} close={close}>
+      <p className="lead">{t("Enter the recovery code that you saved when you turned on the backup. Spaces and letter case don’t matter.")}</p>
+      <CodeForm label={t("Recovery code")} action={t("Restore")} busy={transfer.busy} submit={restore}>
+        <TransferStatus transfer={transfer} idle={t("Looking for your backup…")} />
       </CodeForm>
     </Dialog>
   );

@@ -2,6 +2,7 @@ import { useState } from "react";
 import type { Account, Device } from "@parleychat/client";
 import { deviceTitle } from "./DeviceRow.tsx";
 import { Dialog } from "./Dialog.tsx";
+import { rich, t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import { RecoveryCodeDialog } from "./RecoveryCodeDialog.tsx";
 import { TransferStatus } from "./TransferStatus.tsx";
@@ -26,20 +27,21 @@ export function RevokeDialog({ device, account, close }: { device: Device; accou
 
   if (code) return <RecoveryCodeDialog code={code} replaced close={close} />;
   return (
-    <Dialog title="Log out this device?" close={close} footer={
+    <Dialog title={t("Log out this device?")} close={close} footer={
       <>
-        <button className="button plain" data-first onClick={close}>Cancel</button>
-        <button className="button danger" disabled={transfer.busy} onClick={revoke}>Log out</button>
+        <button className="button plain" data-first onClick={close}>{t("Cancel")}</button>
+        <button className="button danger" disabled={transfer.busy} onClick={revoke}>{t("Log out")}</button>
       </>
     }>
-      <p className="lead"><bdi>{deviceTitle(device)}</bdi> will be logged out immediately. You will need to log in again to use it.</p>
+      <p className="lead">{rich("{device} will be logged out immediately. You will need to log in again to use it.", { device: <bdi>{deviceTitle(device)}</bdi> })}</p>
       {account?.state === "linked" && (
         <p className="lead">
-          If it is linked, your account key is replaced, and your contacts are notified that your safety number changed.
-          {account.backup && " You will also get a new recovery code."} To avoid that, log out on the device itself.
+          {account.backup
+            ? t("If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. You will also get a new recovery code. To avoid that, log out on the device itself.")
+            : t("If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. To avoid that, log out on the device itself.")}
         </p>
       )}
-      <TransferStatus transfer={transfer} idle="Logging the device out…" />
+      <TransferStatus transfer={transfer} idle={t("Logging the device out…")} />
     </Dialog>
   );
 }

@@ -3,6 +3,7 @@ import type { Conversation, Failure, UserId } from "@parleychat/client";
 import { CodeForm } from "./CodeForm.tsx";
 import { untranslated } from "./CodeText.tsx";
 import { Dialog } from "./Dialog.tsx";
+import { rich, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { QrCode } from "./QrCode.tsx";
@@ -10,8 +11,8 @@ import { explain } from "./Toasts.tsx";
 import { UnverifiedNotice } from "./UnverifiedNotice.tsx";
 import { useSafetyNumber } from "./use-encryption.ts";
 
-const changed = "The safety number has just changed. Compare it again.";
-const differs = "The numbers don’t match. Check that it is the number for this conversation. If it is, someone may have replaced a key.";
+const changed = () => t("The safety number has just changed. Compare it again.");
+const differs = () => t("The numbers don’t match. Check that it is the number for this conversation. If it is, someone may have replaced a key.");
 
 /** Shows the safety number with one member, and verifies it by eye, by camera or by pasting. */
 export function SafetyComparison({ conversation: c, user }: { conversation: Conversation; user: UserId }) {
@@ -22,37 +23,37 @@ export function SafetyComparison({ conversation: c, user }: { conversation: Conv
   const name = <b><bdi>{live.name(user)}</bdi></b>;
   if (safety === undefined) return <div className="padded"><span className="spinner" /></div>;
   if (!safety) {
-    return <p className="lead padded">There is no safety number with {name} at the moment. It needs a device of each of you in this conversation.</p>;
+    return <p className="lead padded">{rich("There is no safety number with {name} at the moment. It needs a device of each of you in this conversation.", { name })}</p>;
   }
 
   const { encryption } = live.client;
   const enter = (on: boolean) => { setError(""); setEntering(on); };
   const settle = (work: Promise<void>, mismatch: string) =>
     void work.then(() => enter(false), (e: Failure) => setError(explain(e, { too_late: mismatch })));
-  const toggle = () => settle(safety.verified ? encryption.unverify(c.id, user) : encryption.verify(c.id, user, safety.number), changed);
+  const toggle = () => settle(safety.verified ? encryption.unverify(c.id, user) : encryption.verify(c.id, user, safety.number), changed());
   function compare(text: string) {
-    if (/^(PARLEY-SAFETY-)?\d{60}$/i.test(text.replace(/\s/g, ""))) settle(encryption.verify(c.id, user, text), differs);
-    else setError("This isn’t a safety number, which has 60 digits.");
+    if (/^(PARLEY-SAFETY-)?\d{60}$/i.test(text.replace(/\s/g, ""))) settle(encryption.verify(c.id, user, text), differs());
+    else setError(t("This isn’t a safety number, which has 60 digits."));
   }
   return (
     <>
-      <p className="lead padded">Compare this number with the one that {name} sees. If they match, no one has replaced your keys or theirs.</p>
+      <p className="lead padded">{rich("Compare this number with the one that {name} sees. If they match, no one has replaced your keys or theirs.", { name })}</p>
       <UnverifiedNotice conversation={c} users={[user, live.client.user]} />
-      {safety.qr && <QrCode text={safety.qr} label="QR code of the safety number" />}
-      <ol className="safety-number" role="list" dir="ltr" {...untranslated} aria-label="Safety number" aria-live="polite">
+      {safety.qr && <QrCode text={safety.qr} label={t("QR code of the safety number")} />}
+      <ol className="safety-number" role="list" dir="ltr" {...untranslated} aria-label={t("Safety number")} aria-live="polite">
         {safety.number.split(" ").map((group, i) => (
           <li key={i}><span aria-hidden="true">{group}</span><span className="hidden-text">{[...group].join(" ")}</span></li>
         ))}
       </ol>
-      <button className="option" onClick={() => enter(true)}><Icon name="scan" /><span>Scan or paste their code</span></button>
+      <button className="option" onClick={() => enter(true)}><Icon name="scan" /><span>{t("Scan or paste their code")}</span></button>
       <button className="option" role="switch" aria-checked={safety.verified} onClick={toggle}>
-        <Icon name="verified" /><span>Mark as verified<small>Linking a device doesn’t change the number</small></span><span className="toggle" />
+        <Icon name="verified" /><span>{t("Mark as verified")}<small>{t("Linking a device doesn’t change the number")}</small></span><span className="toggle" />
       </button>
       {!entering && <p className="error-text padded" role="alert">{error}</p>}
       {entering && (
-        <Dialog title="Compare safety numbers" close={() => enter(false)}>
-          <p className="lead">Scan the code on the screen of {name}, or paste the number that they gave you outside this chat.</p>
-          <CodeForm label="Their safety number" action="Compare" scannable submit={compare}><p className="error-text" role="alert">{error}</p></CodeForm>
+        <Dialog title={t("Compare safety numbers")} close={() => enter(false)}>
+          <p className="lead">{rich("Scan the code on the screen of {name}, or paste the number that they gave you outside this chat.", { name })}</p>
+          <CodeForm label={t("Their safety number")} action={t("Compare")} scannable submit={compare}><p className="error-text" role="alert">{error}</p></CodeForm>
         </Dialog>
       )}
     </>

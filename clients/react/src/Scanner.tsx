@@ -1,5 +1,6 @@
 import { useEffect, useRef, useState } from "react";
 import { hasCamera, scan } from "./camera.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 
 /** Offers to read a QR code, if the device has a camera. */
@@ -20,7 +21,7 @@ export function Scanner({ found }: { found: (text: string) => void }) {
       found(text);
     }, (e: Error) => {
       setScanning(false);
-      setError(`${e.name === "NotAllowedError" ? "Parley isn’t allowed to use the camera" : "The camera couldn’t be used"}. Paste the code instead.`);
+      setError(e.name === "NotAllowedError" ? t("Parley isn’t allowed to use the camera. Paste the code instead.") : t("The camera couldn’t be used. Paste the code instead."));
     });
     return () => stop.abort();
   }, [scanning]);
@@ -28,9 +29,9 @@ export function Scanner({ found }: { found: (text: string) => void }) {
   return (
     <>
       <button className="button plain" type="button" onClick={() => setScanning(!scanning)}>
-        <Icon name="scan" />{scanning ? "Stop scanning" : "Scan QR code"}
+        <Icon name="scan" />{scanning ? t("Stop scanning") : t("Scan QR code")}
       </button>
-      {scanning && <video ref={video} className="camera" aria-label="Camera" autoPlay muted playsInline />}
+      {scanning && <video ref={video} className="camera" aria-label={t("Camera")} autoPlay muted playsInline />}
       <p className="error-text" role="alert">{error}</p>
     </>
   );

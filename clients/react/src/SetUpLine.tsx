@@ -1,16 +1,17 @@
 import { useState } from "react";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { SetUpDialog, UnfinishedDialog } from "./on-demand.tsx";
 import type { Task } from "./unfinished.ts";
 import { useAccount } from "./use-account.ts";
 
-const reminders: Record<Task["kind"], string> = {
-  receive: "Finish linking this browser",
-  send: "Finish linking your new device",
-  restore: "Finish restoring your backup",
-  backup: "Your recovery code isn’t confirmed",
-};
+const reminders = (): Record<Task["kind"], string> => ({
+  receive: t("Finish linking this browser"),
+  send: t("Finish linking your new device"),
+  restore: t("Finish restoring your backup"),
+  backup: t("Your recovery code isn’t confirmed"),
+});
 
 /** Offers, above the conversations, to continue an interrupted transfer or to set up a browser that is not linked. */
 export function SetUpLine() {
@@ -25,9 +26,9 @@ export function SetUpLine() {
         <div className="set-up-line">
           <button aria-haspopup="dialog" onClick={() => setOpen(task ?? "set up")}>
             <Icon name="key" />
-            <span>{task ? reminders[task.kind] : <>Set up this browser<small>Get your encrypted history</small></>}</span>
+            <span>{task ? reminders()[task.kind] : <>{t("Set up this browser")}<small>{t("Get your encrypted history")}</small></>}</span>
           </button>
-          {task && <button className="icon-button" aria-label="Dismiss" onClick={() => live.unfinished.end()}><Icon name="close" /></button>}
+          {task && <button className="icon-button" aria-label={t("Dismiss")} onClick={() => live.unfinished.end()}><Icon name="close" /></button>}
         </div>
       )}
       {open === "set up" ? <SetUpDialog close={close} /> : open && <UnfinishedDialog task={open} close={close} />}

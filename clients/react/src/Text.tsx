@@ -1,5 +1,6 @@
 import { useContext, useState, type ReactNode } from "react";
 import { highlighted, Matches } from "./highlight.tsx";
+import { t } from "./i18n.ts";
 import { linked } from "./links.ts";
 import type { Person } from "./live.ts";
 import { marked } from "./mentions.ts";
@@ -23,7 +24,7 @@ export function Text({ text, mentions = [], unfolded = false, children }: Props)
     <p className="body" dir="auto">
       {linked(folded ? cut(text) : text).map((p, i) =>
         typeof p === "string" ? withMentions(p, mentions, matches) : <a key={i} href={p.href} target="_blank" rel="noopener noreferrer nofollow">{highlighted(p.text, matches)}</a>)}
-      {folded && <>… <button className="more" onClick={() => setWhole(true)}>Read more</button></>}
+      {folded && <>… <button className="more" onClick={() => setWhole(true)}>{t("Read more")}</button></>}
       {children}
     </p>
   );

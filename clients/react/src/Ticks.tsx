@@ -1,8 +1,9 @@
+import { t } from "./i18n.ts";
+
 export type Mark = "queued" | "failed" | "sent" | "delivered" | "read";
 
-const says: Record<Mark, string> = {
-  queued: "waiting to be sent", failed: "not sent", sent: "sent", delivered: "delivered", read: "read",
-};
+export const markText = (mark: Mark): string =>
+  ({ queued: t("waiting to be sent"), failed: t("not sent"), sent: t("sent"), delivered: t("delivered"), read: t("read") })[mark];
 
 /** Ticks say how far one's own message has come. */
 export function Ticks({ mark }: { mark: Mark }) {
@@ -14,7 +15,7 @@ export function Ticks({ mark }: { mark: Mark }) {
         {mark === "sent" && <path d="M4 6.5L7.5 10 14 2" />}
         {(mark === "delivered" || mark === "read") && <path d="M1.5 6.5L5 10l6.5-8M8.3 9.2l.8.800 6.5-8" />}
       </svg>
-      <span className="hidden-text">{says[mark]}</span>
+      <span className="hidden-text">{markText(mark)}</span>
     </>
   );
 }

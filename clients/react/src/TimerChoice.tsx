@@ -2,6 +2,7 @@ import { useState } from "react";
 import type { Conversation } from "@parleychat/client";
 import { Dialog } from "./Dialog.tsx";
 import { spanText } from "./format.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { attempt } from "./Toasts.tsx";
@@ -17,14 +18,14 @@ export function TimerChoice({ conversation: c }: { conversation: Conversation })
   return (
     <>
       <button className="option" onClick={() => ask(true)}>
-        <Icon name="timer" /><span>Disappearing messages<small>{c.timer ? `after ${spanText(c.timer)}` : "off"}</small></span>
+        <Icon name="timer" /><span>{t("Disappearing messages")}<small>{c.timer ? t("after {span}", { span: spanText(c.timer) }) : t("off")}</small></span>
       </button>
       {asking && (
-        <Dialog title="Disappearing messages" close={() => ask(false)}>
+        <Dialog title={t("Disappearing messages")} close={() => ask(false)}>
           <fieldset className="choices">
-            <legend>New messages will disappear for everyone after the selected time.</legend>
+            <legend>{t("New messages will disappear for everyone after the selected time.")}</legend>
             {choices.map((s) => (
-              <label key={s}><input type="radio" name="timer" checked={s === c.timer} data-first={s === c.timer || undefined} onClick={() => set(s)} />{s ? `After ${spanText(s)}` : "Off"}</label>
+              <label key={s}><input type="radio" name="timer" checked={s === c.timer} data-first={s === c.timer || undefined} onClick={() => set(s)} />{s ? t("After {span}", { span: spanText(s) }) : t("Off")}</label>
             ))}
           </fieldset>
         </Dialog>

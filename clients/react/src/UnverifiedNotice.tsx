@@ -1,5 +1,5 @@
 import type { Conversation, UserId } from "@parleychat/client";
-import { listed } from "./format.ts";
+import { formatList, rich, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { useEncryptionStatus } from "./use-encryption.ts";
@@ -12,14 +12,14 @@ export function UnverifiedNotice({ conversation, users }: { conversation: Conver
   const devices = useEncryptionStatus(conversation)?.unverified?.filter((d) => !users || users.includes(d.user)) ?? [];
   if (devices.length === 0) return null;
   const owners = [...new Set(devices.map((d) => d.user))];
-  const name = (user: UserId) => (user === live.client.user ? "you" : user ? live.name(user) : "someone who is not a member");
+  const name = (user: UserId) => (user === live.client.user ? t("you") : user ? live.name(user) : t("someone who is not a member"));
+  const names = <bdi>{owners.length > namedMost ? t("{count} member|{count} members", { count: owners.length }) : formatList(owners.map(name))}</bdi>;
   return (
     <p className="unverified">
       <Icon name="alert" />
       <span>
-        {devices.length === 1 ? "An unverified device" : `${devices.length} unverified devices`} can read new messages,
-        logged in as <bdi>{owners.length > namedMost ? `${owners.length} members` : listed(owners.map(name))}</bdi>.
-        A device is verified once its owner links it.
+        {rich("An unverified device can read new messages, logged in as {names}.|{count} unverified devices can read new messages, logged in as {names}.", { count: devices.length, names })}
+        {" "}{t("A device is verified once its owner links it.")}
       </span>
     </p>
   );

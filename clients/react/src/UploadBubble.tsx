@@ -1,5 +1,6 @@
 import { DraftBubble } from "./DraftBubble.tsx";
 import { sizeOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive, type Live } from "./live.ts";
 import type { Timeline } from "./timeline.ts";
@@ -22,9 +23,9 @@ export function UploadBubble({ upload: u, timeline, live }: { upload: Upload; ti
         )}
       {u.error && (
         <div className="failed-line" role="alert">
-          <span>Not sent. {explain(u.error)}</span>
-          <button className="button plain small" onClick={() => live.uploads.again(u)}>Resend</button>
-          <button className="button danger small" onClick={() => live.uploads.discard(u)}>Discard</button>
+          <span>{t("Not sent.")} {explain(u.error)}</span>
+          <button className="button plain small" onClick={() => live.uploads.again(u)}>{t("Resend")}</button>
+          <button className="button danger small" onClick={() => live.uploads.discard(u)}>{t("Discard")}</button>
         </div>
       )}
     </>
@@ -32,19 +33,19 @@ export function UploadBubble({ upload: u, timeline, live }: { upload: Upload; ti
 }
 
 function Files({ upload: u, live }: { upload: Upload; live: Live }) {
-  const name = u.files.length === 1 ? u.files[0]!.about.name : `${u.files.length} files`;
+  const name = u.files.length === 1 ? u.files[0]!.about.name : t("{count} file|{count} files", { count: u.files.length });
   const { status } = live.client.connection;
-  const state = status === "offline" || status === "connecting" ? "Waiting for connection"
-    : u.failures > 0 && u.sent === 0 ? "Upload failed. Retrying…" : `${sizeOf(u.sent) || "0 kB"} of ${sizeOf(u.size)}`;
+  const state = status === "offline" || status === "connecting" ? t("Waiting for connection")
+    : u.failures > 0 && u.sent === 0 ? t("Upload failed. Retrying…") : t("{sent} of {total}", { sent: sizeOf(u.sent) || t("{size} kB", { size: 0 }), total: sizeOf(u.size) });
   return (
     <div className="message own first last">
       <div className="bubble upload">
         {u.picture ? <img src={u.picture} alt={name} /> : <bdi className="one-line">{name}</bdi>}
         {!u.error && (
           <div className="progress">
-            <progress max={u.size || 1} value={u.sent} aria-label={`Sending ${name}`} />
+            <progress max={u.size || 1} value={u.sent} aria-label={t("Sending {name}", { name })} />
             <small>{state}</small>
-            <button className="icon-button" aria-label="Cancel upload" onClick={() => live.uploads.discard(u)}><Icon name="close" /></button>
+            <button className="icon-button" aria-label={t("Cancel upload")} onClick={() => live.uploads.discard(u)}><Icon name="close" /></button>
           </div>
         )}
       </div>

@@ -1,8 +1,9 @@
 import type { Conversation, UserId } from "@parleychat/client";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useSafetyNumber } from "./use-encryption.ts";
 
 /** Marks a member whose current safety number the user has verified. */
 export function Verified({ conversation, user }: { conversation: Conversation; user: UserId }) {
-  return useSafetyNumber(conversation, user)?.verified ? <span className="verified"><Icon name="verified" />Verified</span> : null;
+  return useSafetyNumber(conversation, user)?.verified ? <span className="verified"><Icon name="verified" />{t("Verified")}</span> : null;
 }

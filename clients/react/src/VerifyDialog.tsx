@@ -3,6 +3,7 @@ import type { Conversation, UserId } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { DevicesDialog } from "./DevicesDialog.tsx";
 import { Dialog } from "./Dialog.tsx";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "./live.ts";
 import { membersOf } from "./people.ts";
@@ -25,16 +26,16 @@ export function VerifyDialog({ conversation: c, user, close }: Props) {
   const own = user === live.client.user;
   const other = c.peer?.user ?? (own ? undefined : user);
   return (
-    <Dialog title={other === undefined ? "Safety numbers" : "Safety number"} close={close} flush>
+    <Dialog title={other === undefined ? t("Safety numbers") : t("Safety number")} close={close} flush>
       {own && (
         <>
-          <p className="lead padded">Your devices or your account key changed, and with them your safety numbers. Link a device that is yours, and log out any that you don’t recognize.</p>
-          <button className="option accent" onClick={() => showDevices(true)}><Icon name="devices" /><span>Review your devices</span></button>
+          <p className="lead padded">{t("Your devices or your account key changed, and with them your safety numbers. Link a device that is yours, and log out any that you don’t recognize.")}</p>
+          <button className="option accent" onClick={() => showDevices(true)}><Icon name="devices" /><span>{t("Review your devices")}</span></button>
         </>
       )}
       {other !== undefined ? <SafetyComparison key={other} conversation={c} user={other} /> : (
         <>
-          <p className="lead padded">You have one safety number with each member. Choose a member to compare it.</p>
+          <p className="lead padded">{t("You have one safety number with each member. Choose a member to compare it.")}</p>
           <UnverifiedNotice conversation={c} />
           <ul>
             {membersOf(c, live).map((p) => (

@@ -3,6 +3,7 @@ import type { Item, MediaId, Message } from "@parleychat/client";
 import { attachedOf, thumbnailOf, type AttachedFile } from "./attached.ts";
 import { Download } from "./Download.tsx";
 import { exactTime } from "./format.ts";
+import { mirror, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live } from "./live.ts";
 import { useFile } from "./usefile.ts";
@@ -39,13 +40,13 @@ export function Viewer({ message, media, items, live, close }: Props) {
   const { caption } = attachedOf(now?.message ?? message);
   return (
     <dialog
-      ref={box} className="viewer" aria-label="Photos and videos"
+      ref={box} className="viewer" aria-label={t("Photos and videos")}
       onCancel={(e) => { e.preventDefault(); close(); }}
-      onKeyDown={(e) => { if (e.key === "ArrowLeft") go(-1); if (e.key === "ArrowRight") go(1); }}
+      onKeyDown={(e) => { if (e.key === "ArrowLeft") go(mirror(-1)); if (e.key === "ArrowRight") go(mirror(1)); }}
     >
       {now && <Large key={now.media} {...now} live={live} close={close} />}
-      {at > 0 && <button className="icon-button viewer-step before" aria-label="Previous" onClick={() => go(-1)}><Icon name="back" /></button>}
-      {at < all.length - 1 && <button className="icon-button viewer-step after" aria-label="Next" onClick={() => go(1)}><Icon name="next" /></button>}
+      {at > 0 && <button className="icon-button viewer-step before" aria-label={t("Previous")} onClick={() => go(-1)}><Icon name="back" /></button>}
+      {at < all.length - 1 && <button className="icon-button viewer-step after" aria-label={t("Next")} onClick={() => go(1)}><Icon name="next" /></button>}
       {caption && <p className="viewer-caption" dir="auto">{caption}</p>}
     </dialog>
   );
@@ -65,14 +66,14 @@ function Large({ message: m, media, file, live, close }: Seen & { live: Live; cl
     <>
       <header>
         <span className="viewer-who"><bdi className="one-line">{live.name(m.from)}</bdi><small>{exactTime(m.at.getTime())}</small></span>
-        {src.url && <Download live={live} id={m.conversation} media={media} url={src.url} name={file.name || "file"} label="Download" />}
-        <button className="icon-button" aria-label="Close" onClick={close}><Icon name="close" /></button>
+        {src.url && <Download live={live} id={m.conversation} media={media} url={src.url} name={file.name || "file"} label={t("Download")} />}
+        <button className="icon-button" aria-label={t("Close")} onClick={close}><Icon name="close" /></button>
       </header>
       <div className="viewer-place" onClick={(e) => { if (e.target === e.currentTarget) close(); }}>
         {file.kind === "video"
           ? src.url && <video src={src.url} controls autoPlay onError={src.failed} />
-          : <img src={src.url || thumbnailOf(file)} alt={attachedOf(m).caption || "Photo"} width={file.width || undefined} height={file.height || undefined} onError={src.url ? src.failed : undefined} />}
-        {src.missing && <p>Couldn’t load this file.</p>}
+          : <img src={src.url || thumbnailOf(file)} alt={attachedOf(m).caption || t("Photo")} width={file.width || undefined} height={file.height || undefined} onError={src.url ? src.failed : undefined} />}
+        {src.missing && <p>{t("Couldn’t load this file.")}</p>}
       </div>
     </>
   );

@@ -2,18 +2,19 @@ import { useEffect, useRef, useState } from "react";
 import type { ConversationId } from "@parleychat/client";
 import { Dialog } from "./Dialog.tsx";
 import { durationOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
 import type { Prepared } from "./prepare.ts";
 import { record } from "./recorder.ts";
 import { attempt } from "./Toasts.tsx";
 import { VoiceNote, Waveform } from "./VoiceNote.tsx";
 
-const errors: Record<string, string> = {
-  NotAllowedError: "Allow this page to use the microphone in your browser’s settings, then try again.",
-  NotFoundError: "No microphone was found.",
-  NotReadableError: "The microphone is in use by another app.",
-  RangeError: "The recording was too short.",
-};
+const errors = (): Record<string, string> => ({
+  NotAllowedError: t("Allow this page to use the microphone in your browser’s settings, then try again."),
+  NotFoundError: t("No microphone was found."),
+  NotReadableError: t("The microphone is in use by another app."),
+  RangeError: t("The recording was too short."),
+});
 
 /** VoiceDialog records a voice message. The user can send it at once, or stop and listen first. */
 export function VoiceDialog({ conversation: id, close, sent }: { conversation: ConversationId; close: () => void; sent: () => void }) {
@@ -38,7 +39,7 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
     record(stopping.signal, (seconds, levels) => setProgress({ seconds, levels })).then((file) => {
       if (sendWhenStopped.current) void send(file);
       setNote({ file, url: URL.createObjectURL(file.blob) });
-    }, (e: Error) => closed || setError(errors[e.name] ?? (isSecureContext ? "This browser can’t record audio." : "Recording needs an HTTPS connection.")));
+    }, (e: Error) => closed || setError(errors()[e.name] ?? (isSecureContext ? t("This browser can’t record audio.") : t("Recording needs an HTTPS connection."))));
     return () => { closed = true; stopping.abort(); };
   }, []);
   useEffect(() => () => { if (note) URL.revokeObjectURL(note.url); }, [note]);
@@ -51,16 +52,16 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
     else stop.current!.abort();
   };
   return (
-    <Dialog title="Voice message" close={recording ? () => stop.current!.abort() : close} footer={
+    <Dialog title={t("Voice message")} close={recording ? () => stop.current!.abort() : close} footer={
       <>
-        <button className="button plain" onClick={close}>Discard</button>
-        {recording && <button className="button plain" onClick={() => stop.current!.abort()}>Stop</button>}
-        <button className="button primary" disabled={!progress || !!error} onClick={submit}>Send</button>
+        <button className="button plain" onClick={close}>{t("Discard")}</button>
+        {recording && <button className="button plain" onClick={() => stop.current!.abort()}>{t("Stop")}</button>}
+        <button className="button primary" disabled={!progress || !!error} onClick={submit}>{t("Send")}</button>
       </>
     }>
       {note && <VoiceNote file={note.file.about} url={note.url} />}
       {recording && <div className="voice recording"><Waveform levels={progress.levels} played={1} /><small role="timer">{durationOf(progress.seconds)}</small></div>}
-      {!progress && !error && <p className="lead">Waiting for the microphone…</p>}
+      {!progress && !error && <p className="lead">{t("Waiting for the microphone…")}</p>}
       <p className="error-text" role="alert">{error}</p>
     </Dialog>
   );

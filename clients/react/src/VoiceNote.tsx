@@ -1,6 +1,7 @@
 import { useRef, useState } from "react";
 import type { AttachedFile } from "./attached.ts";
 import { durationOf } from "./format.ts";
+import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 
 /** VoiceNote plays a recording. It uses the stored duration, which recorded files often lack. */
@@ -15,12 +16,12 @@ export function VoiceNote({ file: { waveform = [], duration = 0 }, url, failed }
   };
   return (
     <div className="voice">
-      <button className="file-icon" aria-label={playing ? "Pause voice message" : "Play voice message"} disabled={!url} onClick={toggle}>
+      <button className="file-icon" aria-label={playing ? t("Pause voice message") : t("Play voice message")} disabled={!url} onClick={toggle}>
         <Icon name={playing ? "pause" : "play"} />
       </button>
       <span className="seek">
         <Waveform levels={waveform} played={at / duration} />
-        <input type="range" aria-label="Position" aria-valuetext={durationOf(at)} max={duration} step="any" value={at} onChange={(e) => seek(e.currentTarget.valueAsNumber)} />
+        <input type="range" aria-label={t("Position")} aria-valuetext={durationOf(at)} max={duration} step="any" value={at} onChange={(e) => seek(e.currentTarget.valueAsNumber)} />
       </span>
       <small>{durationOf(at || duration)}</small>
       <audio

@@ -1,11 +1,12 @@
 import type { MouseEvent, PointerEvent } from "react";
+import { mirror } from "./i18n.ts";
 import type { Place } from "./Menu.tsx";
 
 const long = 450; // milliseconds that a finger rests
 const near = 10; // pixels that it may move meanwhile
 const far = 56; // pixels that it moves to the side to have swiped
 
-/** Fingers tell of one that rests, and of one that swipes to the right. Not every phone has
+/** Fingers tell of one that rests, and of one that swipes in reading direction. Not every phone has
  * an event for that. What is swiped follows the finger. */
 export class Fingers {
   private timer = 0;
@@ -20,7 +21,7 @@ export class Fingers {
     clearTimeout(this.timer);
     if (this.pulled) {
       this.pulled.style.transform = "";
-      if (e?.type === "pointerup" && e.clientX - this.from.x >= far) this.swiped?.(this.pulled);
+      if (e?.type === "pointerup" && mirror(e.clientX - this.from.x) >= far) this.swiped?.(this.pulled);
     }
     this.on = this.pulled = null;
   };
@@ -36,13 +37,13 @@ export class Fingers {
       this.timer = window.setTimeout(() => { this.done = true; this.on = null; this.pressed(on, this.from); }, long);
     },
     onPointerMove: (e: PointerEvent): void => {
-      const [x, y] = [e.clientX - this.from.x, e.clientY - this.from.y];
+      const [x, y] = [mirror(e.clientX - this.from.x), e.clientY - this.from.y];
       if (!this.on || (Math.hypot(x, y) <= near && !this.pulled)) return;
       clearTimeout(this.timer);
       if (!this.pulled && this.swiped && x > Math.abs(y)) this.pulled = this.on.closest(".message");
       if (!this.pulled) return void (this.on = null);
       this.done = true;
-      this.pulled.style.transform = `translateX(${Math.max(0, Math.min(x, far + 12))}px)`;
+      this.pulled.style.transform = `translateX(${mirror(Math.max(0, Math.min(x, far + 12)))}px)`;
     },
     onPointerUp: this.end,
     onPointerCancel: this.end,

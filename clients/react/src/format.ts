@@ -1,5 +1,5 @@
 // Times and names, as people read them.
-import { perLocale } from "./i18n.ts";
+import { formatNumber, perLocale, t } from "./i18n.ts";
 
 const dates = (options: Intl.DateTimeFormatOptions) => perLocale((locale) => new Intl.DateTimeFormat(locale, options));
 const clock = dates({ hour: "2-digit", minute: "2-digit" });
@@ -21,21 +21,23 @@ export const exactTime = (ms: number): string => exact().format(ms);
 /** dayTitle is what stands between the messages of two days. */
 export function dayTitle(ms: number, now = Date.now()): string {
   const ago = dayOf(now) - dayOf(ms);
-  if (ago === 0) return "Today";
-  if (ago === 1) return "Yesterday";
+  if (ago === 0) return t("Today");
+  if (ago === 1) return t("Yesterday");
   if (ago > 1 && ago < 7) return weekday().format(ms);
   return new Date(ms).getFullYear() === new Date(now).getFullYear() ? dayAndMonth().format(ms) : fullDay().format(ms);
 }
 
 /** untilTime says until when something holds. */
-export const untilTime = (ms: number): string => `${dayOf(ms) === dayOf(Date.now()) ? "today" : dayTitle(ms)}, ${clock().format(ms)}`;
+export const untilTime = (ms: number): string => (dayOf(ms) === dayOf(Date.now())
+  ? t("today, {time}", { time: clockTime(ms) })
+  : t("{day}, {time}", { day: dayTitle(ms), time: clockTime(ms) }));
 
 /** listTime is the time at the right of a conversation in the list. */
 export function listTime(ms: number, now = Date.now()): string {
   if (!ms) return "";
   const ago = dayOf(now) - dayOf(ms);
   if (ago <= 0) return clock().format(ms);
-  if (ago === 1) return "Yesterday";
+  if (ago === 1) return t("Yesterday");
   if (ago < 7) return weekday().format(ms);
   return short().format(ms);
 }
@@ -43,12 +45,12 @@ export function listTime(ms: number, now = Date.now()): string {
 /** seenTime says when somebody was last here. */
 export function seenTime(ms: number, now = Date.now()): string {
   const minutes = Math.floor((now - ms) / 60_000);
-  if (minutes < 1) return "last seen just now";
-  if (minutes < 60) return `last seen ${minutes} min ago`;
+  if (minutes < 1) return t("last seen just now");
+  if (minutes < 60) return t("last seen {count} min ago|last seen {count} min ago", { count: minutes });
   const ago = dayOf(now) - dayOf(ms);
-  if (ago <= 0) return `last seen today at ${clock().format(ms)}`;
-  if (ago === 1) return `last seen yesterday at ${clock().format(ms)}`;
-  return `last seen ${short().format(ms)}`;
+  if (ago <= 0) return t("last seen today at {time}", { time: clockTime(ms) });
+  if (ago === 1) return t("last seen yesterday at {time}", { time: clockTime(ms) });
+  return t("last seen {date}", { date: short().format(ms) });
 }
 
 /** initials are up to two letters that stand for a name, whole characters each. */
@@ -75,8 +77,6 @@ export function hueOf(name: string): number {
   return (h ^ (h >>> 13)) >>> 0 & 7;
 }
 
-export { formatList as listed } from "./i18n.ts";
-
 const onlyEmoji = /^[\p{Extended_Pictographic}\p{Emoji_Component}\s]+$/u;
 
 /** fewEmoji says how many emoji a text is made of, if of 1 to 3 and of nothing else; else 0. */
@@ -97,19 +97,23 @@ export const charactersOf = (text: string): number => [...text].length;
 /** sizeOf is the length of a file as people read it. */
 export function sizeOf(bytes: number): string {
   if (!bytes) return "";
-  const unit = bytes < 1_000_000 ? "kB" : bytes < 1_000_000_000 ? "MB" : "GB";
-  const n = bytes / { kB: 1e3, MB: 1e6, GB: 1e9 }[unit];
-  return `${n < 10 ? Math.max(0.1, Math.round(n * 10) / 10) : Math.round(n)} ${unit}`;
+  const round = (n: number) => (n < 10 ? Math.max(0.1, Math.round(n * 10) / 10) : Math.round(n));
+  if (bytes < 1e6) return t("{size} kB", { size: round(bytes / 1e3) });
+  return bytes < 1e9 ? t("{size} MB", { size: round(bytes / 1e6) }) : t("{size} GB", { size: round(bytes / 1e9) });
 }
+
+/** sizeText counts the people in a group or channel. */
+export const sizeText = (kind: string, count: number): string =>
+  (kind === "channel" ? t("{count} follower|{count} followers", { count }) : t("{count} member|{count} members", { count }));
 
 /** durationOf is a time to play, as a clock shows it. */
 export function durationOf(seconds: number): string {
   const s = Math.round(seconds);
-  return `${Math.floor(s / 60)}:${String(s % 60).padStart(2, "0")}`;
+  return `${formatNumber(Math.floor(s / 60))}:${formatNumber(s % 60).padStart(2, formatNumber(0))}`;
 }
 
-/** spanText is a time of hours or days. */
+/** spanText is a time of hours or days, in the form that follows "after". */
 export function spanText(seconds: number): string {
-  const [n, unit] = seconds % 86_400 === 0 ? [seconds / 86_400, "day"] : [Math.round(seconds / 3_600), "hour"];
-  return `${n} ${unit}${n === 1 ? "" : "s"}`;
+  if (seconds % 86_400 === 0) return t("{count} day|{count} days#after", { count: seconds / 86_400 });
+  return t("{count} hour|{count} hours#after", { count: Math.round(seconds / 3_600) });
 }

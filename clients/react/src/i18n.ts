@@ -71,29 +71,42 @@ export function perLocale<T>(make: (locale: string | undefined) => T): () => T {
 
 const numbers = perLocale((locale) => new Intl.NumberFormat(locale));
 const lists = perLocale(() => new Intl.ListFormat(current.lang === "en" ? "en-GB" : current.locale)); // en-GB has no comma before "and"
+const shortLists = perLocale(() => new Intl.ListFormat(current.lang === "en" ? "en" : current.locale, { style: "narrow" }));
 const plurals = perLocale(() => new Intl.PluralRules(current.lang));
 
 export const formatNumber = (n: number): string => numbers().format(n);
 
-/** Joins names as a sentence does: "ann, bob and cem". */
-export const formatList = (names: readonly string[]): string => lists().format(names);
+/** Formats the number on a badge, which has room for three digits. */
+export const formatBadge = (n: number): string => (n > 999 ? `${formatNumber(999)}+` : formatNumber(n));
+
+/** Joins names as a sentence does: "ann, bob and cem". A short list has no "and" in English. */
+export const formatList = (names: readonly string[], short = false): string => (short ? shortLists : lists)().format(names.map(isolate));
+
+/** Converts a horizontal step or distance between "to the right" and "in reading direction". */
+export const mirror = (x: number): number => (current.dir === "rtl" ? -x : x);
+
+const rightToLeftText = /[\u0590-\u08ff\u200f\u202b\u202e\u2067\ufb1d-\ufdff\ufe70-\ufefc]/;
+
+/** Keeps a name from reordering the sentence around it, as `<bdi>` does. Text that is all left-to-right needs no marks. */
+const isolate = (text: string): string => (current.dir === "rtl" || rightToLeftText.test(text) ? `\u2068${text}\u2069` : text);
 
 /** Returns the pieces of a translated text, with the values in place of their names. */
 function pieces<T>(english: string, values: Readonly<Record<string, T>>): (string | T)[] {
   const count = Number(values.count);
   const found = Object.hasOwn(current.texts, english) ? current.texts[english] : undefined;
-  const [one, other = one] = english.split("|") as [string, string?];
+  const [one, other = one] = english.replace(/#\w+$/, "").split("|") as [string, string?];
   const text = typeof found === "object" ? found[plurals().select(count)] ?? found.other : found ?? (count === 1 ? one : other);
   return text.split(/\{(\w+)\}/).map((piece, i) => {
     if (i % 2 === 0) return piece.replaceAll("Parley", () => productName);
     const value = Object.hasOwn(values, piece) ? values[piece]! : `{${piece}}`;
-    return typeof value === "number" ? formatNumber(value) : value;
+    return typeof value === "number" ? formatNumber(value) : typeof value === "string" ? isolate(value) : value;
   });
 }
 
 /**
  * Translates a text: `t("Hello, {name}", { name })`. A plural has both English forms and a
  * `count`: `t("{count} member|{count} members", { count })`. Call it when the text is needed, not at import.
+ * A suffix such as `#noun` is not shown: it separates texts that are the same only in English.
  */
 export const t = (english: string, values: Readonly<Record<string, string | number>> = {}): string => pieces(english, values).join("");
 

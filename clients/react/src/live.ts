@@ -1,7 +1,7 @@
 import { createContext, useContext, useEffect, useState } from "react";
 import type { Client, Conversation, ConversationId, Extras, Message, Presence, Profile, UserId } from "@parleychat/client";
 import { Files } from "./files.ts";
-import { useLanguage } from "./i18n.ts";
+import { t, useLanguage } from "./i18n.ts";
 import { kept } from "./kept.ts";
 import { Unfinished } from "./unfinished.ts";
 import type { UploadStore } from "./upload-store.ts";
@@ -77,9 +77,9 @@ export class Live {
       on("presence", (e) => { this.presences.set(e.presence.user, e.presence); this.changed("presence"); }),
       on("profile", (e) => this.learn(e.profile)),
       on("typing", (e) => this.typed(e.id, e.user, e.active)),
-      on("restored", () => this.tell({ id: "restored", tone: "calm", text: "The server was restored from a backup, or lost power. Some recent messages may be missing. Any that you sent are marked as not sent." })),
+      on("restored", () => this.tell({ id: "restored", tone: "calm", text: t("The server was restored from a backup, or lost power. Some recent messages may be missing. Any that you sent are marked as not sent.") })),
       on("encryption", () => this.putAway("unavailable")), // it works again
-      on("trouble", (e) => this.tell(troubles[e.error.code] ?? { id: e.error.code, tone: "danger", text: `Something went wrong: ${e.error.message}` })),
+      on("trouble", (e) => this.tell(troubles()[e.error.code] ?? { id: e.error.code, tone: "danger", text: t("Something went wrong: {reason}", { reason: e.error.message }) })),
     );
     const draw = () => this.draw(); // a page that was hidden meanwhile gets no frame
     globalThis.document?.addEventListener("visibilitychange", draw);
@@ -138,7 +138,7 @@ export class Live {
       this.wanted.add(user);
       if (this.wanted.size === 1) setTimeout(() => this.ask(), 20);
     }
-    return { user, name: user || erasedName, picture: "" };
+    return { user, name: user || erasedName(), picture: "" };
   }
 
   private async ask(): Promise<void> {
@@ -159,7 +159,7 @@ export class Live {
   }
 
   name(user: UserId): string {
-    return user === this.client.user ? "You" : this.person(user).name;
+    return user === this.client.user ? t("You") : this.person(user).name;
   }
 
   /** face is what a conversation is shown as: its title, or the other one. */
@@ -168,10 +168,10 @@ export class Live {
       this.named.add(c);
       for (const m of c.members) this.learn(m);
     }
-    if (c.kind !== "direct") return { id: c.id, name: c.title || (c.kind === "group" ? "Group" : "Channel"), picture: c.picture, group: true };
+    if (c.kind !== "direct") return { id: c.id, name: c.title || (c.kind === "group" ? t("Group") : t("Channel")), picture: c.picture, group: true };
     const user = c.peer?.user ?? "";
     const known = this.people.get(user);
-    return { id: user, name: known?.name || c.peer?.name || user || erasedName, picture: known?.picture ?? c.peer?.picture ?? "", group: false };
+    return { id: user, name: known?.name || c.peer?.name || user || erasedName(), picture: known?.picture ?? c.peer?.picture ?? "", group: false };
   }
 
   presence(user: UserId): Presence | undefined {
@@ -299,13 +299,13 @@ export class Live {
 }
 
 const watchedMax = 8; // the SDK's limit
-const erasedName = "Deleted user";
+const erasedName = () => t("Deleted user");
 
-const troubles: Record<string, News> = {
-  store_full: { id: "store_full", tone: "danger", text: "Browser storage is full. Your message was not sent. Free up some space and try again." },
-  unavailable: { id: "unavailable", tone: "danger", text: "Encryption couldn’t start, so encrypted conversations are paused. Check your connection and reload the page." },
-  store_broken: { id: "store_broken", tone: "calm", text: "Browser storage was cleared. Reloading your conversations from the server." },
-};
+const troubles = (): Record<string, News> => ({
+  store_full: { id: "store_full", tone: "danger", text: t("Browser storage is full. Your message was not sent. Free up some space and try again.") },
+  unavailable: { id: "unavailable", tone: "danger", text: t("Encryption couldn’t start, so encrypted conversations are paused. Check your connection and reload the page.") },
+  store_broken: { id: "store_broken", tone: "calm", text: t("Browser storage was cleared. Reloading your conversations from the server.") },
+});
 
 /** The value is null while a provider opens its client, and undefined without a provider. */
 export const LiveContext = createContext<Live | null | undefined>(undefined);

@@ -1,8 +1,9 @@
 import type { Conversation } from "@parleychat/client";
+import { t } from "./i18n.ts";
 
-export const muteTimes = { hours: "For 8 hours", week: "For 1 week", always: "Always" } as const;
+export const muteTimes = () => ({ hours: t("For 8 hours"), week: t("For 1 week"), always: t("Always") });
 
-export type MuteTime = keyof typeof muteTimes;
+export type MuteTime = keyof ReturnType<typeof muteTimes>;
 
 const forEver = new Date(Date.UTC(9999, 0, 1));
 

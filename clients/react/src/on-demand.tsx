@@ -1,5 +1,6 @@
 // The dialogs that few visits need, which are fetched when the first one opens.
 import { useEffect, useState, type ComponentProps, type FunctionComponent, ReactNode } from "react";
+import { t } from "./i18n.ts";
 import type * as Dialogs from "./lazy-dialogs.ts";
 import { toast } from "./Toasts.tsx";
 
@@ -18,7 +19,7 @@ function onDemand<Name extends keyof typeof Dialogs>(name: Name): LazyDialog<Nam
         loaded = module;
         setDialogs(module);
       }, () => {
-        toast("This screen couldn’t be loaded. Check your connection and reload the page.");
+        toast(t("This screen couldn’t be loaded. Check your connection and reload the page."));
         props.close();
       });
     }, []);
