@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { Dialog } from "@parleychat/react/src/Dialog.tsx";
-import { listed } from "@parleychat/react/src/format.ts";
+import { formatList, rich, t } from "@parleychat/react/src/i18n.ts";
 import { useLive, type Live } from "./live.ts";
 import { BackupDialog } from "@parleychat/react/src/on-demand.tsx";
 import { TransferStatus } from "@parleychat/react/src/TransferStatus.tsx";
@@ -15,7 +15,7 @@ export function LogoutDialog({ close, logOut }: { close: () => void; logOut: (fo
   const [backingUp, setBackingUp] = useState(false);
   const encrypted = live.client.conversations().some((c) => c.encrypted);
   const offline = live.client.connection.status !== "online";
-  const unsent = unsentText(live);
+  const unsent = unsentOf(live);
   // The SDK waits for its outbox, but uploads have not reached that yet.
   const force = offline || !!transfer.error || live.uploads.count > 0;
   const leave = (forced: boolean) => transfer.run(async (options) => {
@@ -24,44 +24,50 @@ export function LogoutDialog({ close, logOut }: { close: () => void; logOut: (fo
     await logOut(forced);
   });
   return (
-    <Dialog title="Log out?" close={close} footer={
+    <Dialog title={t("Log out?")} close={close} footer={
       <>
-        <button class="button plain" data-first onClick={close}>Cancel</button>
-        {transfer.error && !offline && live.uploads.count === 0 && <button class="button plain" onClick={() => leave(false)}>Try again</button>}
-        <button class="button danger" disabled={transfer.busy} onClick={() => leave(force)}>{force ? "Log out anyway" : "Log out"}</button>
+        <button class="button plain" data-first onClick={close}>{t("Cancel")}</button>
+        {transfer.error && !offline && live.uploads.count === 0 && <button class="button plain" onClick={() => leave(false)}>{t("Try again")}</button>}
+        <button class="button danger" disabled={transfer.busy} onClick={() => leave(force)}>{force ? t("Log out anyway") : t("Log out")}</button>
       </>
     }>
-      <p class="lead">Your conversations will be removed from this browser.{!encrypted && " They will be available when you log in again."}</p>
-      {unsent && <p class="lead"><b>{unsent}</b> {force ? "will be lost if you log out now." : "will be sent first, if possible."}</p>}
+      <p class="lead">{t("Your conversations will be removed from this browser.")}{!encrypted && ` ${t("They will be available when you log in again.")}`}</p>
+      {unsent && (
+        <p class="lead">{force
+          ? rich("{messages} will be lost if you log out now.", unsent)
+          : rich("{messages} will be sent first, if possible.", unsent)}</p>
+      )}
       {encrypted && (account?.backup
         ? (
           <p class="lead">
-            {force ? "Encrypted messages since your last backup may be lost." : "Your encrypted messages will be backed up first."} To
-            read them again, you will need your recovery code or a linked device.
+            {force ? t("Encrypted messages since your last backup may be lost.") : t("Your encrypted messages will be backed up first.")}
+            {" "}{t("To read them again, you will need your recovery code or a linked device.")}
           </p>
         )
         : (
           <p class="lead">
-            <b>This browser has no backup.</b> Your encrypted messages will be permanently lost on this device. Unless another device
-            has them, this is the last copy, and logging in again won’t bring them back.
+            <b>{t("This browser has no backup.")}</b> {t("Your encrypted messages will be permanently lost on this device. Unless another device has them, this is the last copy, and logging in again won’t bring them back.")}
           </p>
         ))}
       {encrypted && account?.canLink && !account.backup && !offline && (
-        <button class="button primary" disabled={transfer.busy} onClick={() => setBackingUp(true)}>Back up first</button>
+        <button class="button primary" disabled={transfer.busy} onClick={() => setBackingUp(true)}>{t("Back up first")}</button>
       )}
-      {offline && <p class="lead">There is no connection, so this browser will stay in your list of devices.</p>}
-      <TransferStatus transfer={transfer} idle="Logging out…" />
+      {offline && <p class="lead">{t("There is no connection, so this browser will stay in your list of devices.")}</p>}
+      <TransferStatus transfer={transfer} idle={t("Logging out…")} />
       {backingUp && <BackupDialog close={() => setBackingUp(false)} />}
     </Dialog>
   );
 }
 
-/** Says how many messages are unsent and where, or nothing. */
-function unsentText(live: Live): string {
+/** Says how many messages are unsent and where, if any are. */
+function unsentOf(live: Live) {
   const places = live.client.conversations()
     .map((c) => ({ c, count: live.client.drafts(c.id).filter((d) => d.status !== "sent").length + live.uploads.of(c.id).length }))
     .filter(({ count }) => count > 0);
-  const total = places.reduce((sum, { count }) => sum + count, 0);
-  const where = places.length > 3 ? `in ${places.length} conversations` : `to ${listed(places.map(({ c }) => live.face(c).name))}`;
-  return total === 0 ? "" : `${total} unsent ${total === 1 ? "message" : "messages"} ${where}`;
+  const count = places.reduce((sum, place) => sum + place.count, 0);
+  if (count === 0) return undefined;
+  const text = places.length > 3
+    ? t("{count} unsent message in {places} conversations|{count} unsent messages in {places} conversations", { count, places: places.length })
+    : t("{count} unsent message to {names}|{count} unsent messages to {names}", { count, names: formatList(places.map(({ c }) => live.face(c).name)) });
+  return { count, messages: <b>{text}</b> };
 }

@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { t } from "@parleychat/react/src/i18n.ts";
 import type { Login } from "./login.ts";
 import { Menu, MenuItem } from "@parleychat/react/src/Menu.tsx";
 import type { DialogName } from "./Messenger.tsx";
@@ -10,20 +11,20 @@ export function MainMenu({ show, login }: { show: (dialog: DialogName) => void; 
   const look = theme();
   const next = look === "system" ? "dark" : look === "dark" ? "light" : "system";
   return (
-    <Menu label="Menu">
+    <Menu label={t("Menu")}>
       {(close) => (
         <>
-          <MenuItem icon="people" act={() => { close(); show("group"); }}>New group</MenuItem>
-          <MenuItem icon="channel" act={() => { close(); show("channel"); }}>New channel</MenuItem>
+          <MenuItem icon="people" act={() => { close(); show("group"); }}>{t("New group")}</MenuItem>
+          <MenuItem icon="channel" act={() => { close(); show("channel"); }}>{t("New channel")}</MenuItem>
           <hr />
-          <MenuItem icon="person" act={() => { close(); show("profile"); }}>Your profile</MenuItem>
-          <MenuItem icon="devices" act={() => { close(); show("devices"); }}>Your devices</MenuItem>
-          <MenuItem icon="key" act={() => { close(); show("backup"); }}>Encrypted backup</MenuItem>
-          <MenuItem icon="theme" act={() => { setTheme(next); redraw((n) => n + 1); }}>Theme: {look === "system" ? "system" : look}</MenuItem>
-          <MenuItem icon="bell" act={() => { close(); show("notifications"); }}>Notifications</MenuItem>
+          <MenuItem icon="person" act={() => { close(); show("profile"); }}>{t("Your profile")}</MenuItem>
+          <MenuItem icon="devices" act={() => { close(); show("devices"); }}>{t("Your devices")}</MenuItem>
+          <MenuItem icon="key" act={() => { close(); show("backup"); }}>{t("Encrypted backup")}</MenuItem>
+          <MenuItem icon="theme" act={() => { setTheme(next); redraw((n) => n + 1); }}>{{ system: t("Theme: system"), light: t("Theme: light"), dark: t("Theme: dark") }[look]}</MenuItem>
+          <MenuItem icon="bell" act={() => { close(); show("notifications"); }}>{t("Notifications")}</MenuItem>
           <hr />
-          {"demo" in login && <MenuItem icon="person" act={() => { close(); open(`${location.pathname}#as-somebody-else`, "_blank", "noopener"); }}>Switch user in a new tab</MenuItem>}
-          <MenuItem icon="leave" danger act={() => { close(); show("logout"); }}>Log out</MenuItem>
+          {"demo" in login && <MenuItem icon="person" act={() => { close(); open(`${location.pathname}#as-somebody-else`, "_blank", "noopener"); }}>{t("Switch user in a new tab")}</MenuItem>}
+          <MenuItem icon="leave" danger act={() => { close(); show("logout"); }}>{t("Log out")}</MenuItem>
         </>
       )}
     </Menu>

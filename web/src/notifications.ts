@@ -1,5 +1,6 @@
 import type { Client, ConversationId } from "@parleychat/client";
 import { kept } from "@parleychat/react/src/kept.ts";
+import { t } from "@parleychat/react/src/i18n.ts";
 import { workerTray } from "./service-worker.ts";
 import type { NoticeData, WorkerMessage } from "./tray.ts";
 
@@ -54,7 +55,7 @@ export class Notifications {
   /** show replaces the conversation's notification. */
   async show(conversation: ConversationId, seq: number, title: string, line: string): Promise<void> {
     if (!notificationsOn() || this.waiting >= waitingMax) return;
-    const body = previewsOn() ? [...line].slice(0, 200).join("") : "New message";
+    const body = previewsOn() ? [...line].slice(0, 200).join("") : t("New message");
     this.waiting++;
     const tray = await workerTray;
     const handled = await tray?.show({ account: this.account, conversation, seq }, title, body, false).then(() => true, () => false);

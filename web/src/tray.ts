@@ -13,6 +13,8 @@ export interface Owner {
   readonly account: string;
   readonly user: string;
   readonly previews: boolean;
+  /** In the page's language: the worker has no catalog. `many` contains "{count}". An older page stored none. */
+  readonly texts?: { readonly one: string; readonly many: string; readonly generic: string };
 }
 
 /** What the service worker posts to a page. The page answers `account` on the message's port. */
@@ -68,8 +70,8 @@ export class Tray {
   }
 
   /** Shows a notification that reveals nothing. */
-  showGeneric(): Promise<void> {
-    return this.locked(async () => this.display(await this.appName(), { body: "You may have new messages.", tag: "generic" }));
+  showGeneric(body = "You may have new messages."): Promise<void> {
+    return this.locked(async () => this.display(await this.appName(), { body, tag: "generic" }));
   }
 
   /** Shows a silent notification and removes it at once. */

@@ -13,11 +13,12 @@ export async function onPush(data: PushMessageData | null): Promise<void> {
   const owner = await tray.owner().catch(() => undefined);
   if (owner === null) void subscription().then((s) => s?.unsubscribe()).catch(() => undefined); // a sign-out was interrupted
   if (!content || content.user !== owner?.user) {
-    if (content?.type !== "clear") return tray.showGeneric();
+    if (content?.type !== "clear") return tray.showGeneric(owner?.texts?.generic);
   } else {
     const { seq, title, body, unread = 1 } = content;
     const about = { account: owner.account, conversation: content.conversation.replaceAll("-", "").toLowerCase(), seq };
-    const text = (owner.previews && body) || (unread > 1 ? `${unread} new messages` : "New message");
+    const { one, many } = owner.texts ?? { one: "New message", many: "{count} new messages" };
+    const text = (owner.previews && body) || (unread > 1 ? many.replace("{count}", String(unread)) : one);
     const current = content.type === "clear" ? await tray.clear(about) : await tray.show(about, title || await tray.appName(), text, true);
     if (current) await setBadge(content.badge);
     if (current && content.type === "message") return;
