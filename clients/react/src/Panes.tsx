@@ -54,9 +54,17 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
 
   useEffect(() => { if (!hit || scope === "chats") setFound(undefined); }, [open, scope]);
 
-  // A conversation that is gone is closed, once the list is known.
+  // A conversation that is gone is closed, once the list is known. One that a backend has just created is fetched first.
+  const shown = useRef<ConversationId | null>(null);
   const online = live.client.connection.status === "online";
-  useEffect(() => { if (open && !conversation && online) go(null); }, [open, !conversation, online]);
+  useEffect(() => {
+    if (conversation) shown.current = open;
+    if (!open || conversation || !online) return;
+    if (shown.current === open) return go(null);
+    let wanted = !listOnly;
+    live.client.history(open, { limit: 1 }).catch(() => { if (wanted) go(null); });
+    return () => { wanted = false; };
+  }, [open, !conversation, online]);
 
   const close = () => go(null);
   const keys = (e: KeyboardEvent) => {
