@@ -27,7 +27,7 @@ export function bundleWorker(): Plugin {
         root: config.root,
         publicDir: false,
         define: {
-          ASSETS: JSON.stringify(assets), ENCRYPTION: JSON.stringify(lazy.filter((name) => !oidc.includes(name))), OIDC: JSON.stringify(oidc),
+          ASSETS: JSON.stringify(assets), ENCRYPTION: JSON.stringify(lazy), OIDC: JSON.stringify(oidc),
           VERSION: JSON.stringify(digest.digest("hex").slice(0, 16)),
         },
         build: { outDir, target, emptyOutDir: false, reportCompressedSize: false, lib: { entry: "worker/main.ts", formats: ["iife"], name: "worker", fileName: () => "sw.js" } },

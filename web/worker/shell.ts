@@ -5,7 +5,7 @@ declare const self: ServiceWorkerGlobalScope;
  * bundle-worker.ts defines them. */
 declare const ASSETS: readonly string[];
 declare const ENCRYPTION: readonly string[];
-/** The code that renews an OpenID Connect login. */
+/** The code that renews an OpenID Connect login. It is among ENCRYPTION, like all code that is loaded on demand. */
 declare const OIDC: readonly string[];
 declare const VERSION: string;
 
@@ -18,7 +18,7 @@ const logo = /assets\/logo-[0-9a-f]{16}\.\w+/;
 const { scope } = self.registration;
 const prefix = `parley-shell ${scope} `;
 const cacheName = prefix + VERSION;
-const assets = new Set([...ASSETS, ...ENCRYPTION, ...OIDC].map((name) => scope + name));
+const assets = new Set([...ASSETS, ...ENCRYPTION].map((name) => scope + name));
 
 /** Stores this version's files, or fails if the server has another version by now. */
 export async function storeShell(): Promise<void> {
