@@ -65,6 +65,7 @@ func (f *folder) keepCompanion(e *segment.RowEntry, i image) {
 // checkCompanions holds the newest rows of conversations and those of their companions
 // together, and has the model know what stands in companions alone.
 func (f *folder) checkCompanions() {
+	f.checkClosedReports()
 	broken, followers := false, f.listedFollowers()
 	for id, conv := range f.report.Model.Conversations {
 		if f.at[id].broken {

@@ -23,6 +23,7 @@ type Model struct {
 	recorded      uint32                         // the rules version in the catalogue
 	reports       map[parley.TenantID]parley.Seq // how many there are
 	replies       map[parley.PartitionID][]openReply
+	closedEdges   map[parley.TenantID][]parley.Seq // see closeReport.apply
 	taken         map[parley.UserID]bool
 	tombstones    map[parley.ConversationID]tombstone
 	purges        map[parley.PartitionID]map[parley.ConversationID]parley.Seq // the next message of each
@@ -135,6 +136,7 @@ func NewModel() *Model {
 		settings:      make(map[parley.PartitionID]Settings),
 		replies:       make(map[parley.PartitionID][]openReply),
 		taken:         make(map[parley.UserID]bool),
+		closedEdges:   make(map[parley.TenantID][]parley.Seq),
 		reports:       make(map[parley.TenantID]parley.Seq),
 	}
 }

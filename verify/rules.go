@@ -59,6 +59,8 @@ func (f *fields) rulesBody(kind uint8) any {
 		return f.finish()
 	case 57:
 		return f.note()
+	case 86:
+		return f.closeReport()
 	case 58:
 		return f.eraseNotes()
 	case 59:

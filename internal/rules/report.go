@@ -2,7 +2,6 @@ package rules
 
 import (
 	"encoding/binary"
-	"fmt"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -26,7 +25,7 @@ const (
 	reportHeaderSize = 3 * 16
 )
 
-// rowReports is the first and only byte of a row: that of the conversation in which the
+// rowReports is the first byte of a row: that of the conversation in which the
 // reports of a tenant stand. It has no members, so nobody reads it but Reports.
 const rowReports = 'r'
 
@@ -38,10 +37,8 @@ func ReportsOf(t parley.TenantID) parley.ConversationID {
 }
 
 func checkReports(row []byte) error {
-	if len(row) != 1 {
-		return fmt.Errorf("%w: invalid reports row (%d bytes)", engine.ErrCorrupt, len(row))
-	}
-	return nil
+	_, err := DecodeClosedReports(row)
+	return err
 }
 
 // report writes a report down.

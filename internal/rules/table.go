@@ -75,6 +75,8 @@ const (
 	KindSetDeviceList    uint8 = 59 // replaces a user's signed list of devices
 	KindEraseDeviceLists uint8 = 60 // erases the lists of a user who is being erased
 
+	KindCloseReport uint8 = 86 // closes or reopens a report
+
 	KindRetime uint8 = 70 // moves the times of a conversation back after a rewind
 	KindFinish uint8 = 71 // stores the text of a streamed reply
 
@@ -179,6 +181,8 @@ func init() {
 		KindSetDeviceList: {name: "set-device-list", since: Version5, load: loadInternal,
 			apply: (*Machine).setDeviceList, stays: deviceListHeaderSize},
 		KindEraseDeviceLists: {name: "erase-device-lists", since: Version5, load: loadInternal, apply: (*Machine).eraseDeviceLists},
+
+		KindCloseReport: {name: "close-report", since: Version5, load: loadInternal, apply: (*Machine).closeReport},
 
 		KindRetime: {name: "retime", since: Version5, load: loadRow, apply: (*Machine).retime},
 		KindFinish: {name: "finish", since: Version5, load: loadRow | loadTarget, apply: (*Machine).finish, event: finished, stays: TargetSize},
