@@ -36,6 +36,7 @@ var layers = map[string][]string{
 	"internal/access/tokenid":          {},
 	"internal/access/ratelimit":        {},
 	"internal/shed":                    {"wire"},
+	"internal/cluster/overview":        {},
 	"internal/cluster/values":          {},
 	"internal/cluster/shard":           {},
 	"internal/cluster/shard/shardtest": {"internal/cluster/shard", "internal/cluster/values"},
@@ -97,14 +98,14 @@ var layers = map[string][]string{
 	"internal/test/kafkatest":          {"internal/child"},
 	"internal/test/eventbench":         {"internal/child", "internal/test/kafkatest"},
 	"cluster":                          {"internal/leader", "internal/leader/work", "internal/events/hook", "chat", "wire", "media", "internal/leader/streaming"},
-	"rest":                             {"internal/leader/activity", "internal/leader/search", "internal/cluster/clock", "internal/leader/usecase", "internal/cluster/shard", "internal/cluster/merge", "internal/cluster/values", "internal/events", "internal/events/hook", "internal/importer/digest", "chat", "auth", "media", "internal/timing", "internal/access/tokenid", "internal/leader/streaming"},
+	"rest":                             {"internal/cluster/overview", "internal/leader/activity", "internal/leader/search", "internal/cluster/clock", "internal/leader/usecase", "internal/cluster/shard", "internal/cluster/merge", "internal/cluster/values", "internal/events", "internal/events/hook", "internal/importer/digest", "chat", "auth", "media", "internal/timing", "internal/access/tokenid", "internal/leader/streaming"},
 	"gateway":                          {"internal/text/textfile", "internal/access/tokenid", "wire", "internal/prefetch", "internal/shed", "internal/timing"},
 	"link":                             {"internal/requests", "internal/cluster/registry", "wire", "internal/access/tokenid", "internal/cluster/shard"},
 	"internal/cluster/route":           {"internal/requests", "internal/cluster/registry", "link", "wire", "internal/cluster/merge", "internal/cluster/shard"},
 	"internal/cluster/replica":         {"internal/cluster/clock", "engine", "wal", "internal/durable", "internal/cluster/shard"},
 	"internal/cluster/peer":            {"internal/text/textfile", "internal/cluster/clock", "internal/cluster/shard", "internal/cluster/replica", "internal/durable"},
 	"internal/cluster/member":          {"internal/cluster/clock", "internal/cluster/shard", "internal/cluster/peer", "internal/cluster/replica", "engine", "wal", "internal/durable"},
-	"node":                             {"internal/text/textfile", "internal/cluster/clock", "internal/access/revocation", "internal/release", "internal/cluster/registry", "internal/cluster/bus", "internal/cluster/placement", "internal/cluster/route", "internal/cluster/shard", "internal/cluster/member", "internal/cluster/peer", "internal/cluster/replica", "internal/cluster/values", "internal/durable", "wal", "internal/events", "internal/events/hook", "internal/events/kafka", "internal/events/notify", "internal/events/push", "internal/events/webhook", "backup", "tiering/object", "client", "gateway", "link", "cluster", "rest", "presence", "media", "chat", "engine", "auth", "wire", "web", "spans", "internal/timing"},
+	"node":                             {"internal/cluster/overview", "internal/text/textfile", "internal/cluster/clock", "internal/access/revocation", "internal/release", "internal/cluster/registry", "internal/cluster/bus", "internal/cluster/placement", "internal/cluster/route", "internal/cluster/shard", "internal/cluster/member", "internal/cluster/peer", "internal/cluster/replica", "internal/cluster/values", "internal/durable", "wal", "internal/events", "internal/events/hook", "internal/events/kafka", "internal/events/notify", "internal/events/push", "internal/events/webhook", "backup", "tiering/object", "client", "gateway", "link", "cluster", "rest", "presence", "media", "chat", "engine", "auth", "wire", "web", "spans", "internal/timing"},
 	"verify":                           {"internal/pebblecheck", "wal", "tiering/segment"},
 	"demo":                             {"chat", "engine", "client", "client/e2ee", "media"},
 	"cmd/parley":                       {"internal/text/textfile", "internal/cluster/clock", "internal/rules", "internal/release", "presence", "internal/cluster/placement", "internal/cluster/shard", "node", "client/e2ee", "internal/cluster/member", "internal/cluster/peer", "internal/cluster/replica", "internal/events/webhook", "internal/config", "internal/cgroup", "internal/importer", "backup", "client", "bench", "bench/picture", "bench/echo", "bench/fleet", "bench/sockets", "gateway", "demo", "auth", "verify", "engine", "wal", "tiering/segment", "tiering/object"},
@@ -161,9 +162,9 @@ var layers = map[string][]string{
 // thing that is tested. Every test may also import the one file system, to be on
 // a disk in memory.
 var testLayers = map[string][]string{
-	"verify":             {"chat", "engine", "tiering/object", "internal/cluster/replica", "internal/mlswire/mlstest"},          // a folder to judge
-	"chat":               {"tiering/object", "internal/cluster/shard/shardtest", "tiering/segment", "internal/mlswire/mlstest"}, // a place for what is old, to lose it
-	"demo":               {"node", "verify"},                                                                                    // a server to live on, and a judge of the folder
+	"verify":             {"chat", "internal/rules", "engine", "tiering/object", "internal/cluster/replica", "internal/mlswire/mlstest"}, // a folder to judge
+	"chat":               {"tiering/object", "internal/cluster/shard/shardtest", "tiering/segment", "internal/mlswire/mlstest"},          // a place for what is old, to lose it
+	"demo":               {"node", "verify"},                                                                                             // a server to live on, and a judge of the folder
 	"examples/assistant": {"node"},
 	"node":               {"verify", "internal/access/tokenid", "internal/child", "internal/redistest", "internal/s3test", "internal/events/push/pushtest", "internal/test/kafkatest", "internal/test/compat", "tiering/segment", "internal/mlswire", "internal/mlswire/mlstest"}, // a cluster to lose, and a place for files
 	"bench":              {"internal/s3test"},                                                                                                                                                                                                                                     // a server for what is old

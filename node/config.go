@@ -63,6 +63,9 @@ type Config struct {
 	// DevOnProductionData allows Dev on a data directory that was served without it.
 	DevOnProductionData bool
 
+	// Console serves the admin console at /console/. With Dev, it needs no API key.
+	Console bool
+
 	// DevUsers are the users that the page offers for a login, with Dev. Default
 	// ann, bob, cem and dora.
 	DevUsers []string

@@ -260,7 +260,7 @@ func (r *Replica) routes(gateway http.Handler) http.Handler {
 	mux.Handle("/v1/", gateway)
 	mux.Handle("GET /healthz", health(http.StatusOK))
 	mux.Handle("GET /readyz", health(http.StatusServiceUnavailable))
-	mux.Handle("/", own(r.page))
+	mux.Handle("/", own(withConsole(r.config.Console, r.page)))
 	return mux
 }
 

@@ -227,6 +227,7 @@ func TestRESTAcrossShards(t *testing.T) {
 	w.checkBatches()
 	w.checkKeys()
 	w.checkNotifications()
+	w.checkConsoleRoutes()
 }
 
 func (w *restWorld) checkEvents(want []string, early *feedPage) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -124,7 +125,7 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 			return
 		}
 		if !key.Allows(scope) {
-			a.refuse(ctx, parley.NotAllowed)
+			a.refuse(ctx, fmt.Errorf("%w: the API key lacks the scope %q", parley.NotAllowed, scope))
 			return
 		}
 		caller := keyCaller(key.ID)

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/clock"
+	"github.com/parleychat/parley/internal/cluster/overview"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	replicated "github.com/parleychat/parley/internal/cluster/values"
 	"github.com/parleychat/parley/internal/events"
@@ -69,6 +70,13 @@ type Options struct {
 	// in bytes. It is built on first use. Default 512 MiB.
 	ListIndexMemory int
 
+	// Overview, which a node sets, describes the server or cluster. It may be nil.
+	Overview overview.Source
+
+	// DevelopmentKey, if set, is accepted as an API key of the default tenant, with all scopes
+	// except tokens. It is for development servers only.
+	DevelopmentKey string
+
 	// Clock, which a node sets, keeps a jump of the time from expiring idempotency keys. Default: the system clock is trusted.
 	Clock *clock.Monitor
 
@@ -113,6 +121,7 @@ type API struct {
 	routing  *http.ServeMux // replaces mux while there are other shards
 	huma     huma.API
 	spec     []byte
+	opened   time.Time
 
 	places  chan struct{}   // one for each request that may be carried out at once
 	closing context.Context // done by Close
@@ -166,6 +175,7 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	a.opts, a.service, a.sessions, a.keys = o, s, sessions, apiKeys
 	a.outboxes = newOutboxes(s, sessions, keys, o.Clock)
 	a.activity = activity.New(s.Engine(), chat.MachineOf(s), o.ListIndexMemory)
+	a.opened = time.Now().UTC()
 	a.places = make(chan struct{}, o.RequestsMax)
 	a.closing, a.stop = context.WithCancel(context.Background())
 	a.users = newRates(o.Rate, o.Burst, max(o.RequestsMax/8, 1))
@@ -218,6 +228,7 @@ func newAPI() *API {
 	a.registerPeople()
 	a.registerOperators()
 	a.registerReports()
+	a.registerOverview()
 	a.registerSearch()
 	a.registerMedia()
 	replyRoutes{a}.register()

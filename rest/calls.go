@@ -33,6 +33,7 @@ var (
 	callSent    = newCall("sent", false, (*API).sentHere)
 	callList    = newCall("list", false, (*API).listHere)
 	callSync    = newCall("sync", false, (*API).syncHere)
+	callTraffic = newCall("traffic", false, (*API).trafficHere)
 	callBadge   = newCall("badge", false, (*API).badgeHere)
 
 	callJoined        = newCall("joined", false, (*API).joinedHere)
@@ -58,6 +59,7 @@ func (a *API) joinShards() (err error) {
 		callEnter, callShow, callInspect, callExport, callPut, callSend, callList, callSync, callBadge, callJoined, callUsers, callConversations,
 		callFilter,
 		callSent,
+		callTraffic,
 	} {
 		c.serve(a)
 	}

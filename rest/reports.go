@@ -11,7 +11,8 @@ import (
 
 func (a *API) registerReports() {
 	forUsers(a, toConversation.post("/conversations/{conversation}/reports", "report", "Report messages to the operator"), a.report)
-	forOperators(a, anyShard.get("/admin/reports", "list-reports", "List user reports, oldest first"), auth.ScopeRead, a.reports)
+	forOperators(a, toReports.get("/admin/reports", "list-reports", "List user reports, oldest first"), auth.ScopeRead, a.reports)
+	a.registerReportClosure()
 }
 
 type reportInput struct {
@@ -35,11 +36,15 @@ func (a *API) report(ctx context.Context, who parley.Identity, in *reportInput) 
 type reportsInput struct {
 	After uint64 `query:"after" doc:"Return the reports after this one."`
 	Limit int    `query:"limit" minimum:"1" maximum:"200" default:"100"`
+
+	Status string `query:"status" enum:"open,closed" doc:"Return only the reports with this status."`
+	Order  string `query:"order" enum:"oldest,newest" doc:"With newest, the newest report comes first, and after continues with older ones."`
 }
 
 // Reports are what users have told the operator.
 type Reports struct {
 	Reports []Report `json:"reports"`
+	Open    uint64   `json:"open" doc:"The number of open reports in the tenant."`
 }
 
 // Report is one of them.
@@ -51,6 +56,7 @@ type Report struct {
 	Messages     []uint64  `json:"messages" doc:"Sequence numbers of the reported messages."`
 	Reason       string    `json:"reason,omitempty" doc:"Absent once the reporter is erased."`
 	Copies       []Copy    `json:"copies,omitempty" doc:"The messages as they were when reported, even if edited or deleted since. Kept for 30 days."`
+	Closed       bool      `json:"closed,omitempty" doc:"A moderator has closed the report."`
 }
 
 // Copy is a reported message.
@@ -65,11 +71,16 @@ type Copy struct {
 }
 
 func (a *API) reports(ctx context.Context, tenant parley.TenantID, in *reportsInput) (*content[Reports], error) {
-	after := min(parley.Seq(in.After), ^parley.Seq(0)>>1)
-	list, err := a.service.Reports(ctx, tenant, after+1, in.Limit)
-	out := Reports{make([]Report, len(list))}
+	closed, last, err := a.admin(tenant).ClosedReports(ctx)
+	if err != nil {
+		return nil, err
+	}
+	queue := reportQueue{closed, last}
+	list, err := a.readReports(ctx, tenant, queue.page(in))
+	out := Reports{make([]Report, len(list)), queue.open()}
 	for i, r := range list {
 		out.Reports[i] = Report{Seq: uint64(r.Seq), At: r.At, By: a.subject(r.By), Conversation: r.Conversation.String(), Reason: r.Reason, Messages: []uint64{}}
+		out.Reports[i].Closed = queue.isClosed(r.Seq)
 		for _, seq := range r.Messages {
 			out.Reports[i].Messages = append(out.Reports[i].Messages, uint64(seq))
 		}

@@ -20,6 +20,7 @@ const (
 	toInvitation                          // the owner of the conversation in {code}
 	toCaller                              // the home of the token's user
 	toUser                                // the home of {user}
+	toReports                             // the owner of the reports of the key's tenant
 )
 
 // get and the other HTTP methods begin the description of a route that the destination serves.
@@ -105,6 +106,8 @@ func (a *API) partitionOf(to destination, r *http.Request, c caller) (p parley.P
 		return a.directory().HomeOf(c.tenant, c.subject), true
 	case toUser:
 		return a.directory().HomeOf(c.tenant, r.PathValue("user")), true
+	case toReports:
+		return a.admin(c.tenant).ReportsPartition(), true
 	case toInvitation:
 		id, err = chat.InvitedTo(r.PathValue("code"))
 	default:

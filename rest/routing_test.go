@@ -22,6 +22,8 @@ func TestDestinationsFitTheirPaths(t *testing.T) {
 				want = toInvitation
 			case admin && strings.Contains(path, "{user}"):
 				want = toUser
+			case strings.HasPrefix(path, "/v1/admin/reports"):
+				want = toReports
 			case to == anyShard || to == toCaller && !admin:
 				want = to
 			}

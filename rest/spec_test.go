@@ -58,7 +58,7 @@ var bodies = map[string]string{
 }
 
 // bodiless are the operations that change something and want no body.
-var bodiless = []string{"join", "create-stream", "block", "ban"}
+var bodiless = []string{"close-report", "join", "create-stream", "block", "ban"}
 
 // operations calls f with each operation of the specification, with its path filled in.
 func operations(t *testing.T, s *server, conversation string, f func(id, what, body string, admin bool)) {
@@ -72,7 +72,7 @@ func operations(t *testing.T, s *server, conversation string, f func(id, what, b
 	if err := json.Unmarshal(Specification(), &spec); err != nil {
 		t.Fatal(err)
 	}
-	fill := strings.NewReplacer("{conversation}", conversation, "{user}", "ann", "{seq}", "2", "{code}", "x", "{external_id}", "x", "{consumer}", "x", "{device}", conversation, "{media}", conversation)
+	fill := strings.NewReplacer("{conversation}", conversation, "{user}", "ann", "{seq}", "2", "{code}", "x", "{external_id}", "x", "{consumer}", "x", "{report}", "1", "{device}", conversation, "{media}", conversation)
 	for _, path := range slices.Sorted(maps.Keys(spec.Paths)) {
 		for method, op := range spec.Paths[path] {
 			body, ok := bodies[op.OperationID]

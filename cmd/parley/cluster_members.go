@@ -99,7 +99,7 @@ func (t *clusterTool) awaitVoter(ctx context.Context, address string, report fun
 		case s.Leader == s.Self && (n == nil || n.Role == peer.RoleNone && !slices.Contains(s.Invited, address)):
 			return nil, nil, fmt.Errorf("%s was removed while it was being added", address)
 		case n == nil:
-		case votes(n) && n.Reachable && n.State == peer.StateRunning:
+		case n.Votes() && n.Reachable && n.State == peer.StateRunning:
 			return newClusterReport(s), n, nil
 		case n.State == "":
 			report("waiting for "+address+" to start", n.Detail)
@@ -161,7 +161,7 @@ If the cluster has several shards, drain the node first, and stop it yourself.`,
 			return err
 		}
 		voters := newClusterReport(s).Voters
-		if votes(n) {
+		if n.Votes() {
 			voters--
 		}
 		if voters < 3 {

@@ -75,29 +75,12 @@ type nodeReport struct {
 	Digest  string `json:"digest"` // equal, differs or unknown
 }
 
-func votes(n *peer.Node) bool { return n.Role == peer.RoleLeader || n.Role == peer.RoleFollower }
-
 func newClusterReport(s *peer.Status) *clusterReport {
 	r := &clusterReport{Cluster: s.Cluster, Leader: s.Leader, Term: s.Term, Commit: s.Commit}
 	for _, n := range s.Nodes {
-		r.Nodes = append(r.Nodes, nodeReport{n, votes(&n), slices.Contains(s.Invited, n.Address), s.Commit - min(n.Applied, s.Commit), compareDigests(&n, s.Nodes)})
-		if votes(&n) || n.Replaces {
-			r.Voters++
-		}
-		if votes(&n) && n.Reachable {
-			r.Reachable++
-		}
+		r.Nodes = append(r.Nodes, nodeReport{n, n.Votes(), slices.Contains(s.Invited, n.Address), s.Commit - min(n.Applied, s.Commit), compareDigests(&n, s.Nodes)})
 	}
-	switch {
-	case s.Cluster == 0:
-		r.Problem = "no node that answers belongs to a cluster yet; a new one forms when all of its --peers are running"
-	case r.Reachable <= r.Voters/2:
-		r.Problem = fmt.Sprintf("the cluster has no majority: %d of %d voters are reachable", r.Reachable, r.Voters)
-	case s.Leader == "":
-		r.Problem = "the cluster has no leader; an election may be in progress"
-	case s.Leader != s.Self:
-		r.Problem = fmt.Sprintf("the last known leader, %s, does not answer as the leader", s.Leader)
-	}
+	r.Voters, r.Reachable, r.Problem = s.Availability()
 	r.Available = r.Problem == ""
 	return r
 }

@@ -77,7 +77,7 @@ func demoRun(cmd *cobra.Command, o demo.Options, f demoFlags) error {
 	}
 	outliveReaders()
 	raiseDescriptors()
-	config := node.Config{Data: f.data, Listen: f.listen, Dev: true, DevUsers: []string{world.Main, world.Second}}
+	config := node.Config{Data: f.data, Listen: f.listen, Dev: true, Console: true, DevUsers: []string{world.Main, world.Second}}
 	config.Chat.UserSearch, config.Chat.PresenceToMembers = true, true
 	n, err := node.Open(config)
 	if err != nil {

@@ -133,6 +133,9 @@ func serveWith(cmd *cobra.Command, c node.Config, supervised bool, open func(nod
 	if c.Dev {
 		slog.Warn("DEVELOPMENT ONLY: anyone who can reach this port can sign in as any user")
 	}
+	if c.Console && !c.Gateways {
+		slog.Info("admin console", "at", n.URL()+"/console/")
+	}
 	if admin := n.AdminURL(); admin != "" {
 		slog.Info("metrics and profiles", "at", admin)
 	}

@@ -67,6 +67,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.Var(choice{&c.Chat.BackendNames, "anyone", "backend"}, "set-names", "`who` can set display names: anyone, each their own, or only your backend, with an API key")
 	f.Var((*encryptPolicy)(&c.Chat.Encrypt), "encrypt-conversations",
 		"`who` can turn on end-to-end encryption: anyone, backend (with an API key) or nobody; encrypted conversations stay encrypted")
+	f.BoolVar(&c.Console, "console", false, "serve the admin console at /console/, where moderators sign in with an API key (default: only with --dev)")
 	f.BoolVar(&c.Chat.UserSearch, "user-search", false, "let users find the other users of their tenant by display name (default: only with --dev)")
 	f.Var(choice{&c.Chat.PresenceToMembers, "participants", "members"}, "shared-presence", "`whose` presence a shared conversation shows: participants, who have taken part in it, or all members, even if a stranger added them")
 	group(f, groupMessages)
@@ -133,6 +134,7 @@ func (s *storeFlags) config(f *pflag.FlagSet) (node.Config, error) {
 		return c, usagef("--login (%q) must be a URL such as https://app.example.com/chat-token or a path such as /chat-token", c.Login)
 	}
 	defaultClaims(f, &c)
+	c.Console = c.Console || c.Dev && !f.Changed("console")
 	c.Chat.UserSearch = c.Chat.UserSearch || c.Dev && !f.Changed("user-search")
 	c.Chat.Engine.HeadSize, c.Chat.Engine.ReserveBytes = int(s.head), uint64(s.reserve)
 	if c.Chat.Engine.ScrubRate = int(s.scrubRate); c.Chat.Engine.ScrubEvery == 0 {

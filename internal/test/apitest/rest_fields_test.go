@@ -91,7 +91,7 @@ func (r route) request(w *world) restRequest {
 		if p.Required {
 			q.params[p.Name] = object{
 				"conversation": w.group, "seq": w.seq, "user": w.bob.name, "code": w.code, "media": w.media,
-				"device": parley.ConversationID(w.device).String(), "external_id": w.external, "q": "a", "consumer": "kafka",
+				"device": parley.ConversationID(w.device).String(), "external_id": w.external, "q": "a", "consumer": "kafka", "report": 1,
 			}[p.Name]
 		}
 	}
@@ -224,11 +224,12 @@ func TestEveryRESTField(t *testing.T) {
 	b := newBackend(t, sharedServer(t, devFlags...))
 	routes := loadRoutes(b)
 	first := newWorld(b, routes)
+	first.bob.must("POST "+first.group.path("reports"), object{"messages": list{first.seq}})
 	inParallel(t, len(routes), func(i int) string { return routes[i].OperationID }, func(t *testing.T, i int) {
 		r := routes[i]
 		p := &restProber{newProber(t, first, r.effect()), r}
-		// The tenant has no consumer of its own to replay.
-		p.try("the example", "", nil, r.OperationID != "replay-consumer", func(*restRequest) {})
+		// The tenant has no consumer of its own to replay, and may not see the state of the server.
+		p.try("the example", "", nil, !slices.Contains([]string{"replay-consumer", "inspect-cluster", "get-stats"}, r.OperationID), func(*restRequest) {})
 		for _, param := range r.Parameters {
 			p.probe(param.In+"."+param.Name, param.Name, param.Schema, func(q *restRequest, change func(any) any) {
 				q.params[param.Name] = change(q.params[param.Name])
