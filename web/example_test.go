@@ -10,5 +10,5 @@ import (
 func Example() {
 	names, err := fs.Glob(web.Files(), "*")
 	fmt.Println(names, err)
-	// Output: [THIRD_PARTY_NOTICES.txt assets icons index.html manifest.webmanifest sw.js sw.js.gz] <nil>
+	// Output: [THIRD_PARTY_NOTICES.txt assets console icons index.html manifest.webmanifest sw.js sw.js.gz] <nil>
 }

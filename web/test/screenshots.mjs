@@ -6,6 +6,7 @@ import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs"
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bubble, Device, encrypt, launch, logIn, mark, menu, message, open, photo, reconnect, row, until, write } from "./browser.mjs";
+import { openConsole, reportedGroup } from "./console.mjs";
 import { choose, enter, finishLinking, openLinking, showLinkCode } from "./keys.mjs";
 import { startServer } from "./server.mjs";
 
@@ -30,7 +31,7 @@ const chosen = [
   "answer desktop light", "message-menu phone dark", "photo phone light", "photo phone dark", "viewer desktop dark",
   "channel desktop light", "policy phone light", "invite desktop dark", "archive phone light",
   "offline desktop light", "offline desktop dark", "offline phone light", "unread desktop dark", "revoked phone light",
-  "safety-number desktop light",
+  "safety-number desktop light", "console desktop light",
 ];
 
 // What the page looks like depends on the system's font. Here it is Inter, if it is
@@ -232,7 +233,11 @@ async function main() {
   const browser = await launch();
   try {
     for (const [shape, size] of Object.entries(shapes)) {
-      for (const colorScheme of ["light", "dark"]) if (wanted(shape, colorScheme)) await one(server, browser, shape, { ...size, colorScheme, bypassCSP: true });
+      for (const colorScheme of ["light", "dark"]) {
+        const options = { ...size, colorScheme, bypassCSP: true };
+        if (wanted(shape, colorScheme)) await one(server, browser, shape, options);
+        if (wanted(shape, colorScheme, "console")) await consoleReport(browser, shape, options);
+      }
     }
   } finally {
     await browser.close();
@@ -285,6 +290,22 @@ async function one(server, browser, shape, options) {
   await shot(page, "revoked");
   await other.close();
   await maya.close();
+}
+
+/** consoleReport shows a report in the admin console, on a server of its own. */
+async function consoleReport(browser, shape, options) {
+  const server = await startServer();
+  try {
+    await reportedGroup(server);
+    const { page } = await openConsole(browser, server, options);
+    await page.addStyleTag({ content: font });
+    await page.getByRole("link", { name: "Report 1" }).click();
+    for (const text of ["Harbour market", "Sam Deals", "Is that real?"]) await page.getByText(text).first().waitFor();
+    await page.screenshot({ path: join(out, `console-${shape}-${options.colorScheme}.png`) });
+    await page.context().close();
+  } finally {
+    await server.stop();
+  }
 }
 
 function keepBest() {

@@ -1,0 +1,58 @@
+import { createContext, type ComponentChildren } from "preact";
+import { useContext, useEffect, useState } from "preact/hooks";
+import { useApi } from "./api.ts";
+import { ConfirmDialog } from "./ConfirmDialog.tsx";
+
+/** A change through the admin API. */
+export interface Action {
+  label: string;
+  method: "PUT" | "DELETE";
+  target: string;
+  /** Set for a destructive action, which asks first. */
+  confirm?: { question: ComponentChildren; effect: string };
+  /** Announced when it has succeeded. */
+  done: ComponentChildren;
+}
+
+type Start = (action: Action, after: () => void) => void;
+
+const Context = createContext<Start>(() => undefined);
+
+export const useAction = (): Start => useContext(Context);
+
+const resultShownFor = 6000;
+
+/** Confirms and runs the actions of its children, and announces the results. `place` identifies the screen. */
+export function Actions({ place, children }: { place: string; children: ComponentChildren }) {
+  const api = useApi();
+  const [asking, setAsking] = useState<{ action: Action; after: () => void }>();
+  const [result, setResult] = useState<{ text: ComponentChildren; failed?: boolean }>();
+  useEffect(() => {
+    setAsking(undefined);
+    setResult((old) => (old?.failed ? undefined : old));
+  }, [place]);
+  useEffect(() => {
+    const timer = result?.failed ? undefined : setTimeout(() => setResult(undefined), resultShownFor);
+    return () => clearTimeout(timer);
+  }, [result]);
+
+  async function run(action: Action, after: () => void) {
+    await api.change(action.method, action.target);
+    setAsking(undefined);
+    setResult({ text: action.done });
+    after();
+  }
+  const start: Start = (action, after) => {
+    setResult(undefined);
+    if (action.confirm) setAsking({ action, after });
+    else run(action, after).catch((error: Error) => setResult({ text: error.message, failed: true }));
+  };
+
+  return (
+    <Context.Provider value={start}>
+      {children}
+      {asking && <ConfirmDialog action={asking.action} run={() => run(asking.action, asking.after)} onClose={() => setAsking(undefined)} />}
+      <div class="toast" role="status">{result && <p class={result.failed ? "notice bad" : "notice good"}>{result.text}</p>}</div>
+    </Context.Provider>
+  );
+}

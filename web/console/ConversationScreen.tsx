@@ -1,0 +1,43 @@
+import { ActionButton } from "./ActionButton.tsx";
+import { path } from "./api.ts";
+import { deleteConversation } from "./changes.tsx";
+import { kinds, number, titleOf } from "./format.ts";
+import { Heading } from "./Heading.tsx";
+import { History } from "./History.tsx";
+import { Members } from "./Members.tsx";
+import { Result } from "./Result.tsx";
+import { go, link } from "./route.ts";
+import type { Conversation } from "./types.ts";
+import { useLoad } from "./use-load.ts";
+
+export function ConversationScreen({ id }: { id: string }) {
+  const conversation = useLoad<Conversation>(path`/conversations/${id}`);
+  const title = conversation.data ? titleOf(conversation.data) : "Conversation";
+  return (
+    <>
+      <Heading title={title}>{conversation.data && <ActionButton action={deleteConversation(id, title)} after={() => go(link("conversations"))} />}</Heading>
+      <div class="columns">
+        <div>
+          <h2>Details</h2>
+          <Result of={conversation}>{(c) => (
+            <>
+              <dl class="card">
+                <dt>Kind</dt><dd>{kinds[c.kind]} {c.encrypted && <span class="tag">Encrypted</span>}</dd>
+                {c.description && <><dt>Description</dt><dd class="text" dir="auto">{c.description}</dd></>}
+                {c.kind === "channel" && <><dt>Followers</dt><dd>{number(c.followers ?? 0)}</dd></>}
+                <dt>ID</dt><dd><code>{c.id}</code></dd>
+                {c.external_id && <><dt>External ID</dt><dd><code>{c.external_id}</code></dd></>}
+                {c.metadata && <><dt>Metadata</dt><dd><code>{JSON.stringify(c.metadata)}</code></dd></>}
+              </dl>
+              <Members conversation={c} onChanged={conversation.reload} />
+            </>
+          )}</Result>
+        </div>
+        <div>
+          <h2>Messages</h2>
+          <History conversation={id} />
+        </div>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,12 @@
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+
+/** The title of a screen, with its buttons. It takes the focus, as after loading a page. */
+export function Heading({ title, children }: { title: string; children?: ComponentChildren }) {
+  const ref = useRef<HTMLHeadingElement>(null);
+  useEffect(() => {
+    scrollTo(0, 0);
+    ref.current?.focus({ preventScroll: true });
+  }, []);
+  return <div class="heading"><h1 ref={ref} tabIndex={-1}><bdi>{title}</bdi></h1>{children}</div>;
+}

@@ -1,0 +1,60 @@
+import { useState } from "preact/hooks";
+import { path } from "./api.ts";
+import { Author } from "./Author.tsx";
+import { date, titleOf } from "./format.ts";
+import { History } from "./History.tsx";
+import { MessageText } from "./MessageText.tsx";
+import { link } from "./route.ts";
+import type { Conversation, Report } from "./types.ts";
+import { useLoad } from "./use-load.ts";
+import { UserLink } from "./UserLink.tsx";
+
+export function ReportDetails({ report }: { report: Report }) {
+  const { conversation: id, messages, copies = [] } = report;
+  const conversation = useLoad<Conversation>(path`/conversations/${id}`).data; // without its scope, the link shows the ID
+  const bans = useLoad<{ users: string[] }>(path`/conversations/${id}/bans`);
+  const [around, setAround] = useState(messages[0]);
+  const authors = [...new Set(copies.map((copy) => copy.from).filter(Boolean))];
+  return (
+    <div class="columns">
+      <div>
+        <h2>Details</h2>
+        <dl class="card">
+          <dt>Reason</dt><dd class="text" dir="auto">{report.reason || "None given"}</dd>
+          <dt>Reported by</dt><dd><UserLink name={report.by} /></dd>
+          <dt>Time</dt><dd>{date(report.at)}</dd>
+          <dt>Conversation</dt><dd><a href={link("conversations", { id })}><bdi>{conversation ? titleOf(conversation) : id}</bdi></a></dd>
+        </dl>
+        <h2>Messages as reported</h2>
+        <ul class="card rows copies">
+          {[...new Set(messages)].map((seq) => {
+            const copy = copies.find((c) => c.seq === seq);
+            return (
+              <li key={seq}>
+                {!copy ? <p class="soft">The report has no copy of message {seq}.</p> : (
+                  <div>
+                    <p class="byline"><UserLink name={copy.from} />{copy.quoted && <span class="tag warn">Quoted by the reporter, not verified</span>}</p>
+                    <MessageText message={copy} />
+                  </div>
+                )}
+                {messages.length > 1 && <button onClick={() => setAround(seq)}>Show<span class="hidden-text"> message {seq}</span></button>}
+              </li>
+            );
+          })}
+        </ul>
+        {authors.length > 0 && (
+          <>
+            <h2>{authors.length > 1 ? "Authors" : "Author"}</h2>
+            <ul class="card rows">
+              {authors.map((name) => <Author key={name} name={name} conversation={conversation?.kind === "direct" ? undefined : id} bans={bans} />)}
+            </ul>
+          </>
+        )}
+      </div>
+      <div>
+        <h2>In context</h2>
+        <History key={around} conversation={id} around={around} reported={messages} />
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,42 @@
+import type { Content, Conversation } from "./types.ts";
+
+const dates = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
+const numbers = new Intl.NumberFormat(undefined, { maximumFractionDigits: 1 });
+
+export const date = (iso?: string): string => (iso && !iso.startsWith("0001") ? dates.format(new Date(iso)) : "–");
+
+export const number = (n: number): string => numbers.format(n);
+
+export const count = (n: number, noun: string): string => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
+
+export function duration(seconds: number): string {
+  if (seconds < 120) return `${number(seconds)} s`;
+  return seconds < 7200 ? `${number(seconds / 60)} min` : `${number(seconds / 3600)} h`;
+}
+
+export function bytes(n: number): string {
+  const power = Math.min(Math.floor(Math.log2(Math.max(n, 1)) / 10), 4);
+  return `${number(n / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}
+
+export const kinds = { direct: "Direct", group: "Group", channel: "Channel" };
+
+export function titleOf(c: Conversation): string {
+  return c.kind === "direct" ? c.members.map((m) => m.user || "erased user").join(" and ") || "Direct conversation" : c.title || `Untitled ${c.kind}`;
+}
+
+const attachments: Partial<Record<Content["kind"], string>> = { image: "Image", video: "Video", audio: "Audio", document: "File" };
+
+/** Returns what a message says, and a note on what the console cannot show. */
+export function contentOf({ kind, text = "", data = "" }: Content): { text: string; note?: string } {
+  if (kind === "text") return { text };
+  if (kind === "ciphertext") return { text: "", note: "End-to-end encrypted" };
+  const note = attachments[kind] ?? kind;
+  try { // the sender chooses the bytes, and JSON is only a convention
+    const { caption, files } = JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(data), (c) => c.charCodeAt(0)))) as { caption?: unknown; files?: { name?: unknown }[] };
+    const names = Array.isArray(files) ? files.map((file) => file.name) : [];
+    return { text: [caption, ...names].filter((part) => typeof part === "string" && part).join("\n"), note };
+  } catch {
+    return { text: "", note };
+  }
+}

@@ -1,0 +1,91 @@
+// The parts of the admin API's responses that the console reads. See docs/openapi.json.
+
+export interface Content {
+  seq: number;
+  /** Empty if the user was erased. */
+  from: string;
+  kind: "text" | "image" | "video" | "audio" | "document" | "ciphertext" | "system";
+  text?: string;
+  /** Base64. */
+  data?: string;
+}
+
+export interface Message extends Content {
+  at: string;
+  edited?: string;
+  deleted?: boolean;
+  event?: { type: string; users?: string[]; title?: string; by_operator?: boolean };
+}
+
+export interface Messages { from: number; to: number; last: number; messages: Message[] }
+
+export interface Report {
+  seq: number;
+  at: string;
+  by: string;
+  conversation: string;
+  messages: number[];
+  reason?: string;
+  copies?: (Content & { quoted?: boolean })[];
+  closed?: boolean;
+}
+
+export interface Reports { reports: Report[]; open: number }
+
+export interface ListedUser { user: string; name?: string; created: string; suspended?: boolean }
+
+export interface Device { id: string; name?: string; platform?: string; created: string; seen: string; push?: string }
+
+export interface User { user: string; name?: string; seen?: string; suspended?: boolean; metadata?: object; devices: Device[] }
+
+export interface Member { user: string; name?: string; role: string }
+
+export interface Conversation {
+  id: string;
+  kind: "direct" | "group" | "channel";
+  title?: string;
+  description?: string;
+  last: number;
+  active?: string;
+  members: Member[];
+  followers?: number;
+  metadata?: object;
+  external_id?: string;
+  encrypted?: boolean;
+}
+
+export interface Consumer {
+  name: string;
+  lag_seconds: number;
+  backlog_bytes: number;
+  published: number;
+  failures: number;
+  gaps: number;
+  suspended: boolean;
+  error?: string;
+}
+
+export interface Shard {
+  id: number;
+  partitions: number;
+  leader?: string;
+  term: number;
+  problem?: string;
+  replicas: { address: string; role: string; reachable: boolean; lag: number }[];
+}
+
+export interface Cluster {
+  standalone: boolean;
+  release: string;
+  nodes: { address: string; reachable: boolean; release?: string; region?: string; zone?: string }[];
+  shards: Shard[];
+}
+
+export type Counter = "writes" | "requests" | "overloaded";
+
+export interface Stats {
+  at: string;
+  connections: number;
+  shards: ({ id: number; since: string } & Record<Counter, number>)[];
+  incomplete?: boolean;
+}

@@ -1,0 +1,241 @@
+// The admin console, as a moderator uses it.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { violations } from "./axe.mjs";
+import { launch, long, until } from "./browser.mjs";
+import { backendOf, call, openConsole, reportedGroup, spam, tokenOf } from "./console.mjs";
+import { binary, startServer } from "./server.mjs";
+import { after, before, test } from "./suite.mjs";
+
+const markup = `<img src=x onerror=hacked=1><script>hacked=1</script>"'&lt;`;
+const hostile = `../${markup}?#%`;
+const phone = { viewport: { width: 360, height: 740 }, colorScheme: "dark" };
+
+let directory, site, siteURL, server, browser, admin, group;
+
+before(async () => {
+  // Another origin. It serves a page with a frame, and is a webhook receiver that fails.
+  site = createServer((request, response) => {
+    response.writeHead(request.method === "GET" ? 200 : 500, { "Content-Type": "text/html" }).end(`<iframe src="${server?.url}/console/"></iframe>`);
+  });
+  await new Promise((done) => { site.listen(0, "127.0.0.1", done); });
+  siteURL = `http://127.0.0.1:${site.address().port}`;
+  directory = mkdtempSync(join(tmpdir(), "parley-web-console-"));
+  writeFileSync(join(directory, "secret"), `whsec_${randomBytes(32).toString("base64")}`, { mode: 0o600 });
+  server = await startServer(["serve", "--dev", "--origin", "*", "--webhook-url", siteURL, "--webhook-secret-file", join(directory, "secret")]);
+  browser = await launch();
+  admin = await backendOf(server);
+  group = await reportedGroup(server);
+});
+
+after(async () => {
+  await browser?.close();
+  await server?.stop();
+  site?.close();
+  if (directory) rmSync(directory, { recursive: true });
+});
+
+const click = (page, role, name) => page.getByRole(role, { name, exact: true }).click();
+const visit = (page, screen) => page.getByRole("navigation", { name: "Console" }).getByRole("link", { name: screen }).click();
+const shows = (page, text) => page.getByText(text).first().waitFor();
+
+async function confirm(page, button, label) {
+  await click(page, "button", button);
+  await click(page.getByRole("dialog"), "button", label);
+}
+
+/** check waits until the screen has loaded, and checks its accessibility, its width and that no text became markup. */
+async function check(page, ...texts) {
+  for (const text of texts) await shows(page, text);
+  await page.locator(".loading").first().waitFor({ state: "detached" });
+  assert.deepEqual(await violations(page), [], page.url());
+  assert.deepEqual(await page.evaluate(() => ({
+    hacked: globalThis.hacked, wide: document.documentElement.scrollWidth > innerWidth,
+    foreign: document.querySelectorAll("body script, img[src=x], a:not([href^='#'])").length,
+  })), { hacked: undefined, wide: false, foreign: 0 }, page.url());
+}
+
+const keyCommand = (...args) => execFileSync(binary, ["key", ...args, "--data", server.data], { encoding: "utf8", stdio: "pipe" }).trim();
+const statusOf = async (credential, path) => (await fetch(`${server.url}/v1${path}`, { headers: { Authorization: `Bearer ${credential}` } })).status;
+
+/** connectOnce gives a user a device. */
+async function connectOnce(user, name) {
+  const page = await browser.newPage();
+  await page.goto(`${server.url}/healthz`);
+  await page.evaluate(([url, token]) => new Promise((done, fail) => {
+    Object.assign(new WebSocket(url, ["parley.v1.json", `parley.token.${token}`]), { onmessage: () => done(), onerror: fail });
+  }), [`${server.url.replace("http", "ws")}/ws?${new URLSearchParams({ device: randomBytes(16).toString("hex"), name })}`, await tokenOf(server, user)]);
+  await page.close();
+}
+
+test("a moderator handles a report from start to end", async () => {
+  const { page, errors } = await openConsole(browser, server);
+  const stored = async () => (await admin(`GET /conversations/${group.id}/messages?after=${group.seq - 1}&limit=1`)).messages[0];
+  await check(page, "Open (1)", "A scam.");
+  await click(page, "link", "Report 1");
+  await check(page, "Harbour market", "spare bike pump", "Is that real?", "Sam Deals");
+  await shows(page.locator(".reported"), spam);
+
+  await click(page, "button", `Delete message ${group.seq}`);
+  await check(page, `Delete message ${group.seq} from sam?`);
+  await page.keyboard.press("Enter"); // Cancel has the focus
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  assert.equal((await stored()).text, spam);
+
+  await confirm(page, `Delete message ${group.seq}`, "Delete");
+  await shows(page.locator(".reported"), "This message was deleted.");
+  await shows(page.locator(".copies"), spam);
+  assert.equal((await stored()).deleted, true);
+
+  await confirm(page, "Ban sam", "Ban");
+  await page.getByRole("button", { name: "Lift ban sam" }).waitFor();
+  assert.deepEqual(await admin(`GET /conversations/${group.id}/bans`), { users: ["sam"] });
+
+  const token = await tokenOf(server, "sam");
+  assert.equal(await statusOf(token, "/profile"), 200);
+  await confirm(page, "Suspend sam", "Suspend");
+  await page.getByRole("button", { name: "Reinstate sam" }).waitFor();
+  assert.notEqual(await statusOf(token, "/profile"), 200);
+
+  await click(page, "button", "Close report");
+  await check(page, "No open reports.", "Report 1 was closed.");
+
+  await server.kill();
+  await server.start();
+  await page.reload();
+  await shows(page, "No open reports.");
+  await click(page, "link", "Closed");
+  await click(page, "link", "Report 1");
+  await click(page, "button", "Reinstate sam");
+  await shows(page, "sam was reinstated.");
+  assert.equal(await statusOf(token, "/profile"), 200);
+  await click(page, "button", "Reopen report");
+  await page.getByRole("button", { name: "Close report" }).waitFor();
+  assert.deepEqual(errors, []);
+  await page.context().close();
+});
+
+test("every screen is accessible, and shows hostile names and texts as text", async () => {
+  await admin("POST /users", { users: [{ user: hostile, name: markup }] });
+  const { id } = await admin("POST /conversations", { as: hostile, kind: "group", title: markup, members: ["maya"], external_id: markup, metadata: { note: markup } });
+  const send = async (draft) => (await admin("POST /messages", { from: hostile, conversation: id, ...draft })).messages[0].seq;
+  const image = (body) => send({ kind: "image", data: Buffer.from(body).toString("base64") });
+  const messages = [
+    await send({ text: `${markup} javascript:alert(1) https://evil.example \u202e${"W".repeat(400)}` }),
+    await image(JSON.stringify({ caption: `Caption ${markup}`, files: [{ name: { not: "text" } }] })), await image("null"), await image("{"),
+  ];
+  await call(server, await tokenOf(server, "maya"), `POST /conversations/${id}/reports`, { messages, reason: `Reason ${markup}` });
+  const device = `Phone ${markup.slice(0, 28)}`;
+  await connectOnce(hostile, device);
+
+  for (const options of long ? [phone, { ...phone, colorScheme: "light" }, { colorScheme: "dark" }, {}] : [phone]) {
+    const { page, errors, urls } = await openConsole(browser, server, options);
+    await check(page, `Reason ${markup}`);
+    await click(page, "link", "Report 2");
+    await check(page, `Reason ${markup}`, `Caption ${markup}`, "javascript:alert(1)");
+    await visit(page, "Users");
+    await check(page, hostile);
+    await click(page, "link", hostile);
+    await check(page, device);
+    await click(page, "button", "Suspend");
+    await check(page, `Suspend ${hostile}?`);
+    await page.keyboard.press("Escape");
+    await click(page, "link", "Show their conversations");
+    await page.getByRole("link", { name: markup, exact: true }).waitFor();
+    await check(page);
+    assert.equal(await page.getByRole("link", { name: "Harbour market" }).count(), 0);
+    await click(page, "link", markup);
+    await check(page, "2 members", `Caption ${markup}`);
+    await visit(page, "Events");
+    await check(page, "Failing");
+    await visit(page, "Cluster");
+    await check(page, "standalone server");
+    await visit(page, "Activity");
+    await page.getByRole("img", { name: /^Requests per second: peak (?!0$)/ }).waitFor();
+    await check(page);
+    await click(page, "button", "Sign out");
+    await check(page, "Use the development key");
+    assert.deepEqual([errors, urls.filter((url) => !url.startsWith(`${server.url}/console`) && !url.startsWith(`${server.url}/v1/`))], [[], []]);
+    await page.context().close();
+  }
+
+  const { page } = await openConsole(browser, server);
+  await visit(page, "Users");
+  await page.getByLabel("Exact user name").fill(hostile);
+  await page.keyboard.press("Enter");
+  await confirm(page, `Revoke ${device}`, "Revoke");
+  await shows(page, "No devices.");
+  await visit(page, "Conversations");
+  await page.getByLabel("Metadata").fill(`note:${markup}`);
+  await page.keyboard.press("Enter");
+  await page.getByRole("link", { name: "Harbour market" }).waitFor({ state: "detached" });
+  await click(page, "link", markup);
+  await confirm(page, "Delete conversation", "Delete conversation");
+  await shows(page, "Harbour market");
+  await visit(page, "Reports");
+  await click(page, "link", "Report 2");
+  await shows(page, "This conversation does not exist.");
+  await click(page, "button", "Close report");
+  await shows(page, "Report 2 was closed.");
+  await page.context().close();
+});
+
+test("a key does what its scopes allow, is stored nowhere, and stops working when revoked", async () => {
+  const key = keyCommand("create", "reader", "--scope", "read");
+  await until("the server knows the key", () => statusOf(key, "/admin/reports"), (status) => status === 200);
+  const { page, urls } = await openConsole(browser, server);
+  const signIn = async (text) => {
+    await page.getByLabel("API key").fill(text);
+    await click(page, "button", "Sign in");
+  };
+  await click(page, "button", "Sign out");
+  await signIn("parley_wrong_key");
+  await shows(page, "does not accept this API key");
+  await signIn(key);
+  await click(page, "link", "Report 1");
+  await shows(page, "spare bike pump");
+  await confirm(page, "Suspend sam", "Suspend");
+  await check(page, "This API key lacks the scope “users”.");
+  await click(page, "button", "Cancel");
+  await click(page, "button", "Close report");
+  await shows(page, "This API key lacks the scope “messages”.");
+  await visit(page, "Conversations");
+  await shows(page, "This API key lacks the scope “conversations”.");
+  await visit(page, "Users");
+  await shows(page, "Maya Chen");
+
+  assert.deepEqual(await page.evaluate(async () => [localStorage.length, sessionStorage.length, await indexedDB.databases(), await caches.keys(), history.state]), [0, 0, [], [], null]);
+  assert.deepEqual([await page.context().cookies(), [page.url(), ...urls].filter((url) => url.includes("parley_"))], [[], []]);
+
+  keyCommand("revoke", key.split("_")[1]);
+  await until("the server refuses the key", () => statusOf(key, "/admin/reports"), (status) => status === 401);
+  await visit(page, "Reports");
+  await shows(page, "no longer accepts your API key");
+  await page.context().close();
+});
+
+test("a page of another origin can neither frame the console nor get the development key", async () => {
+  const page = await browser.newPage();
+  await page.goto(siteURL);
+  assert.equal(await page.frames()[1].locator("#app").count(), 0);
+  const read = await page.evaluate((url) => Promise.all(["application/json", "text/plain"].map((type) =>
+    fetch(`${url}/v1/dev/key`, { method: "POST", headers: { "Content-Type": type } }).then((r) => r.text(), () => "refused"))), server.url);
+  assert.deepEqual(read, ["refused", "refused"]);
+  await page.close();
+});
+
+test("the messenger knows nothing of the console, which is not served when off", async () => {
+  for (const path of ["/", "/sw.js"]) assert.doesNotMatch(await (await fetch(server.url + path)).text(), /console\//);
+  const script = /assets\/[^"]+\.js/.exec(await (await fetch(`${server.url}/console/`)).text())[0];
+  const off = await startServer(["serve", "--keys", join(server.data, "dev.key")]);
+  try {
+    for (const path of ["", "/", "/index.html", `/${script}`]) assert.equal((await fetch(`${off.url}/console${path}`)).status, 404, path);
+  } finally {
+    await off.stop();
+  }
+});
