@@ -74,7 +74,7 @@ test("once the files of encryption are stored, a new release stores them too", l
   const { page } = d;
   const code = async () => (await cached(page)).filter((path) => /\.(js|wasm)$/.test(path)).sort().join(" ");
   await page.evaluate(async () => (await navigator.serviceWorker.ready).active.postMessage("encryption"));
-  const first = await until("they are stored", code, (paths) => paths.endsWith(".wasm"));
+  const first = await until("they are stored", code, (paths) => paths.includes(".wasm"));
   assert.match(first, /\/encryption-/);
   release = "-next";
   await page.evaluate(async () => { await (await navigator.serviceWorker.ready).update(); });
