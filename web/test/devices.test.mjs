@@ -55,6 +55,10 @@ test("two tabs of a browser share what they hold, and each message is there once
   await online(second);
   await open(second, "bob");
   await open(ann.page, "bob");
+  await second.getByLabel("Message", { exact: true }).fill("typed in one tab");
+  await write(bob.page, "are you typing?");
+  await bubble(ann.page, "are you typing?").waitFor();
+  assert.equal(await ann.page.getByLabel("Message", { exact: true }).inputValue(), "");
   await write(second, "from the second tab");
   await write(ann.page, "from the first tab");
   for (const page of [ann.page, second, bob.page]) {

@@ -24,7 +24,7 @@ export interface News {
 /** Begun is what the user writes in a conversation, and what has left the field and is
  * not safe yet. */
 interface Begun {
-  text: string;
+  text?: string; // is set once the user has typed in this tab
   answers?: Message | undefined; // is what the text will answer
   editing?: Message | null;
   readonly leaving: string[];
@@ -226,9 +226,9 @@ export class Live {
     this.changed("news");
   }
 
-  /** begun is the text that the user began in a conversation and has not sent. */
-  begun(id: ConversationId): string {
-    return this.writing.get(id)?.text ?? kept.get(this.begunKey(id)) ?? "";
+  /** begun is the text that the user began in a conversation and has not sent. Until they type in this tab, it is `stored`, or else what any tab has stored. */
+  begun(id: ConversationId, stored?: string): string {
+    return this.writing.get(id)?.text ?? stored ?? kept.get(this.begunKey(id)) ?? "";
   }
 
   begin(id: ConversationId, text: string): void {
@@ -274,7 +274,7 @@ export class Live {
 
   private begunOf(id: ConversationId): Begun {
     let w = this.writing.get(id);
-    if (!w) this.writing.set(id, w = { text: this.begun(id), leaving: [] });
+    if (!w) this.writing.set(id, w = { leaving: [] });
     return w;
   }
 

@@ -1,4 +1,4 @@
-import { useEffect, useState } from "react";
+import { useEffect, useMemo, useState } from "react";
 import type { Failure, Message } from "@parleychat/client";
 import { attachedBytes, attachedOf } from "./attached.ts";
 import { idOf } from "./conversation-id.ts";
@@ -46,7 +46,8 @@ export function useComposer(conversation: string | null | undefined): ComposerSt
   const c = live?.client.conversation(id);
   const editing = live?.editing(id) ?? null;
   const replyTo = editing ? null : live?.answers(id) ?? null;
-  const current = () => (editing ? (edited?.of === editing ? edited.text : textOf(editing)) : live?.begun(id) ?? "");
+  const stored = useMemo(() => live?.begun(id), [live, id]); // read once, so that typing in another tab does not change this input
+  const current = () => (editing ? (edited?.of === editing ? edited.text : textOf(editing)) : live?.begun(id, stored) ?? "");
   const text = current();
   const setError = (text: string) => setFailure({ id, text });
 

@@ -93,6 +93,11 @@ for (const library of ["React 19", "React 18", "Preact"]) {
       await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
       await page.locator("li[data-seq] .pictures").waitFor();
 
+      await page.getByRole("button", { name: "Record a voice message" }).click();
+      await page.getByRole("timer").filter({ hasNotText: "0:00" }).waitFor();
+      await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
+      await page.locator("li[data-seq] .voice").waitFor();
+
       await page.getByLabel("Search conversations").fill("today");
       await page.getByRole("button", { name: "Messages", exact: true }).click();
       await page.locator(".hit mark", { hasText: "today" }).waitFor();
