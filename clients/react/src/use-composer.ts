@@ -67,7 +67,7 @@ export function useComposer(conversation: string | null | undefined): ComposerSt
     const body = typed.trim();
     if (!live || !c || !body) return false;
     const excess = bytesOf(typed) - live.client.bodyMax;
-    setError(excess > 0 ? t("This message is too long: {count} byte over the limit.|This message is too long: {count} bytes over the limit.", { count: excess }) : "");
+    setError(excess > 0 ? t("This message is too long: {count} bytes over the limit.|This message is too long: {count} bytes over the limit.", { count: excess }) : "");
     if (excess > 0) return false;
     try {
       if (editing) {
