@@ -22,12 +22,15 @@ export function bundleWorker(): Plugin {
       const lazy = files.filter((name) => /\.(js|css|wasm)$/.test(name) && !page.includes(name));
       const assets = files.filter((name) => name !== "index.html" && !lazy.includes(name));
       const oidc = lazy.filter((name) => name.includes("oidc-requests"));
+      const languages = readdirSync(join(config.root, "src/locales")).map((name) => name.replace(".ts", ""));
+      const catalogs = lazy.filter((name) => languages.some((language) => name.startsWith(`assets/${language}-`)));
       await build({
         configFile: false,
         root: config.root,
         publicDir: false,
         define: {
-          ASSETS: JSON.stringify(assets), ENCRYPTION: JSON.stringify(lazy), OIDC: JSON.stringify(oidc),
+          ASSETS: JSON.stringify(assets), ENCRYPTION: JSON.stringify(lazy.filter((name) => !catalogs.includes(name))),
+          OIDC: JSON.stringify(oidc), CATALOGS: JSON.stringify(catalogs),
           VERSION: JSON.stringify(digest.digest("hex").slice(0, 16)),
         },
         build: { outDir, target, emptyOutDir: false, reportCompressedSize: false, lib: { entry: "worker/main.ts", formats: ["iife"], name: "worker", fileName: () => "sw.js" } },

@@ -1,10 +1,16 @@
-import { language, setLanguage, setProductName } from "@parleychat/react/src/i18n.ts";
-import { appName } from "./settings.ts";
+import { language, setLanguage, type Translations } from "@parleychat/react/src/i18n.ts";
+
+/** The texts that only the messenger uses, by language. */
+const catalogs = new Map<string, () => Promise<{ default: Translations }>>([
+  ["ar", () => import("./locales/ar.ts")],
+  ["de", () => import("./locales/de.ts")],
+  ["es", () => import("./locales/es.ts")],
+]);
 
 /** followLanguage shows the page in the browser's language. */
 export async function followLanguage(): Promise<void> {
-  setProductName(appName);
-  await setLanguage(navigator.language);
+  const own = catalogs.get(navigator.language.split("-")[0]!)?.().then((module) => module.default, () => undefined);
+  await setLanguage(navigator.language, own);
   const { lang, dir } = language();
   Object.assign(document.documentElement, { lang, dir });
 }

@@ -1,5 +1,6 @@
 import type { Client, Failure } from "@parleychat/client";
 import { subscribeWebPush } from "@parleychat/client/web-push";
+import { t } from "@parleychat/react/src/i18n.ts";
 import { notificationsOn, previewsOn } from "./notifications.ts";
 import { workerTray } from "./service-worker.ts";
 import { setBadge, type Tray, type WorkerMessage } from "./tray.ts";
@@ -61,7 +62,8 @@ export class Subscription {
     return exclusively(async () => {
       const former = await tray.owner();
       if (this.closing.signal.aborted || this.client.connection.status === "stopped" || !notificationsOn()) return "off";
-      await tray.setOwner({ account: this.account, user: this.client.user, previews: previewsOn() });
+      const texts = { one: t("New message"), many: t("{count} new messages#any_count"), generic: t("You may have new messages.") };
+      await tray.setOwner({ account: this.account, user: this.client.user, previews: previewsOn(), texts });
       if (!tray.registration.pushManager) return "no-browser-support";
       if (former?.account !== this.account) await cancel(tray); // voids the pushes in flight to another user
       if (this.client.connection.status !== "online") return "pending";

@@ -8,6 +8,7 @@ import { fileURLToPath } from "node:url";
 import { bubble, Device, encrypt, launch, logIn, mark, menu, message, open, photo, reconnect, row, until, write } from "./browser.mjs";
 import { openConsole, reportedGroup } from "./console.mjs";
 import { choose, enter, finishLinking, openLinking, showLinkCode } from "./keys.mjs";
+import { arabicGroup } from "./languages.mjs";
 import { startServer } from "./server.mjs";
 
 const out = fileURLToPath(new URL("../screenshots", import.meta.url));
@@ -31,7 +32,7 @@ const chosen = [
   "answer desktop light", "message-menu phone dark", "photo phone light", "photo phone dark", "viewer desktop dark",
   "channel desktop light", "policy phone light", "invite desktop dark", "archive phone light",
   "offline desktop light", "offline desktop dark", "offline phone light", "unread desktop dark", "revoked phone light",
-  "safety-number desktop light", "console desktop light",
+  "safety-number desktop light", "console desktop light", "arabic desktop light", "arabic phone dark",
 ];
 
 // What the page looks like depends on the system's font. Here it is Inter, if it is
@@ -236,6 +237,7 @@ async function main() {
       for (const colorScheme of ["light", "dark"]) {
         const options = { ...size, colorScheme, bypassCSP: true };
         if (wanted(shape, colorScheme)) await one(server, browser, shape, options);
+        if (wanted(shape, colorScheme, "arabic")) await arabic(server, browser, shape, options);
         if (wanted(shape, colorScheme, "console")) await consoleReport(browser, shape, options);
       }
     }
@@ -290,6 +292,15 @@ async function one(server, browser, shape, options) {
   await shot(page, "revoked");
   await other.close();
   await maya.close();
+}
+
+/** arabic shows a group in a right-to-left layout. */
+async function arabic(server, browser, shape, options) {
+  const suffix = rounds++;
+  const { reader, writer } = await arabicGroup(browser, server, `layla${suffix}`, `samir${suffix}`, options);
+  await dress(reader.page);
+  await reader.page.screenshot({ path: join(out, `arabic-${shape}-${options.colorScheme}.png`) });
+  await Promise.all([reader.close(), writer.close()]);
 }
 
 /** consoleReport shows a report in the admin console, on a server of its own. */

@@ -5,8 +5,10 @@ declare const self: ServiceWorkerGlobalScope;
  * bundle-worker.ts defines them. */
 declare const ASSETS: readonly string[];
 declare const ENCRYPTION: readonly string[];
-/** The code that renews an OpenID Connect login. It is among ENCRYPTION, like all code that is loaded on demand. */
+/** The code that renews an OpenID Connect login. It is among ENCRYPTION, like the other code that is loaded on demand. */
 declare const OIDC: readonly string[];
+/** The translations, each named after its language. */
+declare const CATALOGS: readonly string[];
 declare const VERSION: string;
 
 /** How long a navigation waits for the server before the stored page is used, in milliseconds. */
@@ -18,7 +20,7 @@ const logo = /assets\/logo-[0-9a-f]{16}\.\w+/;
 const { scope } = self.registration;
 const prefix = `parley-shell ${scope} `;
 const cacheName = prefix + VERSION;
-const assets = new Set([...ASSETS, ...ENCRYPTION].map((name) => scope + name));
+const assets = new Set([...ASSETS, ...ENCRYPTION, ...CATALOGS].map((name) => scope + name));
 
 /** Stores this version's files, or fails if the server has another version by now. */
 export async function storeShell(): Promise<void> {
@@ -52,6 +54,7 @@ async function storePage(response: Response): Promise<boolean> {
   if (before && before !== html) await (await caches.open(cacheName)).add(`${scope}manifest.webmanifest`); // the branding may have changed
   // A new response does not record the URL, whose query may be private.
   await (await caches.open(cacheName)).put(scope, new Response(html, { headers: response.headers }));
+  await storeMissing(CATALOGS.filter((name) => name.startsWith(`assets/${navigator.language.split("-")[0]}-`)));
   await storeMissing([...(logo.exec(html) ?? []), ...(html.includes("clientId") ? OIDC : [])]);
   return true;
 }

@@ -31,12 +31,12 @@ export function setProductName(name: string): void {
 
 export const language = (): Language => current;
 
-/** Loads the catalog of a locale and switches to it. `overrides` win over the catalog. Texts stay English if it cannot be loaded. */
-export async function setLanguage(wanted: string | undefined, overrides?: Translations): Promise<void> {
+/** Loads the catalog of a locale and switches to it. `extra` texts win over the catalog. Texts stay English if it cannot be loaded. */
+export async function setLanguage(wanted: string | undefined, extra?: Translations | Promise<Translations | undefined>): Promise<void> {
   const request = ++requests;
   const locale = canonical(wanted);
   const base = locale?.split("-")[0] ?? "en";
-  const catalog = await catalogs.get(base)?.().then((module) => module.default, () => undefined);
+  const [catalog, overrides] = await Promise.all([catalogs.get(base)?.().then((module) => module.default, () => undefined), extra]);
   if (request !== requests) return;
   const lang = catalog || overrides ? base : "en";
   current = { locale, lang, dir: rightToLeft.has(lang) ? "rtl" : "ltr", texts: { ...catalog, ...overrides } };
