@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
-import { mirror } from "./i18n.ts";
+import { language, mirror } from "./i18n.ts";
 import { Icon, type IconName } from "./Icon.tsx";
 
 interface Props {
@@ -47,7 +47,8 @@ export function FloatingMenu({ label, at, close, children }: FloatingProps) {
     const place = () => {
       b.style.left = b.style.top = "0";
       const origin = b.getBoundingClientRect(); // not the window's corner if the app has transformed an ancestor
-      b.style.left = `${Math.max(edge, Math.min(at.x, innerWidth - menu.offsetWidth - edge)) - origin.left}px`;
+      const left = language().dir === "rtl" ? at.x - menu.offsetWidth : at.x;
+      b.style.left = `${Math.max(edge, Math.min(left, innerWidth - menu.offsetWidth - edge)) - origin.left}px`;
       b.style.top = `${Math.max(edge, Math.min(at.y, innerHeight - menu.offsetHeight - edge)) - origin.top}px`;
     };
     place();

@@ -23,6 +23,7 @@ interface Beside {
   readonly side: number; // free pixels between the pane's edge and the message
 }
 
+const menuWidth = 240;
 const room = { tools: 116, quick: 276 }; // pixels that they need
 
 /**
@@ -75,7 +76,8 @@ export function MessageTools({ box, find, mayReact, mayReply, act, menu }: Props
   const open = (emoji: boolean) => {
     const r = self.current!.getBoundingClientRect();
     setAt(null);
-    menu(m.seq, { x: at.right ? r.right - 240 : r.left, y: r.top }, emoji);
+    const left = at.right ? r.right - menuWidth : r.left;
+    menu(m.seq, { x: language().dir === "rtl" ? left + menuWidth : left, y: r.top }, emoji);
   };
   const done: Act = (what, m, e) => { setAt(null); act(what, m, e); };
   const width = box.current!.parentElement!.clientWidth;

@@ -58,7 +58,8 @@ export function initials(name: string): string {
   const all = name.trim().split(/[\s_.-]+/u).filter(Boolean);
   const readable = all.filter((w) => /^[\p{L}\p{N}]/u.test(w));
   const words = readable.length > 0 ? readable : all;
-  const picked = words.length > 1 ? [words[0]!, words[words.length - 1]!] : words.slice(0, 1);
+  const cursive = /^\p{Script=Arabic}/u.test(words[0] ?? ""); // two letters would read as a word
+  const picked = words.length > 1 && !cursive ? [words[0]!, words[words.length - 1]!] : words.slice(0, 1);
   return picked.map((w) => graphemes(w)[0] ?? "").join("").toLocaleUpperCase();
 }
 

@@ -108,7 +108,11 @@ function pieces<T>(english: string, values: Readonly<Record<string, T>>): (strin
  * `count`: `t("{count} member|{count} members", { count })`. Call it when the text is needed, not at import.
  * A suffix such as `#noun` is not shown: it separates texts that are the same only in English.
  */
-export const t = (english: string, values: Readonly<Record<string, string | number>> = {}): string => pieces(english, values).join("");
+export function t(english: string, values: Readonly<Record<string, string | number>> = {}): string {
+  const text = pieces(english, values).join("");
+  // dir="auto" would take the direction from a leading name, even an isolated one.
+  return text.startsWith("\u2068") ? (current.dir === "rtl" ? "\u200f" : "\u200e") + text : text;
+}
 
 /** Like `t`, with elements among the values. */
 export const rich = (english: string, values: Readonly<Record<string, ReactNode>>): ReactNode => createElement(Fragment, null, ...pieces(english, values));

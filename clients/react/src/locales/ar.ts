@@ -592,7 +592,7 @@ export default {
   "This link code is no longer in use. Show a new one.": "لم يعد رمز الربط هذا مستخدمًا. اعرض رمزًا جديدًا.",
   "This message can no longer be changed.": "لم يعد بالإمكان تغيير هذه الرسالة.",
   "This message couldn’t be decrypted": "تعذّر فك تشفير هذه الرسالة",
-  "This message is too long: {count} byte over the limit.|This message is too long: {count} bytes over the limit.": {
+  "This message is too long: {count} bytes over the limit.|This message is too long: {count} bytes over the limit.": {
     zero: "هذه الرسالة طويلة جدًا: تتجاوز الحد بمقدار {count} بايت.",
     one: "هذه الرسالة طويلة جدًا: تتجاوز الحد بمقدار بايت واحد.",
     two: "هذه الرسالة طويلة جدًا: تتجاوز الحد بمقدار بايتين.",

@@ -514,7 +514,7 @@ export default {
   "This link code is no longer in use. Show a new one.": "Dieser Verknüpfungscode gilt nicht mehr. Zeige einen neuen an.",
   "This message can no longer be changed.": "Diese Nachricht kann nicht mehr geändert werden.",
   "This message couldn’t be decrypted": "Diese Nachricht konnte nicht entschlüsselt werden",
-  "This message is too long: {count} byte over the limit.|This message is too long: {count} bytes over the limit.": { one: "Diese Nachricht ist um {count} Byte zu lang.", other: "Diese Nachricht ist um {count} Bytes zu lang." },
+  "This message is too long: {count} bytes over the limit.|This message is too long: {count} bytes over the limit.": { one: "Diese Nachricht ist um {count} Byte zu lang.", other: "Diese Nachricht ist um {count} Bytes zu lang." },
   "This message isn’t allowed.": "Diese Nachricht ist nicht erlaubt.",
   "This message was deleted": "Diese Nachricht wurde gelöscht",
   "This message will be deleted from all your devices. Others will still see it.": "Diese Nachricht wird von allen deinen Geräten gelöscht. Andere sehen sie weiterhin.",

@@ -514,7 +514,7 @@ export default {
   "This link code is no longer in use. Show a new one.": "Este código de vinculación ya no está en uso. Muestra uno nuevo.",
   "This message can no longer be changed.": "Este mensaje ya no se puede cambiar.",
   "This message couldn’t be decrypted": "No se pudo descifrar este mensaje",
-  "This message is too long: {count} byte over the limit.|This message is too long: {count} bytes over the limit.": {
+  "This message is too long: {count} bytes over the limit.|This message is too long: {count} bytes over the limit.": {
     one: "Este mensaje es demasiado largo: supera el límite en {count} byte.",
     other: "Este mensaje es demasiado largo: supera el límite en {count} bytes.",
   },
