@@ -11,6 +11,6 @@ func (a *API) registerDeletion() {
 	op.Description = "The conversation is gone for everyone at once. Its messages and attachments are erased in the background, " +
 		"and its external ID can be used again. Repeating the request succeeds."
 	asBackend(a, op, func(ctx context.Context, backend parley.Identity, in *OfConversation) (*nothing, error) {
-		return done(a.admin(backend.Tenant).Delete(ctx, in.id()))
+		return done(a.replacePicture(ctx, backend, in.id(), new(""), func() error { return a.admin(backend.Tenant).Delete(ctx, in.id()) }))
 	})
 }

@@ -154,7 +154,7 @@ type describeInput struct {
 	Body struct {
 		Title       *string `json:"title,omitempty" maxLength:"200"`
 		Description *string `json:"description,omitempty" maxLength:"2000"`
-		Picture     *string `json:"picture,omitempty" maxLength:"512" doc:"Reference to a picture, at most 512 bytes. The server stores it without interpreting it."`
+		Picture     *string `json:"picture,omitempty" maxLength:"512" doc:"Reference to a picture, at most 512 bytes: a URL, or media:<conversation>/<media> with the ID from upload-media."`
 		Policy      *Policy `json:"policy,omitempty" doc:"Permissions of a group."`
 		Timer       *uint32 `json:"timer,omitempty" maximum:"31622400" doc:"Disappearing-message timer in seconds, for messages sent from now on: one hour to one year, or 0 to turn it off."`
 
@@ -182,7 +182,7 @@ func (a *API) describe(ctx context.Context, who parley.Identity, in *describeInp
 	if b.Policy != nil {
 		to.Policy = new(b.Policy.bits())
 	}
-	return done(to.Apply(ctx, a.service, who, in.id()))
+	return done(a.replacePicture(ctx, who, in.id(), b.Picture, func() error { return to.Apply(ctx, a.service, who, in.id()) }))
 }
 
 type preferInput struct {

@@ -233,6 +233,19 @@ export class Client implements ClientApi {
     return "media:" + uuidOf(await this.#upload("", file, options));
   }
 
+  /** Uploads the picture of a group or channel, and resolves with the `media:` reference to pass to `describe`.
+   * Only members can download it. Like the title, it is not end-to-end encrypted. */
+  async uploadGroupPicture(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions = {}): Promise<string> {
+    id = checked(id);
+    const opaque = "application/octet-stream"; // the only type that an encrypted conversation accepts
+    const blob = file instanceof Blob ? file : new Blob([file.slice()]);
+    const digest = await sha256(blob);
+    const upload = (type: string) => this.#link.call("upload", id, blob.size, type, digest).then((ticket) => ({ ticket, type }));
+    const { ticket, type } = await upload(options.type || blob.type || opaque).catch((e: ParleyError) => (e.code === "encrypted" ? upload(opaque) : Promise.reject(e)));
+    await put(this.#address(ticket.url), blob, type, options);
+    return `media:${uuidOf(id)}/${uuidOf(ticket.media)}`;
+  }
+
   async #upload(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions): Promise<MediaId> {
     let blob = file instanceof Blob ? file : new Blob([file.slice()]);
     let type = options.type || blob.type || "application/octet-stream";
@@ -257,7 +270,9 @@ export class Client implements ClientApi {
   }
 
   async pictureUrl(picture: string): Promise<string> {
-    return picture.startsWith("media:") ? this.#url("", plainId(picture.slice(6))) : picture;
+    if (!picture.startsWith("media:")) return picture;
+    const [media, conversation = ""] = picture.slice(6).split("/", 2).map(plainId).reverse();
+    return this.#url(conversation, media!);
   }
 
   async #url(id: ConversationId, media: MediaId): Promise<string> {

@@ -138,6 +138,9 @@ func (f *Files) Download(ctx context.Context, who parley.Identity, c parley.Conv
 // canRead reports whether a user can read the message or handshake that made a claim, and
 // whether that still refers to the file.
 func (f *Files) canRead(ctx context.Context, who parley.Identity, r *media.Record, claim int) (bool, error) {
+	if claimsPicture(&r.Claims[claim]) {
+		return f.seesGroupPicture(ctx, who, r)
+	}
 	if count, ok := handshakeOf(&r.Claims[claim]); ok {
 		return f.groups.Reads(ctx, who, r.Conversation, count, r.Media)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/parleychat/parley/media"
 )
 
-// Referenced reports whether a message, handshake or profile refers to a file. It is a media.Shown.
+// Referenced reports whether a message, handshake, profile or group refers to a file. It is a media.Shown.
 func (f *Files) Referenced(ctx context.Context, r *media.Record) (bool, error) {
 	if f.pool.Stopping() {
 		return false, parley.Stopping
@@ -29,6 +29,12 @@ func (f *Files) Referenced(ctx context.Context, r *media.Record) (bool, error) {
 	}
 	for i := range r.Claims {
 		if erased && r.Claims[i].By != r.By { // others cannot keep an erased user's file
+			continue
+		}
+		if claimsPicture(&r.Claims[i]) {
+			if picture, err := f.groupPicture(ctx, r.Tenant, r.Conversation); err != nil || namesGroupPicture(picture, r) {
+				return true, err
+			}
 			continue
 		}
 		if count, ok := handshakeOf(&r.Claims[i]); ok {

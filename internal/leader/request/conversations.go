@@ -8,6 +8,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/leader/attach"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/people"
 	"github.com/parleychat/parley/internal/leader/usecase"
@@ -19,6 +20,7 @@ import (
 type conversations struct {
 	service  *chat.Service
 	profiles *people.Profiles
+	files    *attach.Files
 }
 
 type stateRequest struct {
@@ -168,7 +170,11 @@ func (h conversations) HandleDescribe(ctx context.Context, j *work.Job) (*wire.S
 	if q.Policy != nil {
 		to.Policy = new(convert.Policy(q.Policy))
 	}
-	return work.Done(to.Apply(ctx, h.service, j.Who, j.Conversation))
+	apply := func() error { return to.Apply(ctx, h.service, j.Who, j.Conversation) }
+	if q.Picture != nil {
+		return work.Done(h.files.ReplaceGroupPicture(ctx, j.Who, j.Conversation, *q.Picture, apply))
+	}
+	return work.Done(apply())
 }
 
 func (h conversations) HandlePrefer(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {

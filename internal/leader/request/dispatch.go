@@ -63,7 +63,7 @@ var errUnknown = fmt.Errorf("%w: request is empty or of an unknown type", parley
 
 // NewDispatcher returns a dispatcher, and registers the calls that it serves for other shards.
 func NewDispatcher(o Options) *Dispatcher {
-	c := conversations{o.Service, o.Profiles}
+	c := conversations{o.Service, o.Profiles, o.Files}
 	if peers := chat.PeersOf(o.Service); peers != nil {
 		stateCall.Handle(peers, c.serveState)
 	}
