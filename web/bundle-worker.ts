@@ -24,12 +24,13 @@ export function bundleWorker(): Plugin {
       const oidc = lazy.filter((name) => name.includes("oidc-requests"));
       const languages = readdirSync(join(config.root, "src/locales")).map((name) => name.replace(".ts", ""));
       const catalogs = lazy.filter((name) => languages.some((language) => name.startsWith(`assets/${language}-`)));
+      const emoji = lazy.filter((name) => name.startsWith("assets/data-")); // Emojibase's data.json, which only the picker fetches
       await build({
         configFile: false,
         root: config.root,
         publicDir: false,
         define: {
-          ASSETS: JSON.stringify(assets), ENCRYPTION: JSON.stringify(lazy.filter((name) => !catalogs.includes(name))),
+          ASSETS: JSON.stringify(assets), ENCRYPTION: JSON.stringify(lazy.filter((name) => !catalogs.includes(name) && !emoji.includes(name))),
           OIDC: JSON.stringify(oidc), CATALOGS: JSON.stringify(catalogs),
           VERSION: JSON.stringify(digest.digest("hex").slice(0, 16)),
         },

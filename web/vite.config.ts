@@ -9,13 +9,14 @@ import { pack } from "./pack.ts";
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const outDir = process.env.WEB_OUT ?? here("dist");
 
-const oidcLicense = () => `\n${"=".repeat(80)}\noauth4webapi (npm)\n\n${readFileSync(here("node_modules/oauth4webapi/LICENSE.md"), "utf8").trim()}\n`;
+const license = (name: string, path: string) => `\n${"=".repeat(80)}\n${name} (npm)\n\n${readFileSync(here(path), "utf8").trim()}\n`;
+const ownLicenses = () => license("oauth4webapi", "node_modules/oauth4webapi/LICENSE.md") + license("emojibase-data", "../clients/react/node_modules/emojibase-data/LICENSE");
 
-// The license notices of the MLS module, age and oauth4webapi. They are written last, so that the service worker does not cache them.
+// The license notices of the MLS module, age, oauth4webapi and Emojibase. They are written last, so that the service worker does not cache them.
 const notices: Plugin = {
   name: "notices",
   apply: "build",
-  closeBundle: () => writeFileSync(outDir + "/THIRD_PARTY_NOTICES.txt", licenses() + oidcLicense()),
+  closeBundle: () => writeFileSync(outDir + "/THIRD_PARTY_NOTICES.txt", licenses() + ownLicenses()),
 };
 
 // The bundle is committed, so the same source must give the same bytes: names
@@ -44,6 +45,7 @@ export default defineConfig({
     assetsInlineLimit: 0, // the server's Content-Security-Policy knows files only
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
+    chunkSizeWarningLimit: 900, // the emoji data
   },
   server: {
     fs: { allow: [here("."), here("../clients/js"), here("../clients/react"), here("../internal/mls/mls.wasm")] },

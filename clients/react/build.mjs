@@ -1,6 +1,7 @@
 // Builds dist/: the two entry points with their shared and lazy chunks, the declarations, and styles.css.
 import { execFileSync } from "node:child_process";
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build, transform } from "esbuild";
 import postcss from "postcss";
@@ -15,6 +16,10 @@ execFileSync(process.execPath, ["node_modules/typescript/bin/tsc", "-p", ".", ..
 cpSync("dist/all/react/src", "dist/types", { recursive: true });
 rmSync("dist/all", { recursive: true });
 
+// The package includes the few emoji files that it uses, because all of emojibase-data is 50 MB.
+const emoji = { name: "emoji", setup: (b) => b.onResolve({ filter: /^emojibase-data\// }, ({ path }) => ({ path: resolve("node_modules", path) })) };
+writeFileSync("dist/THIRD_PARTY_NOTICES.txt", `emojibase-data (npm)\n\n${readFileSync("node_modules/emojibase-data/LICENSE", "utf8")}`);
+
 const { metafile } = await build({
   entryPoints: ["src/index.ts", "src/hooks.ts"],
   absWorkingDir: process.cwd(),
@@ -22,6 +27,7 @@ const { metafile } = await build({
   bundle: true,
   splitting: true,
   packages: "external",
+  plugins: [emoji],
   tsconfigRaw: {}, // without its paths, which would bundle the SDK
   jsx: "automatic",
   format: "esm",

@@ -54,6 +54,7 @@ const screens = {
     await bubble(page, "I do").click({ button: "right" });
     await look();
     await page.getByRole("menuitem", { name: "More emoji" }).click();
+    await page.getByRole("button", { name: "grinning face", exact: true }).waitFor();
     await look();
     await page.keyboard.press("Escape");
   },

@@ -1,6 +1,6 @@
 // A group: made, named, filled, emptied. What happens is told in it, to all.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, longOnly, mark, menu, message, open, row, title, until, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, longOnly, mark, menu, message, open, row, title, until, write, photo } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -87,7 +87,8 @@ test("a picture and a description, which all see", longOnly, async () => {
   await ann.page.getByRole("button", { name: "Add picture and description" }).click();
   const dialog = ann.page.getByRole("dialog", { name: "Edit group info" });
   await dialog.getByLabel("Description").fill("Every second Sunday, at nine.");
-  await dialog.getByLabel("Picture").fill("data:image/gif;base64,R0lGODlhAQABAIAAAP///wAAACwAAAAAAQABAAACAkQBADs=");
+  await dialog.getByLabel("Picture").setInputFiles(await photo(ann.page, 90, 60));
+  await dialog.getByRole("button", { name: "Remove picture" }).waitFor();
   await dialog.getByRole("button", { name: "Save" }).click();
   await told(bob.page, "ann updated the description or picture");
   await bob.page.locator(".description", { hasText: "Every second Sunday" }).waitFor();

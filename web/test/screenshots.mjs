@@ -89,6 +89,7 @@ const screens = {
   emoji: async (page) => {
     await screens["message-menu"](page);
     await page.getByRole("menuitem", { name: "More emoji" }).click();
+    await page.getByRole("button", { name: "grinning face", exact: true }).waitFor();
   },
   attach: async (page) => {
     await open(page, "Daniel");

@@ -59,7 +59,7 @@ interface FileProps {
   file: AttachedFile;
 }
 
-function Picture({ live, id, media, file: f, view }: FileProps & Pick<Props, "view">) {
+export function Picture({ live, id, media, file: f, view }: FileProps & Pick<Props, "view">) {
   const film = f.kind === "video";
   const src = useFile(live, id, film ? undefined : media);
   const thumbnail = thumbnailOf(f);
@@ -73,7 +73,7 @@ function Picture({ live, id, media, file: f, view }: FileProps & Pick<Props, "vi
   );
 }
 
-function File({ live, id, media, file: f }: FileProps) {
+export function File({ live, id, media, file: f }: FileProps) {
   const sound = f.kind === "audio";
   const onDemand = !sound && !!live.client.conversation(id)?.encrypted; // its URL costs a whole download
   const src = useFile(live, id, onDemand ? undefined : media);

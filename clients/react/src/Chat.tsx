@@ -2,7 +2,6 @@ import { useCallback, useEffect, useRef, useState, type DragEvent, type Keyboard
 import type { Conversation, ConversationId, Message, SearchHit, UserId } from "@parleychat/client";
 import type { Act, Action } from "./actions.ts";
 import { AttachDialog } from "./AttachDialog.tsx";
-import { attachedOf } from "./attached.ts";
 import { ChatBar } from "./ChatBar.tsx";
 import { Composer } from "./Composer.tsx";
 import { covered } from "./device.ts";
@@ -16,10 +15,12 @@ import { MessageList } from "./MessageList.tsx";
 import { VerifyDialog, VoiceDialog } from "./on-demand.tsx";
 import { Part } from "./parts.tsx";
 import { ResendNotice } from "./ResendNotice.tsx";
+import { copyMessages, SelectionBar } from "./SelectionBar.tsx";
 import { firstUnread } from "./timeline.ts";
-import { attempt, toast } from "./Toasts.tsx";
+import { attempt } from "./Toasts.tsx";
 import { useTimeline } from "./use-conversation.ts";
 import { useEncryptionStatus } from "./use-encryption.ts";
+import { useSelection } from "./use-selection.ts";
 
 interface Props {
   id: ConversationId;
@@ -49,6 +50,8 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
   const [recording, setRecording] = useState(false);
   const [verifying, verify] = useState<UserId | null>(null);
   const encryption = useEncryptionStatus(conversation);
+  const { selected, toggle, clear } = useSelection(id);
+  const selecting = selected.length > 0;
   const pane = useRef<HTMLDivElement>(null);
   const list = useRef<MessageList>(null);
 
@@ -91,16 +94,21 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
   }, [live, id]);
   useEffect(() => (only === "messages" ? live.subscribe(`sent ${id}`, sent) : undefined), [only, sent]);
 
-  const act = useCallback<Act>((what, m, which) => {
+  const act: Act = (what, m, which) => {
     switch (what) {
       case "react": return void attempt(live.client.react(id, m.seq, which ?? ""));
       case "reply": edit(null); return live.answer(id, m);
-      case "copy": return void navigator.clipboard.writeText(m.text ?? attachedOf(m).caption).then(() => toast(t("Copied")), () => toast(t("Couldn’t copy to the clipboard.")));
+      case "copy": return copyMessages([m], live);
+      case "select": return toggle(m);
       case "edit": return edit(m);
       case "show": return list.current?.show(m.replyTo!);
       default: ask({ what, message: m, which });
     }
-  }, [live, id]);
+  };
+  const unselect = () => {
+    clear();
+    pane.current!.querySelector<HTMLElement>(".messages")!.focus({ preventScroll: true }); // the bar and the checkboxes go
+  };
 
   const write = may.write(conversation);
   const editLast = () => {
@@ -110,6 +118,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
   // Who begins to write while the messages have the focus writes in the field.
   const keys = (e: KeyboardEvent) => {
     const on = e.target as HTMLElement;
+    if (selecting && e.key === "Escape" && !on.closest("dialog")) { e.preventDefault(); unselect(); }
     if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li")) on.closest(".chat")!.querySelector("textarea")?.focus();
   };
   const holdsFiles = (e: DragEvent) => write && !!e.dataTransfer?.types.includes("Files");
@@ -131,14 +140,15 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
           <MessageList
             self={list} live={live} conversation={conversation} timeline={timeline} items={timeline.items}
             drafts={timeline.after ? none : live.client.drafts(id)} uploads={timeline.after ? none : live.uploads.of(id)} unread={unread} seen={seen} act={act}
-            notices={encryption?.notices ?? none} unverified={encryption?.unverified ?? none} verify={verify}
+            notices={encryption?.notices ?? none} unverified={encryption?.unverified ?? none} verify={verify} selected={selected}
           />
         )}
         {over && <div className="drop"><Icon name="clip" />{t("Drop files here")}</div>}
       </div>
       {only !== "composer" && conversation.encrypted && <ResendNotice conversation={conversation} verify={verify} />}
       {only !== "composer" && write && conversation.encrypted && <WaitingNotice conversation={conversation} status={encryption} live={live} />}
-      {only !== "messages" && (
+      {selecting && <SelectionBar messages={selected} conversation={conversation} live={live} done={unselect} />}
+      {only !== "messages" && !selecting && (
         <Part part="Composer" conversation={conversation}>
           {write
             ? <Composer key={editing ? `edit ${editing.seq}` : "new"} live={live} conversation={conversation} autoFocus={autoFocus || edited.current} editLast={editLast} attach={attach} record={() => setRecording(true)} sent={sent} />

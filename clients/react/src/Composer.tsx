@@ -5,8 +5,10 @@ import { bytesOf } from "./format.ts";
 import { t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live, Person } from "./live.ts";
+import type { Place } from "./Menu.tsx";
 import { MentionList } from "./MentionList.tsx";
 import { mentionAt } from "./mentions.ts";
+import { EmojiPicker } from "./on-demand.tsx";
 import { matching, membersOf } from "./people.ts";
 import { Quote } from "./Quote.tsx";
 import { useComposer } from "./use-composer.ts";
@@ -31,6 +33,8 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   const [place, setPlace] = useState(0); // of the caret
   const [chosen, choose] = useState(0); // of those who could be mentioned
   const [put, putAway] = useState(-1); // the @ at which they were put away
+  const [picker, setPicker] = useState<Place | null>(null);
+  const inserted = useRef(-1); // where the caret goes after an emoji
   const field = useRef<HTMLTextAreaElement>(null);
   const listId = useId();
   const max = live.client.bodyMax;
@@ -57,6 +61,18 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
     setPlace(caret);
     requestAnimationFrame(() => { field.current?.focus(); field.current?.setSelectionRange(caret, caret); });
   }
+
+  function insert(emoji: string) {
+    const { selectionStart: from, selectionEnd: to } = field.current!;
+    inserted.current = from + emoji.length;
+    write(text.slice(0, from) + emoji + text.slice(to));
+  }
+  useLayoutEffect(() => {
+    if (inserted.current < 0 || picker) return;
+    field.current!.focus();
+    field.current!.setSelectionRange(inserted.current, inserted.current);
+    inserted.current = -1;
+  }, [text]);
 
   function send() {
     void submit();
@@ -102,6 +118,11 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
           <button type="button" className="icon-button" aria-label={editing ? t("Cancel editing") : t("Cancel reply")} onClick={() => (editing ? done() : live.answer(id, undefined))}><Icon name="close" /></button>
         </div>
       )}
+      <button
+        type="button" className="icon-button clip" aria-label={t("Insert emoji")} aria-haspopup="dialog"
+        onClick={(e) => { const r = e.currentTarget.getBoundingClientRect(); setPicker({ x: r.left, y: r.top - 14 }); }}
+      ><Icon name="smile" /></button>
+      {picker && <EmojiPicker at={picker} above choose={insert} close={() => setPicker(null)} />}
       {!editing && <AttachButton attach={attach} />}
       <textarea
         ref={field} className="field-text" rows={1} dir="auto" placeholder={t("Message")} aria-label={editing ? t("Edit message") : t("Message")} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}

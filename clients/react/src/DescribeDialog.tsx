@@ -2,10 +2,10 @@ import { useState, type SyntheticEvent } from "react";
 import type { Conversation, Failure } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
-import { bytesOf, charactersOf } from "./format.ts";
+import { charactersOf } from "./format.ts";
 import { t } from "./i18n.ts";
-import { picture as pictureOf } from "./links.ts";
 import { useLive } from "./live.ts";
+import { PictureChoice } from "./PictureChoice.tsx";
 import { explain } from "./Toasts.tsx";
 
 const descriptionMax = 2000; // characters, as docs/PROTOCOL.md says
@@ -14,18 +14,19 @@ const descriptionMax = 2000; // characters, as docs/PROTOCOL.md says
 export function DescribeDialog({ conversation: c, description: before, close }: { conversation: Conversation; description: string; close: () => void }) {
   const live = useLive();
   const [picture, setPicture] = useState(c.picture);
+  const [photo, setPhoto] = useState<Blob | null>(null); // uploaded on save; picture is its preview
   const [description, setDescription] = useState(before);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
 
   async function save(e: SyntheticEvent) {
     e.preventDefault();
-    const change = { picture: picture.trim(), description: description.trim() };
-    if (change.picture && change.picture !== c.picture && (bytesOf(change.picture) > 512 || !pictureOf(change.picture))) return setError(t("The picture must be an HTTPS URL of up to 512 characters."));
-    if (charactersOf(change.description) > descriptionMax) return setError(t("The description is too long."));
+    const text = description.trim();
+    if (charactersOf(text) > descriptionMax) return setError(t("The description is too long."));
     setBusy(true);
     try {
-      await live.client.describe(c.id, { ...(change.picture !== c.picture && { picture: change.picture }), ...(change.description !== before && { description: change.description }) });
+      const reference = photo ? await live.client.uploadGroupPicture(c.id, photo) : picture;
+      await live.client.describe(c.id, { ...(reference !== c.picture && { picture: reference }), ...(text !== before && { description: text }) });
       close();
     } catch (e) {
       setError(explain(e as Failure));
@@ -41,9 +42,12 @@ export function DescribeDialog({ conversation: c, description: before, close }: 
       </>
     }>
       <form id="describe" className="field-stack" onSubmit={save}>
-        <div className="profile-face"><Avatar {...live.face(c)} picture={picture} size="huge" /></div>
+        <div className="profile-face">
+          <Avatar {...live.face(c)} picture={picture} size="huge" />
+          <PictureChoice removable={!!picture} change={(blob, preview) => { setPhoto(blob); setPicture(preview); setError(""); }} fail={setError} />
+        </div>
         <label className="field"><span>{t("Description")}</span><textarea className="input" data-first rows={4} dir="auto" value={description} onChange={(e) => { setDescription(e.currentTarget.value); setError(""); }} /></label>
-        <label className="field"><span>{t("Picture")}</span><input className="input" type="text" inputMode="url" dir="ltr" autoComplete="off" spellCheck="false" placeholder="https://…" value={picture} onChange={(e) => { setPicture(e.currentTarget.value); setError(""); }} /><small>{c.kind === "channel" ? t("An image URL. Anyone who views the channel loads the image from that site.") : t("An image URL. Anyone who views the group loads the image from that site.")}</small></label>
+        {c.encrypted && <p className="lead">{t("The picture and description are not end-to-end encrypted.")}</p>}
         <p className="error-text" role="alert">{error}</p>
       </form>
     </Dialog>

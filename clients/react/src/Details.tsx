@@ -3,6 +3,7 @@ import type { Conversation, ConversationId, Member } from "@parleychat/client";
 import { AboutPerson } from "./AboutPerson.tsx";
 import { AboutGroup } from "./AboutGroup.tsx";
 import { AddMembersDialog } from "./AddMembersDialog.tsx";
+import { ClearDialog } from "./ClearDialog.tsx";
 import { detailsTitle } from "./ConversationMenu.tsx";
 import { Confirm } from "./Dialog.tsx";
 import { EncryptionChoice } from "./EncryptionChoice.tsx";
@@ -12,7 +13,7 @@ import { useLive } from "./live.ts";
 import { isAdmin, may, peerErased } from "./may.ts";
 import { MemberRow } from "./MemberRow.tsx";
 import { MuteChoice } from "./MuteChoice.tsx";
-import { InvitationsDialog, PolicyDialog, ReportDialog } from "./on-demand.tsx";
+import { GalleryDialog, InvitationsDialog, PolicyDialog, ReportDialog } from "./on-demand.tsx";
 import { TimerChoice } from "./TimerChoice.tsx";
 import { attempt, refusals } from "./Toasts.tsx";
 
@@ -23,7 +24,7 @@ interface Props {
   left: () => void;
 }
 
-type Asking = "add" | "invite" | "policy" | "leave" | "block" | "report";
+type Asking = "add" | "invite" | "policy" | "leave" | "block" | "report" | "gallery" | "clear";
 
 /** Details is the third pane: who it is, who belongs, and what one may do. */
 export function Details({ id, close, go, left }: Props) {
@@ -41,6 +42,7 @@ export function Details({ id, close, go, left }: Props) {
       </div>
       <div className="panel" tabIndex={0} role="region" aria-label={t("Details")}>
         {many ? <AboutGroup conversation={c} size={c.kind === "channel" ? c.size : members.length} /> : <AboutPerson conversation={c} />}
+        {!c.left && <div className="section"><button className="option" onClick={() => ask("gallery")}><Icon name="picture" /><span>{t("Media and files")}</span></button></div>}
         {!c.left && <EncryptionChoice conversation={c} />}
         {!c.left && <ForMe conversation={c} />}
         {many && !c.left && (c.kind === "group" || isAdmin(c)) && (
@@ -58,6 +60,7 @@ export function Details({ id, close, go, left }: Props) {
             {!many && !peerErased(c) && (c.blocked
               ? <button className="option" onClick={() => attempt(live.client.block(c.peer!.user, false))}><Icon name="block" /><span>{t("Unblock")}</span></button>
               : <button className="option danger" onClick={() => ask("block")}><Icon name="block" /><span>{t("Block")}</span></button>)}
+            {c.last > 0 && <button className="option danger" onClick={() => ask("clear")}><Icon name="trash" /><span>{t("Clear chat")}</span></button>}
             {c.last > 0 && <button className="option danger" onClick={() => ask("report")}><Icon name="flag" /><span>{t("Report")}</span></button>}
             {many && <button className="option danger" onClick={() => ask("leave")}><Icon name="leave" /><span>{c.kind === "channel" ? t("Leave channel") : t("Leave group")}</span></button>}
           </div>
@@ -90,6 +93,8 @@ function Ask({ what, conversation: c, close, left }: { what: Asking; conversatio
     case "invite": return <InvitationsDialog conversation={c} close={close} />;
     case "policy": return <PolicyDialog conversation={c} close={close} />;
     case "report": return <ReportDialog conversation={c} live={live} close={close} />;
+    case "gallery": return <GalleryDialog conversation={c} close={close} />;
+    case "clear": return <ClearDialog conversation={c} close={close} />;
     case "block":
       return (
         <Confirm title={t("Block {name}?", { name })} text={t("You will no longer receive messages from {name}. They won’t be notified.", { name })} action={t("Block")} close={close}

@@ -13,8 +13,15 @@ import { attempt, toast } from "./Toasts.tsx";
 const shown = 50; // conversations
 const most = 5; // to which one sends at once
 
-/** ForwardDialog sends a message on to other conversations. */
-export function ForwardDialog({ message: m, live, close }: { message: Message; live: Live; close: () => void }) {
+interface Props {
+  messages: readonly Message[]; // of one conversation
+  live: Live;
+  close: () => void;
+  done?: () => void; // the user has confirmed
+}
+
+/** ForwardDialog sends messages on to other conversations, in their order. */
+export function ForwardDialog({ messages, live, close, done }: Props) {
   const [sought, setSought] = useState("");
   const [chosen, setChosen] = useState<readonly ConversationId[]>([]);
   const words = fold(sought);
@@ -22,11 +29,14 @@ export function ForwardDialog({ message: m, live, close }: { message: Message; l
   const toggle = (id: ConversationId) => setChosen(chosen.includes(id) ? chosen.filter((c) => c !== id) : [...chosen, id].slice(-most));
 
   const encrypted = (id: ConversationId) => live.client.conversation(id)?.encrypted;
-  const exposed = encrypted(m.conversation) && !chosen.every(encrypted);
+  const exposed = encrypted(messages[0]!.conversation) && !chosen.every(encrypted);
 
   async function send() {
     close();
-    const all = chosen.map((id) => (m.kind === "text" ? live.uploads.send(id, [], m.text ?? "", { forwarded: true }) : live.client.forward(m.conversation, m.seq, id)));
+    done?.();
+    const all = chosen.map(async (id) => {
+      for (const m of messages) await (m.kind === "text" ? live.uploads.send(id, [], m.text ?? "", { forwarded: true }) : live.client.forward(m.conversation, m.seq, id));
+    });
     if (await attempt(Promise.all(all))) toast(chosen.length === 1 ? t("Forwarded") : t("Forwarded to {count} conversation|Forwarded to {count} conversations", { count: chosen.length }));
   }
 

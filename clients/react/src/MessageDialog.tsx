@@ -18,11 +18,11 @@ interface Props {
 /** MessageDialog asks, or shows, what an action needs. */
 export function MessageDialog({ what, message, which, items, conversation, live, close }: Props) {
   switch (what) {
-    case "delete": return <DeleteDialog {...{ message, conversation, live, close }} />;
+    case "delete": return <DeleteDialog messages={[message]} {...{ conversation, live, close }} />;
     case "edits": return <EditsDialog {...{ message, live, close }} />;
     case "who": return <ReactedDialog {...{ message, live, close }} />;
     case "report": return <ReportDialog conversation={conversation} message={message} live={live} close={close} />;
-    case "forward": return <ForwardDialog {...{ message, live, close }} />;
+    case "forward": return <ForwardDialog messages={[message]} {...{ live, close }} />;
     case "view": return <Viewer media={which} {...{ message, items, live, close }} />;
     default: return null;
   }

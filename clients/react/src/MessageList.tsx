@@ -1,5 +1,5 @@
 import { Component, createRef, type KeyboardEvent, type MouseEvent } from "react";
-import type { Conversation, DeviceNotice, Draft, Item, UnverifiedDevice, UserId } from "@parleychat/client";
+import type { Conversation, DeviceNotice, Draft, Item, Message, UnverifiedDevice, UserId } from "@parleychat/client";
 import type { Act } from "./actions.ts";
 import { still, touch } from "./device.ts";
 import { DraftBubble } from "./DraftBubble.tsx";
@@ -17,6 +17,7 @@ import { MessageMenu } from "./MessageMenu.tsx";
 import { MessageTools } from "./MessageTools.tsx";
 import { Part } from "./parts.tsx";
 import { rowsOf, type Row } from "./rows.ts";
+import { summary } from "./summary.ts";
 import type { Timeline } from "./timeline.ts";
 import { TypingLine } from "./TypingLine.tsx";
 import { UploadBubble } from "./UploadBubble.tsx";
@@ -33,6 +34,7 @@ interface Props {
   notices: readonly DeviceNotice[];
   unverified: readonly UnverifiedDevice[];
   verify: (user: UserId) => void;
+  selected: readonly Message[];
   unread: number | undefined;
   seen: (seq: number) => void;
   act: Act;
@@ -96,6 +98,8 @@ export class MessageList extends Component<Props, State> {
 
   override componentDidUpdate(before: Props, _: State, anchor: Anchor): void {
     if (!this.placed) return this.place();
+    const [first] = this.props.selected;
+    if (first && before.selected.length === 0) this.list.current!.querySelector<HTMLElement>(`[data-seq="${first.seq}"] .select`)?.focus({ preventScroll: true });
     if (this.isHere(this.sought)) this.reveal(this.sought);
     else if (this.following) this.follow();
     else if (anchor && (before.items !== this.props.items || before.drafts !== this.props.drafts || before.uploads !== this.props.uploads || before.notices !== this.props.notices || before.unread !== this.props.unread)) this.hold(anchor);
@@ -147,7 +151,8 @@ export class MessageList extends Component<Props, State> {
   /** keys makes End mean the end of the conversation, and not of what is here. The arrows go
    * from message to message, and Enter opens the menu of one. */
   private keys = (e: KeyboardEvent): void => {
-    const row = e.target as HTMLElement;
+    const target = e.target as HTMLElement;
+    const row = target.matches(".select") ? target.parentElement! : target;
     const step = e.key === "ArrowDown" ? 1 : e.key === "ArrowUp" ? -1 : 0;
     if (e.key === "End" && this.props.timeline.after) {
       e.preventDefault();
@@ -155,7 +160,7 @@ export class MessageList extends Component<Props, State> {
     } else if (step && !e.altKey && (row === this.box.current || row.dataset.seq)) {
       e.preventDefault();
       this.go(row.dataset.seq ? row : null, step);
-    } else if (e.key === "Enter" && row.dataset.seq) {
+    } else if (e.key === "Enter" && target.dataset.seq) {
       e.preventDefault();
       const r = (row.querySelector(".bubble") ?? row).getBoundingClientRect();
       this.menuAt(row, { x: r.left, y: Math.max(r.top, this.box.current!.getBoundingClientRect().top) });
@@ -170,21 +175,21 @@ export class MessageList extends Component<Props, State> {
     const next = all[from ? all.indexOf(from) + step : inSight];
     if (!next) return;
     next.tabIndex = -1; // not before: a click would take the focus
-    next.focus({ preventScroll: true });
+    (next.querySelector<HTMLElement>(".select") ?? next).focus({ preventScroll: true });
     next.scrollIntoView({ block: "nearest" });
   }
 
   /** menuAt opens the menu of the message in which something was pressed. */
   private menuAt(pressed: Element, at: Place): boolean {
     const row = pressed.closest<HTMLElement>("li[data-seq]");
-    if (!row?.querySelector(".bubble")) return false;
+    if (!row?.querySelector(".bubble") || this.props.selected.length > 0) return false;
     this.setState({ menu: { seq: Number(row.dataset.seq), at, emoji: false } });
     return true;
   }
 
   private reply(swiped: Element): void {
     const m = this.props.timeline.message(Number(swiped.closest<HTMLElement>("li")?.dataset.seq));
-    if (m && !m.deleted && may.write(this.props.conversation)) this.props.act("reply", m);
+    if (m && !m.deleted && this.props.selected.length === 0 && may.write(this.props.conversation)) this.props.act("reply", m);
   }
 
   /** rightButton leaves the browser's menu to links, and to text that was chosen. */
@@ -322,7 +327,7 @@ export class MessageList extends Component<Props, State> {
           </ol>
           {!timeline.after && <TypingLine conversation={c} grown={() => { if (this.following) this.follow(); }} />}
         </div>
-        {!menu && <MessageTools box={this.box} find={this.find} mayReact={(m) => may.react(c, m)} mayReply={may.write(c)} act={act} menu={this.menu} />}
+        {!menu && this.props.selected.length === 0 && <MessageTools box={this.box} find={this.find} mayReact={(m) => may.react(c, m)} mayReply={may.write(c)} act={act} menu={this.menu} />}
         {menu && chosen && <MessageMenu key={menu.seq} conversation={c} message={chosen} at={menu.at} emoji={menu.emoji} act={act} close={() => this.setState({ menu: null })} />}
         <button className="to-newest" hidden={!away} aria-label={c.unread ? t("Jump to latest message, {count} unread", { count: c.unread }) : t("Jump to latest message")} tabIndex={away ? 0 : -1} onClick={this.down}>
           {c.unread > 0 && <span className="badge" aria-hidden="true">{formatBadge(c.unread)}</span>}
@@ -359,13 +364,19 @@ export class MessageList extends Component<Props, State> {
       case "message": {
         const m = r.message;
         const person = c.kind !== "direct" && !m.own ? live.person(m.from) : undefined;
+        const { selected, act } = this.props;
         return (
           <li key={r.key} data-key={r.key} data-seq={m.seq}>
+            {selected.length > 0 && (
+              <button className="select" role="checkbox" aria-checked={selected.some((s) => s.seq === m.seq)} aria-label={`${live.name(m.from)}: ${summary(m, live)}`} onClick={() => act("select", m)}>
+                <span className="box"><Icon name="check" /></span>
+              </button>
+            )}
             <Part part="Message" message={m} conversation={c}><MessageBubble
               message={m} first={r.first} last={r.last} person={person} tick={m.own ? c.tick(m.seq) ?? "sent" : undefined}
               receipts={c.kind === "group" && m.own && (opened === r.key || lastOwn === r.key) ? c : undefined}
               group={c.kind === "group"} answered={m.replyTo ? this.props.timeline.message(m.replyTo) : undefined} mayReact={may.react(c, m)}
-              opened={opened === r.key} rowKey={r.key} readers={this.readers} act={this.props.act} live={live}
+              opened={opened === r.key} rowKey={r.key} readers={this.readers} act={act} live={live}
             /></Part>
           </li>
         );

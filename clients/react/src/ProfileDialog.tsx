@@ -1,11 +1,11 @@
-import { useEffect, useRef, useState, type SyntheticEvent } from "react";
+import { useEffect, useState, type SyntheticEvent } from "react";
 import type { Audience, Failure, Profile } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
 import { charactersOf } from "./format.ts";
 import { t } from "./i18n.ts";
 import { useLive } from "./live.ts";
-import { portrait } from "./prepare.ts";
+import { PictureChoice } from "./PictureChoice.tsx";
 import { explain } from "./Toasts.tsx";
 
 const nameMax = 100; // characters
@@ -18,7 +18,6 @@ export function ProfileDialog({ close }: { close: () => void }) {
   const { cannotSetName } = live.client.connection;
   const [own, setOwn] = useState<Profile | null>(null);
   const [photo, setPhoto] = useState<Blob | null>(null); // uploaded on save; own.picture is its preview
-  const chooser = useRef<HTMLInputElement>(null);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
 
@@ -47,16 +46,6 @@ export function ProfileDialog({ close }: { close: () => void }) {
 
   const change = (c: Partial<Profile>) => { setOwn((now) => ({ ...now!, ...c })); setError(""); };
 
-  async function choose(input: HTMLInputElement) {
-    const file = input.files?.[0];
-    input.value = "";
-    if (!file) return;
-    const made = await portrait(file).catch(() => null);
-    if (!made) return setError(t("This file is not a picture that your browser can read."));
-    setPhoto(made.blob);
-    change({ picture: made.preview });
-  }
-
   return (
     <Dialog title={t("Your profile")} close={close} footer={
       <>
@@ -67,11 +56,7 @@ export function ProfileDialog({ close }: { close: () => void }) {
       <form id="own-profile" className="field-stack" onSubmit={save}>
         <div className="profile-face">
           <Avatar id={me} name={own?.name || me} picture={own?.picture} size="huge" /><p>{me}</p>
-          <div>
-            <button className="button plain small" type="button" disabled={!own} onClick={() => chooser.current!.click()}>{t("Upload picture")}</button>
-            {own?.picture && <button className="button plain small" type="button" onClick={() => { setPhoto(null); change({ picture: "" }); }}>{t("Remove picture")}</button>}
-          </div>
-          <input ref={chooser} type="file" accept="image/*" hidden aria-label={t("Picture")} disabled={!own} onChange={(e) => choose(e.currentTarget)} />
+          <PictureChoice disabled={!own} removable={!!own?.picture} change={(blob, picture) => { setPhoto(blob); change({ picture }); }} fail={setError} />
         </div>
         <label className="field"><span>{t("Name")}</span><input className="input" data-first disabled={!own} readOnly={cannotSetName} autoComplete="name" dir="auto" placeholder={me} value={own?.name ?? ""} onChange={(e) => change({ name: e.currentTarget.value })} /></label>
         {cannotSetName && <p className="lead">{t("Your name is set by the app that you signed in with.")}</p>}

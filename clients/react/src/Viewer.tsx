@@ -6,6 +6,7 @@ import { exactTime } from "./format.ts";
 import { mirror, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live } from "./live.ts";
+import { unformatted } from "./markup.ts";
 import { useFile } from "./usefile.ts";
 
 interface Props {
@@ -41,13 +42,13 @@ export function Viewer({ message, media, items, live, close }: Props) {
   return (
     <dialog
       ref={box} className="viewer" aria-label={t("Photos and videos")}
-      onCancel={(e) => { e.preventDefault(); close(); }}
+      onCancel={(e) => { e.preventDefault(); e.stopPropagation(); close(); }}
       onKeyDown={(e) => { if (e.key === "ArrowLeft") go(mirror(-1)); if (e.key === "ArrowRight") go(mirror(1)); }}
     >
       {now && <Large key={now.media} {...now} live={live} close={close} />}
       {at > 0 && <button className="icon-button viewer-step before" aria-label={t("Previous")} onClick={() => go(-1)}><Icon name="back" /></button>}
       {at < all.length - 1 && <button className="icon-button viewer-step after" aria-label={t("Next")} onClick={() => go(1)}><Icon name="next" /></button>}
-      {caption && <p className="viewer-caption" dir="auto">{caption}</p>}
+      {caption && <p className="viewer-caption" dir="auto">{unformatted(caption)}</p>}
     </dialog>
   );
 }

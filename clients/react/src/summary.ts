@@ -3,6 +3,7 @@ import { attachedOf } from "./attached.ts";
 import { eventText } from "./event-text.ts";
 import { t } from "./i18n.ts";
 import type { Live } from "./live.ts";
+import { unformatted } from "./markup.ts";
 
 const kinds = (): Record<Kind, string> => ({
   text: "", system: "", image: t("Photo"), video: t("Video"), audio: t("Audio"), document: t("Document"),
@@ -19,8 +20,9 @@ export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, li
   if (m.waiting) return t("Waiting for this message");
   if (m.unreadable) return m.unreadable === "history" ? t("Message not available on this device") : t("This message couldn’t be decrypted");
   if (m.kind === "audio" && !attachedOf(m).caption && attachedOf(m).files[0]?.waveform) return t("Voice message");
-  if (m.kind !== "text") return inLine(attachedOf(m).caption || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds()[m.kind]);
-  return inLine(m.text ?? "") || (m.streaming ? t("Writing…") : t("Empty message"));
+  if (m.kind !== "text") return inLine(plain(attachedOf(m).caption) || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds()[m.kind]);
+  return inLine(plain(m.text ?? "")) || (m.streaming ? t("Writing…") : t("Empty message"));
 }
 
+const plain = (text: string): string => unformatted(text.slice(0, 2000));
 const inLine = (text: string): string => text.slice(0, 200).replace(/\s+/gu, " ").trim();

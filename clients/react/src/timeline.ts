@@ -119,7 +119,7 @@ export class Timeline {
     if (this.busy || this.partial || !this.loaded || !(way === "older" ? this.before : this.after)) return;
     const epoch = this.epoch;
     this.busy = way;
-    const limit = isUnavailable(this.items.at(way === "older" ? 0 : -1)) ? readMost : page; // such a run can be long, and fills no screen
+    const limit = this.items.at(way === "older" ? 0 : -1)?.type === "withheld" ? readMost : page; // such a run can be long, and fills no screen
     const p = await this.read(way === "older" ? { before: this.from, limit } : { after: this.to, limit });
     if (epoch !== this.epoch) return;
     this.busy = null;

@@ -10,7 +10,7 @@ export const isUnavailable = (item: Item | undefined): item is Unavailable => !!
 /** A message that is requested from its author keeps its own row, where it will appear. */
 export const belongsInRun = (i: Item): i is Message => i.type === "message" && i.unreadable === "history" && !i.waiting;
 
-/** Replaces each run of such messages with one item. A run is drawn as one row, so it must also
+/** Replaces each run of such messages, and each run of withheld ones, with one item. A run is drawn as one row, so it must also
  * count as one item towards the timeline's limit. */
 export function foldUnavailable(items: readonly Item[]): readonly Item[] {
   const folded: Item[] = [];
@@ -18,7 +18,7 @@ export function foldUnavailable(items: readonly Item[]): readonly Item[] {
     const item: Item | Unavailable = belongsInRun(i)
       ? { type: "withheld", conversation: i.conversation, from: i.seq, to: i.seq, unavailable: true } : i;
     const last = folded.at(-1);
-    if (isUnavailable(item) && isUnavailable(last)) folded[folded.length - 1] = { ...last, to: item.to };
+    if (item.type === "withheld" && last?.type === "withheld" && isUnavailable(item) === isUnavailable(last)) folded[folded.length - 1] = { ...last, to: Math.max(last.to, item.to) };
     else folded.push(item);
   }
   return folded;
