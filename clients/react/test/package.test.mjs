@@ -6,6 +6,7 @@ import { readFileSync } from "node:fs";
 import { after, afterEach, before, describe, test } from "node:test";
 import postcss from "postcss";
 import { chatToken } from "../../../examples/react-app/token.js";
+import { helpDesk } from "../../../examples/support-inbox/backend.js";
 import { violations } from "../../../web/test/axe.mjs";
 import { begin, bubble, launch, long, mark, message, open, photo, row, texts, until, write } from "../../../web/test/browser.mjs";
 import { binary } from "../../../web/test/server.mjs";
@@ -295,5 +296,25 @@ test("two users chat in examples/react-app, which has at most 15 lines", async (
   await write(ann, "Hello, Bob");
   await open(bob, "ann");
   await mark(ann, "Hello, Bob", "read");
+  await closeDevices();
+});
+
+test("an agent takes and answers a customer's ticket in examples/support-inbox", async () => {
+  await serve(at("../../../examples/support-inbox/src/main.jsx"), "React 19", { define: { "import.meta.env.VITE_PARLEY_URL": JSON.stringify(site.socket) } });
+  const create = ["key", "create", "desk", "--scope", "tokens,users,conversations", "--data", site.parley.data];
+  const key = execFileSync(binary, create, { encoding: "utf8", stdio: "pipe" }).trim();
+  site.routes.set("/help", await until("the key works", () => helpDesk(site.parley.url, key).catch(() => null), Boolean));
+  const customer = await newPage("/?user=cleo");
+  await customer.getByRole("button", { name: "Support" }).click();
+  await write(customer, "Where is my order?");
+  await customer.locator("li[data-seq] .bubble", { hasText: "Where is my order?" }).waitFor();
+  assert.equal((await fetch(`${site.url}/help?user=cleo&action=waiting`, { method: "POST" })).status, 403);
+
+  const agent = await newPage("/?user=maya&inbox");
+  await agent.getByRole("button", { name: "Take “Help for cleo”" }).click();
+  await bubble(agent, "Where is my order?").waitFor();
+  await write(agent, "It ships today.");
+  await bubble(customer, "It ships today.").getByText("Maya from Support").waitFor();
+  await agent.getByText("Waiting for an answer: 0").waitFor();
   await closeDevices();
 });

@@ -1,0 +1,59 @@
+// The help desk's backend. It holds the API key, and decides who is in a ticket.
+
+const agents = new Map([["maya", "Maya from Support"], ["omar", "Omar from Support"]]);
+
+/** Returns the signed-in user. Replace this with a lookup of your session. */
+const userOf = (query) => query.get("user");
+
+/** Creates the agents, and returns a Node.js request handler for the page's calls. */
+export async function helpDesk(parley, key) {
+  async function admin(method, path, body) {
+    const response = await fetch(`${parley}/v1/admin/${path}`, {
+      method,
+      headers: { Authorization: `Bearer ${key}`, "Content-Type": "application/json" },
+      body: JSON.stringify(body),
+      signal: AbortSignal.timeout(30_000),
+    });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${method} /v1/admin/${path}: ${response.status} ${text}`);
+    return JSON.parse(text || "{}");
+  }
+
+  /** Lists the tickets in which no agent has written last, newest first. */
+  async function waiting() {
+    const filter = new URLSearchParams([["metadata", "queue:support"], ...[...agents.keys()].map((agent) => ["last_message_not_from", agent])]);
+    const { conversations } = await admin("GET", `conversations?${filter}`);
+    return conversations.map(({ id, title }) => ({ id, title }));
+  }
+
+  /** Returns a call's result, or undefined if the user may not make it. */
+  async function call(action, user, query) {
+    if (action === "token") return admin("POST", "tokens", { user, ttl: 3600 });
+    if (action === "ticket") {
+      // The service account owns the ticket, so the customer cannot change its metadata or members.
+      const ticket = { as: "desk", kind: "group", title: `Help for ${user}`, members: [user], external_id: `ticket-${user}`, metadata: { queue: "support" } };
+      return { id: (await admin("POST", "conversations", ticket)).id };
+    }
+    if (!agents.has(user)) return undefined;
+    if (action === "waiting") return waiting();
+    if (action !== "take") return undefined;
+    const ticket = await admin("GET", `conversations/${encodeURIComponent(query.get("ticket"))}`);
+    if (ticket.metadata?.queue !== "support") return undefined;
+    return admin("POST", `conversations/${ticket.id}/members`, { users: [user], share_history: true });
+  }
+
+  await admin("POST", "users", { users: [["desk", "Support"], ...agents].map(([user, name]) => ({ user, name })) });
+  return async (request, response) => {
+    const json = (status, body) => response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(body));
+    const query = new URL(request.url, "http://app").searchParams;
+    const user = userOf(query);
+    if (!user) return json(401, { error: "Add ?user=ann to the address." });
+    try {
+      const result = await call(query.get("action"), user, query);
+      json(result ? 200 : 403, result ?? { error: "You may not do that." });
+    } catch (error) {
+      console.error(error);
+      json(502, { error: "The chat is unavailable." });
+    }
+  };
+}
