@@ -36,9 +36,8 @@ export async function helpDesk(parley, key) {
     }
     if (!agents.has(user)) return undefined;
     if (action === "waiting") return waiting();
-    if (action !== "take") return undefined;
-    const ticket = await admin("GET", `conversations/${encodeURIComponent(query.get("ticket"))}`);
-    if (ticket.metadata?.queue !== "support") return undefined;
+    const ticket = action === "take" && (await waiting()).find(({ id }) => id === query.get("ticket"));
+    if (!ticket) return undefined;
     return admin("POST", `conversations/${ticket.id}/members`, { users: [user], share_history: true });
   }
 
