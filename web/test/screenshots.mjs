@@ -238,7 +238,7 @@ async function main() {
       for (const colorScheme of ["light", "dark"]) {
         const options = { ...size, colorScheme, bypassCSP: true };
         if (wanted(shape, colorScheme)) await one(server, browser, shape, options);
-        if (wanted(shape, colorScheme, "arabic")) await arabic(server, browser, shape, options);
+        if (wanted(shape, colorScheme, "arabic")) await arabic(browser, shape, options);
         if (wanted(shape, colorScheme, "console")) await consoleReport(browser, shape, options);
       }
     }
@@ -295,13 +295,17 @@ async function one(server, browser, shape, options) {
   await maya.close();
 }
 
-/** arabic shows a group in a right-to-left layout. */
-async function arabic(server, browser, shape, options) {
-  const suffix = rounds++;
-  const { reader, writer } = await arabicGroup(browser, server, `layla${suffix}`, `samir${suffix}`, options);
-  await dress(reader.page);
-  await reader.page.screenshot({ path: join(out, `arabic-${shape}-${options.colorScheme}.png`) });
-  await Promise.all([reader.close(), writer.close()]);
+/** arabic shows a group in a right-to-left layout, on a server of its own. */
+async function arabic(browser, shape, options) {
+  const server = await startServer();
+  try {
+    const { reader, writer } = await arabicGroup(browser, server, "ليلى", "سمير", options);
+    await dress(reader.page);
+    await reader.page.screenshot({ path: join(out, `arabic-${shape}-${options.colorScheme}.png`) });
+    await Promise.all([reader.close(), writer.close()]);
+  } finally {
+    await server.stop();
+  }
 }
 
 /** consoleReport shows a report in the admin console, on a server of its own. */
