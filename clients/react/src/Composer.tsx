@@ -2,7 +2,7 @@ import { useEffect, useId, useLayoutEffect, useRef, useState, type ClipboardEven
 import type { Conversation } from "@parleychat/client";
 import { composing, touch } from "./device.ts";
 import { bytesOf } from "./format.ts";
-import { t } from "./i18n.ts";
+import { language, t } from "./i18n.ts";
 import { Icon } from "./Icon.tsx";
 import type { Live, Person } from "./live.ts";
 import type { Place } from "./Menu.tsx";
@@ -120,7 +120,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
       )}
       <button
         type="button" className="icon-button clip" aria-label={t("Insert emoji")} aria-haspopup="dialog"
-        onClick={(e) => { const r = e.currentTarget.getBoundingClientRect(); setPicker({ x: r.left, y: r.top - 14 }); }}
+        onClick={(e) => { const r = e.currentTarget.getBoundingClientRect(); setPicker({ x: language().dir === "rtl" ? r.right : r.left, y: r.top - 14 }); }}
       ><Icon name="smile" /></button>
       {picker && <EmojiPicker at={picker} above choose={insert} close={() => setPicker(null)} />}
       {!editing && <AttachButton attach={attach} />}

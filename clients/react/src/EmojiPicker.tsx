@@ -41,7 +41,8 @@ export function EmojiPicker({ at, above, mine, choose, close }: Props) {
     const before = document.activeElement as HTMLElement | null;
     const d = box.current!;
     const place = () => {
-      d.style.left = `${Math.max(edge, Math.min(at.x, innerWidth - d.offsetWidth - edge))}px`;
+      const left = language().dir === "rtl" ? at.x - d.offsetWidth : at.x;
+      d.style.left = `${Math.max(edge, Math.min(left, innerWidth - d.offsetWidth - edge))}px`;
       d.style.top = `${Math.max(edge, Math.min(at.y - (above ? d.offsetHeight : 0), innerHeight - d.offsetHeight - edge))}px`;
     };
     d.showModal();
