@@ -121,7 +121,7 @@ func TestStatsCountTraffic(t *testing.T) {
 func (w *restWorld) checkConsoleRoutes() {
 	seq := w.send(0, 0, "reported").Seq
 	for range 3 {
-		w.must(w.tokens[1], "POST /v1"+w.groups[0]+"/reports", fmt.Sprintf(`{"messages":[%d]}`, seq), nil)
+		w.must(w.tokens[0], "POST /v1"+w.groups[0]+"/reports", fmt.Sprintf(`{"messages":[%d]}`, seq), nil)
 	}
 	for i := range 3 {
 		var reports rest.Reports

@@ -3,6 +3,7 @@ package verify_test
 import (
 	"errors"
 	"log/slog"
+	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -32,9 +33,13 @@ func TestClosedReports(t *testing.T) {
 	restart()
 	defer func() { insist(t, admin.Service.Close) }()
 	submit := func(kind uint8, bodies [][]byte) {
-		for _, body := range bodies {
+		for batch := range slices.Chunk(bodies, 200) {
+			var commands []engine.Command
+			for _, body := range batch {
+				commands = append(commands, engine.Command{Kind: kind, Version: rules.CommandVersion, Body: body})
+			}
 			insist(t, func() error {
-				_, err := admin.Service.Engine().AppendWait(ctx, engine.Command{Kind: kind, Version: rules.CommandVersion, Body: body})
+				_, err := admin.Service.Engine().AppendWait(ctx, commands...)
 				return err
 			})
 		}
@@ -47,10 +52,10 @@ func TestClosedReports(t *testing.T) {
 		}
 	}
 	submit(rules.KindReport, reports)
-	insist(t, func() error { return admin.Service.Engine().Flush(ctx) })
+	insist(t, func() error { return admin.Service.Engine().Checkpoint(ctx) })
 	submit(rules.KindCloseReport, closures)
 	soundModel(t, disk)
-	insist(t, func() error { return admin.Service.Engine().Flush(ctx) })
+	insist(t, func() error { return admin.Service.Engine().Checkpoint(ctx) })
 	restart()
 
 	for _, step := range []struct {
