@@ -1,5 +1,5 @@
 import { createContext, type ComponentChildren } from "preact";
-import { useContext, useEffect, useState } from "preact/hooks";
+import { useContext, useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { useApi } from "./api.ts";
 import { ConfirmDialog } from "./ConfirmDialog.tsx";
 
@@ -27,12 +27,13 @@ export function Actions({ place, children }: { place: string; children: Componen
   const api = useApi();
   const [asking, setAsking] = useState<{ action: Action; after: () => void }>();
   const [result, setResult] = useState<{ text: ComponentChildren; failed?: boolean }>();
-  useEffect(() => {
+  useLayoutEffect(() => {
     setAsking(undefined);
     setResult((old) => (old?.failed ? undefined : old));
   }, [place]);
   useEffect(() => {
-    const timer = result?.failed ? undefined : setTimeout(() => setResult(undefined), resultShownFor);
+    if (!result || result.failed) return; // a failure stays until the next action or screen
+    const timer = setTimeout(() => setResult((shown) => (shown === result ? undefined : shown)), resultShownFor);
     return () => clearTimeout(timer);
   }, [result]);
 

@@ -20,5 +20,4 @@ export default defineConfig({
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
   },
-  server: { proxy: { "/v1": "http://127.0.0.1:8080" } },
 });

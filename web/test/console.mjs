@@ -42,7 +42,7 @@ export async function reportedGroup(server) {
 /** openConsole opens the console in a new browser, and records the page's errors and requests. */
 export async function openConsole(browser, server, options = {}) {
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: "en-GB", ...options });
-  context.setDefaultTimeout(Number(process.env.CONSOLE_TIMEOUT ?? late));
+  context.setDefaultTimeout(late);
   const page = await context.newPage();
   const errors = [], urls = [];
   page.on("pageerror", (e) => errors.push(String(e)));

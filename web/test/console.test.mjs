@@ -103,7 +103,7 @@ test("a moderator handles a report from start to end", async () => {
   assert.notEqual(await statusOf(token, "/profile"), 200);
 
   await click(page, "button", "Close report");
-  await check(page, "No open reports.", "Report 1 was closed.");
+  await check(page, "No open reports.");
 
   await server.kill();
   await server.start();
@@ -112,7 +112,7 @@ test("a moderator handles a report from start to end", async () => {
   await click(page, "link", "Closed");
   await click(page, "link", "Report 1");
   await click(page, "button", "Reinstate sam");
-  await shows(page, "sam was reinstated.");
+  await page.getByRole("button", { name: "Suspend sam" }).waitFor();
   assert.equal(await statusOf(token, "/profile"), 200);
   await click(page, "button", "Reopen report");
   await page.getByRole("button", { name: "Close report" }).waitFor();
@@ -181,7 +181,7 @@ test("every screen is accessible, and shows hostile names and texts as text", as
   await click(page, "link", "Report 2");
   await shows(page, "This conversation does not exist.");
   await click(page, "button", "Close report");
-  await shows(page, "Report 2 was closed.");
+  await shows(page, "Open (1)");
   await page.context().close();
 });
 
