@@ -28,12 +28,8 @@ const accessible = async (page) => assert.deepEqual(await violations(page), []);
 const shown = (page, want) => until("the messages", () => texts(page), (all) => JSON.stringify(all) === JSON.stringify(want));
 const loaded = (images, count) => until("the pictures", () => images.evaluateAll((all) => all.filter((i) => i.naturalWidth > 0).length), (n) => n === count);
 
-async function openDetails(page) {
-  if (await page.locator(".details").count() === 0) await page.locator(".chat-bar .who").click();
-}
-
 async function details(page, name) {
-  await openDetails(page);
+  if (await page.locator(".details").count() === 0) await page.locator(".chat-bar .who").click();
   await button(page.locator(".details"), name).click();
 }
 
@@ -141,9 +137,10 @@ test("clearing a chat empties it for this user only", async () => {
   assert.deepEqual([...ann.errors, ...bob.errors], []);
 });
 
-test("the gallery pages, and the picture shows, in an encrypted group", longOnly, async () => {
+test("an encrypted group keeps its picture, and its gallery pages", longOnly, async () => {
   await makeGroup(ann.page, "Secret", "bob");
-  await openDetails(ann.page);
+  await setPicture(ann.page);
+  await ann.page.getByRole("dialog").waitFor({ state: "detached" });
   await encrypt(ann.page);
   await open(bob.page, "Secret");
   await write(ann.page, "hello");
@@ -151,7 +148,7 @@ test("the gallery pages, and the picture shows, in an encrypted group", longOnly
   const lake = await photo(ann.page, 60, 40);
   for (let i = 0; i < 3; i++) await attach(ann.page, Array(9).fill(lake));
   await until("they arrive", () => bob.page.locator(".picture").count(), (n) => n === 27);
-  await setPicture(ann.page);
+  await bob.page.reload();
   await loaded(row(bob.page, "Secret").locator("img.face"), 1);
 
   await details(bob.page, "Media and files");

@@ -234,14 +234,12 @@ export class Client implements ClientApi {
   }
 
   /** Uploads the picture of a group or channel, and resolves with the `media:` reference to pass to `describe`.
-   * Only members can download it. Like the title, it is not end-to-end encrypted. */
+   * Only members can download it. The server can read it, so an encrypted conversation rejects it with "encrypted". */
   async uploadGroupPicture(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions = {}): Promise<string> {
     id = checked(id);
-    const opaque = "application/octet-stream"; // the only type that an encrypted conversation accepts
     const blob = file instanceof Blob ? file : new Blob([file.slice()]);
-    const digest = await sha256(blob);
-    const upload = (type: string) => this.#link.call("upload", id, blob.size, type, digest).then((ticket) => ({ ticket, type }));
-    const { ticket, type } = await upload(options.type || blob.type || opaque).catch((e: ParleyError) => (e.code === "encrypted" ? upload(opaque) : Promise.reject(e)));
+    const type = options.type || blob.type || "application/octet-stream";
+    const ticket = await this.#link.call("upload", id, blob.size, type, await sha256(blob));
     await put(this.#address(ticket.url), blob, type, options);
     return `media:${uuidOf(id)}/${uuidOf(ticket.media)}`;
   }

@@ -2,8 +2,9 @@ import { useState, type SyntheticEvent } from "react";
 import type { Conversation, Failure } from "@parleychat/client";
 import { Avatar } from "./Avatar.tsx";
 import { Dialog } from "./Dialog.tsx";
-import { charactersOf } from "./format.ts";
+import { bytesOf, charactersOf } from "./format.ts";
 import { t } from "./i18n.ts";
+import { picture as pictureOf } from "./links.ts";
 import { useLive } from "./live.ts";
 import { PictureChoice } from "./PictureChoice.tsx";
 import { explain } from "./Toasts.tsx";
@@ -22,10 +23,12 @@ export function DescribeDialog({ conversation: c, description: before, close }: 
   async function save(e: SyntheticEvent) {
     e.preventDefault();
     const text = description.trim();
+    const url = picture.trim();
+    if (!photo && url && url !== c.picture && (bytesOf(url) > 512 || !pictureOf(url))) return setError(t("The picture must be an HTTPS URL of up to 512 characters."));
     if (charactersOf(text) > descriptionMax) return setError(t("The description is too long."));
     setBusy(true);
     try {
-      const reference = photo ? await live.client.uploadGroupPicture(c.id, photo) : picture;
+      const reference = photo ? await live.client.uploadGroupPicture(c.id, photo) : url;
       await live.client.describe(c.id, { ...(reference !== c.picture && { picture: reference }), ...(text !== before && { description: text }) });
       close();
     } catch (e) {
@@ -44,9 +47,16 @@ export function DescribeDialog({ conversation: c, description: before, close }: 
       <form id="describe" className="field-stack" onSubmit={save}>
         <div className="profile-face">
           <Avatar {...live.face(c)} picture={picture} size="huge" />
-          <PictureChoice removable={!!picture} change={(blob, preview) => { setPhoto(blob); setPicture(preview); setError(""); }} fail={setError} />
+          {!c.encrypted && <PictureChoice removable={!!picture} change={(blob, preview) => { setPhoto(blob); setPicture(preview); setError(""); }} fail={setError} />}
         </div>
         <label className="field"><span>{t("Description")}</span><textarea className="input" data-first rows={4} dir="auto" value={description} onChange={(e) => { setDescription(e.currentTarget.value); setError(""); }} /></label>
+        {c.encrypted && ( // it accepts no unencrypted upload
+          <label className="field">
+            <span>{t("Picture")}</span>
+            <input className="input" type="text" inputMode="url" dir="ltr" autoComplete="off" spellCheck="false" placeholder="https://…" value={picture} onChange={(e) => { setPicture(e.currentTarget.value); setError(""); }} />
+            <small>{t("An image URL. Anyone who views the group loads the image from that site.")}</small>
+          </label>
+        )}
         {c.encrypted && <p className="lead">{t("The picture and description are not end-to-end encrypted.")}</p>}
         <p className="error-text" role="alert">{error}</p>
       </form>
