@@ -142,6 +142,7 @@ export default {
   "Also block {name}": "حظر {name} أيضًا",
   "Always": "دائمًا",
   "an admin": "مشرف",
+  "An image URL. Anyone who views the group loads the image from that site.": "رابط صورة. كل من يعرض المجموعة يحمّل الصورة من ذلك الموقع.",
   "an owner": "مالك",
   "An unverified device can read new messages, logged in as {names}.|{count} unverified devices can read new messages, logged in as {names}.": {
     zero: "يستطيع {count} جهاز غير موثّق قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
@@ -590,6 +591,7 @@ export default {
   "The name is too long.": "الاسم طويل جدًا.",
   "The numbers don’t match. Check that it is the number for this conversation. If it is, someone may have replaced a key.": "الرقمان غير متطابقين. تأكد من أنه رقم هذه المحادثة. إن كان كذلك، فربما استبدل أحدهم مفتاحًا.",
   "The picture and description are not end-to-end encrypted.": "الصورة والوصف غير مشفّرين بين الطرفين.",
+  "The picture must be an HTTPS URL of up to 512 characters.": "يجب أن تكون الصورة رابط HTTPS لا يتجاوز 512 حرفًا.",
   "The recording was too short.": "التسجيل قصير جدًا.",
   "The safety number has just changed. Compare it again.": "تغيّر رقم الأمان للتو. قارنه مرة أخرى.",
   "The server can read what you forward to a conversation without a lock.": "يستطيع الخادم قراءة ما تعيد توجيهه إلى محادثة بلا قفل.",

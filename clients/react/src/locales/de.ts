@@ -82,6 +82,7 @@ export default {
   "Also block {name}": "{name} auch blockieren",
   "Always": "Immer",
   "an admin": "Admin",
+  "An image URL. Anyone who views the group loads the image from that site.": "Die URL eines Bildes. Wer die Gruppe ansieht, lädt das Bild von dieser Website.",
   "an owner": "Inhaber",
   "An unverified device can read new messages, logged in as {names}.|{count} unverified devices can read new messages, logged in as {names}.": {
     one: "Ein nicht verifiziertes Gerät kann neue Nachrichten lesen. Angemeldet als: {names}.",
@@ -498,6 +499,7 @@ export default {
   "The name is too long.": "Der Name ist zu lang.",
   "The numbers don’t match. Check that it is the number for this conversation. If it is, someone may have replaced a key.": "Die Nummern stimmen nicht überein. Prüfe, ob es die Nummer dieser Unterhaltung ist. Falls ja, hat vielleicht jemand einen Schlüssel ausgetauscht.",
   "The picture and description are not end-to-end encrypted.": "Bild und Beschreibung sind nicht Ende-zu-Ende-verschlüsselt.",
+  "The picture must be an HTTPS URL of up to 512 characters.": "Das Bild muss eine HTTPS-URL mit höchstens 512 Zeichen sein.",
   "The recording was too short.": "Die Aufnahme war zu kurz.",
   "The safety number has just changed. Compare it again.": "Die Sicherheitsnummer hat sich gerade geändert. Vergleiche sie erneut.",
   "The server can read what you forward to a conversation without a lock.": "Der Server kann lesen, was du an eine Unterhaltung ohne Schloss weiterleitest.",

@@ -82,6 +82,7 @@ export default {
   "Also block {name}": "Bloquear también a {name}",
   "Always": "Siempre",
   "an admin": "administrador",
+  "An image URL. Anyone who views the group loads the image from that site.": "La URL de una imagen. Quien vea el grupo cargará la imagen desde ese sitio.",
   "an owner": "propietario",
   "An unverified device can read new messages, logged in as {names}.|{count} unverified devices can read new messages, logged in as {names}.": {
     one: "Un dispositivo no verificado puede leer los mensajes nuevos. Sesión iniciada como: {names}.",
@@ -498,6 +499,7 @@ export default {
   "The name is too long.": "El nombre es demasiado largo.",
   "The numbers don’t match. Check that it is the number for this conversation. If it is, someone may have replaced a key.": "Los números no coinciden. Comprueba que sea el número de esta conversación. Si lo es, puede que alguien haya sustituido una clave.",
   "The picture and description are not end-to-end encrypted.": "La imagen y la descripción no están cifradas de extremo a extremo.",
+  "The picture must be an HTTPS URL of up to 512 characters.": "La imagen debe ser una URL HTTPS de hasta 512 caracteres.",
   "The recording was too short.": "La grabación fue demasiado corta.",
   "The safety number has just changed. Compare it again.": "El número de seguridad acaba de cambiar. Vuelve a compararlo.",
   "The server can read what you forward to a conversation without a lock.": "El servidor puede leer lo que reenvíes a una conversación sin candado.",
