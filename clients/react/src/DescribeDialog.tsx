@@ -12,11 +12,12 @@ import { explain } from "./Toasts.tsx";
 const descriptionMax = 2000; // characters, as docs/PROTOCOL.md says
 
 /** DescribeDialog changes what a group or channel says of itself. */
-export function DescribeDialog({ conversation: c, description: before, close }: { conversation: Conversation; description: string; close: () => void }) {
+export function DescribeDialog({ conversation: c, description: current, close }: { conversation: Conversation; description: string; close: () => void }) {
   const live = useLive();
-  const [picture, setPicture] = useState(c.picture);
+  const [before] = useState({ picture: c.picture, description: current }); // so that saving keeps what others change meanwhile
+  const [picture, setPicture] = useState(before.picture);
   const [photo, setPhoto] = useState<Blob | null>(null); // uploaded on save; picture is its preview
-  const [description, setDescription] = useState(before);
+  const [description, setDescription] = useState(before.description);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
 
@@ -24,12 +25,12 @@ export function DescribeDialog({ conversation: c, description: before, close }: 
     e.preventDefault();
     const text = description.trim();
     const url = picture.trim();
-    if (!photo && url && url !== c.picture && (bytesOf(url) > 512 || !pictureOf(url))) return setError(t("The picture must be an HTTPS URL of up to 512 characters."));
+    if (!photo && url && url !== before.picture && (bytesOf(url) > 512 || !pictureOf(url))) return setError(t("The picture must be an HTTPS URL of up to 512 characters."));
     if (charactersOf(text) > descriptionMax) return setError(t("The description is too long."));
     setBusy(true);
     try {
       const reference = photo ? await live.client.uploadGroupPicture(c.id, photo) : url;
-      await live.client.describe(c.id, { ...(reference !== c.picture && { picture: reference }), ...(text !== before && { description: text }) });
+      await live.client.describe(c.id, { ...(reference !== before.picture && { picture: reference }), ...(text !== before.description && { description: text }) });
       close();
     } catch (e) {
       setError(explain(e as Failure));
