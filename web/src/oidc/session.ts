@@ -38,6 +38,7 @@ export async function finishLogin(): Promise<OidcLogin | undefined> {
 
 /** Returns the login that this browser has stored. It needs no network. */
 export async function storedLogin(): Promise<OidcLogin | undefined> {
+  if (kept.get("oidc-logged-out") !== null) return undefined; // the page may have closed before endSession got the lock
   const session = await readSession();
   return session && { oidc: session.idToken };
 }
