@@ -26,7 +26,7 @@ export function Dialog({ title, close, tall, flush, children, footer }: Props) {
   return (
     <dialog
       ref={box} className={`dialog ${tall ? "tall" : ""}`} aria-labelledby={id}
-      onCancel={(e) => { e.preventDefault(); close(); }}
+      onCancel={(e) => { if (e.target === box.current) { e.preventDefault(); close(); } }} // it also bubbles from file inputs and inner dialogs
       onPointerDown={(e) => { if (e.target === box.current) close(); }}
     >
       <header>
