@@ -82,10 +82,14 @@ function useResolved(conversation: SupportWidgetProps["conversation"], wanted: b
     if (typeof conversation !== "function" || id !== undefined || !wanted || !client || !settled || running.current === client) return;
     running.current = client;
     setResult({ client });
-    Promise.resolve(client).then(conversation)
-      .then((found) => setResult({ client, id: idOf(typeof found === "string" ? found : found.id) }))
-      .catch((error: Failure) => setResult({ client, error }))
-      .finally(() => { running.current = undefined; });
+    void Promise.resolve(client).then(conversation)
+      .then((found) => ({ client, id: idOf(typeof found === "string" ? found : found.id) }))
+      .catch((error: Failure) => ({ client, error }))
+      .then((outcome) => {
+        if (running.current !== client) return; // another user's call has started since
+        running.current = undefined;
+        setResult(outcome);
+      });
   }, [client, wanted, status, attempt]);
   return { id, error: known?.error, retry: () => setAttempt(attempt + 1) };
 }
