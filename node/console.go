@@ -48,7 +48,7 @@ func withConsole(enabled bool, bundle http.Handler) http.Handler {
 // derived from the development key, so all nodes agree on it, and it is stored nowhere, so it does
 // not survive a restart without --dev.
 func (c *Config) developmentAPIKey() string {
-	if !c.Dev || !c.Console {
+	if !c.Dev || !c.Console || c.DevOnProductionData {
 		return ""
 	}
 	secret, err := os.ReadFile(filepath.Join(c.Data, auth.DevelopmentKeyFile))

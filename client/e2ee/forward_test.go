@@ -62,7 +62,9 @@ func TestOpenReplyIsNeitherFoundNorForwarded(t *testing.T) {
 	bob.awaitMessage(id, reply.Seq())
 	_, err = bob.Watch(w.ctx, id)
 	check(t, err)
-	eventually(t, func() string { return unless(bob.awaitMessage(id, reply.Seq()).Text() == "half", "the reply does not grow") })
+	eventually(t, func() string {
+		return unless(bob.awaitMessage(id, reply.Seq()).Text() == "half", "the reply does not grow")
+	})
 	bob.finds("half", client.SearchOptions{DeviceOnly: true})
 	if _, err := bob.Forward(w.ctx, id, reply.Seq(), id); !errors.Is(err, parley.BadRequest) {
 		t.Errorf("Forward: %v", err)
