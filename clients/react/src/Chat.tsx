@@ -148,7 +148,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
       {only !== "composer" && conversation.encrypted && <ResendNotice conversation={conversation} verify={verify} />}
       {only !== "composer" && write && conversation.encrypted && <WaitingNotice conversation={conversation} status={encryption} live={live} />}
       {selecting && <SelectionBar messages={selected} conversation={conversation} live={live} done={unselect} />}
-      {only !== "messages" && !selecting && (
+      {only !== "messages" && (!selecting || editing) && ( // unmounting would discard the edit
         <Part part="Composer" conversation={conversation}>
           {write
             ? <Composer key={editing ? `edit ${editing.seq}` : "new"} live={live} conversation={conversation} autoFocus={autoFocus || edited.current} editLast={editLast} attach={attach} record={() => setRecording(true)} sent={sent} />

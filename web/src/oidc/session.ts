@@ -54,8 +54,9 @@ export const currentToken = (): Promise<string | undefined> => exclusively(async
       await writeSession(renewed);
       return renewed.idToken;
     } catch (e) {
-      if (e instanceof LoginFailure && e.reason !== "unreachable" && e.reason !== "invalid") refreshToken = undefined;
-      else if (Date.now() >= session.expiresAt) throw e;
+      const expired = Date.now() >= session.expiresAt; // until then, an invalid response may be followed by a valid one
+      if (e instanceof LoginFailure && e.reason !== "unreachable" && (e.reason !== "invalid" || expired)) refreshToken = undefined;
+      else if (expired) throw e;
     }
   }
   const valid = Date.now() < session.expiresAt;
