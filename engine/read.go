@@ -299,7 +299,7 @@ func (r *reading) way(set *segmentSet, newest uint64) (way []*openSegment, err e
 // Away reports whether a message is in the archive, where it may take long to read it. It asks
 // nothing there.
 func (e *Engine) Away(ctx context.Context, p parley.PartitionID, c parley.ConversationID, s parley.Seq) (bool, error) {
-	if e.opts.Archive == nil && !e.opts.WithoutArchive {
+	if e.opts.Archive == nil && !e.opts.WithoutArchive && !e.segments.isClosed() {
 		return false, nil
 	}
 	r := reading{ctx: ctx, e: e, p: e.partitions[p], conversation: c, want: parley.SeqRange{From: max(s, 1), To: s}}
