@@ -75,9 +75,11 @@ type Options struct {
 	// Hook is asked before each send and edit. It may be nil.
 	Hook Hook
 
-	// ProfileFromToken, unless it is nil, is called at each login with the verified token and
-	// the user's profile. It returns the change to make, which is usually none.
-	ProfileFromToken func(token string, now chat.Profile) chat.ProfileChange
+	// ProfileFromToken, unless it is nil, is asked at each login with the verified token and
+	// the user's profile. Change returns the change to make, which is usually none.
+	ProfileFromToken interface {
+		Change(token string, now chat.Profile) chat.ProfileChange
+	}
 
 	// Leadership is set in a cluster, where the router serves for one term. No final answer
 	// is then given from state that a majority has not confirmed. Nil: the store has one copy.

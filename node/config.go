@@ -179,7 +179,7 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("node: %w", err)
 	}
 	if c.NameClaim+c.PictureClaim != "" {
-		c.Cluster.ProfileFromToken = profileClaims{c.NameClaim, c.PictureClaim, c.Chat.BackendNames}.change
+		c.Cluster.ProfileFromToken = profileClaims{c.NameClaim, c.PictureClaim, c.Chat.BackendNames}
 	}
 	if c.JWKSURL != "" {
 		if err := auth.CheckJWKSURL(c.JWKSURL); err != nil {

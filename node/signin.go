@@ -63,10 +63,10 @@ type profileClaims struct {
 	backendNames  bool
 }
 
-// change implements cluster.Options.ProfileFromToken. The claims fill only an empty
+// Change implements cluster.Options.ProfileFromToken. The claims fill only an empty
 // profile, so that they undo nothing that the user or the backend has set. Where users cannot
 // set names, the name claim is the authority and always applies.
-func (c profileClaims) change(token string, now chat.Profile) (change chat.ProfileChange) {
+func (c profileClaims) Change(token string, now chat.Profile) (change chat.ProfileChange) {
 	empty := now.Name == "" && now.Picture == ""
 	if !empty && (!c.backendNames || c.name == "") {
 		return change

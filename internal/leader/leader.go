@@ -69,7 +69,7 @@ type Options struct {
 	Hook       *hook.Gate
 	Leadership work.Leadership
 
-	ProfileFromToken func(token string, now chat.Profile) chat.ProfileChange // may be nil
+	ProfileFromToken people.TokenProfiles // may be nil
 
 	Pool                                      work.Options
 	SubmissionsMax, ConversationRate, BodyMax int

@@ -32,7 +32,7 @@ type Sessions struct {
 	Revocations *Revocations
 
 	Profiles         *Profiles
-	ProfileFromToken func(token string, now chat.Profile) chat.ProfileChange // may be nil
+	ProfileFromToken TokenProfiles // may be nil
 }
 
 // elsewhereError rejects the login of another shard's user.
@@ -82,13 +82,18 @@ func (s *Sessions) Authenticate(ctx context.Context, token string, d *wire.Devic
 	}, expires, nil
 }
 
+// TokenProfiles derives changes to a user's profile from their verified token.
+type TokenProfiles interface {
+	Change(token string, now chat.Profile) chat.ProfileChange
+}
+
 // adoptProfile applies the token's name and picture. A failure must not lock the user out.
 func (s *Sessions) adoptProfile(ctx context.Context, who parley.Identity, token string) {
 	if s.ProfileFromToken == nil {
 		return
 	}
 	now, _ := s.Service.Profile(who.User)
-	if change := s.ProfileFromToken(token, now); change != (chat.ProfileChange{}) {
+	if change := s.ProfileFromToken.Change(token, now); change != (chat.ProfileChange{}) {
 		_, _ = s.Profiles.Set(ctx, who, change) // the next login tries again
 	}
 }

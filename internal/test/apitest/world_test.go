@@ -198,7 +198,8 @@ func (w *world) readAll(after string, mayRefuse bool, created conversation) map[
 			if mayRefuse && closedWith(err, wire.CloseRevoked, wire.CloseSuspended) {
 				break
 			}
-			if err != nil || m.Error != nil && (!mayRefuse || m.Error.Code < 2000) {
+			// A deleted conversation has no sends to find, like one that never existed.
+			if err != nil || m.Error != nil && (!mayRefuse || m.Error.Code < 2000 && m.Error.Name != "resend_unknown") {
 				w.t.Fatalf("after %s: %v: %v %v", after, e.request, m, err)
 			}
 			seen[m.TextPart.GetText()] = true // no route returns it
