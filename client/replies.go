@@ -50,7 +50,8 @@ func (c *Client) withReplies(messages []Message) []Message {
 		m := &messages[i]
 		if m.Streaming {
 			v := c.conversations[m.Conversation]
-			m.Streaming = v != nil && !v.Left && !v.Blocked // or the user would not see it end
+			// Otherwise the user would not see it end, or would see the server's text in an encrypted conversation.
+			m.Streaming = v != nil && !v.Left && !v.Blocked && !c.encrypted(m.Conversation)
 		}
 		if !m.Streaming {
 			c.replies = slices.DeleteFunc(c.replies, func(r *openReply) bool { return r.seq == m.Seq && r.conversation == m.Conversation })

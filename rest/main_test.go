@@ -91,6 +91,10 @@ func (a alone) Upload(ctx context.Context, who parley.Identity, f *media.File) (
 	return media.Ticket{Media: parley.MediaID{1}}, a.service.MaySend(ctx, who, f.Conversation)
 }
 
+func (a alone) ForwardFile(ctx context.Context, who parley.Identity, _, source parley.ConversationID, id parley.MediaID) (media.Ticket, error) {
+	return a.Download(ctx, who, source, id)
+}
+
 func (a alone) Download(ctx context.Context, who parley.Identity, c parley.ConversationID, _ parley.MediaID) (media.Ticket, error) {
 	if _, err := a.service.State(ctx, who, c); err != nil {
 		return media.Ticket{}, err

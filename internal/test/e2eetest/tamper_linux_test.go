@@ -18,6 +18,7 @@ import (
 var unrelated = []protoreflect.Name{
 	"Badge", "Check", "Device", "Devices", "Error", "Expired", "GoingAway", "InviteCode", "Invited", "Invites", "KeyPackages",
 	"MarksChanged", "Policy", "Presence", "Presences", "Profile", "Profiles", "PushSettings", "TokenExpiring", "Typing", "UserFile", "UserFiles",
+	"Appended", "Hit", "SearchPage", "TextPart", // the SDKs ignore them for encrypted messages
 }
 
 // always lists the cases that the short form runs besides its sample.

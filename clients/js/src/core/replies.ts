@@ -43,7 +43,7 @@ export class Replies {
         return m;
       }
       const { left, blocked } = this.#core.conversations.get(id)?.r ?? {};
-      if (!m.streaming || left || blocked) {
+      if (!m.streaming || left || blocked || this.#core.gate.pins.has(id)) { // parts may precede encryption
         this.#open.delete(id + m.seq);
         return m.streaming ? { ...m, streaming: false } : m; // this user would not see it end
       }
