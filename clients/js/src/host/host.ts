@@ -1,0 +1,147 @@
+// What a platform implements to run the SDK, and what it gets in return. See docs/MOBILE.md.
+import type { ConversationId, MediaId, Options, UploadOptions, UserId, WebSocketConstructor } from "../api.js";
+import type { Client } from "../client.js";
+
+export type SqlValue = null | number | string | Uint8Array;
+
+/** One SQLite connection. */
+export interface SqlDatabase {
+  run(statements: readonly { sql: string; params: readonly SqlValue[] }[]): Promise<void>;
+  query(sql: string, params: readonly SqlValue[]): Promise<SqlValue[][]>;
+  close(): Promise<void>;
+}
+
+/** The services of a platform. Timers are the global `setTimeout` family. */
+export interface Host {
+  readonly webSocket: WebSocketConstructor;
+  /** Returns up to 65,536 cryptographically secure random bytes. */
+  random(size: number): Uint8Array;
+  sha256(bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
+  /** Opens a SQLite database, and creates it if it is missing. Its directory exists. */
+  openDatabase(path: string): Promise<SqlDatabase>;
+  readonly files: HostFiles;
+  /** Returns a new, empty instance of `mls.wasm`. Without it, encryption reports `unsupported`. */
+  readonly mls?: (() => MlsInstance | Promise<MlsInstance>) | undefined;
+}
+
+/** An instance of `mls.wasm`. The host supplies its one import, `host.random(address, size)`. */
+export interface MlsInstance {
+  /**
+   * Copies the request to the address `reserve(request.length)` and calls `run()`. That returns the address of a
+   * 32-bit little-endian length. The result is a copy of that many bytes after it. Throws if the module traps.
+   */
+  call(request: Uint8Array): Uint8Array;
+  /** Frees the instance. */
+  close(): void;
+}
+
+/**
+ * Files, by absolute path without a `file:` scheme. A call that writes a file replaces it, and the SDK removes it after a failure.
+ * An error's `code` is `ENOSPC` if the disk is full, and `ENOENT` if a file is missing.
+ */
+export interface HostFiles {
+  /** Creates a directory and its parents, unless it exists. */
+  makeDirectory(path: string): Promise<void>;
+  /** Deletes a file, or a directory with its contents. A missing path is not an error. */
+  remove(path: string): Promise<void>;
+  read(path: string): Promise<Uint8Array>;
+  write(path: string, bytes: Uint8Array): Promise<void>;
+  digest(path: string): Promise<{ readonly size: number; readonly sha256: Uint8Array }>;
+  /** AES-256-GCM with a nonce of 12 zero bytes and no associated data. The 16-byte tag follows the ciphertext. */
+  encrypt(from: string, to: string, key: Uint8Array): Promise<void>;
+  /** Reverses `encrypt`. Resolves with false if the tag is wrong. */
+  decrypt(from: string, to: string, key: Uint8Array): Promise<boolean>;
+  /** Sends a file by HTTP PUT with `Content-Type` and `Content-Length`, and resolves with the status, whatever it is. */
+  upload(url: string, path: string, type: string, transfer: Transfer): Promise<number>;
+  /**
+   * Saves the body of an HTTP GET, following redirects and using no cache. `type` is the `Content-Type`, or empty.
+   * It resolves for every status; the file matters only for 200.
+   */
+  download(url: string, path: string, transfer: Transfer): Promise<{ readonly status: number; readonly type: string }>;
+}
+
+/** Controls an upload or a download. */
+export interface Transfer {
+  /** Call it as bytes move: the SDK enforces its size limits and timeouts here. `size` is 0 if it is unknown. */
+  readonly progress: (done: number, size: number) => void;
+  /** When it aborts, stop the transfer, close the file and reject. */
+  readonly signal: AbortSignal;
+}
+
+/** Options of `openClient(host, options): Promise<HostClient>`. */
+export interface HostOptions extends Pick<Options, "token" | "device" | "subjectClaim" | "newDevice" | "subprotocol" | "messagesMax" | "catchUpMax"> {
+  /** The server: ws://host:port/ws or wss://…. */
+  url: string;
+  /** Holds one user's `messages.db`, `keys.db` and `files/`. It is created if it is missing. Exclude it from device backups. */
+  directory: string;
+  /** End-to-end encryption. Default: on if the host has `mls`. */
+  encryption?: boolean | { readonly resendToUnverified?: boolean };
+  /** How many bytes of downloaded files are kept. The newest file is kept whatever its size. Default 256 MiB. */
+  fileBytesMax?: number;
+}
+
+/** A file to upload: its bytes, or its absolute path or `file:` URL. The file must not change during the upload. */
+export type FileSource = Uint8Array | { readonly path: string };
+
+/** A downloaded file. It is deleted when newer ones need the space, and when the client closes: copy it to keep it. */
+export interface LocalFile {
+  readonly path: string;
+  /** Such as image/jpeg. */
+  readonly type: string;
+  readonly size: number;
+}
+
+export interface DownloadOptions {
+  /** `size` is 0 if it is unknown. */
+  readonly progress?: (received: number, size: number) => void;
+  readonly signal?: AbortSignal;
+}
+
+/** A `Client` on a host. For an encrypted attachment, `url` returns the `file:` URL of what `download` returns. */
+export interface HostClient extends Client {
+  /** `options.type` defaults to the type of the path's extension, if that is a common one. */
+  upload(id: ConversationId, file: FileSource | Blob, options?: UploadOptions): Promise<MediaId>;
+  uploadPicture(file: FileSource | Blob, options?: UploadOptions): Promise<string>;
+  uploadGroupPicture(id: ConversationId, file: FileSource | Blob, options?: UploadOptions): Promise<string>;
+  /** Saves an attachment to a file, and decrypts it if it is encrypted. */
+  download(id: ConversationId, media: MediaId, options?: DownloadOptions): Promise<LocalFile>;
+  /** Stops confirming deliveries, sends the outbox for up to `timeout` milliseconds (default 5,000), and disconnects. */
+  pause(timeout?: number): Promise<void>;
+  /** Reconnects and syncs after `pause`. */
+  resume(): void;
+}
+
+/** What `notificationOf(payload: unknown, texts?: NotificationTexts): PushNotification | undefined` returns. */
+export interface PushNotification {
+  /**
+   * - `show`: show it in place of the notification with the same `tag`.
+   * - `remove`: remove the notification with this `tag`, unless its `seq` is higher.
+   * - `badge`: only set the badge.
+   */
+  readonly action: "show" | "remove" | "badge";
+  /** The recipient. */
+  readonly user: UserId;
+  /** The conversation to open. Empty for `badge`. */
+  readonly conversation: ConversationId;
+  /** The Android tag and iOS thread identifier that the server uses: the conversation's UUID. Empty for `badge`. */
+  readonly tag: string;
+  readonly seq: number;
+  /** Empty unless the action is `show`. */
+  readonly title: string;
+  readonly body: string;
+  /** The number for the app's icon. If it is absent, keep the current one. */
+  readonly badge?: number;
+  /** The author. */
+  readonly from?: UserId;
+  /** Unread messages in this conversation. */
+  readonly unread: number;
+  readonly mention: boolean;
+}
+
+/** Replacements for the server's English wording. */
+export interface NotificationTexts {
+  /** For "New message": an encrypted message or a hidden preview. */
+  readonly newMessage?: string;
+  /** For "Open the app to receive encrypted messages". */
+  readonly openApp?: string;
+}
