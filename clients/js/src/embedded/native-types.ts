@@ -1,0 +1,110 @@
+// The values of NativeApi that differ from those of the TypeScript API. Their comments reach Kotlin and Swift.
+import type { AnyEvent, Conversation as Source, ConversationId, FailureCode, PushAddress as AnyAddress, Range, Tick } from "../api.js";
+import type { Client } from "../client.js";
+import type { FailureReason } from "../encryption-api.js";
+import type { HostOptions } from "../host/host.js";
+import type { SearchHit as Hit, SearchOptions as Options, SearchResult as Result } from "../search-api.js";
+
+/** The JSON text of an object. */
+export type JsonText = string & { readonly json: true };
+
+/** The options for opening a client. */
+export interface OpenOptions extends Omit<HostOptions, "token" | "device" | "encryption"> {
+  /** The name in the user's list of devices. */
+  readonly deviceName?: string;
+  /** The platform in the user's list of devices, such as android or ios. */
+  readonly platform?: string;
+  /** Whether the client has end-to-end encryption. Default: on where the platform supports it. */
+  readonly encryption?: boolean;
+  /** Resends encrypted messages to a member's unverified device without asking the user. */
+  readonly resendToUnverified?: boolean;
+}
+
+/** The properties of a client. */
+export type ClientState = Pick<Client, "user" | "device" | "connection" | "bodyMax">;
+
+/** Why a call failed. */
+export interface CallError {
+  readonly code: FailureCode | "internal";
+  /** For developers, not for users. */
+  readonly message: string;
+  /** The cause of a failure about codes, archives or logging out. */
+  readonly reason?: FailureReason;
+  /** How long the server asks the client to wait before it tries again. */
+  readonly retryAfter?: number;
+}
+
+/** Sequences whose messages have the same tick. */
+export interface TickRange extends Range {
+  readonly tick: Tick;
+}
+
+/** A snapshot of a conversation, as a list shows it. */
+export interface Conversation extends Omit<Source, "tick"> {
+  /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
+  readonly ticks: readonly TickRange[];
+}
+
+/** The difference between two states of the list of conversations. */
+export interface ConversationChanges {
+  /** The conversations that are new or different. At first, all of them. */
+  readonly changed: readonly Source[];
+  /** The IDs of all conversations, in the order of the list. */
+  readonly order: readonly ConversationId[];
+}
+
+/** Something that happened in a client. */
+export type Event = Exclude<AnyEvent, { type: "leader" }>;
+
+/** How far an upload or a download has come, in bytes. */
+export interface FileProgress {
+  readonly done: number;
+  /** 0 if it is unknown. */
+  readonly size: number;
+}
+
+/** Changes to a conversation. Absent values stay as they are. */
+export interface DescriptionChange extends Omit<Parameters<Client["describe"]>[1], "metadata"> {
+  /** Replaces all metadata. */
+  readonly metadata?: NonNullable<Source["metadata"]>;
+  /** Removes the metadata. */
+  readonly removeMetadata?: boolean;
+}
+
+/** Where a device receives notifications. */
+export interface PushAddress extends Omit<AnyAddress, "provider"> {
+  readonly provider: Exclude<AnyAddress["provider"], "web">;
+}
+
+/** Where a search continues. The client remembers the 64 that were used last. */
+export interface SearchCursor {
+  /** Has no meaning outside the client that returned it. */
+  readonly token: string;
+}
+
+/** The filters of a search. */
+export interface SearchOptions extends Omit<Options, "cursor" | "signal"> {
+  /** From the previous result for the same query and options. */
+  readonly cursor?: SearchCursor;
+}
+
+/** A part of a text, in UTF-16 code units. */
+export interface MatchRange {
+  readonly start: number;
+  /** The first unit after it. */
+  readonly end: number;
+}
+
+/** A message that matches. */
+export interface SearchHit extends Omit<Hit, "ranges"> {
+  /** The matches in `text`, in order. */
+  readonly ranges: readonly MatchRange[];
+}
+
+/** One page of a search. */
+export interface SearchResult extends Omit<Result, "hits" | "cursor"> {
+  /** Newest first. Across conversations, a later page can have newer hits. No message comes twice. */
+  readonly hits: readonly SearchHit[];
+  /** Set if there may be more hits. */
+  readonly cursor?: SearchCursor;
+}
