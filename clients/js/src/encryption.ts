@@ -13,7 +13,7 @@ export { IndexedDBEncryptionStore, MemoryEncryptionStore, type EncryptionStore }
 /** Options of `encryption`. */
 export interface EncryptionOptions {
   /**
-   * Holds this device's keys and the only copy of its decrypted messages. Default: IndexedDB if the
+   * Holds this device's keys and the only copy of its decrypted messages. Default: IndexedDB or SQLite if the
    * client's store is, and otherwise memory. In Node, use `FileEncryptionStore` of
    * `@parleychat/client/encryption/node` to keep them across restarts.
    */
@@ -37,6 +37,7 @@ export function encryption(options: EncryptionOptions = {}): Encryption {
   let module: WebAssembly.Module | undefined;
   const storeFor = (main: Store): EncryptionStore => {
     if (options.store) return options.store;
+    if ("encryptionStore" in main) return main.encryptionStore as EncryptionStore;
     if ("keysName" in main) return new IndexedDBEncryptionStore(main.keysName as string);
     if (!inMemory.has(main)) inMemory.set(main, new MemoryEncryptionStore());
     return inMemory.get(main)!;

@@ -33,7 +33,7 @@ export interface SqliteOptions {
   /** Holds `messages.db` and `keys.db`. Each user needs a directory of their own. */
   readonly directory: string;
   /**
-   * Holds `marker.db`, by which a restored or copied store is detected. It must be left out of backups, must not be
+   * Holds `messages-marker.db` and `keys-marker.db`, by which a restored or copied store is detected. It must be left out of backups, must not be
    * a cache that the system clears, and must belong to this store alone. Default: `directory`.
    */
   readonly markerDirectory?: string | undefined;
