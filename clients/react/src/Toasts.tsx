@@ -25,7 +25,7 @@ const says = (): Record<string, string> => ({
   over_quota: t("You have reached your daily upload limit. Try again tomorrow."),
   unsupported: t("This server doesn’t support that feature."),
   outbox_full: t("Too many unsent messages. Try again after you reconnect."),
-  store_full: t("Browser storage is full."),
+  store_full: globalThis.document ? t("Browser storage is full.") : t("Device storage is full."),
 });
 
 type Texts = Partial<Record<Failure["code"], string>>;

@@ -72,7 +72,7 @@ export function perLocale<T>(make: (locale: string | undefined) => T): () => T {
 const numbers = perLocale((locale) => new Intl.NumberFormat(locale));
 const lists = perLocale(() => new Intl.ListFormat(current.lang === "en" ? "en-GB" : current.locale)); // en-GB has no comma before "and"
 const shortLists = perLocale(() => new Intl.ListFormat(current.lang === "en" ? "en" : current.locale, { style: "narrow" }));
-const plurals = perLocale(() => new Intl.PluralRules(current.lang));
+const plurals = perLocale(() => (Intl.PluralRules ? new Intl.PluralRules(current.lang) : undefined)); // Hermes has none
 
 export const formatNumber = (n: number): string => numbers().format(n);
 
@@ -95,7 +95,7 @@ function pieces<T>(english: string, values: Readonly<Record<string, T>>): (strin
   const count = Number(values.count);
   const found = Object.hasOwn(current.texts, english) ? current.texts[english] : undefined;
   const [one, other = one] = english.replace(/#\w+$/, "").split("|") as [string, string?];
-  const text = typeof found === "object" ? found[plurals().select(count)] ?? found.other : found ?? (count === 1 ? one : other);
+  const text = typeof found === "object" ? found[plurals()?.select(count) ?? (count === 1 ? "one" : "other")] ?? found.other : found ?? (count === 1 ? one : other);
   return text.split(/\{(\w+)\}/).map((piece, i) => {
     if (i % 2 === 0) return piece.replaceAll("Parley", () => productName);
     const value = Object.hasOwn(values, piece) ? values[piece]! : `{${piece}}`;

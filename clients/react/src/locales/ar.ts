@@ -169,6 +169,7 @@ export default {
   "Block": "حظر",
   "Block {name}?": "هل تريد حظر {name}؟",
   "Browser storage is full.": "مساحة تخزين المتصفح ممتلئة.",
+  "Device storage is full.": "مساحة تخزين الجهاز ممتلئة.",
   "Browser storage is full. Your message was not sent. Free up some space and try again.": "مساحة تخزين المتصفح ممتلئة. لم تُرسل رسالتك. أفرغ بعض المساحة وحاول مجددًا.",
   "Browser storage was cleared. Reloading your conversations from the server.": "تم مسح مساحة تخزين المتصفح. جارٍ إعادة تحميل محادثاتك من الخادم.",
   "Camera": "الكاميرا",

@@ -105,6 +105,7 @@ export default {
   "Block": "Blockieren",
   "Block {name}?": "{name} blockieren?",
   "Browser storage is full.": "Der Browserspeicher ist voll.",
+  "Device storage is full.": "Der Gerätespeicher ist voll.",
   "Browser storage is full. Your message was not sent. Free up some space and try again.": "Der Browserspeicher ist voll. Deine Nachricht wurde nicht gesendet. Gib Speicherplatz frei und versuche es erneut.",
   "Browser storage was cleared. Reloading your conversations from the server.": "Der Browserspeicher wurde geleert. Deine Unterhaltungen werden neu vom Server geladen.",
   "Camera": "Kamera",

@@ -105,6 +105,7 @@ export default {
   "Block": "Bloquear",
   "Block {name}?": "¿Bloquear a {name}?",
   "Browser storage is full.": "El almacenamiento del navegador está lleno.",
+  "Device storage is full.": "El almacenamiento del dispositivo está lleno.",
   "Browser storage is full. Your message was not sent. Free up some space and try again.": "El almacenamiento del navegador está lleno. Tu mensaje no se envió. Libera espacio e inténtalo de nuevo.",
   "Browser storage was cleared. Reloading your conversations from the server.": "Se borró el almacenamiento del navegador. Recargando tus conversaciones desde el servidor.",
   "Camera": "Cámara",

@@ -21,6 +21,8 @@ export interface ParleyProviderProps {
   encryption?: Options["encryption"];
   /** The other options of `Client.open`. They are read when the client opens. */
   options?: Omit<Options, "url" | "token" | "encryption"> | undefined;
+  /** Opens the client in place of `Client.open`, with the same options. */
+  open?: ((options: Options) => Promise<Client>) | undefined;
   /** A client that the app opens and closes itself, or null while it has none. */
   client?: Client | null | undefined;
   /** The language of texts, dates and numbers, such as `de` or `ar-EG`. Default: English, with the system's formats. */
@@ -91,9 +93,9 @@ function useOpened(props: ParleyProviderProps): { live: Live | null; opening: Co
     };
 
     async function open(retry: number): Promise<void> {
-      const { options, encryption } = latest.current;
+      const { options, encryption, open: openClient = (all: Options) => Client.open(all) } = latest.current;
       try {
-        const client = given ?? await Client.open({ ...options, token: currentToken, ...url && { url }, ...encryption && { encryption } });
+        const client = given ?? await openClient({ ...options, token: currentToken, ...url && { url }, ...encryption && { encryption } });
         if (ended) return void client.close();
         const live = liveOf(client);
         close = () => {
