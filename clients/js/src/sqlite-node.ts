@@ -47,7 +47,7 @@ export function nodeStore(directory: string, options: NodeStoreOptions = {}): Sq
 /** Returns a driver for a synchronous SQLite class; by default that of `node:sqlite`. */
 export function nodeSqlite(database?: SqliteClass): SqlDriver {
   const Class = database ?? (process.getBuiltinModule("node:sqlite") as { DatabaseSync: SqliteClass } | undefined)?.DatabaseSync;
-  if (!Class) throw new ParleyError("unsupported", `Node ${process.versions.node} has no node:sqlite; use Node 22.13 or later, or pass the class of better-sqlite3`);
+  if (!Class) throw new ParleyError("unsupported", `Node ${process.versions.node} has no node:sqlite; use Node 22.13 or later, or pass a SQLite class`);
   return {
     openDatabase: (path) => coded(() => {
       mkdirSync(dirname(path), { recursive: true, mode: 0o700 });

@@ -39,7 +39,7 @@ test("the package has no dependencies, and the lock file no addresses", () => {
 });
 
 test("the public types name no any, and need nothing of Node's", () => {
-  for (const name of ["api", "search-api", "client", "store", "errors", "memory-store", "indexeddb-store", "index", "web-push", "encryption-api", "encryption", "encryption-node"]) {
+  for (const name of ["api", "search-api", "client", "store", "errors", "memory-store", "indexeddb-store", "index", "web-push", "encryption-api", "encryption", "encryption-node", "sqlite", "sqlite-node", "sqlite/driver", "sqlite/store", "sqlite/encryption-store"]) {
     const text = readFileSync(here + `dist/${name}.d.ts`, "utf8").replace(/\/\*[^]*?\*\/|\/\/.*/g, "");
     assert.doesNotMatch(text, /\bany\b/, name);
     assert.doesNotMatch(text, /NodeJS|node:/, name);
