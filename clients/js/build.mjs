@@ -4,6 +4,7 @@ import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { notices } from "./notices.mjs";
+import { portableAge } from "./portable.mjs";
 
 // An app that bundles the sources loads search and forwarding on demand. Within one file, esbuild would wrap those
 // modules and all that they import in initializers, which no later bundler can drop. So the package imports them statically.
@@ -22,7 +23,7 @@ const inline = {
 // Entry points share these, so that they have the same classes.
 const shared = {
   name: "shared",
-  setup: (b) => b.onResolve({ filter: /^\.\.?\/(index|sqlite)\.js$/ }, ({ path }) => ({ path: path.replace("..", "."), external: true })),
+  setup: (b) => b.onResolve({ filter: /^\.\.?\/(index|sqlite|sqlite-node)\.js$/ }, ({ path }) => ({ path: path.replace("..", "."), external: true })),
 };
 
 const here = fileURLToPath(new URL(".", import.meta.url));
@@ -40,6 +41,21 @@ await build({
   target: ["es2022"],
   sourcemap: true,
   sourcesContent: true,
+  legalComments: "none",
+  minifySyntax: true,
+});
+// The host's bundle has its own copies of the encryption layer and of age, which need no web APIs.
+await build({
+  absWorkingDir: here,
+  entryPoints: { "host": "src/host/index.ts", "host-node": "src/host/node.ts" },
+  outdir: "dist",
+  external: ["node:*"],
+  plugins: [shared, portableAge],
+  bundle: true,
+  format: "esm",
+  platform: "neutral",
+  target: ["es2022"],
+  sourcemap: true,
   legalComments: "none",
   minifySyntax: true,
 });

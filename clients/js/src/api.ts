@@ -38,6 +38,8 @@ export interface Connection {
   readonly retryAt?: number;
   /** Why there is no connection. Unless stopped, the client goes on trying. */
   readonly error?: Failure;
+  /** While offline: `pause` has disconnected a client on a host, and no attempt is made until `resume`. */
+  readonly paused?: true;
   /** While online: the operator does not let users turn encryption on. */
   readonly cannotEncrypt?: true;
   /** While online: only the application's backend sets display names. */

@@ -6,6 +6,7 @@ import { Blobs } from "./blobs.js";
 import { fetchToken } from "./core/connect.js";
 import { stoppedPatch, type CoreOptions, type Patch } from "./core/core.js";
 import { providerOf } from "./core/gate.js";
+import type { Hooks } from "./core/hooks.js";
 import type { LayerCalls } from "./core/layer.js";
 import { AccountCalls } from "./devices-api.js";
 import { Emitter } from "./emitter.js";
@@ -42,6 +43,7 @@ export class Client implements ClientApi {
   #store: Options["store"];
   /** Of the server, for what comes by HTTP. */
   #base = "";
+  #hooks: Hooks | undefined;
   readonly #listening = new AbortController();
   readonly push: PushApi = pushApi(() => this.#link);
   readonly #account = new AccountCalls(() => this.#link);
@@ -63,10 +65,12 @@ export class Client implements ClientApi {
   static async open(options: Options): Promise<Client> {
     const token = await fetchToken(options);
     const owner = ownerOf(token, options.subjectClaim);
-    const core = coreOptions(options, reuse(token, options.token));
+    const { hooks } = options as { hooks?: Hooks };
+    const core = { ...coreOptions(options, reuse(token, options.token)), hooks };
     const c = new Client();
     [c.#encryption, c.#store] = [options.encryption, options.store];
     c.#base = core.url.replace(/^ws/, "http");
+    c.#hooks = hooks;
     const told = {
       replace: (p: Patch) => c.#emitter.emit(c.#mirror.replace(p)),
       apply: (p: Patch) => {
@@ -85,6 +89,7 @@ export class Client implements ClientApi {
       c.#link = await Alone.open(core, options.store ?? new MemoryStore(), owner, told);
     }
     c.#listen();
+    hooks?.opened(c.#link);
     return c;
   }
 
@@ -186,7 +191,7 @@ export class Client implements ClientApi {
    * The server can read what is forwarded from an encrypted conversation to a plain one.
    */
   async forward(from: ConversationId, seq: number, to: ConversationId): Promise<Draft> {
-    return (await import("./forward.js")).forward(this, this.#link, checked(from), seq, checked(to));
+    return (await import("./forward.js")).forward(this, this.#link, checked(from), seq, checked(to), this.#hooks?.copyFile);
   }
 
   async edit(id: ConversationId, seq: number, body: string | Uint8Array): Promise<void> {
@@ -283,7 +288,7 @@ export class Client implements ClientApi {
 
   /** The server may name where a file is without saying who it is itself. */
   #address(url: string): string {
-    return new URL(url, this.#base).href;
+    return this.#hooks?.resolve(url) ?? new URL(url, this.#base).href;
   }
 
   async markRead(id: ConversationId, seq = Infinity): Promise<void> {

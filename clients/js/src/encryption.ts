@@ -1,11 +1,12 @@
 // @parleychat/client/encryption: end-to-end encryption with MLS. See docs/ENCRYPTION.md.
 import type { Provider } from "./core/layer.js";
 import type { Encryption } from "./encryption-api.js";
+import { webHttp } from "./encryption/http.js";
 import { IndexedDBEncryptionStore } from "./encryption/indexeddb-store.js";
-import { MlsLayer } from "./encryption/layer.js";
 import { Mls } from "./encryption/mls.js";
+import { openLayer } from "./encryption/open.js";
 import { MemoryEncryptionStore, type EncryptionStore } from "./encryption/store.js";
-import { recall, Vault } from "./encryption/vault.js";
+import { recall } from "./encryption/vault.js";
 import type { Store } from "./store.js";
 
 export { IndexedDBEncryptionStore, MemoryEncryptionStore, type EncryptionStore };
@@ -29,8 +30,6 @@ export interface EncryptionOptions {
 
 /** A default store in memory lasts as long as the client's store. */
 const inMemory = new WeakMap<Store, EncryptionStore>();
-/** How often the module has trapped on an input, by its digest. It outlasts the instances. */
-const traps = new Map<string, number>();
 
 /** Returns the value for the `encryption` option of `Client.open`. */
 export function encryption(options: EncryptionOptions = {}): Encryption {
@@ -47,17 +46,8 @@ export function encryption(options: EncryptionOptions = {}): Encryption {
     recall: (main, owner) => recall(storeFor(main), owner),
     async open(core) {
       module ??= await compile(options.wasm ?? new URL("./mls.wasm", import.meta.url));
-      const mls = await Mls.create(module);
-      core.putMeta();
-      await core.committed(); // fails in a tab that is no longer the leader, before it takes the store
-      const vault = new Vault(storeFor(core.store), mls, traps);
-      try {
-        await vault.open(core.meta);
-        return await MlsLayer.open(core, vault, { resendToUnverified: !!options.resendToUnverified });
-      } catch (e) {
-        await vault.close().catch(() => {});
-        throw e;
-      }
+      const choices = { resendToUnverified: !!options.resendToUnverified, http: webHttp(core.o.url) };
+      return openLayer(core, await Mls.create(module), storeFor(core.store), choices);
     },
     erase: async (main) => (options.store ?? (main && inMemory.get(main)))?.erase(),
   };

@@ -4,7 +4,7 @@ import { ParleyError, reasonOf } from "./errors.js";
 import type { Link } from "./tabs.js";
 
 /** Implements `Client.forward`. The copy has the body and the files, and nothing that points to the source. */
-export async function forward(c: ClientApi, link: Link, from: ConversationId, seq: number, to: ConversationId): Promise<Draft> {
+export async function forward(c: ClientApi, link: Link, from: ConversationId, seq: number, to: ConversationId, copy = copyFile): Promise<Draft> {
   const { items, partial } = await c.history(from, { after: seq - 1, limit: 1 });
   const [m] = items;
   if (!m && partial) throw new ParleyError("network", `not connected, and this device does not hold message ${seq}`);
@@ -12,7 +12,7 @@ export async function forward(c: ClientApi, link: Link, from: ConversationId, se
   if (m.streaming) throw new ParleyError("bad_request", `message ${seq} is still being written`);
   if (!["text", "image", "video", "audio", "document"].includes(m.kind)) throw new ParleyError("bad_request", `cannot forward a message of kind ${m.kind}`);
   const media: MediaId[] = [];
-  for (const file of m.media) media.push(await copyFile(c, link, from, file, to));
+  for (const file of m.media) media.push(await copy(c, link, from, file, to));
   return c.send(to, m.text ?? { kind: m.kind as DataKind, data: m.data ?? new Uint8Array() }, { forwarded: true, media });
 }
 

@@ -2,7 +2,7 @@ import type { Options } from "../api.js";
 import { StoreError, tokenError } from "../errors.js";
 import { ownerOf } from "../owner.js";
 import * as wire from "../wire/schema.js";
-import { backoff, pause } from "./clock.js";
+import { backoff, pause, waitMax } from "./clock.js";
 import type { Core } from "./core.js";
 import { CloseError, networkError, Session } from "./session.js";
 
@@ -25,11 +25,19 @@ export async function connect(core: Core): Promise<void> {
   const next: { token?: string } = {};
   const { signal } = core.stopping;
   while (!signal.aborted) {
+    if (core.o.hooks?.pause.asleep) {
+      attempts = 0;
+      delete next.token; // it may expire meanwhile
+      await pauseFor(core, waitMax);
+      continue;
+    }
+    const { signal: ended } = (core.attempt = new AbortController());
     core.connectionIs({ status: "connecting" });
-    const { welcomed, token, synced, backIn, error } = await attempt(core, next);
+    const { welcomed, token, synced, backIn, error } = await attempt(core, next, ended);
     if (signal.aborted) return;
     if (welcomed) refused = undefined;
     if (synced) attempts = 0;
+    if (ended.aborted) continue; // by a pause
     const failure = networkError(error);
     const expired = error instanceof CloseError && error.code === 4301; // which is no refusal of the next
     const refusal = failure.code === "bad_token" && !expired;
@@ -61,19 +69,19 @@ async function pauseFor(core: Core, ms: number): Promise<void> {
 
 /** Connects, and waits until the connection ends. `next` holds a token that was
  * fetched for it already, and is given one for the next. */
-async function attempt(core: Core, next: { token?: string }): Promise<End> {
+async function attempt(core: Core, next: { token?: string }, signal: AbortSignal): Promise<End> {
   let s: Session | undefined;
   let token: string | undefined;
   try {
     token = next.token ?? await fetchToken(core.o);
     delete next.token;
-    if (core.stopping.signal.aborted) return { welcomed: false, error: undefined };
     await core.committed(); // the device's id, before anybody hears it
+    if (signal.aborted) return { welcomed: false, error: undefined };
     s = await Session.open({
       url: urlOf(core), token, subprotocol: core.o.subprotocol, webSocket: core.o.webSocket,
       handle: (session, messages) => handle(core, session, messages, next),
       route: (session, request, answer) => core.gate.ask(session, request, answer),
-    }, core.stopping.signal);
+    }, signal);
     await attach(core, s, ownerOf(token).tenant);
   } catch (e) {
     s?.close();
@@ -97,8 +105,10 @@ export async function fetchToken(o: { readonly token: Options["token"]; readonly
 
 /** Where to connect, and as which device. */
 function urlOf(core: Core): string {
+  const query = Object.entries({ device: core.meta.device, ...core.o.device }).filter(([, v]) => v);
+  if (core.o.hooks) return core.o.hooks.socketUrl(query);
   const url = new URL(core.o.url);
-  for (const [key, v] of Object.entries({ device: core.meta.device, ...core.o.device })) if (v) url.searchParams.set(key, v);
+  for (const [key, v] of query) url.searchParams.set(key, v);
   return url.href;
 }
 
@@ -148,6 +158,7 @@ async function handle(core: Core, s: Session, messages: wire.ServerMessage[], ne
   }
   core.tend();
   await core.settled().catch(() => {});
+  core.o.hooks?.pause.wake();
 }
 
 function take(core: Core, s: Session, m: wire.ServerMessage, next: { token?: string }): void {

@@ -13,6 +13,7 @@ import { backoff, now, pause, waitMax } from "./clock.js";
 import { connect } from "./connect.js";
 import { blankRecord, Conv } from "./conversation.js";
 import { Gate, providerOf } from "./gate.js";
+import type { Hooks } from "./hooks.js";
 import { Inbox } from "./inbox.js";
 import { Live } from "./live.js";
 import { Marks } from "./marks.js";
@@ -54,6 +55,7 @@ export interface CoreOptions {
   readonly messagesMax: number;
   readonly catchUpMax: number;
   readonly encryption?: Options["encryption"];
+  readonly hooks?: Hooks | undefined;
 }
 
 /** How many messages an event has at most. */
@@ -88,6 +90,8 @@ export class Core {
   /** Why the client gave up. */
   stopped: ParleyError | undefined;
   readonly stopping = new AbortController();
+  /** Ends the current connection, or the attempt to make one. */
+  attempt = new AbortController();
 
   #pending = new Pending(1);
   #keeping: Promise<void> | undefined;
@@ -140,6 +144,7 @@ export class Core {
   }
 
   start(): void {
+    this.o.hooks?.pause.attach(this);
     this.gate.start();
     this.#connecting = connect(this);
   }
@@ -325,6 +330,7 @@ export class Core {
   }
 
   connectionIs(c: Connection): void {
+    if (this.o.hooks?.pause.asleep) return;
     this.connection = c;
     this.emit({ connection: c });
   }
@@ -455,6 +461,7 @@ export class Core {
   /** Does what the clock asks for, if it is time. A tab in the background has slow
    * timers, so this is also called when something comes. */
   tend(): void {
+    this.o.hooks?.pause.wake();
     if (this.#attention === undefined || this.stopped || now() < this.#attention) return;
     this.#attention = undefined;
     const s = this.session;
@@ -476,7 +483,7 @@ export class Core {
     if (this.stopped) return;
     this.stopped = e;
     this.stopping.abort();
-    this.session?.close();
+    this.attempt.abort();
     this.nudge();
     this.retryStore();
     this.wakeOnline();

@@ -81,7 +81,7 @@ export class GovernCalls extends Asker {
   }
 
   async encryption(name: keyof LayerCalls, id: string, ...args: unknown[]): Promise<unknown> {
-    if (name === "openFile" && !this.core.gate.pins.has(id)) return undefined;
+    if ((name === "openFile" || name === "fileKeys") && !this.core.gate.pins.has(id)) return undefined;
     return this.#layer((layer) => (layer.calls[name] as (...args: unknown[]) => Promise<unknown>)(id, ...args), id);
   }
 

@@ -53,6 +53,13 @@ export interface LayerCalls extends EncryptionApi, Pick<DevicesApi, "resendReque
   sealFile(id: string, file: Blob, type: string): Promise<Ticket & { readonly blob: Blob }>;
   /** Downloads and decrypts a file. Resolves with undefined if it is from before encryption began. */
   openFile(id: string, media: string): Promise<Blob | undefined>;
+  /** For a host, which encrypts files itself: stores the key of a ciphertext, and returns where to upload it. */
+  keepFile(id: string, file: Pick<wire.FileKey, "key" | "sha256" | "type">, size: number): Promise<Ticket>;
+  /**
+   * For a host: the keys that may open a file, or undefined if it is from before encryption began.
+   * With `settled` it first waits for the conversation's pending changes.
+   */
+  fileKeys(id: string, media: string, settled?: boolean): Promise<wire.FileKey[] | undefined>;
   /** For a search: the sequences that the key store may have a message for, and those that it does not lack. */
   decryptedRanges(id: string): Promise<{ readonly stored: Span[]; readonly have: Span[] }>;
   /** For a search: the key store's messages in some spans. `names` are candidates for their authors. */

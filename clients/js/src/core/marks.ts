@@ -87,7 +87,7 @@ export class Marks {
   /** Has the marks of a conversation sent: at once, or together with others when some
    * were sent just now. */
   due(v: Conv): void {
-    if (markOf(v, this.#core.gate.markable(v.r.id)) === undefined) return;
+    if (this.#markOf(v) === undefined) return;
     this.#unmarked.add(v);
     if (this.#core.session) this.#core.attend(Math.max(now(), this.#sentAt + marksWait));
   }
@@ -96,7 +96,7 @@ export class Marks {
    * comes up meanwhile rides with the next. */
   send(s: Session): void {
     if (s.acknowledging > 0 || this.#core.meta.restoring || this.#unmarked.size === 0) return;
-    if (now() < this.#sentAt + marksWait) {
+    if (now() < this.#sentAt + (this.#core.o.hooks?.pause.read ? 0 : marksWait)) {
       this.#core.attend(this.#sentAt + marksWait);
       return;
     }
@@ -105,7 +105,7 @@ export class Marks {
     for (const v of this.#unmarked) {
       if (marks.length === marksMax) break;
       this.#unmarked.delete(v);
-      const m = markOf(v, this.#core.gate.markable(v.r.id));
+      const m = this.#markOf(v);
       if (!m || this.#core.conversations.get(v.r.id) !== v) continue;
       v.sentDelivered = m.delivered;
       v.sentRead = m.read;
@@ -121,6 +121,12 @@ export class Marks {
       if (m.error) this.#refused(of, m.error);
       else this.#confirmed(of);
     });
+  }
+
+  #markOf(v: Conv): ReturnType<typeof markOf> {
+    const { gate, o } = this.#core;
+    const read = o.hooks?.pause.read;
+    return markOf(v, Math.min(gate.markable(v.r.id), read ? read.get(v.r) ?? 0 : Infinity));
   }
 
   /** Takes note of what the server knows now. */

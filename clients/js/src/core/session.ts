@@ -103,9 +103,8 @@ export class Session {
    * the WebSocket throws at an URL or a token that can not be. */
   static async open(o: SessionOptions, signal: AbortSignal): Promise<Session> {
     const s = new Session(o);
-    const abort = () => s.close();
     const timer = setTimeout(() => s.#fail("server timed out"), openWait);
-    signal.addEventListener("abort", abort);
+    signal.addEventListener("abort", () => s.close());
     try {
       const first = new Promise<void>((resolve) => {
         s.#ws.onmessage = (e: { data: Payload }) => s.#begin(e.data, resolve);
@@ -115,13 +114,17 @@ export class Session {
       return s;
     } finally {
       clearTimeout(timer);
-      signal.removeEventListener("abort", abort);
     }
   }
 
   /** Whether requests may be made. */
   get open(): boolean {
     return !this.#over && !this.leaving;
+  }
+
+  /** Whether a request awaits its reply. */
+  get asking(): boolean {
+    return this.#answers.size > 0;
   }
 
   /** Takes the message that begins with the welcome. */

@@ -87,7 +87,7 @@ export type NativeApi = { open(options: OpenOptions): Promise<void> }
 type None<T extends never> = T;
 type BrowserOnly = "leader" | "durable";
 /** These cross as `ClientState`, as groups of methods, or as streams. */
-type Reshaped = keyof import("./native-types.js").ClientState | "encryption" | "push" | "on" | "encryption.onAccount";
+type Reshaped = keyof import("./native-types.js").ClientState | "encryption" | "push" | "on" | "encryption.onAccount" | "restored";
 type Members = keyof HostClient | `encryption.${keyof DevicesApi}` | `push.${keyof PushApi}`;
 
 /** A new member of the TypeScript API must be bridged, or listed above. So must a new option of the calls that are adapted by hand. */

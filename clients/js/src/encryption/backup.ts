@@ -29,7 +29,7 @@ async function blank(c: Context, keys: WriteKeys): Promise<Backup> {
 
 /** The server refuses a ticket, or with status 413 the upload. */
 const isOverQuota = (e: unknown): boolean =>
-  (e instanceof Refused ? e.error.name === "over_quota" : e instanceof ParleyError && e.code === "too_large");
+  (e instanceof Refused ? e.error.name === "over_quota" : (e as ParleyError | undefined)?.code === "too_large");
 
 /** Whether the automatic backup has work. */
 export function isBackupDue(c: Context): boolean {

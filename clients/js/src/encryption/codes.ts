@@ -30,8 +30,15 @@ export interface LinkRequest extends WriteKeys {
 
 export const loadAge = (): Promise<typeof import("../age.js")> => import("../age.js");
 
-export const hashOf = async (bytes: Uint8Array): Promise<Uint8Array> =>
+let sha256 = async (bytes: Uint8Array): Promise<Uint8Array> =>
   new Uint8Array(await crypto.subtle.digest("SHA-256", bytes as Uint8Array<ArrayBuffer>));
+
+export const hashOf = (bytes: Uint8Array): Promise<Uint8Array> => sha256(bytes);
+
+/** Replaces Web Crypto's SHA-256 with a host's, for all clients. */
+export function useSha256(hash: typeof sha256): void {
+  sha256 = hash;
+}
 
 export async function newKeys(): Promise<ReadKeys> {
   const age = await loadAge();

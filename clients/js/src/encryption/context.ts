@@ -4,6 +4,7 @@ import type { Session } from "../core/session.js";
 import type { AccountState } from "./account.js";
 import { pinReported } from "./boundary.js";
 import { Identity } from "./identity.js";
+import type { Http } from "./http.js";
 import { Keys } from "./keys.js";
 import { Lists } from "./lists.js";
 import { Reader } from "./reader.js";
@@ -29,6 +30,7 @@ export interface Rooms {
 /** What the app has chosen. */
 export interface Choices {
   readonly resendToUnverified: boolean;
+  readonly http: Http;
 }
 
 /** Context is what the layer's operations share during one session. */
@@ -44,7 +46,7 @@ export class Context {
   constructor(readonly account: AccountState, session: Session, readonly rooms: Rooms, readonly options: Choices) {
     const { core, vault } = account;
     [this.core, this.vault] = [core, vault];
-    this.server = new Server(session);
+    this.server = new Server(session, options.http);
     this.keys = new Keys(vault, this.server, () => this.#readAll());
     this.me = core.meta.user;
   }

@@ -300,19 +300,26 @@ export class MlsLayer implements Layer {
     decryptedRanges: async (id) => decryptedRanges(this.#room(id)),
     decrypted: (id, spans, names) => this.#within(id, (room) => decrypted(room, this.#core.meta.user, spans, names)),
     sealFile: async (id, file, type) => {
-      if (!/^[ -~]*$/.test(type) || type.length > typeMax) throw new ParleyError("bad_request", `a file's type has at most ${typeMax} ASCII characters`);
       const { key, sha256, blob } = await encryptFile(file);
+      return { ...await this.calls.keepFile(id, { key, sha256, type }, blob.size), blob };
+    },
+    keepFile: async (id, { key, sha256, type }, size) => {
+      if (!/^[ -~]*$/.test(type) || type.length > typeMax) throw new ParleyError("bad_request", `a file's type has at most ${typeMax} ASCII characters`);
       this.#sealed.add(sha256);
-      const ticket = await this.#core.calls.upload(id, blob.size, OPAQUE, sha256);
+      const ticket = await this.#core.calls.upload(id, size, OPAQUE, sha256);
       const { keys, server } = this.#attach(await this.#core.online(onlineWait)).context;
       await keys.published();
       await this.#within(id, (room) => keepUpload(room, ticket.media, { file: { media: fromHex(ticket.media), key, sha256, type }, at: server.now }));
-      return { ...ticket, blob };
+      return ticket;
     },
     openFile: async (id, media) => {
+      const files = await this.calls.fileKeys(id, media);
+      return files && downloadFile(this.#core, id, media, files);
+    },
+    fileKeys: async (id, media, settled) => {
       const [room, name] = [this.#room(id), toHex(fromHex(media))];
-      const files = await fileKeysOf(room, name);
-      if (files.length > 0) return downloadFile(this.#core, id, media, files);
+      const files = await (settled ? this.#run(room, () => fileKeysOf(room, name)) : fileKeysOf(room, name));
+      if (files.length > 0) return files;
       if (await needsKey(this.#core, room, name)) throw new ParleyError("no_media", `this device has no key for file ${media}`);
       return undefined;
     },

@@ -150,10 +150,12 @@ export interface Span {
   readonly to: number;
 }
 
-interface Exports {
-  memory: WebAssembly.Memory;
+/** The module's exports, or what a host provides in their place. */
+export interface Exports {
+  memory: { readonly buffer: ArrayBuffer };
   reserve(size: number): number;
   run(): number;
+  close?(): void;
 }
 
 type Field = Uint8Array | string | number;
@@ -221,7 +223,7 @@ export class Mls {
   readonly #exports: Exports;
   #trap: MlsError | undefined;
 
-  private constructor(exports: Exports) {
+  constructor(exports: Exports) {
     this.#exports = exports;
   }
 
@@ -233,6 +235,11 @@ export class Mls {
     };
     const exports = (await WebAssembly.instantiate(module, { host: { random } })).exports as unknown as Exports;
     return new Mls(exports);
+  }
+
+  /** Frees a host's instance. */
+  close(): void {
+    this.#exports.close?.();
   }
 
   /** Makes a scope usable, given all its stored records: none if it is new. Throws `state` if it is already loaded. */
@@ -521,7 +528,7 @@ export class Mls {
     const head = new DataView(memory.buffer, at, 5);
     const body = new DataView(memory.buffer, at + 5, head.getUint32(0, true) - 1);
     const code = CODES[head.getUint8(4) - 1];
-    if (code) throw new MlsError(code, decoder.decode(body));
+    if (code) throw new MlsError(code, decoder.decode(new Uint8Array(memory.buffer, at + 5, body.byteLength)));
     return new Fields(body);
   }
 }

@@ -1,10 +1,11 @@
 import { now } from "../core/clock.js";
 import type { Session } from "../core/session.js";
-import { put, sha256 } from "../media.js";
 import { isRetry, UNAVAILABLE } from "../views.js";
 import { fromHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
+import { hashOf } from "./codes.js";
+import type { Http } from "./http.js";
 
 export const STALE_EPOCH = 1007;
 export const OPAQUE = "application/octet-stream";
@@ -49,7 +50,7 @@ export class Server {
   #running = 0;
   #offset = 0;
 
-  constructor(session: Session) {
+  constructor(session: Session, readonly http: Http) {
     this.session = session;
     this.incarnation = session.welcome.incarnation;
     void session.ended.then(() => this.#ended.abort());
@@ -88,18 +89,15 @@ export class Server {
     if (!part?.media.length) return part?.data.length ? part.data : undefined;
     const ticket = await this.ask({ download: { conversation: fromHex(id), media: part.media } }, "ticket").catch(ignorePermanent);
     if (!ticket) return undefined;
-    const response = await fetch(addressOf(ticket.url, this.session.o.url), { signal: this.signal() });
-    if (response.ok && Number(response.headers.get("Content-Length")) <= partMax) return new Uint8Array(await response.arrayBuffer());
-    await response.body?.cancel();
-    if (response.ok || response.status === 404) return undefined;
-    throw Refused.as("unavailable", `download failed: HTTP ${response.status}`);
+    const { status, body } = await this.http.get(ticket.url, partMax, this.signal());
+    if (status === 200 || status === 404) return body;
+    throw Refused.as("unavailable", `download failed: HTTP ${status}`);
   }
 
   /** Uploads a part, and returns its media ID. */
   async upload(id: string, data: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
-    const blob = new Blob([data]);
-    const ticket = await this.ask({ upload: { conversation: fromHex(id), size: blob.size, type: OPAQUE, sha256: await sha256(blob) } }, "ticket");
-    await put(addressOf(ticket.url, this.session.o.url), blob, OPAQUE, { signal: this.signal() });
+    const ticket = await this.ask({ upload: { conversation: fromHex(id), size: data.length, type: OPAQUE, sha256: await hashOf(data) } }, "ticket");
+    await this.http.put(ticket.url, data, this.signal());
     return ticket.media;
   }
 

@@ -1,11 +1,8 @@
 // The opaque files that the server keeps for the user. See docs/USER-FILES.md.
-import { ParleyError, reasonOf } from "../errors.js";
-import { put } from "../media.js";
-import { join } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
 import { fileMax, oversized } from "./archive.js";
 import { hashOf } from "./codes.js";
-import { addressOf, ignorePermanent, OPAQUE, Refused, type Server } from "./server.js";
+import { ignorePermanent, Refused, type Server } from "./server.js";
 
 const listedMax = 100_000;
 
@@ -13,7 +10,7 @@ const listedMax = 100_000;
 export async function putFile(server: Server, name: string, file: Uint8Array): Promise<Uint8Array> {
   const sha256 = await hashOf(file);
   const { url } = await server.ask({ putUserFile: { name, size: file.length, sha256 } }, "ticket");
-  await put(addressOf(url, server.session.o.url), new Blob([file as Uint8Array<ArrayBuffer>]), OPAQUE, { signal: server.signal() });
+  await server.http.put(url, file, server.signal());
   return sha256;
 }
 
@@ -24,23 +21,11 @@ export async function getFile(server: Server, name: string): Promise<Uint8Array 
     throw e;
   });
   if (!ticket) return undefined;
-  const failed = (e: unknown) => Promise.reject(new ParleyError("network", "download failed: " + reasonOf(e), { cause: e }));
-  const response = await fetch(addressOf(ticket.url, server.session.o.url), { signal: server.signal(), cache: "no-store" }).catch(failed);
-  const body = response.body?.getReader();
-  try {
-    if (response.status === 404) return undefined;
-    if (!response.ok) throw Refused.as("unavailable", `download failed: HTTP ${response.status}`);
-    const chunks: Uint8Array[] = [];
-    for (let size = 0; ; ) {
-      const chunk = (await body?.read().catch(failed))?.value;
-      if (!chunk) return join("proto", chunks) as Uint8Array;
-      size += chunk.length;
-      if (size > fileMax) throw oversized("a file", fileMax);
-      chunks.push(chunk);
-    }
-  } finally {
-    await body?.cancel().catch(() => {});
-  }
+  const { status, body } = await server.http.get(ticket.url, fileMax, server.signal());
+  if (status === 404) return undefined;
+  if (status !== 200) throw Refused.as("unavailable", `download failed: HTTP ${status}`);
+  if (!body) throw oversized("a file", fileMax);
+  return body;
 }
 
 export async function listFiles(server: Server, prefix: string): Promise<wire.UserFile[]> {

@@ -243,6 +243,7 @@ export class Vault {
   async close(): Promise<void> {
     this.#failure ??= { cause: new Error("the encryption layer is closed") };
     await this.#last.catch(() => {});
+    this.mls.close();
     await this.#store.close();
   }
 }

@@ -1,24 +1,16 @@
 // What a platform implements to run the SDK, and what it gets in return. See docs/MOBILE.md.
 import type { ConversationId, MediaId, Options, UploadOptions, UserId, WebSocketConstructor } from "../api.js";
 import type { Client } from "../client.js";
+import type { SqlDriver, SqliteOptions } from "../sqlite/driver.js";
 
-export type SqlValue = null | number | string | Uint8Array;
-
-/** One SQLite connection. */
-export interface SqlDatabase {
-  run(statements: readonly { sql: string; params: readonly SqlValue[] }[]): Promise<void>;
-  query(sql: string, params: readonly SqlValue[]): Promise<SqlValue[][]>;
-  close(): Promise<void>;
-}
+export type { SqlDatabase, SqlValue } from "../sqlite/driver.js";
 
 /** The services of a platform. Timers are the global `setTimeout` family. */
-export interface Host {
+export interface Host extends SqlDriver {
   readonly webSocket: WebSocketConstructor;
   /** Returns up to 65,536 cryptographically secure random bytes. */
   random(size: number): Uint8Array;
   sha256(bytes: Uint8Array): Uint8Array | Promise<Uint8Array>;
-  /** Opens a SQLite database, and creates it if it is missing. Its directory exists. */
-  openDatabase(path: string): Promise<SqlDatabase>;
   readonly files: HostFiles;
   /** Returns a new, empty instance of `mls.wasm`. Without it, encryption reports `unsupported`. */
   readonly mls?: (() => MlsInstance | Promise<MlsInstance>) | undefined;
@@ -44,6 +36,8 @@ export interface HostFiles {
   makeDirectory(path: string): Promise<void>;
   /** Deletes a file, or a directory with its contents. A missing path is not an error. */
   remove(path: string): Promise<void>;
+  /** Both paths are in the same directory. */
+  rename(from: string, to: string): Promise<void>;
   read(path: string): Promise<Uint8Array>;
   write(path: string, bytes: Uint8Array): Promise<void>;
   digest(path: string): Promise<{ readonly size: number; readonly sha256: Uint8Array }>;
@@ -69,10 +63,12 @@ export interface Transfer {
 }
 
 /** Options of `openClient(host, options): Promise<HostClient>`. */
-export interface HostOptions extends Pick<Options, "token" | "device" | "subjectClaim" | "newDevice" | "subprotocol" | "messagesMax" | "catchUpMax"> {
+export interface HostOptions extends
+  Pick<Options, "token" | "device" | "subjectClaim" | "newDevice" | "subprotocol" | "messagesMax" | "catchUpMax">,
+  Pick<SqliteOptions, "markerDirectory" | "installation"> {
   /** The server: ws://host:port/ws or wss://…. */
   url: string;
-  /** Holds one user's `messages.db`, `keys.db` and `files/`. It is created if it is missing. Exclude it from device backups. */
+  /** An absolute path or `file:` URL for one user's databases and `files/`. It is created if it is missing. Exclude it from device backups. */
   directory: string;
   /** End-to-end encryption. Default: on if the host has `mls`. */
   encryption?: boolean | { readonly resendToUnverified?: boolean };
@@ -99,15 +95,21 @@ export interface DownloadOptions {
 
 /** A `Client` on a host. For an encrypted attachment, `url` returns the `file:` URL of what `download` returns. */
 export interface HostClient extends Client {
+  /** Whether the stores were found to be restored or copied. This is then a new device, and its queued drafts have failed. */
+  readonly restored: boolean;
   /** `options.type` defaults to the type of the path's extension, if that is a common one. */
   upload(id: ConversationId, file: FileSource | Blob, options?: UploadOptions): Promise<MediaId>;
   uploadPicture(file: FileSource | Blob, options?: UploadOptions): Promise<string>;
   uploadGroupPicture(id: ConversationId, file: FileSource | Blob, options?: UploadOptions): Promise<string>;
   /** Saves an attachment to a file, and decrypts it if it is encrypted. */
   download(id: ConversationId, media: MediaId, options?: DownloadOptions): Promise<LocalFile>;
-  /** Stops confirming deliveries, sends the outbox for up to `timeout` milliseconds (default 5,000), and disconnects. */
+  /**
+   * For an app that goes to the background. The client stops confirming deliveries at once, so that notifications are sent.
+   * It sends the outbox for up to `timeout` milliseconds (default 5,000), and resolves once it has disconnected or is resumed.
+   * Later sends are queued.
+   */
   pause(timeout?: number): Promise<void>;
-  /** Reconnects and syncs after `pause`. */
+  /** Ends a pause: connects at once, and syncs. */
   resume(): void;
 }
 

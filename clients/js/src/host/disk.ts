@@ -1,0 +1,175 @@
+// The host's file calls with typed errors, limits and temporary files.
+import type { Http } from "../encryption/http.js";
+import { reasonOf } from "../errors.js";
+import { ParleyError, StoreError } from "../index.js";
+import { randomHex } from "../wire/bytes.js";
+import type { ServerAddress } from "./addresses.js";
+import { OPAQUE } from "./file-types.js";
+import type { HostFiles, Transfer } from "./host.js";
+
+/** How long a transfer may make no progress. */
+const stallMax = 120_000;
+
+/** What the caller of a transfer can pass. */
+export interface Control {
+  readonly progress?: ((done: number, size: number) => void) | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Returns what an aborted call rejects with. React Native's signals have no reason. */
+export const abortReason = (signal: AbortSignal): unknown =>
+  (signal.reason as unknown) ?? Object.assign(new Error("the operation was aborted"), { name: "AbortError" });
+
+export function throwIfAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted) throw abortReason(signal);
+}
+
+const closedError = (): ParleyError => new ParleyError("closed", "the client was closed");
+
+function typed(e: unknown, what: string, otherwise: "network" | "unavailable"): ParleyError {
+  const [{ code }, message] = [Object(e) as { code?: unknown }, `${what} failed: ${reasonOf(e)}`];
+  if (code === "ENOSPC" || code === "EDQUOT") return new StoreError("store_full", message, e);
+  return new ParleyError(code === "ENOENT" || code === "EISDIR" || code === "EACCES" ? "bad_request" : otherwise, message, { cause: e });
+}
+
+/** Deletes the files of all clients that have used a directory. */
+export const removeFiles = (files: HostFiles, directory: string): Promise<void> =>
+  files.remove(directory + "/files").catch((e: unknown) => Promise.reject(typed(e, "deleting downloaded files", "unavailable")));
+
+/** One client's files. They are stored in `files/RANDOM`, so a client that was replaced cannot delete those of its successor. */
+export class Disk {
+  readonly #files: HostFiles;
+  readonly #address: ServerAddress;
+  readonly #directory: string;
+  readonly #own: string;
+  readonly #running = new Set<Promise<unknown>>();
+  readonly #transfers = new Set<(why: unknown) => void>();
+  #swept: Promise<void> | undefined;
+  #closed: Promise<void> | undefined;
+
+  constructor(files: HostFiles, address: ServerAddress, directory: string) {
+    this.#files = files;
+    this.#address = address;
+    this.#directory = directory;
+    this.#own = `${directory}/files/${randomHex(8)}`;
+  }
+
+  /** Deletes, once, what a killed process has left. */
+  sweep(): Promise<void> {
+    return (this.#swept ??= removeFiles(this.#files, this.#directory).catch(() => {}));
+  }
+
+  /** Stops the transfers, waits for the host's calls, and deletes this client's files. */
+  close(): Promise<void> {
+    for (const stop of this.#transfers) stop(closedError());
+    return (this.#closed ??= Promise.allSettled([this.#swept, ...this.#running]).then(() => this.remove(this.#own)));
+  }
+
+  /** Makes a call of the host. `what` names it in errors. */
+  async call<T>(what: string, call: (files: HostFiles) => Promise<T>, otherwise: "network" | "unavailable" = "unavailable"): Promise<T> {
+    if (this.#closed) throw closedError();
+    const running = (async () => call(this.#files))();
+    this.#running.add(running);
+    try {
+      return await running;
+    } catch (e) {
+      throw typed(e, what, otherwise);
+    } finally {
+      this.#running.delete(running);
+    }
+  }
+
+  /** If this fails, the file goes with the directory. */
+  async remove(path: string): Promise<void> {
+    await this.#files.remove(path).catch(() => {});
+  }
+
+  /** Runs a task that can ask for temporary paths. They are deleted when it ends, unless it keeps them. */
+  async scratch<T>(task: (path: (extension?: string) => string, keep: (path: string) => void) => Promise<T>): Promise<T> {
+    await this.sweep();
+    await this.call("creating a directory", (files) => files.makeDirectory(this.#own));
+    const paths = new Set<string>();
+    try {
+      return await task((extension = "bin") => {
+        const path = `${this.#own}/${randomHex(12)}.${extension}`;
+        paths.add(path);
+        return path;
+      }, (path) => paths.delete(path));
+    } finally {
+      for (const path of paths) await this.remove(path);
+    }
+  }
+
+  async upload(url: string, path: string, type: string, control: Control): Promise<void> {
+    const address = this.#address.resolve(url);
+    const status = await this.#transfer("upload", control, Infinity, (files, transfer) => files.upload(address, path, type, transfer));
+    if (status >= 200 && status < 300) return;
+    const code = status === 413 ? "too_large" : status === 429 ? "overloaded" : status >= 500 || status === 408 ? "unavailable" : "refused";
+    throw new ParleyError(code, `upload failed: HTTP ${status}`);
+  }
+
+  /** Rejects with `too_large` beyond `max` bytes. */
+  download(url: string, path: string, max: number, control: Control): Promise<{ readonly status: number; readonly type: string }> {
+    const address = this.#address.resolve(url);
+    return this.#transfer("download", control, max, (files, transfer) => files.download(address, path, transfer));
+  }
+
+  async #transfer<T>(what: string, { progress, signal }: Control, max: number, run: (files: HostFiles, transfer: Transfer) => Promise<T>): Promise<T> {
+    throwIfAborted(signal);
+    const controller = new AbortController();
+    let stopped: { readonly why: unknown } | undefined;
+    let moved = false;
+    const stop = (why: unknown): void => {
+      stopped ??= { why };
+      controller.abort();
+    };
+    const abort = () => stop(abortReason(signal!));
+    const watchdog = setInterval(() => {
+      if (!moved) stop(new ParleyError("network", `${what} failed: no progress for ${stallMax / 1000} seconds`));
+      moved = false;
+    }, stallMax);
+    const report = (done: number, size: number): void => {
+      moved = true;
+      try {
+        if (Math.max(done, size) > max) stop(new ParleyError("too_large", `${what} failed: the file has more than ${max} bytes`));
+        else if (!stopped) progress?.(done, size);
+      } catch (e) {
+        stop(e); // the app's error must not reach the host
+      }
+    };
+    signal?.addEventListener("abort", abort);
+    this.#transfers.add(stop);
+    try {
+      const result = await this.call(what, (files) => run(files, { progress: report, signal: controller.signal }), "network");
+      if (stopped) throw stopped.why;
+      return result;
+    } catch (e) {
+      throw stopped ? stopped.why : e;
+    } finally {
+      clearInterval(watchdog);
+      signal?.removeEventListener("abort", abort);
+      this.#transfers.delete(stop);
+    }
+  }
+
+  /** The encryption layer's transfers. They are ciphertext, and pass through a temporary file. */
+  readonly http: Http = {
+    put: (url, bytes, signal) => this.scratch(async (temporary) => {
+      const path = temporary();
+      await this.call("writing a file", (files) => files.write(path, bytes));
+      await this.upload(url, path, OPAQUE, { signal });
+    }),
+    get: (url, max, signal) => this.scratch(async (temporary) => {
+      const path = temporary();
+      try {
+        const { status } = await this.download(url, path, max, { signal });
+        if (status !== 200) return { status };
+        const body = await this.call("reading a file", (files) => files.read(path));
+        return body.length > max ? { status } : { status, body };
+      } catch (e) {
+        if ((e as ParleyError).code === "too_large") return { status: 200 };
+        throw signal.aborted ? new ParleyError("network", "download failed: " + reasonOf(e), { cause: e }) : e;
+      }
+    }),
+  };
+}

@@ -1,0 +1,4 @@
+// @parleychat/client/host: runs the SDK on a platform's own sockets, files and SQLite. See docs/MOBILE.md.
+export type * from "./host.js";
+export { notificationOf } from "./notification.js";
+export { eraseClient, openClient, repairClient } from "./open.js";

@@ -1,0 +1,141 @@
+// @parleychat/client/host/node: the host for Node. It is also the model for other hosts. See docs/MOBILE.md.
+/// <reference types="node" />
+import { createCipheriv, createDecipheriv, createHash, randomBytes, randomFillSync } from "node:crypto";
+import { createReadStream, createWriteStream } from "node:fs";
+import { mkdir, open, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { request as httpRequest, type IncomingMessage, type RequestOptions } from "node:http";
+import { request as httpsRequest } from "node:https";
+import { pipeline } from "node:stream/promises";
+import type { WebSocketConstructor } from "../api.js";
+import { ParleyError } from "../index.js";
+import { nodeSqlite, type SqliteClass } from "../sqlite-node.js";
+import type { Host, HostFiles, MlsInstance, Transfer } from "./host.js";
+
+/** Options of `nodeHost`. */
+export interface NodeHostOptions {
+  /** Default: `globalThis.WebSocket`. Node 20 has none: pass that of `ws`. */
+  readonly webSocket?: WebSocketConstructor | undefined;
+  /** Default: `node:sqlite`, which needs Node 22.13 or later. Otherwise pass the class of `better-sqlite3`. */
+  readonly database?: SqliteClass | undefined;
+  /** The path of `mls.wasm`. Default: the file in this package. */
+  readonly wasm?: string | undefined;
+}
+
+const nonce = new Uint8Array(12);
+const tagSize = 16;
+const redirectsMax = 5;
+const privately = { mode: 0o600 };
+
+/** Returns the host to pass to `openClient`. */
+export function nodeHost(options: NodeHostOptions = {}): Host {
+  const webSocket = options.webSocket ?? (globalThis as { WebSocket?: WebSocketConstructor }).WebSocket;
+  if (!webSocket) throw new ParleyError("bad_request", "the webSocket option is required");
+  let module: WebAssembly.Module | undefined;
+  return {
+    ...nodeSqlite(options.database),
+    webSocket,
+    random: (size) => new Uint8Array(randomBytes(size)),
+    sha256: (bytes) => new Uint8Array(createHash("sha256").update(bytes).digest()),
+    files,
+    mls: async () => instanceOf(module ??= await WebAssembly.compile(await readFile(options.wasm ?? new URL("./mls.wasm", import.meta.url)))),
+  };
+}
+
+async function instanceOf(module: WebAssembly.Module): Promise<MlsInstance> {
+  const view = (at: number, size: number) => new Uint8Array(exports.memory.buffer, at >>> 0, size);
+  const instance = await WebAssembly.instantiate(module, { host: { random: (at: number, size: number) => void randomFillSync(view(at, size)) } });
+  const exports = instance.exports as { memory: WebAssembly.Memory; reserve(size: number): number; run(): number };
+  return {
+    call(request) {
+      view(exports.reserve(request.length), request.length).set(request);
+      const at = exports.run() >>> 0;
+      return view(at + 4, new DataView(exports.memory.buffer).getUint32(at, true)).slice();
+    },
+    close() {},
+  };
+}
+
+const files: HostFiles = {
+  makeDirectory: async (path) => void await mkdir(path, { recursive: true, mode: 0o700 }),
+  remove: (path) => rm(path, { recursive: true, force: true }),
+  rename,
+  read: async (path) => new Uint8Array(await readFile(path)),
+  write: (path, bytes) => writeFile(path, bytes, privately),
+
+  async digest(path) {
+    const hash = createHash("sha256");
+    let size = 0;
+    for await (const chunk of createReadStream(path) as AsyncIterable<Buffer>) {
+      hash.update(chunk);
+      size += chunk.length;
+    }
+    return { size, sha256: new Uint8Array(hash.digest()) };
+  },
+
+  async encrypt(from, to, key) {
+    const cipher = createCipheriv("aes-256-gcm", key, nonce);
+    await pipeline(createReadStream(from), async function* (chunks: AsyncIterable<Buffer>) {
+      for await (const chunk of chunks) yield cipher.update(chunk);
+      yield Buffer.concat([cipher.final(), cipher.getAuthTag()]);
+    }, createWriteStream(to, privately));
+  },
+
+  async decrypt(from, to, key) {
+    const file = await open(from);
+    try {
+      const size = (await file.stat()).size - tagSize;
+      if (size < 0) return false;
+      const decipher = createDecipheriv("aes-256-gcm", key, nonce, { authTagLength: tagSize });
+      decipher.setAuthTag((await file.read(Buffer.alloc(tagSize), 0, tagSize, size)).buffer);
+      await pipeline(async function* () {
+        if (size > 0) for await (const chunk of createReadStream(from, { end: size - 1 }) as AsyncIterable<Buffer>) yield decipher.update(chunk);
+      }, createWriteStream(to, privately));
+      try {
+        decipher.final();
+        return true;
+      } catch {
+        return false;
+      }
+    } finally {
+      await file.close();
+    }
+  },
+
+  async upload(url, path, type, { progress, signal }) {
+    const { size } = await stat(path);
+    const { request, response } = send(url, { method: "PUT", headers: { "Content-Type": type, "Content-Length": size }, signal });
+    const sent = pipeline(createReadStream(path), counted(size, progress), request);
+    try {
+      // A refusal can arrive before the whole file is sent.
+      return (await Promise.race([response, sent.then(() => response)])).statusCode!;
+    } finally {
+      request.destroy();
+    }
+  },
+
+  async download(url, path, { progress, signal }) {
+    for (let redirects = 0; ; redirects++) {
+      const { request, response } = send(url, { signal });
+      request.end();
+      const body = await response;
+      const { statusCode: status = 0, headers } = body;
+      if (status === 200) await pipeline(body, counted(Number(headers["content-length"]) || 0, progress), createWriteStream(path, privately), { signal });
+      else request.destroy();
+      if (status < 300 || status >= 400 || !headers.location || redirects === redirectsMax) return { status, type: headers["content-type"] ?? "" };
+      url = new URL(headers.location, url).href;
+    }
+  },
+};
+
+function send(url: string, options: RequestOptions): { request: ReturnType<typeof httpRequest>; response: Promise<IncomingMessage> } {
+  const request = (/^https:/i.test(url) ? httpsRequest : httpRequest)(url, options);
+  return { request, response: new Promise((resolve, reject) => request.on("response", resolve).on("error", reject)) };
+}
+
+const counted = (size: number, progress: Transfer["progress"]) => async function* (chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  let done = 0;
+  for await (const chunk of chunks) {
+    progress((done += chunk.length), size);
+    yield chunk;
+  }
+};

@@ -1,0 +1,113 @@
+// Opens a client on a host.
+import type { ConversationId, MediaId, Options } from "../api.js";
+import type { Hooks } from "../core/hooks.js";
+import { useSha256 } from "../encryption/codes.js";
+import { plainId, uuidOf } from "../ids.js";
+import { Client, ParleyError } from "../index.js";
+import { SqliteStore } from "../sqlite.js";
+import { fileUrlOf, pathOf, ServerAddress } from "./addresses.js";
+import { Attachments } from "./attachments.js";
+import { Disk, removeFiles } from "./disk.js";
+import { hostEncryption } from "./encryption.js";
+import type { Host, HostClient, HostOptions } from "./host.js";
+import { Pauser } from "./pauser.js";
+
+const fileBytesMax = 256 * 1024 * 1024;
+const randomMax = 65_536;
+
+type Place = Pick<HostOptions, "directory" | "markerDirectory" | "installation">;
+
+/** Opens the stores in `options.directory`, and starts. It does not wait for a connection. */
+export async function openClient(host: Host, options: HostOptions): Promise<HostClient> {
+  const address = new ServerAddress(options.url);
+  const { directory, store } = storeAt(host, options);
+  const bytesMax = options.fileBytesMax ?? fileBytesMax;
+  if (!(bytesMax >= 0)) throw new ParleyError("bad_request", `fileBytesMax must be 0 or more, not ${bytesMax}`);
+  useSha256(async (bytes) => host.sha256(bytes));
+  const disk = new Disk(host.files, address, directory);
+  const { encryption: wanted = true, ...rest } = options;
+  const resendToUnverified = typeof wanted === "object" && !!wanted.resendToUnverified;
+  const encryption = wanted && host.mls ? hostEncryption(() => host.mls!(), store.encryptionStore, { resendToUnverified, http: disk.http }) : undefined;
+  let attachments!: Attachments;
+  const pauser = new Pauser();
+  const hooks: Hooks = {
+    pause: pauser,
+    socketUrl: (query) => address.socketUrl(query),
+    resolve: (url) => address.resolve(url),
+    copyFile: (_client, _link, from, media, to) => attachments.copy(from, media, to),
+    opened: (link) => (attachments = new Attachments(link, disk, !!encryption, bytesMax)),
+  };
+  const all: Options & { hooks: Hooks } = { ...rest, store, webSocket: host.webSocket, hooks, ...(encryption && { encryption }) };
+  const client = await Client.open(all).catch(async (e: unknown) => {
+    await store.close().catch(() => {});
+    throw e;
+  });
+  void disk.sweep();
+  client.on("amended", ({ id }) => void attachments.review(id));
+  client.on("gone", ({ id }) => attachments.forget(id));
+  client.on("stopped", () => void disk.close());
+  const base = Client.prototype;
+  const methods: Omit<HostClient, keyof Client> & Pick<HostClient, "upload" | "uploadPicture" | "uploadGroupPicture" | "url" | "close" | "erase"> = {
+    restored: store.restored,
+    pause: (timeout) => pauser.pause(timeout),
+    resume: () => pauser.resume(),
+    upload: async (id, file, o = {}) => attachments.upload(conversationId(id), file, o),
+    uploadPicture: async (file, o = {}) => "media:" + uuidOf(await attachments.upload("", file, o, true)),
+    uploadGroupPicture: async (id, file, o = {}) => `media:${uuidOf(conversationId(id))}/${uuidOf(await attachments.upload(conversationId(id), file, o, true))}`,
+    download: async (id, media, o = {}) => attachments.download(conversationId(id), mediaId(media), o),
+    async url(id, media, name) {
+      if (!await attachments.keys(conversationId(id), mediaId(media))) return base.url.call(client, id, media, name);
+      return fileUrlOf((await methods.download(id, media)).path);
+    },
+    close: () => base.close.call(client).finally(() => disk.close()),
+    erase: () => base.erase.call(client).finally(() => disk.close().then(() => removeFiles(host.files, directory))),
+  };
+  return Object.assign(client, methods);
+}
+
+/** Deletes the stores and files in a directory that no client has open: for logging out when `openClient` rejects. */
+export async function eraseClient(host: Host, place: Place): Promise<void> {
+  const { directory, store } = storeAt(host, place);
+  await store.erase().finally(() => removeFiles(host.files, directory));
+}
+
+/**
+ * Call this after `store_broken`, while no client is open. It replaces the damaged databases with empty ones, keeps
+ * the outbox if that is readable, and resolves with the paths that it has replaced.
+ */
+export async function repairClient(host: Host, place: Place): Promise<string[]> {
+  return storeAt(host, place).store.repair();
+}
+
+function storeAt(host: Host, { directory: given, markerDirectory, installation }: Place): { directory: string; store: SqliteStore } {
+  const directory = pathOf(given, "the directory option").replace(/(.)\/+$/, "$1");
+  provideRandom(host);
+  const store = new SqliteStore({
+    driver: host, directory,
+    ...(markerDirectory !== undefined && { markerDirectory: pathOf(markerDirectory, "the markerDirectory option") }),
+    ...(installation !== undefined && { installation }),
+  });
+  return { directory, store };
+}
+
+/** The SDK and its age library take random bytes from the global `crypto`. */
+function provideRandom(host: Host): void {
+  const global = globalThis as { crypto?: { getRandomValues?: (array: ArrayBufferView) => ArrayBufferView } };
+  (global.crypto ??= {}).getRandomValues ??= (array) => {
+    const bytes = new Uint8Array(array.buffer, array.byteOffset, array.byteLength);
+    const random = bytes.length <= randomMax ? host.random(bytes.length) : undefined;
+    if (random?.length !== bytes.length) throw new Error(`the host cannot provide ${bytes.length} random bytes`);
+    bytes.set(random);
+    return array;
+  };
+}
+
+function conversationId(id: ConversationId): ConversationId {
+  if (/^[0-9a-f]{32}$/.test(plainId(id))) return plainId(id);
+  throw new ParleyError("unknown", `unknown conversation ${id}`);
+}
+
+function mediaId(media: MediaId): MediaId {
+  if (/^[0-9a-f]{32}$/.test(plainId(media))) return plainId(media);
+  throw new ParleyError("no_media", `invalid media ID ${media}`);
+}

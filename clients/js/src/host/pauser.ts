@@ -1,0 +1,69 @@
+import { now, pause } from "../core/clock.js";
+import type { Core } from "../core/core.js";
+import type { Pause } from "../core/hooks.js";
+import { ParleyError } from "../index.js";
+import type { ConversationRecord } from "../store.js";
+
+/** How often a pause checks for progress that no message announces. */
+const pollEvery = 50;
+
+/** Implements `HostClient.pause` and `HostClient.resume`. */
+export class Pauser implements Pause {
+  read: Map<ConversationRecord, number> | undefined;
+  asleep = false;
+  readonly #waiting = new Set<() => void>();
+  #core!: Core;
+
+  attach(core: Core): void {
+    this.#core = core;
+    core.stopping.signal.addEventListener("abort", () => this.wake());
+  }
+
+  /** Has `pause` check again. React Native runs no timers in the background on Android, so polling is not enough. */
+  wake(): void {
+    for (const over of this.#waiting) over();
+  }
+
+  async pause(timeout = 5_000): Promise<void> {
+    if (!(timeout >= 0 && timeout < Infinity)) throw new ParleyError("bad_request", `the timeout must be 0 or more milliseconds, not ${timeout}`);
+    const core = this.#core;
+    const read = (this.read ??= new Map([...core.conversations.values()].map(({ r }) => [r, r.read])));
+    const deadline = now() + timeout;
+    for (const v of core.conversations.values()) core.marks.due(v);
+    core.nudge(); // the outbox gets one more attempt
+    for (;;) {
+      if (this.read !== read || this.asleep || core.stopped) return;
+      if (now() >= deadline || !this.#busy()) break;
+      let wake!: () => void;
+      await pause(pollEvery, (over) => this.#waiting.add((wake = over)));
+      this.#waiting.delete(wake);
+    }
+    this.asleep = true;
+    core.attempt.abort();
+    core.nudge();
+    this.wake();
+    core.emit({ connection: (core.connection = { status: "offline", paused: true }) });
+  }
+
+  #busy(): boolean {
+    const { session, marks, outbox, gate } = this.#core;
+    if (session?.open) marks.send(session);
+    return [...outbox.drafts.values()].some((d) => d.r.status === "queued") || marks.waiting || !!session?.asking || !!gate.layer?.reporting;
+  }
+
+  resume(): void {
+    const core = this.#core;
+    if (!this.read || core.stopped) return;
+    const { asleep } = this;
+    this.read = undefined;
+    this.asleep = false;
+    this.wake();
+    core.nudge();
+    if (asleep) {
+      core.connectionIs({ status: "connecting" });
+    } else if (core.session?.open) {
+      core.session.probe(); // the process may have been suspended
+      core.sync.start(core.session); // which ends by sending the watermarks
+    }
+  }
+}
