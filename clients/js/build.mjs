@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { buildEmbedded } from "./embedded.mjs";
 import { notices } from "./notices.mjs";
 import { portableAge } from "./portable.mjs";
 
@@ -59,5 +60,6 @@ await build({
   legalComments: "none",
   minifySyntax: true,
 });
+await buildEmbedded(here, [inline]);
 copyFileSync(here + "../../internal/mls/mls.wasm", here + "dist/mls.wasm");
 writeFileSync(here + "dist/THIRD_PARTY_NOTICES", notices());

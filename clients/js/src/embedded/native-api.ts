@@ -29,7 +29,8 @@ export const direct = {
 
 /** The methods that need no open client. */
 export interface StaticApi {
-  eraseDirectory(directory: string): Promise<void>;
+  eraseDirectory(directory: string, markerDirectory?: string): Promise<void>;
+  repairDirectory(directory: string, markerDirectory?: string, installation?: string): Promise<string[]>;
   notificationOf(payload: JsonText, texts?: NotificationTexts): PushNotification | undefined;
   matchRanges(query: string, text: string): MatchRange[];
 }

@@ -2,7 +2,7 @@
 import type { AnyEvent, Conversation as Source, ConversationId, FailureCode, PushAddress as AnyAddress, Range, Tick } from "../api.js";
 import type { Client } from "../client.js";
 import type { FailureReason } from "../encryption-api.js";
-import type { HostOptions } from "../host/host.js";
+import type { HostClient, HostOptions } from "../host/host.js";
 import type { SearchHit as Hit, SearchOptions as Options, SearchResult as Result } from "../search-api.js";
 
 /** The JSON text of an object. */
@@ -21,7 +21,7 @@ export interface OpenOptions extends Omit<HostOptions, "token" | "device" | "enc
 }
 
 /** The properties of a client. */
-export type ClientState = Pick<Client, "user" | "device" | "connection" | "bodyMax">;
+export type ClientState = Pick<HostClient, "user" | "device" | "connection" | "bodyMax" | "restored">;
 
 /** Why a call failed. */
 export interface CallError {
