@@ -75,6 +75,10 @@ export class ActorProcess {
     return this.#child.pid;
   }
 
+  get failed() {
+    return this.#failure !== undefined;
+  }
+
   /** Registers the receiver of a client's events and token requests, and returns the client's name. */
   register(receiver) {
     const name = `c${this.#clients.size + 1}`;

@@ -5,13 +5,11 @@ import { account, verify } from "./encryption.mjs";
 import { download, sendFile } from "./file.mjs";
 import { list } from "./shows.mjs";
 
-/** How long an action may take. */
-const actMax = 30_000;
-
 /** Has an actor do something, and holds how it ended to what the step says. */
 export async function act(player, step) {
   let failed;
   let timer;
+  const actMax = player.sdk.patience;
   try {
     const late = new Promise((_, reject) => (timer = setTimeout(() => reject(new Error(`not done after ${actMax} ms`)), actMax)));
     await Promise.race([perform(player, player.actors.get(step.actor), step), late]);
@@ -68,9 +66,9 @@ async function perform(player, actor, step) {
     case "send":
       return send(player, c, id, step);
     case "sendFile":
-      return sendFile(c, id, step);
+      return sendFile(player, c, id, step);
     case "download":
-      return download(c, id, step);
+      return download(player, c, id, step);
     case "encrypt":
       return c.describe(id, { encrypted: true });
     case "verify":

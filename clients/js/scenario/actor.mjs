@@ -1,9 +1,6 @@
 // An actor: a device of a user, with the SDK that is tested. It does what an app
 // does: it takes events, and shows what they bring.
-import WebSocket from "ws";
-import { Client, MemoryStore } from "../dist/index.js";
 import { showMore, showPolicy } from "./amend.mjs";
-import { layer } from "./encryption.mjs";
 
 /** How long an actor waits before it tries to connect again, as one does who has a button for it. */
 const reconnectAfter = 50;
@@ -31,20 +28,20 @@ export class Actor {
   /** Opens the device: the one that was closed, or a fresh one. */
   async open(fresh) {
     if (this.client !== undefined) throw new Error(`${this.name} is open`);
-    if (fresh || this.store === undefined) this.store = new MemoryStore();
-    const { stage, subprotocol } = this.player;
+    const { stage, subprotocol, sdk } = this.player;
+    const again = this.store !== undefined;
+    if (fresh || !again) this.store = sdk.newStore(this.player.directory);
     const { url } = await stage.actor(this.name);
     this.reset();
-    this.client = await Client.open({
-      url, subprotocol, store: this.store, webSocket: WebSocket, device: { name: this.name, platform: "scenario" },
-      token: () => stage.token(this.user, this.actor.tokenMs ?? 3_600_000),
+    this.client = await sdk.open(this.store, {
+      url, subprotocol, device: { name: this.name, platform: "scenario" }, encryption: this.actor.encryption === true,
+      token: (ms = this.actor.tokenMs ?? 3_600_000) => stage.token(this.user, ms),
       ...(this.actor.catchUp > 0 ? { catchUpMax: this.actor.catchUp } : {}),
-      ...(this.actor.encryption ? { encryption: layer() } : {}),
-    });
+    }, again);
     for (const name of ["connection", "conversation", "messages", "amended", "draft", "gone", "restored", "presence", "typing", "trouble", "stopped"]) {
       this.client.on(name, (event) => this.take(event));
     }
-    this.take({ type: "connection", connection: this.client.connection });
+    this.take({ type: "connection", connection: await this.client.connection });
   }
 
   /** Closes the device. Its store stays. */

@@ -1,14 +1,4 @@
 // End-to-end encryption, as in internal/test/scenario/encryption.go.
-import { readFileSync } from "node:fs";
-import { encryption } from "../dist/encryption.js";
-
-let wasm;
-
-/** The `encryption` option of an actor. Its keys last as long as the client's store. */
-export function layer() {
-  wasm ??= new WebAssembly.Module(readFileSync(new URL("../dist/mls.wasm", import.meta.url)));
-  return encryption({ wasm });
-}
 
 /** Marks another actor's user as verified, with the safety number that that actor shows. */
 export async function verify(actor, id, of) {

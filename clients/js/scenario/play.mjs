@@ -1,10 +1,11 @@
 // Plays a scenario, as internal/test/scenario/play.go does.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { Actor } from "./actor.mjs";
 import { act } from "./act.mjs";
 import { shows, want } from "./shows.mjs";
 
-/** How long an expectation may take where its step does not say. */
-const withinMax = 30_000;
 /** When an expectation is looked at again without an event. */
 const lookAgain = 50;
 
@@ -16,10 +17,10 @@ class StepError extends Error {
 }
 
 /** Plays a scenario on a stage of its own. One that must fail rejects if it does not. */
-export async function play(control, scenario, subprotocol) {
+export async function play(control, scenario, subprotocol, sdk) {
   let failed;
   try {
-    await playOnce(control, scenario, subprotocol);
+    await playOnce(control, scenario, subprotocol, sdk);
   } catch (error) {
     failed = error;
   }
@@ -30,8 +31,8 @@ export async function play(control, scenario, subprotocol) {
   }
 }
 
-async function playOnce(control, scenario, subprotocol) {
-  const player = new Player(await control.stage(scenario.flags), subprotocol);
+async function playOnce(control, scenario, subprotocol, sdk) {
+  const player = new Player(await control.stage(scenario.flags), subprotocol, sdk);
   let failed;
   try {
     for (const name of Object.keys(scenario.actors).sort()) {
@@ -51,7 +52,9 @@ async function playOnce(control, scenario, subprotocol) {
 }
 
 class Player {
-  constructor(stage, subprotocol) {
+  constructor(stage, subprotocol, sdk) {
+    this.sdk = sdk; // see sdks.mjs
+    this.directory = mkdtempSync(join(tmpdir(), "parley-scenario-"));
     this.stage = stage;
     this.subprotocol = subprotocol;
     this.actors = new Map();
@@ -63,6 +66,7 @@ class Player {
   /** Closes all devices and the stage. */
   async end() {
     await Promise.allSettled([...this.actors.values()].filter((a) => a.client !== undefined).map((a) => a.close()));
+    rmSync(this.directory, { recursive: true, force: true });
     await this.stage.end();
   }
 
@@ -88,7 +92,7 @@ class Player {
 
   /** Waits until an actor shows what a step says, and with `for`, goes on showing it that long. */
   async expect(step) {
-    const { within = withinMax, for: hold = 0 } = step;
+    const { within = this.sdk.patience, for: hold = 0 } = step;
     const actor = this.actors.get(step.actor);
     const begun = performance.now();
     let since;
@@ -106,7 +110,7 @@ class Player {
       }
       stop();
       if (shown) return;
-      throw new Error(`after ${Math.round(now - begun)} ms it is\n${got}\nwant\n${wanted}${this.knows(actor, step)}`);
+      throw new Error(`after ${Math.round(now - begun)} ms it is\n${got}\nwant\n${wanted}${await this.knows(actor, step)}`);
     }
   }
 
@@ -119,8 +123,8 @@ class Player {
   }
 
   /** All that a device knows of the conversation of a step. */
-  knows(actor, step) {
-    const v = actor.client?.conversation(this.rooms.get(step.in));
+  async knows(actor, step) {
+    const v = this.rooms.has(step.in) ? await actor.client?.conversation(this.rooms.get(step.in)) : undefined;
     return v === undefined ? "" : `\nits device knows ${JSON.stringify(v, (_, x) => (typeof x === "bigint" ? String(x) : x))}`;
   }
 

@@ -3,6 +3,7 @@
 //   node scenario/run.mjs [--only PART] [--with-go]
 //
 // Without PARLEY_LONG=1 or --with-go, each scenario is played over one subprotocol, alternating.
+// The stores alternate too, between memory and SQLite; with both subprotocols, each scenario gets both stores.
 // --only plays those whose file name contains a text, --with-go plays them with
 // the Go SDK first and prints one table.
 import { spawn } from "node:child_process";
@@ -13,6 +14,7 @@ import { parseArgs } from "node:util";
 import { Actor } from "./actor.mjs";
 import { folder, load, parse } from "./format.mjs";
 import { play } from "./play.mjs";
+import { inMemory, onHost } from "./sdks.mjs";
 import { Control } from "./stage.mjs";
 
 /** How many scenarios are played at once: most of each is waiting. */
@@ -66,14 +68,14 @@ function checkFaults() {
 async function playAll() {
   const control = await Control.start();
   try {
-    const waiting = scenarios.flatMap((s, i) => subprotocols(i).map((subprotocol) => [s, subprotocol]));
+    const waiting = scenarios.flatMap((s, i) => subprotocols(i).map((subprotocol, j) => [s, subprotocol, ((i >> 1) + j) % 2 === 0 ? inMemory : onHost]));
     await Promise.all(Array.from({ length: atOnce }, async () => {
       for (let next; (next = waiting.shift()) !== undefined; ) {
-        const [scenario, subprotocol] = next;
+        const [scenario, subprotocol, sdk] = next;
         const begun = performance.now();
-        const error = await play(control, scenario, subprotocol).then(() => undefined, (e) => e);
+        const error = await play(control, scenario, subprotocol, sdk).then(() => undefined, (e) => e);
         results.get(scenario.file)[`js ${subprotocol}`] = { ms: performance.now() - begun, error };
-        if (error !== undefined) console.error(`${scenario.file}/${subprotocol}: ${scenario.name} (${scenario.proves}): ${error.message}\n`);
+        if (error !== undefined) console.error(`${scenario.file}/${subprotocol}/${sdk === onHost ? "sqlite" : "memory"}: ${scenario.name} (${scenario.proves}): ${error.message}\n`);
       }
     }));
   } finally {

@@ -22,9 +22,9 @@ export async function shows(player, actor, step) {
   if (c === undefined) throw new Error(`${actor.name} is not open`);
   switch (step.expect) {
     case "connection":
-      return { online: "synced", stopped: "stopped", syncing: "not in step" }[c.connection.status] ?? "offline";
+      return { online: "synced", stopped: "stopped", syncing: "not in step" }[(await c.connection).status] ?? "offline";
     case "conversations":
-      return String(c.conversations().length);
+      return String((await c.conversations()).length);
     case "draft":
       return showsDraft(c, actor, player.draft(step.draft));
     case "presence":
@@ -71,7 +71,7 @@ export async function shows(player, actor, step) {
     case "edits":
       return showsMessage(c, id, step);
   }
-  const v = c.conversation(id);
+  const v = await c.conversation(id);
   if (v === undefined) throw new Error("it does not hold the conversation");
   return showsConversation(c, actor, v, step);
 }
@@ -94,7 +94,7 @@ function showDevice({ name, platform, online, lastSeen, current }) {
   return [name, platform, online ? "online" : showSeen(lastSeen), ...(current ? ["current"] : [])].join(" ");
 }
 
-function showsDraft(c, actor, id) {
+async function showsDraft(c, actor, id) {
   const d = actor.drafts.get(id);
   switch (d?.status) {
     case undefined:
@@ -102,7 +102,7 @@ function showsDraft(c, actor, id) {
     case "failed":
       return `failed ${d.error.code}`;
     case "sent":
-      return c.conversation(d.conversation)?.tick(d.seq) ?? "sent";
+      return (await c.conversation(d.conversation))?.tick(d.seq) ?? "sent";
   }
   return d.status;
 }
@@ -133,7 +133,7 @@ async function showsConversation(c, actor, v, step) {
     case "role":
       return v.left ? "none" : v.role;
     case "failed":
-      return list(c.drafts(v.id).filter((d) => d.status === "failed").map((d) => `${d.error.code}: ${d.text}`));
+      return list((await c.drafts(v.id)).filter((d) => d.status === "failed").map((d) => `${d.error.code}: ${d.text}`));
   }
   const { items, holes } = await c.messages(v.id);
   const messages = items.filter((m) => m.type === "message");

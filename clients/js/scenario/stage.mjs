@@ -14,8 +14,10 @@ export class Control {
     const bin = mkdtempSync(join(tmpdir(), "parley-scenarios-"));
     try {
       const prebuilt = process.env.PARLEY_TEST_BINARY;
-      execFileSync("go", ["build", "-o", bin, ...(prebuilt ? [] : ["./cmd/parley"]), "./internal/test/scenario/stage"], { cwd: root, stdio: "inherit" });
-      const child = spawn(join(bin, "stage"), [prebuilt || join(bin, "parley")], { stdio: ["pipe", "pipe", "inherit"] });
+      const stage = process.env.PARLEY_TEST_STAGE;
+      const missing = [...(prebuilt ? [] : ["./cmd/parley"]), ...(stage ? [] : ["./internal/test/scenario/stage"])];
+      if (missing.length > 0) execFileSync("go", ["build", "-o", bin, ...missing], { cwd: root, stdio: "inherit" });
+      const child = spawn(stage || join(bin, "stage"), [prebuilt || join(bin, "parley")], { stdio: ["pipe", "pipe", "inherit"] });
       const url = await new Promise((resolve, reject) => {
         let said = "";
         child.on("error", reject);

@@ -1,0 +1,41 @@
+// The clients that scenarios can be played with. clients/conformance adds those in other processes.
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import WebSocket from "ws";
+import { encryption } from "../dist/encryption.js";
+import { Client, MemoryStore } from "../dist/index.js";
+
+let wasm;
+
+/** The client with its stores in memory, and attachments as blobs. */
+export const inMemory = {
+  /** How many milliseconds an action or an expectation may take. */
+  patience: 30_000,
+  newStore: () => new MemoryStore(),
+  open(store, { encryption: encrypts, ...options }) {
+    if (encrypts) wasm ??= new WebAssembly.Module(readFileSync(new URL("../dist/mls.wasm", import.meta.url)));
+    return Client.open({ ...options, store, webSocket: WebSocket, ...(encrypts && { encryption: encryption({ wasm }) }) });
+  },
+  file: (_directory, content) => new Blob([content]),
+  async download(client, id, media) {
+    const response = await fetch(await client.url(id, media));
+    if (!response.ok) throw new Error(`the download failed with HTTP ${response.status}`);
+    return Buffer.from(await response.arrayBuffer());
+  },
+};
+
+/** A client on a host, with its stores in SQLite, and attachments by path. */
+export const onHost = {
+  patience: 30_000,
+  newStore: (directory) => mkdtempSync(join(directory, "store-")),
+  async open(directory, options) {
+    const { openOnNode } = await import("./node-host.mjs");
+    return openOnNode({ ...options, directory });
+  },
+  file(directory, content) {
+    const path = join(mkdtempSync(join(directory, "file-")), "content");
+    writeFileSync(path, content);
+    return { path };
+  },
+  download: async (client, id, media) => readFileSync((await client.download(id, media)).path),
+};
