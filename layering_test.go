@@ -152,6 +152,7 @@ var layers = map[string][]string{
 	"internal/benchwatch":             {},
 	"internal/test/deploytest":        {"client"},
 	"internal/test/compat":            {},
+	"internal/test/goactor":           {"client", "client/e2ee"},
 
 	"internal/test/server":         {"auth", "internal/child", "internal/s3test", "internal/cluster/peer", "internal/cluster/placement", "internal/cluster/shard"},
 	"internal/test/scenario":       {"internal/test/server", "client", "client/e2ee", "auth", "wire"},

@@ -6,8 +6,8 @@ const adapted = {
   sendData: (c, id, kind, data, options) => c.send(id, { kind, data }, options),
   editData: (c, ...args) => c.edit(...args),
   deleteRangeForMe: (c, ...args) => c.deleteForMe(...args),
-  upload: (c, id, path, options) => c.upload(id, { path }, options),
-  uploadBytes: (c, ...args) => c.upload(...args),
+  upload: (c, id, path, type) => c.upload(id, { path }, { type }),
+  uploadBytes: (c, id, data, type) => c.upload(id, data, { type }),
   mute: (c, id, until) => c.mute(id, until === undefined ? null : new Date(until)),
 };
 
@@ -33,12 +33,13 @@ function ticksOf(conversation) {
  * @param {(bytes: Uint8Array) => string} platform.toBase64
  * @param {(text: string) => Uint8Array} platform.fromBase64
  * @param {Function} platform.ParleyError The class of the SDK's typed errors.
- * @param {Record<string, Function>} platform.statics The methods without a client: `memory` and `notificationOf`.
+ * @param {Record<string, Function>} platform.statics The methods without a client: `memory`, `eraseDirectory` and `notificationOf`, whose payload is JSON text.
  */
 export function createActor({ open, write, toBase64, fromBase64, ParleyError, statics }) {
   const clients = new Map();
   const writers = new Map();
   const tokenWaiters = new Map();
+  const cursors = [];
 
   function encode(value, key) {
     if (typeof value === "bigint") return String(value);
@@ -46,6 +47,7 @@ export function createActor({ open, write, toBase64, fromBase64, ParleyError, st
     if (value instanceof Date) return Math.floor(value.getTime());
     if (value instanceof Uint8Array) return { $base64: toBase64(value) };
     if (Array.isArray(value)) return value.map((item) => encode(item));
+    if (key === "cursor") return cursors.push(value); // it cannot be serialized
     if (key === "metadata") return JSON.stringify(value);
     const fields = {};
     for (const name of Object.keys(value)) fields[name] = encode(value[name], name);
@@ -56,6 +58,7 @@ export function createActor({ open, write, toBase64, fromBase64, ParleyError, st
   function decode(key, value) {
     if (value === null) return undefined;
     if (key === "metadata") return JSON.parse(value);
+    if (key === "cursor") return cursors[value - 1];
     if (dateFields.has(key)) return new Date(value);
     return value.$base64 === undefined ? value : fromBase64(value.$base64);
   }

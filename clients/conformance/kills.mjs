@@ -20,9 +20,8 @@ class Ledger {
 
   async send(client, text) {
     this.attempted.push(text);
-    const draft = await client.send(this.id, text);
+    await client.send(this.id, text);
     this.accepted.add(text);
-    return draft;
   }
 
   /** A send that was cut short may have arrived or not. All others must have, once and in order. */
@@ -54,13 +53,10 @@ async function live(lab, life, ledgers, timing) {
       await reaches(ann, "online");
       timing.untilOnline = performance.now() - begun;
     }
-    const own = `life ${life} `;
-    const drafts = new Set();
-    ann.on("draft", ({ draft }) => moment === "transmitting" && draft.status === "sent" && drafts.has(draft.id) && step());
-    ann.on("draft", ({ draft }) => draft.text?.startsWith(own) && drafts.add(draft.id));
+    ann.on("draft", ({ draft }) => moment === "transmitting" && draft.status === "sent" && step());
     await Promise.all(ledgers.map(async (ledger) => {
       for (let i = 0; i < burst; i++) {
-        drafts.add((await ledger.send(ann, own + i)).id);
+        await ledger.send(ann, `life ${life}, message ${i}`);
         if (moment === "storing") step();
       }
     }));

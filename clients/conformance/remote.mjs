@@ -43,7 +43,7 @@ export async function openRemote(actor, { token, device, encryption = false, ...
     push: proxy({}, (method, ...args) => call(`push.${method}`, ...args)),
     conversation: async (id) => withTick(await call("conversation", id)),
     send: (id, body, extras) => (typeof body === "string" ? call("send", id, body, extras) : call("sendData", id, body.kind, body.data, extras)),
-    upload: (id, file, extras) => (file.path === undefined ? call("uploadBytes", id, file, extras) : call("upload", id, file.path, extras)),
+    upload: (id, file, { type } = {}) => (file.path === undefined ? call("uploadBytes", id, file, type) : call("upload", id, file.path, type)),
     reconnect: () => void call("reconnect").catch(() => {}), // the client may be closing
   }, call);
 }
