@@ -19,6 +19,6 @@ const receive = createActor({
   toBase64: (bytes) => Buffer.from(bytes).toString("base64"),
   fromBase64: (text) => Buffer.from(text, "base64"),
   ParleyError,
-  statics: { memory, notificationOf: (payload) => notificationOf(JSON.parse(payload)), eraseDirectory: (directory) => eraseClient(host, directory) },
+  statics: { memory, notificationOf: (payload) => notificationOf(JSON.parse(payload)), eraseDirectory: (directory) => eraseClient(host, { directory }) },
 });
 createInterface(process.stdin).on("line", receive).on("close", () => process.exit());

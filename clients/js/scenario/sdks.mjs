@@ -4,6 +4,7 @@ import { join } from "node:path";
 import WebSocket from "ws";
 import { encryption } from "../dist/encryption.js";
 import { Client, MemoryStore } from "../dist/index.js";
+import { openOnNode } from "./node-host.mjs";
 
 let wasm;
 
@@ -28,10 +29,7 @@ export const inMemory = {
 export const onHost = {
   patience: 30_000,
   newStore: (directory) => mkdtempSync(join(directory, "store-")),
-  async open(directory, options) {
-    const { openOnNode } = await import("./node-host.mjs");
-    return openOnNode({ ...options, directory });
-  },
+  open: (directory, options) => openOnNode({ ...options, directory }),
   file(directory, content) {
     const path = join(mkdtempSync(join(directory, "file-")), "content");
     writeFileSync(path, content);
