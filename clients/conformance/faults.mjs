@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { cpSync, mkdirSync, readdirSync, rmSync, statSync, statfsSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { assertTyped, direct, eventually, group, holds, hour, knows, reaches, rejects } from "./lab.mjs";
 
 /** Returns the paths of a database and its journals below a directory. */
 function filesOf(directory, database) {
-  const paths = readdirSync(directory, { recursive: true }).filter((path) => basename(path).startsWith(database)).sort();
+  const paths = readdirSync(directory, { recursive: true }).filter((path) => basename(path).includes(database)).sort();
   assert.ok(paths.length > 0, `${directory} has no ${database}`);
   return paths.map((path) => join(directory, path));
 }
@@ -35,9 +35,9 @@ async function damagedDatabase(lab) {
   for (const database of ["messages.db", "keys.db"]) {
     const encryption = database === "keys.db";
     await (await lab.online("ann", { encryption })).close();
-    const [file, ...journals] = filesOf(directory, database);
-    journals.forEach((path) => rmSync(path));
-    writeFileSync(file, randomBytes(statSync(file).size));
+    const files = filesOf(directory, database);
+    files.forEach((path) => rmSync(path));
+    writeFileSync(files[0], randomBytes(65_536));
     // The keys may be opened after the client.
     await rejects(lab.open("ann", { encryption }).then(async (client) => {
       try {
@@ -46,9 +46,14 @@ async function damagedDatabase(lab) {
         await client.close();
       }
     }), "store_broken");
-    await lab.actor.call(undefined, "eraseDirectory", [directory]);
+    const replaced = await lab.actor.call(undefined, "repairDirectory", [directory]);
+    assert.ok(replaced.includes(files[0]), `the repair replaced ${JSON.stringify(replaced)}`);
   }
-  await lab.online("ann");
+  const repaired = await lab.online("ann", { encryption: true });
+  const { device } = await repaired.state();
+  await repaired.close();
+  await lab.actor.call(undefined, "eraseDirectory", [directory]);
+  assert.notEqual((await (await lab.open("ann")).state()).device, device, "the erased store is still the old device");
 }
 
 /**
@@ -127,14 +132,14 @@ async function restoredStore(lab, restore) {
   await reaches(ann, "online");
 }
 
-/** A new phone gets the backup, which leaves out the marker. */
+/** A new phone gets the backup, which leaves out the markers. */
 function ontoNewPhone(backup, directory) {
   filesOf(backup, "marker.db").forEach((path) => rmSync(path));
   rmSync(directory, { recursive: true });
   cpSync(backup, directory, { recursive: true });
 }
 
-/** The same phone gets its old databases back, and keeps its marker. */
+/** The same phone gets its old databases back, and keeps its markers. */
 function ontoSamePhone(backup, directory) {
   filesOf(backup, "marker.db").forEach((path) => rmSync(path));
   ["messages.db", "keys.db"].flatMap((database) => filesOf(directory, database)).forEach((path) => rmSync(path));

@@ -2,7 +2,7 @@
 import { createInterface } from "node:readline";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { eraseClient, notificationOf } from "../js/dist/host.js";
+import { eraseClient, notificationOf, repairClient } from "../js/dist/host.js";
 import { ParleyError } from "../js/dist/index.js";
 import { host, openOnNode } from "../js/scenario/node-host.mjs";
 import { createActor } from "./js-actor.mjs";
@@ -19,6 +19,11 @@ const receive = createActor({
   toBase64: (bytes) => Buffer.from(bytes).toString("base64"),
   fromBase64: (text) => Buffer.from(text, "base64"),
   ParleyError,
-  statics: { memory, notificationOf: (payload) => notificationOf(JSON.parse(payload)), eraseDirectory: (directory) => eraseClient(host, { directory }) },
+  statics: {
+    memory,
+    notificationOf: (payload) => notificationOf(JSON.parse(payload)),
+    eraseDirectory: (directory) => eraseClient(host, { directory }),
+    repairDirectory: (directory) => repairClient(host, { directory }),
+  },
 });
 createInterface(process.stdin).on("line", receive).on("close", () => process.exit());
