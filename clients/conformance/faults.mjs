@@ -16,18 +16,32 @@ function filesOf(directory, database) {
 async function expiredToken(lab) {
   const stage = await lab.stage();
   await rejects(lab.open("ann", { token: () => "no token" }), "token");
-  let lifetime = hour;
-  const [ann, bob] = await Promise.all([lab.online("ann", { token: () => stage.token("ann", lifetime) }), lab.online("bob")]);
+  const [valid, expired, older] = await Promise.all([hour, -hour, -2 * hour].map((ms) => stage.token("ann", ms)));
+  let tokens = [valid];
+  const [ann, bob] = await Promise.all([lab.online("ann", { token: () => (tokens.length > 1 ? tokens.shift() : tokens[0]) }), lab.online("bob")]);
   const id = await direct(ann, bob);
-  lifetime = -hour;
+
+  // The app keeps returning its cached token. The client waits for a new one.
+  tokens = [expired];
   await stage.do({ stage: "cut", actor: "ann" });
   const refusal = () => ann.seen.find((event) => event.connection?.error?.code === "bad_token")?.connection.error;
   await eventually("the expired token is reported as bad_token", () => refusal() !== undefined);
   assertTyped(refusal(), "bad_token");
   await ann.send(id, "queued meanwhile");
-  lifetime = hour;
+  tokens = [valid];
   await ann.reconnect();
   await holds(bob, id, ["queued meanwhile"]);
+
+  // A renewed token is refused too. The client stops, and keeps its outbox.
+  await ann.pause();
+  await ann.send(id, "kept");
+  tokens = [expired, older];
+  await ann.resume();
+  await eventually("the client stops", () => ann.seen.some(({ type }) => type === "stopped"));
+  assertTyped(ann.seen.find(({ type }) => type === "stopped").error, "bad_token");
+  await ann.close();
+  await lab.open("ann");
+  await holds(bob, id, ["queued meanwhile", "kept"]);
 }
 
 async function damagedDatabase(lab) {

@@ -4,13 +4,13 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { mockFcm } from "./fcm.mjs";
-import { direct, eventually, group, holds, knows, reaches, rejects, textOf, written } from "./lab.mjs";
+import { direct, eventually, group, holds, knows, randomPhoto, reaches, rejects, textOf, written } from "./lab.mjs";
 
 const pair = (lab, encryption = false) => Promise.all(["ann", "bob"].map((user) => lab.online(user, { encryption })));
 
 /** Sends random bytes as a photo, from a file whose name needs quoting. Returns the bytes. */
-export async function sendPhoto(lab, client, id, size = 300_000) {
-  const bytes = randomBytes(size);
+async function sendPhoto(lab, client, id, size = 300_000) {
+  const bytes = randomPhoto(size);
   const path = join(lab.directory, `${randomBytes(4).toString("hex")} it's "100%" #1?.jpg`);
   writeFileSync(path, bytes);
   const media = await client.upload(id, { path }, { type: "image/jpeg" });
@@ -18,7 +18,7 @@ export async function sendPhoto(lab, client, id, size = 300_000) {
   return bytes;
 }
 
-export async function assertPhoto(client, message, bytes) {
+async function assertPhoto(client, message, bytes) {
   assert.equal(message.kind, "image");
   assert.equal(String(message.data), "caption");
   const file = await client.download(message.conversation, message.media[0]);

@@ -1,5 +1,6 @@
 // What a test gets: servers, actors, devices and a directory, all of which end with it.
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -132,6 +133,9 @@ export async function knows(client, id, encrypted) {
   await eventually("the device has the conversation", async () => (await client.conversation(id))?.encrypted, encrypted);
   if (encrypted) await eventually("the device has joined the group", async () => (await client.encryption.status(id)).joined);
 }
+
+/** Returns random bytes that start like a JPEG, which is what the server checks. */
+export const randomPhoto = (size) => Buffer.concat([Buffer.from("ffd8ffe000104a46494600", "hex"), randomBytes(size)]);
 
 /** Returns the users' messages among some items. */
 export const written = (items) => items.filter((item) => item.type === "message" && item.kind !== "system");

@@ -4,7 +4,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { createInterface } from "node:readline";
 
 /** How long a request or a condition may take. Only a failing test reaches it. */
-export const patience = 240_000;
+export const patience = Number(process.env.PATIENCE ?? 240) * 1000;
 
 const linesKept = 25;
 const stderrKept = 6000;

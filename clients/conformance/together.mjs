@@ -1,11 +1,10 @@
 // A Kotlin device, a Swift device, a browser and the Go SDK share an encrypted group with photos.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { eventually, knows, nodeActor, textOf, written } from "./lab.mjs";
+import { eventually, knows, nodeActor, randomPhoto, textOf, written } from "./lab.mjs";
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -36,7 +35,7 @@ async function encryptedGroup(lab, hosts) {
     return messages;
   };
   const post = async ({ user, name, client }, when) => {
-    const [text, photo, path] = [`${name} ${when} 📷`, randomBytes(400_000), join(lab.directory, "photo.jpg")];
+    const [text, photo, path] = [`${name} ${when} 📷`, randomPhoto(400_000), join(lab.directory, "photo.jpg")];
     writeFileSync(path, photo);
     await client.send(id, text);
     const media = await client.upload(id, name === "browser" ? photo : { path }, { type: "image/jpeg" });
