@@ -65,9 +65,14 @@ export class Disk {
     return (this.#closed ??= Promise.allSettled([this.#swept, ...this.#running]).then(() => this.remove(this.#own)));
   }
 
+  /** Throws once the files are gone. */
+  check(): void {
+    if (this.#closed) throw closedError();
+  }
+
   /** Makes a call of the host. `what` names it in errors. */
   async call<T>(what: string, call: (files: HostFiles) => Promise<T>, otherwise: "network" | "unavailable" = "unavailable"): Promise<T> {
-    if (this.#closed) throw closedError();
+    this.check();
     const running = (async () => call(this.#files))();
     this.#running.add(running);
     try {

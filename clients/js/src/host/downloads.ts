@@ -34,6 +34,7 @@ export class Downloads {
   /** Returns a file, which `load` fetches if necessary. The download stops when all its callers have aborted. */
   async get(id: string, media: string, { progress, signal }: Control, load: (control: Control) => Promise<LocalFile>): Promise<LocalFile> {
     throwIfAborted(signal);
+    this.#disk.check();
     if (this.#callers >= callersMax) throw new ParleyError("overloaded", `more than ${callersMax} downloads are pending`);
     const entry = this.#entries.get(id + media) ?? this.#start(id, media, load);
     this.#entries.delete(id + media);

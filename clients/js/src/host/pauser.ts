@@ -61,7 +61,9 @@ export class Pauser implements Pause {
     core.nudge();
     if (asleep) {
       core.connectionIs({ status: "connecting" });
-    } else if (core.session?.open) {
+    } else if (!core.session) {
+      core.attempt.abort(); // it may be from before the process was suspended
+    } else if (core.session.open) {
       core.session.probe(); // the process may have been suspended
       core.sync.start(core.session); // which ends by sending the watermarks
     }
