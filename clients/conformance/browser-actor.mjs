@@ -1,18 +1,8 @@
 // An actor whose one client is in a Chromium page, with IndexedDB. It takes and returns attachments as bytes.
-import { once } from "node:events";
-import { readFile } from "node:fs/promises";
-import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
-
-const server = createServer(async (request, response) => {
-  const name = basename(request.url);
-  if (name === "") return response.setHeader("Content-Type", "text/html").end("<!doctype html><title>actor</title>");
-  const body = await readFile(new URL(name === "js-actor.mjs" ? name : `../js/dist/${name}`, import.meta.url)).catch(() => undefined);
-  return response.writeHead(body ? 200 : 404, { "Content-Type": name.endsWith(".wasm") ? "application/wasm" : "text/javascript" }).end(body);
-});
-await once(server.listen(0, "127.0.0.1"), "listening");
+import { fileURLToPath } from "node:url";
 
 const browser = await createRequire(new URL("../js/", import.meta.url))("playwright-core").chromium.launch({
   executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
@@ -22,9 +12,15 @@ const page = await browser.newPage();
 page.on("pageerror", (error) => console.error(error));
 page.on("console", (message) => console.error(message.text()));
 await page.exposeFunction("write", (line) => void process.stdout.write(`${line}\n`));
-await page.goto(`http://127.0.0.1:${server.address().port}/`);
-await page.evaluate(async () => {
-  const [{ createActor }, { Client, ParleyError }, { encryption }] = await Promise.all(["/js-actor.mjs", "/index.js", "/encryption.js"].map((url) => import(url)));
+await page.route("**/sdk/*", (route) => {
+  const name = basename(route.request().url());
+  if (name === "page") return route.fulfill({ contentType: "text/html", body: "<!doctype html><title>actor</title>" });
+  return route.fulfill({ path: fileURLToPath(new URL(name === "js-actor.mjs" ? name : `../js/dist/${name}`, import.meta.url)) });
+});
+
+/** Runs in the page. */
+async function start() {
+  const [{ createActor }, { Client, ParleyError }, { encryption }] = await Promise.all(["js-actor.mjs", "index.js", "encryption.js"].map((name) => import(`/sdk/${name}`)));
   window.receive = createActor({
     async open(options) {
       const client = await Client.open({ ...options, encryption: encryption() });
@@ -40,8 +36,15 @@ await page.evaluate(async () => {
     ParleyError,
     statics: {},
   });
-});
+}
 
-for await (const line of createInterface(process.stdin)) await page.evaluate((text) => void window.receive(text), line);
+for await (const line of createInterface(process.stdin)) {
+  const { method, args } = JSON.parse(line);
+  if (method === "open") {
+    await page.goto(new URL("/sdk/page", args[0].url.replace(/^ws/, "http")).href); // the server accepts its own origin
+    await page.evaluate(start);
+  }
+  await page.evaluate((text) => void window.receive(text), line);
+}
 await browser.close();
 process.exit();

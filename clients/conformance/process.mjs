@@ -127,8 +127,16 @@ export class ActorProcess {
 
   /** Describes the last exchanges of some clients, by default of all, and the standard error. */
   explain(clients) {
-    const lines = this.#lines.filter(({ client }) => clients === undefined || clients.includes(client)).slice(-linesKept);
-    return [`last lines of ${this.command.join(" ")}:`, ...lines.map(({ text }) => `  ${text}`), "its standard error:", this.#stderr || "  (empty)"].join("\n");
+    // Of the lines that polling repeats, only the last is shown.
+    const distinct = new Map();
+    for (const { client, text } of this.#lines) {
+      const key = client + text.replace(/"id":\d+/, "");
+      if (clients !== undefined && !clients.includes(client)) continue;
+      distinct.delete(key);
+      distinct.set(key, text);
+    }
+    const lines = [...distinct.values()].slice(-linesKept);
+    return [`last lines of ${this.command.join(" ")}:`, ...lines.map((text) => `  ${text}`), "its standard error:", this.#stderr || "  (empty)"].join("\n");
   }
 
   #note(client, text) {
