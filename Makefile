@@ -142,7 +142,7 @@ cross-compile: ## check that the server compiles for macOS
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
-		scenarios shard-suites web-test react-test react-apps rest-check released-clients dist-check mls-check mutants fuzz
+		scenarios shard-suites web-test react-test react-apps rest-check released-clients dist-check mls-check phones-together mutants fuzz
 
 test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...
@@ -184,6 +184,12 @@ frame-mutants: ## only the injected WebSocket faults
 
 scenarios: js ## run clients/scenarios with both SDKs and print a table
 	cd clients/js && node scenario/run.mjs --with-go
+
+.PHONY: phones-together
+phones-together: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
+phones-together: build js kotlin-actor swift-actor ## Kotlin, Swift, a browser and the Go SDK in one encrypted group
+	scripts/tools.sh chromium
+	node clients/conformance/run.mjs together --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh
 
 shard-suites: export PARLEY_SHARDS := 4
 shard-suites: export PARLEY_NODES := 6
@@ -244,6 +250,11 @@ bench-short: ## the main benchmarks in five minutes, into bin/bench
 THRESHOLD ?= 5
 bench-compare: ## compare with commit REF; fails on a regression above THRESHOLD (5) percent
 	$(GO) run ./internal/benchwatch --ref $(or $(REF),$(error set REF to the commit to compare with)) --threshold $(THRESHOLD) $(if $(ROUNDS),--rounds $(ROUNDS))
+
+.PHONY: bench-phones
+bench-phones: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
+bench-phones: build js react-native-actor kotlin-actor swift-actor ## the phone SDKs beside Node: opening a store, syncing and memory
+	node clients/conformance/run.mjs bench --host Hermes=clients/react-native/actor.sh --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh
 
 bench-engine: build-peers ## the storage engine alone
 	scripts/bench-engine.sh

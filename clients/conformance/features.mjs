@@ -117,7 +117,6 @@ async function pushWhilePaused(lab) {
   assert.deepEqual([shown.action, shown.conversation, shown.seq, shown.title, shown.body, shown.badge], ["show", id, seq, "ann", "lunch? 🍕", 1]);
   const delivered = async () => (await ann.members(id)).find(({ user }) => user === "bob").delivered >= seq;
   assert.equal(await delivered(), false, "a paused client confirmed a delivery");
-  assert.equal(await lab.actor.call(undefined, "notificationOf", ['{"campaign":"other"}']), undefined);
 
   await bob.resume();
   await eventually("the delivery is confirmed", delivered);
@@ -127,6 +126,12 @@ async function pushWhilePaused(lab) {
   assert.deepEqual([removed.action, removed.tag, removed.badge], ["remove", shown.tag, 0]);
   await bob.push.remove();
   assert.equal((await bob.push.settings()).registered, undefined);
+}
+
+async function notifications(lab) {
+  for (const { name, payload, texts, expected } of JSON.parse(readFileSync(new URL("notifications.json", import.meta.url), "utf8"))) {
+    assert.deepEqual(await lab.actor.call(undefined, "notificationOf", [JSON.stringify(payload), texts]), expected ?? undefined, name);
+  }
 }
 
 /** Waits until a device holds a message with some text, and returns it. */
@@ -181,5 +186,5 @@ async function linkAndBackup(lab) {
 }
 
 export const tests = () => ({
-  "link-and-backup": linkAndBackup, attachments, search, text, "streamed-reply": streamedReply, "push-while-paused": pushWhilePaused,
+  "link-and-backup": linkAndBackup, attachments, search, text, "streamed-reply": streamedReply, "push-while-paused": pushWhilePaused, notifications,
 });

@@ -90,7 +90,7 @@ export class Lab {
     await Promise.all(this.#actors.map((actor) => actor.kill()));
     await Promise.allSettled(this.#clients.map((client) => client.close()));
     await Promise.allSettled([...this.#cleanups.map(async (cleanup) => cleanup()), this.#stage?.then((stage) => stage.end())]);
-    rmSync(this.directory, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true, maxRetries: 10 });
   }
 }
 

@@ -21,7 +21,8 @@ async function encryptedGroup(lab, hosts) {
     return device(user, name, hosts.get(name) ?? nodeActor);
   };
   const go = await device("cat", "Go", buildGoActor(lab));
-  const [browser, swift] = await Promise.all([device("ann", "browser", [process.execPath, here("browser-actor.mjs")]), phone("bob", "Swift")]);
+  const chromium = ["env", `TMPDIR=${lab.directory}`, process.execPath, here("browser-actor.mjs")]; // its profile ends with the test
+  const [browser, swift] = await Promise.all([device("ann", "browser", chromium), phone("bob", "Swift")]);
   const { id } = await swift.client.createGroup("holiday", ["ann", "cat"], { encrypted: true });
   const devices = [browser, swift, go];
   await Promise.all(devices.map(({ client }) => knows(client, id, true)));
