@@ -1,23 +1,23 @@
 // dist/parley-core.js in a bare context, against the real server.
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { after, before, test, type TestContext } from "node:test";
-import { promisify } from "node:util";
 import type { Draft, Message, Page } from "../src/api.js";
 import type { CallError, Conversation, ConversationChanges, Event, FileProgress, SearchResult } from "../src/embedded/native-types.js";
 import { dateFields } from "../src/embedded/values.js";
 import type { Account } from "../src/encryption-api.js";
 import type { LocalFile, PushNotification } from "../src/host/host.js";
 import { sleep, until } from "./fake.js";
+import { checkOutput, loadModel, type Model } from "./model.js";
 import { Parley } from "./parley.js";
 import { ReferenceHost, type Pending } from "./reference-host.js";
 
 let server: Parley;
+let model: Model;
 let directories = 0;
 const tokens = new Map<string, string>();
-before(async () => void (server = await Parley.start()));
+before(async () => void ([server, model] = await Promise.all([Parley.start(), loadModel()])));
 after(() => server.stop());
 
 type Kind = Parameters<typeof ReferenceHost.create>[1];
@@ -26,6 +26,7 @@ const newPath = () => `${server.dir}/phone-${++directories}`;
 async function engine(t: TestContext, user: string, kind?: Kind): Promise<ReferenceHost> {
   if (!tokens.has(user)) tokens.set(user, server.token(user));
   const host = await ReferenceHost.create(() => tokens.get(user)!, kind);
+  host.inspect = (op, method, value) => checkOutput(model, op, method, value);
   t.after(() => {
     host.destroy();
     assert.deepEqual(host.log, []);
@@ -102,6 +103,7 @@ test("streams merge what a slow consumer has not taken, and end with the client"
   const texts = Array.from({ length: 40 }, (_, i) => `m${i}`);
   await Promise.all(texts.map((text) => cat.call("send", id, text)));
   await messagesOf(dan, id, 41);
+  await until("the first event", () => events.items.length > 0);
   assert.deepEqual([events.items.length, cancelled.items.length], [1, 0]);
   const seen: unknown[] = [];
   await take(events, (e) => e.type === "messages" && seen.push(...e.items.flatMap((i) => (i.type === "message" && i.seq > 1 ? i.text : []))) >= texts.length);
@@ -233,6 +235,31 @@ test("errors are typed and show no JavaScript, and the pump outlives them", asyn
   assert.deepEqual((await messagesOf(kim, id, 1)).map((m) => m.text), ["kept"]);
 });
 
+test("the other methods return what the model says", async (t) => {
+  const [lea] = await Promise.all([online(t, "lea"), online(t, "max")]);
+  const events = lea.start<Event>("events");
+  const { id } = await lea.call<Conversation>("createGroup", "all", ["max"], { metadata: '{"a":1}' });
+  await lea.call("send", id, "one");
+  const { seq } = (await messagesOf(lea, id, 1))[0]!;
+  const expires = Date.now() + 3_600_000;
+  const invitation = await lea.call<{ code: string; expires: number }>("invite", id, { expires, uses: 2 });
+  assert.equal(invitation.expires, expires);
+  const calls: [string, ...unknown[]][] = [
+    ["watch", [id]], ["edit", id, seq, "two"], ["react", id, seq, "👍"], ["edits", id, seq], ["forward", id, seq, id], ["govern", id, { membersAdd: true }],
+    ["setTimer", id, 3_600], ["describe", id, { removeMetadata: true, encrypted: false }], ["setRole", id, "max", "admin"], ["members", id], ["invitations", id],
+    ["lookAtInvitation", invitation.code], ["markRead", id], ["deleteRangeForMe", id, { from: seq, to: seq }], ["messages", id], ["history", id], ["drafts", id],
+    ["list"], ["badge"], ["presence", ["max"]], ["devices"], ["setProfile", { name: "Lea" }], ["profiles", ["max"]], ["push.settings"],
+    ["createChannel", "news"], ["block", "max", true], ["findConversation", "none"], ["conversations"],
+  ];
+  for (const call of calls) await lea.call(...call);
+  await eventually(async () => !(await lea.call<Conversation>("conversation", id)).metadata);
+
+  // A client that cannot connect reports when it tries again.
+  lea.ops.socketOpen = ({ socket }) => lea.input({ type: "socketClosed", socket, code: 1006, reason: "no route" });
+  for (const socket of lea.sockets.values()) socket.terminate();
+  await take(events, (e) => e.type === "connection" && !!e.connection.retryAt);
+});
+
 test("static methods need no client", async (t) => {
   const host = await engine(t, "ann");
   const conversation = "0192f3a4-5b6c-7d8e-9fa0-b1c2d3e4f506";
@@ -243,17 +270,7 @@ test("static methods need no client", async (t) => {
   assert.deepEqual(await host.call("matchRanges", "b", "😀b"), [{ start: 2, end: 3 }]);
 });
 
-interface Typed {
-  readonly name: string;
-  readonly type: { readonly kind: string };
-}
-
-test("the model describes what the script converts", async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, [process.env.PARLEY_JS + "generate/model.mjs"]);
-  const model = JSON.parse(stdout) as {
-    types: { input: boolean; fields?: Typed[] }[];
-    methods: { wire: string; params: Typed[] }[];
-  };
+test("the model describes what the script converts", () => {
   const names = (types: typeof model.types, kind: string) => new Set(types.flatMap((t) => t.fields ?? []).filter((f) => f.type.kind === kind).map((f) => f.name));
   const inputs = model.types.filter((t) => t.input);
   assert.deepEqual(names(inputs, "date"), dateFields);

@@ -44,6 +44,8 @@ const faultOf = (e: Error & { code?: string; errcode?: number }) =>
 export class ReferenceHost {
   state: ClientState | undefined;
   readonly log: string[] = [];
+  /** Sees each value that is delivered. A fault that it throws is logged. */
+  inspect: (op: string, method: string, value: unknown) => void = () => {};
   /** Tests replace operations to inject faults. */
   readonly ops: Record<string, (r: Request) => unknown>;
   readonly databases = new Map<number, Database>();
@@ -51,7 +53,7 @@ export class ReferenceHost {
   readonly instances = new Map<number, MlsInstance>();
   readonly #context: Context;
   readonly #queue: object[] = [];
-  readonly #calls = new Map<number, Pick<Pending, "items" | "progress"> & { resolve(value: unknown): void; reject(error: CallError): void }>();
+  readonly #calls = new Map<number, Pick<Pending, "items" | "progress"> & { method: string; resolve(value: unknown): void; reject(error: CallError): void }>();
   readonly #transfers = new Map<number, AbortController>();
   #side: Buffer = Buffer.alloc(0);
   #wake: NodeJS.Timeout | undefined;
@@ -155,6 +157,7 @@ export class ReferenceHost {
       assert.match(json, /^[ -~]*$/);
       if (bytes) assert.equal(bytes.byteLength, bytes.buffer.byteLength);
       const request = JSON.parse(json, (_, v: { $b?: [number, number] } | null) => (v?.$b ? new Uint8Array(bytes!.buffer, ...v.$b).slice() : v)) as Request;
+      if (["result", "item", "progress", "state"].includes(request.op)) this.#inspect(request);
       const reply = JSON.stringify({ value: this.ops[request.op]!(request) }, function (this: Record<string, unknown>, key, v: unknown) {
         const raw = this[key];
         if (!(raw instanceof Uint8Array)) return v;
@@ -166,6 +169,14 @@ export class ReferenceHost {
     } catch (e) {
       if (e instanceof assert.AssertionError) this.log.push(e.message);
       return JSON.stringify({ error: faultOf(e as Error) });
+    }
+  }
+
+  #inspect({ op, id, value }: Request): void {
+    try {
+      this.inspect(op, this.#calls.get(id)?.method ?? "", value);
+    } catch (e) {
+      this.log.push((e as Error).message);
     }
   }
 
@@ -185,7 +196,7 @@ export class ReferenceHost {
   start<T>(method: string, ...args: unknown[]): Pending<T> {
     const id = ++this.#last;
     const [items, progress]: [T[], unknown[]] = [[], []];
-    const result = new Promise<T>((resolve, reject) => this.#calls.set(id, { resolve, reject, items, progress }));
+    const result = new Promise<T>((resolve, reject) => this.#calls.set(id, { method, resolve, reject, items, progress }));
     this.input({ type: "call", id, method, args });
     return { result, items, progress, more: () => this.input({ type: "more", id }), cancel: () => this.input({ type: "cancel", id }) };
   }

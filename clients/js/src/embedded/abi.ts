@@ -84,7 +84,8 @@ function resolveBytes(reply: object): void {
 /** Writes an internal fault to the platform's log. It never throws. */
 export function log(fault: unknown): void {
   try {
-    ask({ op: "log", message: `${String(fault)}\n${(fault as Error | undefined)?.stack ?? ""}`.trim().slice(0, 4_000) });
+    const message = `${String(fault)}\n${(fault as Error | undefined)?.stack ?? ""}`.trim().slice(0, 4_000);
+    __host(ascii(stringify({ op: "log", message }))); // not by ask, which would take the side buffer of a value that is being encoded
   } catch {
     // There is nowhere else to report it.
   }

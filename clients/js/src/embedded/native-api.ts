@@ -1,8 +1,10 @@
 // The whole SDK as flat methods on plain data. generate/model.mjs reads NativeApi, and generate/docs.mjs documents it.
-import type { ConversationId, DataKind, Draft, Extras, MediaId, PushApi, Range, SendOptions } from "../api.js";
+import type { ConversationId, DataKind, Draft, Extras, MediaId, PushApi, Range, ReplyWriter, SendOptions, UploadOptions } from "../api.js";
 import type { Account, DevicesApi, Progress, TransferOptions } from "../encryption-api.js";
-import type { HostClient, LocalFile, NotificationTexts, PushNotification } from "../host/host.js";
-import type { ConversationChanges, DescriptionChange, Event, FileProgress, JsonText, MatchRange, OpenOptions, PushAddress, SearchOptions, SearchResult } from "./native-types.js";
+import type { DownloadOptions, HostClient, LocalFile, NotificationTexts, PushNotification } from "../host/host.js";
+import type {
+  ClientState, ConversationChanges, DescriptionChange, Event, FileProgress, JsonText, MatchRange, OpenOptions, PushAddress, SearchOptions, SearchResult,
+} from "./native-types.js";
 
 /** The `this` of a method. One that reports progress names the type. */
 export interface Call<P = never> {
@@ -88,13 +90,13 @@ export type NativeApi = { open(options: OpenOptions): Promise<void> }
 type None<T extends never> = T;
 type BrowserOnly = "leader" | "durable";
 /** These cross as `ClientState`, as groups of methods, or as streams. */
-type Reshaped = keyof import("./native-types.js").ClientState | "encryption" | "push" | "on" | "encryption.onAccount" | "restored";
+type Reshaped = keyof ClientState | "encryption" | "push" | "on" | "encryption.onAccount";
 type Members = keyof HostClient | `encryption.${keyof DevicesApi}` | `push.${keyof PushApi}`;
 
 /** A new member of the TypeScript API must be bridged, or listed above. So must a new option of the calls that are adapted by hand. */
 export type Unbridged = [
   None<Exclude<Members, keyof NativeApi | BrowserOnly | Reshaped>>,
-  None<Exclude<keyof import("../api.js").ReplyWriter, "seq" | "text" | "signal" | "append" | "finish">>,
-  None<Exclude<keyof import("../api.js").UploadOptions | keyof import("../host/host.js").DownloadOptions, "type" | "progress" | "signal">>,
+  None<Exclude<keyof ReplyWriter, "seq" | "text" | "signal" | "append" | "finish">>,
+  None<Exclude<keyof UploadOptions | keyof DownloadOptions, "type" | "progress" | "signal">>,
   None<Exclude<keyof TransferOptions, "onProgress" | "signal">>,
 ];

@@ -14,8 +14,11 @@ function eventsOf(client: Client, signal: AbortSignal, wanted: (event: AnyEvent)
   })();
 }
 
-/** Yields at once, and again if `listen` has reported a change since. It ends when the client stops. */
-async function* changes(client: Client, signal: AbortSignal, listen: (changed: () => void) => (() => void)[]): AsyncIterable<void> {
+/** Yields what `read` returns, at once and again if it is another object after `listen` has reported a change. It ends when the client stops. */
+async function* snapshots<T>(
+  client: Client, signal: AbortSignal, listen: (changed: () => void) => (() => void)[], read: () => T | Promise<T>,
+): AsyncIterable<T> {
+  let previous: T | undefined;
   let dirty = true;
   let wake = () => {};
   const stops = listen(() => {
@@ -28,7 +31,8 @@ async function* changes(client: Client, signal: AbortSignal, listen: (changed: (
     while (!signal.aborted) {
       if (dirty) {
         dirty = false;
-        yield;
+        const value = await read();
+        if (value !== previous) yield (previous = value);
       } else if (client.connection.status === "stopped") {
         return;
       } else {
@@ -51,24 +55,18 @@ export function streamMethods(client: Client): Pick<AdaptedApi, "events" | "subs
       return eventsOf(client, this.signal, (event) => "id" in event && event.id === plain);
     },
     async *conversationChanges() {
-      let previous: readonly Conversation[] | undefined;
-      for await (const _ of changes(client, this.signal, (changed) => [client.on("conversation", changed), client.on("gone", changed)])) {
-        const list = client.conversations();
-        if (list === previous) continue;
-        const known = new Set(previous);
-        previous = list;
+      const listen = (changed: () => void) => [client.on("conversation", changed), client.on("gone", changed)];
+      let known = new Set<Conversation>();
+      for await (const list of snapshots(client, this.signal, listen, () => client.conversations())) {
         yield { changed: list.filter((c) => !known.has(c)), order: list.map((c) => c.id) };
+        known = new Set(list);
       }
     },
-    async *draftLists(id) {
-      let previous;
-      for await (const _ of changes(client, this.signal, (changed) => [client.subscribe(id, changed)])) {
-        const drafts = client.drafts(id);
-        if (drafts !== previous) yield (previous = drafts);
-      }
+    draftLists(id) {
+      return snapshots(client, this.signal, (changed) => [client.subscribe(id, changed)], () => client.drafts(id));
     },
-    async *"encryption.accounts"() {
-      for await (const _ of changes(client, this.signal, (changed) => [client.encryption.onAccount(changed)])) yield await client.encryption.account();
+    "encryption.accounts"() {
+      return snapshots(client, this.signal, (changed) => [client.encryption.onAccount(changed)], () => client.encryption.account());
     },
   };
 }

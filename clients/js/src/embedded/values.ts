@@ -1,6 +1,6 @@
 // Converts the values and errors of NativeApi to and from their JSON forms.
 import type { Failure, Tick } from "../api.js";
-import { ParleyError } from "../errors.js";
+import { noEncryption, ParleyError } from "../errors.js";
 import { ConversationView, type ConversationData } from "../views.js";
 import { log, side, stringify } from "./abi.js";
 import type { CallError, TickRange } from "./native-types.js";
@@ -19,6 +19,7 @@ export function encode(value: unknown): unknown {
     const field = copy[key];
     if (typeof field === "object") copy[key] = key === "metadata" ? stringify(field) : key === "error" ? failureOf(field as Failure) : encode(field);
     else if (typeof field === "bigint") copy[key] = String(field);
+    else if (typeof field === "number" && field % 1) copy[key] = Math.round(field); // times and estimates
   }
   if (value instanceof ConversationView) {
     copy.ticks = ticksOf(value);
@@ -62,9 +63,11 @@ export function parse(json: string, name: string): unknown {
 
 /** The wording of the engines' own exceptions, which the SDK can quote as the cause of a failure. */
 const engineWording = /\b(Type|Reference|Range|Syntax|Internal|URI)Error\b|\b(of|is) undefined\b|\bundefined is not\b|: undefined$|\bnot a function\b|\[object \w+\]/;
+const optionMissing = noEncryption().message;
 const fault = "a fault in the SDK; the log has the details";
 
 function failureOf({ code, message }: Failure): Failure {
+  if (message === optionMissing) return { code, message: "encryption is turned off, or this platform cannot run it" };
   if (code === "rejected" || !engineWording.test(message)) return { code, message };
   log(message);
   return { code, message: fault };
