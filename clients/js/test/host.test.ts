@@ -1,7 +1,10 @@
 // The SDK on a host: attachments by path, encryption, linking and backup, all without web APIs.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { fileUrlOf, pathOf, ServerAddress } from "../src/host/addresses.js";
@@ -65,6 +68,26 @@ test("addresses and paths are resolved without the URL class", () => {
   assert.deepEqual([fileURLToPath(fileUrlOf(path)), pathOf(pathToFileURL(path).href, ""), pathOf(path, "")], [path, path, path]);
   for (const bad of ["a.png", "content://media/1", "file:///%zz", "file:///a%00", undefined]) assert.throws(() => pathOf(bad, ""), { code: "bad_request" });
   for (const type of ["text/html", "image/svg+xml", "../../x", "constructor"]) assert.equal(safeType(type).extension, "bin");
+});
+
+test("the Node host follows redirects, reports statuses, rejects a cut download, and encrypts an empty file", async (t) => {
+  const server = createServer((request, response) => {
+    if (request.url === "/file") response.writeHead(200, { "Content-Type": "text/plain" }).end("hello");
+    else if (request.url === "/cut") response.writeHead(200, { "Content-Length": 10 }).write("half", () => response.destroy());
+    else if (request.method === "PUT") request.resume().on("end", () => response.writeHead(413).end());
+    else response.writeHead(302, { Location: request.url === "/moved" ? "/file" : "/loop" }).end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const [{ files }, base, path] = [host, `http://127.0.0.1:${(server.address() as AddressInfo).port}`, parley.dir + "/download"];
+  const transfer = { progress() {}, signal: new AbortController().signal };
+  assert.deepEqual([await files.download(base + "/moved", path, transfer), readFileSync(path, "utf8")], [{ status: 200, type: "text/plain" }, "hello"]);
+  assert.deepEqual([(await files.download(base + "/loop", path, transfer)).status, await files.upload(base, path, "text/plain", transfer)], [302, 413]);
+  await assert.rejects(files.download(base + "/cut", path, transfer));
+  const key = randomBytes(32);
+  writeFileSync(path, "");
+  await files.encrypt(path, path + ".sealed", key);
+  assert.deepEqual([await files.decrypt(path + ".sealed", path + ".opened", key), await files.decrypt(path, path + ".opened", key)], [true, false]);
 });
 
 describe("a client on a host", { concurrency: true }, () => {

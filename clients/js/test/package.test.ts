@@ -26,7 +26,7 @@ test("the package holds what it should", () => {
   const parsed = JSON.parse(out) as { files: { path: string }[] }[] | Record<string, { files: { path: string }[] }>;
   const files = Object.values(parsed)[0]!.files.map((f) => f.path).sort();
   for (const name of ["LICENSE", "README.md", "package.json", "dist/index.js", "dist/index.js.map", "dist/index.d.ts", "dist/api.d.ts", "dist/web-push.js", "dist/web-push.d.ts",
-    "dist/encryption.js", "dist/encryption.d.ts", "dist/encryption-node.js", "dist/age.js", "dist/mls.wasm", "dist/THIRD_PARTY_NOTICES"]) {
+    "dist/encryption.js", "dist/encryption.d.ts", "dist/encryption-node.js", "dist/age.js", "dist/host.js", "dist/host-node.js", "dist/mls.wasm", "dist/THIRD_PARTY_NOTICES"]) {
     assert.ok(files.includes(name), `${name} is missing`);
   }
   assert.deepEqual(files.filter((f) => !/^(LICENSE|README\.md|package\.json|dist\/mls\.wasm|dist\/THIRD_PARTY_NOTICES|dist\/.*\.(js|js\.map|d\.ts))$/.test(f)), []);
@@ -39,7 +39,7 @@ test("the package has no dependencies, and the lock file no addresses", () => {
 });
 
 test("the public types name no any, and need nothing of Node's", () => {
-  for (const name of ["api", "search-api", "client", "store", "errors", "memory-store", "indexeddb-store", "index", "web-push", "encryption-api", "encryption", "encryption-node", "sqlite", "sqlite-node", "sqlite/driver", "sqlite/store", "sqlite/encryption-store"]) {
+  for (const name of ["api", "search-api", "client", "store", "errors", "memory-store", "indexeddb-store", "index", "web-push", "encryption-api", "encryption", "encryption-node", "host/host", "host/open", "sqlite", "sqlite-node", "sqlite/driver", "sqlite/store", "sqlite/encryption-store"]) {
     const text = readFileSync(here + `dist/${name}.d.ts`, "utf8").replace(/\/\*[^]*?\*\/|\/\/.*/g, "");
     assert.doesNotMatch(text, /\bany\b/, name);
     assert.doesNotMatch(text, /NodeJS|node:/, name);

@@ -129,9 +129,10 @@ describe("pause", { concurrency: true }, () => {
     const { seen, host } = watched();
     const token = parley.token("ann4");
     let give: ((token: string) => void) | undefined;
-    let calls = 0;
-    const ann = await phones.online("ann4", { token: () => (++calls === 2 ? new Promise((resolve) => (give = resolve)) : token) }, host);
+    let slow = false;
+    const ann = await phones.online("ann4", { token: () => (slow && !give ? new Promise((resolve) => (give = resolve)) : token) }, host);
     await ann.pause();
+    slow = true;
     ann.resume();
     await until("the token is asked for", () => !!give);
     await ann.pause();
