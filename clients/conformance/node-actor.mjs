@@ -21,7 +21,7 @@ const receive = createActor({
   ParleyError,
   statics: {
     memory,
-    notificationOf: (payload) => notificationOf(JSON.parse(payload)),
+    notificationOf: (payload, texts) => notificationOf(JSON.parse(payload), texts),
     eraseDirectory: (directory) => eraseClient(host, { directory }),
     repairDirectory: (directory) => repairClient(host, { directory }),
   },

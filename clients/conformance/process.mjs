@@ -129,8 +129,8 @@ export class ActorProcess {
   explain(clients) {
     // Of the lines that polling repeats, only the last is shown.
     const distinct = new Map();
-    for (const { client, text } of this.#lines) {
-      const key = client + text.replace(/"id":\d+/, "");
+    for (const { client, text, request } of this.#lines) {
+      const key = `${client}${request}${text}`.replaceAll(/"id":\d+/g, "");
       if (clients !== undefined && !clients.includes(client)) continue;
       distinct.delete(key);
       distinct.set(key, text);
@@ -139,14 +139,14 @@ export class ActorProcess {
     return [`last lines of ${this.command.join(" ")}:`, ...lines.map((text) => `  ${text}`), "its standard error:", this.#stderr || "  (empty)"].join("\n");
   }
 
-  #note(client, text) {
-    this.#lines.push({ client, text: text.length > 300 ? `${text.slice(0, 300)}…` : text });
+  #note(client, text, request = "") {
+    this.#lines.push({ client, request, text: text.length > 300 ? `${text.slice(0, 300)}…` : text });
     if (this.#lines.length > 4000) this.#lines.splice(0, 2000);
   }
 
   #write(message) {
     const line = JSON.stringify(message, encode);
-    if (message.id !== undefined) this.#calls.get(message.id).client = message.client;
+    if (message.id !== undefined) Object.assign(this.#calls.get(message.id), { client: message.client, line: line.slice(0, 300) });
     this.#note(message.client, `> ${message.token === undefined ? line : `a token for ${message.client}`}`);
     this.#child.stdin.write(`${line}\n`);
   }
@@ -161,7 +161,7 @@ export class ActorProcess {
     }
     const call = this.#calls.get(message.id);
     const receiver = this.#clients.get(message.client);
-    this.#note(call?.client ?? message.client, `< ${line}`);
+    this.#note(call?.client ?? message.client, `< ${line}`, call?.line);
     if (message.error) call?.reject(new SdkError(call.method, message.error));
     else if (message.id !== undefined) call?.resolve(message.result);
     else if (message.event) receiver?.event(message.event);
