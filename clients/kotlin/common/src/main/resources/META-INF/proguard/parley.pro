@@ -1,0 +1,13 @@
+# R8 reads these rules from the jar.
+
+# It loads MlsModule.meta from its own package.
+-keepnames class io.github.parleychat.mls.MlsModule
+
+# QuickJS's native code finds these by name. quickjs-kt-android keeps only some of them.
+-keep class com.dokar.quickjs.** { *; }
+-keep class kotlin.Unit { *; }
+-keep class kotlin.UByteArray { *; }
+
+# Chicory's annotations and optional paths for newer Java versions, which Parley does not use.
+-dontwarn com.google.errorprone.annotations.**
+-dontwarn java.lang.System$Logger*

@@ -1,0 +1,92 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!-- parley-jvm and parley-android each compile common/ together with their own sources. See README.md. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>io.github.parleychat</groupId>
+  <artifactId>parley-parent</artifactId>
+  <version>${revision}</version>
+  <packaging>pom</packaging>
+
+  <name>Parley SDK for Kotlin</name>
+  <url>https://github.com/parleychat/parley</url>
+  <licenses>
+    <license>
+      <name>Apache-2.0</name>
+      <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
+    </license>
+  </licenses>
+
+  <modules>
+    <module>mls</module>
+    <module>jvm</module>
+    <module>android</module>
+  </modules>
+
+  <properties>
+    <!-- scripts/kotlin-pack.sh sets the version of a release. -->
+    <revision>0-SNAPSHOT</revision>
+    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
+    <maven.compiler.release>11</maven.compiler.release>
+    <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
+    <kotlin.version>2.4.21</kotlin.version>
+    <chicory.version>1.7.5</chicory.version>
+    <coroutines.version>1.11.0</coroutines.version>
+    <okhttp.version>5.5.1</okhttp.version>
+    <quickjs.version>1.0.14</quickjs.version>
+    <serialization.version>1.11.0</serialization.version>
+  </properties>
+
+  <build>
+    <pluginManagement>
+      <plugins>
+        <plugin>
+          <groupId>org.jetbrains.kotlin</groupId>
+          <artifactId>kotlin-maven-plugin</artifactId>
+          <version>${kotlin.version}</version>
+          <configuration>
+            <jvmTarget>11</jvmTarget>
+          </configuration>
+          <executions>
+            <execution>
+              <id>compile</id>
+              <phase>process-resources</phase>
+              <goals><goal>compile</goal></goals>
+              <configuration>
+                <sourceDirs>
+                  <dir>src/main/kotlin</dir>
+                  <dir>../common/src/main/kotlin</dir>
+                  <dir>../generated/main/kotlin</dir>
+                </sourceDirs>
+                <args>
+                  <arg>-Xexplicit-api=strict</arg>
+                  <arg>-Werror</arg>
+                </args>
+              </configuration>
+            </execution>
+          </executions>
+        </plugin>
+        <plugin>
+          <artifactId>maven-resources-plugin</artifactId>
+          <version>3.3.1</version>
+        </plugin>
+        <plugin>
+          <artifactId>maven-compiler-plugin</artifactId>
+          <version>3.13.0</version>
+        </plugin>
+        <plugin>
+          <artifactId>maven-surefire-plugin</artifactId>
+          <version>3.5.2</version>
+        </plugin>
+        <plugin>
+          <artifactId>maven-jar-plugin</artifactId>
+          <version>3.4.2</version>
+        </plugin>
+        <plugin>
+          <artifactId>maven-dependency-plugin</artifactId>
+          <version>3.8.1</version>
+        </plugin>
+      </plugins>
+    </pluginManagement>
+  </build>
+</project>
