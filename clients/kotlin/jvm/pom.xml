@@ -81,7 +81,7 @@
         <artifactId>maven-dependency-plugin</artifactId>
         <executions>
           <execution>
-            <!-- For actor.sh. -->
+            <!-- For java.sh. -->
             <phase>package</phase>
             <goals><goal>build-classpath</goal></goals>
             <configuration>

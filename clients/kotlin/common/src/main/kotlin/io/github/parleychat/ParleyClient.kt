@@ -4,11 +4,18 @@ import io.github.parleychat.internal.Bridge
 import io.github.parleychat.internal.Platform
 import io.github.parleychat.internal.json
 import io.github.parleychat.internal.writeClientOptions
+import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.StateFlow
 import kotlinx.coroutines.flow.asStateFlow
+import kotlinx.coroutines.flow.catch
+import kotlinx.coroutines.flow.channelFlow
+import kotlinx.coroutines.flow.conflate
+import kotlinx.coroutines.flow.drop
 import kotlinx.coroutines.flow.flow
+import kotlinx.coroutines.flow.map
+import kotlinx.coroutines.launch
 import kotlinx.coroutines.withContext
 import kotlinx.serialization.json.JsonObject
 import okhttp3.OkHttpClient
@@ -53,6 +60,25 @@ public class ParleyClient private constructor(
                 emit(order.map(known::getValue))
             }
         }
+
+    /** The newest page of a conversation's [history], now and after each change. A slow collector gets the latest one. */
+    public fun pages(
+        id: String,
+        limit: Int? = null,
+    ): Flow<Page> =
+        channelFlow {
+            // The subscription starts before the first page is read, so that no change falls between them.
+            val changes =
+                launch(start = CoroutineStart.UNDISPATCHED) {
+                    subscribe(id).collect { if (it is MessagesEvent || it is AmendedEvent || it is RestoredEvent) send(Unit) }
+                }
+            send(Unit)
+            val reconnects = launch { connection.drop(1).collect { if (it.status == ConnectionStatus.ONLINE) send(Unit) } }
+            changes.join()
+            reconnects.cancel()
+        }.conflate()
+            .map { history(id, limit = limit) }
+            .catch { if (it !is ParleyException || connection.value.status != ConnectionStatus.STOPPED) throw it }
 
     /**
      * Starts a text message that readers see grow. In an encrypted conversation, or without a connection, only the final

@@ -1,0 +1,3 @@
+package io.github.parleychat
+
+class JvmSqlTest : SqlContract()
