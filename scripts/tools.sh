@@ -56,12 +56,20 @@ kafka() {
 	cp scripts/kafka/pom.xml bin/kafka/
 }
 
+# The Kotlin SDK is built with Maven and a JDK of version 17 or later.
+jdk() {
+	{ current_java && command -v javac >/dev/null; } || scripts/apt.sh default-jdk-headless
+	current_java || { echo "the Kotlin SDK needs JDK 17 or later as \"java\" on the PATH" >&2; exit 1; }
+	command -v mvn >/dev/null || scripts/apt.sh maven
+}
+
 cd "$(dirname "$0")/.."
 PATH=$PWD/bin/node/node_modules/.bin:$PATH:/usr/sbin
 missing=()
 for tool in "$@"; do
 	[ -z "${s3[$tool]-}" ] || { s3_server "$tool"; continue; }
 	[ "$tool" != kafka ] || { kafka; continue; }
+	[ "$tool" != jdk ] || { jdk; continue; }
 	command -v "$tool" >/dev/null || missing+=("${package[$tool]}")
 done
 [ -z "$all" ] || [ -f /usr/share/unicode/emoji/emoji-test.txt ] || missing+=(unicode-data)

@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# Fails if the Android library adds more than 5 MB to an arm64 app. It needs `maven.sh -Pchecks verify` first.
+# R8 shrinks the library and all its dependencies, Kotlin's included, to DEX for API 26, and keeps the whole public API.
+# The sum is what an APK holds: the DEX and the native library uncompressed, resources and assets compressed.
+set -euo pipefail
+cd "$(dirname "$0")/target"
+limit=5000000
+rm -rf apk shrunk.zip
+mkdir apk
+
+cat >app.pro <<'RULES'
+-keep public class io.github.parleychat.* { public *; }
+-keepattributes SourceFile,LineNumberTable,Signature,InnerClasses,EnclosingMethod,RuntimeVisibleAnnotations
+-dontwarn androidx.**
+RULES
+java_home=$(java -XshowSettings:properties -version 2>&1 | sed -n 's/^ *java.home = //p')
+inputs=(parley-android-*.jar libraries/*.jar okhttp/classes.jar quickjs/classes.jar)
+for jar in "${inputs[@]}"; do (cd apk && jar --extract --file "../$jar" META-INF/proguard); done
+cat apk/META-INF/proguard/* okhttp/proguard.txt quickjs/proguard.txt >libraries.pro
+rm -r apk/META-INF
+java -XX:+UseSerialGC -cp tools/r8-*.jar com.android.tools.r8.R8 --release --min-api 26 --lib tools/android-all-*.jar --lib "$java_home" \
+	--pg-conf app.pro --pg-conf libraries.pro --output shrunk.zip "${inputs[@]}"
+
+(cd apk && jar --extract --file ../shrunk.zip)
+for resource in parley-core.js mls/MlsModule.meta; do
+	[ -s apk/io/github/parleychat/$resource ] || { echo "R8 has lost $resource" >&2; exit 1; }
+done
+dex=$(cat apk/*.dex | wc -c)
+rm apk/*.dex
+cp -r okhttp/assets apk/
+jar --create --no-manifest --file resources.zip -C apk .
+resources=$(wc -c <resources.zip)
+native=$(wc -c <quickjs/jni/arm64-v8a/libquickjs.so)
+total=$((dex + resources + native))
+echo "Android library for arm64: $total bytes (DEX $dex, native $native, resources $resources)"
+[ $total -le $limit ] || { echo "that is above the limit of $limit" >&2; exit 1; }
