@@ -27,7 +27,11 @@ class AndroidClientTest : ClientContract() {
             val ann = online("ann")
             assertEquals("android", ann.devices().single().platform)
             ann.close()
-            val databases = context.dataDir.walk().filter { it.extension == "db" }.toList()
+            val databases =
+                context.dataDir
+                    .walk()
+                    .filter { it.extension == "db" }
+                    .toList()
             assertTrue(databases.isNotEmpty())
             for (file in databases) assertEquals(File(context.noBackupFilesDir, "parley"), file.parentFile?.parentFile)
             Parley.erase(context, "../ann")

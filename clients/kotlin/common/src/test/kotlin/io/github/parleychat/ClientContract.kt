@@ -65,7 +65,12 @@ abstract class ClientContract {
 
     private fun List<Item>.messages() = filterIsInstance<Message>().filter { it.kind != MessageKind.SYSTEM }
 
-    private suspend fun ParleyClient.lastOf(id: String): Message = pages(id).first { it.items.messages().isNotEmpty() }.items.messages().last()
+    private suspend fun ParleyClient.lastOf(id: String): Message =
+        pages(id)
+            .first { it.items.messages().isNotEmpty() }
+            .items
+            .messages()
+            .last()
 
     private fun assertNoEngine() {
         for (thread in Thread.getAllStackTraces().keys.filter { it.name == "parley-engine" }) {
@@ -122,7 +127,14 @@ abstract class ClientContract {
             }
             bob.close()
             gate.complete(Unit)
-            assertEquals(texts + "end", events.await().filterIsInstance<MessagesEvent>().flatMap { it.items.messages() }.map { it.text })
+            assertEquals(
+                texts + "end",
+                events
+                    .await()
+                    .filterIsInstance<MessagesEvent>()
+                    .flatMap { it.items.messages() }
+                    .map { it.text },
+            )
             assertTrue(pages.await().isNotEmpty())
         }
 

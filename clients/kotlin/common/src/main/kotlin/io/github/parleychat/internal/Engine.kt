@@ -66,7 +66,9 @@ internal class Engine(
         when (request["op"].string) {
             // JNI keeps every reply alive until the pump returns, so a pump takes a limited batch.
             "next" -> (if (batch++ < BATCH_MAX) inputs.poll() else null) ?: NOTHING
+
             "result", "error", "progress", "item", "state" -> NOTHING.also { output(request) }
+
             else -> Outgoing { fields("value" to host.perform(request, this)) }
         }
 

@@ -101,8 +101,7 @@ internal fun json(value: Number): JsonElement = JsonPrimitive(value)
 private const val TIME_MAX = 8_640_000_000_000_000
 
 /** Clamps the time, so that [Instant.MAX] means "for ever". */
-internal fun json(value: Instant): JsonElement =
-    json(value.coerceIn(Instant.ofEpochMilli(-TIME_MAX), Instant.ofEpochMilli(TIME_MAX)).toEpochMilli())
+internal fun json(value: Instant): JsonElement = json(value.coerceIn(Instant.ofEpochMilli(-TIME_MAX), Instant.ofEpochMilli(TIME_MAX)).toEpochMilli())
 
 internal fun array(values: List<JsonElement?>): JsonElement = JsonArray(values.map { it ?: JsonNull })
 
