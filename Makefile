@@ -107,6 +107,15 @@ js-scenarios: js-test ## clients/scenarios with the JavaScript SDK
 react-test: build $(REACT_DEPS) ## the React package: types, and tests with React 18 and 19; LONG=1 for the long form
 	cd clients/react && npm test
 
+# js-test rebuilds clients/js/dist, so the Kotlin build waits for it when both run.
+.PHONY: kotlin-actor kotlin-test
+kotlin-actor: $(if $(filter js-test,$(MAKECMDGOALS)),js-test,js) $(LINT_DEPS) ## build the Kotlin SDK for the JVM, with its conformance actor
+	clients/kotlin/build.sh
+
+kotlin-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
+kotlin-test: build kotlin-actor ## the Kotlin SDK: ktlint, unit and conformance tests; LONG=1 adds Android's checks and a new project
+	clients/kotlin/test.sh
+
 web-test: build $(WEB_DEPS) ## the messenger in a browser; LONG=1 for the long form
 	cd web && node --test --test-timeout=3600000 $(if $(LONG),--test-concurrency=1 test/*.test.mjs,test/short.mjs)
 

@@ -42,6 +42,7 @@ for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64};
 done
 
 scripts/npm-pack.sh
+scripts/kotlin-pack.sh
 (cd dist && sha256sum -- * >"$stage/checksums.txt")
 mv "$stage/checksums.txt" dist/
 ls dist

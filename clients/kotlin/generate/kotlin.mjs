@@ -13,7 +13,7 @@ types.set("ClientOptions", {
 
 /** Kotlin overloads what the bridge must name apart. */
 const overloads = { sendData: "send", editData: "edit", deleteRangeForMe: "deleteForMe", uploadBytes: "upload" };
-const wrapped = new Set(["notificationOf", "eraseDirectory"]);
+const wrapped = new Set(["notificationOf", "eraseDirectory", "repairDirectory"]);
 
 /** A method that is wrapped by hand gets an internal function. `open` gets none. */
 export const methods = model.methods.filter(({ name }) => name !== "open").map((method) => {
@@ -21,7 +21,7 @@ export const methods = model.methods.filter(({ name }) => name !== "open").map((
   return { ...method, manual, name: manual ? `${method.name}Call` : overloads[method.name] ?? method.name };
 });
 
-const isFile = ({ name, type }) => type.kind === "string" && (name === "path" || name === "directory");
+const isFile = ({ name, type }) => type.kind === "string" && /^(path|directory|\w+Directory)$/.test(name);
 
 /** Adds `id`, the Kotlin name, to a field or a parameter. */
 export function member(source) {

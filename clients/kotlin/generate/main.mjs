@@ -50,12 +50,20 @@ function dispatch({ name, wire, group, params, result, resultOptional }) {
   return `"${wire}" -> ${result ? write(result, call, resultOptional) : `${call}.let { null }`}`;
 }
 
+/** A chain of small functions, because the compiler is very slow on one function with many suspension points. */
+function dispatchers(rest, name = "dispatch") {
+  const [own, others] = [rest.slice(0, 6), rest.slice(6)];
+  const next = `dispatch${others.length}`;
+  const cases = [...own.map(dispatch), `else -> ${others.length ? `${next}(client, method, args)` : 'error("unknown method $method")'}`];
+  const head = `internal suspend fun Base64Codec.${name}(client: ParleyClient, method: String, args: JsonElement): JsonElement? =\n`;
+  return [head + indent(`when (method) {\n${indent(cases.join("\n"))}\n}`), ...(others.length ? dispatchers(others, next) : [])];
+}
+
 const all = [...types.values()].filter((type) => !type.spread);
 const structs = all.filter((type) => type.kind !== "enum");
 const groups = [...new Set(methods.map(({ group }) => group).filter(Boolean))];
 const classOf = (group) => `${group[0].toUpperCase()}${group.slice(1)}Calls`;
 const isInternalStatic = (m) => m.static && m.manual;
-const callable = methods.filter((m) => !m.manual && !m.stream);
 
 const files = {
   "main/kotlin/Types.kt": file("io.github.parleychat", all.map(declaration)),
@@ -74,8 +82,7 @@ const files = {
   "test/kotlin/Dispatch.kt": file("io.github.parleychat.actor", [
     ...all.filter((type) => !type.output).map(reader),
     ...structs.filter((type) => !type.input && !type.internal).map(writer),
-    "internal suspend fun Base64Codec.dispatch(client: ParleyClient, method: String, args: JsonElement): JsonElement? =\n"
-      + indent(`when (method) {\n${indent([...callable.map(dispatch), 'else -> error("unknown method $method")'].join("\n"))}\n}`),
+    ...dispatchers(methods.filter((m) => !m.manual && !m.stream)),
   ]),
   "main/resources/META-INF/parley/THIRD_PARTY_NOTICES": notices(),
 };

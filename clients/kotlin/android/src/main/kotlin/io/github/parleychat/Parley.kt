@@ -3,6 +3,7 @@ package io.github.parleychat
 import android.content.Context
 import io.github.parleychat.internal.describePush
 import io.github.parleychat.internal.eraseDirectory
+import io.github.parleychat.internal.repairDirectory
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.withContext
 import okhttp3.OkHttpClient
@@ -28,11 +29,22 @@ public object Parley {
         token: suspend () -> String,
     ): ParleyClient = ParleyClient.open(url, directoryOf(context, store), options, httpClient, token)
 
-    /** Deletes stores that no client has open, such as damaged ones. */
+    /** Deletes stores that no client has open: for logging out when [open] fails. Pass the values that [open] gets. */
     public suspend fun erase(
         context: Context,
         store: String = DEFAULT_STORE,
-    ): Unit = eraseDirectory(directoryOf(context, store))
+        options: ClientOptions = ClientOptions(),
+    ): Unit = eraseDirectory(directoryOf(context, store), options)
+
+    /**
+     * Call it after [FailureCode.STORE_BROKEN], while no client is open, with the values that [open] gets. It replaces damaged
+     * databases with empty ones, keeps the outbox if that is readable, and returns the files that it replaced.
+     */
+    public suspend fun repair(
+        context: Context,
+        store: String = DEFAULT_STORE,
+        options: ClientOptions = ClientOptions(),
+    ): List<File> = repairDirectory(directoryOf(context, store), options)
 
     /**
      * Returns what to display for the data of a push message, or null if it is not Parley's. It opens no store and no connection.

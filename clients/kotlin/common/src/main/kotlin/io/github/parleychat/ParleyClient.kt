@@ -38,6 +38,9 @@ public class ParleyClient private constructor(
     /** This device's ID. */
     public val device: String get() = bridge.state.device
 
+    /** Whether the stores were found to be restored or copied. This is then a new device, and its queued drafts have failed. */
+    public val restored: Boolean get() = bridge.state.restored
+
     /** How many bytes of UTF-8 a text may have. */
     public val bodyMax: Int get() = bridge.state.bodyMax
 

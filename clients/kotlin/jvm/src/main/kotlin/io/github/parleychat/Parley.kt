@@ -2,6 +2,7 @@ package io.github.parleychat
 
 import io.github.parleychat.internal.describePush
 import io.github.parleychat.internal.eraseDirectory
+import io.github.parleychat.internal.repairDirectory
 import okhttp3.OkHttpClient
 import java.io.File
 
@@ -23,8 +24,20 @@ public object Parley {
         token: suspend () -> String,
     ): ParleyClient = ParleyClient.open(url, directory, options, httpClient, token)
 
-    /** Deletes the stores in a directory that no client has open, such as damaged ones. */
-    public suspend fun erase(directory: File): Unit = eraseDirectory(directory)
+    /** Deletes stores that no client has open: for logging out when [open] fails. Pass the values that [open] gets. */
+    public suspend fun erase(
+        directory: File,
+        options: ClientOptions = ClientOptions(),
+    ): Unit = eraseDirectory(directory, options)
+
+    /**
+     * Call it after [FailureCode.STORE_BROKEN], while no client is open, with the values that [open] gets. It replaces damaged
+     * databases with empty ones, keeps the outbox if that is readable, and returns the files that it replaced.
+     */
+    public suspend fun repair(
+        directory: File,
+        options: ClientOptions = ClientOptions(),
+    ): List<File> = repairDirectory(directory, options)
 
     /**
      * Returns what to display for the data of a push message, or null if it is not Parley's. It opens no store and no connection.

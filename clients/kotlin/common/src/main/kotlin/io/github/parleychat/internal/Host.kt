@@ -16,6 +16,7 @@ import java.io.Closeable
 import java.nio.file.Files
 import java.nio.file.Path
 import java.nio.file.Paths
+import java.nio.file.StandardCopyOption
 import java.security.SecureRandom
 import java.util.concurrent.ConcurrentHashMap
 
@@ -52,6 +53,7 @@ internal class Host(
             "sqlClose" -> databases.remove(request["db"].long)?.close()
             "makeDirectory" -> Files.createDirectories(request.path())
             "remove" -> remove(request.path())
+            "rename" -> Files.move(request.path("from"), request.path("to"), StandardCopyOption.ATOMIC_MOVE)
             "read" -> return out.json(Files.readAllBytes(request.path()).toByteString())
             "write" -> Files.write(request.path(), request.bytes("data").toByteArray())
             "socketOpen" -> openSocket(request)

@@ -1,11 +1,13 @@
 package io.github.parleychat.actor
 
+import io.github.parleychat.ClientOptions
 import io.github.parleychat.Parley
 import io.github.parleychat.ParleyClient
 import io.github.parleychat.ParleyException
 import io.github.parleychat.ReplyWriter
 import io.github.parleychat.internal.Decoder
 import io.github.parleychat.internal.Encoder
+import io.github.parleychat.internal.array
 import io.github.parleychat.internal.bool
 import io.github.parleychat.internal.fields
 import io.github.parleychat.internal.get
@@ -92,17 +94,12 @@ private suspend fun Base64Codec.perform(
 
         "logOut" -> clients.getValue(name).logOut(args.options(0)["force"].present?.bool ?: false)
 
-        "eraseDirectory" -> Parley.erase(File(first.string))
+        "eraseDirectory" -> Parley.erase(File(first.string), storeOptions(args))
+        "repairDirectory" -> return array(Parley.repair(File(first.string), storeOptions(args)).map { json(it.path) })
 
         "notificationOf" -> return notification(args)
 
-        "state" -> return with(clients.getValue(name)) {
-            fields(
-                "user" to json(user),
-                "device" to json(device),
-                "connection" to writeConnection(connection.value),
-            )
-        }
+        "state" -> return state(clients.getValue(name))
 
         "replyStart" -> return json(startReply(name, first.string))
 
@@ -131,6 +128,17 @@ private suspend fun Base64Codec.open(
     clients[name] = client
     scope.launch(start = CoroutineStart.UNDISPATCHED) { client.events().collect { emit("client" to json(name), "event" to writeEvent(it)) } }
 }
+
+private fun Base64Codec.state(client: ParleyClient) =
+    fields(
+        "user" to json(client.user),
+        "device" to json(client.device),
+        "restored" to json(client.restored),
+        "connection" to writeConnection(client.connection.value),
+    )
+
+private fun storeOptions(args: JsonElement) =
+    ClientOptions(markerDirectory = args.at(1).present?.let { File(it.string) }, installation = args.at(2).present?.string)
 
 private suspend fun startReply(
     name: String,
