@@ -159,9 +159,11 @@ abstract class ClientContract {
             assertEquals("image/png", saved.type)
             assertArrayEquals(bytes, saved.file.readBytes())
 
-            val waiting = launch(start = UNDISPATCHED) { bob.encryption.awaitLink() }
-            waiting.cancelAndJoin()
-            assertTrue(bob.encryption.status(id).joined)
+            val second = open("second", server.url, ClientOptions()) { server.token("bob") }.also(clients::add)
+            second.encryption.accounts().first { it.state == AccountState.UNLINKED }
+            val code = second.encryption.linkCode()
+            launch(start = UNDISPATCHED) { second.encryption.awaitLink() }.cancelAndJoin()
+            assertEquals(code, second.encryption.linkCode())
         }
 
     @Test fun closeReleasesEverything() =
