@@ -75,7 +75,7 @@ tools: ## install the programs that the tests need
 .PHONY: mutants-short check vet lint generate-check cross-compile
 
 # Suites run two at a time, because most of them spend much of their time waiting.
-SUITES := test-go test-race web-test js-test react-test check js-scenarios rest-check test-peers mutants-short
+SUITES := test-go test-race web-test js-test react-test check js-scenarios kotlin-test rest-check test-peers mutants-short
 
 test: ## run every suite in its short form, as CI does
 	@$(MAKE) --no-print-directory --jobs=2 build tools
@@ -151,7 +151,7 @@ cross-compile: ## check that the server compiles for macOS
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
-		scenarios shard-suites web-test react-test react-apps rest-check released-clients dist-check mls-check phones-together mutants fuzz
+		scenarios shard-suites web-test react-test react-apps kotlin-test rest-check released-clients dist-check mls-check phones-together mutants fuzz
 
 test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...
