@@ -21,7 +21,7 @@ if command -v swift >/dev/null; then
 fi
 
 installed() {
-	[ "$(cat "$root.packages" 2>/dev/null)" = "${packages[*]}" ] && [ -x "$root/usr/bin/swift" ]
+	[ "$(cat "$root.packages" 2>/dev/null)" = "${packages[*]}" ] && [ -d "$root/usr/libexec/swift" ]
 }
 
 # Every mount is made in a private namespace. None outlives its command, and none is visible to rm.
@@ -46,8 +46,10 @@ install() {
 		DEBIAN_FRONTEND=noninteractive chroot "$root" apt-get install -y --no-install-recommends \
 			-o Acquire::Retries=3 -o Dpkg::Options::=--force-unsafe-io "$@"
 		chroot "$root" apt-get clean
-		chown -R "${SUDO_UID:-0}" "$root"
+		umount "$root/proc"
 	' install "$root" "$mirror" "${packages[@]}" >"$root.log" 2>&1 || { tail "$root.log"; exit 1; }
+	# Outside the namespace, where nothing is mounted below it.
+	[ "$(id -u)" -eq 0 ] || sudo chown -R "$(id -u):$(id -g)" "$root"
 	echo "${packages[*]}" >"$root.packages"
 }
 
