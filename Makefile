@@ -151,7 +151,7 @@ cross-compile: ## check that the server compiles for macOS
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
-		scenarios shard-suites web-test react-test react-apps kotlin-test rest-check released-clients dist-check mls-check phones-together mutants fuzz
+		scenarios shard-suites web-test react-test react-apps kotlin-test swift-test rest-check released-clients dist-check mls-check phones-together mutants fuzz
 
 test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...
@@ -244,6 +244,33 @@ soak: ## steady load for LENGTH (2h), checking for leaks and loss
 
 chaos: ## kills, restarts, stalls and full disks for LENGTH (1h)
 	scripts/soak.sh chaos
+
+##@ Swift SDK
+.PHONY: swift-generate swift-generate-check swift-actor swift-lint swift-test
+SWIFT := scripts/swift.sh swift
+SWIFT_CONFIGURATION ?= debug
+export SWIFT_CONFIGURATION
+
+check: swift-generate-check
+
+swift-generate: $(JS_DEPS) $(LINT_DEPS) ## regenerate the Swift types and methods
+	node clients/swift/generate/main.mjs
+
+swift-generate-check: $(JS_DEPS) $(LINT_DEPS) ## fail if they are stale; needs no Swift
+	node clients/swift/generate/main.mjs --check
+
+swift-actor: js ## build the conformance actor, and install Swift if needed; SWIFT_CONFIGURATION=release for benchmarks
+	clients/swift/resources.sh
+	$(SWIFT) build --package-path clients/swift --configuration $(SWIFT_CONFIGURATION) --product ConformanceActor
+
+swift-lint: ## swift-format
+	$(SWIFT) format lint --strict --recursive $(addprefix clients/swift/,Package.swift Sources Tests)
+
+swift-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
+swift-test: build swift-generate-check swift-lint swift-actor ## unit and conformance tests, and a new package that uses the archive; LONG=1 for the long form
+	$(SWIFT) build --package-path clients/swift --build-tests
+	node clients/swift/Tests/run.mjs unit package
+	node clients/conformance/run.mjs scenarios features faults kills -- clients/swift/actor.sh
 
 ##@ Benchmarks (reports go to bin/results/)
 .PHONY: bench-run bench-short bench-compare bench-engine bench-gateway bench-50k bench-lists bench-moving bench-events bench-peers

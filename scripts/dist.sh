@@ -43,6 +43,7 @@ done
 
 scripts/npm-pack.sh
 scripts/kotlin-pack.sh
+scripts/swift-pack.sh
 (cd dist && sha256sum -- * >"$stage/checksums.txt")
 mv "$stage/checksums.txt" dist/
 ls dist

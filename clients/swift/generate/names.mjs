@@ -1,0 +1,102 @@
+// How the API model's names read in Swift.
+
+/**
+ * Signatures by wire name, as `name(label parameter, …)`. They list the parameters that are not spread, in Swift's order.
+ * Any other method keeps its name and order, and its first parameter has no label.
+ */
+export const signatures = {
+  addMembers: "addMembers(_ users, to id)",
+  archive: "setArchived(_ archive, for id)",
+  block: "setBlocked(_ blocked, for user)",
+  createChannel: "createChannel(title)",
+  createDirect: "createDirect(with user)",
+  createGroup: "createGroup(title, with users)",
+  deleteForEveryone: "deleteForEveryone(_ seqs, in id)",
+  deleteForMe: "deleteForMe(_ seqs, in id)",
+  deleteRangeForMe: "deleteForMe(_ range, in id)",
+  description: "description(of id)",
+  discard: "discard(draftId)",
+  download: "download(_ media, in id)",
+  draftLists: "draftLists(in id)",
+  drafts: "drafts(in id)",
+  edit: "edit(_ seq, in id, text)",
+  editData: "edit(_ seq, in id, data)",
+  edits: "edits(of seq, in id)",
+  "encryption.approveResend": "approveResend(to user, in id)",
+  "encryption.describeLink": "describeLink(code)",
+  "encryption.excluded": "excluded(from seq, in id)",
+  "encryption.lacking": "lacking(_ seq, in id)",
+  "encryption.link": "link(code)",
+  "encryption.resendRequests": "resendRequests(in id)",
+  "encryption.restore": "restore(code)",
+  "encryption.safetyNumber": "safetyNumber(with user, in id)",
+  "encryption.status": "status(of id)",
+  "encryption.unverify": "unverify(_ user, in id)",
+  "encryption.verify": "verify(_ user, in id, number)",
+  eraseDirectory: "erase(directory, markerDirectory)",
+  findConversation: "findConversation(externalId)",
+  forward: "forward(_ seq, from, to)",
+  history: "history(of id)",
+  invitations: "invitations(to id)",
+  invite: "invite(to id)",
+  join: "join(code)",
+  lookAtInvitation: "lookAtInvitation(code)",
+  markRead: "markRead(_ id, upTo seq)",
+  markUnread: "setMarkedUnread(_ unread, for id)",
+  matchRanges: "matchRanges(of query, in text)",
+  members: "members(of id)",
+  messages: "messages(in id)",
+  pause: "pause(timeout)",
+  pictureUrl: "pictureURL(of picture)",
+  pin: "setPinned(_ pin, for id)",
+  presence: "presence(of users)",
+  previews: "fetchPreviews(of ids)",
+  profiles: "profiles(of users)",
+  react: "react(_ emoji, to seq, in id)",
+  removeMembers: "removeMembers(_ users, from id)",
+  rename: "rename(_ id, to title)",
+  repairDirectory: "repair(directory, markerDirectory, installation)",
+  report: "report(_ seqs, in id, reason, quotes)",
+  resend: "resend(draftId)",
+  revoke: "revoke(device)",
+  send: "send(_ text, to id)",
+  sendData: "send(_ data, kind, to id)",
+  setRole: "setRole(_ role, of user, in id)",
+  setTimer: "setTimer(_ seconds, for id)",
+  stopReply: "stopReply(_ seq, in id)",
+  subscribe: "events(in id)",
+  takeBackInvitation: "revokeInvitation(code)",
+  typing: "setTyping(_ active, in id)",
+  upload: "upload(_ path, to id, type)",
+  uploadBytes: "upload(_ data, to id, type)",
+  uploadGroupPicture: "uploadGroupPicture(_ path, for id, type)",
+  url: "url(of media, in id, name)",
+};
+
+/** ParleyNotifications has this method, without the engine. */
+export const omittedMethods = new Set(["notificationOf"]);
+
+/** `open` takes the first two as parameters, and Swift speaks only the binary subprotocol. */
+export const omittedFields = new Set(["OpenOptions.url", "OpenOptions.directory", "OpenOptions.subprotocol"]);
+
+/** Methods that need no open client, but too little time to be worth an engine of their own. */
+export const onClient = new Set(["matchRanges"]);
+
+/** Methods that add to the outbox. They ignore a late cancellation, because an app that saw it would send a duplicate. */
+export const committing = new Set(["send", "sendData", "resend", "forward"]);
+
+/** Structs that have a counterpart in Swift or in hand-written code. */
+export const replaced = { SeqRange: "ClosedRange<Int>", Failure: "ParleyError" };
+
+/** Parameters and input fields that are file URLs. */
+export const files = new Set(["path", "directory", "markerDirectory"]);
+
+/** Results that are not of the model's type. */
+export const results = { url: "URL" };
+
+/** Optional lists and flags for which absent differs from empty and false, besides those of a `…Change`. */
+export const staysOptional = new Set(["Conversation.members", "Profile.hideReads", "OpenOptions.encryption", "CreateOptions.openHistory", "ChannelOptions.openHistory"]);
+
+export const identifiable = new Set(["Conversation", "Device", "Draft"]);
+
+export const groups = { encryption: "ParleyClient.Encryption", push: "ParleyClient.Push" };
