@@ -252,6 +252,7 @@ SWIFT_CONFIGURATION ?= debug
 export SWIFT_CONFIGURATION
 
 check: swift-generate-check
+bench-phones: SWIFT_CONFIGURATION := release
 
 swift-generate: $(JS_DEPS) $(LINT_DEPS) ## regenerate the Swift types and methods
 	node clients/swift/generate/main.mjs
@@ -259,7 +260,7 @@ swift-generate: $(JS_DEPS) $(LINT_DEPS) ## regenerate the Swift types and method
 swift-generate-check: $(JS_DEPS) $(LINT_DEPS) ## fail if they are stale; needs no Swift
 	node clients/swift/generate/main.mjs --check
 
-swift-actor: js ## build the conformance actor, and install Swift if needed; SWIFT_CONFIGURATION=release for benchmarks
+swift-actor: js ## build the conformance actor, and install Swift if needed
 	clients/swift/resources.sh
 	$(SWIFT) build --package-path clients/swift --configuration $(SWIFT_CONFIGURATION) --product ConformanceActor
 

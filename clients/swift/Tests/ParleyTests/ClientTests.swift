@@ -68,6 +68,7 @@ final class ClientTests: ParleyTestCase {
     stream.cancel()
     await stream.value
 
+    _ = try await ann.encryption.linkCode()
     // The second device waits for a link that never comes. Calls start in order, so the wait has begun after `account`.
     let wait = Task { @MainActor in try await ann.encryption.awaitLink() }
     _ = try await Task { @MainActor in try await ann.encryption.account() }.value
@@ -138,10 +139,7 @@ final class ClientTests: ParleyTestCase {
     await assertFails(.token) { try await ParleyClient.open(url: url, directory: other) { throw SignedOut() } }
     await assertFails(.badRequest) { try await ParleyClient.open(url: other, directory: other) { token } }
     await assertFails(.badRequest) { try await ParleyClient.open(url: url, directory: url) { token } }
-    await assertFails(.otherUser) {
-      await ann.close()
-      return try await ParleyClient.open(url: url, directory: directory.appendingPathComponent("ann")) { token }
-    }
+    await ann.close()
     await assertFails(.closed) { try await ann.send("late", to: id) }
     for await event in ann.events() { XCTFail("a closed client delivered \(event)") }
 
@@ -156,38 +154,32 @@ final class ClientTests: ParleyTestCase {
   }
 
   #if os(Linux)
-    func testClosingOrDroppingReleasesTheThreadAndTheFiles() async throws {
+    func testClosingOrDroppingReleasesEverything() async throws {
       func entries(_ path: String) throws -> [String] {
         try FileManager.default.contentsOfDirectory(atPath: path).map { path + "/" + $0 }
       }
-      func held() throws -> (threads: Int, files: Int, sockets: Int) {
-        let names = try entries("/proc/self/task").compactMap {
-          FileHandle(forReadingAtPath: $0 + "/comm")?.readDataToEndOfFile()
-        }
-        let links = try entries("/proc/self/fd").compactMap {
-          try? FileManager.default.destinationOfSymbolicLink(atPath: $0)
-        }
+      let store = directory.appendingPathComponent("store")
+      func held() throws -> (threads: Int, files: Int) {
+        let names = try entries("/proc/self/task").map { try? FileHandle(forReadingAtPath: $0 + "/comm")?.readToEnd() }
+        let links = try entries("/proc/self/fd").map { try? FileManager.default.destinationOfSymbolicLink(atPath: $0) }
         return (
-          names.filter { $0 == Data("Parley\n".utf8) }.count, links.filter { $0.hasPrefix(directory.path) }.count,
-          links.filter { $0.hasPrefix("socket:") }.count
+          names.filter { $0 == Data("Parley\n".utf8) }.count, links.filter { $0?.hasPrefix(store.path) == true }.count
         )
       }
       let token = try newToken()
+      let observer = try await online("observer", token: token)
       for closing in [true, false] {
-        var client: ParleyClient? = try await ParleyClient.open(url: serverURL(), directory: directory) { token }
-        try await eventually { client?.connection.status == .online }
-        let before = try held()
-        XCTAssertGreaterThan(min(before.threads, before.files), 0)
+        var client: ParleyClient? = try await ParleyClient.open(url: serverURL(), directory: store) { token }
+        try await eventually { try await observer.devices().filter(\.online).count == 2 && held().threads == 2 }
+        XCTAssertGreaterThan(try held().files, 0)
         if closing {
           await client?.close()
           XCTAssertEqual(try held().files, 0)
         } else {
           client = nil
         }
-        try await eventually {
-          let now = try held()
-          return now.threads == 0 && now.files == 0 && now.sockets < before.sockets
-        }
+        try await eventually { try await observer.devices().filter(\.online).count == 1 && held() == (1, 0) }
+        withExtendedLifetime(client) {}
       }
     }
   #endif

@@ -10,6 +10,7 @@ final class Engine: Sendable {
   init(token: TokenProvider? = nil) {
     running.enter()
     let thread = Thread { [calls, running] in
+      Thread.current.name = "Parley"
       var failure: any Error = ParleyError.closed
       do {
         try releasingTemporaries { try Engine.run(calls, token: token) }
@@ -19,7 +20,6 @@ final class Engine: Sendable {
       calls.fail(failure)
       running.leave()
     }
-    thread.name = "Parley"
     #if canImport(Darwin)
       thread.qualityOfService = .userInitiated
     #endif
