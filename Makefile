@@ -290,6 +290,7 @@ bench-compare: ## compare with commit REF; fails on a regression above THRESHOLD
 
 .PHONY: bench-phones
 bench-phones: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
+bench-phones: export PARLEY_JAVA_OPTIONS :=
 bench-phones: build js react-native-actor kotlin-actor swift-actor ## the phone SDKs beside Node: opening a store, syncing and memory
 	node clients/conformance/run.mjs bench --host Hermes=clients/react-native/actor.sh --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh
 

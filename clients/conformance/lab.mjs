@@ -1,7 +1,8 @@
 // What a test gets: servers, actors, devices and a directory, all of which end with it.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -87,10 +88,10 @@ export class Lab {
   }
 
   async end() {
-    await Promise.all(this.#actors.map((actor) => actor.kill()));
+    await Promise.all(this.#actors.map((actor) => actor.stop()));
     await Promise.allSettled(this.#clients.map((client) => client.close()));
     await Promise.allSettled([...this.#cleanups.map(async (cleanup) => cleanup()), this.#stage?.then((stage) => stage.end())]);
-    rmSync(this.directory, { recursive: true, force: true, maxRetries: 10 });
+    await rm(this.directory, { recursive: true, force: true, maxRetries: 10 });
   }
 }
 

@@ -108,6 +108,14 @@ export class ActorProcess {
     return this.#ended;
   }
 
+  /** Ends its input, so that it can clean up, and kills it if it does not exit. */
+  async stop() {
+    const timer = setTimeout(() => this.kill(), 10_000);
+    this.#child.stdin.end();
+    await this.#ended;
+    clearTimeout(timer);
+  }
+
   /** Returns the IDs of the actor's processes. */
   processes() {
     return readdirSync("/proc").filter((pid) => {

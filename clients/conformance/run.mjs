@@ -59,7 +59,7 @@ async function work() {
 }
 
 await Promise.all(Array.from({ length: Number(options.jobs) }, work));
-await shared?.kill();
+await shared?.stop();
 await run.control.close();
 for (const name of failed) console.log(`failed: ${name}`);
 console.log(`${total - failed.length} passed, ${failed.length} failed`);
