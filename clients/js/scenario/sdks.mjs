@@ -27,7 +27,7 @@ export const inMemory = {
 
 /** A client on a host, with its stores in SQLite, and attachments by path. */
 export const onHost = {
-  patience: 30_000,
+  patience: 240_000, // one action can be hundreds of sends, each of which waits for the disk
   newStore: (directory) => mkdtempSync(join(directory, "store-")),
   open: (directory, options) => openOnNode({ ...options, directory }),
   file(directory, content) {
