@@ -27,7 +27,8 @@ func (f *Folder) EraseDeleted(ctx context.Context, in map[parley.ConversationID]
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		r, err := f.load(id) // Find would miss a file whose deletion was interrupted
+		// Find would miss a file whose deletion was interrupted.
+		r, err := f.load(id)
 		if err == nil && r.deleted && search { // a cluster's record no longer names its conversation then
 			err = f.delete(ctx, id)
 		} else if err == nil {
