@@ -45,6 +45,7 @@ func TestRedisTLSFlags(t *testing.T) {
 		c, _ := storeConfig(t, append(test.flags, "--gateway=a", "--redis", server.Addresses()[0])...)
 		var log bytes.Buffer
 		c.Presence.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		c.Presence.Timeout = time.Minute // otherwise a slow machine logs a timeout in place of the cause
 		r, err := presence.OpenRedis(t.Context(), c.Presence)
 		if err != nil {
 			t.Fatal(err)
