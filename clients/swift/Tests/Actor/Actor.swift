@@ -108,8 +108,12 @@ enum ConformanceActor {
     actions["replyFinish"] = { try await $0.writer().finish() }
     actions["memory"] = { _ in Wire.object([:]) }
     actions["notificationOf"] = { request in
-      let payload = try JSONSerialization.jsonObject(with: Data(request.args[0].read(String.self).utf8))
-      return PushNotification(userInfo: payload as? [String: Any] ?? [:])
+      let json = Data(try request.args[0].read(String.self).utf8)
+      let payload = try JSONSerialization.jsonObject(with: json, options: .fragmentsAllowed)
+      var texts = PushNotification.Texts()
+      texts.newMessage = try request.args[1]["newMessage"].read(or: texts.newMessage)
+      texts.openApp = try request.args[1]["openApp"].read(or: texts.openApp)
+      return PushNotification(userInfo: payload as? [String: Any] ?? [:], texts: texts)
     }
   }
 }

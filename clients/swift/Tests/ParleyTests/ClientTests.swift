@@ -155,31 +155,27 @@ final class ClientTests: ParleyTestCase {
 
   #if os(Linux)
     func testClosingOrDroppingReleasesEverything() async throws {
-      func entries(_ path: String) throws -> [String] {
-        try FileManager.default.contentsOfDirectory(atPath: path).map { path + "/" + $0 }
-      }
       let store = directory.appendingPathComponent("store")
-      func held() throws -> (threads: Int, files: Int) {
-        let names = try entries("/proc/self/task").map { try? FileHandle(forReadingAtPath: $0 + "/comm")?.readToEnd() }
-        let links = try entries("/proc/self/fd").map { try? FileManager.default.destinationOfSymbolicLink(atPath: $0) }
-        return (
-          names.filter { $0 == Data("Parley\n".utf8) }.count, links.filter { $0?.hasPrefix(store.path) == true }.count
-        )
+      func openFiles() throws -> Int {
+        try FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd")
+          .compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/fd/" + $0) }
+          .filter { $0.hasPrefix(store.path) }.count
       }
       let token = try newToken()
       let observer = try await online("observer", token: token)
       for closing in [true, false] {
         var client: ParleyClient? = try await ParleyClient.open(url: serverURL(), directory: store) { token }
-        try await eventually { try await observer.devices().filter(\.online).count == 2 && held().threads == 2 }
-        XCTAssertGreaterThan(try held().files, 0)
+        // The engine's thread holds this until it ends.
+        weak var calls = client?.engine.calls
+        try await eventually { try await observer.devices().filter(\.online).count == 2 }
+        XCTAssertGreaterThan(try openFiles(), 0)
         if closing {
           await client?.close()
-          XCTAssertEqual(try held().files, 0)
-        } else {
-          client = nil
+          XCTAssertEqual(try openFiles(), 0)
         }
-        try await eventually { try await observer.devices().filter(\.online).count == 1 && held() == (1, 0) }
-        withExtendedLifetime(client) {}
+        client = nil
+        try await eventually { try await observer.devices().filter(\.online).count == 1 }
+        try await eventually { try calls == nil && openFiles() == 0 }
       }
     }
   #endif

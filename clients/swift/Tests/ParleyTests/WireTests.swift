@@ -38,7 +38,8 @@ final class WireTests: XCTestCase {
     for text in [deep, "[]", "{"] { XCTAssertNil(Wire.string(text).metadata()) }
   }
 
-  func testUnknownEnumValuesFallBack() throws {
+  func testUnexpectedValuesFallBack() throws {
+    XCTAssertEqual(try Int(wire: .number(1.8e19)), .max)
     XCTAssertEqual(try MessageKind(wire: .string("hologram")), .unknown)
     XCTAssertEqual(ParleyError(wire: .object(["code": .string("new_code")])).code, .refused)
   }

@@ -104,9 +104,10 @@ extension Double: WireReadable, WireWritable {
 }
 
 extension Int: WireReadable, WireWritable {
+  /// Clamps, so that a huge number in another user's message cannot make a conversation unreadable.
   package init(wire: Wire) throws {
-    guard let value = Int(exactly: try Double(wire: wire).rounded()) else { throw unexpected(Self.self) }
-    self = value
+    let value = try Double(wire: wire)
+    self = Int(exactly: value.rounded()) ?? (value < 0 ? .min : .max)
   }
   package var wire: Wire { .number(Double(self)) }
 }
