@@ -10,6 +10,7 @@ export PATH := $(CURDIR)/bin/node/node_modules/.bin:$(PATH)
 JS_DEPS := clients/js/node_modules/.package-lock.json
 WEB_DEPS := web/node_modules/.package-lock.json clients/react/node_modules/.package-lock.json $(JS_DEPS)
 REACT_DEPS := clients/react/test/react18/node_modules/.package-lock.json $(WEB_DEPS)
+REACT_NATIVE_DEPS := clients/react-native/node_modules/.package-lock.json $(WEB_DEPS)
 LINT_DEPS := tools/js/node_modules/.package-lock.json
 PUSH_DEPS := internal/events/push/node_modules/.package-lock.json
 E2EE_DEPS := internal/test/e2eetest/node_modules/.package-lock.json
@@ -37,10 +38,10 @@ demo: build ## the same with sample users and history, stored in demo-data/
 cluster: build ## start three development nodes and the messenger on 127.0.0.1:8080 to 8082; NODES and SHARDS for more
 	scripts/cluster.sh
 
-dist: $(WEB_DEPS) ## build release archives, Debian packages and the npm packages into dist/
+dist: $(REACT_NATIVE_DEPS) ## build release archives, Debian packages and the npm packages into dist/
 	scripts/dist.sh
 
-npm-packages: $(WEB_DEPS) ## pack only the JavaScript SDK and the React package into dist/
+npm-packages: $(REACT_NATIVE_DEPS) ## pack only the npm packages into dist/
 	scripts/npm-pack.sh
 
 js: $(JS_DEPS) ## build the JavaScript SDK
@@ -75,11 +76,11 @@ tools: ## install the programs that the tests need
 .PHONY: mutants-short check vet lint generate-check cross-compile
 
 # Suites run two at a time, because most of them spend much of their time waiting.
-SUITES := test-go test-race web-test js-test react-test check js-scenarios kotlin-test rest-check test-peers mutants-short
+SUITES := test-go test-race web-test js-test react-test check js-scenarios react-native-test kotlin-test rest-check test-peers mutants-short
 
 test: ## run every suite in its short form, as CI does
 	@$(MAKE) --no-print-directory --jobs=2 build tools
-	@$(MAKE) --no-print-directory --jobs=4 $(JS_DEPS) $(REACT_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
+	@$(MAKE) --no-print-directory --jobs=4 $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
 	@$(MAKE) --no-print-directory --assume-old=build --jobs=2 --keep-going --output-sync=target $(SUITES)
 	@echo 'all suites passed'
 
@@ -106,6 +107,17 @@ js-scenarios: js-test ## clients/scenarios with the JavaScript SDK
 
 react-test: build $(REACT_DEPS) ## the React package: types, and tests with React 18 and 19; LONG=1 for the long form
 	cd clients/react && npm test
+
+.PHONY: react-native-actor react-native-test
+react-native-actor: $(REACT_NATIVE_DEPS) ## bundle the React Native package for Hermes, with its conformance actor
+	node clients/react-native/test/hermes/build.mjs
+
+# The conformance drivers import clients/js/dist, which js-test rebuilds.
+react-native-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
+react-native-test: build $(if $(filter js-test,$(MAKECMDGOALS)),js-test,js) react-native-actor $(if $(LONG),npm-packages) ## the React Native package: types, and tests in Hermes; LONG=1 adds Metro
+	cd clients/react-native && npm run --silent check && node --test --test-reporter=spec test/app.test.mjs
+	node clients/conformance/run.mjs scenarios features faults kills -- clients/react-native/actor.sh
+	$(if $(LONG),node clients/react-native/test/metro.mjs)
 
 # js-test rebuilds clients/js/dist, so the Kotlin build waits for it when both run.
 .PHONY: kotlin-actor kotlin-test
@@ -151,7 +163,7 @@ cross-compile: ## check that the server compiles for macOS
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
-		scenarios shard-suites web-test react-test react-apps kotlin-test swift-test rest-check released-clients dist-check mls-check phones-together mutants fuzz
+		scenarios shard-suites web-test react-test react-apps react-native-test kotlin-test swift-test rest-check released-clients dist-check mls-check phones-together mutants fuzz
 
 test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...

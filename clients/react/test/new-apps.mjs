@@ -11,7 +11,7 @@ import { binary, startServer } from "../../../web/test/server.mjs";
 import { at, visit } from "./site.mjs";
 
 const example = at("../../../examples/react-app");
-const tarballs = readdirSync(at("../../../dist")).filter((name) => name.endsWith(".tgz")).map((name) => at(`../../../dist/${name}`));
+const tarballs = readdirSync(at("../../../dist")).filter((name) => /^parleychat-(client|react)-\d.*\.tgz$/.test(name)).map((name) => at(`../../../dist/${name}`));
 const port = await new Promise((found) => {
   const probe = createServer().listen(0, "127.0.0.1", () => { const { port } = probe.address(); probe.close(() => found(String(port))); });
 });

@@ -1,0 +1,81 @@
+import { Client, ParleyError } from "@parleychat/client";
+import {
+  eraseClient as eraseOnHost, openClient as openOnHost, repairClient as repairOnHost, type Host, type HostClient, type HostOptions,
+} from "@parleychat/client/host";
+import { getRandomValues } from "expo-crypto";
+import { Platform } from "react-native";
+import { completeAbortSignal } from "./abort.ts";
+import { files, sha256 } from "./files.ts";
+import { followAppState, followNetwork } from "./lifecycle.ts";
+import { locations } from "./locations.ts";
+import { nameOf } from "./paths.ts";
+import { deleteDatabase, openDatabase } from "./sqlite.ts";
+
+/** Options of `openClient`. `url` and `token` must be set. */
+export interface ClientOptions extends Omit<HostOptions, "directory" | "markerDirectory"> {
+  /** Names the stores on this phone, such as the user's ID. Each user needs their own, unless the previous one has logged out. */
+  account?: string | undefined;
+  /** Returns a new instance of the MLS module, which the app runs natively. Without it, encryption reports `unsupported`. */
+  mls?: Host["mls"];
+  /** With false, the app calls `pause` and `resume` itself. Default true. */
+  pauseInBackground?: boolean;
+}
+
+/** The latest open, erase or repair of each account. */
+const latest = new Map<string, Promise<unknown>>();
+
+/** Opens a client that pauses in the background and reconnects when the network changes. It first closes the account's previous client. */
+export async function openClient({ account, mls, pauseInBackground = true, ...options }: ClientOptions): Promise<HostClient> {
+  return withAccount(account, async (host, directory) => {
+    const platform = Platform.OS === "ios" ? "iOS" : "Android";
+    const client = await openOnHost({ ...host, mls }, { ...options, directory, device: { name: `${platform} app`, platform, ...options.device } });
+    if (pauseInBackground) followAppState(client);
+    followNetwork(client);
+    return client;
+  });
+}
+
+/** Deletes an account's stores and files without reading them. It first closes the account's client. */
+export async function eraseClient(account?: string): Promise<void> {
+  await withAccount(account, (host, directory) => eraseOnHost(host, { directory }));
+}
+
+/**
+ * Replaces an account's damaged databases after `store_broken`, and keeps the outbox if it is readable.
+ * It first closes the account's client, and resolves with the paths that it has replaced.
+ */
+export async function repairClient(account?: string, { installation }: Pick<ClientOptions, "installation"> = {}): Promise<string[]> {
+  return withAccount(account, async (host, directory, relocate) =>
+    (await repairOnHost(host, { directory, ...installation !== undefined && { installation } })).map(relocate));
+}
+
+/** Runs `work` once nothing else uses the account's stores. */
+function withAccount<T>(account = "", work: (host: Host, directory: string, relocate: (path: string) => string) => Promise<T>): Promise<T> {
+  if (Platform.OS !== "ios" && Platform.OS !== "android") throw new ParleyError("unsupported", `this package does not run on ${Platform.OS}; use @parleychat/react`);
+  if (typeof account !== "string") throw new ParleyError("bad_request", `account must be a string, not ${typeof account}`);
+  completeAbortSignal();
+  const { databases, cache } = locations();
+  const previous = latest.get(account);
+  const result = (async () => {
+    await previous?.then((last) => (last instanceof Client ? last.close() : undefined)).catch(() => undefined);
+    const name = await directoryName(account);
+    // The core keeps everything in one directory. Only its downloads belong in the cache.
+    const relocate = (path: string) => `${databases}/${name}/${nameOf(path)}`;
+    return work({
+      webSocket: WebSocket,
+      random: (size) => getRandomValues(new Uint8Array(size)), // getRandomBytes can fall back to Math.random
+      sha256,
+      files,
+      openDatabase: (path) => openDatabase(relocate(path)),
+      deleteDatabase: (path) => deleteDatabase(relocate(path)),
+    }, `${cache}/${name}`, relocate);
+  })();
+  latest.set(account, result);
+  return result;
+}
+
+/** Any text is a valid account, also where file names ignore case. */
+async function directoryName(account: string): Promise<string> {
+  const hash = await sha256(new TextEncoder().encode(`account ${account}`));
+  return Array.from(hash.subarray(0, 16), (byte) => byte.toString(16).padStart(2, "0")).join("");
+}

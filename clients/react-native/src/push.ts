@@ -1,0 +1,4 @@
+// "@parleychat/react-native/push": notifications through expo-notifications, which apps without push need not install.
+export type { NotificationTexts, PushNotification } from "@parleychat/client/host";
+export { notificationOf, presentNotification, type PresentOptions } from "./notifications.ts";
+export { usePush, type PushOptions, type PushState } from "./use-push.ts";

@@ -1,0 +1,75 @@
+// Bundles main.js and the packages' sources, and rewrites the syntax that Hermes 0.12 lacks.
+// LONG=1 does that with React Native's own Babel preset, which takes a minute, and otherwise SWC does.
+import { mkdirSync, renameSync, writeFileSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { build } from "esbuild";
+import { portableAge } from "../../../js/portable.mjs";
+import { bundle } from "./vm.mjs";
+
+process.chdir(fileURLToPath(new URL("../..", import.meta.url)));
+
+const babel = !!process.env.LONG;
+const expo = "test/hermes/phone/expo.js";
+const modules = {
+  "@parleychat/client": "../js/src/index.ts",
+  "@parleychat/client/host": "../js/src/host/index.ts",
+  "@parleychat/react/hooks": "../react/src/hooks.ts",
+  "@parleychat/react-native": "src/index.ts",
+  "@parleychat/react-native/push": "src/push.ts",
+  "react": "node_modules/react/index.js",
+  "react/jsx-runtime": "node_modules/react/jsx-runtime.js",
+  "react-native": "test/hermes/phone/react-native.js",
+  "expo": expo,
+  "expo/fetch": expo,
+  "expo-image-picker": expo,
+  "expo-modules-core": expo,
+};
+const unused = /^(expo\/devtools|expo-(application|asset|constants)|abort-controller\/polyfill)$/;
+
+const resolver = {
+  name: "resolver",
+  setup(b) {
+    b.onResolve({ filter: /^[^.]/ }, ({ path }) => (modules[path] ? { path: resolve(modules[path]) } : unused.test(path) ? { path, namespace: "unused" } : undefined));
+    b.onLoad({ filter: /./, namespace: "unused" }, () => ({ contents: "module.exports = {};" }));
+  },
+};
+
+const { outputFiles: [{ text }] } = await build({
+  entryPoints: ["test/hermes/main.js"],
+  absWorkingDir: process.cwd(),
+  bundle: true,
+  write: false,
+  target: "es2022",
+  supported: { "class-static-blocks": false, "for-await": babel, "async-generator": babel },
+  jsx: "automatic",
+  tsconfigRaw: {},
+  loader: { ".js": "jsx" },
+  resolveExtensions: [".native.ts", ".native.js", ".ts", ".tsx", ".js"],
+  define: { "process.env.NODE_ENV": '"production"', "process.env.PATIENCE": process.env.PATIENCE ?? "120" },
+  plugins: [resolver, portableAge],
+  logLevel: "error",
+});
+
+async function withBabel() {
+  const { transformAsync } = await import("@babel/core");
+  const options = { dev: false, enableBabelRuntime: false, disableImportExportTransform: true };
+  return transformAsync(text, {
+    filename: "main.js", configFile: false, babelrc: false, compact: false, comments: false, sourceType: "script",
+    presets: [["module:@react-native/babel-preset", options]],
+  });
+}
+
+async function withSwc() {
+  const { transform } = await import("@swc/core");
+  const include = ["classes", "block-scoping", "class-properties", "private-methods", "async-to-generator"];
+  const { default: rewritePattern } = await import("regexpu-core");
+  // Expands Unicode properties, such as \p{L}, and the classes that contain them.
+  const expanded = text.replace(/\[[^[\]\n]*\\[pP]\{[^[\]\n]*\]|\\[pP]\{\w+\}/g, (set) => rewritePattern(set, "u", { unicodePropertyEscapes: "transform" }));
+  return transform(expanded, { swcrc: false, isModule: false, env: { targets: { chrome: "120" }, include: include.map((name) => `transform-${name}`) } });
+}
+
+const { code } = await (babel ? withBabel() : withSwc());
+mkdirSync(dirname(bundle), { recursive: true });
+writeFileSync(`${bundle}.${process.pid}`, code);
+renameSync(`${bundle}.${process.pid}`, bundle);

@@ -1,0 +1,58 @@
+// The globals of an Expo app. Notably absent: crypto, Intl.PluralRules, document, WebAssembly.
+import "./engine.js";
+import { AbortController, AbortSignal } from "abort-controller/dist/abort-controller.js";
+import { URL } from "whatwg-url-minimum";
+import { listen, newId, send, unlisten } from "./loop.js";
+import { phone } from "./state.js";
+
+class WebSocket {
+  readyState = 0;
+  #id = newId();
+  /** After a change of network, nothing arrives at either end. */
+  #network = phone.network.type;
+
+  constructor(url, protocols) {
+    phone.sockets++;
+    listen(this.#id, (event) => {
+      if (this.#network !== phone.network.type) return;
+      if (event.type === "open") Object.assign(this, { readyState: 1, protocol: event.protocol });
+      if (event.type === "close") {
+        this.readyState = 3;
+        unlisten(this.#id);
+      }
+      this[`on${event.type}`]?.(event.data instanceof Uint8Array ? { data: event.data.buffer } : event);
+    });
+    if (phone.network.isConnected) send("socketOpen", this.#id, url, protocols);
+    else setTimeout(() => this.onclose?.({ code: 1006, reason: "Network is unreachable" }));
+  }
+
+  send(data) {
+    if (this.readyState === 0) throw new Error("INVALID_STATE_ERR");
+    if (this.#network === phone.network.type) send("socketSend", this.#id, data);
+  }
+
+  close(code = 1000, reason = "") {
+    if (this.readyState >= 2) return;
+    this.readyState = 2;
+    send("socketClose", this.#id, code, reason);
+  }
+}
+
+// React Native's signals have no `reason` and no `throwIfAborted`. Expo adds `timeout` and `any`.
+AbortSignal.timeout = (delay) => {
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(Object.assign(new Error("The signal timed out."), { name: "TimeoutError" })), delay);
+  return controller.signal;
+};
+AbortSignal.any = (signals) => {
+  const controller = new AbortController();
+  for (const signal of signals) {
+    if (signal.aborted) controller.abort(signal.reason);
+    else signal.addEventListener("abort", () => controller.abort(signal.reason));
+  }
+  return controller.signal;
+};
+
+const Intl = { getCanonicalLocales: (locale) => (locale ? [locale] : []), NumberFormat: class { format = String; } };
+
+Object.assign(globalThis, { AbortController, AbortSignal, Intl, URL, WebSocket, navigator: { product: "ReactNative" } });
