@@ -1,4 +1,5 @@
 // The program in Hermes: the conformance actor on the package's public API, and the tests of ../app.test.mjs.
+/* global gc, HermesInternal */
 import "./phone/globals.js";
 import { eraseClient, openClient, ParleyError, repairClient } from "@parleychat/react-native";
 import { notificationOf } from "@parleychat/react-native/push";

@@ -1,4 +1,5 @@
 // The globals that other modules need while they load.
+/* global HermesInternal */
 import { installShims, supply } from "../../../../js/src/embedded/shims.ts";
 import { addJob, addTimer, removeTimer, send } from "./loop.js";
 import { phone } from "./state.js";
