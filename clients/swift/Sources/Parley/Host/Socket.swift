@@ -6,8 +6,15 @@ import Foundation
 
 /// A WebSocket with Parley's binary subprotocol. It reports to the script's mailbox.
 final class Socket {
-  /// On Linux, a session without a delegate cannot run WebSockets.
-  private final class Delegate: NSObject, URLSessionTaskDelegate, Sendable {}
+  /// Refuses redirects, which would take the token to another host. On Linux, WebSockets also need a delegate.
+  private final class Delegate: NSObject, URLSessionTaskDelegate, Sendable {
+    func urlSession(
+      _ session: URLSession, task: URLSessionTask, willPerformHTTPRedirection response: HTTPURLResponse,
+      newRequest request: URLRequest, completionHandler: @escaping @Sendable (URLRequest?) -> Void
+    ) {
+      completionHandler(nil)
+    }
+  }
 
   /// After so many bytes, reading waits until the script has taken them.
   private static let unreadMax = 4 << 20

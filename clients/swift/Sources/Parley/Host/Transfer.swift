@@ -74,6 +74,14 @@ final class Transfer: NSObject, URLSessionDataDelegate, Sendable {
     return response
   }
 
+  /// Only downloads follow redirects. An upload must report the status of its own request.
+  func urlSession(
+    _ session: URLSession, task: URLSessionTask, willPerformHTTPRedirection response: HTTPURLResponse,
+    newRequest request: URLRequest, completionHandler: @escaping @Sendable (URLRequest?) -> Void
+  ) {
+    completionHandler(task.originalRequest?.httpMethod == "GET" ? request : nil)
+  }
+
   func urlSession(_ session: URLSession, dataTask: URLSessionDataTask, didReceive data: Data) {
     // The session calls its delegate serially, so nothing else changes the job meanwhile.
     guard var job = Self.jobs.with({ $0[dataTask.taskIdentifier] }), let file = job.file else { return }
