@@ -65,7 +65,7 @@ export class Client implements ClientApi {
   static async open(options: Options): Promise<Client> {
     const token = await fetchToken(options);
     const owner = ownerOf(token, options.subjectClaim);
-    const { hooks } = options as { hooks?: Hooks };
+    const { parleyHooks: hooks } = options as { parleyHooks?: Hooks };
     const core = { ...coreOptions(options, reuse(token, options.token)), hooks };
     const c = new Client();
     [c.#encryption, c.#store] = [options.encryption, options.store];

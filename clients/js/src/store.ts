@@ -251,8 +251,11 @@ export interface Changes {
 
 /** Keeps what a device must not lose. A client is its only user. */
 export interface Store {
-  /** Returns everything but the messages. What it returns is the client's to change. */
-  load(): Promise<Saved>;
+  /**
+   * Returns everything but the messages. What it returns is the client's to change.
+   * `owner` is the token's user. A store that is another user's may reject with `other_user`.
+   */
+  load(owner?: { readonly user: string; readonly tenant: number }): Promise<Saved>;
   /**
    * Makes all changes, or none. When it resolves they are kept as well as the store
    * can; with the messages that `amend` has changed, as they are now. It rejects with a `StoreError`; with one of code `store_full`, nothing was

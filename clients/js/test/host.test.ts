@@ -40,8 +40,8 @@ function photo(size = 200_000): { path: string; bytes: Buffer } {
 }
 
 function filesOf({ directory }: Phone): string[] {
-  if (!existsSync(directory + "/files")) return [];
-  return readdirSync(directory + "/files", { recursive: true, encoding: "utf8" }).filter((name) => name.includes("/"));
+  if (!existsSync(directory + "/parley-files")) return [];
+  return readdirSync(directory + "/parley-files", { recursive: true, encoding: "utf8" }).filter((name) => name.includes("/"));
 }
 
 async function post(c: Client, id: string, media: string): Promise<Message> {
@@ -104,7 +104,7 @@ describe("a client on a host", { concurrency: true }, () => {
     await arrived(bob, id, media);
     const [file, same] = await Promise.all([bob.download(id, media), bob.download(id, media, { progress: (done) => received.push(done) })]);
     assert.deepEqual([file.type, file.size, same, sent.at(-1), received.at(-1)], ["image/png", bytes.length, file, bytes.length, bytes.length]);
-    assert.match(file.path, /\/files\/\w+\/\w+\.png$/);
+    assert.match(file.path, /\/parley-files\/\w+\/\w+\.png$/);
     assert.ok(readFileSync(file.path).equals(bytes));
     const fetched = async (url: string) => Buffer.from(await (await fetch(url)).arrayBuffer());
     assert.ok((await fetched(await bob.url(id, media))).equals(bytes));
@@ -113,6 +113,13 @@ describe("a client on a host", { concurrency: true }, () => {
     for (const picture of pictures) assert.ok((await fetched(await bob.pictureUrl(picture))).equals(bytes));
     assert.equal((await bob.forward(id, seq, (await bob.createDirect("ann1")).id)).media?.length, 1);
     assert.deepEqual(filesOf(ann), []);
+    const other = await post(ann, id, await ann.upload(id, photo(100)));
+    await arrived(bob, id, other.media[0]!);
+    const deleted = await bob.download(id, other.media[0]!);
+    await ann.deleteForEveryone(id, [other.seq]);
+    await until("the deleted message's file is deleted", () => !existsSync(deleted.path));
+    await assert.rejects(bob.download(id, other.media[0]!), code("no_media"));
+    assert.ok(existsSync(file.path));
     await bob.close();
     assert.deepEqual(filesOf(bob), []);
     await assert.rejects(bob.download(id, media), code("closed"));
@@ -142,7 +149,7 @@ describe("a client on a host", { concurrency: true }, () => {
     await until("the decrypted file is deleted", () => !existsSync(file.path));
     await assert.rejects(ann.download(id, media), code("no_media"));
     await ann.logOut();
-    assert.deepEqual(readdirSync(ann.directory).filter((name) => !name.startsWith("marker")), []);
+    assert.deepEqual(readdirSync(ann.directory), []);
   });
 
   test("it is linked from a browser with its history, and restores another phone's backup", async () => {
@@ -167,8 +174,10 @@ describe("a client on a host", { concurrency: true }, () => {
 
   test("downloads are limited, and what a killed process left is deleted", async () => {
     const directory = parley.dir + "/killed";
-    mkdirSync(directory + "/files/old", { recursive: true });
-    writeFileSync(directory + "/files/old/decrypted.png", "secret");
+    mkdirSync(directory + "/parley-files/old", { recursive: true });
+    writeFileSync(directory + "/parley-files/old/decrypted.png", "secret");
+    mkdirSync(directory + "/files");
+    writeFileSync(directory + "/files/notes.txt", "the app's own");
     const ann = await phones.online("ann4", { directory, fileBytesMax: 2_500 }, noMls);
     await eventually(() => filesOf(ann), []);
     const { id } = await ann.createGroup("Alone", []);
@@ -180,8 +189,9 @@ describe("a client on a host", { concurrency: true }, () => {
     const large = await ann.download(id, all[3]!);
     await eventually(() => [filesOf(ann).length, existsSync(large.path)], [1, true]);
     await ann.close();
+    await assert.rejects(phones.open("bob4", { directory }, noMls), code("other_user"));
     await phones.sdk.eraseClient(host, { directory });
-    assert.ok(!existsSync(directory + "/messages.db") && !existsSync(directory + "/files"));
+    assert.deepEqual(readdirSync(directory, { recursive: true }), ["files", "files/notes.txt"]);
   });
 
   test("bad input and faults give typed errors and leave no file", async () => {

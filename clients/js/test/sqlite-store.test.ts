@@ -11,7 +11,7 @@ import { nodeSqlite, nodeStore } from "../src/sqlite-node.js";
 import { SqliteEncryptionStore, SqliteStore, type SqliteOptions } from "../src/sqlite.js";
 import { textOf, utf8 } from "../src/wire/bytes.js";
 import { eventually, wasm } from "./encrypted.js";
-import { room } from "./fake.js";
+import { room, tokenOf } from "./fake.js";
 import { changes, database, detached, draft, fill, message, meta, onDisk, openOffline, strictDriver, type Hooks } from "./sqlite.js";
 
 const root = mkdtempSync(tmpdir() + "/parley-js-");
@@ -201,10 +201,6 @@ const damages: Record<string, (path: string) => unknown> = {
   garbage: (path) => writeFileSync(path, randomBytes(20_000)),
   empty: (path) => truncateSync(path),
   missing: (path) => rmSync(path),
-  "of another program": (path) => {
-    rmSync(path);
-    return sql(path, "CREATE TABLE notes (text)");
-  },
   "the other store's": (path) => cpSync(path.replace(/\w+\.db$/, (name) => (name === "keys.db" ? "messages.db" : "keys.db")), path),
 };
 
@@ -245,6 +241,117 @@ test("repair keeps the outbox and the pins if only messages are damaged, and lea
     assert.deepEqual(await store.repair(), [directory + "/messages.db"]);
     assert.deepEqual(await store.load(), { ...before, conversations: [], meta: { ...meta, cursor: new Uint8Array(), pins: [room()] } });
     await store.close();
+  }
+});
+
+/** Runs a task on copies of a store, and stops it permanently before its first write or deletion, then its second, and so on. */
+async function* stopped(original: string, task: (store: SqliteStore) => Promise<unknown>): AsyncGenerator<string> {
+  for (let writes = 0, left = -1; left < 0; writes++) {
+    const directory = fresh();
+    cpSync(original, directory, { recursive: true });
+    left = writes;
+    const driver = strictDriver({ before: () => assert.ok(left >= 0), pragma: () => void assert.ok(--left >= 0) });
+    const dying = new SqliteStore({ directory, driver: { ...driver, deleteDatabase: (path) => (left--, driver.deleteDatabase(path)) } });
+    await task(dying).catch((e: unknown) => assert.ok(left < 0, e as Error));
+    await dying.close();
+    yield directory;
+  }
+}
+
+const damageMessage = (directory: string) => sql(detached(directory + "/messages.db"), "UPDATE messages SET value = '{' WHERE key = 7");
+
+test("a stop at any point of a repair keeps the outbox, the device and the keys", async () => {
+  const original = await used();
+  await damageMessage(original);
+  let stops = 0;
+  for await (const directory of stopped(original, (store) => store.repair())) {
+    const store = storeIn(directory);
+    if (stops++ % 2) await store.repair();
+    const saved = await store.load();
+    assert.deepEqual([saved.meta?.device, saved.lanes.length, saved.drafts.map((d) => d.status), store.restored], [meta.device, 1, ["queued"], false]);
+    await store.apply(changes({ drafts: [draft("e", "later")] }));
+    assert.deepEqual([(await store.load()).drafts.length, await keysOf(store)], [2, allKeys]);
+    await store.close();
+  }
+});
+
+test("a stop while damaged keys are replaced keeps the outbox and the device", async () => {
+  const original = await used();
+  await sql(detached(original + "/keys.db"), "UPDATE records SET value = x'7b' WHERE key = 'device'");
+  await assert.rejects(storeIn(original).load(), { code: "store_broken" });
+  for await (const directory of stopped(original, (store) => store.repair())) {
+    const store = storeIn(directory);
+    await store.repair();
+    assert.deepEqual([(await store.load()).drafts.map((d) => d.status), store.restored, await keysOf(store)], [["queued"], false, []]);
+    await store.close();
+  }
+});
+
+test("repairing a restored store keeps the drafts that had failed before", async () => {
+  const directory = await used();
+  const store = storeIn(directory);
+  await store.load();
+  await store.apply(changes({ drafts: [{ ...draft("e", "refused"), status: "failed", name: "blocked" }] }));
+  await store.close();
+  await damageMessage(directory);
+  const copy = storeIn(directory, {}, { installation: "another phone" });
+  await copy.repair();
+  const saved = await copy.load();
+  assert.deepEqual([saved.meta!.stream, saved.lanes, saved.drafts.map((d) => d.name)], [0n, [], ["interrupted", "blocked"]]);
+  await copy.close();
+});
+
+test("another program's database is never changed or deleted", async () => {
+  for (const file of ["messages.db", "keys.db"]) {
+    const directory = fresh();
+    const [path, store] = [`${directory}/${file}`, storeIn(directory)];
+    await sql(path, "CREATE TABLE state (text)");
+    const before = readFileSync(path);
+    for (const call of [() => openOffline({ store }), () => store.repair()]) await assert.rejects(call, { code: "bad_request", message: /another program's/ });
+    await store.erase();
+    assert.deepEqual([readdirSync(directory), readFileSync(path)], [[file], before]);
+  }
+});
+
+test("another user's token is refused without a connection, also if only the keys are left", async () => {
+  const directory = await used();
+  const open = (user: string, tenant?: number) => openOffline({ store: storeIn(directory), token: () => tokenOf(user, tenant) });
+  await assert.rejects(open("bob"), { code: "other_user" });
+  await assert.rejects(open("ann", 2), { code: "other_user" });
+  writeFileSync(detached(directory + "/messages.db"), randomBytes(20_000));
+  await storeIn(directory).repair();
+  await assert.rejects(open("bob"), { code: "other_user" });
+  const ann = await open("ann");
+  assert.equal(ann.user, "ann");
+  await ann.close();
+});
+
+test("an app's own option named hooks is ignored", async () => {
+  const c = await openOffline({ hooks: {} } as object);
+  assert.equal((await c.send(room(), "hello")).status, "queued");
+  await c.close();
+});
+
+test("two first openers do not make the store look restored, wherever one of them stalls", async () => {
+  for (let calls = 0, left = -1; left < 0; calls++) {
+    const directory = fresh();
+    const [driver, other] = [strictDriver(), storeIn(directory)];
+    left = calls;
+    const stall = async () => left-- === 0 && await other.load().then(() => other.apply(changes({ meta, drafts: [draft("d", "queued")] })));
+    const slow = new SqliteStore({
+      directory,
+      driver: {
+        ...driver,
+        async openDatabase(path) {
+          const db = await driver.openDatabase(path);
+          return { ...db, run: (all) => stall().then(() => db.run(all)) };
+        },
+      },
+    });
+    await slow.load();
+    const { drafts } = await other.load();
+    assert.deepEqual([slow.restored, other.restored, drafts.map((d) => d.status)], [false, false, left < 0 ? ["queued"] : []]);
+    await Promise.all([slow.close(), other.close()]);
   }
 });
 

@@ -113,7 +113,7 @@ export class Core {
 
   /** Takes over what the store holds. */
   static async load(o: CoreOptions, store: Store, owner: Owner, emit: (patch: Patch) => void): Promise<Core> {
-    const saved = await store.load();
+    const saved = await store.load(owner);
     // Keys that outlive the core's store keep their device.
     const recalled = saved.meta || typeof o.encryption !== "object" ? undefined : await (await providerOf(o.encryption)).recall(store, owner);
     const core = new Core(o, store, emit, saved.meta ?? {

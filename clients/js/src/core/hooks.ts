@@ -3,7 +3,7 @@ import type { ConversationRecord } from "../store.js";
 import type { Link } from "../tabs.js";
 import type { Core } from "./core.js";
 
-/** What a host replaces in the core. `openClient` passes it to `Client.open` as the private option `hooks`. */
+/** What a host replaces in the core. `openClient` passes it to `Client.open` as the private option `parleyHooks`. */
 export interface Hooks {
   /** Returns the server's URL with these query parameters. */
   socketUrl(query: readonly (readonly [string, string])[]): string;

@@ -22,6 +22,8 @@ export class Attachments {
   readonly #disk: Disk;
   readonly #downloads: Downloads;
   readonly #encrypts: boolean;
+  /** The conversations under review, and whether each needs another. */
+  readonly #reviews = new Map<ConversationId, boolean>();
 
   constructor(link: Link, disk: Disk, encrypts: boolean, bytesMax: number) {
     this.#link = link;
@@ -84,11 +86,20 @@ export class Attachments {
     return this.#downloads.get(id, media, control, (shared) => this.#fetch(id, media, keys, shared));
   }
 
-  /** Deletes the decrypted files of messages that were deleted or have expired. */
+  /** Deletes the files of messages that were deleted or have expired. Calls during a review share one more. */
   async review(id: ConversationId): Promise<void> {
-    for (const media of this.#downloads.of(id)) {
-      await this.keys(id, media, true).catch((e: ParleyError) => e.code === "no_media" && this.#downloads.delete(id, media));
+    const running = this.#reviews.has(id);
+    this.#reviews.set(id, true);
+    if (running) return;
+    while (this.#reviews.get(id)) {
+      this.#reviews.set(id, false);
+      for (const media of this.#downloads.of(id)) {
+        // Only the server knows whether a plain file still has a message.
+        await this.keys(id, media, true).then<unknown>((keys) => keys ?? this.#link.call("download", id, media))
+          .catch((e: ParleyError) => e.code === "no_media" && this.#downloads.delete(id, media));
+      }
     }
+    this.#reviews.delete(id);
   }
 
   /** Deletes all files of a conversation. */

@@ -32,11 +32,14 @@ function typed(e: unknown, what: string, otherwise: "network" | "unavailable"): 
   return new ParleyError(code === "ENOENT" || code === "EISDIR" || code === "EACCES" ? "bad_request" : otherwise, message, { cause: e });
 }
 
+/** The SDK deletes this directory whole, so it has a name that an app would not choose for its own files. */
+const FILES = "parley-files";
+
 /** Deletes the files of all clients that have used a directory. */
 export const removeFiles = (files: HostFiles, directory: string): Promise<void> =>
-  files.remove(directory + "/files").catch((e: unknown) => Promise.reject(typed(e, "deleting downloaded files", "unavailable")));
+  files.remove(`${directory}/${FILES}`).catch((e: unknown) => Promise.reject(typed(e, "deleting downloaded files", "unavailable")));
 
-/** One client's files. They are stored in `files/RANDOM`, so a client that was replaced cannot delete those of its successor. */
+/** One client's files. They are stored in `parley-files/RANDOM`, so a client that was replaced cannot delete those of its successor. */
 export class Disk {
   readonly #files: HostFiles;
   readonly #address: ServerAddress;
@@ -51,7 +54,7 @@ export class Disk {
     this.#files = files;
     this.#address = address;
     this.#directory = directory;
-    this.#own = `${directory}/files/${randomHex(8)}`;
+    this.#own = `${directory}/${FILES}/${randomHex(8)}`;
   }
 
   /** Deletes, once, what a killed process has left. */

@@ -37,13 +37,15 @@ export async function openClient(host: Host, options: HostOptions): Promise<Host
     copyFile: (_client, _link, from, media, to) => attachments.copy(from, media, to),
     opened: (link) => (attachments = new Attachments(link, disk, !!encryption, bytesMax)),
   };
-  const all: Options & { hooks: Hooks } = { ...rest, store, webSocket: host.webSocket, hooks, ...(encryption && { encryption }) };
+  const all: Options & { parleyHooks: Hooks } = { ...rest, store, webSocket: host.webSocket, parleyHooks: hooks, ...(encryption && { encryption }) };
   const client = await Client.open(all).catch(async (e: unknown) => {
     await store.close().catch(() => {});
     throw e;
   });
   void disk.sweep();
-  client.on("amended", ({ id }) => void attachments.review(id));
+  client.on("amended", ({ id, items, again }) => {
+    if (again || items.some((item) => item.type === "withheld" || item.deleted)) void attachments.review(id);
+  });
   client.on("gone", ({ id }) => attachments.forget(id));
   client.on("stopped", () => void disk.close());
   const base = Client.prototype;

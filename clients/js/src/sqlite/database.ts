@@ -2,7 +2,7 @@ import { ParleyError, StoreError } from "../index.js";
 import { randomHex } from "../wire/bytes.js";
 import type { SqlDatabase, SqliteOptions, SqlStatement } from "./driver.js";
 import { toJson } from "./encoding.js";
-import { Damaged, failureOf } from "./failure.js";
+import { Damaged, failureOf, Foreign } from "./failure.js";
 import { Marker, type Mark } from "./marker.js";
 import { statement } from "./statements.js";
 
@@ -61,7 +61,12 @@ export class Database {
   /** Takes the database over, and calls `then`. If it is `restored`, that must call `renew` before any `write`. A failure closes the database. */
   async open<T>(then: (restored: boolean) => Promise<T>): Promise<T> {
     try {
-      return await then(await this.#takeOver(await this.connect()));
+      let empty = await this.#connect();
+      if (!empty && await this.#value("SELECT owner FROM state") === "") {
+        await this.erase(); // a process was killed while it erased the file
+        empty = await this.#connect();
+      }
+      return await then(await this.#takeOver(empty));
     } catch (e) {
       await this.close().catch(() => {});
       throw e;
@@ -69,13 +74,16 @@ export class Database {
   }
 
   /** Opens the file without changing it, and returns whether it is empty. */
-  async connect(): Promise<boolean> {
+  async #connect(): Promise<boolean> {
     await this.close();
     this.#db = await this.#options.driver.openDatabase(this.path);
     await this.#value("PRAGMA busy_timeout = 5000");
     if (await this.#value("SELECT count(*) FROM sqlite_master WHERE name != 'android_metadata'") === 0) return true;
     const { name, applicationId, version } = this.#schema;
-    if (await this.#value("PRAGMA application_id") !== applicationId) throw new Damaged(this.path, `it is not Parley's ${name} database`);
+    if (await this.#value("PRAGMA application_id") !== applicationId) {
+      const tables = await this.sql.query("SELECT sql FROM sqlite_master WHERE name = 'state'", []);
+      throw tables[0]?.[0] === "CREATE TABLE " + stateTable ? new Damaged(this.path, `it is not Parley's ${name} database`) : new Foreign(this.path);
+    }
     const found = Number(await this.#value("PRAGMA user_version"));
     if (found > version) throw new ParleyError("unsupported", `${this.path} has format ${found}, but this SDK reads format ${version}; upgrade the SDK`);
     return false;
@@ -84,22 +92,22 @@ export class Database {
   async #takeOver(empty: boolean): Promise<boolean> {
     const db = this.sql;
     const { applicationId, version, tables } = this.#schema;
-    // The marker is read first: until the takeover, the last owner may raise both counts.
-    const marked = await this.#marker.open();
-    if (empty && marked?.commits && await this.#value("PRAGMA application_id") === 0) throw new Damaged(this.path, "it was emptied or deleted");
+    const before = await this.#marker.open();
+    if (empty && before?.commits && await this.#value("PRAGMA application_id") === 0) throw new Damaged(this.path, "it was emptied or deleted");
     for (const pragma of pragmas) await db.query("PRAGMA " + pragma, []);
-    const created = randomHex(16);
     this.#owner = randomHex(16);
     await db.run([
       ...empty ? [
         ...[stateTable, ...tables].map((table) => statement("CREATE TABLE IF NOT EXISTS " + table)),
         statement(`PRAGMA application_id = ${applicationId}`),
         statement(`PRAGMA user_version = ${version}`),
-        statement("INSERT OR IGNORE INTO state VALUES (1, ?, ?, '', 0)", created, this.#installation),
+        statement("INSERT OR IGNORE INTO state VALUES (1, ?, ?, '', 0)", randomHex(16), this.#installation),
       ] : [],
       statement("UPDATE state SET owner = ?", this.#owner),
     ]);
     this.#checkpointSoon(); // the last owner may have been killed before its checkpoint
+    // Until the takeover, the last owner could still set the marker. It is read before the state, which it follows.
+    const marked = await this.#marker.read();
     const [state] = await db.query("SELECT id, installation, commits FROM state", []);
     if (!state) throw new Damaged(this.path, "its state is missing");
     const mark = (this.#mark = { id: String(state[0]), commits: Number(state[2]) });
@@ -109,7 +117,7 @@ export class Database {
     if (mark.commits > 0) return true;
     // It holds nothing, so it is new unless the marker knows of commits.
     if (marked?.commits) return true;
-    if (mark.id === created) await this.#marker.set(mark);
+    if (state[1] === this.#installation) await this.#marker.set(mark);
     else await this.renew([]);
     return false;
   }
@@ -190,9 +198,9 @@ export class Database {
 
   async erase(): Promise<void> {
     // Stops any other client that has the file open. A damaged file is deleted all the same.
-    await this.connect().then(() => this.sql.run([statement("UPDATE state SET owner = ''")])).catch(() => {});
+    const failure = await this.#connect().then(() => this.sql.run([statement("UPDATE state SET owner = ''")])).catch((e: unknown) => e);
     await this.close();
     await this.#marker.erase();
-    await this.#options.driver.deleteDatabase(this.path);
+    if (!(failure instanceof Foreign)) await this.#options.driver.deleteDatabase(this.path);
   }
 }

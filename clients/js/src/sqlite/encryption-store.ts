@@ -2,9 +2,12 @@ import type { EncryptionStore } from "../encryption/store.js";
 import { randomHex, textOf, utf8 } from "../wire/bytes.js";
 import { Database, type Schema } from "./database.js";
 import type { SqliteOptions, SqlStatement, SqlValue } from "./driver.js";
+import { SALVAGE } from "./salvage.js";
 import { put, remove, select, statement } from "./statements.js";
 
 export const keysSchema: Schema = { name: "keys", applicationId: 0x506c794b, version: 1, tables: ["records (key TEXT PRIMARY KEY NOT NULL, value BLOB)"] };
+
+export const removeRecords = (prefix: string): SqlStatement => statement("DELETE FROM records WHERE key >= ? AND key < ?", prefix, prefix + "\x7f");
 
 /**
  * Keeps this device's keys and its decrypted messages in `keys.db`. If the file is a restored
@@ -28,7 +31,7 @@ export class SqliteEncryptionStore implements EncryptionStore {
   async #withoutKeys(): Promise<SqlStatement[]> {
     const records = await this.#read("device", "device\0", 1);
     return [
-      ...["mls/", "account/"].map((prefix) => statement("DELETE FROM records WHERE key >= ? AND key < ?", prefix, prefix + "\x7f")),
+      ...["mls/", "account/", SALVAGE].map(removeRecords),
       ...put("records", records.map(([key, value]) => [key, utf8(JSON.stringify({ ...JSON.parse(textOf(value)) as object, device: randomHex(16) }))])),
     ];
   }

@@ -8,6 +8,13 @@ export class Damaged extends StoreError {
   }
 }
 
+/** The file is a sound database of another program, so it is never changed or deleted. */
+export class Foreign extends ParleyError {
+  constructor(path: string) {
+    super("bad_request", `${path} is another program's database; give the store a directory of its own`);
+  }
+}
+
 const BUSY = 5;
 const CORRUPT = 11;
 const FULL = 13;

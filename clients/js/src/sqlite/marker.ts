@@ -41,6 +41,11 @@ export class Marker {
   async #open(): Promise<Mark | undefined> {
     const db = (this.#db = await this.#driver.openDatabase(this.#path));
     for (const pragma of ["busy_timeout = 5000", "journal_mode = MEMORY", "synchronous = OFF"]) await db.query("PRAGMA " + pragma, []);
+    return this.read();
+  }
+
+  async read(): Promise<Mark | undefined> {
+    const db = this.#db!;
     if ((await db.query("SELECT name FROM sqlite_master WHERE name = 'marker'", [])).length === 0) return undefined;
     const [row] = await db.query("SELECT id, commits FROM marker", []);
     return row && { id: String(row[0]), commits: Number(row[1]) };

@@ -1,13 +1,16 @@
 import { amend, byMessage } from "../amend.js";
+import { StoreError } from "../index.js";
+import type { Owner } from "../owner.js";
 import { noChanges, type AmendmentRecord, type Changes, type DraftRecord, type MessageRecord, type Saved, type Store } from "../store.js";
-import { randomHex } from "../wire/bytes.js";
+import { randomHex, textOf } from "../wire/bytes.js";
 import { Database, type Schema } from "./database.js";
 import type { SqliteOptions, SqlStatement, SqlValue } from "./driver.js";
 import {
   decodeConversation, decodeDraft, decodeLane, decodeMessage, decodeMeta, encodeConversation, encodeDraft, encodeLane, encodeMessage, encodeMeta, toJson,
 } from "./encoding.js";
-import { keysSchema, SqliteEncryptionStore } from "./encryption-store.js";
+import { keysSchema, removeRecords, SqliteEncryptionStore } from "./encryption-store.js";
 import { Damaged, failureOf } from "./failure.js";
+import { SALVAGE, salvagedOutbox, salvageRecords, type Outbox } from "./salvage.js";
 import { put, remove, select, statement, type Selection } from "./statements.js";
 
 const schema: Schema = {
@@ -29,7 +32,7 @@ export class SqliteStore implements Store {
   /** The key store in the same directory. `encryption()` uses it by default. */
   readonly encryptionStore: SqliteEncryptionStore;
   readonly #database: Database;
-  /** Only checked here, because restored keys also make this a new device. */
+  /** Read here too, because restored keys also make this a new device, and for an unfinished repair. */
   readonly #keys: Database;
   #restored = false;
 
@@ -47,15 +50,52 @@ export class SqliteStore implements Store {
     return this.#restored;
   }
 
-  load(): Promise<Saved> {
-    const [database, keys] = [this.#database, this.#keys];
-    return database.exclusive(() => database.open(async (restored) => {
-      const keysRestored = await keys.exclusive(() => keys.open((found) => keys.close().then(() => found)));
-      this.#restored = restored || keysRestored;
-      if (this.#restored) await database.renew([statement("DELETE FROM lanes"), ...statementsOf(asNewDevice(await this.#outbox()))]);
-      if (keysRestored) await this.encryptionStore.open().then(() => this.encryptionStore.close());
-      return { ...await this.#outbox(), conversations: await this.#select("conversations", decodeConversation) };
-    }));
+  /** Rejects with `other_user` if the store is not this owner's. */
+  load(owner?: Owner): Promise<Saved> {
+    const database = this.#database;
+    const checkOwner = (found: { readonly user: string; readonly tenant?: number } | undefined): void => {
+      const { user, tenant = owner?.tenant } = found ?? {};
+      if (!owner || !found || user === owner.user && tenant === owner.tenant) return;
+      throw new StoreError("other_user", `${database.path} belongs to ${user} (tenant ${tenant}), but the token is for ${owner.user} (tenant ${owner.tenant})`);
+    };
+    return database.exclusive(async () => {
+      const keys = await this.#readKeys();
+      checkOwner(keys.owner);
+      if (keys.salvaged) await this.#rebuild(keys);
+      return database.open(async (restored) => {
+        let outbox = await this.#outbox();
+        checkOwner(outbox.meta);
+        this.#restored = restored || keys.restored;
+        if (this.#restored) {
+          await database.renew([statement("DELETE FROM lanes"), ...statementsOf(asNewDevice(outbox))]);
+          outbox = await this.#outbox();
+        }
+        if (keys.restored) await this.encryptionStore.open().then(() => this.encryptionStore.close());
+        return { ...outbox, conversations: await this.#select("conversations", decodeConversation) };
+      });
+    });
+  }
+
+  #withKeys<T>(task: (restored: boolean) => Promise<T>): Promise<T> {
+    const keys = this.#keys;
+    return keys.exclusive(() => keys.open(task).finally(() => keys.close()));
+  }
+
+  #readKeys(): Promise<KeysState> {
+    return this.#withKeys(async (restored) => ({ restored, ...await this.#keyRecords() }));
+  }
+
+  async #keyRecords(): Promise<Omit<KeysState, "restored">> {
+    const read = (prefix: string) => select(this.#keys.sql, "records", { from: [">=", prefix], where: "key < ?", params: [prefix + "\x7f"] });
+    const [[device], salvaged] = [await read("device"), await read(SALVAGE)];
+    try {
+      return {
+        owner: device && JSON.parse(textOf(device[1] as Uint8Array)) as Owner,
+        salvaged: salvagedOutbox(salvaged.map(([key, value]) => [key as string, textOf(value as Uint8Array)])),
+      };
+    } catch {
+      throw new Damaged(this.#keys.path, "a record is invalid");
+    }
   }
 
   async #outbox(): Promise<Outbox> {
@@ -117,15 +157,17 @@ export class SqliteStore implements Store {
     const [database, keys] = [this.#database, this.#keys];
     return database.exclusive(async () => {
       const replaced: string[] = [];
-      if (await keys.exclusive(() => keys.isDamaged(async () => {}))) {
+      if (await keys.exclusive(() => keys.isDamaged(() => this.#keyRecords()))) {
         await this.encryptionStore.erase();
         replaced.push(keys.path);
       }
-      if (await database.isDamaged(() => this.#readAll())) {
-        await this.#rebuild();
-        replaced.push(database.path);
+      const { salvaged, restored } = await this.#readKeys();
+      if (!salvaged) {
+        if (!await database.isDamaged(() => this.#readAll())) return replaced;
+        await this.#salvage(restored);
       }
-      return replaced;
+      await this.#rebuild(await this.#readKeys());
+      return [...replaced, database.path];
     });
   }
 
@@ -134,20 +176,35 @@ export class SqliteStore implements Store {
     for (const { id } of await this.#select("conversations", decodeConversation)) await this.#messages(id, 0, Infinity, Infinity);
   }
 
-  async #rebuild(): Promise<void> {
-    const database = this.#database;
+  /** Copies the outbox to `keys.db`, if it is readable. */
+  async #salvage(keysRestored: boolean): Promise<void> {
+    const [database, keys] = [this.#database, this.encryptionStore];
     const kept = await database.open(async (restored) => {
       const outbox = await this.#outbox();
-      return restored ? asNewDevice(outbox) : { ...noChanges(), ...outbox };
+      return restored || keysRestored ? asNewDevice(outbox) : outbox;
     }).catch((e: unknown) => (failureOf(database.path, e) instanceof Damaged ? undefined : Promise.reject(failureOf(database.path, e))));
-    // Without its record, a conversation must still count as encrypted before any draft is sent.
-    await this.encryptionStore.open();
-    const rooms = await this.encryptionStore.read("room/", "room/\x7f", Infinity).finally(() => this.encryptionStore.close());
-    await database.erase();
-    if (!kept?.meta) return;
-    const meta = { ...kept.meta, cursor: new Uint8Array(), pins: [...new Set([...kept.meta.pins ?? [], ...rooms.map(([key]) => key.slice(5))])] };
-    await database.open(() => database.write(statementsOf({ ...kept, meta })));
     await database.close();
+    if (!kept?.meta) return;
+    await keys.open();
+    try {
+      // Without its record, a conversation must still count as encrypted before any draft is sent.
+      const rooms = await keys.read("room/", "room/\x7f", Infinity);
+      const pins = [...new Set([...kept.meta.pins ?? [], ...rooms.map(([key]) => key.slice(5))])];
+      await keys.write(salvageRecords({ ...kept, meta: { ...kept.meta, cursor: new Uint8Array(), pins } }));
+    } finally {
+      await keys.close();
+    }
+  }
+
+  /** Replaces `messages.db` with one that has only the salvaged outbox. It can be repeated until the copy is deleted. */
+  async #rebuild({ salvaged, restored }: KeysState): Promise<void> {
+    const database = this.#database;
+    await database.erase();
+    if (!salvaged) return;
+    await database.open(() => database.write(statementsOf({ ...noChanges(), ...salvaged })));
+    await database.close();
+    // Restored keys cannot be written. They lose the copy when they are renewed, after the outbox.
+    if (!restored) await this.#withKeys(() => this.#keys.write([removeRecords(SALVAGE)]));
   }
 
   close(): Promise<void> {
@@ -161,7 +218,14 @@ export class SqliteStore implements Store {
   }
 }
 
-type Outbox = Omit<Saved, "conversations">;
+/** What `keys.db` says about the store. */
+interface KeysState {
+  readonly restored: boolean;
+  readonly owner: Owner | undefined;
+  /** The outbox of a repair that has not finished. */
+  readonly salvaged: Outbox | undefined;
+}
+
 type Place = Pick<MessageRecord, "conversation" | "seq">;
 
 const keyOf = ({ conversation, seq }: Place): string => `${seq} ${conversation}`;
@@ -205,6 +269,6 @@ function asNewDevice({ meta, drafts }: Outbox): Changes {
   return {
     ...noChanges(),
     meta: meta && { ...meta, device: randomHex(16), stream: 0n, cursor: new Uint8Array() },
-    drafts: drafts.filter((d) => d.status === "queued").map(failed),
+    drafts: drafts.map((d) => (d.status === "queued" ? failed(d) : d)),
   };
 }
