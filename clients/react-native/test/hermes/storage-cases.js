@@ -29,9 +29,7 @@ export const storageCases = {
     const [first, second] = await Promise.all([open(setup, "ann"), open(setup, "ann")]);
     equal([first.connection.status, first.device], ["stopped", second.device]);
     await online(second);
-    const other = await open(setup, "bob", { account: "ann" });
-    equal((await until(() => other.connection.error)).code, "other_user");
-    await other.close();
+    equal(await codeOf(open(setup, "bob", { account: "ann" })), "other_user");
     equal([phone.appStates.listeners.size, phone.networks.listeners.size], [0, 0]);
     equal(await codeOf(open(setup, "ann", { account: 7 })), "bad_request");
     phone.os = "web";
