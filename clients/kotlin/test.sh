@@ -7,7 +7,6 @@ mapfile -t tests < <(cd jvm/src/test/kotlin && find io -name '*Test.kt' | sed 's
 ./java.sh org.junit.runner.JUnitCore "${tests[@]}"
 (cd ../.. && node clients/conformance/run.mjs scenarios features faults kills -- clients/kotlin/actor.sh)
 if [ -n "${LONG-}" ]; then
-	./maven.sh --projects android --also-make -Pchecks verify
-	android/size.sh
+	android/check.sh
 	node new-project.mjs
 fi

@@ -30,6 +30,11 @@
       <artifactId>kotlinx-serialization-json-jvm</artifactId>
       <version>${serialization.version}</version>
     </dependency>
+    <dependency>
+      <groupId>com.squareup.okio</groupId>
+      <artifactId>okio-jvm</artifactId>
+      <version>3.18.1</version>
+    </dependency>
     <!-- Gradle resolves these two to their Android variants. -->
     <dependency>
       <groupId>com.squareup.okhttp3</groupId>
@@ -82,7 +87,7 @@
 
   <profiles>
     <profile>
-      <!-- Robolectric, the API 26 check, and what size.sh needs. -->
+      <!-- Robolectric, the API 26 check, and what size.sh needs. check.sh uses it. -->
       <id>checks</id>
       <dependencies>
         <dependency>
@@ -121,55 +126,19 @@
             <artifactId>maven-dependency-plugin</artifactId>
             <executions>
               <execution>
-                <id>unpack</id>
-                <phase>process-classes</phase>
-                <goals><goal>unpack</goal></goals>
-                <configuration>
-                  <artifactItems>
-                    <artifactItem>
-                      <groupId>androidx.test</groupId><artifactId>monitor</artifactId><version>1.8.0</version><type>aar</type>
-                      <outputDirectory>${project.build.directory}/monitor</outputDirectory>
-                    </artifactItem>
-                    <artifactItem>
-                      <groupId>androidx.test.espresso</groupId><artifactId>espresso-idling-resource</artifactId><version>3.7.0</version><type>aar</type>
-                      <outputDirectory>${project.build.directory}/idling</outputDirectory>
-                    </artifactItem>
-                    <artifactItem>
-                      <groupId>com.squareup.okhttp3</groupId><artifactId>okhttp-android</artifactId><version>${okhttp.version}</version><type>aar</type>
-                      <outputDirectory>${project.build.directory}/okhttp</outputDirectory>
-                    </artifactItem>
-                    <artifactItem>
-                      <groupId>io.github.dokar3</groupId><artifactId>quickjs-kt-android</artifactId><version>${quickjs.version}</version><type>aar</type>
-                      <outputDirectory>${project.build.directory}/quickjs</outputDirectory>
-                    </artifactItem>
-                    <artifactItem>
-                      <groupId>com.dylibso.chicory</groupId><artifactId>runtime</artifactId><version>${chicory.version}</version>
-                      <outputDirectory>${project.build.directory}/chicory</outputDirectory>
-                      <!-- Mls.kt selects ByteBufferMemory instead. -->
-                      <excludes>**/ByteArrayMemory*,module-info.class</excludes>
-                    </artifactItem>
-                    <artifactItem>
-                      <groupId>com.dylibso.chicory</groupId><artifactId>wasm</artifactId><version>${chicory.version}</version>
-                      <outputDirectory>${project.build.directory}/chicory</outputDirectory>
-                      <excludes>module-info.class</excludes>
-                    </artifactItem>
-                  </artifactItems>
-                </configuration>
-              </execution>
-              <execution>
+                <!-- check.sh runs it, and unpacks the AAR files, which Maven cannot. -->
                 <id>tools</id>
-                <phase>process-classes</phase>
-                <goals><goal>copy</goal></goals>
                 <configuration>
+                  <outputDirectory>${project.build.directory}/tools</outputDirectory>
                   <artifactItems>
-                    <artifactItem>
-                      <groupId>com.android.tools</groupId><artifactId>r8</artifactId><version>9.5.29</version>
-                      <outputDirectory>${project.build.directory}/tools</outputDirectory>
-                    </artifactItem>
-                    <artifactItem>
-                      <groupId>org.robolectric</groupId><artifactId>android-all</artifactId><version>${android.version}</version>
-                      <outputDirectory>${project.build.directory}/tools</outputDirectory>
-                    </artifactItem>
+                    <artifactItem><groupId>androidx.test</groupId><artifactId>monitor</artifactId><version>1.8.0</version><type>aar</type></artifactItem>
+                    <artifactItem><groupId>androidx.test.espresso</groupId><artifactId>espresso-idling-resource</artifactId><version>3.7.0</version><type>aar</type></artifactItem>
+                    <artifactItem><groupId>com.squareup.okhttp3</groupId><artifactId>okhttp-android</artifactId><version>${okhttp.version}</version><type>aar</type></artifactItem>
+                    <artifactItem><groupId>io.github.dokar3</groupId><artifactId>quickjs-kt-android</artifactId><version>${quickjs.version}</version><type>aar</type></artifactItem>
+                    <artifactItem><groupId>com.dylibso.chicory</groupId><artifactId>runtime</artifactId><version>${chicory.version}</version></artifactItem>
+                    <artifactItem><groupId>com.dylibso.chicory</groupId><artifactId>wasm</artifactId><version>${chicory.version}</version></artifactItem>
+                    <artifactItem><groupId>com.android.tools</groupId><artifactId>r8</artifactId><version>9.5.29</version></artifactItem>
+                    <artifactItem><groupId>org.robolectric</groupId><artifactId>android-all</artifactId><version>${android.version}</version></artifactItem>
                   </artifactItems>
                 </configuration>
               </execution>
@@ -191,7 +160,7 @@
               <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/jdk.internal.access=ALL-UNNAMED</argLine>
               <additionalClasspathElements>
                 <element>${project.build.directory}/monitor/classes.jar</element>
-                <element>${project.build.directory}/idling/classes.jar</element>
+                <element>${project.build.directory}/espresso/classes.jar</element>
               </additionalClasspathElements>
               <systemPropertyVariables>
                 <robolectric.offline>true</robolectric.offline>
@@ -235,6 +204,8 @@
                 <goals><goal>check</goal></goals>
                 <configuration>
                   <outputDirectory>${project.build.directory}/chicory</outputDirectory>
+                  <!-- Why encryption needs API 28: see Platform.hasMls. -->
+                  <ignores><ignore>java.lang.invoke.VarHandle</ignore></ignores>
                 </configuration>
               </execution>
             </executions>

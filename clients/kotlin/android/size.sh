@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Fails if the Android library adds more than 5 MB to an arm64 app. It needs `maven.sh -Pchecks verify` first.
+# Fails if the Android library adds more than 5 MB to an arm64 app. check.sh runs it with the JDK's directory.
 # R8 shrinks the library and all its dependencies, Kotlin's included, to DEX for API 26, and keeps the whole public API.
 # The sum is what an APK holds: the DEX and the native library uncompressed, resources and assets compressed.
 set -euo pipefail
 cd "$(dirname "$0")/target"
+java_home=$1
 limit=5000000
 rm -rf apk shrunk.zip
 mkdir apk
@@ -13,7 +14,6 @@ cat >app.pro <<'RULES'
 -keepattributes SourceFile,LineNumberTable,Signature,InnerClasses,EnclosingMethod,RuntimeVisibleAnnotations
 -dontwarn androidx.**
 RULES
-java_home=$(java -XshowSettings:properties -version 2>&1 | sed -n 's/^ *java.home = //p')
 inputs=(parley-android-*.jar libraries/*.jar okhttp/classes.jar quickjs/classes.jar)
 for jar in "${inputs[@]}"; do (cd apk && jar --extract --file "../$jar" META-INF/proguard); done
 cat apk/META-INF/proguard/* okhttp/proguard.txt quickjs/proguard.txt >libraries.pro

@@ -19,7 +19,11 @@ function declaration(type) {
   return `${head} data class ${type.name}(${block(fields)})${type.union ? ` : ${type.union}` : ""}`;
 }
 
+/** These have no arguments, result or failure, and apps call them from callbacks, so they do not suspend. */
+const signals = new Set(["reconnect", "resume"]);
+
 function method({ name, wire, doc, params: given, result, resultOptional, stream, progress, manual }) {
+  if (signals.has(wire)) return `${kdoc(doc)}public fun ${name}(): Unit = bridge.post("${wire}")`;
   const params = given.flatMap((param) => (param.spread ? fieldsOf(param.type) : [member(param)]));
   const declared = params.map(declare);
   const values = given.map(member).map((param) =>

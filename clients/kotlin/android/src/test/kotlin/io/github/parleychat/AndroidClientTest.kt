@@ -1,5 +1,6 @@
 package io.github.parleychat
 
+import android.os.Build
 import org.junit.Assert.assertEquals
 import org.junit.Assert.assertNotEquals
 import org.junit.Assert.assertTrue
@@ -8,6 +9,7 @@ import org.junit.runner.RunWith
 import org.robolectric.RobolectricTestRunner
 import org.robolectric.RuntimeEnvironment
 import org.robolectric.annotation.Config
+import org.robolectric.util.ReflectionHelpers
 import java.io.File
 
 @RunWith(RobolectricTestRunner::class)
@@ -21,6 +23,18 @@ class AndroidClientTest : ClientContract() {
         options: ClientOptions,
         token: suspend () -> String,
     ) = Parley.open(context, url, "../$store", options, token = token)
+
+    @Test fun android8HasNoEncryption() =
+        test {
+            ReflectionHelpers.setStaticField(Build.VERSION::class.java, "SDK_INT", Build.VERSION_CODES.O_MR1)
+            try {
+                val ann = online("ann", encryption = null)
+                assertEquals(FailureCode.UNSUPPORTED, codeOf { ann.createGroup("secret", emptyList(), encrypted = true) })
+                assertEquals("plain", ann.createGroup("plain", emptyList()).title)
+            } finally {
+                ReflectionHelpers.setStaticField(Build.VERSION::class.java, "SDK_INT", Build.VERSION_CODES.VANILLA_ICE_CREAM)
+            }
+        }
 
     @Test fun storesAreWhereBackupsDoNotLook() =
         test {

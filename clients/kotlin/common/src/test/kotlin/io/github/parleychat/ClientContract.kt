@@ -53,7 +53,7 @@ abstract class ClientContract {
 
     protected suspend fun online(
         user: String,
-        encryption: Boolean = false,
+        encryption: Boolean? = false,
     ): ParleyClient {
         val client = open(user, server.url, ClientOptions(encryption = encryption)) { server.token(user) }
         clients += client
@@ -61,7 +61,7 @@ abstract class ClientContract {
         return client
     }
 
-    private suspend fun codeOf(call: suspend () -> Unit): FailureCode = (runCatching { call() }.exceptionOrNull() as ParleyException).code
+    protected suspend fun codeOf(call: suspend () -> Unit): FailureCode = (runCatching { call() }.exceptionOrNull() as ParleyException).code
 
     private fun List<Item>.messages() = filterIsInstance<Message>().filter { it.kind != MessageKind.SYSTEM }
 

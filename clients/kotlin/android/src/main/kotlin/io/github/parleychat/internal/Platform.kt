@@ -17,6 +17,9 @@ internal object Platform {
     const val NAME = "android"
     val deviceName: String get() = Build.MODEL
 
+    /** Chicory's classes fail to initialise without the class VarHandle, which Android 8 lacks. */
+    val hasMls: Boolean get() = Build.VERSION.SDK_INT >= Build.VERSION_CODES.P
+
     fun now(): Long = SystemClock.elapsedRealtime()
 
     fun log(

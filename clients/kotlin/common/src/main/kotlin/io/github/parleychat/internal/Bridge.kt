@@ -67,6 +67,11 @@ internal class Bridge(
         Engine(inputs, http, token, output = { delivery.launch { deliver(it) } }, ended = { delivery.launch { finish(it) } }).start()
     }
 
+    /** Makes a call whose outcome nobody waits for. */
+    fun post(method: String) {
+        start(method, { emptyList() }, isStream = false)
+    }
+
     suspend fun <T> call(
         method: String,
         arguments: Arguments,

@@ -36,7 +36,7 @@ internal class Engine(
         js.maxStackSize = THREAD_STACK / 4
         js.defineBinding("__host", FunctionBinding { args -> reply(args[0] as String, args.getOrNull(1) as ByteArray?) })
         js.defineBinding("__hostBytes", FunctionBinding { side.also { side = NOTHING.side } })
-        js.evaluate<Any?>(script() + "\n;undefined", "parley-core.js")
+        js.evaluate<Any?>(bytecode ?: js.compile(script() + "\n;undefined", "parley-core.js").also { bytecode = it })
         while (inputs.await()) {
             batch = 0
             try {
@@ -72,11 +72,14 @@ internal class Engine(
             else -> Outgoing { fields("value" to host.perform(request, this)) }
         }
 
-    internal companion object {
+    private companion object {
+        /** Later engines of this process, as for push payloads, skip parsing the script. */
+        @Volatile var bytecode: ByteArray? = null
+
         const val THREAD_NAME = "parley-engine"
-        private const val THREAD_STACK = 8L shl 20
-        private const val BATCH_MAX = 64
-        private val NOTHING = Outgoing { fields() }
+        const val THREAD_STACK = 8L shl 20
+        const val BATCH_MAX = 64
+        val NOTHING = Outgoing { fields() }
     }
 }
 

@@ -60,7 +60,7 @@ internal class Host(
             "socketSend" -> sockets[request["socket"].long]?.send(request)
             "socketClose" -> sockets.remove(request["socket"].long)?.close(request["code"].int)
             "abort" -> transfers[request["task"].long]?.cancel()
-            "mlsKind" -> return json("native")
+            "mlsKind" -> return json(if (Platform.hasMls) "native" else "none")
             "mlsOpen" -> modules[request["mls"].long] = Mls()
             "mlsCall" -> return out.json(modules.getValue(request["mls"].long).call(request.bytes("data")))
             "mlsClose" -> modules.remove(request["mls"].long)

@@ -10,6 +10,7 @@ import java.util.logging.Logger
 internal object Platform {
     const val NAME = "jvm"
     val deviceName: String get() = "Kotlin on ${System.getProperty("os.name")}"
+    val hasMls: Boolean get() = true
     private val start = System.nanoTime()
 
     fun now(): Long = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start)
