@@ -15,7 +15,7 @@ java_home=$(java -XshowSettings:properties -version 2>&1 | sed -n 's/^ *java.hom
 java -XX:TieredStopAtLevel=1 -cp target/tools/r8-*.jar com.android.tools.r8.D8 --classfile --min-api 26 \
 	--lib target/tools/android-all-*.jar --lib "$java_home" --output target/chicory.jar target/tools/{runtime,wasm}-*.jar
 mkdir target/chicory
-(cd target/chicory && jar --extract --file ../chicory.jar && rm com/dylibso/chicory/{runtime/ByteArrayMemory,wasm/WasmWriter,wasm/types/StructType}*)
+(cd target/chicory && jar --extract --file ../chicory.jar && rm com/dylibso/chicory/{runtime/ByteArrayMemory,wasm/WasmWriter,wasm/types/StructType\$Builder}.class)
 
 ../maven.sh --projects android --also-make -Pchecks verify
 ./size.sh "$java_home"

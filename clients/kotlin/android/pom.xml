@@ -69,7 +69,7 @@
   </dependencies>
 
   <properties>
-    <android.version>15-robolectric-12650502</android.version>
+    <android.version>15-robolectric-14663667-2</android.version>
   </properties>
 
   <build>

@@ -4,18 +4,35 @@ import android.os.Build
 import org.junit.Assert.assertEquals
 import org.junit.Assert.assertNotEquals
 import org.junit.Assert.assertTrue
+import org.junit.Before
 import org.junit.Test
 import org.junit.runner.RunWith
 import org.robolectric.RobolectricTestRunner
 import org.robolectric.RuntimeEnvironment
 import org.robolectric.annotation.Config
+import org.robolectric.shadows.ShadowSystemClock
 import org.robolectric.util.ReflectionHelpers
 import java.io.File
+import java.time.Duration
+import java.util.concurrent.Executors
+import java.util.concurrent.TimeUnit
 
 @RunWith(RobolectricTestRunner::class)
 @Config(sdk = [35], manifest = Config.NONE)
 class AndroidClientTest : ClientContract() {
     private val context get() = RuntimeEnvironment.getApplication()
+
+    private val clock = Executors.newSingleThreadScheduledExecutor()
+
+    /** Robolectric's clock stands still, and the core's timers follow it. */
+    @Before fun startClock() {
+        clock.scheduleWithFixedDelay({ ShadowSystemClock.advanceBy(Duration.ofMillis(10)) }, 0, 10, TimeUnit.MILLISECONDS)
+    }
+
+    override fun stop() {
+        super.stop()
+        clock.shutdown()
+    }
 
     override suspend fun open(
         store: String,

@@ -44,12 +44,12 @@ abstract class ClientContract {
         token: suspend () -> String,
     ): ParleyClient
 
-    @After fun stop() {
+    @After open fun stop() {
         runBlocking { clients.forEach { it.close() } }
         if (lazyServer.isInitialized()) server.close()
     }
 
-    protected fun test(body: suspend CoroutineScope.() -> Unit) = runBlocking { withTimeout(10.minutes, body) }
+    protected fun test(body: suspend CoroutineScope.() -> Unit) = runBlocking { withTimeout(5.minutes, body) }
 
     protected suspend fun online(
         user: String,
