@@ -87,28 +87,17 @@ private suspend fun Base64Codec.perform(
     val first = args.at(0)
     when (method) {
         "open" -> open(name, first)
-
         "close" -> clients.remove(name)?.close().also { writers.remove(name) }
-
         "erase" -> clients.getValue(name).erase()
-
         "logOut" -> clients.getValue(name).logOut(args.options(0)["force"].present?.bool ?: false)
-
         "eraseDirectory" -> Parley.erase(File(first.string), storeOptions(args))
         "repairDirectory" -> return array(Parley.repair(File(first.string), storeOptions(args)).map { json(it.path) })
-
         "notificationOf" -> return notification(args)
-
         "state" -> return state(clients.getValue(name))
-
         "replyStart" -> return json(startReply(name, first.string))
-
         "replyAppend" -> writers.getValue(name).append(first.string)
-
         "replyFinish" -> writers.getValue(name).finish()
-
         "memory" -> return fields().also { System.gc() }
-
         else -> return dispatch(clients[name] ?: clients.values.first { name.isEmpty() }, method, args)
     }
     return null
