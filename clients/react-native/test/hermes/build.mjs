@@ -1,15 +1,16 @@
 // Bundles main.js and the packages' sources, and rewrites the syntax that Hermes 0.12 lacks.
-// LONG=1 does that with React Native's own Babel preset, which takes a minute, and otherwise SWC does.
+// React Native's Babel preset would take a minute for that, so only ../metro.mjs uses it.
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { transform } from "@swc/core";
 import { build } from "esbuild";
+import rewritePattern from "regexpu-core";
 import { portableAge } from "../../../js/portable.mjs";
 import { bundle } from "./vm.mjs";
 
 process.chdir(fileURLToPath(new URL("../..", import.meta.url)));
 
-const babel = !!process.env.LONG;
 const expo = "test/hermes/phone/expo.js";
 const modules = {
   "@parleychat/client": "../js/src/index.ts",
@@ -41,7 +42,7 @@ const { outputFiles: [{ text }] } = await build({
   bundle: true,
   write: false,
   target: "es2022",
-  supported: { "class-static-blocks": false, "for-await": babel, "async-generator": babel },
+  supported: { "class-static-blocks": false, "for-await": false, "async-generator": false },
   jsx: "automatic",
   tsconfigRaw: {},
   loader: { ".js": "jsx" },
@@ -51,25 +52,10 @@ const { outputFiles: [{ text }] } = await build({
   logLevel: "error",
 });
 
-async function withBabel() {
-  const { transformAsync } = await import("@babel/core");
-  const options = { dev: false, enableBabelRuntime: false, disableImportExportTransform: true };
-  return transformAsync(text, {
-    filename: "main.js", configFile: false, babelrc: false, compact: false, comments: false, sourceType: "script",
-    presets: [["module:@react-native/babel-preset", options]],
-  });
-}
-
-async function withSwc() {
-  const { transform } = await import("@swc/core");
-  const include = ["classes", "block-scoping", "class-properties", "private-methods", "async-to-generator"];
-  const { default: rewritePattern } = await import("regexpu-core");
-  // Expands Unicode properties, such as \p{L}, and the classes that contain them.
-  const expanded = text.replace(/\[[^[\]\n]*\\[pP]\{[^[\]\n]*\]|\\[pP]\{\w+\}/g, (set) => rewritePattern(set, "u", { unicodePropertyEscapes: "transform" }));
-  return transform(expanded, { swcrc: false, isModule: false, env: { targets: { chrome: "120" }, include: include.map((name) => `transform-${name}`) } });
-}
-
-const { code } = await (babel ? withBabel() : withSwc());
+// Expands Unicode properties, such as \p{L}, and the classes that contain them.
+const expanded = text.replace(/\[[^[\]\n]*\\[pP]\{[^[\]\n]*\]|\\[pP]\{\w+\}/g, (set) => rewritePattern(set, "u", { unicodePropertyEscapes: "transform" }));
+const include = ["classes", "block-scoping", "class-properties", "private-methods", "async-to-generator"].map((name) => `transform-${name}`);
+const { code } = await transform(expanded, { swcrc: false, isModule: false, env: { targets: { chrome: "120" }, include } });
 mkdirSync(dirname(bundle), { recursive: true });
 writeFileSync(`${bundle}.${process.pid}`, code);
 renameSync(`${bundle}.${process.pid}`, bundle);
