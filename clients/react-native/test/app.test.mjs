@@ -28,6 +28,7 @@ const server = await startServer([
   "serve", "--dev", "--fcm-credentials-file", fcm, "--fcm-url", mock,
   "--apns-key-file", apns, "--apns-team-id", "DEF123GHIJ", "--apns-topic", "com.example.chat", "--apns-url", mock, "--apns-sandbox-url", mock,
 ]);
+process.on("exit", () => server.process?.kill("SIGKILL")); // also if Hermes cannot start
 const token = (user) => execFileSync(binary, ["token", user, "--data", server.data], { encoding: "utf8" }).trim();
 
 let answer;
@@ -48,7 +49,12 @@ async function inHermes(method, ...args) {
   return result;
 }
 
-for (const [i, name] of (await inHermes("caseNames")).entries()) {
+const names = await inHermes("caseNames").catch((error) => {
+  console.error(error);
+  process.exit(1);
+});
+
+for (const [i, name] of names.entries()) {
   const users = { ann: `ann${i}`, bob: `bob${i}` };
   test(name, () => inHermes("runCase", name, {
     url: `${server.url.replace("http", "ws")}/ws`, home: join(homes, String(i)), users, tokens: { ann: token(users.ann), bob: token(users.bob) },
