@@ -38,7 +38,7 @@ function method({ name, wire, doc, params: given, result, resultOptional, stream
   const value = result ? typeName(result) + (resultOptional ? "?" : "") : "Unit";
   const head = `${manual ? "internal" : "public"} ${stream ? "" : "suspend "}fun ${name}(${block(declared)}): ${stream ? `Flow<${value}>` : value}`;
   const body = `bridge.${stream ? "stream" : "call"}(${args.join(", ")}) {${result ? ` ${read(result, "it", resultOptional)} ` : ""}}`;
-  return `${manual ? "" : kdoc(doc, ...docs)}${head} =\n    ${body}`;
+  return `${manual ? "" : kdoc(doc, ...docs)}${head} =\n    ${wire === "pause" ? `bridge.unlessClosed { ${body} }` : body}`;
 }
 
 function calls(doc, head, wanted) {

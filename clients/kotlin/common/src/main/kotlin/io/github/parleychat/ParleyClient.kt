@@ -6,6 +6,8 @@ import io.github.parleychat.internal.json
 import io.github.parleychat.internal.writeClientOptions
 import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.NonCancellable
+import kotlinx.coroutines.currentCoroutineContext
+import kotlinx.coroutines.ensureActive
 import kotlinx.coroutines.flow.Flow
 import kotlinx.coroutines.flow.StateFlow
 import kotlinx.coroutines.flow.asStateFlow
@@ -64,7 +66,10 @@ public class ParleyClient private constructor(
             }
         }
 
-    /** The newest page of a conversation's [history], now and after each change. A slow collector gets the latest one. */
+    /**
+     * The newest page of a conversation's [history], now and after each change. A slow collector gets the latest one.
+     * The page is empty and partial while the device does not hold the conversation.
+     */
     public fun pages(
         id: String,
         limit: Int? = null,
@@ -73,15 +78,28 @@ public class ParleyClient private constructor(
             // The subscription starts before the first page is read, so that no change falls between them.
             val changes =
                 launch(start = CoroutineStart.UNDISPATCHED) {
-                    subscribe(id).collect { if (it is MessagesEvent || it is AmendedEvent || it is RestoredEvent) send(Unit) }
+                    subscribe(id).collect {
+                        if (it is MessagesEvent || it is AmendedEvent || it is RestoredEvent || it is GoneEvent) send(Unit)
+                    }
                 }
             send(Unit)
             val reconnects = launch { connection.drop(1).collect { if (it.status == ConnectionStatus.ONLINE) send(Unit) } }
             changes.join()
             reconnects.cancel()
         }.conflate()
-            .map { history(id, limit = limit) }
+            .map { newestPage(id, limit) }
             .catch { if (it !is ParleyException || connection.value.status != ConnectionStatus.STOPPED) throw it }
+
+    private suspend fun newestPage(
+        id: String,
+        limit: Int?,
+    ): Page =
+        try {
+            history(id, limit = limit)
+        } catch (e: ParleyException) {
+            if (e.code != FailureCode.UNKNOWN) throw e
+            Page(emptyList(), from = 1, to = 0, before = false, after = false, partial = true)
+        }
 
     /**
      * Starts a text message that readers see grow. In an encrypted conversation, or without a connection, only the final
@@ -93,7 +111,11 @@ public class ParleyClient private constructor(
         mentions: List<String>? = null,
         media: List<String>? = null,
         metadata: JsonObject? = null,
-    ): ReplyWriter = ReplyWriter(this, streamReplyCall(id, replyTo, mentions, media, metadata))
+    ): ReplyWriter {
+        // A cancelled call would lose the only handle that can finish the reply.
+        currentCoroutineContext().ensureActive()
+        return ReplyWriter(this, withContext(NonCancellable) { streamReplyCall(id, replyTo, mentions, media, metadata) })
+    }
 
     /**
      * Disconnects, and releases the stores and the thread, also in a cancelled coroutine. Queued messages are sent after
@@ -102,9 +124,7 @@ public class ParleyClient private constructor(
     public suspend fun close() {
         withContext(NonCancellable) {
             try {
-                closeCall()
-            } catch (e: ParleyException) {
-                if (e.code != FailureCode.CLOSED) throw e
+                bridge.unlessClosed { closeCall() }
             } finally {
                 bridge.shutDown()
             }

@@ -9,6 +9,7 @@ import kotlinx.coroutines.awaitAll
 import kotlinx.coroutines.awaitCancellation
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.flow.first
+import kotlinx.coroutines.flow.map
 import kotlinx.coroutines.flow.onEach
 import kotlinx.coroutines.flow.toList
 import kotlinx.coroutines.launch
@@ -166,6 +167,17 @@ abstract class ClientContract {
             assertEquals(code, second.encryption.linkCode())
         }
 
+    @Test fun pagesWaitForAConversationThatIsNotSynced() =
+        test {
+            val (ann, bob) = listOf(online("ann"), online("bob"))
+            bob.pause()
+            val id = ann.createDirect("bob").id
+            ann.send(id, "new")
+            val pages = bob.pages(id).onEach { if (it.partial) bob.resume() }
+            val messages = pages.map { it.items.messages() }.first { it.isNotEmpty() }
+            assertEquals("new", messages.single().text)
+        }
+
     @Test fun closeReleasesEverything() =
         test {
             val ann = online("ann")
@@ -177,6 +189,9 @@ abstract class ClientContract {
             assertEquals(ConnectionStatus.STOPPED, ann.connection.value.status)
             assertEquals(FailureCode.CLOSED, codeOf { ann.conversations() })
             assertEquals(emptyList<Event>(), ann.events().toList())
+            ann.resume()
+            ann.reconnect()
+            ann.pause()
             assertNoEngine()
 
             val again = online("ann")

@@ -69,7 +69,16 @@ internal class Bridge(
 
     /** Makes a call whose outcome nobody waits for. */
     fun post(method: String) {
-        start(method, { emptyList() }, isStream = false)
+        unlessClosed { start(method, { emptyList() }, isStream = false) }
+    }
+
+    /** For the calls that an app's lifecycle callbacks can still make after a logout. */
+    inline fun unlessClosed(block: () -> Unit) {
+        try {
+            block()
+        } catch (e: ParleyException) {
+            if (e.code != FailureCode.CLOSED) throw e
+        }
     }
 
     suspend fun <T> call(

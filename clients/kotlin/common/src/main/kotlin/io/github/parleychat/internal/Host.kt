@@ -17,10 +17,20 @@ import java.nio.file.Files
 import java.nio.file.Path
 import java.nio.file.Paths
 import java.nio.file.StandardCopyOption
+import java.nio.file.attribute.PosixFilePermissions
 import java.security.SecureRandom
 import java.util.concurrent.ConcurrentHashMap
 
 internal val secureRandom = SecureRandom()
+
+/** The stores hold keys and plaintext, so other users of the machine must not read them. */
+private fun makePrivateDirectory(path: Path) {
+    if ("posix" in path.fileSystem.supportedFileAttributeViews()) {
+        Files.createDirectories(path, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")))
+    } else {
+        Files.createDirectories(path)
+    }
+}
 
 /** Performs the core's operations, and owns all that they open. Only the engine's thread calls it. */
 internal class Host(
@@ -51,7 +61,7 @@ internal class Host(
             "sqlRun" -> database(request).run(request["statements"].list { request.statement(it) })
             "sqlQuery" -> return out.rows(database(request).query(request.statement(request.json)))
             "sqlClose" -> databases.remove(request["db"].long)?.close()
-            "makeDirectory" -> Files.createDirectories(request.path())
+            "makeDirectory" -> makePrivateDirectory(request.path())
             "remove" -> remove(request.path())
             "rename" -> Files.move(request.path("from"), request.path("to"), StandardCopyOption.ATOMIC_MOVE)
             "read" -> return out.json(Files.readAllBytes(request.path()).toByteString())
