@@ -24,15 +24,24 @@ export interface ClientOptions extends Omit<HostOptions, "directory" | "markerDi
 /** The latest open, erase or repair of each account. */
 const latest = new Map<string, Promise<unknown>>();
 
+/** Ends the wait of each account's latest open for its first token, which could otherwise block the account for ever. */
+const giveUp = new Map<string, () => void>();
+
 /** Opens a client that pauses in the background and reconnects when the network changes. It first closes the account's previous client. */
-export async function openClient({ account, mls, pauseInBackground = true, ...options }: ClientOptions): Promise<HostClient> {
-  return withAccount(account, async (host, directory) => {
+export async function openClient({ account = "", mls, pauseInBackground = true, ...options }: ClientOptions): Promise<HostClient> {
+  let superseded: Promise<never> | undefined;
+  const token = () => (superseded ? Promise.race([options.token(), superseded]) : options.token());
+  const opening = withAccount(account, async (host, directory) => {
     const platform = Platform.OS === "ios" ? "iOS" : "Android";
-    const client = await openOnHost({ ...host, mls }, { ...options, directory, device: { name: `${platform} app`, platform, ...options.device } });
+    const client = await openOnHost({ ...host, mls }, { ...options, token, directory, device: { name: `${platform} app`, platform, ...options.device } });
+    superseded = undefined;
     if (pauseInBackground) followAppState(client);
     followNetwork(client);
     return client;
   });
+  superseded = new Promise((_, reject) => giveUp.set(account, () => reject(new Error("a later call took over the account"))));
+  superseded.catch(() => undefined);
+  return opening;
 }
 
 /** Deletes an account's stores and files without reading them. It first closes the account's client. */
@@ -55,6 +64,7 @@ function withAccount<T>(account = "", work: (host: Host, directory: string, relo
   if (typeof account !== "string") throw new ParleyError("bad_request", `account must be a string, not ${typeof account}`);
   completeAbortSignal();
   const { databases, cache } = locations();
+  giveUp.get(account)?.();
   const previous = latest.get(account);
   const result = (async () => {
     await previous?.then((last) => (last instanceof Client ? last.close() : undefined)).catch(() => undefined);

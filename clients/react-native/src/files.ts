@@ -38,7 +38,10 @@ export const files: HostFiles = {
     const bytes = await files.read(from);
     if (bytes.length < tagSize) return false;
     const sealed = AESSealedData.fromParts(nonce, bytes, tagSize);
-    const plain = await aesDecryptAsync(sealed, await AESEncryptionKey.import(key)).catch(() => undefined); // no error code names a wrong tag
+    const plain = await aesDecryptAsync(sealed, await AESEncryptionKey.import(key)).catch((error: unknown) => {
+      // No error code names a wrong tag, and Android reports a lack of memory in the same way.
+      if (/OutOfMemory|Failed to allocate/.test(String(error))) throw error;
+    });
     if (!plain) return false;
     await files.write(to, plain.subarray(0, bytes.length - tagSize)); // Android returns the cipher's whole output buffer
     return true;

@@ -36,6 +36,13 @@ export const storageCases = {
     equal(await codeOf(open(setup, "ann")), "unsupported");
   },
 
+  async "a token that never comes does not block the account"(setup) {
+    const stuck = codeOf(open(setup, "ann", { token: () => new Promise(() => {}) }));
+    await eraseClient("ann");
+    equal(await stuck, "token");
+    await online(await open(setup, "ann"));
+  },
+
   async "the SQL driver rolls back, reports the first error, and recovers"({ home }) {
     const db = await openDatabase(`${home}/test.db`);
     const insert = (n) => ({ sql: "INSERT INTO t VALUES (?, ?)", params: [n, bytesOf(9).subarray(1, 3)] });
