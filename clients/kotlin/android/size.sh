@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Fails if the Android library adds more than 5 MB to an arm64 app. check.sh runs it with the JDK's directory.
 # R8 shrinks the library and all its dependencies, Kotlin's included, to DEX for API 26, and keeps the whole public API.
-# The sum is what an APK holds: the DEX and the native library uncompressed, resources and assets compressed.
+# The sum is what an APK with minSdk 26 holds: the native library uncompressed, and the rest compressed.
+# From minSdk 28, the Android Gradle Plugin leaves DEX uncompressed. That sum is printed too.
 set -euo pipefail
 cd "$(dirname "$0")/target"
 java_home=$1
@@ -25,12 +26,15 @@ java -XX:+UseSerialGC -cp tools/r8-*.jar com.android.tools.r8.R8 --release --min
 for resource in parley-core.js mls/MlsModule.meta; do
 	[ -s apk/io/github/parleychat/$resource ] || { echo "R8 has lost $resource" >&2; exit 1; }
 done
-dex=$(cat apk/*.dex | wc -c)
+dex=$(cat apk/*.dex | gzip | wc -c)
+plain_dex=$(cat apk/*.dex | wc -c)
 rm apk/*.dex
+find apk -name module-info.class -delete # an APK has none, and jar would validate them
 cp -r okhttp/assets apk/
 jar --create --no-manifest --file resources.zip -C apk .
 resources=$(wc -c <resources.zip)
 native=$(wc -c <quickjs/jni/arm64-v8a/libquickjs.so)
 total=$((dex + resources + native))
 echo "Android library for arm64: $total bytes (DEX $dex, native $native, resources $resources)"
+echo "With uncompressed DEX: $((total - dex + plain_dex)) bytes"
 [ $total -le $limit ] || { echo "that is above the limit of $limit" >&2; exit 1; }

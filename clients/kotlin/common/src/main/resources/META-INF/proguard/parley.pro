@@ -3,6 +3,9 @@
 # It loads MlsModule.meta from its own package.
 -keepnames class io.github.parleychat.mls.MlsModule
 
+# These methods are compiled from optimized WebAssembly. R8 takes longer if it inlines them.
+-keep,allowshrinking,allowobfuscation class io.github.parleychat.mls.MlsModuleMachineFuncGroup* { *; }
+
 # QuickJS's native code finds these by name. quickjs-kt-android keeps only some of them.
 -keep class com.dokar.quickjs.** { *; }
 -keep class kotlin.Unit { *; }
