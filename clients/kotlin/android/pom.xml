@@ -89,6 +89,17 @@
     <profile>
       <!-- Robolectric, the API 26 check, and what size.sh needs. check.sh uses it. -->
       <id>checks</id>
+      <!-- Only Google publishes R8 and androidx.test. Central is first, so that it serves everything else. -->
+      <repositories>
+        <repository>
+          <id>central</id>
+          <url>https://repo.maven.apache.org/maven2</url>
+        </repository>
+        <repository>
+          <id>google</id>
+          <url>https://maven.google.com</url>
+        </repository>
+      </repositories>
       <dependencies>
         <dependency>
           <groupId>junit</groupId>
