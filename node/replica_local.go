@@ -2,12 +2,10 @@ package node
 
 import (
 	"context"
-	"errors"
 	"net"
-	"os"
 	"sync"
-	"syscall"
 
+	"github.com/parleychat/parley/internal/cluster/mux"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/link"
 )
@@ -55,8 +53,7 @@ func (r *Replica) preferLocal(id shard.ID, dial link.Dial) link.Dial {
 	}
 }
 
-// localListener accepts connections from this process. They are socket pairs, which unlike
-// net.Pipe have buffers and allow the link's direct writes.
+// localListener accepts connections from this process.
 type localListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -68,37 +65,13 @@ func newLocalListener() *localListener {
 }
 
 func (l *localListener) dial() (net.Conn, error) {
-	syscall.ForkLock.RLock()
-	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
-	if err == nil {
-		syscall.CloseOnExec(fds[0])
-		syscall.CloseOnExec(fds[1])
-	}
-	syscall.ForkLock.RUnlock()
-	if err != nil {
-		return nil, err
-	}
-	near, err := connOf(fds[0])
-	if err != nil {
-		return nil, errors.Join(err, syscall.Close(fds[1]))
-	}
-	far, err := connOf(fds[1])
-	if err != nil {
-		return nil, errors.Join(err, near.Close())
-	}
+	near, far := mux.Pipe()
 	select {
 	case l.conns <- far:
 		return near, nil
 	case <-l.closed:
-		return nil, errors.Join(net.ErrClosed, near.Close(), far.Close())
+		return nil, net.ErrClosed
 	}
-}
-
-// connOf takes over a socket.
-func connOf(fd int) (net.Conn, error) {
-	f := os.NewFile(uintptr(fd), "local")
-	defer func() { _ = f.Close() }() // the connection has a duplicate
-	return net.FileConn(f)
 }
 
 // Accept implements net.Listener.

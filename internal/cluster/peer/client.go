@@ -26,6 +26,7 @@ type Client struct {
 	*endpoint
 	peers   []string
 	tracker tracker
+	trunks  trunks
 }
 
 // NewClient returns a client that starts from the given addresses and learns the others from
@@ -66,12 +67,13 @@ func (c *Client) logger() *slog.Logger { return cmp.Or(c.Logger, slog.Default())
 
 // DialLeader returns a connection on which HTTP/1.1 reaches the handler of a shard's leader. It
 // waits through elections until ctx ends. The connection is closed when another leader is known.
-func (c *Client) DialLeader(ctx context.Context, id shard.ID) (net.Conn, error) {
-	conn, l, err := c.askLeader(ctx, request{Purpose: forLeader, Shard: id})
-	if err != nil {
-		return nil, err
-	}
-	return conn.release(l.connections), nil
+// It is a *mux.Stream, except to a node of release 0.2.0.
+func (c *Client) DialLeader(ctx context.Context, id shard.ID) (conn net.Conn, err error) {
+	_, err = c.tryLeader(ctx, request{Purpose: forLeader, Shard: id}, func(ctx context.Context, l leader) (err error) {
+		conn, err = c.connectLeader(ctx, l, id)
+		return err
+	})
+	return conn, err
 }
 
 // Invite allows a node to join a cluster of one shard.
@@ -99,22 +101,30 @@ func (c *Client) change(ctx context.Context, r request) error {
 }
 
 // askLeader repeats a hello until the leader accepts it or refuses it permanently.
-func (c *Client) askLeader(ctx context.Context, r request) (*Conn, leader, error) {
+func (c *Client) askLeader(ctx context.Context, r request) (conn *Conn, l leader, err error) {
+	l, err = c.tryLeader(ctx, r, func(ctx context.Context, l leader) (err error) {
+		conn, _, err = c.open(ctx, l.address, r)
+		return err
+	})
+	return conn, l, err
+}
+
+func (c *Client) tryLeader(ctx context.Context, r request, try func(context.Context, leader) error) (leader, error) {
 	var last error
 	for {
 		l, changed, err := c.tracker.leader(r.Shard, r.Purpose == forLeader)
 		var retry <-chan time.Time
 		switch {
 		case errors.Is(err, net.ErrClosed), err != nil && r.Purpose != forLeader:
-			return nil, l, err
+			return l, err
 		case l.address != "":
 			attempt, cancel := context.WithCancel(ctx)
 			stop := context.AfterFunc(l.current, cancel)
-			conn, _, err := c.open(attempt, l.address, r)
+			err := try(attempt, l)
 			stop()
 			cancel()
 			if err == nil || errors.Is(err, parley.NotAllowed) || refusal(err) != nil && r.Purpose != forLeader {
-				return conn, l, err
+				return l, err
 			}
 			if retry = time.After(max(retryInterval, backoff(0, err))); ctx.Err() == nil {
 				last = err
@@ -129,7 +139,7 @@ func (c *Client) askLeader(ctx context.Context, r request) (*Conn, leader, error
 			if last == nil {
 				last = c.tracker.explain(r.Shard)
 			}
-			return nil, l, fmt.Errorf("%w: %w", ctx.Err(), last)
+			return l, fmt.Errorf("%w: %w", ctx.Err(), last)
 		}
 	}
 }

@@ -191,6 +191,8 @@ func (s *Server) dispatch(c *Conn, h *hello) error {
 		serve = func() error { return s.receive(c, h) }
 	case forWatch:
 		serve = func() error { return s.serveWatch(c, h.Address) }
+	case forStreams:
+		serve = func() error { return s.serveStreams(c) }
 	case forStatus:
 		serve = func() error { return c.Send(s.opts.Status(h.Shard)) }
 	case forLeader:

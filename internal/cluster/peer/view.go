@@ -21,6 +21,7 @@ type view struct {
 	Shards     []shardView `json:"shards,omitempty"`
 	Nodes      []string    `json:"nodes,omitempty"`   // that watch this one
 	Reaches    []string    `json:"reaches,omitempty"` // the nodes to which it relays
+	Streams    bool        `json:"streams,omitempty"` // it accepts forStreams
 }
 
 type shardView struct {
@@ -100,7 +101,7 @@ func (s *Server) publish() {
 	s.views.mu.Lock()
 	defer s.views.mu.Unlock()
 	v := view{Cluster: s.self.Load().Cluster, Zone: s.opts.Zone, Region: s.opts.Region, Nodes: slices.Sorted(maps.Keys(s.views.watchers))}
-	v.Reaches = s.routes.Load().reaches()
+	v.Reaches, v.Streams = s.routes.Load().reaches(), true
 	transports := s.transports()
 	for _, id := range slices.Sorted(maps.Keys(transports)) {
 		v.Partitions, v.Shards = transports[id].partitions, append(v.Shards, transports[id].view())
