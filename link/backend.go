@@ -27,8 +27,8 @@ func sinceBoot() int64 {
 
 // line is that of a session, nil where there is none.
 func (l *Uplink) line(session wire.SessionID) *line {
-	if place := uint32(session); int(place) < len(l.lines) {
-		if s := l.lines[place].Load(); s != nil && s.session == session {
+	if place := l.lines.peek(uint32(session)); place != nil {
+		if s := place.Load(); s != nil && s.session == session {
 			return s
 		}
 	}

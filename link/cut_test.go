@@ -142,8 +142,8 @@ func TestLinksCutUnderLoad(t *testing.T) {
 		}
 		return true
 	})
-	for i := range p.hub.owed {
-		eventually(t, "no answer is owed", func() bool { return p.hub.owed[i].Load() == 0 })
+	for owed := range p.hub.owed.all {
+		eventually(t, "no answer is owed", func() bool { return owed.Load() == 0 })
 	}
 }
 

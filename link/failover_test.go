@@ -424,8 +424,8 @@ func TestRejectedGateways(t *testing.T) {
 	if <-standalone.Tried(); !errors.Is(standalone.Err(), ErrVersion) {
 		t.Errorf("version 1: %v", standalone.Err())
 	}
-	for i := range first.hub.owed {
-		first.hub.owed[i].Store(1) // keeps the number in use
+	for i := range uint32(clusterPortsMax) {
+		first.hub.owed.at(i).Store(1) // keeps the number in use
 	}
 	extra, _ := startUplink(t, c.dial, UplinkOptions{Hold: time.Hour})
 	if <-extra.Tried(); !strings.Contains(fmt.Sprint(extra.Err()), "limit of 8191 gateways") || extra.Ready() == nil {

@@ -24,13 +24,14 @@ type holder struct {
 	deadline atomic.Int64  // when the requests held since the last link ended stop waiting
 	bytes    atomic.Int64  // size of all unanswered requests
 	resent   atomic.Uint64 // requests that were in flight when a link ended, and were kept
-	wake     chan struct{} // signals that stalled is not empty
 
 	item []byte // the reply being translated; owned by the goroutine that reads the link
 
 	mu      sync.Mutex    // guards below
 	stalled []*line       // lines with waiting requests
 	linked  chan struct{} // closed when the next link is up
+
+	sweeping, closed bool // whether run runs, and whether it may
 }
 
 const (
@@ -41,7 +42,7 @@ const (
 )
 
 func newHolder(l *Uplink) *holder {
-	h := &holder{up: l, began: time.Now(), wake: make(chan struct{}, 1), linked: make(chan struct{})}
+	h := &holder{up: l, began: time.Now(), linked: make(chan struct{})}
 	h.deadline.Store(int64(l.options.Hold))
 	return h
 }
@@ -80,11 +81,11 @@ func (h *holder) edit(s *line, create bool, f func(b *backlog)) {
 		s.stalled = true
 		h.mu.Lock()
 		h.stalled = append(h.stalled, s)
-		h.mu.Unlock()
-		select {
-		case h.wake <- struct{}{}:
-		default:
+		if !h.sweeping && !h.closed {
+			h.sweeping = true
+			h.up.loop.Go(h.run)
 		}
+		h.mu.Unlock()
 	}
 }
 
@@ -210,21 +211,23 @@ func (h *holder) await(ctx context.Context) error {
 	}
 }
 
-// run sweeps while requests are waiting, until ctx ends.
-func (h *holder) run(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-h.wake:
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(sweepEvery):
-		}
+// run sweeps while requests are waiting.
+func (h *holder) run() {
+	for more := true; more; {
+		time.Sleep(sweepEvery)
 		h.sweep()
+		h.mu.Lock()
+		more = len(h.stalled) > 0 && !h.closed
+		h.sweeping = more
+		h.mu.Unlock()
 	}
+}
+
+// close ends run after its next sweep.
+func (h *holder) close() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.closed = true
 }
 
 // sweep fails the waiting requests that are past their deadline, and sends the others if it can.

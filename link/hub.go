@@ -102,15 +102,15 @@ type Hub struct {
 	clock   func() int64 // sinceBoot
 	people  people
 	shutOut shutOut
-	ports   []atomic.Pointer[port]  // by number - 1
-	linked  atomic.Pointer[[]*port] // the ports in use; replaced under mu
+	ports   sparse[atomic.Pointer[port]] // by number - 1
+	linked  atomic.Pointer[[]*port]      // the ports in use; replaced under mu
 	dirty   dirtyPorts
 	fanout  *registry.Fanout // nil without HubOptions.Registry
 
 	// owed counts the requests under each number that the backend has not answered
 	// yet. A number is not given again before that: an answer that comes late would
 	// go to another session.
-	owed []atomic.Int64
+	owed sparse[atomic.Int64]
 
 	links, pushesDropped, hintsDropped, cut atomic.Uint64
 
@@ -136,7 +136,7 @@ func NewHub(o HubOptions) *Hub {
 	if h.leads() {
 		n = clusterPortsMax
 	}
-	h.ports, h.owed = make([]atomic.Pointer[port], n), make([]atomic.Int64, n)
+	h.ports.length, h.owed.length = n, n
 	h.linked.Store(new([]*port))
 	if o.Registry != nil {
 		h.fanout = o.Registry.NewFanout(hubLinks{h}, h.isHome)
@@ -258,7 +258,7 @@ func (h *Hub) remove(p *port) {
 	defer h.mu.Unlock()
 	linked := slices.DeleteFunc(slices.Clone(*h.linked.Load()), func(o *port) bool { return o == p })
 	h.linked.Store(&linked)
-	h.ports[p.number-1].Store(nil)
+	h.ports.at(p.number - 1).Store(nil)
 }
 
 // port finds the gateway of a session, nil if it has gone.
@@ -267,7 +267,7 @@ func (h *Hub) port(session wire.SessionID) *port {
 	if number == 0 {
 		return nil
 	}
-	return h.ports[number-1].Load()
+	return h.ports.at(number - 1).Load()
 }
 
 // enter gives a gateway a number. A former link of the same process ends first:
@@ -294,16 +294,16 @@ func (h *Hub) tryEnter(p *port) (last *port, err error) {
 			return o, nil
 		}
 	}
-	for range h.ports { // each in turn: what still names the last one is gone by then
-		h.last = h.last%len(h.ports) + 1
-		if i := h.last - 1; h.ports[i].Load() == nil && h.owed[i].Load() == 0 {
+	for range h.ports.length { // each in turn: what still names the last one is gone by then
+		h.last = h.last%h.ports.length + 1
+		if i := uint32(h.last - 1); h.ports.at(i).Load() == nil && h.owed.at(i).Load() == 0 {
 			p.number = uint32(h.last)
 			p.welcome() // before anybody has something else for it
-			h.ports[i].Store(p)
+			h.ports.at(i).Store(p)
 			linked := append(slices.Clip(*h.linked.Load()), p)
 			h.linked.Store(&linked)
 			return nil, nil
 		}
 	}
-	return nil, fmt.Errorf("link: the limit of %d gateways is reached; %w", len(h.ports), errGateways)
+	return nil, fmt.Errorf("link: the limit of %d gateways is reached; %w", h.ports.length, errGateways)
 }

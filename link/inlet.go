@@ -5,6 +5,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/parleychat/parley/internal/cluster/mux"
 )
 
 // inletSize is what is read at once; a longer frame has the buffer grow until it
@@ -14,6 +16,9 @@ const inletSize = 256 << 10
 // inletFirst is the size of a new buffer. Most of a large cluster's links never fill it.
 const inletFirst = 16 << 10
 
+// quietInletFirst replaces it on a quiet link, whose reads cost no system call.
+const quietInletFirst = 1 << 10
+
 // inlet is the reading half of a link.
 type inlet struct {
 	conn net.Conn
@@ -21,10 +26,16 @@ type inlet struct {
 	buf  []byte
 	held int    // bytes in buf
 	now  fields // of the frame that is handled
+
+	quiet bool
+	size  int // that buf grows to, and returns to after a longer frame
 }
 
 func newInlet(conn net.Conn, from io.Reader) *inlet {
-	return &inlet{conn: conn, from: from, buf: make([]byte, inletFirst)}
+	if _, quiet := conn.(*mux.Stream); quiet {
+		return &inlet{conn: conn, from: from, buf: make([]byte, quietInletFirst), quiet: true, size: quietKeptMax}
+	}
+	return &inlet{conn: conn, from: from, buf: make([]byte, inletFirst), size: inletSize}
 }
 
 // run handles frames, whose memory is borrowed, until the link or a frame
@@ -42,8 +53,10 @@ func (in *inlet) run(handle func(k kind, f *fields) error, batch func()) error {
 }
 
 func (in *inlet) read() error {
-	if err := in.conn.SetReadDeadline(time.Now().Add(silentAfter)); err != nil {
-		return err
+	if !in.quiet {
+		if err := in.conn.SetReadDeadline(time.Now().Add(silentAfter)); err != nil {
+			return err
+		}
 	}
 	n, err := in.from.Read(in.buf[in.held:])
 	in.held += n
@@ -78,8 +91,8 @@ func (in *inlet) frames(handle func(k kind, f *fields) error) error {
 	into := in.buf
 	if need > len(into) {
 		into = make([]byte, need)
-	} else if len(into) > inletSize && len(b) < inletSize || len(into) < inletSize && in.held == len(into) {
-		into = make([]byte, inletSize)
+	} else if len(into) > in.size && need <= in.size || len(into) < in.size && in.held == len(into) {
+		into = make([]byte, in.size)
 	}
 	in.held = copy(into, b)
 	in.buf = into

@@ -3,8 +3,11 @@ package link
 import (
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/parleychat/parley/internal/cluster/mux"
 )
 
 // Each side beats so often, and takes a silent other one for dead after a while.
@@ -29,6 +32,13 @@ type outlet struct {
 	wake chan struct{}         // holds one
 	done chan struct{}         // closed when the link has ended
 
+	writers sync.WaitGroup
+
+	// For a quiet link.
+	stream *mux.Stream
+	onBeat func()      // may be nil
+	listed atomic.Bool // it is in used
+
 	mu    sync.Mutex // guards below; between begin and end, the caller's
 	queue []byte
 	start int   // of the frame that is being added
@@ -38,6 +48,8 @@ type outlet struct {
 	rest  []byte    // what a socket did not take of busy
 	wrote time.Time // when a write began last
 
+	draining bool // a quiet link's drain runs
+
 	// Owned by who writes directly.
 	direct []byte
 	took   int // bytes of it that the socket took
@@ -45,6 +57,7 @@ type outlet struct {
 
 func newOutlet(conn net.Conn) *outlet {
 	o := &outlet{conn: conn, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	o.stream, _ = conn.(*mux.Stream)
 	if c, ok := conn.(syscall.Conn); ok {
 		o.raw, _ = c.SyscallConn() // an error is that of a connection that is closed
 	}
@@ -75,6 +88,7 @@ func (o *outlet) begin(k kind, limit int) ([]byte, bool) {
 func (o *outlet) end(b []byte) {
 	o.queue = endFrame(b, o.start)
 	o.mu.Unlock()
+	o.beatLater()
 }
 
 // A batch is written by whoever ends it if it is not longer, and the last write
@@ -86,7 +100,9 @@ const (
 
 // flush has the frames leave now. Without it they leave with the next beat.
 func (o *outlet) flush() {
-	if !o.writeDirect() {
+	if o.stream != nil {
+		o.flushQuiet()
+	} else if !o.writeDirect() {
 		select {
 		case o.wake <- struct{}{}:
 		default:
@@ -165,6 +181,13 @@ func (o *outlet) reason() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.ended
+}
+
+// open starts the goroutine of a link that is not quiet. Wait for o.writers after finish.
+func (o *outlet) open() {
+	if o.stream == nil {
+		o.writers.Go(o.run)
+	}
 }
 
 // run writes what is left to it until the link ends.

@@ -69,13 +69,13 @@ func newPort(h *Hub, conn net.Conn, from io.Reader) *port {
 func (p *port) run() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.context = ctx
-	var writer sync.WaitGroup
-	writer.Go(p.out.run)
+	p.out.onBeat = p.tellLost
+	p.out.open()
 	err := p.in.run(p.handle, p.tellLost)
 	p.out.finish(err)
 	cancel()
 	p.calls.Wait()
-	writer.Wait()
+	p.out.writers.Wait()
 	p.leave()
 	return p.out.reason()
 }
@@ -345,7 +345,7 @@ func (p *port) submit(f *fields) error {
 	defer claim.Unlock()
 	p.replace(p.hub.people.claim(s, requests))
 	if !s.over {
-		p.hub.owed[p.number-1].Add(int64(len(requests)))
+		p.hub.owed.at(p.number - 1).Add(int64(len(requests)))
 		p.hub.backend.Submit(s.session, s.who, requests)
 	}
 	return nil

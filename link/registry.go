@@ -87,7 +87,7 @@ func (l *Uplink) handleRegistry(k kind, f *fields) error {
 	case k == kindRelease:
 		if s := l.line(l.restore(f.u64())); s != nil && s.idle.CompareAndSwap(lineOffered, lineReleased) {
 			s.end()
-			l.lines[uint32(s.session)].CompareAndSwap(s, nil)
+			l.lines.at(uint32(s.session)).CompareAndSwap(s, nil)
 			r.Released(s.session)
 		}
 	case len(f.b) == 0:
@@ -170,7 +170,7 @@ func (h hubLinks) Send(to []parley.UserID, targets []registry.Target, but wire.S
 
 // Report implements registry.Links.
 func (h hubLinks) Report(link uint32, down *registry.Buckets) {
-	if p := h.ports[link-1].Load(); p != nil {
+	if p := h.ports.at(link - 1).Load(); p != nil {
 		p.reach(down)
 	}
 }

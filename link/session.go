@@ -39,7 +39,7 @@ func (l *Uplink) Open(session wire.SessionID, who parley.Identity, device parley
 func (l *Uplink) Attach(s *Session) { l.attach(s) }
 
 func (l *Uplink) attach(s *Session) *line {
-	for place := &l.lines[uint32(s.session)]; ; {
+	for place := l.lines.at(uint32(s.session)); ; {
 		last := place.Load()
 		if last != nil && last.Session == s {
 			if last.use() {
@@ -74,15 +74,15 @@ func (l *Uplink) attach(s *Session) *line {
 func (l *Uplink) Detach(s *Session) {
 	if line := l.line(s.session); line != nil {
 		line.end()
-		l.lines[uint32(s.session)].CompareAndSwap(line, nil)
+		l.lines.at(uint32(s.session)).CompareAndSwap(line, nil)
 	}
 }
 
 // restore returns the ID of the session that a frame from the store names.
 func (l *Uplink) restore(named uint64) wire.SessionID {
 	id := wire.SessionID(named)
-	if place := uint32(id); l.holder != nil && id != 0 && int(place) < len(l.lines) {
-		if s := l.lines[place].Load(); s != nil && s.session|highMask == id {
+	if place := l.lines.peek(uint32(id)); l.holder != nil && id != 0 && place != nil {
+		if s := place.Load(); s != nil && s.session|highMask == id {
 			return s.session
 		}
 	}

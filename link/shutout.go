@@ -10,7 +10,7 @@ import (
 // shutOut is who was shut out last, for gateways that had no link at that moment.
 type shutOut struct {
 	mu   sync.Mutex // guards below
-	last [shutOutKept]ended
+	last []ended
 	next int
 }
 
@@ -29,6 +29,9 @@ type ended struct {
 func (o *shutOut) note(e ended) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.next == len(o.last) {
+		o.last = append(o.last, e)
+	}
 	o.last[o.next] = e
 	o.next = (o.next + 1) % shutOutKept
 }

@@ -13,7 +13,7 @@ import (
 // Reply implements cluster.Sockets.
 func (h *Hub) Reply(session wire.SessionID, m *wire.ServerMessage) {
 	p := h.port(session)
-	h.owed[h.number(session)-1].Add(-1)
+	h.owed.at(h.number(session) - 1).Add(-1)
 	if p == nil || m != nil && m.Error != nil && h.handsOver(parley.Code(m.Error.Code)) {
 		return
 	}
@@ -82,7 +82,7 @@ func (h *Hub) Push(to []parley.UserID, but wire.SessionID, m *wire.ServerMessage
 // send pushes an item to the gateways that were added, and forgets them.
 func (a *address) send(h *Hub, but wire.SessionID, item []byte) {
 	for _, number := range a.ports {
-		if p := h.ports[number-1].Load(); p != nil {
+		if p := h.ports.at(number - 1).Load(); p != nil {
 			p.push(a.users[number], but, item)
 		}
 		a.users[number] = a.users[number][:0]
@@ -141,6 +141,7 @@ func (p *port) push(to []parley.UserID, but wire.SessionID, item []byte) {
 func (p *port) dropped() {
 	p.hub.pushesDropped.Add(1)
 	p.lost.Store(true)
+	p.out.beatLater()
 }
 
 // Hint implements cluster.Sockets.
@@ -235,5 +236,7 @@ func (p *port) tellLost() {
 		p.lost.Store(false)
 		p.out.end(b)
 		p.touch()
+	} else if p.out.reason() == nil {
+		p.out.beatLater()
 	}
 }

@@ -83,8 +83,8 @@ type Uplink struct {
 	options UplinkOptions
 	id      [16]byte // of this process, so that its next link ends the last
 	gateway Gateway
-	lines   []atomic.Pointer[line] // by the session's place
-	out     atomic.Pointer[outlet] // nil while there is no link
+	lines   sparse[atomic.Pointer[line]] // by the session's place
+	out     atomic.Pointer[outlet]       // nil while there is no link
 	loop    sync.WaitGroup
 	stop    context.CancelFunc
 	joined  chan struct{} // closed with the first link
@@ -132,10 +132,11 @@ func NewUplink(dial Dial, o UplinkOptions) *Uplink {
 		invariant.Violated("SessionsMax %d is too large for one gateway", o.SessionsMax)
 	}
 	l := &Uplink{
-		dial: dial, options: o, lines: make([]atomic.Pointer[line], o.SessionsMax),
+		dial: dial, options: o,
 		joined: make(chan struct{}), tried: make(chan struct{}), calls: make(map[uint32]chan<- authenticated), ended: errNotConnected,
 		admissions: new(admissions),
 	}
+	l.lines.length = o.SessionsMax
 	_, _ = cryptorand.Read(l.id[:]) // it never fails
 	if o.Hold > 0 {
 		l.holder = newHolder(l)
@@ -149,14 +150,14 @@ func (l *Uplink) Start(g Gateway) {
 	ctx, cancel := context.WithCancel(context.Background())
 	l.stop = cancel
 	l.loop.Go(func() { l.run(ctx) })
-	if l.holder != nil {
-		l.loop.Go(func() { l.holder.run(ctx) })
-	}
 }
 
 // Close ends the link. The gateway must have been closed.
 func (l *Uplink) Close() error {
 	l.stop()
+	if l.holder != nil {
+		l.holder.close()
+	}
 	l.loop.Wait()
 	return nil
 }
@@ -258,9 +259,8 @@ func (l *Uplink) connect(ctx context.Context) error {
 		return errors.Join(err, conn.Close())
 	}
 	o, in := newOutlet(conn), newInlet(conn, from)
-	var writers sync.WaitGroup
-	writers.Go(o.run)
-	writers.Go(func() { l.report(o) })
+	o.open()
+	o.writers.Go(func() { l.report(o) })
 	if b, ok := o.begin(kindGateway, always); ok {
 		o.end(appendBytes(append(b, l.id[:]...), l.options.Name))
 	}
@@ -268,7 +268,7 @@ func (l *Uplink) connect(ctx context.Context) error {
 	o.flush()
 	err = in.run(func(k kind, f *fields) error { return l.handle(o, k, f) }, l.gateway.Flush)
 	o.finish(err)
-	writers.Wait()
+	o.writers.Wait()
 	l.abandon()
 	return o.reason()
 }
@@ -371,8 +371,8 @@ func (l *Uplink) watchAgain(o *outlet) {
 
 // each is called with every session. One that comes meanwhile sees the link.
 func (l *Uplink) each(f func(*line)) {
-	for i := range l.lines {
-		if s := l.lines[i].Load(); s != nil {
+	for place := range l.lines.all {
+		if s := place.Load(); s != nil {
 			f(s)
 		}
 	}
