@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"text/tabwriter"
 	"time"
 
@@ -41,6 +40,7 @@ type shardsReport struct {
 
 type shardReport struct {
 	shard.Range
+	Bytes int64 `json:"bytes,omitempty"` // on its leader's disk
 	*clusterReport
 }
 
@@ -48,17 +48,14 @@ func (t *clusterTool) shardsStatus(ctx context.Context, m shard.Map) *shardsRepo
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	r := &shardsReport{Shards: make([]shardReport, len(m)), Steps: []placement.Step{}}
-	var asking sync.WaitGroup
+	survey := t.client.Survey(ctx, peer.ScopeAll)
 	for i, own := range m {
-		asking.Go(func() {
-			if s, err := t.client.Shard(own.From).Status(ctx); err != nil {
-				r.Shards[i] = shardReport{own, &clusterReport{Problem: err.Error(), Nodes: []nodeReport{}}}
-			} else {
-				r.Shards[i] = shardReport{s.Range, newClusterReport(s)}
-			}
-		})
+		if s, err := survey.Status(own.From); err != nil {
+			r.Shards[i] = shardReport{Range: own, clusterReport: &clusterReport{Problem: err.Error(), Nodes: []nodeReport{}}}
+		} else {
+			r.Shards[i] = newShardReport(s, survey, len(m) <= listsMax)
+		}
 	}
-	asking.Wait()
 	next := shard.Meta
 	for _, s := range r.Shards {
 		if s.From != next {
@@ -79,9 +76,26 @@ func (t *clusterTool) shardsStatus(ctx context.Context, m shard.Map) *shardsRepo
 			r.Nodes = append(r.Nodes, placement.Node{Address: n.Address})
 		}
 	}
-	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-	defer cancel()
-	placement.Peers{Client: t.client}.Describe(ctx, r.Nodes)
+	seen := placement.Peers{Client: t.client}.Observation(survey)
+	seen.Describe(r.Nodes)
+	return r
+}
+
+// listsMax is the number of shards up to which each replica's entry lists all replicas of its
+// node. Those lists grow with the square of the shards.
+const listsMax = 64
+
+func newShardReport(s *peer.Status, survey *peer.Survey, lists bool) shardReport {
+	for i := range s.Nodes {
+		n := &s.Nodes[i]
+		if n.Shards = nil; lists && n.State != "" {
+			n.Shards = survey.Node(n.Address).Status.Node(n.Address).Shards
+		}
+	}
+	r := shardReport{Range: s.Range, clusterReport: newClusterReport(s)}
+	if s.Usage != nil {
+		r.Bytes = s.Usage.Bytes
+	}
 	return r
 }
 

@@ -58,7 +58,7 @@ func Start(o Options) (*Host, error) {
 	}
 	h.server, err = peer.Listen(peer.ServerOptions{
 		Listen: o.Listen, Address: address, Zone: o.Zone, Region: o.Region, Credentials: o.Credentials, Release: o.Release, Logger: o.Logger,
-		Dev: o.Dev, Dialer: o.Dialer, Status: h.Status, Snapshot: h.sendSnapshot,
+		Dev: o.Dev, Dialer: o.Dialer, Status: h.Status, Survey: h.surveyor(), Snapshot: h.sendSnapshot,
 	})
 	if err != nil {
 		return nil, errors.Join(err, h.data.close())

@@ -68,6 +68,7 @@ type request struct {
 	Shard   shard.ID `json:"shard,omitempty"`
 	Target  string   `json:"target,omitempty"` // an address
 	Rate    int64    `json:"rate,omitempty"`   // see Shard.Invite
+	Scope   Scope    `json:"scope,omitempty"`  // of a status request
 }
 
 type reply struct {

@@ -32,6 +32,8 @@ type ServerOptions struct {
 
 	// Status returns the node's view of a shard, which it need not host.
 	Status func(shard.ID) *Status
+	// Survey returns the statuses for a request with a scope. Without it, the scope is ignored.
+	Survey func(shard.ID, Scope) []*Status
 
 	// Snapshot sends a snapshot to a member. rate returns that of its invitation, or 0.
 	Snapshot func(ctx context.Context, of shard.ID, to replica.ID, rate func() int64, c *Conn) error
@@ -194,7 +196,7 @@ func (s *Server) dispatch(c *Conn, h *hello) error {
 	case forStreams:
 		serve = func() error { return s.serveStreams(c) }
 	case forStatus:
-		serve = func() error { return c.Send(s.opts.Status(h.Shard)) }
+		serve = func() error { return s.sendStatus(c, h) }
 	case forLeader:
 		return s.answer(c, replica.ErrNotLeader)
 	case forJoin, forInvite, forRemove, forRelease, forTransfer:

@@ -20,10 +20,11 @@ import (
 type Shard struct {
 	client *Client
 	id     shard.ID
+	scope  Scope // of its status requests
 }
 
 // Shard returns the client's part for one shard.
-func (c *Client) Shard(id shard.ID) Shard { return Shard{c, id} }
+func (c *Client) Shard(id shard.ID) Shard { return Shard{client: c, id: id} }
 
 // Dial is Client.DialLeader for this shard.
 func (s Shard) Dial(ctx context.Context) (net.Conn, error) { return s.client.DialLeader(ctx, s.id) }

@@ -29,6 +29,10 @@ type Status struct {
 
 	Range shard.Range `json:"range"` // To is 0 unless the node runs a replica of the shard
 
+	// Only in a survey.
+	Machine *Machine `json:"machine,omitempty"`
+	Usage   *Usage   `json:"usage,omitempty"`
+
 	listed []string // the members and invited nodes, before merge adds others
 }
 
@@ -135,20 +139,13 @@ func (h Shard) Ask(ctx context.Context, addresses []string) []Answer {
 }
 
 func (h Shard) ask(ctx context.Context, address string) (*Status, error) {
-	conn, _, err := h.client.open(ctx, address, request{Purpose: forStatus, Shard: h.id})
+	conn, _, err := h.client.open(ctx, address, request{Purpose: forStatus, Shard: h.id, Scope: h.scope})
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
 	defer context.AfterFunc(ctx, conn.Close)()
-	s := &Status{}
-	if err := conn.Receive(s); err != nil {
-		return nil, fmt.Errorf("%s: %w", address, err)
-	}
-	if s.Node(s.Self) == nil {
-		return nil, fmt.Errorf("%s: its status does not list the node itself", address)
-	}
-	return s, nil
+	return receiveStatus(conn, address)
 }
 
 // Status returns that of shard 0, with an entry for each of the client's peers, member or not.

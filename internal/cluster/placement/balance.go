@@ -34,13 +34,25 @@ func (l *Layout) inZone(s *Shard, zone, except string) (n int) {
 // candidate returns the best node for a replica that replaces the one at an address, or nil. It
 // prefers a zone with few of the shard's replicas, and then a low load.
 func (l *Layout) candidate(s *Shard, region, replaced string, load map[string]int) (best *Node) {
+	var zones []string // of the replicas that stay
+	for _, address := range s.Replicas {
+		if zone := l.node(address).Zone; zone != "" && address != replaced {
+			zones = append(zones, zone)
+		}
+	}
+	var fewest, lowest int
 	for i := range l.Nodes {
-		n := &l.Nodes[i]
-		if n.Region != region || n.Drained || n.Down || slices.Contains(s.Replicas, n.Address) {
+		n, neighbours := &l.Nodes[i], 0
+		if n.Region != region || n.Drained || n.Down {
 			continue
 		}
-		if best == nil || cmp.Or(l.inZone(s, n.Zone, replaced)-l.inZone(s, best.Zone, replaced), load[n.Address]-load[best.Address]) < 0 {
-			best = n
+		for _, zone := range zones {
+			if zone == n.Zone {
+				neighbours++
+			}
+		}
+		if (best == nil || cmp.Or(neighbours-fewest, load[n.Address]-lowest) < 0) && !slices.Contains(s.Replicas, n.Address) {
+			best, fewest, lowest = n, neighbours, load[n.Address]
 		}
 	}
 	return best
@@ -106,5 +118,28 @@ func (l *Layout) balanceLeaders(shards ...*Shard) {
 				}
 			}
 		}
+	}
+}
+
+// groupLeaders exchanges the replicas of equally large shards so that neighbours have the same
+// leader, beginning with that of shard 0. The halves of a split have their parent's leader, so a
+// new cluster then needs a few transfers instead of one for most shards.
+func (l *Layout) groupLeaders(first string) {
+	bySize := make(map[int][][]string)
+	for _, s := range l.Shards {
+		bySize[size(s.Range)] = append(bySize[size(s.Range)], s.Replicas)
+	}
+	key := func(replicas []string) string {
+		if replicas[0] == first {
+			return ""
+		}
+		return replicas[0]
+	}
+	for _, lists := range bySize {
+		slices.SortStableFunc(lists, func(a, b []string) int { return cmp.Compare(key(a), key(b)) })
+	}
+	for i := range l.Shards {
+		n := size(l.Shards[i].Range)
+		l.Shards[i].Replicas, bySize[n] = bySize[n][0], bySize[n][1:]
 	}
 }

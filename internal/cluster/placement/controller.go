@@ -3,7 +3,6 @@ package placement
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -21,8 +20,8 @@ type Cluster interface {
 	Map() shard.Map
 	// State returns the state of a shard that has a leader.
 	State(ctx context.Context, id shard.ID) (State, error)
-	// Describe sets the zone and region of the nodes that answer, and marks the others as down.
-	Describe(ctx context.Context, nodes []Node)
+	// Observe asks each of some nodes, and each other one that is known, about itself and all its replicas.
+	Observe(ctx context.Context, addresses []string) Observation
 	// Do takes a step. Repeating one does no harm. Add only invites the node.
 	Do(ctx context.Context, step Step, rate int64) error
 }
@@ -32,6 +31,7 @@ type Options struct {
 	Cluster     Cluster
 	Incarnation parley.Incarnation
 	Table       values.Table
+	ValueMax    int // the most bytes that Table.Set takes; 0 for no limit
 	Logger      *slog.Logger
 
 	// These describe a new cluster, and are ignored once it has a plan. If Shards is at most 1 and
@@ -45,15 +45,17 @@ type Options struct {
 const planKey = "placement/plan"
 
 const (
-	defaultParallel = 4
-	pollEvery       = 50 * time.Millisecond
-	retryMax        = time.Second
+	defaultParallel  = 4
+	foundingParallel = 16 // there is no load to spare, and nothing to copy
+	pollEvery        = 50 * time.Millisecond
+	retryMax         = time.Second
 	// splitRest is how long the halves of a split serve before their next step, so that a
 	// conversation's pauses do not add up.
 	splitRest = time.Second
-	// askMax limits an observation, and stepMax one attempt at a step.
-	askMax  = 2 * time.Second
-	stepMax = 30 * time.Second
+	// askMax limits a question about one shard, observeMax one about all, and stepMax one attempt at a step.
+	observeMax = 4 * time.Second
+	askMax     = 2 * time.Second
+	stepMax    = 30 * time.Second
 )
 
 // plan is the desired layout. It is only followed while it is pending; afterwards operators may
@@ -122,11 +124,12 @@ func sleep(ctx context.Context, d time.Duration) {
 
 // load reads the plan, or makes the first one.
 func (c *Controller) load() error {
-	o, p := &c.opts, &plan{}
+	o := &c.opts
 	stored, err := o.Table.Get(planKey)
-	if err == nil && stored != nil {
-		err = json.Unmarshal(stored, p)
+	if err != nil {
+		return err
 	}
+	p, err := decodePlan(stored)
 	if err != nil {
 		return err
 	}
@@ -137,53 +140,28 @@ func (c *Controller) load() error {
 	if p = (&plan{Incarnation: o.Incarnation}); o.Shards <= 1 && o.Replicas == 0 {
 		return c.store(p)
 	}
-	for _, address := range o.Peers {
-		p.include(address)
-	}
-	states := c.observe(c.ctx)
+	p.include(o.Peers...)
+	seen := c.observe(c.ctx, &p.Layout)
+	states := seen.Shards
 	if i := slices.IndexFunc(states, func(s State) bool { return len(s.Joining) > 0 }); i >= 0 {
 		return fmt.Errorf("%s has not joined yet", states[i].Joining[0])
 	}
 	first := Change{Shards: max(o.Shards, len(states)), Replicas: cmp.Or(o.Replicas, min(3, len(o.Peers))), Rebalance: true}
-	if p, err = c.change(c.ctx, p, states, &first); err != nil {
+	if p, err = changed(p, seen, &first); err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(p.Nodes, func(n Node) bool { return n.Down }); i >= 0 {
 		return fmt.Errorf("%s does not answer", p.Nodes[i].Address)
 	}
-	p.Founding = true
+	if p.Founding = true; len(states) == 1 {
+		p.groupLeaders(states[0].Replicas[0])
+	}
 	return c.store(p)
 }
 
-// observe returns the state of every shard. That of a shard without a leader has no replicas.
-func (c *Controller) observe(ctx context.Context) []State {
-	ctx, cancel := context.WithTimeout(ctx, askMax)
-	defer cancel()
-	known := c.opts.Cluster.Map()
-	for ; known == nil; known = c.opts.Cluster.Map() { // not even this node has answered yet
-		if sleep(ctx, pollEvery); ctx.Err() != nil {
-			return []State{{Problem: "no node answers"}}
-		}
-	}
-	found := make([][]State, len(known))
-	var asking sync.WaitGroup
-	for i, r := range known {
-		asking.Go(func() {
-			for r.From < r.To { // more than once if the map lacks a split
-				s, err := c.opts.Cluster.State(ctx, r.From)
-				if err != nil || s.To <= r.From || s.To > r.To {
-					s = State{Shard: Shard{Range: r}, Problem: "it has no leader"}
-				}
-				found[i], r.From = append(found[i], s), s.To
-			}
-		})
-	}
-	asking.Wait()
-	return slices.Concat(found...)
-}
-
-// change returns the plan after a change. It builds on the pending plan, or else on the states.
-func (c *Controller) change(ctx context.Context, old *plan, states []State, change *Change) (*plan, error) {
+// changed returns the plan after a change. It builds on the pending plan, or else on the states.
+func changed(old *plan, seen *Observation, change *Change) (*plan, error) {
+	states := seen.Shards
 	p := &plan{Layout: *old.clone(), Incarnation: old.Incarnation, Pending: true, Paused: change.Pause, Rate: change.Rate, Parallel: change.Parallel}
 	if old.Pending {
 		p.Rate, p.Parallel = cmp.Or(p.Rate, old.Rate), cmp.Or(p.Parallel, old.Parallel)
@@ -191,7 +169,7 @@ func (c *Controller) change(ctx context.Context, old *plan, states []State, chan
 		p.Shards = nil
 		for _, s := range states {
 			if len(s.Replicas) == 0 { // it has no leader, so it is taken to be where the last plan has left it
-				planned := slices.DeleteFunc(old.clone().Shards, func(o Shard) bool { return !s.Has(o.From) })
+				planned := old.within(s.Range)
 				if len(planned) == 0 || planned[0].From != s.From || planned[len(planned)-1].To != s.To {
 					return nil, fmt.Errorf("%w: shard %d has no leader", parley.Unavailable, s.From)
 				}
@@ -199,9 +177,7 @@ func (c *Controller) change(ctx context.Context, old *plan, states []State, chan
 				continue
 			}
 			p.Shards = append(p.Shards, Shard{s.Range, slices.Clone(s.Replicas)})
-			for _, address := range s.Replicas {
-				p.include(address)
-			}
+			p.include(s.Replicas...)
 		}
 	}
 	if change.Add != "" {
@@ -212,19 +188,17 @@ func (c *Controller) change(ctx context.Context, old *plan, states []State, chan
 			return nil, refuse("%s still holds a replica of shard %d; wait until it is drained", change.Remove, s.From)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, askMax)
-	defer cancel()
-	c.opts.Cluster.Describe(ctx, p.Nodes)
+	seen.Describe(p.Nodes)
 	if err := change.apply(&p.Layout); err != nil {
 		return nil, err
 	}
-	p.Fresh = stillFresh(&p.Layout, old, states)
+	p.Fresh = stillFresh(&p.Layout, old, seen)
 	return p, nil
 }
 
 // store replaces the plan.
 func (c *Controller) store(p *plan) error {
-	encoded, err := json.Marshal(p)
+	encoded, err := p.encode(c.opts.ValueMax)
 	if err != nil {
 		return err
 	}
@@ -251,9 +225,13 @@ func (c *Controller) follow(p *plan) {
 		return
 	}
 	c.running.Go(func() {
-		(&work{Controller: c, plan: p, turns: make(chan struct{}, cmp.Or(p.Parallel, defaultParallel))}).run(ctx)
+		parallel := cmp.Or(p.Parallel, defaultParallel)
+		if p.Founding {
+			parallel = foundingParallel
+		}
+		(&work{Controller: c, plan: p, turns: make(chan struct{}, parallel)}).run(ctx)
 		done := *p
-		done.Pending, done.Fresh = false, stillFresh(&p.Layout, p, c.observe(ctx))
+		done.Pending, done.Fresh = false, stillFresh(&p.Layout, p, c.observe(ctx, &p.Layout))
 		c.replace(ctx, &done)
 	})
 }

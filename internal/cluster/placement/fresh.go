@@ -14,11 +14,11 @@ import (
 // they may still need their replicas of the shards before it.
 
 // stillFresh returns the shards of a layout that are new or were fresh, and are not complete now.
-func stillFresh(l *Layout, old *plan, states []State) []shard.ID {
+func stillFresh(l *Layout, old *plan, seen *Observation) []shard.ID {
 	fresh := []shard.ID{}
 	for _, s := range l.Shards[1:] {
-		existed := slices.ContainsFunc(old.Shards, func(o Shard) bool { return o.From == s.From })
-		complete := slices.ContainsFunc(states, func(o State) bool { return o.From == s.From && len(o.Replicas) > 0 && len(o.Down) == 0 })
+		i, now := old.owner(s.From), seen.state(s.From)
+		existed, complete := i >= 0 && old.Shards[i].From == s.From, now != nil && len(now.Down) == 0
 		if !complete && (!existed || old.isFresh(s.From)) {
 			fresh = append(fresh, s.From)
 		}
@@ -28,7 +28,8 @@ func stillFresh(l *Layout, old *plan, states []State) []shard.ID {
 
 // isFresh assumes the worst of a pending plan of release 0.2.0, which has no list.
 func (p *plan) isFresh(id shard.ID) bool {
-	return slices.Contains(p.Fresh, id) || p.Fresh == nil && p.Pending
+	_, listed := slices.BinarySearch(p.Fresh, id)
+	return listed || p.Fresh == nil && p.Pending
 }
 
 // watchFresh stores a completed plan again once fewer of its shards are fresh.
@@ -36,7 +37,7 @@ func (c *Controller) watchFresh(ctx context.Context, p *plan) {
 	for pause := pollEvery; ctx.Err() == nil; pause = min(2*pause, retryMax) {
 		sleep(ctx, pause)
 		next := *p
-		if next.Fresh = stillFresh(&p.Layout, p, c.observe(ctx)); len(next.Fresh) < len(p.Fresh) {
+		if next.Fresh = stillFresh(&p.Layout, p, c.observe(ctx, &p.Layout)); len(next.Fresh) < len(p.Fresh) {
 			c.replace(ctx, &next)
 		}
 	}
@@ -52,11 +53,16 @@ func (w *work) obstacle(ctx context.Context, s State, step Step) string {
 		if later.From < s.To || !w.plan.isFresh(later.From) || !next && !stays {
 			continue
 		}
+		if _, complete := w.complete.Load(later.From); complete {
+			continue
+		}
 		switch child, err := w.state(ctx, later.From); {
 		case err != nil && next: // splits are applied in order, so its leader vouches for the data of the earlier children too
 			return fmt.Sprintf("the replica on %s stays until shard %d has a leader", step.Node, later.From)
 		case stays && slices.Contains(child.Down, step.Node) && !mutant.On(mutant.SplitParentLeavesEarly):
 			return fmt.Sprintf("the replica on %s stays until that node runs shard %d; drain the node if it is lost", step.Node, later.From)
+		case err == nil && len(child.Down) == 0:
+			w.complete.Store(later.From, true)
 		}
 	}
 	return ""

@@ -63,10 +63,12 @@ func (c *Controller) Request(ctx context.Context, change *Change) (*Report, erro
 	c.mu.Lock()
 	p, problems := c.plan, maps.Clone(c.problems)
 	c.mu.Unlock()
-	states := c.observe(ctx) // after the plan, so that a completed one is never reported with older states
+	// After the plan, so that a completed one is never reported with older states.
+	seen := c.observe(ctx, &p.Layout, cmp.Or(change, &Change{}).Add)
+	states := seen.Shards
 	if change != nil {
 		var err error
-		if p, err = c.change(ctx, p, states, change); err != nil {
+		if p, err = changed(p, seen, change); err != nil {
 			return nil, err
 		}
 		p.Pending = len(p.steps(states)) > 0 || unknown(states)
@@ -79,10 +81,9 @@ func (c *Controller) Request(ctx context.Context, change *Change) (*Report, erro
 	l := p.clone()
 	for i := range states {
 		states[i].Problem = cmp.Or(states[i].Problem, problems[states[i].From])
-		for _, address := range states[i].Replicas {
-			l.include(address)
-		}
+		l.include(states[i].Replicas...)
 	}
+	seen.Describe(l.Nodes)
 	report := &Report{Nodes: l.Nodes, Shards: states, Steps: []Step{}, Pending: p.Pending, Paused: p.Pending && p.Paused}
 	if p.Pending {
 		report.Steps = append(report.Steps, p.steps(states)...)

@@ -5,6 +5,8 @@ package placement
 import (
 	"fmt"
 	"slices"
+	"sort"
+	"strings"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -43,27 +45,50 @@ func (l *Layout) clone() *Layout {
 	return c
 }
 
+func (l *Layout) find(address string) (int, bool) {
+	return sort.Find(len(l.Nodes), func(i int) int { return strings.Compare(address, l.Nodes[i].Address) })
+}
+
 func (l *Layout) node(address string) *Node {
-	if i := slices.IndexFunc(l.Nodes, func(n Node) bool { return n.Address == address }); i >= 0 {
+	if i, ok := l.find(address); ok {
 		return &l.Nodes[i]
 	}
 	return nil
 }
 
-// include adds the node at an address unless it is there.
-func (l *Layout) include(address string) {
-	i := 0
-	for i < len(l.Nodes) && l.Nodes[i].Address < address {
-		i++
+// include adds the nodes at some addresses unless they are there.
+func (l *Layout) include(addresses ...string) {
+	for _, address := range addresses {
+		if i, ok := l.find(address); !ok {
+			l.Nodes = slices.Insert(l.Nodes, i, Node{Address: address})
+		}
 	}
-	if l.node(address) == nil {
-		l.Nodes = slices.Insert(l.Nodes, i, Node{Address: address})
+}
+
+func (l *Layout) addresses() []string {
+	all := make([]string, len(l.Nodes))
+	for i, n := range l.Nodes {
+		all[i] = n.Address
 	}
+	return all
 }
 
 // owner returns the index of the shard that has a partition, or -1.
 func (l *Layout) owner(p parley.PartitionID) int {
-	return slices.IndexFunc(l.Shards, func(s Shard) bool { return s.Has(p) })
+	if i := sort.Search(len(l.Shards), func(i int) bool { return l.Shards[i].To > p }); i < len(l.Shards) {
+		return i
+	}
+	return -1
+}
+
+// within returns copies of the shards that begin in a range.
+func (l *Layout) within(r shard.Range) (shards []Shard) {
+	for i := l.owner(r.From); i >= 0 && i < len(l.Shards) && l.Shards[i].From < r.To; i++ {
+		if s := l.Shards[i]; r.Has(s.From) {
+			shards = append(shards, Shard{s.Range, slices.Clone(s.Replicas)})
+		}
+	}
+	return shards
 }
 
 // Holds returns the IDs of the shards that have a replica on a node.

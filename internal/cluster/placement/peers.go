@@ -3,7 +3,6 @@ package placement
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
@@ -14,18 +13,29 @@ type Peers struct{ *peer.Client }
 
 // State implements Cluster.
 func (p Peers) State(ctx context.Context, id shard.ID) (State, error) {
-	status, err := p.Shard(id).Status(ctx)
+	return stateOf(p.Shard(id).LedStatus(ctx))
+}
+
+func stateOf(status *peer.Status, err error) (State, error) {
 	if err != nil {
 		return State{}, err
 	} else if status.Leader != status.Self {
-		return State{}, fmt.Errorf("shard %d has no leader", id)
+		return State{}, fmt.Errorf("shard %d has no leader", status.Range.From)
 	}
 	s := State{Shard: Shard{status.Range, []string{status.Leader}}}
+	if u := status.Usage; u != nil {
+		s.Bytes, s.Commands = u.Bytes, u.Commands
+	}
 	for _, n := range status.Nodes {
+		if n.State == peer.StateStopped {
+			s.Failed = append(s.Failed, n.Address)
+		} else if !n.Reachable {
+			s.Silent = append(s.Silent, n.Address)
+		}
 		switch n.Role {
 		case peer.RoleLeader:
 		case peer.RoleFollower:
-			if s.Replicas = append(s.Replicas, n.Address); !n.Reachable || n.Unfit {
+			if s.Replicas = append(s.Replicas, n.Address); !n.Reachable || n.Unfit || n.State != "" && n.State != peer.StateRunning {
 				s.Down = append(s.Down, n.Address)
 			}
 		default:
@@ -37,19 +47,27 @@ func (p Peers) State(ctx context.Context, id shard.ID) (State, error) {
 	return s, nil
 }
 
-// Describe implements Cluster.
-func (p Peers) Describe(ctx context.Context, nodes []Node) {
-	addresses := make([]string, len(nodes))
-	for i, n := range nodes {
-		addresses[i] = n.Address
-	}
-	for _, a := range p.Ask(ctx, addresses) {
-		n := &nodes[slices.Index(addresses, a.Address)]
-		if n.Down = a.Err != nil || a.Status.Self != a.Address; !n.Down {
-			own := a.Status.Node(a.Address)
-			n.Zone, n.Region = own.Zone, own.Region
+// Observe implements Cluster.
+func (p Peers) Observe(ctx context.Context, addresses []string) Observation {
+	return p.Observation(p.Survey(ctx, peer.ScopeLeaders, addresses...))
+}
+
+// Observation returns what a survey has found.
+func (p Peers) Observation(survey *peer.Survey) Observation {
+	o := Observation{Machines: make(map[string]Machine, len(survey.Nodes))}
+	for _, a := range survey.Nodes {
+		if a.Err != nil || a.Status.Self != a.Address {
+			continue
 		}
+		own := a.Status.Node(a.Address)
+		m := Machine{Zone: own.Zone, Region: own.Region, Release: own.Release, Rules: own.Rules}
+		if x := a.Status.Machine; x != nil {
+			m.Started, m.DiskFree, m.DiskSize = x.Started, x.DiskFree, x.DiskSize
+		}
+		o.Machines[a.Address] = m
 	}
+	o.Shards = States(p.Map(), func(id shard.ID) (State, error) { return stateOf(survey.Status(id)) })
+	return o
 }
 
 // Do implements Cluster.

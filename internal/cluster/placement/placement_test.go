@@ -72,13 +72,12 @@ func (f *fake) State(_ context.Context, id shard.ID) (State, error) {
 	return s, nil
 }
 
-func (f *fake) Describe(_ context.Context, nodes []Node) {
-	for i := range nodes {
-		n := (&Layout{Nodes: f.nodes}).node(nodes[i].Address)
-		if nodes[i].Down = n == nil || n.Down; n != nil {
-			nodes[i].Zone, nodes[i].Region = n.Zone, n.Region
-		}
+func (f *fake) Observe(ctx context.Context, _ []string) Observation {
+	o := Observation{Machines: map[string]Machine{}, Shards: States(f.Map(), func(id shard.ID) (State, error) { return f.State(ctx, id) })}
+	for _, n := range f.nodes {
+		o.Machines[n.Address] = Machine{Zone: n.Zone, Region: n.Region}
 	}
+	return o
 }
 
 func (f *fake) Do(_ context.Context, step Step, _ int64) error {

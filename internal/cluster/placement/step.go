@@ -13,6 +13,12 @@ type State struct {
 	Shard
 	Joining []string `json:"joining,omitempty"` // nodes that are invited or do not vote yet
 	Down    []string `json:"down,omitempty"`    // voters that are unreachable, or unfit to lead
+	// Silent are the members that the leader does not hear, and Failed those whose replica has stopped.
+	Silent []string `json:"silent,omitempty"`
+	Failed []string `json:"failed,omitempty"`
+	// Bytes and Commands are the leader's; see peer.Usage.
+	Bytes    int64  `json:"bytes,omitempty"`
+	Commands uint64 `json:"commands,omitempty"`
 	// Copied and Total are the bytes of the snapshot that a joining node fetches.
 	Copied int64 `json:"copied,omitempty"`
 	Total  int64 `json:"total,omitempty"`
@@ -58,6 +64,9 @@ func (l *Layout) next(s State) (Step, bool) {
 		} else if len(s.Joining) > 0 {
 			return step(Remove, s.Joining[0])
 		}
+		if s.mayLead(want[0]) && !slices.ContainsFunc(l.Shards[first:last+1], func(o Shard) bool { return o.Replicas[0] != want[0] }) {
+			return step(Transfer, want[0]) // once for all its parts
+		}
 		return Step{Shard: s.From, Action: Split, At: l.Shards[(first+last+1)/2].From}, true
 	}
 	if unwanted := without(s.Joining, want); len(unwanted) > 0 {
@@ -65,7 +74,7 @@ func (l *Layout) next(s State) (Step, bool) {
 	}
 	missing, extra := without(want, s.Replicas), without(s.Replicas, want)
 	down := without(extra, without(extra, s.Down))
-	mayLead := s.Replicas[0] != want[0] && slices.Contains(s.Replicas, want[0]) && !slices.Contains(s.Down, want[0])
+	mayLead := s.mayLead(want[0])
 	switch tooMany := len(s.Replicas) > len(want); {
 	case tooMany && len(down) > 0:
 		return step(Remove, down[0])
@@ -77,6 +86,11 @@ func (l *Layout) next(s State) (Step, bool) {
 		return step(Transfer, want[0])
 	}
 	return Step{}, false
+}
+
+// mayLead reports whether the leadership can move to a node.
+func (s *State) mayLead(address string) bool {
+	return slices.Contains(s.Replicas[1:], address) && !slices.Contains(s.Down, address)
 }
 
 func without(all, some []string) []string {

@@ -15,6 +15,8 @@ type work struct {
 	turns  chan struct{} // one for each shard that is changing
 	shards sync.WaitGroup
 
+	complete sync.Map // has the ID of each fresh shard whose voters have all been seen running
+
 	// splitting is held until a split's child has a leader. A split pauses its shard while the
 	// nodes write and open a store, and splits at the same time would lengthen each other's pauses.
 	splitting sync.Mutex
@@ -22,8 +24,14 @@ type work struct {
 
 // run returns when every shard is as planned, or ctx ends.
 func (w *work) run(ctx context.Context) {
-	all := shard.Range{To: w.plan.Shards[len(w.plan.Shards)-1].To}
-	w.shards.Go(func() { w.drive(ctx, all, false) })
+	for _, s := range w.observe(ctx, &w.plan.Layout).Shards {
+		if s.To == 0 { // nothing is known
+			s.To = w.plan.Shards[len(w.plan.Shards)-1].To
+		}
+		if len(s.Replicas) == 0 || len(w.plan.steps([]State{s})) > 0 {
+			w.shards.Go(func() { w.drive(ctx, s.Range, false) })
+		}
+	}
 	w.shards.Wait()
 }
 

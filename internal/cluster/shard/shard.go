@@ -57,6 +57,11 @@ func (m Map) Owner(p parley.PartitionID) Range {
 
 // With returns the map that also has the boundaries of the given shards.
 func (m Map) With(shards ...Range) Map {
+	end := m[len(m)-1].To
+	has := func(p parley.PartitionID) bool { return p >= end || m.Owner(p).From == p }
+	if !slices.ContainsFunc(shards, func(r Range) bool { return !has(r.From) || !has(r.To) }) {
+		return m
+	}
 	var boundaries []parley.PartitionID
 	for _, r := range slices.Concat(m, shards) {
 		boundaries = append(boundaries, r.From, r.To)
