@@ -173,7 +173,7 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	case ShapeConnect:
 		return r.connectAgain(ctx)
 	}
-	roles := r.roles(ctx)
+	roles := r.layout.roles(ctx, r.nodes)
 	if _, err := r.ask("load"); err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func (r *gatewayRun) load(ctx context.Context) error {
 	}
 	after := r.read(ctx)
 	r.addLoad(h, &loaded, &after)
-	if !slices.Equal(roles, r.roles(ctx)) {
+	if !slices.Equal(roles, r.layout.roles(ctx, r.nodes)) {
 		roles = nil
 	}
 	addNodes(r.metrics, loaded.nodes, after.nodes, <-steady, float64(r.messages(h)), roles)

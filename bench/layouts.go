@@ -2,8 +2,10 @@ package bench
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -13,7 +15,13 @@ import (
 )
 
 // layout is the size of a cluster.
-type layout struct{ nodes, shards int }
+type layout struct {
+	nodes, shards int
+
+	// With TLS.
+	credentials string
+	clientTLS   *tls.Config
+}
 
 // layoutNodesMax limits the processes that one machine is asked to run.
 const layoutNodesMax = 32
@@ -82,11 +90,16 @@ func loadAverage() (load float64) {
 // nodes, also after an error.
 func (l layout) start(ctx context.Context, o ServerOptions, replicas int) (nodes, error) {
 	o.Arguments = append(slices.Clone(o.Arguments), "--shards", strconv.Itoa(l.shards), "--replicas", strconv.Itoa(replicas))
+	var secure []string
+	if l.credentials != "" {
+		secure = []string{"--cluster-credentials", l.credentials}
+	}
+	o.Arguments = append(o.Arguments, secure...)
 	started, peers, err := startNodes(ctx, o, l.nodes)
 	if err != nil {
 		return started, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, startMax)
+	ctx, cancel := context.WithTimeout(ctx, startMax+time.Duration(l.shards)*time.Second)
 	defer cancel()
 	for {
 		var status struct {
@@ -94,27 +107,39 @@ func (l layout) start(ctx context.Context, o ServerOptions, replicas int) (nodes
 			Voters        int `json:"reachable_voters"` // only with one shard
 			Shards, Steps []struct{}
 		}
-		out, err := exec.CommandContext(ctx, o.Executable, "cluster", "status", "--json", "--peers", peers).Output()
+		out, err := exec.CommandContext(ctx, o.Executable, append([]string{"cluster", "status", "--json", "--peers", peers}, secure...)...).Output()
 		if err == nil && json.Unmarshal(out, &status) == nil && status.Available && len(status.Steps) == 0 &&
 			(len(status.Shards) == l.shards || l.shards == 1 && status.Voters == replicas) &&
-			!slices.ContainsFunc(started, func(s *Server) bool { return !s.ready(ctx) }) {
+			!slices.ContainsFunc(started, func(s *Server) bool { return !l.ready(ctx, s) }) {
 			return started, nil
 		}
-		if err := sleep(ctx, 200*time.Millisecond); err != nil {
+		if err := sleep(ctx, time.Duration(200+2*l.shards)*time.Millisecond); err != nil {
 			return started, fmt.Errorf("the shards are not placed: %w: %s: %s", err, strings.Join(strings.Fields(string(out)), " "), started[0].errors)
 		}
 	}
+}
+
+func (l layout) ready(ctx context.Context, s *Server) bool {
+	if l.clientTLS == nil {
+		return s.ready(ctx)
+	}
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+s.address+"/readyz", nil)
+	if err != nil {
+		return false
+	}
+	r, err := (&http.Transport{TLSClientConfig: l.clientTLS, DisableKeepAlives: true}).RoundTrip(q)
+	return err == nil && r.Body.Close() == nil && r.StatusCode == http.StatusOK
 }
 
 // nodeRole is what a node does for a cluster's only shard.
 type nodeRole struct{ replica, leader bool }
 
 // roles returns those of the nodes, or nil unless the layout has one shard.
-func (r *gatewayRun) roles(ctx context.Context) (all []nodeRole) {
-	if r.layout.shards != 1 {
+func (l layout) roles(ctx context.Context, of nodes) (all []nodeRole) {
+	if l.shards != 1 {
 		return nil
 	}
-	for _, s := range r.nodes {
+	for _, s := range of {
 		m := s.metrics(ctx)
 		all = append(all, nodeRole{m["parley_replica_shards"] > 0, m["parley_replica_leader"] > 0})
 	}

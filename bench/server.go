@@ -116,7 +116,7 @@ func (s *Server) follow(output io.Reader, listening chan<- struct{}) {
 	lines := bufio.NewScanner(output)
 	said := false
 	for lines.Scan() {
-		if at, ok := strings.CutPrefix(lines.Text(), "listening on http://"); ok && !said {
+		if at, ok := strings.CutPrefix(strings.Replace(lines.Text(), "https://", "http://", 1), "listening on http://"); ok && !said {
 			said = true
 			s.address = at
 			close(listening)

@@ -1,0 +1,33 @@
+package bench
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/parleychat/parley/internal/test/testenv"
+)
+
+func TestFleet(t *testing.T) {
+	o := FleetOptions{Rounds: 1, TLS: true, Users: 40, Conversations: 6, ReturnRate: 20, Rate: 100, Warmup: time.Second, Duration: 3 * time.Second, Idle: time.Second}
+	for _, text := range []string{"", "2x1", "3x0", "3x4097", "3x1+tls", "3x1@"} {
+		if o.Layouts = []string{text}; !errors.Is(o.Check(), ErrOptions) {
+			t.Errorf("layout %q was accepted", text)
+		}
+	}
+	o.Layouts = []string{"3x1024+redis@/opt/old"}
+	if l, err := o.layouts(); err != nil || l[0].name != "nodes3-shards1024-redis-old" || l[0].program != "/opt/old" {
+		t.Errorf("got %v: %v", l, err)
+	}
+	if !testenv.Long() { // the rest starts two clusters
+		return
+	}
+	o.Layouts, o.Executable = []string{"4x1", "3x4+redis"}, buildServer(t)
+	r, err := Fleet(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if one, several := r.Rows[0].Metrics, r.Rows[1].Metrics; one["gateway_cpu_us_per_return"] <= 0 || several["return_cpu_ratio"] <= 0 || several["cpu_ratio"] <= 0 || several["idle_rss_mb"] <= 0 {
+		t.Errorf("rows: %v", r.Rows)
+	}
+}
