@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -42,6 +43,7 @@ type run struct {
 	progress progress
 	known    known
 
+	begun atomic.Bool    // see beginShardLog
 	saves sync.WaitGroup // lists that are being written beside the files
 
 	mu     sync.Mutex // guards below
@@ -95,7 +97,9 @@ func (r *run) create(ctx context.Context, from Source, tell func(done, total int
 	if err := r.save(ctx); err != nil {
 		return err
 	}
-	err = each(ctx, len(rest), func(ctx context.Context, i int) error { return r.take(ctx, &rest[i]) })
+	if rest, err = r.takeDirectly(ctx, rest); err == nil {
+		err = each(ctx, len(rest), func(ctx context.Context, i int) error { return r.take(ctx, &rest[i]) })
+	}
 	r.saves.Wait() // or one would come behind the end
 	if err == nil {
 		err = (&noticeSender{store: r.store, fs: from.FS, dir: from.notices(), cluster: from.Cluster}).send(ctx)

@@ -65,7 +65,7 @@ func CheckStandalone(disk vfs.FS, dir string) error {
 	_, err := disk.Stat(disk.PathJoin(dir, "raft"))
 	shards, _ := disk.List(disk.PathJoin(dir, "shards"))
 	if files, _ := wal.List(disk, disk.PathJoin(dir, "wal")); err == nil && len(files) == 0 || len(shards) > 0 {
-		return fmt.Errorf(`%s belongs to a cluster, which does not support log shipping; schedule frequent runs of "parley backup create" instead, and add --revocations-only to upload erasures and revocations in between`, dir)
+		return fmt.Errorf(`%s belongs to a cluster, which does not support log shipping by this command; start the nodes with --backup-location, or add --revocations-only to upload only erasures and revocations`, dir)
 	}
 	return nil
 }

@@ -136,6 +136,9 @@ func (p *pruning) sweepLog(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := p.sweepShardLog(ctx, newest); err != nil {
+		return err
+	}
 	return p.sweepFiles(ctx, newest)
 }
 

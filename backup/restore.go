@@ -107,6 +107,9 @@ func Restore(ctx context.Context, s object.Store, id string, disk vfs.FS, dir st
 	if _, ok := o.Rules.(ShardRules); !ok && b.Format == shardsFormat {
 		return nil, fmt.Errorf("restore: backup %s has several shards, so RestoreOptions.Rules must implement ShardRules", b.ID)
 	}
+	if id == "" && b.shipsLog() {
+		return nil, fmt.Errorf(`restore: a shipped log follows backup %s; run "parley cluster restore" to include it, or choose the backup by its ID to leave it out`, b.ID)
+	}
 	r.next = next
 	lock, err := r.lock(begun)
 	if err != nil {

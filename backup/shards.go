@@ -24,6 +24,11 @@ type Shard struct {
 	To     parley.PartitionID `json:"to"`     // the first partition after it
 	Member string             `json:"member"` // the ID of the replica that was copied
 	Newest time.Time          `json:"newest"` // the timestamp of its newest command
+
+	// Index is a raft entry that the copy includes, from which the shipped log continues it. It is 0
+	// if the shard's leader does not ship its log to this location.
+	Index uint64 `json:"index,omitempty"`
+	Term  uint64 `json:"term,omitempty"` // of that entry
 }
 
 // prefix returns the start of the paths of the shard's files, as in a node's data directory.
@@ -47,6 +52,10 @@ type ShardSource struct {
 	// Files are the result of ListFiles for the snapshot, and Open reads one of them.
 	Files []File
 	Open  func(ctx context.Context, path string) (io.ReadCloser, error)
+
+	// Upload, if not nil, has an Uploader on the machine with the snapshot do its work, so that no
+	// file passes through this one. Open is used instead if it returns errors.ErrUnsupported.
+	Upload func(ctx context.Context, path string, u Upload) (sha256 string, err error)
 }
 
 // ListFiles returns the path, size and modification time of the files of a snapshot.

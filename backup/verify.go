@@ -46,16 +46,20 @@ func Verify(ctx context.Context, s object.Store, o VerifyOptions) (*Report, erro
 	if err := v.read(ctx, o); err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
+	if err := v.checkShardLogs(ctx, o.Sample); err != nil {
+		return nil, fmt.Errorf("backup: %w", err)
+	}
 	slices.Sort(v.report.Flaws)
 	return &v.report, nil
 }
 
 // verification is a Verify on its way.
 type verification struct {
-	store  object.Store
-	needed map[string]*File  // by object
-	by     map[string]string // the newest backup that needs it
-	report Report
+	store   object.Store
+	needed  map[string]*File  // by object
+	by      map[string]string // the newest backup that needs it
+	shipped []*Backup         // the newest backup of each cluster that ships its log
+	report  Report
 }
 
 // readLists finds out which objects are needed.
@@ -76,6 +80,7 @@ func (v *verification) readLists(ctx context.Context) error {
 			return err
 		}
 		v.report.Backups++
+		v.noteShipped(b)
 		for i := range b.Files {
 			f := &b.Files[i]
 			v.needed[f.object()], v.by[f.object()] = f, id

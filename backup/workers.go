@@ -11,6 +11,11 @@ const workers = 8
 
 // each calls do for 0 to n-1, several at once, until one fails. It returns the first error.
 func each(ctx context.Context, n int, do func(ctx context.Context, i int) error) error {
+	return eachOf(ctx, workers, n, do)
+}
+
+// eachOf is each with a number of workers.
+func eachOf(ctx context.Context, workers, n int, do func(ctx context.Context, i int) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var next atomic.Int64

@@ -27,7 +27,8 @@ import (
 // BackupSource is a snapshot of everything that a backup must have. It stays as it is until it is closed.
 type BackupSource struct {
 	backup.Source
-	held []io.Closer
+	held    []io.Closer
+	uploads bool // the local node passes on requests for uploads
 }
 
 // OpenBackupSource is TakeSnapshot that also handles a cluster with several shards. A running node
@@ -37,7 +38,8 @@ func OpenBackupSource(ctx context.Context, data string, logger *slog.Logger) (*B
 	if hasRestoredShards(data) {
 		return nil, errRestoredShards(data)
 	}
-	if !hasShards(data) {
+	ships, uploads := askShipping(ctx, data)
+	if s.uploads = uploads; !hasShards(data) && !ships {
 		taken, err := TakeSnapshot(ctx, data, logger)
 		if err == nil {
 			s.Snapshot, s.Member, s.held = taken.Snapshot, taken.Member, []io.Closer{taken}
@@ -149,7 +151,7 @@ func (s *BackupSource) takeStopped(ctx context.Context, logger *slog.Logger) err
 		return func(_ context.Context, path string) (io.ReadCloser, error) { return os.OpenInRoot(x.Name, path) }
 	})
 	if err != nil {
-		return fmt.Errorf("this node is stopped, and does not have all shards of its cluster; back up through a running node, or see docs/BACKUP.md: %w", err)
+		return fmt.Errorf("this node is stopped, and does not have all shards of its cluster; back up through a running node, or see docs/BACKUP-CLUSTER.md: %w", err)
 	}
 	return nil
 }
@@ -175,6 +177,9 @@ func (s *BackupSource) assemble(made []shardSnapshot, opener func(*shardSnapshot
 		s.Cluster.Shards = append(s.Cluster.Shards, backup.ShardSource{
 			Shard: backup.Shard{From: x.Range.From, To: x.Range.To, Member: x.Member, Newest: x.Newest}, Files: x.Files, Open: opener(x),
 		})
+		if last := &s.Cluster.Shards[i]; x.Index != 0 && s.uploads {
+			last.Index, last.Term, last.Upload = x.Index, x.Term, uploadOnLeader(s.Data, x.Range.From, x.Name)
+		}
 	}
 	return s.Cluster.Check()
 }

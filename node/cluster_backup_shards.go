@@ -24,8 +24,8 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
-// No node need have all shards, so each leader makes a snapshot on its own disk, and the backup
-// fetches the files that its destination lacks through the local node.
+// No node need have all shards, so each leader makes a snapshot on its own disk. Unless it can upload
+// the files that the destination lacks, the backup fetches them through the local node.
 
 const (
 	// shardSnapshotPath is on a leader. POST makes a snapshot that exists as long as the
@@ -45,6 +45,9 @@ type shardSnapshot struct {
 	snapshotInfo
 	Name  string
 	Files []backup.File
+
+	// Index and Term are those of backup.Shard. A leader that sets them can upload the files itself.
+	Index, Term uint64 `json:",omitempty"`
 }
 
 // serveSnapshots adds the routes for backups to a leader's handler.
@@ -65,6 +68,7 @@ func (s *serving) serveSnapshots(mux *http.ServeMux) {
 			}
 		}()
 		var made shardSnapshot
+		committed := t.Log().Committed() // the snapshot closes the head after that
 		info, err := snapshotReplica(r.Context(), t.store.Engine(), member.Dir(data, t.store.id), to)
 		if err == nil {
 			made, err = info.listed(to)
@@ -72,12 +76,16 @@ func (s *serving) serveSnapshots(mux *http.ServeMux) {
 		if err == nil {
 			err = t.Wait(r.Context()) // a deposed leader makes a snapshot without closing the head
 		}
+		if t.node.config.Backups != nil {
+			made.Index, made.Term = committed, t.Number
+		}
 		if made.Name = name; err != nil {
 			unavailable(w, err.Error())
 		} else if errors.Join(json.NewEncoder(w).Encode(made), c.Flush()) == nil {
 			<-r.Context().Done()
 		}
 	})
+	mux.HandleFunc("POST "+shardSnapshotPath+"/{path...}", func(w http.ResponseWriter, r *http.Request) { t.node.backups.serveUpload(w, r, outgoing) })
 	mux.HandleFunc("GET "+shardSnapshotPath+"/{path...}", func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // a closed connection needs none
 		f, err := os.OpenInRoot(outgoing, r.PathValue("path"))
@@ -112,13 +120,13 @@ func proxySnapshots(mux *http.ServeMux, client *peer.Client) {
 		(&httputil.ReverseProxy{
 			Transport: keysTransport(client.Shard(shard.ID(id)).Dial), FlushInterval: -1,
 			Rewrite: func(p *httputil.ProxyRequest) {
-				p.Out.URL = &url.URL{Scheme: "http", Host: "leader", Path: filepath.Join(shardSnapshotPath, r.PathValue("path"))}
+				p.Out.URL = &url.URL{Scheme: "http", Host: "leader", Path: filepath.Join(shardSnapshotPath, r.PathValue("path")), RawQuery: r.URL.RawQuery}
 			},
 			ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) { unavailable(w, err.Error()) },
 		}).ServeHTTP(w, r)
 	}
 	mux.HandleFunc("POST "+shardsPath+"/{id}"+shardSnapshotPath, proxy)
-	mux.HandleFunc("GET "+shardsPath+"/{id}"+shardSnapshotPath+"/{path...}", proxy)
+	mux.HandleFunc(shardsPath+"/{id}"+shardSnapshotPath+"/{path...}", proxy)
 }
 
 // shardURL returns the path at which the socket for tools reaches a leader's snapshots.

@@ -23,6 +23,7 @@ import (
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/release"
 	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/tiering/object"
 )
 
 // DefaultSnapshotRate is the default of ReplicaConfig.SnapshotRate.
@@ -59,7 +60,12 @@ type ReplicaConfig struct {
 	// NATS carries the connections to other regions.
 	NATS NATSConfig
 
+	// Backups, if not nil, is the location to which this node ships the logs of the shards that it
+	// leads, and uploads their files during a backup. The caller closes it after the node.
+	Backups object.Store
+
 	registryIdle time.Duration // for tests
+	shipEvery    time.Duration // likewise
 }
 
 // Replica is one node of a cluster. It keeps replicas of some shards and runs a gateway for its own
@@ -82,6 +88,7 @@ type Replica struct {
 
 	keys     atomic.Pointer[tokenKeys] // with Config.Dev, nil until the node has the cluster's secrets
 	secrets  secrets
+	backups  nodeBackups
 	replicas sync.Map // the open *replicaStore for each shard.ID
 	stopping atomic.Bool
 
@@ -107,6 +114,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 		spareRoutes: make(spareRoutes, spareRoutesMax),
 	}
 	r.page = c.messenger(func() []string { return r.keys.Load().verifier.ProviderOrigins() }) // without Dev, the keys precede the ports
+	r.backups.prepare(&r.config)
 	r.stores.wrap(&r.config.Config)
 	r.clock.wrap(&r.config.Config, true)
 	public, err := listenPublic(c.Listen, nil)
@@ -134,6 +142,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	r.watching.Go(r.fetchSecrets)
 	r.watching.Go(r.prepareRoutes)
 	r.watching.Go(r.uploadRevocations)
+	r.watching.Go(r.shipLogs)
 	r.openTools()
 	if r.adminAt != nil {
 		r.ports.openInner(r.adminAt, adminRoutes(promhttp.HandlerFor(r.metrics(), promhttp.HandlerOpts{})))
@@ -217,7 +226,7 @@ func (r *Replica) open(public net.Listener) (err error) {
 	r.host, err = member.Start(member.Options{
 		Data: c.Data, Listen: c.ClusterListen, Peers: c.Peers, Advertise: c.Advertise, Credentials: credentials, SnapshotRate: c.SnapshotRate,
 		Zone: c.Zone, Region: c.Region, Replicas: c.replicas(), Rules: NewestRules, Release: release.Version(), Logger: c.Logger,
-		Dev: c.Dev, Dialer: r.regions.dialer(), Open: r.openStore, Found: r.found, Lead: r.lead, Clock: r.clock.monitor,
+		Dev: c.Dev, Dialer: r.regions.dialer(), Open: r.openStore, Found: r.found, Lead: r.lead, Clock: r.clock.monitor, Ships: c.Backups != nil,
 	})
 	close(r.joined)
 	if err != nil {

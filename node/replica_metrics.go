@@ -5,10 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
@@ -29,7 +27,7 @@ func (r *Replica) Stats() Stats {
 
 func (r *Replica) nodeStats() Stats {
 	s := Stats{
-		Backups: backup.ReadNotes(vfs.Default, r.config.Data), Stores: r.stores.stats(), Spans: r.sampler.stats(), SocketStats: r.gateway.Stats(),
+		Backups: r.backupNotes(), Stores: r.stores.stats(), Spans: r.sampler.stats(), SocketStats: r.gateway.Stats(),
 	}
 	s.Clock, s.TimestampsAhead = r.clockStats(), r.timestampsAhead()
 	if keys := r.keys.Load(); keys != nil {

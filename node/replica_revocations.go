@@ -20,7 +20,7 @@ import (
 	"github.com/parleychat/parley/tiering/object"
 )
 
-// A cluster ships no log. So that a restore does not undo the erasures and revocations since the
+// A cluster may ship no log. So that a restore does not undo the erasures and revocations since the
 // last backup, the node on which that was made uploads those of all shards to the same location.
 
 const (

@@ -23,6 +23,7 @@ func (r *Replica) openTools() {
 	mux := http.NewServeMux()
 	serveReplicaSnapshots(mux, c.Data, c.Logger, r.engine, r.host.Client().Shard(0).Dial)
 	proxySnapshots(mux, r.host.Client())
+	mux.HandleFunc("GET "+shippingPath, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(c.Backups != nil) })
 	forwardKeys(mux, r.host.Client().Shard(0).Dial)
 	mux.HandleFunc("POST "+clockConfirmPath, r.clock.serveConfirm)
 	mux.HandleFunc("POST "+clockRepairPath, r.repairTime)

@@ -65,20 +65,7 @@ func (r Restored) RestoreShards(ctx context.Context, data string, b *backup.Back
 		return err
 	}
 	for _, s := range b.Shards {
-		own := shard.Range{From: s.From, To: s.To}
-		e, err := engine.Open(vfs.Default, member.Dir(data, s.From), &chat.Machine{}, o)
-		if err != nil {
-			return err
-		}
-		if has := engine.Owned(e); has != own {
-			return errors.Join(fmt.Errorf("%w: shard %d has the partitions %v instead of %v", backup.ErrDamaged, s.From, has, own), e.Close())
-		}
-		// A home's copy may be older than a conversation of its user. A user without a set syncs with all shards.
-		dropped := []string{partitionSetsPrefix}
-		if mutant.On(restoreKeepsPartitionSets) {
-			dropped = nil
-		}
-		if err := engine.Reincarnate(e, incarnation, dropped...); err != nil {
+		if err := r.reincarnate(member.Dir(data, s.From), shard.Range{From: s.From, To: s.To}, incarnation); err != nil {
 			return err
 		}
 	}
@@ -98,6 +85,23 @@ func (r Restored) RestoreShards(ctx context.Context, data string, b *backup.Back
 		return err
 	}
 	return writePrivate(data, restoredShardsFile, nil)
+}
+
+// reincarnate makes the restored store of a shard part of a new cluster.
+func (r Restored) reincarnate(dir string, own shard.Range, incarnation parley.Incarnation) error {
+	e, err := engine.Open(vfs.Default, dir, &chat.Machine{}, r.shardOptions())
+	if err != nil {
+		return err
+	}
+	if has := engine.Owned(e); has != own {
+		return errors.Join(fmt.Errorf("%w: shard %d has the partitions %v instead of %v", backup.ErrDamaged, own.From, has, own), e.Close())
+	}
+	// A home's copy may be older than a conversation of its user. A user without a set syncs with all shards.
+	dropped := []string{partitionSetsPrefix}
+	if mutant.On(restoreKeepsPartitionSets) {
+		dropped = nil
+	}
+	return engine.Reincarnate(e, incarnation, dropped...)
 }
 
 func (r Restored) shardOptions() engine.Options {
@@ -122,7 +126,9 @@ func newSecrets(data string) (secrets []values.Value, err error) {
 // restoredCluster is the shard.Cluster of a restore.
 type restoredCluster struct {
 	shards    shard.Map
-	listeners map[shard.ID]*localListener
+	listeners map[shard.ID]*localListener // of the shards in this process
+	handlers  map[string]http.Handler     // the same, by shard.Host
+	dialOther func(context.Context, shard.ID) (net.Conn, error)
 	leaders   []*chat.Service
 	closers   []func() error
 	serving   sync.WaitGroup
@@ -136,9 +142,13 @@ func newRestoredCluster(b *backup.Backup) *restoredCluster {
 	return c
 }
 
-// leadAll calls lead for each shard.
+// leadAll calls lead for each shard in this process.
 func (c *restoredCluster) leadAll(ctx context.Context, data string, o engine.Options, secrets []values.Value, revokedKeys []string) error {
+	c.handlers = make(map[string]http.Handler)
 	for _, own := range c.shards {
+		if c.listeners[own.From] == nil {
+			continue
+		}
 		if err := c.lead(ctx, member.Dir(data, own.From), o, secrets, revokedKeys); err != nil {
 			return fmt.Errorf("shard %d: %w", own.From, err)
 		}
@@ -150,7 +160,10 @@ func (c *restoredCluster) leadAll(ctx context.Context, data string, o engine.Opt
 func (c *restoredCluster) Map() shard.Map { return c.shards }
 
 // DialLeader implements shard.Cluster.
-func (c *restoredCluster) DialLeader(_ context.Context, id shard.ID) (net.Conn, error) {
+func (c *restoredCluster) DialLeader(ctx context.Context, id shard.ID) (net.Conn, error) {
+	if c.listeners[id] == nil {
+		return c.dialOther(ctx, id)
+	}
 	return c.listeners[id].dial()
 }
 
@@ -162,7 +175,7 @@ func (c *restoredCluster) lead(ctx context.Context, dir string, o engine.Options
 	}
 	c.closers = append(c.closers, store.Close)
 	e := store.Engine()
-	engine.ReplicaOf(e).ShareMemory(len(c.shards))
+	engine.ReplicaOf(e).ShareMemory(len(c.listeners))
 	alone, err := replica.LeadAlone(e)
 	if err != nil {
 		return err
@@ -173,6 +186,7 @@ func (c *restoredCluster) lead(ctx context.Context, dir string, o engine.Options
 	if err != nil {
 		return err
 	}
+	c.handlers[shard.Host(peers.Own().From)] = peers
 	server := &http.Server{Handler: peers, ReadHeaderTimeout: headerTimeout}
 	c.serving.Go(func() { _ = server.Serve(c.listeners[peers.Own().From]) }) // it ends only when it is closed
 	c.leaders, c.closers = append(c.leaders, s), append(c.closers, func() error {

@@ -92,6 +92,11 @@ tests() {
 		shard-push-address-kept           node  TestRESTAcrossShards
 		shard-feed-skips-silent           node  TestRESTWhileAShardIsDown  PARLEY_LONG=1
 		shard-sync-order-unstable         chat  TestShardReturnsDuringSync
+		replica-trims-unshipped           internal/cluster/replica  TestUnshippedEntriesOutlastTheLeader
+		shard-log-skips-notices           internal/cluster/shardlog  TestErasuresPrecedeTheirEntries
+		shard-log-trusts-any-claim        internal/cluster/shardlog  TestIdleIsNotMissing
+		shard-log-ignores-forks           internal/cluster/shardlog  TestReplacedHistory
+		restore-serves-one-copy           node  TestRestoreByShard
 		restore-keeps-partition-sets      node  TestBackupOfShards
 		restore-skips-unknown-users       node  TestBackupOfShards
 		leader-name-left-empty            cluster TestPushesWaitForUsers

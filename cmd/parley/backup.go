@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -92,7 +93,8 @@ func backupCreateCommand() *cobra.Command {
 		Long: `Create an incremental backup: files that an earlier backup uploaded are not uploaded
 again. The server can keep running. Run this on its machine, as its user. In a cluster,
 run it on any node: the backup has every shard, and all nodes can use the same location.
-That node then uploads later erasures and revocations there, so that a restore keeps them.
+Nodes whose --backup-location is LOCATION upload their shards themselves, and ship their
+logs. Otherwise this node fetches the files, and uploads later erasures and revocations.
 
 Unless you pass --new, the command fails in two cases: the location is empty although
 this data directory has been backed up before (its disk may not be mounted), or the
@@ -117,7 +119,7 @@ latest backup there belongs to another store.`,
 				if err != nil {
 					return err
 				}
-				if err := recordBackupLocation(from, args[0], b, uploadRevocations); err != nil {
+				if err := recordBackupLocation(from, args[0], b, uploadRevocations && (len(b.Shards) == 0 || shipping(b) < len(b.Shards))); err != nil {
 					slog.Warn("cannot record the location for the upload of later erasures and revocations", "err", err)
 				}
 				files, bytes := b.Sent()
@@ -125,6 +127,9 @@ latest backup there belongs to another store.`,
 					b.ID, len(b.Files), inUnits(b.Size()), files, inUnits(bytes), b.Newest.Format(time.RFC3339))
 				if len(b.Shards) > 0 && err == nil {
 					_, err = fmt.Fprintf(cmd.OutOrStdout(), "shards   %d\n", len(b.Shards))
+				}
+				if n := shipping(b); n > 0 && err == nil {
+					_, err = fmt.Fprintf(cmd.OutOrStdout(), "log      shipped for %d of %d shards\n", n, len(b.Shards))
 				}
 				return err
 			})
@@ -136,6 +141,30 @@ latest backup there belongs to another store.`,
 		"on a cluster node, let the server upload later erasures and revocations to this location")
 	cmd.Flags().Var(&rate, "rate", "maximum bytes read per second; uploaded files are read two or three times, and 0 means no limit")
 	return cmd
+}
+
+// shipping counts the shards whose leaders ship their log to the location of a backup.
+func shipping(b *backup.Backup) (n int) {
+	for _, s := range b.Shards {
+		if s.Index != 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// printShipped says how far a cluster's log continues a backup, if it does.
+func printShipped(ctx context.Context, out io.Writer, s object.Store, b *backup.Backup) error {
+	until, gap, err := b.Shipped(ctx, s)
+	if err != nil || until.IsZero() {
+		return err
+	}
+	note := ""
+	if gap {
+		note = "; it has a gap, so make a new backup"
+	}
+	_, err = fmt.Fprintf(out, "\nThe log of all shards is shipped until %s%s\n", until.Format(time.RFC3339), note)
+	return err
 }
 
 // recordBackupLocation tells a cluster node where to upload the erasures and revocations after a backup.
@@ -230,7 +259,8 @@ func backupLogCommand() *cobra.Command {
 The server never waits for the upload. Run this on its machine, as its user, in
 addition to regular backups.
 
-On a cluster node it works only with --revocations-only, which uploads erasures and
+A cluster ships its log itself; see --backup-location of "parley serve".
+On a cluster node this works only with --revocations-only, which uploads erasures and
 revocations. Use that if the server itself cannot write to the location, and with
 --once on a stopped node before a restore.`,
 		Example: `  parley backup log /mnt/backups --data /var/lib/parley`,
@@ -290,7 +320,10 @@ func backupListCommand() *cobra.Command {
 					_, failed := fmt.Fprintf(out, "%s\t%s\t%d\t%s\t%s\n", b.ID, b.Time.Format(time.RFC3339), len(b.Files), inUnits(b.Size()), inUnits(sent))
 					err = errors.Join(err, failed)
 				}
-				return errors.Join(err, out.Flush())
+				if err = errors.Join(err, out.Flush()); err != nil || len(all) == 0 {
+					return err
+				}
+				return printShipped(ctx, cmd.OutOrStdout(), s, all[len(all)-1])
 			})
 		},
 	}
@@ -345,7 +378,8 @@ func backupRestoreCommand() *cobra.Command {
 If the restore is interrupted, run it again to resume. When you start a server on DIR,
 clients detect the restore and resynchronize. A cluster's backup is restored as a
 standalone directory; "parley cluster init" makes that the first node of a new cluster.
-If it has several shards, DIR gets all of them, and only a cluster can serve it.
+If it has several shards, DIR gets all of them, and only a cluster can serve it;
+"parley cluster restore" spreads them over the nodes, and replays a cluster's log.
 
 Later erasures, revocations, bans, blocks and removals that were uploaded are repeated.
 Each one that cannot be is printed on a line that starts with "undone".`,

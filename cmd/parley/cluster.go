@@ -35,7 +35,7 @@ PARLEY_CLUSTER_CREDENTIALS and the --config file. Progress goes to standard erro
 		Args: exactly(0, "one of the commands below"),
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(clusterCredentialsCommand(), clusterInitCommand(), clusterStatusCommand(),
+	cmd.AddCommand(clusterCredentialsCommand(), clusterInitCommand(), clusterRestoreCommand(), clusterStatusCommand(),
 		clusterAddCommand(), clusterRemoveCommand(), clusterTransferCommand(), clusterSetCommand(),
 		clusterSplitCommand(), clusterMoveCommand(), clusterDrainCommand(), clusterRebalanceCommand(), clusterPauseCommand())
 	return cmd

@@ -10,12 +10,14 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/parleychat/parley/node"
+	"github.com/parleychat/parley/tiering/object"
 )
 
 // clusterFlags make a server a node of a cluster.
 type clusterFlags struct {
 	config       node.ReplicaConfig
 	snapshotRate size
+	backups      string
 }
 
 func (s *clusterFlags) add(f *pflag.FlagSet) {
@@ -28,6 +30,7 @@ func (s *clusterFlags) add(f *pflag.FlagSet) {
 	f.IntVar(&s.config.Shards, "shards", 0, "`number` of shards of a new cluster; later, use \"parley cluster split\" (default 1)")
 	f.IntVar(&s.config.Replicas, "replicas", 0, "`number` of nodes that hold each shard of a new cluster (default: all --peers with one shard, and otherwise 3)")
 	f.StringVar(&s.config.Zone, "zone", "", "`name` of this node's availability zone or rack; the replicas of a shard are placed in different ones")
+	f.StringVar(&s.backups, "backup-location", "", "`location` of the cluster's backups, to which this node ships its shards' logs and uploads their files itself; set it on all nodes")
 	addRegionFlags(f, &s.config.Region, &s.config.NATS)
 	group(f, groupCluster)
 }
@@ -46,6 +49,8 @@ func (s *clusterFlags) check(f *pflag.FlagSet, gateways int) error {
 		return usagef("--cluster-listen, --cluster-advertise and --cluster-credentials require --peers, the cluster addresses of all nodes")
 	case len(c.Peers) == 0 && (c.Shards != 0 || c.Replicas != 0 || c.Zone+c.Region+c.NATS.Servers != ""):
 		return usagef("--shards, --replicas, --zone, --region and --nats require --peers, the cluster addresses of all nodes")
+	case len(c.Peers) == 0 && s.backups != "":
+		return usagef(`--backup-location requires --peers; beside a standalone server, run "parley backup log"`)
 	case len(c.Peers) == 0:
 		return nil
 	case c.ClusterListen == "":
@@ -60,6 +65,12 @@ func (s *clusterFlags) check(f *pflag.FlagSet, gateways int) error {
 
 func (s *clusterFlags) open(c node.Config) (storeProcess, error) {
 	s.config.Config, s.config.SnapshotRate = c, int64(s.snapshotRate)
+	if s.backups != "" {
+		var err error
+		if s.config.Backups, err = object.Open(s.backups); err != nil { // it stays open until the process ends
+			return nil, usagef("--backup-location: %w", err)
+		}
+	}
 	hangups := make(chan os.Signal, 1)
 	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores it
 		signal.Notify(hangups, syscall.SIGHUP)

@@ -49,6 +49,7 @@ type Options struct {
 	Release string
 	Logger  *slog.Logger
 	Clock   *clock.Monitor // see replica.Options
+	Ships   bool           // likewise
 
 	// SnapshotRate limits the bytes per second of all snapshots that this node sends.
 	SnapshotRate int64

@@ -105,7 +105,7 @@ func (m *Member) openSession(store Store) (*session, error) {
 	s := &session{store: store, transport: m.host.server.NewTransport(m.id), terms: make(chan *replica.Term, 1)}
 	s.group, err = replica.Open(vfs.Default, m.dir.path, store.Engine(), replica.Options{
 		Address: m.host.address, Transport: s.transport, Elected: s.elected, Rules: m.host.opts.Rules, Release: m.host.opts.Release, Logger: m.logger,
-		Clock:    m.host.opts.Clock,
+		Clock: m.host.opts.Clock, Ships: m.host.opts.Ships,
 		ChildDir: func(id shard.ID) string { return Dir(m.host.opts.Data, id) }, ChildReady: func(id shard.ID) { m.host.open(unbounded, id) },
 	})
 	if err != nil {

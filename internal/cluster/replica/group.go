@@ -71,6 +71,7 @@ type Options struct {
 	Clock *clock.Monitor
 
 	Buffered bool // see wal.Options
+	Ships    bool // keep the entries that no leader has uploaded; see shipping.go
 
 	// Manual starts no goroutine: the caller calls Tick, Poll, StepLog, StepState and StepFeed, from one.
 	Manual bool
@@ -97,7 +98,8 @@ type Group struct {
 	inbox []func()   // for Poll to call
 	err   error
 
-	status atomic.Pointer[Status]
+	status   atomic.Pointer[Status]
+	shipping shipping
 
 	// Owned by Poll.
 	raft     *raft.RawNode

@@ -74,7 +74,7 @@ func (g *Group) trimmable() uint64 {
 	if len(g.applying) > 0 {
 		return 0 // raft has not heard that these entries are applied, and reads them before it campaigns
 	}
-	needed := g.applied.Index
+	needed := min(g.applied.Index, g.shippedUpTo())
 	for _, m := range g.members.Members {
 		if r := g.peer(m.ID).report; m.ID == g.id {
 			continue

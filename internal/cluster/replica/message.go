@@ -45,6 +45,8 @@ type Report struct {
 
 	Splits []ReportedSplit `json:"splits,omitempty"` // the last few that it has flushed, oldest first
 
+	Shipped uint64 `json:"shipped,omitempty"` // the last entry that it has uploaded to a backup location
+
 	Suspect  bool `json:"suspect,omitempty"`   // its log may have lost entries
 	WantsCut bool `json:"wants_cut,omitempty"` // it asks the leader to close the head, so that it can trim its log
 	Unfit    bool `json:"unfit,omitempty"`     // its disk is full, its clock is wrong, or it is stopping: it should not lead

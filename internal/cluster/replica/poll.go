@@ -165,6 +165,7 @@ func (g *Group) apply() error {
 				return err
 			}
 			entry.Members, g.applied = g.encoded, entryID{entry.Term, entry.Index}
+			g.shipping.committed.Store(entry.Index)
 			g.feeder.add(step{entry: entry})
 		}
 		g.applying = slices.Delete(g.applying, 0, 1)

@@ -34,7 +34,7 @@ func (g *Group) ownReport() *Report {
 	term := g.storage.writer.durable.Load().Term // a suspect relies on this member never returning to an earlier one
 	return g.reportClock(&Report{
 		Term: term, Last: g.storage.tail, Applied: g.applied.Index - min(uint64(g.feeder.waiting()), g.applied.Index),
-		Cuts: slices.Clone(g.cuts), Members: g.members, Rules: g.opts.Rules, Release: g.opts.Release,
+		Cuts: slices.Clone(g.cuts), Members: g.members, Rules: g.opts.Rules, Shipped: g.shipping.shipped.Load(), Release: g.opts.Release,
 		Suspect: g.isSuspect(), WantsCut: g.wantsCut(), Unfit: g.unfit(), Splits: reportSplits(g.replica.Cut().Splits),
 	})
 }

@@ -39,6 +39,7 @@ type host struct {
 	shards  map[shard.ID]*hosted
 	ready   []shard.ID // children that are to be opened
 
+	ships      bool // see replica.Options
 	stateHangs bool // writes of the state files do not finish
 
 	mu     sync.Mutex // guards below, because the catalogue writes on goroutines of its own
@@ -132,7 +133,7 @@ func (h *host) open(id shard.ID) {
 	s := &hosted{host: h, id: id, engine: h.openEngine(id, true)}
 	var err error
 	s.group, err = replica.Open(h.fs(), shardDir(id), s.engine, replica.Options{
-		Address: h.address, Transport: s, Manual: true, Random: h.c.random, Logger: quiet,
+		Address: h.address, Transport: s, Manual: true, Ships: h.ships, Random: h.c.random, Logger: quiet,
 		ChildDir: shardDir, ChildReady: func(id shard.ID) { h.ready = append(h.ready, id) },
 		Elected: func(t *replica.Term) {
 			if t.Begin() {

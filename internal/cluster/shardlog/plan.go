@@ -1,0 +1,203 @@
+package shardlog
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/mutant"
+)
+
+// Base is one shard of a backup.
+type Base struct {
+	shard.Range
+	Index  uint64    // its store has the entries up to here, and perhaps more; 0 if no log follows it
+	Term   uint64    // of that entry
+	Newest time.Time // its newest timestamp
+}
+
+// Target is a shard as a restore will leave it.
+type Target struct {
+	shard.Range
+	// Path has the logs that lead there: that of a shard of the backup, and then one for each
+	// split of which the target is in the upper half.
+	Path  []Step
+	Last  uint64    // the index of its last entry
+	Until time.Time // it has everything that was acknowledged before this time
+	Gap   bool      // later entries were shipped, but cannot be reached
+}
+
+// Step is the entries of one shard's log after an index, up to Last.
+type Step struct {
+	Shard       shard.ID
+	After, Last uint64
+}
+
+// Plan returns the shards at a time, in order, each as far as its log goes. The zero time stands for the end.
+func (l Log) Plan(ctx context.Context, bases []Base, to time.Time) ([]Target, error) {
+	p, err := l.newPlanner(ctx, bases)
+	if err != nil {
+		return nil, err
+	}
+	return p.plan(ctx, to)
+}
+
+// lagMax is how far a shard's log may end before that of another, so that Cut still discards the difference.
+const lagMax = 30 * time.Second
+
+// IncompleteError says that a shard's log ends before the time that is wanted.
+type IncompleteError struct {
+	Target Target // the one that ends first
+}
+
+// Error implements error.
+func (e *IncompleteError) Error() string {
+	what := "ends"
+	if e.Target.Gap {
+		what = "has a gap"
+	}
+	return fmt.Sprintf("the shipped log of shard %d %s; the latest time to which all shards can be restored is %s",
+		e.Target.From, what, e.Target.Until.Format(time.RFC3339Nano))
+}
+
+// Cut is Plan for one time in all shards. The zero time stands for the latest that
+// all have reached. It returns an IncompleteError if a shard does not reach the given time, or if
+// the latest would silently discard much of what was shipped.
+func (l Log) Cut(ctx context.Context, bases []Base, to time.Time) ([]Target, error) {
+	p, err := l.newPlanner(ctx, bases)
+	if err != nil {
+		return nil, err
+	}
+	targets, err := p.plan(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	first, last := Earliest(targets), slices.MaxFunc(targets, byUntil)
+	if !to.IsZero() {
+		if first.Until.Before(to.Truncate(time.Microsecond)) {
+			return nil, &IncompleteError{first}
+		}
+		return targets, nil
+	}
+	if last.Until.Sub(first.Until) > lagMax || slices.ContainsFunc(targets, func(t Target) bool { return t.Gap }) {
+		return nil, &IncompleteError{first}
+	}
+	return p.plan(ctx, first.Until)
+}
+
+func byUntil(a, b Target) int { return a.Until.Compare(b.Until) }
+
+// Earliest returns the target whose log ends first.
+func Earliest(targets []Target) Target { return slices.MinFunc(targets, byUntil) }
+
+// planner lists each log once, so that two plans agree although nodes are still shipping.
+type planner struct {
+	log    Log
+	bases  []Base
+	claims map[shard.ID][]claim
+	pieces sync.Map // []piece by shard.ID
+}
+
+func (l Log) newPlanner(ctx context.Context, bases []Base) (*planner, error) {
+	claims, err := l.claims(ctx) // before the pieces, which are uploaded first
+	return &planner{log: l, bases: bases, claims: claims}, err
+}
+
+func (p *planner) plan(ctx context.Context, to time.Time) ([]Target, error) {
+	limit := int64(math.MaxInt64)
+	if !to.IsZero() {
+		limit = to.UnixMicro()
+	}
+	found := make([][]Target, len(p.bases))
+	err := each(len(p.bases), func(i int) (err error) {
+		b := p.bases[i]
+		t := Target{Range: b.Range, Path: []Step{{b.From, b.Index, b.Index}}, Last: b.Index, Until: b.Newest}
+		if found[i] = []Target{t}; b.Index != 0 {
+			found[i], err = p.follow(ctx, t, b.Term, limit)
+		}
+		return err
+	})
+	all := slices.Concat(found...)
+	slices.SortFunc(all, func(a, b Target) int { return cmp.Compare(a.From, b.From) })
+	return all, err
+}
+
+func (p *planner) piecesOf(ctx context.Context, t *Target) ([]piece, error) {
+	if all, ok := p.pieces.Load(t.From); ok {
+		return all.([]piece), nil
+	}
+	all, err := p.log.after(ctx, t.From, t.Last)
+	if err == nil {
+		p.pieces.Store(t.From, all)
+	}
+	return all, err
+}
+
+// follow advances a target, whose last entry has a term, along its log up to a time, and returns it with those that split off.
+func (p *planner) follow(ctx context.Context, t Target, term uint64, to int64) (all []Target, err error) {
+	pieces, err := p.piecesOf(ctx, &t)
+	if err != nil {
+		return nil, err
+	}
+	// What was committed before the time counts, even if a wrong clock has put its timestamps in the future.
+	committed := uint64(0)
+	for _, x := range pieces {
+		if x.until != 0 && x.until <= to || to == math.MaxInt64 {
+			committed = x.last
+		}
+	}
+	until, step := t.Until.UnixMicro(), &t.Path[len(t.Path)-1]
+	for i := 0; i < len(pieces) && until <= to; i++ {
+		x := &pieces[i]
+		if t.Gap = x.first > step.Last+1 || recovered(term, x.term); t.Gap {
+			break
+		}
+		term = x.term
+		last := x.last
+		if last > committed {
+			if last, err = p.lastBefore(ctx, x, step.Last, to); err != nil {
+				return nil, err
+			}
+		}
+		if step.Last = last; last < x.last {
+			until = to
+			break
+		}
+		if until = max(until, x.until); t.Has(x.split) && x.split != t.From {
+			upper, err := p.follow(ctx, Target{
+				Range: shard.Range{From: x.split, To: t.To}, Path: append(slices.Clone(t.Path), Step{x.split, last, last}),
+				Last: last, Until: time.UnixMicro(until),
+			}, term, to)
+			if err != nil {
+				return nil, err
+			}
+			all, t.To = append(all, upper...), x.split
+		}
+	}
+	for _, c := range p.claims[t.From] {
+		if c.Index <= step.Last && !recovered(term, c.Term) || mutant.On(trustsAnyClaim) {
+			until = max(until, c.Until)
+		}
+	}
+	t.Last, t.Until = step.Last, time.UnixMicro(min(until, to)).UTC()
+	return append(all, t), nil
+}
+
+// lastBefore returns the index before the first entry of a piece that is after an index and a time.
+func (p *planner) lastBefore(ctx context.Context, x *piece, after uint64, to int64) (uint64, error) {
+	entries, err := p.log.read(ctx, x)
+	if err != nil {
+		return 0, err
+	}
+	for i := range entries {
+		if f, err := factsOf(&entries[i]); err != nil || entries[i].Index > after && f.newest > to {
+			return entries[i].Index - 1, err
+		}
+	}
+	return x.last, nil
+}

@@ -1,0 +1,209 @@
+package shardlog
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/tiering/object"
+)
+
+// Source is the raft log of a replica. No method wakes its group.
+type Source interface {
+	// Committed returns an index that no acknowledged entry exceeds while the replica leads.
+	Committed() uint64
+	// ReadCommitted returns entries from after an index up to another, of about size bytes, and the
+	// index and term of the one before them. It starts later if the log was trimmed.
+	ReadCommitted(after, upTo uint64, size int) (previous engine.Entry, entries []engine.Entry)
+	// Shipped says that the log need not be kept up to an index.
+	Shipped(index uint64)
+}
+
+// Leader is a shard that this node leads.
+type Leader struct {
+	Source
+	Shard shard.ID
+	Term  uint64
+
+	// Notices returns the objects for all erasures and revocations in the shard's store.
+	Notices func() ([]string, error)
+}
+
+// pieceSize is the size from which a piece ends although more entries are waiting.
+const pieceSize = 4 << 20
+
+// Faults that the tests of this package catch.
+const (
+	skipsNotices   mutant.Name = "shard-log-skips-notices"    // erasures do not travel with the log
+	trustsAnyClaim mutant.Name = "shard-log-trusts-any-claim" // a mark vouches for pieces that are missing
+	ignoresForks   mutant.Name = "shard-log-ignores-forks"    // a replay joins two histories
+)
+
+// ErrNotBegun says that no backup of the cluster has been made at the location; see Log.Begin.
+var ErrNotBegun = errors.New("the location has no backup of this cluster")
+
+// Shipper uploads the logs of the shards that one node leads.
+type Shipper struct {
+	log    Log
+	logger *slog.Logger
+	name   string // of its mark
+	gaps   atomic.Uint64
+
+	// Owned by Round.
+	begun   bool
+	cursors map[shard.ID]*cursor
+	mark    mark
+}
+
+// cursor is how far a shard's log is shipped, during one term.
+type cursor struct {
+	leading     uint64 // the term
+	known       bool   // the location has been asked
+	index, term uint64 // of the last shipped entry; 0 if there is none
+	claim       claim
+}
+
+// NewShipper returns the shipper of one process.
+func NewShipper(l Log, logger *slog.Logger) *Shipper {
+	return &Shipper{log: l, logger: logger, name: l.prefix() + marksDir + rand.Text(), mark: mark{}}
+}
+
+// Gaps returns how often entries were gone before they were shipped. It may be called from any goroutine.
+func (s *Shipper) Gaps() uint64 { return s.gaps.Load() }
+
+// Round uploads what the leaders have committed, and then the mark. An idle shard costs no request.
+// The leaders must have led at the time now. After an error, the next round continues.
+func (s *Shipper) Round(ctx context.Context, now time.Time, leaders []Leader) error {
+	cursors, targets, busy := make(map[shard.ID]*cursor, len(leaders)), make([]claim, len(leaders)), []int(nil)
+	for i, l := range leaders {
+		c := s.cursors[l.Shard]
+		if c == nil || c.leading != l.Term {
+			c = &cursor{leading: l.Term}
+		}
+		if cursors[l.Shard], targets[i] = c, (claim{l.Committed(), l.Term, now.UnixMicro()}); c.known && c.index == targets[i].Index {
+			c.claim = targets[i]
+		} else {
+			busy = append(busy, i)
+		}
+	}
+	if !s.begun {
+		if _, err := s.log.Store.Stat(ctx, s.log.prefix()+begunObject); errors.Is(err, object.ErrNotFound) {
+			return ErrNotBegun
+		} else if err != nil {
+			return err
+		}
+		s.begun = true
+	}
+	s.cursors = cursors
+	failed := each(len(busy), func(i int) error {
+		l := &leaders[busy[i]]
+		if err := s.ship(ctx, l, cursors[l.Shard], targets[busy[i]]); err != nil {
+			return fmt.Errorf("shard %d: %w", l.Shard, err)
+		}
+		return nil
+	})
+	for id, c := range cursors {
+		if c.claim.Until != 0 {
+			s.mark[id] = c.claim
+		}
+	}
+	body, err := json.Marshal(s.mark)
+	if err == nil {
+		err = s.log.put(ctx, s.name, body)
+	}
+	return errors.Join(failed, err)
+}
+
+// ship uploads a shard's entries up to a target.
+func (s *Shipper) ship(ctx context.Context, l *Leader, c *cursor, target claim) error {
+	if !c.known {
+		if err := s.log.newestFirst(ctx, l.Shard, func(p piece) bool { c.index, c.term = p.last, p.term; return false }); err != nil {
+			return err
+		}
+		if c.index != 0 && recovered(c.term, l.Term) {
+			if err := s.skip(ctx, l, c); err != nil {
+				return err
+			}
+		}
+		c.known = true
+	}
+	if c.term > l.Term { // this leader has been deposed
+		return nil
+	}
+	for c.index != target.Index || c.term != l.Term {
+		previous, entries := l.ReadCommitted(min(c.index, target.Index), target.Index, pieceSize)
+		if c.index != 0 && (previous.Index != c.index || previous.Term != c.term) {
+			if err := s.skip(ctx, l, c); err != nil {
+				return err
+			}
+			continue
+		}
+		if len(entries) == 0 {
+			break
+		}
+		if err := s.upload(ctx, l, c, previous.Term, entries, target); err != nil {
+			return err
+		}
+	}
+	if c.index == target.Index {
+		c.claim = target
+		l.Shipped(c.index)
+	}
+	return nil
+}
+
+// skip handles a log that does not continue the shipped one: it was trimmed, or a forced recovery
+// has replaced its end. The erasures and revocations in between must not be lost with it.
+func (s *Shipper) skip(ctx context.Context, l *Leader, c *cursor) error {
+	notices, err := l.Notices()
+	if err == nil {
+		err = s.notify(ctx, notices)
+	}
+	if err != nil {
+		return err
+	}
+	s.logger.Error("the shard's log does not continue the shipped one; take a new backup to close the gap", "shard", l.Shard, "shipped", c.index)
+	s.gaps.Add(1)
+	c.index, c.term = 0, 0
+	return nil
+}
+
+func (s *Shipper) notify(ctx context.Context, notices []string) error {
+	if mutant.On(skipsNotices) {
+		return nil
+	}
+	return each(len(notices), func(i int) error { return s.log.put(ctx, notices[i], nil) })
+}
+
+// upload sends one piece, after its erasures and revocations. It ends at a split, so that a restore
+// finds the shards from the names alone.
+func (s *Shipper) upload(ctx context.Context, l *Leader, c *cursor, previousTerm uint64, entries []engine.Entry, target claim) error {
+	p, notices := piece{shard: l.Shard, first: entries[0].Index}, []string(nil)
+	for i := 0; i < len(entries) && p.split == 0; i++ {
+		f, err := factsOf(&entries[i])
+		if err != nil {
+			return err
+		}
+		p.last, p.term, p.split, notices = entries[i].Index, entries[i].Term, f.split, append(notices, f.notices...)
+	}
+	if p.last == target.Index && p.split == 0 { // after a split, the time says nothing about the upper half
+		p.until = target.Until
+	}
+	if err := s.notify(ctx, notices); err != nil {
+		return err
+	}
+	if err := s.log.put(ctx, s.log.nameOf(&p), encode(previousTerm, entries[:p.last-p.first+1])); err != nil {
+		return err
+	}
+	c.index, c.term = p.last, p.term
+	l.Shipped(p.last)
+	return nil
+}
