@@ -91,7 +91,7 @@ func TestRestoreByShard(t *testing.T) {
 	}
 	sayAll(ann, "in-the-backup")
 	base := w.create(w.snapshot(1))
-	w.same("the files that passed through the backup command", place.files.Load(), 0)
+	w.same("the files that passed through the backup command", place.files.Load(), 1) // the Web Push key
 
 	// The log leads through two splits and a change of leader to the chosen time.
 	sayAll(erased, "secret")

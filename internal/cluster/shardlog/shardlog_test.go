@@ -217,7 +217,7 @@ func TestIdleIsNotMissing(t *testing.T) {
 	w.want(latest, "0-3: 1 101 4-7: 101")
 
 	w.must(w.newestFirst(t.Context(), 4, func(p piece) bool { w.must(w.Store.Delete(t.Context(), p.name)); return false }))
-	w.wantIncomplete(at(150), 4, 2, false)
+	w.wantIncomplete(at(150), 4, 0, false)
 }
 
 func TestFailover(t *testing.T) {

@@ -54,13 +54,13 @@ var ErrNotBegun = errors.New("the location has no backup of this cluster")
 type Shipper struct {
 	log    Log
 	logger *slog.Logger
-	name   string // of its mark
 	gaps   atomic.Uint64
 
 	// Owned by Round.
 	begun   bool
 	cursors map[shard.ID]*cursor
 	mark    mark
+	name    string // of the mark
 }
 
 // cursor is how far a shard's log is shipped, during one term.
@@ -73,7 +73,7 @@ type cursor struct {
 
 // NewShipper returns the shipper of one process.
 func NewShipper(l Log, logger *slog.Logger) *Shipper {
-	return &Shipper{log: l, logger: logger, name: l.prefix() + marksDir + rand.Text(), mark: mark{}}
+	return &Shipper{log: l, logger: logger, name: rand.Text(), mark: mark{}}
 }
 
 // Gaps returns how often entries were gone before they were shipped. It may be called from any goroutine.
@@ -117,7 +117,7 @@ func (s *Shipper) Round(ctx context.Context, now time.Time, leaders []Leader) er
 	}
 	body, err := json.Marshal(s.mark)
 	if err == nil {
-		err = s.log.put(ctx, s.name, body)
+		err = s.log.put(ctx, fmt.Sprint(s.log.prefix(), marksDir, s.name, "-", s.Gaps()), body) // the claims from before a gap stay
 	}
 	return errors.Join(failed, err)
 }
