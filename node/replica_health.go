@@ -176,7 +176,7 @@ func countVoters(s *peer.Status) (reachable, all int) {
 // logStats are those of the raft log, which is a replica's write-ahead log.
 func logStats(m *member.Member) wal.Stats {
 	if g := m.Group(); g != nil {
-		return g.Status().Log
+		return g.LogStats()
 	}
 	return wal.Stats{}
 }

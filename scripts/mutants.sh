@@ -54,6 +54,12 @@ tests() {
 		replica-votes-before-sync         internal/cluster/replica  TestVoteWaitsForTheStateFiles
 		replica-members-before-sync       internal/cluster/replica  TestChangeOfMembersWaitsForTheStateFiles
 		replica-trims-before-sync         internal/cluster/replica  TestLogFilesOutlastTheStateThatNeedsThem
+		replica-silence-unnoticed         internal/cluster/replica  TestFailoverOfRestingGroups
+		replica-stop-unannounced          internal/cluster/replica  TestReportOfAStoppedLeaderGivesNoRest
+		replica-rests-on-old-report       internal/cluster/replica  TestReportOfAStoppedLeaderGivesNoRest
+		replica-confirm-ignores-term      internal/cluster/replica  TestDeposedLeaderIsNotConfirmed
+		replica-confirm-joins-late        internal/cluster/replica  TestDeposedLeaderIsNotConfirmed
+		replica-confirm-old-answer        internal/cluster/replica  TestDeposedLeaderIsNotConfirmed
 		split-id-lost-in-crash            internal/cluster/replica  TestIDIsPassedExactlyOnce
 		split-id-passed-twice             internal/cluster/replica  TestIDIsPassedExactlyOnce
 		split-missed-joins-anew           internal/cluster/member  TestNodeMissesASplit

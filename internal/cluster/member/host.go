@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -34,13 +33,15 @@ type Host struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	failed  chan error
+	recheck chan struct{} // a member has left, or covers less
 	close   func() error
 	leaving atomic.Bool
 	empty   atomic.Bool // see peer.Status
 
 	mu      sync.Mutex // guards below
 	members map[shard.ID]*Member
-	closed  error // from closing the stores
+	sorted  []*Member // the same; replaced with each change
+	closed  error     // from closing the stores
 }
 
 // Start locks the data directory, opens the cluster port, and returns without waiting for the
@@ -52,13 +53,13 @@ func Start(o Options) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Host{opts: o, address: address, failed: make(chan error, 1), members: make(map[shard.ID]*Member)}
+	h := &Host{opts: o, address: address, failed: make(chan error, 1), recheck: make(chan struct{}, 1), members: make(map[shard.ID]*Member)}
 	if h.data, err = lockData(o.Data); err != nil {
 		return nil, err
 	}
 	h.server, err = peer.Listen(peer.ServerOptions{
 		Listen: o.Listen, Address: address, Zone: o.Zone, Region: o.Region, Credentials: o.Credentials, Release: o.Release, Logger: o.Logger,
-		Dev: o.Dev, Dialer: o.Dialer, Status: h.Status, Survey: h.surveyor(), Snapshot: h.sendSnapshot,
+		Dev: o.Dev, Clock: o.Clock, Dialer: o.Dialer, Status: h.Status, Survey: h.surveyor(), Snapshot: h.sendSnapshot,
 	})
 	if err != nil {
 		return nil, errors.Join(err, h.data.close())
@@ -103,7 +104,7 @@ func (h *Host) openStored() error {
 	h.empty.Store(errors.Is(err, errNoStore))
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.members[shard.Meta] = m
+	h.add(m)
 	h.running.Go(func() { m.run(store, err) })
 	return nil
 }
@@ -115,20 +116,45 @@ func (h *Host) open(end shard.ID, ids ...shard.ID) {
 	for _, id := range ids {
 		if h.members[id] == nil && h.ctx.Err() == nil {
 			m := h.newMember(id, end)
-			h.members[id] = m
+			h.add(m)
 			h.running.Go(func() { m.run(m.openStore()) })
 		}
 	}
 }
 
-// followMemberships joins the shards that list or invite this node.
+// add needs the lock.
+func (h *Host) add(m *Member) {
+	i, _ := slices.BinarySearchFunc(h.sorted, m, func(a, b *Member) int { return cmp.Compare(a.id, b.id) })
+	h.members[m.id], h.sorted = m, slices.Concat(h.sorted[:i], []*Member{m}, h.sorted[i:])
+}
+
+func (h *Host) remove(m *Member) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.members, m.id)
+	h.sorted = slices.DeleteFunc(slices.Clone(h.sorted), func(x *Member) bool { return x == m })
+	signal(h.recheck)
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// followPause, for each shard, is the least time between two passes of followMemberships over all
+// shards. Their cost therefore has a limit, however many shards change.
+const followPause = 100 * time.Microsecond
+
+// followMemberships joins the shards that list or invite this node, and notifies the members that were removed.
 func (h *Host) followMemberships() {
-	tick := time.NewTicker(formInterval)
-	defer tick.Stop()
 	for logged := time.Now().Add(time.Second - detailInterval); ; {
 		changed := h.client.Changed()
 		for _, r := range h.client.Map() {
-			if h.listedIn(r.From) && !h.covers(r.From) && !h.leaving.Load() {
+			if m := h.Member(r.From); m != nil && m.removed() != nil {
+				signal(m.check)
+			} else if m == nil && h.listedIn(r.From) && !h.covers(r.From) && !h.leaving.Load() {
 				h.open(r.To, r.From)
 			}
 		}
@@ -143,9 +169,15 @@ func (h *Host) followMemberships() {
 				h.opts.Logger.Info("cluster node state", "state", self.State, "detail", self.Detail)
 			}
 		}
+		var again <-chan time.Time
+		if len(h.Members()) == 0 {
+			again = time.After(formInterval)
+		}
+		peer.Sleep(h.ctx, followPause*time.Duration(len(h.client.Map())))
 		select {
 		case <-changed:
-		case <-tick.C:
+		case <-h.recheck:
+		case <-again:
 		case <-h.ctx.Done():
 			return
 		}
@@ -200,11 +232,11 @@ func (h *Host) Member(id shard.ID) *Member {
 	return h.members[id]
 }
 
-// Members returns all, in the order of their shards.
+// Members returns all, in the order of their shards. Do not modify the result.
 func (h *Host) Members() []*Member {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.SortedFunc(maps.Values(h.members), func(a, b *Member) int { return cmp.Compare(a.id, b.id) })
+	return h.sorted
 }
 
 // Failed delivers the error that has stopped the node, if one does. Call Close afterwards. In a

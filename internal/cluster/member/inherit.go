@@ -18,7 +18,7 @@ var errNewID = errors.New("the member has taken its parent's ID")
 // made; see replica.Group.PassID. It returns nil only if the member cannot inherit an ID later
 // either, because joining under its own removes that voter.
 func (m *Member) inheritID(ctx context.Context, own replica.ID) error {
-	lower := slices.DeleteFunc(m.host.Members(), func(x *Member) bool { return x.id >= m.id })
+	lower := slices.DeleteFunc(slices.Clone(m.host.Members()), func(x *Member) bool { return x.id >= m.id })
 	if len(lower) == 0 || m.Store() != nil {
 		return nil
 	}

@@ -35,7 +35,8 @@ type Member struct {
 
 	open    atomic.Pointer[session] // nil while the replica is closed
 	bound   atomic.Uint32           // see end
-	version uint64                  // of a membership that listed it; owned by run
+	version atomic.Uint64           // of a membership that listed it
+	check   chan struct{}           // it may have been removed, or its store damaged
 
 	mu    sync.Mutex // guards below
 	phase phase
@@ -45,7 +46,7 @@ type Member struct {
 const unbounded shard.ID = math.MaxUint16
 
 func (h *Host) newMember(id, end shard.ID) *Member {
-	m := &Member{host: h, id: id, shard: h.client.Shard(id), logger: h.opts.Logger, dir: h.data.of(id), phase: phase{state: peer.StateStarting}}
+	m := &Member{host: h, id: id, shard: h.client.Shard(id), logger: h.opts.Logger, dir: h.data.of(id), check: make(chan struct{}, 1), phase: phase{state: peer.StateStarting}}
 	if m.bound.Store(uint32(end)); id != shard.Meta {
 		m.logger = m.logger.With("shard", id)
 	}
@@ -83,9 +84,7 @@ func (m *Member) run(store Store, err error) {
 		m.enter(peer.StateStopped, "")
 	case err == nil || errors.Is(err, errUnlisted):
 		h.server.IdentifyMember(m.id, 0)
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		delete(h.members, m.id)
+		h.remove(m)
 	default:
 		m.enter(peer.StateStopped, err.Error())
 		h.fail(err)
@@ -125,8 +124,10 @@ func (m *Member) retire(cause error) error {
 		m.logger.Error("a replica has stopped; the node's other replicas go on", "err", cause)
 		m.enter(peer.StateStopped, cause.Error())
 		m.bound.Store(uint32(m.id))
-		for m.shard.Removed(h.address, m.version) == nil {
-			if !peer.Sleep(h.ctx, damageInterval) {
+		for signal(h.recheck); m.removed() == nil; {
+			select {
+			case <-m.check:
+			case <-h.ctx.Done():
 				return h.ctx.Err()
 			}
 		}
@@ -143,6 +144,9 @@ func (m *Member) retire(cause error) error {
 		}
 	}
 }
+
+// removed returns an error if the other nodes' views show that the member was removed.
+func (m *Member) removed() error { return m.shard.Removed(m.host.address, m.version.Load()) }
 
 // recover removes the cause that keeps the replica closed, or returns why it cannot.
 func (m *Member) recover(cause error) error {

@@ -37,8 +37,6 @@ const (
 	// incomingKept is how long a replica runs before it deletes an unfinished snapshot. One that
 	// still needs it finds that out sooner.
 	incomingKept = time.Minute
-
-	damageInterval = 500 * time.Millisecond
 )
 
 // serve runs the replica until it stops, closes the store, and returns why it stopped.
@@ -105,14 +103,19 @@ func (m *Member) openSession(store Store) (*session, error) {
 	s := &session{store: store, transport: m.host.server.NewTransport(m.id), terms: make(chan *replica.Term, 1)}
 	s.group, err = replica.Open(vfs.Default, m.dir.path, store.Engine(), replica.Options{
 		Address: m.host.address, Transport: s.transport, Elected: s.elected, Rules: m.host.opts.Rules, Release: m.host.opts.Release, Logger: m.logger,
-		Clock: m.host.opts.Clock, Ships: m.host.opts.Ships,
+		Clock: m.host.opts.Clock, Ships: m.host.opts.Ships, Node: m.host.server.Node(), Shard: m.id,
+		Changed: func() {
+			if s.transport.Publish(); engine.ReplicaOf(store.Engine()).Damage() != nil {
+				signal(m.check)
+			}
+		},
 		ChildDir: func(id shard.ID) string { return Dir(m.host.opts.Data, id) }, ChildReady: func(id shard.ID) { m.host.open(unbounded, id) },
 	})
 	if err != nil {
 		s.transport.Close()
 		return nil, err
 	}
-	m.version = members.Version
+	m.version.Store(members.Version)
 	s.transport.Attach(s.group, store.Engine().Partitions(), func() shard.Range { return engine.Owned(store.Engine()) })
 	return s, nil
 }
@@ -122,32 +125,38 @@ func (m *Member) openSession(store Store) (*session, error) {
 func (m *Member) supervise(s *session) error {
 	ctx, cancel := context.WithCancel(m.host.ctx)
 	defer cancel()
-	go func() {
+	clean := time.NewTimer(incomingKept)
+	defer clean.Stop()
+	for signal(m.check); ; {
 		select {
+		case <-m.check:
+		case <-clean.C:
+			if err := os.RemoveAll(m.dir.join(replica.Incoming)); err != nil {
+				return err
+			}
 		case <-s.group.Done():
-			cancel()
+			return s.group.Err()
 		case <-ctx.Done():
+			return cmp.Or(s.group.Err(), ctx.Err())
 		}
-	}()
-	for began, cleaned := time.Now(), false; peer.Sleep(ctx, damageInterval); {
 		// The members that it knows may all have left, so that none reports its removal.
-		if err := m.shard.Removed(m.host.address, m.version); err != nil {
+		if err := m.removed(); err != nil {
 			return fmt.Errorf("%w: it was removed", err)
 		}
 		if damage, status := engine.ReplicaOf(s.store.Engine()).Damage(), s.group.Status(); damage != nil && status.Leader != status.Self {
 			m.logger.Warn("the store will be replaced by a snapshot", "cause", damage)
 			m.sums.keep(nil)
+			go func() {
+				select {
+				case <-s.group.Done():
+					cancel()
+				case <-ctx.Done():
+				}
+			}()
 			err := m.obtainSnapshot(ctx, s.group.ID())
 			return cmp.Or(s.group.Err(), err, errFetched)
 		}
-		if !cleaned && time.Since(began) > incomingKept {
-			if err := os.RemoveAll(m.dir.join(replica.Incoming)); err != nil {
-				return err
-			}
-			cleaned = true
-		}
 	}
-	return cmp.Or(s.group.Err(), ctx.Err())
 }
 
 // elected is called by one goroutine only, so the send cannot block.

@@ -202,7 +202,8 @@ func TestFailedReplicaStopsAlone(t *testing.T) {
 
 // Joining would give the child a second member on this node once the parent applies the split.
 func TestParentCoversItsChild(t *testing.T) {
-	h := &Host{members: map[shard.ID]*Member{4: {id: 4}}}
+	h := &Host{members: map[shard.ID]*Member{}}
+	h.add(&Member{id: 4})
 	h.members[4].bound.Store(8)
 	for id, want := range map[shard.ID]bool{0: false, 4: true, 6: true, 8: false} {
 		if h.covers(id) != want {

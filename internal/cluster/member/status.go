@@ -45,19 +45,13 @@ func (m *Member) progress(change func(*peer.Progress)) {
 	change(&m.phase.progress)
 }
 
-// Status returns this node's view of a shard, without asking the others. The node's own entry
-// lists all its replicas.
+// Status returns this node's view of a shard, without asking the others. For shard 0, the node's
+// own entry lists all its replicas.
 func (h *Host) Status(id shard.ID) *peer.Status {
 	var status *peer.Status
-	var hosted []peer.Hosted
-	for _, m := range h.Members() {
-		s := m.Status()
-		self := s.Node(h.address)
-		if hosted = append(hosted, peer.Hosted{Range: s.Range, State: self.State, Role: self.Role}); m.id == id {
-			status = s
-		}
-	}
-	if status == nil {
+	if m := h.Member(id); m != nil {
+		status = m.Status()
+	} else {
 		p := phase{state: peer.StateSpare}
 		if h.data.marked().Cluster == 0 && !h.Placed() {
 			p = phase{state: peer.StateJoining, detail: "it is waiting for the cluster's leader"}
@@ -67,8 +61,36 @@ func (h *Host) Status(id shard.ID) *peer.Status {
 		}
 		status = h.describe(id, p, nil)
 	}
-	status.Node(h.address).Shards = hosted
+	if self := status.Node(h.address); id == shard.Meta {
+		for _, m := range h.Members() {
+			self.Shards = append(self.Shards, m.hosted())
+		}
+	}
 	return status
+}
+
+func (m *Member) hosted() peer.Hosted {
+	h := peer.Hosted{Range: shard.Range{From: m.id}, State: m.currentPhase().state, Role: peer.RoleNone}
+	if s := m.open.Load(); s != nil {
+		g := s.group.Status()
+		h.Range = engine.Owned(s.store.Engine())
+		for _, x := range g.Members {
+			if x.Address == m.host.address {
+				h.Role = roleOf(x.Member, g.Leader)
+			}
+		}
+	}
+	return h
+}
+
+func roleOf(m replica.Member, leader replica.ID) string {
+	switch {
+	case m.ID == leader:
+		return peer.RoleLeader
+	case m.Learner:
+		return peer.RoleLearner
+	}
+	return peer.RoleFollower
 }
 
 // Status returns the member's view of its shard.
@@ -85,7 +107,7 @@ func (m *Member) currentPhase() phase {
 func (h *Host) describe(id shard.ID, p phase, s *session) *peer.Status {
 	status := &peer.Status{Self: h.address, Peers: h.opts.Peers, Empty: h.empty.Load(), Cluster: h.data.marked().Cluster, Range: shard.Range{From: id}}
 	if s != nil {
-		s.describe(status)
+		s.describe(status, h.server.Node())
 	}
 	if status.Node(h.address) == nil {
 		status.Nodes = append(status.Nodes, peer.Node{Address: h.address, ID: p.id, Role: peer.RoleNone, Reachable: true, Release: h.opts.Release, Rules: h.opts.Rules})
@@ -99,20 +121,19 @@ func (h *Host) describe(id shard.ID, p phase, s *session) *peer.Status {
 	return status
 }
 
-func (s *session) describe(status *peer.Status) {
+func (s *session) describe(status *peer.Status, node *replica.Node) {
 	g := s.group.Status()
 	status.Range = engine.Owned(s.store.Engine())
 	status.Leader, status.Term, status.Commit, status.Invited = g.LeaderAddress(), g.Term, g.Commit, g.Invited
+	status.Resting = g.Resting
 	for _, x := range g.Members {
-		n := peer.Node{Address: x.Address, ID: x.ID, Role: peer.RoleFollower, Reachable: x.Reachable}
-		if x.ID == g.Leader {
-			n.Role = peer.RoleLeader
-		} else if x.Learner {
-			n.Role = peer.RoleLearner
-		}
+		n := peer.Node{Address: x.Address, ID: x.ID, Role: roleOf(x.Member, g.Leader), Reachable: x.Reachable}
 		if r := x.Report; r != nil {
 			n.Applied, n.Digests, n.Release, n.Rules, n.Suspect, n.Unfit = r.Applied, r.Cuts, r.Release, r.Rules, r.Suspect, r.Unfit
 			n.Clock = r.Clock
+		}
+		if g.Resting {
+			n.Clock, _ = node.Clock(x.Address) // zero if it is down
 		}
 		if err := s.transport.Problem(x.Address); err != nil {
 			n.Detail = err.Error()

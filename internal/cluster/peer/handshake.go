@@ -55,6 +55,9 @@ type identity struct {
 
 	// Dev says whether a node runs with --dev. It is nil for gateways, tools and version 0.2.0.
 	Dev *bool `json:"dev,omitempty"`
+
+	// Beats says that a node takes the messages of a replica.Node on its raft streams.
+	Beats bool `json:"beats,omitempty"`
 }
 
 // hello opens a connection, and reply answers it.
@@ -69,6 +72,7 @@ type request struct {
 	Target  string   `json:"target,omitempty"` // an address
 	Rate    int64    `json:"rate,omitempty"`   // see Shard.Invite
 	Scope   Scope    `json:"scope,omitempty"`  // of a status request
+	Deltas  bool     `json:"deltas,omitempty"` // a watch takes views that have only the changes
 }
 
 type reply struct {
@@ -96,10 +100,11 @@ type endpoint struct {
 	ids         sync.Map // the replica.ID for each shard.ID that a node hosts
 	refusals    refusalLog
 	routes      atomic.Pointer[tracker] // nil without a client
+	stale       chan struct{}           // a server's view needs publishNode
 }
 
 func newEndpoint(c *Credentials, d Dialer, address, release string) *endpoint {
-	e := &endpoint{credentials: c, dialer: d}
+	e := &endpoint{credentials: c, dialer: d, stale: make(chan struct{}, 1)}
 	e.self.Store(&identity{ProtocolMin: protocolMin, ProtocolMax: protocolMax, Release: release, Address: address})
 	return e
 }

@@ -34,7 +34,7 @@ func (t *Transport) ServeLeader(term *replica.Term, h http.Handler) (stop func()
 		ErrorLog: slog.NewLogLogger(s.opts.Logger.Handler(), slog.LevelWarn),
 	}
 	t.role.Store(r)
-	s.publish()
+	t.Publish()
 	var running sync.WaitGroup
 	running.Go(func() { _ = server.Serve(r) }) // it ends when r is closed
 	running.Go(func() {
@@ -43,7 +43,7 @@ func (t *Transport) ServeLeader(term *replica.Term, h http.Handler) (stop func()
 		case <-ctx.Done():
 		}
 		t.role.CompareAndSwap(r, nil)
-		s.publish()
+		t.Publish()
 		_ = r.Close()                      // it never fails
 		server.SetKeepAlivesEnabled(false) // closes the idle connections
 	})

@@ -14,11 +14,12 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/cluster/clock"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
-// ServerOptions configure a Server. Only Zone, Region, Credentials, Release and Logger are optional.
+// ServerOptions configure a Server. Only Zone, Region, Credentials, Release, Logger and Clock are optional.
 type ServerOptions struct {
 	Dialer Dialer
 
@@ -29,6 +30,7 @@ type ServerOptions struct {
 	Release      string
 	Dev          bool // the node runs with --dev
 	Logger       *slog.Logger
+	Clock        *clock.Monitor // see replica.NodeOptions
 
 	// Status returns the node's view of a shard, which it need not host.
 	Status func(shard.ID) *Status
@@ -51,7 +53,7 @@ type Server struct {
 	handshakes atomic.Int32
 	relayed    atomic.Int32
 	views      views
-	stale      atomic.Bool // the view needs to be published
+	node       *replica.Node
 
 	attached atomic.Pointer[map[shard.ID]*Transport] // replaced under mu
 
@@ -73,8 +75,12 @@ func Listen(o ServerOptions) (*Server, error) {
 	}
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	s := &Server{endpoint: newEndpoint(o.Credentials, o.Dialer, o.Address, o.Release), opts: o, listener: listener}
-	s.self.Load().Dev = new(o.Dev)
-	s.views.changed, s.views.watchers, s.remotes = make(chan struct{}), make(map[string]int), make(map[string]*remote)
+	if s.node, err = replica.NewNode(replica.NodeOptions{Address: o.Address, Transport: &Transport{server: s, shard: nodeShard}, Clock: o.Clock}); err != nil {
+		return nil, errors.Join(err, listener.Close())
+	}
+	s.self.Load().Dev, s.self.Load().Beats = new(o.Dev), true
+	s.views.node = view{Zone: o.Zone, Region: o.Region, Streams: true}
+	s.views.shards, s.views.watchers, s.remotes = make(map[shard.ID]shardView), make(map[*watcher]struct{}), make(map[string]*remote)
 	s.attached.Store(&map[shard.ID]*Transport{})
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s, nil
@@ -83,10 +89,16 @@ func Listen(o ServerOptions) (*Server, error) {
 // Identify sets the cluster that this node belongs to.
 func (s *Server) Identify(cluster replica.ID) {
 	self := *s.self.Load()
+	if self.Cluster == cluster {
+		return
+	}
 	self.Cluster = cluster
 	s.self.Store(&self)
-	s.stale.Store(true)
+	s.publishNode()
 }
+
+// Node returns the one for the groups that use this server.
+func (s *Server) Node() *replica.Node { return s.node }
 
 // IdentifyMember sets the member of a shard that this node is, or 0 for none.
 func (s *Server) IdentifyMember(of shard.ID, id replica.ID) { s.ids.Store(of, id) }
@@ -95,7 +107,8 @@ func (s *Server) transports() map[shard.ID]*Transport { return *s.attached.Load(
 
 // Start accepts connections until Close.
 func (s *Server) Start() {
-	s.publish()
+	s.publishNode()
+	s.running.Go(func() { s.node.Run(s.ctx) })
 	s.running.Go(s.publishChanges)
 	s.running.Go(s.sweep)
 	s.running.Go(func() {
@@ -192,7 +205,7 @@ func (s *Server) dispatch(c *Conn, h *hello) error {
 		}
 		serve = func() error { return s.receive(c, h) }
 	case forWatch:
-		serve = func() error { return s.serveWatch(c, h.Address) }
+		serve = func() error { return s.serveWatch(c, h) }
 	case forStreams:
 		serve = func() error { return s.serveStreams(c) }
 	case forStatus:

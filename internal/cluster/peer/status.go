@@ -27,6 +27,8 @@ type Status struct {
 	Nodes   []Node     `json:"nodes"` // the members, and nodes that are not yet members
 	Invited []string   `json:"invited,omitempty"`
 
+	Resting bool `json:"resting,omitempty"` // the node's replica is idle, and has no timer
+
 	Range shard.Range `json:"range"` // To is 0 unless the node runs a replica of the shard
 
 	// Only in a survey.
@@ -74,7 +76,7 @@ type Node struct {
 	// Only the node itself knows these.
 	Zone               string    `json:"zone,omitempty"`
 	Region             string    `json:"region,omitempty"`
-	Shards             []Hosted  `json:"shards,omitempty"` // all its replicas, in order
+	Shards             []Hosted  `json:"shards,omitempty"` // all its replicas, in order; only in the status of shard 0
 	State              string    `json:"state,omitempty"`
 	Relayed            []string  `json:"relayed,omitempty"`  // the nodes that it reaches only through another
 	Snapshot           *Progress `json:"snapshot,omitempty"` // of the one that it fetches, or fetched last

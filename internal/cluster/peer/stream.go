@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -116,13 +117,13 @@ func (s *stream) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		c, _, err := s.server.dial(ctx, s.server.opts.Logger, s.address, s.server.hello(request{Purpose: forRaft}))
+		c, other, err := s.server.dial(ctx, s.server.opts.Logger, s.address, s.server.hello(request{Purpose: forRaft}))
 		s.mu.Lock()
 		s.failed = err
 		s.mu.Unlock()
 		if wait = backoff(wait, err); err == nil {
 			began := time.Now()
-			if s.write(ctx, c); time.Since(began) > redialMax {
+			if s.write(ctx, c, other.Beats); time.Since(began) > redialMax {
 				wait = 0
 			}
 		} else {
@@ -132,9 +133,7 @@ func (s *stream) run(ctx context.Context) {
 		if !isGone(err) {
 			refused = 0
 		} else if refused++; refused >= 2 {
-			for _, t := range s.server.transports() {
-				t.group.Unreachable(s.address)
-			}
+			s.server.node.Unreachable(s.address)
 		}
 	}
 }
@@ -153,8 +152,8 @@ func isGone(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, errNotRunning)
 }
 
-// write sends the queue until the connection fails.
-func (s *stream) write(ctx context.Context, c *Conn) {
+// write sends the queue until the connection fails. Without beats, it drops the messages of the replica.Node.
+func (s *stream) write(ctx context.Context, c *Conn, beats bool) {
 	// The receiver's pings show that bytes arrive, so a write may take as long as it needs.
 	if c.timeout = silenceMax; c.conn.SetWriteDeadline(time.Time{}) != nil {
 		c.Close()
@@ -180,7 +179,12 @@ func (s *stream) write(ctx context.Context, c *Conn) {
 		case <-broken:
 			return
 		}
-		queue = s.take(queue[:0])
+		if queue = s.take(queue[:0]); !beats {
+			queue = slices.DeleteFunc(queue, func(e envelope) bool { return e.shard == nodeShard })
+		}
+		if len(queue) > 0 {
+			pings.Reset(pingInterval)
+		}
 		for i := 0; i < len(queue) || len(out) > 0; out = out[:0] {
 			for ; i < len(queue) && len(out) < writeTarget; i++ {
 				out, queue[i] = appendMessage(out, queue[i]), envelope{}

@@ -25,24 +25,31 @@ type tracker struct {
 	running sync.WaitGroup
 
 	shardMap atomic.Pointer[shard.Map]
-	relinked atomic.Bool // the result of reaches may have changed
 
 	mu      sync.Mutex // guards below
 	watches map[string]*watch
 	changed chan struct{} // closed and replaced with each change
 	cluster replica.ID    // that a client without one of its own follows
 	groups  map[shard.ID]*group
+	led     int            // the groups of which a view knows a leader
+	named   map[string]int // how often the views name each address
+	renamed bool           // an address has entered or left named since followNodes
 }
 
 // group is what is known of one shard.
 type group struct {
-	term   term
-	newest shardView // the one with the newest membership
+	views   map[*watch]shardView
+	term    term
+	led     bool          // a view knows a leader
+	newest  shardView     // the one with the newest membership
+	changed chan struct{} // closed when its leader may have changed; nil if nobody waits
 }
 
 // watch is what is known of one node.
 type watch struct {
-	view      view
+	view      view // without Shards, which are in the groups
+	shards    map[shard.ID]struct{}
+	address   string
 	connected bool
 	began     time.Time
 	err       error // why there is no connection
@@ -71,13 +78,15 @@ const deposedGrace = 50 * time.Millisecond
 func (t *tracker) init(c *Client) {
 	t.client, t.watches, t.changed = c, make(map[string]*watch), make(chan struct{})
 	t.ctx, t.cancel = context.WithCancel(context.Background())
-	t.groups = make(map[shard.ID]*group)
+	t.groups, t.named = make(map[shard.ID]*group), make(map[string]int)
+	t.name(c.peers, 1)
 }
 
 func (t *tracker) close() {
 	t.mu.Lock()
 	t.cancel()
 	t.notify()
+	t.notifyGroups()
 	t.mu.Unlock()
 	t.running.Wait()
 }
@@ -85,6 +94,12 @@ func (t *tracker) close() {
 func (t *tracker) notify() {
 	close(t.changed)
 	t.changed = make(chan struct{})
+}
+
+func (t *tracker) notifyGroups() {
+	for _, g := range t.groups {
+		g.notify()
+	}
 }
 
 func (t *tracker) clusterID() replica.ID {
@@ -111,17 +126,18 @@ func (t *tracker) leader(id shard.ID, serving bool) (l leader, changed <-chan st
 		return l, nil, net.ErrClosed
 	}
 	t.start()
-	if g := t.groups[id]; g != nil {
-		l.term = g.term
+	g := t.group(id)
+	if l.term = g.term; g.changed == nil {
+		g.changed = make(chan struct{})
+	}
+	for w, v := range g.views {
+		if v.Term == l.number && v.Leads && (v.Serving || !serving) {
+			l.address, l.zone, l.region = w.address, w.view.Zone, w.view.Region
+			return l, g.changed, nil
+		}
 	}
 	accepted := false
 	for address, w := range t.watches {
-		for _, v := range w.view.Shards {
-			if v.From == id && v.Term == l.number && v.Leads && (v.Serving || !serving) {
-				l.address, l.zone, l.region = address, w.view.Zone, w.view.Region
-				return l, t.changed, nil
-			}
-		}
 		if refusal(w.err) != nil {
 			err = w.err
 		} else if address != t.client.self.Load().Address {
@@ -131,7 +147,7 @@ func (t *tracker) leader(id shard.ID, serving bool) (l leader, changed <-chan st
 	if accepted {
 		err = nil
 	}
-	return l, t.changed, err
+	return l, g.changed, err
 }
 
 // explain says why a shard has no leader.
@@ -180,7 +196,7 @@ func (t *tracker) watch(address string) {
 		return
 	}
 	ctx, cancel := context.WithCancel(t.ctx)
-	w := &watch{cancel: cancel, began: time.Now(), route: newRoute("")}
+	w := &watch{address: address, shards: make(map[shard.ID]struct{}), cancel: cancel, began: time.Now(), route: newRoute("")}
 	t.watches[address] = w
 	t.running.Go(func() {
 		for wait := time.Duration(0); Sleep(ctx, wait); {
@@ -200,7 +216,7 @@ func (t *tracker) watch(address string) {
 
 // follow receives a node's views until the connection fails, or a relay is no longer needed.
 func (t *tracker) follow(ctx context.Context, address string, w *watch) (dialled bool, err error) {
-	c, _, err := t.client.open(ctx, address, request{Purpose: forWatch})
+	c, _, err := t.client.open(ctx, address, request{Purpose: forWatch, Deltas: true})
 	if err != nil {
 		return false, err
 	}
@@ -222,136 +238,8 @@ func (t *tracker) follow(ctx context.Context, address string, w *watch) (dialled
 		if err := c.Receive(&v); err != nil {
 			return true, fmt.Errorf("%s: %w", address, err)
 		}
-		if !t.update(w, v, nil) {
+		if c.in = nil; !t.update(w, v, nil) {
 			return true, fmt.Errorf("%s: it has joined cluster %v", address, v.Cluster) // the next handshake is refused
 		}
 	}
-}
-
-// update records a view or a failure, and reports false for a view of another cluster.
-func (t *tracker) update(w *watch, v view, err error) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	before := t.cluster
-	t.cluster = cmp.Or(t.client.self.Load().Cluster, t.cluster, v.Cluster)
-	if t.cluster != before {
-		t.shardMap.Store(nil)
-	}
-	if v.Cluster != 0 && v.Cluster != t.cluster {
-		return false
-	}
-	if w.connected != (err == nil) {
-		t.relinked.Store(true)
-	}
-	w.view, w.err, w.connected = v, err, err == nil
-	before = t.cluster
-	if t.followMajority(); t.cluster != before {
-		t.shardMap.Store(nil)
-	}
-	for _, w := range t.watches {
-		if w.view.Cluster != t.cluster && w.view.Cluster != 0 {
-			w.view, w.connected = view{}, false
-		}
-	}
-	t.extendMap(&w.view)
-	t.followNodes(t.followGroups())
-	t.notify()
-	return true
-}
-
-func (t *tracker) extendMap(v *view) {
-	if v.Partitions <= 0 {
-		return
-	}
-	m := shard.NewMap(v.Partitions)
-	known := t.shardMap.Load()
-	if known != nil {
-		m = *known
-	}
-	for _, s := range v.Shards {
-		m = m.With(s.Range)
-	}
-	if known == nil || len(m) != len(*known) {
-		t.shardMap.Store(&m)
-	}
-}
-
-// followGroups finds each shard's newest term and membership, and reports whether any has a leader.
-func (t *tracker) followGroups() bool {
-	for _, g := range t.groups {
-		g.newest = shardView{}
-	}
-	terms := make(map[shard.ID]uint64)
-	for _, w := range t.watches {
-		for _, v := range w.view.Shards {
-			g := t.groups[v.From]
-			if g == nil {
-				g = &group{term: term{end: func() {}}}
-				t.groups[v.From] = g
-			}
-			if v.Version >= g.newest.Version {
-				g.newest = v
-			}
-			if v.Term > terms[v.From] {
-				terms[v.From] = v.Term
-			}
-		}
-	}
-	for id, number := range terms {
-		if g := t.groups[id]; number != g.term.number || t.cluster != g.term.cluster {
-			t.begin(g, number)
-		}
-	}
-	return len(terms) > 0
-}
-
-// followNodes watches the nodes that any view names. With prune it stops watching the others.
-func (t *tracker) followNodes(prune bool) {
-	named := make(map[string]bool, len(t.watches))
-	add := func(addresses []string) {
-		for _, address := range addresses {
-			named[address] = true
-		}
-	}
-	add(t.client.peers)
-	for _, w := range t.watches {
-		add(w.view.Nodes)
-		for _, v := range w.view.Shards {
-			add(v.Members)
-		}
-	}
-	for address, w := range t.watches {
-		if prune && !named[address] {
-			w.cancel()
-			delete(t.watches, address)
-		}
-	}
-	for address := range named {
-		t.watch(address)
-	}
-}
-
-// followMajority changes to the cluster that most of the given peers belong to. The first node
-// to answer may have been a stray one, or the cluster was restored from a backup.
-func (t *tracker) followMajority() {
-	votes := make(map[replica.ID]int)
-	for _, address := range t.client.peers {
-		e, ok := errors.AsType[*remoteError](t.watches[address].err)
-		if !ok || !errors.Is(e, ErrOtherCluster) {
-			continue
-		}
-		if votes[e.cluster]++; votes[e.cluster] > len(t.client.peers)/2 {
-			t.cluster = cmp.Or(t.client.self.Load().Cluster, e.cluster)
-		}
-	}
-}
-
-func (t *tracker) begin(g *group, number uint64) {
-	g.term.end()
-	connections, closeAll := context.WithCancel(t.ctx)
-	current, cancel := context.WithCancel(connections)
-	g.term = term{t.cluster, number, current, connections, func() {
-		cancel()
-		time.AfterFunc(deposedGrace, closeAll)
-	}}
 }

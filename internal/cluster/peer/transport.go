@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"maps"
+	"math"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -29,8 +30,6 @@ type Transport struct {
 	group      *replica.Group
 	partitions int
 	owned      func() shard.Range
-
-	published *replica.Status // owned by publishChanges
 
 	mu    sync.Mutex       // guards below
 	rates map[string]int64 // of the snapshots for invited addresses
@@ -64,12 +63,14 @@ func (s *Server) NewTransport(id shard.ID) *Transport {
 func (t *Transport) Attach(g *replica.Group, partitions int, owned func() shard.Range) {
 	t.group, t.partitions, t.owned = g, partitions, owned
 	t.server.changeTransports(func(all map[shard.ID]*Transport) { all[t.shard] = t })
+	t.Publish()
 }
 
 // Close detaches the group. If it led, the other members elect a leader without the usual timeout.
 func (t *Transport) Close() {
 	t.cancel()
 	t.server.changeTransports(func(all map[shard.ID]*Transport) { delete(all, t.shard) })
+	t.Publish()
 }
 
 func (s *Server) changeTransports(change func(map[shard.ID]*Transport)) {
@@ -78,7 +79,6 @@ func (s *Server) changeTransports(change func(map[shard.ID]*Transport)) {
 	change(all)
 	s.attached.Store(&all)
 	s.mu.Unlock()
-	s.publish()
 }
 
 // Send implements replica.Transport.
@@ -150,6 +150,9 @@ func (t *Transport) rate(address string) int64 {
 // shardSize is the length of the shard ID that starts each frame of a stream.
 const shardSize = 2
 
+// nodeShard stands in the frames of a replica.Node. No shard has this ID.
+const nodeShard shard.ID = math.MaxUint16
+
 // receive gives the messages of another node's stream to their groups. For a group that is not
 // running, it sends the shard's ID back.
 func (s *Server) receive(c *Conn, h *hello) error {
@@ -172,9 +175,12 @@ func (s *Server) receive(c *Conn, h *hello) error {
 			return errors.New("received a raft frame without a shard")
 		}
 		var m *replica.Message
-		if t := s.transports()[shard.ID(binary.LittleEndian.Uint16(frame))]; t == nil {
+		id := shard.ID(binary.LittleEndian.Uint16(frame))
+		if t := s.transports()[id]; t == nil && id != nodeShard {
 			err = c.WriteFrame(frame[:shardSize])
-		} else if m, err = replica.Decode(frame[shardSize:], h.Cluster, h.Address); err == nil {
+		} else if m, err = replica.Decode(frame[shardSize:], h.Cluster, h.Address); err == nil && t == nil {
+			s.node.Receive(m)
+		} else if err == nil {
 			t.group.Receive(m)
 		}
 		if err != nil {

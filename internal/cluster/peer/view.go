@@ -3,7 +3,6 @@ package peer
 import (
 	"context"
 	"maps"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -22,6 +21,10 @@ type view struct {
 	Nodes      []string    `json:"nodes,omitempty"`   // that watch this one
 	Reaches    []string    `json:"reaches,omitempty"` // the nodes to which it relays
 	Streams    bool        `json:"streams,omitempty"` // it accepts forStreams
+
+	// Delta says that Shards has only what has changed since the last view, and Gone what no longer runs.
+	Delta bool       `json:"delta,omitempty"`
+	Gone  []shard.ID `json:"gone,omitempty"`
 }
 
 type shardView struct {
@@ -35,12 +38,24 @@ type shardView struct {
 	Invited []string `json:"invited,omitempty"`
 }
 
+// equal relies on the version for the membership.
+func (v *shardView) equal(w *shardView) bool {
+	return v.Range == w.Range && v.Term == w.Term && v.Leads == w.Leads && v.Serving == w.Serving && v.Version == w.Version && len(v.Members) == len(w.Members)
+}
+
 // views passes a server's view to the clients that watch it.
 type views struct {
 	mu       sync.Mutex
-	current  view
-	changed  chan struct{}  // closed and replaced with each change
-	watchers map[string]int // the connections of each node
+	node     view // without Shards
+	shards   map[shard.ID]shardView
+	watchers map[*watcher]struct{}
+}
+
+// watcher is one connection of a client.
+type watcher struct {
+	node    string // its address, if it is a node
+	some    chan struct{}
+	changed map[shard.ID]struct{} // since the last view; nil if the next is to be whole
 }
 
 func (t *Transport) view() shardView {
@@ -60,72 +75,103 @@ func (t *Transport) view() shardView {
 	return v
 }
 
+// Publish updates the shard's part of the node's view. It is for replica.Options.Changed.
+func (t *Transport) Publish() {
+	vs := &t.server.views
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	before, listed := vs.shards[t.shard]
+	if current := t.server.transports()[t.shard]; current != nil {
+		v := current.view()
+		if listed && v.equal(&before) {
+			return
+		}
+		vs.shards[t.shard], vs.node.Partitions = v, current.partitions
+	} else if !listed {
+		return
+	} else if delete(vs.shards, t.shard); len(vs.shards) == 0 {
+		vs.node.Partitions = 0
+	}
+	for w := range vs.watchers {
+		if w.changed != nil {
+			w.changed[t.shard] = struct{}{}
+		}
+		signal(w.some)
+	}
+}
+
+// publishNode updates the part of the view that is not about shards.
+func (s *Server) publishNode() {
+	vs := &s.views
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	var nodes []string
+	for w := range vs.watchers {
+		if w.node != "" {
+			nodes = append(nodes, w.node)
+		}
+	}
+	slices.Sort(nodes)
+	v, cluster, reaches := &vs.node, s.self.Load().Cluster, s.routes.Load().reaches()
+	if nodes = slices.Compact(nodes); v.Cluster == cluster && slices.Equal(v.Nodes, nodes) && slices.Equal(v.Reaches, reaches) {
+		return
+	}
+	v.Cluster, v.Nodes, v.Reaches = cluster, nodes, reaches
+	for w := range vs.watchers {
+		signal(w.some)
+	}
+}
+
+// publishChanges calls publishNode when that is needed, until the server is closed.
+func (s *Server) publishChanges() {
+	for {
+		select {
+		case <-s.stale:
+			s.publishNode()
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}
+
 // serveWatch sends the view to a client. If that is a node, the view names it meanwhile, so that
 // all clients find it.
-func (s *Server) serveWatch(c *Conn, node string) error {
-	count := func(n int) {
-		s.views.mu.Lock()
-		if s.views.watchers[node] += n; s.views.watchers[node] == 0 {
-			delete(s.views.watchers, node)
-		}
-		s.views.mu.Unlock()
-		s.stale.Store(true)
-	}
-	if node != "" {
-		count(1)
-		defer count(-1)
-	}
-	return s.views.send(s.ctx, c)
+func (s *Server) serveWatch(c *Conn, h *hello) error {
+	vs, w := &s.views, &watcher{node: h.Address, some: make(chan struct{}, 1)}
+	vs.mu.Lock()
+	vs.watchers[w] = struct{}{}
+	vs.mu.Unlock()
+	defer func() {
+		vs.mu.Lock()
+		delete(vs.watchers, w)
+		vs.mu.Unlock()
+		signal(s.stale)
+	}()
+	signal(s.stale)
+	signal(w.some)
+	return vs.send(s.ctx, c, w, h.Deltas)
 }
 
-// publishChanges publishes what the groups have changed, until the server is closed.
-func (s *Server) publishChanges() {
-	for Sleep(s.ctx, replica.TickInterval) {
-		changed := s.stale.Swap(false)
-		if t := s.routes.Load(); t != nil && t.relinked.Swap(false) {
-			changed = true
-		}
-		for _, t := range s.transports() {
-			if status := t.group.Status(); status != t.published {
-				t.published, changed = status, true
-			}
-		}
-		if changed {
-			s.publish()
-		}
-	}
-}
+// The least time between two views, so that changes share one.
+const (
+	deltaInterval = 2 * time.Millisecond
+	wholeInterval = 20 * time.Millisecond
+)
 
-// publish updates the view.
-func (s *Server) publish() {
-	s.views.mu.Lock()
-	defer s.views.mu.Unlock()
-	v := view{Cluster: s.self.Load().Cluster, Zone: s.opts.Zone, Region: s.opts.Region, Nodes: slices.Sorted(maps.Keys(s.views.watchers))}
-	v.Reaches, v.Streams = s.routes.Load().reaches(), true
-	transports := s.transports()
-	for _, id := range slices.Sorted(maps.Keys(transports)) {
-		v.Partitions, v.Shards = transports[id].partitions, append(v.Shards, transports[id].view())
-	}
-	if !reflect.DeepEqual(v, s.views.current) {
-		close(s.views.changed)
-		s.views.current, s.views.changed = v, make(chan struct{})
-	}
-}
-
-// send writes the view now and whenever it changes, with pings in between.
-func (vs *views) send(ctx context.Context, c *Conn) (err error) {
+// send writes the view whenever it changes, with pings in between.
+func (vs *views) send(ctx context.Context, c *Conn, w *watcher, deltas bool) (err error) {
 	pings := time.NewTicker(2 * pingInterval)
 	defer pings.Stop()
-	changed := make(chan struct{})
-	close(changed)
+	pause := wholeInterval
+	if deltas {
+		pause = deltaInterval
+	}
 	for err == nil {
 		select {
-		case <-changed:
-			vs.mu.Lock()
-			v := vs.current
-			changed = vs.changed
-			vs.mu.Unlock()
-			err = c.Send(v)
+		case <-w.some:
+			err = c.Send(vs.next(w, deltas))
+			c.out = nil // a whole view can be large, and there may be hundreds of watchers
+			Sleep(ctx, pause)
 		case <-pings.C:
 			err = c.WriteFrame(nil)
 		case <-ctx.Done():
@@ -133,4 +179,24 @@ func (vs *views) send(ctx context.Context, c *Conn) (err error) {
 		}
 	}
 	return err
+}
+
+func (vs *views) next(w *watcher, deltas bool) view {
+	vs.mu.Lock()
+	defer vs.mu.Unlock()
+	v, ids := vs.node, maps.Keys(vs.shards)
+	if v.Delta = w.changed != nil; v.Delta {
+		ids = maps.Keys(w.changed)
+	}
+	for _, id := range slices.Sorted(ids) {
+		if s, ok := vs.shards[id]; ok {
+			v.Shards = append(v.Shards, s)
+		} else {
+			v.Gone = append(v.Gone, id)
+		}
+	}
+	if deltas {
+		w.changed = make(map[shard.ID]struct{})
+	}
+	return v
 }

@@ -14,6 +14,7 @@ func (g *Group) expectClocks() {
 	if g.opts.Clock == nil {
 		return
 	}
+	alone := false
 	for _, m := range g.members.Members {
 		switch {
 		case m.Learner:
@@ -21,8 +22,10 @@ func (g *Group) expectClocks() {
 			g.opts.Clock.Expect(m.Address)
 		case g.members.voters() == 1 && g.term != nil: // until it leads, the members may be those of an old snapshot
 			g.opts.Clock.Alone()
+			alone = true
 		}
 	}
+	g.alone.Store(alone)
 	g.clock = g.opts.Clock.Check()
 }
 

@@ -7,6 +7,8 @@
 // A new member does not start from the log. It is added as a learner, copies a snapshot of
 // another member's store (see Install), and is promoted once it has caught up.
 //
+// The groups of a process share a Node, which lets the idle ones rest and confirms their leaders.
+//
 // In manual mode a group starts no goroutine and reads no clock, so that a simulator can run
 // a cluster from one seed. For the same reason only a leader ticks raft: followers have their
 // own election timer, because raft's draws from crypto/rand.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -21,9 +22,29 @@ func (g *Group) heard(m *pb.Message) {
 	fromLeader := s.Lead == m.GetFrom() && s.GetTerm() == m.GetTerm() && (m.GetType() == pb.MsgApp || m.GetType() == pb.MsgHeartbeat || m.GetType() == pb.MsgSnap)
 	switch {
 	case fromLeader:
-		g.election = election{heard: g.now, at: g.now + electionTicks + 1 + g.random.Uint64N(electionTicks/2)}
+		g.heardLeader()
 	case m.GetType() == pb.MsgVote && s.GetVote() == m.GetFrom():
-		g.election.at, g.election.eager = g.now+15+g.random.Uint64N(15), false
+		g.awaitVotes()
+		g.election.eager = false
+	}
+}
+
+func (g *Group) heardLeader() {
+	g.election = election{heard: g.now, at: g.now + electionTicks + 1 + g.random.Uint64N(electionTicks/2)}
+}
+
+// awaitVotes gives an election time for its syncs, which are slow when many groups have one at once.
+func (g *Group) awaitVotes() { g.election.at = g.now + 15 + g.random.Uint64N(15) }
+
+// turnTicks is how long a member leaves an election to another, so that they do not split the vote.
+const turnTicks = 10
+
+// answeredPreVote waits for a candidate that can win, and does not wait for one that cannot.
+func (g *Group) answeredPreVote(granted bool) {
+	if e := &g.election; granted {
+		e.at = max(e.at, g.now+turnTicks)
+	} else if s := g.raft.BasicStatus(); e.failures == 0 && s.Lead == raft.None && s.GetTerm() == g.storage.tail.Term {
+		e.at = min(e.at, g.now+1)
 	}
 }
 
@@ -59,12 +80,34 @@ func (g *Group) tickElection() {
 // to it are refused. If that was the leader, an election starts without the usual timeout.
 func (g *Group) Unreachable(address string) {
 	g.do(func() {
-		s := g.raft.BasicStatus()
-		if m := g.members.At(address); m != nil && uint64(m.ID) == s.Lead && s.RaftState == raft.StateFollower {
-			_ = g.raft.ForgetLeader() // it never fails
-			g.campaignSoon()
+		m := g.members.At(address)
+		if m == nil {
+			return
 		}
+		p := g.peer(m.ID)
+		if p.refused, p.current = g.now, false; g.Resting() {
+			p.lose()
+			g.publish()
+		}
+		g.loseLeader(m.ID)
 	})
+}
+
+// loseLeader starts an election if a member that is gone was the leader. The other voters take
+// turns, in an order that differs between shards, so that the lost node's shards spread over them.
+func (g *Group) loseLeader(gone ID) {
+	s := g.raft.BasicStatus()
+	if uint64(gone) != s.Lead || s.RaftState != raft.StateFollower {
+		return
+	}
+	_ = g.raft.ForgetLeader() // it never fails
+	place := func(id ID) uint64 { return rand.NewPCG(uint64(id), uint64(g.opts.Shard)<<32^s.GetTerm()).Uint64() }
+	g.election.at = g.now + 1
+	for _, m := range g.members.Members {
+		if m.ID != gone && m.ID != g.id && g.fit(&m) && place(m.ID) < place(g.id) {
+			g.election.at += turnTicks
+		}
+	}
 }
 
 // hungAfter is how long a write to the log or the state files may take before its disk counts as hung.
@@ -81,5 +124,7 @@ func (g *Group) timeSaving() {
 // waiting for its next file.
 func (g *Group) unfit() bool {
 	hung := g.storage.log.Writing() > hungAfter || g.saving > uint64(hungAfter/TickInterval)
-	return g.leaving.Load() || g.full > electionTicks || hung || g.clockIsFar() || g.engine.Health().ReadOnly || g.replica.Damage() != nil
+	return g.leaving.Load() || g.full > electionTicks || hung || g.clockIsFar() || g.storeIsUnfit()
 }
+
+func (g *Group) storeIsUnfit() bool { return g.engine.Health().ReadOnly || g.replica.Damage() != nil }

@@ -54,6 +54,13 @@ type Options struct {
 	Address   string // at which the others reach this member
 	Transport Transport
 
+	// Node is shared by the groups of a process, which differ in Shard. Without one, the group never rests.
+	Node  *Node
+	Shard shard.ID
+
+	// Changed is called after each new Status. It must not wait.
+	Changed func()
+
 	// Elected is called when this member has become the leader and has applied everything
 	// that earlier leaders acknowledged. It must not wait.
 	Elected func(*Term)
@@ -94,9 +101,16 @@ type Group struct {
 	leaving atomic.Bool
 	renewal atomic.Int32
 
-	mu    sync.Mutex // guards below
-	inbox []func()   // for Poll to call
-	err   error
+	mu      sync.Mutex      // guards below
+	inbox   []func()        // for Poll to call
+	notices map[string]bool // see notify
+	err     error
+
+	// For the Node.
+	resting   atomic.Bool
+	alone     atomic.Bool   // it leads, and is the only voter
+	published atomic.Uint64 // raft's term
+	listed    *Members      // guarded by Node.mu
 
 	status   atomic.Pointer[Status]
 	shipping shipping
@@ -117,6 +131,7 @@ type Group struct {
 	saving   uint64   // for how many ticks a write of the state files has been in progress
 	saved    uint64   // the serial of the durable state at the last tick
 	election election
+	rest     rest
 	clock    clock.Status
 	term     *Term // while this member leads
 }
@@ -136,6 +151,9 @@ func Open(fs vfs.FS, data string, e *engine.Engine, o Options) (*Group, error) {
 		return nil, fmt.Errorf("replica: %w", err)
 	}
 	g.replica.Start(consensus{g})
+	if g.published.Store(g.storage.state.Term); o.Node != nil {
+		o.Node.add(g)
+	}
 	g.expectClocks()
 	g.publish()
 	if !o.Manual {
@@ -216,6 +234,7 @@ func (g *Group) Err() error {
 }
 
 func (g *Group) stop(err error) {
+	defer g.opts.Node.remove(g)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.err == nil {
@@ -268,18 +287,21 @@ func (g *Group) run() {
 	untilTick := func() time.Duration { return TickInterval - (time.Since(started)+phase)%TickInterval }
 	ticks := time.NewTimer(untilTick())
 	defer ticks.Stop()
-	for {
+	for ticking := true; ; {
 		select {
 		case <-g.wake:
 		case <-ticks.C:
-			ticks.Reset(untilTick())
+			ticking = false
 			g.Poll() // what has arrived counts before any timeout
 			g.Tick()
 		case <-g.done:
 			g.resign()
 			return
 		}
-		g.Poll()
+		if g.Poll(); !ticking && !g.Resting() {
+			ticking = true
+			ticks.Reset(untilTick())
+		}
 	}
 }
 
@@ -291,5 +313,5 @@ type consensus struct{ *Group }
 
 func (c consensus) Proposed()                 { c.signal() }
 func (c consensus) Flushed(engine.ReplicaCut) { c.signal() }
-func (c consensus) Renew()                    { c.renewal.Store(renewalAsked) }
+func (c consensus) Renew()                    { c.renewal.Store(renewalAsked); c.signal() }
 func (c consensus) Renewed() bool             { return c.renewal.Load() == renewalNone }

@@ -17,7 +17,7 @@ type Transport interface {
 	Send(address string, m *Message)
 }
 
-// Message is what members send each other: one of raft's, or a report.
+// Message is what members send each other: one of raft's, or a report. Nodes have their own.
 type Message struct {
 	Cluster, From, To ID
 	Address           string // of the sender
@@ -28,9 +28,14 @@ type Message struct {
 
 	raft   *pb.Message
 	report *Report
+
+	// Between Nodes.
+	beat    *beat
+	request []question
+	answers []byte
 }
 
-// Report is what each member tells the others about itself several times a second.
+// Report is what each member tells the others about itself several times a second, unless it rests.
 type Report struct {
 	Term    uint64   `json:"term"`
 	Last    entryID  `json:"last"`    // of its log
@@ -50,6 +55,11 @@ type Report struct {
 	Suspect  bool `json:"suspect,omitempty"`   // its log may have lost entries
 	WantsCut bool `json:"wants_cut,omitempty"` // it asks the leader to close the head, so that it can trim its log
 	Unfit    bool `json:"unfit,omitempty"`     // its disk is full, its clock is wrong, or it is stopping: it should not lead
+
+	// See rest.go.
+	Epoch   epoch `json:"epoch,omitzero"`    // of its node
+	Calm    ID    `json:"calm,omitempty"`    // its leader, if it is calm
+	Resting bool  `json:"resting,omitempty"` // it needs no answer
 }
 
 // Digest is the state of a store at a cut; see engine.ReplicaCut.
@@ -72,7 +82,7 @@ const MessageMax = 8 << 20
 
 // Size is about the length of the encoding.
 func (m *Message) Size() int {
-	n := 512
+	n := 512 + len(m.request)*questionSize + len(m.answers)
 	for _, e := range m.raft.GetEntries() {
 		n += 32 + len(e.GetData())
 	}
@@ -81,13 +91,11 @@ func (m *Message) Size() int {
 
 // Append appends the encoding.
 func (m *Message) Append(b []byte) ([]byte, error) {
-	kind := byte(kindRaft)
-	if m.raft == nil {
-		kind = kindReport
-	}
-	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(append(b, kind), uint64(m.From)), uint64(m.To))
+	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(append(b, m.kind()), uint64(m.From)), uint64(m.To))
 	if m.raft != nil {
 		return proto.MarshalOptions{}.MarshalAppend(b, m.raft)
+	} else if m.ForNode() {
+		return m.appendForNode(b)
 	}
 	report, err := json.Marshal(m.report)
 	return append(b, report...), err
@@ -108,6 +116,10 @@ func Decode(b []byte, cluster ID, address string) (*Message, error) {
 		}
 	case kindReport:
 		if json.Unmarshal(body, &m.report) == nil && m.report != nil && m.report.Members != nil {
+			return m, nil
+		}
+	default:
+		if m.decodeForNode(b[0], body) {
 			return m, nil
 		}
 	}

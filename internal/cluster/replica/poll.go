@@ -14,14 +14,14 @@ import (
 
 // Receive takes a message from another member. It does not wait.
 func (g *Group) Receive(m *Message) {
-	if m.Cluster == g.cluster && m.To == g.id && m.From != g.id {
+	if m.Cluster == g.cluster && m.To == g.id && m.From != g.id && !m.ForNode() {
 		g.do(func() { g.receive(m) })
 	}
 }
 
 func (g *Group) receive(m *Message) {
 	p := g.peer(m.From)
-	if p.address, p.heard, p.wiped = m.Address, g.now, false; m.report != nil {
+	if p.address, p.heard, p.refused, p.wiped = m.Address, g.now, 0, false; m.report != nil {
 		g.reported(m.From, m.report)
 		return
 	}
@@ -72,15 +72,18 @@ func (g *Group) receive(m *Message) {
 // Poll does everything that is due, and reports whether there was anything. It is for manual mode.
 func (g *Group) Poll() (worked bool) {
 	g.mu.Lock()
-	inbox := g.inbox
-	g.inbox = nil
+	inbox, notices := g.inbox, g.notices
+	g.inbox, g.notices = nil, nil
 	g.mu.Unlock()
 	for _, f := range inbox {
 		if g.Err() == nil {
 			f()
 		}
 	}
-	worked = len(inbox) > 0
+	if notices != nil { // after the reports, which may be older
+		g.notified(notices)
+	}
+	worked = len(inbox)+len(notices) > 0
 	for g.Err() == nil {
 		more, err := g.poll()
 		if err != nil {
@@ -90,6 +93,9 @@ func (g *Group) Poll() (worked bool) {
 			break
 		}
 		worked = true
+	}
+	if g.Resting() && g.Err() == nil {
+		g.wakeIfDue()
 	}
 	return worked
 }
@@ -107,6 +113,7 @@ func (g *Group) poll() (worked bool, err error) {
 		return len(responses) > 0, err
 	}
 	ready := g.raft.Ready()
+	g.published.Store(g.raft.BasicStatus().GetTerm())
 	for _, m := range ready.Messages {
 		switch m.GetTo() {
 		case raft.LocalAppendThread:
@@ -121,6 +128,9 @@ func (g *Group) poll() (worked bool, err error) {
 		g.term.confirmed(s.RequestCtx)
 	}
 	if ready.SoftState != nil {
+		if ready.RaftState == raft.StateCandidate {
+			g.awaitVotes()
+		}
 		g.publish()
 	}
 	return true, nil
@@ -134,6 +144,9 @@ func (g *Group) send(m *pb.Message) {
 	}
 	if m.GetType() == pb.MsgTransferLeader { // raft forwards the request of a leader that was just deposed
 		return
+	}
+	if m.GetType() == pb.MsgPreVoteResp {
+		g.answeredPreVote(!m.GetReject())
 	}
 	g.transmit(&Message{To: to, raft: m, Notice: g.isNotice(m)})
 	if m.GetType() == pb.MsgSnap { // the member fetches one by itself, and raft goes on probing meanwhile
@@ -197,6 +210,7 @@ func (g *Group) changeMembers(e *pb.Entry) (done bool, err error) {
 	g.raft.ApplyConfChange(change)
 	g.term.askAgain()
 	g.members, g.encoded = members, change.GetContext()
+	g.opts.Node.list(g)
 	g.opts.Logger.Info("cluster membership changed", "members", members.Members, "invited", members.Invited)
 	g.publish()
 	return true, nil
@@ -204,7 +218,7 @@ func (g *Group) changeMembers(e *pb.Entry) (done bool, err error) {
 
 // Tick advances the timers by TickInterval. It is for manual mode.
 func (g *Group) Tick() {
-	if g.Err() != nil {
+	if g.Resting() || g.Err() != nil {
 		return
 	}
 	g.now++
@@ -223,6 +237,9 @@ func (g *Group) Tick() {
 	if err := g.maintain(); err != nil {
 		g.stop(err)
 	}
+	g.expectClocks()
+	g.updateCalm()
+	g.resting.Store(g.mayRest())
 	g.report()
 	g.publish()
 }

@@ -12,6 +12,8 @@ type peer struct {
 	address string
 	heard   uint64  // the tick of its last message
 	report  *Report // its last; nil if there was none
+	current bool    // its node has been up since that report, and has lost no replica
+	refused uint64  // when its node last said that it does not run; 0 after a message
 	wiped   bool    // another node has since asked to join at its address
 }
 
@@ -32,15 +34,19 @@ func (g *Group) alive(id ID) *Report {
 
 func (g *Group) ownReport() *Report {
 	term := g.storage.writer.durable.Load().Term // a suspect relies on this member never returning to an earlier one
-	return g.reportClock(&Report{
+	r := &Report{
 		Term: term, Last: g.storage.tail, Applied: g.applied.Index - min(uint64(g.feeder.waiting()), g.applied.Index),
 		Cuts: slices.Clone(g.cuts), Members: g.members, Rules: g.opts.Rules, Shipped: g.shipping.shipped.Load(), Release: g.opts.Release,
 		Suspect: g.isSuspect(), WantsCut: g.wantsCut(), Unfit: g.unfit(), Splits: reportSplits(g.replica.Cut().Splits),
-	})
+		Epoch: g.opts.Node.epochFor(g), Resting: g.Resting(),
+	}
+	if g.rest.calm {
+		r.Calm = ID(g.rest.state.leader)
+	}
+	return g.reportClock(r)
 }
 
 func (g *Group) report() {
-	g.expectClocks()
 	r := g.ownReport()
 	for _, m := range g.members.Members {
 		if m.ID != g.id {
@@ -57,6 +63,7 @@ func (g *Group) report() {
 func (g *Group) reported(from ID, r *Report) {
 	g.peer(from).report = r
 	g.hearClock(from, r)
+	g.heardCalm(from, r)
 	switch {
 	case r.Members.Version >= g.members.Version && r.Members.Find(g.id) == nil:
 		g.stop(fmt.Errorf("%w: it was removed", r.Members.notMember()))

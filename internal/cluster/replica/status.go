@@ -10,7 +10,8 @@ import (
 	"github.com/parleychat/parley/wal"
 )
 
-// Status is a member's view of its cluster, at most a fraction of a second old.
+// Status is a member's view of its cluster, at most a fraction of a second old. While the group
+// rests, Log and the clocks in the reports are not renewed; see LogStats and Node.Clock.
 type Status struct {
 	Cluster ID             `json:"cluster"`
 	Self    ID             `json:"self"`
@@ -20,6 +21,8 @@ type Status struct {
 	Range   shard.Range    `json:"range"`
 	Members []MemberStatus `json:"members"`
 	Invited []string       `json:"invited,omitempty"`
+
+	Resting bool `json:"resting,omitempty"`
 
 	Log wal.Stats `json:"-"`
 }
@@ -33,6 +36,9 @@ type MemberStatus struct {
 
 // Status returns the current one, which must not be changed.
 func (g *Group) Status() *Status { return g.status.Load() }
+
+// LogStats returns the current statistics of the log.
+func (g *Group) LogStats() wal.Stats { return g.storage.log.Stats() }
 
 // LeaderAddress returns "" if no leader is known.
 func (s *Status) LeaderAddress() string {
@@ -59,7 +65,7 @@ func (s *Status) Rules() uint32 {
 func (g *Group) publish() {
 	b := g.raft.BasicStatus()
 	s := &Status{Cluster: g.cluster, Self: g.id, Leader: ID(b.Lead), Term: b.GetTerm(), Commit: b.GetCommit(), Invited: g.members.Invited, Log: g.storage.log.Stats()}
-	s.Range = engine.Owned(g.engine)
+	s.Range, s.Resting = engine.Owned(g.engine), g.Resting()
 	for _, m := range g.members.Members {
 		if m.ID == g.id {
 			s.Members = append(s.Members, MemberStatus{m, true, g.ownReport()})
@@ -69,6 +75,9 @@ func (g *Group) publish() {
 	}
 	if before := g.status.Swap(s); before != nil && s.Leader != before.Leader {
 		g.opts.Logger.Info("leader changed", "leader", s.LeaderAddress(), "term", s.Term)
+	}
+	if g.opts.Changed != nil {
+		g.opts.Changed()
 	}
 }
 

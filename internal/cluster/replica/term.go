@@ -32,6 +32,10 @@ type Term struct {
 	membersProposed uint64      // the newest version of the list of members that was proposed
 	splitting       atomic.Bool // the members must not change
 
+	// Guarded by Node.mu.
+	rounds []*round // unfinished, oldest first
+	calls  int      // in them
+
 	mu      sync.Mutex // guards below
 	waiting []func(error)
 	over    bool
@@ -49,9 +53,16 @@ const confirmsMax = 1 << 16
 
 // Confirm calls f with nil once a majority has confirmed that this member was still the
 // leader at some time after the call. What it reads from then on includes everything that was
-// acknowledged before the call. All calls that arrive during one round of heartbeats share
-// the next. f must not wait.
+// acknowledged before the call. All calls that arrive during one round trip share the next, also
+// with those of the node's other groups. f must not wait.
 func (t *Term) Confirm(f func(error)) {
+	if mutant.On(mutant.ReplicaReadUnconfirmed) || !t.group.opts.Node.confirm(t, f) {
+		t.readIndex(f)
+	}
+}
+
+// readIndex is Confirm with a round of raft's heartbeats.
+func (t *Term) readIndex(f func(error)) {
 	t.mu.Lock()
 	over, full := t.over, len(t.waiting) >= confirmsMax
 	if !over && !full && !mutant.On(mutant.ReplicaReadUnconfirmed) {
@@ -165,7 +176,7 @@ func (g *Group) resign() {
 	t.mu.Lock()
 	t.asked, t.waiting, t.over = append(t.asked, t.waiting...), nil, true
 	t.mu.Unlock()
-	for _, f := range t.asked {
+	for _, f := range append(t.asked, g.opts.Node.abandon(t)...) {
 		f(engine.ErrDeposed)
 	}
 }

@@ -34,6 +34,9 @@ func (w *world) checkEnd() {
 	w.await("all messages to be acknowledged", w.allAcknowledged)
 	w.network.cutUntil = [nodesMax][nodesMax]int{}
 	w.await("the erasure of a user", func() bool { return !w.victim.due })
+	if w.chance(25) {
+		w.checkRest()
+	}
 	w.checkSyncs()
 	for converged := shard.Map(nil); w.err == nil && !slices.Equal(converged, w.shards); { // a split may still be in a log
 		converged = w.shards

@@ -22,6 +22,7 @@ type member struct {
 	dir   string
 	end   shard.ID   // a partition that its range does not reach, now or later
 	id    replica.ID // 0 until it has started
+	held  bool       // it stays closed
 	session
 }
 
@@ -33,6 +34,7 @@ type session struct {
 	engine  *engine.Engine
 	group   *replica.Group
 	busy    bool // it may have work
+	resting bool
 	status  *replica.Status
 	cut     uint64
 	version uint64 // of the list of members when it opened
@@ -55,6 +57,7 @@ func (p *member) history() *history { return &p.w.histories[p.shard] }
 
 func (p *member) tend() {
 	switch {
+	case p.held:
 	case p.id == 0:
 		p.check("start", p.start())
 	case p.group == nil:
@@ -96,7 +99,7 @@ func (p *member) open() (err error) {
 	engine.ReplicaOf(p.engine).Drive = p.drive
 	p.end = engine.Owned(p.engine).To
 	p.group, err = replica.Open(p.mount, p.dir, p.engine, replica.Options{
-		Address: n.address, Transport: p, Elected: func(t *replica.Term) { p.elected = t },
+		Address: n.address, Transport: p, Node: n.raft, Shard: p.shard, Elected: func(t *replica.Term) { p.elected = t },
 		ChildDir: dirOf, ChildReady: func(id shard.ID) { n.host(id, partitions) },
 		Rules: uint32(n.release), Clock: n.clock, Manual: true, Random: w.entropy, Logger: w.logger(n).With("shard", p.shard),
 	})
@@ -204,6 +207,7 @@ func (p *member) work() {
 	}
 	if !p.mount.dead {
 		p.observe()
+		p.observeRest()
 	}
 }
 

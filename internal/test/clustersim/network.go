@@ -15,6 +15,8 @@ type network struct {
 	queue      [delayMax][]packet // by the step of their arrival
 	cutUntil   [nodesMax][nodesMax]int
 	lossyUntil int
+	beatsOnly  *node // it loses all messages of its groups, but none of its replica.Node
+	ofGroups   int   // how many messages they have sent
 
 	// A conversation's ID is changed in all entries for the victim, which makes its replica diverge.
 	victim *node
@@ -29,12 +31,24 @@ type packet struct {
 
 // Send implements replica.Transport.
 func (p *member) Send(address string, m *replica.Message) {
-	w, from := p.w, p.node
-	to := w.nodes[address[0]-'a']
 	if term := m.Vote(); term != 0 && !p.mount.dead {
 		p.checkVote(m.From, m.To, term)
 	}
-	if p.mount.dead || w.now < w.network.cutUntil[from.number][to.number] {
+	if p.w.network.ofGroups++; !p.mount.dead {
+		p.w.transmit(p.node, address, p.shard, m)
+	}
+}
+
+// Send is the replica.Transport of the node's replica.Node.
+func (n *node) Send(address string, m *replica.Message) {
+	if n.alive() {
+		n.w.transmit(n, address, 0, m)
+	}
+}
+
+func (w *world) transmit(from *node, address string, id shard.ID, m *replica.Message) {
+	to := w.nodes[address[0]-'a']
+	if w.now < w.network.cutUntil[from.number][to.number] || !m.ForNode() && (from == w.network.beatsOnly || to == w.network.beatsOnly) {
 		return
 	}
 	if to == w.network.victim || w.chance(2) {
@@ -48,7 +62,7 @@ func (p *member) Send(address string, m *replica.Message) {
 	}
 	for range copies {
 		queue := &w.network.queue[(w.now+1+w.random.IntN(delay))%delayMax]
-		*queue = append(*queue, packet{from, to, p.shard, m})
+		*queue = append(*queue, packet{from, to, id, m})
 	}
 }
 
@@ -68,7 +82,9 @@ func (w *world) reencode(m *replica.Message, to *node) *replica.Message {
 func (w *world) deliver() {
 	queue := &w.network.queue[w.now%delayMax]
 	for _, p := range *queue {
-		if to, from := p.to.running(p.shard), p.from.running(p.shard); to != nil {
+		if p.message.ForNode() {
+			p.deliverToNode()
+		} else if to, from := p.to.running(p.shard), p.from.running(p.shard); to != nil {
 			to.group.Receive(p.message)
 			to.busy = true
 		} else if from != nil && !p.to.powerless { // the connection is refused
@@ -76,6 +92,15 @@ func (w *world) deliver() {
 		}
 	}
 	*queue = (*queue)[:0]
+}
+
+func (p packet) deliverToNode() {
+	switch alive := p.to.alive(); {
+	case alive && p.to.raft != nil:
+		p.to.mail = append(p.to.mail, p.message)
+	case !alive && !p.to.powerless && p.from.alive() && p.from.raft != nil: // the connection is refused
+		p.from.raft.Unreachable(p.to.address)
+	}
 }
 
 func (w *world) connected(a, b *node) bool {

@@ -30,6 +30,8 @@ type node struct {
 	// Its process.
 	mount   *mount              // nil while none runs
 	members [partitions]*member // by shard
+	raft    *replica.Node       // nil in an old release
+	mail    []*replica.Message  // for raft
 
 	wanted    bool   // its process is started again
 	leaving   bool   // its removal from a cluster of one shard was requested
@@ -173,6 +175,7 @@ func (n *node) start() {
 	n.fuse, n.stopAt, n.powerless = 0, 0, n.fuse != 0 && w.chance(50)
 	n.release = max(n.release, w.rules) // only for one that joins late: package member refuses it until it is upgraded
 	n.startClock()
+	n.startNode()
 	w.event(n, "starts")
 	for _, name := range n.stored() {
 		if id, err := strconv.Atoi(name); err == nil {

@@ -86,6 +86,8 @@ func TestCluster(t *testing.T) {
 		"expiry without a majority of clocks", "confirmed jumps after which all messages expired", "repairs of the time",
 		"members added after a split", "erased messages found on no disk, with several shards",
 		"fault: disk lost after a restart", "broken links with several shards", "changes settled with lease holders", "reads under a lease",
+		"members that began to rest", "members that rested without another", "members woken during faults without clients",
+		"reads that woke no group", "idle clusters with release 0.2.0",
 		"users erased", "users erased from several shards", "erasures of a user interrupted", "sends during the erasure of their author",
 	}
 	for s, name := range stepNames {
@@ -98,6 +100,11 @@ func TestCluster(t *testing.T) {
 	}
 	if seeds >= 2000 {
 		expected = append(expected, "restarts during a jump of all clocks", "IDs inherited after a missed split")
+	}
+	for _, d := range disturbances {
+		if seeds >= 1000 {
+			expected = append(expected, "at rest: "+d.name)
+		}
 	}
 	for _, f := range faults {
 		expected = append(expected, "fault: "+f.name)

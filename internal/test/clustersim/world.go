@@ -128,6 +128,9 @@ func (w *world) run() {
 	w.found(size)
 	if w.chance(80) { // else the faults hit a cluster that is forming
 		w.await("the cluster to form", w.settled)
+		if w.chance(15) {
+			w.lull()
+		}
 	}
 	w.faulty, w.clients.active = true, true
 	if w.sharded {
@@ -175,6 +178,9 @@ func (w *world) step() {
 	defer func() { w.stepping = false }()
 	w.deliver()
 	for _, n := range w.nodes {
+		if w.now >= n.pausedUntil {
+			n.work()
+		}
 		for _, p := range n.members {
 			if p != nil && n.running(p.shard) != nil && w.now >= n.pausedUntil {
 				p.work()
