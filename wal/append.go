@@ -118,11 +118,11 @@ func putRecord(buffer []byte, off int, r *Record) int {
 // new file where it must.
 func (l *Log) makeRoom(need int) error {
 	if l.open.end+need > l.current.limit || l.leavesWorn() {
-		return l.rotate()
+		return l.rotateFor(need)
 	}
 	if l.open.count > 0 && l.open.end-l.open.start+need > l.opts.BatchMax {
 		if alignUp(l.open.end)+frameHeaderSize+need > l.current.limit {
-			return l.rotate()
+			return l.rotateFor(need)
 		}
 		l.seal()
 	}
@@ -145,6 +145,7 @@ func (l *Log) rotate() error {
 	if l.open.count > 0 {
 		l.seal()
 	}
+	l.current.used = l.open.start
 	l.frames = append(l.frames, l.open)
 	l.full = append(l.full, l.current)
 	l.current, l.next = l.next, nil

@@ -17,3 +17,7 @@ func newBuffer(size int) ([]byte, error) {
 func freeBuffer([]byte) {}
 
 func populate([]byte) {}
+
+func smallPages([]byte) {}
+
+func discard([]byte) {}

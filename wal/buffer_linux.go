@@ -29,3 +29,9 @@ func freeBuffer(b []byte) {
 // populate has the pages of a part of a buffer that nobody uses yet. Where the
 // kernel is older than Linux 5.14 they come as they are written.
 func populate(b []byte) { _ = unix.Madvise(b, unix.MADV_POPULATE_WRITE) }
+
+// smallPages keeps a buffer from getting huge pages.
+func smallPages(b []byte) { _ = unix.Madvise(b, unix.MADV_NOHUGEPAGE) }
+
+// discard releases the memory of whole pages of a buffer. Their contents are lost.
+func discard(b []byte) { _ = unix.Madvise(b, unix.MADV_DONTNEED) }

@@ -26,7 +26,7 @@ func (l *Log) commitLoop() {
 	for {
 		switch l.commitNext() {
 		case stepDone:
-			s.due, s.written = true, true
+			s.due, s.written, s.grown = true, true, l.elastic()
 		case stepIdle:
 			if err := s.wait(); err != nil {
 				l.fail(err)
@@ -111,6 +111,7 @@ func (l *Log) write(f *frame) error {
 	began := time.Duration(l.began.Load() - 1)
 	f.took, f.began = time.Since(l.opened)-began, timing.Of(l.opened)+began
 	l.began.Store(0)
+	f.discardBefore()
 	return err
 }
 
@@ -123,6 +124,9 @@ func (l *Log) committed(f *frame) {
 	}
 	l.durable.Store(uint64(f.last()))
 	l.count(f)
+	if l.elastic() {
+		l.noteWrite(f)
+	}
 	if !l.opts.Retain && f.file != l.current && f.file.last == f.last() {
 		l.spare = append(l.spare, f.file.buffer)
 		f.file.buffer = nil

@@ -22,6 +22,10 @@ type file struct {
 	handle vfs.File
 	buffer []byte
 	last   LSN // of the newest sealed frame; 0 when it holds none
+
+	used      int  // bytes, once it takes no more records
+	sparse    bool // its buffer gets memory as it is written
+	discarded int  // of a sparse buffer, the bytes whose memory was released
 }
 
 // writeAt writes and syncs.

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/internal/elastic"
 )
 
 // Log is an open log. Its methods may be called from any goroutine; those that
@@ -51,6 +53,8 @@ type Log struct {
 	asleep   bool // the committer is to be woken
 	stats    Stats
 	slow     slow
+	sizer    elastic.Sizer
+	waiting  int // the largest batch that an elastic log has refused since it rotated
 }
 
 // Close commits what was appended, marks the log as closed in good order and

@@ -6,6 +6,8 @@ import (
 	"io"
 	"log/slog"
 	"time"
+
+	"github.com/parleychat/parley/internal/elastic"
 )
 
 // Options tune a log. The zero value is ready for production, but for From: whoever calls
@@ -19,6 +21,9 @@ type Options struct {
 	// FirstFileSize, if it is less than FileSize, is that of the file which Open makes and
 	// waits for. A batch that is too large for it gets ErrFull until the next file is ready.
 	FirstFileSize int
+
+	// Elastic, which a cluster node sets, makes FileSize only the largest size. It is ignored with Retain.
+	Elastic *elastic.Log
 
 	// FilesMax bounds the files that hold records not yet trimmed, together
 	// with those kept for recycling. When all are in use and the last is full,
@@ -93,6 +98,12 @@ func (o Options) withDefaults() Options {
 	}
 	o.FileSize = alignUp(max(o.FileSize, fileSizeMin))
 	o.FirstFileSize = min(alignUp(max(cmp.Or(o.FirstFileSize, o.FileSize), fileSizeMin)), o.FileSize)
+	if o.Retain {
+		o.Elastic = nil
+	}
+	if o.Elastic != nil {
+		o.FirstFileSize = alignUp(max(o.FileSize/elasticRange, fileSizeMin))
+	}
 	if o.FilesMax == 0 {
 		o.FilesMax = 6
 	}

@@ -33,6 +33,9 @@ func (l *Log) prepareLoop() {
 // prepareNext makes the next file, if one is wanted and may be. Trim or Close
 // will say when there is more to do.
 func (l *Log) prepareNext() step {
+	if l.elastic() {
+		l.tidy()
+	}
 	if !l.dropExcess() {
 		return stepFailed
 	}
@@ -41,7 +44,7 @@ func (l *Log) prepareNext() step {
 
 func (l *Log) prepareFile() step {
 	l.mu.Lock()
-	worn := l.next != nil && l.next.number <= l.worn
+	worn := l.next != nil && (l.next.number <= l.worn || !l.next.fits(l.waiting) || l.wasteful(l.next))
 	if l.next != nil && !worn || l.err != nil || len(l.free) == 0 && !worn && l.files() >= l.opts.FilesMax {
 		l.mu.Unlock()
 		return stepIdle
@@ -53,13 +56,14 @@ func (l *Log) prepareFile() step {
 	}
 	l.number++
 	number := l.number
-	buffer, odd := l.takeBuffer(old)
+	size, sparse := l.plan(old)
+	buffer, odd := l.takeBuffer(old, size, sparse)
 	l.mu.Unlock()
 	for _, b := range odd {
 		freeBuffer(b)
 	}
 
-	f, err := l.newFile(number, l.opts.FileSize, old, buffer, l.gently())
+	f, err := l.newFile(&file{number: number, size: size, sparse: sparse, buffer: buffer}, old, l.gently())
 	if err != nil {
 		if !errors.Is(err, ErrClosed) {
 			l.opts.Logger.Warn("cannot create the next log file", "dir", l.dir, "err", err)
@@ -74,6 +78,10 @@ func (l *Log) prepareFile() step {
 	}
 	l.next = f
 	l.mu.Unlock()
+	if l.elastic() {
+		l.wantFile() // the current file may now be left
+		l.opts.Elastic.Ready()
+	}
 	return stepDone
 }
 
@@ -140,7 +148,7 @@ func (l *Log) files() int {
 
 // takeBuffer finds a buffer of the right size among those no longer read. The
 // odd ones are of another size, which the log was opened with before.
-func (l *Log) takeBuffer(old *file) (buffer []byte, odd [][]byte) {
+func (l *Log) takeBuffer(old *file, size int, sparse bool) (buffer []byte, odd [][]byte) {
 	if old != nil && old.buffer != nil {
 		l.spare = append(l.spare, old.buffer)
 		old.buffer = nil
@@ -148,7 +156,7 @@ func (l *Log) takeBuffer(old *file) (buffer []byte, odd [][]byte) {
 	for buffer == nil && len(l.spare) > 0 {
 		b := l.spare[len(l.spare)-1]
 		l.spare = l.spare[:len(l.spare)-1]
-		if len(b) == l.opts.FileSize {
+		if len(b) == size && !sparse {
 			buffer = b
 		} else {
 			odd = append(odd, b)
@@ -160,13 +168,12 @@ func (l *Log) takeBuffer(old *file) (buffer []byte, odd [][]byte) {
 // newFile makes an empty file: a former one under a new name, or a new one
 // filled with zeros, so that no write of ours ever allocates on the disk. Its
 // header is durable before a frame can be.
-func (l *Log) newFile(number uint64, size int, old *file, buffer []byte, p pace) (*file, error) {
-	f := &file{number: number, name: fileName(number), size: size, buffer: buffer}
-	f.limit = f.size - blockSize
+func (l *Log) newFile(f, old *file, p pace) (*file, error) {
+	f.name, f.limit = fileName(f.number), f.size-blockSize
 	err := f.makeBuffer(p)
 	path := l.fs.PathJoin(l.dir, f.name)
 	if err == nil {
-		err = l.place(path, size, old, p)
+		err = l.place(path, f.size, old, p)
 	}
 	if err == nil {
 		err = l.begin(f, path)
@@ -187,6 +194,10 @@ func (f *file) makeBuffer(p pace) (err error) {
 		if f.buffer, err = newBuffer(f.size); err != nil {
 			return fmt.Errorf("allocate %d-byte buffer: %w", f.size, err)
 		}
+	}
+	if f.sparse {
+		smallPages(f.buffer)
+		return nil
 	}
 	return p.inPieces(f.size, populatePiece, func(off, n int) error {
 		populate(f.buffer[off : off+n])
@@ -232,7 +243,7 @@ func (p pace) inPieces(size, piece int, do func(off, n int) error) error {
 // is.
 func (l *Log) yield(took time.Duration) error {
 	l.mu.Lock()
-	closing, late := l.closing, l.open.end > l.current.limit/2
+	closing, late := l.closing, l.open.end > l.current.limit/2 || l.waiting > 0
 	l.mu.Unlock()
 	if closing {
 		return ErrClosed

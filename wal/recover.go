@@ -43,6 +43,7 @@ func Open(fs vfs.FS, dir string, opts Options) (*Log, error) {
 		prepare: make(chan struct{}, 1), wake: make(chan struct{}, 1), stop: make(chan struct{}),
 		opened: time.Now(),
 	}
+	l.sizer.Min, l.sizer.Max = l.opts.FirstFileSize, l.opts.FileSize
 	if err := makeDir(fs, dir); err != nil {
 		return nil, fmt.Errorf("wal: open: %w", err)
 	}
@@ -83,6 +84,7 @@ func (l *Log) recover() error {
 		from: l.opts.From, handle: l.opts.Replay, progress: l.opts.Progress, next: 1,
 	}
 	err = s.scan(numbers, func(c *contents) {
+		c.file.used = c.end
 		l.full = append(l.full, c.file)
 		l.number = c.file.number
 	})
@@ -121,11 +123,11 @@ func (l *Log) beginFirst() (err error) {
 		old, l.free = l.free[0], l.free[1:]
 	}
 	size := l.opts.FirstFileSize
-	if old != nil && old.size == l.opts.FileSize {
+	if old != nil && old.size == l.opts.FileSize && !l.elastic() {
 		size = old.size
 	}
 	l.number++
-	if l.current, err = l.newFile(l.number, size, old, nil, hurry); err != nil {
+	if l.current, err = l.newFile(&file{number: l.number, size: size, sparse: l.elastic()}, old, hurry); err != nil {
 		if old == nil { // a partial file would take the rest of a nearly full disk
 			l.takeBack(l.number, nil)
 		}

@@ -34,7 +34,7 @@ func (l *Log) takeExcess() *file {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	over := l.files() > l.opts.FilesMax
-	i := slices.IndexFunc(l.free, func(f *file) bool { return over || f.number <= l.worn })
+	i := slices.IndexFunc(l.free, func(f *file) bool { return over || f.number <= l.worn || l.surplus(f) })
 	if l.deleting = nil; i < 0 {
 		return nil
 	}

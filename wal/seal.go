@@ -10,11 +10,22 @@ type sealer struct {
 	armed   bool
 	due     bool // the newest record has no frame after it
 	written bool // a frame was written since the timer started
+	grown   bool // an elastic log was written since it last shrank
 }
 
 // wait blocks until there is something to commit, and seals the log meanwhile if it stays idle.
 func (s *sealer) wait() error {
 	l := s.log
+	if !s.due && s.grown {
+		s.timer.Reset(l.opts.Elastic.IdleAfter)
+		select {
+		case <-l.wake:
+			return nil
+		case <-s.timer.C:
+		}
+		s.grown = false
+		l.shrink()
+	}
 	if !s.due || l.opts.SealAfter < 0 {
 		<-l.wake
 		return nil

@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/clock"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/elastic"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -200,6 +201,7 @@ func (g *Group) open(fs vfs.FS, data string) (err error) {
 	g.random = mathrand.New(mathrand.NewPCG(uint64(seed), 0)) //nolint:gosec // timeouts
 	err = s.open(cut, wal.Options{
 		Commit: func(w wal.Group) { s.committed(w); g.signal() }, Failed: g.stop,
+		Elastic:  &elastic.Log{Ready: g.signal, IdleAfter: logIdleAfter},
 		Buffered: g.opts.Buffered, Manual: g.opts.Manual, Random: g.opts.Random, Logger: g.opts.Logger,
 	})
 	if err != nil {

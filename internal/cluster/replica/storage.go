@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.etcd.io/raft/v3"
@@ -66,9 +67,13 @@ const recordHeaderSize = 3*8 + 1
 // logHeadsMax only limits a log whose store cannot flush.
 const logHeadsMax = 32
 
-// logFileMax keeps an idle log small and a new one quick to open: two files are always in memory.
-// It is four times the largest entry.
+// logFileMax is the size of a busy log's files, two of which are in memory. It is four times the
+// largest entry.
 const logFileMax = 16 << 20
+
+// logIdleAfter is when an idle log returns to small files. The store closes its head later than
+// that, so that the entry which closes it is in a small file and the large ones can be trimmed.
+const logIdleAfter = 5 * time.Second
 
 func (s *storage) logDir() string {
 	return s.fs.PathJoin(s.data, Dir, fmt.Sprintf("log-%d", s.state.Log))
@@ -96,7 +101,6 @@ func (s *storage) open(cut engine.ReplicaCut, o wal.Options) error {
 	size := min(cut.HeadSize, logFileMax)
 	s.filesMax = logHeadsMax * cut.HeadSize / size
 	o.FileSize, o.FilesMax, o.BatchMax = size+size/16, s.filesMax, 8<<20
-	o.FirstFileSize = logFileMax / 4 // the child of a split waits for it
 	o.Replay, o.Checked = s.replay, s.checked
 	err := errNoLog
 	if s.state.Log != 0 {
