@@ -89,6 +89,9 @@ func (e *Engine) refuse(b *Batch) error {
 	case b.Grows && e.rowCount.Load() >= int64(e.opts.RowsMax):
 		e.stats.refusedRows.Add(1)
 		return fmt.Errorf("%w: limit of %d in-memory rows reached", parley.Overloaded, e.opts.RowsMax)
+	case e.member.refuses.Load():
+		e.stats.refusedFull.Add(1)
+		return fmt.Errorf("%w: the node's flushes are behind; retry later", parley.Overloaded)
 	case e.memoryFull():
 		e.stats.refusedMemory.Add(1)
 		return fmt.Errorf("%w: row memory is full: %d bytes are waiting for a flush; retry later", parley.Overloaded, e.rowBytes.Load())
@@ -101,7 +104,7 @@ func (e *Engine) refuse(b *Batch) error {
 // costs milliseconds, and mostly flushes bring it, so that it is done now and then:
 // to refuse must be cheap.
 func (e *Engine) memoryFull() bool {
-	over := func() bool { return e.rowBytes.Load() > e.rowLimit.Load()/4*5 }
+	over := func() bool { return e.rowBytes.Load() > e.rowLimit.Load()/4*5+e.member.rowSlack.Load() }
 	if !over() {
 		return false
 	}
@@ -199,7 +202,7 @@ func (e *Engine) admitOne(p *partition, b *Batch, i int, id *parley.Conversation
 	}
 	if at := c.lacks(); at != nil {
 		c.standing = waiting
-		p.waiting[at] = append(p.waiting[at], waiter{batch: b, at: i})
+		p.await(at, waiter{batch: b, at: i})
 		e.waiting.Add(1)
 	} else {
 		e.prepare(p, b, i)
@@ -504,7 +507,7 @@ func (e *Engine) Look(ctx context.Context, at parley.PartitionID, id parley.Conv
 	// The pin is given up by the loader, with the result.
 	l := &look{shown: make(chan error, 1), show: f}
 	c.pins++
-	p.waiting[c] = append(p.waiting[c], waiter{look: l})
+	p.await(c, waiter{look: l})
 	p.mu.Unlock()
 	noteLoad(ctx, p, id)
 	if err := e.stepUntil(func() bool { return len(l.shown) > 0 }); err != nil {

@@ -219,6 +219,11 @@ func (e *Engine) applyGroup(g wal.Group) error {
 			e.passOn()
 		}
 	}
+	if e.replica != nil {
+		weight := int64(a.off - g.Offset + entryWeight)
+		e.head.weight.Add(weight)
+		e.replica.weight.Add(weight)
+	}
 	e.floor.Store(e.tx.time) // a store to memory that waits for all before it: once
 	e.stats.groups.Add(1)
 	return nil

@@ -8,11 +8,11 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
@@ -42,7 +42,6 @@ type archive struct {
 
 	ctx    context.Context // until Close
 	end    context.CancelFunc
-	wg     sync.WaitGroup
 	moving chan struct{} // taken by who does a step, and for good by stop
 	slow   chan struct{} // taken by who waits for his share of the disk
 	places chan struct{} // taken by who reads from the store
@@ -97,38 +96,25 @@ func (a *archive) init() {
 	a.places, a.ahead = make(chan struct{}, archiveReads), make(chan struct{}, aheadMax)
 }
 
-func (a *archive) start() {
-	if a.opts.Archive == nil {
-		return
-	}
-	a.wg.Go(a.loop)
-	if a.opts.ArchiveLocal > 0 {
-		a.wg.Go(a.dropLoop)
-	}
-}
-
 // stop ends also who reads from the store, and waits for the step of who settles.
 func (a *archive) stop() {
 	a.end()
-	a.wg.Wait()
 	a.moving <- struct{}{}
 	for range aheadMax {
 		a.ahead <- struct{}{}
 	}
 }
 
-func (a *archive) loop() {
+// catchUp does what is due. After an error it waits for the next look.
+func (a *archive) catchUp(ctx context.Context) {
 	stage("archive")
-	for {
-		more, err := a.step()
-		if more && err == nil {
-			continue
-		}
-		select {
-		case <-a.ctx.Done():
+	for more := true; more; {
+		release, ok := a.opts.turn(ctx, budget.Archive)
+		if !ok {
 			return
-		case <-time.After(archiveLook):
 		}
+		more, _ = a.step() // it logs its errors
+		release()
 	}
 }
 
@@ -143,7 +129,7 @@ func (a *archive) step() (more bool, err error) {
 	if a.opts.Archive == nil {
 		return false, nil
 	}
-	if a.opts.Manual { // else dropLoop does
+	if a.opts.Manual { // else makeRoom does
 		if err := a.dropCopies(); err != nil {
 			return false, fmt.Errorf("archive: %w", err)
 		}

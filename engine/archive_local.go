@@ -53,18 +53,13 @@ func (o *openSegment) readCopy(ctx context.Context, k segment.Key, want parley.S
 	}
 }
 
-// dropLoop has copies make room also while a segment is being sent, which may take hours.
-func (a *archive) dropLoop() {
+// makeRoom drops copies, also while a segment is being sent, which may take hours.
+func (a *archive) makeRoom(ctx context.Context) {
 	stage("archive")
-	for {
-		pause := time.Second
-		if a.dropCopies() != nil { // a directory is to come from the archive first
-			pause = archiveLook
-		}
+	if a.dropCopies() != nil { // a directory is to come from the archive first
 		select {
-		case <-a.ctx.Done():
-			return
-		case <-time.After(pause):
+		case <-ctx.Done():
+		case <-time.After(archiveLook):
 		}
 	}
 }

@@ -13,15 +13,19 @@ import (
 // needed at once: before they are many, all rows are to move to another arena
 // (conversations.compact).
 type arena struct {
-	from  *slabs
-	free  [classes]uintptr  // of each class, linked through their first 8 bytes
-	fresh [classes][]byte   // of the newest piece of a class, not yet used
-	rest  []byte            // of the newest page, in no piece yet
-	large map[int][]uintptr // free, by their bytes
-	pages [][]byte
-	taken int // bytes of the pages
-	used  int // bytes of the blocks given out
-	idle  int // bytes of those that were taken back since
+	from     *slabs
+	*byClass                   // nil until the first block
+	rest     []byte            // of the newest page, in no piece yet
+	large    map[int][]uintptr // free, by their bytes
+	pages    [][]byte
+	taken    int // bytes of the pages
+	used     int // bytes of the blocks given out
+	idle     int // bytes of those that were taken back since
+}
+
+type byClass struct {
+	free  [classes]uintptr // of each class, linked through their first 8 bytes
+	fresh [classes][]byte  // of the newest piece of a class, not yet used
 }
 
 // sparse reports whether more than a fifth of the blocks is free, but for some. Right after all rows have moved
@@ -77,6 +81,9 @@ func pieceFor(n int) int {
 
 // alloc returns the address of a block. What stands in it is anybody's.
 func (a *arena) alloc(size int) uintptr {
+	if a.byClass == nil {
+		a.byClass = new(byClass)
+	}
 	a.used += roomFor(size)
 	if size > classedMax {
 		return a.allocLarge(roomFor(size))

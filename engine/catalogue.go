@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/internal/pebblecheck"
@@ -86,6 +87,9 @@ type catalogue struct {
 	dir    string
 	logger *slog.Logger
 
+	budget   *budget.Node // may be nil
+	memtable uint64       // with a budget
+
 	ownership atomic.Pointer[ownership]
 
 	brief    bool                      // it is closed again at once, and begins no compaction
@@ -144,7 +148,10 @@ type deleter struct {
 // needsContents is the mark of a cleaner whose files are not used again. Pebble exports no other.
 type needsContents struct{ pebble.ArchiveCleaner }
 
-func (c *catalogue) close() error { return c.db.Close() }
+func (c *catalogue) close() error {
+	defer c.leaveBudget()
+	return c.db.Close()
+}
 
 // works reports whether Pebble flushes or compacts. What it begins by itself it begins
 // when something is written or has ended.

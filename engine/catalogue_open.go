@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/pebblecheck"
 	"github.com/parleychat/parley/wal"
 )
@@ -28,17 +29,19 @@ const (
 
 // openCatalogue opens an existing catalogue read-only, so that a start that is refused leaves it unchanged. See
 // makeWritable.
-func openCatalogue(fs vfs.FS, dir string, logger *slog.Logger) (*catalogue, error) {
-	c := &catalogue{fs: fs, dir: dir, logger: logger}
+func openCatalogue(fs vfs.FS, dir string, logger *slog.Logger, node *budget.Node) (*catalogue, error) {
+	c := &catalogue{fs: fs, dir: dir, logger: logger, budget: node}
 	exists, err := pebblecheck.Manifest(fs, dir)
 	if err == nil && exists {
 		c.dropped, err = pebblecheck.Logs(fs, dir)
 	}
 	if err == nil {
 		c.readOnly = exists
+		c.joinBudget()
 		c.db, err = c.openPebble(exists)
 	}
 	if err != nil {
+		c.leaveBudget()
 		return nil, c.explain(fmt.Errorf("catalogue: %w", err), 0)
 	}
 	return c, nil
@@ -99,6 +102,7 @@ func (c *catalogue) openPebble(readOnly bool) (*pebble.DB, error) {
 		opts.Levels[i].BlockSize = 32 << 10
 	}
 	opts.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
+	c.share(opts)
 	if readOnly {
 		opts.FS = pebblecheck.Unlocked{FS: c.fs}
 	} else if err := c.checkSpace(); err != nil {

@@ -99,8 +99,12 @@ const (
 
 func (t *conversations) init(m *memory, rows *slabs) {
 	t.memory, t.arena.from = m, rows
-	t.setTable(make([]uint64, tableMin))
+	t.table = noTable
+	t.shown.Store(&noTable)
 }
+
+// noTable is shared by all empty partitions, which most of a shard's are. add replaces it before it writes.
+var noTable = make([]uint64, 1)
 
 func (t *conversations) setTable(table []uint64) {
 	t.table = table
@@ -175,7 +179,7 @@ func (t *conversations) put(h uint64, c *Conversation) {
 // at it, and must see places there.
 func (t *conversations) grow() {
 	old := t.table
-	t.setTable(t.newTable(2 * len(old)))
+	t.setTable(t.newTable(max(2*len(old), tableMin)))
 	for _, e := range old {
 		if e != 0 {
 			c := placeAt(e & addressMask)

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"syscall"
@@ -10,33 +9,15 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// watchDisk looks at the room on the disk once a second. Sends are refused
-// before it is gone: Pebble ends the process when it cannot write its own log.
-func (e *Engine) watchDisk() {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for seconds := 1; e.lookAtRoom(); seconds++ {
-		if seconds%600 == 0 {
-			e.merges.wake() // what nobody writes to grows old, too
-		}
-		select {
-		case <-e.ended:
-			return
-		case <-tick.C:
-		}
-	}
-}
-
-// lookAtRoom reports false where the file system does not tell its room.
-func (e *Engine) lookAtRoom() bool {
+// lookAtRoom reads the free disk space. Sends are refused before it is gone, because Pebble ends the
+// process when it cannot write its own log.
+func (e *Engine) lookAtRoom() {
 	if e.replica != nil && e.replica.approachShare() {
 		e.shrink()
 	}
-	usage, err := e.fs.GetDiskUsage(e.dir)
-	if err == nil {
+	if usage, err := e.fs.GetDiskUsage(e.dir); err == nil {
 		e.noteRoom(usage.AvailBytes)
 	}
-	return !errors.Is(err, vfs.ErrUnsupported)
 }
 
 // catalogueRoom is what Pebble may need at once: a log of its own, a table, and the

@@ -43,6 +43,8 @@ type Engine struct {
 	archive   archive
 	outbox    Outbox
 	loads     loadQueue
+	upkeep    upkeep
+	member    member
 	callers   sync.Pool   // of *caller, for AppendWait
 	commits   chan commit // to the applier
 	landed    landed      // to the applier
@@ -51,7 +53,6 @@ type Engine struct {
 	applier   sync.WaitGroup
 	flusher   sync.WaitGroup
 	loader    sync.WaitGroup
-	watcher   sync.WaitGroup
 
 	rowCount  atomic.Int64 // of other tables than the conversations'
 	rowBytes  atomic.Int64 // memory of conversations
@@ -250,9 +251,10 @@ func (e *Engine) Close() error {
 
 // stop ends the goroutines in the order of the data's way.
 func (e *Engine) stop() error {
+	e.stopUpkeep()
 	e.merges.stop()
-	e.scrub.stop()
 	e.archive.stop()
+	e.upkeep.running.Wait()
 	for e.opts.Manual && e.loadNext() {
 	}
 	e.loads.end()
@@ -273,7 +275,6 @@ func (e *Engine) stop() error {
 	if !isClosed(e.ended) {
 		close(e.ended)
 	}
-	e.watcher.Wait()
 	for _, p := range e.partitions {
 		p.mu.Lock()
 		p.closed = true

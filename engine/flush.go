@@ -11,6 +11,7 @@ import (
 	"syscall"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/tiering/segment"
@@ -64,7 +65,9 @@ func (e *Engine) flushStep(h *head) bool {
 	if err := e.failure(); err != nil && !errors.Is(err, ErrClosed) {
 		return true
 	}
+	release, _ := e.opts.turn(context.Background(), budget.Flush)
 	err := e.flush(h)
+	release()
 	switch {
 	case err == nil && e.short:
 		e.diskLow.Store(false) // until the next look at the room

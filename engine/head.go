@@ -41,9 +41,10 @@ type head struct {
 
 	// Of a replicated store.
 	values  headValues
-	replica *ReplicaCut // set when the head is closed
-	results uint64      // their digest; likewise
-	rowsSum uint32      // of the conversations' images; set by the flush
+	weight  atomic.Int64 // of its entries; see entryWeight
+	replica *ReplicaCut  // set when the head is closed
+	results uint64       // their digest; likewise
+	rowsSum uint32       // of the conversations' images; set by the flush
 }
 
 func newHead(number uint64, shares int, m *slabs) *head {

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/tiering/segment"
 )
@@ -42,6 +43,10 @@ type loadQueue struct {
 	loads []load
 	first int // those before it were taken
 	ended bool
+
+	// With a budget, the node's readers run the loaders, and only while there is work.
+	start   func()
+	running int
 }
 
 // A loader takes what waits, until it has loadTogether, and reads all at once; while it
@@ -50,8 +55,8 @@ type loadQueue struct {
 // them.
 const (
 	loaders        = 2
-	loadTogether   = 128
-	readWidth      = 8
+	loadTogether   = budget.ReadDepth
+	readWidth      = budget.ReadWidth
 	manualTogether = 3
 )
 
@@ -64,6 +69,10 @@ func (q *loadQueue) add(l load) bool {
 	}
 	q.loads = append(q.loads, l)
 	q.some.Signal()
+	if q.start != nil && q.running < loaders {
+		q.running++
+		q.start()
+	}
 	return true
 }
 
@@ -72,7 +81,7 @@ func (q *loadQueue) add(l load) bool {
 func (q *loadQueue) take(dst []load, most int) []load {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for len(dst) == 0 && q.first == len(q.loads) && !q.ended {
+	for len(dst) == 0 && q.first == len(q.loads) && !q.ended && q.start == nil {
 		q.some.Wait()
 	}
 	n := min(len(q.loads)-q.first, most-len(dst))
@@ -276,7 +285,7 @@ func (e *Engine) takeUp(l *loader, p *partition, c *Conversation, w waiter, err 
 		e.end(p, w.batch, w.at, Result{Code: parley.Unavailable, Time: p.time})
 		l.finish(e, w.batch)
 	case next != nil:
-		p.waiting[next] = append(p.waiting[next], w)
+		p.await(next, w)
 	case e.prepare(p, w.batch, w.at):
 		l.commands = append(l.commands, w)
 	default:

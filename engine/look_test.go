@@ -66,7 +66,7 @@ func TestLookThatStalls(t *testing.T) {
 	id := room(1)
 	c := e.place(p, &id)
 	c.pins++
-	p.waiting[c] = append(p.waiting[c], waiter{look: l})
+	p.await(c, waiter{look: l})
 	if err := p.goFrom(l, errStalled); !errors.Is(err, errStalled) {
 		t.Errorf("gone: %v", err)
 	}

@@ -74,6 +74,7 @@ type slabs struct {
 
 	mu   sync.Mutex       // guards below
 	free map[int][][]byte // by their size
+	bare map[int][][]byte // likewise, of those whose memory the system has again
 }
 
 // take returns a block. What stands in it is anybody's.
@@ -82,6 +83,10 @@ func (s *slabs) take(size int) []byte {
 	defer s.mu.Unlock()
 	if list := s.free[size]; len(list) > 0 {
 		s.free[size] = list[:len(list)-1]
+		return list[len(list)-1]
+	}
+	if list := s.bare[size]; len(list) > 0 {
+		s.bare[size] = list[:len(list)-1]
 		return list[len(list)-1]
 	}
 	return s.memory.pages((size + pageSize - 1) / pageSize)[:size]
@@ -94,6 +99,25 @@ func (s *slabs) release(b []byte) {
 		s.free = make(map[int][][]byte)
 	}
 	s.free[len(b)] = append(s.free[len(b)], b)
+}
+
+// discard returns the memory of the free blocks to the system.
+func (s *slabs) discard() {
+	s.mu.Lock()
+	free := s.free
+	s.free = nil
+	s.mu.Unlock()
+	for size, list := range free {
+		for _, b := range list {
+			offheap.Discard(b)
+		}
+		s.mu.Lock()
+		if s.bare == nil {
+			s.bare = make(map[int][][]byte)
+		}
+		s.bare[size] = append(s.bare[size], list...)
+		s.mu.Unlock()
+	}
 }
 
 // images are copies of rows, one behind the other, so that to write many walks

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -34,6 +35,9 @@ type merges struct {
 	short bool   // there was no room since several segments were merged
 	rests bool   // nothing is begun for that, but what is to lose something
 	ended bool
+
+	started bool // never in manual mode
+	working [mergeWorkers + 1]bool
 }
 
 const (
@@ -43,39 +47,74 @@ const (
 )
 
 func (m *merges) start() {
-	for range mergeWorkers {
-		m.wg.Go(func() { m.loop(false) })
-	}
-	m.wg.Go(func() {
-		lowerPriority()
-		m.loop(true)
-	})
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.started = true
+	m.look()
 }
 
 // wake has the workers look whether a merge is due.
 func (m *merges) wake() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.looks++
-	m.news.Broadcast()
+	m.look()
 }
 
-func (m *merges) loop(quiet bool) {
-	stage("merge")
-	for seen := uint64(0); ; {
-		for m.step(quiet) {
-		}
-		m.mu.Lock()
-		for m.looks == seen && !m.ended {
-			m.news.Wait()
-		}
-		seen = m.looks
-		ended := m.ended
-		m.mu.Unlock()
-		if ended {
-			return
+// look starts the workers that are not running. An idle store has none. The lock is held.
+func (m *merges) look() {
+	m.looks++
+	m.news.Broadcast()
+	for i := range m.working {
+		if m.started && !m.ended && !m.working[i] {
+			m.working[i] = true
+			m.wg.Go(func() { m.work(i) })
 		}
 	}
+}
+
+// work merges until nothing is due. The last worker is the quiet one.
+func (m *merges) work(worker int) {
+	stage("merge")
+	for seen := uint64(0); ; {
+		m.mu.Lock()
+		if m.looks == seen || m.ended {
+			m.working[worker] = false
+			m.mu.Unlock()
+			return
+		}
+		seen = m.looks
+		m.mu.Unlock()
+		for m.step(worker == mergeWorkers) {
+		}
+	}
+}
+
+// inTurn runs a merge when the node has room for it: a quiet one on a thread of low priority.
+func (m *merges) inTurn(quiet bool, from []*openSegment, merge func([]*openSegment) error) (err error) {
+	kind, size := budget.Merge, int64(0)
+	for _, o := range from {
+		size += o.size
+	}
+	if quiet {
+		kind = budget.QuietMerge
+	} else if size > budget.LongMergeBytes {
+		kind = budget.LongMerge
+	}
+	release, ok := m.opts.turn(m.rewrites.ctx, kind)
+	if !ok {
+		return errMergeEnds
+	}
+	defer release()
+	if !quiet || m.opts.Manual {
+		return merge(from)
+	}
+	var thread sync.WaitGroup
+	thread.Go(func() {
+		lowerPriority()
+		err = merge(from)
+	})
+	thread.Wait()
+	return err
 }
 
 // stop waits for the merges that run, which give up.
@@ -101,7 +140,7 @@ func (m *merges) step(quiet bool) bool {
 	if from == nil {
 		return false
 	}
-	err := merge(from)
+	err := m.inTurn(quiet, from, merge)
 	m.segments.release(set) // before Settle hears of it: the old files go with the set
 	damaged := damagedOf(from, err)
 	switch {
@@ -228,8 +267,7 @@ func (m *merges) give(o *openSegment) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.busy, handOf(o))
-	m.looks++
-	m.news.Broadcast()
+	m.look()
 }
 
 // done takes the marks away. Where the merge failed the workers do not look again
@@ -244,7 +282,7 @@ func (m *merges) done(from []*openSegment, more bool) {
 	m.runs--
 	if more {
 		m.short = m.short && len(from) == 1
-		m.looks++
+		m.look()
 	}
 	m.news.Broadcast()
 }
@@ -315,8 +353,7 @@ func (e *Engine) settleMerges(ctx context.Context) error {
 	defer m.mu.Unlock()
 	for !m.ended && !isClosed(e.ended) && ctx.Err() == nil && (m.runs > 0 || m.due() > 0) {
 		if m.runs == 0 && !m.rests { // it has become due by the clock, of which nobody tells
-			m.looks++
-			m.news.Broadcast()
+			m.look()
 		}
 		m.news.Wait()
 	}

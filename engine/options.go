@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/cluster/clock"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -120,6 +121,10 @@ type Options struct {
 	// Clock, which a node sets, limits the time by which data is sealed, archived or deleted. Default: Now is trusted.
 	Clock *clock.Monitor
 
+	// Budget, which a cluster node sets, has a replica share memory and background work with the
+	// node's others. It then replaces RowMemory and BlockCache. It is ignored without Replicated, and with Manual.
+	Budget *budget.Node
+
 	// OpenLog puts another log in place of the wal in the folder.
 	OpenLog OpenLog
 
@@ -186,6 +191,9 @@ func (o *Options) progress(phase string) func(done, total int64) {
 }
 
 func (o Options) withDefaults() Options {
+	if !o.Replicated || o.Manual {
+		o.Budget = nil
+	}
 	if o.Partitions <= 0 {
 		o.Partitions = 256
 	}

@@ -28,7 +28,7 @@ type partition struct {
 func newPartition(e *Engine, id parley.PartitionID, at cutPartition) *partition {
 	p := &partition{
 		engine: e, id: id, slots: newSlots(),
-		waiting: make(map[*Conversation][]waiter), index: at.index, time: at.time,
+		index: at.index, time: at.time,
 		foreign: !e.catalogue.owned().Has(id),
 	}
 	p.conversations.init(&e.memory, &e.slabs)
@@ -96,6 +96,14 @@ func (v *View) Each(table uint8, f func(k Key, s *Slot)) {
 
 // Time is the stamp of the newest command applied, in microseconds.
 func (v *View) Time() int64 { return v.p.time }
+
+// await queues a waiter for a conversation that is being loaded. The partition is locked.
+func (p *partition) await(c *Conversation, w waiter) {
+	if p.waiting == nil {
+		p.waiting = make(map[*Conversation][]waiter)
+	}
+	p.waiting[c] = append(p.waiting[c], w)
+}
 
 // unpin ends a command's need of a conversation. The partition is locked.
 func (p *partition) unpin(c *Conversation) {

@@ -66,15 +66,11 @@ func Open(fs vfs.FS, dir string, m Machine, opts Options) (*Engine, error) {
 	if e.opts.Manual {
 		return e, nil
 	}
+	e.startLoaders()
 	e.flusher.Go(e.flushLoop)
 	e.applier.Go(e.applyLoop)
-	for range loaders {
-		e.loader.Go(e.loadLoop)
-	}
 	e.merges.start()
-	e.scrub.start()
-	e.archive.start()
-	e.watcher.Go(e.watchDisk)
+	e.startUpkeep()
 	return e, nil
 }
 
@@ -87,7 +83,7 @@ func (e *Engine) open() error {
 	if err := durable.SyncDir(e.fs, e.dir); err != nil {
 		return err
 	}
-	c, err := openCatalogue(e.fs, e.fs.PathJoin(e.dir, catalogueDir), e.opts.Logger)
+	c, err := openCatalogue(e.fs, e.fs.PathJoin(e.dir, catalogueDir), e.opts.Logger, e.opts.Budget)
 	if err != nil {
 		return err
 	}
@@ -171,7 +167,7 @@ func (e *Engine) recover() error {
 	if err != nil {
 		return err
 	}
-	if err := e.segments.open(e.fs, e.dir, e.opts.BlockCache, slices.Concat(named, old), e.opts.progress("segments")); err != nil {
+	if err := e.segments.open(e.fs, e.dir, e.blockCache(), slices.Concat(named, old), e.opts.progress("segments")); err != nil {
 		return err
 	}
 	if err := e.scrub.load(e); err != nil {

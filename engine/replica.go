@@ -42,8 +42,10 @@ type Replica struct {
 	flushed   atomic.Pointer[ReplicaCut]
 	stopped   chan struct{}
 	stopOnce  sync.Once
-	closing   atomic.Bool // a command that closes the head is in flight
-	renew     atomic.Bool // the consensus protocol has yet to be asked for a renewal
+	closing   atomic.Bool  // a command that closes the head is in flight
+	leads     atomic.Bool  // elected is set
+	weight    atomic.Int64 // of all entries applied since Open
+	renew     atomic.Bool  // the consensus protocol has yet to be asked for a renewal
 
 	sharing sync.Mutex // guards sharers and changes of Engine.rowLimit
 	sharers int        // see ShareMemory
@@ -186,6 +188,7 @@ func (r *Replica) Elected(term uint64) {
 	r.e.intake.Lock()
 	defer r.e.intake.Unlock()
 	r.elected = term
+	r.leads.Store(true)
 }
 
 // AfterApply has the applier call f once all that was fed is applied. Call it from Feed's goroutine.
@@ -210,6 +213,7 @@ func (r *Replica) resign() {
 	e.intake.Lock()
 	lost := e.pending.drop(r.inFlight)
 	r.elected, r.term, r.proposals, r.inFlight, r.bytes = 0, 0, nil, 0, 0
+	r.leads.Store(false)
 	e.intake.Unlock()
 	slices.Reverse(lost)
 	e.tell(e.failPieces(nil, lost, ErrDeposed))

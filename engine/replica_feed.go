@@ -88,7 +88,7 @@ func (r *Replica) feed(x *Entry) error {
 		s.LSN = f.lsn
 	}
 	if closes {
-		c.cut = f.cut()
+		c.cut, f.used = f.cut(), 0 // it did not fill, so the next may stay small
 	}
 	if !r.hand(c) {
 		return ErrClosed
@@ -109,12 +109,12 @@ func (f *feeder) cut() *ReplicaCut {
 }
 
 // headBufferMin is the first size of an idle replica's head.
-const headBufferMin = 64 << 10
+const headBufferMin = 4 << 10
 
 // grow makes room for n more bytes. Earlier groups keep the buffer that they have; see Engine.followBuffer.
 func (f *feeder) grow(n int) {
 	if need := len(f.buffer) + n; need > cap(f.buffer) {
-		f.buffer = append(make([]byte, 0, min(max(4*need, 2*f.used, headBufferMin), f.at.HeadSize)), f.buffer...)
+		f.buffer = append(make([]byte, 0, min(max(2*need, 2*f.used, headBufferMin), f.at.HeadSize)), f.buffer...)
 	}
 }
 

@@ -1,9 +1,12 @@
 package engine
 
 // ShareMemory makes this replica one of n that share Options.RowMemory and Options.BlockCache.
-// It may be called from any goroutine, whenever n changes.
+// It may be called from any goroutine, whenever n changes. It does nothing with Options.Budget.
 func (r *Replica) ShareMemory(n int) {
 	e := r.e
+	if e.opts.Budget != nil {
+		return
+	}
 	r.sharing.Lock()
 	r.sharers = max(n, 1)
 	e.segments.cache.Resize(int64(e.opts.BlockCache / r.sharers))

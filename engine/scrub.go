@@ -1,15 +1,16 @@
 package engine
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/tiering/segment"
 )
 
@@ -24,9 +25,7 @@ import (
 // begun anew, and what that costs is made up for, since the hand is to be where the
 // clock says.
 type scrub struct {
-	e    *Engine
-	wg   sync.WaitGroup
-	over chan struct{}
+	e *Engine
 
 	began  atomic.Int64 // when the pass did, in microseconds since 1970; 0: none ever did
 	passed atomic.Int64 // when the last whole one ended; 0: none
@@ -45,9 +44,8 @@ type scrub struct {
 }
 
 const (
-	scrubStretch = 1 << 20     // bytes that are read at once, about
-	scrubLook    = time.Second // how often the clock is looked at
-	scrubYield   = 8           // how much slower it is while others wait for the disk
+	scrubStretch = 1 << 20 // bytes that are read at once, about
+	scrubYield   = 8       // how much slower it is while others wait for the disk
 )
 
 // pagesHand is set in a hand that goes over pages.
@@ -76,32 +74,23 @@ func (s *segmentSet) under(hand uint64) *openSegment {
 	return s.pages[i]
 }
 
-func (s *scrub) start() {
-	s.over = make(chan struct{})
-	if s.e.opts.ScrubEvery > 0 {
-		s.wg.Go(s.loop)
-	}
-}
-
-// stop waits for the stretch that is being read.
-func (s *scrub) stop() {
-	if s.over != nil {
-		close(s.over)
-		s.wg.Wait()
-	}
-}
-
-func (s *scrub) loop() {
+// catchUp reads until the hand is where it should be, or ctx ends.
+func (s *scrub) catchUp(ctx context.Context) {
 	stage("scrub")
-	for {
-		pause := scrubLook
-		if s.step() {
-			pause = s.rest.Sub(s.e.opts.Now())
-		}
-		select {
-		case <-s.over:
+	for ctx.Err() == nil {
+		release, ok := s.e.opts.turn(ctx, budget.Scrub)
+		if !ok {
 			return
-		case <-time.After(pause):
+		}
+		more := s.step()
+		if more {
+			select {
+			case <-ctx.Done():
+			case <-time.After(s.rest.Sub(s.e.opts.Now())):
+			}
+		}
+		if release(); !more {
+			return
 		}
 	}
 }

@@ -95,8 +95,8 @@ type openSegment struct {
 
 // open opens the segments that the catalogue names: all, and those of pages among them
 // behind the others. progress may be nil.
-func (s *segments) open(fs vfs.FS, dir string, cacheBytes int, names []listed, progress func(done, total int64)) error {
-	s.fs, s.dir, s.cache = fs, dir, segment.NewBlockCache(int64(cacheBytes))
+func (s *segments) open(fs vfs.FS, dir string, cache *segment.BlockCache, names []listed, progress func(done, total int64)) error {
+	s.fs, s.dir, s.cache = fs, dir, cache
 	set := &segmentSet{users: 1}
 	s.current.Store(set)
 	for i, l := range names {

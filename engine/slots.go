@@ -16,7 +16,7 @@ import (
 type slots struct {
 	buckets []*Slot // a power of two, and at least count
 	count   int
-	alone   [aloneMax]*Slot // by table
+	alone   *[aloneMax]*Slot // by table
 }
 
 // aloneMax bounds the tables whose only row is found without hashing.
@@ -25,7 +25,13 @@ const aloneMax = 16
 // slotSeed is random, so that clients cannot choose keys that collide.
 var slotSeed = maphash.MakeSeed()
 
-func newSlots() slots { return slots{buckets: make([]*Slot, 8)} }
+// The tables of all empty partitions. put replaces them before it writes.
+var (
+	noBuckets = make([]*Slot, 1)
+	noneAlone = new([aloneMax]*Slot)
+)
+
+func newSlots() slots { return slots{buckets: noBuckets, alone: noneAlone} }
 
 func (k *Key) alone() bool { return k.Table < aloneMax && k.A == [16]byte{} && k.B == [16]byte{} }
 
@@ -62,6 +68,9 @@ func (s *slots) singleton(table uint8) Row {
 func (s *slots) put(x *Slot) {
 	if old := s.find(&x.key); old != nil {
 		s.remove(old)
+	}
+	if s.alone == noneAlone {
+		s.buckets, s.alone = make([]*Slot, 8), new([aloneMax]*Slot)
 	}
 	if s.count == len(s.buckets) {
 		s.grow()

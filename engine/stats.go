@@ -110,7 +110,10 @@ func (e *Engine) Stats() Stats {
 	e.scrub.describe(&s)
 	e.archive.describe(&s.Archive)
 	s.MergesDue, s.MergeDebt = mergeDebt(e.segments.current.Load().all, mergeWidth, e.opts.SealEvery)
-	s.BlockMax = e.blockLimit()
+	if s.BlockMax = e.blockLimit(); e.opts.Budget != nil {
+		blocks, limit := e.opts.Budget.BlockStats(&e.member)
+		s.BlockHits, s.BlockMisses, s.BlockBytes, s.BlockMax = blocks.Hits, blocks.Misses, blocks.Bytes, limit
+	}
 	return s
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/tiering/segment"
 )
 
 // Only what fills a merge is owed: neighbours of one level, width at a time.
@@ -28,7 +30,7 @@ func TestMergeDebt(t *testing.T) {
 func TestProgressOfSegments(t *testing.T) {
 	var s segments
 	o := Options{Progress: func(string, int64, int64) { t.Error("progress without a segment") }}
-	if err := s.open(vfs.NewMem(), "", 1<<20, nil, o.progress("segments")); err != nil {
+	if err := s.open(vfs.NewMem(), "", segment.NewBlockCache(1<<20), nil, o.progress("segments")); err != nil {
 		t.Fatal(err)
 	}
 	var told []any

@@ -124,7 +124,8 @@ func (c *catalogue) flushedValues(prefix, after string) (list []Value, err error
 // seals and objects need no entries.
 func (e *Engine) seedTiers(b *pebble.Batch) (err error) {
 	e.archive.end()
-	e.archive.wg.Wait()
+	e.stopUpkeep()
+	e.upkeep.running.Wait()
 	listErr := e.catalogue.eachObject(func(name string, since int64) {
 		err = errors.Join(err, b.Delete(objectKey(name), nil), b.Set(valueKey(deletePrefix+name), numberValue(uint64(since)), nil))
 	})

@@ -204,6 +204,16 @@ func (t *timings) find(m *memoryOfTimings, place uint64) (found Timing, ok bool)
 	}
 }
 
+// limit keeps only a part of the usual number of messages: one in 1<<shift.
+func (t *timings) limit(shift int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.recent.timings.Resize(timingsMax >> shift)
+	t.recent.messages.Resize(timedMax >> shift)
+	t.late.timings.Resize(lateTimingsMax >> shift)
+	t.late.messages.Resize(lateMessagesMax >> shift)
+}
+
 func (t *timings) stats() Stages {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
@@ -100,6 +101,8 @@ type Replica struct {
 	wasReady atomic.Bool // all its replicas have been caught up at once
 	watching sync.WaitGroup
 	closing  chan struct{} // ends the watching
+
+	budget *budget.Node
 }
 
 // OpenReplica starts a node of a cluster. It returns once the ports are open, and does not
@@ -113,6 +116,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 		joined: make(chan struct{}), opened: make(chan struct{}), closing: make(chan struct{}),
 		spareRoutes: make(spareRoutes, spareRoutesMax),
 	}
+	r.budget = c.newBudget()
 	r.page = c.messenger(func() []string { return r.keys.Load().verifier.ProviderOrigins() }) // without Dev, the keys precede the ports
 	r.backups.prepare(&r.config)
 	r.stores.wrap(&r.config.Config)

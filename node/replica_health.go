@@ -43,7 +43,6 @@ func (r *Replica) watch(stop <-chan struct{}) {
 
 func (r *Replica) observe() {
 	members, caughtUp := r.host.Members(), true
-	r.shareMemory(len(members))
 	for id := range r.seen.Range {
 		if r.host.Member(id.(shard.ID)) == nil {
 			r.seen.Delete(id)

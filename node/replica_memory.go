@@ -1,19 +1,21 @@
 package node
 
 import (
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/engine"
+	"cmp"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/cluster/member"
 )
 
-// shareMemory divides the node's row memory and block cache evenly among its replicas.
-func (r *Replica) shareMemory(replicas int) {
-	for _, s := range r.openStores() {
-		if s.sharers != replicas && replicas > 0 {
-			s.sharers = replicas
-			s.use(func(store *chat.Service) { engine.ReplicaOf(store.Engine()).ShareMemory(replicas) })
-		}
-	}
+// newBudget returns what the node's replicas share. The defaults are those of engine.Options.
+func (c *ReplicaConfig) newBudget() *budget.Node {
+	o := &c.Chat.Engine
+	or := func(n, otherwise int) int64 { return int64(cmp.Or(max(n, 0), otherwise)) }
+	return budget.New(vfs.Default, c.Data, budget.Limits{
+		Rows: or(o.RowMemory, 1<<30), Blocks: or(o.BlockCache, 64<<20), Heads: or(o.HeadsMax, 4) * or(o.HeadSize, 64<<20),
+	})
 }
 
 // archiveShare returns a replica's part of the local copies of the archive. It is fixed while the

@@ -28,8 +28,7 @@ type replicaStore struct {
 	node *Replica
 	id   shard.ID
 
-	term    atomic.Pointer[term] // nil on a follower
-	sharers int                  // see shareMemory; owned by watch
+	term atomic.Pointer[term] // nil on a follower
 
 	mu     sync.RWMutex // held by Close, and shared by use
 	closed bool
@@ -100,6 +99,7 @@ func (r *Replica) openStore(id shard.ID, dir string) (member.Store, error) {
 	if o.Engine.Replicated = true; id != shard.Meta {
 		o.Engine.Logger = c.Logger.With("shard", id)
 	}
+	o.Engine.Budget = r.budget
 	o.Engine.ArchiveLocal = c.archiveShare()
 	o.Engine.ArchiveLocalFree = 2 * uint64(media.New(vfs.Default, "", c.Media).Reserve())
 	if r.sampler != nil {

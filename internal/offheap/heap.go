@@ -7,3 +7,6 @@ func Map(size int) []byte { return make([]byte, size) }
 
 // Unmap leaves it to the collector.
 func Unmap([]byte) {}
+
+// Discard does nothing.
+func Discard([]byte) {}

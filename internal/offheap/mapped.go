@@ -7,6 +7,9 @@ import (
 	"syscall"
 )
 
+// hugeFrom is the smallest map that gets huge pages. A small store would touch little of each.
+const hugeFrom = 16 << 20
+
 // Map is memory of the system's own, all zeros: a page is there once it is touched.
 // It panics where there is none, as the Go heap does.
 func Map(size int) []byte {
@@ -14,9 +17,16 @@ func Map(size int) []byte {
 	if err != nil {
 		panic(fmt.Sprintf("offheap: %d bytes of memory: %v", size, err))
 	}
-	_ = syscall.Madvise(b, syscall.MADV_HUGEPAGE) // may be refused
+	advice := syscall.MADV_HUGEPAGE
+	if size < hugeFrom {
+		advice = syscall.MADV_NOHUGEPAGE
+	}
+	_ = syscall.Madvise(b, advice) // may be refused
 	return b
 }
 
 // Unmap gives back what Map gave. Nobody may look at it any more.
 func Unmap(b []byte) { _ = syscall.Munmap(b) }
+
+// Discard releases the memory of whole pages of a map. They stay usable, and their contents are lost.
+func Discard(b []byte) { _ = syscall.Madvise(b, syscall.MADV_DONTNEED) }

@@ -11,26 +11,31 @@ import (
 // UserFilter is a set of users with false positives: a bit stands for all IDs that end alike, and is
 // never cleared. The Machine adds a user who hides read receipts before the user's row says so.
 type UserFilter struct {
-	some  atomic.Bool // any bit is set; spares the cache miss where nobody hides
-	words [1 << 14]atomic.Uint64
+	// Pages are allocated on first use, because a node has a filter for each replica.
+	pages [filterPages]atomic.Pointer[[filterPageWords]atomic.Uint64]
 }
 
-func (h *UserFilter) bit(u parley.UserID) (word *atomic.Uint64, bit uint64) {
+const filterPages, filterPageWords = 1 << 8, 1 << 6
+
+func filterBit(u parley.UserID) (page, word uint32, bit uint64) {
 	end := binary.LittleEndian.Uint32(u[12:])
-	return &h.words[end/64%uint32(len(h.words))], 1 << (end % 64)
+	return end / 64 / filterPageWords % filterPages, end / 64 % filterPageWords, 1 << (end % 64)
 }
 
 // Add adds a user permanently.
 func (h *UserFilter) Add(u parley.UserID) {
-	word, bit := h.bit(u)
-	word.Or(bit)
-	h.some.Store(true)
+	page, word, bit := filterBit(u)
+	if h.pages[page].Load() == nil {
+		h.pages[page].CompareAndSwap(nil, new([filterPageWords]atomic.Uint64))
+	}
+	h.pages[page].Load()[word].Or(bit)
 }
 
 // May reports false only for a user who was never added.
 func (h *UserFilter) May(u parley.UserID) bool {
-	word, bit := h.bit(u)
-	return h.some.Load() && word.Load()&bit != 0
+	page, word, bit := filterBit(u)
+	words := h.pages[page].Load()
+	return words != nil && words[word].Load()&bit != 0
 }
 
 // MayHideReads reports false only for a user who does not hide read receipts. It reads no row.

@@ -62,9 +62,10 @@ func (h *Histogram) Merge(o *Histogram) {
 // Recent holds the newest of what was added, up to a number. The zero value holds
 // nothing; it grows as it is used.
 type Recent[T any] struct {
-	Max   int // how many are held: a power of two
-	items []T
-	added uint64
+	Max     int // how many are held: a power of two
+	items   []T
+	added   uint64
+	skipped uint64 // what was added before the first of items
 }
 
 // Add puts something in the place of the oldest, and returns its number: 1, 2, 3, …
@@ -72,10 +73,23 @@ func (r *Recent[T]) Add(v T) (number uint64) {
 	if len(r.items) < r.Max {
 		r.items = append(r.items, v)
 	} else {
-		r.items[r.added&uint64(len(r.items)-1)] = v
+		r.items[(r.added-r.skipped)&uint64(len(r.items)-1)] = v
 	}
 	r.added++
 	return r.added
+}
+
+// Resize changes Max, and keeps the newest that fit under their numbers.
+func (r *Recent[T]) Resize(most int) {
+	if most == r.Max {
+		return
+	}
+	items := make([]T, min(len(r.items), most))
+	skipped := r.added - uint64(len(items))
+	for i := range items {
+		items[i] = *r.At(skipped + 1 + uint64(i))
+	}
+	r.Max, r.items, r.skipped = most, items, skipped
 }
 
 // Newest is the number of what was added last, 0 where nothing was.
@@ -93,5 +107,5 @@ func (r *Recent[T]) At(number uint64) *T {
 	if number == 0 || number > r.added || r.added-number >= uint64(len(r.items)) {
 		return nil
 	}
-	return &r.items[(number-1)&uint64(r.Max-1)]
+	return &r.items[(number-1-r.skipped)&uint64(r.Max-1)]
 }
