@@ -75,8 +75,10 @@ func (r *Replica) WriteChild(dir string) error {
 	if err != nil {
 		return err
 	}
-	c := &catalogue{fs: e.fs, dir: e.fs.PathJoin(dir, catalogueDir), logger: e.opts.Logger, brief: true}
+	c := &catalogue{fs: e.fs, dir: e.fs.PathJoin(dir, catalogueDir), logger: e.opts.Logger, brief: true, budget: e.opts.Budget}
+	c.joinBudget()
 	if c.db, err = c.openPebble(false); err != nil {
+		c.leaveBudget()
 		return err
 	}
 	upper := shard.Range{From: s.At, To: s.Parent.To}

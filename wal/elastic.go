@@ -24,7 +24,9 @@ func (f *file) fits(need int) bool { return blockSize+frameHeaderSize+need <= f.
 func (l *Log) rotateFor(need int) error {
 	if l.elastic() && (l.next == nil || !l.next.fits(need)) {
 		l.waiting = max(l.waiting, need)
-		l.stats.Refused++
+		if l.stuck { // waiting for a larger file is normal, and must raise no alert
+			l.stats.Refused++
+		}
 		l.wantFile()
 		return ErrFull
 	}

@@ -104,6 +104,9 @@ func TestElasticLogGrowsAndShrinks(t *testing.T) {
 		written = append(written, bytes.Repeat([]byte{byte(i)}, []int{1<<20 - 4, 300, 70_000}[i%3]))
 		l.write(written[i])
 	}
+	if n := l.Stats().Refused; n != 0 {
+		t.Errorf("%d waits for a larger file count as refusals", n)
+	}
 	l.await("idle", func(_, buffers, descriptors int) bool { return buffers == 2*fileSizeMin && descriptors == 2 })
 	if err := l.Close(); err != nil {
 		t.Fatal(err)

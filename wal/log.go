@@ -53,6 +53,7 @@ type Log struct {
 	asleep   bool // the committer is to be woken
 	stats    Stats
 	slow     slow
+	stuck    bool // the preparer is at the limit on files, or has failed
 	sizer    elastic.Sizer
 	waiting  int // the largest batch that an elastic log has refused since it rotated
 }

@@ -46,6 +46,7 @@ func (l *Log) prepareFile() step {
 	l.mu.Lock()
 	worn := l.next != nil && (l.next.number <= l.worn || !l.next.fits(l.waiting) || l.wasteful(l.next))
 	if l.next != nil && !worn || l.err != nil || len(l.free) == 0 && !worn && l.files() >= l.opts.FilesMax {
+		l.stuck = l.next == nil
 		l.mu.Unlock()
 		return stepIdle
 	}
@@ -69,6 +70,9 @@ func (l *Log) prepareFile() step {
 			l.opts.Logger.Warn("cannot create the next log file", "dir", l.dir, "err", err)
 		}
 		l.takeBack(number, old)
+		l.mu.Lock()
+		l.stuck = true
+		l.mu.Unlock()
 		return stepFailed
 	}
 	l.mu.Lock()
@@ -76,7 +80,7 @@ func (l *Log) prepareFile() step {
 		l.free = append(l.free, l.next)
 		l.wantFile()
 	}
-	l.next = f
+	l.next, l.stuck = f, false
 	l.mu.Unlock()
 	if l.elastic() {
 		l.wantFile() // the current file may now be left

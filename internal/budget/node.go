@@ -91,6 +91,9 @@ func New(fs vfs.FS, dir string, l Limits) *Node {
 	}
 }
 
+// Limits returns the node's.
+func (n *Node) Limits() Limits { return n.limits }
+
 // Join adds a store.
 func (n *Node) Join(s Store) {
 	disk := n.readDisk()
