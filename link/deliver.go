@@ -26,6 +26,9 @@ func (l *Uplink) handle(o *outlet, k kind, f *fields) error {
 	case kindPartitions:
 		l.answerCall(f.u32(), authenticated{partitions: bytes.Clone(f.rest())})
 		return nil
+	case kindChecked:
+		l.answerCall(f.u32(), authenticated{incarnation: f.u64(), cursor: bytes.Clone(f.rest())})
+		return nil
 	case kindAuthenticated:
 		return l.authenticated(f)
 	case kindReply:

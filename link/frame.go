@@ -40,6 +40,7 @@ const (
 	kindAskPartitions                  // a call, in version 2
 	kindRegister                       // its name in the connection registry
 	kindIdle                           // may a session be detached?
+	kindCheck                          // a call: would a sync find nothing?
 )
 
 // To a gateway.
@@ -56,6 +57,7 @@ const (
 	kindPartitions // the answer to kindAskPartitions
 	kindReach      // which of its registry entries the leader cannot read
 	kindRelease    // yes to kindIdle
+	kindChecked    // the answer to kindCheck
 )
 
 var (

@@ -60,6 +60,11 @@ type HubOptions struct {
 	// acknowledged before the call. The default returns nil.
 	UserPartitions func(ctx context.Context, who parley.Identity) (shard.Set, error)
 
+	// Unchanged, if set, finds out whether a sync from a cursor is empty, and would have no other
+	// effect on an attached session. It calls answer once, with the next cursor if so and otherwise
+	// with nil. It may do so after it has returned; answer does not wait.
+	Unchanged func(ctx context.Context, who parley.Identity, cursor []byte, answer func(next []byte, of parley.Incarnation))
+
 	// Registry, if set, finds the gateways of sessions that are not attached to this leader.
 	Registry *registry.Reader
 
@@ -105,6 +110,7 @@ type Hub struct {
 	ports   sparse[atomic.Pointer[port]] // by number - 1
 	linked  atomic.Pointer[[]*port]      // the ports in use; replaced under mu
 	dirty   dirtyPorts
+	checks  checks
 	fanout  *registry.Fanout // nil without HubOptions.Registry
 
 	// owed counts the requests under each number that the backend has not answered

@@ -124,6 +124,11 @@ func (p *port) handle(k kind, f *fields) error {
 		return nil
 	case kindRegister, kindIdle:
 		return p.handleRegistry(k, f)
+	case kindCheck:
+		if p.hub.leads() {
+			p.check(f)
+			return nil
+		}
 	case kindAskPartitions:
 		if p.hub.leads() {
 			p.partitions(f.u32(), f.identity())

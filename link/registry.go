@@ -60,6 +60,15 @@ func (l *Uplink) Synced(s *Session) bool {
 	return line.synced && !line.over
 }
 
+// Attachments yields the IDs of the attached sessions.
+func (l *Uplink) Attachments(yield func(wire.SessionID) bool) {
+	for place := range l.lines.all {
+		if s := place.Load(); s != nil && !yield(s.session) {
+			return
+		}
+	}
+}
+
 // ReleaseIdle detaches a session that has not used the shard since the previous call and watches
 // nothing there, if the leader agrees.
 func (l *Uplink) ReleaseIdle(s *Session) {

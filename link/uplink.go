@@ -121,6 +121,7 @@ type authenticated struct {
 	incarnation uint64
 	home        parley.PartitionID // with codeRedirect
 	partitions  shard.Set          // of kindPartitions
+	cursor      []byte             // of kindChecked
 }
 
 var errNotConnected = errors.New("link: not connected yet")

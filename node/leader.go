@@ -67,7 +67,7 @@ func (l *leader) build() {
 		if l.term != nil {
 			o.Term, o.Deposed, o.TokenRevoked = l.term.Number, l.term.Done(), l.tokenRevoked
 			o.Partitions, o.Shard = l.term.store.Engine().Partitions(), l.peers.Own()
-			o.Registry = l.term.node.registry
+			o.Registry, o.Unchanged = l.term.node.registry, l.unchanged
 			o.UserPartitions = func(ctx context.Context, who parley.Identity) (shard.Set, error) {
 				if err := l.term.Wait(ctx); err != nil { // a deposed home must not answer
 					return nil, err

@@ -80,6 +80,9 @@ tests() {
 		route-watch-overtaken             internal/cluster/route  TestWatch
 		route-skips-audit                 internal/cluster/route  TestShardDown
 		registry-hides-failure            internal/cluster/registry  TestFailover
+		check-trusts-cache                internal/cluster/registry  TestReachesDropsAStaleLookup
+		check-ignores-entry               node  TestSyncAttachesOnlyWhereNeeded
+		check-ignores-channels            node  TestSyncAttachesOnlyWhereNeeded
 		registry-ignores-loss             node  TestConnectionRegistry
 		registry-skips-audit              node  TestConnectionRegistry
 		shard-invalidation-not-awaited    internal/cluster/directory  TestHomeWaitsForSilentCache

@@ -29,6 +29,9 @@ type Shards struct {
 	// Need is the user's partitions, read after the request arrived, and their home partition.
 	// Nil means all partitions.
 	Need shard.Set
+	// Unchanged, if set, asks several shards at once whether a sync finds nothing there. It replaces
+	// the cursor of each such shard with that of its empty page, and every other one with nil.
+	Unchanged func(ctx context.Context, in []shard.Range, cursors [][]byte)
 }
 
 func (s Shards) needs(r shard.Range) bool { return s.Need == nil || s.Need.Meets(r) }

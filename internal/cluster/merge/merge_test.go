@@ -36,6 +36,7 @@ type world struct {
 	states   []state
 	now      int64
 	forgot   int64 // cursors before this time get a full listing
+	skew     bool  // the shards were last written at different times, within three days
 	inFlight atomic.Int32
 }
 
@@ -50,8 +51,19 @@ func (w *world) cluster() Shards {
 	s := Shards{Map: func() shard.Map { return w.shards }, Need: w.need}
 	if w.down[0] { // the home
 		s.Need = nil
+	} else if w.now%4 > 0 {
+		s.Unchanged = w.unchanged
 	}
 	return s
+}
+
+func (w *world) unchanged(ctx context.Context, in []shard.Range, cursors [][]byte) {
+	for i, r := range in {
+		page, err := w.sync(ctx, r, cursors[i], 1)
+		if cursors[i] = page.Cursor; err != nil || len(page.States) > 0 || page.More || page.Authoritative {
+			cursors[i] = nil
+		}
+	}
 }
 
 func (w *world) split() {
@@ -157,6 +169,9 @@ func (w *world) sync(_ context.Context, r shard.Range, cursor []byte, limit int)
 		page.More, c = true, shardCursor{Whole: c.Whole, Since: c.Until}
 	default:
 		page.Authoritative, c = c.Whole == 1, shardCursor{Since: c.Until}
+	}
+	if w.skew && !page.More {
+		c.Since -= rand.Int64N(1 << 38)
 	}
 	c.Version, c.Incarnation = 1, 0x1122334455667788
 	page.Cursor, err = binary.Append(nil, binary.LittleEndian, c)
@@ -331,6 +346,26 @@ func TestBorrowedCursorsAreSmall(t *testing.T) {
 		if got := p.parts[i].cursor; !bytes.Equal(got, append([]byte{shard.BorrowedCursor}, p.parts[0].cursor...)) {
 			t.Fatalf("shard %d has the cursor %x, and shard 0 has %x", i, got, p.parts[0].cursor)
 		}
+	}
+}
+
+// A REST request carries the cursor in base64 among at most 32 KiB of headers.
+func TestCursorOf1024Shards(t *testing.T) {
+	for conversations, limit := range map[int]int{30: 1 << 10, 1024: 16 << 10} {
+		w, d := newWorld(1, 1024), device{states: map[parley.ConversationID]state{}}
+		for p := range parley.PartitionID(1024) {
+			if w.shards = w.shards.With(shard.Range{From: p, To: p}); int(p)%(1024/conversations) == 0 {
+				w.create(p)
+			}
+		}
+		w.skew = true
+		for range 2 { // the second listing restarts, and so keeps two cursors for a shard
+			if ok, err := d.sync(w, Limits{States: 50}, func(int) {}); !ok || d.longest > limit {
+				t.Errorf("%d conversations: a cursor of %d bytes: %v", conversations, d.longest, err)
+			}
+			w.forgot = w.now - 1<<34
+		}
+		t.Logf("%d conversations: %d bytes, and up to %d within a listing", conversations, len(d.cursor), d.longest)
 	}
 }
 

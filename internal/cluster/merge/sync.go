@@ -66,6 +66,7 @@ type syncer[T any] struct {
 }
 
 func (y *syncer[T]) page(ctx context.Context) (page SyncPage[T], err error) {
+	y.skipUnchanged(ctx)
 	for err == nil {
 		// Shards that are underway come first, so that few have a long cursor at a time.
 		if open := append(y.needed(underway), y.needed(pending)...); len(open) > 0 {
@@ -89,6 +90,27 @@ func (y *syncer[T]) page(ctx context.Context) (page SyncPage[T], err error) {
 	}
 	page.States, page.Cursor = y.states(), y.encode()
 	return page, nil
+}
+
+// skipUnchanged finishes the shards that have nothing to list, at the start of a listing.
+func (y *syncer[T]) skipUnchanged(ctx context.Context) {
+	if y.shards.Unchanged == nil || slices.ContainsFunc(y.parts, func(v part) bool { return v.progress != pending }) {
+		return
+	}
+	parts := slices.DeleteFunc(y.needed(pending), func(v *part) bool { return len(v.cursor) == 0 })
+	if len(parts) == 0 {
+		return
+	}
+	ranges, cursors := make([]shard.Range, len(parts)), make([][]byte, len(parts))
+	for i, v := range parts {
+		ranges[i], cursors[i] = v.Range, v.cursor
+	}
+	y.shards.Unchanged(ctx, ranges, cursors)
+	for i, v := range parts {
+		if cursors[i] != nil {
+			y.advance(v, &SyncPage[T]{Cursor: cursors[i]})
+		}
+	}
 }
 
 // needed returns the needed parts that have come so far.

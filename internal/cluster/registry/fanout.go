@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/mutant"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -130,6 +131,21 @@ func (f *Fanout) Online(u parley.UserID) bool {
 	}
 	gateways, known := f.reader.cached(u)
 	return !known || len(gateways) > 0
+}
+
+// Reaches reports whether every later push for a user goes to a gateway, or that gateway is notified
+// that it may not. Redis must have confirmed the gateway's entry before the call.
+func (f *Fanout) Reaches(u parley.UserID, id Gateway) bool {
+	if f.isHome(u) {
+		return true
+	}
+	if !mutant.On(mutant.CheckTrustsCache) {
+		f.reader.expect(u, id)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	g := f.gateways[id]
+	return g != nil && g.leased && !f.down.Load().Has(BucketOf(u))
 }
 
 func (f *Fanout) needsLookup(u parley.UserID, down *Buckets) bool {

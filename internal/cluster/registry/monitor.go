@@ -51,11 +51,13 @@ type probe struct {
 func (f *Fanout) monitor(ctx context.Context) {
 	for resets, first := uint64(0), true; ; first = false {
 		var p probe
-		if n := f.reader.resets.Load(); first || n != resets || *f.down.Load() != (Buckets{}) {
+		n, reset := f.reader.nextReset()
+		if first || n != resets || *f.down.Load() != (Buckets{}) {
 			down, err := f.reader.probe(ctx)
 			resets, p.down, p.err = n, &down, err
 		}
-		p.leases = f.reader.leases(ctx, f.unleased())
+		unleased := f.unleased()
+		p.leases = f.reader.leases(ctx, unleased)
 		if ctx.Err() != nil {
 			return
 		}
@@ -65,9 +67,14 @@ func (f *Fanout) monitor(ctx context.Context) {
 			case <-ctx.Done():
 			}
 		}
+		var retry <-chan time.Time // a healthy leader has no timer
+		if p.down != nil || len(unleased) > 0 {
+			retry, reset = time.After(retryEvery), nil
+		}
 		select {
 		case <-f.check:
-		case <-time.After(retryEvery):
+		case <-retry:
+		case <-reset:
 		case <-ctx.Done():
 		}
 	}

@@ -3,6 +3,7 @@ package registry
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -35,6 +36,7 @@ type Reader struct {
 	mu         sync.RWMutex             // guards below
 	young, old map[parley.UserID]cached // two generations; a user is in at most one
 	flights    uint64
+	reset      chan struct{} // closed and replaced when resets grows
 }
 
 type cached struct {
@@ -55,7 +57,7 @@ type ReaderStats struct {
 
 // NewReader returns a reader, which connects when a Fanout starts.
 func NewReader(o Options) (*Reader, error) {
-	r := &Reader{done: make(chan struct{}), young: map[parley.UserID]cached{}, old: map[parley.UserID]cached{}}
+	r := &Reader{done: make(chan struct{}), reset: make(chan struct{}), young: map[parley.UserID]cached{}, old: map[parley.UserID]cached{}}
 	if err := r.init(o, r.invalidated); err != nil {
 		return nil, err
 	}
@@ -108,6 +110,8 @@ func (r *Reader) invalidated(keys []rueidis.RedisMessage) {
 		r.rotate()
 		r.rotate()
 		r.resets.Add(1)
+		close(r.reset)
+		r.reset = make(chan struct{})
 	}
 	for i := range keys {
 		key, _ := keys[i].ToString() // anything else is not a user's key
@@ -127,6 +131,23 @@ func (r *Reader) cached(u parley.UserID) ([]Gateway, bool) {
 		c, ok = r.old[u]
 	}
 	return c.gateways, ok && c.flight == 0
+}
+
+// expect drops a cached or running lookup that lacks a gateway, because its invalidation may be late.
+func (r *Reader) expect(u parley.UserID, id Gateway) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Contains(r.young[u].gateways, id) && !slices.Contains(r.old[u].gateways, id) {
+		delete(r.young, u)
+		delete(r.old, u)
+	}
+}
+
+// nextReset returns the number of resets so far, and a channel that is closed by the next.
+func (r *Reader) nextReset() (uint64, <-chan struct{}) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.resets.Load(), r.reset
 }
 
 // lookUp reads users' gateways from Redis into found. It adds the buckets of failed lookups to

@@ -228,6 +228,26 @@ func TestInvalidationOvertakesLookup(t *testing.T) {
 	}
 }
 
+// A sync that does not attach its session must not rely on Redis to invalidate "offline" in time.
+func TestReachesDropsAStaleLookup(t *testing.T) {
+	w := offline(t)
+	const other = Gateway(77)
+	w.fanout.Join(other, 2, "other")
+	if w.fanout.Reaches(user(1), other) {
+		t.Error("a gateway without a lease is reached")
+	}
+	w.fanout.apply(probe{leases: map[Gateway]bool{other: true}})
+	w.reader.fill(user(1), w.reader.reserve([]parley.UserID{user(1)}), nil)
+	flight := w.reader.reserve([]parley.UserID{user(2)})
+	reached := w.fanout.Reaches(user(1), other) && w.fanout.Reaches(user(2), other)
+	if w.reader.fill(user(2), flight, nil); !reached || !w.fanout.Online(user(1)) || !w.fanout.Online(user(2)) {
+		t.Error("a lookup from before the sync still counts")
+	}
+	if w.fanout.apply(probe{down: new(AllBuckets())}); w.fanout.Reaches(user(1), other) {
+		t.Error("a user is reached through an unreadable bucket")
+	}
+}
+
 func TestQueueLimit(t *testing.T) {
 	w := offline(t)
 	w.fanout.limit = 3000

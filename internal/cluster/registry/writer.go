@@ -61,6 +61,7 @@ type Writer struct {
 	mu      sync.Mutex // guards below
 	buckets [BucketCount]bucket
 	stats   WriterStats
+	written chan struct{} // closed by the next round; nil while nobody waits
 }
 
 // WriterStats are a Writer's counts.
@@ -152,6 +153,25 @@ func (w *Writer) Add(u parley.UserID) *Entry {
 	return e
 }
 
+// Await reports whether Redis has an entry. It waits for the write, unless the bucket is unreachable.
+func (w *Writer) Await(ctx context.Context, e *Entry) bool {
+	for e.Since() == 0 && e.bucket.since.Load() != 0 && ctx.Err() == nil {
+		w.mu.Lock()
+		if w.written == nil {
+			w.written = make(chan struct{})
+		}
+		written := w.written
+		w.mu.Unlock()
+		if e.Since() == 0 {
+			select {
+			case <-written:
+			case <-ctx.Done():
+			}
+		}
+	}
+	return e.Since() != 0
+}
+
 // Remove undoes one Add.
 func (w *Writer) Remove(e *Entry) {
 	w.mu.Lock()
@@ -226,6 +246,10 @@ func (w *Writer) round(ctx context.Context) error {
 		}
 	}
 	unreachable := w.stats.Unreachable
+	if w.written != nil {
+		close(w.written)
+		w.written = nil
+	}
 	w.mu.Unlock()
 	if before == 0 && unreachable > 0 {
 		w.Logger.Warn("cannot write to the connection registry in Redis; sessions stay attached to their shards", "err", err)

@@ -21,6 +21,8 @@ import (
 type audits struct {
 	mu  sync.Mutex // guards due
 	due []*session
+
+	wake chan struct{} // signals that due is not empty
 }
 
 const (
@@ -41,7 +43,7 @@ func (r *Router) syncs(s *session, need shard.Set) {
 		}
 	}
 	s.mu.Unlock()
-	if first && need != nil {
+	if first && need != nil && !s.awaitsEntryAudit() {
 		r.audits.add(s)
 	}
 }
@@ -77,6 +79,7 @@ func (a *audits) add(s *session) {
 	defer a.mu.Unlock()
 	if !s.audited && !mutant.On(mutant.RouteSkipsAudit) {
 		s.audited, a.due = true, append(a.due, s)
+		signal(a.wake)
 	}
 }
 
@@ -92,12 +95,7 @@ func (a *audits) take() (due []*session) {
 
 // audit carries out the audits until the router is closed.
 func (r *Router) audit() {
-	for {
-		select {
-		case <-r.context.Done():
-			return
-		case <-time.After(auditEvery):
-		}
+	for r.pause(false, r.audits.wake, auditEvery) {
 		due := r.audits.take()
 		if len(due) == 0 {
 			continue
@@ -132,6 +130,9 @@ func (r *Router) settle() bool {
 	var slow atomic.Bool
 	var calls sync.WaitGroup
 	for _, m := range r.table.Load().members {
+		if r.options.Registry != nil && !m.stranger.Load() { // it needs no attachment to reach a session
+			continue
+		}
 		calls.Go(func() {
 			if _, err := m.uplink.Partitions(ctx, parley.Identity{}); errors.Is(err, parley.Overloaded) || errors.Is(err, context.DeadlineExceeded) {
 				slow.Store(true)

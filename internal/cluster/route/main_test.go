@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/cluster/mux"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/leak"
 	"github.com/parleychat/parley/link"
@@ -118,7 +118,9 @@ func (w *world) Map() (m shard.Map) {
 func (w *world) DialLeader(ctx context.Context, id shard.ID) (net.Conn, error) {
 	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
 		if l := w.leader(id); l != nil {
-			return new(net.Dialer).DialContext(ctx, "tcp", l.server.Listener.Addr().String())
+			near, far := mux.Pipe()
+			serveStream(l.hub, far)
+			return near, nil
 		}
 	}
 	return nil, ctx.Err()
@@ -133,9 +135,9 @@ type leader struct {
 	world  *world
 	own    shard.Range
 	hub    *link.Hub
-	server *httptest.Server
 	answer func(*leader, received) // nil leaves requests unanswered
 
+	check    func(answer func([]byte, parley.Incarnation)) // nil finds a change
 	received []received
 	attached []string // subjects of the sessions that did not log in here
 }
@@ -154,20 +156,27 @@ func (w *world) elect(from, to parley.PartitionID, answer func(*leader, received
 		Term: w.term, Partitions: partitions, Shard: l.own, Logger: quiet,
 		Incarnation:  func() parley.Incarnation { return incarnation },
 		TokenRevoked: func(parley.Identity, [16]byte) bool { return w.locked(func() bool { return w.revoked })() },
+		Unchanged: func(_ context.Context, _ parley.Identity, _ []byte, answer func([]byte, parley.Incarnation)) {
+			w.set(func() {
+				if l.check == nil {
+					answer(nil, 0)
+				} else {
+					l.check(answer)
+				}
+			})
+		},
 		UserPartitions: func(context.Context, parley.Identity) (set shard.Set, _ error) {
 			w.set(func() { set = w.need })
 			return set, nil
 		},
 	})
 	l.hub.Start(l)
-	l.server = httptest.NewServer(l.hub)
 	w.leaders[from] = l
 	w.t.Cleanup(l.stop)
 	return l
 }
 
 func (l *leader) stop() {
-	l.server.Close()
 	_ = l.hub.Close() // it never fails
 }
 

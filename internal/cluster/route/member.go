@@ -57,6 +57,7 @@ func (m *member) subscribe(s *session) {
 }
 
 func (m *member) dial(ctx context.Context) (net.Conn, error) {
+	signal(m.router.unlinked)
 	select {
 	case <-m.ready:
 	case <-ctx.Done():
@@ -73,7 +74,7 @@ func (m *member) handshake(own shard.Range, partitions int) error {
 	if !ok || own.From != m.id || own.To > known.To && known != m.dialed {
 		return fmt.Errorf("the leader of shard %d owns the partitions %s, expected %s", m.id, own, known)
 	}
-	m.down.Store(nil) // so that the new leader's first report counts as a change
+	m.setDown(nil) // so that the new leader's first report counts as a change
 	return m.router.adopt(m, own, partitions)
 }
 
@@ -82,27 +83,38 @@ const followEvery = 20 * time.Millisecond
 
 // follow finds the shards that were split from one that has no leader. It also closes r.joined.
 func (r *Router) follow() {
-	tick := time.NewTicker(followEvery)
-	defer tick.Stop()
-	for joined := false; ; {
-		select {
-		case <-r.context.Done():
-			return
-		case <-tick.C:
-		}
+	for joined, unlinked := false, true; r.pause(unlinked || !joined, r.unlinked, followEvery); {
 		t, linked, awaited := r.table.Load(), false, false
+		unlinked = false
 		for _, m := range t.members {
 			if m.uplink.Linked() {
 				linked = true
 				continue
 			}
-			awaited = awaited || m.uplink.Reachable()
+			unlinked, awaited = true, awaited || m.uplink.Reachable()
 			m.uplink.IfUnlinked(m.narrow)
 		}
 		if !joined && linked && !awaited && t == r.table.Load() {
 			joined = true
 			close(r.joined)
 		}
+	}
+}
+
+// pause waits for a signal unless there is work already, and then for a duration. It reports false
+// once the router is closed.
+func (r *Router) pause(busy bool, wake <-chan struct{}, d time.Duration) bool {
+	if !busy {
+		select {
+		case <-wake:
+		case <-r.context.Done():
+		}
+	}
+	select {
+	case <-time.After(d):
+		return true
+	case <-r.context.Done():
+		return false
 	}
 }
 

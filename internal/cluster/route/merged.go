@@ -92,10 +92,10 @@ func (c call) Receive(code parley.Code, reply []byte) { c <- answer{code, bytes.
 // ask sends a request to the shard that owns exactly a range.
 func (g *merger) ask(ctx context.Context, r shard.Range, q *wire.Request) (*wire.ServerMessage, error) {
 	c, ok, counted := make(call, 1), false, false
-	var m *member
 	g.router.routing.RLock()
-	if t := g.router.table.Load(); int(r.From) < len(t.owners) && t.shards.Owner(r.From) == r {
-		m = t.owners[r.From]
+	t := g.router.table.Load()
+	m := t.exactly(r)
+	if m != nil {
 		if ok, counted = m.beginWait(t); ok {
 			q.Id = 1
 			m.uplink.Forward(g.session.link, link.Origin{Receiver: c}, q)
@@ -131,6 +131,9 @@ func summary(s *wire.State) merge.Summary {
 func (g *merger) sync(ctx context.Context, shards merge.Shards) (*wire.ServerMessage, error) {
 	r, s := g.router, g.session
 	r.syncs(s, shards.Need)
+	if shards.Need != nil { // without the home, only attachments find out that the session is revoked
+		shards.Unchanged = g.unchanged
+	}
 	var prompt atomic.Bool // a shard is silent although it has a link, so no new link will prompt the client
 	var incarnation atomic.Uint64
 	incarnation.Store(uint64(s.link.Incarnation()))

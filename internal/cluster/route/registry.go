@@ -22,6 +22,9 @@ import (
 type registration struct {
 	recovered                 [registry.BucketCount]atomic.Int64 // when a leader last regained each bucket
 	pushes, detached, prompts atomic.Uint64
+
+	reported atomic.Bool      // a member's down has changed since readable was computed
+	readable registry.Buckets // by all leaders; owned by maintain
 }
 
 const (
@@ -77,6 +80,20 @@ func (m *member) unreachable() (none registry.Buckets) {
 	return none
 }
 
+func (m *member) setDown(down *registry.Buckets) {
+	m.down.Store(down)
+	m.router.registration.reported.Store(true)
+}
+
+// awaitsEntryAudit reports whether the audit that follows the write of a session's entry is yet to come.
+func (s *session) awaitsEntryAudit() bool {
+	if s.entry == nil {
+		return false
+	}
+	since := s.entry.Since()
+	return since != 0 && registry.Now() < since+invalidatedAfter
+}
+
 // RegistryID implements link.Registrant.
 func (m *member) RegistryID() registry.Gateway { return m.router.options.Registry.ID() }
 
@@ -84,7 +101,7 @@ func (m *member) RegistryID() registry.Gateway { return m.router.options.Registr
 func (m *member) Reach(down *registry.Buckets) {
 	r, last := m.router, m.unreachable()
 	if m.stranger.Store(down == nil); down == nil {
-		m.down.Store(nil)
+		m.setDown(nil)
 		for s := range r.each {
 			m.subscribe(s)
 		}
@@ -97,7 +114,7 @@ func (m *member) Reach(down *registry.Buckets) {
 			r.registration.recovered[b].Store(int64(now))
 		}
 	}
-	m.down.Store(down)
+	m.setDown(down)
 	r.promptExposed(down.Without(&last), m)
 }
 
@@ -182,10 +199,13 @@ func (r *Router) auditEntries() {
 	if len(t.members) == 1 || mutant.On(mutant.RegistrySkipsAudit) {
 		return
 	}
-	readable := registry.AllBuckets()
-	for _, m := range t.members {
-		down := m.unreachable()
-		readable = readable.Without(&down)
+	readable := &r.registration.readable
+	if r.registration.reported.Swap(false) {
+		*readable = registry.AllBuckets()
+		for _, m := range r.table.Load().members {
+			down := m.unreachable()
+			*readable = readable.Without(&down)
+		}
 	}
 	for s := range r.each {
 		passed := func(at time.Duration) bool { return s.checked < at && at <= now }
@@ -201,8 +221,8 @@ func (r *Router) auditEntries() {
 func (r *Router) releaseIdle() {
 	now := registry.Now()
 	for _, m := range r.table.Load().members {
-		for s := range r.each {
-			if m.covers(s, now) {
+		for id := range m.uplink.Attachments {
+			if s := r.session(id); s != nil && m.covers(s, now) {
 				m.uplink.ReleaseIdle(s.link)
 			}
 		}

@@ -59,6 +59,7 @@ type Router struct {
 	turn     atomic.Uint32 // rotates among the leaders
 	merges   atomic.Int32  // merged requests in progress
 	audits   audits
+	unlinked chan struct{} // signals that a shard has lost its link
 
 	registration registration
 
@@ -94,8 +95,16 @@ func Standalone(l Leader) *Router { return &Router{standalone: l} }
 func New(o Options) *Router {
 	o.Uplink.Logger = cmp.Or(o.Uplink.Logger, slog.Default())
 	r := &Router{options: o, sessions: make([]atomic.Pointer[session], o.Uplink.SessionsMax), joined: make(chan struct{})}
+	r.unlinked, r.audits.wake = make(chan struct{}, 1), make(chan struct{}, 1)
 	r.context, r.cancel = context.WithCancel(context.Background())
 	return r
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }
 
 // Start begins to dial. It is called once, before the first session.

@@ -35,6 +35,14 @@ func (t *table) rangeOf(m *member) (shard.Range, bool) {
 	return t.shards.Owner(m.id), true
 }
 
+// exactly returns the member that owns a range and nothing else, or nil.
+func (t *table) exactly(r shard.Range) *member {
+	if int(r.From) < len(t.owners) && t.shards.Owner(r.From) == r {
+		return t.owners[r.From]
+	}
+	return nil
+}
+
 func (t *table) home(who parley.Identity) *member {
 	return t.owners[shard.Partition(parley.DefaultTenant, who.User, len(t.owners))]
 }

@@ -1,0 +1,124 @@
+package link
+
+import (
+	"bytes"
+	"context"
+	"sync"
+
+	"github.com/parleychat/parley"
+)
+
+// A check asks a leader whether a sync from a cursor would find nothing. It needs no attachment, so
+// a sync attaches a session only to the shards that have something for it. Only quiet links have
+// checks: a leader of release 0.2.0 does not know them.
+
+// Check is a check in flight.
+type Check struct {
+	up          *Uplink
+	call        uint32
+	answer      <-chan authenticated // nil if nothing was sent
+	incarnation uint64
+}
+
+// BeginCheck sends a check if it can, and does not wait. The session must be attached, or its
+// user's entry must be in the connection registry. Call Wait once.
+func (l *Uplink) BeginCheck(s *Session, cursor []byte) Check {
+	o := l.out.Load()
+	if o == nil || o.stream == nil {
+		return Check{}
+	}
+	id, answer := l.newCall()
+	b, ok := o.begin(kindCheck, requestBytesMax)
+	if !ok {
+		l.endCall(id)
+		return Check{}
+	}
+	o.end(append(appendIdentity(appendU32(b, id), s.who), cursor...))
+	o.flush()
+	return Check{l, id, answer, s.incarnation}
+}
+
+// Wait returns the cursor of the sync's empty page. The session then gets the shard's pushes, or is
+// prompted to sync. It returns nil if the sync itself must be sent, for whatever reason.
+func (c Check) Wait(ctx context.Context) []byte {
+	if c.answer == nil {
+		return nil
+	}
+	select {
+	case a := <-c.answer:
+		if a.incarnation == c.incarnation && len(a.cursor) > 0 {
+			return a.cursor
+		}
+	case <-ctx.Done():
+		c.up.endCall(c.call)
+	}
+	return nil
+}
+
+// The limits of a hub's checks. They may wait for a disk, so the link's reader queues them.
+const (
+	checksMax    = 4096
+	checkWorkers = 8
+)
+
+type checks struct {
+	mu      sync.Mutex // guards below
+	queue   []check
+	workers int
+}
+
+type check struct {
+	port   *port
+	call   uint32
+	who    parley.Identity
+	cursor []byte
+}
+
+// check carries out kindCheck.
+func (p *port) check(f *fields) {
+	c, h := check{p, f.u32(), f.identity(), bytes.Clone(f.rest())}, p.hub
+	if f.torn || h.options.Unchanged == nil || p.registered != 0 && !h.fanout.Reaches(c.who.User, p.registered) || !h.checks.add(c) {
+		c.answer(nil, 0)
+	}
+}
+
+func (q *checks) add(c check) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.queue) == checksMax {
+		return false
+	}
+	c.port.calls.Add(1)
+	if q.queue = append(q.queue, c); q.workers < checkWorkers {
+		q.workers++
+		go q.work()
+	}
+	return true
+}
+
+func (q *checks) work() {
+	for c, ok := q.next(); ok; c, ok = q.next() {
+		c.port.hub.options.Unchanged(c.port.context, c.who, c.cursor, c.answer)
+		c.port.calls.Done()
+	}
+}
+
+func (q *checks) next() (c check, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if ok = len(q.queue) > 0; ok {
+		c, q.queue[0], q.queue = q.queue[0], check{}, q.queue[1:]
+	} else {
+		q.queue = nil
+		q.workers--
+	}
+	return c, ok
+}
+
+func (c check) answer(cursor []byte, incarnation parley.Incarnation) {
+	o := c.port.out
+	if b, ok := o.begin(kindChecked, always); ok {
+		o.end(append(appendU64(appendU32(b, c.call), uint64(incarnation)), cursor...))
+	}
+	o.flush()
+}
