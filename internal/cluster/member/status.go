@@ -132,8 +132,8 @@ func (s *session) describe(status *peer.Status, node *replica.Node) {
 			n.Applied, n.Digests, n.Release, n.Rules, n.Suspect, n.Unfit = r.Applied, r.Cuts, r.Release, r.Rules, r.Suspect, r.Unfit
 			n.Clock = r.Clock
 		}
-		if g.Resting {
-			n.Clock, _ = node.Clock(x.Address) // zero if it is down
+		if c, ok := node.Clock(x.Address); ok {
+			n.Clock = c
 		}
 		if err := s.transport.Problem(x.Address); err != nil {
 			n.Detail = err.Error()

@@ -163,6 +163,7 @@ func (s *Server) receive(c *Conn, h *hello) error {
 	}
 	s.mu.Unlock()
 	r := bufio.NewReaderSize(&acknowledger{conn: c.conn}, 64<<10)
+	decoder := replica.Decoder{Cluster: h.Cluster, Address: h.Address}
 	var frame []byte
 	for {
 		var err error
@@ -178,7 +179,7 @@ func (s *Server) receive(c *Conn, h *hello) error {
 		id := shard.ID(binary.LittleEndian.Uint16(frame))
 		if t := s.transports()[id]; t == nil && id != nodeShard {
 			err = c.WriteFrame(frame[:shardSize])
-		} else if m, err = replica.Decode(frame[shardSize:], h.Cluster, h.Address); err == nil && t == nil {
+		} else if m, err = decoder.Decode(id, frame[shardSize:]); err == nil && t == nil {
 			s.node.Receive(m)
 		} else if err == nil {
 			t.group.Receive(m)

@@ -1,6 +1,10 @@
 package replica
 
-import "github.com/parleychat/parley/internal/mutant"
+import (
+	"slices"
+
+	"github.com/parleychat/parley/internal/mutant"
+)
 
 // How long a new leader waits before it takes commands: for the clocks of voters that it has not
 // heard, and for a successor if its own clock is far from theirs.
@@ -30,13 +34,19 @@ func (g *Group) expectClocks() {
 }
 
 func (g *Group) hearClock(from ID, r *Report) {
-	if m := g.members.Find(from); g.opts.Clock != nil && m != nil && !m.Learner {
+	if m := g.members.Find(from); g.opts.Clock != nil && m != nil && !m.Learner && (r.Time != 0 || r.Epoch == epoch{}) {
 		g.opts.Clock.Hear(m.Address, r.Sample)
 	}
 }
 
+// beats reports whether a member's node and this one are known to exchange their clocks in beats.
+func (g *Group) beats(id ID) bool {
+	r := g.peer(id).report
+	return g.opts.Node != nil && (id == g.id || r != nil && r.Epoch != epoch{})
+}
+
 func (g *Group) reportClock(r *Report) *Report {
-	if g.opts.Clock != nil {
+	if g.opts.Clock != nil && slices.ContainsFunc(g.members.Members, func(m Member) bool { return !g.beats(m.ID) }) {
 		r.Sample, r.Clock = g.opts.Clock.Sample(), g.clock
 	}
 	return r
@@ -55,7 +65,7 @@ func (g *Group) waitsForClocks(t *Term) bool {
 	}
 	unheard := false
 	for _, m := range g.members.Members {
-		unheard = unheard || m.ID != g.id && !m.Learner && g.alive(m.ID) == nil
+		unheard = unheard || m.ID != g.id && !m.Learner && (g.alive(m.ID) == nil || g.beats(m.ID) && g.opts.Node.epochOf(m.Address) == epoch{})
 	}
 	return g.clock.NoMajority && unheard && g.now-t.began < clocksWaitTicks
 }

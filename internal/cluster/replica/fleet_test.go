@@ -23,6 +23,8 @@ type fleet struct {
 	groups [][]*fleetMember // by shard
 	queue  []letter
 	hold   func(letter) bool // takes a message off the network; may be nil
+
+	decoders map[[2]string]*Decoder // by sender and receiver
 }
 
 type fleetNode struct {
@@ -56,7 +58,7 @@ func (f *fleet) must(err error) {
 
 // newFleet places each group on random nodes, and returns once all rest.
 func newFleet(t *testing.T, nodes, groups int) *fleet {
-	f := &fleet{T: t, random: rand.NewChaCha8([32]byte{})}
+	f := &fleet{T: t, random: rand.NewChaCha8([32]byte{}), decoders: map[[2]string]*Decoder{}}
 	for i := range nodes {
 		n := &fleetNode{fleet: f, address: fmt.Sprint("node", i), sent: map[byte]int{}, reached: map[string]bool{}}
 		var err error
@@ -119,7 +121,11 @@ func (n *fleetNode) post(l letter) {
 
 func (f *fleet) deliver(l letter) {
 	b, err := l.Append(nil)
-	m, decodeErr := Decode(b, l.Cluster, l.Address)
+	link := [2]string{l.Address, l.to}
+	if f.decoders[link] == nil {
+		f.decoders[link] = &Decoder{Cluster: 1, Address: l.Address}
+	}
+	m, decodeErr := f.decoders[link].Decode(l.shard, b)
 	f.must(errors.Join(err, decodeErr))
 	switch to := f.nodes[slices.IndexFunc(f.nodes, func(n *fleetNode) bool { return n.address == l.to })]; {
 	case to.silent:

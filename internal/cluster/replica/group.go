@@ -135,6 +135,9 @@ type Group struct {
 	rest     rest
 	clock    clock.Status
 	term     *Term // while this member leads
+
+	sent       *Report // last
+	encodeSent func() ([]byte, error)
 }
 
 // Open starts the member in a data directory, whose engine was opened with

@@ -1,9 +1,12 @@
 package replica
 
 import (
+	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -12,14 +15,17 @@ import (
 type ID uint64
 
 // String returns 16 hexadecimal digits.
-func (id ID) String() string { return fmt.Sprintf("%016x", uint64(id)) }
+func (id ID) String() string {
+	return hex.EncodeToString(binary.BigEndian.AppendUint64(nil, uint64(id)))
+}
 
 // MarshalText implements encoding.TextMarshaler. JSON numbers cannot hold an ID exactly.
 func (id ID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (id *ID) UnmarshalText(text []byte) error {
-	_, err := fmt.Sscanf(string(text), "%x", (*uint64)(id))
+	n, err := strconv.ParseUint(string(text), 16, 64)
+	*id = ID(n)
 	return err
 }
 

@@ -28,6 +28,7 @@ type Message struct {
 
 	raft   *pb.Message
 	report *Report
+	encode func() ([]byte, error) // returns the report's JSON, which messages share; may be nil
 
 	// Between Nodes.
 	beat    *beat
@@ -45,6 +46,7 @@ type Report struct {
 	Rules   uint32   `json:"rules"`   // the newest rules version that it can apply
 	Release string   `json:"release"` // for operators
 
+	// Only while a member may get no beats.
 	clock.Sample
 	Clock clock.Status `json:"clock,omitzero"`
 
@@ -97,9 +99,15 @@ func (m *Message) Append(b []byte) ([]byte, error) {
 	} else if m.ForNode() {
 		return m.appendForNode(b)
 	}
-	report, err := json.Marshal(m.report)
+	encode := m.encode
+	if encode == nil {
+		encode = m.report.marshal
+	}
+	report, err := encode()
 	return append(b, report...), err
 }
+
+func (r *Report) marshal() ([]byte, error) { return json.Marshal(r) }
 
 var errMessage = errors.New("cannot decode a message from another member")
 

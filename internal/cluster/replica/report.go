@@ -2,7 +2,9 @@ package replica
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/parleychat/parley/internal/mutant"
 )
@@ -47,10 +49,12 @@ func (g *Group) ownReport() *Report {
 }
 
 func (g *Group) report() {
-	r := g.ownReport()
+	if r := g.ownReport(); !reflect.DeepEqual(r, g.sent) {
+		g.sent, g.encodeSent = r, sync.OnceValues(r.marshal)
+	}
 	for _, m := range g.members.Members {
 		if m.ID != g.id {
-			g.transmit(&Message{To: m.ID, report: r})
+			g.transmit(&Message{To: m.ID, report: g.sent, encode: g.encodeSent})
 		}
 	}
 	for id, p := range g.peers {

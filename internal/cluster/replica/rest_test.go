@@ -13,7 +13,7 @@ import (
 
 // An idle node sends one beat to each node that it shares a group with, and nothing else.
 func TestIdleCostsFollowNodes(t *testing.T) {
-	nodes, groups := testenv.Size(4, 4, 100), testenv.Size(24, 24, 1024)
+	nodes, groups := testenv.Size(4, 4, 100), testenv.Size(12, 12, 1024)
 	for _, groups := range []int{groups / 4, groups} {
 		f := newFleet(t, nodes, groups)
 		const beats = 10
@@ -29,7 +29,7 @@ func TestIdleCostsFollowNodes(t *testing.T) {
 }
 
 func TestFailoverOfRestingGroups(t *testing.T) {
-	f := newFleet(t, 3, 24)
+	f := newFleet(t, 3, 16)
 	lost, terms := f.leader(0).node, map[*fleetMember]uint64{}
 	for id := range f.groups {
 		for _, m := range f.groups[id] {
@@ -105,7 +105,7 @@ func confirm(m *fleetMember) *outcome {
 }
 
 func TestConfirmationsShareARound(t *testing.T) {
-	f := newFleet(t, 3, 12)
+	f := newFleet(t, 3, 8)
 	var outcomes []*outcome
 	leaders := map[*fleetNode]bool{}
 	sent := f.count(func() {

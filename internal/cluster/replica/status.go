@@ -11,7 +11,7 @@ import (
 )
 
 // Status is a member's view of its cluster, at most a fraction of a second old. While the group
-// rests, Log and the clocks in the reports are not renewed; see LogStats and Node.Clock.
+// rests, Log is not renewed; see LogStats.
 type Status struct {
 	Cluster ID             `json:"cluster"`
 	Self    ID             `json:"self"`
