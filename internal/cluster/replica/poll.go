@@ -71,6 +71,13 @@ func (g *Group) receive(m *Message) {
 
 // Poll does everything that is due, and reports whether there was anything. It is for manual mode.
 func (g *Group) Poll() (worked bool) {
+	if g.opts.Manual && g.Resting() { // like run, it needs a signal, so that tests find a missing one
+		select {
+		case <-g.wake:
+		default:
+			return false
+		}
+	}
 	g.mu.Lock()
 	inbox, notices := g.inbox, g.notices
 	g.inbox, g.notices = nil, nil
