@@ -34,6 +34,9 @@ func exposed(t *testing.T) map[string]bool {
 	for _, m := range exportedOfNodes {
 		names[m.name] = true
 	}
+	for _, m := range exportedOfRepair {
+		names[m.name] = true
+	}
 	for _, m := range exportedOfMembers {
 		names[m.name] = true
 	}

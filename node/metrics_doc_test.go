@@ -112,6 +112,10 @@ func metricsPage() string {
 	for _, m := range exportedOfMembers {
 		row(m.name, m.kind, m.help)
 	}
+	section("Self-repair")
+	for _, m := range exportedOfRepair {
+		row(m.name, m.kind, m.help)
+	}
 	section("Connection registry")
 	for _, m := range exportedOfRegistryWriters {
 		row(m.name, m.kind, m.help)

@@ -66,6 +66,7 @@ func ofNode(name string) bool {
 // collect gives the metrics of replicas the label "shard" if the cluster has several.
 func (r *Replica) collect(to chan<- prometheus.Metric) {
 	r.collectRegistry(to)
+	r.collectRepair(to)
 	node := r.nodeStats()
 	for i := range exported {
 		if m := &exported[i]; ofNode(m.name) {

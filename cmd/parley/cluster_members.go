@@ -29,7 +29,7 @@ Interrupting the command leaves the invitation in place; "parley cluster remove"
 it. A wiped node that keeps its address needs no invitation.
 
 With --spare, or if the cluster has several shards, the node only becomes a place for
-replicas. "parley cluster rebalance" then moves some there.`,
+replicas. Self-repair uses it, and "parley cluster rebalance" moves some there at once.`,
 		Example: `  parley cluster add 10.0.0.4:7400 --config /etc/parley/parley.yaml`,
 		Args:    exactly(1, "the cluster address of the new node"),
 	}
@@ -159,6 +159,11 @@ If the cluster has several shards, drain the node first, and stop it yourself.`,
 		}
 		if err := t.ask(ctx, func(ctx context.Context) error { return t.client.Remove(ctx, n.Address) }); err != nil {
 			return err
+		}
+		if t.isSpare(ctx, s, n.Address) { // or self-repair could give it a replica again
+			if _, err := t.plan(ctx, &placement.Change{Remove: n.Address}); err != nil {
+				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s still counts as a spare; run this command again: %v\n", n.Address, err)
+			}
 		}
 		voters := newClusterReport(s).Voters
 		if n.Votes() {

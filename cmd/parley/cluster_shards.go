@@ -108,7 +108,7 @@ func (t *clusterTool) followPlan(ctx context.Context, r *placement.Report, to io
 			}
 			shards[s.From](r.Steps[i].String(), s.Problem)
 		}
-		if !peer.Sleep(ctx, 100*time.Millisecond) {
+		if !peer.Sleep(ctx, time.Duration(100+len(r.Shards))*time.Millisecond) { // a report on many shards costs more
 			return nil, errors.New(`interrupted; the cluster goes on with the plan unless you run "parley cluster pause"`)
 		}
 		if next, err := t.plan(ctx, nil); err == nil {
@@ -189,7 +189,7 @@ func clusterRebalanceCommand() *cobra.Command {
 		Use:   "rebalance",
 		Short: "Spread replicas and leaders evenly over nodes and zones",
 		Long: `Put the replicas of each shard in different zones, and give each node of a region about
-the same number of partitions to store and to lead. No shard leaves its region.`,
+the same bytes and load to store and to lead. No shard leaves its region.`,
 		Example: `  parley cluster rebalance --dry-run --config /etc/parley/parley.yaml`,
 		Args:    exactly(0, "no arguments"),
 	}
@@ -204,7 +204,8 @@ func clusterPauseCommand() *cobra.Command {
 		Use:   "pause",
 		Short: "Pause a split, move, drain or rebalance",
 		Long: `Begin no further step of the stored plan. A replica that is being copied is completed.
-Any of split, move, drain and rebalance resumes the plan.`,
+Any of split, move, drain and rebalance resumes the plan. Self-repair has its own
+"parley cluster repair pause".`,
 		Example: `  parley cluster pause --config /etc/parley/parley.yaml`,
 		Args:    exactly(0, "no arguments"),
 	}, changeTimeout, func(ctx context.Context, _ []string) error {

@@ -36,6 +36,9 @@ type shardsReport struct {
 	Nodes     []placement.Node `json:"nodes"` // only the reachable ones while shard 0 has no leader
 	Steps     []placement.Step `json:"steps"` // that remain of the plan
 	Paused    bool             `json:"paused,omitempty"`
+
+	Repair *placement.RepairStatus `json:"repair,omitempty"`
+	repair string                  // as text
 }
 
 type shardReport struct {
@@ -44,7 +47,7 @@ type shardReport struct {
 	*clusterReport
 }
 
-func (t *clusterTool) shardsStatus(ctx context.Context, m shard.Map) *shardsReport {
+func (t *clusterTool) shardsStatus(ctx context.Context, m shard.Map, awaitPlan func(bool) *placement.Report) *shardsReport {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	r := &shardsReport{Shards: make([]shardReport, len(m)), Steps: []placement.Step{}}
@@ -66,10 +69,8 @@ func (t *clusterTool) shardsStatus(ctx context.Context, m shard.Map) *shardsRepo
 		next = s.To
 	}
 	r.Available = r.Problem == ""
-	if r.Shards[0].Available {
-		if plan, err := t.plan(ctx, nil); err == nil {
-			r.Nodes, r.Steps, r.Paused = plan.Nodes, plan.Steps, plan.Paused
-		}
+	if plan := awaitPlan(r.Shards[0].Available); plan != nil {
+		r.Nodes, r.Steps, r.Paused, r.Repair, r.repair = plan.Nodes, plan.Steps, plan.Paused, plan.Repair, repairSection(plan)
 	}
 	if r.Nodes == nil {
 		for _, n := range t.client.Nodes() {
@@ -132,11 +133,19 @@ func (r *shardsReport) String() string {
 		} else if n.Drained {
 			note = "drained"
 		}
-		row(n.Address, orDash(n.Region), orDash(n.Zone), orDash(strings.Join(holds[n.Address], ",")), orDash(strings.Join(leads[n.Address], ",")), note)
+		row(n.Address, orDash(n.Region), orDash(n.Zone), listShards(holds[n.Address]), listShards(leads[n.Address]), note)
 	}
 	_ = table.Flush()
 	if len(r.Steps) > 0 {
 		_, _ = fmt.Fprintf(&text, "\n%d steps of the plan remain%s\n", len(r.Steps), map[bool]string{true: "; it is paused"}[r.Paused])
 	}
-	return text.String()
+	return text.String() + r.repair
+}
+
+// listShards returns the IDs of some shards, or the number of many.
+func listShards(ids []string) string {
+	if len(ids) > 16 {
+		return fmt.Sprint(len(ids), " shards")
+	}
+	return orDash(strings.Join(ids, ","))
 }

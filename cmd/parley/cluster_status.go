@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/replica"
 )
 
@@ -24,7 +25,8 @@ func clusterStatusCommand() *cobra.Command {
 		Long: `Show each node's role, whether the leader can reach it, the last log entry that it has
 applied, by how many entries it lags, its release, and whether its digest equals that
 of the others at their last common checkpoint. With several shards, show a line for each
-shard and each node, or with --shard those details for one shard.
+shard and each node, or with --shard those details for one shard. The last lines say what
+self-repair is doing, or why it waits.
 
 The exit status is 0 if every shard has a leader that reaches a majority of its voters,
 and otherwise 1.`,
@@ -34,20 +36,25 @@ and otherwise 1.`,
 	t.addShardFlag(cmd)
 	return t.remote(cmd, statusTimeout, func(ctx context.Context, _ []string) error {
 		s, err := t.status(ctx, t.timeout)
-		if err == nil && t.shard < 0 {
+		if err != nil {
+			return errors.Join(err, t.print(clusterReport{Problem: err.Error(), Nodes: []nodeReport{}}, ""))
+		}
+		r := newClusterReport(s)
+		var plan *placement.Report
+		if t.shard < 0 {
+			awaitPlan := t.askPlan(ctx)
 			if m := t.shards(ctx, s); m != nil {
-				r := t.shardsStatus(ctx, m)
+				r := t.shardsStatus(ctx, m, awaitPlan)
 				if err := t.print(r, "%s", r); err != nil || r.Available {
 					return err
 				}
 				return errors.New(r.Problem)
 			}
+			if plan = awaitPlan(r.Available); plan != nil {
+				r.Repair = plan.Repair
+			}
 		}
-		if err != nil {
-			return errors.Join(err, t.print(clusterReport{Problem: err.Error(), Nodes: []nodeReport{}}, ""))
-		}
-		r := newClusterReport(s)
-		if err := t.print(r, "%s", r); err != nil || r.Available {
+		if err := t.print(r, "%s%s", r, repairSection(plan)); err != nil || r.Available {
 			return err
 		}
 		return errors.New(r.Problem)
@@ -65,6 +72,8 @@ type clusterReport struct {
 	Voters    int          `json:"voters"`
 	Reachable int          `json:"reachable_voters"`
 	Nodes     []nodeReport `json:"nodes"`
+
+	Repair *placement.RepairStatus `json:"repair,omitempty"` // of a cluster with one shard
 }
 
 type nodeReport struct {

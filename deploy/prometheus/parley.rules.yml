@@ -332,6 +332,22 @@ groups:
           summary: "The leader of {{ $labels.job }} cannot reach {{ $labels.member }}."
           description: The cluster still serves, but tolerates one failure fewer. Restart or replace the node.
 
+      - alert: ParleyRepairWaiting
+        expr: max by (job) (parley_repair_degraded_shards) > 0 and max by (job) (parley_repair_enabled) == 1 and max by (job) (parley_repair_moves) == 0
+        for: 20m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} shards of {{ $labels.job }} lack a replica, and self-repair is not rebuilding any."
+          description: It is paused, too many nodes are down, or no node can take the replicas. Run parley cluster status, which says why.
+
+      - alert: ParleyShardTooLarge
+        expr: max by (job) (parley_repair_oversized_shards) > 0
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} shards of {{ $labels.job }} are above the size limit."
+          description: A large shard takes long to rebuild. Run parley cluster status, which names them, and split them.
+
       - alert: ParleyMemberLag
         expr: parley_replica_member_lag_entries > 10000 and on (job, instance, member) parley_replica_member_reachable == 1 and on (job, instance) parley_replica_leader == 1
         for: 5m

@@ -2,23 +2,38 @@ package placement
 
 import (
 	"cmp"
+	"math"
 	"slices"
 )
 
-// A node's load is the number of partitions that it holds, because conversations and users are
-// spread over the partitions by hash.
+// A node's load is the sum of the weights of its replicas, or of those that lead; see usage.
+
+// rebalanceMargin is the repairMargin of an operator's rebalance, once bytes or commands count. It
+// is smaller, so that self-repair leaves the result alone.
+const rebalanceMargin = repairMargin / 2
 
 func (l *Layout) region(s *Shard) string { return l.node(s.Replicas[0]).Region }
 
 // loads returns the load of each node, from the first n replicas of each shard.
-func (l *Layout) loads(n int) map[string]int {
-	load := make(map[string]int, len(l.Nodes))
-	for _, s := range l.Shards {
+func (l *Layout) loads(weight func(*Shard) int64, n int) map[string]int64 {
+	load := make(map[string]int64, len(l.Nodes))
+	for i := range l.Shards {
+		s := &l.Shards[i]
 		for _, address := range s.Replicas[:min(n, len(s.Replicas))] {
-			load[address] += size(s.Range)
+			load[address] += weight(s)
 		}
 	}
 	return load
+}
+
+// evens reports whether moving a weight between two loads is worth it. margin is a percentage.
+func evens(from, to, weight, margin int64) bool { return to+weight+from*margin/100 < from }
+
+func (l *Layout) margin() int64 {
+	if l.usage.measured {
+		return rebalanceMargin
+	}
+	return 0
 }
 
 // inZone counts the replicas in a zone, except the one at an address.
@@ -32,18 +47,19 @@ func (l *Layout) inZone(s *Shard, zone, except string) (n int) {
 }
 
 // candidate returns the best node for a replica that replaces the one at an address, or nil. It
-// prefers a zone with few of the shard's replicas, and then a low load.
-func (l *Layout) candidate(s *Shard, region, replaced string, load map[string]int) (best *Node) {
+// prefers a zone with few of the shard's replicas, then ample disk space, and then a low load.
+func (l *Layout) candidate(s *Shard, region, replaced string, load map[string]int64) (best *Node) {
 	var zones []string // of the replicas that stay
 	for _, address := range s.Replicas {
 		if zone := l.node(address).Zone; zone != "" && address != replaced {
 			zones = append(zones, zone)
 		}
 	}
-	var fewest, lowest int
+	var fewest, bestTight int
+	var lowest int64
 	for i := range l.Nodes {
-		n, neighbours := &l.Nodes[i], 0
-		if n.Region != region || n.Drained || n.Down {
+		n, neighbours, tight := &l.Nodes[i], 0, 0
+		if n.Region != region || n.Drained || n.Down || !l.hasRoom(n.Address, s, freeMin) {
 			continue
 		}
 		for _, zone := range zones {
@@ -51,8 +67,11 @@ func (l *Layout) candidate(s *Shard, region, replaced string, load map[string]in
 				neighbours++
 			}
 		}
-		if (best == nil || cmp.Or(neighbours-fewest, load[n.Address]-lowest) < 0) && !slices.Contains(s.Replicas, n.Address) {
-			best, fewest, lowest = n, neighbours, load[n.Address]
+		if !l.hasRoom(n.Address, s, freeRoomy) {
+			tight = 1
+		}
+		if (best == nil || cmp.Or(neighbours-fewest, tight-bestTight, cmp.Compare(load[n.Address], lowest)) < 0) && !slices.Contains(s.Replicas, n.Address) {
+			best, fewest, bestTight, lowest = n, neighbours, tight, load[n.Address]
 		}
 	}
 	return best
@@ -63,41 +82,75 @@ func (l *Layout) fill(s *Shard, region string, n int) error {
 	s.Replicas = slices.DeleteFunc(s.Replicas, func(address string) bool { return l.node(address).Drained || l.node(address).Region != region })
 	s.Replicas = s.Replicas[:min(n, len(s.Replicas))]
 	for len(s.Replicas) < n {
-		to := l.candidate(s, region, "", l.loads(NodesMax))
+		to := l.candidate(s, region, "", l.loads(l.keeping, NodesMax))
 		if to == nil {
 			where := ""
 			if region != "" {
 				where = " in the region " + region
 			}
-			return refuse(`shard %d needs %d nodes%s, but only %d are reachable and not drained; run "parley cluster add --spare" first`, s.From, n, where, len(s.Replicas))
+			return refuse(`shard %d needs %d nodes%s, but only %d are reachable, not drained and have disk space; run "parley cluster add --spare" first`, s.From, n, where, len(s.Replicas))
 		}
 		s.Replicas = append(s.Replicas, to.Address)
+		l.occupy(to.Address, l.bytes(s))
 	}
 	return nil
 }
 
-// balanceReplicas moves replicas while that spreads a shard over more zones, or evens out the load.
-// It ends because each move lowers the number of pairs in one zone, or keeps it and lowers the sum
-// of the squared loads.
+// improvement is a move of a replica that makes a layout better.
+type improvement struct {
+	from, to, why string
+	gain          int64 // for comparing moves
+}
+
+// improve finds a move that spreads a shard over more zones, or else frees a full disk or evens out
+// the load. The last is not a reason to move the replica at keep.
+func (l *Layout) improve(s *Shard, load map[string]int64, margin int64, keep string) (improvement, bool) {
+	busiest := slices.Clone(s.Replicas)
+	slices.Reverse(busiest) // among equals, leave the leader where it is
+	slices.SortStableFunc(busiest, func(a, b string) int { return cmp.Compare(load[b], load[a]) })
+	for _, from := range busiest {
+		to := l.candidate(s, l.region(s), from, load)
+		if to == nil || !l.hasRoom(to.Address, s, freeRoomy) {
+			continue
+		}
+		switch neighbours := l.inZone(s, to.Zone, from) - l.inZone(s, l.node(from).Zone, from); {
+		case neighbours > 0:
+		case l.relieves(from, s):
+			return improvement{from, to.Address, from + " is short of disk space", math.MaxInt64}, true
+		case neighbours < 0:
+			return improvement{from, to.Address, "that spreads the shard over more zones", math.MaxInt64 - 1}, true
+		case from != keep && evens(load[from], load[to.Address], l.keeping(s), margin):
+			return improvement{from, to.Address, "that evens out the nodes", load[from] - load[to.Address]}, true
+		}
+	}
+	return improvement{}, false
+}
+
+func (l *Layout) moveReplica(s *Shard, from, to string, load map[string]int64) {
+	s.Replicas[slices.Index(s.Replicas, from)] = to
+	load[from] -= l.keeping(s)
+	load[to] += l.keeping(s)
+	l.occupy(from, -l.bytes(s))
+	l.occupy(to, l.bytes(s))
+}
+
+func (l *Layout) moveLeader(s *Shard, to string, load map[string]int64) {
+	from := s.Replicas[0]
+	s.Replicas[slices.Index(s.Replicas, to)], s.Replicas[0] = from, to
+	load[from] -= l.leading(s)
+	load[to] += l.leading(s)
+}
+
+// balanceReplicas improves the layout while it can. It ends because no move fills a disk, and each
+// frees a full one, lowers the number of pairs in one zone, or lowers the sum of the squared loads.
 func (l *Layout) balanceReplicas() {
-	load := l.loads(NodesMax)
+	load := l.loads(l.keeping, NodesMax)
 	for moved := true; moved; {
 		moved = false
-		for i := range l.Shards {
-			s := &l.Shards[i]
-			busiest := slices.Clone(s.Replicas)
-			slices.Reverse(busiest) // among equals, leave the leader where it is
-			slices.SortStableFunc(busiest, func(a, b string) int { return load[b] - load[a] })
-			for _, from := range busiest {
-				to := l.candidate(s, l.region(s), from, load)
-				if to == nil || cmp.Or(l.inZone(s, to.Zone, from)-l.inZone(s, l.node(from).Zone, from), load[to.Address]+size(s.Range)-load[from]) >= 0 {
-					continue
-				}
-				s.Replicas[slices.Index(s.Replicas, from)] = to.Address
-				load[from] -= size(s.Range)
-				load[to.Address] += size(s.Range)
+		for i := range l.Shards { // one move each, so that the shards end up on different nodes
+			if m, ok := l.improve(&l.Shards[i], load, l.margin(), ""); ok {
+				l.moveReplica(&l.Shards[i], m.from, m.to, load)
 				moved = true
-				break // the other shards get their turn, so that they end up on different nodes
 			}
 		}
 	}
@@ -105,15 +158,13 @@ func (l *Layout) balanceReplicas() {
 
 // balanceLeaders changes the leaders of some shards while that evens out the load of leading.
 func (l *Layout) balanceLeaders(shards ...*Shard) {
-	load := l.loads(1)
+	load := l.loads(l.leading, 1)
 	for moved := true; moved; {
 		moved = false
 		for _, s := range shards {
-			for i, to := range s.Replicas {
-				if from := s.Replicas[0]; !l.node(to).Down && (l.node(from).Down || load[to]+size(s.Range) < load[from]) {
-					s.Replicas[0], s.Replicas[i] = to, from
-					load[from] -= size(s.Range)
-					load[to] += size(s.Range)
+			for _, to := range s.Replicas {
+				if from := s.Replicas[0]; !l.node(to).Down && (l.node(from).Down || evens(load[from], load[to], l.leading(s), l.margin())) {
+					l.moveLeader(s, to, load)
 					moved = true
 				}
 			}

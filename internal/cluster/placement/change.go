@@ -2,6 +2,7 @@ package placement
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 
 	"github.com/parleychat/parley"
@@ -30,6 +31,8 @@ type Change struct {
 	Rate     int64 `json:"rate,omitempty"`     // bytes per second of each snapshot; 0 for the sender's limit
 	Parallel int   `json:"parallel,omitempty"` // how many shards change at once
 	DryRun   bool  `json:"dry_run,omitempty"`
+
+	Repair *SettingsChange `json:"repair,omitempty"` // allows no other field
 }
 
 // Move moves one replica of a shard from one node to another, or all of them to a region.
@@ -38,6 +41,23 @@ type Move struct {
 	From   string   `json:"from,omitempty"`
 	To     string   `json:"to,omitempty"`
 	Region string   `json:"region,omitempty"`
+}
+
+// places reports whether the change concerns shards, and not only the list of nodes or the pace.
+func (c *Change) places() bool {
+	rest := *c
+	rest.Add, rest.Remove, rest.Pause, rest.Rate, rest.Parallel, rest.DryRun = "", "", false, 0, 0, false
+	return !reflect.ValueOf(rest).IsZero()
+}
+
+// pin returns the shards whose replicas self-repair does not balance after the change.
+func (c *Change) pin(pinned []shard.ID) []shard.ID {
+	if c.Rebalance {
+		return nil
+	} else if c.Move != nil && !slices.Contains(pinned, c.Move.Shard) {
+		return append(slices.Clone(pinned), c.Move.Shard)
+	}
+	return pinned
 }
 
 // apply changes the layout. After an error the layout must be discarded.

@@ -70,6 +70,10 @@ type plan struct {
 	Rate        int64              `json:"rate,omitempty"`
 	Parallel    int                `json:"parallel,omitempty"`
 	Fresh       []shard.ID         `json:"fresh"` // see stillFresh
+
+	// Release 0.2.0 ignores these, and drops them when it stores a plan.
+	Jobs   []Job      `json:"jobs,omitempty"`   // of self-repair; a pending plan has taken them over
+	Pinned []shard.ID `json:"pinned,omitempty"` // moved by an operator since the last rebalance
 }
 
 // Controller keeps the plan and carries it out. All its progress is in the cluster's own state, so
@@ -81,22 +85,25 @@ type Controller struct {
 	running  sync.WaitGroup
 	loaded   chan struct{} // closed once there is a plan
 	changing sync.Mutex    // held while a change is planned and stored
+	repairer repairer
 
 	mu       sync.Mutex // guards below
 	plan     *plan      // replaced, never modified
+	settings Settings
 	stopWork context.CancelFunc
 	problems map[shard.ID]string
 }
 
 // Start starts the controller of one term.
 func Start(o Options) *Controller {
-	c := &Controller{opts: o, loaded: make(chan struct{}), stopWork: func() {}}
+	c := &Controller{opts: o, loaded: make(chan struct{}), stopWork: func() {}, repairer: repairer{wake: make(chan struct{}, 1)}}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.running.Go(func() {
 		for warned := time.Now(); c.ctx.Err() == nil; sleep(c.ctx, 2*pollEvery) {
 			err := c.load()
 			if err == nil {
 				close(c.loaded)
+				c.repair()
 				return
 			} else if time.Since(warned) > stepMax && c.ctx.Err() == nil {
 				warned = time.Now()
@@ -130,6 +137,9 @@ func (c *Controller) load() error {
 		return err
 	}
 	p, err := decodePlan(stored)
+	if err == nil {
+		err = c.loadSettings(stored == nil)
+	}
 	if err != nil {
 		return err
 	}
@@ -147,7 +157,7 @@ func (c *Controller) load() error {
 		return fmt.Errorf("%s has not joined yet", states[i].Joining[0])
 	}
 	first := Change{Shards: max(o.Shards, len(states)), Replicas: cmp.Or(o.Replicas, min(3, len(o.Peers))), Rebalance: true}
-	if p, err = changed(p, seen, &first); err != nil {
+	if p, err = changed(p, seen, nil, &first); err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(p.Nodes, func(n Node) bool { return n.Down }); i >= 0 {
@@ -160,25 +170,16 @@ func (c *Controller) load() error {
 }
 
 // changed returns the plan after a change. It builds on the pending plan, or else on the states.
-func changed(old *plan, seen *Observation, change *Change) (*plan, error) {
+// rates has the commands a second of each shard.
+func changed(old *plan, seen *Observation, rates map[shard.ID]float64, change *Change) (*plan, error) {
 	states := seen.Shards
 	p := &plan{Layout: *old.clone(), Incarnation: old.Incarnation, Pending: true, Paused: change.Pause, Rate: change.Rate, Parallel: change.Parallel}
 	if old.Pending {
 		p.Rate, p.Parallel = cmp.Or(p.Rate, old.Rate), cmp.Or(p.Parallel, old.Parallel)
+	} else if l, err := old.current(seen, old.Jobs); err != nil {
+		return nil, err
 	} else {
-		p.Shards = nil
-		for _, s := range states {
-			if len(s.Replicas) == 0 { // it has no leader, so it is taken to be where the last plan has left it
-				planned := old.within(s.Range)
-				if len(planned) == 0 || planned[0].From != s.From || planned[len(planned)-1].To != s.To {
-					return nil, fmt.Errorf("%w: shard %d has no leader", parley.Unavailable, s.From)
-				}
-				p.Shards = append(p.Shards, planned...)
-				continue
-			}
-			p.Shards = append(p.Shards, Shard{s.Range, slices.Clone(s.Replicas)})
-			p.include(s.Replicas...)
-		}
+		p.Layout = *l
 	}
 	if change.Add != "" {
 		p.include(change.Add)
@@ -189,10 +190,14 @@ func changed(old *plan, seen *Observation, change *Change) (*plan, error) {
 		}
 	}
 	seen.Describe(p.Nodes)
+	p.measure(seen, rates)
 	if err := change.apply(&p.Layout); err != nil {
 		return nil, err
 	}
-	p.Fresh = stillFresh(&p.Layout, old, seen)
+	p.usage, p.Fresh, p.Pinned = nil, stillFresh(&p.Layout, old, seen), change.pin(old.Pinned)
+	if !old.Pending && !change.places() {
+		p.Pending, p.Jobs = false, old.Jobs
+	}
 	return p, nil
 }
 
@@ -215,15 +220,11 @@ func (c *Controller) follow(p *plan) {
 	defer c.mu.Unlock()
 	c.stopWork()
 	c.plan, c.problems = p, map[shard.ID]string{}
-	if !p.Pending && len(p.Fresh) == 0 || p.Pending && p.Paused || c.ctx.Err() != nil {
+	if c.repairer.notify(); !p.Pending || p.Paused || c.ctx.Err() != nil {
 		return
 	}
 	ctx, cancel := context.WithCancel(c.ctx)
 	c.stopWork = cancel
-	if !p.Pending {
-		c.running.Go(func() { c.watchFresh(ctx, p) })
-		return
-	}
 	c.running.Go(func() {
 		parallel := cmp.Or(p.Parallel, defaultParallel)
 		if p.Founding {

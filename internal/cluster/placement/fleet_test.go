@@ -20,7 +20,7 @@ func founded(tb testing.TB, nodes, shards int) (*plan, *Observation) {
 		seen.Machines[address] = Machine{Zone: fmt.Sprint("zone-", i%3), Started: 1}
 	}
 	seen.Shards = []State{{Shard: Shard{shard.Range{To: 1024}, p.addresses()[:3]}}}
-	p, err := changed(p, seen, &Change{Shards: shards, Replicas: 3, Rebalance: true})
+	p, err := changed(p, seen, nil, &Change{Shards: shards, Replicas: 3, Rebalance: true})
 	if err != nil {
 		tb.Fatal(err)
 	}

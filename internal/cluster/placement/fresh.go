@@ -32,17 +32,6 @@ func (p *plan) isFresh(id shard.ID) bool {
 	return listed || p.Fresh == nil && p.Pending
 }
 
-// watchFresh stores a completed plan again once fewer of its shards are fresh.
-func (c *Controller) watchFresh(ctx context.Context, p *plan) {
-	for pause := pollEvery; ctx.Err() == nil; pause = min(2*pause, retryMax) {
-		sleep(ctx, pause)
-		next := *p
-		if next.Fresh = stillFresh(&p.Layout, p, c.observe(ctx, &p.Layout)); len(next.Fresh) < len(p.Fresh) {
-			c.replace(ctx, &next)
-		}
-	}
-}
-
 // obstacle says why a step must not remove a voter yet, or returns "".
 func (w *work) obstacle(ctx context.Context, s State, step Step) string {
 	if step.Action != Remove || !slices.Contains(s.Replicas, step.Node) {

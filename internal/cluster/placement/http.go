@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"reflect"
 
 	"github.com/parleychat/parley"
 )
@@ -25,6 +26,8 @@ type Report struct {
 	Steps   []Step  `json:"steps"`
 	Pending bool    `json:"pending"` // the plan has not been completed
 	Paused  bool    `json:"paused"`
+
+	Repair *RepairStatus `json:"repair,omitempty"` // nil from release 0.2.0
 }
 
 // ServeHTTP implements http.Handler.
@@ -60,18 +63,24 @@ func (c *Controller) Request(ctx context.Context, change *Change) (*Report, erro
 		c.changing.Lock()
 		defer c.changing.Unlock()
 	}
+	if change != nil && change.Repair != nil {
+		if err := c.changeSettings(change); err != nil {
+			return nil, err
+		}
+		change = nil
+	}
 	c.mu.Lock()
-	p, problems := c.plan, maps.Clone(c.problems)
+	p, settings, problems := c.plan, c.settings, maps.Clone(c.problems)
 	c.mu.Unlock()
 	// After the plan, so that a completed one is never reported with older states.
 	seen := c.observe(ctx, &p.Layout, cmp.Or(change, &Change{}).Add)
 	states := seen.Shards
 	if change != nil {
 		var err error
-		if p, err = changed(p, seen, change); err != nil {
+		if p, err = changed(p, seen, c.repairer.rates(settings.Delay), change); err != nil {
 			return nil, err
 		}
-		p.Pending = len(p.steps(states)) > 0 || unknown(states)
+		p.Pending = p.Pending && (len(p.steps(states)) > 0 || unknown(states))
 		if !change.DryRun {
 			if err := c.store(p); err != nil {
 				return nil, err
@@ -85,10 +94,23 @@ func (c *Controller) Request(ctx context.Context, change *Change) (*Report, erro
 	}
 	seen.Describe(l.Nodes)
 	report := &Report{Nodes: l.Nodes, Shards: states, Steps: []Step{}, Pending: p.Pending, Paused: p.Pending && p.Paused}
-	if p.Pending {
+	if report.Repair = c.repairer.preview(p, settings, seen); p.Pending {
 		report.Steps = append(report.Steps, p.steps(states)...)
 	}
 	return report, nil
+}
+
+func (c *Controller) changeSettings(change *Change) error {
+	if !reflect.DeepEqual(change, &Change{Repair: change.Repair}) {
+		return refuse("a change of self-repair cannot be combined with another")
+	}
+	_, before := c.current()
+	settings, err := change.Repair.apply(before)
+	if err != nil || settings == before {
+		return err
+	}
+	c.opts.Logger.Info("changing the settings of self-repair", "settings", fmt.Sprintf("%+v", settings))
+	return c.storeSettings(settings)
 }
 
 func unknown(states []State) bool {

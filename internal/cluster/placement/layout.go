@@ -19,6 +19,8 @@ const NodesMax = 256
 type Layout struct {
 	Nodes  []Node  `json:"nodes"`  // by address
 	Shards []Shard `json:"shards"` // by partition
+
+	usage *usage // set while replicas are placed
 }
 
 // Node is a machine that can hold replicas.
@@ -89,6 +91,40 @@ func (l *Layout) within(r shard.Range) (shards []Shard) {
 		}
 	}
 	return shards
+}
+
+// current returns the layout that the cluster has, or will have after some jobs. l is the last that
+// was planned. A shard without a leader is taken to be where l has it, and a member of l that has
+// lost its data to be returning.
+func (l *Layout) current(seen *Observation, jobs []Job) (*Layout, error) {
+	c := &Layout{Nodes: slices.Clone(l.Nodes)}
+	for i := range seen.Shards {
+		s := &seen.Shards[i]
+		planned := l.within(s.Range)
+		if len(s.Replicas) == 0 {
+			if len(planned) == 0 || planned[0].From != s.From || planned[len(planned)-1].To != s.To {
+				return nil, fmt.Errorf("%w: shard %d has no leader", parley.Unavailable, s.From)
+			}
+			c.Shards = append(c.Shards, planned...)
+			continue
+		}
+		replicas := slices.Clone(s.Replicas)
+		for _, address := range s.Joining {
+			if len(planned) > 0 && slices.Contains(planned[0].Replicas, address) && !slices.Contains(replicas, address) {
+				replicas = append(replicas, address)
+			}
+		}
+		c.include(replicas...)
+		if k := slices.IndexFunc(jobs, func(j Job) bool { return j.Shard == s.From }); k >= 0 {
+			replicas = jobs[k].apply(s, replicas)
+		}
+		c.Shards = append(c.Shards, Shard{s.Range, replicas})
+	}
+	for _, s := range c.Shards {
+		c.include(s.Replicas...)
+	}
+	seen.Describe(c.Nodes)
+	return c, nil
 }
 
 // Holds returns the IDs of the shards that have a replica on a node.

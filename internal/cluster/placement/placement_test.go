@@ -22,7 +22,7 @@ type fake struct {
 	mu     sync.Mutex
 	nodes  []Node
 	shards []State
-	plan   []byte
+	stored sync.Map // the table
 	fewest int      // voters that a shard has had
 	unled  shard.ID // a shard without a leader; 0 for none
 }
@@ -37,8 +37,13 @@ func newFake(nodes ...string) *fake {
 	return f
 }
 
-func (f *fake) Get(string) ([]byte, error) { return f.plan, nil }
-func (f *fake) Confirm() error             { return nil }
+func (f *fake) Get(key string) ([]byte, error) {
+	stored, _ := f.stored.Load(key)
+	value, _ := stored.([]byte)
+	return value, nil
+}
+
+func (f *fake) Confirm() error { return nil }
 
 // Map is outdated, unless a shard has no leader that could report its range.
 func (f *fake) Map() shard.Map {
@@ -51,7 +56,7 @@ func (f *fake) Map() shard.Map {
 }
 
 func (f *fake) Set(changes ...values.Value) error {
-	f.plan = changes[0].Value
+	f.stored.Store(changes[0].Key, changes[0].Value)
 	return nil
 }
 
@@ -75,7 +80,7 @@ func (f *fake) State(_ context.Context, id shard.ID) (State, error) {
 func (f *fake) Observe(ctx context.Context, _ []string) Observation {
 	o := Observation{Machines: map[string]Machine{}, Shards: States(f.Map(), func(id shard.ID) (State, error) { return f.State(ctx, id) })}
 	for _, n := range f.nodes {
-		o.Machines[n.Address] = Machine{Zone: n.Zone, Region: n.Region}
+		o.Machines[n.Address] = Machine{Zone: n.Zone, Region: n.Region, Started: 1}
 	}
 	return o
 }
@@ -125,10 +130,12 @@ func finish(t *testing.T, c *Controller, change *Change) *Layout {
 	}
 }
 
-func checkSpread(t *testing.T, l *Layout, replicasMax, leadersMax int) {
+func checkSpread(t *testing.T, l *Layout, replicasMax, leadersMax int64) {
 	t.Helper()
+	partitions := func(s *Shard) int64 { return int64(size(s.Range)) }
+	holds, leads := l.loads(partitions, NodesMax), l.loads(partitions, 1)
 	for _, n := range l.Nodes {
-		if l.loads(NodesMax)[n.Address] > replicasMax || l.loads(1)[n.Address] > leadersMax {
+		if holds[n.Address] > replicasMax || leads[n.Address] > leadersMax {
 			t.Errorf("%s has too much: %v", n.Address, l.Shards)
 		}
 	}
