@@ -144,7 +144,7 @@ var layers = map[string][]string{
 
 	"internal/test/sim":               {"internal/cluster/clock", "internal/test/simdisk", "chat", "engine", "wal", "verify", "internal/mlswire/mlstest"},
 	"internal/test/simdisk":           {},
-	"internal/test/clustersim":        {"internal/cluster/directory", "internal/cluster/clock", "internal/test/simdisk", "chat", "engine", "internal/cluster/replica", "internal/durable", "internal/cluster/merge", "internal/cluster/shard", "internal/cluster/values"},
+	"internal/test/clustersim":        {"internal/cluster/placement", "internal/cluster/directory", "internal/cluster/clock", "internal/test/simdisk", "chat", "engine", "internal/cluster/replica", "internal/durable", "internal/cluster/merge", "internal/cluster/shard", "internal/cluster/values"},
 	"internal/test/clustertest":       {},
 	"internal/test/gatewaytest":       {},
 	"internal/test/crashtest":         {"verify", "client", "auth", "wire"},

@@ -37,6 +37,19 @@ tests() {
 		block-not-marked         internal/events  TestWhatABlockHidesIsMarked
 		push-dropped             gateway       TestLostPushesAreTold       survives
 		clock-jump-accepted               internal/test/clustersim  TestCluster  PARLEY_SEEDS=200
+		repair-removes-first              internal/test/clustersim  TestSelfRepair  PARLEY_SEEDS=20
+		repair-without-delay              internal/test/clustersim  TestSelfRepair  PARLEY_SEEDS=20
+		repair-during-outage              internal/cluster/placement  TestRepairWaitsForAnOutage
+		repair-of-a-zone                  internal/cluster/placement  TestRepairWaitsForAZone
+		repair-without-majority           internal/cluster/placement  TestRepairNeedsAMajority
+		repair-trusts-controller          internal/cluster/placement  TestRepairAsksTheLeaders
+		repair-unlimited                  internal/test/clustersim  TestSelfRepair  PARLEY_SEEDS=40
+		repair-fights-plan                internal/cluster/placement  TestRepairGivesWay
+		repair-ignores-pause              internal/cluster/placement  TestRepairGivesWay
+		repair-during-upgrade             internal/cluster/placement  TestRepairGivesWay
+		repair-balances-at-once           internal/cluster/placement  TestLeadersReturnToAStableNode
+		repair-without-margin             internal/cluster/placement  TestBalanceByBytesAndLoadComesToRest
+		repair-parent-first               internal/cluster/placement  TestRepairTakesChildrenFirst
 		clock-old-release-counts          internal/cluster/clock  TestVotersWithoutATime
 		clock-restart-accepts-jump        internal/cluster/clock  TestRestartsDuringAJumpOfAllClocks
 		clock-restart-accepts-jump        internal/test/clustersim  TestCluster  PARLEY_SEEDS=200

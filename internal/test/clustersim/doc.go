@@ -7,7 +7,8 @@
 // seed that fails does so again in the same way. A run converts a standalone store, lets the
 // other nodes join, and injects faults while clients work (faults.go). Half of the seeds also
 // split shards and move replicas (placement.go). The faults then stop, the cluster must recover,
-// and the replicas are compared (checks.go).
+// and the replicas are compared (checks.go). Before that, some seeds turn on self-repair, and
+// destroy nodes, fail zones and partition the network (repair.go, repair_faults.go).
 //
 // The lifecycle of a node (node.go, member.go, snapshot.go) stands in for package member, which
 // needs sockets. Pebble keeps goroutines of its own, so operations on the catalogue's files never

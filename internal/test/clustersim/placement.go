@@ -58,7 +58,7 @@ func (p *member) splitIfDue() {
 // beforeSplit may take a follower away for the time of the split.
 func (w *world) beforeSplit(leader *member) {
 	sleeper := pick(w, w.members(leader.shard, func(p *member) bool { return p != leader }))
-	if sleeper == nil || !w.chance(30) {
+	if sleeper == nil || !w.faulty && w.repairs || !w.chance(30) {
 		return
 	}
 	ticks := pick(w, []int{20, 80, 150})

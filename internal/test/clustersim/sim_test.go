@@ -100,6 +100,7 @@ func TestCluster(t *testing.T) {
 	}
 	if seeds >= 2000 {
 		expected = append(expected, "restarts during a jump of all clocks", "IDs inherited after a missed split")
+		expected = append(expected, repairEvents()...)
 	}
 	for _, d := range disturbances {
 		if seeds >= 1000 {

@@ -28,6 +28,7 @@ func Run(seed uint64, trace io.Writer) (counts Counts, err error) {
 	var key [32]byte
 	binary.LittleEndian.PutUint64(key[:], seed)
 	w := &world{entropy: rand.NewChaCha8(key), counts: make(Counts), trace: trace, shards: shard.NewMap(partitions)}
+	w.repairs = seed%repairEvery == repairSeed
 	for i := range w.histories {
 		w.histories[i] = newHistory()
 	}
@@ -76,6 +77,7 @@ type world struct {
 	timed   bool // see clocks.go
 	misled  bool // the only voter has started with a wrong clock
 	sharded bool // shards are split and moved
+	repairs bool // see repair_faults.go
 
 	nodes   []*node
 	network network
@@ -112,10 +114,10 @@ func (w *world) run() {
 	size := []int{3, 3, 3, 3, 5}[w.random.IntN(5)]
 	w.erases, w.seals = w.chance(25), w.chance(25)
 	ticks := 150 + w.random.IntN(280)
-	if w.sharded = w.chance(50); w.sharded { // each shard costs as much as a cluster of one
+	if w.sharded = w.chance(50) || w.repairs; w.sharded { // each shard costs as much as a cluster of one
 		ticks = ticks * 3 / 5
 	}
-	w.timed = !w.erases && w.chance(40)
+	w.timed = !w.erases && !w.repairs && w.chance(40)
 	mixed := w.chance(30)
 	for i := range nodesMax {
 		n := &node{w: w, number: i, address: string(rune('a' + i)), disk: simdisk.NewWrites(), wanted: i < size, release: chat.NewestRules}
@@ -142,6 +144,7 @@ func (w *world) run() {
 		w.advance()
 	}
 	w.stopFaults()
+	w.runRepair()
 	w.checkEnd()
 }
 

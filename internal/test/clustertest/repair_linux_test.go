@@ -1,0 +1,89 @@
+package clustertest
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/parleychat/parley/internal/cluster/placement"
+	"github.com/parleychat/parley/internal/test/testenv"
+)
+
+// TestSelfRepair destroys two of five nodes under load, one after the other, and gives no command.
+// The first is the controller. Before that, a node returns after its replicas were rebuilt.
+func TestSelfRepair(t *testing.T) {
+	if !testenv.Long() {
+		t.Skip("a long form; run make cluster-repair")
+	}
+	const shards = 8
+	c := newCluster(t)
+	c.start(c.addNodes(5, "", "--shards", "8")...)
+	c.settleShards()
+	if out := c.mustTool("cluster", "repair", "--delay", "5s"); !strings.Contains(out, "self-repair is on") {
+		t.Fatal("a new cluster says:", out)
+	}
+	l := c.startLoad(shards, evenShards(shards), c.nodes...)
+	c.flowing(l, l.rooms)
+
+	away := c.nodes[4]
+	c.lose(away)
+	c.awaitCopies(l, away)
+	c.start(away)
+	_, err := away.AwaitLog("deleting the replica after its removal")
+	c.must(err)
+	c.await("the node to hold and lead shards again", func() bool {
+		r := c.plan()
+		return r != nil && len(r.Repair.Jobs)+len(r.Repair.Waiting) == 0 && holds(r, away) >= 4 &&
+			slices.ContainsFunc(r.Shards, func(s placement.State) bool { return slices.Index(s.Replicas, away.Peer) == 0 })
+	})
+	c.settleShards()
+	away.broken.Store(false)
+
+	var destroyed []*node
+	for i := range 2 {
+		n := c.nodeAt(c.settleCopies(destroyed...)[0].Replicas[i])
+		c.lose(n)
+		c.must(os.RemoveAll(n.Data))
+		destroyed = append(destroyed, n)
+		c.awaitCopies(l, destroyed...)
+	}
+	c.mustTool("cluster", "repair", "pause")
+	for _, n := range destroyed { // new machines get their addresses, for the users who connect there
+		c.start(n)
+		n.broken.Store(false)
+	}
+	c.finish(l)
+}
+
+func (c *cluster) lose(n *node) {
+	n.broken.Store(true)
+	c.kill(n)
+}
+
+func holds(r *placement.Report, n *node) int {
+	return len(slices.DeleteFunc(slices.Clone(r.Shards), func(s placement.State) bool { return !slices.Contains(s.Replicas, n.Peer) }))
+}
+
+// settleCopies waits until every shard has three working voters, none of them on some nodes.
+func (c *cluster) settleCopies(without ...*node) []placement.State {
+	var r *placement.Report
+	c.await("three copies of every shard", func() bool {
+		r = c.plan()
+		return r != nil && len(r.Repair.Jobs) == 0 && !slices.ContainsFunc(without, func(n *node) bool { return holds(r, n) > 0 }) &&
+			!slices.ContainsFunc(r.Shards, func(s placement.State) bool { return len(s.Replicas) != 3 || len(s.Down)+len(s.Joining) > 0 })
+	})
+	return r.Shards
+}
+
+// awaitCopies also checks that the copies are equal, and that the cluster serves.
+func (c *cluster) awaitCopies(l *load, lost ...*node) {
+	began := time.Now()
+	shards := c.settleCopies(lost...)
+	c.t.Logf("without %s, every shard has three copies after %v", lost[len(lost)-1].Name, time.Since(began).Round(100*time.Millisecond))
+	for _, s := range shards {
+		c.compareDigests(s)
+	}
+	c.flowing(l, l.rooms)
+}
