@@ -255,6 +255,10 @@ cluster-shards: tools ## grow a cluster, take shards down and cut two regions ap
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run 'TestGrow|TestShardDown|TestRegions' ./internal/test/clustertest
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run 'TestKafkaAcrossShards|TestHookAcrossShards|TestRegistryAcrossSplits' ./node
 
+.PHONY: cluster-restore
+cluster-restore: tools ## destroy eight shards under load, and restore them from S3 with the manual's commands
+	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run TestRestoreCluster ./internal/test/clustertest
+
 WORLDS ?= 3000
 model-long: ## compare the server with the reference model for WORLDS (3,000) seeds
 	scripts/model-long.sh $(WORLDS)

@@ -44,7 +44,7 @@ func rival(ctx context.Context, place object.Store, disk vfs.FS, dir string, our
 	if ReadNotes(disk, dir).Newest.IsZero() {
 		return b, nil // this one comes of no backup
 	}
-	began, err := engine.IncarnationBegan(disk, dir)
+	began, err := storeBegan(disk, dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return b, nil // a member that joined its cluster was not restored
 	}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/durable"
 	"github.com/parleychat/parley/tiering/object"
@@ -58,8 +60,20 @@ func ReadDecisions(ctx context.Context, s object.Store) (d Decisions, err error)
 	return d, err
 }
 
-// NoteRestored records in a data directory that it comes from the backup that began at a time, so
-// that it may continue the series; see Rival.
+// restoredFile has the time at which a cluster node was restored. Unlike the file of its incarnation,
+// it stays when shard 0 moves away.
+const restoredFile = "backup-restored.json"
+
+// NoteRestored records in a node's data directory that it comes from the backup that began at a
+// time, so that it may continue the series; see Rival.
 func NoteRestored(disk vfs.FS, dir string, began time.Time) error {
-	return writeNote(disk, disk.PathJoin(dir, notesFile), began)
+	return errors.Join(writeNote(disk, disk.PathJoin(dir, notesFile), began), writeNote(disk, disk.PathJoin(dir, restoredFile), time.Now()))
+}
+
+// storeBegan returns when the store in a data directory was made or restored.
+func storeBegan(disk vfs.FS, dir string) (at time.Time, err error) {
+	if readNote(disk, disk.PathJoin(dir, restoredFile), &at); !at.IsZero() {
+		return at, nil
+	}
+	return engine.IncarnationBegan(disk, dir)
 }

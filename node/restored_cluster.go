@@ -355,8 +355,7 @@ func (r *clusterRestore) keepNotes(b *backup.Backup) error {
 	if slices.ContainsFunc(b.Files, func(f backup.File) bool { return f.Path == productionFile }) {
 		(&Config{Data: r.Data, Logger: r.Logger}).markProduction()
 	}
-	_, err := engine.BeginIncarnation(vfs.Default, r.Data) // only the file's time is used
-	return errors.Join(err, backup.NoteRestored(vfs.Default, r.Data, b.Time))
+	return backup.NoteRestored(vfs.Default, r.Data, b.Time)
 }
 
 // found makes this node the first member of its shards. Removing the marker commits that.

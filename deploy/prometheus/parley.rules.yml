@@ -235,14 +235,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "WAL shipping on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind."
-          description: If the disk fails, unshipped data is lost. Check that parley backup log is running and can write to the destination.
+          description: If the disk fails, unshipped data is lost. Check that parley backup log is running and can write to the destination. On a cluster node, check its log and --backup-location.
 
       - alert: ParleyLogHasGap
         expr: increase(parley_backup_log_gaps_total[6h]) > 0
         labels: {severity: ticket}
         annotations:
           summary: "Part of the WAL on {{ $labels.instance }} was gone before it was shipped."
-          description: Nothing after the gap can be restored until the next backup. Make one now, then find out why parley backup log fell behind.
+          description: Nothing after the gap can be restored until the next backup. Make one now, then find out why shipping fell behind.
 
       - alert: ParleyClockJumped
         expr: parley_clock_jump_seconds != 0
