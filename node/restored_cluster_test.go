@@ -104,7 +104,11 @@ func TestRestoreByShard(t *testing.T) {
 	sayAll(ann, "after-the-transfer")
 	chosen := time.Now()
 	sayAll(ann, "too-late")
-	w.must(w.key, "DELETE /v1/admin/users/"+erased+"?messages=true", "", nil)
+	for cursor, done := "", false; !done; done = cursor == "" {
+		var answer struct{ Cursor string }
+		w.must(w.key, "DELETE /v1/admin/users/"+erased+"?messages=true&cursor="+cursor, "", &answer)
+		cursor = answer.Cursor
+	}
 	w.must(w.key, "PUT /v1/admin/users/"+suspended+"/suspension", "", nil)
 	list, err := keys.List(ctx)
 	w.check(err)

@@ -27,8 +27,13 @@ func (t *Term) Log() *Group { return t.group }
 // Committed returns the last entry that was handed to the store.
 func (g *Group) Committed() uint64 { return g.shipping.committed.Load() }
 
-// Shipped says that the entries up to an index are uploaded.
-func (g *Group) Shipped(index uint64) { g.shipping.shipped.Store(index) }
+// Shipped says that the entries up to an index are uploaded. It wakes a resting group only if its
+// members can now trim a head.
+func (g *Group) Shipped(index uint64) {
+	if before, cut := g.shipping.shipped.Swap(index), g.replica.Cut().Index; before < cut && cut <= index {
+		g.do(func() { g.rest.since = g.now })
+	}
+}
 
 // ReadCommitted returns entries from after an index up to a committed one, of about size bytes, and
 // the index and term of the one before them. It starts later if the log was trimmed. The data must

@@ -16,7 +16,7 @@ import (
 	"github.com/parleychat/parley/tiering/object"
 )
 
-// Source is the raft log of a replica. No method wakes its group.
+// Source is the raft log of a replica.
 type Source interface {
 	// Committed returns an index that no acknowledged entry exceeds while the replica leads.
 	Committed() uint64

@@ -102,7 +102,11 @@ func TestRestoreCluster(t *testing.T) {
 	chosen := time.Now().Truncate(time.Second).Add(time.Second)
 	c.await("the chosen second", func() bool { return time.Now().After(chosen) })
 	d.progress(c)
-	admin.must("DELETE /admin/users/erased?messages=true", "", nil)
+	for cursor, done := "", false; !done; done = cursor == "" {
+		var answer struct{ Cursor string }
+		admin.must("DELETE /admin/users/erased?messages=true&cursor="+cursor, "", &answer)
+		cursor = answer.Cursor
+	}
 	admin.must("DELETE /admin/users/robbed/devices", "", nil)
 	decided := time.Now()
 	c.await("the decisions to be older than what may be lost", func() bool { return time.Since(decided) > lostMax })
@@ -356,7 +360,7 @@ func (d *disaster) checkDecisions(c *cluster, key string, stored map[place]strin
 	c.await("the revoked device to be refused", func() bool {
 		thief.mu.Lock()
 		defer thief.mu.Unlock()
-		return errors.Is(thief.stopped, parley.Revoked)
+		return errors.Is(thief.stopped, client.ErrRevoked)
 	})
 	c.must(thief.Close())
 }
