@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"sync"
+	"time"
 
 	"github.com/parleychat/parley"
 )
@@ -59,12 +60,15 @@ func (c Check) Wait(ctx context.Context) []byte {
 const (
 	checksMax    = 4096
 	checkWorkers = 8
+	// checkAgeMax is how long one may wait in the queue. The gateway has sent the sync by then.
+	checkAgeMax = time.Second
 )
 
 type checks struct {
 	mu      sync.Mutex // guards below
 	queue   []check
 	workers int
+	users   map[parley.UserID]bool // each has one check at most, so that none can occupy all workers
 }
 
 type check struct {
@@ -72,11 +76,12 @@ type check struct {
 	call   uint32
 	who    parley.Identity
 	cursor []byte
+	came   time.Time
 }
 
 // check carries out kindCheck.
 func (p *port) check(f *fields) {
-	c, h := check{p, f.u32(), f.identity(), bytes.Clone(f.rest())}, p.hub
+	c, h := check{p, f.u32(), f.identity(), bytes.Clone(f.rest()), time.Now()}, p.hub
 	if f.torn || h.options.Unchanged == nil || p.registered != 0 && !h.fanout.Reaches(c.who.User, p.registered) || !h.checks.add(c) {
 		c.answer(nil, 0)
 	}
@@ -85,34 +90,37 @@ func (p *port) check(f *fields) {
 func (q *checks) add(c check) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.queue) == checksMax {
+	if len(q.queue) == checksMax || q.users[c.who.User] {
 		return false
 	}
-	c.port.calls.Add(1)
+	if q.users == nil {
+		q.users = make(map[parley.UserID]bool)
+	}
+	q.users[c.who.User] = true
 	if q.queue = append(q.queue, c); q.workers < checkWorkers {
 		q.workers++
-		go q.work()
+		c.port.hub.serving.Go(q.work)
 	}
 	return true
 }
 
 func (q *checks) work() {
-	for c, ok := q.next(); ok; c, ok = q.next() {
-		c.port.hub.options.Unchanged(c.port.context, c.who, c.cursor, c.answer)
-		c.port.calls.Done()
-	}
-}
-
-func (q *checks) next() (c check, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if ok = len(q.queue) > 0; ok {
-		c, q.queue[0], q.queue = q.queue[0], check{}, q.queue[1:]
-	} else {
-		q.queue = nil
-		q.workers--
+	for len(q.queue) > 0 {
+		c := q.queue[0]
+		q.queue[0], q.queue = check{}, q.queue[1:]
+		q.mu.Unlock()
+		if time.Since(c.came) < checkAgeMax {
+			c.port.hub.options.Unchanged(c.port.context, c.who, c.cursor, c.answer)
+		} else {
+			c.answer(nil, 0)
+		}
+		q.mu.Lock()
+		delete(q.users, c.who.User)
 	}
-	return c, ok
+	q.queue = nil
+	q.workers--
 }
 
 func (c check) answer(cursor []byte, incarnation parley.Incarnation) {
