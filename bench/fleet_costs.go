@@ -173,7 +173,9 @@ func (r *fleetRun) run(ctx context.Context) (err error) {
 	if err == nil {
 		r.metrics["start_s"] = time.Since(began).Seconds()
 		r.say("  started in %.1f s; admin port of the first node: %s", r.metrics["start_s"], r.servers[0].Admin())
-		err = r.measure(ctx)
+		if err = r.measure(ctx); err != nil {
+			err = fmt.Errorf("%w\nthe first node's log ends with:\n%s", err, r.servers[0].errors)
+		}
 	}
 	return errors.Join(err, r.servers.kill())
 }
