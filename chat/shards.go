@@ -57,10 +57,11 @@ func (s *Service) joinShards() error {
 		return fmt.Errorf("chat: read the shard's state: %w", err)
 	}
 	x.life, x.stop = context.WithCancel(s.life)
+	partitions := s.engine.Partitions() // the node's cache must not keep the engine
 	o := directory.Options[userEntry]{
 		Peers: x.peers, Lease: leaseTime, Confirm: x.values.Confirm, Read: s.readRecord, Changed: x.changed,
-		Place:     func(u parley.UserID) parley.PartitionID { return s.place(u) },
-		PlaceName: func(n directory.Name) parley.PartitionID { return DirectoryOf(s).HomeOf(n.Tenant, n.Subject) },
+		Place:     func(u parley.UserID) parley.PartitionID { return shard.Partition(parley.DefaultTenant, u, partitions) },
+		PlaceName: func(n directory.Name) parley.PartitionID { return HomePartition(n.Tenant, n.Subject, partitions) },
 		Find: func(n directory.Name) parley.UserID {
 			if id, ok, _ := s.findUser(n.Tenant, n.Subject); ok {
 				return id

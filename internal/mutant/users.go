@@ -7,6 +7,10 @@ const (
 	ShardLeaseUnconfirmed       Name = "shard-lease-unconfirmed"        // 6: a deposed home grants a lease
 	ShardLeaseNeverEnds         Name = "shard-lease-never-ends"         // 6: a cache trusts an expired lease
 	ShardLookupRaceIgnored      Name = "shard-lookup-race-ignored"      // 6: a lookup that a change overtook is cached
+	ShardRenewalUnconfirmed     Name = "shard-renewal-unconfirmed"      // 6: a node renews the lease of a deposed home
+	ShardRenewalIgnoresTerm     Name = "shard-renewal-ignores-term"     // 6: a node renews the lease of a home's earlier term
+	ShardRenewalAwaitsHung      Name = "shard-renewal-awaits-hung"      // a hung home holds up the other leases of its node
+	ShardCacheOutlivesErasure   Name = "shard-cache-outlives-erasure"   // 8: a new leader uses a name that its node cached before an erasure
 	ShardPrivacyFailsOpen       Name = "shard-privacy-fails-open"       // 6: cached privacy settings are used without a lease
 	ShardPartitionNotRecorded   Name = "shard-partition-not-recorded"   // 5: the home does not record a user's new partition
 	ShardErasureSkipsSilent     Name = "shard-erasure-skips-silent"     // 8: an erasure ends without a silent shard

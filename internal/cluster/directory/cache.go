@@ -1,114 +1,107 @@
 package directory
 
 import (
-	"cmp"
 	"context"
-	"math/rand/v2"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/mutant"
 )
 
-// Cache holds users of other shards for one term. Only Load and Find wait.
+// Cache is one leader's access to the users that its node has cached. Only Load and Find wait.
 type Cache[E any] struct {
-	opts  Options[E]
-	life  context.Context
-	id    uint64
-	began time.Time
-	tick  atomic.Int64 // counts keepTime, for eviction
+	*store[E]
+	since    time.Duration // by store.now: when the leader started
+	onChange func(before, now *Record[E])
 
-	mu      sync.RWMutex // guards below, and the fields of entries and streams
-	entries map[parley.UserID]*entry[E]
-	names   map[Name]parley.UserID
-	pinned  int
-	streams map[shard.Range]*stream
-	wanted  map[parley.PartitionID]map[parley.UserID]bool // to load in the background; each has a goroutine
-	changed map[parley.UserID]*Record[E]                  // what Options.Changed is given as before
-	report  chan struct{}                                 // signals that changed is not empty
+	pins    map[parley.UserID]int        // nil once the leader has ended
+	changed map[parley.UserID]*Record[E] // what onChange is given as before; not nil while a goroutine calls it
 }
 
-type entry[E any] struct {
-	record *Record[E]
-	stream *stream // that would report a change of the record; nil if it may be outdated
-	loaded bool    // false if only the name is known
-	pins   int
-	used   atomic.Int64 // the tick
-}
-
-// keepTime is how long an entry stays at least after it was used.
-const keepTime = 10 * time.Second
-
-// NewCache returns an empty cache, whose goroutines end with life.
+// NewCache returns the cache of a leader. Its pins end with life, and so does the node's store if no
+// other leader uses it.
 func NewCache[E any](life context.Context, o Options[E]) *Cache[E] {
-	o.Lease, o.Size = cmp.Or(o.Lease, defaultLease), cmp.Or(o.Size, defaultSize)
-	c := &Cache[E]{
-		opts: o, life: life, id: rand.Uint64(), began: o.Peers.Now(), report: make(chan struct{}, 1),
-		entries: map[parley.UserID]*entry[E]{}, names: map[Name]parley.UserID{}, streams: map[shard.Range]*stream{},
-		wanted: map[parley.PartitionID]map[parley.UserID]bool{}, changed: map[parley.UserID]*Record[E]{},
+	s := siteOf(o)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.store == nil {
+		s.store = s.newStore(o)
 	}
-	c.background(c.run)
+	c := &Cache[E]{store: s.store, since: s.store.now(), onChange: o.Changed, pins: map[parley.UserID]int{}}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.caches[c] = struct{}{}
+	context.AfterFunc(life, func() { c.leave(s) })
 	return c
 }
 
-// now reads the monotonic clock.
-func (c *Cache[E]) now() time.Duration {
-	if s := c.opts.Peers.Simulation(); s != nil {
-		return s.Now().Sub(c.began)
+func (c *Cache[E]) leave(s *site[E]) {
+	c.mu.Lock()
+	for u := range c.pins {
+		c.unpin(u)
 	}
-	return time.Since(c.began) // cheaper than time.Now
+	c.pins = nil
+	c.mu.Unlock()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if delete(c.caches, c); len(c.caches) == 0 {
+		s.store = nil
+		c.stop()
+	}
 }
 
-// background starts a goroutine, except in a simulation, where only lookups renew leases.
-func (c *Cache[E]) background(f func()) {
-	if c.opts.Peers.Simulation() == nil {
-		go f()
+// report has onChange called if the leader has pinned the user. The caller holds the lock.
+func (c *Cache[E]) report(before *Record[E]) {
+	if c.onChange == nil || c.pins[before.ID] == 0 || c.changed[before.ID] != nil {
+		return
 	}
+	if c.changed == nil {
+		c.changed = map[parley.UserID]*Record[E]{}
+		c.background(c.notify)
+	}
+	c.changed[before.ID] = before
 }
 
-func (c *Cache[E]) run() {
-	ticks := time.NewTicker(keepTime)
-	defer ticks.Stop()
+// notify calls onChange until no change is left.
+func (c *Cache[E]) notify() {
 	for {
-		select {
-		case <-c.life.Done():
-			return
-		case <-ticks.C:
-			c.tick.Add(1)
-		case <-c.report:
-			c.mu.Lock()
-			changed := c.changed
-			c.changed = map[parley.UserID]*Record[E]{}
+		c.mu.Lock()
+		changed := c.changed
+		if len(changed) == 0 || c.pins == nil {
+			c.changed = nil
 			c.mu.Unlock()
-			for u, before := range changed {
-				if now := c.Peek(u); now != nil && c.opts.Changed != nil {
-					c.opts.Changed(before, now)
-				}
+			return
+		}
+		c.changed = map[parley.UserID]*Record[E]{}
+		c.mu.Unlock()
+		for u, before := range changed {
+			if now := c.Peek(u); now != nil {
+				c.onChange(before, now)
 			}
 		}
 	}
 }
 
 // use returns a user's entry if it has a record, and keeps it from eviction.
+//
+// It ignores a record that has not been current since the leader started. An erasure has the leader
+// of each shard Forget the user, so it may have missed this node. If so, the home had settled the
+// erasure before this leader started, and the record has not been current since.
 func (c *Cache[E]) use(u parley.UserID) *entry[E] {
 	e := c.entries[u]
 	if e == nil || e.record == nil {
+		return nil
+	}
+	if max(e.known, e.leased()) < c.since && e.record.Exists() && !mutant.On(mutant.ShardCacheOutlivesErasure) {
 		return nil
 	}
 	if tick := c.tick.Load(); e.used.Load() != tick {
 		e.used.Store(tick)
 	}
 	return e
-}
-
-func (c *Cache[E]) current(e *entry[E]) bool {
-	if e == nil || !e.record.Exists() {
-		return e != nil
-	}
-	return e.stream != nil && (c.now() < e.stream.leased || mutant.On(mutant.ShardLeaseNeverEnds))
 }
 
 // Peek returns a user's record, which may be outdated, or nil. Only its name can be trusted.
@@ -152,16 +145,16 @@ func (c *Cache[E]) Named(n Name) *Record[E] {
 func (c *Cache[E]) Pin(u parley.UserID, n Name) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := c.entries[u]
-	if e == nil {
-		e = &entry[E]{}
-		c.entries[u] = e
+	if c.pins == nil {
+		return
 	}
-	if e.record == nil && n.Subject != "" {
-		e.record = &Record[E]{ID: u, Name: n}
+	if c.pins[u]++; c.pins[u] == 1 {
+		c.pin(u)
 	}
-	if e.pins++; e.pins == 1 {
-		c.pinned++
+	if e := c.entries[u]; n.Subject != "" && c.use(u) == nil {
+		if e.known = c.now(); e.record == nil {
+			e.record = &Record[E]{ID: u, Name: n}
+		}
 	}
 	if !c.current(c.use(u)) {
 		c.want(u)
@@ -172,15 +165,11 @@ func (c *Cache[E]) Pin(u parley.UserID, n Name) {
 func (c *Cache[E]) Unpin(u parley.UserID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := c.entries[u]
-	if e == nil || e.pins == 0 {
-		return
-	}
-	if e.pins--; e.pins == 0 {
-		c.pinned--
-		if c.use(u); !c.evict() { // no room
-			c.remove(u, e)
-		}
+	if c.pins[u] > 1 {
+		c.pins[u]--
+	} else if c.pins[u] == 1 {
+		delete(c.pins, u)
+		c.unpin(u)
 	}
 }
 
@@ -190,54 +179,4 @@ func (c *Cache[E]) Forget(u parley.UserID) {
 	defer c.mu.Unlock()
 	c.evict()
 	c.put(&Record[E]{ID: u}, nil)
-}
-
-// put stores a record, unless the user is known to be gone, and returns the stored one.
-func (c *Cache[E]) put(r *Record[E], from *stream) *Record[E] {
-	e := c.entries[r.ID]
-	if e == nil {
-		e = &entry[E]{}
-		c.entries[r.ID] = e
-	}
-	e.used.Store(c.tick.Load())
-	if e.record != nil && !e.record.Exists() {
-		return e.record
-	}
-	if e.record != nil && (e.loaded || !r.Exists()) && c.changed[r.ID] == nil && len(c.changed) < c.opts.Size {
-		c.changed[r.ID] = e.record
-		select {
-		case c.report <- struct{}{}:
-		default:
-		}
-	}
-	c.unname(e)
-	if e.record, e.stream, e.loaded = r, from, true; r.Exists() {
-		c.names[r.Name] = r.ID
-	}
-	return r
-}
-
-func (c *Cache[E]) unname(e *entry[E]) {
-	if e.record != nil && c.names[e.record.Name] == e.record.ID {
-		delete(c.names, e.record.Name)
-	}
-}
-
-func (c *Cache[E]) remove(u parley.UserID, e *entry[E]) {
-	c.unname(e)
-	delete(c.entries, u)
-}
-
-// evict removes some idle entries from a full cache, and reports whether there is room.
-func (c *Cache[E]) evict() bool {
-	idle, looks := c.tick.Load()-2, 64
-	for u, e := range c.entries { // starts at a random place
-		if looks--; looks < 0 || len(c.entries)-c.pinned < c.opts.Size {
-			break
-		}
-		if e.pins == 0 && e.used.Load() <= idle {
-			c.remove(u, e)
-		}
-	}
-	return len(c.entries)-c.pinned < 2*c.opts.Size
 }

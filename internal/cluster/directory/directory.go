@@ -1,9 +1,10 @@
 // Package directory lets the leader of a shard read the users of other shards.
 //
-// A user's home shard has a Home, which logs changes and grants leases. Every leader has a Cache,
-// which follows the logs of the homes that it has read from. A cached record is current while
-// the cache holds its home's lease, and a home acknowledges a change only after every lease
-// holder has seen it or has lost its lease. docs/internals/chat.md explains the protocol.
+// A user's home shard has a Home, which logs changes and grants leases. Every leader has a Cache.
+// The caches of a node share one store, which follows the logs of the homes that it has read from.
+// A cached record is current while the store holds its home's lease, and a home acknowledges a
+// change only after every lease holder has seen it or has lost its lease. One exchange renews the
+// leases of all homes on a node. docs/internals/chat.md explains the protocol.
 package directory
 
 import (
@@ -33,7 +34,7 @@ func (r *Record[E]) Exists() bool { return r.Name.Subject != "" }
 type Options[E any] struct {
 	Peers *shard.Peers
 
-	// Place and PlaceName return a user's partition.
+	// Place and PlaceName return a user's partition. They are used beyond the leader's term.
 	Place     func(parley.UserID) parley.PartitionID
 	PlaceName func(Name) parley.PartitionID
 
@@ -43,18 +44,19 @@ type Options[E any] struct {
 	// Confirm returns nil if this node was the shard's leader at some time during the call.
 	Confirm func() error
 
-	// Changed is called on a goroutine of its own after a cached record was replaced.
+	// Changed is called on a goroutine of its own after the record of a user whom this leader
+	// has pinned was replaced.
 	Changed func(before, now *Record[E])
 
 	// Lease must be the same on all shards. Default 2 s.
 	Lease time.Duration
-	// Size limits the cached records that are not pinned. Those in use may double it. Default 250,000.
+	// Size limits the node's records that are not pinned. Those in use may double it. Default 1,000,000.
 	Size int
 }
 
 const (
 	defaultLease = 2 * time.Second
-	defaultSize  = 250_000
+	defaultSize  = 1_000_000
 
 	// logSize is how many changes are remembered. A cache that is further behind starts again.
 	logSize = 4096
@@ -62,9 +64,9 @@ const (
 	requestMax = 1000
 )
 
-// request is the only call. It reads users, acknowledges changes and renews the lease.
+// request is the call to one home. It reads users, acknowledges changes and renews the lease.
 type request struct {
-	Holder uint64 // identifies the Cache
+	Holder uint64 // identifies the store
 	Home   uint64 // identifies the Home whose log the cache follows; 0 if there is none
 	Seen   uint64 // the changes that the cache has applied
 	Wait   bool   // for a change, up to half of the lease
@@ -79,6 +81,9 @@ type response[E any] struct {
 	Home    uint64
 	Changes changes     // up to the newest; from Seen if the log reaches that far, otherwise empty
 	Records []Record[E] // read after those changes; none for an unknown name
+	// Node is where the lease can be renewed together with others. It is empty from release 0.2.0,
+	// and from a home that is slow to confirm its leadership.
+	Node string
 }
 
 func exchange[E any]() shard.Method[request, response[E]] {

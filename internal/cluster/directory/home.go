@@ -17,6 +17,7 @@ import (
 type Home[E any] struct {
 	opts Options[E]
 	life context.Context
+	site *site[E]
 	id   uint64
 	// inherited is when the leases of earlier leaders have ended, also those of a parent shard.
 	inherited time.Time
@@ -33,9 +34,6 @@ type holder struct {
 	expires time.Time
 }
 
-// started aligns the renewals of all leases, which thus share confirmations and wake-ups.
-var started = time.Now()
-
 var errEnded = fmt.Errorf("%w: the shard's leader has stopped", parley.Unavailable)
 
 // NewHome starts to answer the caches. It grants no lease after life has ended, which must
@@ -46,6 +44,8 @@ func NewHome[E any](life context.Context, o Options[E]) *Home[E] {
 	if !mutant.On(mutant.ShardInheritedLeaseIgnored) {
 		h.inherited = o.Peers.Now().Add(o.Lease)
 	}
+	h.site = siteOf(o)
+	h.site.add(h)
 	exchange[E]().Handle(o.Peers, h.answer)
 	return h
 }
@@ -58,9 +58,10 @@ func wake(c *chan struct{}) {
 // Changed logs that a user has changed. Call it when reads show the change. It does not wait.
 func (h *Home[E]) Changed(u parley.UserID) {
 	h.mu.Lock()
-	defer h.mu.Unlock()
 	h.log.add(u)
 	wake(&h.logged)
+	h.mu.Unlock()
+	h.site.wake()
 }
 
 // Settle returns when no cache can give a current record that lacks a change logged so far.
@@ -105,10 +106,9 @@ func (h *Home[E]) Settle(ctx context.Context) error {
 func (h *Home[E]) answer(ctx context.Context, q request) (r response[E], err error) {
 	arrived := h.opts.Peers.Now()
 	if logged := h.acknowledge(&q); q.Wait && logged != nil {
-		period := h.opts.Lease / 2
 		select {
 		case <-logged:
-		case <-time.After(period - arrived.Sub(started)%period):
+		case <-time.After(h.site.nextRenewal(arrived).Sub(arrived)):
 		case <-ctx.Done():
 		}
 	}
@@ -117,6 +117,9 @@ func (h *Home[E]) answer(ctx context.Context, q request) (r response[E], err err
 	// A later leader starts after this confirmation began, so it waits until the lease has ended.
 	if err := h.opts.Confirm(); err != nil && !mutant.On(mutant.ShardLeaseUnconfirmed) {
 		return r, err
+	}
+	if h.opts.Peers.Now().Sub(arrived)-r.Held <= h.site.patience()/2 {
+		r.Node = h.opts.Peers.Node().Address()
 	}
 	r.Home, r.Changes = h.id, h.grant(&q, expires)
 	for _, name := range q.Names {
@@ -149,6 +152,13 @@ func (h *Home[E]) acknowledge(q *request) <-chan struct{} {
 		return nil
 	}
 	return h.logged
+}
+
+// grantedBefore reports whether a holder's last lease began before a time.
+func (h *Home[E]) grantedBefore(holder uint64, t time.Time) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.holders[holder].expires.Before(t.Add(h.opts.Lease))
 }
 
 // grant records a lease, and returns the changes that the cache must apply before it uses it.

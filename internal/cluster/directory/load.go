@@ -14,14 +14,6 @@ import (
 	"github.com/parleychat/parley/internal/mutant"
 )
 
-// stream is a cache's position in the log of one Home. Each has a goroutine that renews its lease.
-type stream struct {
-	home    uint64
-	log     changes       // those that were applied
-	created time.Duration // by Cache.now, like leased
-	leased  time.Duration // when the lease ends; 0 once the stream is replaced
-}
-
 const (
 	// loadTime limits a lookup. It covers an election, and is shorter than keepTime, so that the
 	// record of an erased user outlasts the lookups that began before the erasure.
@@ -66,7 +58,7 @@ func (c *Cache[E]) Load(ctx context.Context, users []parley.UserID, lenient bool
 }
 
 // silent reports whether a user's home has not answered for longer than an election takes.
-func (c *Cache[E]) silent(u parley.UserID) bool {
+func (c *store[E]) silent(u parley.UserID) bool {
 	s := c.streams[c.opts.Peers.Map().Owner(c.opts.Place(u))]
 	return s != nil && c.now() > s.leased+c.opts.Lease
 }
@@ -98,7 +90,7 @@ func (c *Cache[E]) Find(ctx context.Context, names []Name) (map[Name]*Record[E],
 
 // fetch asks the homes of the users in q, and stores their answers. It calls got, unless that is
 // nil, with each record.
-func (c *Cache[E]) fetch(ctx context.Context, limit time.Duration, q request, got func(*Record[E])) error {
+func (c *store[E]) fetch(ctx context.Context, limit time.Duration, q request, got func(*Record[E])) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var want shard.Set
@@ -119,7 +111,7 @@ func (c *Cache[E]) fetch(ctx context.Context, limit time.Duration, q request, go
 }
 
 // exchange makes one call to each owner of the partitions, and returns those to ask again.
-func (c *Cache[E]) exchange(ctx context.Context, want shard.Set, all request, got func(*Record[E])) (again shard.Set, err error) {
+func (c *store[E]) exchange(ctx context.Context, want shard.Set, all request, got func(*Record[E])) (again shard.Set, err error) {
 	sent := map[shard.Range]time.Duration{}
 	var full error
 	err = exchange[E]().Each(ctx, c.opts.Peers, want, func(r shard.Range) request {
@@ -133,6 +125,8 @@ func (c *Cache[E]) exchange(ctx context.Context, want shard.Set, all request, go
 		}
 		return q
 	}, func(r shard.Range, a response[E]) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
 		switch err := c.accept(r, sent[r], &a, got); {
 		case errors.Is(err, errRaced):
 			for p := range want.In(r) {
@@ -148,10 +142,8 @@ func (c *Cache[E]) exchange(ctx context.Context, want shard.Set, all request, go
 	return again, cmp.Or(err, full)
 }
 
-// accept applies a response: first its changes, then its lease and its records.
-func (c *Cache[E]) accept(r shard.Range, sent time.Duration, a *response[E], got func(*Record[E])) (err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+// accept applies a response: first its changes, then its lease and its records. The caller holds the lock.
+func (c *store[E]) accept(r shard.Range, sent time.Duration, a *response[E], got func(*Record[E])) (err error) {
 	s := c.streams[r]
 	if s == nil || s.home != a.Home || a.Changes.From > s.log.end() {
 		if s = c.follow(r, sent, a); s == nil {
@@ -161,13 +153,14 @@ func (c *Cache[E]) accept(r shard.Range, sent time.Duration, a *response[E], got
 	fresh, _ := a.Changes.after(s.log.end())
 	for _, u := range fresh {
 		if e := c.entries[u]; e != nil {
-			e.stream = nil
+			e.known, e.stream = max(e.known, min(e.leased(), c.now())), nil
 			c.want(u)
 		}
 	}
 	s.log.add(fresh...)
 	s.leased = max(s.leased, sent+(a.Held+c.opts.Lease)*9/10) // the margin is for clocks that run at different rates
 	later, known := s.log.after(a.Changes.end())              // applied while this response was in flight
+	c.share(s, a.Node)
 	for _, record := range a.Records {
 		switch {
 		case (!known || slices.Contains(later, record.ID)) && !mutant.On(mutant.ShardLookupRaceIgnored):
@@ -185,7 +178,7 @@ func (c *Cache[E]) accept(r shard.Range, sent time.Duration, a *response[E], got
 
 // follow starts a stream in place of those for the same partitions, whose records thereby become
 // outdated. It returns nil if one of them may be newer than the response.
-func (c *Cache[E]) follow(r shard.Range, sent time.Duration, a *response[E]) *stream {
+func (c *store[E]) follow(r shard.Range, sent time.Duration, a *response[E]) *stream {
 	var replaced []shard.Range
 	for other, s := range c.streams {
 		if other.From >= r.To || r.From >= other.To {
@@ -197,41 +190,23 @@ func (c *Cache[E]) follow(r shard.Range, sent time.Duration, a *response[E]) *st
 		replaced = append(replaced, other)
 	}
 	for _, other := range replaced {
-		c.streams[other].leased = 0
+		old := c.streams[other]
+		old.leased = min(old.leased, c.now())
 		delete(c.streams, other)
-	}
-	if len(replaced) > 0 {
-		for u, e := range c.entries {
-			if e.pins > 0 && (e.stream == nil || e.stream.leased == 0) {
+		for p := other.From; p < other.To; p++ {
+			for u := range c.pinnedIn[p] {
 				c.want(u)
 			}
 		}
 	}
-	s := &stream{home: a.Home, log: changes{From: a.Changes.end()}, created: c.now()}
+	s := &stream{Range: r, home: a.Home, log: changes{From: a.Changes.end()}, created: c.now()}
 	c.streams[r] = s
-	c.background(func() { c.renew(r, s) })
+	c.separate(s)
 	return s
 }
 
-// renew keeps a request waiting at a home, until the stream is replaced.
-func (c *Cache[E]) renew(r shard.Range, s *stream) {
-	for c.life.Err() == nil {
-		c.mu.RLock()
-		replaced := c.streams[r] != s
-		c.mu.RUnlock()
-		if replaced {
-			return
-		}
-		ctx, cancel := context.WithTimeout(c.life, c.opts.Lease)
-		_, err := c.exchange(ctx, shard.SetOf(r.From), request{Wait: true}, nil)
-		if cancel(); err != nil {
-			time.Sleep(c.opts.Lease / 20)
-		}
-	}
-}
-
 // want has a user loaded in the background. The caller holds the lock.
-func (c *Cache[E]) want(u parley.UserID) {
+func (c *store[E]) want(u parley.UserID) {
 	p := c.opts.Peers.Map().Owner(c.opts.Place(u)).From
 	if c.wanted[p] == nil {
 		c.wanted[p] = map[parley.UserID]bool{}
@@ -244,7 +219,7 @@ func (c *Cache[E]) want(u parley.UserID) {
 
 // refresh loads the wanted users of a shard until none is left. It gives up on those that
 // are not pinned.
-func (c *Cache[E]) refresh(p parley.PartitionID) {
+func (c *store[E]) refresh(p parley.PartitionID) {
 	for c.life.Err() == nil {
 		c.mu.Lock()
 		users := slices.Collect(maps.Keys(c.wanted[p]))
@@ -254,7 +229,7 @@ func (c *Cache[E]) refresh(p parley.PartitionID) {
 			return
 		}
 		c.mu.Unlock()
-		if c.Load(c.life, users, false) == nil {
+		if (&Cache[E]{store: c}).Load(c.life, users, false) == nil {
 			continue
 		}
 		time.Sleep(c.opts.Lease / 4)

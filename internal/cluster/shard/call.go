@@ -140,7 +140,7 @@ func (m Method[In, Out]) Each(ctx context.Context, p *Peers, want Set, ask func(
 		for _, r := range p.Map().With(within) {
 			switch {
 			case !within.Has(r.From) || !want.Meets(r):
-			case p.simulation != nil:
+			case p.node.simulation != nil:
 				one(r)
 			default:
 				running.Go(func() { one(r) })
@@ -162,23 +162,29 @@ func (m Method[In, Out]) attempt(ctx context.Context, p *Peers, r Range, in In) 
 		out, err = f(ctx, in)
 		return out, false, err
 	}
+	began := time.Now()
+	out, again, err = m.post(ctx, p.node, Host(r.From), r, in)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(began) >= hold {
+		p.node.timedOut(r.From, began)
+	}
+	return out, again, err
+}
+
+// post sends a call to a host of the node's transport, which must serve the range.
+func (m Method[In, Out]) post(ctx context.Context, n *Node, host string, r Range, in In) (out Out, again bool, err error) {
 	body, err := encode(&in)
 	if err != nil {
 		return out, false, err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+Host(r.From)+Path+m.Name, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+host+Path+m.Name, bytes.NewReader(body))
 	if err != nil {
 		return out, false, err
 	}
 	request.Header.Set(rangeHeader, r.String())
-	began := time.Now()
-	response, err := p.transport.RoundTrip(request)
+	response, err := n.transport.RoundTrip(request)
 	if errors.Is(err, ErrUnreachable) {
 		return out, false, err
 	} else if err != nil {
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) && time.Since(began) >= hold {
-			p.timedOut(r.From, began)
-		}
 		return out, !m.Once, unavailable(r, err.Error())
 	}
 	defer func() { _ = response.Body.Close() }() // all that matters has been read

@@ -29,7 +29,7 @@ func (p *Peers) Forward(w http.ResponseWriter, r *http.Request, partition parley
 		return fmt.Errorf("%w: the shard map is changing; retry", parley.Unavailable)
 	}
 	proxy := httputil.ReverseProxy{
-		Transport: p.transport,
+		Transport: p.node.transport,
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", Host(to.From)
 			r.Out.Header.Set(hopsHeader, strconv.FormatUint(hops+1, 10))

@@ -38,13 +38,13 @@ func TestDistantShardIsReachedAfterAnOutage(t *testing.T) {
 		defer p.Close()
 		for _, want := range []time.Duration{hold, probe} {
 			began := time.Now()
-			if _, err := p.dial(t.Context(), "tcp", "1:80"); !errors.Is(err, ErrUnreachable) || time.Since(began) != want {
+			if _, err := p.node.dial(t.Context(), "tcp", "1:80"); !errors.Is(err, ErrUnreachable) || time.Since(began) != want {
 				t.Fatalf("the dial returned %v after %v, want a failure after %v", err, time.Since(began), want)
 			}
 		}
 		close(c.led)
 		time.Sleep(time.Second)
-		if _, err := p.dial(t.Context(), "tcp", "1:80"); err != nil {
+		if _, err := p.node.dial(t.Context(), "tcp", "1:80"); err != nil {
 			t.Fatal(err)
 		}
 	})
