@@ -110,6 +110,7 @@ func (x *shards) saveErasure(who parley.Identity, flags byte) error {
 		return err
 	}
 	x.erasing.Store(who.User, time.Now())
+	x.wakeMaintenance()
 	value := append(append(rules.AppendU32(nil, uint32(who.Tenant)), who.User[:]...), flags)
 	return x.values.Set(values.Value{Key: x.service.userValueKey(erasingPrefix, who.User), Value: value})
 }
@@ -139,6 +140,7 @@ func (x *shards) forget(ctx context.Context, who parley.Identity) error {
 	if err != nil {
 		return err
 	}
+	defer x.wakeMaintenance() // the job remains if this fails
 	defer x.erasing.Delete(who.User)
 	return x.values.Set(values.Value{Key: s.userValueKey(erasingPrefix, who.User)})
 }
@@ -173,24 +175,42 @@ func (x *shards) finishErasures(ctx context.Context, idleSince time.Time) (faile
 	return cmp.Or(err, failed)
 }
 
-// maintain does the shard's background work until the Service ends.
+func (x *shards) wakeMaintenance() {
+	select {
+	case x.maintenance <- struct{}{}:
+	default:
+	}
+}
+
+// maintain does the shard's background work until the Service ends. It sleeps while there is none.
 func (x *shards) maintain() {
-	ticks := time.NewTicker(maintainEvery)
-	defer ticks.Stop()
 	for pruned := false; ; {
 		select {
 		case <-x.life.Done():
 			return
-		case <-ticks.C:
+		case <-x.maintenance:
 		}
-		if err := x.finishErasures(x.life, time.Now().Add(-erasureIdle)); err != nil && x.life.Err() == nil {
-			x.logger().Warn("cannot finish an erasure; retrying", "err", err)
+		select {
+		case <-x.life.Done():
+			return
+		case <-time.After(maintainEvery):
+		}
+		failed := x.finishErasures(x.life, time.Now().Add(-erasureIdle))
+		if failed != nil && x.life.Err() == nil {
+			x.logger().Warn("cannot finish an erasure; retrying", "err", failed)
 		}
 		if !pruned {
 			err := errors.Join(x.prune(erasingPrefix), x.prune(partitionsPrefix))
 			if pruned = err == nil; !pruned && x.life.Err() == nil {
 				x.logger().Warn("cannot delete the values of other shards' users; retrying", "err", err)
 			}
+		}
+		more := failed != nil || !pruned
+		for range x.erasing.Range {
+			more = true
+		}
+		if more {
+			x.wakeMaintenance()
 		}
 	}
 }

@@ -16,11 +16,11 @@ import (
 // user's conversations. Apply queues a revocation instead, and this file works the queue off.
 // The entry is removed last, so an interrupted job is repeated.
 
-// FinishRevocations completes the revocations that are pending in all partitions, and returns
+// FinishRevocations completes the revocations that are pending in the shard's partitions, and returns
 // how many it could not. The leader must call it regularly: no request waits for the eviction
 // of a device, or for a revocation that a crash has interrupted.
 func (x KeyDirectory) FinishRevocations(ctx context.Context) (left int, err error) {
-	for p := range parley.PartitionID(x.s.engine.Partitions()) {
+	for own, p := x.s.own(), x.s.own().From; p < own.To; p++ {
 		var pending []rules.Revocation
 		x.s.engine.View(p, func(v *engine.View) { pending = slices.Clone(rules.PendingIn(v.Find(rules.RevocationsKey))) })
 		for _, r := range pending {

@@ -25,6 +25,8 @@ type shards struct {
 	stop    context.CancelFunc
 	jobs    sync.WaitGroup
 
+	maintenance chan struct{} // holds one while maintain has work
+
 	home     *directory.Home[userEntry]
 	cache    *directory.Cache[userEntry]
 	failures atomic.Uint64
@@ -52,7 +54,7 @@ func (s *Service) joinShards() error {
 	if s.opts.Shared == nil {
 		return errors.New("chat: Options.Shard needs Options.Shared")
 	}
-	x := &shards{service: s, peers: s.peers, values: s.opts.Shared}
+	x := &shards{service: s, peers: s.peers, values: s.opts.Shared, maintenance: make(chan struct{}, 1)}
 	if err := x.carried.load(x.values); err != nil {
 		return fmt.Errorf("chat: read the shard's state: %w", err)
 	}
@@ -82,6 +84,7 @@ func (x *shards) serve() {
 	x.serveConversations()
 	x.serveUsers()
 	x.serveErasure()
+	x.wakeMaintenance()
 	x.jobs.Go(x.maintain)
 }
 

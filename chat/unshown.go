@@ -13,6 +13,26 @@ import (
 type unshownReads struct {
 	mu  sync.Mutex
 	set map[unshownRead]struct{}
+
+	wake func() // see Directory.OnHiddenRead
+}
+
+// remind reports that receipts are hidden, if any is. The caller holds the lock.
+func (u *unshownReads) remind() {
+	if u.wake != nil && len(u.set) > 0 {
+		u.wake()
+	}
+}
+
+// OnHiddenRead has f called whenever UnhiddenReads needs another call. f must not wait.
+func (d Directory) OnHiddenRead(f func()) {
+	if d.s.shards != nil {
+		u := &d.s.shards.unshown
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		u.wake = f
+		u.remind()
+	}
 }
 
 type unshownRead struct {
@@ -41,6 +61,7 @@ func (d Directory) HidesRead(to parley.Identity, c parley.ConversationID, reader
 		if len(u.set) < unshownMax {
 			u.set[unshownRead{to, c, reader}] = struct{}{}
 		}
+		u.remind()
 	}
 	return true
 }
@@ -55,6 +76,7 @@ func (d Directory) UnhiddenReads() iter.Seq2[parley.Identity, parley.Conversatio
 		u := &d.s.shards.unshown
 		u.mu.Lock()
 		waiting := maps.Clone(u.set)
+		u.remind() // some may stay hidden
 		u.mu.Unlock()
 		for r := range waiting {
 			if !d.Current(r.to.User, r.reader) {

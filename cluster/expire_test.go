@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -31,7 +32,7 @@ func TestExpiry(t *testing.T) {
 		t.Errorf("state %v", known)
 	}
 	later.Store(int64(time.Hour + time.Minute))
-	if wait := h.router.leader.Expirer.Round(); wait != h.router.opts.ExpireEvery {
+	if wait := h.router.leader.Expirer.Round(); wait != work.Idle {
 		t.Errorf("the next look is in %v", wait)
 	}
 	if late := h.router.Stats().ExpireLate; late <= 0 || late > time.Hour+2*time.Minute {

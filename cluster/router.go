@@ -46,6 +46,7 @@ func (r *Router) Start(s *chat.Service, p Presence) {
 		LastSeenMax: o.FarewellsMax, ExpireEvery: o.ExpireEvery, StreamTimeout: o.StreamTimeout,
 	})
 	r.started.Store(true)
+	r.leader.Pool.Applied()
 }
 
 // Close replies to the queued requests, stops the workers, and logs the pending last-seen updates.
@@ -102,7 +103,12 @@ func (r *Router) Deliver(told []chat.Told) {
 }
 
 // Delivered implements chat.Deliverer. Pushes are sent together with the receipts that follow them.
-func (r *Router) Delivered() { r.sockets.Flush() }
+func (r *Router) Delivered() {
+	r.sockets.Flush()
+	if r.started.Load() {
+		r.leader.Pool.Applied()
+	}
+}
 
 // Changed notifies the permitted watchers that a user has come online or gone offline. It may wait
 // for workers and for a disk, so it must not be called by a goroutine that carries requests.

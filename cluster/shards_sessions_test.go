@@ -39,8 +39,7 @@ func TestOtherShardsCloseSessionsOfRevokedTokens(t *testing.T) {
 	r := people.Revocations{Devices: &people.Devices{Service: p.near.service, Sockets: s}}
 	eventually(t, "closing the session", func() bool {
 		r.Recheck(who.User)
-		rounds := 0
-		r.Run(func(time.Duration) bool { rounds++; return rounds <= 2 })
+		r.Round(time.Now().Add(time.Hour))
 		return len(s.open) < 2
 	})
 	if !slices.Equal(s.open, []string{"another token"}) {

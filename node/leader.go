@@ -135,7 +135,7 @@ func (l *leader) restOptions() rest.Options {
 		o.Passages = l.passages
 	}
 	if l.term != nil {
-		o.Confirm, o.Shared, o.Routes = l.term.Wait, l.config.Media.Shared, l.term.node.spareRoutes.take()
+		o.Confirm, o.Shared = l.term.Wait, l.config.Media.Shared
 	}
 	// Set even if no key can sign yet: a reloaded key file may add one.
 	o.Sign = func(tenant parley.TenantID, subject string, expires time.Time) (string, error) {

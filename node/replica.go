@@ -93,7 +93,7 @@ type Replica struct {
 	replicas sync.Map // the open *replicaStore for each shard.ID
 	stopping atomic.Bool
 
-	spareRoutes spareRoutes
+	calls nodeCalls
 
 	draining sync.WaitGroup // the push and Kafka clients of stopped layers
 
@@ -114,7 +114,6 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	r := &Replica{
 		config: c, ports: newPorts(c.Logger),
 		joined: make(chan struct{}), opened: make(chan struct{}), closing: make(chan struct{}),
-		spareRoutes: make(spareRoutes, spareRoutesMax),
 	}
 	r.budget = c.newBudget()
 	r.page = c.messenger(func() []string { return r.keys.Load().verifier.ProviderOrigins() }) // without Dev, the keys precede the ports
@@ -133,6 +132,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 		if r.adminAt != nil {
 			err = errors.Join(err, r.adminAt.Close())
 		}
+		r.calls.close()
 		r.regions.close()
 		r.registry.Close()
 		r.draining.Wait()
@@ -144,7 +144,8 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	r.clock.start(r.clockStats, r.timestampsAhead)
 	r.watching.Go(func() { r.watch(r.closing) })
 	r.watching.Go(r.fetchSecrets)
-	r.watching.Go(r.prepareRoutes)
+	r.watching.Go(r.tendLeaders)
+	r.watching.Go(r.checkSettings)
 	r.watching.Go(r.uploadRevocations)
 	r.watching.Go(r.shipLogs)
 	r.openTools()
@@ -232,6 +233,9 @@ func (r *Replica) open(public net.Listener) (err error) {
 		Zone: c.Zone, Region: c.Region, Replicas: c.replicas(), Rules: NewestRules, Release: release.Version(), Logger: c.Logger,
 		Dev: c.Dev, Dialer: r.regions.dialer(), Open: r.openStore, Found: r.found, Lead: r.lead, Clock: r.clock.monitor, Ships: c.Backups != nil,
 	})
+	if err == nil {
+		r.calls.open(r)
+	}
 	close(r.joined)
 	if err != nil {
 		return fmt.Errorf("node: %w", err)
@@ -354,6 +358,7 @@ func (r *Replica) Close() error {
 	close(r.closing)
 	r.watching.Wait()
 	err := errors.Join(r.gateway.close(true), r.sampler.close(), r.ports.close(), r.host.Close())
+	r.calls.close()
 	r.regions.close()
 	r.registry.Close()
 	r.draining.Wait()

@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/wal"
 )
@@ -20,28 +21,38 @@ type observations struct {
 	caughtUp      atomic.Bool // since the store was last opened
 
 	// Owned by watch.
-	term     uint64 // the last that had a leader
-	target   uint64 // the entry that the leader had applied at the previous look
-	settings *chat.Settings
+	term      uint64 // the last that had a leader
+	target    uint64 // the entry that the leader had applied at the previous look
+	settings  *chat.Settings
+	published *replica.Status
 }
 
-const watchEvery = 50 * time.Millisecond
+const (
+	watchEvery = 50 * time.Millisecond
+	// watchReadyEvery replaces watchEvery while all replicas have caught up.
+	watchReadyEvery = 500 * time.Millisecond
+)
 
 // watch updates r.seen until stop is closed.
 func (r *Replica) watch(stop <-chan struct{}) {
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
+	timer := time.NewTimer(watchEvery)
+	defer timer.Stop()
 	for {
 		select {
 		case <-stop:
 			return
-		case <-tick.C:
+		case <-timer.C:
 		}
-		r.observe()
+		if r.observe() {
+			timer.Reset(watchReadyEvery)
+		} else {
+			timer.Reset(watchEvery)
+		}
 	}
 }
 
-func (r *Replica) observe() {
+// observe reports whether the node is ready, and all its replicas have caught up.
+func (r *Replica) observe() bool {
 	members, caughtUp := r.host.Members(), true
 	for id := range r.seen.Range {
 		if r.host.Member(id.(shard.ID)) == nil {
@@ -50,7 +61,7 @@ func (r *Replica) observe() {
 	}
 	for i, m := range members {
 		o := r.observed(m)
-		if o.note(m.Status()); !o.caughtUp.Load() {
+		if o.update(m); !o.caughtUp.Load() {
 			caughtUp = false
 		} else if i == 0 {
 			r.storeOf(m.Shard()).use(func(s *chat.Service) {
@@ -64,11 +75,24 @@ func (r *Replica) observe() {
 	if caughtUp && !r.wasReady.Load() && r.health().Status != "unready" {
 		r.wasReady.Store(true)
 	}
+	return caughtUp && r.wasReady.Load()
 }
 
 func (r *Replica) observed(m *member.Member) *observations {
 	o, _ := r.seen.LoadOrStore(m.Shard(), new(observations))
 	return o.(*observations)
+}
+
+// update skips a replica that has caught up, and whose group has published nothing since.
+func (o *observations) update(m *member.Member) {
+	var published *replica.Status
+	if g := m.Group(); g != nil {
+		published = g.Status()
+	}
+	if published == nil || published != o.published || !o.caughtUp.Load() {
+		o.published = published
+		o.note(m.Status())
+	}
 }
 
 func (o *observations) note(s *peer.Status) {

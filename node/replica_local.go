@@ -10,25 +10,6 @@ import (
 	"github.com/parleychat/parley/link"
 )
 
-// localCluster is the shard.Cluster of a leader.
-type localCluster struct {
-	node  *Replica
-	whole shard.Map // one shard, for the time until the node's client has a map
-}
-
-// Map implements shard.Cluster.
-func (c localCluster) Map() shard.Map {
-	if m := c.node.host.Client().Map(); m != nil {
-		return m
-	}
-	return c.whole
-}
-
-// DialLeader implements shard.Cluster.
-func (c localCluster) DialLeader(ctx context.Context, id shard.ID) (net.Conn, error) {
-	return c.node.preferLocal(id, c.node.host.Client().Shard(id).Dial)(ctx)
-}
-
 // preferLocal reaches a leader on this node without TCP and TLS.
 func (r *Replica) preferLocal(id shard.ID, dial link.Dial) link.Dial {
 	local := func() (net.Conn, error) {

@@ -57,10 +57,9 @@ func (s *serving) getSecrets(w http.ResponseWriter, _ *http.Request) {
 	_ = json.NewEncoder(w).Encode(values) // the node asks again
 }
 
-// fetchSecrets returns once the node has the secrets or is closing.
-func (r *Replica) fetchSecrets() {
+// untilClosing returns a context that ends with the node's watching.
+func (r *Replica) untilClosing() (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
 	r.watching.Go(func() {
 		select {
 		case <-r.closing:
@@ -68,6 +67,13 @@ func (r *Replica) fetchSecrets() {
 		case <-ctx.Done():
 		}
 	})
+	return ctx, cancel
+}
+
+// fetchSecrets returns once the node has the secrets or is closing.
+func (r *Replica) fetchSecrets() {
+	ctx, cancel := r.untilClosing()
+	defer cancel()
 	client := r.host.Client()
 	for attempt := 0; !r.secrets.inUse.Load() && peer.Sleep(ctx, watchEvery); attempt++ {
 		m := client.Map()

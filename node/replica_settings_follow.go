@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,7 +24,8 @@ import (
 // followSettingsPath makes a leader read them at once.
 const followSettingsPath = settingsPath + "/follow"
 
-const settingsPollEvery = 2 * time.Second
+// settingsCheckEvery is how often a node looks for a change that one of its leaders has missed.
+const settingsCheckEvery = 5 * time.Second
 
 // announceSettings returns when the other shards that have a leader use the settings.
 func (t *term) announceSettings(ctx context.Context) {
@@ -48,13 +51,39 @@ func (t *term) serveFollowSettings(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(true) // the caller may have gone
 }
 
-// pollSettings follows shard 0 until the term is over.
-func (t *term) pollSettings() {
-	for pause := time.Duration(0); peer.Sleep(t.context, pause) && !mutant.On(mutant.ShardSettingsNotPolled); {
-		pause = settingsPollEvery
+// checkSettings compares the settings of the node's leaders with those of shard 0, until the node closes.
+func (r *Replica) checkSettings() {
+	ctx, cancel := r.untilClosing()
+	defer cancel()
+	for peer.Sleep(ctx, settingsCheckEvery) {
+		followers := slices.DeleteFunc(r.servingNow(), func(s *serving) bool { return s.term.store.id == shard.Meta })
+		if len(followers) == 0 {
+			continue
+		}
+		values, err := metaSettings(ctx, r.calls.node.Peers())
+		if err != nil {
+			continue
+		}
+		for _, s := range followers {
+			now := settingsOf(s.service)
+			if to := now; to.parse(s.toFollow(values)) != nil || to != now {
+				signal(s.term.stale)
+			}
+		}
+	}
+}
+
+// catchUpSettings follows shard 0 at the start, and whenever checkSettings asks, until the term is over.
+func (t *term) catchUpSettings() {
+	for !mutant.On(mutant.ShardSettingsNotPolled) {
 		if err := t.followSettings(t.context); errors.Is(err, errSettingsRefused) && t.context.Err() == nil {
-			pause = time.Minute // each attempt may pause the shard
 			t.node.config.Logger.Warn("retrying in a minute", "shard", t.store.id, "err", err)
+			peer.Sleep(t.context, time.Minute) // each attempt may pause the shard
+		}
+		select {
+		case <-t.stale:
+		case <-t.context.Done():
+			return
 		}
 	}
 }
@@ -68,13 +97,11 @@ func (t *term) followSettings(ctx context.Context) error {
 	if s == nil {
 		return errLeaderChanged
 	}
-	values, err := s.metaSettings(ctx)
+	values, err := metaSettings(ctx, s.peers)
 	if err != nil {
 		return err
 	}
-	if s.needsEvents() { // each leader turns them on for its own consumers
-		delete(values, "events")
-	}
+	values = s.toFollow(values)
 	now := settingsOf(s.service)
 	to := now
 	switch err = to.parse(values); {
@@ -90,14 +117,23 @@ func (t *term) followSettings(ctx context.Context) error {
 	return err
 }
 
-func (s *serving) metaSettings(ctx context.Context) (values map[string]any, err error) {
+// toFollow returns those of shard 0's settings that the leader takes over.
+func (s *serving) toFollow(values map[string]any) map[string]any {
+	if s.needsEvents() { // each leader turns them on for its own consumers
+		values = maps.Clone(values)
+		delete(values, "events")
+	}
+	return values
+}
+
+func metaSettings(ctx context.Context, peers *shard.Peers) (values map[string]any, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askLeaderMax)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+shard.Host(shard.Meta)+settingsPath, nil)
 	if err != nil {
 		return nil, err
 	}
-	r, err := s.peers.Transport().RoundTrip(q)
+	r, err := peers.Transport().RoundTrip(q)
 	if err != nil {
 		return nil, err
 	}

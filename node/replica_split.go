@@ -20,7 +20,6 @@ func (s *serving) split(w http.ResponseWriter, r *http.Request) {
 		err = fmt.Errorf("%w: cannot split the partitions %v at %.20q", parley.NotAllowed, own, r.URL.Query().Get("at"))
 	case at < own.To:
 		if err = t.PrepareSplit(r.Context(), at); err == nil {
-			t.node.spareRoutes.add() // for the child, which this node leads first
 			err = t.pauseFor(r.Context(), func(*chat.Service) error { return t.commitSplit(at) })
 		}
 	}

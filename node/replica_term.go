@@ -21,6 +21,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/media"
+	"github.com/parleychat/parley/rest"
 )
 
 // term is one period in which a node leads a shard. It runs the leader's layers, and starts them
@@ -35,6 +36,8 @@ type term struct {
 	placement *placement.Controller // nil except for shard 0
 	following sync.Mutex            // see followSettings
 
+	upkeep  chan struct{} // holds one while maintain has work; see tendLeaders
+	stale   chan struct{} // holds one while the settings differ from shard 0's; see checkSettings
 	changes chan change
 	leaving chan chan struct{} // see prepareHandOver
 
@@ -51,7 +54,9 @@ type serving struct {
 	context context.Context // ends when they stop
 	cancel  context.CancelFunc
 
-	delivering atomic.Bool // the router has started
+	delivering  atomic.Bool  // the router has started
+	raised      atomic.Int64 // the rules version that maintain has enabled
+	eventsTried atomic.Bool  // maintain has turned on the events that the leader needs
 }
 
 // Deliver implements chat.Deliverer. Commands of the previous layers can still be applied while
@@ -71,6 +76,7 @@ func (r *Replica) lead(s member.Store, raft *replica.Term, serve func(http.Handl
 	ctx, cancel := context.WithCancel(context.Background())
 	t := &term{
 		Term: raft, node: r, store: s.(*replicaStore), context: ctx, local: newLocalListener(),
+		upkeep: make(chan struct{}, 1), stale: make(chan struct{}, 1),
 		changes: make(chan change), leaving: make(chan chan struct{}), started: make(chan struct{}),
 	}
 	server := r.ports.server(t)
@@ -81,7 +87,7 @@ func (r *Replica) lead(s member.Store, raft *replica.Term, serve func(http.Handl
 		t.placement = r.startPlacement(table, t.store.Engine().Incarnation())
 		defer t.placement.Close()
 	} else {
-		running.Go(t.pollSettings)
+		running.Go(t.catchUpSettings)
 	}
 	running.Go(func() { _ = server.Serve(t.local) }) // it ends only when it is closed
 	running.Go(func() {
@@ -141,7 +147,7 @@ func (t *term) start() (s *serving, err error) {
 		c.Cluster.Logger, c.Media.Logger = c.Logger, c.Logger
 	}
 	e := t.store.Engine()
-	s.table, s.peers = newSharedTable(e, t.Term), shard.NewPeers(engine.Owned(e), localCluster{t.node, shard.NewMap(e.Partitions())})
+	s.table, s.peers = newSharedTable(e, t.Term), t.node.calls.lead(engine.Owned(e), e.Partitions())
 	c.Media.Shard = s.peers
 	c.Gateways, c.Cluster.Leadership, c.Cluster.BodyMax, c.Media.Shared = true, t.Term, chat.BodyMaxOf(t.store.Service), s.table
 	s.build()
@@ -154,7 +160,6 @@ func (t *term) start() (s *serving, err error) {
 	}
 	if err != nil {
 		s.table.close()
-		s.peers.Close()
 		s.hook.close()
 		return nil, err
 	}
@@ -181,7 +186,6 @@ var errLeaderChanged = errors.New("the leader has changed; try again")
 // pauseFor stops the layers, calls apply, and starts them again. ctx limits only the wait for
 // an earlier change.
 func (t *term) pauseFor(ctx context.Context, apply func(*chat.Service) error) error {
-	t.node.spareRoutes.add()
 	c := change{apply, make(chan error, 1)}
 	select {
 	case t.changes <- c:
@@ -206,8 +210,6 @@ func (t *term) rules() int {
 // maintain raises the rules once the last old member is upgraded. It returns when the term
 // is over, or with a change.
 func (t *term) maintain(s *serving) *change {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for {
 		select {
 		case <-t.context.Done():
@@ -218,15 +220,58 @@ func (t *term) maintain(s *serving) *change {
 			s.service.Beat(time.Now())
 			s.consumers.hub.Close()
 			close(prepared)
-		case <-tick.C:
-			err := chat.RaiseRules(t.context, s.service, t.rules())
+		case <-t.upkeep:
+			version := t.rules()
+			err := chat.RaiseRules(t.context, s.service, version)
+			if err == nil {
+				s.raised.Store(int64(version))
+			}
 			if err == nil && s.needsEvents() {
 				err = s.consumers.hub.Enable(t.context)
 			}
+			s.eventsTried.Store(err == nil && s.needsEvents())
 			if code, ok := errors.AsType[parley.Code](err); err != nil && t.context.Err() == nil && (!ok || !code.Retry()) {
 				s.config.Logger.Warn("cannot enable the newest rules version or the event outbox; retrying", "err", err)
 			}
 		}
+	}
+}
+
+// tendLeaders wakes the leaders for which maintain has work, until the node closes.
+func (r *Replica) tendLeaders() {
+	rest.NewRoutes() // ahead of the first request
+	for tick := time.Tick(time.Second); ; {
+		select {
+		case <-r.closing:
+			return
+		case <-tick:
+		}
+		for _, s := range r.servingNow() {
+			if int64(s.term.rules()) > s.raised.Load() || !s.eventsTried.Load() && s.needsEvents() {
+				signal(s.term.upkeep)
+			}
+		}
+	}
+}
+
+// servingNow returns the layers that run on this node.
+func (r *Replica) servingNow() (all []*serving) {
+	for _, store := range r.openStores() {
+		if t := store.term.Load(); t != nil {
+			t.mu.Lock()
+			if t.serving != nil {
+				all = append(all, t.serving)
+			}
+			t.mu.Unlock()
+		}
+	}
+	return all
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }
 
@@ -261,7 +306,6 @@ func (t *term) stop(s *serving) error {
 	err = errors.Join(err, s.rest.Close(), s.stop())
 	s.table.close()
 	engine.ReplicaOf(t.store.Engine()).SetArchivePeers(nil)
-	s.peers.Close()
 	return err
 }
 

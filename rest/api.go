@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -54,7 +55,7 @@ type Options struct {
 	// majority has confirmed that this node leads.
 	Confirm func(context.Context) error
 
-	// Routes, if set, saves Open most of its time. Each value serves one Open.
+	// Routes is ignored: all APIs of a process share their routes.
 	Routes *Routes
 
 	// RequestsMax bounds the requests that are carried out at once, and an eighth of it
@@ -111,17 +112,16 @@ type Sessions interface {
 // API answers the requests below /v1. Close it before its service.
 type API struct {
 	// Fixed by Open.
-	opts     Options
-	service  *chat.Service
-	sessions Sessions
-	keys     *auth.APIKeys
-	outboxes *outboxes
-	activity *activity.Index
-	mux      *http.ServeMux
-	routing  *http.ServeMux // replaces mux while there are other shards
-	huma     huma.API
-	spec     []byte
-	opened   time.Time
+	opts        Options
+	service     *chat.Service
+	sessions    Sessions
+	keys        *auth.APIKeys
+	outboxes    *outboxes
+	activity    *activity.Index
+	*routeTable // nil until the first request
+	prepare     sync.Once
+	operations  map[string]any // the handler of each operation's ID
+	opened      time.Time
 
 	places  chan struct{}   // one for each request that may be carried out at once
 	closing context.Context // done by Close
@@ -146,12 +146,12 @@ const bodyMax = 1 << 20
 // timeout bounds the time of a request, from its head on.
 const timeout = 20 * time.Second
 
-// Routes are the operations of an API that has no service yet. Building them takes tens of
-// milliseconds, which a cluster node spends before it is elected.
-type Routes struct{ api *API }
+// Routes are the operations that all APIs of a process share.
+type Routes struct{ table *routeTable }
 
-// NewRoutes builds the routes for one Open.
-func NewRoutes() *Routes { return &Routes{newAPI()} }
+// NewRoutes builds the routes, unless that is done already. It takes tens of milliseconds, which the
+// first request spends otherwise.
+func NewRoutes() *Routes { return &Routes{sharedRoutes()} }
 
 // Open makes the interface of a service.
 func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
@@ -168,10 +168,7 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Routes == nil {
-		o.Routes = NewRoutes()
-	}
-	a := o.Routes.api
+	a := &API{}
 	a.opts, a.service, a.sessions, a.keys = o, s, sessions, apiKeys
 	a.outboxes = newOutboxes(s, sessions, keys, o.Clock)
 	a.activity = activity.New(s.Engine(), chat.MachineOf(s), o.ListIndexMemory)
@@ -209,11 +206,11 @@ const specPattern = "GET " + SpecPath
 const SpecPath = "/v1/openapi.json"
 
 // Specification is the interface in OpenAPI 3.1, as JSON.
-func Specification() []byte { return newAPI().spec }
+func Specification() []byte { return sharedRoutes().spec }
 
 // newAPI has the routes and their specification, and no service yet.
 func newAPI() *API {
-	a := &API{mux: http.NewServeMux(), routing: http.NewServeMux()}
+	a := &API{routeTable: &routeTable{mux: http.NewServeMux(), routing: http.NewServeMux()}}
 	config := huma.DefaultConfig("Parley", "1")
 	config.Info.Description = "The Parley REST API, for backend services and tools. See docs/REST.md to get started."
 	config.OpenAPIPath, config.DocsPath, config.SchemasPath, config.CreateHooks, config.Formats = "", "", "", nil, formats()
@@ -222,19 +219,7 @@ func newAPI() *API {
 		"admin": {Type: "http", Scheme: "bearer", Description: "An API key, created with `parley key create`."},
 	}
 	a.huma = humago.New(a.mux, config)
-	a.registerConversations()
-	a.registerMembers()
-	a.registerMessages()
-	a.registerPeople()
-	a.registerOperators()
-	a.registerReports()
-	a.registerOverview()
-	a.registerSearch()
-	a.registerMedia()
-	replyRoutes{a}.register()
-	pushRoutes{a}.register()
-	feedRoutes{a}.register()
-	consumerRoutes{a}.register()
+	a.registerAll()
 	shareRefusals(a.huma.OpenAPI())
 	var err error
 	if a.spec, err = json.MarshalIndent(a.huma.OpenAPI(), "", "  "); err != nil {
@@ -271,6 +256,7 @@ func shareRefusals(spec *huma.OpenAPI) {
 // ServeHTTP implements http.Handler.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.counters.requests.Add(1)
+	r = a.bind(r)
 	switch h, pattern := a.mux.Handler(r); pattern {
 	case "":
 		h.ServeHTTP(&unrouted{ResponseWriter: w}, r)
@@ -342,7 +328,7 @@ func done(err error) (*nothing, error) { return &nothing{}, err }
 // forUsers registers what users do.
 func forUsers[I, O any](a *API, op huma.Operation, f func(ctx context.Context, who parley.Identity, in *I) (*O, error)) {
 	op.Security = []map[string][]string{{"user": {}}}
-	op.Middlewares = huma.Middlewares{a.asUser}
+	op.Middlewares = huma.Middlewares{func(ctx huma.Context, next func(huma.Context)) { apiOf(ctx.Context()).asUser(ctx, next) }}
 	register(a, op, func(ctx context.Context, in *I) (*O, error) {
 		return f(ctx, ctx.Value(identityKey{}).(parley.Identity), in)
 	})
@@ -351,7 +337,7 @@ func forUsers[I, O any](a *API, op huma.Operation, f func(ctx context.Context, w
 // forOperators registers what API keys with a scope do.
 func forOperators[I, O any](a *API, op huma.Operation, scope auth.Scope, f func(ctx context.Context, tenant parley.TenantID, in *I) (*O, error)) {
 	op.Security = []map[string][]string{{"admin": {}}}
-	op.Middlewares = huma.Middlewares{a.asOperator(scope)}
+	op.Middlewares = huma.Middlewares{func(ctx huma.Context, next func(huma.Context)) { apiOf(ctx.Context()).asOperator(scope)(ctx, next) }}
 	op.Tags = []string{"admin"}
 	op.Description = "Requires an API key with the scope `" + string(scope) + "`. " + op.Description
 	register(a, op, func(ctx context.Context, in *I) (*O, error) {
@@ -360,13 +346,19 @@ func forOperators[I, O any](a *API, op huma.Operation, scope auth.Scope, f func(
 }
 
 func register[I, O any](a *API, op huma.Operation, f func(ctx context.Context, in *I) (*O, error)) {
+	if a.operations != nil { // the routes exist
+		a.operations[op.OperationID] = f
+		return
+	}
 	op.Errors = append(op.Errors, refusals...)
 	if op.Method != http.MethodGet && op.Method != http.MethodDelete {
 		op.Errors = append(op.Errors, ofBodies...)
 	}
 	_, admin := op.Security[0]["admin"]
-	a.routing.Handle(op.Method+" "+op.Path, a.route(destinationOf(&op), admin))
+	a.routing.Handle(op.Method+" "+op.Path, route(destinationOf(&op), admin))
 	huma.Register(a.huma, op, func(ctx context.Context, in *I) (*O, error) {
+		a := apiOf(ctx)
+		f := a.operations[op.OperationID].(func(context.Context, *I) (*O, error))
 		if path, ok := any(in).(interface{ check() error }); ok {
 			if err := path.check(); err != nil {
 				return nil, a.problemOf(err)

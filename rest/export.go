@@ -98,10 +98,12 @@ type exportInput struct {
 func (a *API) registerExport() {
 	op := toUser.get("/admin/users/{user}/export", "export-user", "Export all data visible to a user")
 	op.Description = "Returns JSON Lines: the user, then each conversation followed by its messages. The last line says whether the export is complete."
-	lines := a.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[Exported](), true, "")
-	op.Responses = map[string]*huma.Response{"200": {
-		Description: "One JSON object per line.", Content: map[string]*huma.MediaType{"application/x-ndjson": {Schema: lines}},
-	}}
+	if a.operations == nil { // the shared schemas must not change later
+		lines := a.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[Exported](), true, "")
+		op.Responses = map[string]*huma.Response{"200": {
+			Description: "One JSON object per line.", Content: map[string]*huma.MediaType{"application/x-ndjson": {Schema: lines}},
+		}}
+	}
 	forOperators(a, op, auth.ScopeRead, a.export)
 }
 

@@ -78,15 +78,8 @@ func startKeyCopies(ctx context.Context, p *shard.Peers, t replicated.Table) (*k
 	k.running.Go(func() {
 		_ = k.refresh(ctx) // after a failure the copy stays in use
 		close(k.tried)
-		for tick := time.Tick(refreshEvery); ; {
-			select {
-			case <-tick:
-				_ = k.refresh(ctx)
-			case <-ctx.Done():
-				return
-			}
-		}
 	})
+	watchKeys(ctx, k)
 	return k, nil
 }
 
@@ -110,6 +103,32 @@ func (k *keyCopies) answer(_ context.Context, have string) (keyList, error) {
 func (k *keyCopies) refresh(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	return k.refreshLocked(ctx)
+}
+
+// compare is given the version that shard 0 had at some time after began, or "" if it has not
+// answered. It does not wait, and refreshes the copy only if there is something to store.
+func (k *keyCopies) compare(ctx context.Context, version string, began time.Time) {
+	if !k.mu.TryLock() { // a refresh is running
+		return
+	}
+	switch last := k.refreshed.Load(); {
+	case version == "" && (k.stale || began.Sub(*last) <= staleAfter):
+	case version != "" && version == k.list.Version && !k.stale:
+		if began.After(*last) {
+			k.refreshed.Store(&began)
+		}
+	default:
+		k.running.Go(func() {
+			defer k.mu.Unlock()
+			_ = k.refreshLocked(ctx) // the next comparison tries again
+		})
+		return
+	}
+	k.mu.Unlock()
+}
+
+func (k *keyCopies) refreshLocked(ctx context.Context) error {
 	began := time.Now()
 	err := k.fetch(ctx)
 	if err == nil {

@@ -55,11 +55,13 @@ func destinationOf(op *huma.Operation) destination { return op.Metadata["destina
 
 // route returns the handler that a route has in a cluster of several shards. It authenticates a
 // request only as far as it must to find the owner, which checks everything again.
-func (a *API) route(to destination, admin bool) http.HandlerFunc {
-	if to == anyShard {
-		return a.serve
-	}
+func route(to destination, admin bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		a := apiOf(r.Context())
+		if to == anyShard {
+			a.serve(w, r)
+			return
+		}
 		c, err := a.callerOf(r, admin)
 		if err != nil {
 			a.problemOf(err).answer(w)

@@ -106,7 +106,7 @@ type Leader struct {
 	hook *hook.Gate
 }
 
-// Start builds the parts and starts their goroutines.
+// Start builds the parts. Call Pool.Applied once it has returned, and after every batch of commands.
 func Start(o Options) *Leader {
 	s, directory := o.Service, chat.DirectoryOf(o.Service)
 	l := &Leader{hook: o.Hook, Replies: work.NewReplier(o.Sockets, o.Leadership, o.Logger)}
@@ -114,8 +114,10 @@ func Start(o Options) *Leader {
 	l.Searches = work.NewPool(l.Replies, request.SearchPool)
 	search.Serve(l.Searches.Context(), s)
 	l.Seen = lastseen.NewTracker(s, o.LastSeenMax)
+	l.Seen.Start(l.Pool)
 	l.Status = status.NewSource(status.Options{
 		Registry: o.Registry, LastSeen: l.Seen.LastSeen, Peers: chat.PeersOf(s), Directory: directory, SubscribedMax: o.WatchedMax,
+		Confirm: l.Replies.Confirm,
 	})
 	l.Watches = watch.NewTable(l.Status, o.WatchesMax, o.WatchedMax)
 	l.Audience = deliver.NewAudience(o.Sockets.Online, o.FollowersMax)
@@ -129,6 +131,7 @@ func Start(o Options) *Leader {
 	l.Sessions = &people.Sessions{Service: s, Replies: l.Replies, Verify: o.Verify, Registry: o.Registry, Seen: l.Seen, BodyMax: o.BodyMax}
 	l.Devices = &people.Devices{Service: s, Sockets: o.Sockets, Seen: l.Seen, Push: o.Push}
 	revocations := &people.Revocations{Devices: l.Devices}
+	revocations.Start(l.Pool)
 	l.Sessions.Revocations, l.Devices.Revocations = revocations, revocations
 	l.Presence = people.NewPresence(common)
 	l.Profiles = people.NewProfiles(l.Presence, l.Files)
@@ -137,6 +140,7 @@ func Start(o Options) *Leader {
 		Service: s, Sockets: o.Sockets, Pool: l.Pool, Watches: l.Watches, Hook: o.Hook, Hints: &l.Hints, Logger: o.Logger,
 		BodyMax: o.BodyMax, Timeout: o.StreamTimeout,
 	})
+	l.Streaming.Start()
 	l.Sessions.Profiles, l.Sessions.ProfileFromToken = l.Profiles, o.ProfileFromToken
 
 	l.Deliverer = deliver.New(deliver.Options{
@@ -164,9 +168,6 @@ func Start(o Options) *Leader {
 		revocations.Recheck(who.User)
 		return l.Files.Erase(ctx, who, files...)
 	})
-	l.Pool.Loop(func() { revocations.Run(l.Pool.Sleep) })
-	l.Pool.Loop(func() { l.Seen.Run(l.Pool.Sleep) })
-	l.Pool.Loop(l.Streaming.Run)
 	l.Expirer.Start()
 	(&purge.Purger{Service: s, Files: l.Files, Logger: o.Logger}).Start(l.Pool, o.ExpireEvery)
 	return l
@@ -195,6 +196,7 @@ func (l *Leader) Close() {
 			}
 		})
 	})
+	l.Seen.Close()
 	l.Deliverer.Close()
 	l.Status.Close()
 }

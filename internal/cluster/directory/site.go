@@ -14,6 +14,7 @@ import (
 type site[E any] struct {
 	peers *shard.Peers // of the node
 	lease time.Duration
+	began time.Time // aligns the renewals of all leases, which thus share confirmations and wake-ups
 
 	mu      sync.Mutex // guards below
 	homes   map[shard.ID]*Home[E]
@@ -53,7 +54,7 @@ var renewCall = shard.Method[renewal, renewed]{Name: "directory.renew"}
 func siteOf[E any](o Options[E]) *site[E] {
 	n := o.Peers.Node()
 	return shard.Shared(n, func() *site[E] {
-		s := &site[E]{peers: n.Peers(), lease: cmp.Or(o.Lease, defaultLease), homes: map[shard.ID]*Home[E]{}, changed: make(chan struct{})}
+		s := &site[E]{peers: n.Peers(), began: n.Peers().Now(), lease: cmp.Or(o.Lease, defaultLease), homes: map[shard.ID]*Home[E]{}, changed: make(chan struct{})}
 		renewCall.Handle(s.peers, s.answer)
 		return s
 	})
@@ -81,13 +82,10 @@ func (s *site[E]) wake() {
 	wake(&s.changed)
 }
 
-// started aligns the renewals of all leases, which thus share confirmations and wake-ups.
-var started = time.Now()
-
 // nextRenewal returns when leases are next due, which is twice in each lease.
 func (s *site[E]) nextRenewal(now time.Time) time.Time {
 	period := s.lease / 2
-	return now.Add(period - now.Sub(started)%period)
+	return now.Add(period - now.Sub(s.began)%period)
 }
 
 // patience is how long a renewal waits for a home to confirm its leadership.

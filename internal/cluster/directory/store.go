@@ -60,7 +60,7 @@ func (s *site[E]) newStore(o Options[E]) *store[E] {
 		entries: map[parley.UserID]*entry[E]{}, names: map[Name]parley.UserID{}, pinnedIn: map[parley.PartitionID]map[parley.UserID]struct{}{},
 		streams: map[shard.Range]*stream{}, nodes: map[string]map[shard.ID]*stream{}, wanted: map[parley.PartitionID]map[parley.UserID]bool{},
 	}
-	c.life, c.stop = context.WithCancel(context.Background())
+	c.life, c.stop = context.WithCancel(s.peers.Node().Context())
 	c.background(c.countTicks)
 	return c
 }

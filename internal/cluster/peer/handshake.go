@@ -94,6 +94,8 @@ func (d Dialer) connect(ctx context.Context, address string) (net.Conn, error) {
 
 // endpoint is what the connections of one server or client share.
 type endpoint struct {
+	nodeCalls atomic.Pointer[nodeListener] // see Client.ServeNode
+
 	credentials *Credentials
 	dialer      Dialer
 	self        atomic.Pointer[identity]

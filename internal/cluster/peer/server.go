@@ -156,6 +156,10 @@ func (s *Server) handle(raw net.Conn) {
 		c.Close()
 		return
 	}
+	if h.Purpose == forNode {
+		s.takeNodeCalls(c)
+		return
+	}
 	if t := s.transports()[h.Shard]; t != nil && h.Purpose == forLeader {
 		if r := t.role.Load(); r != nil && s.answer(c, nil) == nil {
 			r.take(c)

@@ -63,6 +63,9 @@ func (n *Node) Address() string {
 	return ""
 }
 
+// Context ends with Close.
+func (n *Node) Context() context.Context { return n.ctx }
+
 // Close closes the idle connections, and stops dialing unreachable shards.
 func (n *Node) Close() {
 	n.cancel()

@@ -48,7 +48,7 @@ func Start(store Store, s *chat.Service, pool *work.Pool, logger *slog.Logger) *
 	if store == nil {
 		return f
 	}
-	pool.Loop(f.sweep)
+	pool.NewTask(sweepFirst, f.sweep).Wake()
 	if peers := chat.PeersOf(s); peers != nil {
 		pictureCall.Handle(peers, f.localPicture)
 		readableCall.Handle(peers, f.readable)

@@ -81,12 +81,11 @@ const (
 	sweepEvery = time.Hour
 )
 
-func (f *Files) sweep() {
-	for wait := sweepFirst; f.pool.Sleep(wait); wait = sweepEvery {
-		if err := f.store.Sweep(f.pool.Context(), f.Referenced); err != nil && !errors.Is(err, parley.Stopping) {
-			f.logger.Error("cannot delete unreferenced attachments; retrying", "err", err)
-		}
+func (f *Files) sweep() (pause time.Duration) {
+	if err := f.store.Sweep(f.pool.Context(), f.Referenced); err != nil && !errors.Is(err, parley.Stopping) {
+		f.logger.Error("cannot delete unreferenced attachments; retrying", "err", err)
 	}
+	return sweepEvery
 }
 
 // Release deletes the files of deleted or expired messages, unless something else refers to

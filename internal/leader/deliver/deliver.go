@@ -3,6 +3,7 @@ package deliver
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
@@ -70,7 +71,7 @@ func New(opts Options) *Deliverer {
 	d.prefetcher, _ = opts.Sockets.(prefetcher)
 	if peers := chat.PeersOf(opts.Service); peers.Several() {
 		d.backlog = newBacklog(opts)
-		opts.Pool.Loop(newPusher(opts).pushUnhiddenReads)
+		chat.DirectoryOf(opts.Service).OnHiddenRead(opts.Pool.NewTask(time.Second, newPusher(opts).pushUnhiddenReads).Wake)
 	}
 	return d
 }

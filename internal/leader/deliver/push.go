@@ -7,6 +7,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
+	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -231,16 +232,14 @@ func (p *pusher) pushStateLater(s pendingState) {
 }
 
 // pushUnhiddenReads pushes the read receipts that were hidden only while a shard was unreachable.
-// It returns when the pool closes.
-func (p *pusher) pushUnhiddenReads() {
-	for p.Pool.Sleep(time.Second) {
-		for to, c := range chat.DirectoryOf(p.Service).UnhiddenReads() {
-			if p.online(to.User, 0) {
-				p.pushStateLater(pendingState{stateKey: stateKey{to.User, c}, tenant: to.Tenant})
-				p.Sockets.Flush()
-			}
+func (p *pusher) pushUnhiddenReads() (pause time.Duration) {
+	for to, c := range chat.DirectoryOf(p.Service).UnhiddenReads() {
+		if p.online(to.User, 0) {
+			p.pushStateLater(pendingState{stateKey: stateKey{to.User, c}, tenant: to.Tenant})
+			p.Sockets.Flush()
 		}
 	}
+	return work.Idle
 }
 
 // pushLost makes the users' devices sync. It pushes an empty hint, which the gateway counts as

@@ -29,7 +29,7 @@ const (
 	publishPerSecond = 10
 	publishCostMin   = 20 // a small upload is still a write, and can start a revocation
 
-	// revocationsEvery is how often the leader looks for revocations that no request completes.
+	// revocationsEvery is how often a leader whose log advances looks for revocations that no request completes.
 	revocationsEvery = time.Second
 )
 
@@ -79,7 +79,7 @@ func StartKeys(s *chat.Service, sockets Sockets, pool *work.Pool, logger *slog.L
 			return true, nil
 		})
 	}
-	pool.Loop(func() { k.finishRevocations(pool, logger) })
+	pool.Follow(revocationsEvery, func() time.Duration { return k.finishRevocations(pool, logger) }).Within(0)
 	return k
 }
 
@@ -204,17 +204,15 @@ func (k *Keys) hintLow(devices []chat.DeviceKey) {
 
 // finishRevocations completes the revocations that no request waits for: those of evicted
 // devices, and those that a crash, a failover or an error interrupted.
-func (k *Keys) finishRevocations(pool *work.Pool, logger *slog.Logger) {
-	for ctx := pool.Context(); ; {
-		left, err := chat.KeysOf(k.service).FinishRevocations(ctx)
-		k.revocations.Store(int64(left))
-		wait := revocationsEvery
-		if err != nil && !work.Transient(err) && ctx.Err() == nil {
-			logger.Error("cannot mark the encrypted conversations of a revoked device; retrying", "err", err)
-			wait *= 10
-		}
-		if !pool.Sleep(wait) {
-			return
-		}
+func (k *Keys) finishRevocations(pool *work.Pool, logger *slog.Logger) (pause time.Duration) {
+	ctx := pool.Context()
+	left, err := chat.KeysOf(k.service).FinishRevocations(ctx)
+	if k.revocations.Store(int64(left)); err == nil {
+		return work.Idle
 	}
+	if !work.Transient(err) && ctx.Err() == nil {
+		logger.Error("cannot mark the encrypted conversations of a revoked device; retrying", "err", err)
+		pool.Sleep(9 * revocationsEvery)
+	}
+	return revocationsEvery
 }

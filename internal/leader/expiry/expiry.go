@@ -2,19 +2,24 @@
 package expiry
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/work"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 const (
 	// roundMax is the number of conversations that one round handles.
 	roundMax = 1000
+	// skippedMax times Expirer.Every limits a pause, because the clock may be set meanwhile.
+	skippedMax = 6
 	// surveyRetry is the pause after a failed survey. It is long, because a survey changes every row.
 	surveyRetry = 24 * time.Hour
 )
@@ -30,21 +35,18 @@ type Expirer struct {
 	late atomic.Int64
 }
 
-// Start runs the loops until the pool closes.
+// Start runs the rounds until the pool closes.
 func (e *Expirer) Start() {
 	e.Pool.Loop(e.survey)
-	e.Pool.Loop(func() {
-		for wait := e.Every; e.Pool.Sleep(wait); {
-			wait = e.Round()
-		}
-	})
+	e.Pool.Follow(e.Every, e.Round)
 }
 
 // Late returns how long messages had been overdue at the last round.
 func (e *Expirer) Late() time.Duration { return time.Duration(e.late.Load()) }
 
 // Round deletes messages that are due, and returns the pause before the next round. With a
-// backlog, as after a long downtime, the pause is as long as the round was.
+// backlog, as after a long downtime, the pause is as long as the round was. It is work.Idle
+// if no message has a timer or a retention period.
 func (e *Expirer) Round() time.Duration {
 	ctx, began := e.Pool.Context(), time.Now()
 	n, err := e.Service.Expire(ctx, roundMax, e.Release)
@@ -52,10 +54,26 @@ func (e *Expirer) Round() time.Duration {
 	if err != nil && !work.Transient(err) && ctx.Err() == nil {
 		e.Logger.Error("cannot delete expired messages; retrying", "err", err)
 	}
-	if err != nil || n < roundMax {
+	switch {
+	case err != nil:
 		return e.Every
+	case n < roundMax:
+		return e.untilDue(ctx)
 	}
 	return min(time.Since(began), e.Every)
+}
+
+// untilDue returns the pause until the next conversation is due.
+func (e *Expirer) untilDue(ctx context.Context) time.Duration {
+	next, err := e.Service.Engine().Agenda(ctx, math.MaxInt32, 1)
+	switch {
+	case err != nil:
+		return e.Every
+	case len(next) == 0:
+		return work.Idle
+	}
+	due := time.UnixMicro(int64(next[0].Minute) * rules.MinuteMicros)
+	return min(max(time.Until(due), e.Every), skippedMax*e.Every)
 }
 
 // survey schedules expiry in all conversations after the retention period was set or shortened.

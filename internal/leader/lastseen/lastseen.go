@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/work"
 )
 
 // Tracker counts the sessions of each device, and logs the time at which the last one ends. It
@@ -20,6 +21,9 @@ type Tracker struct {
 
 	service *chat.Service
 	limit   int // of pending
+
+	flush, heartbeat *work.Task // nil before Start
+	closed           sync.Once
 
 	mu       sync.Mutex // guards below
 	sessions map[device]int
@@ -47,6 +51,7 @@ func (t *Tracker) Connect(u parley.UserID, d parley.DeviceID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.sessions[device{u, d}]++
+	t.heartbeat.Wake()
 }
 
 // Disconnect counts the end of a session.
@@ -67,6 +72,7 @@ func (t *Tracker) add(s chat.Seen) {
 		return
 	}
 	t.pending = append(t.pending, s)
+	t.flush.Wake()
 	if s.At.After(t.current[s.User]) {
 		t.current[s.User] = s.At
 	}
@@ -125,20 +131,40 @@ func (t *Tracker) Len() int {
 	return len(t.pending)
 }
 
-// heartbeatEvery is how often the process logs that it is alive. After a crash, the users who
-// were online count as last seen at the last heartbeat.
+// heartbeatEvery is how often the process logs that it is alive, while a device is connected. After
+// a crash, the users who were online count as last seen at the last heartbeat.
 const heartbeatEvery = 30 * time.Second
 
-// Run logs updates and heartbeats until sleep returns false, and then once more.
-func (t *Tracker) Run(sleep func(time.Duration) bool) {
-	heartbeat := time.Now()
-	t.service.Beat(heartbeat)
-	for running := true; running; {
-		running = sleep(time.Second)
+// flushAfter is how long updates are collected.
+const flushAfter = time.Second
+
+// Start logs a heartbeat, and from then on updates and further heartbeats, until the pool closes.
+func (t *Tracker) Start(pool *work.Pool) {
+	t.service.Beat(time.Now())
+	t.flush = pool.NewTask(flushAfter, func() time.Duration {
 		t.retry(t.service.Seen(t.take()))
-		if now := time.Now(); !running || now.Sub(heartbeat) >= heartbeatEvery {
-			heartbeat = now
-			t.service.Beat(now)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if len(t.previous) > 0 { // the next round forgets them
+			return flushAfter
 		}
-	}
+		return work.Idle
+	})
+	t.heartbeat = pool.NewTask(heartbeatEvery, func() time.Duration {
+		t.service.Beat(time.Now())
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if len(t.sessions) > 0 {
+			return heartbeatEvery
+		}
+		return work.Idle
+	})
+}
+
+// Close logs the pending updates and a last heartbeat. Close the pool first.
+func (t *Tracker) Close() {
+	t.closed.Do(func() {
+		t.service.Seen(t.take())
+		t.service.Beat(time.Now())
+	})
 }

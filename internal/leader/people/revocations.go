@@ -2,12 +2,12 @@ package people
 
 import (
 	"errors"
-	"maps"
 	"sync"
 	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/leader/work"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -22,37 +22,57 @@ type TokenSockets interface {
 type Revocations struct {
 	Devices *Devices
 
+	task *work.Task // nil before Start
+
 	mu  sync.Mutex // guards due
-	due map[parley.UserID]struct{}
+	due map[parley.UserID]time.Time
 }
 
 // recheckEvery is also the least delay of a check, which lets the home reply first to a client
 // that revokes itself.
 const recheckEvery = 2 * time.Second
 
+// Start makes the checks until the pool closes.
+func (r *Revocations) Start(pool *work.Pool) {
+	r.task = pool.NewTask(recheckEvery, func() time.Duration { return r.Round(time.Now()) })
+}
+
 // Recheck has a user's sessions checked soon. It does not wait.
-func (r *Revocations) Recheck(u parley.UserID) {
+func (r *Revocations) Recheck(u parley.UserID) { r.checkAt(u, time.Now().Add(recheckEvery)) }
+
+func (r *Revocations) checkAt(u parley.UserID, at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.due == nil {
-		r.due = map[parley.UserID]struct{}{}
+		r.due = map[parley.UserID]time.Time{}
 	}
-	r.due[u] = struct{}{}
+	if was, ok := r.due[u]; !ok || at.Before(was) {
+		r.due[u] = at
+	}
+	r.task.Wake()
 }
 
-// Run makes the checks until sleep returns false.
-func (r *Revocations) Run(sleep func(time.Duration) bool) {
-	for waiting := map[parley.UserID]struct{}{}; sleep(recheckEvery); {
-		maps.DeleteFunc(waiting, func(u parley.UserID, _ struct{}) bool { return r.check(u) })
-		if len(waiting) == 0 {
-			waiting = map[parley.UserID]struct{}{} // frees the memory of a burst
+// Round makes the checks that are due, and returns the pause before the next round.
+func (r *Revocations) Round(now time.Time) time.Duration {
+	var users []parley.UserID
+	pause := recheckEvery
+	r.mu.Lock()
+	for u, at := range r.due {
+		if !at.After(now) {
+			users = append(users, u)
+			delete(r.due, u)
 		}
-		r.mu.Lock()
-		due := r.due
-		r.due = nil
-		r.mu.Unlock()
-		maps.Copy(waiting, due)
 	}
+	if len(r.due) == 0 {
+		r.due, pause = nil, work.Idle // frees the memory of a burst
+	}
+	r.mu.Unlock()
+	for _, u := range users {
+		if !r.check(u) {
+			r.checkAt(u, now)
+		}
+	}
+	return pause
 }
 
 // check returns false if it must be repeated, because the user's home has not answered.

@@ -53,21 +53,21 @@ type job struct {
 	cleared   bool // the conversation has not started again
 }
 
-// Start answers the other shards, and runs a round at the given interval until the pool closes.
+// Start answers the other shards, and runs a round at the given interval while there are purges.
 func (p *Purger) Start(pool *work.Pool, every time.Duration) {
 	p.serve()
-	pool.Loop(func() {
-		for wait := every; pool.Sleep(wait); {
-			ctx, began := pool.Context(), time.Now()
-			more, err := p.Round(ctx)
-			switch wait = every; {
-			case err != nil && !work.Transient(err) && ctx.Err() == nil:
-				wait = max(every, retryAfter)
-				p.Logger.Error("cannot erase a deleted conversation; retrying", "err", err)
-			case more:
-				wait = min(time.Since(began), every)
-			}
+	pool.Follow(every, func() time.Duration {
+		ctx, began := pool.Context(), time.Now()
+		switch more, err := p.Round(ctx); {
+		case err != nil && !work.Transient(err) && ctx.Err() == nil:
+			p.Logger.Error("cannot erase a deleted conversation; retrying", "err", err)
+			pool.Sleep(retryAfter - every)
+		case more:
+			return min(time.Since(began), every)
+		case len(p.list()) == 0:
+			return work.Idle
 		}
+		return every
 	})
 }
 

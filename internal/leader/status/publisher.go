@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -14,7 +15,8 @@ import (
 )
 
 // A subscriber makes its update calls one at a time, so it receives each user's changes in
-// order. Meanwhile it keeps one poll call open, which returns when there is something to fetch.
+// order. Its node's inbox at the home's node says when there is something to fetch. Without one it
+// keeps a poll call open, which returns then.
 var (
 	updateCall = shard.Method[update, changes]{Name: "leader.status-update", Once: true}
 	pollCall   = shard.Method[subscriptionID, bool]{Name: "leader.status-poll", Once: true}
@@ -32,11 +34,13 @@ type update struct {
 	New         bool        // replaces the shard's previous subscription
 	Recovering  bool        // with New: the previous one failed
 	Add, Remove []parley.UserID
+	Node        uint64 // identifies the subscriber's node; 0 from release 0.2.0
 }
 
 type changes struct {
 	Status Fetched // of the added users, and of those who have changed
 	Blocks [][2]parley.UserID
+	Inbox  inboxID // zero from release 0.2.0
 }
 
 const (
@@ -55,7 +59,9 @@ const (
 // publisher serves the subscriptions to this shard's users.
 type publisher struct {
 	*Source
-	settled time.Time
+	settled    time.Time
+	post       *post
+	confirming atomic.Bool
 
 	mu            sync.Mutex // guards below
 	subscriptions map[shard.ID]*subscription
@@ -69,19 +75,15 @@ type subscription struct {
 	changed map[parley.UserID]struct{}
 	blocks  [][2]parley.UserID
 	wake    chan struct{}
+	inbox   *inbox // may be nil
 }
 
 var errNoSubscription = fmt.Errorf("%w: the presence subscription has ended", parley.Unavailable)
 
 func startPublisher(s *Source) *publisher {
-	p := &publisher{Source: s, settled: time.Now().Add(settleTime), subscriptions: make(map[shard.ID]*subscription)}
+	p := &publisher{Source: s, post: postOf(s.opts.Peers.Node()), settled: time.Now().Add(settleTime), subscriptions: make(map[shard.ID]*subscription)}
 	updateCall.Handle(s.opts.Peers, p.serveUpdate)
 	pollCall.Handle(s.opts.Peers, p.servePoll)
-	s.running.Go(func() {
-		for sleep(s.ctx, idleMax) {
-			p.dropIdle(time.Now())
-		}
-	})
 	return p
 }
 
@@ -106,10 +108,43 @@ func (p *publisher) dropIdle(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for id, s := range p.subscriptions {
-		if now.Sub(s.called) >= idleMax {
+		if now.Sub(s.called) >= idleMax && p.post.isIdle(s.inbox, now) {
 			p.drop(id)
 		}
 	}
+}
+
+func (p *publisher) dropAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for id := range p.subscriptions {
+		p.drop(id)
+	}
+}
+
+// end drops a subscription that its subscriber has given up.
+func (p *publisher) end(id subscriptionID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.find(id) != nil {
+		p.drop(id.Shard)
+	}
+}
+
+// confirm ends all subscriptions unless a majority confirms the leader. It does not wait. The poll
+// of an inbox would not show that the shard has hung or has another leader.
+func (p *publisher) confirm() {
+	if p.opts.Confirm == nil || mutant.On(mutant.LeaderPublishesUnconfirmed) || p.confirming.Swap(true) {
+		return
+	}
+	go func() {
+		defer p.confirming.Store(false)
+		ctx, cancel := context.WithTimeout(p.ctx, callTimeout)
+		defer cancel()
+		if p.opts.Confirm(ctx) != nil {
+			p.dropAll()
+		}
+	}()
 }
 
 // drop ends a shard's subscription, if it has one. The caller holds the lock.
@@ -118,6 +153,7 @@ func (p *publisher) drop(id shard.ID) {
 		p.opts.Registry.Unwatch(slices.Collect(maps.Keys(s.users)))
 		p.subscribed -= len(s.users)
 		delete(p.subscriptions, id)
+		p.post.remove(p, s)
 	}
 }
 
@@ -138,29 +174,30 @@ func (p *publisher) serveUpdate(ctx context.Context, q update) (changes, error) 
 	if q.Recovering && !sleep(ctx, time.Until(p.settled)) {
 		return changes{}, ctx.Err()
 	}
-	users, blocks, err := p.apply(&q)
+	users, reply, err := p.apply(&q)
 	if err != nil {
 		return changes{}, err
 	}
 	// Reading after apply means that any later change is marked for the next call.
-	status, err := p.serveQuery(ctx, users)
-	return changes{status, blocks}, err
+	reply.Status, err = p.serveQuery(ctx, users)
+	return reply, err
 }
 
 // apply updates a subscription, and takes the users and blocks that the reply reports.
-func (p *publisher) apply(q *update) (users []parley.UserID, blocks [][2]parley.UserID, err error) {
+func (p *publisher) apply(q *update) (users []parley.UserID, reply changes, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if q.New {
+	if q.New && p.ctx.Err() == nil {
 		p.drop(q.ID.Shard)
-		p.subscriptions[q.ID.Shard] = &subscription{
+		s := &subscription{
 			token: q.ID.Token, wake: make(chan struct{}, 1),
 			users: make(map[parley.UserID]struct{}), changed: make(map[parley.UserID]struct{}),
 		}
+		p.subscriptions[q.ID.Shard], s.inbox = s, p.post.add(p, q)
 	}
 	s := p.find(q.ID)
 	if s == nil {
-		return nil, nil, errNoSubscription
+		return nil, reply, errNoSubscription
 	}
 	var added, removed []parley.UserID
 	for _, u := range q.Remove {
@@ -190,8 +227,13 @@ func (p *publisher) apply(q *update) (users []parley.UserID, blocks [][2]parley.
 		users = append(users, u)
 		delete(s.changed, u)
 	}
-	blocks, s.blocks = s.blocks, nil
-	return users, blocks, nil
+	if len(s.changed) > 0 {
+		p.announce(s)
+	}
+	if reply.Blocks, s.blocks = s.blocks, nil; s.inbox != nil {
+		reply.Inbox = s.inbox.id
+	}
+	return users, reply, nil
 }
 
 // servePoll reports whether a subscription has changes, after waiting up to pollWait for one.
@@ -219,13 +261,19 @@ func (p *publisher) servePoll(ctx context.Context, id subscriptionID) (bool, err
 	}
 }
 
+// announce tells a subscriber that it has changes to fetch.
+func (p *publisher) announce(s *subscription) {
+	signal(s.wake)
+	p.post.announce(s)
+}
+
 func (p *publisher) statusChanged(u parley.UserID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, s := range p.subscriptions {
 		if _, ok := s.users[u]; ok {
 			s.changed[u] = struct{}{}
-			signal(s.wake)
+			p.announce(s)
 		}
 	}
 }
@@ -236,7 +284,7 @@ func (p *publisher) blockChanged(a, b parley.UserID) {
 	for _, s := range p.subscriptions { // all, because a shard may watch b without watching a
 		if len(s.blocks) < blocksMax && !mutant.On(mutant.LeaderBlockStaysHome) {
 			s.blocks = append(s.blocks, [2]parley.UserID{a, b})
-			signal(s.wake)
+			p.announce(s)
 		}
 	}
 }

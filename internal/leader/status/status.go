@@ -54,6 +54,8 @@ type Options struct {
 	LastSeen  func(u parley.UserID) time.Time // of a user of this shard
 	Peers     *shard.Peers                    // nil on a standalone server, which needs no more fields
 	Directory Directory
+	// Confirm returns nil once a majority has confirmed that this node leads the shard. It may be nil.
+	Confirm func(context.Context) error
 	// SubscribedMax limits the users to whom other shards subscribe here.
 	SubscribedMax int
 }
@@ -93,6 +95,9 @@ func (s *Source) Close() {
 		s.subscriber.mu.Unlock()
 	}
 	s.cancel()
+	if s.publisher != nil {
+		s.publisher.dropAll()
+	}
 	s.running.Wait()
 }
 

@@ -16,10 +16,11 @@ import (
 const retryPause = 250 * time.Millisecond
 
 // subscriber mirrors the status of the watched users of other shards. It has a goroutine for each
-// home at which it has watched somebody.
+// home at which it watches somebody.
 type subscriber struct {
 	*Source
 	listener Listener
+	courier  *courier
 
 	mu       sync.Mutex // guards below, and the homes' and entries' fields
 	shards   shard.Map
@@ -47,7 +48,7 @@ type entry struct {
 
 func newSubscriber(s *Source, l Listener) *subscriber {
 	return &subscriber{
-		Source: s, listener: l, shards: s.opts.Peers.Map(),
+		Source: s, listener: l, courier: courierOf(s.opts.Peers.Node()), shards: s.opts.Peers.Map(),
 		homes: make(map[shard.Range]*home), progress: make(chan struct{}),
 	}
 }
@@ -143,9 +144,9 @@ func (s *subscriber) await(ctx context.Context, users []parley.UserID) {
 	}
 }
 
-// run keeps a home subscribed until the source closes or the home is split.
+// run keeps a home subscribed until the source closes, or the home is split or has no watched user.
 func (s *subscriber) run(h *home) {
-	for recovering := false; s.awaitEntries(h); {
+	for recovering := false; s.restart(h); {
 		err := s.subscribe(h, recovering)
 		if recovering = err != nil; recovering {
 			s.fail(h)
@@ -156,29 +157,21 @@ func (s *subscriber) run(h *home) {
 	}
 }
 
-// awaitEntries waits until a home has watched users, and marks them all for a new subscription.
-// If the shard has been split, it moves them to the new homes and returns false.
-func (s *subscriber) awaitEntries(h *home) bool {
-	for {
-		latest := s.opts.Peers.Map()
-		s.mu.Lock()
-		s.learn(latest)
-		current, n := s.homes[h.Range] == h, len(h.entries)
-		clear(h.dirty)
-		for u := range h.entries {
-			h.dirty[u] = struct{}{}
-		}
-		h.down = h.down && n > 0
-		s.mu.Unlock()
-		if !current || n > 0 {
-			return current
-		}
-		select {
-		case <-h.wake:
-		case <-s.ctx.Done():
-			return false
-		}
+// restart marks a home's users for a new subscription. It returns false if there are none, or if
+// the shard has been split and they have moved to the new homes.
+func (s *subscriber) restart(h *home) bool {
+	latest := s.opts.Peers.Map()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.learn(latest)
+	clear(h.dirty)
+	for u := range h.entries {
+		h.dirty[u] = struct{}{}
 	}
+	if len(h.entries) == 0 && s.homes[h.Range] == h {
+		delete(s.homes, h.Range)
+	}
+	return len(h.entries) > 0
 }
 
 // learn applies the splits in a map. The caller holds the lock.
@@ -203,23 +196,45 @@ func (s *subscriber) subscribe(h *home, recovering bool) error {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	q := update{ID: subscriptionID{s.opts.Peers.Own().From, rand.Uint64()}, Home: h.Range, New: true, Recovering: recovering}
+	q.Node = s.courier.id
+	w := s.courier.open(q.ID.Token, h.wake)
+	defer s.courier.close(q.ID.Token)
 	var polled chan error // of the open poll
-	for ; ; q.New, q.Recovering = false, false {
-		last := s.takeDirty(h, &q)
-		if err := s.update(ctx, h, q); err != nil || last {
-			return err
-		}
+	poll := func(once bool) {
 		if polled == nil {
 			result, id := make(chan error, 1), q.ID
 			polled = result
-			s.running.Go(func() { result <- s.poll(ctx, h, id) })
+			s.running.Go(func() { result <- s.poll(ctx, h, id, once) })
 		}
-		select {
-		case <-h.wake:
-		case err := <-polled:
-			if polled = nil; err != nil {
-				return err
+	}
+	for ; ; q.New, q.Recovering = false, false {
+		last := s.takeDirty(h, &q)
+		inbox, err := s.update(ctx, h, q)
+		if err != nil || last {
+			return err
+		}
+		if inbox.Address == "" {
+			poll(false)
+		} else if polled == nil {
+			s.courier.join(w, inbox)
+		}
+		for lost := true; lost; {
+			lost = false
+			select {
+			case <-h.wake:
+			case err = <-polled:
+				polled = nil
+			case <-w.lost: // the home's own answer says whether the subscription is lost too
+				poll(true)
+				lost = true
+			case <-w.ended:
+				err = errNoSubscription
+			case <-ctx.Done():
+				err = ctx.Err()
 			}
+		}
+		if err != nil {
+			return err
 		}
 	}
 }
@@ -243,25 +258,25 @@ func (s *subscriber) takeDirty(h *home, q *update) (last bool) {
 	return len(h.entries) == 0
 }
 
-// poll returns when the subscription has changes, or with an error.
-func (s *subscriber) poll(ctx context.Context, h *home, id subscriptionID) error {
+// poll returns when the subscription has changes, or with an error. With once it makes only one call.
+func (s *subscriber) poll(ctx context.Context, h *home, id subscriptionID, once bool) error {
 	for {
 		ctx, cancel := context.WithTimeout(ctx, pollWait+callTimeout)
 		ready, err := pollCall.Call(ctx, s.opts.Peers, h.From, id)
 		cancel()
-		if ready || err != nil {
+		if ready || once || err != nil {
 			return err
 		}
 	}
 }
 
 // update makes one call, and notifies the listener of its changes.
-func (s *subscriber) update(ctx context.Context, h *home, q update) error {
+func (s *subscriber) update(ctx context.Context, h *home, q update) (inboxID, error) {
 	ctx, cancel := context.WithTimeout(ctx, settleTime+callTimeout)
 	defer cancel()
 	reply, err := updateCall.Call(ctx, s.opts.Peers, h.From, q)
 	if err != nil {
-		return err
+		return inboxID{}, err
 	}
 	for _, u := range s.store(h, q.Add, reply.Status) {
 		s.listener.StatusChanged(u, reply.Status[u])
@@ -269,7 +284,7 @@ func (s *subscriber) update(ctx context.Context, h *home, q update) error {
 	for _, pair := range reply.Blocks {
 		s.listener.BlockChanged(pair[0], pair[1])
 	}
-	return nil
+	return reply.Inbox, nil
 }
 
 // store mirrors a reply, and returns the users whose watchers must be notified.

@@ -57,6 +57,7 @@ type Options struct {
 type Replies struct {
 	opts   Options
 	stored chat.Streamed
+	sweep  *work.Task // nil before Start
 
 	mu      sync.Mutex // guards below, and the fields of each reply
 	open    map[chat.OpenReply]*reply
@@ -74,7 +75,7 @@ type reply struct {
 	ending    bool      // it takes no more text
 }
 
-// New returns an empty table. Run ends its abandoned replies.
+// New returns an empty table. Start ends its abandoned replies.
 func New(o Options) *Replies {
 	return &Replies{opts: o, stored: chat.Streamed{Service: o.Service}, open: make(map[chat.OpenReply]*reply), authors: make(map[parley.UserID]int)}
 }
@@ -86,6 +87,7 @@ func (x *Replies) entry(id chat.OpenReply) *reply {
 		now := time.Now()
 		r = &reply{began: now, heard: now}
 		x.open[id] = r
+		x.sweep.Wake()
 	}
 	return r
 }

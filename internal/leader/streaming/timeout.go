@@ -15,14 +15,22 @@ const (
 	sweepEvery = 2 * time.Second
 )
 
-// Run ends abandoned replies until the pool closes. A new leader gives each writer the whole timeout.
-func (x *Replies) Run() {
-	ctx := x.opts.Pool.Context()
-	for x.opts.Pool.Sleep(min(x.opts.Timeout/2, sweepEvery)) {
+// Start ends abandoned replies until the pool closes. A new leader gives each writer the whole timeout.
+func (x *Replies) Start() {
+	ctx, every := x.opts.Pool.Context(), min(x.opts.Timeout/2, sweepEvery)
+	x.mu.Lock() // a round may begin at once
+	defer x.mu.Unlock()
+	x.sweep = x.opts.Pool.Follow(every, func() time.Duration {
 		for _, id := range x.due(time.Now()) {
 			x.end(ctx, id)
 		}
-	}
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		if len(x.open) > 0 {
+			return every
+		}
+		return work.Idle
+	})
 }
 
 // due returns the replies to end, and forgets those that are no longer open.

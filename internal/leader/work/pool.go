@@ -39,7 +39,8 @@ type Options struct {
 	UserWorkers int
 }
 
-// Pool is a fixed number of workers with a bounded queue, which users share fairly.
+// Pool is a limited number of workers with a bounded queue, which users share fairly. Workers start
+// on demand, and an idle pool has none.
 type Pool struct {
 	// Overloaded counts the requests rejected at QueueMax, and OverloadedUsers those
 	// rejected at UserQueueMax.
@@ -50,13 +51,16 @@ type Pool struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 
-	jobs     chan Job
-	searches chan struct{} // one element for each running search
-	workers  sync.WaitGroup
-	loops    sync.WaitGroup
-	closed   chan struct{} // closed when the workers have ended
+	searches  chan struct{} // one element for each running search
+	followers []*Task       // see Follow
+	workers   sync.WaitGroup
+	loops     sync.WaitGroup
+	closed    chan struct{} // closed when the workers have ended
 
-	mu      sync.Mutex // guards below, and the closing of jobs
+	mu      sync.Mutex // guards below
+	queue   queue
+	tasks   []*Task
+	ended   bool // closed is closed
 	shares  map[parley.UserID]share
 	closing bool
 }
@@ -68,16 +72,14 @@ type share struct {
 	held    []Job // the queued jobs that wait for one of the user's running ones
 }
 
-// NewPool starts the workers.
+// NewPool returns an idle pool.
 func NewPool(replies *Replier, opts Options) *Pool {
 	p := &Pool{
 		opts: opts, replies: replies, shares: make(map[parley.UserID]share), closed: make(chan struct{}),
-		jobs: make(chan Job, opts.QueueMax), searches: make(chan struct{}, max(opts.Workers/4, 1)),
+		searches: make(chan struct{}, max(opts.Workers/4, 1)),
 	}
 	p.ctx, p.cancel = context.WithCancel(chat.WithExplanations(context.Background()))
-	for range opts.Workers {
-		p.workers.Go(p.work)
-	}
+	p.queue.arrived.L = &p.mu
 	return p
 }
 
@@ -85,11 +87,15 @@ func NewPool(replies *Replier, opts Options) *Pool {
 func (p *Pool) Context() context.Context { return p.ctx }
 
 // Len returns the number of queued jobs.
-func (p *Pool) Len() int { return len(p.jobs) }
+func (p *Pool) Len() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return max(p.backlog(), 0)
+}
 
 // Submit queues a copy of a request, whose memory belongs to the caller.
 func (p *Pool) Submit(session wire.SessionID, who parley.Identity, q *wire.Request, h Handler) error {
-	if len(p.jobs) == cap(p.jobs) { // saves the copy; Enqueue makes the check that counts
+	if p.queue.full.Load() { // saves the copy; Enqueue makes the check that counts
 		p.Overloaded.Add(1)
 		return parley.Overloaded
 	}
@@ -117,25 +123,24 @@ func (p *Pool) Enqueue(j Job) error {
 		p.OverloadedUsers.Add(1)
 		return parley.Overloaded
 	}
+	if p.backlog() >= p.opts.QueueMax {
+		p.Overloaded.Add(1)
+		return parley.Overloaded
+	}
 	// Asking while the job is queued lets all queued jobs share one round trip.
 	if l := p.replies.leadership; l != nil && j.Handle != nil {
 		confirmed := make(chan error, 1)
 		j.confirmed = confirmed
 		l.Confirm(func(err error) { confirmed <- err })
 	}
-	select {
-	case p.jobs <- j:
-		s.queued++
-		p.shares[j.Who.User] = s
-		return nil
-	default:
-		p.Overloaded.Add(1)
-		return parley.Overloaded
-	}
+	s.queued++
+	p.shares[j.Who.User] = s
+	p.push(&j)
+	return nil
 }
 
 func (p *Pool) work() {
-	for j := range p.jobs {
+	for j, ok := p.take(false); ok; j, ok = p.take(true) {
 		for runs := p.mayRun(&j); runs; j, runs = p.next(j.Who.User) {
 			p.run(&j)
 		}
@@ -225,7 +230,8 @@ func (p *Pool) BeginSearch(ctx context.Context, wait bool) error {
 // EndSearch frees the slot that BeginSearch reserved.
 func (p *Pool) EndSearch() { <-p.searches }
 
-// Loop runs a background loop, which must return when Sleep returns false. Close waits for it.
+// Loop runs a background job, which must return when Sleep returns false. Close waits for it.
+// Recurring work is a Task.
 func (p *Pool) Loop(f func()) { p.loops.Go(f) }
 
 // Sleep pauses a background loop. It returns false once the pool's workers have ended.
@@ -250,10 +256,9 @@ func (p *Pool) Close(drain func()) {
 	p.mu.Lock()
 	p.replies.stopping.Store(true)
 	again := p.closing
-	if p.closing = true; !again {
-		close(p.jobs)
-	}
+	p.closing = true
 	p.mu.Unlock()
+	p.retire()
 	defer p.cancel()
 	defer time.AfterFunc(closeWait, p.cancel).Stop()
 	if p.replies.Replicated() { // the next leader replies instead
@@ -262,7 +267,7 @@ func (p *Pool) Close(drain func()) {
 	drain()
 	p.workers.Wait()
 	if !again {
-		close(p.closed)
+		p.endTasks()
 	}
 	p.loops.Wait()
 }

@@ -1,0 +1,86 @@
+package work
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// queue holds the jobs of a Pool, and counts its workers. Pool.mu guards it.
+type queue struct {
+	jobs  []Job // from first on
+	first int
+	full  atomic.Bool // a hint that needs no lock
+
+	workers int
+	busy    int // workers that have a job
+	waiting int // workers that wait for arrived, and have not been signalled
+	arrived sync.Cond
+	retired int         // counts the calls of Pool.retire
+	linger  *time.Timer // calls it; nil while no worker has waited since
+}
+
+// lingerTime is the longest that a worker waits for a job.
+const lingerTime = 5 * time.Second
+
+// backlog returns how many jobs must wait for a busy worker. It is negative if workers are free.
+func (p *Pool) backlog() int {
+	q := &p.queue
+	return len(q.jobs) - q.first - (p.opts.Workers - q.busy)
+}
+
+// push adds a job, and finds it a worker if one is free.
+func (p *Pool) push(j *Job) {
+	q := &p.queue
+	if len(q.jobs) == cap(q.jobs) && q.first >= len(q.jobs)/2 {
+		q.jobs, q.first = slices.Delete(q.jobs, 0, q.first), 0
+	}
+	q.jobs = append(q.jobs, *j)
+	q.full.Store(p.backlog() >= p.opts.QueueMax)
+	if q.waiting > 0 {
+		q.waiting--
+		q.arrived.Signal()
+	} else if q.workers < p.opts.Workers {
+		q.workers++
+		p.workers.Go(p.work)
+	}
+}
+
+// take returns a worker's next job, or false if the worker must end.
+func (p *Pool) take(wasBusy bool) (j Job, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	q := &p.queue
+	if wasBusy {
+		q.busy--
+		q.full.Store(false)
+	}
+	for retired := q.retired; q.first == len(q.jobs); q.arrived.Wait() {
+		if p.closing || q.retired != retired {
+			if q.workers--; q.workers == 0 {
+				q.jobs, q.first = nil, 0
+			}
+			return j, false
+		}
+		if q.waiting++; q.linger == nil {
+			q.linger = time.AfterFunc(lingerTime, p.retire)
+		}
+	}
+	j, q.jobs[q.first] = q.jobs[q.first], Job{}
+	q.first++
+	q.busy++
+	return j, true
+}
+
+// retire ends the workers that have no job.
+func (p *Pool) retire() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	q := &p.queue
+	if q.linger != nil {
+		q.linger.Stop()
+	}
+	q.retired, q.waiting, q.linger = q.retired+1, 0, nil
+	q.arrived.Broadcast()
+}
