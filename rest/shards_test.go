@@ -90,6 +90,22 @@ func TestKeyCopyExpires(t *testing.T) {
 	want(w.lead(1), nil)
 }
 
+func TestMissedKeyChangeIsFetched(t *testing.T) {
+	w := newTwoShards(t)
+	first, second := w.lead(0), w.lead(1)
+	key, err := second.checkKey(w.key)
+	w.check(err)
+	second.copies.refreshed.Store(new(time.Now().Add(-KeyCopyMaxAge - time.Second)))
+	w.await("the copy is found current", func() bool { _, err := second.checkKey(w.key); return err == nil })
+
+	w.cluster.Stop(1) // it can still call shard 0
+	w.check(auth.NewSharedAPIKeys(w.tables[0]).Revoke(key.ID))
+	if got := first.KeysChanged(t.Context()); len(got) != 1 {
+		t.Fatalf("the unconfirmed shards are %v", got)
+	}
+	w.await("the key is revoked", func() bool { _, err := second.checkKey(w.key); return err != nil })
+}
+
 func TestKeysChangedNamesSilentShards(t *testing.T) {
 	w := newTwoShards(t)
 	a := w.lead(0)

@@ -103,6 +103,11 @@ tests() {
 		shard-lease-unconfirmed           internal/cluster/directory  TestDeposedHomeGrantsNoLease
 		shard-lease-never-ends            internal/cluster/directory  TestHomeWaitsForSilentCache
 		shard-lookup-race-ignored         internal/cluster/directory  TestLookupRacesChange
+		shard-renewal-unconfirmed         internal/cluster/directory  TestNodeRenewsNoLeaseOfDeposedHome
+		shard-renewal-ignores-term        internal/cluster/directory  TestNodeRenewsNoLeaseOfEarlierTerm
+		shard-renewal-awaits-hung         internal/cluster/directory  TestHungHomeHoldsUpNoOtherLease
+		shard-cache-outlives-erasure      internal/cluster/directory  TestNewLeaderIgnoresNamesFromBeforeAnErasure
+		leader-publishes-unconfirmed      internal/leader/status TestHungHomeLosesItsSubscriptions
 		shard-privacy-fails-open          chat  TestShardsHideReads
 		shard-partition-not-recorded      chat  TestShardsRecordPartitions
 		shard-erasure-skips-silent        chat  TestShardStopsDuringErasure

@@ -130,6 +130,7 @@ func (w *world) wantAtLeast(u parley.UserID, value int) {
 
 func TestAcknowledgedChangesAreSeen(t *testing.T) {
 	w := newWorld(t, 0)
+	w.cache.Pin(ann, Name{})
 	w.await(ann, 0)
 	var acknowledged atomic.Int64
 	var readers sync.WaitGroup

@@ -83,7 +83,7 @@ func (h *Home[E]) Settle(ctx context.Context) error {
 		}
 		seen := h.seen
 		h.mu.Unlock()
-		if h.opts.Peers.Now().After(until) {
+		if !h.opts.Peers.Now().Before(until) {
 			return nil
 		}
 		if s := h.opts.Peers.Simulation(); s != nil {

@@ -1,6 +1,8 @@
 package status
 
 import (
+	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,12 +32,17 @@ type leader struct {
 	*Source
 	registry *presence.Memory
 	changes  chan change
+	hung     atomic.Bool // it cannot confirm its leadership
 }
 
 func (l *leader) StatusChanged(u parley.UserID, s Status) { l.changes <- change{u, s.Online} }
 func (*leader) BlockChanged(_, _ parley.UserID)           {}
 
 func lead(t *testing.T, c *shardtest.Cluster, r shard.Range, online ...parley.UserID) *leader {
+	return start(t, c.Lead(r), online...)
+}
+
+func start(t *testing.T, p *shard.Peers, online ...parley.UserID) *leader {
 	l := &leader{changes: make(chan change, 100)}
 	l.registry = presence.NewMemory(presence.Options{Changed: func(u parley.UserID, _ bool) { l.PublishStatus(u) }})
 	for _, u := range online {
@@ -43,7 +50,13 @@ func lead(t *testing.T, c *shardtest.Cluster, r shard.Range, online ...parley.Us
 	}
 	l.Source = NewSource(Options{
 		Registry: l.registry, LastSeen: func(parley.UserID) time.Time { return time.Time{} },
-		Peers: c.Lead(r), Directory: directory{}, SubscribedMax: 2,
+		Peers: p, Directory: directory{}, SubscribedMax: 2,
+		Confirm: func(ctx context.Context) error {
+			if l.hung.Load() {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		},
 	})
 	l.Start(l)
 	t.Cleanup(func() {

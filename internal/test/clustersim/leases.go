@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -17,10 +18,12 @@ import (
 
 // leases runs package directory. Each partition has one user, whose record is a replicated number, and
 // each leader is their home. A cache stands for the leader of one more shard, and outlives all of them.
+// It renews its leases one by one, and for all homes of a node together.
 // It must never give a current record that lacks an acknowledged change.
 type leases struct {
 	cache   *directory.Cache[int] // nil in a seed without leases
 	asked   *member               // whom the cache's calls reach
+	sites   map[string]site       // by address
 	written int
 	settled [partitions]int // the last acknowledged number
 }
@@ -29,6 +32,12 @@ type leases struct {
 const leaseTicks = 20
 
 const leaseKey = "leased"
+
+// site is what the homes of one process share.
+type site struct {
+	mount *mount
+	node  *shard.Node
+}
 
 // home is the directory.Home of one term.
 type home struct {
@@ -51,13 +60,15 @@ func leaseOptions(peers *shard.Peers) directory.Options[int] {
 type leaseLink struct {
 	w       *world
 	percent time.Duration // the speed of its clock
+	address string
 }
 
 func (w *world) planLeases() {
 	if w.chance(30) {
-		link := leaseLink{w, pick(w, []time.Duration{95, 100, 105})}
+		link := leaseLink{w, pick(w, []time.Duration{95, 100, 105}), "cache"}
 		peers := shard.NewPeers(shard.Range{From: partitions, To: partitions + 1}, link)
 		peers.Transport().(*http.Transport).RegisterProtocol("http", link)
+		w.leases.sites = map[string]site{}
 		w.leases.cache = directory.NewCache(context.Background(), leaseOptions(peers))
 		for _, n := range w.nodes {
 			for _, p := range n.members {
@@ -73,12 +84,23 @@ func (p *member) startHome() {
 	if p.w.leases.cache == nil {
 		return
 	}
-	o := leaseOptions(shard.NewPeers(p.serves, leaseLink{p.w, 100}))
-	o.Confirm = table{p}.Confirm
+	address, sites := p.node.address, p.w.leases.sites
+	if sites[address].mount != p.mount {
+		sites[address] = site{p.mount, shard.NewNode(leaseLink{p.w, 100, address})}
+	}
+	o := leaseOptions(sites[address].node.Lead(p.serves))
+	h := &home{peers: o.Peers}
+	o.Confirm = func() error {
+		if p.home != h { // a real one's life has ended
+			return parley.Stopping
+		}
+		return p.w.call(p, func(context.Context) error { return table{p}.Confirm() })
+	}
 	o.Read = func(u parley.UserID) directory.Record[int] {
 		return directory.Record[int]{ID: u, Name: directory.Name{Subject: u.String()}, Value: p.w.numberAt(p, leaseKey)}
 	}
-	p.home = &home{directory.NewHome(context.Background(), o), o.Peers}
+	h.Home = directory.NewHome(context.Background(), o)
+	p.home = h
 }
 
 // Map implements shard.Cluster. It agrees with the leader that is asked, however outdated that is.
@@ -92,6 +114,14 @@ func (l leaseLink) Map() shard.Map {
 
 // DialLeader implements shard.Cluster. RoundTrip takes its place.
 func (leaseLink) DialLeader(context.Context, shard.ID) (net.Conn, error) {
+	return nil, shard.ErrUnreachable
+}
+
+// Address implements shard.Nodes.
+func (l leaseLink) Address() string { return l.address }
+
+// DialNode implements shard.Nodes. RoundTrip takes its place.
+func (leaseLink) DialNode(context.Context, string) (net.Conn, error) {
 	return nil, shard.ErrUnreachable
 }
 
@@ -111,7 +141,11 @@ func (l leaseLink) Wait() bool {
 // RoundTrip serves a call of the cache.
 func (l leaseLink) RoundTrip(r *http.Request) (*http.Response, error) {
 	p, response := l.w.leases.asked, httptest.NewRecorder()
-	err := l.w.call(p, func(context.Context) error { p.home.peers.ServeHTTP(response, r); return nil })
+	peers := p.home.peers
+	if strings.HasPrefix(r.URL.Host, "node") {
+		peers = peers.Node().Peers()
+	}
+	err := l.w.call(p, func(context.Context) error { peers.ServeHTTP(response, r); return nil })
 	if err != nil || response.Code != http.StatusOK {
 		return nil, shard.ErrUnreachable
 	}
@@ -135,7 +169,9 @@ func (w *world) lookUp() {
 		return
 	}
 	at := p.serves.From + parley.PartitionID(w.random.IntN(int(p.serves.To-p.serves.From)))
-	if _, current := l.cache.Get(userIn(at)); current {
+	if l.cache.Peek(userIn(at)) != nil && w.chance(40) {
+		l.cache.Renew(p.node.address)
+	} else if _, current := l.cache.Get(userIn(at)); current {
 		_, _ = l.cache.Find(context.Background(), []directory.Name{{Tenant: parley.TenantID(at), Subject: "nobody"}}) // a fault may stop it
 	} else {
 		_ = l.cache.Load(context.Background(), []parley.UserID{userIn(at)}, false) // likewise
