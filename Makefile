@@ -159,7 +159,7 @@ cross-compile: ## check that the server compiles for macOS
 ##@ Long tests
 .PHONY: test-go-long test-race-long test-peers-long test-years released-clients rolling-upgrade dist-check react-apps mls-check scenarios mutants frame-mutants fuzz
 .PHONY: crash crash-long crash-counts crash-tiers crash-events sim-long model-long soak chaos
-.PHONY: cluster-sim cluster-fleet cluster-faults cluster-repair cluster-shards shard-suites
+.PHONY: cluster-sim cluster-fleet idle-calls cluster-faults cluster-repair cluster-shards shard-suites
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
@@ -258,6 +258,9 @@ cluster-shards: tools ## grow a cluster, take shards down and cut two regions ap
 .PHONY: cluster-restore
 cluster-restore: tools ## destroy eight shards under load, and restore them from S3 with the manual's commands
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run TestRestoreCluster ./internal/test/clustertest
+
+idle-calls: ## count the calls between the leaders of 100 idle nodes with 1,024 shards, in one process
+	PARLEY_LONG=1 $(GO) test -count=1 -v ./internal/test/idletest
 
 WORLDS ?= 3000
 model-long: ## compare the server with the reference model for WORLDS (3,000) seeds

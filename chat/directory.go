@@ -284,7 +284,7 @@ func (d Directory) UsersNow(tenant parley.TenantID, subjects []string) (users []
 	return users, true
 }
 
-// OnChange has f called after a cached user of another shard has changed: their profile,
+// OnChange has f called after a pinned user of another shard has changed: their profile,
 // privacy settings, blocks or revoked devices, or they were erased. f runs on a goroutine of its
 // own and may wait. Changes in quick succession may be reported as one.
 func (d Directory) OnChange(f func(u parley.UserID, before, now Profile)) {

@@ -34,6 +34,7 @@ func TestShardsFindUsers(t *testing.T) {
 	}
 	f.eventually("the subject is resolved from memory", func() bool { _, ok := d.UsersNow(0, []string{name}); return ok })
 
+	d.Pin(who, name)
 	var reported atomic.Value
 	d.OnChange(func(_ parley.UserID, before, now Profile) { reported.Store(before.Name + ">" + now.Name) })
 	bob := f.user(2)
