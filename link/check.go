@@ -99,9 +99,34 @@ func (q *checks) add(c check) bool {
 	q.users[c.who.User] = true
 	if q.queue = append(q.queue, c); q.workers < checkWorkers {
 		q.workers++
-		c.port.hub.serving.Go(q.work)
+		h := c.port.hub
+		h.serving.Add(1)
+		select {
+		case idleCheckers <- h:
+		default:
+			go runChecker(h)
+		}
 	}
 	return true
+}
+
+// idleCheckers passes a hub to a goroutine that has finished another's checks. A new one would
+// have to grow its stack for each check.
+var idleCheckers = make(chan *Hub)
+
+const checkerIdleMax = 200 * time.Millisecond
+
+func runChecker(h *Hub) {
+	for idle := time.NewTimer(checkerIdleMax); ; {
+		h.checks.work()
+		h.serving.Done()
+		idle.Reset(checkerIdleMax)
+		select {
+		case h = <-idleCheckers:
+		case <-idle.C:
+			return
+		}
+	}
 }
 
 func (q *checks) work() {

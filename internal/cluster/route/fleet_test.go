@@ -9,8 +9,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"runtime"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -129,7 +131,10 @@ func memoryInUse() int64 {
 
 // A gateway's connections and idle frames follow the nodes, however many shards those lead.
 func TestFleetCostsFollowProcesses(t *testing.T) {
-	nodes, gateways, shards := testenv.Size(3, 3, 100), testenv.Size(2, 2, 160), testenv.Size(256, 256, 1024)
+	nodes, gateways, shards := testenv.Size(3, 3, 100), testenv.Size(2, 2, 16), testenv.Size(256, 256, 1024)
+	if n, err := strconv.Atoi(os.Getenv("PARLEY_GATEWAYS")); err == nil { // each takes 60 MiB in the long form
+		gateways = n
+	}
 	f, empty := new(fleet), memoryInUse()
 	defer f.running.Wait()
 	for i := range nodes {
