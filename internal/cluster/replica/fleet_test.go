@@ -7,10 +7,12 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/clock"
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
@@ -31,6 +33,7 @@ type fleetNode struct {
 	*Node
 	fleet   *fleet
 	address string
+	clock   *clock.Monitor
 	silent  bool
 	sent    map[byte]int    // messages, by kind
 	reached map[string]bool // each costs two connections
@@ -61,8 +64,12 @@ func newFleet(t *testing.T, nodes, groups int) *fleet {
 	f := &fleet{T: t, random: rand.NewChaCha8([32]byte{}), decoders: map[[2]string]*Decoder{}}
 	for i := range nodes {
 		n := &fleetNode{fleet: f, address: fmt.Sprint("node", i), sent: map[byte]int{}, reached: map[string]bool{}}
+		n.clock = clock.New(clock.Options{Cluster: true, Read: func() (time.Time, time.Duration) {
+			uptime := time.Duration(f.now) * TickInterval
+			return time.Unix(1e9, 0).Add(uptime), uptime
+		}})
 		var err error
-		n.Node, err = NewNode(NodeOptions{Address: n.address, Transport: n, Random: f.random})
+		n.Node, err = NewNode(NodeOptions{Address: n.address, Transport: n, Clock: n.clock, Random: f.random})
 		f.must(err)
 		f.nodes = append(f.nodes, n)
 	}
@@ -95,7 +102,7 @@ func (f *fleet) found(places []int) {
 		m, e := &fleetMember{node: f.nodes[place], shard: shard.ID(len(f.groups))}, open(disks[i], true)
 		m.Group, err = Open(disks[i], "data", e, Options{
 			Address: m.node.address, Transport: m, Node: m.node.Node, Shard: m.shard, Elected: func(t *Term) { m.led = t },
-			Manual: true, Random: f.random, Logger: slog.New(slog.DiscardHandler),
+			Clock: m.node.clock, Manual: true, Random: f.random, Logger: slog.New(slog.DiscardHandler),
 		})
 		f.must(err)
 		f.Cleanup(func() {

@@ -92,6 +92,24 @@ func TestReportOfAStoppedLeaderGivesNoRest(t *testing.T) {
 	f.await("a successor", f.led)
 }
 
+func TestRestingNodesKeepAMajorityOfClocks(t *testing.T) {
+	f := newFleet(t, 4, 0)
+	f.found([]int{0, 1, 2})
+	f.found([]int{3})
+	if !f.nodes[3].clock.Check().NoMajority { // its list of members may be that of an old snapshot
+		t.Error("an only voter trusts its clock before it leads")
+	}
+	f.await("all groups to rest", f.rests)
+	for range 10 {
+		f.pass(electionTicks)
+		if !f.rests() || slices.ContainsFunc(f.nodes, func(n *fleetNode) bool { return n.clock.Check().NoMajority }) {
+			t.Fatalf("after %d ticks, a group has woken or a node hears no majority", f.now)
+		}
+	}
+	f.nodes[1].silent, f.nodes[2].silent = true, true
+	f.await("a node without its voters to distrust its clock", func() bool { return f.nodes[0].clock.Check().NoMajority })
+}
+
 // outcome is that of a call of Term.Confirm.
 type outcome struct {
 	done bool

@@ -136,10 +136,3 @@ func TestSeedsRepeat(t *testing.T) {
 		}
 	}
 }
-
-// In this seed the founder, whose clock is a year ahead, restarts from a snapshot in which it is the only voter.
-func TestOldMembersGiveNoMajorityOfClocks(t *testing.T) {
-	if _, err := Run(4406, nil); err != nil {
-		t.Fatal(err)
-	}
-}
