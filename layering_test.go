@@ -91,7 +91,7 @@ var layers = map[string][]string{
 	"bench/echo":                       {"gateway", "wire", "bench/sockets"},
 	"internal/rules":                   {"engine", "internal/mlswire"},
 	"chat":                             {"internal/text/textfold", "internal/cluster/clock", "internal/access/revocation", "internal/access/ratelimit", "internal/rules", "internal/mlswire", "internal/cluster/directory", "internal/cluster/shard", "internal/cluster/values", "engine", "wal", "tiering/segment", "internal/durable"},
-	"internal/events":                  {"internal/cluster/shard", "chat", "engine", "wal"},
+	"internal/events":                  {"internal/rules", "internal/cluster/shard", "chat", "engine", "wal"},
 	"internal/events/push":             {"internal/text/textcut", "internal/durable"},
 	"internal/events/push/pushtest":    {"internal/events/push"},
 	"internal/events/notify":           {"internal/text/textcut", "internal/cluster/shard", "chat", "internal/events", "internal/events/push"},

@@ -74,6 +74,6 @@ func (c Config) checkPush() error {
 		}
 		c.Dev, c.Push.Contact = false, ""
 	}
-	d, err := c.openDispatcher(func(context.Context, push.Invalid) error { return nil })
+	d, err := c.openDispatcher(nil, func(context.Context, push.Invalid) error { return nil })
 	return errors.Join(err, d.Close())
 }

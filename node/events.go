@@ -31,9 +31,10 @@ type EventsConfig struct {
 
 // consumers are the parts of a node that read the outbox.
 type consumers struct {
-	hub   *events.Hub
-	kafka *kafkaClient // nil without brokers
-	push  notifications
+	shared *sharedConsumers
+	hub    *events.Hub
+	kafka  *kafkaClient // nil without brokers
+	push   notifications
 
 	// Nil on a standalone server.
 	abort    context.CancelFunc // ends what the hub waits for
@@ -51,15 +52,18 @@ func (l *leader) openConsumers() (err error) {
 	if m := c.systemClock(); m != nil {
 		o.Now, o.Safe = m.Now, m.Safe
 	}
-	if l.term != nil {
+	ofNode := c
+	if x.shared = new(sharedConsumers); l.term != nil {
+		x.shared, ofNode = &l.term.node.consumers, &l.term.node.config.Config
+		o.Node = &x.shared.hubs
 		o.Term, x.abort = context.WithCancel(l.term.context)
 		x.draining, o.Everywhere = &l.term.node.draining, x.push.inUse
 	}
 	x.hub = events.New(l.service, o)
-	if err := addWebhooks(x.hub, c); err != nil {
+	if err := cmp.Or(x.shared.open(ofNode), addConsumers(x.hub, x.shared.webhooks)); err != nil {
 		return err
 	}
-	if x.kafka, err = openKafka(x.hub, c); err != nil {
+	if x.kafka, err = x.shared.kafka.join(x.hub); err != nil {
 		return err
 	}
 	if err = x.push.open(l); err == nil {
@@ -110,6 +114,7 @@ func (x *consumers) release() {
 		x.kafka.close()
 	}
 	x.push.stop()
+	x.kafka.resign()
 	if x.draining == nil {
 		drain()
 		return

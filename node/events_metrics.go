@@ -94,8 +94,8 @@ func (c eventsCollector) Collect(to chan<- prometheus.Metric) {
 	if x.push.planner != nil {
 		stats.planner = x.push.planner.Stats()
 	}
-	if x.kafka != nil && x.kafka.notifier != nil {
-		notifier.kafka = x.kafka.notifier.Stats()
+	if x.kafka != nil && x.kafka.notifier.Load() != nil {
+		notifier.kafka = x.kafka.notifier.Load().Stats()
 	}
 	collectAll(to, exportedOfEvents, &stats)
 	notifier.collect(to)

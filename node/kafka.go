@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/events/kafka"
@@ -59,19 +60,20 @@ func (c *KafkaConfig) parse(logger *slog.Logger) (*kafka.Cluster, events.Types, 
 	return cluster, types, err
 }
 
-// kafkaClient is a server's producers and consumers. Its methods accept a nil receiver.
-type kafkaClient struct {
+// sharedKafka is a node's producers, and its membership of the consumer groups. That belongs to one
+// of its leaders at a time, because any leader can handle any user's records.
+type sharedKafka struct {
 	cluster  *kafka.Cluster
 	external bool
+	types    events.Types
 	sink     *kafka.Sink
-
-	// Nil unless notifications pass through Kafka.
-	queue              *kafka.Queue
-	notifier, feedback *kafka.Consumer
+	queue    *kafka.Queue
+	member   chan struct{} // held by the leader that consumes
+	users    atomic.Int32
 }
 
-// openKafka adds the consumer that publishes events. It returns nil without brokers.
-func openKafka(hub *events.Hub, c *Config) (*kafkaClient, error) {
+// openSharedKafka returns nil without brokers.
+func openSharedKafka(c *Config) (*sharedKafka, error) {
 	if len(c.Kafka.Brokers) == 0 {
 		return nil, nil
 	}
@@ -79,37 +81,78 @@ func openKafka(hub *events.Hub, c *Config) (*kafkaClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	k := &kafkaClient{cluster: cluster, external: c.Kafka.ExternalNotifiers, sink: cluster.NewSink()}
-	return k, hub.Add(k.sink.Consumer(types))
+	return &sharedKafka{
+		cluster: cluster, external: c.Kafka.ExternalNotifiers, types: types,
+		sink: cluster.NewSink(), queue: cluster.NewQueue(), member: make(chan struct{}, 1),
+	}, nil
+}
+
+// kafkaClient is one leader's use of Kafka. Its methods accept a nil receiver.
+type kafkaClient struct {
+	*sharedKafka
+	resigned chan struct{}
+	waiting  sync.WaitGroup // for the membership
+
+	// Nil unless this leader has become the node's member.
+	notifier atomic.Pointer[kafka.Consumer]
+	feedback *kafka.Consumer
+}
+
+// join adds the consumer that publishes a hub's events. It returns nil for a nil receiver.
+func (s *sharedKafka) join(hub *events.Hub) (*kafkaClient, error) {
+	if s == nil {
+		return nil, nil
+	}
+	s.users.Add(1)
+	return &kafkaClient{sharedKafka: s, resigned: make(chan struct{})}, hub.Add(s.sink.Consumer(s.types))
 }
 
 // routeNotifications returns the queue that notifications go to. Without Kafka that is local.
 // With Kafka it is a topic, from which this process may feed local; addresses that any
 // notifier finds invalid come to invalid.
-func (k *kafkaClient) routeNotifications(local push.Queue, invalid func(context.Context, push.Invalid) error) (push.Queue, error) {
+func (k *kafkaClient) routeNotifications(local push.Queue, invalid func(context.Context, push.Invalid) error) push.Queue {
 	if k == nil {
-		return local, nil
+		return local
 	}
-	k.queue, k.feedback = k.cluster.NewQueue(), k.cluster.ConsumeFeedback(invalid)
-	if !k.external {
-		k.notifier = k.cluster.ConsumeNotifications(local)
-	}
-	return k.queue, nil
+	k.waiting.Go(func() {
+		select {
+		case k.member <- struct{}{}:
+		case <-k.resigned:
+			return
+		}
+		if k.feedback = k.cluster.ConsumeFeedback(invalid); !k.external {
+			k.notifier.Store(k.cluster.ConsumeNotifications(local))
+		}
+	})
+	return k.queue
 }
 
-// close must follow that of the local queue.
+// resign lets another leader join the consumer groups, while this one still has to leave them.
+func (k *kafkaClient) resign() {
+	if k == nil {
+		return
+	}
+	close(k.resigned)
+	if k.waiting.Wait(); k.feedback != nil {
+		<-k.member
+	}
+}
+
+// close must follow resign, and the closing of the local queue.
 func (k *kafkaClient) close() {
 	if k == nil {
 		return
 	}
-	k.sink.Close()
 	var leaving sync.WaitGroup // each may wait for a cluster that does not answer
 	defer leaving.Wait()
-	if k.notifier != nil {
-		leaving.Go(k.notifier.Close)
+	if notifier := k.notifier.Load(); notifier != nil {
+		leaving.Go(notifier.Close)
 	}
-	if k.queue != nil {
-		k.queue.Close()
+	if k.feedback != nil {
 		leaving.Go(k.feedback.Close)
+	}
+	if k.users.Add(-1) == 0 {
+		k.sink.Close()
+		k.queue.Close()
 	}
 }

@@ -2,6 +2,8 @@ package node
 
 import (
 	"encoding/json"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -67,8 +69,16 @@ func stage[S any](name, help string, of func(*S) *timing.Histogram) metric[S] {
 const microsecond = 1e-6
 
 func (m *metric[S]) desc(labels ...string) *prometheus.Desc {
-	return prometheus.NewDesc(m.name, m.help, labels, nil)
+	key := [2]string{m.name, strings.Join(labels, ",")}
+	d, ok := descs.Load(key)
+	if !ok {
+		d, _ = descs.LoadOrStore(key, prometheus.NewDesc(m.name, m.help, labels, nil))
+	}
+	return d.(*prometheus.Desc)
 }
+
+// descs keeps descriptions by name and labels, because a scrape needs each once for every replica.
+var descs sync.Map
 
 // spread is a histogram as Prometheus has it: buckets count what is in them and below.
 type spread struct {
@@ -85,8 +95,8 @@ func (m *metric[S]) value(d *prometheus.Desc, s *S) prometheus.Metric {
 	return m.number(d, m.of(s))
 }
 
-func (*metric[S]) histogram(d *prometheus.Desc, h spread, labels ...string) prometheus.Metric {
-	return prometheus.MustNewConstHistogram(d, h.count, h.sum, h.buckets, labels...)
+func (m *metric[S]) histogram(d *prometheus.Desc, h spread, labels ...string) prometheus.Metric {
+	return sample{prometheus.MustNewConstHistogram(d, h.count, h.sum, h.buckets, labels...), m.name, m.kind, labels, 0, h}
 }
 
 // together is the figure of several processes.
@@ -119,7 +129,7 @@ func (m *metric[S]) number(d *prometheus.Desc, v float64, labels ...string) prom
 	if m.kind == "counter" {
 		kind = prometheus.CounterValue
 	}
-	return prometheus.MustNewConstMetric(d, kind, v, labels...)
+	return sample{prometheus.MustNewConstMetric(d, kind, v, labels...), m.name, m.kind, labels, v, spread{}}
 }
 
 // cumulative maps the upper end of each bucket to what is in it and below. The

@@ -36,6 +36,12 @@ The admin port has no authentication and also serves Go profiles, so keep it pri
 - Only the nodes of a cluster export ~parley_replica_*~, and ~parley_replica_member_*~ has a ~member~ label with the
   member's address. On such a node, ~parley_wal_*~ describes the raft log. Request routing, REST, attachments, presence,
   links and events are counted by the leader, from zero in each term.
+- With several shards, a replica's metrics have a ~shard~ label: about 380 series for each. ~--metrics-by-node~ exports
+  totals instead. Counters, histograms and sizes are added up. States, ages and gauges that have a limit for each replica
+  are those of the worst replica. Only ~parley_replica_leader~, ~parley_replica_leader_changes_total~, shard 0's
+  ~parley_link_gateways~ and, at a shard's leader, ~parley_replica_member_*~ keep the label. The dashboard and the alerts
+  work with both forms.
+- A node has one block cache. The replica that was opened first reports it.
 - ~parley notifier~ exports the ~parley_notifier_*~ and ~parley_push_*~ metrics.
 - The standard ~go_*~ and ~process_*~ metrics are exported too, including garbage collection pauses
   (~go_sched_pauses_total_gc_seconds~) and scheduler latency.

@@ -62,13 +62,10 @@ func (x *notifications) open(l *leader) (err error) {
 	} else {
 		x.addresses = chat.OpenPushAddresses(l.service)
 	}
-	if x.dispatcher, err = c.openDispatcher(x.forget); err != nil || x.dispatcher == nil {
+	if x.dispatcher, err = c.openDispatcher(&l.consumers.shared.push, x.forget); err != nil || x.dispatcher == nil {
 		return err
 	}
-	queue, err := l.consumers.kafka.routeNotifications(x.dispatcher, x.forget)
-	if err != nil {
-		return err
-	}
+	queue := l.consumers.kafka.routeNotifications(x.dispatcher, x.forget)
 	x.planner = notify.New(l.service, x.addresses, queue, notify.Options{
 		Grace: c.Notify.After, Interval: c.Notify.Interval, HidePreviews: c.Notify.HidePreviews, Logger: c.Logger,
 		UnreadAfter: c.Notify.UnreadAfter, NoBadgeUpdates: c.Notify.NoBadgeUpdates,
@@ -106,7 +103,7 @@ func (x *notifications) Missed(u parley.UserID, lost bool) {
 
 var errDetached = fmt.Errorf("%w: the leader's services have stopped", parley.Unavailable)
 
-func (c *Config) openDispatcher(invalid func(context.Context, push.Invalid) error) (*push.Dispatcher, error) {
+func (c *Config) openDispatcher(shared *push.Shared, invalid func(context.Context, push.Invalid) error) (*push.Dispatcher, error) {
 	if c.Notify.After < 0 || c.Notify.Interval < 0 {
 		return nil, fmt.Errorf("--notify-after (%v) and --notify-interval (%v) must not be negative", c.Notify.After, c.Notify.Interval)
 	}
@@ -114,7 +111,7 @@ func (c *Config) openDispatcher(invalid func(context.Context, push.Invalid) erro
 	if c.Dev && providers.Contact == "" {
 		providers.Contact = DevPushContact
 	}
-	return OpenDispatcher(providers, c.Data, invalid, c.Logger)
+	return providers.open(c.Data, shared, invalid, c.Logger)
 }
 
 func (x *notifications) forget(ctx context.Context, i push.Invalid) error {

@@ -55,6 +55,10 @@ type FCMConfig struct {
 // is the data directory, which holds the generated VAPID key, or empty in a process without
 // one. The dispatcher calls invalid for addresses that a provider no longer knows.
 func OpenDispatcher(c PushConfig, data string, invalid func(context.Context, push.Invalid) error, logger *slog.Logger) (*push.Dispatcher, error) {
+	return c.open(data, nil, invalid, logger)
+}
+
+func (c PushConfig) open(data string, shared *push.Shared, invalid func(context.Context, push.Invalid) error, logger *slog.Logger) (*push.Dispatcher, error) {
 	switch {
 	case c.Contact == "" && c.VAPIDKeyFile != "":
 		return nil, errors.New("push: --vapid-key-file requires --push-contact")
@@ -69,7 +73,7 @@ func OpenDispatcher(c PushConfig, data string, invalid func(context.Context, pus
 	}
 	d, err := push.Open(push.Options{
 		Web:  push.WebOptions{Contact: c.Contact, KeyFile: c.VAPIDKeyFile},
-		APNs: push.APNsOptions(c.APNs), FCM: push.FCMOptions(c.FCM), Allow: c.Allow, Accept: c.Accept,
+		APNs: push.APNsOptions(c.APNs), FCM: push.FCMOptions(c.FCM), Allow: c.Allow, Accept: c.Accept, Shared: shared,
 	}, invalid, logger)
 	if err != nil {
 		return nil, fmt.Errorf("push: %w", err)

@@ -21,7 +21,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/registry"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/release"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/tiering/object"
@@ -65,6 +64,10 @@ type ReplicaConfig struct {
 	// leads, and uploads their files during a backup. The caller closes it after the node.
 	Backups object.Store
 
+	// MetricsByNode exports the metrics of the node's replicas as totals, without the label "shard".
+	// Only the few that alerts need for each shard keep it.
+	MetricsByNode bool
+
 	registryIdle time.Duration // for tests
 	shipEvery    time.Duration // likewise
 }
@@ -102,7 +105,9 @@ type Replica struct {
 	watching sync.WaitGroup
 	closing  chan struct{} // ends the watching
 
-	budget *budget.Node
+	budget    *budget.Node
+	consumers sharedConsumers
+	totals    totals // of metrics
 }
 
 // OpenReplica starts a node of a cluster. It returns once the ports are open, and does not
@@ -200,7 +205,7 @@ func (c *ReplicaConfig) replicas() int {
 }
 
 func (c *ReplicaConfig) checkConsumers() error {
-	if err := addWebhooks(new(events.Hub), &c.Config); err != nil || len(c.Kafka.Brokers) == 0 {
+	if _, err := webhookConsumers(&c.Config); err != nil || len(c.Kafka.Brokers) == 0 {
 		return err
 	}
 	return c.Kafka.Check()

@@ -2,7 +2,6 @@ package node
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -76,16 +75,29 @@ func (r *Replica) collect(to chan<- prometheus.Metric) {
 	gateways := make(map[string][]*SocketStats)
 	members := r.host.Members()
 	sharded := len(r.host.Client().Map()) > 1 || slices.ContainsFunc(members, func(m *member.Member) bool { return m.Shard() != shard.Meta })
-	for _, m := range members {
-		var stats Stats
-		if r.addShardStats(&stats, m.Shard()); m.Shard() == shard.Meta { // other gateways report to every leader
-			gateways = gatewaysByName(&stats.Link)
-		}
-		c := prometheus.Collector(uncheckedCollector(func(to chan<- prometheus.Metric) { r.collectShard(to, m, &stats) }))
+	replicas := make([]replicaMetrics, len(members))
+	for i, m := range members {
+		replicas[i] = replicaMetrics{m.Shard(), r.leaderOf(m.Shard()) != nil, func(to chan<- prometheus.Metric) {
+			var stats Stats
+			if r.addShardStats(&stats, m.Shard()); m.Shard() == shard.Meta { // other gateways report to every leader
+				gateways = gatewaysByName(&stats.Link)
+			}
+			if r.config.MetricsByNode { // the replicas' limits overlap
+				stats.Engine.RowMemory = r.budget.Limits().Rows
+			}
+			r.collectShard(to, m, &stats)
+		}}
+	}
+	if r.config.MetricsByNode {
+		r.totals.collect(to, replicas)
+		replicas = nil
+	}
+	for _, m := range replicas {
 		if sharded {
-			c = prometheus.WrapCollectorWith(prometheus.Labels{"shard": strconv.Itoa(int(m.Shard()))}, c)
+			withShard(m.id, m.collect).Collect(to)
+		} else {
+			m.collect(to)
 		}
-		c.Collect(to)
 	}
 	collectAll(to, exportedOfNodes, r.host.Status(shard.Meta).Node(r.host.Address()))
 	gateways[r.gatewayName()] = []*SocketStats{&node.SocketStats}

@@ -36,7 +36,7 @@ func (r *Replica) adoptSecrets(write func() error) error {
 	if err := write(); err != nil || r.secrets.inUse.Load() {
 		return err
 	}
-	d, err := r.config.openDispatcher(func(context.Context, push.Invalid) error { return nil })
+	d, err := r.config.openDispatcher(nil, func(context.Context, push.Invalid) error { return nil })
 	if err = errors.Join(err, d.Close()); err == nil && r.config.Dev {
 		err = r.openKeys()
 	}

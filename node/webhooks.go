@@ -32,22 +32,30 @@ type Webhook struct {
 	Structured bool
 }
 
-func addWebhooks(hub *events.Hub, c *Config) error {
+func addConsumers(hub *events.Hub, consumers []events.Consumer) error {
+	for _, c := range consumers {
+		if err := hub.Add(c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// webhookConsumers also checks that the webhooks fit into one hub.
+func webhookConsumers(c *Config) (consumers []events.Consumer, _ error) {
 	named := 0
 	for _, w := range c.Webhooks {
 		if w.Name != "" {
 			named++
 		}
 		if named > webhook.NamedMax {
-			return fmt.Errorf("more than %d webhooks have a name", webhook.NamedMax)
+			return nil, fmt.Errorf("more than %d webhooks have a name", webhook.NamedMax)
 		}
 		consumer, err := webhook.NewConsumer(webhook.Endpoint(w))
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if err := hub.Add(consumer); err != nil {
-			return err
-		}
+		consumers = append(consumers, consumer)
 	}
-	return nil
+	return consumers, addConsumers(new(events.Hub), consumers)
 }

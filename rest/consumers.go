@@ -73,7 +73,7 @@ func (c consumerRoutes) list(ctx context.Context, tenant parley.TenantID, _ *str
 type replayInput struct {
 	Consumer string `path:"consumer" minLength:"1" maxLength:"128" doc:"The consumer's name." example:"kafka"`
 	Body     *struct {
-		Cursor string `json:"cursor,omitempty" maxLength:"8192" doc:"Where to continue: a feed cursor, an event's id, oldest or now. Without it the consumer only resumes." example:"oldest"`
+		Cursor string `json:"cursor,omitempty" maxLength:"65536" doc:"Where to continue: a feed cursor, an event's id, oldest or now. Without it the consumer only resumes." example:"oldest"`
 	}
 }
 
@@ -87,7 +87,9 @@ func (c consumerRoutes) replay(ctx context.Context, tenant parley.TenantID, in *
 	}
 	cursor := ""
 	if in.Body != nil {
-		cursor = in.Body.Cursor
+		if cursor, err = c.api.opts.Events.Expand(ctx, tenant, in.Body.Cursor); err != nil {
+			return nil, err
+		}
 	}
 	return done(c.api.opts.Events.Replay(ctx, in.Consumer, cursor))
 }

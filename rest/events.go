@@ -26,7 +26,8 @@ func (f feedRoutes) register() {
 }
 
 type feedInput struct {
-	Cursor string   `query:"cursor" maxLength:"8192" doc:"Where to continue: the cursor of the previous page, an event's id, oldest (the default) or now." example:"oldest"`
+	Cursor string   `query:"cursor" maxLength:"30000" doc:"Where to continue: the cursor of the previous page, an event's id, oldest (the default) or now." example:"oldest"`
+	Reader string   `query:"reader" pattern:"^[A-Za-z0-9_-]{1,64}$" doc:"A name for this reader. A cluster with hundreds of shards then stores the reader's last cursors and returns short ones." example:"warehouse"`
 	Types  []string `query:"types,explode" maxItems:"32" doc:"Event types, repeated or separated by commas, such as message.created or member.*. The default is all types. Gap events are always returned." example:"[\"message.*\"]"`
 	Limit  int      `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"A page has one more event if its last two belong to the same change. It also ends at about 1 MiB."`
 	Wait   int      `query:"wait" minimum:"0" maximum:"15" doc:"Seconds to wait if there is no event yet (long polling)."`
@@ -72,11 +73,17 @@ func (f feedRoutes) list(ctx context.Context, tenant parley.TenantID, in *feedIn
 	if err != nil {
 		return nil, err
 	}
-	q := events.Query{Filter: events.Filter{Types: types, Tenants: []parley.TenantID{tenant}}, Cursor: in.Cursor, Limit: in.Limit}
+	q := events.Query{Filter: events.Filter{Types: types, Tenants: []parley.TenantID{tenant}}, Limit: in.Limit}
+	if q.Cursor, err = hub.Expand(ctx, tenant, in.Cursor); err != nil {
+		return nil, err
+	}
 	page, err := hub.Feed(ctx, q)
 	if err == nil && len(page.Events) == 0 && !page.More && in.Wait > 0 {
 		q.Cursor, q.Wait = page.Cursor, time.Duration(in.Wait)*time.Second
 		page, err = f.await(ctx, tenant, q)
+	}
+	if err == nil {
+		page.Cursor, err = hub.Shorten(ctx, tenant, in.Reader, in.Cursor, page.Cursor)
 	}
 	out := eventPage{Events: make([]rawEvent, len(page.Events)), Cursor: page.Cursor, More: page.More}
 	for i, e := range page.Events {

@@ -27,6 +27,7 @@ func (s *clusterFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&s.config.Advertise, "cluster-advertise", "", "this node's `address` in --peers, if others reach it through NAT or a proxy (default: the one that matches --cluster-listen)")
 	f.StringVar(&s.config.Credentials, "cluster-credentials", "", "`directory` with the cluster's TLS credentials (see \"parley cluster credentials\"); required with --peers, except with --dev on loopback")
 	f.Var(&s.snapshotRate, "snapshot-rate", "maximum bytes per second that this node sends when it copies its store to a new or wiped node")
+	f.BoolVar(&s.config.MetricsByNode, "metrics-by-node", false, "export the metrics of this node's replicas as totals, with only a few series for each shard; for clusters with many shards")
 	f.IntVar(&s.config.Shards, "shards", 0, "`number` of shards of a new cluster; later, use \"parley cluster split\" (default 1)")
 	f.IntVar(&s.config.Replicas, "replicas", 0, "`number` of nodes that hold each shard of a new cluster (default: all --peers with one shard, and otherwise 3)")
 	f.StringVar(&s.config.Zone, "zone", "", "`name` of this node's availability zone or rack; the replicas of a shard are placed in different ones")

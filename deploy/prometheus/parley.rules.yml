@@ -159,7 +159,7 @@ groups:
 
       - alert: ParleyGatewayGone
         # A rolling upgrade briefly runs one extra gateway. In a cluster, only the leader has gateways.
-        expr: parley_link_gateways < max_over_time(min_over_time(parley_link_gateways[2m])[1h:1m]) unless on (job, instance) parley_replica_leader == 0
+        expr: parley_link_gateways < max_over_time(min_over_time(parley_link_gateways[2m])[1h:1m]) unless on (job, instance, shard) parley_replica_leader == 0
         for: 2m
         labels: {severity: page}
         annotations:
@@ -223,7 +223,7 @@ groups:
 
       - alert: ParleyBackupOld
         # A backup of any node covers its cluster.
-        expr: time() - parley_backup_newest_seconds > 36 * 3600 unless (parley_replica_term and on (job) time() - (parley_backup_newest_seconds and parley_replica_term) <= 36 * 3600)
+        expr: time() - parley_backup_newest_seconds > 36 * 3600 unless on (job, instance) (parley_replica_term and on (job) time() - (parley_backup_newest_seconds and on (job, instance) parley_replica_term) <= 36 * 3600)
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -276,7 +276,7 @@ groups:
           description: Run parley admin events consumers to see its last error. A webhook that answered 410 needs parley admin events replay.
 
       - alert: ParleyEventsBacklogFull
-        expr: parley_events_consumer_backlog_bytes > on (job, instance) group_left 0.8 * parley_events_bytes_max
+        expr: parley_events_consumer_backlog_bytes > on (job, instance, shard) group_left 0.8 * parley_events_bytes_max
         labels: {severity: page}
         annotations:
           summary: "Event consumer {{ $labels.consumer }} on {{ $labels.instance }} is about to lose events."
@@ -317,15 +317,15 @@ groups:
   - name: parley-cluster
     rules:
       - alert: ParleyNoLeader
-        expr: max by (job) (parley_replica_leader) == 0
+        expr: max by (job, shard) (parley_replica_leader) == 0
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: "The cluster {{ $labels.job }} has no leader."
+          summary: "The cluster {{ $labels.job }} has no leader{{ with $labels.shard }} for shard {{ . }}{{ end }}."
           description: Nothing is acknowledged until a majority of the nodes runs and is connected. Run parley cluster status.
 
       - alert: ParleyMemberDown
-        expr: parley_replica_member_reachable == 0 and on (job, instance) parley_replica_leader == 1
+        expr: max by (job, member) (parley_replica_member_reachable == 0 and on (job, instance, shard) parley_replica_leader == 1)
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -349,7 +349,7 @@ groups:
           description: A large shard takes long to rebuild. Run parley cluster status, which names them, and split them.
 
       - alert: ParleyMemberLag
-        expr: parley_replica_member_lag_entries > 10000 and on (job, instance, member) parley_replica_member_reachable == 1 and on (job, instance) parley_replica_leader == 1
+        expr: parley_replica_member_lag_entries > 10000 and on (job, instance, shard, member) parley_replica_member_reachable == 1 and on (job, instance, shard) parley_replica_leader == 1
         for: 5m
         labels: {severity: ticket}
         annotations:

@@ -84,6 +84,8 @@ const (
 	retryAfterMax = time.Hour
 	// linger follows a batch that was not full, so that a busy server does not wake a consumer for every write.
 	linger = 10 * time.Millisecond
+	// buffersKept is how long an idle consumer keeps the memory of its batches.
+	buffersKept = 5 * time.Second
 )
 
 // runner feeds one consumer.
@@ -111,9 +113,14 @@ type attempt struct {
 	detail   detail
 }
 
-func (r *runner) run(ctx context.Context) {
+func (r *runner) newReader() *reader {
 	reader := newReader(r.hub.outbox.Service, r.hub.opts.Logger)
 	reader.resolver.ReadAhead = r.ReadAhead
+	return reader
+}
+
+func (r *runner) run(ctx context.Context) {
+	reader := r.newReader()
 	var a attempt
 	for ctx.Err() == nil {
 		r.prepare(&a)
@@ -129,8 +136,12 @@ func (r *runner) run(ctx context.Context) {
 			}
 		case reader.oldest != 0: // held back
 			r.pause(ctx, nil, min(max(time.UnixMicro(reader.oldest).Add(r.Delay).Sub(r.hub.opts.Now()), linger), r.Delay))
-		default:
+		case cap(reader.changes) == 0:
 			r.pause(ctx, r.hub.changed(a.after), retryAfterMax)
+		default:
+			if r.pause(ctx, r.hub.changed(a.after), buffersKept); r.hub.last() <= a.after {
+				reader = r.newReader()
+			}
 		}
 	}
 }

@@ -32,6 +32,12 @@ func cursorAt(state *chat.OutboxState, p chat.Position) string {
 	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint64(b, uint64(p)))
 }
 
+// positionOf returns the position of a cursor from cursorAt.
+func positionOf(cursor string) chat.Position {
+	b, _ := base64.RawURLEncoding.DecodeString(cursor)
+	return chat.Position(binary.BigEndian.Uint64(b[cursorSize-8:]))
+}
+
 // appendID appends an event's ID: incarnation, partition, position and number.
 func appendID(b []byte, state *chat.OutboxState, c *chat.Change) []byte {
 	var incarnation [8]byte

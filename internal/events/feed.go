@@ -25,6 +25,9 @@ type Query struct {
 	Cursor string        // of the page before, an event's ID, Oldest or Now; empty means Oldest
 	Limit  int           // 1 to PageMax; a command's second event can exceed it by one
 	Wait   time.Duration // how long to wait if there is no event yet
+
+	// Survey, between nodes, is the cursor of all shards. It asks for their heads instead of a page.
+	Survey string
 }
 
 // Page is a page of the pull feed.
@@ -48,6 +51,9 @@ func (h *Hub) Feed(ctx context.Context, q Query) (Page, error) {
 
 // read reads a page of this shard's events.
 func (h *Hub) read(ctx context.Context, q Query) (stretch, error) {
+	if q.Survey != "" {
+		return h.serveSurvey(ctx, q)
+	}
 	if !h.on.Load() {
 		return stretch{}, ErrOff
 	}

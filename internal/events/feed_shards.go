@@ -21,6 +21,9 @@ import (
 type composite map[parley.PartitionID]string
 
 func parseComposite(text string, partitions int) (composite, error) {
+	if strings.HasPrefix(text, packedPrefix) {
+		return unpack(text, partitions)
+	}
 	if !strings.Contains(text, "~") {
 		return composite{0: text}, nil
 	}
@@ -46,7 +49,9 @@ func (c composite) at(p parley.PartitionID) string {
 
 func (c composite) set(r shard.Range, cursor string) {
 	c[r.To] = c.at(r.To)
-	maps.DeleteFunc(c, func(p parley.PartitionID, _ string) bool { return r.Has(p) })
+	for p := r.From; p < r.To; p++ {
+		delete(c, p)
+	}
 	c[r.From] = cursor
 }
 
@@ -71,6 +76,7 @@ type stretch struct {
 	// Only with several shards:
 	Start string // the cursor before its first event
 	Marks []mark // one for each event
+	Heads []head // instead of all else, in the answer to a survey
 }
 
 type mark struct {
@@ -86,54 +92,56 @@ const waitMax = 3 * time.Second
 func (h *Hub) feedAll(ctx context.Context, q Query) (Page, error) {
 	until := time.Now().Add(q.Wait)
 	for {
-		page, err := h.mergePage(ctx, q)
+		page, delegates, err := h.mergePage(ctx, q)
 		if err != nil || len(page.Events) > 0 || !time.Now().Before(until) {
 			return page, err
 		}
 		if q.Cursor = page.Cursor; !page.More {
-			h.awaitAny(ctx, q, min(time.Until(until), waitMax))
+			h.awaitAny(ctx, delegates, q, min(time.Until(until), waitMax))
 		}
 	}
 }
 
 // awaitAny returns when some shard has an event, or the wait is over.
-func (h *Hub) awaitAny(ctx context.Context, q Query, wait time.Duration) {
+func (h *Hub) awaitAny(ctx context.Context, delegates shard.Set, q Query, wait time.Duration) {
 	cursors, _ := parseComposite(q.Cursor, h.peers.Map().Partitions()) // mergePage has made it
 	ctx, cancel := context.WithTimeout(ctx, wait+time.Second)
 	defer cancel()
-	_ = callRead.Each(ctx, h.peers, h.peers.All(), func(r shard.Range) Query { // the next page reports what fails
-		return Query{Filter: q.Filter, Cursor: cursors.at(r.From), Limit: 1, Wait: wait}
-	}, func(_ shard.Range, s stretch) {
-		if len(s.Events) > 0 {
-			cancel()
-		}
-	})
+	// A node answers when it has something or the wait is over, so the first answer ends the wait.
+	h.ask(ctx, delegates, Query{Filter: q.Filter, Wait: wait}, cursors, func(shard.Range, []head) { cancel() })
 }
 
 // mergePage returns the oldest events of all shards. One that does not answer keeps its cursor.
 // The page then has More set, and if it would be empty, the request fails.
-func (h *Hub) mergePage(ctx context.Context, q Query) (Page, error) {
+func (h *Hub) mergePage(ctx context.Context, q Query) (_ Page, delegates shard.Set, _ error) {
 	if q.Cursor == "" {
 		q.Cursor = Oldest
 	}
 	shards := h.peers.Map()
 	cursors, err := parseComposite(q.Cursor, shards.Partitions())
 	if err != nil {
-		return Page{}, err
+		return Page{}, nil, err
 	}
+	heads, delegates := h.survey(ctx, q.Filter, cursors)
+	read, count, more := choose(shards, heads, cursors)
 	limit := min(max(q.Limit, 1), PageMax)
-	each := min(limit, max(2*limit/len(shards), 50))
+	each := min(limit, max(2*limit/max(count, 1), 50))
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var parts []*part
-	err = cause(callRead.Each(ctx, h.peers, h.peers.All(), func(r shard.Range) Query {
+	err = cause(callRead.Each(ctx, h.peers, read, func(r shard.Range) Query {
 		return Query{Filter: q.Filter, Cursor: cursors.at(r.From), Limit: each}
-	}, func(r shard.Range, s stretch) { parts = append(parts, &part{r, s}) }))
+	}, func(r shard.Range, s stretch) {
+		if parts = append(parts, &part{r, s}); heads[r].Range != r {
+			delegates.Add(r.From)
+		}
+	}))
 	// Neither "now" nor an event's ID can stand for a silent shard's position later.
 	if _, isID := parseID(q.Cursor); err != nil && (final(err) || isID || q.Cursor == Now) {
-		return Page{}, err
+		return Page{}, nil, err
 	}
 	page := merge(parts, limit)
+	page.More = more
 	if mutant.On(mutant.ShardFeedSkipsSilent) {
 		cursors = composite{0: Now}
 	}
@@ -145,10 +153,10 @@ func (h *Hub) mergePage(ctx context.Context, q Query) (Page, error) {
 		page.More = page.More || p.More || len(p.Events) > 0
 	}
 	if err != nil && len(page.Events) == 0 && !page.More {
-		return Page{}, err
+		return Page{}, nil, err
 	}
-	page.Cursor, page.More = cursors.text(shards.Partitions()), page.More || err != nil
-	return page, nil
+	page.Cursor, page.More = h.format(cursors), page.More || err != nil
+	return page, delegates, nil
 }
 
 // part is what is left of a shard's page.

@@ -43,6 +43,9 @@ type Options struct {
 	// notify its users. The hub then turns their outboxes on.
 	Everywhere func() bool
 
+	// Node is shared by the hubs of a cluster node. Default: one for this hub alone.
+	Node *Node
+
 	Now    func() time.Time // default time.Now
 	Safe   func() time.Time // the time by which events outlive Retention; default Now
 	Logger *slog.Logger     // default slog.Default()
@@ -65,8 +68,13 @@ type Hub struct {
 	synced bool       // it is as wanted
 	on     atomic.Bool
 
-	spreading sync.Mutex // guards below
-	enabled   shard.Set  // the partitions whose outbox is known to be on
+	// Only with several shards.
+	unspread chan struct{} // EnableAll has not reached every shard
+	replayed chan struct{} // wakes keep
+	storing  sync.Mutex    // held while readers' cursors are read or stored
+	peeked   atomic.Pointer[peeked]
+	peeking  sync.RWMutex // shared by other hubs while they read this one's store; guards closed
+	closed   bool
 }
 
 // New returns a hub that does nothing before Start.
@@ -81,7 +89,8 @@ func New(s *chat.Service, o Options) *Hub {
 	if o.Term == nil {
 		o.Term = context.Background()
 	}
-	h := &Hub{outbox: chat.Outbox{Service: s}, files: engine.OutboxOf(s.Engine()), opts: o, peers: peersOf(s), stop: func() {}}
+	o.Node = cmp.Or(o.Node, new(Node))
+	h := &Hub{outbox: chat.Outbox{Service: s}, files: engine.OutboxOf(s.Engine()), opts: o, peers: peersOf(s), stop: func() {}, replayed: make(chan struct{}, 1), unspread: make(chan struct{}, 1)}
 	h.readers.New = func() any { return newReader(s, o.Logger) }
 	return h
 }
@@ -223,15 +232,17 @@ func (h *Hub) replay(ctx context.Context, to replay) error {
 		r.position, r.moves, r.recent, r.stats.Error = after, r.moves+1, nil, ""
 		r.mu.Unlock()
 	}
-	select {
-	case r.moved <- struct{}{}:
-	default:
-	}
+	signal(r.moved)
+	signal(h.replayed)
 	return nil
 }
 
 // Close stops the consumers and stores their positions. The store must still be open.
 func (h *Hub) Close() {
+	h.opts.Node.remove(h)
+	h.peeking.Lock()
+	h.closed = true
+	h.peeking.Unlock()
 	h.stop()
 	h.running.Wait()
 	h.saving.Lock()
@@ -246,6 +257,13 @@ func (h *Hub) Close() {
 	}
 	if err := h.save(h.opts.Term); err != nil {
 		h.opts.Logger.Warn("cannot store the positions of event consumers; some events will be published again", "err", err)
+	}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 
 const (
 	keepEvery = time.Second
+	// keepIdle replaces it in one of several shards, while that has no new events and all positions are stored.
+	keepIdle = 30 * time.Second
 
 	// A lack of disk space does not shrink the outbox below backlogMin, and no limit drops
 	// events younger than trimAgeMin: a healthy consumer may not have reached them yet.
@@ -22,14 +24,35 @@ const (
 
 // keep stores positions and trims the outbox until ctx ends.
 func (h *Hub) keep(ctx context.Context) {
+	h.dropForeignCursors(ctx)
 	for sleep(ctx, keepEvery) {
+		last := h.last()
 		h.saving.Lock()
 		err := errors.Join(h.sync(ctx), h.save(ctx), h.trim(ctx))
 		h.saving.Unlock()
 		if code, ok := errors.AsType[parley.Code](err); err != nil && ctx.Err() == nil && (!ok || !code.Retry()) {
 			h.opts.Logger.Warn("cannot maintain the event outbox; retrying", "err", err)
 		}
+		if err == nil && h.peers != nil && h.settled(last) {
+			select {
+			case <-h.changed(last):
+			case <-h.replayed:
+			case <-time.After(min(keepIdle, h.opts.Retention/10)):
+			case <-ctx.Done():
+			}
+		}
 	}
+}
+
+// settled reports whether all consumers have stored a position, and the outbox is within its limit.
+func (h *Hub) settled(last chat.Position) bool {
+	state := h.outbox.State()
+	for _, r := range h.runners {
+		if stored, _ := state.PositionOf(r.Name); stored < last {
+			return false
+		}
+	}
+	return diskBytes(h.files.Spans()) <= h.opts.BacklogMax
 }
 
 // checkpoint is where a consumer was at a time.

@@ -42,7 +42,9 @@ func peersOf(s *chat.Service) *shard.Peers {
 
 func (h *Hub) serveShards() {
 	term, p := h.opts.Term, h.peers
+	h.opts.Node.add(h)
 	callRead.HandleDuring(term, p, h.read)
+	callStored.HandleDuring(term, p, h.serveStored)
 	callStats.HandleDuring(term, p, func(context.Context, bool) (Stats, error) { return h.Stats(), nil })
 	callEnable.HandleDuring(term, p, func(ctx context.Context, _ bool) (bool, error) { return true, h.Enable(ctx) })
 	callReplay.HandleDuring(term, p, func(ctx context.Context, r replay) (bool, error) { return true, h.replay(ctx, r) })
@@ -74,37 +76,52 @@ func final(err error) bool {
 // EnableAll turns the outbox on in every shard. Those that do not answer follow when they are back.
 func (h *Hub) EnableAll(ctx context.Context) error {
 	err := h.Enable(ctx)
-	if err == nil && h.peers != nil {
-		h.enableOthers(ctx)
+	if err == nil && h.peers != nil && !h.enableOthers(ctx) {
+		signal(h.unspread)
 	}
 	return err
 }
 
 // enableOthers reports whether every shard's outbox is known to be on.
 func (h *Hub) enableOthers(ctx context.Context) bool {
-	h.spreading.Lock()
+	n := h.opts.Node
+	n.mu.Lock()
 	var want shard.Set
 	for p := range parley.PartitionID(h.peers.Map().Partitions()) {
-		if !h.enabled.Has(p) {
+		if !n.enabled.Has(p) {
 			want.Add(p)
 		}
 	}
-	h.spreading.Unlock()
+	n.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	return callEnable.Each(ctx, h.peers, want, func(shard.Range) bool { return true }, func(r shard.Range, _ bool) {
-		h.spreading.Lock()
-		defer h.spreading.Unlock()
-		for p := r.From; p < r.To; p++ {
-			h.enabled.Add(p)
-		}
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.enabled = addRange(n.enabled, r)
 	}) == nil
 }
 
-// spread turns the other shards' outboxes on once this shard needs them.
+// spread turns the other shards' outboxes on once this shard needs them. The hubs of a node take
+// turns, so that usually only the first makes any calls.
 func (h *Hub) spread(ctx context.Context) {
-	for sleep(ctx, keepEvery) {
-		if h.opts.Everywhere() && h.enableOthers(ctx) {
+	for needed := false; sleep(ctx, keepEvery); {
+		if needed = needed || h.opts.Everywhere(); !needed {
+			select {
+			case <-h.unspread:
+				needed = true
+			case <-time.After(keepIdle):
+			case <-ctx.Done():
+			}
+			continue
+		}
+		select {
+		case h.opts.Node.spreading <- struct{}{}:
+		case <-ctx.Done():
+			return
+		}
+		done := h.enableOthers(ctx)
+		if <-h.opts.Node.spreading; done {
 			return
 		}
 	}
@@ -131,7 +148,7 @@ func (h *Hub) Overview(ctx context.Context) (Stats, error) {
 		}
 	})
 	for i, c := range all.Consumers {
-		all.Consumers[i].Cursor = cursors[c.Name].text(h.peers.Map().Partitions())
+		all.Consumers[i].Cursor = h.format(cursors[c.Name])
 	}
 	return all, cause(err)
 }

@@ -15,7 +15,7 @@ import (
 // valueMax keeps a record, with its key and headers, within Kafka's default limit for a batch.
 const valueMax = 999_000
 
-// producer writes batches of records to one topic, one batch at a time.
+// producer writes batches of records to one topic. Each write has a client to itself.
 //
 // A failed write has stored a prefix of each partition's records, so a retry of the whole
 // batch keeps their first occurrences in order. The client is then discarded with everything
@@ -23,12 +23,41 @@ const valueMax = 999_000
 type producer struct {
 	cluster *Cluster
 	topic   topic
-	turn    chan struct{} // a lock that can be awaited with a context; guards client
-	client  *client       // nil before the first write and after a failure
+	turns   chan struct{} // one for each write in progress
+
+	mu   sync.Mutex // guards idle
+	idle []*client  // the one used last is taken first
+}
+
+// writesMax limits the concurrent writes, and so the clients, of a producer that a node's shards share.
+const writesMax = 8
+
+// writer is a producer during one write.
+type writer struct {
+	*producer
+	client *client // nil before the first write and after a failure
+}
+
+func (p *producer) take() *writer {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w := &writer{producer: p}
+	if n := len(p.idle); n > 0 {
+		w.client, p.idle = p.idle[n-1], p.idle[:n-1]
+	}
+	return w
+}
+
+func (w *writer) release() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.client != nil {
+		w.idle = append(w.idle, w.client)
+	}
 }
 
 func (k *Cluster) newProducer(t topic) *producer {
-	return &producer{cluster: k, topic: t, turn: make(chan struct{}, 1)}
+	return &producer{cluster: k, topic: t, turns: make(chan struct{}, writesMax)}
 }
 
 // partitioner hashes keys as the Java client does. A record without a key names its partition.
@@ -45,16 +74,18 @@ var partitioner = kgo.BasicConsistentPartitioner(func(topic string) func(*kgo.Re
 // write returns nil once all in-sync replicas have the records. A record without a key goes
 // to every partition. The records are not used after write returns.
 func (p *producer) write(ctx context.Context, records []kgo.Record) error {
-	select {
-	case p.turn <- struct{}{}:
-		defer func() { <-p.turn }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 	ctx, cancel := context.WithTimeoutCause(ctx, p.cluster.attemptMax, timeoutError(p.cluster.attemptMax))
 	defer cancel()
+	select {
+	case p.turns <- struct{}{}:
+		defer func() { <-p.turns }()
+	case <-ctx.Done():
+		return fmt.Errorf("write to Kafka topic %s: %w", p.topic.name, context.Cause(ctx))
+	}
+	w := p.take()
+	defer w.release()
 	var pending sync.WaitGroup
-	err := p.attempt(ctx, records, &pending)
+	err := w.attempt(ctx, records, &pending)
 	if err != nil {
 		if ctx.Err() != nil {
 			err = context.Cause(ctx)
@@ -62,7 +93,8 @@ func (p *producer) write(ctx context.Context, records []kgo.Record) error {
 		if errors.Is(err, kerr.UnsupportedCompressionType) || errors.Is(err, kerr.UnsupportedForMessageFormat) {
 			err = fmt.Errorf("the broker may not accept this compression; try --kafka-compression none: %w", err)
 		}
-		p.disconnect()
+		w.disconnect()
+		p.Close() // the other clients would each fail once for the same reason
 		err = fmt.Errorf("write to Kafka topic %s: %w", p.topic.name, err)
 	}
 	pending.Wait()
@@ -75,7 +107,7 @@ func (e timeoutError) Error() string {
 	return fmt.Sprintf("no acknowledgement within %v; check the brokers, their advertised listeners and the in-sync replicas", time.Duration(e))
 }
 
-func (p *producer) attempt(ctx context.Context, records []kgo.Record, pending *sync.WaitGroup) (err error) {
+func (w *writer) attempt(ctx context.Context, records []kgo.Record, pending *sync.WaitGroup) (err error) {
 	broadcast := false
 	for i := range records {
 		if size := len(records[i].Value); size > valueMax { // the client would skip it and send the records after it
@@ -83,16 +115,16 @@ func (p *producer) attempt(ctx context.Context, records []kgo.Record, pending *s
 		}
 		broadcast = broadcast || records[i].Key == nil
 	}
-	fresh, partitions := p.client == nil, 0
+	fresh, partitions := w.client == nil, 0
 	if fresh {
 		// Idempotence and acks=all are the client's defaults.
-		p.client, err = p.cluster.newClient(
-			kgo.DefaultProduceTopic(p.topic.name), kgo.RecordPartitioner(partitioner), kgo.StopProducerOnDataLossDetected(),
+		w.client, err = w.cluster.newClient(
+			kgo.DefaultProduceTopic(w.topic.name), kgo.RecordPartitioner(partitioner), kgo.StopProducerOnDataLossDetected(),
 			kgo.ManualFlushing(), kgo.MaxBufferedRecords(math.MaxInt32),
 		)
 	}
 	if err == nil && (fresh || broadcast) {
-		partitions, err = p.topic.ensure(ctx, p.client)
+		partitions, err = w.topic.ensure(ctx, w.client)
 	}
 	if err != nil {
 		return err
@@ -110,7 +142,7 @@ func (p *producer) attempt(ctx context.Context, records []kgo.Record, pending *s
 	produce := func(r *kgo.Record) {
 		r.Timestamp = now
 		pending.Add(1)
-		p.client.Produce(ctx, r, promise)
+		w.client.Produce(ctx, r, promise)
 	}
 	for i := range records {
 		if records[i].Key != nil {
@@ -121,22 +153,26 @@ func (p *producer) attempt(ctx context.Context, records []kgo.Record, pending *s
 			produce(&kgo.Record{Partition: int32(partition), Value: records[i].Value, Headers: records[i].Headers})
 		}
 	}
-	if ctx.Err() == nil && p.client.Flush(ctx) == nil {
+	if ctx.Err() == nil && w.client.Flush(ctx) == nil {
 		pending.Wait()
 	}
 	return context.Cause(ctx)
 }
 
-func (p *producer) disconnect() {
-	if p.client != nil {
-		p.client.close()
-		p.client = nil
+func (w *writer) disconnect() {
+	if w.client != nil {
+		w.client.close()
+		w.client = nil
 	}
 }
 
-// Close closes the connections. No write may follow.
+// Close closes the connections that no write is using. A later write makes new ones.
 func (p *producer) Close() {
-	p.turn <- struct{}{}
-	defer func() { <-p.turn }()
-	p.disconnect()
+	p.mu.Lock()
+	idle := p.idle
+	p.idle = nil
+	p.mu.Unlock()
+	for _, c := range idle {
+		c.close()
+	}
 }

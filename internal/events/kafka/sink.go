@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,12 +24,18 @@ var typeNames = func() (names [events.TypeMax + 1][]byte) {
 	return names
 }()
 
-// Sink publishes events as CloudEvents in structured mode, keyed by their subject.
+// Sink publishes events as CloudEvents in structured mode, keyed by their subject. Several hubs may share it.
 type Sink struct {
 	*producer
-	records []kgo.Record // reused, like headers
+}
+
+// records is the memory of a batch.
+type records struct {
+	records []kgo.Record
 	headers [][3]kgo.RecordHeader
 }
+
+var spareRecords = sync.Pool{New: func() any { return new(records) }}
 
 // NewSink returns the sink for the events topic.
 func (k *Cluster) NewSink() *Sink { return &Sink{producer: k.newProducer(k.eventsTopic())} }
@@ -41,19 +48,20 @@ func (s *Sink) Consumer(types events.Types) events.Consumer {
 
 // Publish implements events.Sink.
 func (s *Sink) Publish(ctx context.Context, b *events.Batch) error {
-	n := len(b.Events)
-	s.records, s.headers = slices.Grow(s.records[:0], n)[:n], slices.Grow(s.headers[:0], n)[:n]
-	defer clear(s.records)
-	defer clear(s.headers)
+	n, m := len(b.Events), spareRecords.Get().(*records)
+	defer spareRecords.Put(m)
+	m.records, m.headers = slices.Grow(m.records[:0], n)[:n], slices.Grow(m.headers[:0], n)[:n]
+	defer clear(m.records)
+	defer clear(m.headers)
 	for i := range b.Events {
 		e := &b.Events[i]
-		s.headers[i] = [3]kgo.RecordHeader{{Key: "content-type", Value: contentType}, {Key: "ce_type", Value: typeNames[e.Type]}, {Key: "ce_id", Value: e.ID}}
-		s.records[i] = kgo.Record{Value: e.JSON, Headers: s.headers[i][:]}
+		m.headers[i] = [3]kgo.RecordHeader{{Key: "content-type", Value: contentType}, {Key: "ce_type", Value: typeNames[e.Type]}, {Key: "ce_id", Value: e.ID}}
+		m.records[i] = kgo.Record{Value: e.JSON, Headers: m.headers[i][:]}
 		if e.Type != events.Gap {
-			s.records[i].Key = e.Key
+			m.records[i].Key = e.Key
 		}
 	}
-	err := s.write(ctx, s.records)
+	err := s.write(ctx, m.records)
 	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) {
 		return fmt.Errorf("%w; the topic's max.message.bytes should be at least 1 MiB: %w", events.ErrTooLarge, err)
 	}

@@ -38,6 +38,7 @@ const (
 // A nil Dispatcher offers no provider.
 type Dispatcher struct {
 	providers
+	release func() // the providers
 	timing  timing
 	invalid func(context.Context, Invalid) error
 	logger  *slog.Logger
@@ -83,12 +84,12 @@ type entry struct {
 // Open returns a Dispatcher, or nil if the options enable no provider. It calls invalid,
 // concurrently, for addresses that a provider no longer knows.
 func Open(o Options, invalid func(context.Context, Invalid) error, logger *slog.Logger) (*Dispatcher, error) {
-	p, err := openProviders(o)
+	p, release, err := o.Shared.open(o)
 	if err != nil || len(p.senders) == 0 {
 		return nil, err
 	}
 	d := &Dispatcher{
-		providers: p, invalid: invalid, logger: cmp.Or(logger, slog.Default()), entries: make(map[entryKey]*entry),
+		providers: p, release: release, invalid: invalid, logger: cmp.Or(logger, slog.Default()), entries: make(map[entryKey]*entry),
 		timing: timing{request: 10 * time.Second, backoff: time.Second, retryFor: time.Hour, preview: PreviewLife, drain: 2 * time.Second},
 	}
 	d.gates = gates{shares: defaultShares, byKey: make(map[gateKey]*gate), start: d.start}
@@ -362,10 +363,6 @@ func (d *Dispatcher) Close() error {
 	defer time.AfterFunc(d.timing.drain, d.cancel).Stop()
 	d.running.Wait()
 	d.cancel()
-	for _, s := range d.senders {
-		if s != nil {
-			s.close()
-		}
-	}
+	d.release()
 	return nil
 }

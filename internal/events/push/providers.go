@@ -24,6 +24,8 @@ type Options struct {
 	// Accept lists providers whose addresses pass Check without credentials, because another
 	// process sends to them.
 	Accept []parley.PushProvider
+
+	Shared *Shared // may be nil
 }
 
 // sender is the client of one push service.

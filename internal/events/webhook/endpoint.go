@@ -19,6 +19,9 @@ const (
 	batchSizeMax = 1000
 	timeoutMax   = 5 * time.Minute
 	tenantsMax   = 256
+
+	// connsMax limits a node's connections to an endpoint. Each of its shards has one request at a time.
+	connsMax = 128
 )
 
 // Endpoint is a receiver of events. node.Webhook documents the fields.
@@ -62,7 +65,7 @@ func (e *Endpoint) Check() (key string, err error) {
 }
 
 // NewConsumer returns the consumer that publishes to an endpoint. A zero BatchSize or Timeout
-// means the default.
+// means the default. Several hubs may share it.
 func NewConsumer(e Endpoint) (events.Consumer, error) {
 	e.BatchSize, e.Timeout = cmp.Or(e.BatchSize, DefaultBatchSize), cmp.Or(e.Timeout, DefaultTimeout)
 	c := events.Consumer{Name: "webhook", Filter: events.Filter{Tenants: e.Tenants}, BatchMax: e.BatchSize}
@@ -79,7 +82,7 @@ func NewConsumer(e Endpoint) (events.Consumer, error) {
 	if e.Structured {
 		c.BatchMax = 1
 	}
-	c.Sink = &sink{url: e.URL, structured: e.Structured, signer: signer, client: NewClient(e.Timeout, 1)}
+	c.Sink = &sink{url: e.URL, structured: e.Structured, signer: signer, client: NewClient(e.Timeout, connsMax)}
 	c.Types, err = events.ParseTypes(e.Types)
 	return c, err
 }

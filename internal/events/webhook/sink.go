@@ -35,12 +35,18 @@ type sink struct {
 	structured bool // each event is a request
 	signer     Signer
 	client     *http.Client
-	cleanup    sync.Once
+
+	hubs sync.Map // of the contexts that have published and not ended
 }
 
 // Publish implements events.Sink.
 func (s *sink) Publish(ctx context.Context, b *events.Batch) error {
-	s.cleanup.Do(func() { context.AfterFunc(ctx, s.client.CloseIdleConnections) }) // ctx ends with the hub
+	if _, known := s.hubs.LoadOrStore(ctx, true); !known {
+		context.AfterFunc(ctx, func() { // it ends with its hub
+			s.hubs.Delete(ctx)
+			s.client.CloseIdleConnections()
+		})
+	}
 	if !s.structured {
 		return s.post(ctx, b.ID, batchType, jsonArray(b.Events))
 	}
