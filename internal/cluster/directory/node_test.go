@@ -142,7 +142,7 @@ func TestNodeRenewsNoLeaseOfEarlierTerm(t *testing.T) {
 		f.anns = f.startHome(f.nodes.Lead(1, only(1)))
 		a, err := f.anns.site.answer(f.Context(), renewal{Holder: 1, Homes: []position{{1, earlier.id, 0}}})
 		if err != nil || len(a.Granted) > 0 || len(a.Refused) != 1 {
-			f.Errorf("a renewal for the earlier term got %+v, %v", a, err)
+			f.Fatalf("a renewal for the earlier term got %+v, %v", a, err)
 		}
 		earlier.stop()
 		f.change(&f.anns.leader, bob, 0)

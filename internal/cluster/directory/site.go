@@ -100,11 +100,10 @@ type claim[E any] struct {
 func (s *site[E]) answer(ctx context.Context, q renewal) (r renewed, err error) {
 	arrived := s.peers.Now()
 	var claims []claim[E]
-	for {
+	for next := s.nextRenewal(arrived); ; q.Wait = s.peers.Now().Before(next) {
 		s.mu.Lock()
 		changed := s.changed
 		s.mu.Unlock()
-		next := s.nextRenewal(s.peers.Now())
 		if claims, r.Refused = s.due(&q, next.Add(-s.lease/2)); len(claims)+len(r.Refused) > 0 || len(q.Homes) == 0 {
 			break
 		}

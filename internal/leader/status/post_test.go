@@ -79,6 +79,7 @@ func TestNodePollsOnceForAllSubscriptions(t *testing.T) {
 		f.watchers[0].Close()
 		f.watchers[1].Unwatch([]parley.UserID{ann})
 		f.wantOnePoll()
+		synctest.Wait()
 		if a, b := len(f.anns.publisher.subscriptions), len(f.bobs.publisher.subscriptions); a != 0 || b != 1 {
 			f.Errorf("the homes have %d and %d subscriptions, want 0 and 1", a, b)
 		}
