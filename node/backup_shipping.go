@@ -96,7 +96,7 @@ func (r *Replica) shipOnce(ctx context.Context) error {
 		if b.shipper.Load() == nil {
 			b.shipper.Store(shardlog.NewShipper(shardlog.Log{Store: r.config.Backups, Incarnation: engine.StoredIncarnation(s.Engine())}, r.config.Logger))
 		}
-		leaders = append(leaders, shardlog.Leader{Source: t.Log(), Shard: s.id, Term: t.Number, Notices: func() ([]string, error) {
+		leaders = append(leaders, shardlog.Leader{Source: t.Log(), Shard: s.id, Term: t.Number, Born: bornAt(s), Notices: func() ([]string, error) {
 			info, err := revocationsOf(time.Time{}, s)
 			return info.Names, err
 		}})
@@ -111,4 +111,14 @@ func (r *Replica) shipOnce(ctx context.Context) error {
 		b.failures.Add(1)
 	}
 	return err
+}
+
+// bornAt returns the entry of the split that made a shard, or 0.
+func bornAt(s *replicaStore) uint64 {
+	for _, split := range engine.Splits(s.Engine()) {
+		if split.At == s.id {
+			return split.Index
+		}
+	}
+	return 0
 }

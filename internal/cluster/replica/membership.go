@@ -181,7 +181,7 @@ const promoteWithin = 256
 func (g *Group) promote() {
 	var ready ID
 	g.raft.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		if p.IsLearner && p.State == tracker.StateReplicate && p.Match > 0 && p.Match+promoteWithin >= g.term.committed && g.alive(ID(id)) != nil {
+		if p.IsLearner && p.State == tracker.StateReplicate && p.Match > 0 && p.Match+promoteWithin >= g.term.committed && g.alive(ID(id)) != nil && !g.awaitsShipping(ID(id)) {
 			ready = ID(id)
 		}
 	})

@@ -16,6 +16,7 @@ type peer struct {
 	report  *Report // its last; nil if there was none
 	current bool    // its node has been up since that report, and has lost no replica
 	refused uint64  // when its node last said that it does not run; 0 after a message
+	heldAt  uint64  // see awaitsShipping
 	wiped   bool    // another node has since asked to join at its address
 }
 

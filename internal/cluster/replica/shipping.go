@@ -74,3 +74,19 @@ func (g *Group) shippedUpTo() uint64 {
 	}
 	return index
 }
+
+// holdTicks limits awaitsShipping, so that a failing backup location holds up no repair.
+const holdTicks = 5 * electionTicks
+
+// awaitsShipping reports whether a learner should not vote yet. Its log starts at its snapshot, so as
+// the leader it could not upload the entries before that.
+func (g *Group) awaitsShipping(learner ID) bool {
+	p, shipped := g.peer(learner), g.shippedUpTo()
+	if shipped == 0 || len(p.report.Cuts) == 0 || p.report.Cuts[0].Index <= shipped {
+		return false
+	}
+	if p.heldAt == 0 {
+		p.heldAt = g.now
+	}
+	return g.now-p.heldAt < holdTicks
+}

@@ -3,7 +3,11 @@ package replica_test
 import (
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
 func TestUnshippedEntriesOutlastTheLeader(t *testing.T) {
@@ -44,4 +48,31 @@ func TestUnshippedEntriesOutlastTheLeader(t *testing.T) {
 		flush()
 	}
 	wantKeptAfter("shipping has stopped for long", second)
+}
+
+func TestLearnerWaitsForShipping(t *testing.T) {
+	for _, ships := range []bool{true, false} {
+		c := newStepped(t, "a")
+		a, b := c.nodes[0], &host{c: c, address: "b", disk: vfs.NewCrashableMem(), shards: map[shard.ID]*hosted{}}
+		a.stop()
+		a.ships = true
+		a.start()
+		leader := c.leader(0).group
+		leader.Shipped(leader.Committed())
+		c.talk()
+		c.nodes = append(c.nodes, b)
+		c.repeat(0, func(g *replica.Group, done func(error)) { g.Invite(b.address, done) })
+		c.join(b, 0)
+		votes := func() bool { return !leader.Status().Members[1].Learner }
+		if c.pass(100); votes() {
+			t.Fatal("a replica votes although its log lacks entries that are not shipped")
+		}
+		if ships {
+			leader.Shipped(leader.Committed())
+		}
+		if ticks := c.await("the learner to vote", votes); (ticks < 50) != ships {
+			t.Errorf("shipping works: %v; the learner voted after %d ticks", ships, ticks)
+		}
+		c.close()
+	}
 }

@@ -22,6 +22,7 @@ import (
 type raftLog struct {
 	id      shard.ID
 	term    uint64
+	born    uint64
 	entries []engine.Entry // the first stands for those that were trimmed
 	shipped uint64
 }
@@ -33,7 +34,7 @@ func (l *raftLog) Shipped(index uint64) { l.shipped = index }
 func (l *raftLog) ReadCommitted(after, upTo uint64, _ int) (engine.Entry, []engine.Entry) {
 	base := l.entries[0].Index
 	i := max(after, base) - base
-	return l.entries[i], l.entries[i+1 : min(i+4, upTo-base)+1]
+	return l.entries[i], l.entries[i+1 : min(i+4, max(upTo, base+i)-base)+1]
 }
 
 func at(second int64) time.Time { return time.Unix(1e9+second, 0).UTC() }
@@ -58,7 +59,7 @@ func (l *raftLog) elect(term uint64) {
 
 func (l *raftLog) split(second int64, id shard.ID) *raftLog {
 	l.add(second, engine.Command{Version: controlVersion, Body: []byte{opSplit, byte(id), 0}})
-	child := &raftLog{id: id, entries: []engine.Entry{{Index: l.Committed(), Term: l.term}}}
+	child := &raftLog{id: id, born: l.Committed(), entries: []engine.Entry{{Index: l.Committed(), Term: l.term}}}
 	child.elect(l.term + 1)
 	return child
 }
@@ -119,7 +120,7 @@ func (w *world) must(err error) {
 func (w *world) try(node *Shipper, second int64, logs ...*raftLog) error {
 	var leaders []Leader
 	for _, l := range logs {
-		leaders = append(leaders, Leader{Source: l, Shard: l.id, Term: l.term, Notices: func() ([]string, error) { return []string{"erased/stored"}, nil }})
+		leaders = append(leaders, Leader{Source: l, Shard: l.id, Term: l.term, Born: l.born, Notices: func() ([]string, error) { return []string{"erased/stored"}, nil }})
 	}
 	return node.Round(w.Context(), at(second), leaders)
 }
@@ -282,6 +283,14 @@ func TestTrimmedLog(t *testing.T) {
 	w.a.say(7)
 	w.ship(8, w.a, w.b)
 	w.want(latest, "0-3: 7 4-7:")
+
+	whole, trimmed := w.b.split(9, 6), w.a.split(9, 2)
+	trimmed.say(10)
+	trimmed.entries = trimmed.entries[1:]
+	if w.ship(11, w.a, trimmed, w.b, whole); w.node.Gaps() != 2 {
+		t.Errorf("%d gaps after a new shard has lost its start", w.node.Gaps())
+	}
+	w.wantIncomplete(latest, 2, 8, true)
 }
 
 func TestReplacedHistory(t *testing.T) {

@@ -32,6 +32,7 @@ type Leader struct {
 	Source
 	Shard shard.ID
 	Term  uint64
+	Born  uint64 // the entry of the split that made the shard; 0 for shard 0
 
 	// Notices returns the objects for all erasures and revocations in the shard's store.
 	Notices func() ([]string, error)
@@ -66,6 +67,7 @@ type Shipper struct {
 // cursor is how far a shard's log is shipped, during one term.
 type cursor struct {
 	leading     uint64 // the term
+	expected    bool   // the node was shipping before this term, so a new shard must be shipped from its start
 	known       bool   // the location has been asked
 	index, term uint64 // of the last shipped entry; 0 if there is none
 	claim       claim
@@ -86,7 +88,7 @@ func (s *Shipper) Round(ctx context.Context, now time.Time, leaders []Leader) er
 	for i, l := range leaders {
 		c := s.cursors[l.Shard]
 		if c == nil || c.leading != l.Term {
-			c = &cursor{leading: l.Term}
+			c = &cursor{leading: l.Term, expected: s.begun}
 		}
 		if cursors[l.Shard], targets[i] = c, (claim{l.Committed(), l.Term, now.UnixMicro()}); c.known && c.index == targets[i].Index {
 			c.claim = targets[i]
@@ -128,7 +130,8 @@ func (s *Shipper) ship(ctx context.Context, l *Leader, c *cursor, target claim) 
 		if err := s.log.newestFirst(ctx, l.Shard, func(p piece) bool { c.index, c.term = p.last, p.term; return false }); err != nil {
 			return err
 		}
-		if c.index != 0 && recovered(c.term, l.Term) {
+		start, _ := l.ReadCommitted(0, 0, 0)
+		if c.index != 0 && recovered(c.term, l.Term) || c.index == 0 && c.expected && l.Born != 0 && start.Index > l.Born {
 			if err := s.skip(ctx, l, c); err != nil {
 				return err
 			}
