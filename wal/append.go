@@ -77,6 +77,9 @@ func (l *Log) reserve(records []Record, w *waiter) (room, error) {
 		l.mu.Unlock()
 		return room{}, err
 	}
+	if need >= l.waiting { // also if it needed no rotation, because tidy has made one
+		l.waiting = 0
+	}
 	f := l.open
 	p.frame, p.bytes = f, f.file.buffer[f.end:f.end+need:f.end+need]
 	f.copying.Add(1)

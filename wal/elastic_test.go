@@ -119,6 +119,28 @@ func TestElasticLogGrowsAndShrinks(t *testing.T) {
 	l.await("trimmed", func(disk, _, _ int) bool { return disk <= 3*fileSizeMin })
 }
 
+// The preparer may move on to the file for a refused record before that is appended again.
+func TestElasticLogShrinksAfterAnEarlyRotation(t *testing.T) {
+	t.Parallel()
+	l, _ := openElastic(t, vfs.NewMem(), "wal", 0, Options{Manual: true})
+	idle := func() {
+		for l.Step() {
+		}
+		for l.shrink(); l.Step(); {
+		}
+	}
+	l.write(make([]byte, 1<<20-4))
+	body := make([]byte, 100_000)
+	for err := error(nil); !errors.Is(err, ErrFull); {
+		_, err = l.Append([]Record{{Body: body}})
+	}
+	idle()
+	l.write(body)
+	if idle(); l.current.size != fileSizeMin || l.next.size != fileSizeMin {
+		t.Errorf("an idle log writes to files of %d and %d bytes", l.current.size, l.next.size)
+	}
+}
+
 // Files are grown, recycled, abandoned and removed in any order, and a power cut loses no durable record.
 func TestElasticLogSurvivesCrashes(t *testing.T) {
 	t.Parallel()
