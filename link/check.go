@@ -45,15 +45,18 @@ func (c Check) Wait(ctx context.Context) []byte {
 	if c.answer == nil {
 		return nil
 	}
+	var a authenticated
 	select {
-	case a := <-c.answer:
-		if a.incarnation == c.incarnation && len(a.cursor) > 0 {
-			return a.cursor
-		}
+	case a = <-c.answer:
 	case <-ctx.Done():
-		c.up.endCall(c.call)
+		if !c.up.endCall(c.call) { // it was answered, perhaps while another check used up the time
+			a = <-c.answer
+		}
 	}
-	return nil
+	if a.incarnation != c.incarnation || len(a.cursor) == 0 {
+		return nil
+	}
+	return a.cursor
 }
 
 // The limits of a hub's checks. They may wait for a disk, so the link's reader queues them.

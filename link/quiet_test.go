@@ -60,3 +60,17 @@ func TestQuietLink(t *testing.T) {
 		t.Errorf("%d links", n)
 	}
 }
+
+// A shard that hangs uses up the time of a sync's checks, and the other answers must still count.
+func TestAnsweredCheckOutlastsTheTimeout(t *testing.T) {
+	l := NewUplink(nil, UplinkOptions{})
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for range 32 {
+		id, answer := l.newCall()
+		l.answerCall(id, authenticated{cursor: []byte{1}})
+		if (Check{up: l, call: id, answer: answer}).Wait(ctx) == nil {
+			t.Fatal("an answer was dropped")
+		}
+	}
+}
