@@ -95,6 +95,24 @@ func TestStreamsAreIndependent(t *testing.T) {
 	})
 }
 
+func TestWindowGrowsWithUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, _ := connect(t)
+		s := open(t, client, echoTarget)
+		granted := func() int {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			return s.granted
+		}
+		if echo(t, s, 1000); granted() > windowFirst {
+			t.Errorf("a stream that has read 1000 bytes may be sent %d", granted())
+		}
+		if echo(t, s, 2*windowMax); granted() <= windowMax/2 {
+			t.Errorf("a busy stream may be sent only %d bytes", granted())
+		}
+	})
+}
+
 func TestPipe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := Pipe()

@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// A stream's window is how much the other side may send beyond what has been read.
+// A stream's window is how much the other side may send beyond what has been read. It doubles
+// with each renewal: credit cannot be taken back, so a slow reader must not get much.
 const (
 	windowFirst = 128 << 10
 	windowMax   = 2 << 20
@@ -38,6 +39,7 @@ type Stream struct {
 	in                 *bytes.Buffer // nil if it would be empty
 	credit             int           // bytes that this side may send
 	granted            int           // bytes that the other side may send
+	window             int
 	accepted           bool
 	blocked            bool // it is in session.blocked
 	closed             bool
@@ -47,7 +49,7 @@ type Stream struct {
 }
 
 func newStream(mu *sync.Mutex) *Stream {
-	s := &Stream{mu: mu, credit: windowFirst, granted: windowFirst}
+	s := &Stream{mu: mu, credit: windowFirst, granted: windowFirst, window: windowFirst}
 	s.readable.L, s.writable.L = mu, mu
 	return s
 }
@@ -143,11 +145,13 @@ func (s *Stream) take(b []byte) int {
 	if s.account(-n); left == 0 {
 		s.dropBuffer()
 	}
-	window := windowMax
+	next := min(2*s.window, windowMax)
 	if s.session == nil || s.session.buffered > bufferedMax {
-		window = windowFirst
+		s.window, next = windowFirst, windowFirst
 	}
-	if more := window - left - s.granted; more >= window/2 && s.err == nil {
+	if left+s.granted <= s.window/2 && s.err == nil {
+		s.window = next
+		more := next - left - s.granted
 		s.granted += more
 		s.send(kindCredit, binary.LittleEndian.AppendUint32(s.scratch[:0], uint32(more)))
 	}
