@@ -160,10 +160,8 @@ If the cluster has several shards, drain the node first, and stop it yourself.`,
 		if err := t.ask(ctx, func(ctx context.Context) error { return t.client.Remove(ctx, n.Address) }); err != nil {
 			return err
 		}
-		if t.isSpare(ctx, s, n.Address) { // or self-repair could give it a replica again
-			if _, err := t.plan(ctx, &placement.Change{Remove: n.Address}); err != nil {
-				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s still counts as a spare; run this command again: %v\n", n.Address, err)
-			}
+		if err := t.unlist(ctx, n.Address); err != nil {
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s may still count as a spare; check with \"parley cluster remove\" again: %v\n", n.Address, err)
 		}
 		voters := newClusterReport(s).Voters
 		if n.Votes() {
@@ -174,6 +172,24 @@ If the cluster has several shards, drain the node first, and stop it yourself.`,
 		}
 		return t.print(map[string]any{"address": n.Address, "voters": voters}, "removed %s; the cluster has %d voters\n", n.Address, voters)
 	})
+}
+
+// unlist takes a member that was removed off the plan, where self-repair would find it as a spare.
+func (t *clusterTool) unlist(ctx context.Context, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	for {
+		r, err := t.plan(ctx, nil)
+		switch {
+		case err != nil || !slices.ContainsFunc(r.Nodes, func(n placement.Node) bool { return n.Address == address }):
+			return err
+		case !slices.ContainsFunc(r.Shards, func(s placement.State) bool { return len(s.Replicas) == 0 || slices.Contains(s.Replicas, address) }):
+			_, err = t.plan(ctx, &placement.Change{Remove: address})
+			return err
+		case !peer.Sleep(ctx, 100*time.Millisecond): // the report is from before the removal
+			return ctx.Err()
+		}
+	}
 }
 
 // isSpare reports whether the plan lists a node.

@@ -140,7 +140,9 @@ func (t *clusterTool) askPlan(ctx context.Context) func(wait bool) *placement.Re
 
 // repairSection returns the end of the text of parley cluster status.
 func repairSection(plan *placement.Report) string {
-	if plan == nil || plan.Repair == nil {
+	if plan == nil {
+		return "\nself-repair: the leader of shard 0 does not answer\n"
+	} else if plan.Repair == nil { // it runs release 0.2.0
 		return ""
 	}
 	return "\n" + describeRepair(plan.Repair, plan.Shards)

@@ -69,8 +69,9 @@ func (t *clusterTool) shardsStatus(ctx context.Context, m shard.Map, awaitPlan f
 		next = s.To
 	}
 	r.Available = r.Problem == ""
-	if plan := awaitPlan(r.Shards[0].Available); plan != nil {
-		r.Nodes, r.Steps, r.Paused, r.Repair, r.repair = plan.Nodes, plan.Steps, plan.Paused, plan.Repair, repairSection(plan)
+	plan := awaitPlan(r.Shards[0].Available)
+	if r.repair = repairSection(plan); plan != nil {
+		r.Nodes, r.Steps, r.Paused, r.Repair = plan.Nodes, plan.Steps, plan.Paused, plan.Repair
 	}
 	if r.Nodes == nil {
 		for _, n := range t.client.Nodes() {

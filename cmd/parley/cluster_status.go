@@ -40,7 +40,7 @@ and otherwise 1.`,
 			return errors.Join(err, t.print(clusterReport{Problem: err.Error(), Nodes: []nodeReport{}}, ""))
 		}
 		r := newClusterReport(s)
-		var plan *placement.Report
+		repair := ""
 		if t.shard < 0 {
 			awaitPlan := t.askPlan(ctx)
 			if m := t.shards(ctx, s); m != nil {
@@ -50,11 +50,11 @@ and otherwise 1.`,
 				}
 				return errors.New(r.Problem)
 			}
-			if plan = awaitPlan(r.Available); plan != nil {
-				r.Repair = plan.Repair
+			if plan := awaitPlan(r.Available); plan != nil {
+				r.Repair, repair = plan.Repair, repairSection(plan)
 			}
 		}
-		if err := t.print(r, "%s%s", r, repairSection(plan)); err != nil || r.Available {
+		if err := t.print(r, "%s%s", r, repair); err != nil || r.Available {
 			return err
 		}
 		return errors.New(r.Problem)
