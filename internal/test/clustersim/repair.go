@@ -160,7 +160,9 @@ func (r *repair) act(p *member, c *controller) {
 	missing := 0
 	for i, n := range w.nodes {
 		if w.answers(p.node, n) {
-			c.heard[i] = w.now
+			if !slices.ContainsFunc(n.members[:], func(p *member) bool { return p != nil && p.held }) { // whose delay is running
+				c.heard[i] = w.now
+			}
 		} else if slices.ContainsFunc(seen.Shards, func(s placement.State) bool { return slices.Contains(s.Replicas, n.address) }) {
 			missing++
 		}

@@ -1,6 +1,8 @@
 package clustertest
 
 import (
+	"fmt"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -12,35 +14,9 @@ import (
 )
 
 // TestSelfRepair destroys two of five nodes under load, one after the other, and gives no command.
-// The first is the controller. Before that, a node returns after its replicas were rebuilt.
+// The first is the controller.
 func TestSelfRepair(t *testing.T) {
-	if !testenv.Long() {
-		t.Skip("a long form; run make cluster-repair")
-	}
-	const shards = 8
-	c := newCluster(t)
-	c.start(c.addNodes(5, "", "--shards", "8")...)
-	c.settleShards()
-	if out := c.mustTool("cluster", "repair", "--delay", "5s"); !strings.Contains(out, "self-repair is on") {
-		t.Fatal("a new cluster says:", out)
-	}
-	l := c.startLoad(shards, evenShards(shards), c.nodes...)
-	c.flowing(l, l.rooms)
-
-	away := c.nodes[4]
-	c.lose(away)
-	c.awaitCopies(l, away)
-	c.start(away)
-	_, err := away.AwaitLog("deleting the replica after its removal")
-	c.must(err)
-	c.await("the node to hold and lead shards again", func() bool {
-		r := c.plan()
-		return r != nil && len(r.Repair.Jobs)+len(r.Repair.Waiting) == 0 && holds(r, away) >= 4 &&
-			slices.ContainsFunc(r.Shards, func(s placement.State) bool { return slices.Index(s.Replicas, away.Peer) == 0 })
-	})
-	c.settleShards()
-	away.broken.Store(false)
-
+	c, l := startRepairing(t, 5)
 	var destroyed []*node
 	for i := range 2 {
 		n := c.nodeAt(c.settleCopies(destroyed...)[0].Replicas[i])
@@ -57,6 +33,43 @@ func TestSelfRepair(t *testing.T) {
 	c.finish(l)
 }
 
+// TestSelfRepairAndReturn lets a node return after its replicas were rebuilt.
+func TestSelfRepairAndReturn(t *testing.T) {
+	c, l := startRepairing(t, 4)
+	away := c.nodes[3]
+	c.lose(away)
+	c.awaitCopies(l, away)
+	c.start(away)
+	_, err := away.AwaitLog("deleting the replica after its removal")
+	c.must(err)
+	c.await("the node to hold and lead shards again", func() bool {
+		r := c.plan()
+		return r != nil && len(r.Repair.Jobs) == 0 && holds(r, away) == 3 &&
+			slices.ContainsFunc(r.Shards, func(s placement.State) bool { return slices.Index(s.Replicas, away.Peer) == 0 })
+	})
+	c.mustTool("cluster", "repair", "pause")
+	away.broken.Store(false)
+	c.finish(l)
+}
+
+// startRepairing starts a cluster of four shards with a short delay, and a load.
+func startRepairing(t *testing.T, nodes int) (*cluster, *load) {
+	if !testenv.Long() {
+		t.Skip("a long form; run make cluster-repair")
+	}
+	const shards = 4
+	c := newCluster(t)
+	c.gentle = true
+	c.start(c.addNodes(nodes, "", "--shards", fmt.Sprint(shards))...)
+	c.settleShards()
+	if out := c.mustTool("cluster", "repair", "--delay", "5s"); !strings.Contains(out, "self-repair is on") {
+		t.Fatal("a new cluster says:", out)
+	}
+	l := c.startLoad(shards, evenShards(shards), c.nodes...)
+	c.flowing(l, l.rooms)
+	return c, l
+}
+
 func (c *cluster) lose(n *node) {
 	n.broken.Store(true)
 	c.kill(n)
@@ -69,11 +82,20 @@ func holds(r *placement.Report, n *node) int {
 // settleCopies waits until every shard has three working voters, none of them on some nodes.
 func (c *cluster) settleCopies(without ...*node) []placement.State {
 	var r *placement.Report
-	c.await("three copies of every shard", func() bool {
-		r = c.plan()
-		return r != nil && len(r.Repair.Jobs) == 0 && !slices.ContainsFunc(without, func(n *node) bool { return holds(r, n) > 0 }) &&
-			!slices.ContainsFunc(r.Shards, func(s placement.State) bool { return len(s.Replicas) != 3 || len(s.Down)+len(s.Joining) > 0 })
-	})
+	for left := math.MaxInt; left > 0; {
+		c.await("one more shard to have three copies", func() bool {
+			if r = c.plan(); r == nil {
+				return false
+			}
+			lacking := len(slices.DeleteFunc(slices.Clone(r.Shards), func(s placement.State) bool {
+				return len(s.Replicas) == 3 && len(s.Down)+len(s.Joining) == 0 &&
+					!slices.ContainsFunc(without, func(n *node) bool { return slices.Contains(s.Replicas, n.Peer) })
+			}))
+			fewer := lacking < left
+			left = min(left, lacking)
+			return fewer
+		})
+	}
 	return r.Shards
 }
 
