@@ -183,6 +183,7 @@ var testLayers = map[string][]string{
 	"internal/leader/activity": {"chat"},
 
 	"internal/leader/purge":  {"verify"},
+	"internal/events":        {"internal/cluster/shard/shardtest"},
 	"internal/leader/status": {"presence", "internal/cluster/shard/shardtest"},
 
 	"internal/cluster/registry": {"internal/redistest"},
@@ -227,14 +228,14 @@ var foreign = map[string]struct {
 	"github.com/danielgtaylor/huma/v2": {[]string{"rest"}, "what derives the specification reads requests, and nothing else"},
 	"github.com/minio/minio-go/v7":     {[]string{"tiering/object", "internal/s3test", "internal/config/awskeys"}, "a store is an interface; who uses one knows nothing of S3"},
 	"github.com/redis/rueidis":         {[]string{"presence", "internal/cluster/registry", "internal/redisdial"}, "a registry is an interface; who uses one knows nothing of Redis"},
-	"github.com/cockroachdb/pebble/v2": {[]string{"engine", "verify", "internal/pebblecheck", "internal/importer", "bench"}, "the catalogue is the engine's; its judge reads it alone, and bench compares itself with it"},
+	"github.com/cockroachdb/pebble/v2": {[]string{"engine", "internal/budget", "verify", "internal/pebblecheck", "internal/importer", "bench"}, "the catalogue is the engine's; its judge reads it alone, and bench compares itself with it"},
 	"github.com/twmb/franz-go":         {[]string{"internal/events/kafka"}, "other packages see only sinks and queues"},
 	"github.com/nats-io":               {[]string{"internal/cluster/bus"}, "other packages see only connections"},
 	"github.com/tetratelabs/wazero":    {[]string{"internal/mls"}, "only programs that use encryption link the WebAssembly runtime"},
 	"go.etcd.io/raft/v3":               {[]string{"internal/cluster/replica"}, "other packages see only a group, its terms and opaque messages"},
 	"go.opentelemetry.io":              {[]string{"spans"}, "a collector is told of messages in one place, where it is seen what of them"},
 	"github.com/klauspost/compress":    {[]string{"tiering/segment", "gateway", "internal/test/e2eetest"}, "what is packed is a matter of the segment's format, and of the sockets"},
-	simulatedDisk:                      {[]string{"wal", "internal/events/push", "internal/pebblecheck", "internal/direct", "internal/durable", "tiering/segment", "media", "engine", "chat", "node", "backup", "verify", "demo", "internal/cluster/replica", "internal/cluster/peer", "internal/cluster/member", "internal/test/clustersim", "internal/test/sim", "internal/test/simdisk", "internal/test/crashtest", "cmd/parley", "examples/embedded", "bench"}, "the one file system, so that tests can cut its power"},
+	simulatedDisk:                      {[]string{"wal", "internal/budget", "internal/events/push", "internal/pebblecheck", "internal/direct", "internal/durable", "tiering/segment", "media", "engine", "chat", "node", "backup", "verify", "demo", "internal/cluster/replica", "internal/cluster/peer", "internal/cluster/member", "internal/test/clustersim", "internal/test/sim", "internal/test/simdisk", "internal/test/crashtest", "cmd/parley", "examples/embedded", "bench"}, "the one file system, so that tests can cut its power"},
 }
 
 func TestImportsGoDown(t *testing.T) {

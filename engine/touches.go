@@ -46,7 +46,8 @@ type touched struct {
 	next uint32 // the user's line before, plus one; 0 for none
 }
 
-const touchBlock = 4096
+// touchBlock is small, because each replica with an open head has at least one.
+const touchBlock = 256
 
 func (t *touches) line(i uint32) *touched { return &t.lines[i/touchBlock][i%touchBlock] }
 

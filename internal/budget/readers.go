@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	// ReadDepth is how many rows a reader reads at once. Without io_uring, ReadWidth goroutines share them.
-	ReadDepth, ReadWidth = 128, 8
+	// ReadDepth is how many rows a reader reads at once.
+	ReadDepth = 128
+	// ReadWidth is how many goroutines share those reads where there is no io_uring.
+	ReadWidth = 8
 
 	readersMax = 32
 	readerIdle = time.Second // after which a reader ends
