@@ -197,6 +197,7 @@ var testLayers = map[string][]string{
 	"internal/cluster/shard":     {"internal/cluster/shard/shardtest"},
 	"internal/cluster/directory": {"internal/cluster/shard/shardtest"},
 	"internal/cluster/bus":       {"internal/child", "internal/test/natstest"},
+	"internal/cluster/route":     {"internal/cluster/mux", "internal/cluster/peer"},
 	"internal/cluster/member":    {"internal/child"},
 	"internal/events/push":       {"internal/events/push/pushtest"},
 	"internal/events/kafka":      {"internal/test/kafkatest"},
