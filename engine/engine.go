@@ -30,7 +30,9 @@ type Engine struct {
 	replica     *Replica           // nil in a standalone store
 	incarnation parley.Incarnation // names the store in backups and in the archive
 	tear        parley.Incarnation // see tearFile
-	partitions  []*partition
+
+	raised     atomic.Pointer[parley.Incarnation] // by the last controlIncarnation since Open
+	partitions []*partition
 
 	memory    memory
 	slabs     slabs
@@ -122,7 +124,13 @@ type commit struct {
 
 // Incarnation changes when the store was put back from a copy, and when a start has dropped a torn
 // write: in both cases, sequences that clients have seen may be given to other messages.
-func (e *Engine) Incarnation() parley.Incarnation { return e.incarnation ^ e.tear }
+// In a cluster it also changes when a shard is recovered by force.
+func (e *Engine) Incarnation() parley.Incarnation {
+	if raised := e.raised.Load(); raised != nil {
+		return *raised
+	}
+	return e.incarnation ^ e.tear
+}
 
 // Floor is a stamp below which nothing will be applied any more: whoever has
 // seen the rows after asking for it has seen every change stamped before it. Only Rewind lowers it.

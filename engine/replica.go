@@ -242,6 +242,8 @@ const (
 	controlSetValues = 2 // see Values
 	controlSplit     = 3 // see split.go; it ends the head too
 	controlRewind    = 4 // see rewind.go; so does this
+
+	controlIncarnation = 5 // see replica_recover.go; and this
 )
 
 func isControl(c *Command) bool { return c.Kind == 0 && c.Version == controlVersion && len(c.Body) > 0 }
@@ -254,6 +256,8 @@ func validControl(body []byte) bool {
 		return validValues(body[1:])
 	case controlSplit:
 		return len(body) == splitBodySize
+	case controlIncarnation:
+		return len(body) == incarnationBodySize
 	case controlRewind:
 		return len(body) == rewindBodySize
 	}
@@ -295,6 +299,8 @@ func (r *Replica) apply(tx *Tx, c *Command) (result Result) {
 		result.Code = parley.Unavailable
 	case !control, isRewind(c) && !tx.p.foreign:
 		result = r.e.machine.Apply(tx, c)
+	case c.Body[0] == controlIncarnation:
+		r.e.raised.Store(new(incarnationIn(c)))
 	case c.Body[0] == controlSplit, c.Body[0] == controlSetValues && tx.head.values.apply(c.Body[1:]):
 		tx.head.erases(tx.time)
 	}

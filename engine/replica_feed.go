@@ -174,6 +174,8 @@ func (f *feeder) place(record []byte) (Command, error) {
 		return c, fmt.Errorf("%w: it has the unknown operation %d", ErrNewerRules, c.Body[0])
 	case isControl(&c) && c.Body[0] == controlSplit:
 		f.split(&c)
+	case isControl(&c) && c.Body[0] == controlIncarnation:
+		f.at.tear = f.at.incarnation ^ incarnationIn(&c)
 	}
 	if f.time = advance(f.time, &c); !mutant.On(mutant.ReplicaTimeUnclamped) {
 		c.Time = f.time

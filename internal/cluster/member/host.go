@@ -28,6 +28,8 @@ type Host struct {
 	server  *peer.Server
 	client  *peer.Client
 	pacer   pacer // of all snapshots that it sends
+	fencing fencing
+	moved   moved
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -59,7 +61,7 @@ func Start(o Options) (*Host, error) {
 	}
 	h.server, err = peer.Listen(peer.ServerOptions{
 		Listen: o.Listen, Address: address, Zone: o.Zone, Region: o.Region, Credentials: o.Credentials, Release: o.Release, Logger: o.Logger,
-		Dev: o.Dev, Clock: o.Clock, Dialer: o.Dialer, Status: h.Status, Survey: h.surveyor(), Snapshot: h.sendSnapshot,
+		Dev: o.Dev, Clock: o.Clock, Dialer: o.Dialer, Status: h.Status, Survey: h.surveyor(), Snapshot: h.sendSnapshot, Order: h.order,
 	})
 	if err != nil {
 		return nil, errors.Join(err, h.data.close())
@@ -68,9 +70,13 @@ func Start(o Options) (*Host, error) {
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.close = sync.OnceValue(h.stop)
 	h.server.Identify(h.data.marked().Cluster)
+	if err := h.readMove(); err != nil {
+		return nil, errors.Join(err, h.Close())
+	}
 	if err := h.checkCopy(); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
+	h.startFencing()
 	if err := h.openStored(); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
@@ -79,6 +85,7 @@ func Start(o Options) (*Host, error) {
 	}
 	h.server.Start()
 	h.running.Go(h.followMemberships)
+	h.running.Go(h.completeMove)
 	return h, nil
 }
 

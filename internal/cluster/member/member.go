@@ -150,7 +150,7 @@ func (m *Member) removed() error { return m.shard.Removed(m.host.address, m.vers
 
 // recover removes the cause that keeps the replica closed, or returns why it cannot.
 func (m *Member) recover(cause error) error {
-	if errors.Is(cause, replica.ErrRestart) {
+	if errors.Is(cause, replica.ErrRestart) || errors.Is(cause, replica.ErrFenced) {
 		m.logger.Warn("restarting the replica", "cause", cause)
 		return nil
 	}

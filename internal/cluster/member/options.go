@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"net"
@@ -41,6 +42,13 @@ type Options struct {
 	// Replicas is the number of Peers that become members of a new cluster; 0 means all. If it is
 	// set, a node without a replica is a spare from the start.
 	Replicas int
+
+	// Previous is the address at which the cluster knows this node, if that has changed. Moved is then
+	// called, until it succeeds, once all shards have the new one.
+	Previous string
+	Moved    func(ctx context.Context, from string) error
+
+	Recovery Recovery
 
 	// Dev says that the node issues tokens to anyone. Nodes that differ in this refuse each other.
 	Dev bool

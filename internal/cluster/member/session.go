@@ -47,11 +47,15 @@ func (m *Member) serve(store Store) (cause error) {
 			cause = fmt.Errorf("%w: %w", replica.ErrDamaged, cause)
 		}
 	}()
+	if err := m.holdIfFenced(store); err != nil {
+		return err
+	}
 	s, err := m.openSession(store)
 	if err != nil {
 		return err
 	}
 	m.open.Store(s)
+	m.enforceFence()
 	if m.host.leaving.Load() {
 		s.group.Leave()
 	}
@@ -96,7 +100,7 @@ func (m *Member) openSession(store Store) (*session, error) {
 		return nil, err
 	}
 	m.identify(id)
-	if self := members.Find(id); self != nil && self.Address != m.host.address {
+	if self := members.Find(id); self != nil && self.Address != m.host.address && !m.host.moved.from(self.Address) {
 		m.shard.Ask(m.host.ctx, m.host.opts.Peers) // so that they log it too
 		return nil, peer.DuplicateID(id, self.Address, m.host.address)
 	}

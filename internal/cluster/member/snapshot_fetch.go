@@ -38,6 +38,9 @@ func (m *Member) obtainSnapshot(ctx context.Context, id replica.ID) error {
 	}
 	report(peer.StateJoining, "asking the leader")
 	for pause := time.Duration(0); peer.Sleep(ctx, pause); pause = min(2*pause+50*time.Millisecond, time.Second) {
+		if m.discarded(ctx) {
+			return replica.ErrReleased
+		}
 		state := peer.StateJoining
 		c, err := m.join(ctx, id)
 		if err == nil {

@@ -62,6 +62,7 @@ func (h *Host) Status(id shard.ID) *peer.Status {
 		status = h.describe(id, p, nil)
 	}
 	if self := status.Node(h.address); id == shard.Meta {
+		status.Fences = h.fencing.all()
 		for _, m := range h.Members() {
 			self.Shards = append(self.Shards, m.hosted())
 		}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -52,6 +53,8 @@ type identity struct {
 	Cluster     replica.ID `json:"cluster,omitempty"`
 	ID          replica.ID `json:"id,omitempty"`
 	Address     string     `json:"address,omitempty"`
+
+	Previous []string `json:"previous,omitempty"` // the addresses that a node has moved from
 
 	// Dev says whether a node runs with --dev. It is nil for gateways, tools and version 0.2.0.
 	Dev *bool `json:"dev,omitempty"`
@@ -245,7 +248,7 @@ func admit(self, caller *identity, members []replica.MemberStatus) error {
 			owner = m.Address
 		}
 	}
-	if owner != "" && owner != caller.Address {
+	if moved := owner != self.Address && slices.Contains(caller.Previous, owner); owner != "" && owner != caller.Address && !moved {
 		return DuplicateID(caller.ID, owner, caller.Address)
 	}
 	return nil

@@ -39,6 +39,9 @@ type ServerOptions struct {
 
 	// Snapshot sends a snapshot to a member. rate returns that of its invitation, or 0.
 	Snapshot func(ctx context.Context, of shard.ID, to replica.ID, rate func() int64, c *Conn) error
+
+	// Order carries out one from the node at an address, or from a tool.
+	Order func(ctx context.Context, caller string, o *Order) (Result, error)
 }
 
 // Server is the cluster port of a node.
@@ -218,6 +221,8 @@ func (s *Server) dispatch(c *Conn, h *hello) error {
 		return s.answer(c, replica.ErrNotLeader)
 	case forJoin, forInvite, forRemove, forRelease, forTransfer:
 		return s.answer(c, s.change(t, h))
+	case forRecovery:
+		serve = func() error { return s.serveOrder(c, h.Address) }
 	case forRelay:
 		return s.relay(c, h.Target)
 	case forSnapshot:

@@ -35,6 +35,8 @@ type Status struct {
 	Machine *Machine `json:"machine,omitempty"`
 	Usage   *Usage   `json:"usage,omitempty"`
 
+	Fences []Fence `json:"fences,omitempty"` // of all shards; only in the status of shard 0
+
 	listed []string // the members and invited nodes, before merge adds others
 }
 

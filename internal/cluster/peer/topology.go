@@ -106,6 +106,8 @@ func (s Shard) Removed(address string, version uint64) error {
 	switch g := t.groups[s.id]; {
 	case l.address == "" || g.newest.Version <= version || slices.Contains(g.newest.Members, address):
 		return nil
+	case slices.ContainsFunc(s.client.self.Load().Previous, func(a string) bool { return slices.Contains(g.newest.Members, a) }):
+		return nil // the node has moved, and the shard may not know yet
 	case g.newest.Placed:
 		return replica.ErrReleased
 	}

@@ -93,7 +93,7 @@ const emptyOnlyIf = "only if `parley cluster status` shows that every shard has 
 // ExplainDuplicate says why the node at one address has the ID of the member at another, and what to do.
 func ExplainDuplicate(id ID, owner, user string) string {
 	return fmt.Sprintf("%s has the data directory of the node at %s (member %v); if disks or addresses were swapped, swap them back; "+
-		"if it is a copy, empty it, but %s", user, owner, id, emptyOnlyIf)
+		"if the node has moved, start it with --cluster-previous-address %[2]s; if it is a copy, empty it, but %[4]s", user, owner, id, emptyOnlyIf)
 }
 
 // Remove removes the member or the invitation at an address. The leader hands over first.

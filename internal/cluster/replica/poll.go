@@ -20,6 +20,9 @@ func (g *Group) Receive(m *Message) {
 }
 
 func (g *Group) receive(m *Message) {
+	if g.misplaced(m) {
+		return
+	}
 	p := g.peer(m.From)
 	if p.address, p.heard, p.refused, p.wiped = m.Address, g.now, 0, false; m.report != nil {
 		g.reported(m.From, m.report)

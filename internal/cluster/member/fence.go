@@ -1,0 +1,196 @@
+package member
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"slices"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/durable"
+	"github.com/parleychat/parley/internal/mutant"
+)
+
+// A forced recovery discards a group whose majority may come back. Every node stores the fences
+// that say so, and asks each node that it meets for more. It opens no replica before it has asked.
+
+const fencesFile = "fences.json"
+
+type storedFences struct {
+	Cluster replica.ID   `json:"cluster"`
+	Fences  []peer.Fence `json:"fences"`
+}
+
+// fencing is the part of a Host that keeps discarded groups from running.
+type fencing struct {
+	asked chan struct{} // closed when the peers have been asked once
+	held  sync.Map      // the *heldReplica for each shard.ID
+
+	restoring sync.Mutex // held while a shard is restored from a backup
+
+	writing sync.Mutex // held from reading list until it is replaced
+	mu      sync.Mutex // guards below
+	list    []peer.Fence
+}
+
+func (f *fencing) all() []peer.Fence {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.list
+}
+
+// of returns the newest fence of a shard, or the zero value.
+func (f *fencing) of(id shard.ID) (newest peer.Fence) {
+	for _, x := range f.all() {
+		if x.Has(id) && x.Term > newest.Term && !mutant.On(mutant.RecoveryFenceIgnored) {
+			newest = x
+		}
+	}
+	return newest
+}
+
+// startFencing reads the node's fences, and begins to learn those of the others.
+func (h *Host) startFencing() {
+	var stored storedFences
+	if err := h.data.readJSON(fencesFile, &stored); err != nil {
+		h.opts.Logger.Warn("cannot read the fences of recovered shards; asking the other nodes", "err", err)
+	} else if stored.Cluster == h.data.marked().Cluster && !mutant.On(mutant.RecoveryFenceForgotten) {
+		h.fencing.list = stored.Fences
+	}
+	h.fencing.asked = make(chan struct{})
+	joined := h.data.marked().Cluster != 0
+	h.running.Go(func() {
+		asked := map[string]bool{h.address: true}
+		if joined {
+			h.askForFences(h.opts.Peers, asked)
+		}
+		close(h.fencing.asked)
+		h.followFences(asked)
+	})
+}
+
+// followFences asks each node again whenever it has become reachable.
+func (h *Host) followFences(asked map[string]bool) {
+	for peer.Sleep(h.ctx, formInterval) {
+		changed := h.client.Changed()
+		var connected []string
+		still := map[string]bool{h.address: true}
+		for _, n := range h.client.Nodes() {
+			connected, still[n.Address] = append(connected, n.Address), asked[n.Address]
+		}
+		if asked = still; h.data.marked().Cluster != 0 && !h.askForFences(connected, asked) {
+			peer.Sleep(h.ctx, damageInterval)
+			continue
+		}
+		select {
+		case <-changed:
+		case <-h.ctx.Done():
+		}
+	}
+}
+
+// askForFences asks the nodes that are not marked as asked, and reports whether all have answered.
+func (h *Host) askForFences(addresses []string, asked map[string]bool) (complete bool) {
+	complete = true
+	for _, a := range h.client.Ask(h.ctx, slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return asked[a] })) {
+		err := a.Err
+		if err == nil && a.Status.Cluster == h.data.marked().Cluster && !mutant.On(mutant.RecoveryFenceNotLearned) {
+			if err = h.addFences(a.Status.Fences); err != nil {
+				h.opts.Logger.Warn("cannot store the fences of recovered shards; retrying", "err", err)
+			}
+		}
+		asked[a.Address], complete = err == nil, complete && err == nil
+	}
+	return complete
+}
+
+// addFences stores fences, and stops the groups that they cover. It stops them also after an error.
+func (h *Host) addFences(fences []peer.Fence) error {
+	if len(fences) == 0 {
+		return nil
+	}
+	f := &h.fencing
+	f.writing.Lock()
+	defer f.writing.Unlock()
+	list := slices.Clone(f.all())
+	for _, x := range fences {
+		if i := slices.IndexFunc(list, func(y peer.Fence) bool { return y.Range == x.Range }); i < 0 {
+			list = append(list, x)
+		} else {
+			list[i].Term = max(list[i].Term, x.Term)
+		}
+	}
+	var stored storedFences
+	err := h.data.readJSON(fencesFile, &stored)
+	if cluster := h.data.marked().Cluster; err != nil || stored.Cluster != cluster || !slices.Equal(stored.Fences, list) {
+		err = h.data.writeJSON(fencesFile, storedFences{cluster, list})
+	}
+	f.mu.Lock()
+	f.list = list
+	f.mu.Unlock()
+	for _, m := range h.Members() {
+		m.enforceFence()
+	}
+	return err
+}
+
+// enforceFence stops the member's group if it was discarded.
+func (m *Member) enforceFence() {
+	if g := m.Group(); g != nil {
+		g.Fence(m.host.fencing.of(m.id).Term)
+	}
+}
+
+// replaced reports whether the group that began at a fence has a leader.
+func (h *Host) replaced(ctx context.Context, f peer.Fence) bool {
+	s := h.client.Shard(f.From)
+	l, led := s.Leader()
+	if !led {
+		return mutant.On(mutant.RecoveryDeletesEarly)
+	}
+	a := s.Ask(ctx, []string{l.Address})[0]
+	return a.Err == nil && a.Status.Leader == l.Address && a.Status.Term >= f.Term
+}
+
+// discarded reports whether a member without a usable store was one of a group that has been
+// replaced. It must not join the new one under its old ID, to which other old members still send.
+func (m *Member) discarded(ctx context.Context) bool {
+	f := m.host.fencing.of(m.id)
+	if f.Term == 0 {
+		return false
+	}
+	term := replica.ReadTerm(vfs.Default, m.dir.path)
+	return term != 0 && term < f.Term && m.host.replaced(ctx, f)
+}
+
+// readJSON leaves v alone if the file is missing.
+func (d *dataDirectory) readJSON(name string, v any) error {
+	b, err := os.ReadFile(d.join(name))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return json.Unmarshal(b, v)
+}
+
+// writeJSON replaces a file atomically and durably.
+func (d *dataDirectory) writeJSON(name string, v any) error {
+	f, err := os.OpenFile(d.join(name+".new"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(json.NewEncoder(f).Encode(v), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), d.join(name)); err != nil {
+		return err
+	}
+	return durable.SyncDir(vfs.Default, d.path)
+}
