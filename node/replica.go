@@ -43,6 +43,8 @@ type ReplicaConfig struct {
 	Peers []string
 	// Advertise is this node's entry of Peers. Default: the one that matches ClusterListen.
 	Advertise string
+	// PreviousAddress is the cluster address that the node had until now, if that has changed.
+	PreviousAddress string
 	// Credentials is the directory of the cluster's TLS credentials. It may be empty with Dev,
 	// if all addresses are on loopback.
 	Credentials string
@@ -236,6 +238,7 @@ func (r *Replica) open(public net.Listener) (err error) {
 	r.host, err = member.Start(member.Options{
 		Data: c.Data, Listen: c.ClusterListen, Peers: c.Peers, Advertise: c.Advertise, Credentials: credentials, SnapshotRate: c.SnapshotRate,
 		Zone: c.Zone, Region: c.Region, Replicas: c.replicas(), Rules: NewestRules, Release: release.Version(), Logger: c.Logger,
+		Previous: c.PreviousAddress, Moved: r.moved, Recovery: storeRecovery{c},
 		Dev: c.Dev, Dialer: r.regions.dialer(), Open: r.openStore, Found: r.found, Lead: r.lead, Clock: r.clock.monitor, Ships: c.Backups != nil,
 	})
 	if err == nil {

@@ -84,7 +84,13 @@ func (r *Replica) lead(s member.Store, raft *replica.Term, serve func(http.Handl
 	if t.store.id == shard.Meta {
 		table := newSharedTable(t.store.Engine(), raft)
 		defer table.close()
-		t.placement = r.startPlacement(table, t.store.Engine().Incarnation())
+		incarnation, err := engine.FoundingIncarnation(t.store.Engine())
+		if err != nil { // another would make the controller discard the plan
+			r.ports.fail(fmt.Errorf("node: start as the leader of shard 0: %w", err))
+			cancel()
+			return
+		}
+		t.placement = r.startPlacement(table, incarnation)
 		defer t.placement.Close()
 	} else {
 		running.Go(t.catchUpSettings)
@@ -369,11 +375,12 @@ func (s *serving) routes() http.Handler {
 		serveKeys(tools, s.table, s.rest.KeysChanged)
 	}
 	s.serveSnapshots(tools)
+	s.serveRecovery(tools)
 	tools.HandleFunc("GET "+shardRevocationsPath, s.listRevocations)
 	serveCheckpoint(tools, s.service.Engine(), s.term.Term)
 	mux := s.mux(s.term.node.page)
 	mux.Handle("/cluster/", s.confirmed(tools))
-	return deadlines(safeHeaders(s.config.Login, s.interrupting(mux)))
+	return deadlines(safeHeaders(s.config.Login, s.interrupting(s.closedWhileUnfinished(mux))))
 }
 
 // serveCall answers another shard's leader. The call ends with the layers.

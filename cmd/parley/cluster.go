@@ -37,7 +37,8 @@ PARLEY_CLUSTER_CREDENTIALS and the --config file. Progress goes to standard erro
 	}
 	cmd.AddCommand(clusterCredentialsCommand(), clusterInitCommand(), clusterRestoreCommand(), clusterStatusCommand(),
 		clusterAddCommand(), clusterRemoveCommand(), clusterTransferCommand(), clusterSetCommand(),
-		clusterSplitCommand(), clusterMoveCommand(), clusterDrainCommand(), clusterRebalanceCommand(), clusterPauseCommand(), clusterRepairCommand())
+		clusterSplitCommand(), clusterMoveCommand(), clusterDrainCommand(), clusterRebalanceCommand(), clusterPauseCommand(), clusterRepairCommand(),
+		clusterRecoverCommand())
 	return cmd
 }
 

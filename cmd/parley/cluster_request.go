@@ -16,8 +16,9 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
-// metaRequest is an idempotent JSON request to the leader of the meta shard.
+// metaRequest is an idempotent JSON request to the leader of a shard, by default the meta shard.
 type metaRequest struct {
+	shard        shard.ID
 	method, path string
 	in, out      any // in is nil for a GET
 }
@@ -46,7 +47,7 @@ func (m metaRequest) attempt(ctx context.Context, c *peer.Client) (again bool, e
 	if err != nil {
 		return false, err
 	}
-	conn, err := c.DialLeader(ctx, shard.Meta) // not in the transport, which would hide why no leader was reached
+	conn, err := c.DialLeader(ctx, m.shard) // not in the transport, which would hide why no leader was reached
 	if err != nil {
 		return false, err
 	}

@@ -25,6 +25,7 @@ func (s *clusterFlags) add(f *pflag.FlagSet) {
 	f.StringSliceVar(&s.config.Peers, "peers", nil, "cluster `addresses` (HOST:PORT) of all nodes, including this one; makes this server a node of a cluster")
 	f.StringVar(&s.config.ClusterListen, "cluster-listen", "", "`address` for other nodes, gateways and \"parley cluster\", as HOST:PORT, or PORT for loopback; required with --peers")
 	f.StringVar(&s.config.Advertise, "cluster-advertise", "", "this node's `address` in --peers, if others reach it through NAT or a proxy (default: the one that matches --cluster-listen)")
+	f.StringVar(&s.config.PreviousAddress, "cluster-previous-address", "", "cluster `address` that this node had until now; it keeps its data and its place in every shard")
 	f.StringVar(&s.config.Credentials, "cluster-credentials", "", "`directory` with the cluster's TLS credentials (see \"parley cluster credentials\"); required with --peers, except with --dev on loopback")
 	f.Var(&s.snapshotRate, "snapshot-rate", "maximum bytes per second that this node sends when it copies its store to a new or wiped node")
 	f.BoolVar(&s.config.MetricsByNode, "metrics-by-node", false, "export the metrics of this node's replicas as totals, with only a few series for each shard; for clusters with many shards")
@@ -52,6 +53,8 @@ func (s *clusterFlags) check(f *pflag.FlagSet, gateways int) error {
 		return usagef("--shards, --replicas, --zone, --region and --nats require --peers, the cluster addresses of all nodes")
 	case len(c.Peers) == 0 && s.backups != "":
 		return usagef(`--backup-location requires --peers; beside a standalone server, run "parley backup log"`)
+	case len(c.Peers) == 0 && c.PreviousAddress != "":
+		return usagef("--cluster-previous-address requires --peers, the cluster addresses of all nodes")
 	case len(c.Peers) == 0:
 		return nil
 	case c.ClusterListen == "":

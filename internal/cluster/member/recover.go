@@ -207,7 +207,7 @@ func (m *Member) refound(e *engine.Engine, remains *replica.Remains, o *peer.Ref
 	if err != nil {
 		return err
 	}
-	invited := slices.DeleteFunc(slices.Clone(unfinished.Former), func(a string) bool { return a == h.address })
+	invited := slices.DeleteFunc(slices.Clone(unfinished.Former), func(a string) bool { return a == h.address || a == "" })
 	members := replica.Members{Cluster: h.data.marked().Cluster, Version: o.Term, Placed: o.Placed, Invited: invited[:min(len(invited), replica.MembersMax-1)]}
 	if err := remains.Refound(h.ctx, o.Term, members, h.address, rand.Reader, b.Dropped, append(b.Commands, cmds...)); err != nil {
 		return err

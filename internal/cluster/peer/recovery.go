@@ -35,7 +35,7 @@ type Order struct {
 type Refound struct {
 	Fence
 	Placed      bool               `json:"placed,omitempty"`
-	Former      []string           `json:"former"` // the addresses of the old group's voters
+	Former      []string           `json:"former"` // the addresses of the old group's voters; "" if one is unknown
 	Incarnation parley.Incarnation `json:"incarnation"`
 
 	// APIKeys are the IDs of the keys that other shards accept. Nil says that no shard knows.
@@ -51,8 +51,9 @@ type Restore struct {
 
 // Revocations asks for the names of the erasures and revocations at a backup location.
 type Revocations struct {
-	Location string    `json:"location"`
-	Since    time.Time `json:"since"`
+	Location string             `json:"location"`
+	Store    parley.Incarnation `json:"store"` // see Survivor
+	Since    time.Time          `json:"since"`
 }
 
 // Move says that a member that is listed at an address is now at the caller's.

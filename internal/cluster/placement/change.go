@@ -33,6 +33,8 @@ type Change struct {
 	DryRun   bool  `json:"dry_run,omitempty"`
 
 	Repair *SettingsChange `json:"repair,omitempty"` // allows no other field
+
+	refills *[]Refill // see Controller.Refill
 }
 
 // Move moves one replica of a shard from one node to another, or all of them to a region.
@@ -62,7 +64,7 @@ func (c *Change) pin(pinned []shard.ID) []shard.ID {
 
 // apply changes the layout. After an error the layout must be discarded.
 func (c *Change) apply(l *Layout) error {
-	for _, part := range []func(*Layout) error{c.check, c.nodes, c.split, c.move, c.drain, c.rebalance} {
+	for _, part := range []func(*Layout) error{c.check, c.nodes, c.split, c.move, c.drain, c.rebalance, c.refill} {
 		if err := part(l); err != nil {
 			return err
 		}

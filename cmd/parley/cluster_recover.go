@@ -1,0 +1,137 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/parleychat/parley/internal/cluster/recovery"
+	"github.com/parleychat/parley/internal/cluster/shard"
+)
+
+// recoverTimeout is the default --timeout. A leader answers only when it has repeated its erasures.
+const recoverTimeout = 10 * time.Minute
+
+func clusterRecoverCommand() *cobra.Command {
+	var t clusterTool
+	var o recovery.Options
+	all, confirm := false, false
+	cmd := &cobra.Command{
+		Use:   "recover (SHARD... | --all)",
+		Short: "Bring back shards that have lost their majority permanently",
+		Long: `Bring back shards whose majority is lost permanently, each from its most complete surviving
+replica, while the other shards keep serving. A cluster of one shard has the shard 0.
+
+Acknowledged messages may be lost. Without --confirm, the command only says what it would do
+and what may be lost. It refuses a shard that has a leader or could elect one. Make sure that
+the missing nodes are stopped, and not merely unreachable.
+
+Afterwards all clients reconnect and compare their messages with the server's, and event
+consumers get a gap. If the command is interrupted, run it again. See docs/RECOVERY.md.`,
+		Example: `  parley cluster recover --all --config /etc/parley/parley.yaml
+  parley cluster recover 64 --confirm --config /etc/parley/parley.yaml`,
+	}
+	f := cmd.Flags()
+	f.BoolVar(&all, "all", false, "recover every shard that has no leader")
+	f.BoolVar(&confirm, "confirm", false, "carry out the recovery, and accept the loss of data (default: a dry run)")
+	f.StringVar(&o.From, "from", "", "backup `location`, as the nodes reach it, for shards without a surviving replica and for erasures and revocations")
+	f.BoolVar(&o.SkipRevocations, "skip-revocations", false, "read no erasures and revocations from a backup location")
+	return t.remote(cmd, recoverTimeout, func(ctx context.Context, args []string) error {
+		if all == (len(args) > 0) {
+			return usagef("name the shards to recover, or pass --all")
+		}
+		for _, arg := range args {
+			id, err := strconv.ParseUint(arg, 10, 16)
+			if err != nil {
+				return usagef(`%q is not the ID of a shard; "parley cluster status" lists them`, arg)
+			}
+			o.Shards = append(o.Shards, shard.ID(id))
+		}
+		var printing sync.Mutex
+		o.Client, o.Peers, o.Progress = t.client, t.peers, func(step string) {
+			printing.Lock()
+			defer printing.Unlock()
+			_, _ = fmt.Fprintln(cmd.ErrOrStderr(), step) // the command goes on without a reader
+		}
+		o.Leader = func(ctx context.Context, id shard.ID, method, path string, in, out any) error {
+			return t.ask(ctx, func(ctx context.Context) error {
+				return metaRequest{shard: id, method: method, path: path, in: in, out: out}.send(ctx, t.client)
+			})
+		}
+		return t.recoverShards(ctx, o, confirm)
+	})
+}
+
+func (t *clusterTool) recoverShards(ctx context.Context, o recovery.Options, confirm bool) error {
+	p, err := recovery.Prepare(ctx, o)
+	switch {
+	case err != nil:
+		return err
+	case p.Empty():
+		return t.print(p, "every shard has a leader; nothing to recover\n")
+	case !confirm:
+		return t.print(p, "%s\nThis was a dry run, and nothing has changed. To go ahead, repeat the command with --confirm.\n", describeRecovery(p))
+	}
+	o.Progress(describeRecovery(p))
+	out, err := p.Run(ctx)
+	if err != nil {
+		return fmt.Errorf("the recovery is not finished; run the command again: %w", err)
+	}
+	var text strings.Builder
+	for _, l := range p.Shards {
+		fmt.Fprintf(&text, "shard %d is recovered on %s; changes after %s may be lost\n", l.From, l.Node, l.Newest.Format(time.RFC3339))
+	}
+	for _, what := range out.NotRepeated {
+		fmt.Fprintf(&text, "not repeated: %s\n", what)
+	}
+	for _, warning := range out.Warnings {
+		fmt.Fprintf(&text, "warning: %s\n", warning)
+	}
+	return t.print(struct {
+		*recovery.Plan
+		recovery.Outcome
+	}{p, out}, "%sdone; \"parley cluster status\" shows when all copies are back. Make a backup now.\n", &text)
+}
+
+func describeRecovery(p *recovery.Plan) string {
+	var text strings.Builder
+	for _, l := range p.Shards {
+		fmt.Fprintf(&text, "Shard %d (partitions %v) ", l.From, l.Range)
+		switch newest := l.Newest.Format(time.RFC3339); {
+		case l.Resumed:
+			fmt.Fprintf(&text, "was recovered on %s as of %s, and serves no clients until this is finished.\n", l.Node, newest)
+		case l.Restore:
+			fmt.Fprintf(&text, "has no usable replica, and is restored on %s.\n  All changes after the end of its backup and shipped log are lost.\n", l.Node)
+		default:
+			fmt.Fprintf(&text, "continues from the replica on %s, whose log ends at entry %d.\n  Changes after %s may be lost. Missing voters: %s.\n",
+				l.Node, l.Entry, newest, orDash(strings.Join(l.Missing, ", ")))
+		}
+	}
+	if p.Uneven {
+		text.WriteString("The shards differ in their incarnation, because a recovery was interrupted.\n")
+	}
+	if len(p.Shards) > 0 {
+		text.WriteString(`
+Lost changes can be acknowledged messages, edits, deletions, memberships, users and attachments.
+Replicas on the missing nodes are deleted if those come back.
+Repeated afterwards: erasures, blocks and revocations of API keys that other shards know.
+`)
+		if len(p.Backups) > 0 {
+			fmt.Fprintf(&text, "Also repeated where missing: %d erasures and revocations at %s.\nNot repeated, unless they were uploaded there:\n", p.Revocations, strings.Join(p.Backups, " and "))
+		} else {
+			text.WriteString("Not repeated, because no backup location is read (see --from):\n")
+		}
+		text.WriteString(`  - erasures, suspensions, blocks and revoked devices of the users of these shards
+  - bans, removals, revoked invitations and deletions of their conversations
+  - revoked API keys, if no other shard has a leader
+Never repeated: deletions of single messages.
+`)
+	}
+	text.WriteString("All clients of the cluster reconnect and compare their messages. Encrypted conversations get new\nkeys, and event consumers get a gap.\n")
+	return text.String()
+}

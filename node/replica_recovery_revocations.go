@@ -1,0 +1,156 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/member"
+	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/cluster/recovery"
+	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/tiering/object"
+)
+
+// revokedKeyObjects precedes the ID of a revoked API key in the name of a backup object.
+const revokedKeyObjects = "revoked/"
+
+// Revocations implements member.Recovery.
+func (storeRecovery) Revocations(ctx context.Context, o *peer.Revocations) (names []string, err error) {
+	s, err := openBackupLocation(ctx, o.Location, o.Store)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, s.Close()) }()
+	since := fmt.Sprintf("%016d", max(o.Since.UnixMicro(), 0))
+	for _, prefix := range []string{erasurePrefix, revocation.Prefix, revokedKeyObjects} {
+		for info, err := range s.List(ctx, prefix) {
+			if err != nil {
+				return nil, err
+			}
+			if prefix == revokedKeyObjects || path.Base(info.Name) >= since { // the others start with their time
+				names = append(names, info.Name)
+			}
+		}
+	}
+	return names, nil
+}
+
+// openBackupLocation opens one whose latest backup is of a store.
+func openBackupLocation(ctx context.Context, location string, store parley.Incarnation) (object.Store, error) {
+	if dir := strings.TrimPrefix(location, "file://"); !strings.Contains(dir, "://") {
+		if _, err := os.Stat(dir); err != nil { // opening would create it
+			return nil, err
+		}
+	}
+	s, err := object.Open(location)
+	if err != nil {
+		return nil, err
+	}
+	b, err := backup.Read(ctx, s, "")
+	if err == nil && b.Incarnation != store {
+		err = fmt.Errorf("the latest backup there (%s) belongs to another store", b.ID)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// repeatRevocations serves recovery.RepeatPath. Every shard repeats the erasures and blocks of its
+// users, which reach into other shards. A recovered one also repeats what only the backup location has.
+func (s *serving) repeatRevocations(ctx context.Context, r recovery.Repeat) (notRepeated []string, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.context, cancel)()
+	own, err := revocationsOf(r.Since, s.term.store)
+	unfinished, readErr := member.ReadUnfinished(s.term.store.Engine())
+	if err := errors.Join(err, readErr); err != nil {
+		return nil, err
+	}
+	slices.Sort(own.Names)
+	all := slices.Concat(own.Names, r.Names)
+	slices.Sort(all)
+	all = slices.Compact(all)
+	erased := erasuresIn(all)
+	entries := slices.DeleteFunc(revocationsIn(all), func(e revocation.Entry) bool {
+		return slices.ContainsFunc(erased, func(x parley.Erasure) bool { return x.User == e.Of || x.User == e.Target })
+	})
+	if unfinished != nil {
+		lacking := slices.DeleteFunc(slices.Clone(entries), func(e revocation.Entry) bool {
+			_, has := slices.BinarySearch(own.Names, revocation.Prefix+e.String())
+			return has
+		})
+		if _, notRepeated, err = chat.RevokeAgain(ctx, s.service, lacking, unfinished.Since); err == nil {
+			err = s.revokeKeysAgain(ctx, r.Names)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	_, lost, err := chat.RevokeAgain(ctx, s.service, s.lastBlocks(entries, r.Recovered), time.Time{})
+	if err != nil {
+		return nil, err
+	}
+	erased = slices.DeleteFunc(erased, func(x parley.Erasure) bool { return !chat.DirectoryOf(s.service).IsHome(x.User) })
+	return append(notRepeated, lost...), s.service.EraseAgain(ctx, erased, nil)
+}
+
+func erasuresIn(names []string) (all []parley.Erasure) {
+	for _, name := range names {
+		if x, err := parley.ParseErasure(strings.TrimPrefix(name, erasurePrefix)); err == nil {
+			all = append(all, x)
+		}
+	}
+	return all
+}
+
+func revocationsIn(names []string) (all []revocation.Entry) {
+	for _, name := range names {
+		if e, ok := revocation.Parse(strings.TrimPrefix(name, revocation.Prefix)); ok {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// lastBlocks returns each user's last block or unblock of another, if their conversation is in a recovered shard.
+func (s *serving) lastBlocks(entries []revocation.Entry, recovered []shard.Range) (last []revocation.Entry) {
+	seen := make(map[[2][16]byte]bool)
+	for _, e := range slices.Backward(entries) {
+		pair := [2][16]byte{e.Of, e.Target}
+		if e.Kind != revocation.Block && e.Kind != revocation.Unblock || seen[pair] {
+			continue
+		}
+		p := s.service.Engine().Partition(e.Tenant, parley.DirectConversation(e.Tenant, e.Of, e.Target))
+		if seen[pair] = true; slices.ContainsFunc(recovered, func(r shard.Range) bool { return r.Has(p) }) {
+			last = append(last, e)
+		}
+	}
+	return last
+}
+
+func (s *serving) revokeKeysAgain(ctx context.Context, names []string) error {
+	if !s.peers.Owns(shard.Meta) {
+		return nil
+	}
+	for _, name := range names {
+		if id, ok := strings.CutPrefix(name, revokedKeyObjects); ok {
+			if err := auth.NewSharedAPIKeys(s.table).Revoke(id); err != nil && !errors.Is(err, parley.BadRequest) { // the key is lost too
+				return err
+			}
+		}
+	}
+	s.rest.KeysChanged(ctx)
+	return nil
+}
