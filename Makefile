@@ -159,7 +159,7 @@ cross-compile: ## check that the server compiles for macOS
 ##@ Long tests
 .PHONY: test-go-long test-race-long test-peers-long test-years released-clients rolling-upgrade dist-check react-apps mls-check scenarios mutants frame-mutants fuzz
 .PHONY: crash crash-long crash-counts crash-tiers crash-events sim-long model-long soak chaos
-.PHONY: cluster-sim cluster-fleet idle-calls cluster-faults cluster-repair cluster-shards shard-suites
+.PHONY: cluster-sim cluster-fleet idle-calls cluster-faults cluster-recovery cluster-repair cluster-shards shard-suites
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
@@ -250,6 +250,9 @@ cluster-fleet: ## found SHARDS_FLEET (256) shards on three nodes; prints the tim
 
 cluster-repair: ## destroy two of five nodes under load and give no command; the cluster rebuilds their replicas
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run TestSelfRepair ./internal/test/clustertest
+
+cluster-recovery: ## run the commands of docs/RECOVERY.md against server processes
+	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run 'TestRecover|TestNewAddresses' ./internal/test/clustertest
 
 cluster-shards: tools ## grow a cluster, take shards down and cut two regions apart under load; prints pauses and latencies
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run 'TestGrow|TestShardDown|TestRegions' ./internal/test/clustertest

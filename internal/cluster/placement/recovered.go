@@ -54,7 +54,7 @@ func (l *Layout) refill(s *Shard, r Refill) {
 	}
 }
 
-// Readdress gives a node of the plan another address, and changes nothing else.
+// Readdress gives a node of the plan another address. It neither begins nor resumes a plan.
 func (c *Controller) Readdress(from, to string) error {
 	select {
 	case <-c.loaded:
@@ -83,5 +83,6 @@ func (c *Controller) Readdress(from, to string) error {
 			s.Replicas[j] = to
 		}
 	}
+	p.Jobs = slices.DeleteFunc(slices.Clone(p.Jobs), func(j Job) bool { return j.From == from || j.To == from }) // self-repair decides again
 	return c.store(&p)
 }
