@@ -73,6 +73,14 @@ tests() {
 		replica-confirm-ignores-term      internal/cluster/replica  TestDeposedLeaderIsNotConfirmed
 		replica-confirm-joins-late        internal/cluster/replica  TestDeposedLeaderIsNotConfirmed
 		replica-confirm-old-answer        internal/cluster/replica  TestDeposedLeaderIsNotConfirmed
+		recovery-fence-ignored            internal/cluster/member  TestRecoverFromOneSurvivor
+		recovery-fence-not-learned        internal/cluster/member  TestRecoverFromOneSurvivor
+		recovery-fence-forgotten          internal/cluster/member  TestRecoverFromOneSurvivor
+		recovery-deletes-early            internal/cluster/member  TestRecoverFromOneSurvivor
+		recovery-drops-log                internal/cluster/member  TestRecoverFromOneSurvivor
+		recovery-ignores-majority         internal/cluster/recovery  TestWhatCountsAsLost
+		move-while-original-runs          internal/cluster/member  TestNewAddress
+		move-keeps-old-address-heard      internal/cluster/replica  TestMemberCountsAtOneAddress
 		split-id-lost-in-crash            internal/cluster/replica  TestIDIsPassedExactlyOnce
 		split-id-passed-twice             internal/cluster/replica  TestIDIsPassedExactlyOnce
 		split-missed-joins-anew           internal/cluster/member  TestNodeMissesASplit
