@@ -3,69 +3,18 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
-	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/access/revocation"
 	"github.com/parleychat/parley/internal/cluster/member"
-	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/recovery"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/tiering/object"
 )
-
-// revokedKeyObjects precedes the ID of a revoked API key in the name of a backup object.
-const revokedKeyObjects = "revoked/"
-
-// Revocations implements member.Recovery.
-func (storeRecovery) Revocations(ctx context.Context, o *peer.Revocations) (names []string, err error) {
-	s, err := openBackupLocation(ctx, o.Location, o.Store)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, s.Close()) }()
-	since := fmt.Sprintf("%016d", max(o.Since.UnixMicro(), 0))
-	for _, prefix := range []string{erasurePrefix, revocation.Prefix, revokedKeyObjects} {
-		for info, err := range s.List(ctx, prefix) {
-			if err != nil {
-				return nil, err
-			}
-			if prefix == revokedKeyObjects || path.Base(info.Name) >= since { // the others start with their time
-				names = append(names, info.Name)
-			}
-		}
-	}
-	return names, nil
-}
-
-// openBackupLocation opens one whose latest backup is of a store.
-func openBackupLocation(ctx context.Context, location string, store parley.Incarnation) (object.Store, error) {
-	if dir := strings.TrimPrefix(location, "file://"); !strings.Contains(dir, "://") {
-		if _, err := os.Stat(dir); err != nil { // opening would create it
-			return nil, err
-		}
-	}
-	s, err := object.Open(location)
-	if err != nil {
-		return nil, err
-	}
-	b, err := backup.Read(ctx, s, "")
-	if err == nil && b.Incarnation != store {
-		err = fmt.Errorf("the latest backup there (%s) belongs to another store", b.ID)
-	}
-	if err != nil {
-		return nil, errors.Join(err, s.Close())
-	}
-	return s, nil
-}
 
 // repeatRevocations serves recovery.RepeatPath. Every shard repeats the erasures and blocks of its
 // users, which reach into other shards. A recovered one also repeats what only the backup location has.

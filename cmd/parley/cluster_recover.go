@@ -106,7 +106,7 @@ func describeRecovery(p *recovery.Plan) string {
 		case l.Resumed:
 			fmt.Fprintf(&text, "was recovered on %s as of %s, and serves no clients until this is finished.\n", l.Node, newest)
 		case l.Restore:
-			fmt.Fprintf(&text, "has no usable replica, and is restored on %s.\n  All changes after the end of its backup and shipped log are lost.\n", l.Node)
+			fmt.Fprintf(&text, "is restored on %s from the backup, which has more than any replica.\n  Changes after %s may be lost.\n", l.Node, newest)
 		default:
 			fmt.Fprintf(&text, "continues from the replica on %s, whose log ends at entry %d.\n  Changes after %s may be lost. Missing voters: %s.\n",
 				l.Node, l.Entry, newest, orDash(strings.Join(l.Missing, ", ")))

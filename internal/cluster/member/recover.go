@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -24,6 +23,10 @@ import (
 type Recovery interface {
 	// Prepare returns the start of a salvaged store's new history.
 	Prepare(e *engine.Engine, o *peer.Refound) (Beginning, error)
+	// Location returns the backup location to which the node uploads erasures and revocations, or "".
+	Location() string
+	// Restorable describes the store that Restore would write, if the location has the shard.
+	Restorable(ctx context.Context, o *peer.Restore) ([]peer.Survivor, error)
 	// Revocations returns the names of the erasures and revocations at a backup location.
 	Revocations(ctx context.Context, o *peer.Revocations) ([]string, error)
 	// Restore writes a shard's store from a backup to a directory. It resumes after an interruption.
@@ -58,6 +61,8 @@ func (h *Host) order(ctx context.Context, caller string, o *peer.Order) (r peer.
 		err = h.addFences(o.Fences)
 	case o.Refound != nil:
 		err = h.refound(ctx, o.Refound)
+	case o.Restore != nil && o.Restore.DryRun:
+		r.Survivors, err = h.opts.Recovery.Restorable(ctx, o.Restore)
 	case o.Restore != nil:
 		err = h.restore(ctx, o.Restore)
 	case o.Revocations != nil:
@@ -65,7 +70,7 @@ func (h *Host) order(ctx context.Context, caller string, o *peer.Order) (r peer.
 	default:
 		r.Inventory = &peer.Inventory{
 			Location: peer.Location{Address: h.address, Zone: h.opts.Zone, Region: h.opts.Region}, Cluster: h.data.marked().Cluster,
-			Map: h.client.Map(), Nodes: h.client.Nodes(), Placed: h.Placed(), Fences: h.fencing.all(), Backup: ReadBackupLocation(h.data.path).URL,
+			Map: h.client.Map(), Nodes: h.client.Nodes(), Placed: h.Placed(), Fences: h.fencing.all(), Backup: h.opts.Recovery.Location(),
 		}
 		for _, m := range h.Members() {
 			r.Survivors = append(r.Survivors, m.survivor())
@@ -232,24 +237,13 @@ func (h *Host) restore(ctx context.Context, o *peer.Restore) (err error) {
 	if err := h.opts.Recovery.Restore(ctx, o, staged); err != nil {
 		return err
 	}
-	if err := h.data.of(o.From).adopt(staged); err != nil {
+	dir := Dir(h.data.path, o.From)
+	if err := durable.MakeDir(vfs.Default, dir); err != nil {
+		return err
+	}
+	if err := replica.InstallFrom(vfs.Default, staged, dir); err != nil {
 		return err
 	}
 	h.open(o.To, o.From)
 	return nil
-}
-
-// adopt moves a complete store into a directory that has no replica.
-func (d *directory) adopt(store string) error {
-	err := durable.MakeDir(vfs.Default, d.path)
-	if err == nil {
-		_, err = replica.Identify(vfs.Default, d.path, rand.Reader)
-	}
-	if err == nil {
-		err = cmp.Or(os.RemoveAll(d.join(replica.Incoming)), os.Rename(store, d.join(replica.Incoming)))
-	}
-	if err != nil {
-		return err
-	}
-	return d.install()
 }

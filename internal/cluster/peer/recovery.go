@@ -46,7 +46,8 @@ type Refound struct {
 type Restore struct {
 	shard.Range
 	Location string             `json:"location"`
-	Store    parley.Incarnation `json:"store"` // see Survivor
+	Store    parley.Incarnation `json:"store"`             // see Survivor
+	DryRun   bool               `json:"dry_run,omitempty"` // answer with a Survivor that has the last entry and its time
 }
 
 // Revocations asks for the names of the erasures and revocations at a backup location.

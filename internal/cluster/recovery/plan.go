@@ -80,7 +80,7 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 		named := slices.Contains(o.Shards, g.From)
 		l := g.leader()
 		if l == nil {
-			refusals = errors.Join(refusals, p.addLost(&g, named || o.Shards == nil))
+			refusals = errors.Join(refusals, p.addLost(ctx, &g, named || o.Shards == nil))
 			continue
 		}
 		incarnation = cmp.Or(incarnation, l.Incarnation)
@@ -101,7 +101,7 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 }
 
 // addLost adds a shard without a leader. None can be left out: it would come back with the old incarnation.
-func (p *Plan) addLost(g *group, wanted bool) error {
+func (p *Plan) addLost(ctx context.Context, g *group, wanted bool) error {
 	if err := g.alive(); err != nil {
 		return fmt.Errorf("shard %d is not lost: %w; wait until it has a leader", g.From, err)
 	} else if !wanted {
@@ -118,24 +118,47 @@ func (p *Plan) addLost(g *group, wanted bool) error {
 			}
 		}
 	}
-	switch best := g.best(); {
-	case best != nil:
+	best := g.best()
+	if best != nil {
 		if l.Node, l.Entry, l.Newest = best.node, best.Last.Index, best.Newest; best.Unfinished != nil {
 			l.Newest, l.Voters = best.Unfinished.Since, best.Unfinished.Former
 		}
-	case p.opts.From == "":
-		err := fmt.Errorf("shard %d has no usable replica; start a node that has one, or restore it with --from LOCATION", g.From)
-		for _, x := range g.copies {
-			err = fmt.Errorf("%w; on %s: %s", err, x.node, cmp.Or(x.Detail, "it has missed a split"))
-		}
-		return err
-	default:
-		if l.Node, l.Restore = p.vacantNode(g), true; l.Node == "" {
-			return fmt.Errorf("shard %d cannot be restored, because every node has an unusable replica of it; start an empty node", g.From)
+	}
+	if err := p.considerBackup(ctx, g, &l); err != nil {
+		return fmt.Errorf("shard %d: read %s: %w", g.From, p.opts.From, err)
+	}
+	if l.Node != "" {
+		p.Shards = append(p.Shards, l)
+		return nil
+	}
+	advice := "restore it with --from LOCATION"
+	if p.opts.From != "" {
+		advice = "check that --from has this shard, and that some node has no replica of it"
+	}
+	err := fmt.Errorf("shard %d has no usable replica; start a node that has one, or %s", g.From, advice)
+	for _, x := range g.copies {
+		err = fmt.Errorf("%w; on %s: %s", err, x.node, cmp.Or(x.Detail, "it has missed a split"))
+	}
+	return err
+}
+
+// considerBackup chooses Options.From if that has more than the survivor. It compares the times too,
+// because the backup may be of a history that an earlier recovery has discarded.
+func (p *Plan) considerBackup(ctx context.Context, g *group, l *Loss) error {
+	if p.opts.From == "" {
+		return nil
+	}
+	node := p.vacantNode(g)
+	if node == "" {
+		return nil
+	}
+	r, err := p.opts.Client.Order(ctx, node, peer.Order{Restore: &peer.Restore{Range: g.Range, Location: p.opts.From, Store: p.seen.store, DryRun: true}})
+	for _, x := range r.Survivors {
+		if l.Node == "" || x.Last.Index > l.Entry && x.Newest.After(g.best().Newest) {
+			l.Node, l.Restore, l.Entry, l.Newest = node, true, x.Last.Index, x.Newest
 		}
 	}
-	p.Shards = append(p.Shards, l)
-	return nil
+	return err
 }
 
 // vacantNode returns a node without a replica of a shard, or "". It spreads the restores, and chooses
@@ -163,11 +186,9 @@ func (p *Plan) readRevocations(ctx context.Context) error {
 	if len(p.Shards) == 0 || p.opts.SkipRevocations {
 		return nil
 	}
-	for i, n := range p.seen.nodes {
+	named := peer.Inventory{Location: p.seen.nodes[0].Location, Backup: p.opts.From}
+	for _, n := range append(slices.Clone(p.seen.nodes), named) {
 		location := n.Backup
-		if p.opts.From != "" && i == 0 {
-			location = p.opts.From
-		}
 		if location == "" || slices.Contains(p.Backups, location) {
 			continue
 		}
