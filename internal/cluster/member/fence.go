@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -21,6 +22,9 @@ import (
 // that say so, and asks each node that it meets for more. It opens no replica before it has asked.
 
 const fencesFile = "fences.json"
+
+// fenceInterval is the pause before a node is asked again, for its fences or about a new group.
+const fenceInterval = 500 * time.Millisecond
 
 type storedFences struct {
 	Cluster replica.ID   `json:"cluster"`
@@ -85,7 +89,7 @@ func (h *Host) followFences(asked map[string]bool) {
 			connected, still[n.Address] = append(connected, n.Address), asked[n.Address]
 		}
 		if asked = still; h.data.marked().Cluster != 0 && !h.askForFences(connected, asked) {
-			peer.Sleep(h.ctx, damageInterval)
+			peer.Sleep(h.ctx, fenceInterval)
 			continue
 		}
 		select {

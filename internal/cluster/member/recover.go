@@ -157,7 +157,7 @@ func (m *Member) holdIfFenced(store Store) error {
 			}
 			o.done <- err
 			return replica.ErrFenced // it opens the store again
-		case <-time.After(damageInterval):
+		case <-time.After(fenceInterval):
 		case <-h.ctx.Done():
 			return h.ctx.Err()
 		}

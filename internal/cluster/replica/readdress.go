@@ -41,6 +41,7 @@ func (g *Group) useAddress(id ID, address string) {
 	changed := g.members.next()
 	changed.Version, changed.Find(id).Address = g.members.Version, address
 	g.members = changed
+	g.opts.Node.list(g)
 	g.publish()
 }
 
