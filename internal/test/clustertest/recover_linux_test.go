@@ -60,6 +60,11 @@ func (c *cluster) dryRun(want string, args ...string) {
 	})
 }
 
+func (c *cluster) backUp(n *node, location string) {
+	_, err := (&server.Process{Args: []string{"backup", "create", location, "--data", n.Data}}).Run(c.t.Context())
+	c.must(err)
+}
+
 // device is a client of the Go SDK that may see a restore.
 type device struct {
 	*client.Client
@@ -73,6 +78,11 @@ func (c *cluster) device(address, name string) device {
 		}
 	}()
 	return d
+}
+
+// awaitRoom must precede a room's messages, because a device fetches no older ones by itself.
+func (d device) awaitRoom(room parley.ConversationID) {
+	d.c.await("a device to see a room", func() bool { _, err := d.Conversation(room); return err == nil })
 }
 
 // awaitTexts waits until the device has exactly these messages of a room.
@@ -202,10 +212,15 @@ func recoverShard(t *testing.T, shards shard.Map, lost shard.Range) {
 	c.signIn(address, names[1])
 	owner := c.signIn(address, nameIn(other, "owner"))
 	room, safe := owner.createIn(lost, names...), owner.createIn(other, names[0])
+	offline := c.device(door.Address, names[0])
+	for _, d := range []device{ann, bob, offline} {
+		d.awaitRoom(room)
+	}
+	offline.awaitRoom(safe)
 	owner.say(room, "kept")
 	erased := eve.say(room, "erased")
 	owner.say(safe, "safe")
-	offline := c.device(door.Address, names[0])
+	c.backUp(survivor, backups) // from now on the logs are shipped
 	c.compareDigests(placement.State{Shard: placement.Shard{Range: lost, Replicas: members}})
 
 	// The survivor misses what follows.
@@ -298,9 +313,9 @@ func TestRecoverFromBackup(t *testing.T) {
 	c.signIn(kept.Address, name)
 	ann, owner := c.device(kept.Address, name), c.signIn(kept.Address, nameIn(shards[0], "owner"))
 	room := owner.createIn(shards[1], name)
+	ann.awaitRoom(room)
 	owner.say(room, "backed up")
-	_, err := (&server.Process{Args: []string{"backup", "create", backups, "--data", kept.Data}}).Run(t.Context())
-	c.must(err)
+	c.backUp(kept, backups)
 	owner.say(room, "shipped")
 	said := time.Now()
 	c.await("the log to be shipped", func() bool {
@@ -330,6 +345,7 @@ func TestNewAddresses(t *testing.T) {
 	c.signIn(c.nodes[0].Address, "ann")
 	ann, owner := c.device(c.nodes[0].Address, "ann"), c.signIn(c.nodes[0].Address, "owner")
 	room, command := owner.createIn(shards[1], "ann"), pageCommands(t, "Changing a node's address")[0]
+	ann.awaitRoom(room)
 	var texts []string
 	for _, moving := range [][]*node{c.nodes[2:], c.nodes} {
 		c.kill(moving...)
