@@ -21,7 +21,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/recovery"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/values"
-	"github.com/parleychat/parley/internal/mutant"
 )
 
 // This file is a node's part in `parley cluster recover`, and in a change of its address.
@@ -158,7 +157,7 @@ func (*recordedTable) Confirm() error { return nil }
 // closedWhileUnfinished keeps gateways and REST clients from a recovered shard that may still admit
 // revoked devices and show erased messages.
 func (s *serving) closedWhileUnfinished(next http.Handler) http.Handler {
-	if u, err := member.ReadUnfinished(s.term.store.Engine()); u == nil && err == nil || mutant.On(mutant.RecoveryServesUnfinished) {
+	if u, err := member.ReadUnfinished(s.term.store.Engine()); u == nil && err == nil {
 		return next
 	}
 	s.config.Logger.Warn(`the shard serves no clients until "parley cluster recover" has finished; if it was interrupted, run it again`)

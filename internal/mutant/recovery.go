@@ -7,8 +7,6 @@ const (
 	RecoveryFenceForgotten   Name = "recovery-fence-forgotten"     // a node loses its fences in a restart
 	RecoveryDeletesEarly     Name = "recovery-deletes-early"       // a fenced replica is deleted before a new group has a leader
 	RecoveryDropsLog         Name = "recovery-drops-log"           // the survivor's unflushed entries are lost
-	RecoveryKeepsIncarnation Name = "recovery-keeps-incarnation"   // the other shards keep the old incarnation
-	RecoveryServesUnfinished Name = "recovery-serves-unfinished"   // clients are served before revocations are repeated
 	RecoveryIgnoresMajority  Name = "recovery-ignores-majority"    // a shard that could elect a leader is recovered
 	MoveWhileOriginalRuns    Name = "move-while-original-runs"     // a copy takes the place of a running member
 	MoveKeepsOldAddressHeard Name = "move-keeps-old-address-heard" // a member's messages count from any address

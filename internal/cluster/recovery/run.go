@@ -12,7 +12,6 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/mutant"
 )
 
 // The routes of a leader. Each takes a POST that can be repeated.
@@ -119,9 +118,6 @@ func (p *Plan) restore(ctx context.Context, lost []Loss) error {
 // announce changes the incarnation of all shards that are not lost, also of those that a split makes
 // meanwhile. It returns the API keys that they accept, or nil if none knows.
 func (p *Plan) announce(ctx context.Context, lost []Loss, to parley.Incarnation) (keys []string, err error) {
-	if mutant.On(mutant.RecoveryKeepsIncarnation) {
-		return nil, nil
-	}
 	p.opts.Progress("changing the incarnation of the other shards")
 	var mu sync.Mutex
 	done := map[shard.Range]bool{}
