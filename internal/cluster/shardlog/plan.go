@@ -144,6 +144,7 @@ func (p *planner) follow(ctx context.Context, t Target, term uint64, to int64) (
 	if err != nil {
 		return nil, err
 	}
+	pieces = slices.DeleteFunc(slices.Clone(pieces), func(x piece) bool { return recovered(x.term, term) }) // of a discarded history
 	// What was committed before the time counts, even if a wrong clock has put its timestamps in the future.
 	committed := uint64(0)
 	for _, x := range pieces {

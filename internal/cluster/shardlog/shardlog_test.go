@@ -316,6 +316,22 @@ func TestReplacedHistory(t *testing.T) {
 	}
 }
 
+func TestBackupAfterRecovery(t *testing.T) {
+	w := newWorld(t)
+	w.a.say(1, 2, 3, 4, 5)
+	w.ship(6, w.a, w.b)
+	w.a.entries = w.a.entries[:2]
+	w.a.elect(2 + 1<<20)
+	w.bases[0].Index, w.bases[0].Term, w.bases[0].Newest = w.a.Committed(), w.a.term, at(6)
+	w.must(w.newestFirst(t.Context(), 0, func(p piece) bool {
+		if w.Needs(p.name, w.bases) {
+			t.Errorf("%s is kept, although its history was discarded", p.name)
+		}
+		return true
+	}))
+	w.want(latest, "0-3: 4-7:")
+}
+
 func TestErasuresPrecedeTheirEntries(t *testing.T) {
 	w := newWorld(t)
 	body := []byte{opSetValues}

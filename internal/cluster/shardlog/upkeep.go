@@ -21,7 +21,7 @@ func (l Log) Needs(name string, bases []Base) bool {
 		return name == l.prefix()+begunObject
 	}
 	i := slices.IndexFunc(bases, func(b Base) bool { return b.Has(p.shard) })
-	return i >= 0 && bases[i].Index != 0 && p.last > bases[i].Index
+	return i >= 0 && bases[i].Index != 0 && p.last > bases[i].Index && !recovered(p.term, bases[i].Term)
 }
 
 // Checked is the result of Check.
