@@ -55,7 +55,7 @@ func (c *twoShards) ReadCommitted(after, upTo uint64, _ int) (previous engine.En
 // ship adds entries an hour later, and has a new process ship them.
 func (c *twoShards) ship(entries uint64) {
 	c.now, c.index = c.now.Add(time.Hour), c.index+entries
-	none := func() ([]string, error) { return nil, nil }
+	none := func(time.Time) ([]string, error) { return nil, nil }
 	s := shardlog.NewShipper(shardlog.Log{Store: c.place, Incarnation: 7}, slog.New(slog.DiscardHandler))
 	c.must(s.Round(c.Context(), c.now, []shardlog.Leader{{Source: c, Term: 1, Notices: none}, {Source: c, Shard: 1, Term: 1, Notices: none}}))
 }

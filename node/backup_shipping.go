@@ -96,8 +96,8 @@ func (r *Replica) shipOnce(ctx context.Context) error {
 		if b.shipper.Load() == nil {
 			b.shipper.Store(shardlog.NewShipper(shardlog.Log{Store: r.config.Backups, Incarnation: engine.StoredIncarnation(s.Engine())}, r.config.Logger))
 		}
-		leaders = append(leaders, shardlog.Leader{Source: t.Log(), Shard: s.id, Term: t.Number, Born: bornAt(s), Notices: func() ([]string, error) {
-			info, err := revocationsOf(time.Time{}, s)
+		leaders = append(leaders, shardlog.Leader{Source: t.Log(), Shard: s.id, Term: t.Number, Born: bornAt(s), Notices: func(since time.Time) ([]string, error) {
+			info, err := revocationsOf(since, s)
 			return info.Names, err
 		}})
 	}

@@ -120,7 +120,7 @@ func (w *world) must(err error) {
 func (w *world) try(node *Shipper, second int64, logs ...*raftLog) error {
 	var leaders []Leader
 	for _, l := range logs {
-		leaders = append(leaders, Leader{Source: l, Shard: l.id, Term: l.term, Born: l.born, Notices: func() ([]string, error) { return []string{"erased/stored"}, nil }})
+		leaders = append(leaders, Leader{Source: l, Shard: l.id, Term: l.term, Born: l.born, Notices: func(time.Time) ([]string, error) { return []string{"erased/stored"}, nil }})
 	}
 	return node.Round(w.Context(), at(second), leaders)
 }
@@ -291,6 +291,31 @@ func TestTrimmedLog(t *testing.T) {
 		t.Errorf("%d gaps after a new shard has lost its start", w.node.Gaps())
 	}
 	w.wantIncomplete(latest, 2, 8, true)
+}
+
+func TestManyNoticesAcrossAGap(t *testing.T) {
+	w := newWorld(t)
+	w.ship(2, w.a)
+	w.a.say(3, 4)
+	w.a.entries = w.a.entries[len(w.a.entries)-1:]
+	leaders := []Leader{{Source: w.a, Term: w.a.term, Notices: func(since time.Time) (names []string, err error) {
+		if want := at(2).Add(-clockSlack); !since.Equal(want) {
+			t.Errorf("the notices since %v are uploaded, want %v", since, want)
+		}
+		for i := range 1000 {
+			names = append(names, fmt.Sprint("erased/", i))
+		}
+		return names, nil
+	}}}
+	w.bucket.refused, w.bucket.puts = "erased/999", nil
+	if err := w.node.Round(t.Context(), at(5), leaders); !errors.Is(err, object.ErrUnavailable) {
+		t.Fatalf("a round with a refused notice: %v", err)
+	}
+	w.bucket.refused, w.bucket.puts = "", nil
+	w.must(w.node.Round(t.Context(), at(6), leaders))
+	if puts := w.bucket.puts; !slices.Contains(puts, "erased/999") || slices.Contains(puts, "erased/0") || w.node.Gaps() != 1 {
+		t.Errorf("the next round has %d uploads and %d gaps, want it to continue", len(puts), w.node.Gaps())
+	}
 }
 
 func TestReplacedHistory(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -34,8 +35,8 @@ type Leader struct {
 	Term  uint64
 	Born  uint64 // the entry of the split that made the shard; 0 for shard 0
 
-	// Notices returns the objects for all erasures and revocations in the shard's store.
-	Notices func() ([]string, error)
+	// Notices returns the objects for the erasures and revocations in the shard's store, from a time on.
+	Notices func(since time.Time) ([]string, error)
 }
 
 // pieceSize is the size from which a piece ends although more entries are waiting.
@@ -71,6 +72,8 @@ type cursor struct {
 	known       bool   // the location has been asked
 	index, term uint64 // of the last shipped entry; 0 if there is none
 	claim       claim
+	until       int64           // of the newest piece before this term
+	notified    map[string]bool // by an unfinished skip
 }
 
 // NewShipper returns the shipper of one process.
@@ -127,7 +130,7 @@ func (s *Shipper) Round(ctx context.Context, now time.Time, leaders []Leader) er
 // ship uploads a shard's entries up to a target.
 func (s *Shipper) ship(ctx context.Context, l *Leader, c *cursor, target claim) error {
 	if !c.known {
-		if err := s.log.newestFirst(ctx, l.Shard, func(p piece) bool { c.index, c.term = p.last, p.term; return false }); err != nil {
+		if err := s.log.newestFirst(ctx, l.Shard, func(p piece) bool { c.index, c.term, c.until = p.last, p.term, p.until; return false }); err != nil {
 			return err
 		}
 		start, _ := l.ReadCommitted(0, 0, 0)
@@ -163,19 +166,31 @@ func (s *Shipper) ship(ctx context.Context, l *Leader, c *cursor, target claim) 
 	return nil
 }
 
+// clockSlack is how much older than the end of the shipped log a notice after it may look.
+const clockSlack = 24 * time.Hour
+
 // skip handles a log that does not continue the shipped one: it was trimmed, or a forced recovery
-// has replaced its end. The erasures and revocations in between must not be lost with it.
+// has replaced its end. The erasures and revocations in between must not be lost with it. They may
+// be too many for one round.
 func (s *Shipper) skip(ctx context.Context, l *Leader, c *cursor) error {
-	notices, err := l.Notices()
-	if err == nil {
-		err = s.notify(ctx, notices)
-	}
+	notices, err := l.Notices(time.UnixMicro(max(c.until, c.claim.Until)).Add(-clockSlack))
 	if err != nil {
 		return err
 	}
+	if c.notified == nil {
+		c.notified = make(map[string]bool)
+	}
+	for some := range slices.Chunk(slices.DeleteFunc(notices, func(name string) bool { return c.notified[name] }), 4*requestsMax) {
+		if err := s.notify(ctx, some); err != nil {
+			return err
+		}
+		for _, name := range some {
+			c.notified[name] = true
+		}
+	}
 	s.logger.Error("the shard's log does not continue the shipped one; take a new backup to close the gap", "shard", l.Shard, "shipped", c.index)
 	s.gaps.Add(1)
-	c.index, c.term = 0, 0
+	c.index, c.term, c.notified = 0, 0, nil
 	return nil
 }
 
