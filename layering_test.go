@@ -215,7 +215,7 @@ var testLayers = map[string][]string{
 
 	"internal/cluster/replica":  {"chat"},
 	"internal/test/gatewaytest": {"client"},
-	"internal/test/clustertest": {"internal/cluster/recovery", "internal/test/compat", "client", "chat", "internal/test/natstest", "internal/cluster/peer", "internal/cluster/placement", "internal/cluster/shard"},
+	"internal/test/clustertest": {"internal/cluster/member", "internal/s3test", "internal/cluster/recovery", "internal/test/compat", "client", "chat", "internal/test/natstest", "internal/cluster/peer", "internal/cluster/placement", "internal/cluster/shard"},
 }
 
 const simulatedDisk = "github.com/cockroachdb/pebble/v2/vfs"
