@@ -101,8 +101,10 @@ func (h *Host) claim() error {
 	for _, m := range h.Members() {
 		move := peer.Move{Shard: m.id, ID: m.currentPhase().id, From: h.moved.Previous[len(h.moved.Previous)-1]}
 		if g := m.Group(); g != nil {
-			if self := g.Status().Holding().Members.Find(g.ID()); self != nil {
-				move.From = self.Address
+			for _, x := range g.Status().Members { // it is not listed while it joins, or after its removal
+				if x.ID == g.ID() {
+					move.From = x.Address
+				}
 			}
 		} else if m.currentPhase().state == peer.StateStopped {
 			continue
