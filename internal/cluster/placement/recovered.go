@@ -83,6 +83,14 @@ func (c *Controller) Readdress(from, to string) error {
 			s.Replicas[j] = to
 		}
 	}
-	p.Jobs = slices.DeleteFunc(slices.Clone(p.Jobs), func(j Job) bool { return j.From == from || j.To == from }) // self-repair decides again
+	p.Jobs = slices.Clone(p.Jobs) // without its job, a shard would keep one replica too many
+	for i := range p.Jobs {
+		if j := &p.Jobs[i]; j.From == from {
+			j.From = to
+		} else if j.To == from {
+			j.To = to
+		}
+	}
+	p.Jobs = slices.DeleteFunc(p.Jobs, func(j Job) bool { return j.From == j.To })
 	return c.store(&p)
 }

@@ -228,6 +228,18 @@ func TestOperatorTakesOverJobs(t *testing.T) {
 	}
 }
 
+func TestJobsFollowANewAddress(t *testing.T) {
+	m := newModel(t, 6, 6, 4)
+	m.dead[name(1)] = true
+	m.run(1.2)
+	c := &Controller{opts: Options{Table: newFake("")}, ctx: t.Context(), plan: m.plan, loaded: make(chan struct{}), stopWork: func() {}}
+	close(c.loaded)
+	err := c.Readdress(name(1), "moved")
+	if jobs := c.plan.Jobs; err != nil || len(jobs) == 0 || len(jobs) != len(m.plan.Jobs) || jobs[0].From != "moved" {
+		t.Errorf("the jobs %v have become %v: %v", m.plan.Jobs, jobs, err)
+	}
+}
+
 func TestExistingClustersOptIn(t *testing.T) {
 	t.Parallel()
 	if r, err := newFake("", "", "").start(t, 1).Request(t.Context(), nil); err != nil || r.Repair.Settings != DefaultSettings(RepairOn) {
