@@ -47,12 +47,30 @@ func (s *serving) repeatRevocations(ctx context.Context, r recovery.Repeat) (not
 			return nil, err
 		}
 	}
-	_, lost, err := chat.RevokeAgain(ctx, s.service, s.lastBlocks(entries, r.Recovered), time.Time{})
-	if err != nil {
-		return nil, err
+	for _, e := range s.lastBlocks(entries, r.Recovered) {
+		lost, err := s.blockAgain(ctx, e)
+		if err != nil {
+			return nil, err
+		}
+		notRepeated = append(notRepeated, lost...)
 	}
 	erased = slices.DeleteFunc(erased, func(x parley.Erasure) bool { return !chat.DirectoryOf(s.service).IsHome(x.User) })
-	return append(notRepeated, lost...), s.service.EraseAgain(ctx, erased, nil)
+	return notRepeated, s.service.EraseAgain(ctx, erased, nil)
+}
+
+// blockAgain repeats a block or unblock by one of this shard's users, unless they have reversed it.
+// The shard serves clients meanwhile, so the entry may be outdated.
+func (s *serving) blockAgain(ctx context.Context, e revocation.Entry) (notRepeated []string, err error) {
+	d := chat.DirectoryOf(s.service)
+	if !d.IsHome(e.Of) {
+		return nil, nil
+	}
+	users, err := d.Get(ctx, e.Of)
+	if err != nil || users[0].HasBlocked(e.Target) != (e.Kind == revocation.Block) {
+		return nil, err
+	}
+	_, notRepeated, err = chat.RevokeAgain(ctx, s.service, []revocation.Entry{e}, time.Time{})
+	return notRepeated, err
 }
 
 func erasuresIn(names []string) (all []parley.Erasure) {

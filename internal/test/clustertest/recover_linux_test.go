@@ -212,6 +212,11 @@ func recoverShard(t *testing.T, shards shard.Map, lost shard.Range) {
 	c.signIn(address, names[1])
 	owner := c.signIn(address, nameIn(other, "owner"))
 	room, safe := owner.createIn(lost, names...), owner.createIn(other, names[0])
+	var pests []string // some of their conversations with the owner are in the lost shard
+	for i := range 8 {
+		pests = append(pests, nameIn(other, fmt.Sprint("pest", i)))
+		c.signIn(address, pests[i])
+	}
 	offline := c.device(door.Address, names[0])
 	for _, d := range []device{ann, bob, offline} {
 		d.awaitRoom(room)
@@ -232,6 +237,9 @@ func recoverShard(t *testing.T, shards shard.Map, lost shard.Range) {
 	owner.say(room, "lost 2")
 	events.await("lost 1", "lost 2")
 	owner.must(fmt.Sprintf("POST /conversations/%v/members", safe), `{"users":["`+names[1]+`"]}`, nil)
+	for _, pest := range pests {
+		owner.must("PUT /blocks/"+pest, "", nil)
+	}
 	backend.erase(names[2])
 	backend.must(fmt.Sprintf("PUT /admin/conversations/%v/bans/%s", room, names[3]), "", nil)
 	c.mustTool("key", "revoke", strings.Split(oldKey.token, "_")[1])
@@ -264,6 +272,12 @@ func recoverShard(t *testing.T, shards shard.Map, lost shard.Range) {
 	oldKey.awaitStatus("GET /admin/users", http.StatusUnauthorized)
 	if err := sam.call(t.Context(), fmt.Sprintf("POST /conversations/%v/messages", room), `{"text":"banned"}`, nil); err == nil {
 		t.Error("a banned user has sent a message")
+	}
+	for _, pest := range pests {
+		var direct struct{ Blocked bool }
+		if owner.must("POST /conversations", `{"kind":"direct","peer":"`+pest+`"}`, &direct); !direct.Blocked {
+			t.Errorf("%s is no longer blocked", pest)
+		}
 	}
 	var texts []string
 	for i := range 6 { // they reuse the lost sequences, and go beyond them
