@@ -289,25 +289,39 @@ func (g *Group) run() {
 	// The groups of a node tick at the same moments, and so share a wake-up. Other nodes have other
 	// moments, also within one process, because simultaneous campaigns split the vote.
 	phase := time.Duration(crc32.ChecksumIEEE([]byte(g.opts.Address)))
-	untilTick := func() time.Duration { return TickInterval - (time.Since(started)+phase)%TickInterval }
-	ticks := time.NewTimer(untilTick())
-	defer ticks.Stop()
-	for ticking := true; ; {
+	timer := time.NewTimer(time.Hour)
+	defer timer.Stop()
+	for due := 0; ; { // the ticks that the timer stands for; 0 if it is not set
+		if g.Poll(); !g.Resting() {
+			if stride := g.stride(); due == 0 || due > stride {
+				span := time.Duration(stride) * TickInterval
+				wait := span - (time.Since(started)+phase)%span
+				due = int((wait + TickInterval - 1) / TickInterval)
+				timer.Reset(wait)
+			}
+		}
 		select {
 		case <-g.wake:
-		case <-ticks.C:
-			ticking = false
+		case <-timer.C:
 			g.Poll() // what has arrived counts before any timeout
-			g.Tick()
+			for due = min(due, g.stride()); due > 0; due-- {
+				g.Tick()
+			}
 		case <-g.done:
 			g.resign()
 			return
 		}
-		if g.Poll(); !ticking && !g.Resting() {
-			ticking = true
-			ticks.Reset(untilTick())
-		}
 	}
+}
+
+// stride returns how many ticks may pass at once. A follower that misses heartbeats takes single
+// ones, so that elections do not coincide, and a starved process does not time out sooner.
+func (g *Group) stride() int {
+	s, e := g.raft.BasicStatus(), &g.election
+	if s.RaftState == raft.StateLeader || s.Lead != raft.None && g.now-e.heard < 2*heartbeatTicks && e.at > g.now+heartbeatTicks {
+		return heartbeatTicks
+	}
+	return 1
 }
 
 // StepLog does one write of the log in manual mode, and reports whether there was one.
