@@ -61,7 +61,13 @@ func TestNodesHostSeveralShards(t *testing.T) {
 	w.awaitShards(2)
 	wantMetrics(t, w.nodes[0], `parley_replica_voters{shard="0"} 3`, `parley_replica_voters{shard="4"} 3`, "parley_replica_shards 2", "parley_auth_entries ")
 	wantMetrics(t, w.nodes[3], "parley_replica_shards 0", "parley_gateway_sessions{")
-	awaitWebhook(t, "the division of the memory", func() bool { return w.nodes[0].Stats().Engine.BlockMax == whole/2 })
+	var caches int64
+	for _, s := range w.nodes[0].openStores() {
+		caches += s.Engine().Stats().BlockMax
+	}
+	if caches != whole {
+		t.Errorf("the block caches of two replicas may take %d bytes, want %d", caches, whole)
+	}
 	tiers, err := ReadTiers(t.Context(), w.configs[0].Data)
 	if w.check(err); !strings.Contains(fmt.Sprint(tiers.Segments), "shards/4/") {
 		t.Errorf("the tiers lack the child: %+v", tiers.Segments)

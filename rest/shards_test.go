@@ -124,13 +124,16 @@ func TestWriteFailsIfItsAnswerLacksAName(t *testing.T) {
 	for peer.User[0] = 1; a.directory().IsHome(peer.User); {
 		peer.User[0]++
 	}
-	for path, show := range map[string]func(Member) Conversation{
-		"/direct": func(m Member) Conversation { return Conversation{Peer: &m} },
-		"/group":  func(Member) Conversation { return Conversation{} },
-	} {
-		forOperators(a, anyShard.post(path, path, ""), auth.ScopeUsers, func(context.Context, parley.TenantID, *struct{}) (*content[Conversation], error) {
-			return answer(show(a.member(&peer)), nil)
-		})
+	a.prepare.Do(func() { a.routeTable = newAPI().routeTable }) // the shared one must not get these routes
+	for _, a.operations = range []map[string]any{nil, {}} {     // the routes, and then their handlers
+		for path, show := range map[string]func(Member) Conversation{
+			"/direct": func(m Member) Conversation { return Conversation{Peer: &m} },
+			"/group":  func(Member) Conversation { return Conversation{} },
+		} {
+			forOperators(a, anyShard.post(path, path, ""), auth.ScopeUsers, func(context.Context, parley.TenantID, *struct{}) (*content[Conversation], error) {
+				return answer(show(a.member(&peer)), nil)
+			})
+		}
 	}
 	for path, want := range map[string]int{"/v1/direct": http.StatusServiceUnavailable, "/v1/group": http.StatusOK} {
 		q, got := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, nil), httptest.NewRecorder()
