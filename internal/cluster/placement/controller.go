@@ -230,7 +230,7 @@ func (c *Controller) follow(p *plan) {
 		if p.Founding {
 			parallel = foundingParallel
 		}
-		(&work{Controller: c, plan: p, turns: make(chan struct{}, parallel)}).run(ctx)
+		(&work{Controller: c, plan: p, asks: make(chan struct{}, asksMax), turns: make(chan struct{}, parallel)}).run(ctx)
 		done := *p
 		done.Pending, done.Fresh = false, stillFresh(&p.Layout, p, c.observe(ctx, &p.Layout))
 		c.replace(ctx, &done)

@@ -13,6 +13,7 @@ type work struct {
 	*Controller
 	plan   *plan
 	turns  chan struct{} // one for each shard that is changing
+	asks   chan struct{} // one for each other shard that is being asked; see poll
 	shards sync.WaitGroup
 
 	complete sync.Map // has the ID of each fresh shard whose voters have all been seen running
@@ -48,7 +49,7 @@ func (w *work) drive(ctx context.Context, r shard.Range, split bool) {
 	}
 	defer yield()
 	for ; ctx.Err() == nil; sleep(ctx, pause) {
-		s, err := w.state(ctx, r.From)
+		s, err := w.poll(ctx, r.From, turn)
 		if m := w.opts.Cluster.Map(); err != nil && m != nil {
 			s.To = m.Owner(r.From).To
 		}
@@ -90,6 +91,22 @@ func (w *work) drive(ctx context.Context, r shard.Range, split bool) {
 		}
 		w.do(ctx, step) // also while a node joins: a new leader must be told the rate
 	}
+}
+
+// asksMax limits how many shards without a turn are asked at once. Each question costs a handshake
+// with every replica, so hundreds of waiting shards would keep a slow cluster from recovering.
+const asksMax = 4
+
+func (w *work) poll(ctx context.Context, id shard.ID, turn bool) (State, error) {
+	if !turn {
+		select {
+		case w.asks <- struct{}{}:
+			defer func() { <-w.asks }()
+		case <-ctx.Done():
+			return State{}, ctx.Err()
+		}
+	}
+	return w.state(ctx, id)
 }
 
 func (w *work) state(ctx context.Context, id shard.ID) (State, error) {
