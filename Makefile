@@ -305,7 +305,7 @@ swift-test: build swift-generate-check swift-lint swift-actor ## unit and confor
 
 ##@ Benchmarks (reports go to bin/results/)
 .PHONY: bench-run bench-short bench-compare bench-engine bench-gateway bench-50k bench-lists bench-moving bench-events bench-peers
-.PHONY: bench-cluster bench-shards bench-fleet count-links bench-encryption
+.PHONY: bench-cluster bench-fleet count-links bench-encryption
 .PHONY: cluster-availability years capacity build-peers
 
 bench-run: ## run the load scenarios
@@ -350,19 +350,14 @@ bench-cluster: build ## three replicas, paired with a standalone server
 	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape pipelined --duration 8s
 	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape spread --users 198 --rate 500 --duration 6s
 
-bench-shards: ## one load on 3 to 6 nodes and 1 to 16 shards, in five minutes; then run make capacity
-	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley
-	bin/parley bench gateway --shape spread --users 1200 --rate 1000 --replicas 3 --layouts 3x1,3x16,6x2,4x1 \
-		--pairs $(or $(PAIRS),5) --warmup 1s --duration 6s --json docs/bench/shards.json
-
 count-links: ## connections and idle frames of 100 nodes, 160 gateways and 1,024 shards in one process; needs 16 GiB
 	PARLEY_LONG=1 PARLEY_GATEWAYS=$(or $(GATEWAYS),160) $(GO) test -count=1 -timeout 30m -v -run TestFleetCostsFollowProcesses ./internal/cluster/route
 
 bench-fleet: LAYOUTS ?= 3x1,3x64+redis,4x1+redis
 bench-fleet: ## a returning user, a message and idling on 1 and 64 shards, with TLS, in five minutes; then run make capacity
 	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley
-	bin/parley bench fleet --tls --layouts $(LAYOUTS) --pairs $(or $(PAIRS),2) \
-		--rate $(or $(RATE),1000) --json $(or $(JSON),docs/bench/fleet.json)
+	bin/parley bench fleet --tls --layouts $(LAYOUTS) --pairs $(or $(PAIRS),3) \
+		--rate $(or $(RATE),600) --json $(or $(JSON),docs/bench/fleet.json)
 
 bench-encryption: build $(JS_DEPS) ## client CPU in an encrypted group of 1,000 devices, with both SDKs; linking a device
 	$(GO) test ./client/e2ee -run '^$$' -bench LargeGroup -benchtime 1x
