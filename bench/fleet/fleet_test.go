@@ -33,7 +33,8 @@ func TestByHand(t *testing.T) {
 		"connections": 1e6, "peak": 10_000, "daily": 1e9, "users": 1e6, "history": 1, "size": 200,
 		"groups_10": 0, "groups_50": 0, "groups_500": 0, "encrypted": 0, "stay": 100, "pages": 1,
 		"direct": 500, "front": 80, "steps": 10, "keep": 10, "agree": 10, "page": 600, "hot": 200, "sealed": 100, "archived": 50,
-		"idle": 1e-6, "login": 400, "tls_login": 200, "session": 2, "tls_session": 2,
+		"idle": 1e-6, "return_gateway": 300, "return_leader": 200, "return_follower": 100, "return_sharding": 2,
+		"rough_gateways": 4, "rough_stores": 5, "session": 2, "tls_session": 2,
 		"copies": 2, "spare": 2, "busy": 50, "full": 50, "young": 50, "local": 100,
 		"gateway_cores": 10, "store_cores": 10, "store_disk": 10, "store_memory": 1000,
 		"shard_disk": 3, "renewal": 1, "logged": 0,
@@ -43,11 +44,11 @@ func TestByHand(t *testing.T) {
 		"spread":            2,    // 10 reads and writes instead of 5
 		"at_gateway":        800,  // 500 µs × 80 % × 2
 		"at_store":          200,  // 500 µs × 20 % × 2
-		"gateway_work":      9.1,  // 10,000/s × 800 µs = 8 cores; 1 for heartbeats; 1e6 / 6000 s × 600 µs = 0.1
-		"gateways_by_cpu":   3.64, // 9.1 / 10 cores / 50 % × 2
+		"gateway_work":      9.3,  // 10,000/s × 800 µs = 8 cores; 1 for heartbeats; 1e6 / 6000 s × 600 µs = 0.1; 4 × 5 peers × 1 % = 0.2
+		"gateways_by_cpu":   3.72, // 9.3 / 10 cores / 50 % × 2
 		"gateways":          4,
-		"store_work":        3.06, // 10,000/s × (200 + 2 × 20) µs = 2.4; 1e6 / 6000 s × 600 µs = 0.1; 8 × 7 leases × 1 % = 0.56
-		"shards_by_disk":    5,    // 15 TB / 3 TB
+		"store_work":        3.0, // 10,000/s × (200 + 2 × 20) µs = 2.4; 1e6 / 6000 s × (600 + 600) µs = 0.2; 5 × 8 peers × 1 % = 0.4
+		"shards_by_disk":    5,   // 15 TB / 3 TB
 		"shards":            8,
 		"store_kept":        30,      // 1e9 × (50 days × 200 B + 50 days × 100 B) × 2 = 3e13 B
 		"stores_by_disk":    6,       // 30 / 10 TB / 50 %

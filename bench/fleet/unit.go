@@ -26,7 +26,7 @@ var units = map[string]struct {
 }{
 	"µs": {1e-6, second}, "s": {1, second}, "minutes": {60, second}, "day": {86400, second}, "days": {86400, second},
 	"month": {365.25 / 12 * 86400, second}, "year": {365.25 * 86400, second}, "years": {365.25 * 86400, second},
-	"B": {1, octet}, "KiB": {1 << 10, octet}, "GiB": {1 << 30, octet}, "GB": {1e9, octet}, "TB": {1e12, octet}, "Gbit": {1e9 / 8, octet},
+	"B": {1, octet}, "KiB": {1 << 10, octet}, "MiB": {1 << 20, octet}, "GiB": {1 << 30, octet}, "GB": {1e9, octet}, "TB": {1e12, octet}, "Gbit": {1e9 / 8, octet},
 	"message": {1, message}, "messages": {1, message},
 	"connection": {1, connection}, "connections": {1, connection},
 	"user": {1, user}, "users": {1, user},
