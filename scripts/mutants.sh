@@ -130,6 +130,7 @@ tests() {
 		replica-trims-unshipped           internal/cluster/replica  TestUnshippedEntriesOutlastTheLeader
 		shard-log-skips-notices           internal/cluster/shardlog  TestErasuresPrecedeTheirEntries
 		shard-log-trusts-any-claim        internal/cluster/shardlog  TestIdleIsNotMissing
+		shard-log-trusts-its-start        internal/cluster/shardlog  TestGapAfterPruning
 		shard-log-ignores-forks           internal/cluster/shardlog  TestReplacedHistory
 		restore-serves-one-copy           node  TestRestoreByShard
 		restore-keeps-partition-sets      node  TestBackupOfShards

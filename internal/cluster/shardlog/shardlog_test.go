@@ -135,7 +135,7 @@ func (w *world) replay(targets []Target) (string, error) {
 	text := ""
 	for _, t := range targets {
 		text += fmt.Sprint(" ", t.Range, ":")
-		term := uint64(2)
+		term := w.bases[slices.IndexFunc(w.bases, func(b Base) bool { return b.Has(t.From) })].Term
 		for _, step := range t.Path {
 			err := w.Replay(w.Context(), step, step.After, term, func(e engine.Entry) error {
 				term = e.Term
@@ -368,7 +368,7 @@ func TestErasuresPrecedeTheirEntries(t *testing.T) {
 	if err := w.try(w.node, 2, w.a); err == nil {
 		t.Fatal("the bucket has taken a piece")
 	}
-	if got := slices.Sorted(slices.Values(w.bucket.puts)); !slices.Equal(got, []string{"erased/u", "revocations/r", "revoked/k"}) {
+	if got := slices.Sorted(slices.Values(w.bucket.puts)); !slices.Equal(got, []string{"erased/stored", "erased/u", "revocations/r", "revoked/k"}) {
 		t.Errorf("uploaded %q", got)
 	}
 }

@@ -46,6 +46,7 @@ const pieceSize = 4 << 20
 const (
 	skipsNotices   mutant.Name = "shard-log-skips-notices"    // erasures do not travel with the log
 	trustsAnyClaim mutant.Name = "shard-log-trusts-any-claim" // a mark vouches for pieces that are missing
+	trustsItsStart mutant.Name = "shard-log-trusts-its-start" // erasures from before a first piece are not uploaded
 	ignoresForks   mutant.Name = "shard-log-ignores-forks"    // a replay joins two histories
 )
 
@@ -70,10 +71,10 @@ type cursor struct {
 	leading     uint64 // the term
 	expected    bool   // the node was shipping before this term, so a new shard must be shipped from its start
 	known       bool   // the location has been asked
-	index, term uint64 // of the last shipped entry; 0 if there is none
+	index, term uint64 // of the entry that the next piece follows; 0 until that is chosen
 	claim       claim
 	until       int64           // of the newest piece before this term
-	notified    map[string]bool // by an unfinished skip
+	notified    map[string]bool // by notifyStored, until the cursor moves on
 }
 
 // NewShipper returns the shipper of one process.
@@ -133,6 +134,11 @@ func (s *Shipper) ship(ctx context.Context, l *Leader, c *cursor, target claim) 
 		if err := s.log.newestFirst(ctx, l.Shard, func(p piece) bool { c.index, c.term, c.until = p.last, p.term, p.until; return false }); err != nil {
 			return err
 		}
+		if c.index == 0 {
+			if err := s.resume(ctx, l.Shard, c); err != nil {
+				return err
+			}
+		}
 		start, _ := l.ReadCommitted(0, 0, 0)
 		if c.index != 0 && recovered(c.term, l.Term) || c.index == 0 && c.expected && l.Born != 0 && start.Index > l.Born {
 			if err := s.skip(ctx, l, c); err != nil {
@@ -152,6 +158,14 @@ func (s *Shipper) ship(ctx context.Context, l *Leader, c *cursor, target claim) 
 			}
 			continue
 		}
+		if c.index == 0 {
+			if previous.Index > l.Born && !mutant.On(trustsItsStart) { // the earlier entries may never have been shipped
+				if err := s.notifyStored(ctx, l, c); err != nil {
+					return err
+				}
+			}
+			c.index, c.term, c.notified = previous.Index, previous.Term, nil // so that a further trim is a gap
+		}
 		if len(entries) == 0 {
 			break
 		}
@@ -166,13 +180,38 @@ func (s *Shipper) ship(ctx context.Context, l *Leader, c *cursor, target claim) 
 	return nil
 }
 
+// resume moves the cursor of a shard without pieces to its newest claim: the pieces may have been pruned.
+func (s *Shipper) resume(ctx context.Context, id shard.ID, c *cursor) error {
+	claims, err := s.log.claims(ctx)
+	if err != nil && !errors.Is(err, ErrDamaged) { // a corrupt mark must not stop shipping
+		return err
+	}
+	for _, x := range claims[id] {
+		if x.Term > c.term || x.Term == c.term && x.Index > c.index {
+			c.index, c.term, c.until = x.Index, x.Term, x.Until
+		}
+	}
+	return nil
+}
+
 // clockSlack is how much older than the end of the shipped log a notice after it may look.
 const clockSlack = 24 * time.Hour
 
 // skip handles a log that does not continue the shipped one: it was trimmed, or a forced recovery
-// has replaced its end. The erasures and revocations in between must not be lost with it. They may
-// be too many for one round.
+// has replaced its end. The erasures and revocations in between must not be lost with it.
 func (s *Shipper) skip(ctx context.Context, l *Leader, c *cursor) error {
+	if err := s.notifyStored(ctx, l, c); err != nil {
+		return err
+	}
+	s.logger.Error("the shard's log does not continue the shipped one; take a new backup to close the gap", "shard", l.Shard, "shipped", c.index)
+	s.gaps.Add(1)
+	c.index, c.term = 0, 0
+	return nil
+}
+
+// notifyStored uploads the store's erasures and revocations since the end of the shipped log, or all
+// if that is unknown. They may be too many for one round.
+func (s *Shipper) notifyStored(ctx context.Context, l *Leader, c *cursor) error {
 	notices, err := l.Notices(time.UnixMicro(max(c.until, c.claim.Until)).Add(-clockSlack))
 	if err != nil {
 		return err
@@ -188,9 +227,6 @@ func (s *Shipper) skip(ctx context.Context, l *Leader, c *cursor) error {
 			c.notified[name] = true
 		}
 	}
-	s.logger.Error("the shard's log does not continue the shipped one; take a new backup to close the gap", "shard", l.Shard, "shipped", c.index)
-	s.gaps.Add(1)
-	c.index, c.term, c.notified = 0, 0, nil
 	return nil
 }
 
