@@ -70,13 +70,15 @@ func (l elasticLog) write(body []byte) LSN {
 
 // held returns the bytes of the files and of their buffers, and the open descriptors.
 func (l elasticLog) held() (disk, buffers, descriptors int) {
-	all := l.all()
-	l.mu.Lock()
+	l.mu.Lock() // the preparer changes a file without it, once the file has left these lists
 	defer l.mu.Unlock()
 	for _, b := range l.spare {
 		buffers += len(b)
 	}
-	for _, f := range all {
+	for _, f := range slices.Concat([]*file{l.current, l.next}, l.full, l.free) {
+		if f == nil {
+			continue
+		}
 		if disk, buffers = disk+f.size, buffers+len(f.buffer); f.handle != nil {
 			descriptors++
 		}
