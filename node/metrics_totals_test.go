@@ -63,6 +63,8 @@ func TestNodeWithSeveralShardsStaysSmall(t *testing.T) {
 	_, last := w.shardLeader(4)
 	w.shardLeader(0)
 
+	wantMetrics(t, w.nodes[0], "parley_repair_enabled") // it appears after the first round of self-repair
+
 	t.Run("metrics", func(t *testing.T) {
 		response, err := http.Get(w.nodes[0].AdminURL() + "/metrics") //nolint:noctx // a test
 		w.check(err)
