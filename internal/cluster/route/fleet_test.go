@@ -163,10 +163,11 @@ func TestFleetCostsFollowProcesses(t *testing.T) {
 
 	began, before := time.Now(), f.frames.Load()
 	time.Sleep(testenv.Size(time.Second, time.Second, 10*time.Second)) // the time that is observed
+	eventually(t, "a ping", func() bool { return f.frames.Load() > before })
 	frames, seconds := f.frames.Load()-before, time.Since(began).Seconds()
 	// In a second, a pair has two pings on the watch and one each way on the other connection,
 	// and a gateway sends its statistics. Each may be a second early or late.
-	if limit := float64(4*pairs+int64(gateways)) * (seconds + 2); frames == 0 || float64(frames) > limit {
+	if limit := float64(4*pairs+int64(gateways)) * (seconds + 2); float64(frames) > limit {
 		t.Errorf("%d idle frames in %.1f s, want at most %.0f", frames, seconds, limit)
 	}
 	perLink := (memoryInUse() - empty) / int64(gateways*shards)
