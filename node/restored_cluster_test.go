@@ -134,7 +134,7 @@ func TestRestoreByShard(t *testing.T) {
 		if configs = append(configs, *c); i < 2 {
 			return
 		}
-		config := RestoreConfig{From: place, To: chosen}
+		config := RestoreConfig{From: place, To: chosen, Timeout: time.Minute} // a slow node may miss the news of the failure
 		failures := restoreAll(ctx, configs, config, func(i int, c *RestoreConfig, cancel func()) {
 			c.Progress = func(step string, _, _ int64) {
 				if i == 1 && strings.HasPrefix(step, "repeating") {
