@@ -66,7 +66,7 @@ func (m *member) Tend(g budget.Grant) {
 	m.commands, m.flushes = u.Commands, flushes
 	closes := g.CloseHead
 	// Earlier heads count too: they may have ended in a large file of the consensus log, which only a later head frees.
-	if m.quiet >= idleTicks && fed-m.fed >= idleHeadMin {
+	if m.quiet >= idleTicks && fed-m.fed >= idleHeadMin && !e.upkeep.memory.Load() {
 		closes, m.fed = closes || u.Leads, fed
 	}
 	shift := min(int64(-math.Log2(g.Part)), timingShiftMax)
