@@ -178,7 +178,7 @@ func TestIdleReplicaCostsLittle(t *testing.T) {
 		send(t, s.Engine, room(1), born(1, 1), 1, "hello")
 	}
 	tendUntil(t, node, "the background work ends", func() bool { return runtime.NumGoroutine()-goroutines <= 6*replicas })
-	if now, _ := measure(); (now-heap)/replicas > 1<<20 {
+	if now, _ := measure(); (now-heap)/replicas > 1<<20 && !underRace { // the race build keeps off-heap memory on the heap
 		t.Errorf("an idle replica takes %d KiB of heap, with its files", (now-heap)/replicas>>10)
 	}
 }
