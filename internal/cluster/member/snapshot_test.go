@@ -83,6 +83,9 @@ func TestDamagedStore(t *testing.T) {
 	c := startCluster(t, 3)
 	c.send(5, 40<<10)
 	check(t, c.leader().Store().Engine().Checkpoint(c.ctx()))
+	for _, n := range c.nodes { // a checkpoint does not wait for the followers
+		await(t, n.Address()+" has flushed", func() bool { return n.Store().Engine().Stats().Segments > 0 })
+	}
 	reused := false
 	for name, damage := range map[string]func(n *testNode){
 		"no catalogue": func(n *testNode) { check(t, os.RemoveAll(filepath.Join(n.opts.Data, catalogueDir))) },
