@@ -54,9 +54,7 @@ func TestSelfRepairAndReturn(t *testing.T) {
 
 // startRepairing starts a cluster of four shards with a short delay, and a load.
 func startRepairing(t *testing.T, nodes int) (*cluster, *load) {
-	if !testenv.Long() {
-		t.Skip("a long form; run make cluster-repair")
-	}
+	testenv.LongOnly(t)
 	const shards = 4
 	c := newCluster(t)
 	c.gentle = true
