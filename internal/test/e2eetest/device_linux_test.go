@@ -166,11 +166,12 @@ func (d *deployment) signIn(names ...string) (devices []*device) {
 	}
 	for _, v := range devices {
 		v.identify()
+		d.awaitPublished(v)
 	}
 	return devices
 }
 
-// identify waits until the device is connected and has published its keys.
+// identify waits until the device is connected, and learns its ID.
 func (v *device) identify() {
 	v.t.Helper()
 	await(v.t, func() error { return v.try(command{Op: "identify"}, &v.id) })

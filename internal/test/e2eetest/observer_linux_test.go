@@ -32,6 +32,17 @@ func (d *deployment) observe(user string) *observer {
 	return o
 }
 
+// awaitPublished waits until the server has a device's key packages. A group that is created earlier lacks the
+// device, which then joins by itself and cannot read what was sent before.
+func (d *deployment) awaitPublished(v *device) {
+	o := &observer{t: d.t, url: d.newNetwork().url, options: client.DialOptions{Token: v.token, DeviceID: parley.DeviceID(v.id)}}
+	defer o.disconnect()
+	await(d.t, func() error {
+		status := o.call(&wire.Request{PublishKeys: &wire.PublishKeys{}}).KeyStatus // without a serial, it only asks
+		return unless(len(status.SignatureKey) > 0, "%s has published no keys", v.name)
+	})
+}
+
 func (o *observer) disconnect() {
 	if o.conn != nil {
 		_ = o.conn.Close() // it may be broken
