@@ -61,6 +61,7 @@ type Replica struct {
 	proposals [][]byte // entries that Take has not returned, oldest first
 	inFlight  int      // commands that were proposed and not fed
 	bytes     int      // their size
+	pace      pace
 
 	feeder feeder
 	digest uint64 // of the open head's results; owned by the applier
@@ -99,13 +100,15 @@ func (r *Replica) Lead(term uint64) bool {
 }
 
 // Take returns the next entry to propose in a term, or nil. Entries must be proposed in
-// order, and none may be skipped while the term lasts.
+// order, and none may be skipped while the term lasts. A small entry may first collect more
+// commands for a few milliseconds; Consensus.Proposed says when it is ready.
 func (r *Replica) Take(term uint64) (entry []byte) {
 	r.e.intake.Lock()
 	defer r.e.intake.Unlock()
-	if r.elected != term || len(r.proposals) == 0 {
+	if r.elected != term || len(r.proposals) == 0 || r.collects() {
 		return nil
 	}
+	r.pace.took(int(binary.LittleEndian.Uint32(r.proposals[0][1:])))
 	entry, r.proposals[0] = r.proposals[0], nil
 	r.proposals = r.proposals[1:]
 	return entry
@@ -128,8 +131,7 @@ func (r replicaLog) Propose(cmds []Command) error {
 	case r.bytes+size > 4*limit:
 		return wal.ErrFull
 	}
-	wake := len(r.proposals) == 0
-	if wake || len(r.proposals[len(r.proposals)-1])+size > min(limit, entryTarget) {
+	if len(r.proposals) == 0 || len(r.proposals[len(r.proposals)-1])+size > min(limit, entryTarget) {
 		r.proposals = append(r.proposals, append(make([]byte, 0, entryHeaderSize+size), entryVersion, 0, 0, 0, 0))
 	}
 	entry := r.proposals[len(r.proposals)-1]
@@ -138,9 +140,7 @@ func (r replicaLog) Propose(cmds []Command) error {
 	}
 	binary.LittleEndian.PutUint32(entry[1:], binary.LittleEndian.Uint32(entry[1:])+uint32(len(cmds)))
 	r.proposals[len(r.proposals)-1], r.inFlight, r.bytes = entry, r.inFlight+len(cmds), r.bytes+size
-	if wake {
-		(*r.consensus.Load()).Proposed()
-	}
+	r.announce()
 	return nil
 }
 
@@ -213,6 +213,8 @@ func (r *Replica) resign() {
 	e.intake.Lock()
 	lost := e.pending.drop(r.inFlight)
 	r.elected, r.term, r.proposals, r.inFlight, r.bytes = 0, 0, nil, 0, 0
+	r.pace.disarm()
+	r.pace.uncommitted = 0
 	r.leads.Store(false)
 	e.intake.Unlock()
 	slices.Reverse(lost)

@@ -97,6 +97,8 @@ func (r *Replica) feed(x *Entry) error {
 	defer r.e.intake.Unlock()
 	if r.inFlight -= g.Count; own {
 		r.bytes -= len(x.Data) - entryHeaderSize
+		r.pace.uncommitted--
+		r.announce()
 	}
 	return nil
 }

@@ -107,7 +107,7 @@ func (h *holder) release(s *line) {
 // submit sends requests, or holds them if there is no link or older ones are waiting.
 func (h *holder) submit(s *line, requests []*wire.Request, from Origin) {
 	var o *outlet
-	sent := false
+	sent, marks := false, onlyMarks(requests)
 	h.edit(s, true, func(b *backlog) {
 		limit := h.up.options.HoldBytesMax
 		room := min(limit/sessionShare, limit-int(h.bytes.Load())+b.live)
@@ -120,7 +120,9 @@ func (h *holder) submit(s *line, requests []*wire.Request, from Origin) {
 			h.hold(s, b, h.until(o))
 		}
 	})
-	if sent {
+	if sent && marks && o.stream != nil {
+		o.flushSoon()
+	} else if sent {
 		o.flush()
 	}
 	for _, r := range requests {

@@ -48,7 +48,9 @@ type outlet struct {
 	rest  []byte    // what a socket did not take of busy
 	wrote time.Time // when a write began last
 
-	draining bool // a quiet link's drain runs
+	draining bool        // a quiet link's drain runs
+	soon     *time.Timer // see flushSoon
+	deferred bool        // soon is running
 
 	// Owned by who writes directly.
 	direct []byte

@@ -15,6 +15,10 @@ const quietKeptMax = 16 << 10
 func (o *outlet) flushQuiet() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if o.deferred {
+		o.deferred = false
+		o.soon.Stop()
+	}
 	if o.ended != nil || o.draining || len(o.queue) == 0 {
 		return
 	}

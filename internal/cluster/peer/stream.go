@@ -21,18 +21,19 @@ type stream struct {
 	limit        int
 	some, redial chan struct{}
 
-	mu     sync.Mutex // guards below
-	queue  []envelope
-	bytes  map[shard.ID]int
-	held   map[shard.ID]*notice
-	failed error // the last dial
+	mu      sync.Mutex // guards below
+	queue   []envelope
+	bytes   map[shard.ID]int
+	held    map[shard.ID]held
+	timer   *time.Timer // calls release
+	holding bool        // it is running
+	failed  error       // the last dial
 }
 
-// notice is a shard's replica.Message.Notice, which is sent only if no append follows soon. That
-// saves a busy shard half of its messages.
-type notice struct {
-	message *replica.Message // nil if there is none
-	timer   *time.Timer
+// held is a shard's messages that may wait. They leave with its next other message, or after holdMax.
+type held struct {
+	messages []*replica.Message
+	bytes    int
 }
 
 type envelope struct {
@@ -44,14 +45,15 @@ const (
 	redialMin = 4 * time.Millisecond
 	redialMax = 250 * time.Millisecond
 
-	noticeDelay = 20 * time.Millisecond
+	holdMax = 20 * time.Millisecond
 
 	// writeTarget is the size up to which messages share a write.
 	writeTarget = 256 << 10
 )
 
 func (s *Server) startStream(ctx context.Context, address string, limit int) *stream {
-	st := &stream{server: s, address: address, limit: limit, some: make(chan struct{}, 1), redial: make(chan struct{}, 1), bytes: make(map[shard.ID]int), held: make(map[shard.ID]*notice)}
+	st := &stream{server: s, address: address, limit: limit, some: make(chan struct{}, 1), redial: make(chan struct{}, 1), bytes: make(map[shard.ID]int), held: make(map[shard.ID]held)}
+	st.timer = time.AfterFunc(holdMax, st.release)
 	s.running.Go(func() { st.run(ctx) })
 	return st
 }
@@ -59,31 +61,36 @@ func (s *Server) startStream(ctx context.Context, address string, limit int) *st
 func (s *stream) add(id shard.ID, m *replica.Message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := s.held[id]
-	switch {
-	case !m.Notice:
-		if s.enqueue(id, m); n != nil && n.message != nil {
-			n.message = nil
-			n.timer.Stop()
-		}
-	case n == nil:
-		s.held[id] = &notice{m, time.AfterFunc(noticeDelay, func() { s.release(id) })}
-	case n.message == nil:
-		n.timer.Reset(noticeDelay)
-		fallthrough
-	default:
-		n.message = m
+	h := s.held[id]
+	if n := len(h.messages); n > 0 && h.messages[n-1].Notice {
+		h.messages[n-1], h.messages = nil, h.messages[:n-1]
 	}
+	if m.MayWait && h.bytes+m.Size() < writeTarget {
+		s.held[id] = held{append(h.messages, m), h.bytes + m.Size()}
+		if !s.holding {
+			s.holding = true
+			s.timer.Reset(holdMax)
+		}
+		return
+	}
+	for _, earlier := range h.messages {
+		s.enqueue(id, earlier)
+	}
+	delete(s.held, id)
+	s.enqueue(id, m)
 }
 
-// release sends a shard's notice.
-func (s *stream) release(id shard.ID) {
+// release sends all that is held.
+func (s *stream) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if n := s.held[id]; n.message != nil {
-		s.enqueue(id, n.message)
-		n.message = nil
+	for id, h := range s.held {
+		for _, m := range h.messages {
+			s.enqueue(id, m)
+		}
 	}
+	clear(s.held)
+	s.holding = false
 }
 
 // enqueue drops the message if the shard's part of the queue is full. Raft sends again what is needed.

@@ -1,41 +1,44 @@
 package peer
 
 import (
+	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
-func TestNoticeIsLateButNeverOvertaken(t *testing.T) {
-	s := &stream{limit: logQueueMax, bytes: map[shard.ID]int{}, held: map[shard.ID]*notice{}}
-	const rounds = 200
-	replaced := 0
-	for range rounds {
-		first, entries := &replica.Message{Notice: true}, &replica.Message{}
-		s.add(0, first)
-		s.add(0, entries)
-		s.release(0) // a timer that had already fired
-		if queue := s.take(nil); queue[len(queue)-1].message != entries {
-			t.Fatal("a notice was sent after the append that followed it")
-		} else if len(queue) == 1 {
-			replaced++
-		}
-	}
-	if replaced == 0 {
-		t.Error("no append replaced a notice")
-	}
-	for range 2 { // another shard's append does not replace it, and its timer works again
-		last := &replica.Message{Notice: true}
-		s.add(0, last)
-		s.add(1, &replica.Message{})
-		await(t, "the last notice is sent", func() bool {
-			for _, e := range s.take(nil) {
-				if e.message == last {
-					return true
-				}
+func TestHeldMessagesAreLateButNeverOvertaken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &stream{limit: logQueueMax, bytes: map[shard.ID]int{}, held: map[shard.ID]held{}}
+		s.timer = time.AfterFunc(time.Hour, s.release)
+		sent := func(why string, want ...*replica.Message) {
+			t.Helper()
+			synctest.Wait()
+			if got := s.take(nil); !slices.EqualFunc(got, want, func(e envelope, m *replica.Message) bool { return e.message == m }) {
+				t.Errorf("%s: sent %v, want %v", why, got, want)
 			}
-			return false
-		})
-	}
+		}
+		spare, notice, prompt := &replica.Message{MayWait: true}, &replica.Message{MayWait: true, Notice: true}, &replica.Message{}
+		for range 2 { // the timer works again
+			s.add(0, spare)
+			s.add(0, notice)
+			sent("both may wait")
+			s.add(0, prompt)
+			sent("an append takes the held one along, and replaces the notice", spare, prompt)
+
+			s.add(0, spare)
+			s.add(0, notice)
+			s.add(1, prompt)
+			sent("another shard's append releases nothing", prompt)
+			time.Sleep(holdMax)
+			sent("the wait is limited", spare, notice)
+		}
+		for range writeTarget / spare.Size() {
+			s.add(0, spare)
+		}
+		sent("so is the size", slices.Repeat([]*replica.Message{spare}, writeTarget/spare.Size())...)
+	})
 }

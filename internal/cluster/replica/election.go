@@ -30,7 +30,7 @@ func (g *Group) heard(m *pb.Message) {
 }
 
 func (g *Group) heardLeader() {
-	g.election = election{heard: g.now, at: g.now + electionTicks + 1 + g.random.Uint64N(electionTicks/2)}
+	g.election = election{heard: g.now, at: g.now + electionTicks + heartbeatTicks/2 + g.random.Uint64N(electionTicks/2)}
 }
 
 // awaitVotes gives an election time for its syncs, which are slow when many groups have one at once.

@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/parleychat/parley/engine"
 )
@@ -13,8 +14,10 @@ type feeder struct {
 	some chan struct{}
 	led  uint64 // the last term in which this member was elected; owned by StepFeed
 
-	mu    sync.Mutex // guards below
-	steps []step
+	mu      sync.Mutex // guards below
+	steps   []step
+	timer   *time.Timer // see addLate
+	delayed bool        // it is running
 }
 
 // step is a committed entry, or else the start or end of a term, or a call.
@@ -30,6 +33,32 @@ func (f *feeder) add(s step) {
 	f.mu.Lock()
 	f.steps = append(f.steps, s)
 	f.mu.Unlock()
+	f.signal()
+}
+
+// followerDelay is how late a follower may apply. No client waits for it, and one wake-up then serves many entries.
+const followerDelay = 20 * time.Millisecond
+
+// addLate is add for a step that can wait for followerDelay, or for the next one that cannot.
+func (f *feeder) addLate(s step) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.steps = append(f.steps, s); f.timer == nil {
+		f.timer = time.AfterFunc(followerDelay, f.endDelay)
+	} else if !f.delayed {
+		f.timer.Reset(followerDelay)
+	}
+	f.delayed = true
+}
+
+func (f *feeder) endDelay() {
+	f.mu.Lock()
+	f.delayed = false
+	f.mu.Unlock()
+	f.signal()
+}
+
+func (f *feeder) signal() {
 	select {
 	case f.some <- struct{}{}:
 	default:

@@ -45,7 +45,7 @@ var (
 const TickInterval = 20 * time.Millisecond
 
 const (
-	heartbeatTicks = 5
+	heartbeatTicks = 10
 	electionTicks  = 50
 	reportTicks    = 10
 )

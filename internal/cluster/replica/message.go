@@ -22,8 +22,11 @@ type Message struct {
 	Cluster, From, To ID
 	Address           string // of the sender
 
-	// Notice marks an append without entries, which mostly says what is committed. No client waits
-	// for it, and the next append to the same member makes it redundant. It is not encoded.
+	// MayWait marks what no client waits for: a heartbeat, a report, an append without entries, or
+	// one to a follower beyond the majority. Such messages can share a write. It is not encoded.
+	MayWait bool
+	// Notice marks an append without entries, which mostly says what is committed. The next append
+	// to the same member makes it redundant. It is not encoded either.
 	Notice bool
 
 	raft   *pb.Message
@@ -36,7 +39,7 @@ type Message struct {
 	answers []byte
 }
 
-// Report is what each member tells the others about itself several times a second, unless it rests.
+// Report is what each member tells the others about itself a few times a second, unless it rests.
 type Report struct {
 	Term    uint64   `json:"term"`
 	Last    entryID  `json:"last"`    // of its log

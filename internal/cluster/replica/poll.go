@@ -70,6 +70,7 @@ func (g *Group) receive(m *Message) {
 	}
 	_ = g.raft.Step(m.raft) // it refuses only responses of strangers
 	g.heard(m.raft)
+	g.acknowledged(m.raft)
 }
 
 // Poll does everything that is due, and reports whether there was anything. It is for manual mode.
@@ -158,7 +159,7 @@ func (g *Group) send(m *pb.Message) {
 	if m.GetType() == pb.MsgPreVoteResp {
 		g.answeredPreVote(!m.GetReject())
 	}
-	g.transmit(&Message{To: to, raft: m, Notice: g.isNotice(m)})
+	g.transmit(&Message{To: to, raft: m, MayWait: g.mayWait(m), Notice: m.GetType() == pb.MsgApp && len(m.GetEntries()) == 0})
 	if m.GetType() == pb.MsgSnap { // the member fetches one by itself, and raft goes on probing meanwhile
 		g.raft.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
 	}
@@ -189,7 +190,11 @@ func (g *Group) apply() error {
 			}
 			entry.Members, g.applied = g.encoded, entryID{entry.Term, entry.Index}
 			g.shipping.committed.Store(entry.Index)
-			g.feeder.add(step{entry: entry})
+			if g.term == nil && !g.opts.Manual {
+				g.feeder.addLate(step{entry: entry})
+			} else {
+				g.feeder.add(step{entry: entry})
+			}
 		}
 		g.applying = slices.Delete(g.applying, 0, 1)
 		for _, response := range m.GetResponses() {
@@ -247,6 +252,7 @@ func (g *Group) Tick() {
 	if err := g.maintain(); err != nil {
 		g.stop(err)
 	}
+	g.hurry()
 	g.expectClocks()
 	g.updateCalm()
 	g.resting.Store(g.mayRest())

@@ -17,6 +17,8 @@ type peer struct {
 	current bool    // its node has been up since that report, and has lost no replica
 	refused uint64  // when its node last said that it does not run; 0 after a message
 	heldAt  uint64  // see awaitsShipping
+	acked   uint64  // its last entry in this member's term as the leader
+	spare   bool    // a majority had that entry before it; see hurry.go
 	wiped   bool    // another node has since asked to join at its address
 }
 
@@ -27,9 +29,10 @@ func (g *Group) peer(id ID) *peer {
 	return g.peers[id]
 }
 
-// alive returns the report of a member that was heard recently, or else nil.
+// alive returns the report of a member that was heard recently, or else nil. Followers seldom hear
+// each other, so they also rely on their nodes.
 func (g *Group) alive(id ID) *Report {
-	if p := g.peer(id); g.now-p.heard < electionTicks {
+	if p := g.peer(id); g.now-p.heard < electionTicks || g.term == nil && p.current {
 		return p.report
 	}
 	return nil
@@ -49,13 +52,29 @@ func (g *Group) ownReport() *Report {
 	return g.reportClock(r)
 }
 
+// progressTicks is how often a member reports if only its log has grown, and nodes watch each other.
+const progressTicks = 4 * reportTicks
+
+// onlyAdvances reports whether an earlier report, which may be nil, differs only in the position in the log.
+func (r *Report) onlyAdvances(earlier *Report) bool {
+	if earlier == nil {
+		return false
+	}
+	same := *r
+	same.Last.Index, same.Applied = earlier.Last.Index, earlier.Applied
+	return reflect.DeepEqual(&same, earlier)
+}
+
 func (g *Group) report() {
-	if r := g.ownReport(); !reflect.DeepEqual(r, g.sent) {
+	r := g.ownReport()
+	due := r.Calm != 0 || r.Suspect || g.now%progressTicks == 0
+	if !reflect.DeepEqual(r, g.sent) {
+		due = due || !r.onlyAdvances(g.sent)
 		g.sent, g.encodeSent = r, sync.OnceValues(r.marshal)
 	}
 	for _, m := range g.members.Members {
-		if m.ID != g.id {
-			g.transmit(&Message{To: m.ID, report: g.sent, encode: g.encodeSent})
+		if m.ID != g.id && (due || !g.peer(m.ID).current) {
+			g.transmit(&Message{To: m.ID, report: g.sent, encode: g.encodeSent, MayWait: true})
 		}
 	}
 	for id, p := range g.peers {

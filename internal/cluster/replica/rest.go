@@ -108,7 +108,11 @@ func (g *Group) heardCalm(from ID, r *Report) {
 		return
 	}
 	// A report from before the member's node lost a replica may be that replica's.
-	g.peer(from).current = r.Epoch != epoch{} && (r.Epoch == g.opts.Node.epochOf(m.Address) || mutant.On(mutant.ReplicaRestsOnOldReport))
+	p, current := g.peer(from), r.Epoch != epoch{} && (r.Epoch == g.opts.Node.epochOf(m.Address) || mutant.On(mutant.ReplicaRestsOnOldReport))
+	if current && !p.current { // it may have missed the last report
+		g.sent = nil
+	}
+	p.current = current
 	if s := g.raft.BasicStatus(); r.Calm == from && s.Lead == uint64(from) && s.GetTerm() == r.Term { // in place of a heartbeat
 		g.heardLeader()
 	}

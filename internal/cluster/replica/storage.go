@@ -75,6 +75,10 @@ const logFileMax = 16 << 20
 // that, so that the entry which closes it is in a small file and the large ones can be trimmed.
 const logIdleAfter = 5 * time.Second
 
+// logSealAfter is longer than a standalone log's, which would double the syncs of a quiet shard. A
+// member that finds a torn write becomes a suspect, and gets the entries from the others.
+const logSealAfter = time.Second
+
 func (s *storage) logDir() string {
 	return s.fs.PathJoin(s.data, Dir, fmt.Sprintf("log-%d", s.state.Log))
 }
@@ -101,7 +105,7 @@ func (s *storage) open(cut engine.ReplicaCut, o wal.Options) error {
 	size := min(cut.HeadSize, logFileMax)
 	s.filesMax = logHeadsMax * cut.HeadSize / size
 	o.FileSize, o.FilesMax, o.BatchMax = size+size/16, s.filesMax, 8<<20
-	o.Replay, o.Checked = s.replay, s.checked
+	o.Replay, o.Checked, o.SealAfter = s.replay, s.checked, logSealAfter
 	err := errNoLog
 	if s.state.Log != 0 {
 		err = s.openLog(o)

@@ -142,6 +142,9 @@ func (g *Group) lead() {
 	}
 	if g.term == nil {
 		g.term = &Term{Number: s.GetTerm(), group: g, began: g.now, done: make(chan struct{})}
+		for _, p := range g.peers {
+			p.acked, p.spare = 0, false
+		}
 		g.expectClocks()
 	}
 	t := g.term

@@ -1,0 +1,81 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/parleychat/parley/internal/timing"
+)
+
+// An entry costs every replica a sync and several wake-ups, whatever its size. So the next entry
+// collects commands while one is being committed, and a busy shard also spaces its entries out.
+// See docs/decisions/0061-fewer-wake-ups.md.
+const (
+	// collectMax is the longest that an entry waits. From collectBytes on, it does not wait at all.
+	collectMax   = 4 * time.Millisecond
+	collectBytes = 64 << 10
+
+	// A shard is busy if its last busyWindow had busyCommands: ten for each collectMax.
+	busyWindow   = 100 * time.Millisecond
+	busyCommands = 250
+)
+
+// pace decides when the next entry may be taken. It is guarded by Engine.intake.
+type pace struct {
+	uncommitted int           // entries that Take has returned and Feed has not had
+	last        time.Duration // when Take returned one
+	timer       *time.Timer
+	armed       bool
+
+	window   time.Duration // when the current one began
+	commands int           // in it
+	busy     bool
+}
+
+// took counts an entry.
+func (p *pace) took(commands int) {
+	p.disarm()
+	p.uncommitted, p.last = p.uncommitted+1, timing.Now()
+	if age := p.last - p.window; age >= busyWindow {
+		p.busy = time.Duration(p.commands)*busyWindow >= busyCommands*age
+		p.window, p.commands = p.last, 0
+	}
+	p.commands += commands
+}
+
+func (p *pace) disarm() {
+	if p.armed {
+		p.armed = false
+		p.timer.Stop()
+	}
+}
+
+// collects reports whether the oldest proposal is to wait. If so, Consensus.Proposed follows within collectMax.
+func (r *Replica) collects() bool {
+	p := &r.pace
+	if r.e.opts.Manual || p.uncommitted == 0 && !p.busy || len(r.proposals) > 1 || len(r.proposals[0]) >= collectBytes {
+		return false
+	} else if p.armed {
+		return true
+	}
+	wait := p.last + collectMax - timing.Now()
+	if p.armed = wait > 0; p.armed && p.timer == nil {
+		p.timer = time.AfterFunc(wait, r.endCollecting)
+	} else if p.armed {
+		p.timer.Reset(wait)
+	}
+	return p.armed
+}
+
+func (r *Replica) endCollecting() {
+	r.e.intake.Lock()
+	defer r.e.intake.Unlock()
+	r.pace.disarm()
+	r.announce()
+}
+
+// announce tells the consensus protocol if Take has an entry.
+func (r *Replica) announce() {
+	if len(r.proposals) > 0 && !r.collects() {
+		(*r.consensus.Load()).Proposed()
+	}
+}
