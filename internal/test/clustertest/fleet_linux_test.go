@@ -53,6 +53,7 @@ func TestFleet(t *testing.T) {
 	})
 	f.must(gateway.Start())
 	f.timed("a conversation in each shard", func() { f.createRooms(gateway) })
+	f.timed("each node leads a third", f.spreadLeaders)
 	f.sendToAll("first messages", time.Now(), nil)
 	f.awaitRest()
 	f.reportIdle()
@@ -185,6 +186,14 @@ func (f *fleet) ledBy(n *server.Process) (led []shard.ID) {
 		}
 	}
 	return led
+}
+
+func (f *fleet) spreadLeaders() {
+	for id := range shard.ID(len(f.rooms)) {
+		if leader, _ := f.Client.Shard(id).Leader(); leader.Address != f.Nodes[id%3].Peer {
+			f.leadShard(id, f.Nodes[id%3].Peer)
+		}
+	}
 }
 
 func (f *fleet) busiest() *server.Process {
