@@ -50,7 +50,7 @@ Fails if a sync omits a change or a message is not pushed.`,
 	flags.Float64Var(&o.Rate, "rate", 1000, "messages per second; 0 omits that measurement")
 	flags.DurationVar(&o.Warmup, "warmup", 3*time.Second, "warm-up time of the returning users, and of the messages")
 	flags.DurationVar(&o.Duration, "duration", 5*time.Second, "measurement time of the returning users, and of the messages")
-	flags.DurationVar(&o.Settle, "settle", 12*time.Second, "pause before the idle measurement")
+	flags.DurationVar(&o.Settle, "settle", 25*time.Second, "pause before the idle measurement")
 	flags.DurationVar(&o.Idle, "idle", 8*time.Second, "measurement time of the idle cluster; 0 omits that measurement")
 	flags.StringArrayVar(&o.Serve, "serve", nil, "extra argument for parley serve (repeatable)")
 	flags.StringVar(&o.Data, "data", "", "parent of the nodes' data directories (default: the system's temporary directory)")
