@@ -34,7 +34,7 @@ func (m *merger) merge(from []*openSegment) error {
 	if err := m.space.roomToMerge(from); err != nil {
 		return err
 	}
-	out, err := m.output(listed{first: first, id: id, level: level}, m.opts.compresses(level))
+	out, err := m.output(listed{first: first, id: id, level: level}, m.opts.compresses(level) && !mergedAgainSoon(from))
 	if err != nil {
 		return err
 	}
@@ -160,6 +160,19 @@ func (m *merger) putMerged(from []*openSegment, erased []erasure, outputs ...*ou
 
 // compresses says whether merged segments of a level are compressed.
 func (o *Options) compresses(level uint8) bool { return !o.MergeRaw && level > 0 }
+
+// rawMergeMin is the size from which the first merge of flushed segments does not compress.
+const rawMergeMin = 128 << 20
+
+// mergedAgainSoon reports whether segments are the full heads of a busy store. Their next merge
+// would decompress and compress everything again, so compression is left to it.
+func mergedAgainSoon(from []*openSegment) bool {
+	size := int64(0)
+	for _, o := range from {
+		size += o.size
+	}
+	return from[0].level == 0 && size >= rawMergeMin
+}
 
 // pacer lets what waits for senders go first: a merge sleeps while heads wait for their flush, or the throttle says so.
 // One that is quiet can wait for days. While somebody sends it rests quietRest times as long as it worked, or less where it would fall behind:
