@@ -22,7 +22,7 @@ var errNotLeader = fmt.Errorf("%w: this replica is not the leader", parley.Unava
 // Consensus is what a Replica needs of the protocol that orders and stores its entries. No
 // method may wait.
 type Consensus interface {
-	// Proposed says that Take has an entry.
+	// Proposed says that Take has an entry. It is called from any goroutine, also from Feed's.
 	Proposed()
 	// Flushed says that the store will not need the entries up to a cut again.
 	Flushed(ReplicaCut)

@@ -29,6 +29,7 @@ type pace struct {
 	window   time.Duration // when the current one began
 	commands int           // in it
 	busy     bool
+	shared   bool // the last entry had several commands; a lone caller would wait in vain
 }
 
 // took counts an entry.
@@ -39,7 +40,7 @@ func (p *pace) took(commands int) {
 		p.busy = time.Duration(p.commands)*busyWindow >= busyCommands*age
 		p.window, p.commands = p.last, 0
 	}
-	p.commands += commands
+	p.commands, p.shared = p.commands+commands, commands > 1
 }
 
 func (p *pace) disarm() {
@@ -52,7 +53,7 @@ func (p *pace) disarm() {
 // collects reports whether the oldest proposal is to wait. If so, Consensus.Proposed follows within collectMax.
 func (r *Replica) collects() bool {
 	p := &r.pace
-	if r.e.opts.Manual || p.uncommitted == 0 && !p.busy || len(r.proposals) > 1 || len(r.proposals[0]) >= collectBytes {
+	if r.e.opts.Manual || p.uncommitted == 0 && (!p.busy || !p.shared) || len(r.proposals) > 1 || len(r.proposals[0]) >= collectBytes {
 		return false
 	} else if p.armed {
 		return true

@@ -29,8 +29,12 @@ func (g *Group) heard(m *pb.Message) {
 	}
 }
 
+// silenceTicks is after how long a leader counts as lost. A follower's time advances in strides, so
+// it may have heard the leader up to one stride later than it has noted.
+const silenceTicks = electionTicks + heartbeatTicks
+
 func (g *Group) heardLeader() {
-	g.election = election{heard: g.now, at: g.now + electionTicks + heartbeatTicks/2 + g.random.Uint64N(electionTicks/2)}
+	g.election = election{heard: g.now, at: g.now + silenceTicks + 1 + g.random.Uint64N(electionTicks/2)}
 }
 
 // awaitVotes gives an election time for its syncs, which are slow when many groups have one at once.
@@ -54,7 +58,7 @@ func (g *Group) campaignSoon() { g.election.at = g.now + 1 + g.random.Uint64N(5)
 
 func (g *Group) tickElection() {
 	e := &g.election
-	if g.now-e.heard >= electionTicks {
+	if g.now-e.heard >= silenceTicks {
 		_ = g.raft.ForgetLeader() // it never fails; from now on this member answers pre-votes
 	}
 	if s := &g.storage; !s.writer.has(s.voted) { // a new campaign would discard the one that waits for the disk

@@ -7,7 +7,7 @@ import (
 
 // A commit needs only a majority. The followers that acknowledge first get each entry at once. The
 // others get theirs in batches, which saves them most of their syncs and wake-ups. A follower that
-// was late is tried again at the next tick, and as soon as a commit is slow.
+// was late is tried again every reportTicks, and with any entry that follows an uncommitted one.
 
 // acknowledged notes whether a follower's answer came after those that a commit needs.
 func (g *Group) acknowledged(m *pb.Message) {
@@ -43,9 +43,9 @@ func (g *Group) mayWait(m *pb.Message) bool {
 		return len(m.GetContext()) == 0 // else a read waits for it
 	}
 	t := g.term
-	if m.GetType() != pb.MsgApp || t == nil || t.splitting.Load() || t.membersProposed > g.members.Version {
+	if m.GetType() != pb.MsgApp || t == nil || t.splitting.Load() || t.membersProposed > g.members.Version ||
+		g.raft.BasicStatus().LeadTransferee != raft.None {
 		return false
 	}
-	return len(m.GetEntries()) == 0 ||
-		g.peer(ID(m.GetTo())).spare && m.GetIndex() <= m.GetCommit() && g.raft.BasicStatus().LeadTransferee == raft.None
+	return len(m.GetEntries()) == 0 || g.peer(ID(m.GetTo())).spare && m.GetIndex() <= m.GetCommit()
 }

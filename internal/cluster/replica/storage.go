@@ -76,7 +76,7 @@ const logFileMax = 16 << 20
 const logIdleAfter = 5 * time.Second
 
 // logSealAfter is longer than a standalone log's, which would double the syncs of a quiet shard. A
-// member that finds a torn write becomes a suspect, and gets the entries from the others.
+// member that finds a torn write becomes a suspect, and gets the entries from the other voters.
 const logSealAfter = time.Second
 
 func (s *storage) logDir() string {
@@ -105,7 +105,10 @@ func (s *storage) open(cut engine.ReplicaCut, o wal.Options) error {
 	size := min(cut.HeadSize, logFileMax)
 	s.filesMax = logHeadsMax * cut.HeadSize / size
 	o.FileSize, o.FilesMax, o.BatchMax = size+size/16, s.filesMax, 8<<20
-	o.Replay, o.Checked, o.SealAfter = s.replay, s.checked, logSealAfter
+	o.Replay, o.Checked = s.replay, s.checked
+	if len(s.conf.GetVoters()) > 1 {
+		o.SealAfter = logSealAfter
+	}
 	err := errNoLog
 	if s.state.Log != 0 {
 		err = s.openLog(o)
