@@ -108,7 +108,10 @@ async function fullDisk(lab) {
   })(), ...codes);
   free();
   // A client survives a full disk, and stops for a broken store.
-  if (code === "store_full") await send(ann, "there is space again");
+  if (code === "store_full") {
+    // A write that began on the full disk can still fail the first send.
+    await send(ann, "there is space again").catch((e) => (e.code === code ? send(ann, "there is space again") : Promise.reject(e)));
+  }
   await ann.close();
   await send(await lab.open("ann", { actor }), "after");
   await holds(bob, id, accepted);
