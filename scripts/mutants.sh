@@ -179,7 +179,7 @@ if [ $# -gt 0 ]; then
 	quick=
 	[ "$1" != --quick ] || { quick=1; shift; }
 	for name; do
-		names | grep -xF -- "$name" >/dev/null || { echo "mutants: no fault is named $name" >&2; exit 1; }
+		awk '{print $1}' <<<"$rows" | grep -xF -- "$name" >/dev/null || { echo "mutants: no fault is named $name" >&2; exit 1; }
 	done
 	rows=$(for name; do if [ -n "$quick" ]; then simulate "$name" 10; else grep "^$name " <<<"$rows"; fi; done)
 fi
