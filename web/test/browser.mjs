@@ -142,6 +142,20 @@ export async function until(what, look, good, wait = late) {
   }
 }
 
+/** expectToast runs an action and waits for its toast. The page watches for it, because a toast is removed after 5 seconds. */
+export async function expectToast(page, text, action) {
+  const watch = await page.evaluateHandle((text) => {
+    const state = { seen: false };
+    new MutationObserver((_, observer) => {
+      state.seen = [...document.querySelectorAll(".toast")].some((e) => e.textContent === text && e.checkVisibility({ visibilityProperty: true }));
+      if (state.seen) observer.disconnect();
+    }).observe(document.body, { childList: true, subtree: true });
+    return state;
+  }, text);
+  await action();
+  await until(`the toast "${text}"`, () => watch.evaluate((state) => state.seen), Boolean);
+}
+
 /** menu chooses from the menu of the list. */
 export async function menu(page, item) {
   await page.getByRole("button", { name: "Menu", exact: true }).click();

@@ -1,7 +1,7 @@
 // Formatting, bare links, the emoji picker, selecting, the gallery, clearing a chat and group pictures.
 import assert from "node:assert/strict";
 import { violations } from "./axe.mjs";
-import { begin, bubble, encrypt, launch, logIn, longOnly, makeGroup, mark, message, online, open, photo, row, texts, until, write } from "./browser.mjs";
+import { begin, bubble, encrypt, expectToast, launch, logIn, longOnly, makeGroup, mark, message, online, open, photo, row, texts, until, write } from "./browser.mjs";
 import { sendAll } from "./fill.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -92,8 +92,7 @@ test("selected messages are copied, forwarded in their order and deleted", async
   };
   await select();
   await accessible(page);
-  await button(page, "Copy text").click();
-  await page.getByText("Copied").waitFor();
+  await expectToast(page, "Copied", () => button(page, "Copy text").click());
   assert.match(await page.evaluate(() => navigator.clipboard.readText()), /^\[.+\] ann: one\n\[.+\] ann: three$/);
 
   await select();

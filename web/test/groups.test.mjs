@@ -1,6 +1,6 @@
 // A group: made, named, filled, emptied. What happens is told in it, to all.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, longOnly, mark, menu, message, open, row, title, until, write, photo } from "./browser.mjs";
+import { begin, bubble, expectToast, launch, logIn, longOnly, mark, menu, message, open, row, title, until, write, photo } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 
@@ -49,6 +49,8 @@ test("cem is added, and the ticks say who has read", async () => {
   await dialog.getByRole("button", { name: "Add 1" }).click();
   await told(bob.page, "ann added cem");
   await ann.page.getByText("3 members").waitFor();
+  // The dialog holds the focus until the server's reply, which can come after the member list has changed.
+  await ann.page.getByRole("button", { name: "Add people" }).and(ann.page.locator(":focus")).waitFor();
   await write(ann.page, "welcome, cem");
   await ann.page.getByText("Read by 1 of 2").waitFor();
   await mark(ann.page, "welcome, cem", "delivered");
@@ -169,8 +171,7 @@ test("what is reported is told to nobody in the conversation", async () => {
   await message(bob.page, "and now?", "Report");
   const dialog = bob.page.getByRole("dialog", { name: "Report" });
   await dialog.getByLabel("Spam").check();
-  await dialog.getByRole("button", { name: "Report" }).click();
-  await bob.page.getByText("Report submitted. Thank you.").waitFor();
+  await expectToast(bob.page, "Report submitted. Thank you.", () => dialog.getByRole("button", { name: "Report" }).click());
 });
 
 test("messages of a conversation can be set to disappear, and all are told", longOnly, async () => {

@@ -21,7 +21,7 @@ before(async () => {
   directory = mkdtempSync(join(tmpdir(), "parley-web-hook-"));
   const secret = join(directory, "secret");
   writeFileSync(secret, `whsec_${randomBytes(32).toString("base64")}`, { mode: 0o600 });
-  server = await startServer(["serve", "--dev", "--hook-url", `http://127.0.0.1:${hook.address().port}`, "--hook-secret-file", secret]);
+  server = await startServer(["serve", "--dev", "--hook-url", `http://127.0.0.1:${hook.address().port}`, "--hook-secret-file", secret, "--hook-timeout", "10s"]);
   browser = await launch();
 });
 

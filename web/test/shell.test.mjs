@@ -1,9 +1,11 @@
 // The offline copy of the app: what it holds, new releases, a path prefix, and --login.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { Device, launch, longOnly, online, until } from "./browser.mjs";
+import { Device, late, launch, longOnly, online, until } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+
+const networkWait = 3_000; // as in worker/shell.ts
 
 let server, browser, front;
 let release = ""; // what the proxy adds to the script's name and the worker's version
@@ -55,8 +57,13 @@ test("under a path prefix, a new release replaces the stored one", async () => {
   const { page } = d;
   await installed(page);
   release = "-next";
-  await page.reload();
   const script = () => page.locator("script").getAttribute("src");
+  // The worker serves the stored page if the server takes longer than networkWait, so only a faster load must be the new one.
+  await until("a load that did not time out", async () => {
+    const began = performance.now();
+    await page.reload();
+    return performance.now() - began < networkWait || /-next\.js$/.test(await script());
+  }, Boolean);
   assert.match(await script(), /-next\.js$/);
   await page.evaluate(async () => { await (await navigator.serviceWorker.ready).update(); });
   await until("only the new release is stored", async () => (await cached(page)).filter((path) => /(\.js|\/)$/.test(path)).sort().join(" "),
@@ -88,6 +95,8 @@ test("with --login, the last user's chats open offline until their token expires
   const d = await Device.open(browser, server);
   const { page } = d;
   const chats = page.getByRole("heading", { name: "Chats" });
+  // The page treats a server that takes 3 seconds to respond as unreachable. Here only a failed request may count.
+  await d.context.addInitScript((ms) => { AbortSignal.timeout = AbortSignal.timeout.bind(AbortSignal, ms); }, late);
   await installed(page);
   await page.goto(`${server.url}/?private=1`);
   await chats.waitFor();
