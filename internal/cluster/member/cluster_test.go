@@ -44,7 +44,8 @@ type cluster struct {
 	peers       []string
 	credentials *peer.Credentials
 	client      *peer.Client
-	sent        [][]byte // the acknowledged messages
+	patient     *peer.Client // for requests that are not repeated; see dialPatiently
+	sent        [][]byte     // the acknowledged messages
 }
 
 type testNode struct {
@@ -99,6 +100,30 @@ func freeAddress(t *testing.T) string {
 	return fmt.Sprint("127.0.0.1:", port)
 }
 
+// dialPatiently is a peer.Dialer whose connections outlast a stall of the machine. It is for
+// callers that take a node for absent if it does not complete the handshake in time.
+func dialPatiently(_ context.Context, address string) (net.Conn, error) {
+	conn, err := net.DialTimeout("tcp", address, patience)
+	if err != nil {
+		return nil, err
+	}
+	return patientConn{conn}, nil
+}
+
+// patientConn postpones each deadline by patience.
+type patientConn struct{ net.Conn }
+
+func (c patientConn) SetDeadline(t time.Time) error      { return c.Conn.SetDeadline(postpone(t)) }
+func (c patientConn) SetReadDeadline(t time.Time) error  { return c.Conn.SetReadDeadline(postpone(t)) }
+func (c patientConn) SetWriteDeadline(t time.Time) error { return c.Conn.SetWriteDeadline(postpone(t)) }
+
+func postpone(deadline time.Time) time.Time {
+	if deadline.IsZero() {
+		return deadline
+	}
+	return deadline.Add(patience)
+}
+
 // newCluster prepares nodes without starting them.
 func newCluster(t *testing.T, size int, credentials *peer.Credentials) *cluster {
 	c := &cluster{t: t, credentials: credentials}
@@ -112,6 +137,8 @@ func newCluster(t *testing.T, size int, credentials *peer.Credentials) *cluster 
 	c.client = peer.NewClient(c.peers, credentials)
 	c.client.Logger = slog.New(slog.DiscardHandler)
 	t.Cleanup(c.client.Close)
+	c.patient = peer.Dialer(dialPatiently).NewClient(c.peers, credentials)
+	t.Cleanup(c.patient.Close)
 	return c
 }
 

@@ -34,7 +34,7 @@ func TestFormsInAnyOrder(t *testing.T) {
 				c.start(c.nodes[i])
 				c.nodes[i].awaitDetail(t, peer.StateWaiting, c.peers[order[2]])
 			}
-			s, err := c.client.Status(c.ctx())
+			s, err := c.patient.Status(c.ctx())
 			check(t, err)
 			if len(s.Nodes) != 3 || s.Cluster != 0 || s.Node(c.peers[order[2]]).Reachable || s.Node(c.peers[1]).State != peer.StateWaiting {
 				t.Fatalf("status without the third node: %+v", s)
@@ -45,7 +45,7 @@ func TestFormsInAnyOrder(t *testing.T) {
 			if founded := [...]int32{c.nodes[0].founded.Load(), c.nodes[1].founded.Load(), c.nodes[2].founded.Load()}; founded != [...]int32{1, 0, 0} {
 				t.Errorf("calls of Found: %v", founded)
 			}
-			s, err = c.client.Status(c.ctx())
+			s, err = c.patient.Status(c.ctx())
 			check(t, err)
 			if len(s.Nodes) != 3 || slices.ContainsFunc(s.Nodes, func(n peer.Node) bool {
 				return n.State != peer.StateRunning || n.Release != "test" || n.Applied == 0 || len(n.Digests) == 0 || n.CertificateExpires.IsZero()

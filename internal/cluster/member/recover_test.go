@@ -56,7 +56,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	c.sent = c.sent[:5]
 
 	order := func(o peer.Order) error {
-		_, err := c.client.Order(c.ctx(), survivor.Address(), o)
+		_, err := c.patient.Order(c.ctx(), survivor.Address(), o)
 		return err
 	}
 	refound := &peer.Refound{Fence: peer.Fence{Range: shard.Range{To: 2}, Term: 1 << 20}, Former: c.peers, Incarnation: before + 1}
@@ -70,6 +70,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	c.stop(survivor)
 	check(t, os.RemoveAll(filepath.Join(survivor.opts.Data, replica.Dir)))
 	for _, n := range c.nodes {
+		n.opts.Dialer = dialPatiently // a node opens its replica if its request for fences times out
 		c.start(n)
 		c.awaitHeld(n)
 	}
@@ -118,6 +119,7 @@ func TestNewAddress(t *testing.T) {
 	check(t, os.CopyFS(twin.opts.Data, os.DirFS(n.opts.Data)))
 	c.start(n)
 	twin.moveTo(address, append(slices.Clone(c.peers[:2]), address))
+	twin.opts.Dialer = dialPatiently // it takes the address for vacant after a timeout
 	var err error
 	if twin.Host, err = Start(twin.opts); !errors.Is(err, peer.ErrDuplicateID) {
 		t.Fatalf("the copy of a running node: got %v, want ErrDuplicateID", err)

@@ -58,7 +58,7 @@ func TestMoveEverythingToASpare(t *testing.T) {
 	c := startSplit(t, 4)
 	from, to := c.nodes[0], c.nodes[3]
 	check(t, c.client.Shard(0).Split(c.ctx(), 1))
-	if self := c.client.Ask(c.ctx(), c.peers[3:])[0].Status.Node(to.Address()); self.State != peer.StateSpare || self.Zone != to.opts.Zone || len(self.Shards) != 0 {
+	if self := c.patient.Ask(c.ctx(), c.peers[3:])[0].Status.Node(to.Address()); self.State != peer.StateSpare || self.Zone != to.opts.Zone || len(self.Shards) != 0 {
 		t.Errorf("the spare's status: %+v", self)
 	}
 	lone := peer.NewClient(c.peers[3:], nil) // it knows only the spare

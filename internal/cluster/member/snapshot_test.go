@@ -66,8 +66,11 @@ func TestInterruptedSnapshot(t *testing.T) {
 	c.start(n)
 	await(t, "a part has arrived", func() bool {
 		s, err := c.client.Status(c.ctx())
+		if err != nil {
+			return false
+		}
 		self := s.Node(address)
-		return err == nil && self.State == peer.StateSnapshot && self.Snapshot != nil && self.Snapshot.Done > 16<<10
+		return self != nil && self.State == peer.StateSnapshot && self.Snapshot != nil && self.Snapshot.Done > 16<<10
 	})
 	c.stop(leader, n)
 	leader.opts.SnapshotRate = 0

@@ -27,7 +27,11 @@ func TestNodeTakesCallsWhileItServesThem(t *testing.T) {
 	defer own.Close()
 	before := call()
 	stop := own.ServeNode(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }))
-	during := call()
+	var during int
+	await(t, "a call connects", func() bool { // a handshake may time out
+		during = call()
+		return during != 0
+	})
 	stop()
 	if after := call(); before != 0 || during != http.StatusTeapot || after != 0 {
 		t.Errorf("the statuses before, during and after ServeNode are %d, %d and %d", before, during, after)
