@@ -50,15 +50,24 @@ func TestSyncAttachesOnlyWhereNeeded(t *testing.T) {
 			return len(sync()) == 0 && w.attached("ann") == 1
 		})
 	}
-	pushed := func(c parley.ConversationID) {
-		ann.await("a push", func(m *wire.ServerMessage) bool { return string(m.GetMessage().GetConversation()) == string(c[:]) })
+	isPush := func(m *wire.ServerMessage, r *registryRoom) bool {
+		return string(m.GetMessage().GetConversation()) == string(r.id[:])
 	}
 	sync()
-	returnUnattached()
-	for _, r := range rooms {
-		w.send(r)
-		pushed(r.id)
-	}
+	// If a leader's lookup in Redis times out, the session gets a prompt to sync instead of the push.
+	awaitWebhook(t, "pushes to an unattached session", func() bool {
+		prompts := registryStatsOf(g).Prompts
+		returnUnattached()
+		for _, r := range rooms {
+			w.send(r)
+			if m := ann.await("a push", func(m *wire.ServerMessage) bool {
+				return isPush(m, r) || m.Check != nil && registryStatsOf(g).Prompts > prompts
+			}); m.Check != nil {
+				return false
+			}
+		}
+		return true
+	})
 	sync()
 	leave()
 	w.send(rooms[1])
@@ -92,5 +101,5 @@ func TestSyncAttachesOnlyWhereNeeded(t *testing.T) {
 	ann = connect(t, g, "ann", wire.Binary)
 	sync()
 	w.send(&channel)
-	pushed(channel.id)
+	ann.await("the post", func(m *wire.ServerMessage) bool { return isPush(m, &channel) })
 }

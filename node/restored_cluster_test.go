@@ -103,6 +103,9 @@ func TestRestoreByShard(t *testing.T) {
 	w.transferShard(3, (leader+1)%3)
 	sayAll(ann, "after-the-transfer")
 	chosen := time.Now()
+	for _, r := range w.nodes { // a round that began earlier would count later entries as committed before that time
+		awaitWebhook(t, "a later round of shipping", func() bool { return r.Stats().Backups.Log.Sent.After(chosen) })
+	}
 	sayAll(ann, "too-late")
 	for cursor, done := "", false; !done; done = cursor == "" {
 		var answer struct{ Cursor string }

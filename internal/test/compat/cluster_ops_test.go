@@ -117,8 +117,10 @@ func TestClusterBackupAndRestore(t *testing.T) {
 	must(t, standalone.Stop())
 
 	// All nodes die. A message that is only in their raft logs survives through the backup of one.
-	leader := slices.Index(c.Peers, c.status(t).Leader)
+	// Only a node that leads after the send is sure to have it.
 	seq := c.api(0).send(t, conversation, "the last one")
+	leader := -1
+	await(t, "a leader", func() bool { leader = slices.Index(c.Peers, c.status(t).Leader); return leader >= 0 })
 	c.Nodes.Kill()
 	run(t, dir, "backup", "create", "copies", "--data", nodeDir(leader))
 	run(t, dir, "verify", nodeDir(leader))

@@ -2,6 +2,7 @@ package deploytest
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -53,7 +54,7 @@ func startNodes(t *testing.T, nodes []container) {
 		names = append(names, n.host+strings.TrimPrefix(n.env["PARLEY_CLUSTER_LISTEN"], "0.0.0.0"))
 		peers = append(peers, server.FreeAddress())
 	}
-	status := exec.Command(binary, "cluster", "status")
+	var env []string
 	for i, n := range nodes {
 		if want := strings.Join(names, ","); n.env["PARLEY_PEERS"] != want {
 			t.Fatalf("PARLEY_PEERS of %s is %q, want %q", n.host, n.env["PARLEY_PEERS"], want)
@@ -64,7 +65,7 @@ func startNodes(t *testing.T, nodes []container) {
 			node.Env = append(node.Env, name+"="+n.path(t, value))
 		}
 		node.Env = append(node.Env, "PARLEY_LISTEN=127.0.0.1:0", "PARLEY_CLUSTER_LISTEN="+peers[i], "PARLEY_PEERS="+strings.Join(peers, ","))
-		status.Env = node.Env
+		env = node.Env
 		port := awaitServer(t, node)
 		for _, path := range n.probes {
 			probes = append(probes, "http://127.0.0.1:"+port+path)
@@ -75,8 +76,20 @@ func startNodes(t *testing.T, nodes []container) {
 			t.Fatalf("%s: %v", url, err)
 		}
 	}
-	if out, err := status.CombinedOutput(); err != nil || !strings.Contains(string(out), " of 3 reachable") {
-		t.Errorf("parley cluster status: %v\n%s", err, out)
+	err := server.Await(func() error { // the command fails during an election
+		status := exec.Command(binary, "cluster", "status")
+		status.Env = env
+		out, err := status.CombinedOutput()
+		if err == nil && !strings.Contains(string(out), " of 3 reachable") {
+			err = errors.New("the cluster does not have 3 voters")
+		}
+		if err != nil {
+			return fmt.Errorf("parley cluster status: %w\n%s", err, out)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
 	}
 }
 
