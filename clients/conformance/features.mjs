@@ -5,6 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { mockFcm } from "./fcm.mjs";
 import { direct, eventually, group, holds, knows, randomPhoto, reaches, rejects, textOf, written } from "./lab.mjs";
+import { patience } from "./process.mjs";
 
 const pair = (lab, encryption = false) => Promise.all(["ann", "bob"].map((user) => lab.online(user, { encryption })));
 
@@ -103,7 +104,7 @@ async function pushWhilePaused(lab) {
   assert.deepEqual((await bob.push.settings()).registered, { provider: "fcm", address: "bobs-phone", hidePreview: false, dataOnly: true });
 
   await bob.send(id, "leaving");
-  await bob.pause();
+  await bob.pause(patience); // if "leaving" were stored after Ann's message, it would confirm that one
   await reaches(bob, "offline");
   await bob.reconnect(); // as after a network change: it must stay paused
   await ann.send(id, "lunch? 🍕");

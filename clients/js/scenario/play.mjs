@@ -95,6 +95,7 @@ class Player {
     const { within = this.sdk.patience, for: hold = 0 } = step;
     const actor = this.actors.get(step.actor);
     const begun = performance.now();
+    let stalled = 0; // time in which this process could take no events, which does not count towards `within`
     let since;
     for (;;) {
       const [event, stop] = nextEvent(actor);
@@ -102,9 +103,10 @@ class Player {
       const now = performance.now();
       since = got === wanted ? (since ?? now) : undefined;
       const shown = since !== undefined && now - since >= hold;
-      const late = since === undefined && now - begun >= within;
+      const late = since === undefined && now - begun - stalled >= within;
       if (!shown && !late) {
         await event;
+        stalled += Math.max(performance.now() - now - 2 * lookAgain, 0);
         this.noFaults();
         continue;
       }
