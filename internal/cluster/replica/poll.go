@@ -34,6 +34,12 @@ func (g *Group) receive(m *Message) {
 		if !g.mayVoteFor(entryID{m.raft.GetLogTerm(), m.raft.GetIndex()}) {
 			return
 		}
+	case pb.MsgVoteResp:
+		// Raft would let a candidate win without its own vote. After a crash it could then lead that term again.
+		if s := &g.storage; !s.writer.has(s.voted) {
+			s.writes = append(s.writes, write{commit: s.commit, voted: s.voted, responses: []*pb.Message{m.raft}})
+			return
+		}
 	case pb.MsgTimeoutNow:
 		if !g.mayLead() {
 			return

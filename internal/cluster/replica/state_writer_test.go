@@ -73,3 +73,19 @@ func TestLogFilesOutlastTheStateThatNeedsThem(t *testing.T) {
 	c.repeat(0, func(g *replica.Group, done func(error)) { g.Transfer(h.address, done) })
 	c.check()
 }
+
+func TestCandidateDoesNotWinBeforeItsTermIsDurable(t *testing.T) {
+	c := newStepped(t, "a", "b", "c")
+	defer c.close()
+	c.pass(20)
+	c.nodes[1].stateHangs = true
+	c.nodes[0].shards[0].group.Transfer("b", func(error) {})
+	for range 30 {
+		if c.pass(1); c.nodes[1].shards[0].group.Status().LeaderAddress() == "b" {
+			t.Fatal("the two other votes have made a leader that a restart would return to the term before")
+		}
+	}
+	c.nodes[1].stateHangs = false
+	c.talk()
+	c.check()
+}
