@@ -189,7 +189,8 @@ func (w *world) sendTo(p *member, s *chat.Service, box *outbox) {
 					continue
 				}
 				w.receipt(box, i, o, acked, newest)
-				for id := floor.From; id < floor.To && o.Code == parley.OK; id++ {
+				// A command that the log has after a split says nothing about the other half.
+				for id := floor.From; id < min(floor.To, engine.Owned(s.Engine()).To) && o.Code == parley.OK; id++ {
 					c.newest[id] = max(c.newest[id], o.At)
 				}
 			}

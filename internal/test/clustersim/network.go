@@ -87,7 +87,7 @@ func (w *world) deliver() {
 		} else if to, from := p.to.running(p.shard), p.from.running(p.shard); to != nil {
 			to.group.Receive(p.message)
 			to.busy = true
-		} else if from != nil && !p.to.powerless { // the connection is refused
+		} else if from != nil && (p.to.alive() || !p.to.powerless) { // the connection is refused
 			from.group.Unreachable(p.to.address)
 		}
 	}
