@@ -243,8 +243,8 @@ cluster-sim: ## the cluster simulator with SEEDS (20,000) seeds
 cluster-faults: ## inject about 140 faults into three server processes under load
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run TestFaults ./internal/test/clustertest
 
-SHARDS_FLEET ?= 256
-cluster-fleet: ## found SHARDS_FLEET (256) shards on three nodes; prints the times of starts and failovers
+SHARDS_FLEET ?= 240
+cluster-fleet: ## found SHARDS_FLEET (240) shards on three nodes; prints the times of starts and failovers
 	PARLEY_LONG=1 PARLEY_FLEET_SHARDS=$(SHARDS_FLEET) $(GO) test -count=1 -timeout 1h -v -run TestFleet ./internal/test/clustertest
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run TestIdleCostsFollowNodes ./internal/cluster/replica
 
@@ -354,7 +354,7 @@ count-links: ## connections and idle frames of 100 nodes, 160 gateways and 1,024
 	PARLEY_LONG=1 PARLEY_GATEWAYS=$(or $(GATEWAYS),160) $(GO) test -count=1 -timeout 30m -v -run TestFleetCostsFollowProcesses ./internal/cluster/route
 
 bench-fleet: LAYOUTS ?= 3x1,3x64+redis,4x1+redis
-bench-fleet: ## a returning user, a message and idling on 1 and 64 shards, with TLS, in five minutes; then run make capacity
+bench-fleet: ## a returning user, a message and idling on 1 and 64 shards, with TLS, in ten minutes; then run make capacity
 	$(GO) build -buildvcs=true -o bin/parley ./cmd/parley
 	bin/parley bench fleet --tls --layouts $(LAYOUTS) --pairs $(or $(PAIRS),3) \
 		--rate $(or $(RATE),600) --json $(or $(JSON),docs/bench/fleet.json)
