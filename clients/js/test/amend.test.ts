@@ -456,6 +456,25 @@ async function atRandom(fake: Fake, seed: number): Promise<void> {
   assert.deepEqual((await held(c)).filter((t) => !/^\d+-\d+$/.test(t)), truth.expected, `seed ${seed}`);
 }
 
+test("an expiry that overtakes the state which was asked for is counted", withFake(async (fake) => {
+  const at = (version: number, gone: number) => state({ last: 3, ordinal: 3, version, amended: version, gone });
+  const { c, s } = await fake.online([at(3, 0)]);
+  s.auto.state = false;
+  const expire = (seq: number) => s.say({ expired: { conversation, version: 3 + seq, ranges: [{ from: seq, to: seq }] } });
+  const asked = async () => {
+    for (;;) {
+      const r = await s.request();
+      if (r.state) return r;
+    }
+  };
+  expire(1);
+  const first = await asked();
+  expire(2);
+  s.reply(first, { state: at(4, 1) });
+  s.reply(await asked(), { state: at(5, 2) });
+  await until("one unread message", () => c.conversation(room())?.unread === 1);
+}));
+
 const isSame = (a: readonly unknown[], b: readonly unknown[]): boolean => a.join() === b.join();
 
 test("whatever is lost or late, the device ends with what the server has", async () => {

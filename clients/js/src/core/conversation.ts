@@ -62,6 +62,8 @@ export class Conv {
   membersStale = false;
   previewDue = false;
   stateDue = false;
+  /** It was wanted again before the answer came. */
+  stateAgain = false;
   /** The version up to which it is known what was changed about all that is held, unless
    * news are missing and nobody has noticed yet; then `r.known` is. */
   sure: number;

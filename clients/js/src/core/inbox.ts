@@ -160,7 +160,9 @@ export class Inbox {
   /** Asks for the state of one conversation. */
   askState(v: Conv): void {
     const s = this.#core.session;
-    if (!s || v.stateDue) return;
+    if (!s) return;
+    v.stateAgain = v.stateDue;
+    if (v.stateDue) return;
     v.stateDue = true;
     const { id } = v.r;
     s.ask({ state: { conversation: fromHex(id) } }, (m) => {
@@ -168,6 +170,7 @@ export class Inbox {
       if (!m || this.#core.conversations.get(id) !== v || this.outdated(s, id)) return;
       if (m.state) {
         this.takeState(id, m.state);
+        if (v.stateAgain && m.state.amended < v.r.amended) this.askState(v); // a push has overtaken the answer
       } else if (v.stated) {
         // What it shows may be old; the next push or sync tells.
       } else if (m.error && isRetry(m.error.code)) {
