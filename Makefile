@@ -350,8 +350,8 @@ bench-cluster: build ## three replicas, paired with a standalone server
 	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape pipelined --duration 8s
 	bin/parley bench gateway --replicas 3 --baseline single --pairs 5 --shape spread --users 198 --rate 500 --duration 6s
 
-count-links: ## connections and idle frames of 100 nodes, 160 gateways and 1,024 shards in one process; needs 16 GiB
-	PARLEY_LONG=1 PARLEY_GATEWAYS=$(or $(GATEWAYS),160) $(GO) test -count=1 -timeout 30m -v -run TestFleetCostsFollowProcesses ./internal/cluster/route
+count-links: ## connections and idle frames of 100 nodes, GATEWAYS (16) and 1,024 shards in one process; 160 need 16 GiB and more than two cores
+	PARLEY_LONG=1 PARLEY_GATEWAYS=$(or $(GATEWAYS),16) $(GO) test -count=1 -timeout 30m -v -run TestFleetCostsFollowProcesses ./internal/cluster/route
 
 bench-fleet: LAYOUTS ?= 3x1,3x64+redis,4x1+redis
 bench-fleet: ## a returning user, a message and idling on 1 and 64 shards, with TLS, in ten minutes; then run make capacity
