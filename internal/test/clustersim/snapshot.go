@@ -190,4 +190,7 @@ func (p *member) scrub() {
 	}
 	p.fetch.repair = r.Damage() != nil
 	mark(&n.badSegment, p.w.shards.Owner(p.shard), p.fetch.repair)
+	if p.group.Resting() { // it publishes no new status, at which its recovery would be noted
+		p.status = nil
+	}
 }
