@@ -109,7 +109,7 @@ func (d *deflater) shrink(w sealed, op wire.Opcode) sealed {
 		d.writer, _ = flate.NewWriter(nil, flate.BestSpeed) // the level is known
 	}
 	payload, control := w.buffer.B[headerRoom:headerRoom+w.payload], w.buffer.B[headerRoom+w.payload:]
-	small := outboxes.Get()
+	small := outboxes.sized(len(w.buffer.B))
 	d.out.B = append(small.B[:0], headerSpace[:]...)
 	d.writer.Reset(&d.out)
 	_, _ = d.writer.Write(payload) // memory takes everything

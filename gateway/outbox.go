@@ -33,7 +33,7 @@ const headerRoom = 10 // the longest header without a key
 
 var (
 	headerSpace [headerRoom]byte
-	outboxes    bytebufferpool.Pool
+	outboxes    outboxPool
 	pongs       bytebufferpool.Pool
 )
 
@@ -48,14 +48,22 @@ func (o *outbox) payload() int {
 // empty reports whether there is nothing to write.
 func (o *outbox) empty() bool { return o.buffer == nil && o.pong == nil && !o.ping }
 
-// bytes is the buffer to append an item to.
-func (o *outbox) bytes() []byte {
+// bytes is the buffer to append an item of n bytes to.
+func (o *outbox) bytes(n int) []byte {
 	if o.buffer == nil {
-		o.buffer = outboxes.Get()
-		o.b = append(o.buffer.B[:0], headerSpace[:]...)
+		o.buffer = outboxes.sized(headerRoom + n)
+		o.b = append(o.buffer.B, headerSpace[:]...)
+	} else if len(o.b)+n > cap(o.b) {
+		full := o.buffer
+		full.B, o.buffer = o.b, outboxes.sized(len(o.b)+n)
+		o.b = append(o.buffer.B, full.B...)
+		outboxes.Put(full)
 	}
 	return o.b
 }
+
+// replyRoom is enough for a receipt or an error. A longer reply may need an allocation.
+const replyRoom = 256
 
 // countStep is how many bytes the server counts at once of what is put in an outbox: all
 // goroutines share the count.
@@ -74,11 +82,13 @@ func (o *outbox) grown(s *Server, b []byte) {
 
 // add appends a message.
 func (o *outbox) add(s *Server, p wire.Subprotocol, m *wire.ServerMessage) {
-	o.grown(s, wire.AppendServerMessage(o.bytes(), p, m))
+	o.grown(s, wire.AppendServerMessage(o.bytes(replyRoom), p, m))
 }
 
 // addEncoded appends a message that was encoded before.
-func (o *outbox) addEncoded(s *Server, item []byte) { o.grown(s, append(o.bytes(), item...)) }
+func (o *outbox) addEncoded(s *Server, item []byte) {
+	o.grown(s, append(o.bytes(len(item)), item...))
+}
 
 // answerPing keeps what a ping carried. Only the last ping is answered, as RFC
 // 6455 allows, so a flood of them needs no memory.
@@ -115,7 +125,7 @@ func (w *sealed) head(h wire.Header) {
 func (o *outbox) seal(s *Server, p wire.Subprotocol) sealed {
 	payload := o.payload()
 	w := sealed{start: headerRoom, frames: int(o.frames), payload: payload}
-	b := o.bytes()
+	b := o.bytes(0)
 	w.buffer, o.buffer.B = o.buffer, b
 	if payload > 0 {
 		w.head(wire.Header{Fin: true, Opcode: p.Opcode()})
