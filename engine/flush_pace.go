@@ -13,7 +13,11 @@ const (
 
 	flushPaceEvery = 512 // rows or messages
 	flushPause     = time.Millisecond
-	flushPausesMax = 1000 // of one flush
+
+	// Limits on the pauses per step and per flush. Without the first, sustained congestion would
+	// stop a flush and then let it run at full speed.
+	flushPausesStep = 2
+	flushPausesMax  = 1000
 )
 
 // logDelay is how long the oldest proposed command has waited to be applied.
@@ -42,7 +46,8 @@ func (p *flushPacer) step() {
 
 func (p *flushPacer) giveWay() {
 	runtime.Gosched() // Go would let it keep a processor for 10 ms
-	for p.pauses < flushPausesMax && !p.urgent() && p.e.logDelay() > flushWaitsAfter {
+	limit := min(p.pauses+flushPausesStep, flushPausesMax)
+	for p.pauses < limit && !p.urgent() && p.e.logDelay() > flushWaitsAfter {
 		p.pauses++
 		time.Sleep(flushPause)
 	}
