@@ -22,7 +22,7 @@ var errNotLeader = fmt.Errorf("%w: this replica is not the leader", parley.Unava
 // Consensus is what a Replica needs of the protocol that orders and stores its entries. No
 // method may wait.
 type Consensus interface {
-	// Proposed says that Take has an entry. It is called from any goroutine, also from Feed's.
+	// Proposed says that Take has an entry. It is called from any goroutine.
 	Proposed()
 	// Flushed says that the store will not need the entries up to a cut again.
 	Flushed(ReplicaCut)
@@ -77,7 +77,12 @@ const (
 )
 
 // Start connects the replica to its consensus protocol.
-func (r *Replica) Start(c Consensus) { r.consensus.Store(&c) }
+func (r *Replica) Start(c Consensus) {
+	r.e.intake.Lock()
+	defer r.e.intake.Unlock()
+	_, r.pace.enabled = c.(paced)
+	r.consensus.Store(&c)
+}
 
 // Stop makes Feed and AfterApply return without waiting. Engine.Close must not run beside them.
 func (r *Replica) Stop() { r.stopOnce.Do(func() { close(r.stopped) }) }
@@ -100,8 +105,7 @@ func (r *Replica) Lead(term uint64) bool {
 }
 
 // Take returns the next entry to propose in a term, or nil. Entries must be proposed in
-// order, and none may be skipped while the term lasts. A small entry may first collect more
-// commands for a few milliseconds; Consensus.Proposed says when it is ready.
+// order, and none may be skipped while the term lasts.
 func (r *Replica) Take(term uint64) (entry []byte) {
 	r.e.intake.Lock()
 	defer r.e.intake.Unlock()
@@ -131,7 +135,8 @@ func (r replicaLog) Propose(cmds []Command) error {
 	case r.bytes+size > 4*limit:
 		return wal.ErrFull
 	}
-	if len(r.proposals) == 0 || len(r.proposals[len(r.proposals)-1])+size > min(limit, entryTarget) {
+	first := len(r.proposals) == 0
+	if first || len(r.proposals[len(r.proposals)-1])+size > min(limit, entryTarget) {
 		r.proposals = append(r.proposals, append(make([]byte, 0, entryHeaderSize+size), entryVersion, 0, 0, 0, 0))
 	}
 	entry := r.proposals[len(r.proposals)-1]
@@ -140,6 +145,9 @@ func (r replicaLog) Propose(cmds []Command) error {
 	}
 	binary.LittleEndian.PutUint32(entry[1:], binary.LittleEndian.Uint32(entry[1:])+uint32(len(cmds)))
 	r.proposals[len(r.proposals)-1], r.inFlight, r.bytes = entry, r.inFlight+len(cmds), r.bytes+size
+	if first && !r.pace.enabled {
+		(*r.consensus.Load()).Proposed()
+	}
 	r.announce()
 	return nil
 }

@@ -19,8 +19,14 @@ const (
 	busyCommands = 250
 )
 
+// paced is a Consensus that allows Take to return nil for up to collectMax while an entry collects
+// commands. Proposed is called when the entry is ready, possibly from Feed. Any other Consensus can
+// take an entry at once, and gets one call of Proposed when the first is waiting.
+type paced interface{ Paced() }
+
 // pace decides when the next entry may be taken. It is guarded by Engine.intake.
 type pace struct {
+	enabled     bool
 	uncommitted int           // entries that Take has returned and Feed has not had
 	last        time.Duration // when Take returned one
 	timer       *time.Timer
@@ -53,7 +59,7 @@ func (p *pace) disarm() {
 // collects reports whether the oldest proposal is to wait. If so, Consensus.Proposed follows within collectMax.
 func (r *Replica) collects() bool {
 	p := &r.pace
-	if r.e.opts.Manual || p.uncommitted == 0 && (!p.busy || !p.shared) || len(r.proposals) > 1 || len(r.proposals[0]) >= collectBytes {
+	if !p.enabled || r.e.opts.Manual || p.uncommitted == 0 && (!p.busy || !p.shared) || len(r.proposals) > 1 || len(r.proposals[0]) >= collectBytes {
 		return false
 	} else if p.armed {
 		return true
@@ -74,9 +80,9 @@ func (r *Replica) endCollecting() {
 	r.announce()
 }
 
-// announce tells the consensus protocol if Take has an entry.
+// announce tells a paced consensus protocol if Take has an entry.
 func (r *Replica) announce() {
-	if len(r.proposals) > 0 && !r.collects() {
+	if r.pace.enabled && len(r.proposals) > 0 && !r.collects() {
 		(*r.consensus.Load()).Proposed()
 	}
 }

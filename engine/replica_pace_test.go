@@ -18,6 +18,8 @@ type pacedLeader struct {
 
 func (l *pacedLeader) Proposed() { l.announced.Store(true) }
 
+func (*pacedLeader) Paced() {}
+
 func newPacedLeader() *pacedLeader {
 	l := &pacedLeader{Replica: &Replica{e: &Engine{}, elected: 1, term: 1, pace: pace{window: timing.Now()}}}
 	l.flushed.Store(&ReplicaCut{HeadSize: 64 << 20})
@@ -72,6 +74,24 @@ func TestEntryCollectsDuringACommit(t *testing.T) {
 		}
 		if !l.propose(t, 1, collectBytes) {
 			t.Fatal("a large entry waits")
+		}
+	})
+}
+
+func TestEntriesOfAnEmbeddersConsensusNeverWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newPacedLeader()
+		l.Start(struct{ Consensus }{l})
+		if !l.propose(t, 1, 0) || !l.propose(t, 1, 0) {
+			t.Fatal("an entry waits")
+		}
+		for i := range 2 {
+			if err := (replicaLog{l.Replica}).Propose(make([]Command, 1)); err != nil || l.announced.Swap(false) != (i == 0) {
+				t.Fatalf("command %d: only the first should be announced: %v", i, err)
+			}
+		}
+		if l.commit(); l.announced.Load() {
+			t.Fatal("Feed calls Proposed")
 		}
 	})
 }

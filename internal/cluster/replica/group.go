@@ -330,7 +330,10 @@ func (g *Group) StepLog() bool { return g.storage.log.Step() }
 // consensus is a group as its engine sees it.
 type consensus struct{ *Group }
 
+var _ interface{ Paced() } = consensus{} // lets the engine's entries collect commands
+
 func (c consensus) Proposed()                 { c.signal() }
+func (consensus) Paced()                      {}
 func (c consensus) Flushed(engine.ReplicaCut) { c.signal() }
 func (c consensus) Renew()                    { c.renewal.Store(renewalAsked); c.signal() }
 func (c consensus) Renewed() bool             { return c.renewal.Load() == renewalNone }
