@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Compares Parley with other servers and writes peers.* to OUT (bin/results).
 # The three-node clusters also get a failover measurement: their leader is killed.
-#   PEERS=parley,nats                    compare only these
-#   PEERS=parley-3,nats-3-always,nats-3  compare only the clusters
-#   DURATION=2s ROUNDS=1                 shorten the run
+#   PEERS=parley,nats                   compare only these
+#   PEERS=parley-3,parley-3-tls,nats-3  compare only these clusters
+#   DURATION=2s ROUNDS=1                shorten the run
 set -euo pipefail
 cd "$(dirname "$0")/.."
 

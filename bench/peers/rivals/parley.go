@@ -3,6 +3,7 @@ package rivals
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,8 +32,10 @@ type parleyServer struct {
 	processes
 	nodes
 	receipts      bool
-	admins        []string // addresses, by node
-	conversations [][]byte // of each pair
+	secure        bool
+	tls           *tls.Config // for clients; set by start if secure
+	admins        []string    // addresses, by node
+	conversations [][]byte    // of each pair
 }
 
 func (s *parleyServer) family() *processes { return &s.processes }
@@ -45,6 +48,10 @@ func (s *parleyServer) start(ctx context.Context) error {
 	}
 	s.addresses, s.admins = addresses[:n], addresses[n:2*n]
 	peers := addresses[2*n:]
+	tlsFlags, err := s.setUpTLS(ctx)
+	if err != nil {
+		return err
+	}
 	for node := range n {
 		dir, err := s.nodeDir(node)
 		if err != nil {
@@ -54,7 +61,7 @@ func (s *parleyServer) start(ctx context.Context) error {
 		if n > 1 {
 			arguments = append(arguments, "--peers", strings.Join(peers, ","), "--cluster-listen", peers[node])
 		}
-		if err := s.run(ctx, command{program: s.program, dir: dir, arguments: arguments}); err != nil {
+		if err := s.run(ctx, command{program: s.program, dir: dir, arguments: append(arguments, tlsFlags...)}); err != nil {
 			return err
 		}
 	}
@@ -120,7 +127,14 @@ func (s *parleyServer) dial(ctx context.Context, user int) (*parleyConnection, e
 	if err != nil {
 		return nil, err
 	}
-	socket, err := dialSocket(ctx, s.address(user), "/ws", wire.Binary.String(), "Authorization: Bearer "+token)
+	conn, err := dialTCP(ctx, s.address(user))
+	if err != nil {
+		return nil, err
+	}
+	if s.secure {
+		conn = tls.Client(conn, s.tls)
+	}
+	socket, err := upgrade(conn, s.address(user), "/ws", wire.Binary.String(), "Authorization: Bearer "+token)
 	if err != nil {
 		return nil, err
 	}
@@ -136,12 +150,12 @@ func (s *parleyServer) dial(ctx context.Context, user int) (*parleyConnection, e
 
 func (s *parleyServer) token(ctx context.Context, user int) (string, error) {
 	body := fmt.Appendf(nil, `{"user":%q}`, parleyUser(user))
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.address(user)+"/v1/dev/token", bytes.NewReader(body))
+	q, err := http.NewRequestWithContext(ctx, http.MethodPost, s.url("http", user, "/v1/dev/token"), bytes.NewReader(body))
 	if err != nil {
 		return "", err
 	}
 	q.Header.Set("Content-Type", "application/json")
-	answer, err := http.DefaultClient.Do(q)
+	answer, err := s.do(q)
 	if err != nil {
 		return "", err
 	}

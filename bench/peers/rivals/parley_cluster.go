@@ -24,10 +24,10 @@ var parleyCluster = Rival{
 func (s *parleyServer) formed(ctx context.Context) error {
 	return attempts(ctx, func(ctx context.Context) error {
 		for node, admin := range s.admins {
-			if err := pageHas(ctx, s.address(node)+"/readyz", ""); err != nil {
+			if err := s.pageHas(ctx, s.url("http", node, "/readyz"), ""); err != nil {
 				return err
 			}
-			if err := pageHas(ctx, admin+"/metrics", fmt.Sprintf("\nparley_replica_voters_reachable %d\n", s.size)); err != nil {
+			if err := s.pageHas(ctx, "http://"+admin+"/metrics", fmt.Sprintf("\nparley_replica_voters_reachable %d\n", s.size)); err != nil {
 				return err
 			}
 		}
@@ -37,7 +37,7 @@ func (s *parleyServer) formed(ctx context.Context) error {
 
 func (s *parleyServer) leader(ctx context.Context) (int, error) {
 	for node, admin := range s.admins {
-		if pageHas(ctx, admin+"/metrics", "\nparley_replica_leader 1\n") == nil {
+		if s.pageHas(ctx, "http://"+admin+"/metrics", "\nparley_replica_leader 1\n") == nil {
 			return node, nil
 		}
 	}
@@ -45,12 +45,12 @@ func (s *parleyServer) leader(ctx context.Context) (int, error) {
 }
 
 // pageHas returns an error unless a GET request succeeds and its response contains a text.
-func pageHas(ctx context.Context, url, text string) error {
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+url, nil)
+func (s *parleyServer) pageHas(ctx context.Context, url, text string) error {
+	q, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
 	}
-	answer, err := http.DefaultClient.Do(q)
+	answer, err := s.do(q)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,8 @@ func pageHas(ctx context.Context, url, text string) error {
 
 func (s *parleyServer) sender(ctx context.Context, user int) (*sender, error) {
 	c, err := client.Open(client.Options{
-		URL:    "ws://" + s.address(user) + "/ws",
+		URL:    s.url("ws", user, "/ws"),
+		TLS:    s.tls,
 		Token:  func(ctx context.Context) (string, error) { return s.token(ctx, user) },
 		Logger: slog.New(slog.DiscardHandler),
 	})

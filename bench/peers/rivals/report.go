@@ -29,7 +29,7 @@ const busyAt = 10
 func (r *Report) Busy() bool { return r.ForeignCPU > busyAt }
 
 func (w *Row) ours() bool {
-	return w.Name == parley.Name || w.Name == parleyReceipts.Name || w.Name == parleyCluster.Name
+	return w.Name == parley.Name || w.Name == parleyReceipts.Name || w.Name == parleyCluster.Name || w.Name == parleyClusterTLS.Name
 }
 
 func (r *Rival) ours() bool { return r.Program == parley.Program }

@@ -37,7 +37,7 @@ const (
 // Rivals are all that there are, Parley first.
 var Rivals = []Rival{
 	parley, parleyReceipts, wukong, tinode, ejabberd, natsAlways, natsDefault, centrifugoMemory, centrifugoRedis, mosquitto,
-	redisAlways, redisEverySecond, postgres, parleyCluster, natsClusterAlways, natsCluster,
+	redisAlways, redisEverySecond, postgres, parleyCluster, parleyClusterTLS, natsClusterAlways, natsCluster,
 }
 
 // named finds rivals by name; without names it is all of them.

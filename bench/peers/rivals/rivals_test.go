@@ -71,7 +71,7 @@ func TestRivals(t *testing.T) {
 func TestFailover(t *testing.T) {
 	t.Parallel() // with TestRivals, which takes longer
 	o := Options{Programs: programs(t)}
-	for _, r := range []Rival{parleyCluster, natsClusterAlways}[:testenv.Size(1, 1, 2)] {
+	for _, r := range []Rival{parleyClusterTLS, parleyCluster, natsClusterAlways}[:testenv.Size(1, 1, 3)] {
 		var found loss
 		gap, err := r.failover(t.Context(), o, &found)
 		if err != nil {
