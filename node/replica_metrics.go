@@ -144,7 +144,7 @@ var exportedOfReplicas = []metric[replicaStats]{
 	level("parley_replica_term", "Current raft term.", func(s *replicaStats) uint64 { return s.Term }),
 	counter("parley_replica_leader_changes_total", "Terms with a leader that this node has seen, including the first.", func(s *replicaStats) uint64 { return s.leaderChanges }),
 	level("parley_replica_voters", "Voting members of the cluster.", func(s *replicaStats) int { return s.voters }),
-	level("parley_replica_voters_reachable", "Voting members that this node has heard from in the last second, including itself.", func(s *replicaStats) int { return s.reachable }),
+	level("parley_replica_voters_reachable", "Voting members that this node has heard from in about the last second, including itself.", func(s *replicaStats) int { return s.reachable }),
 	level("parley_replica_commit_index", "Last raft log entry that this node knows to be committed.", func(s *replicaStats) uint64 { return s.Commit }),
 	level("parley_replica_applied_index", "Last raft log entry that this node has passed to its store.", func(s *replicaStats) uint64 { return s.self.Applied }),
 	level("parley_replica_suspect", "1 while this node's raft log may have lost entries, so that it does not vote.", func(s *replicaStats) int { return truth(s.self.Suspect) }),
@@ -159,7 +159,7 @@ type memberStats struct {
 }
 
 var exportedOfMembers = []metric[memberStats]{
-	level("parley_replica_member_reachable", "1 if this node has heard from the member in the last second.", func(s *memberStats) int { return truth(s.Reachable) }),
+	level("parley_replica_member_reachable", "1 if this node has heard from the member in about the last second.", func(s *memberStats) int { return truth(s.Reachable) }),
 	level("parley_replica_member_lag_entries", "Committed raft log entries that the member had not applied at its last report.", func(s *memberStats) uint64 {
 		return s.commit - min(s.Applied, s.commit)
 	}),
