@@ -11,10 +11,10 @@ import (
 // See docs/decisions/0061-fewer-wake-ups.md.
 const (
 	// collectMax is the longest that an entry waits. From collectBytes on, it does not wait at all.
-	collectMax   = 4 * time.Millisecond
+	collectMax   = 3 * time.Millisecond
 	collectBytes = 64 << 10
 
-	// A shard is busy if its last busyWindow had busyCommands: ten for each collectMax.
+	// A shard is busy if its last busyWindow had busyCommands, which is several for each collectMax.
 	busyWindow   = 100 * time.Millisecond
 	busyCommands = 250
 )
