@@ -82,8 +82,10 @@ func TestEntriesOfAnEmbeddersConsensusNeverWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newPacedLeader()
 		l.Start(struct{ Consensus }{l})
-		if !l.propose(t, 1, 0) || !l.propose(t, 1, 0) {
-			t.Fatal("an entry waits")
+		for i := range 2 {
+			if !l.propose(t, 1, 0) {
+				t.Fatalf("entry %d waits", i)
+			}
 		}
 		for i := range 2 {
 			if err := (replicaLog{l.Replica}).Propose(make([]Command, 1)); err != nil || l.announced.Swap(false) != (i == 0) {
