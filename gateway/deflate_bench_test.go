@@ -80,7 +80,7 @@ func BenchmarkDeflate(b *testing.B) {
 				var d deflater
 				size := 0
 				for b.Loop() {
-					w := sealed{buffer: outboxes.Get(), start: headerRoom, payload: len(payload)}
+					w := sealed{buffer: outboxes.sized(0), start: headerRoom, payload: len(payload)}
 					w.buffer.B = append(append(w.buffer.B[:0], headerSpace[:]...), payload...)
 					w = d.shrink(w, p.Opcode())
 					size = w.payload

@@ -347,7 +347,7 @@ func TestCompressedWriteOwnsItsBytes(t *testing.T) {
 	go func() {
 		defer close(other)
 		for range 2000 {
-			o := outboxes.Get()
+			o := outboxes.sized(0)
 			o.B = append(o.B[:0], make([]byte, 4<<10)...)
 			outboxes.Put(o)
 			runtime.Gosched()

@@ -14,9 +14,6 @@ type outboxPool struct {
 
 var outboxSizes = [...]int{1 << 10, 4 << 10, 16 << 10, 32 << 10, 64 << 10, 128 << 10}
 
-// Get returns an empty buffer of the smallest size.
-func (p *outboxPool) Get() *bytebufferpool.ByteBuffer { return p.sized(0) }
-
 // sized returns an empty buffer for at least n bytes.
 func (p *outboxPool) sized(n int) *bytebufferpool.ByteBuffer {
 	for i, size := range outboxSizes {
