@@ -19,6 +19,7 @@ type room struct {
 	frame *frame
 	bytes []byte
 	first LSN
+	wake  chan<- struct{} // of the committer, if it is asleep
 }
 
 // Append copies a batch of records into the log, in order and one behind the
@@ -88,12 +89,10 @@ func (l *Log) reserve(records []Record, w *waiter) (room, error) {
 		f.enlist(w)
 	}
 	l.nextLSN += LSN(len(records))
-	asleep := l.asleep
-	l.asleep = false
-	l.mu.Unlock()
-	if asleep {
-		l.wake <- struct{}{}
+	if l.asleep {
+		p.wake, l.asleep = l.wake, false
 	}
+	l.mu.Unlock()
 	return p, nil
 }
 
@@ -107,6 +106,10 @@ func (p room) fill(records []Record) {
 		off = putRecord(p.bytes, off, &records[i])
 	}
 	p.frame.copying.Add(-1)
+	// Woken before the copy, the committer could take this thread's core and spin there, waiting for the copy.
+	if p.wake != nil {
+		p.wake <- struct{}{}
+	}
 }
 
 // putRecord writes a record at off and returns where it ends.

@@ -531,6 +531,10 @@ func TestCommitWaitsForCopies(t *testing.T) {
 	if err != nil || r.first != 1 {
 		t.Fatal(r.first, err)
 	}
+	if r.wake != nil { // as if the committer had been awake
+		r.wake <- struct{}{}
+		r.wake = nil
+	}
 	if _, err := l.Append(batch(body(3))); err != nil {
 		t.Fatal(err)
 	}
