@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/parleychat/parley/internal/budget"
 	"github.com/parleychat/parley/internal/timing"
 )
 
@@ -31,4 +32,30 @@ func TestFlushAdvancesEvenlyUnderCongestion(t *testing.T) {
 			t.Errorf("a flush paused for %v in all", all)
 		}
 	})
+}
+
+func TestFlushDoesNotPauseWhileOthersWaitForIt(t *testing.T) {
+	for name, wait := range map[string]func(*testing.T, *Engine){
+		"a split": func(_ *testing.T, e *Engine) { e.splitWaits.Store(true) },
+		"other shards": func(t *testing.T, e *Engine) {
+			for !e.opts.Budget.Full(budget.Flush) {
+				release, _ := e.opts.turn(t.Context(), budget.Flush)
+				t.Cleanup(release)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				e := &Engine{opts: Options{HeadsMax: 4, Budget: budget.New(nil, "/", budget.Limits{})}}
+				e.pending.add(piece{n: 1, proposed: timing.Now() - time.Second})
+				pacer := flushPacer{e: e}
+				pacer.giveWay()
+				wait(t, e)
+				pacer.giveWay()
+				if pacer.pauses != flushPausesStep {
+					t.Errorf("%d pauses, want the %d of the first step", pacer.pauses, flushPausesStep)
+				}
+			})
+		})
+	}
 }

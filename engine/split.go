@@ -45,6 +45,8 @@ func (r *Replica) Splitting() *Split { return r.feeder.at.pendingSplit() }
 
 // awaitSplitFlushed returns when the store is at the cut of the pending split.
 func (r *Replica) awaitSplitFlushed() error {
+	r.e.splitWaits.Store(true)
+	defer r.e.splitWaits.Store(false)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	if !r.e.opts.Manual {
