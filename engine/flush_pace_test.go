@@ -38,9 +38,14 @@ func TestFlushDoesNotPauseWhileOthersWaitForIt(t *testing.T) {
 	for name, wait := range map[string]func(*testing.T, *Engine){
 		"a split": func(_ *testing.T, e *Engine) { e.splitWaits.Store(true) },
 		"other shards": func(t *testing.T, e *Engine) {
-			for !e.opts.Budget.Full(budget.Flush) {
-				release, _ := e.opts.turn(t.Context(), budget.Flush)
-				t.Cleanup(release)
+			for !e.opts.Budget.Queued(budget.Flush) {
+				go func() {
+					if release, ok := e.opts.turn(t.Context(), budget.Flush); ok {
+						<-t.Context().Done()
+						release()
+					}
+				}()
+				synctest.Wait()
 			}
 		},
 	} {

@@ -6,6 +6,7 @@ package budget
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -65,6 +66,7 @@ type Node struct {
 	dir    string
 	limits Limits
 	turns  [kinds]chan struct{}
+	queued [kinds]atomic.Int32
 
 	mu      sync.Mutex // guards below; held while stores are tended
 	stores  []*account // oldest first

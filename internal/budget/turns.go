@@ -35,12 +35,14 @@ func newTurns() (turns [kinds]chan struct{}) {
 	return turns
 }
 
-// Full reports whether all turns of a kind are taken, so that further work must wait.
-func (n *Node) Full(k Kind) bool { return len(n.turns[k]) == cap(n.turns[k]) }
+// Queued reports whether work of a kind is waiting for a turn.
+func (n *Node) Queued(k Kind) bool { return n.queued[k].Load() > 0 }
 
 // Turn waits, in order of arrival, until the node has room for work of a kind. It reports false if
 // ctx ends first. Otherwise, call release when the work is done.
 func (n *Node) Turn(ctx context.Context, k Kind) (release func(), ok bool) {
+	n.queued[k].Add(1)
+	defer n.queued[k].Add(-1)
 	select {
 	case n.turns[k] <- struct{}{}:
 	case <-ctx.Done():
