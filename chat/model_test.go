@@ -58,7 +58,7 @@ type modelPlace struct {
 	flagged          bool
 	archived, pinned bool
 	blocks           bool
-	left             int // which of the room's changes it was; of who blocks, when he changed something for himself
+	left             int // which of the room's changes it was; for a blocker, the one at which the block began
 	muted            int64
 	hidden           map[parley.Seq]bool
 }
@@ -182,7 +182,7 @@ func (m *model) prefer(id parley.ConversationID, u parley.UserID, what uint8, va
 		return parley.NotMember
 	}
 	p := r.member(u)
-	before := *p
+	blocked := p.blocks
 	switch what {
 	case rules.PreferMute:
 		p.muted = int64(value)
@@ -197,7 +197,7 @@ func (m *model) prefer(id parley.ConversationID, u parley.UserID, what uint8, va
 			return code
 		}
 	}
-	if p.blocks && (!before.blocks || p.muted != before.muted || p.flagged != before.flagged || p.archived != before.archived || p.pinned != before.pinned) {
+	if p.blocks && !blocked {
 		p.left = r.changes
 	}
 	return parley.OK
@@ -524,12 +524,7 @@ func (m *model) hide(id parley.ConversationID, u parley.UserID, s parley.SeqRang
 		return parley.NotAllowed
 	}
 	for seq := s.From; seq <= s.To; seq++ {
-		if p := r.member(u); !p.hidden[seq] {
-			p.hidden[seq] = true
-			if p.blocks {
-				p.left = r.changes
-			}
-		}
+		r.member(u).hidden[seq] = true
 	}
 	return parley.OK
 }
