@@ -53,6 +53,7 @@ export async function updateDevices(c: Context, room: Room, user: string): Promi
     if (!room.r.joined || !vault.mls.unverified(id).some((leaf) => hashes.includes(leaf.userHash))) return;
     const { remove } = await c.server.ask({ group: { conversation } }, "group");
     if (remove.length > 0) await new Committer(c, room).prepare(true);
+    else await c.catchUp(room); // another device may just have made it
   });
 }
 
