@@ -96,12 +96,12 @@ test("a page in the reply to another request is ignored", async () => {
 test("a member list without a user does not hide their notice", async () => {
   const [ann, bob, id] = await pair("omitted", "group");
   const noticed = async () => (await ann.c.encryption.status(id)).notices.map((n) => n.user);
-  ann.outgoing = (q) => void (q.sendNote = undefined); // to send a note, Ann would replace the group with one without Bob
+  ann.outgoing = (q) => void (q.sendNote = undefined); // a note would make Ann reset the group from the forged list
   await device(bob.user);
   await eventually(noticed, [bob.user]);
   ann.incoming = (m) => [m.members ? { ...m, members: { ...m.members, members: m.members.members.filter((x) => x.user !== bob.user) } } : m];
   const cem = "cem-omitted";
-  await parley.online(cem); // without keys, or any device that sends a note would add him to the group
+  await parley.online(cem); // has no keys, so a background commit cannot add this user to the group
   await ann.c.addMembers(id, [cem]);
   await eventually(async () => (await ann.c.encryption.status(id)).waitingFor, [cem]);
   assert.deepEqual(await noticed(), [bob.user]);
