@@ -71,7 +71,7 @@ type Engine struct {
 	stats     counters
 	trimmed   atomic.Uint64 // newest LSN given to Log.Trim
 
-	splitWaits atomic.Bool // for a flush, and no command is applied meanwhile
+	splitWaits atomic.Bool // a split is waiting for a flush, and no command is applied meanwhile
 
 	oldest  atomic.Uint64           // number of the oldest head that is not flushed
 	heads   atomic.Pointer[[]*head] // those not flushed, oldest first; changed under headsMu
