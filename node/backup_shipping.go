@@ -94,7 +94,9 @@ func (r *Replica) shipOnce(ctx context.Context) error {
 			continue
 		}
 		if b.shipper.Load() == nil {
-			b.shipper.Store(shardlog.NewShipper(shardlog.Log{Store: r.config.Backups, Incarnation: engine.StoredIncarnation(s.Engine())}, r.config.Logger))
+			shipper := shardlog.NewShipper(shardlog.Log{Store: r.config.Backups, Incarnation: engine.StoredIncarnation(s.Engine())}, r.config.Logger)
+			shipper.Now = time.Now
+			b.shipper.Store(shipper)
 		}
 		leaders = append(leaders, shardlog.Leader{Source: t.Log(), Shard: s.id, Term: t.Number, Born: bornAt(s), Notices: func(since time.Time) ([]string, error) {
 			info, err := revocationsOf(since, s)

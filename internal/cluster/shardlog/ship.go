@@ -1,6 +1,7 @@
 package shardlog
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -55,6 +56,10 @@ var ErrNotBegun = errors.New("the location has no backup of this cluster")
 
 // Shipper uploads the logs of the shards that one node leads.
 type Shipper struct {
+	// Now is the clock that Round's times come from. Set it before the first round. If it is nil, no
+	// time passes during a round.
+	Now func() time.Time
+
 	log    Log
 	logger *slog.Logger
 	gaps   atomic.Uint64
@@ -74,6 +79,7 @@ type cursor struct {
 	index, term uint64 // of the entry that the next piece follows; 0 until that is chosen
 	claim       claim
 	until       int64           // of the newest piece before this term
+	newest      int64           // the timestamp of the last command that upload has read
 	notified    map[string]bool // by notifyStored, until the cursor moves on
 }
 
@@ -247,8 +253,12 @@ func (s *Shipper) upload(ctx context.Context, l *Leader, c *cursor, previousTerm
 			return err
 		}
 		p.last, p.term, p.split, notices = entries[i].Index, entries[i].Term, f.split, append(notices, f.notices...)
+		c.newest = cmp.Or(f.newest, c.newest)
 	}
-	if p.last == target.Index && p.split == 0 { // after a split, the time says nothing about the upper half
+	// A restore to the piece's time takes all entries up to its end, so it has no time if a command was
+	// written after the round began. A timestamp in the future is from a wrong clock, and does not count.
+	late := c.newest > target.Until && s.Now != nil && c.newest <= s.Now().UnixMicro()
+	if p.last == target.Index && p.split == 0 && !late { // after a split, the time says nothing about the upper half
 		p.until = target.Until
 	}
 	if err := s.notify(ctx, notices); err != nil {
