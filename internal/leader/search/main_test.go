@@ -35,8 +35,11 @@ func openStore(t testing.TB, fs vfs.FS, dir string, o engine.Options) *store {
 	return s
 }
 
+// headSize has room for all that a test writes. A full head refuses sends until the next is ready.
+const headSize = 8 << 20
+
 func newStore(t *testing.T) *store {
-	s := openStore(t, vfs.NewMem(), "data", engine.Options{Partitions: 4, HeadSize: 1 << 20})
+	s := openStore(t, vfs.NewMem(), "data", engine.Options{Partitions: 4, HeadSize: headSize})
 	t.Cleanup(func() { s.check(s.Close()) })
 	return s
 }

@@ -31,6 +31,7 @@ func TestPassesFindEveryMessageOnce(t *testing.T) {
 	marked := []int{0, 255, 256, 999, 1000, 1001, 9999, 10_000, long - 1}
 	busy := []parley.ConversationID{s.group(), s.group()}
 	for _, c := range busy {
+		s.check(s.Engine().Checkpoint(t.Context())) // the first is read from a segment, and the second from the head
 		s.say(c, long, func(i int) string { return fmt.Sprint("marked ", slices.Contains(marked, long-1-i)) })
 	}
 	var want []parley.Seq
@@ -95,7 +96,7 @@ func TestRequestWithoutTimeAdvances(t *testing.T) {
 }
 
 func TestManyConversationsAndRowMemory(t *testing.T) {
-	fs, o := vfs.NewMem(), engine.Options{Partitions: 2, HeadSize: 1 << 20}
+	fs, o := vfs.NewMem(), engine.Options{Partitions: 2, HeadSize: headSize}
 	s := openStore(t, fs, "data", o)
 	const n = conversationsMax + 100
 	for range n {
