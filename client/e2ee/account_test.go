@@ -645,8 +645,7 @@ func TestLoggedOutDeviceLeavesGroup(t *testing.T) {
 	ann.stop()
 	check(t, laptop.LogOut(w.ctx, client.LogOutOptions{}))
 	check(t, bob.enc.Wait(w.ctx, id))
-	eventually(t, func() string {
-		number, err := bob.enc.SafetyNumber(id, "ann")
-		return unless(number == before && err == nil, "the safety number is %s, %v; want %s", number, err, before)
-	})
+	if number, err := bob.enc.SafetyNumber(id, "ann"); number != before || err != nil {
+		t.Errorf("the safety number is %s, %v; want %s", number, err, before)
+	}
 }

@@ -126,6 +126,7 @@ func (e *Encryption) Notices(id parley.ConversationID) (notices []Notice, err er
 // on their unverified devices in a conversation. If both see the same number, nobody has substituted
 // their keys. Without account keys it depends on all their devices there. It is ErrNoKeys if the
 // member has none. It answers from the key store, and has the member's device list checked for changes.
+// Call Wait first for a number that includes every change so far.
 func (e *Encryption) SafetyNumber(id parley.ConversationID, user string) (number string, err error) {
 	err = e.inGroup(id, func(t *txn) (err error) {
 		number, _, err = t.safetyNumber(user)
@@ -191,13 +192,19 @@ func (e *Encryption) Verified(id parley.ConversationID, user string) (bool, erro
 }
 
 // Wait returns once this device has joined a conversation's group, and has processed all that
-// the server stored before the call. It waits for a connection if there is none.
+// the server stored before the call, logouts included. It waits for a connection if there is none.
 func (e *Encryption) Wait(ctx context.Context, id parley.ConversationID) error {
 	return e.online(ctx, func(s *session) error {
 		w := s.worker(id)
 		return w.do(ctx, func() error {
 			w.rechecks = nil // so that every member's device list is fetched
-			return w.reconcile(joinNow)
+			if err := w.reconcile(joinNow); err != nil {
+				return err
+			}
+			if err := w.removeGone(); !permanent(err) { // this user may not be allowed to commit
+				return err
+			}
+			return nil
 		})
 	})
 }

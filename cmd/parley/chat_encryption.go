@@ -81,7 +81,7 @@ func (s *chatSession) failWithoutKeys(err error) error {
 }
 
 // safety runs /safety or /verify.
-func (s *chatSession) safety(command, user string) error {
+func (s *chatSession) safety(ctx context.Context, command, user string) error {
 	switch {
 	case s.keys == nil:
 		return errNoKeyStore
@@ -89,6 +89,13 @@ func (s *chatSession) safety(command, user string) error {
 		return fmt.Errorf("usage: %s USER", command)
 	}
 	number, err := s.keys.SafetyNumber(s.open, user)
+	if err == nil && s.online {
+		// A device may have logged out unnoticed, and then the two users would see different numbers.
+		if err := s.keys.Wait(ctx, s.open); err != nil {
+			s.say(fmt.Errorf("the safety number may be outdated: %w", err))
+		}
+		number, err = s.keys.SafetyNumber(s.open, user)
+	}
 	switch {
 	case errors.Is(err, e2ee.ErrNotEncrypted):
 		return errors.New("the conversation is not encrypted; /encrypt turns encryption on")

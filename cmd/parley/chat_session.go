@@ -356,7 +356,7 @@ func (s *chatSession) do(line string) error {
 	case "/encrypt":
 		return s.encrypt(ctx, strings.Join(rest, " "))
 	case "/safety", "/verify":
-		return s.safety(words[0], strings.Join(rest, " "))
+		return s.safety(ctx, words[0], strings.Join(rest, " "))
 	case "/resend":
 		return s.resend(ctx, strings.Join(rest, " "))
 	case "/account", "/link", "/backup", "/restore", "/reset-identity", "/logout":
