@@ -269,7 +269,7 @@ func (x *town) judge() {
 	// The hour is over, so that badges can be remembered.
 	x.now.Add(time.Hour.Microseconds())
 	insist(x.t, func() error {
-		_, err := x.s.CreateDirect(x.t.Context(), parley.Identity{User: parley.UserID{4}}, parley.UserID{4, byte(x.outboxes.Add(1))})
+		_, err := x.s.CreateDirect(x.t.Context(), parley.Identity{User: parley.UserID{4}}, parley.UserID{5, byte(x.outboxes.Add(1))})
 		return err
 	})
 	for n := range insiders {
