@@ -69,6 +69,7 @@ type Shipper struct {
 	cursors map[shard.ID]*cursor
 	mark    mark
 	name    string // of the mark
+	read    int64  // when this round had read the commit indexes, in microseconds
 }
 
 // cursor is how far a shard's log is shipped, during one term.
@@ -105,6 +106,9 @@ func (s *Shipper) Round(ctx context.Context, now time.Time, leaders []Leader) er
 		} else {
 			busy = append(busy, i)
 		}
+	}
+	if s.Now != nil {
+		s.read = s.Now().UnixMicro()
 	}
 	if !s.begun {
 		if _, err := s.log.Store.Stat(ctx, s.log.prefix()+begunObject); errors.Is(err, object.ErrNotFound) {
@@ -256,8 +260,8 @@ func (s *Shipper) upload(ctx context.Context, l *Leader, c *cursor, previousTerm
 		c.newest = cmp.Or(f.newest, c.newest)
 	}
 	// A restore to the piece's time takes all entries up to its end, so it has no time if a command was
-	// written after the round began. A timestamp in the future is from a wrong clock, and does not count.
-	late := c.newest > target.Until && s.Now != nil && c.newest <= s.Now().UnixMicro()
+	// written after the round began. A timestamp after its commit is from a wrong clock, and does not count.
+	late := c.newest > target.Until && c.newest <= s.read
 	if p.last == target.Index && p.split == 0 && !late { // after a split, the time says nothing about the upper half
 		p.until = target.Until
 	}
