@@ -192,20 +192,19 @@ func (e *Encryption) Verified(id parley.ConversationID, user string) (bool, erro
 }
 
 // Wait returns once this device has joined a conversation's group, and has processed all that
-// the server stored before the call, logouts included. It waits for a connection if there is none.
+// the server stored before the call. It waits for a connection if there is none. It also tries once
+// to remove the devices that have logged out.
 func (e *Encryption) Wait(ctx context.Context, id parley.ConversationID) error {
 	return e.online(ctx, func(s *session) error {
 		w := s.worker(id)
-		return w.do(ctx, func() error {
+		err := w.do(ctx, func() error {
 			w.rechecks = nil // so that every member's device list is fetched
-			if err := w.reconcile(joinNow); err != nil {
-				return err
-			}
-			if err := w.removeGone(); !permanent(err) { // this user may not be allowed to commit
-				return err
-			}
-			return nil
+			return w.reconcile(joinNow)
 		})
+		if err == nil {
+			_ = w.do(ctx, w.removeGone) // the device has caught up even if the server refuses the commit
+		}
+		return err
 	})
 }
 
