@@ -383,10 +383,10 @@ func descriptorsRunOut(t *testing.T) {
 	files[0].Close()
 	blocked := local(t, addr) // takes the last one: accept has none
 	eventually(t, "an accept to fail", func() bool { return l.Stats().AcceptErrors > 3 })
-	before := l.Stats().AcceptErrors
+	began, before := time.Now(), l.Stats().AcceptErrors
 	time.Sleep(time.Second)
-	if n := l.Stats().AcceptErrors - before; n > 10 {
-		t.Errorf("%d accepts in a second", n)
+	if n := l.Stats().AcceptErrors - before; float64(n) > 10*time.Since(began).Seconds() {
+		t.Errorf("%d accepts in %v", n, time.Since(began))
 	}
 	witness.request(getState(1))
 	witness.answer(1)

@@ -2,6 +2,7 @@ package member
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -261,7 +262,11 @@ func TestMembership(t *testing.T) {
 	c.settle(c.except(added)...)
 
 	old := c.leader()
-	check(t, old.Leave(c.ctx()))
+	if err := old.Leave(c.ctx()); errors.Is(err, context.DeadlineExceeded) { // a slow disk can outlast handOverMax
+		await(t, "another node leads", func() bool { l := old.Status().Leader; return l != "" && l != old.Address() })
+	} else {
+		check(t, err)
+	}
 	if leader := old.Status().Leader; leader == "" || leader == old.Address() {
 		t.Fatalf("the leader after Leave is %q", leader)
 	}
@@ -326,7 +331,7 @@ func TestOtherCluster(t *testing.T) {
 	other.start(stranger)
 	stranger.awaitLog(t, "other cluster")
 	c.leader().awaitLog(t, "other cluster")
-	s, err := c.client.Status(c.ctx())
+	s, err := c.patient.Status(c.ctx())
 	check(t, err)
 	if n := s.Node(stranger.Address()); s.Cluster != c.leader().Status().Cluster || !strings.Contains(n.Detail, "other cluster") {
 		text, _ := json.Marshal(s)

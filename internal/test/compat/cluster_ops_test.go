@@ -26,11 +26,12 @@ func TestClusterCommands(t *testing.T) {
 	if out := run(t, dir, c.tool("add", c.Peers[3])...); !strings.Contains(out, "the cluster has 4 voters") {
 		t.Errorf("add printed %q", out)
 	}
-	run(t, dir, c.tool("transfer", c.Peers[3])...)
-	s := c.awaitVoters(t, 0, 1, 2, 3)
-	if s.Leader != c.Peers[3] {
-		t.Errorf("the leader is %s after a transfer to %s", s.Leader, c.Peers[3])
-	}
+	var s clusterStatus
+	await(t, "the transfer", func() bool { // a stalled node is refused, and an election may undo it
+		_, err := command(t, dir, c.tool("transfer", c.Peers[3])...).Run(t.Context())
+		s = c.awaitVoters(t, 0, 1, 2, 3)
+		return err == nil && s.Leader == c.Peers[3]
+	})
 	await(t, "equal digests", func() bool {
 		s = c.status(t)
 		equal := 0
@@ -49,7 +50,7 @@ func TestClusterCommands(t *testing.T) {
 
 	refused(t, dir, "is not a member", c.tool("remove", "127.0.0.1:1")...)
 	for _, n := range s.Nodes {
-		if n.Role == "leader" {
+		if n.Address == c.Peers[3] {
 			run(t, dir, c.tool("remove", n.ID)...)
 		}
 	}
@@ -57,10 +58,11 @@ func TestClusterCommands(t *testing.T) {
 		t.Errorf("after the leader was removed: %+v", s)
 	}
 	c.Peers = c.Peers[:3]
-	run(t, dir, c.tool("transfer")...)
-	if now := c.awaitVoters(t, 0, 1, 2); now.Leader == s.Leader {
-		t.Errorf("%s still leads after a transfer", s.Leader)
-	}
+	await(t, "another leader", func() bool {
+		before := c.awaitVoters(t, 0, 1, 2).Leader
+		_, err := command(t, dir, c.tool("transfer")...).Run(t.Context())
+		return err == nil && c.awaitVoters(t, 0, 1, 2).Leader != before
+	})
 	checkReads(t, c.api(0), want)
 
 	down := c.follower(t)

@@ -95,11 +95,19 @@ func (s *api) call(t *testing.T, bearer, method, path, body string, answer any) 
 	must(t, json.Unmarshal(got, answer))
 }
 
-// request reports every success as status 200.
+// request reports every success as status 200. It repeats a GET that an election makes unavailable.
 func request(t *testing.T, bearer, method, url, body string) (status int, response []byte) {
 	t.Helper()
 	var page strings.Builder
-	err := server.Request(t.Context(), server.Web, method, url, bearer, body, &page)
+	var err error
+	_ = server.Await(func() error { // err has the last answer
+		page.Reset()
+		err = server.Request(t.Context(), server.Web, method, url, bearer, body, &page)
+		if e, ok := errors.AsType[*server.StatusError](err); ok && e.Code == http.StatusServiceUnavailable && method == http.MethodGet {
+			return err
+		}
+		return nil
+	})
 	if failure, ok := errors.AsType[*server.StatusError](err); ok {
 		return failure.Code, []byte(failure.Body)
 	}
