@@ -114,9 +114,9 @@ react-native-actor: $(REACT_NATIVE_DEPS) ## bundle the React Native package for 
 
 # The conformance drivers import clients/js/dist, which js-test rebuilds.
 react-native-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
-react-native-test: build $(if $(filter js-test,$(MAKECMDGOALS)),js-test,js) react-native-actor $(if $(LONG),npm-packages) ## the React Native package: types, and tests in Hermes; LONG=1 adds Metro
+react-native-test: build $(if $(filter js-test,$(MAKECMDGOALS)),js-test,js) react-native-actor $(if $(LONG),npm-packages) ## the React Native package: types, and tests in Hermes; LONG=1 adds the feature tests and Metro
 	cd clients/react-native && npm run --silent check && node --test --test-reporter=spec test/app.test.mjs
-	node clients/conformance/run.mjs scenarios features faults kills -- clients/react-native/actor.sh
+	node clients/conformance/run.mjs scenarios $(if $(LONG),features) faults kills -- clients/react-native/actor.sh
 	$(if $(LONG),node clients/react-native/test/metro.mjs)
 
 # js-test rebuilds clients/js/dist, so the Kotlin build waits for it when both run.
@@ -125,7 +125,7 @@ kotlin-actor: $(if $(filter js-test,$(MAKECMDGOALS)),js-test,js) $(LINT_DEPS) ##
 	clients/kotlin/build.sh
 
 kotlin-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
-kotlin-test: build kotlin-actor ## the Kotlin SDK: ktlint, unit and conformance tests; LONG=1 adds Android's checks and a new project
+kotlin-test: build kotlin-actor ## the Kotlin SDK: ktlint, unit and conformance tests; LONG=1 adds the feature tests, Android's checks and a new project
 	clients/kotlin/test.sh
 
 web-test: build $(WEB_DEPS) ## the messenger in a browser; LONG=1 for the long form

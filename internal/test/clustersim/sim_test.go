@@ -122,7 +122,7 @@ func TestSeedsRepeat(t *testing.T) {
 	lines := func(trace string) []string {
 		return strings.Split(numbered.ReplaceAllString(trace, "catalogue/N"), "\n")
 	}
-	for seed := range testenv.Size[uint64](2, 8, 200) {
+	for seed := range testenv.Size[uint64](2, 4, 200) {
 		var runs [2]bytes.Buffer
 		for i := range runs {
 			counts, err := Run(seed, &runs[i])

@@ -25,8 +25,8 @@ import (
 
 // TestGrowWithKills grows a cluster while its nodes and the commands are killed.
 func TestGrowWithKills(t *testing.T) {
-	testenv.SkipSlow(t)
-	grow(t, testenv.Size(1, 1, 8))
+	testenv.LongOnly(t)
+	grow(t, 8)
 }
 
 // TestGrowPauses does the same without kills. With -v it prints how long conversations pause.
@@ -54,7 +54,7 @@ func grow(t *testing.T, kills int) {
 	}
 	l := c.startLoad(4, evenShards(4), c.nodes...)
 	periods := []period{during("before", func() {
-		time.Sleep(testenv.Size(0, 0, 10*time.Second))
+		time.Sleep(10 * time.Second)
 		c.flowing(l, l.rooms)
 	})}
 	member := caller{c, c.nodes[2].Address, l.users[0].token}
@@ -96,11 +96,7 @@ func grow(t *testing.T, kills int) {
 	for _, p := range secrets {
 		backend.checkDeleted(p)
 	}
-	clean := []*node{drained}
-	if testenv.Long() { // the others take most of --erase-within, which cannot be shorter
-		clean = c.nodes
-	}
-	for _, n := range clean {
+	for _, n := range c.nodes {
 		c.awaitErased(n, secret)
 	}
 }

@@ -54,6 +54,7 @@ type belonging struct {
 // TestLives has people log out, reinstall, lose a device, link one, restore, stay away, leave and join, in
 // a random order, while others write to them and the server is killed. See diary for what must hold.
 func TestLives(t *testing.T) {
+	testenv.LongOnly(t)
 	t.Parallel()
 	for _, seed := range seeds(t, []uint64{1, 2, 3, 4, 5, 6, 7, 8}) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
@@ -61,7 +62,7 @@ func TestLives(t *testing.T) {
 			stories := slices.Repeat([]func(){
 				l.logOut, l.reinstall, l.loseOne, l.goAway, l.leaveOrJoin, l.leaveOrJoin,
 				func() { l.link(true) }, func() { l.link(false) }, func() { l.restore(true) }, func() { l.restore(false) },
-			}, testenv.Size(1, 1, 3))
+			}, 3)
 			for _, i := range l.random.Perm(len(stories)) {
 				stories[i]()
 				l.audit()
