@@ -160,7 +160,7 @@ func TestMissedHandshakes(t *testing.T) {
 	ann.say(id, "missed")
 	bob.filtered(func(_ *wire.Request, m *wire.ServerMessage) {
 		if log := m.GroupLog; log != nil {
-			log.Entries = slices.DeleteFunc(log.Entries, func(e *wire.Entry) bool { return e.Handshake.GetCount() == hidden })
+			log.Entries = slices.DeleteFunc(log.Entries, func(e *wire.Entry) bool { return e.Handshake != nil && e.Handshake.Count == hidden })
 		}
 	}).say(id, "three")
 	ann.say(id, "four")
