@@ -89,7 +89,7 @@ func (s *chatSession) safety(ctx context.Context, command, user string) error {
 		return fmt.Errorf("usage: %s USER", command)
 	}
 	number, err := s.keys.SafetyNumber(s.open, user)
-	if err == nil && (s.online || !s.tty) { // a script does not wait for the connection
+	if err == nil && s.online {
 		// A device may have logged out unnoticed, and then the two users would see different numbers.
 		if err := s.keys.Wait(ctx, s.open); err != nil {
 			s.say(fmt.Errorf("the safety number may be outdated: %w", err))
