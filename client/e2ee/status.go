@@ -126,7 +126,7 @@ func (e *Encryption) Notices(id parley.ConversationID) (notices []Notice, err er
 // on their unverified devices in a conversation. If both see the same number, nobody has substituted
 // their keys. Without account keys it depends on all their devices there. It is ErrNoKeys if the
 // member has none. It answers from the key store, and has the member's device list checked for changes.
-// Call Wait first for a number that includes every change so far.
+// When online, call Wait first to include the latest changes.
 func (e *Encryption) SafetyNumber(id parley.ConversationID, user string) (number string, err error) {
 	err = e.inGroup(id, func(t *txn) (err error) {
 		number, _, err = t.safetyNumber(user)
