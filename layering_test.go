@@ -156,6 +156,7 @@ var layers = map[string][]string{
 	"internal/test/wsconform":         {"auth", "wire"},
 	"internal/test/wsconform/mutants": {},
 	"internal/benchwatch":             {},
+	"internal/stylecheck":             {},
 	"internal/test/deploytest":        {"client"},
 	"internal/test/compat":            {},
 	"internal/test/goactor":           {"client", "client/e2ee"},

@@ -1,13 +1,21 @@
 #!/usr/bin/env bash
-# Lints the files added after the released commit: Go with golangci-lint, TypeScript and
-# JavaScript with ESLint. Older files are never reported, even if edited or renamed.
+# Lints the files added after the released commit: Go with internal/stylecheck and golangci-lint,
+# TypeScript and JavaScript with ESLint. Older files are never reported, even if edited or renamed.
 #
-#   scripts/lint.sh [PATH...]    only the new files below these paths (default: all)
+#   scripts/lint.sh [PATH...]               only the new files below these paths (default: all)
+#   scripts/lint.sh --go-style [PATH...]    only internal/stylecheck, which takes a second
+#   LONG=1 scripts/lint.sh                  also lint the Go files for macOS
 set -euo pipefail
 cd "$(dirname "$0")/.."
 root=$PWD
 export PATH=$root/bin/node/node_modules/.bin:$PATH
 . scripts/released.sh
+
+only_go_style=false
+if [ "${1-}" = --go-style ]; then
+	only_go_style=true
+	shift
+fi
 
 # Committed, staged and untracked files alike.
 added=$({
@@ -56,14 +64,20 @@ lint_go() {
 status=0
 if go_files=$(grep '\.go$' <<<"$added"); then
 	export CGO_ENABLED=0
+	xargs go run ./internal/stylecheck <<<"$go_files" || status=1
+fi
+if $only_go_style; then exit $status; fi
+if [ -n "$go_files" ]; then
 	golangci_lint=$(go tool -modfile=tools/golangci-lint/go.mod -n golangci-lint)
 	export GOFLAGS="${GOFLAGS-} -trimpath" # so that checkouts share the build cache
 	patch=$(mktemp)
 	trap 'rm -f "$patch"' EXIT
 	lint_go linux <<<"$go_files" || status=1
-	darwin_files=$(grep '_darwin\(_test\)\?\.go$' <<<"$go_files" || true
-		xargs grep -lE '^//go:build .*(!linux|[ (]darwin)|^//go:build darwin' <<<"$go_files" || true)
-	GOARCH=arm64 lint_go darwin < <(sort -u <<<"$darwin_files") || status=1
+	if [ -n "${LONG-}" ]; then
+		darwin_files=$(grep '_darwin\(_test\)\?\.go$' <<<"$go_files" || true
+			xargs grep -lE '^//go:build .*(!linux|[ (]darwin)|^//go:build darwin' <<<"$go_files" || true)
+		GOARCH=arm64 lint_go darwin < <(sort -u <<<"$darwin_files") || status=1
+	fi
 fi
 if js_files=$(grep -E '\.(ts|tsx|js|mjs)$' <<<"$added"); then
 	[ tools/js/node_modules/.package-lock.json -nt tools/js/package-lock.json ] || npm ci --prefix tools/js --loglevel error >/dev/null
