@@ -17,7 +17,11 @@ const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
 /** Fills bob's store through the server, and keeps a copy at each depth. Every host reads the same format. */
 async function buildStores(lab) {
   const stage = await lab.stage();
-  const options = async (user) => ({ url: (await stage.actor(`${user}-builder`)).url, token: () => stage.token(user, 24 * hour), encryption: false });
+  const options = async (user) => ({
+    url: (await stage.actor(`${user}-builder`)).url,
+    token: () => stage.token(user, 24 * hour),
+    encryption: false,
+  });
   const directory = join(lab.directory, "builder");
   const openBob = async () => onHost.open(directory, { ...(await options("bob")), messagesMax });
   const ann = await inMemory.open(inMemory.newStore(), await options("ann"));
@@ -27,7 +31,9 @@ async function buildStores(lab) {
   await Promise.all([reaches(ann, "online"), reaches(bob, "online")]);
   const ids = [];
   while (ids.length < conversations) {
-    const batch = Array.from({ length: Math.min(50, conversations - ids.length) }, (_, i) => ann.createGroup(`Group ${ids.length + i}`, ["bob"]));
+    const batch = Array.from({ length: Math.min(50, conversations - ids.length) }, (_, i) =>
+      ann.createGroup(`Group ${ids.length + i}`, ["bob"]),
+    );
     ids.push(...(await Promise.all(batch)).map(({ id }) => id));
   }
   let sent = 0;
@@ -61,7 +67,13 @@ function measureOpen(lab, command, directory, depth, { url, token }) {
   return inNewProcess(lab, command, async (actor, memory, idle) => {
     const once = async () => {
       const begun = performance.now();
-      const client = await lab.openClient(actor, { url, token: () => token, directory, messagesMax, device: { name: "bench", platform: "bench" } });
+      const client = await lab.openClient(actor, {
+        url,
+        token: () => token,
+        directory,
+        messagesMax,
+        device: { name: "bench", platform: "bench" },
+      });
       const list = await client.conversations();
       const ms = performance.now() - begun;
       const used = await memory();

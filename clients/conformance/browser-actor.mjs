@@ -6,7 +6,13 @@ import { fileURLToPath } from "node:url";
 
 const browser = await createRequire(new URL("../js/", import.meta.url))("playwright-core").chromium.launch({
   executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
-  args: ["--no-sandbox", "--disable-gpu", "--disable-background-networking", "--disable-component-update", "--disable-features=LocalNetworkAccessChecks"],
+  args: [
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-features=LocalNetworkAccessChecks",
+  ],
 });
 const page = await browser.newPage();
 page.on("pageerror", (error) => console.error(error));
@@ -20,7 +26,9 @@ await page.route("**/sdk/*", (route) => {
 
 /** Runs in the page. */
 async function start() {
-  const [{ createActor }, { Client, ParleyError }, { encryption }] = await Promise.all(["js-actor.mjs", "index.js", "encryption.js"].map((name) => import(`/sdk/${name}`)));
+  const [{ createActor }, { Client, ParleyError }, { encryption }] = await Promise.all(
+    ["js-actor.mjs", "index.js", "encryption.js"].map((name) => import(`/sdk/${name}`)),
+  );
   window.receive = createActor({
     async open(options) {
       const client = await Client.open({ ...options, encryption: encryption() });

@@ -8,7 +8,9 @@ import { assertTyped, direct, eventually, group, holds, hour, knows, reaches, re
 
 /** Returns the paths of a database and its journals below a directory. */
 function filesOf(directory, database) {
-  const paths = readdirSync(directory, { recursive: true }).filter((path) => basename(path).includes(database)).sort();
+  const paths = readdirSync(directory, { recursive: true })
+    .filter((path) => basename(path).includes(database))
+    .sort();
   assert.ok(paths.length > 0, `${directory} has no ${database}`);
   return paths.map((path) => join(directory, path));
 }
@@ -18,7 +20,10 @@ async function expiredToken(lab) {
   await rejects(lab.open("ann", { token: () => "no token" }), "token");
   const [valid, expired, older] = await Promise.all([hour, -hour, -2 * hour].map((ms) => stage.token("ann", ms)));
   let tokens = [valid];
-  const [ann, bob] = await Promise.all([lab.online("ann", { token: () => (tokens.length > 1 ? tokens.shift() : tokens[0]) }), lab.online("bob")]);
+  const [ann, bob] = await Promise.all([
+    lab.online("ann", { token: () => (tokens.length > 1 ? tokens.shift() : tokens[0]) }),
+    lab.online("bob"),
+  ]);
   const id = await direct(ann, bob);
 
   // The app keeps returning its cached token. The client waits for a new one.
@@ -53,13 +58,16 @@ async function damagedDatabase(lab) {
     files.forEach((path) => rmSync(path));
     writeFileSync(files[0], randomBytes(65_536));
     // The keys may be opened after the client.
-    await rejects(lab.open("ann", { encryption }).then(async (client) => {
-      try {
-        await client.encryption.account();
-      } finally {
-        await client.close();
-      }
-    }), "store_broken");
+    await rejects(
+      lab.open("ann", { encryption }).then(async (client) => {
+        try {
+          await client.encryption.account();
+        } finally {
+          await client.close();
+        }
+      }),
+      "store_broken",
+    );
     const replaced = await lab.actor.call(undefined, "repairDirectory", [directory]);
     assert.ok(replaced.includes(files[0]), `the repair replaced ${JSON.stringify(replaced)}`);
   }
@@ -76,7 +84,14 @@ async function damagedDatabase(lab) {
  */
 function onSmallDisk(lab, directory) {
   mkdirSync(directory);
-  const namespace = ["unshare", process.getuid() === 0 ? "-m" : "-Urm", "sh", "-c", 'mount -t tmpfs -o size=8m tmpfs "$0" && exec "$@"', directory];
+  const namespace = [
+    "unshare",
+    process.getuid() === 0 ? "-m" : "-Urm",
+    "sh",
+    "-c",
+    'mount -t tmpfs -o size=8m tmpfs "$0" && exec "$@"',
+    directory,
+  ];
   if (spawnSync(namespace[0], [...namespace.slice(1), "true"]).status === 0) {
     const actor = lab.startActor([...namespace, ...lab.command]);
     const ballast = `/proc/${actor.pid}/root${directory}/ballast`;
@@ -103,9 +118,12 @@ async function fullDisk(lab) {
   };
   await send(ann, "before");
   fill();
-  const { code } = await rejects((async () => {
-    for (let i = 0; i < 200; i++) await send(ann, `${i} ${randomBytes(25_000).toString("hex")}`);
-  })(), ...codes);
+  const { code } = await rejects(
+    (async () => {
+      for (let i = 0; i < 200; i++) await send(ann, `${i} ${randomBytes(25_000).toString("hex")}`);
+    })(),
+    ...codes,
+  );
   free();
   // A client survives a full disk, and stops for a broken store.
   if (code === "store_full") {

@@ -19,9 +19,16 @@ export async function mockFcm(lab) {
   lab.after(() => server.close().closeAllConnections());
   const url = `http://127.0.0.1:${server.address().port}`;
   const credentials = join(lab.directory, "service-account.json");
-  writeFileSync(credentials, JSON.stringify({
-    type: "service_account", project_id: "conformance", private_key_id: "1", client_email: "push@example.com", token_uri: `${url}/token`,
-    private_key: generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ type: "pkcs8", format: "pem" }),
-  }));
+  writeFileSync(
+    credentials,
+    JSON.stringify({
+      type: "service_account",
+      project_id: "conformance",
+      private_key_id: "1",
+      client_email: "push@example.com",
+      token_uri: `${url}/token`,
+      private_key: generateKeyPairSync("rsa", { modulusLength: 2048 }).privateKey.export({ type: "pkcs8", format: "pem" }),
+    }),
+  );
   return { flags: ["--fcm-credentials-file", credentials, "--fcm-url", url], messages };
 }

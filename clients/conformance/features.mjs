@@ -37,7 +37,10 @@ async function attachments(lab) {
 
   await bob.forward(plain, first.seq, secret);
   await bob.forward(secret, second.seq, plain);
-  for (const [id, photo] of [[secret, photos[0]], [plain, photos[1]]]) {
+  for (const [id, photo] of [
+    [secret, photos[0]],
+    [plain, photos[1]],
+  ]) {
     const [, copy] = await holds(ann, id, ["<image>", "<image>"]);
     assert.equal(copy.forwarded, true);
     await assertPhoto(ann, copy, photo);
@@ -47,8 +50,15 @@ async function attachments(lab) {
 }
 
 const oddTexts = [
-  "👩‍👩‍👧‍👦 🇺🇦 𝒳", "a\0b", `'); DROP TABLE messages; -- "quoted" \\ \`\${x}\` %s`, "\u202eשלום مرحبا\u202c", "line\nbreak\r\n\t\u2028\u2029",
-  "\ufeffe\u0301 é", '{"$b":[0,1]}', "0012", "é🙂x".repeat(7000),
+  "👩‍👩‍👧‍👦 🇺🇦 𝒳",
+  "a\0b",
+  `'); DROP TABLE messages; -- "quoted" \\ \`\${x}\` %s`,
+  "\u202eשלום مرحبا\u202c",
+  "line\nbreak\r\n\t\u2028\u2029",
+  "\ufeffe\u0301 é",
+  '{"$b":[0,1]}',
+  "0012",
+  "é🙂x".repeat(7000),
 ];
 
 async function text(lab) {
@@ -115,7 +125,10 @@ async function pushWhilePaused(lab) {
   };
   const shown = await pushed("message");
   const { seq } = await sent(ann, id, "lunch? 🍕");
-  assert.deepEqual([shown.action, shown.conversation, shown.seq, shown.title, shown.body, shown.badge], ["show", id, seq, "ann", "lunch? 🍕", 1]);
+  assert.deepEqual(
+    [shown.action, shown.conversation, shown.seq, shown.title, shown.body, shown.badge],
+    ["show", id, seq, "ann", "lunch? 🍕", 1],
+  );
   const delivered = async () => (await ann.members(id)).find(({ user }) => user === "bob").delivered >= seq;
   assert.equal(await delivered(), false, "a paused client confirmed a delivery");
 
@@ -145,7 +158,10 @@ async function sent(client, id, text) {
 async function search(lab) {
   const [ann, bob] = await pair(lab, true);
   const [plain, secret] = [await direct(ann, bob), await group(ann, bob, true)];
-  for (const [id, texts] of [[plain, ["🙂 Café at noon", "nothing", "café again"]], [secret, ["secret CAFÉ"]]]) {
+  for (const [id, texts] of [
+    [plain, ["🙂 Café at noon", "nothing", "café again"]],
+    [secret, ["secret CAFÉ"]],
+  ]) {
     for (const text of texts) await ann.send(id, text);
     await holds(bob, id, texts);
   }
@@ -155,7 +171,10 @@ async function search(lab) {
   assert.deepEqual(await found({ deviceOnly: true }), all);
   const page = await bob.search("café", { conversation: plain, limit: 1 });
   const next = await bob.search("café", { conversation: plain, limit: 1, cursor: page.cursor });
-  assert.deepEqual([page, next].map(({ hits }) => hits.map((hit) => hit.text)), [["café again"], ["🙂 Café at noon"]]);
+  assert.deepEqual(
+    [page, next].map(({ hits }) => hits.map((hit) => hit.text)),
+    [["café again"], ["🙂 Café at noon"]],
+  );
 }
 
 async function linkAndBackup(lab) {
@@ -166,7 +185,10 @@ async function linkAndBackup(lab) {
   await holds(bob, id, ["before", "<image>"]);
   const assertHistory = async (client) => {
     let messages;
-    await eventually("the history is readable", async () => (messages = written((await client.history(id)).items)).map(textOf), ["before", "<image>"]);
+    await eventually("the history is readable", async () => (messages = written((await client.history(id)).items)).map(textOf), [
+      "before",
+      "<image>",
+    ]);
     await assertPhoto(client, messages[1], photo);
     assert.equal((await client.encryption.account()).state, "linked");
   };
@@ -187,5 +209,11 @@ async function linkAndBackup(lab) {
 }
 
 export const tests = () => ({
-  "link-and-backup": linkAndBackup, attachments, search, text, "streamed-reply": streamedReply, "push-while-paused": pushWhilePaused, notifications,
+  "link-and-backup": linkAndBackup,
+  attachments,
+  search,
+  text,
+  "streamed-reply": streamedReply,
+  "push-while-paused": pushWhilePaused,
+  notifications,
 });

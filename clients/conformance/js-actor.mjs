@@ -68,10 +68,11 @@ export function createActor({ open, write, toBase64, fromBase64, ParleyError, st
   async function openClient(name, { deviceName, platform, ...options }) {
     const waiters = [];
     tokenWaiters.set(name, waiters);
-    const token = () => new Promise((resolve) => {
-      waiters.push(resolve);
-      emit({ client: name, needToken: true });
-    });
+    const token = () =>
+      new Promise((resolve) => {
+        waiters.push(resolve);
+        emit({ client: name, needToken: true });
+      });
     const client = await open({ ...options, token, device: { name: deviceName, platform } });
     clients.set(name, client);
     void forward(name, client.events());
@@ -108,10 +109,14 @@ export function createActor({ open, write, toBase64, fromBase64, ParleyError, st
     if (request.token !== undefined) return tokenWaiters.get(request.client)?.shift()?.(request.token);
     return run(request).then(
       (result) => emit({ id: request.id, result }),
-      (e) => emit({
-        id: request.id,
-        error: e instanceof ParleyError ? { code: e.code, message: e.message, reason: e.reason } : { code: "untyped", message: String(e?.stack ?? e) },
-      }),
+      (e) =>
+        emit({
+          id: request.id,
+          error:
+            e instanceof ParleyError
+              ? { code: e.code, message: e.message, reason: e.reason }
+              : { code: "untyped", message: String(e?.stack ?? e) },
+        }),
     );
   };
 }

@@ -27,7 +27,11 @@ class Ledger {
   /** A send that was cut short may have arrived or not. All others must have, once and in order. */
   check(received) {
     const arrived = new Set(received);
-    assert.deepEqual(received, this.attempted.filter((text) => this.accepted.has(text) || arrived.has(text)), `the ${this.kind} conversation`);
+    assert.deepEqual(
+      received,
+      this.attempted.filter((text) => this.accepted.has(text) || arrived.has(text)),
+      `the ${this.kind} conversation`,
+    );
   }
 }
 
@@ -54,13 +58,19 @@ async function live(lab, life, ledgers, timing) {
       timing.untilOnline = performance.now() - begun;
     }
     ann.on("draft", ({ draft }) => moment === "transmitting" && draft.status === "sent" && step());
-    await Promise.all(ledgers.map(async (ledger) => {
-      for (let i = 0; i < burst; i++) {
-        await ledger.send(ann, `life ${life}, message ${i}`);
-        if (moment === "storing") step();
-      }
-    }));
-    await eventually("the outbox is sent", async () => (await Promise.all(ledgers.map(({ id }) => ann.drafts(id)))).flat().map(({ status }) => status), []);
+    await Promise.all(
+      ledgers.map(async (ledger) => {
+        for (let i = 0; i < burst; i++) {
+          await ledger.send(ann, `life ${life}, message ${i}`);
+          if (moment === "storing") step();
+        }
+      }),
+    );
+    await eventually(
+      "the outbox is sent",
+      async () => (await Promise.all(ledgers.map(({ id }) => ann.drafts(id)))).flat().map(({ status }) => status),
+      [],
+    );
     trigger(0);
   })();
 
@@ -87,7 +97,11 @@ async function killSender(lab) {
   const last = await lab.open("ann", { encryption: true });
   for (const ledger of ledgers) {
     await ledger.send(last, "the end");
-    const events = () => bob.seen.filter((event) => event.type === "messages" && event.id === ledger.id).flatMap(({ items }) => written(items)).map(textOf);
+    const events = () =>
+      bob.seen
+        .filter((event) => event.type === "messages" && event.id === ledger.id)
+        .flatMap(({ items }) => written(items))
+        .map(textOf);
     await eventually("the last message arrives", () => events().includes("the end"));
     // A key decrypts once. A message that reused one would be reported as unreadable, also if it were repaired later.
     ledger.check(events());
@@ -96,8 +110,13 @@ async function killSender(lab) {
       page = await bob.history(ledger.id, { after: page.to, limit: 500 });
     }
     ledger.check(stored);
-    assert.deepEqual((await last.drafts(ledger.id)).filter(({ status }) => status === "failed"), []);
-    console.log(`     ${kills} kills, ${ledger.kind}: ${ledger.attempted.length} sends begun, ${ledger.accepted.size} returned, ${stored.length} arrived`);
+    assert.deepEqual(
+      (await last.drafts(ledger.id)).filter(({ status }) => status === "failed"),
+      [],
+    );
+    console.log(
+      `     ${kills} kills, ${ledger.kind}: ${ledger.attempted.length} sends begun, ${ledger.accepted.size} returned, ${stored.length} arrived`,
+    );
   }
 }
 

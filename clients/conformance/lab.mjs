@@ -62,7 +62,11 @@ export class Lab {
     const stage = await this.stage();
     const { url } = await stage.actor(name);
     const client = await this.openClient(actor, {
-      url, directory: join(this.directory, name), device: { name, platform: "conformance" }, token: () => stage.token(user, 24 * hour), ...options,
+      url,
+      directory: join(this.directory, name),
+      device: { name, platform: "conformance" },
+      token: () => stage.token(user, 24 * hour),
+      ...options,
     });
     client.seen = [];
     client.on("*", (event) => client.seen.push(event));
@@ -81,10 +85,12 @@ export class Lab {
   explain() {
     const actors = new Set([...this.#actors, ...this.#clients.map((c) => c.actor)]);
     if (actors.size === 0) actors.add(this.actor);
-    return [...actors].map((actor) => {
-      const names = this.#clients.filter((c) => c.actor === actor).map((c) => c.name);
-      return actor.explain(names.length > 0 && !this.#actors.includes(actor) ? names : undefined);
-    }).join("\n");
+    return [...actors]
+      .map((actor) => {
+        const names = this.#clients.filter((c) => c.actor === actor).map((c) => c.name);
+        return actor.explain(names.length > 0 && !this.#actors.includes(actor) ? names : undefined);
+      })
+      .join("\n");
   }
 
   async end() {
@@ -101,18 +107,23 @@ export async function eventually(what, look, expected = true) {
   for (let pause = 10; ; pause = Math.min(pause * 1.5, 250)) {
     const actual = await look();
     if (isDeepStrictEqual(actual, expected)) return;
-    if (performance.now() > deadline) assert.fail(`waited in vain until ${what}: got ${JSON.stringify(actual)}, want ${JSON.stringify(expected)}`);
+    if (performance.now() > deadline)
+      assert.fail(`waited in vain until ${what}: got ${JSON.stringify(actual)}, want ${JSON.stringify(expected)}`);
     await sleep(pause);
   }
 }
 
 /** Waits for a connection status. A client that has stopped fails at once. */
 export function reaches(client, status) {
-  return eventually(`the client is ${status}`, async () => {
-    const connection = await client.connection;
-    assert.ok(connection.status !== "stopped" || status === "stopped", `the client stopped: ${JSON.stringify(connection.error)}`);
-    return connection.status;
-  }, status);
+  return eventually(
+    `the client is ${status}`,
+    async () => {
+      const connection = await client.connection;
+      assert.ok(connection.status !== "stopped" || status === "stopped", `the client stopped: ${JSON.stringify(connection.error)}`);
+      return connection.status;
+    },
+    status,
+  );
 }
 
 /** Creates a direct conversation, and waits until both devices can use it. */
@@ -153,12 +164,18 @@ export async function holds(client, id, texts) {
 export function assertTyped({ code, message, sdkMessage = message }, ...codes) {
   assert.ok(codes.includes(code), `got the error ${code} (${sdkMessage}), want ${codes.join(" or ")}`);
   assert.match(sdkMessage, /\w/, "the error has no message");
-  assert.doesNotMatch(sdkMessage, /\b(Type|Reference|Range|Syntax|Parley|Store)Error\b|\bundefined\b|\[object |\.m?js\b|\n\s+at |QuickJs|JavaScript/);
+  assert.doesNotMatch(
+    sdkMessage,
+    /\b(Type|Reference|Range|Syntax|Parley|Store)Error\b|\bundefined\b|\[object |\.m?js\b|\n\s+at |QuickJs|JavaScript/,
+  );
 }
 
 /** Checks that a call fails with a typed error, and returns that. */
 export async function rejects(call, ...codes) {
-  const error = await call.then(() => assert.fail(`the call succeeded, want ${codes.join(" or ")}`), (e) => e);
+  const error = await call.then(
+    () => assert.fail(`the call succeeded, want ${codes.join(" or ")}`),
+    (e) => e,
+  );
   if (!(error instanceof SdkError)) throw error;
   assertTyped(error, ...codes);
   return error;

@@ -26,4 +26,6 @@ const receive = createActor({
     repairDirectory: (directory) => repairClient(host, { directory }),
   },
 });
-createInterface(process.stdin).on("line", receive).on("close", () => process.exit());
+createInterface(process.stdin)
+  .on("line", receive)
+  .on("close", () => process.exit());

@@ -64,11 +64,13 @@ export class ActorProcess {
     child.on("error", (error) => this.#fail(`cannot start the actor: ${error.message}`));
     child.on("exit", () => killGroup(child.pid));
     // The pipes close when the last process of the group has ended.
-    this.#ended = new Promise((resolve) => child.on("close", (status, signal) => {
-      running.delete(child.pid);
-      this.#fail(`the actor ended with ${signal ?? `status ${status}`}`);
-      resolve();
-    }));
+    this.#ended = new Promise((resolve) =>
+      child.on("close", (status, signal) => {
+        running.delete(child.pid);
+        this.#fail(`the actor ended with ${signal ?? `status ${status}`}`);
+        resolve();
+      }),
+    );
   }
 
   get pid() {
@@ -144,7 +146,12 @@ export class ActorProcess {
       distinct.set(key, text);
     }
     const lines = [...distinct.values()].slice(-linesKept);
-    return [`last lines of ${this.command.join(" ")}:`, ...lines.map((text) => `  ${text}`), "its standard error:", this.#stderr || "  (empty)"].join("\n");
+    return [
+      `last lines of ${this.command.join(" ")}:`,
+      ...lines.map((text) => `  ${text}`),
+      "its standard error:",
+      this.#stderr || "  (empty)",
+    ].join("\n");
   }
 
   #note(client, text, request = "") {
@@ -175,7 +182,10 @@ export class ActorProcess {
     else if (message.event) receiver?.event(message.event);
     else if (message.needToken) {
       // It fails only when the test's server is gone.
-      receiver?.token().then((token) => this.#write({ client: message.client, token }), (error) => this.#note(message.client, `no token: ${error.message}`));
+      receiver?.token().then(
+        (token) => this.#write({ client: message.client, token }),
+        (error) => this.#note(message.client, `no token: ${error.message}`),
+      );
     }
   }
 

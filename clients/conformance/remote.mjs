@@ -8,7 +8,8 @@ function withTick(conversation) {
 /** Returns an object on which every missing member is a remote method. */
 function proxy(members, call) {
   return new Proxy(members, {
-    get: (target, name) => (name in target || name === "then" || typeof name !== "string" ? target[name] : (...args) => call(name, ...args)),
+    get: (target, name) =>
+      name in target || name === "then" || typeof name !== "string" ? target[name] : (...args) => call(name, ...args),
   });
 }
 
@@ -31,19 +32,24 @@ export async function openRemote(actor, { token, device, encryption = false, ...
     early = undefined;
     events.forEach(deliver);
   });
-  return proxy({
-    actor,
-    name,
-    /** The type "*" matches every event. */
-    on: (type, listener) => void listeners.push([type, listener]),
-    get connection() {
-      return call("state").then((state) => state.connection);
+  return proxy(
+    {
+      actor,
+      name,
+      /** The type "*" matches every event. */
+      on: (type, listener) => void listeners.push([type, listener]),
+      get connection() {
+        return call("state").then((state) => state.connection);
+      },
+      encryption: proxy({}, (method, ...args) => call(`encryption.${method}`, ...args)),
+      push: proxy({}, (method, ...args) => call(`push.${method}`, ...args)),
+      conversation: async (id) => withTick(await call("conversation", id)),
+      send: (id, body, extras) =>
+        typeof body === "string" ? call("send", id, body, extras) : call("sendData", id, body.kind, body.data, extras),
+      upload: (id, file, { type } = {}) =>
+        file.path === undefined ? call("uploadBytes", id, file, type) : call("upload", id, file.path, type),
+      reconnect: () => void call("reconnect").catch(() => {}), // the client may be closing
     },
-    encryption: proxy({}, (method, ...args) => call(`encryption.${method}`, ...args)),
-    push: proxy({}, (method, ...args) => call(`push.${method}`, ...args)),
-    conversation: async (id) => withTick(await call("conversation", id)),
-    send: (id, body, extras) => (typeof body === "string" ? call("send", id, body, extras) : call("sendData", id, body.kind, body.data, extras)),
-    upload: (id, file, { type } = {}) => (file.path === undefined ? call("uploadBytes", id, file, type) : call("upload", id, file.path, type)),
-    reconnect: () => void call("reconnect").catch(() => {}), // the client may be closing
-  }, call);
+    call,
+  );
 }

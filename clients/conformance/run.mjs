@@ -11,9 +11,18 @@ const split = process.argv.includes("--") ? process.argv.indexOf("--") : process
 const { values: options, positionals: chosen } = parseArgs({
   args: process.argv.slice(2, split),
   allowPositionals: true,
-  options: { only: { type: "string", default: "" }, jobs: { type: "string", default: "3" }, host: { type: "string", multiple: true, default: [] } },
+  options: {
+    only: { type: "string", default: "" },
+    jobs: { type: "string", default: "3" },
+    host: { type: "string", multiple: true, default: [] },
+  },
 });
-if (chosen.length === 0 || chosen.some((name) => !suites.includes(name)) || !(options.jobs >= 1) || options.host.some((host) => !host.includes("="))) {
+if (
+  chosen.length === 0 ||
+  chosen.some((name) => !suites.includes(name)) ||
+  !(options.jobs >= 1) ||
+  options.host.some((host) => !host.includes("="))
+) {
   console.error(usage);
   process.exit(2);
 }
@@ -42,7 +51,7 @@ const failed = [];
 const total = waiting.length;
 
 async function work() {
-  for (let next; (next = waiting.shift()) !== undefined; ) {
+  for (let next; (next = waiting.shift()) !== undefined;) {
     const lab = new Lab(run);
     const begun = performance.now();
     const report = (word) => console.log(`${word} ${next.name} (${((performance.now() - begun) / 1000).toFixed(1)} s)`);

@@ -7,7 +7,14 @@ import { patience } from "./process.mjs";
 
 /** The short form: much of the API and the main faults, with little waiting. */
 const short = [
-  "answer-lost", "answers-and-mentions", "closed-then-back", "encrypted-direct", "hidden-everywhere", "join-by-code", "server-killed", "ticks",
+  "answer-lost",
+  "answers-and-mentions",
+  "closed-then-back",
+  "encrypted-direct",
+  "hidden-everywhere",
+  "join-by-code",
+  "server-killed",
+  "ticks",
 ];
 
 function through(lab) {
@@ -36,7 +43,9 @@ export function tests({ all }) {
   const scenarios = load();
   const missing = short.filter((file) => !scenarios.some((s) => s.file === file));
   if (missing.length > 0) throw new Error(`no scenario is named ${missing.join(", ")}`);
-  return Object.fromEntries(scenarios
-    .filter(({ file }) => long || all || short.includes(file))
-    .map((scenario) => [scenario.file, (lab) => play(lab.control, scenario, "proto", through(lab))]));
+  return Object.fromEntries(
+    scenarios
+      .filter(({ file }) => long || all || short.includes(file))
+      .map((scenario) => [scenario.file, (lab) => play(lab.control, scenario, "proto", through(lab))]),
+  );
 }

@@ -15,7 +15,11 @@ function buildGoActor(lab) {
 }
 
 async function encryptedGroup(lab, hosts) {
-  const device = async (user, name, command) => ({ user, name, client: await lab.online(user, { name, actor: lab.startActor(command), encryption: true }) });
+  const device = async (user, name, command) => ({
+    user,
+    name,
+    client: await lab.online(user, { name, actor: lab.startActor(command), encryption: true }),
+  });
   const phone = (user, name) => {
     if (!hosts.has(name)) console.log(`     no --host ${name}: the Node actor takes its place`);
     return device(user, name, hosts.get(name) ?? nodeActor);
@@ -32,7 +36,11 @@ async function encryptedGroup(lab, hosts) {
   /** Waits until a device reads the whole conversation. */
   const read = async ({ name, client }) => {
     let messages;
-    await eventually(`${name} reads every message`, async () => (messages = written((await client.history(id)).items)).map(lineOf), posts.map(({ line }) => line));
+    await eventually(
+      `${name} reads every message`,
+      async () => (messages = written((await client.history(id)).items)).map(lineOf),
+      posts.map(({ line }) => line),
+    );
     return messages;
   };
   const post = async ({ user, name, client }, when) => {
@@ -66,11 +74,21 @@ async function encryptedGroup(lab, hosts) {
   devices.unshift(kotlin);
   for (const author of devices) await post(author, "after the link");
   await Promise.all(devices.map(assertPhotos));
-  await eventually("all four are in one epoch, and trust every device", async () => {
-    const statuses = await Promise.all(devices.map(({ client }) => client.encryption.status(id)));
-    return [new Set(statuses.map(({ authenticator }) => authenticator)).size, statuses.flatMap(({ unverified }) => unverified ?? [])];
-  }, [1, []]);
-  const numbers = await Promise.all([[kotlin, "bob"], [browser, "bob"], [swift, "ann"]].map(([{ client }, user]) => client.encryption.safetyNumber(id, user)));
+  await eventually(
+    "all four are in one epoch, and trust every device",
+    async () => {
+      const statuses = await Promise.all(devices.map(({ client }) => client.encryption.status(id)));
+      return [new Set(statuses.map(({ authenticator }) => authenticator)).size, statuses.flatMap(({ unverified }) => unverified ?? [])];
+    },
+    [1, []],
+  );
+  const numbers = await Promise.all(
+    [
+      [kotlin, "bob"],
+      [browser, "bob"],
+      [swift, "ann"],
+    ].map(([{ client }, user]) => client.encryption.safetyNumber(id, user)),
+  );
   assert.equal(new Set(numbers.map(({ number }) => number)).size, 1, "the safety numbers differ");
 }
 

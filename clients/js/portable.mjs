@@ -6,7 +6,8 @@ const streams = JSON.stringify(fileURLToPath(new URL("src/host/streams.ts", impo
 
 export const portableAge = {
   name: "portable-age",
-  setup: (b) => b.onLoad({ filter: /age-encryption[\\/]dist[\\/]\w+\.js$/ }, ({ path }) => ({
-    contents: `${readFileSync(path, "utf8")}\nimport { ReadableStream, Response, TransformStream } from ${streams};\n${path.endsWith("x25519.js") ? "forceWebCryptoOff(true);" : ""}`,
-  })),
+  setup: (b) =>
+    b.onLoad({ filter: /age-encryption[\\/]dist[\\/]\w+\.js$/ }, ({ path }) => ({
+      contents: `${readFileSync(path, "utf8")}\nimport { ReadableStream, Response, TransformStream } from ${streams};\n${path.endsWith("x25519.js") ? "forceWebCryptoOff(true);" : ""}`,
+    })),
 };

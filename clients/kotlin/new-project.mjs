@@ -15,7 +15,13 @@ const kotlin = /<kotlin\.version>(.*?)</.exec(readFileSync(at("pom.xml"), "utf8"
 
 const home = mkdtempSync(`${tmpdir()}/parley-maven-`);
 const run = (command, args, env) =>
-  execFileSync(command, args, { cwd: home, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"], timeout: 3_600_000, env: { ...process.env, ...env } }).trim();
+  execFileSync(command, args, {
+    cwd: home,
+    encoding: "utf8",
+    stdio: ["ignore", "pipe", "inherit"],
+    timeout: 3_600_000,
+    env: { ...process.env, ...env },
+  }).trim();
 const parley = process.env.PARLEY_TEST_BINARY ?? at("../../bin/parley");
 // Maven never fetches a version twice, so each run has its own.
 const version = `0.0.0-test.${Date.now()}`;
@@ -30,17 +36,30 @@ try {
   mkdirSync(`${home}/src/main/kotlin`, { recursive: true });
   writeFileSync(`${home}/src/main/kotlin/Main.kt`, snippet("suspend fun main").replace("127.0.0.1:8080", address));
   writeFileSync(`${home}/src/main/kotlin/ChatModel.kt`, snippet("class ChatModel"));
-  writeFileSync(`${home}/pom.xml`, `<project>
+  writeFileSync(
+    `${home}/pom.xml`,
+    `<project>
     <modelVersion>4.0.0</modelVersion><groupId>example</groupId><artifactId>hello</artifactId><version>1</version>
     ${snippet("<repositories>").replace("VERSION", version)}
     <build><sourceDirectory>src/main/kotlin</sourceDirectory><plugins><plugin>
       <groupId>org.jetbrains.kotlin</groupId><artifactId>kotlin-maven-plugin</artifactId><version>${kotlin}</version>
     </plugin></plugins></build>
-  </project>`);
-  run("mvn", [
-    "--batch-mode", "--quiet", "--log-file", "maven.log", "-Dkotlin.compiler.daemon=false", "-Dmdep.outputFile=classpath",
-    "kotlin:compile", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath",
-  ], { MAVEN_OPTS: `-XX:TieredStopAtLevel=1 ${process.env.MAVEN_OPTS ?? ""}` });
+  </project>`,
+  );
+  run(
+    "mvn",
+    [
+      "--batch-mode",
+      "--quiet",
+      "--log-file",
+      "maven.log",
+      "-Dkotlin.compiler.daemon=false",
+      "-Dmdep.outputFile=classpath",
+      "kotlin:compile",
+      "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath",
+    ],
+    { MAVEN_OPTS: `-XX:TieredStopAtLevel=1 ${process.env.MAVEN_OPTS ?? ""}` },
+  );
   const classpath = readFileSync(`${home}/classpath`, "utf8");
 
   const [ann, bob] = ["ann", "bob"].map((user) => run(parley, ["token", user]));

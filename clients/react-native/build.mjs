@@ -7,7 +7,17 @@ process.chdir(fileURLToPath(new URL(".", import.meta.url)));
 rmSync("dist", { recursive: true, force: true });
 
 // The other packages' types come from their sources, so that this build does not depend on theirs.
-const emit = ["--noEmit", "false", "--allowImportingTsExtensions", "--rewriteRelativeImportExtensions", "--declaration", "--rootDir", "..", "--outDir", "dist/all"];
+const emit = [
+  "--noEmit",
+  "false",
+  "--allowImportingTsExtensions",
+  "--rewriteRelativeImportExtensions",
+  "--declaration",
+  "--rootDir",
+  "..",
+  "--outDir",
+  "dist/all",
+];
 execFileSync(process.execPath, ["node_modules/typescript/bin/tsc", "-p", ".", ...emit], { stdio: "inherit" });
 cpSync("dist/all/react-native/src", "dist", { recursive: true });
 rmSync("dist/all", { recursive: true });

@@ -9,7 +9,12 @@ if (!PARLEY_URL || !PARLEY_KEY || !PORT) {
 }
 
 // The shop's own data.
-const users = new Map([["shop", "Corner Shop"], ["ann", "Ann"], ["bob", "Bob"], ["cem", "Cem"]]);
+const users = new Map([
+  ["shop", "Corner Shop"],
+  ["ann", "Ann"],
+  ["bob", "Bob"],
+  ["cem", "Cem"],
+]);
 const orders = new Map([
   ["1001", { item: "Blue teapot", customer: "ann" }],
   ["1002", { item: "Desk lamp", customer: "bob" }],

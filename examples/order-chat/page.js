@@ -2,7 +2,9 @@
 import { Client } from "/parley.js";
 
 const element = (id) => document.getElementById(id);
-const showError = (error) => { element("error").textContent = error.message; };
+const showError = (error) => {
+  element("error").textContent = error.message;
+};
 
 async function fetchJSON(url, options) {
   const response = await fetch(url, options);
@@ -25,8 +27,13 @@ async function start() {
 
   // A cross-origin REST call, which --origin allows. It accepts the SDK's spelling of the ID.
   async function showMembers() {
-    const { members } = await fetchJSON(`${parley}/v1/conversations/${id}/members`, { headers: { Authorization: `Bearer ${await token()}` } });
-    element("members").textContent = `In this chat: ${members.map((m) => m.name).sort().join(", ")}`;
+    const { members } = await fetchJSON(`${parley}/v1/conversations/${id}/members`, {
+      headers: { Authorization: `Bearer ${await token()}` },
+    });
+    element("members").textContent = `In this chat: ${members
+      .map((m) => m.name)
+      .sort()
+      .join(", ")}`;
   }
 
   async function showMessages() {
@@ -34,16 +41,15 @@ async function start() {
     const messages = items.filter((m) => m.type === "message" && m.text !== undefined && !m.deleted);
     const profiles = await client.profiles([...new Set(messages.map((m) => m.from).filter(Boolean))]).catch(() => []);
     const nameOf = (user) => profiles.find((p) => p.user === user)?.name || user || "Deleted user";
-    const lines = [
-      ...messages.map((m) => `${nameOf(m.from)}: ${m.text}`),
-      ...client.drafts(id).map((d) => `${d.text} (${d.status})`),
-    ];
+    const lines = [...messages.map((m) => `${nameOf(m.from)}: ${m.text}`), ...client.drafts(id).map((d) => `${d.text} (${d.status})`)];
     element("messages").replaceChildren(...lines.map((textContent) => Object.assign(document.createElement("li"), { textContent })));
   }
 
   // One update at a time, so that an older one cannot overwrite a newer one.
   let updates = Promise.resolve();
-  const update = (show) => { updates = updates.then(show).catch(showError); };
+  const update = (show) => {
+    updates = updates.then(show).catch(showError);
+  };
   for (const name of ["messages", "amended", "draft"]) client.on(name, (e) => e.id === id && update(showMessages));
   client.on("messages", (e) => e.id === id && e.items.some((m) => m.event) && update(showMembers));
   client.on("stopped", (e) => showError(e.error));

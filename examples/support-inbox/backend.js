@@ -1,6 +1,9 @@
 // The help desk's backend. It holds the API key, and decides who is in a ticket.
 
-const agents = new Map([["maya", "Maya from Support"], ["omar", "Omar from Support"]]);
+const agents = new Map([
+  ["maya", "Maya from Support"],
+  ["omar", "Omar from Support"],
+]);
 
 /** Returns the signed-in user. Replace this with a lookup of your session. */
 const userOf = (query) => query.get("user");
@@ -21,7 +24,10 @@ export async function helpDesk(parley, key) {
 
   /** Lists the tickets in which no agent has written last, newest first. */
   async function waiting() {
-    const filter = new URLSearchParams([["metadata", "queue:support"], ...[...agents.keys()].map((agent) => ["last_message_not_from", agent])]);
+    const filter = new URLSearchParams([
+      ["metadata", "queue:support"],
+      ...[...agents.keys()].map((agent) => ["last_message_not_from", agent]),
+    ]);
     const { conversations } = await admin("GET", `conversations?${filter}`);
     return conversations.map(({ id, title }) => ({ id, title }));
   }
@@ -31,7 +37,14 @@ export async function helpDesk(parley, key) {
     if (action === "token") return admin("POST", "tokens", { user, ttl: 3600 });
     if (action === "ticket") {
       // The service account owns the ticket, so the customer cannot change its metadata or members.
-      const ticket = { as: "desk", kind: "group", title: `Help for ${user}`, members: [user], external_id: `ticket-${user}`, metadata: { queue: "support" } };
+      const ticket = {
+        as: "desk",
+        kind: "group",
+        title: `Help for ${user}`,
+        members: [user],
+        external_id: `ticket-${user}`,
+        metadata: { queue: "support" },
+      };
       return { id: (await admin("POST", "conversations", ticket)).id };
     }
     if (!agents.has(user)) return undefined;

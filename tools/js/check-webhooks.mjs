@@ -23,7 +23,10 @@ for (const { headers, body } of requests) {
   }
   const batch = JSON.parse(body);
   const parsed = HTTP.toEvent({ headers, body });
-  assert.deepEqual(parsed.map((event) => event.validate() && event.id), batch.map((event) => event.id));
+  assert.deepEqual(
+    parsed.map((event) => event.validate() && event.id),
+    batch.map((event) => event.id),
+  );
   events.push(...batch);
 }
 for (const event of events) {

@@ -7,7 +7,9 @@ import ts from "typescript";
 
 const [sdk, baseline] = process.argv.slice(2).map((path) => resolve(path));
 const { exports } = JSON.parse(readFileSync(join(sdk, "package.json"), "utf8"));
-const entries = Object.values(exports).filter((entry) => entry.types).map((entry) => join(sdk, entry.types));
+const entries = Object.values(exports)
+  .filter((entry) => entry.types)
+  .map((entry) => join(sdk, entry.types));
 const program = ts.createProgram(entries, { module: ts.ModuleKind.ESNext, moduleResolution: ts.ModuleResolutionKind.Bundler, types: [] });
 
 function write(name, text) {

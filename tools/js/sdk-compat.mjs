@@ -15,22 +15,27 @@ const sdk = process.argv[2] ?? fromRoot("clients/js");
 const exported = (dir) => JSON.parse(readFileSync(join(dir, "package.json"), "utf8")).exports;
 
 // An entry point without types, such as mls.wasm, only has to exist.
-const entries = readFileSync(join(testdata, "releases"), "utf8").match(/^\S+/gm).flatMap((release) => {
-  const dir = join(testdata, release, "js-sdk");
-  return Object.entries(exported(dir)).map(([name, old]) => {
-    const now = exported(sdk)[name];
-    const files = old.types && now?.types ? [join(dir, basename(old.types)), join(sdk, "src", `${basename(now.types, ".d.ts")}.ts`)] : [];
-    return { title: `${join("@parleychat/client", name)} ${release}`, removed: old.types ? !now?.types : !now, files };
+const entries = readFileSync(join(testdata, "releases"), "utf8")
+  .match(/^\S+/gm)
+  .flatMap((release) => {
+    const dir = join(testdata, release, "js-sdk");
+    return Object.entries(exported(dir)).map(([name, old]) => {
+      const now = exported(sdk)[name];
+      const files = old.types && now?.types ? [join(dir, basename(old.types)), join(sdk, "src", `${basename(now.types, ".d.ts")}.ts`)] : [];
+      return { title: `${join("@parleychat/client", name)} ${release}`, removed: old.types ? !now?.types : !now, files };
+    });
   });
-});
-const program = ts.createProgram(entries.flatMap((entry) => entry.files), {
-  target: ts.ScriptTarget.ES2022,
-  module: ts.ModuleKind.ESNext,
-  moduleResolution: ts.ModuleResolutionKind.Bundler,
-  lib: ["lib.es2023.d.ts", "lib.dom.d.ts"],
-  types: [],
-  strict: true,
-});
+const program = ts.createProgram(
+  entries.flatMap((entry) => entry.files),
+  {
+    target: ts.ScriptTarget.ES2022,
+    module: ts.ModuleKind.ESNext,
+    moduleResolution: ts.ModuleResolutionKind.Bundler,
+    lib: ["lib.es2023.d.ts", "lib.dom.d.ts"],
+    types: [],
+    strict: true,
+  },
+);
 const checker = program.getTypeChecker();
 
 // A type flows out of the SDK, like a result, or into it, like an argument.
@@ -40,8 +45,10 @@ const reversed = (flow) => (flow === out ? into : out);
 const show = (type) => checker.typeToString(type);
 const typeOf = (symbol) => checker.getTypeOfSymbol(symbol);
 const isOptional = (symbol) => (symbol.flags & ts.SymbolFlags.Optional) !== 0;
-const isHidden = (node) => node !== undefined && (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0;
-const isReadonly = (symbol) => symbol.valueDeclaration !== undefined && (ts.getCombinedModifierFlags(symbol.valueDeclaration) & ts.ModifierFlags.Readonly) !== 0;
+const isHidden = (node) =>
+  node !== undefined && (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0;
+const isReadonly = (symbol) =>
+  symbol.valueDeclaration !== undefined && (ts.getCombinedModifierFlags(symbol.valueDeclaration) & ts.ModifierFlags.Readonly) !== 0;
 const isObject = (type) => (type.flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection)) !== 0;
 const isStandard = (symbol) => symbol?.declarations?.some((d) => program.isSourceFileDefaultLibrary(d.getSourceFile())) ?? false;
 const isContainer = (type) => checker.isTupleType(type) || (type.objectFlags & ts.ObjectFlags.Mapped ? false : isStandard(type.symbol));
@@ -72,7 +79,8 @@ function compare(where, old, now, flow) {
     const widened = flow === into && checker.isTypeAssignableTo(old, now);
     return widened || show(old) === show(now) ? [] : changed();
   }
-  if (isContainer(old) || isContainer(now)) { // Promise, Array, Date and the like
+  if (isContainer(old) || isContainer(now)) {
+    // Promise, Array, Date and the like
     if (old.target === undefined || containerOf(old) !== containerOf(now)) return changed();
     return checker.getTypeArguments(old).flatMap((argument, i) => breaks(where, argument, checker.getTypeArguments(now)[i], flow));
   }
@@ -118,11 +126,14 @@ function signatureBreaks(where, old, now, flow) {
 }
 
 function callBreaks(where, old, now, flow) {
-  const required = (signature) => signature.parameters.filter((p) => !checker.isOptionalParameter(p.valueDeclaration) && !p.valueDeclaration.dotDotDotToken).length;
+  const required = (signature) =>
+    signature.parameters.filter((p) => !checker.isOptionalParameter(p.valueDeclaration) && !p.valueDeclaration.dotDotDotToken).length;
   if (flow === out && required(now) > required(old)) return [`${where}: needs ${required(now)} arguments, was ${required(old)}`];
-  const found = old.parameters.flatMap((p, i) => (i < now.parameters.length
-    ? breaks(`${where}(${p.name})`, checker.getParameterType(old, i), checker.getParameterType(now, i), reversed(flow))
-    : [`${where}(${p.name}): removed`]));
+  const found = old.parameters.flatMap((p, i) =>
+    i < now.parameters.length
+      ? breaks(`${where}(${p.name})`, checker.getParameterType(old, i), checker.getParameterType(now, i), reversed(flow))
+      : [`${where}(${p.name}): removed`],
+  );
   return [...found, ...breaks(`${where}()`, old.getReturnType(), now.getReturnType(), flow)];
 }
 
@@ -132,7 +143,8 @@ function exportsOf(entry) {
   if (source === undefined) throw new Error(`cannot read ${entry}`);
   const module = checker.getSymbolAtLocation(source);
   const values = [...members(typeOf(module))].map(([name, symbol]) => [name, typeOf(symbol)]);
-  const types = checker.getExportsOfModule(module)
+  const types = checker
+    .getExportsOfModule(module)
     .map((symbol) => [symbol.name, symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol])
     .filter(([, symbol]) => symbol.flags & ts.SymbolFlags.Type)
     .map(([name, symbol]) => [`type ${name}`, checker.getDeclaredTypeOfSymbol(symbol)]);
@@ -142,7 +154,9 @@ function exportsOf(entry) {
 function entryBreaks(files) {
   if (files.length === 0) return [];
   const [released, current] = files.map(exportsOf);
-  return [...released].flatMap(([name, type]) => (current.has(name) ? breaks(name, type, current.get(name), out) : [`${name}: no longer exported`]));
+  return [...released].flatMap(([name, type]) =>
+    current.has(name) ? breaks(name, type, current.get(name), out) : [`${name}: no longer exported`],
+  );
 }
 
 for (const { title, removed, files } of entries) {

@@ -4,11 +4,14 @@ const methods = {
   open: "Opens the stores and starts to connect. It does not wait for a connection.",
   close: "Disconnects and closes the stores. Queued messages are sent after the client is opened again.",
   erase: "Closes the client and deletes everything that it stores on this device.",
-  logOut: "Sends the outbox, backs up, removes this device from the account, and erases it. Without `force`, it fails and erases nothing if a draft is unsent or a step fails.",
+  logOut:
+    "Sends the outbox, backs up, removes this device from the account, and erases it. Without `force`, it fails and erases nothing if a draft is unsent or a step fails.",
   eraseDirectory: "Deletes the stores in a directory that no client has open: for logging out when opening fails.",
-  repairDirectory: "Call it after `store_broken`, while no client is open, with the values that the client is opened with. It replaces damaged databases with empty ones, keeps the outbox if that is readable, and returns the replaced paths.",
+  repairDirectory:
+    "Call it after `store_broken`, while no client is open, with the values that the client is opened with. It replaces damaged databases with empty ones, keeps the outbox if that is readable, and returns the replaced paths.",
   reconnect: "Tries to connect at once. Call it when the network changes.",
-  pause: "Call it when the app leaves the foreground. It stops confirming deliveries so that notifications arrive, sends the outbox for up to `timeout` (5 seconds by default), and disconnects.",
+  pause:
+    "Call it when the app leaves the foreground. It stops confirming deliveries so that notifications arrive, sends the outbox for up to `timeout` (5 seconds by default), and disconnects.",
   resume: "Reconnects and syncs after `pause`.",
   notificationOf: "Returns what to display for a push payload, or nothing if the payload is not Parley's.",
   matchRanges: "Returns the parts of a text that match a search query.",
@@ -27,19 +30,25 @@ const methods = {
 
   send: "Adds a text message to the outbox, and returns when it is stored on this device, also while offline. After `outbox_full`, `too_large` or `store_full`, nothing was stored.",
   sendData: "Adds a message of another kind than text to the outbox, as `send` does.",
-  forward: "Adds a copy of a message to the outbox of another conversation. Attachments need a connection. The server can read what is forwarded from an encrypted conversation to a plain one.",
+  forward:
+    "Adds a copy of a message to the outbox of another conversation. Attachments need a connection. The server can read what is forwarded from an encrypted conversation to a plain one.",
   drafts: "Returns the drafts of a conversation that are queued, failed, or sent and not yet among its messages, oldest first.",
   resend: "Queues a failed draft again, and returns the draft that replaces it.",
   discard: "Deletes a failed draft.",
-  messages: "Returns what this device holds of a range, without asking the server. By default the range is the whole conversation. It covers at most the last 1,000 sequences of the range.",
-  history: "Returns a page of messages, and fetches those that this device lacks. Set at most one of `before`, `after` and `around`; without them, it returns the newest.",
-  search: "Finds messages whose text, caption or file names contain every part of the query. The server searches plain messages. This device searches encrypted ones, and everything that it holds while it is offline.",
+  messages:
+    "Returns what this device holds of a range, without asking the server. By default the range is the whole conversation. It covers at most the last 1,000 sequences of the range.",
+  history:
+    "Returns a page of messages, and fetches those that this device lacks. Set at most one of `before`, `after` and `around`; without them, it returns the newest.",
+  search:
+    "Finds messages whose text, caption or file names contain every part of the query. The server searches plain messages. This device searches encrypted ones, and everything that it holds while it is offline.",
 
-  streamReply: "Starts a text message that readers see grow. In an encrypted conversation, or without a connection, only the final text is sent.",
+  streamReply:
+    "Starts a text message that readers see grow. In an encrypted conversation, or without a connection, only the final text is sent.",
   replySeq: "Returns the reply's sequence once its placeholder is stored, or 0 if only the final text is sent.",
   replyAppend: "Adds text to the reply. It fails with `too_large` for a part that does not fit.",
   replyFinish: "Stores the reply, by default with all that was appended. After a failure it can be called again.",
-  replyStopped: "Waits, and returns true when a reader stops the reply, or false when it is finished. It fails if the server refuses the reply.",
+  replyStopped:
+    "Waits, and returns true when a reader stops the reply, or false when it is finished. It fails if the server refuses the reply.",
   stopReply: "Asks the writer of a streamed reply to finish it.",
 
   edit: "Replaces the text of one of the user's own messages.",
@@ -49,9 +58,11 @@ const methods = {
   deleteForMe: "Deletes messages on all of the user's devices. The user must have read them.",
   deleteRangeForMe: "Deletes a range of messages on all of the user's devices. The user must have read them.",
   react: "Sets the user's reaction to a message. An empty `emoji` removes it.",
-  report: "Reports up to 20 messages to the operator. `quotes` discloses the text of encrypted ones: one for each sequence, empty for none.",
+  report:
+    "Reports up to 20 messages to the operator. `quotes` discloses the text of encrypted ones: one for each sequence, empty for none.",
 
-  upload: "Uploads a file, encrypted if the conversation is, and returns the ID to send in `media`. `type` is a media type such as image/jpeg, by default that of the path's extension. It needs a connection and is not retried.",
+  upload:
+    "Uploads a file, encrypted if the conversation is, and returns the ID to send in `media`. `type` is a media type such as image/jpeg, by default that of the path's extension. It needs a connection and is not retried.",
   uploadBytes: "Uploads bytes as `upload` uploads a file.",
   uploadPicture: "Uploads a profile picture, and returns the reference to pass to `setProfile`.",
   uploadGroupPicture: "Uploads the picture of a group or channel that is not encrypted, and returns the reference to pass to `describe`.",
@@ -64,7 +75,8 @@ const methods = {
   mute: "Mutes a conversation on all of the user's devices until a time. Without a time, it unmutes.",
   archive: "Archives a conversation, or moves it back to the list.",
   pin: "Pins or unpins a conversation.",
-  block: "Blocks or unblocks a user, and returns the direct conversation with them. Messages sent while they were blocked are never delivered.",
+  block:
+    "Blocks or unblocks a user, and returns the direct conversation with them. Messages sent while they were blocked are never delivered.",
 
   createDirect: "Returns the direct conversation with a user, and creates it if needed.",
   createGroup: "Creates a group that the user owns.",
@@ -91,16 +103,19 @@ const methods = {
   devices: "Returns the user's devices.",
   revoke: "Signs one of the user's devices out permanently.",
   profiles: "Returns the profiles of users, from memory where they are known.",
-  searchUsers: "Finds users by display name, best match first: 20 by default and at most 50. It fails with `unsupported` unless the server runs with `--user-search`.",
+  searchUsers:
+    "Finds users by display name, best match first: 20 by default and at most 50. It fails with `unsupported` unless the server runs with `--user-search`.",
   setProfile: "Changes the user's profile. Absent values stay as they are.",
 
-  "push.set": "Registers this device's push address in place of the previous one. Call it at every start. It fails with `unsupported` if the server is not configured for the provider.",
+  "push.set":
+    "Registers this device's push address in place of the previous one. Call it at every start. It fails with `unsupported` if the server is not configured for the provider.",
   "push.remove": "Stops notifications to this device.",
   "push.settings": "Returns the push services that the server supports, and this device's address.",
 
   "encryption.status": "Returns the state of a conversation's encryption. It works offline.",
   "encryption.safetyNumber": "Returns the safety number with a user, or nothing while they or this device are not in the group.",
-  "encryption.verify": "Marks the safety number as verified. Pass the `number` that the users compared: the call fails with `too_late` if it has changed since.",
+  "encryption.verify":
+    "Marks the safety number as verified. Pass the `number` that the users compared: the call fails with `too_late` if it has changed since.",
   "encryption.unverify": "Removes the mark that `verify` set.",
   "encryption.account": "Returns this device's place in the user's account. It works offline.",
   "encryption.accounts": "This device's place in the user's account, now and whenever it may have changed.",
@@ -108,12 +123,14 @@ const methods = {
   "encryption.linkCode": "On a new device: returns the code to show. It is the same until it is used, or is a day old.",
   "encryption.awaitLink": "On a new device: returns once another has linked it and the history is imported. It also waits while offline.",
   "encryption.describeLink": "On an old device: checks a link code, and returns the device for the user to confirm.",
-  "encryption.link": "On an old device: signs the new one, and uploads the account key and the history for it. After a failure, the same call resumes.",
+  "encryption.link":
+    "On an old device: signs the new one, and uploads the account key and the history for it. After a failure, the same call resumes.",
   "encryption.enableBackup": "Writes a backup, which replaces any other, and returns its recovery code. The device does not keep the code.",
   "encryption.backUp": "Appends the changes to the backup now. This also happens automatically.",
   "encryption.disableBackup": "Deletes the backup from the server.",
   "encryption.restore": "Imports the history and the account key from the backup. After a failure, the same call resumes.",
-  "encryption.revokeDevice": "Revokes a device. If it was linked, this replaces the account key and any backup, and returns the new recovery code.",
+  "encryption.revokeDevice":
+    "Revokes a device. If it was linked, this replaces the account key and any backup, and returns the new recovery code.",
   "encryption.resendRequests": "Returns the requests for resent messages that need the user's approval.",
   "encryption.approveResend": "Approves the requests that a user's devices have made so far.",
   "encryption.lacking": "Returns the members who have not confirmed decrypting one of the user's messages.",
@@ -122,7 +139,8 @@ const methods = {
 
 const types = {
   AccountState: "Whether the user's account key has signed this device.",
-  "AddMembersOptions.shareHistory": "Lets the new members read earlier messages, except encrypted ones. It needs an admin who can read all of them.",
+  "AddMembersOptions.shareHistory":
+    "Lets the new members read earlier messages, except encrypted ones. It needs an admin who can read all of them.",
   AmendedEvent: "Earlier messages were edited, deleted or reacted to, or have disappeared.",
   "AmendedEvent.again": "More of this range may have changed: read again what you show of it.",
   Audience: "Who may see whether a user is online. `shared` means users who share a conversation with them.",
@@ -146,7 +164,8 @@ const types = {
   "Conversation.blocked": "Whether the user has blocked the peer.",
   "Conversation.mutedUntil": "Set while it is muted.",
   "Conversation.preview": "The newest message, if this device holds it; see `previews`.",
-  "Conversation.members": "The other members, if this device knows all of them: always in a direct conversation, and in a group after `members` or an own message.",
+  "Conversation.members":
+    "The other members, if this device knows all of them: always in a direct conversation, and in a group after `members` or an own message.",
   "Conversation.left": "The user is no longer a member. Stored messages stay readable.",
   ConversationEvent: "A conversation is new or has changed.",
   "CreateOptions.encrypted": "Turns on end-to-end encryption, also if the conversation exists.",
@@ -207,11 +226,14 @@ const types = {
   "Message.own": "Whether the user sent it, from any device.",
   MessagesEvent: "The next messages of a conversation, in order.",
   "MessagesEvent.hole": "Sequences between the previous event and these items, which `history` fetches.",
-  NotificationAction: "`show`: show it in place of the notification with the same tag. `remove`: remove the notification with the tag, unless its sequence is higher. `badge`: only set the badge.",
+  NotificationAction:
+    "`show`: show it in place of the notification with the same tag. `remove`: remove the notification with the tag, unless its sequence is higher. `badge`: only set the badge.",
   "OpenOptions.newDevice": "Continues as a new device, and keeps the outbox. Set it when the user signs in again after `revoked`.",
   "OpenOptions.subprotocol": "Default `proto`. `json` is for debugging.",
-  "OpenOptions.messagesMax": "How many messages the device keeps. Beyond that, it drops the oldest of the least recently used conversations. Default 100,000.",
-  "OpenOptions.catchUpMax": "How many missed messages of a conversation are fetched after an absence. After more, events report a hole. Default 1,000.",
+  "OpenOptions.messagesMax":
+    "How many messages the device keeps. Beyond that, it drops the oldest of the least recently used conversations. Default 100,000.",
+  "OpenOptions.catchUpMax":
+    "How many missed messages of a conversation are fetched after an absence. After more, events report a hole. Default 1,000.",
   Page: "Consecutive messages of a conversation.",
   "Page.before": "Whether there are earlier messages.",
   "Page.after": "Whether there are later messages.",
@@ -246,13 +268,17 @@ const shared = {
   media: "The IDs of up to 10 attachments; see `upload` and `download`.",
 };
 
-const foreign = /\b(undefined|Promise|resolves|rejects|Uint8Array|Blob|AbortSignal|ParleyError|IndexedDB|JavaScript|tabs?)\b|Date\.now|\*\/|\/\*/;
+const foreign =
+  /\b(undefined|Promise|resolves|rejects|Uint8Array|Blob|AbortSignal|ParleyError|IndexedDB|JavaScript|tabs?)\b|Date\.now|\*\/|\/\*/;
 
 const docs = { ...types, ...Object.fromEntries(Object.entries(methods).map(([name, doc]) => [name + "()", doc])) };
 
 /** Returns the documentation of a type, a `Type.member` or a `method()`, on one line. */
 export function docOf(path, comment) {
-  const doc = docs[path] ?? shared[path.match(/^(?:Draft|Message|\w+Options)\.(\w+)$/)?.[1]] ?? comment.replace(/\s+/g, " ").replaceAll("`Client.", "`");
+  const doc =
+    docs[path] ??
+    shared[path.match(/^(?:Draft|Message|\w+Options)\.(\w+)$/)?.[1]] ??
+    comment.replace(/\s+/g, " ").replaceAll("`Client.", "`");
   if (foreign.test(doc)) throw new Error(`${path}: reword "${doc}" for Kotlin and Swift in generate/docs.mjs`);
   return doc;
 }

@@ -28,7 +28,11 @@ const ts = createRequire(at("../../../tools/js/package.json"))("typescript");
 
 const files = ["embedded/native-api.ts", "embedded/native-types.ts", "api.ts", "encryption-api.ts"].map((name) => at("../src/" + name));
 const program = ts.createProgram(files, {
-  target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.NodeNext, lib: ["lib.es2023.d.ts", "lib.dom.d.ts"], types: [], strict: true,
+  target: ts.ScriptTarget.ES2022,
+  module: ts.ModuleKind.NodeNext,
+  lib: ["lib.es2023.d.ts", "lib.dom.d.ts"],
+  types: [],
+  strict: true,
 });
 const checker = program.getTypeChecker();
 const symbols = files.flatMap((file) => checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file))));
@@ -58,7 +62,11 @@ function typeOf(full, path, flow) {
   if (literals(type)) return enumOf(type, path, flow);
   const name = names[path] ?? names[own] ?? (/^(__|Pick$|Omit$|Partial$)/.test(own ?? "__") ? undefined : own);
   if (!name) throw new Error(`${path}: name the type ${checker.typeToString(type)} in generate/names.mjs`);
-  if (type.getCallSignatures().length > 0 || checker.isTupleType(type) || members(type).some((t) => !(t.flags & ts.TypeFlags.StructuredType))) {
+  if (
+    type.getCallSignatures().length > 0 ||
+    checker.isTupleType(type) ||
+    members(type).some((t) => !(t.flags & ts.TypeFlags.StructuredType))
+  ) {
     throw new Error(`${path}: ${checker.typeToString(type)} cannot cross the bridge; adapt it in src/embedded/native-api.ts`);
   }
   return type.isUnion() ? unionOf(type, name, flow) : structOf(name === "Conversation" ? declared(name) : type, name, flow);
@@ -88,7 +96,7 @@ function enumOf(type, path, flow) {
   return define("enum", name, symbol, flow, () => {
     const values = new Set(symbol ? literals(checker.getDeclaredTypeOfSymbol(symbol)) : wanted);
     if (name === "FailureCode") values.add("internal");
-    const fallback = types.get(name).output || flow === "output" ? fallbacks[name] ?? "unknown" : undefined;
+    const fallback = types.get(name).output || flow === "output" ? (fallbacks[name] ?? "unknown") : undefined;
     // The compiler's order depends on what it has seen before.
     const sorted = [...new Set([...values, ...(fallback ? [fallback] : [])])].sort();
     return { values: sorted.map((value) => ({ value, name: camel(value), doc: docOf(`${name}.${value}`, "") })), fallback };
@@ -101,13 +109,17 @@ function structOf(type, name, flow, union) {
     // Inherited fields come first. Then the order is that of the source, which mapped types do not keep.
     const place = (p) => p.declarations[0];
     const properties = checker.getPropertiesOfType(type).filter((p) => !tagged(p));
-    const order = [...new Set(properties.map((p) => place(p).parent))].sort((a, b) => (a.symbol === type.symbol) - (b.symbol === type.symbol));
+    const order = [...new Set(properties.map((p) => place(p).parent))].sort(
+      (a, b) => (a.symbol === type.symbol) - (b.symbol === type.symbol),
+    );
     properties.sort((a, b) => order.indexOf(place(a).parent) - order.indexOf(place(b).parent) || place(a).pos - place(b).pos);
     if (flow === "input") properties.sort((a, b) => nullable(checker.getTypeOfSymbol(a)) - nullable(checker.getTypeOfSymbol(b)));
     const fields = properties.map((p) => {
       const [path, source] = [`${name}.${p.name}`, checker.getTypeOfSymbol(p)];
       const field = { name: p.name, doc: docOf(path, comment(p)), type: typeOf(source, path, flow), optional: nullable(source) };
-      return flow === "output" && field.optional && field.type.kind === "bool" && path !== "Profile.hideReads" ? { ...field, default: false } : field;
+      return flow === "output" && field.optional && field.type.kind === "bool" && path !== "Profile.hideReads"
+        ? { ...field, default: false }
+        : field;
     });
     return { fields, ...(union && { union }), ...(internal.has(name) && { internal: true }) };
   });
@@ -116,13 +128,15 @@ function structOf(type, name, flow, union) {
 function unionOf(type, name, flow) {
   return define("union", name, type.aliasSymbol, flow, () => ({
     tag: "type",
-    variants: type.types.map((variant) => {
-      const { value } = checker.getTypeOfSymbol(variant.getProperty("type"));
-      const struct = variant.symbol.name.startsWith("__") ? capital(camel(value)) + name : variant.symbol.name;
-      const reference = structOf(variant, struct, flow, name);
-      types.get(struct).union = name;
-      return { value, name: camel(value), type: reference };
-    }).sort((a, b) => (a.value < b.value ? -1 : 1)),
+    variants: type.types
+      .map((variant) => {
+        const { value } = checker.getTypeOfSymbol(variant.getProperty("type"));
+        const struct = variant.symbol.name.startsWith("__") ? capital(camel(value)) + name : variant.symbol.name;
+        const reference = structOf(variant, struct, flow, name);
+        types.get(struct).union = name;
+        return { value, name: camel(value), type: reference };
+      })
+      .sort((a, b) => (a.value < b.value ? -1 : 1)),
   }));
 }
 
@@ -143,7 +157,11 @@ function methodOf(symbol) {
   const doc = docOf(wire + "()", "");
   if (!doc) throw new Error(`${wire}: document the method in generate/docs.mjs`);
   return {
-    name, wire, group, doc, params,
+    name,
+    wire,
+    group,
+    doc,
+    params,
     ...(!(result.flags & ts.TypeFlags.Void) && { result: typeOf(result, wire, "output") }),
     ...(nullable(result) && { resultOptional: true }),
     ...(stream && { stream }),
@@ -156,7 +174,8 @@ function methodOf(symbol) {
 const byName = (key) => (a, b) => (a[key] < b[key] ? -1 : 1);
 const methods = checker.getPropertiesOfType(declared("NativeApi")).map(methodOf).sort(byName("wire"));
 for (const name of ["ClientState", "CallError"]) structOf(declared(name), name, "output");
-for (const { type, spread } of methods.flatMap((m) => m.params)) if (spread && !types.get(type.name).output) types.get(type.name).spread = true;
+for (const { type, spread } of methods.flatMap((m) => m.params))
+  if (spread && !types.get(type.name).output) types.get(type.name).spread = true;
 
 export const model = { types: [...types.values()].sort(byName("name")), methods };
 

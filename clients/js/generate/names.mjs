@@ -32,13 +32,30 @@ export const names = {
 
 /** Numbers of 32 bits, by their path or its last part. All others have 64. */
 export const ints = new Set([
-  "limit", "unread", "mentions", "count", "uses", "left", "conversations", "badge", "bodyMax", "messagesMax", "catchUpMax", "start", "end",
-  "Conversation.size", "Invited.size",
+  "limit",
+  "unread",
+  "mentions",
+  "count",
+  "uses",
+  "left",
+  "conversations",
+  "badge",
+  "bodyMax",
+  "messagesMax",
+  "catchUpMax",
+  "start",
+  "end",
+  "Conversation.size",
+  "Invited.size",
 ]);
 
 /** The units of durations. */
 export const durations = {
-  "CallError.retryAfter": "ms", "pause.timeout": "ms", "Conversation.timer": "s", "SystemEvent.timer": "s", "setTimer.seconds": "s",
+  "CallError.retryAfter": "ms",
+  "pause.timeout": "ms",
+  "Conversation.timer": "s",
+  "SystemEvent.timer": "s",
+  "setTimer.seconds": "s",
 };
 
 /** The value that stands for unknown ones, where it is not `unknown`. */
@@ -52,5 +69,14 @@ export const internal = new Set(["CallError", "ClientState", "ConversationChange
 
 /** Methods that each SDK wraps by hand. */
 export const manual = new Set([
-  "open", "close", "erase", "logOut", "conversationChanges", "streamReply", "replySeq", "replyAppend", "replyFinish", "replyStopped",
+  "open",
+  "close",
+  "erase",
+  "logOut",
+  "conversationChanges",
+  "streamReply",
+  "replySeq",
+  "replyAppend",
+  "replyFinish",
+  "replyStopped",
 ]);

@@ -7,7 +7,10 @@ export const types = new Map(model.types.map((type) => [type.name, type]));
 const { fields: openFields } = types.get("OpenOptions");
 types.delete("OpenOptions");
 types.set("ClientOptions", {
-  kind: "struct", name: "ClientOptions", doc: "The options for opening a client. Null selects the default.", input: true,
+  kind: "struct",
+  name: "ClientOptions",
+  doc: "The options for opening a client. Null selects the default.",
+  input: true,
   fields: openFields.filter(({ name }) => name !== "url" && name !== "directory"),
 });
 
@@ -16,10 +19,12 @@ const overloads = { sendData: "send", editData: "edit", deleteRangeForMe: "delet
 const wrapped = new Set(["notificationOf", "eraseDirectory", "repairDirectory"]);
 
 /** A method that is wrapped by hand gets an internal function. `open` gets none. */
-export const methods = model.methods.filter(({ name }) => name !== "open").map((method) => {
-  const manual = method.manual || wrapped.has(method.name);
-  return { ...method, manual, name: manual ? `${method.name}Call` : overloads[method.name] ?? method.name };
-});
+export const methods = model.methods
+  .filter(({ name }) => name !== "open")
+  .map((method) => {
+    const manual = method.manual || wrapped.has(method.name);
+    return { ...method, manual, name: manual ? `${method.name}Call` : (overloads[method.name] ?? method.name) };
+  });
 
 const isFile = ({ name, type }) => type.kind === "string" && /^(path|directory|\w+Directory)$/.test(name);
 
@@ -50,9 +55,14 @@ const kinds = {
 
 function kindOf(type) {
   if (type.kind === "list") {
-    return [`List<${typeName(type.of)}>`, (j) => `${j}.list { ${read(type.of, "it")} }`, (v) => `array(${v}.map { ${write(type.of, "it")} })`];
+    return [
+      `List<${typeName(type.of)}>`,
+      (j) => `${j}.list { ${read(type.of, "it")} }`,
+      (v) => `array(${v}.map { ${write(type.of, "it")} })`,
+    ];
   }
-  if (type.name) return [type.name, (j) => `read${type.name}(${j})`, (v) => (type.kind === "enum" ? `json(${v}.wire)` : `write${type.name}(${v})`)];
+  if (type.name)
+    return [type.name, (j) => `read${type.name}(${j})`, (v) => (type.kind === "enum" ? `json(${v}.wire)` : `write${type.name}(${v})`)];
   const kind = kinds[type.unit ?? type.kind];
   if (!kind) throw new Error(`no Kotlin type for ${JSON.stringify(type)}`);
   return kind;
@@ -65,7 +75,8 @@ export const write = (type, value, optional) => (optional ? `${value}?.let { ${w
 export const nullable = (field) => field.optional && field.default === undefined;
 
 /** A parameter or a property, with its default. */
-export const declare = (field) => `${field.id}: ${typeName(field.type)}${nullable(field) ? "? = null" : field.optional ? ` = ${field.default}` : ""}`;
+export const declare = (field) =>
+  `${field.id}: ${typeName(field.type)}${nullable(field) ? "? = null" : field.optional ? ` = ${field.default}` : ""}`;
 
 export const readField = (field, json) =>
   read(field.type, `${json}["${field.name}"]`, field.optional) + (field.default === undefined ? "" : ` ?: ${field.default}`);
@@ -75,13 +86,20 @@ export const writeFields = (fields, prefix) => fields.map((f) => `"${f.name}" to
 const codes = new Set(types.get("FailureCode").values.map(({ value }) => value));
 
 export function kdoc(...parts) {
-  const text = parts.filter(Boolean).join("\n")
+  const text = parts
+    .filter(Boolean)
+    .join("\n")
     .replace(/`(\w+)`/g, (quoted, word) => (codes.has(word) && /_|^unsupported$/.test(word) ? `[FailureCode.${constant(word)}]` : quoted))
     .replace(/`Client\./g, "`ParleyClient.")
     .replace(/\/\*/g, "/&#42;") // Kotlin's comments nest.
     .replace(/\*\//g, "&#42;/");
   if (!text) return "";
-  return text.includes("\n") ? `/**\n${text.split("\n").map((line) => ` * ${line}`.trimEnd()).join("\n")}\n */\n` : `/** ${text} */\n`;
+  return text.includes("\n")
+    ? `/**\n${text
+        .split("\n")
+        .map((line) => ` * ${line}`.trimEnd())
+        .join("\n")}\n */\n`
+    : `/** ${text} */\n`;
 }
 
 export function reader(type) {
@@ -92,9 +110,20 @@ export function reader(type) {
   }
   if (type.kind === "union") {
     const cases = type.variants.map((variant) => `"${variant.value}" -> read${variant.type.name}(j)\n`).join("");
-    return head + indent(`when (val type = j["${type.tag}"].string) {\n${indent(`${cases}else -> error("unknown ${type.name} $type")`)}\n}`);
+    return (
+      head + indent(`when (val type = j["${type.tag}"].string) {\n${indent(`${cases}else -> error("unknown ${type.name} $type")`)}\n}`)
+    );
   }
-  return head + indent(`${type.name}(\n${indent(fieldsOf(type).map((field) => `${field.id} = ${readField(field, "j")},\n`).join(""))})`);
+  return (
+    head +
+    indent(
+      `${type.name}(\n${indent(
+        fieldsOf(type)
+          .map((field) => `${field.id} = ${readField(field, "j")},\n`)
+          .join(""),
+      )})`,
+    )
+  );
 }
 
 export function writer(type) {
@@ -109,10 +138,21 @@ export function writer(type) {
 
 export function file(name, declarations) {
   const imports = [
-    "io.github.parleychat.*", "io.github.parleychat.internal.*", "kotlinx.coroutines.flow.Flow", "kotlinx.serialization.json.JsonElement",
-    "kotlinx.serialization.json.JsonObject", "okio.ByteString", "java.io.File", "java.time.Instant", "kotlin.time.Duration",
-    "kotlin.time.Duration.Companion.milliseconds", "kotlin.time.Duration.Companion.seconds",
+    "io.github.parleychat.*",
+    "io.github.parleychat.internal.*",
+    "kotlinx.coroutines.flow.Flow",
+    "kotlinx.serialization.json.JsonElement",
+    "kotlinx.serialization.json.JsonObject",
+    "okio.ByteString",
+    "java.io.File",
+    "java.time.Instant",
+    "kotlin.time.Duration",
+    "kotlin.time.Duration.Companion.milliseconds",
+    "kotlin.time.Duration.Companion.seconds",
   ];
-  const lines = imports.filter((path) => path !== `${name}.*`).map((path) => `import ${path}`).join("\n");
+  const lines = imports
+    .filter((path) => path !== `${name}.*`)
+    .map((path) => `import ${path}`)
+    .join("\n");
   return `// Generated by clients/kotlin/generate from the TypeScript API. Do not edit.\npackage ${name}\n\n${lines}\n\n${declarations.join("\n\n")}\n`;
 }

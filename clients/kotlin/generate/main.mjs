@@ -2,7 +2,22 @@
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { notices } from "../../js/notices.mjs";
 import {
-  constant, declare, fieldsOf, file, indent, kdoc, member, methods, read, reader, readField, typeName, types, write, writeFields, writer,
+  constant,
+  declare,
+  fieldsOf,
+  file,
+  indent,
+  kdoc,
+  member,
+  methods,
+  read,
+  reader,
+  readField,
+  typeName,
+  types,
+  write,
+  writeFields,
+  writer,
 } from "./kotlin.mjs";
 
 const at = (path) => new URL(path, import.meta.url);
@@ -26,8 +41,11 @@ function method({ name, wire, doc, params: given, result, resultOptional, stream
   if (signals.has(wire)) return `${kdoc(doc)}public fun ${name}(): Unit = bridge.post("${wire}")`;
   const params = given.flatMap((param) => (param.spread ? fieldsOf(param.type) : [member(param)]));
   const declared = params.map(declare);
-  const values = given.map(member).map((param) =>
-    (param.spread ? `fields(${writeFields(fieldsOf(param.type), "").join(", ")})` : write(param.type, param.id, param.optional)));
+  const values = given
+    .map(member)
+    .map((param) =>
+      param.spread ? `fields(${writeFields(fieldsOf(param.type), "").join(", ")})` : write(param.type, param.id, param.optional),
+    );
   const args = [`"${wire}"`, `{ listOf(${values.join(", ")}) }`];
   const docs = params.filter((param) => param.doc).map((param) => `@param ${param.id} ${param.doc}`);
   if (progress) {
@@ -47,9 +65,13 @@ function calls(doc, head, wanted) {
 
 /** The actor's call of one public method. */
 function dispatch({ name, wire, group, params, result, resultOptional }) {
-  const args = params.map(member).flatMap((param, i) => (param.spread
-    ? fieldsOf(param.type).map((field) => `${field.id} = ${readField(field, `args.options(${i})`)}`)
-    : [`${param.id} = ${read(param.type, `args.at(${i})`, param.optional)}`]));
+  const args = params
+    .map(member)
+    .flatMap((param, i) =>
+      param.spread
+        ? fieldsOf(param.type).map((field) => `${field.id} = ${readField(field, `args.options(${i})`)}`)
+        : [`${param.id} = ${read(param.type, `args.at(${i})`, param.optional)}`],
+    );
   const call = `client.${group ? `${group}.` : ""}${name}(${args.join(", ")})`;
   return `"${wire}" -> ${result ? write(result, call, resultOptional) : `${call}.let { null }`}`;
 }
@@ -72,11 +94,19 @@ const isInternalStatic = (m) => m.static && m.manual;
 const files = {
   "main/kotlin/Types.kt": file("io.github.parleychat", all.map(declaration)),
   "main/kotlin/Calls.kt": file("io.github.parleychat", [
-    calls("The calls of a [ParleyClient].", "public sealed class ClientCalls(internal val bridge: Bridge)", (m) => !m.group && !isInternalStatic(m)),
+    calls(
+      "The calls of a [ParleyClient].",
+      "public sealed class ClientCalls(internal val bridge: Bridge)",
+      (m) => !m.group && !isInternalStatic(m),
+    ),
     calls("The calls that need no open client.", "internal class StaticCalls(private val bridge: Bridge)", isInternalStatic),
-    ...groups.map((group) => calls(
-      `The calls of [ParleyClient.${group}].`, `public class ${classOf(group)} internal constructor(private val bridge: Bridge)`, (m) => m.group === group,
-    )),
+    ...groups.map((group) =>
+      calls(
+        `The calls of [ParleyClient.${group}].`,
+        `public class ${classOf(group)} internal constructor(private val bridge: Bridge)`,
+        (m) => m.group === group,
+      ),
+    ),
   ]),
   "main/kotlin/Codecs.kt": file("io.github.parleychat.internal", [
     ...all.filter((type) => type.output).map(reader),

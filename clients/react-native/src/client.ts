@@ -1,6 +1,11 @@
 import { Client, ParleyError } from "@parleychat/client";
 import {
-  eraseClient as eraseOnHost, openClient as openOnHost, repairClient as repairOnHost, type Host, type HostClient, type HostOptions,
+  eraseClient as eraseOnHost,
+  openClient as openOnHost,
+  repairClient as repairOnHost,
+  type Host,
+  type HostClient,
+  type HostOptions,
 } from "@parleychat/client/host";
 import { getRandomValues } from "expo-crypto";
 import { Platform } from "react-native";
@@ -33,7 +38,10 @@ export async function openClient({ account = "", mls, pauseInBackground = true, 
   const token = () => (superseded ? Promise.race([options.token(), superseded]) : options.token());
   const opening = withAccount(account, async (host, directory) => {
     const platform = Platform.OS === "ios" ? "iOS" : "Android";
-    const client = await openOnHost({ ...host, mls }, { ...options, token, directory, device: { name: `${platform} app`, platform, ...options.device } });
+    const client = await openOnHost(
+      { ...host, mls },
+      { ...options, token, directory, device: { name: `${platform} app`, platform, ...options.device } },
+    );
     superseded = undefined;
     if (pauseInBackground) followAppState(client);
     followNetwork(client);
@@ -55,12 +63,14 @@ export async function eraseClient(account?: string): Promise<void> {
  */
 export async function repairClient(account?: string, { installation }: Pick<ClientOptions, "installation"> = {}): Promise<string[]> {
   return withAccount(account, async (host, directory, relocate) =>
-    (await repairOnHost(host, { directory, ...installation !== undefined && { installation } })).map(relocate));
+    (await repairOnHost(host, { directory, ...(installation !== undefined && { installation }) })).map(relocate),
+  );
 }
 
 /** Runs `work` once nothing else uses the account's stores. */
 function withAccount<T>(account = "", work: (host: Host, directory: string, relocate: (path: string) => string) => Promise<T>): Promise<T> {
-  if (Platform.OS !== "ios" && Platform.OS !== "android") throw new ParleyError("unsupported", `this package does not run on ${Platform.OS}; use @parleychat/react`);
+  if (Platform.OS !== "ios" && Platform.OS !== "android")
+    throw new ParleyError("unsupported", `this package does not run on ${Platform.OS}; use @parleychat/react`);
   if (typeof account !== "string") throw new ParleyError("bad_request", `account must be a string, not ${typeof account}`);
   completeAbortSignal();
   const { databases, cache } = locations();
@@ -71,14 +81,18 @@ function withAccount<T>(account = "", work: (host: Host, directory: string, relo
     const name = await directoryName(account);
     // The core keeps everything in one directory. Only its downloads belong in the cache.
     const relocate = (path: string) => `${databases}/${name}/${nameOf(path)}`;
-    return work({
-      webSocket: WebSocket,
-      random: (size) => getRandomValues(new Uint8Array(size)), // getRandomBytes can fall back to Math.random
-      sha256,
-      files,
-      openDatabase: (path) => openDatabase(relocate(path)),
-      deleteDatabase: (path) => deleteDatabase(relocate(path)),
-    }, `${cache}/${name}`, relocate);
+    return work(
+      {
+        webSocket: WebSocket,
+        random: (size) => getRandomValues(new Uint8Array(size)), // getRandomBytes can fall back to Math.random
+        sha256,
+        files,
+        openDatabase: (path) => openDatabase(relocate(path)),
+        deleteDatabase: (path) => deleteDatabase(relocate(path)),
+      },
+      `${cache}/${name}`,
+      relocate,
+    );
   })();
   latest.set(account, result);
   return result;

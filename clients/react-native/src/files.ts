@@ -14,9 +14,10 @@ export const sha256 = async (bytes: Uint8Array): Promise<Uint8Array> =>
 export const files: HostFiles = {
   makeDirectory: (path) => coded(() => makeDirectory(path)),
 
-  remove: (path) => coded(() => {
-    for (const entry of [new File(urlOf(path)), new Directory(urlOf(path))]) if (entry.exists) entry.delete();
-  }),
+  remove: (path) =>
+    coded(() => {
+      for (const entry of [new File(urlOf(path)), new Directory(urlOf(path))]) if (entry.exists) entry.delete();
+    }),
 
   rename: (from, to) => coded(() => existing(from).move(new File(urlOf(to)), { overwrite: true })),
 
@@ -59,26 +60,31 @@ export const files: HostFiles = {
   },
 
   // File.downloadFileAsync reports neither the status nor the type.
-  download: (url, path, { progress, signal }) => coded(async () => {
-    const { status, headers, body } = await fetch(url, { signal, credentials: "omit", headers: { "Cache-Control": "no-store" } });
-    const size = Number(headers.get("Content-Length")) || 0;
-    const reader = body?.getReader();
-    try {
-      if (status === 200) await save(reader, created(path), (received) => progress(received, size));
-    } finally {
-      reader?.cancel().catch(() => undefined);
-    }
-    return { status, type: headers.get("Content-Type") ?? "" };
-  }),
+  download: (url, path, { progress, signal }) =>
+    coded(async () => {
+      const { status, headers, body } = await fetch(url, { signal, credentials: "omit", headers: { "Cache-Control": "no-store" } });
+      const size = Number(headers.get("Content-Length")) || 0;
+      const reader = body?.getReader();
+      try {
+        if (status === 200) await save(reader, created(path), (received) => progress(received, size));
+      } finally {
+        reader?.cancel().catch(() => undefined);
+      }
+      return { status, type: headers.get("Content-Type") ?? "" };
+    }),
 };
 
-async function save(reader: ReadableStreamDefaultReader<Uint8Array> | undefined, file: File, progress: (received: number) => void): Promise<void> {
+async function save(
+  reader: ReadableStreamDefaultReader<Uint8Array> | undefined,
+  file: File,
+  progress: (received: number) => void,
+): Promise<void> {
   const handle = file.open(FileMode.WriteOnly);
   try {
     let received = 0;
     for (let part = await reader?.read(); part && !part.done; part = await reader?.read()) {
       handle.writeBytes(part.value);
-      progress(received += part.value.length);
+      progress((received += part.value.length));
     }
   } finally {
     handle.close();

@@ -6,7 +6,8 @@ import { AppState } from "react-native";
 export function followAppState(client: HostClient): void {
   // iOS is "inactive" during a system dialog or in the app switcher, which changes nothing.
   const apply = (state: string) => {
-    if (state === "background") client.pause().catch(() => undefined); // it has stopped meanwhile
+    if (state === "background")
+      client.pause().catch(() => undefined); // it has stopped meanwhile
     else if (state === "active") client.resume();
   };
   removeAtStop(client, AppState.addEventListener("change", apply));
@@ -17,13 +18,21 @@ export function followAppState(client: HostClient): void {
 export function followNetwork(client: HostClient): void {
   let last: string | undefined;
   const nameOf = ({ type, isConnected }: NetworkState) => (isConnected ? String(type) : "");
-  getNetworkStateAsync().then((state) => { last ??= nameOf(state); }, () => undefined);
+  getNetworkStateAsync().then(
+    (state) => {
+      last ??= nameOf(state);
+    },
+    () => undefined,
+  );
   // Android also reports each change of signal strength.
-  removeAtStop(client, addNetworkStateListener((state) => {
-    const before = last;
-    last = nameOf(state);
-    if (last && before !== undefined && last !== before) client.reconnect();
-  }));
+  removeAtStop(
+    client,
+    addNetworkStateListener((state) => {
+      const before = last;
+      last = nameOf(state);
+      if (last && before !== undefined && last !== before) client.reconnect();
+    }),
+  );
 }
 
 function removeAtStop(client: HostClient, subscription: { remove(): void }): void {

@@ -1,6 +1,11 @@
 import { normalizeId, type ConversationId } from "@parleychat/client";
 import { notificationOf as fromPayload, type NotificationTexts, type PushNotification } from "@parleychat/client/host";
-import { dismissNotificationAsync, getPresentedNotificationsAsync, scheduleNotificationAsync, setBadgeCountAsync } from "expo-notifications";
+import {
+  dismissNotificationAsync,
+  getPresentedNotificationsAsync,
+  scheduleNotificationAsync,
+  setBadgeCountAsync,
+} from "expo-notifications";
 import { Platform } from "react-native";
 
 /** The parts of expo-notifications' values that lead to the server's payload. */
@@ -13,14 +18,15 @@ interface Wrapped {
 function payloadOf(value: unknown): unknown {
   const { notification, request, data } = Object(value) as Wrapped;
   if (notification?.request) return payloadOf(notification);
-  return request ? request.trigger?.payload ?? request.content?.data : data ?? value;
+  return request ? (request.trigger?.payload ?? request.content?.data) : (data ?? value);
 }
 
 /**
  * Returns what a push means, or undefined if it is not Parley's. It takes a notification, a response or a
  * background task's data from expo-notifications, or else the data of FCM or the user info of APNs.
  */
-export const notificationOf = (push: unknown, texts?: NotificationTexts): PushNotification | undefined => fromPayload(payloadOf(push), texts);
+export const notificationOf = (push: unknown, texts?: NotificationTexts): PushNotification | undefined =>
+  fromPayload(payloadOf(push), texts);
 
 /** Options of `presentNotification`. */
 export interface PresentOptions {
@@ -43,7 +49,11 @@ export async function presentNotification(push: unknown, { texts, channelId }: P
   if (action === "show" && Platform.OS === "android" && !(push as Wrapped).notification) {
     if ((await presented()).some((shown) => shown.conversation === conversation && shown.seq > seq)) return true; // it was overtaken
     const { parley } = payloadOf(push) as { parley: unknown };
-    await scheduleNotificationAsync({ identifier: tag, content: { title, body, data: { parley }, sound: true }, trigger: channelId ? { channelId } : null });
+    await scheduleNotificationAsync({
+      identifier: tag,
+      content: { title, body, data: { parley }, sound: true },
+      trigger: channelId ? { channelId } : null,
+    });
   }
   if (badge !== undefined) await setBadge(badge);
   return true;

@@ -5,7 +5,8 @@ import type { ReactElement } from "react";
 import { openClient, type ClientOptions } from "./client.ts";
 
 /** The props of `ParleyProvider`. Set either `url` and `token`, or `client`. */
-export interface ParleyProviderProps extends Pick<SharedProps, "token" | "locale" | "translations" | "children">, Pick<ClientOptions, "account"> {
+export interface ParleyProviderProps
+  extends Pick<SharedProps, "token" | "locale" | "translations" | "children">, Pick<ClientOptions, "account"> {
   /** The server's WebSocket, such as `wss://chat.example.com/ws`. */
   url?: string | undefined;
   /** The other options of `openClient`. They are read when the client opens. */

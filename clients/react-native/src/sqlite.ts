@@ -34,7 +34,7 @@ class Database implements SqlDatabase {
   }
 
   async query(sql: string, params: readonly SqlValue[]): Promise<SqlValue[][]> {
-    const statement = this.prepared.get(sql) ?? await this.db.prepareAsync(sql);
+    const statement = this.prepared.get(sql) ?? (await this.db.prepareAsync(sql));
     this.prepared.delete(sql);
     let reusable = false;
     try {

@@ -39,10 +39,15 @@ export function usePush({ enabled = true, sandbox = __DEV__, hidePreview = false
   const [state, setState] = useState(unregistered);
   useEffect(() => {
     if (!client || !enabled) return;
-    const stop = keepRegistered(client, setState, (address) => (Platform.OS === "ios"
-      ? { provider: sandbox ? "apns_sandbox" : "apns", address, hidePreview }
-      : { provider: "fcm", address, hidePreview, dataOnly }));
-    return () => { stop(); setState(unregistered); };
+    const stop = keepRegistered(client, setState, (address) =>
+      Platform.OS === "ios"
+        ? { provider: sandbox ? "apns_sandbox" : "apns", address, hidePreview }
+        : { provider: "fcm", address, hidePreview, dataOnly },
+    );
+    return () => {
+      stop();
+      setState(unregistered);
+    };
   }, [client, enabled, sandbox, hidePreview, dataOnly]);
   useTidying(client);
   return state;
@@ -103,13 +108,20 @@ function useTidying(client: Client | null): void {
   const online = useConnection().status === "online";
   useEffect(() => {
     if (!client || !online) return;
-    void Promise.allSettled([setBadge(badge), dismiss(({ conversation, seq }) => {
-      const known = client.conversation(conversation);
-      return !!known && known.unread === 0 && seq <= known.last;
-    })]);
+    void Promise.allSettled([
+      setBadge(badge),
+      dismiss(({ conversation, seq }) => {
+        const known = client.conversation(conversation);
+        return !!known && known.unread === 0 && seq <= known.last;
+      }),
+    ]);
   }, [client, online, badge]);
   // This listener outlives the component, because apps often unmount it while `logOut` runs.
-  useEffect(() => void client?.on("stopped", ({ error }) => {
-    if (error.code === "erased") void Promise.allSettled([setBadge(0), dismiss(() => true)]);
-  }), [client]);
+  useEffect(
+    () =>
+      void client?.on("stopped", ({ error }) => {
+        if (error.code === "erased") void Promise.allSettled([setBadge(0), dismiss(() => true)]);
+      }),
+    [client],
+  );
 }

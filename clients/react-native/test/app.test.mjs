@@ -20,13 +20,34 @@ const mock = `http://127.0.0.1:${providers.address().port}`;
 const keyOf = (...kind) => generateKeyPairSync(...kind).privateKey.export({ type: "pkcs8", format: "pem" });
 const [apns, fcm] = [join(homes, "AuthKey_ABC123DEFG.p8"), join(homes, "fcm.json")];
 writeFileSync(apns, keyOf("ec", { namedCurve: "P-256" }));
-writeFileSync(fcm, JSON.stringify({
-  type: "service_account", project_id: "test", client_email: "test@example.com", private_key: keyOf("rsa", { modulusLength: 2048 }), token_uri: `${mock}/token`,
-}));
+writeFileSync(
+  fcm,
+  JSON.stringify({
+    type: "service_account",
+    project_id: "test",
+    client_email: "test@example.com",
+    private_key: keyOf("rsa", { modulusLength: 2048 }),
+    token_uri: `${mock}/token`,
+  }),
+);
 
 const server = await startServer([
-  "serve", "--dev", "--fcm-credentials-file", fcm, "--fcm-url", mock,
-  "--apns-key-file", apns, "--apns-team-id", "DEF123GHIJ", "--apns-topic", "com.example.chat", "--apns-url", mock, "--apns-sandbox-url", mock,
+  "serve",
+  "--dev",
+  "--fcm-credentials-file",
+  fcm,
+  "--fcm-url",
+  mock,
+  "--apns-key-file",
+  apns,
+  "--apns-team-id",
+  "DEF123GHIJ",
+  "--apns-topic",
+  "com.example.chat",
+  "--apns-url",
+  mock,
+  "--apns-sandbox-url",
+  mock,
 ]);
 process.on("exit", () => server.process?.kill("SIGKILL")); // also if Hermes cannot start
 const token = (user) => execFileSync(binary, ["token", user, "--data", server.data], { encoding: "utf8" }).trim();
@@ -56,7 +77,12 @@ const names = await inHermes("caseNames").catch((error) => {
 
 for (const [i, name] of names.entries()) {
   const users = { ann: `ann${i}`, bob: `bob${i}` };
-  test(name, () => inHermes("runCase", name, {
-    url: `${server.url.replace("http", "ws")}/ws`, home: join(homes, String(i)), users, tokens: { ann: token(users.ann), bob: token(users.bob) },
-  }));
+  test(name, () =>
+    inHermes("runCase", name, {
+      url: `${server.url.replace("http", "ws")}/ws`,
+      home: join(homes, String(i)),
+      users,
+      tokens: { ann: token(users.ann), bob: token(users.bob) },
+    }),
+  );
 }

@@ -8,7 +8,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
-const tarballs = readdirSync(at("../../../dist")).filter((name) => /^parleychat-.*\.tgz$/.test(name)).map((name) => at(`../../../dist/${name}`));
+const tarballs = readdirSync(at("../../../dist"))
+  .filter((name) => /^parleychat-.*\.tgz$/.test(name))
+  .map((name) => at(`../../../dist/${name}`));
 const outside = mkdtempSync(join(tmpdir(), "parley-metro-"));
 const app = join(outside, "app");
 const env = { ...process.env, CI: "1", EXPO_NO_TELEMETRY: "1", EXPO_OFFLINE: "1", EXPO_NO_DEPENDENCY_VALIDATION: "1", DO_NOT_TRACK: "1" };
@@ -34,13 +36,19 @@ try {
     for (const file of ["react-native/dist/client.js", "react/dist/hooks.js", "client/dist/host.js"]) {
       assert.equal(sources.filter((source) => source.endsWith(`@parleychat/${file}`)).length, 1, file);
     }
-    assert.deepEqual(sources.filter((source) => /react-dom|@parleychat\/react\/dist\/index/.test(source)), []);
+    assert.deepEqual(
+      sources.filter((source) => /react-dom|@parleychat\/react\/dist\/index/.test(source)),
+      [],
+    );
     console.log(`ok: ${platform}, ${statSync(bundle).size} bytes`);
   }
 
   const { modules } = JSON.parse(tool("expo-modules-autolinking", "resolve", "--platform", "apple", "--json"));
   const linked = modules.find(({ packageName }) => packageName === "@parleychat/react-native");
-  assert.deepEqual(linked?.pods.map(({ podName }) => podName), ["ParleyStorage"]);
+  assert.deepEqual(
+    linked?.pods.map(({ podName }) => podName),
+    ["ParleyStorage"],
+  );
   assert.match(JSON.stringify(linked.modules), /ParleyStorageModule/);
   console.log("ok: autolinking");
 } catch (error) {

@@ -16,7 +16,10 @@ const day = 86_400_000;
 /** Runs a command with the toolchain, and returns its output if `quiet`. Like an iOS app, it gets no JIT compiler. */
 async function swift(command, { env, cwd, quiet } = {}) {
   const child = spawn(at("scripts/swift.sh"), command, {
-    cwd, env: { ...process.env, JSC_useJIT: "0", ...env }, stdio: ["ignore", quiet ? "pipe" : "inherit", "inherit"], timeout: 3_600_000,
+    cwd,
+    env: { ...process.env, JSC_useJIT: "0", ...env },
+    stdio: ["ignore", quiet ? "pipe" : "inherit", "inherit"],
+    timeout: 3_600_000,
   });
   const [output, [code, signal]] = await Promise.all([quiet && text(child.stdout), once(child, "exit")]);
   assert.equal(signal ?? code, 0, `${command.join(" ")} failed`);

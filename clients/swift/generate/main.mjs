@@ -3,7 +3,21 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { model } from "../../js/generate/model.mjs";
 import * as names from "./names.mjs";
 
-const keywords = new Set(["internal", "protocol", "import", "default", "in", "for", "is", "as", "repeat", "operator", "private", "public", "static"]);
+const keywords = new Set([
+  "internal",
+  "protocol",
+  "import",
+  "default",
+  "in",
+  "for",
+  "is",
+  "as",
+  "repeat",
+  "operator",
+  "private",
+  "public",
+  "static",
+]);
 const spelled = (name) => name.replace(/Id$/, "ID");
 const identifier = (name) => (keywords.has(name) ? `\`${name}\`` : spelled(name));
 const indent = (lines) => lines.map((line) => line && "  " + line);
@@ -21,12 +35,28 @@ function list(open, items, close) {
 /** Returns a doc comment, with the names in it as Swift spells them. */
 function comment(text) {
   const swift = (text ?? "").replace(/`([a-z]+(?:_[a-z]+)+)`/g, (_, code) => `\`${code.replace(/_(.)/g, (__, c) => c.toUpperCase())}\``);
-  return [...swift.replace(/\s+/g, " ").trim().matchAll(/\S.{0,109}(?= |$)/g)].map(([line]) => "/// " + line);
+  return [
+    ...swift
+      .replace(/\s+/g, " ")
+      .trim()
+      .matchAll(/\S.{0,109}(?= |$)/g),
+  ].map(([line]) => "/// " + line);
 }
 
 function typeName(type) {
-  const simple = { string: "String", bool: "Bool", int: "Int", long: "Int", uint64: "UInt64", date: "Date", bytes: "Data", json: "Metadata", duration: "TimeInterval", file: "URL" };
-  return type.kind === "list" ? `[${typeName(type.of)}]` : simple[type.kind] ?? names.replaced[type.name] ?? type.name;
+  const simple = {
+    string: "String",
+    bool: "Bool",
+    int: "Int",
+    long: "Int",
+    uint64: "UInt64",
+    date: "Date",
+    bytes: "Data",
+    json: "Metadata",
+    duration: "TimeInterval",
+    file: "URL",
+  };
+  return type.kind === "list" ? `[${typeName(type.of)}]` : (simple[type.kind] ?? names.replaced[type.name] ?? type.name);
 }
 
 /** Returns a field or parameter of `owner` with its Swift type, and the value that it has when it is absent. */
@@ -37,7 +67,8 @@ function slot(owner, field, input) {
   return { ...field, type, absent, swift: typeName(type) + (absent === "nil" ? "?" : "") };
 }
 
-const fieldsOf = (struct, input) => struct.fields.filter((f) => !names.omittedFields.has(`${struct.name}.${f.name}`)).map((f) => slot(struct.name, f, input));
+const fieldsOf = (struct, input) =>
+  struct.fields.filter((f) => !names.omittedFields.has(`${struct.name}.${f.name}`)).map((f) => slot(struct.name, f, input));
 const declaration = (s) => `${s.swift}${s.absent ? " = " + s.absent : ""}`;
 
 /** The expression that reads a slot from a `Wire`. */
@@ -62,7 +93,10 @@ function enumOf({ name, doc, values, fallback }) {
   return spaced([
     [...comment(doc), ...block(`public enum ${name}: String, Sendable`, cases)],
     block(`extension ${name}: WireReadable, WireWritable`, [
-      ...block("package init(wire: Wire) throws", other ? [other] : ["guard let value = Self(rawValue: try wire.read()) else { throw unexpected(Self.self) }", "self = value"]),
+      ...block(
+        "package init(wire: Wire) throws",
+        other ? [other] : ["guard let value = Self(rawValue: try wire.read()) else { throw unexpected(Self.self) }", "self = value"],
+      ),
       "package var wire: Wire { .string(rawValue) }",
     ]),
   ]);
@@ -73,12 +107,15 @@ function unionOf({ name, doc, tag, variants }) {
   const cases = variants.flatMap((v) => [...comment(types.get(variantType(v)).doc), `case ${identifier(v.name)}(${variantType(v)})`]);
   return spaced([
     [...comment(doc), ...block(`public enum ${name}: Sendable, Hashable`, cases)],
-    block(`extension ${name}: WireReadable`, block("package init(wire: Wire) throws", [
-      `switch try wire["${tag}"].read(String.self) {`,
-      ...variants.map((v) => `case "${v.value}": self = .${v.name}(try wire.read())`),
-      "default: throw unexpected(Self.self)",
-      "}",
-    ])),
+    block(
+      `extension ${name}: WireReadable`,
+      block("package init(wire: Wire) throws", [
+        `switch try wire["${tag}"].read(String.self) {`,
+        ...variants.map((v) => `case "${v.value}": self = .${v.name}(try wire.read())`),
+        "default: throw unexpected(Self.self)",
+        "}",
+      ]),
+    ),
   ]);
 }
 
@@ -87,17 +124,26 @@ function structOf(struct) {
   const fields = fieldsOf(struct, !output);
   const access = internal ? "" : "public ";
   const properties = fields.flatMap((f) => [...comment(f.doc), `${access}${output ? "let" : "var"} ${identifier(f.name)}: ${f.swift}`]);
-  const initializer = output ? [] : [
-    "/// Makes a value. What is left out has its default.",
-    ...list("public init(", fields.map((f) => `${identifier(f.name)}: ${declaration(f)}`), ") {"),
-    ...indent(fields.map((f) => `self.${spelled(f.name)} = ${identifier(f.name)}`)), "}",
-  ];
+  const initializer = output
+    ? []
+    : [
+        "/// Makes a value. What is left out has its default.",
+        ...list(
+          "public init(",
+          fields.map((f) => `${identifier(f.name)}: ${declaration(f)}`),
+          ") {",
+        ),
+        ...indent(fields.map((f) => `self.${spelled(f.name)} = ${identifier(f.name)}`)),
+        "}",
+      ];
   const reader = fields.map((f) => `self.${spelled(f.name)} = ${f.type.kind === "json" ? "" : "try "}${read(f, `wire["${f.name}"]`)}`);
   const protocols = ["Sendable", ...(internal ? [] : ["Hashable"]), ...(names.identifiable.has(name) ? ["Identifiable"] : [])];
   return spaced([
     [...comment(doc), ...block(`${access}struct ${name}: ${protocols.join(", ")}`, spaced([properties, initializer]))],
     block(`extension ${name}: WireReadable`, block(`${internal ? "" : "package "}init(wire: Wire) throws`, reader)),
-    input && output ? block(`extension ${name}: WireWritable`, block("package var wire: Wire", list(".fields([", entries(fields), "])"))) : [],
+    input && output
+      ? block(`extension ${name}: WireWritable`, block("package var wire: Wire", list(".fields([", entries(fields), "])")))
+      : [],
     input && !output ? block(`extension ${name}`, block("func fields() throws -> [String: Wire]", list("[", entries(fields), "]"))) : [],
   ]);
 }
@@ -106,14 +152,23 @@ function structOf(struct) {
 function signatureOf(method) {
   const own = method.params.map((p, i) => ({ ...slot(method.wire, p, true), source: `args[${i}]` }));
   const plain = own.filter((p) => !p.spread);
-  const [, name, given] = /^(\w+)\((.*)\)$/.exec(names.signatures[method.wire] ?? `${method.name}(${plain.map((p, i) => (i ? "" : "_ ") + p.name).join(", ")})`);
-  const labelled = given.split(", ").filter(Boolean).map((text) => {
-    const [label, own = label] = text.split(" ");
-    return { ...plain.find((p) => p.name === own), label: spelled(label) };
-  });
-  if (labelled.length !== plain.length || labelled.some((p) => !p.type)) throw new Error(`${method.wire}: its signature in names.mjs does not match the model`);
-  const spread = own.filter((p) => p.spread).flatMap((p) =>
-    fieldsOf(types.get(p.type.name), true).map((f) => ({ ...f, label: spelled(f.name), source: `${p.source}["${f.name}"]` })));
+  const [, name, given] = /^(\w+)\((.*)\)$/.exec(
+    names.signatures[method.wire] ?? `${method.name}(${plain.map((p, i) => (i ? "" : "_ ") + p.name).join(", ")})`,
+  );
+  const labelled = given
+    .split(", ")
+    .filter(Boolean)
+    .map((text) => {
+      const [label, own = label] = text.split(" ");
+      return { ...plain.find((p) => p.name === own), label: spelled(label) };
+    });
+  if (labelled.length !== plain.length || labelled.some((p) => !p.type))
+    throw new Error(`${method.wire}: its signature in names.mjs does not match the model`);
+  const spread = own
+    .filter((p) => p.spread)
+    .flatMap((p) =>
+      fieldsOf(types.get(p.type.name), true).map((f) => ({ ...f, label: spelled(f.name), source: `${p.source}["${f.name}"]` })),
+    );
   return { name, own, parameters: [...labelled, ...spread] };
 }
 
@@ -122,29 +177,47 @@ function methodOf(method) {
   const local = (p) => ({ id: "conversation", ids: "conversations", path: "file" })[p.name] ?? identifier(p.name);
   const declared = parameters.map((p) => `${p.label === local(p) ? "" : p.label + " "}${local(p)}: ${declaration(p)}`);
   const documented = parameters.filter((p) => p.doc).flatMap((p) => comment(`- Parameter ${local(p)}: ${p.doc}`));
-  const options = own.filter((p) => p.spread).flatMap((p) => list(`let ${p.name}Fields: [String: Wire] = [`, entries(fieldsOf(types.get(p.type.name), true)), "]"));
+  const options = own
+    .filter((p) => p.spread)
+    .flatMap((p) => list(`let ${p.name}Fields: [String: Wire] = [`, entries(fieldsOf(types.get(p.type.name), true)), "]"));
   const args = own.map((p) => (p.spread ? `.fields(${p.name}Fields)` : write(p, local(p))));
   const result = method.result && (names.results[method.wire] ?? typeName(method.result)) + (method.resultOptional ? "?" : "");
   const doc = [...comment(method.doc), ...(documented.length > 0 ? ["///", ...documented] : [])];
   if (method.stream) {
     const stream = args.length > 0 ? `AsyncThrowingStream<${result}, any Error>` : `AsyncStream<${result}>`;
-    return [...doc, ...block(`public func ${name}(${declared.join(", ")}) -> ${stream}`, [`engine.stream("${method.wire}"${args.length > 0 ? `, [${args.join(", ")}]` : ""})`])];
+    return [
+      ...doc,
+      ...block(`public func ${name}(${declared.join(", ")}) -> ${stream}`, [
+        `engine.stream("${method.wire}"${args.length > 0 ? `, [${args.join(", ")}]` : ""})`,
+      ]),
+    ];
   }
   const isStatic = method.static && !names.onClient.has(method.wire);
   const committing = names.committing.has(method.wire);
   if (method.progress) declared.push(`progress: (@Sendable (${typeName(method.progress)}) -> Void)? = nil`);
   declared.push("isolation: isolated (any Actor)? = #isolation");
   const call = [
-    `"${method.wire}"`, "arguments", ...(committing || isStatic ? ["cancellable: false"] : []),
-    ...(method.progress ? ["progress: reporter(progress)"] : []), "isolation: isolation",
+    `"${method.wire}"`,
+    "arguments",
+    ...(committing || isStatic ? ["cancellable: false"] : []),
+    ...(method.progress ? ["progress: reporter(progress)"] : []),
+    "isolation: isolation",
   ];
   return [
     ...doc,
-    ...(committing || method.wire === "block" || method.wire === "setProfile" || method.wire === "repairDirectory" ? ["@discardableResult"] : []),
+    ...(committing || method.wire === "block" || method.wire === "setProfile" || method.wire === "repairDirectory"
+      ? ["@discardableResult"]
+      : []),
     ...list(`public ${isStatic ? "static " : ""}func ${name}(`, declared, `) async throws${result ? " -> " + result : ""} {`),
     ...indent([
-      ...(committing ? ["try Task.checkCancellation()"] : []), ...options, ...list("let arguments: [Wire] = [", args, "]"),
-      ...list(`${result ? "return " : "_ = "}try await ${isStatic ? "Engine()" : "engine"}.call(`, [...call, `as: ${result ?? "Wire"}.self`], ")"),
+      ...(committing ? ["try Task.checkCancellation()"] : []),
+      ...options,
+      ...list("let arguments: [Wire] = [", args, "]"),
+      ...list(
+        `${result ? "return " : "_ = "}try await ${isStatic ? "Engine()" : "engine"}.call(`,
+        [...call, `as: ${result ?? "Wire"}.self`],
+        ")",
+      ),
     ]),
     "}",
   ];
@@ -153,7 +226,8 @@ function methodOf(method) {
 /** The actor's call of a public method. */
 function actionOf(method) {
   const { name, parameters } = signatureOf(method);
-  const target = method.static && !names.onClient.has(method.wire) ? "ParleyClient" : "request.client()" + (method.group ? "." + method.group : "");
+  const target =
+    method.static && !names.onClient.has(method.wire) ? "ParleyClient" : "request.client()" + (method.group ? "." + method.group : "");
   const args = parameters.map((p) => (p.label === "_" ? "" : p.label + ": ") + read(p, "request." + p.source));
   return block(`actions["${method.wire}"] =`, ["request in", ...list(`try await ${target}.${name}(`, args, ")")]);
 }
@@ -179,16 +253,31 @@ const used = usedTypes();
 const emitted = model.types.filter((t) => used.has(t.name) && !t.spread && !names.replaced[t.name]);
 const owners = Object.entries({ "": "ParleyClient", ...names.groups });
 const files = {
-  "Sources/Parley/Generated/Types.swift": ["import Foundation", "", ...spaced(emitted.map((t) => ({ enum: enumOf, union: unionOf, struct: structOf })[t.kind](t)))],
-  "Sources/Parley/Generated/Methods.swift": ["import Foundation", "", ...spaced(owners.map(([group, owner]) =>
-    block(`extension ${owner}`, spaced(methods.filter((m) => (m.group ?? "") === group).map(methodOf)))))],
-  "Tests/Actor/GeneratedActions.swift": ["import Foundation", "import Parley", "", ...block("@MainActor func addGeneratedActions(to actions: inout [String: Action])",
-    methods.filter((m) => !m.stream).flatMap(actionOf))],
+  "Sources/Parley/Generated/Types.swift": [
+    "import Foundation",
+    "",
+    ...spaced(emitted.map((t) => ({ enum: enumOf, union: unionOf, struct: structOf })[t.kind](t))),
+  ],
+  "Sources/Parley/Generated/Methods.swift": [
+    "import Foundation",
+    "",
+    ...spaced(
+      owners.map(([group, owner]) => block(`extension ${owner}`, spaced(methods.filter((m) => (m.group ?? "") === group).map(methodOf)))),
+    ),
+  ],
+  "Tests/Actor/GeneratedActions.swift": [
+    "import Foundation",
+    "import Parley",
+    "",
+    ...block("@MainActor func addGeneratedActions(to actions: inout [String: Action])", methods.filter((m) => !m.stream).flatMap(actionOf)),
+  ],
 };
 
 for (const [name, lines] of Object.entries(files)) {
   const path = new URL("../" + name, import.meta.url);
-  const text = ["// swift-format-ignore-file", "// Code generated by clients/swift/generate/main.mjs. DO NOT EDIT.", "", ...lines, ""].join("\n");
+  const text = ["// swift-format-ignore-file", "// Code generated by clients/swift/generate/main.mjs. DO NOT EDIT.", "", ...lines, ""].join(
+    "\n",
+  );
   if (!process.argv.includes("--check")) {
     writeFileSync(path, text);
   } else if (readFileSync(path, "utf8") !== text) {

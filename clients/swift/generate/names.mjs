@@ -95,7 +95,13 @@ export const files = new Set(["path", "directory", "markerDirectory"]);
 export const results = { url: "URL" };
 
 /** Optional lists and flags for which absent differs from empty and false, besides those of a `…Change`. */
-export const staysOptional = new Set(["Conversation.members", "Profile.hideReads", "OpenOptions.encryption", "CreateOptions.openHistory", "ChannelOptions.openHistory"]);
+export const staysOptional = new Set([
+  "Conversation.members",
+  "Profile.hideReads",
+  "OpenOptions.encryption",
+  "CreateOptions.openHistory",
+  "ChannelOptions.openHistory",
+]);
 
 export const identifiable = new Set(["Conversation", "Device", "Draft"]);
 

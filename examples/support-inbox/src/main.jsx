@@ -18,7 +18,11 @@ function Inbox() {
   const [error, setError] = useState("");
   const failed = (e) => setError(e.message);
   useEffect(() => {
-    const load = () => help("waiting").then((tickets) => { setWaiting(tickets); setError(""); }, failed);
+    const load = () =>
+      help("waiting").then((tickets) => {
+        setWaiting(tickets);
+        setError("");
+      }, failed);
     const timer = setInterval(load, 2000);
     load();
     return () => clearInterval(timer);
@@ -27,7 +31,11 @@ function Inbox() {
     <>
       <h2>Waiting for an answer: {waiting.length}</h2>
       <p role="alert">{error}</p>
-      {waiting.map(({ id, title }) => <button key={id} onClick={() => help("take", { ticket: id }).then(() => setOpen(id), failed)}>Take “{title}”</button>)}
+      {waiting.map(({ id, title }) => (
+        <button key={id} onClick={() => help("take", { ticket: id }).then(() => setOpen(id), failed)}>
+          Take “{title}”
+        </button>
+      ))}
       <Chat conversation={open} onConversationChange={setOpen} style={{ height: "75vh" }} />
     </>
   );

@@ -10,7 +10,11 @@ const request = JSON.parse(readFileSync(0, "utf8"));
 const bytes = (text) => Buffer.from(text, "base64");
 
 const [, signed, signature, k] = /^vapid t=(.+)\.(.+), k=(.+)$/.exec(request.authorization);
-const [x, y] = [1, 33].map((at) => bytes(k).subarray(at, at + 32).toString("base64url"));
+const [x, y] = [1, 33].map((at) =>
+  bytes(k)
+    .subarray(at, at + 32)
+    .toString("base64url"),
+);
 const key = createPublicKey({ format: "jwk", key: { kty: "EC", crv: "P-256", x, y } });
 if (!verify("sha256", Buffer.from(signed), { key, dsaEncoding: "ieee-p1363" }, bytes(signature))) {
   throw new Error("the VAPID signature is wrong");

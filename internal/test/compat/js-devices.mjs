@@ -18,7 +18,7 @@ export async function until(what, done) {
 /** Sends a text, and waits for its acknowledgement. */
 export async function say(device, id, text) {
   await until("the conversation", () => device.run((c, id) => c.conversation(id) !== undefined, id));
-  await device.run(async (c, id, text) => void await c.send(id, text), id, text);
+  await device.run(async (c, id, text) => void (await c.send(id, text)), id, text);
   await sees(device, id, [text]);
 }
 
@@ -39,7 +39,12 @@ export async function devices(checkout, dir, url) {
   const sdk = join(dir, "sdk");
   await require("esbuild").build({
     entryPoints: ["index", "encryption", "encryption-node"].map((name) => join(checkout, `clients/js/src/${name}.ts`)),
-    outdir: sdk, external: ["./index.js", "node:*"], bundle: true, format: "esm", platform: "neutral", target: "es2022",
+    outdir: sdk,
+    external: ["./index.js", "node:*"],
+    bundle: true,
+    format: "esm",
+    platform: "neutral",
+    target: "es2022",
   });
   writeFileSync(join(sdk, "package.json"), '{"type": "module"}');
   copyFileSync(join(checkout, "internal/mls/mls.wasm"), join(sdk, "mls.wasm"));
@@ -57,7 +62,12 @@ export async function devices(checkout, dir, url) {
     const { Client, encryption, FileEncryptionStore } = Object.assign({}, ...modules);
     const token = await tokenOf(user);
     const store = new FileEncryptionStore(join(dir, "devices", user));
-    const c = await Client.open({ url: `ws://${host}/ws`, token: () => token, webSocket: require("ws"), encryption: encryption({ store }) });
+    const c = await Client.open({
+      url: `ws://${host}/ws`,
+      token: () => token,
+      webSocket: require("ws"),
+      encryption: encryption({ store }),
+    });
     return { user, run: (f, ...args) => f(c, ...args), close: () => c.close() };
   }
 
@@ -78,7 +88,8 @@ export async function devices(checkout, dir, url) {
     });
     const page = await context.newPage();
     await page.goto(`${url}/sdk/page`);
-    const open = async (online) => page.evaluate(`(async () => {
+    const open = async (online) =>
+      page.evaluate(`(async () => {
       const [{ Client }, { encryption }] = [await import("/sdk/index.js"), await import("/sdk/encryption.js")];
       await globalThis.c?.close();
       const webSocket = ${online} ? WebSocket : class { constructor() { throw new Error("offline"); } };

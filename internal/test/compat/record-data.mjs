@@ -28,12 +28,16 @@ const tokens = {};
 const peers = isCluster ? ["127.0.0.1:7481", "127.0.0.1:7482", "127.0.0.1:7483"] : undefined;
 const directories = isCluster ? ["node1", "node2", "node3"] : ["data"];
 const data = ["--data", directories[0]];
-let servers = [], url;
+let servers = [],
+  url;
 
 async function start() {
   const args = ["serve", "--dev", "--listen", "127.0.0.1:0", "--partitions", "4", "--head-size", "1MiB", "--events"];
-  const member = (i) => (isCluster ? ["--cluster-listen", peers[i], "--peers", peers.join(), "--shards", "2", "--media-store", "media"] : []);
-  servers = directories.map((dir, i) => spawn(binary, [...args, "--data", dir, ...member(i)], { cwd, stdio: ["ignore", "pipe", "inherit"] }));
+  const member = (i) =>
+    isCluster ? ["--cluster-listen", peers[i], "--peers", peers.join(), "--shards", "2", "--media-store", "media"] : [];
+  servers = directories.map((dir, i) =>
+    spawn(binary, [...args, "--data", dir, ...member(i)], { cwd, stdio: ["ignore", "pipe", "inherit"] }),
+  );
   const urls = await Promise.all(servers.map(async (s) => (await once(createInterface(s.stdout), "line"))[0].replace("listening on ", "")));
   for (const at of urls) await until(at, async () => (await fetch(`${at}/readyz`)).ok);
   if (isCluster) await sleep(15_000); // the shards are split and placed; the tests check that there are two
@@ -48,7 +52,7 @@ function stop(signal) {
 /** Sends a request such as "GET /v1/badge" as a user, or with the API key if the user is "". */
 async function request(user, route, body) {
   const [method, path] = route.split(" ");
-  const headers = { "Authorization": `Bearer ${user ? tokens[user] : expected.key}`, "Content-Type": "application/json" };
+  const headers = { Authorization: `Bearer ${user ? tokens[user] : expected.key}`, "Content-Type": "application/json" };
   if (path.startsWith("/v1/admin/")) headers["Idempotency-Key"] = randomUUID();
   const response = await fetch(url + path, { method, headers, body: JSON.stringify(body) });
   if (response.status === 429) {
@@ -106,7 +110,7 @@ async function record(user, path) {
 
 /** Records every page of a conversation, and the edit history of its messages. */
 async function recordMessages(user, conversation) {
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const page = await record(user, `${conversation}/messages?after=${after}&limit=100`);
     for (const message of page.messages ?? []) {
       if (user && message.edited) await record(user, `${conversation}/messages/${message.seq}/edits`);
@@ -175,7 +179,12 @@ async function write() {
     await recordMessages("gus", `/v1/conversations/${id}`);
   }
   Object.assign(expected, { peers, devices, events: await outbox() });
-  expected.conversations = [["ann", chats.direct], ["ann", chats.group], ["ann", chats.channel], ["bob", chats.late]].map(([user, path]) => ({ user, path }));
+  expected.conversations = [
+    ["ann", chats.direct],
+    ["ann", chats.group],
+    ["ann", chats.channel],
+    ["bob", chats.late],
+  ].map(([user, path]) => ({ user, path }));
   if (isCluster) run(["backup", "create", "backup", ...data]); // a cluster ships no log
   await stop("SIGKILL"); // leaves the log unflushed
   if (!isCluster) run(["backup", "log", "backup", "--once"]);
@@ -186,7 +195,9 @@ try {
   await write();
   writeFileSync(join(cwd, "expected.json"), JSON.stringify(expected, null, 1));
   const files = [...directories, ...(isCluster ? ["media"] : []), "backup", "devices", "expected.json"];
-  execFileSync("tar", ["--owner=0", "--group=0", "--numeric-owner", "--hard-dereference", "--exclude=oli", "-czf", fixture, ...files], { cwd });
+  execFileSync("tar", ["--owner=0", "--group=0", "--numeric-owner", "--hard-dereference", "--exclude=oli", "-czf", fixture, ...files], {
+    cwd,
+  });
 } finally {
   for (const server of servers) server.kill("SIGKILL");
   rmSync(cwd, { recursive: true });

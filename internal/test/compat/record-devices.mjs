@@ -34,7 +34,7 @@ export async function recordDevices({ checkout, binary, cwd, url, token }) {
 
   const browserDevice = await ben.run((c) => c.device);
   await ben.open(false);
-  await ben.run(async (c, id) => void await c.send(id, "draft of ben"), plain);
+  await ben.run(async (c, id) => void (await c.send(id, "draft of ben")), plain);
   await Promise.all([nia.close(), ben.close()]);
   const unread = ["sent while the others were offline"];
   await say(oli, secret, unread[0]);

@@ -16,14 +16,20 @@ const held = async (c, id) => (await c.messages(id)).items.flatMap((item) => ite
 assert.deepEqual(await ben.run(held, secret), read, "the messages that the browser shows offline");
 await ben.open(true);
 
-await Promise.all([nia, ben].map(async (device) => {
-  const old = [...read, ...unread];
-  assert.deepEqual((await sees(device, secret, old)).slice(0, old.length), old);
-  await say(device, secret, `${device.user} is back`);
-  await say(device, plain, `${device.user} is ready`);
-  await sees(device, plain, ["draft of ben", "draft of gus", ...users.map((user) => `${user} is ready`)]);
-  await say(device, secret, `${device.user} after the upgrade`);
-  await sees(device, secret, users.map((user) => `${user} after the upgrade`));
-}));
+await Promise.all(
+  [nia, ben].map(async (device) => {
+    const old = [...read, ...unread];
+    assert.deepEqual((await sees(device, secret, old)).slice(0, old.length), old);
+    await say(device, secret, `${device.user} is back`);
+    await say(device, plain, `${device.user} is ready`);
+    await sees(device, plain, ["draft of ben", "draft of gus", ...users.map((user) => `${user} is ready`)]);
+    await say(device, secret, `${device.user} after the upgrade`);
+    await sees(
+      device,
+      secret,
+      users.map((user) => `${user} after the upgrade`),
+    );
+  }),
+);
 assert.equal(await ben.run((c) => c.device), browserDevice);
 await Promise.all([nia.close(), ben.close()]);

@@ -41,7 +41,10 @@ function Screens() {
 
   useEffect(() => {
     if (!open) return;
-    const back = BackHandler.addEventListener("hardwareBackPress", () => { setOpen(undefined); return true; });
+    const back = BackHandler.addEventListener("hardwareBackPress", () => {
+      setOpen(undefined);
+      return true;
+    });
     return () => back.remove();
   }, [open]);
 

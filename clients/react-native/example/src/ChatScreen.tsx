@@ -16,7 +16,9 @@ export function ChatScreen({ id, onBack }: { id: string; onBack: () => void }) {
 
   // Messages count as read only while the app is in front.
   useEffect(() => {
-    const read = () => { if (AppState.currentState === "active") void markRead(); };
+    const read = () => {
+      if (AppState.currentState === "active") void markRead();
+    };
     read();
     const changes = AppState.addEventListener("change", read);
     return () => changes.remove();
@@ -26,7 +28,9 @@ export function ChatScreen({ id, onBack }: { id: string; onBack: () => void }) {
     <View style={styles.screen}>
       <View style={styles.bar}>
         <Button title="Back" onPress={onBack} />
-        <Text style={styles.title} numberOfLines={1}>{conversation && titleOf(conversation)}</Text>
+        <Text style={styles.title} numberOfLines={1}>
+          {conversation && titleOf(conversation)}
+        </Text>
         {typing.length > 0 && <Text style={styles.quiet}>typing…</Text>}
       </View>
       <FlatList<Message | Draft>
@@ -52,7 +56,9 @@ function Bubble({ message, tick }: { message: Message; tick: Tick | undefined })
   const photos = message.kind === "image" ? message.media : [];
   return (
     <View style={[styles.bubble, message.own && styles.own]}>
-      {photos.map((media) => <Photo key={media} conversation={message.conversation} media={media} />)}
+      {photos.map((media) => (
+        <Photo key={media} conversation={message.conversation} media={media} />
+      ))}
       {photos.length === 0 && <Text>{textOf(message)}</Text>}
       <Text style={styles.quiet}>{message.own ? tick : name}</Text>
     </View>
@@ -64,7 +70,11 @@ function Unsent({ draft }: { draft: Draft }) {
   return (
     <View style={[styles.bubble, styles.own]}>
       <Text>{textOf(draft)}</Text>
-      {draft.status === "failed" ? <Button title="Try again" onPress={() => client?.resend(draft).catch(report)} /> : <Text style={styles.quiet}>{draft.status}</Text>}
+      {draft.status === "failed" ? (
+        <Button title="Try again" onPress={() => client?.resend(draft).catch(report)} />
+      ) : (
+        <Text style={styles.quiet}>{draft.status}</Text>
+      )}
     </View>
   );
 }

@@ -11,7 +11,11 @@ export function ListScreen({ onOpen }: { onOpen: (id: string) => void }) {
   const { conversations, loading } = useConversations();
   const [user, setUser] = useState("");
 
-  const start = () => client?.createDirect(user.trim()).then(({ id }) => onOpen(id), (e: Error) => Alert.alert("No chat was started", e.message));
+  const start = () =>
+    client?.createDirect(user.trim()).then(
+      ({ id }) => onOpen(id),
+      (e: Error) => Alert.alert("No chat was started", e.message),
+    );
 
   return (
     <View style={styles.screen}>
@@ -38,8 +42,12 @@ function Row({ conversation, onPress }: { conversation: Conversation; onPress: (
   return (
     <Pressable accessibilityRole="button" style={styles.bar} onPress={onPress}>
       <View style={styles.grow}>
-        <Text style={styles.name} numberOfLines={1}>{titleOf(conversation)}</Text>
-        <Text style={styles.quiet} numberOfLines={1}>{preview && textOf(preview)}</Text>
+        <Text style={styles.name} numberOfLines={1}>
+          {titleOf(conversation)}
+        </Text>
+        <Text style={styles.quiet} numberOfLines={1}>
+          {preview && textOf(preview)}
+        </Text>
       </View>
       {unread > 0 && <Text style={styles.unread}>{unread}</Text>}
     </Pressable>

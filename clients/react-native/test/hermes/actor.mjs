@@ -4,9 +4,11 @@ import { startHermes } from "./vm.mjs";
 
 const vm = startHermes((line) => void process.stdout.write(`${line}\n`));
 let ended = false;
-createInterface({ input: process.stdin }).on("line", vm.send).on("close", () => {
-  ended = true;
-  vm.stop();
-});
+createInterface({ input: process.stdin })
+  .on("line", vm.send)
+  .on("close", () => {
+    ended = true;
+    vm.stop();
+  });
 await vm.exited;
 process.exit(ended ? 0 : 1);

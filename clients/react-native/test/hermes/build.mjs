@@ -18,10 +18,10 @@ const modules = {
   "@parleychat/react/hooks": "../react/src/hooks.ts",
   "@parleychat/react-native": "src/index.ts",
   "@parleychat/react-native/push": "src/push.ts",
-  "react": "node_modules/react/index.js",
+  react: "node_modules/react/index.js",
   "react/jsx-runtime": "node_modules/react/jsx-runtime.js",
   "react-native": "test/hermes/phone/react-native.js",
-  "expo": expo,
+  expo: expo,
   "expo/fetch": expo,
   "expo-image-picker": expo,
   "expo-modules-core": expo,
@@ -31,12 +31,16 @@ const unused = /^(expo\/devtools|expo-(application|asset|constants)|abort-contro
 const resolver = {
   name: "resolver",
   setup(b) {
-    b.onResolve({ filter: /^[^.]/ }, ({ path }) => (modules[path] ? { path: resolve(modules[path]) } : unused.test(path) ? { path, namespace: "unused" } : undefined));
+    b.onResolve({ filter: /^[^.]/ }, ({ path }) =>
+      modules[path] ? { path: resolve(modules[path]) } : unused.test(path) ? { path, namespace: "unused" } : undefined,
+    );
     b.onLoad({ filter: /./, namespace: "unused" }, () => ({ contents: "module.exports = {};" }));
   },
 };
 
-const { outputFiles: [{ text }] } = await build({
+const {
+  outputFiles: [{ text }],
+} = await build({
   entryPoints: ["test/hermes/main.js"],
   absWorkingDir: process.cwd(),
   bundle: true,
@@ -53,8 +57,12 @@ const { outputFiles: [{ text }] } = await build({
 });
 
 // Expands Unicode properties, such as \p{L}, and the classes that contain them.
-const expanded = text.replace(/\[[^[\]\n]*\\[pP]\{[^[\]\n]*\]|\\[pP]\{\w+\}/g, (set) => rewritePattern(set, "u", { unicodePropertyEscapes: "transform" }));
-const include = ["classes", "block-scoping", "class-properties", "private-methods", "async-to-generator"].map((name) => `transform-${name}`);
+const expanded = text.replace(/\[[^[\]\n]*\\[pP]\{[^[\]\n]*\]|\\[pP]\{\w+\}/g, (set) =>
+  rewritePattern(set, "u", { unicodePropertyEscapes: "transform" }),
+);
+const include = ["classes", "block-scoping", "class-properties", "private-methods", "async-to-generator"].map(
+  (name) => `transform-${name}`,
+);
 const { code } = await transform(expanded, { swcrc: false, isModule: false, env: { targets: { chrome: "120" }, include } });
 mkdirSync(dirname(bundle), { recursive: true });
 writeFileSync(`${bundle}.${process.pid}`, code);

@@ -26,7 +26,11 @@ async function poll(probe, place) {
 }
 
 /** Returns the code of the error with which a promise rejects. */
-export const codeOf = (promise) => promise.then(() => "no error", (e) => e.code ?? String(e));
+export const codeOf = (promise) =>
+  promise.then(
+    () => "no error",
+    (e) => e.code ?? String(e),
+  );
 
 export const online = (client) => until(() => client.connection.status === "online" && client);
 
@@ -61,8 +65,20 @@ export function mount({ url, tokens }, { useMore = () => ({}), children, ...firs
     Object.assign(seen, { client: useClient(), connection: useConnection() }, useMore());
     return children ?? null;
   }
-  const tree = (props) => <ParleyProvider url={url} token={tokens.ann} account="ann" {...first} {...props}><Probe /></ParleyProvider>;
+  const tree = (props) => (
+    <ParleyProvider url={url} token={tokens.ann} account="ann" {...first} {...props}>
+      <Probe />
+    </ParleyProvider>
+  );
   const renderer = create(tree());
-  ends.push(() => { renderer.unmount(); return seen.client?.close(); });
-  return { seen, renderer, update: (props) => renderer.update(tree(props)), online: () => until(() => seen.connection?.status === "online" && seen.client) };
+  ends.push(() => {
+    renderer.unmount();
+    return seen.client?.close();
+  });
+  return {
+    seen,
+    renderer,
+    update: (props) => renderer.update(tree(props)),
+    online: () => until(() => seen.connection?.status === "online" && seen.client),
+  };
 }

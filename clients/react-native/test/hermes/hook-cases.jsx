@@ -17,14 +17,22 @@ export const hookCases = {
     const app = mount(setup, {
       locale: "de",
       useMore: () => ({
-        ...useConversations(), chat: useConversation(id), composer: useComposer(id), badge: useBadge(), typing: useTyping(id),
-        presence: usePresence(bob.user), search: useSearch("lunch"),
+        ...useConversations(),
+        chat: useConversation(id),
+        composer: useComposer(id),
+        badge: useBadge(),
+        typing: useTyping(id),
+        presence: usePresence(bob.user),
+        search: useSearch("lunch"),
       }),
     });
     const { seen } = app;
     await app.online();
     await until(() => seen.presence?.online);
-    await until(() => { bob.typing(id, true); return seen.typing[0] === bob.user; });
+    await until(() => {
+      bob.typing(id, true);
+      return seen.typing[0] === bob.user;
+    });
     await bob.send(id, "Lunch? 🥗");
     await until(() => seen.badge === 1 && seen.chat.messages.at(-1)?.text === "Lunch? 🥗" && seen.conversations[0].unread === 1);
     await seen.chat.markRead();
@@ -62,10 +70,12 @@ export const hookCases = {
   async "the example's screens list, read, write and show a photo"(setup) {
     const bob = await online(await open(setup, "bob"));
     const { renderer } = mount(setup, { children: <Screens /> });
-    const find = (type, matches) => until(() => renderer.toJSON() && renderer.root.findAll((node) => node.type === type && matches(node.props))[0]);
+    const find = (type, matches) =>
+      until(() => renderer.toJSON() && renderer.root.findAll((node) => node.type === type && matches(node.props))[0]);
     const shows = (text) => find("Text", ({ children }) => children === text);
     const press = async (title) => (await find("Button", (props) => props.title === title && !props.disabled)).props.onPress();
-    const type = async (placeholder, text) => (await find("TextInput", (props) => props.placeholder === placeholder)).props.onChangeText(text);
+    const type = async (placeholder, text) =>
+      (await find("TextInput", (props) => props.placeholder === placeholder)).props.onChangeText(text);
 
     await shows("No conversations yet");
     await type("User name", bob.user);
@@ -88,6 +98,9 @@ export const hookCases = {
     phone.photo = { uri: fileUrl(path), width: 4, height: 3, mimeType: "image/png", fileSize: png.length };
     await press("Photo");
     const { props } = await find("Image", ({ source }) => source);
-    equal(await files.download(props.source.uri, `${path}.copy`, { progress() {}, signal: new AbortController().signal }), { status: 200, type: "image/png" });
+    equal(await files.download(props.source.uri, `${path}.copy`, { progress() {}, signal: new AbortController().signal }), {
+      status: 200,
+      type: "image/png",
+    });
   },
 };

@@ -15,24 +15,28 @@ function accountOf(directory) {
   return directory;
 }
 
-listen("line", createActor({
-  open: ({ directory, ...options }) => openClient({ ...options, account: accountOf(directory), mls }),
-  write: (line) => send("output", line),
-  toBase64: (bytes) => btoa(textOf(bytes)),
-  fromBase64: (text) => bytesOf(atob(text)),
-  ParleyError,
-  statics: {
-    notificationOf: (payload, texts) => notificationOf(JSON.parse(payload), texts),
-    eraseDirectory: (directory) => eraseClient(accountOf(directory)),
-    repairDirectory: async (directory, _, installation) => (await repairClient(accountOf(directory), { installation })).map((path) => localPath(fileUrl(path))),
-    memory() {
-      gc();
-      return { scriptHeap: HermesInternal.getInstrumentedStats().js_allocatedBytes };
+listen(
+  "line",
+  createActor({
+    open: ({ directory, ...options }) => openClient({ ...options, account: accountOf(directory), mls }),
+    write: (line) => send("output", line),
+    toBase64: (bytes) => btoa(textOf(bytes)),
+    fromBase64: (text) => bytesOf(atob(text)),
+    ParleyError,
+    statics: {
+      notificationOf: (payload, texts) => notificationOf(JSON.parse(payload), texts),
+      eraseDirectory: (directory) => eraseClient(accountOf(directory)),
+      repairDirectory: async (directory, _, installation) =>
+        (await repairClient(accountOf(directory), { installation })).map((path) => localPath(fileUrl(path))),
+      memory() {
+        gc();
+        return { scriptHeap: HermesInternal.getInstrumentedStats().js_allocatedBytes };
+      },
+      caseNames: async () => Object.keys((await import("./cases.jsx")).cases),
+      runCase: async (name, setup) => (await import("./cases.jsx")).runCase(name, setup),
     },
-    caseNames: async () => Object.keys((await import("./cases.jsx")).cases),
-    runCase: async (name, setup) => (await import("./cases.jsx")).runCase(name, setup),
-  },
-}));
+  }),
+);
 
 // On Android, React Native fires no timers in the background.
 run(() => phone.os === "android" && phone.appState === "background");

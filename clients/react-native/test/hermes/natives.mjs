@@ -66,7 +66,7 @@ export function createNatives(post) {
     async request(id, url, { method, headers }, path) {
       const stop = new AbortController();
       held.set(id, { stop });
-      const response = await fetch(url, { method, headers, signal: stop.signal, ...path && { body: fs.readFileSync(path) } });
+      const response = await fetch(url, { method, headers, signal: stop.signal, ...(path && { body: fs.readFileSync(path) }) });
       if (held.has(id)) held.get(id).reader = response.body?.getReader();
       return { status: response.status, headers: Object.fromEntries(response.headers) };
     },

@@ -4,10 +4,21 @@ import { equal, mount, pair, until } from "./check.jsx";
 import { phone } from "./phone/state.js";
 
 const id = "0b1e6f0e8a534c0e9d3a5f1d2c3b4a59";
-const content = (fields) => ({ type: "message", user: "ann", conversation: toUuid(id), seq: 7, badge: 5, title: "Bob", body: "Lunch?", ...fields });
+const content = (fields) => ({
+  type: "message",
+  user: "ann",
+  conversation: toUuid(id),
+  seq: 7,
+  badge: 5,
+  title: "Bob",
+  body: "Lunch?",
+  ...fields,
+});
 const shown = () => phone.notifications.map(({ request }) => request.identifier);
 const other = { request: { identifier: "the app's own", content: { data: {} }, trigger: null } };
-const fromApns = (identifier, parley) => ({ request: { identifier, content: { data: null }, trigger: { type: "push", payload: { aps: {}, parley } } } });
+const fromApns = (identifier, parley) => ({
+  request: { identifier, content: { data: null }, trigger: { type: "push", payload: { aps: {}, parley } } },
+});
 
 export const pushCases = {
   async "the FCM token is registered, also after a failure and when it changes"(setup) {
@@ -32,7 +43,11 @@ export const pushCases = {
 
     await bob.send(id, "Lunch?");
     await until(() => phone.badge === 1);
-    phone.notifications = [other, fromApns("read", content({ conversation: toUuid(id), seq: client.conversation(id).last })), fromApns("unread", content())];
+    phone.notifications = [
+      other,
+      fromApns("read", content({ conversation: toUuid(id), seq: client.conversation(id).last })),
+      fromApns("unread", content()),
+    ];
     await client.markRead(id);
     await until(() => phone.badge === 0 && shown().length === 2);
     equal(shown(), ["the app's own", "unread"]);
@@ -47,16 +62,22 @@ export const pushCases = {
     const task = (fields) => ({ notification: null, data: data(fields) });
     const tap = { actionIdentifier: "default", notification: { request: { trigger: { type: "push" }, content: { data: data() } } } };
     for (const push of [data(), task(), tap, fromApns("a", content())]) equal(notificationOf(push)?.conversation, id);
-    for (const push of [undefined, null, 7, {}, other, { data: { parley: "{" } }]) equal([notificationOf(push), await presentNotification(push)], [undefined, false]);
+    for (const push of [undefined, null, 7, {}, other, { data: { parley: "{" } }])
+      equal([notificationOf(push), await presentNotification(push)], [undefined, false]);
 
     await presentNotification(tap);
     await presentNotification({ ...task(), notification: { title: "Bob" } });
     equal(shown(), []);
     await presentNotification(task({ seq: 8, body: "Newer" }), { channelId: "chat" });
     await presentNotification(task());
-    equal(phone.notifications.map(({ request }) => [request.identifier, request.content.body, request.trigger.channelId]), [[toUuid(id), "Newer", "chat"]]);
+    equal(
+      phone.notifications.map(({ request }) => [request.identifier, request.content.body, request.trigger.channelId]),
+      [[toUuid(id), "Newer", "chat"]],
+    );
 
-    phone.notifications.push(other, { request: { identifier: `expo-notifications://foreign_notifications?tag=${toUuid(id)}&id=0`, content: {}, trigger: null } });
+    phone.notifications.push(other, {
+      request: { identifier: `expo-notifications://foreign_notifications?tag=${toUuid(id)}&id=0`, content: {}, trigger: null },
+    });
     await presentNotification(task({ type: "clear" }));
     equal(shown(), [toUuid(id), "the app's own"]);
     await presentNotification(task({ type: "clear", seq: 8, badge: 0 }));

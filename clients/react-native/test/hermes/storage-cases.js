@@ -7,19 +7,30 @@ import { callSync } from "./phone/loop.js";
 import { phone, setAppState, setNetwork } from "./phone/state.js";
 
 /** Returns the directories that have database files, without the accounts' names. */
-const databaseDirectories = () => [...new Set(callSync("list", phone.home).filter((path) => /\.db/.test(path)).map((path) => path.replace(/\/[0-9a-f]{32}\/.*/, "")))];
+const databaseDirectories = () => [
+  ...new Set(
+    callSync("list", phone.home)
+      .filter((path) => /\.db/.test(path))
+      .map((path) => path.replace(/\/[0-9a-f]{32}\/.*/, "")),
+  ),
+];
 
 const bytesOf = (size) => Uint8Array.from({ length: size }, (_, i) => i * 7);
 
 export const storageCases = {
   async "databases are outside backups, and erasing leaves none of their files"(setup) {
     for (const [os, hasStorageModule, directory] of [
-      ["android", false, "no_backup/parley"], ["ios", true, "Library/Application Support/parley"], ["ios", false, "Library/Caches/parley"],
+      ["android", false, "no_backup/parley"],
+      ["ios", true, "Library/Application Support/parley"],
+      ["ios", false, "Library/Caches/parley"],
     ]) {
       Object.assign(phone, { os, hasStorageModule });
       await online(await open(setup, "ann", { account: "../Änn/\0" }));
       equal(databaseDirectories(), [directory]);
-      equal(phone.warnings.some((text) => text.includes("native module is missing")), directory.includes("Caches"));
+      equal(
+        phone.warnings.some((text) => text.includes("native module is missing")),
+        directory.includes("Caches"),
+      );
       await eraseClient("../Änn/\0");
       equal(databaseDirectories(), []);
     }
@@ -50,7 +61,13 @@ export const storageCases = {
     equal(/UNIQUE constraint/.test(await codeOf(db.run([insert(2), insert(1)]))), true);
     for (let i = 0; i < 100; i++) equal(await db.query(`SELECT ${i}`, []), [[i]]); // more than it keeps prepared
     await db.run([insert(2 ** 53 - 1)]);
-    equal((await db.query("SELECT n, b FROM t", [])).map(([n, b]) => [n, ...b]), [[1, 7, 14], [2 ** 53 - 1, 7, 14]]);
+    equal(
+      (await db.query("SELECT n, b FROM t", [])).map(([n, b]) => [n, ...b]),
+      [
+        [1, 7, 14],
+        [2 ** 53 - 1, 7, 14],
+      ],
+    );
     await db.close();
   },
 
@@ -66,7 +83,7 @@ export const storageCases = {
     phone.diskFull = false;
     await files.remove(`${phone.home}/cache/parley`); // as the system may
     const file = await bob.download(id, media);
-    equal([file.type, [...await files.read(file.path)]], ["image/jpeg", [...bytesOf(3000)]]);
+    equal([file.type, [...(await files.read(file.path))]], ["image/jpeg", [...bytesOf(3000)]]);
     equal(await files.decrypt(path, `${path}.plain`, bytesOf(32)), false);
     equal(await codeOf(files.read(`${path}.plain`)), "ENOENT");
     const stop = new AbortController();
@@ -117,7 +134,10 @@ export const storageCases = {
     const ann = await online(await open(setup, "ann"));
     const { reconnect } = ann;
     let checks = 0;
-    ann.reconnect = () => { checks++; reconnect.call(ann); };
+    ann.reconnect = () => {
+      checks++;
+      reconnect.call(ann);
+    };
     for (const type of ["WIFI", "NONE", "CELLULAR", "CELLULAR"]) setNetwork(type);
     equal(checks, 1);
     await until(() => phone.sockets === 2);

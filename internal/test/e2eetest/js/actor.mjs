@@ -3,10 +3,22 @@ import { Client } from "../../../../clients/js/src/index.ts";
 import { encryption } from "../../../../clients/js/src/encryption.ts";
 
 const shown = (m) => ({
-  conversation: m.conversation, kind: m.kind, own: m.own, waiting: m.waiting, replyTo: m.replyTo, forwarded: m.forwarded,
-  mentions: m.mentions, files: m.media?.length, ownReaction: m.reactions.find((r) => r.mine)?.emoji,
-  seq: m.seq, from: m.from, system: m.kind === "system", deleted: m.deleted, unreadable: m.unreadable,
-  text: m.text ?? new TextDecoder().decode(m.data), metadata: m.metadata && JSON.stringify(m.metadata),
+  conversation: m.conversation,
+  kind: m.kind,
+  own: m.own,
+  waiting: m.waiting,
+  replyTo: m.replyTo,
+  forwarded: m.forwarded,
+  mentions: m.mentions,
+  files: m.media?.length,
+  ownReaction: m.reactions.find((r) => r.mine)?.emoji,
+  seq: m.seq,
+  from: m.from,
+  system: m.kind === "system",
+  deleted: m.deleted,
+  unreadable: m.unreadable,
+  text: m.text ?? new TextDecoder().decode(m.data),
+  metadata: m.metadata && JSON.stringify(m.metadata),
   reactions: Object.fromEntries(m.reactions.flatMap((r) => r.users.map((user) => [user, r.emoji]))),
 });
 const messagesOf = (items) => items.filter((item) => item.type === "message");
@@ -33,7 +45,8 @@ export function actor({ wasm, store, webSocket, emit }) {
       if ((await c.encryption.account()).state === "none") throw new Error("the device has no account yet");
       return devices.find((d) => d.current).id;
     },
-    create: async ({ peer, users, encrypted }) => (await (peer ? c.createDirect(peer, { encrypted }) : c.createGroup("group", users, { encrypted }))).id,
+    create: async ({ peer, users, encrypted }) =>
+      (await (peer ? c.createDirect(peer, { encrypted }) : c.createGroup("group", users, { encrypted }))).id,
     async send({ conversation, text, metadata, file, seq, forwarded, users }) {
       const extras = { metadata: metadata && JSON.parse(metadata), replyTo: seq, forwarded, mentions: users };
       const bytes = (s) => new TextEncoder().encode(s);
@@ -51,25 +64,36 @@ export function actor({ wasm, store, webSocket, emit }) {
       const drafts = c.drafts(conversation);
       const s = v?.encrypted ? await c.encryption.status(conversation) : {};
       return {
-        member: !!v && !v.left, last: v?.last, unread: v?.unread, read: v?.read,
-        encrypted: v?.encrypted, unverified: s.unverified?.map((d) => d.device), strangers: s.unverified?.filter((d) => !d.user).length,
-        epoch: s.epoch, authenticator: s.authenticator, notices: s.notices?.map((n) => n.user),
+        member: !!v && !v.left,
+        last: v?.last,
+        unread: v?.unread,
+        read: v?.read,
+        encrypted: v?.encrypted,
+        unverified: s.unverified?.map((d) => d.device),
+        strangers: s.unverified?.filter((d) => !d.user).length,
+        epoch: s.epoch,
+        authenticator: s.authenticator,
+        notices: s.notices?.map((n) => n.user),
         queued: drafts.filter((d) => d.status === "queued").length,
-        failed: Object.fromEntries(drafts.filter((d) => d.status === "failed").map((d) => [shown({ ...d, reactions: [] }).text, d.error.code])),
+        failed: Object.fromEntries(
+          drafts.filter((d) => d.status === "failed").map((d) => [shown({ ...d, reactions: [] }).text, d.error.code]),
+        ),
       };
     },
     async history({ conversation }) {
       const page = await c.history(conversation, { limit: 500 });
       if (page.partial) throw new Error("the history is partial");
-      return Promise.all(messagesOf(page.items).map(async (m) => {
-        const message = shown(m);
-        try {
-          if (m.media.length > 0) message.file = await (await fetch(await c.url(conversation, m.media[0], message.text))).text();
-        } catch (e) {
-          message.fileError = String(e);
-        }
-        return message;
-      }));
+      return Promise.all(
+        messagesOf(page.items).map(async (m) => {
+          const message = shown(m);
+          try {
+            if (m.media.length > 0) message.file = await (await fetch(await c.url(conversation, m.media[0], message.text))).text();
+          } catch (e) {
+            message.fileError = String(e);
+          }
+          return message;
+        }),
+      );
     },
     held: async (q) => messagesOf((await c.messages(q.conversation)).items).map(shown),
     edits: async (q) => (await c.edits(q.conversation, q.seq)).map((e) => e.text),
@@ -77,11 +101,13 @@ export function actor({ wasm, store, webSocket, emit }) {
     async receipts({ conversation }) {
       const members = (await c.members(conversation)).filter((m) => m.user !== c.user && m.role !== "none");
       const own = messagesOf((await c.messages(conversation)).items).filter((m) => m.own && m.kind !== "system" && !m.unreadable);
-      return Promise.all(own.map(async (m) => {
-        const lacking = [...await c.encryption.lacking(conversation, m.seq), ...await c.encryption.excluded(conversation, m.seq)];
-        const readBy = members.filter(({ user, read }) => read >= m.seq && !lacking.includes(user)).map(({ user }) => user);
-        return { text: shown(m).text, read: c.conversation(conversation).tick(m.seq) === "read", readBy };
-      }));
+      return Promise.all(
+        own.map(async (m) => {
+          const lacking = [...(await c.encryption.lacking(conversation, m.seq)), ...(await c.encryption.excluded(conversation, m.seq))];
+          const readBy = members.filter(({ user, read }) => read >= m.seq && !lacking.includes(user)).map(({ user }) => user);
+          return { text: shown(m).text, read: c.conversation(conversation).tick(m.seq) === "read", readBy };
+        }),
+      );
     },
     async safety(q) {
       const s = await c.encryption.safetyNumber(q.conversation, q.text);

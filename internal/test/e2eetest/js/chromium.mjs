@@ -19,7 +19,15 @@ await once(server.listen(0, "127.0.0.1"), "listening");
 
 const browser = await createRequire(root + "/clients/js/")("playwright-core").chromium.launch({
   executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
-  args: ["--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
+  args: [
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+  ],
 });
 const context = await browser.newContext();
 let page;
@@ -27,7 +35,7 @@ let page;
 async function load() {
   page = await context.newPage();
   page.on("pageerror", (e) => emit({ stopped: `uncaught in the page: ${e.stack}` }));
-  page.on("console", (m) => m.text().startsWith("emit ") ? emit(JSON.parse(m.text().slice(5))) : console.error(m.text()));
+  page.on("console", (m) => (m.text().startsWith("emit ") ? emit(JSON.parse(m.text().slice(5))) : console.error(m.text())));
   await page.goto(`http://127.0.0.1:${server.address().port}/`);
   await page.evaluate(async (module) => {
     const { actor } = await import(module);

@@ -7,7 +7,9 @@ const { Client } = await import(sdk + "/dist/index.js");
 const webSocket = createRequire(sdk + "/")("ws");
 
 const shown = (m) => ({
-  seq: m.seq, system: m.kind === "system", deleted: m.deleted,
+  seq: m.seq,
+  system: m.kind === "system",
+  deleted: m.deleted,
   text: m.kind === "ciphertext" && !m.deleted ? `ciphertext edited=${!!m.editedAt} reactions=${m.reactions.length}` : m.text,
 });
 

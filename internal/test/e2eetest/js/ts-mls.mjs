@@ -19,7 +19,8 @@ const commands = {
     const now = BigInt(Math.floor(Date.now() / 1000));
     const lifetime = { notBefore: now - 3600n, notAfter: now + 80n * 86400n };
     const capabilities = { versions: ["mls10"], ciphersuites: [name], extensions: [], proposals: [], credentials: ["basic"] };
-    const make = () => mls.generateKeyPackageWithKey({ credentialType: "basic", identity: bytes(data) }, capabilities, lifetime, [], keys, suite);
+    const make = () =>
+      mls.generateKeyPackageWithKey({ credentialType: "basic", identity: bytes(data) }, capabilities, lifetime, [], keys, suite);
     packages = [await make(), await make()];
     return packages.map((p) => encode("mls_key_package", { keyPackage: p.publicPackage }));
   },
@@ -27,7 +28,14 @@ const commands = {
     const { welcome } = decode(data);
     const refs = await Promise.all(packages.map(async (p) => base64(await makeKeyPackageRef(p.publicPackage, suite.hash))));
     const used = packages.find((_, i) => welcome.secrets.some((s) => base64(s.newMember) === refs[i]));
-    state = await mls.joinGroup(welcome, used.publicPackage, used.privatePackage, mls.emptyPskIndex, suite, decodeRatchetTree(bytes(tree), 0)[0]);
+    state = await mls.joinGroup(
+      welcome,
+      used.publicPackage,
+      used.privatePackage,
+      mls.emptyPskIndex,
+      suite,
+      decodeRatchetTree(bytes(tree), 0)[0],
+    );
   },
   async process({ data }) {
     const result = await mls.processMessage(decode(data), state, mls.emptyPskIndex, mls.acceptAll, suite);
@@ -46,9 +54,16 @@ const commands = {
     const [{ extensionData: key }] = (await mls.createGroupInfoWithExternalPub(state, [], suite)).extensions;
     const externalPub = { extensionType: "external_pub", extensionData: Uint8Array.of(key.length, ...key) };
     const groupInfo = await createGroupInfo(state.groupContext, state.confirmationTag, state, [externalPub], suite);
-    return { commit: encode(commit.wireformat, commit), tree: base64(encodeRatchetTree(state.ratchetTree)), groupInfo: encode("mls_group_info", { groupInfo }) };
+    return {
+      commit: encode(commit.wireformat, commit),
+      tree: base64(encodeRatchetTree(state.ratchetTree)),
+      groupInfo: encode("mls_group_info", { groupInfo }),
+    };
   },
-  status: () => ({ epoch: Number(state.groupContext.epoch), authenticator: Buffer.from(state.keySchedule.epochAuthenticator).toString("hex") }),
+  status: () => ({
+    epoch: Number(state.groupContext.epoch),
+    authenticator: Buffer.from(state.keySchedule.epochAuthenticator).toString("hex"),
+  }),
 };
 
 await serve((q) => commands[q.op](q));

@@ -23,9 +23,21 @@ Object.assign(globalThis, {
 
 // These stand in for what a current Hermes and Expo provide, such as TextEncoder and structuredClone.
 installShims();
-supply(Array.prototype, { toReversed() { return [...this].reverse(); } });
+supply(Array.prototype, {
+  toReversed() {
+    return [...this].reverse();
+  },
+});
 supply(Promise, {
-  allSettled: (all) => Promise.all([...all].map((each) => Promise.resolve(each).then((value) => ({ status: "fulfilled", value }), (reason) => ({ status: "rejected", reason })))),
+  allSettled: (all) =>
+    Promise.all(
+      [...all].map((each) =>
+        Promise.resolve(each).then(
+          (value) => ({ status: "fulfilled", value }),
+          (reason) => ({ status: "rejected", reason }),
+        ),
+      ),
+    ),
 });
 Symbol.asyncIterator ??= Symbol.for("Symbol.asyncIterator");
 

@@ -17,8 +17,12 @@ const modules = {
     digest: (_, output, bytes) => output.set(callSync("sha256", bytes)),
   },
   ExpoCryptoAES: {
-    EncryptionKey: class { static import = async (bytes) => ({ bytes }); },
-    SealedData: class { static fromParts = sealed; },
+    EncryptionKey: class {
+      static import = async (bytes) => ({ bytes });
+    },
+    SealedData: class {
+      static fromParts = sealed;
+    },
     encryptAsync: async (bytes, key, { nonce }) => sealed(nonce, await call("seal", key.bytes, nonce, bytes)),
     decryptAsync: ({ nonce, bytes }, key) => call("unseal", key.bytes, nonce, bytes),
   },
@@ -33,12 +37,17 @@ const modules = {
   },
   ExpoNotificationScheduler: {
     async scheduleNotificationAsync(identifier, content, trigger) {
-      phone.notifications = [...phone.notifications.filter((n) => n.request.identifier !== identifier), { request: { identifier, content, trigger } }];
+      phone.notifications = [
+        ...phone.notifications.filter((n) => n.request.identifier !== identifier),
+        { request: { identifier, content, trigger } },
+      ];
     },
   },
   ExpoNotificationPresenter: {
     getPresentedNotificationsAsync: async () => phone.notifications,
-    dismissNotificationAsync: async (identifier) => { phone.notifications = phone.notifications.filter((n) => n.request.identifier !== identifier); },
+    dismissNotificationAsync: async (identifier) => {
+      phone.notifications = phone.notifications.filter((n) => n.request.identifier !== identifier);
+    },
   },
   ExpoBadgeModule: {
     async setBadgeCountAsync(count) {
@@ -51,7 +60,7 @@ const modules = {
 export const requireNativeModule = (name) => modules[name] ?? emitter();
 
 export const requireOptionalNativeModule = (name) =>
-  (name === "ParleyStorage" && phone.hasStorageModule ? { directory: () => `${phone.home}/Library/Application Support/parley` } : null);
+  name === "ParleyStorage" && phone.hasStorageModule ? { directory: () => `${phone.home}/Library/Application Support/parley` } : null;
 
 export const isRunningInExpoGo = () => false;
 export const uuid = { v4: () => String(newId()) };

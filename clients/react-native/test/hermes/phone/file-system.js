@@ -15,7 +15,8 @@ class Entry {
   }
 
   checkCreation() {
-    if (phone.os === "android" && !/\/(files|cache)(\/|$)/.test(this.path)) throw new Error("Missing 'WRITE' permission for accessing the file.");
+    if (phone.os === "android" && !/\/(files|cache)(\/|$)/.test(this.path))
+      throw new Error("Missing 'WRITE' permission for accessing the file.");
   }
 }
 
@@ -72,7 +73,8 @@ class FileSystemUploadTask {
   id = newId();
   addListener = emitter().addListener;
   cancel = () => send("requestEnd", this.id);
-  start = (url, file, { httpMethod, headers }) => call("request", this.id, url, { method: httpMethod, headers }, file.path).finally(this.cancel);
+  start = (url, file, { httpMethod, headers }) =>
+    call("request", this.id, url, { method: httpMethod, headers }, file.path).finally(this.cancel);
 }
 
 const directory = (android, ios) => `${fileUrl(phone.home)}/${phone.os === "android" ? android : ios}/`;
@@ -81,6 +83,10 @@ export const FileSystem = {
   FileSystemFile,
   FileSystemDirectory,
   FileSystemUploadTask,
-  get documentDirectory() { return directory("files", "Documents"); },
-  get cacheDirectory() { return directory("cache", "Library/Caches"); },
+  get documentDirectory() {
+    return directory("files", "Documents");
+  },
+  get cacheDirectory() {
+    return directory("cache", "Library/Caches");
+  },
 };

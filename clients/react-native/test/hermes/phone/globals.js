@@ -53,6 +53,11 @@ AbortSignal.any = (signals) => {
   return controller.signal;
 };
 
-const Intl = { getCanonicalLocales: (locale) => (locale ? [locale] : []), NumberFormat: class { format = String; } };
+const Intl = {
+  getCanonicalLocales: (locale) => (locale ? [locale] : []),
+  NumberFormat: class {
+    format = String;
+  },
+};
 
 Object.assign(globalThis, { AbortController, AbortSignal, Intl, URL, WebSocket, navigator: { product: "ReactNative" } });

@@ -22,11 +22,15 @@ export function callSync(op, ...args) {
   return resultOf(decode(globalThis.inbox));
 }
 
-export const call = (op, ...args) => new Promise((resolve) => {
-  const id = newId();
-  listen(id, (message) => { unlisten(id); resolve(message); });
-  print(encode({ op, args, id }));
-}).then(resultOf);
+export const call = (op, ...args) =>
+  new Promise((resolve) => {
+    const id = newId();
+    listen(id, (message) => {
+      unlisten(id);
+      resolve(message);
+    });
+    print(encode({ op, args, id }));
+  }).then(resultOf);
 
 /** Calls without waiting for a result. */
 export const send = (op, ...args) => print(encode({ op, args, id: 0 }));
