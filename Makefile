@@ -251,7 +251,7 @@ cluster-fleet: ## found SHARDS_FLEET (240) shards on three nodes; prints the tim
 cluster-repair: ## destroy two of five nodes under load and give no command; the cluster rebuilds their replicas
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run TestSelfRepair ./internal/test/clustertest
 
-cluster-recovery: ## run the commands of docs/RECOVERY.md against server processes
+cluster-recovery: ## run the commands of docs/operate/recovery.md against server processes
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 1h -v -run 'TestRecover|TestNewAddresses' ./internal/test/clustertest
 
 cluster-shards: tools ## grow a cluster, take shards down and cut two regions apart under load; prints pauses and latencies
@@ -372,8 +372,8 @@ MESSAGES ?= 50000000
 years: ## three years of history with MESSAGES (50,000,000) messages and an S3 archive
 	scripts/years.sh $(MESSAGES)
 
-capacity: build ## regenerate docs/CAPACITY.md from the recorded results
-	bin/parley bench model --page docs/CAPACITY.md --svg docs/capacity.svg
+capacity: build ## regenerate docs/internals/capacity.md from the recorded results
+	bin/parley bench model --page docs/internals/capacity.md --svg docs/internals/capacity.svg
 
 build-peers: ## build bin/parley-peers; needs a C compiler
 	cd bench/peers && CGO_ENABLED=1 $(GO) build -o ../../bin/parley-peers .

@@ -4,7 +4,7 @@ services:
     build: .
     environment:
       # Development mode lets anyone sign in as any user. For production, replace it
-      # with PARLEY_JWKS_URL, PARLEY_ISSUER and PARLEY_AUDIENCE: see docs/AUTH.md.
+      # with PARLEY_JWKS_URL, PARLEY_ISSUER and PARLEY_AUDIENCE: see docs/backend/authentication.md.
       PARLEY_DEV: "true"
     ports:
       - 127.0.0.1:8080:8080

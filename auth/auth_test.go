@@ -788,9 +788,9 @@ func TestDamagedDevelopmentKey(t *testing.T) {
 	}
 }
 
-// The key file that docs/AUTH.md shows is one.
+// The key file that docs/backend/authentication.md shows is one.
 func TestKeyFileOfTheDocs(t *testing.T) {
-	page, err := os.ReadFile("../docs/AUTH.md")
+	page, err := os.ReadFile("../docs/backend/authentication.md")
 	if err != nil {
 		t.Fatal(err)
 	}

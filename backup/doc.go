@@ -15,7 +15,7 @@
 //	revoked/<id>         an API key that was revoked, without bytes
 //	revocations/<entry>  a revoked device or invitation, a ban, a block or a removal, without bytes
 //	log/…                pieces of the log, which SendLog sends; see piece
-//	shard-log/…          the log of a cluster; see docs/format/shard-log.md
+//	shard-log/…          the log of a cluster; see docs/internals/format/shard-log.md
 //	files/…              files that these need, by their paths in the data folder
 //
 // A backup of a cluster with several shards is one list too, of format 2. Its paths are those of a

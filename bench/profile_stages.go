@@ -9,7 +9,7 @@ import (
 )
 
 // serverStages tell a server's time apart, by the functions on a stack: the innermost one
-// that is listed here says where it belongs. docs/LOAD-TESTING.md explains the names.
+// that is listed here says where it belongs. docs/internals/load-testing.md explains the names.
 var serverStages = []struct{ function, stage string }{
 	{"runtime.gcBgMarkWorker", "collector"},
 	{"runtime.gcAssistAlloc", "collector"},

@@ -19,5 +19,5 @@
 //     never counted separately.
 //   - Only members read, in the intervals in which they belong.
 //
-// The bytes of commands and rows are described in docs/format/chat.md.
+// The bytes of commands and rows are described in docs/internals/format/chat.md.
 package chat

@@ -11,7 +11,7 @@ import (
 )
 
 // Groups is the MLS delivery service: it orders the handshakes of encrypted conversations and
-// keeps their group logs. docs/PROTOCOL-ENCRYPTION.md describes the protocol.
+// keeps their group logs. docs/reference/protocol-encryption.md describes the protocol.
 type Groups struct{ Service *Service }
 
 var errNotEncrypted = fmt.Errorf("%w: the conversation is not end-to-end encrypted", parley.BadRequest)

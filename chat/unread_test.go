@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// The cases are those that docs/PROTOCOL-SYNC.md shows to the writers of clients. Each
+// The cases are those that docs/reference/protocol-sync.md shows to the writers of clients. Each
 // runs twice: with its messages in a head, and in segments.
 func TestUnread(t *testing.T) {
 	cases := unreadCases(t)
@@ -34,13 +34,13 @@ func TestUnread(t *testing.T) {
 
 // unreadCases are the rows of the table in the section about unread counts.
 func unreadCases(t *testing.T) (cases [][]string) {
-	page, err := os.ReadFile("../docs/PROTOCOL-SYNC.md")
+	page, err := os.ReadFile("../docs/reference/protocol-sync.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, ok := strings.Cut(string(page), "\n## Unread counts\n")
 	if !ok {
-		t.Fatal("docs/PROTOCOL-SYNC.md has no section about unread counts")
+		t.Fatal("docs/reference/protocol-sync.md has no section about unread counts")
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	_, table, ok := strings.Cut(section, "\n| Steps |")

@@ -41,5 +41,5 @@
 // refused, conversation.go how states, messages and marks fit together in any
 // order, amendment.go how it learns what was changed about messages, renew.go how
 // a session is left, restore.go what happens when the server goes back in time. To
-// write an app, read docs/CLIENT.md.
+// write an app, read docs/sdk/go.md.
 package client

@@ -48,7 +48,7 @@ import (
 //	"w" user(16)                                 a summary of a user's list
 //	"h"                                          the hand of the scrubber
 //
-// Its values are little-endian; docs/format/keyspace.md draws them.
+// Its values are little-endian; docs/internals/format/keyspace.md draws them.
 const (
 	keyStore   = 'm'
 	keyRules   = 'v'

@@ -100,5 +100,5 @@
 // goroutines; what they do to a small catalogue, such as deleting files of its own
 // that it needs no more, changes nothing that is read.
 //
-// The bytes are described in docs/format.
+// The bytes are described in docs/internals/format.
 package engine

@@ -8,7 +8,7 @@ import (
 	"github.com/parleychat/parley/wal"
 )
 
-// eventBlock is consecutive events, in the encoding of docs/format/events.md. Its data
+// eventBlock is consecutive events, in the encoding of docs/internals/format/events.md. Its data
 // only grows, so a reader can keep a copy of the struct while the applier adds to the block.
 type eventBlock struct {
 	data []byte // the first event's position (8) and time (8), then the events

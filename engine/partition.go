@@ -38,7 +38,7 @@ func newPartition(e *Engine, id parley.PartitionID, at cutPartition) *partition 
 
 // Partition is where a conversation, or any other key, belongs: the finaliser of
 // MurmurHash3 over the two halves of the id and the tenant, little-endian, modulo
-// the partitions (docs/format/record.md).
+// the partitions (docs/internals/format/record.md).
 func (e *Engine) Partition(tenant parley.TenantID, id [16]byte) parley.PartitionID {
 	return shard.Partition(tenant, id, len(e.partitions))
 }

@@ -8,7 +8,7 @@ import (
 
 // An entry costs every replica a sync and several wake-ups, whatever its size. So the next entry
 // collects commands while one is being committed, and a busy shard also spaces its entries out.
-// See docs/decisions/0061-fewer-wake-ups.md.
+// See docs/internals/decisions/0061-fewer-wake-ups.md.
 const (
 	// collectMax is the longest that an entry waits. From collectBytes on, it does not wait at all.
 	collectMax   = 3 * time.Millisecond

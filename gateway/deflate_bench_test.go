@@ -14,7 +14,7 @@ import (
 // chat: half of them below 40 letters, a tenth above 118, one in a hundred above
 // 264 (Ubuntu's IRC).
 func bodies(b *testing.B, n int) (all []string) {
-	text, err := os.ReadFile("../docs/PROTOCOL.md")
+	text, err := os.ReadFile("../docs/reference/protocol.md")
 	if err != nil {
 		b.Fatal(err)
 	}

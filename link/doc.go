@@ -1,5 +1,5 @@
 // Package link joins gateway processes to the process that holds the store, so
-// that each can be restarted alone. docs/format/link.md has its bytes.
+// that each can be restarted alone. docs/internals/format/link.md has its bytes.
 //
 //	hub := link.NewHub(link.HubOptions{})       // with the store: the sockets of
 //	router := cluster.New(hub, verify, options) // its router

@@ -1,6 +1,6 @@
 // Package media keeps the files that messages show: pictures, films, recordings and
 // documents. They come and go by HTTP, past the log, and whoever has a ticket may put or
-// fetch one file; docs/MEDIA.md is the view of a client.
+// fetch one file; docs/features/attachments.md is the view of a client.
 //
 //	f := media.New(vfs.Default, "data/media", media.Options{})
 //	err := f.Open()

@@ -16,7 +16,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/values"
 )
 
-// The keys of a cluster's table; see docs/format/values.md.
+// The keys of a cluster's table; see docs/internals/format/values.md.
 const (
 	sharedPrefix       = "media/"
 	sharedTicketKey    = sharedPrefix + keyFile

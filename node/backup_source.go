@@ -151,7 +151,7 @@ func (s *BackupSource) takeStopped(ctx context.Context, logger *slog.Logger) err
 		return func(_ context.Context, path string) (io.ReadCloser, error) { return os.OpenInRoot(x.Name, path) }
 	})
 	if err != nil {
-		return fmt.Errorf("this node is stopped, and does not have all shards of its cluster; back up through a running node, or see docs/BACKUP-CLUSTER.md: %w", err)
+		return fmt.Errorf("this node is stopped, and does not have all shards of its cluster; back up through a running node, or see docs/operate/cluster-backup.md: %w", err)
 	}
 	return nil
 }

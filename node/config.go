@@ -71,7 +71,7 @@ type Config struct {
 	DevUsers []string
 
 	// Login, where set, is where the page asks for tokens of whoever is logged in at an
-	// app: an http or https URL, or a path on the page's own host. docs/WEB.md says what
+	// app: an http or https URL, or a path on the page's own host. docs/operate/messenger.md says what
 	// it answers. Empty: the page asks people for a token, or with Dev for a name.
 	Login string
 

@@ -17,7 +17,7 @@ const (
 	HookTimeoutMax     = 10 * time.Second
 )
 
-// HookConfig names the endpoint that allows or rejects sends and edits. See docs/MODERATION.md.
+// HookConfig names the endpoint that allows or rejects sends and edits. See docs/backend/moderation.md.
 type HookConfig struct {
 	// URL is the endpoint. If it is empty, there is no hook.
 	URL string

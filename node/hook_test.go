@@ -409,7 +409,7 @@ func TestHookFailsOpenAndStops(t *testing.T) {
 
 func TestHookEndpointOfTheManual(t *testing.T) {
 	testenv.SkipIfShort(t, "Node.js")
-	page, err := os.ReadFile("../docs/MODERATION.md")
+	page, err := os.ReadFile("../docs/backend/moderation.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ import (
 // Prometheus.
 type metric[S any] struct {
 	name, help string
-	kind       string // as docs/METRICS.md calls it
+	kind       string // as docs/reference/metrics.md calls it
 	of         func(*S) float64
 	spread     func(*S) spread // of a histogram, in place of of
 	earliest   bool            // of several processes the first moment counts, not the sum
@@ -159,7 +159,7 @@ func unixOf(t time.Time) int64 {
 	return t.Unix()
 }
 
-// exported is what /metrics tells, beside Go's own figures. docs/METRICS.md
+// exported is what /metrics tells, beside Go's own figures. docs/reference/metrics.md
 // is generated from it by a test.
 var exported = []metric[Stats]{
 	counter("parley_engine_applied_total", "Commands applied.", func(s *Stats) uint64 { return s.Engine.Applied }),

@@ -10,9 +10,9 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "regenerate docs/METRICS.md")
+var update = flag.Bool("update", false, "regenerate docs/reference/metrics.md")
 
-const metricsPagePath = "../docs/METRICS.md"
+const metricsPagePath = "../docs/reference/metrics.md"
 
 const metricsIntro = `# Metrics
 
@@ -50,11 +50,11 @@ The admin port has no authentication and also serves Go profiles, so keep it pri
 
 ## Dashboard and alerts
 
-Import [parley.json](../deploy/grafana/parley.json) into Grafana for a dashboard of traffic, latency, storage,
+Import [parley.json](../../deploy/grafana/parley.json) into Grafana for a dashboard of traffic, latency, storage,
 sockets, presence and the Go runtime.
 
-[parley.rules.yml](../deploy/prometheus/parley.rules.yml) has Prometheus alerts of two severities: ~page~ for faults
-that affect users now, and ~ticket~ for those that will if nobody acts. The [runbook](RUNBOOK.md) gives the action
+[parley.rules.yml](../../deploy/prometheus/parley.rules.yml) has Prometheus alerts of two severities: ~page~ for faults
+that affect users now, and ~ticket~ for those that will if nobody acts. The [runbook](../operate/runbook.md) gives the action
 for each alert.
 `
 
@@ -76,7 +76,7 @@ var metricSections = []struct{ title, prefix string }{
 	{"Tracing", "spans"},
 }
 
-// metricsPage renders docs/METRICS.md.
+// metricsPage renders docs/reference/metrics.md.
 func metricsPage() string {
 	var page strings.Builder
 	page.WriteString(strings.ReplaceAll(metricsIntro, "~", "`"))
@@ -146,7 +146,7 @@ func TestMetricsPageIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(got) != want {
-		t.Error("docs/METRICS.md is stale; run: go test ./node -run TestMetricsPage -update")
+		t.Error("docs/reference/metrics.md is stale; run: go test ./node -run TestMetricsPage -update")
 	}
 }
 

@@ -47,7 +47,7 @@ const (
 	restoreSkipsUnknownUsers  mutant.Name = "restore-skips-unknown-users"  // a user whom the home's copy lacks is not erased
 )
 
-// Keys of replicated values; see docs/format/values.md.
+// Keys of replicated values; see docs/internals/format/values.md.
 const (
 	partitionSetsPrefix = "partitions/"
 	ticketKeyValue      = "media/key"

@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley/internal/events/webhook"
 )
 
-// Webhook is an HTTP endpoint that receives signed batches of events; see docs/EVENTS.md.
+// Webhook is an HTTP endpoint that receives signed batches of events; see docs/backend/events.md.
 type Webhook struct {
 	// Name identifies the endpoint's stored position and its metrics, as the consumer
 	// "webhook:NAME". It has up to 64 letters, digits, "-" and "_". Up to 32 endpoints can have

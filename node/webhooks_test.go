@@ -378,7 +378,7 @@ func TestWebhooksPassIndependentLibrariesAndTheSchema(t *testing.T) {
 
 func eventsManual(t *testing.T) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/EVENTS.md")
+	page, err := os.ReadFile("../docs/backend/events.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -399,7 +399,7 @@ func TestWebhookManualListsEveryEventType(t *testing.T) {
 	slices.Sort(got)
 	slices.Sort(want)
 	if err != nil || !slices.Equal(got, want) {
-		t.Errorf("docs/EVENTS.md lists %q, want %q (%v)", got, want, err)
+		t.Errorf("docs/backend/events.md lists %q, want %q (%v)", got, want, err)
 	}
 }
 

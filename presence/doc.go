@@ -24,5 +24,5 @@
 // Presence is a hint. Nothing that the server promises of messages rests on it,
 // and the package knows nothing of conversations, privacy or last seen: package
 // chat keeps the last, and whoever calls decides who may ask. The keys in Redis
-// are drawn in keys.go; docs/PRESENCE.md tells the whole.
+// are drawn in keys.go; docs/internals/presence.md tells the whole.
 package presence

@@ -454,7 +454,7 @@ func TestOpenWhileAway(t *testing.T) {
 	wantOnline(t, two, user(99), true, soon)
 }
 
-// TestCommandsAllowed: a user with the rights that docs/PRESENCE.md lists can do
+// TestCommandsAllowed: a user with the rights that docs/internals/presence.md lists can do
 // everything; one with another password is degraded and says why.
 func TestCommandsAllowed(t *testing.T) {
 	t.Parallel()
@@ -562,17 +562,17 @@ func TestTLS(t *testing.T) {
 	wantOnline(t, two, user(1), true, soon)
 }
 
-// documentedCommands are those that docs/PRESENCE.md says have to be allowed.
+// documentedCommands are those that docs/internals/presence.md says have to be allowed.
 func documentedCommands(t *testing.T) (rules []string) {
 	t.Helper()
-	text, err := os.ReadFile("../docs/PRESENCE.md")
+	text, err := os.ReadFile("../docs/internals/presence.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, list, found := strings.Cut(string(text), "### Redis ACL\n\n```text")
 	list, _, ends := strings.Cut(list, "```")
 	if !found || !ends {
-		t.Fatal("docs/PRESENCE.md does not list the commands")
+		t.Fatal("docs/internals/presence.md does not list the commands")
 	}
 	for _, command := range strings.Fields(list) {
 		rules = append(rules, "+"+strings.ToLower(command))

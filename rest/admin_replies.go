@@ -24,7 +24,7 @@ type liveSessions interface {
 func (r replyRoutes) register() {
 	const conversation = "/admin/conversations/{conversation}"
 	start := toConversation.post(conversation+"/replies", "start-reply", "Start a streamed reply")
-	start.Description = "Stores an empty text message that readers see grow. See docs/STREAMING.md."
+	start.Description = "Stores an empty text message that readers see grow. See docs/features/streaming.md."
 	forOperators(r.api, start, auth.ScopeMessages, r.start)
 	add := toConversation.post(conversation+"/replies/{seq}/append", "append-reply", "Add text to a streamed reply")
 	add.Description = "Passes the text to readers without storing it. After `wrong_offset`, send the whole text again from offset 0."

@@ -212,7 +212,7 @@ func Specification() []byte { return sharedRoutes().spec }
 func newAPI() *API {
 	a := &API{routeTable: &routeTable{mux: http.NewServeMux(), routing: http.NewServeMux()}}
 	config := huma.DefaultConfig("Parley", "1")
-	config.Info.Description = "The Parley REST API, for backend services and tools. See docs/REST.md to get started."
+	config.Info.Description = "The Parley REST API, for backend services and tools. See docs/backend/rest.md to get started."
 	config.OpenAPIPath, config.DocsPath, config.SchemasPath, config.CreateHooks, config.Formats = "", "", "", nil, formats()
 	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"user":  {Type: "http", Scheme: "bearer", BearerFormat: "JWT", Description: "A user's JWT, the same token that the WebSocket accepts."},

@@ -21,7 +21,7 @@ type feedRoutes struct{ api *API }
 
 func (f feedRoutes) register() {
 	op := anyShard.get("/admin/events", "list-events", "Read the event feed")
-	op.Description = "Returns the events of the key's tenant, oldest first. Fails with `unsupported` while events are off. See docs/EVENTS.md."
+	op.Description = "Returns the events of the key's tenant, oldest first. Fails with `unsupported` while events are off. See docs/backend/events.md."
 	forOperators(f.api, op, auth.ScopeRead, f.list)
 }
 
@@ -61,7 +61,7 @@ type cloudEvent struct {
 	Subject         string         `json:"subject,omitempty" format:"uuid" doc:"The ID of the conversation, or of the user. Absent for a gap."`
 	Time            time.Time      `json:"time"`
 	DataContentType string         `json:"datacontenttype" enum:"application/json"`
-	Data            map[string]any `json:"data" doc:"Depends on the type. docs/EVENTS.md lists the fields."`
+	Data            map[string]any `json:"data" doc:"Depends on the type. docs/backend/events.md lists the fields."`
 }
 
 func (f feedRoutes) list(ctx context.Context, tenant parley.TenantID, in *feedInput) (*content[eventPage], error) {

@@ -177,7 +177,7 @@ func (p *randomRequests) stepIn(c *playedConversation, text, metadata string) {
 	}
 }
 
-// eventCopy is what a backend builds by following docs/EVENTS.md.
+// eventCopy is what a backend builds by following docs/backend/events.md.
 type eventCopy struct {
 	cursor        string
 	users         map[string]*copiedUser // by ID, like all users below

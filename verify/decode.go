@@ -10,7 +10,7 @@ import (
 	"github.com/parleychat/parley/wal"
 )
 
-// Command is a record of the log, by docs/format/record.md, chat.md and rules.md.
+// Command is a record of the log, by docs/internals/format/record.md, chat.md and rules.md.
 type Command struct {
 	Partition parley.PartitionID
 	Kind      uint8

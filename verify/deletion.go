@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// This file decides the commands of docs/format/deletion.md.
+// This file decides the commands of docs/internals/format/deletion.md.
 
 const purgesMax = 10_000
 

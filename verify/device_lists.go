@@ -7,7 +7,7 @@ import (
 	"github.com/parleychat/parley/tiering/segment"
 )
 
-// This file checks the device lists of docs/format/keys.md. Like the other commands of the key
+// This file checks the device lists of docs/internals/format/keys.md. Like the other commands of the key
 // directory, theirs are decoded but not decided.
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// This file decides the commands of docs/format/encryption.md. While segments are folded, the
+// This file decides the commands of docs/internals/format/encryption.md. While segments are folded, the
 // state of a group is not known, so their messages are only recorded; grouplog.go checks them.
 
 // Limits of rules version 4.

@@ -10,7 +10,7 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// This file decodes the commands and rows of docs/format/encryption.md.
+// This file decodes the commands and rows of docs/internals/format/encryption.md.
 
 // The commands of encrypted conversations, from rules version 4 on. Encrypted edits and
 // reactions are decoded as Edit and React.

@@ -15,7 +15,7 @@ import (
 	"github.com/parleychat/parley/wal"
 )
 
-// This file checks the files under events/ against docs/format/events.md.
+// This file checks the files under events/ against docs/internals/format/events.md.
 
 const (
 	eventsFolder   = "events"

@@ -13,7 +13,7 @@ const (
 	tearFile        = "TORN"
 )
 
-// checkIncarnation holds the file to docs/format/incarnation.md. A folder may be
+// checkIncarnation holds the file to docs/internals/format/incarnation.md. A folder may be
 // without it: then a new incarnation begins.
 func (f *folder) checkIncarnation(name string) error {
 	file, err := f.fs.Open(f.fs.PathJoin(f.dir, name))

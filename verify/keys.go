@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley/tiering/segment"
 )
 
-// This file checks the key directory of docs/format/keys.md. The model does not follow
+// This file checks the key directory of docs/internals/format/keys.md. The model does not follow
 // devices, so it decodes these commands without deciding them. The rows are compared with the
 // accounts and with the stored key logs.
 

@@ -6,7 +6,7 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// This file decodes, decides and checks the notes of docs/format/encryption.md.
+// This file decodes, decides and checks the notes of docs/internals/format/encryption.md.
 
 const noteMax = 32 << 10
 

@@ -16,7 +16,7 @@ import (
 )
 
 // This file checks what a cluster node's directory has besides a standalone store: the
-// replica's checkpoint, the member's state and the raft log. See docs/format/raft.md.
+// replica's checkpoint, the member's state and the raft log. See docs/internals/format/raft.md.
 
 const replicaFormat = 5
 

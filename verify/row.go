@@ -8,7 +8,7 @@ import (
 )
 
 // image is what a segment holds of a conversation or a companion, by
-// docs/format/keyspace.md: where its messages are, and a row, of which the first byte
+// docs/internals/format/keyspace.md: where its messages are, and a row, of which the first byte
 // says what it is.
 type image struct {
 	last   parley.Seq
@@ -25,7 +25,7 @@ func decodeImage(b []byte) (image, error) {
 	return i, nil
 }
 
-// row is a conversation's row, by docs/format/chat.md.
+// row is a conversation's row, by docs/internals/format/chat.md.
 type row struct {
 	image
 	tenant                      parley.TenantID

@@ -8,7 +8,7 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// The rules versions of docs/format/rules.md.
+// The rules versions of docs/internals/format/rules.md.
 const (
 	rules2      = 2
 	rules3      = 3

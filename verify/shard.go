@@ -8,7 +8,7 @@ import (
 )
 
 // This file checks what the store of one shard has after a split. Its users may belong to other
-// shards, and it has the other half's data until that is purged. See docs/format/keyspace.md.
+// shards, and it has the other half's data until that is purged. See docs/internals/format/keyspace.md.
 
 const splitSize = 3*2 + 3*8
 

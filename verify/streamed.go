@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// This file follows docs/format/streaming.md.
+// This file follows docs/internals/format/streaming.md.
 
 // openReply is an entry of table 21.
 type openReply struct {

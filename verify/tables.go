@@ -12,7 +12,7 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// partitionOf mixes tenant and id as docs/format/record.md says.
+// partitionOf mixes tenant and id as docs/internals/format/record.md says.
 func partitionOf(partitions int, t parley.TenantID, id [16]byte) parley.PartitionID {
 	h := uint64(t)
 	for half := range 2 {

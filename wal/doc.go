@@ -44,6 +44,6 @@
 // a storage engine's table of newest records, and a message is copied once.
 //
 // The bytes are drawn in format.go and, for readers of other languages, in
-// docs/format/wal.md. The package knows nothing of conversations; package
+// docs/internals/format/wal.md. The package knows nothing of conversations; package
 // engine gives records their meaning.
 package wal

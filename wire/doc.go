@@ -10,7 +10,7 @@
 //	outbox = wire.AppendServerMessage(outbox, wire.Binary, reply)
 //
 // The messages are generated from parley.proto, which is the protocol; for
-// people it is described in docs/PROTOCOL.md. One WebSocket message carries one
+// people it is described in docs/reference/protocol.md. One WebSocket message carries one
 // or more of them, so that a batch costs one write.
 //
 // Invariants:

@@ -11,7 +11,7 @@ import (
 
 // The page for app developers names every code that they can meet.
 func TestProtocolPageNamesEveryCode(t *testing.T) {
-	b, err := os.ReadFile("../docs/PROTOCOL.md")
+	b, err := os.ReadFile("../docs/reference/protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2864,7 +2864,7 @@ func (x *Upload) GetSha256() []byte {
 }
 
 // PutUserFile asks for a Ticket to upload an opaque file that only the user can read. The upload
-// replaces any file of that name. See docs/USER-FILES.md.
+// replaces any file of that name. See docs/reference/protocol-features.md.
 type PutUserFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`  // 1 to 128 bytes of a-z, 0-9 and -, with single slashes between the parts
@@ -4303,7 +4303,7 @@ func (x *ServerMessage) GetTokenExpiring() *TokenExpiring {
 	return nil
 }
 
-// Error refuses a request. docs/PROTOCOL.md lists the codes: 1000 and above say
+// Error refuses a request. docs/reference/protocol.md lists the codes: 1000 and above say
 // retry, 2000 and above fix the request, 3000 and above log in again.
 type Error struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9518,7 +9518,7 @@ func (x *Resend) GetParts() uint32 {
 }
 
 // ArchiveRecord is one record of an archive, and has one field. Each record follows its length
-// as a varint. See docs/format/archive.md.
+// as a varint. See docs/internals/format/archive.md.
 type ArchiveRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Header        *ArchiveHeader         `protobuf:"bytes,1,opt,name=header,proto3" json:"header,omitempty"`

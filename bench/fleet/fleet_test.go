@@ -207,16 +207,16 @@ func TestCostsOfRoles(t *testing.T) {
 	}
 }
 
-// TestPage holds docs/CAPACITY.md to what the measurements and the model say.
+// TestPage holds docs/internals/capacity.md to what the measurements and the model say.
 func TestPage(t *testing.T) {
 	p := plan(t, nil)
-	for file, write := range map[string]func(io.Writer) error{"CAPACITY.md": p.WritePage, "capacity.svg": p.WriteSVG} {
+	for file, write := range map[string]func(io.Writer) error{"capacity.md": p.WritePage, "capacity.svg": p.WriteSVG} {
 		var b bytes.Buffer
 		if err := write(&b); err != nil {
 			t.Fatal(err)
 		}
-		if there, _ := os.ReadFile("../../docs/" + file); !bytes.Equal(there, b.Bytes()) {
-			t.Errorf("docs/%s is not what the model says; run: make capacity", file)
+		if there, _ := os.ReadFile("../../docs/internals/" + file); !bytes.Equal(there, b.Bytes()) {
+			t.Errorf("docs/internals/%s is not what the model says; run: make capacity", file)
 		}
 	}
 }

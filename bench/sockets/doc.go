@@ -6,7 +6,7 @@
 //
 // Each is one epoll loop on one thread, without a goroutine, a buffer or a timer
 // for a connection, and with one write for each connection that a wake-up has
-// something for. Clients speak the protocol as docs/PROTOCOL.md asks for it: they
+// something for. Clients speak the protocol as docs/reference/protocol.md asks for it: they
 // answer pings, count pushes, pull what is missing, send again under the same
 // stream and number, and come back when they lose their connection.
 //

@@ -1,4 +1,4 @@
-// Makes a Maven project outside the checkout from the release archive and the snippets of docs/ANDROID.md, and sends a message with it.
+// Makes a Maven project outside the checkout from the release archive and the snippets of docs/sdk/android.md, and sends a message with it.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
-const manual = readFileSync(at("../../docs/ANDROID.md"), "utf8");
+const manual = readFileSync(at("../../docs/sdk/android.md"), "utf8");
 const blocks = [...manual.matchAll(/^```\w+\n(.*?)^```/gms)].map(([, text]) => text);
 const snippet = (marker) => blocks.find((text) => text.includes(marker)) ?? assert.fail(`the manual has no snippet with ${marker}`);
 const kotlin = /<kotlin\.version>(.*?)</.exec(readFileSync(at("pom.xml"), "utf8"))[1];

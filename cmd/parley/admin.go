@@ -36,7 +36,7 @@ func adminCommand() *cobra.Command {
 		Short: "Administer a running server through the REST API",
 		Long: `Call the admin REST API of a running server and print the response as JSON.
 
-Pass an API key in PARLEY_KEY or --key; "parley key create" creates one. docs/REST.md
+Pass an API key in PARLEY_KEY or --key; "parley key create" creates one. docs/backend/rest.md
 lists the scope that each operation needs. A command exits with status 1 if the request,
 or any item in it, fails.`,
 		Example: `  export PARLEY_KEY=$(parley key create ops --scope users,tokens --data /var/lib/parley)

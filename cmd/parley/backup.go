@@ -34,7 +34,7 @@ func backupCommand() *cobra.Command {
 		Use:   "backup",
 		Short: "Create, verify and restore backups",
 		Long: `Back up a data directory to LOCATION, which is a directory or s3://BUCKET/PREFIX.
-Use a separate location for each data directory. See docs/BACKUP.md.`,
+Use a separate location for each data directory. See docs/operate/backup.md.`,
 		Example: `  parley backup create /mnt/backups --data /var/lib/parley
   parley backup list /mnt/backups
   parley backup restore /mnt/backups /var/lib/parley-restored`,

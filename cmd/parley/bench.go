@@ -17,7 +17,7 @@ func benchCommand() *cobra.Command {
 		Long: `Run load tests against a server, or benchmark one of its components. The load
 tests also verify that no acknowledged message is lost, duplicated or reordered.
 
-Start with "parley bench run". See docs/LOAD-TESTING.md for details.`,
+Start with "parley bench run". See docs/internals/load-testing.md for details.`,
 		Example: `  parley bench run peak
   parley bench engine --duration 10s`,
 		Args: exactly(0, "run, join, engine, fanout, fleet, gateway, lists, years or model"),

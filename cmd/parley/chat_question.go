@@ -15,7 +15,7 @@ func (s *chatSession) ask(question string, action func() error) error {
 	return nil
 }
 
-// chatCodeKind describes the text of a link code or a recovery code; see docs/format/archive.md.
+// chatCodeKind describes the text of a link code or a recovery code; see docs/internals/format/archive.md.
 type chatCodeKind struct {
 	name, prefix string
 	length       int

@@ -24,7 +24,7 @@ func clusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
 		Short: "Create, inspect and change a replicated cluster",
-		Long: `Manage a cluster of replicated nodes. See docs/CLUSTER.md and docs/SHARDING.md.
+		Long: `Manage a cluster of replicated nodes. See docs/operate/cluster.md and docs/operate/sharding.md.
 
 The commands that talk to a running cluster need --peers, and --cluster-credentials
 unless it runs on loopback. Like the server, they also read these from PARLEY_PEERS,

@@ -32,7 +32,7 @@ and what may be lost. It refuses a shard that has a leader or could elect one. M
 the missing nodes are stopped, and not merely unreachable.
 
 Afterwards all clients reconnect and compare their messages with the server's, and event
-consumers get a gap. If the command is interrupted, run it again. See docs/RECOVERY.md.`,
+consumers get a gap. If the command is interrupted, run it again. See docs/operate/recovery.md.`,
 		Example: `  parley cluster recover --all --config /etc/parley/parley.yaml
   parley cluster recover 64 --confirm --config /etc/parley/parley.yaml`,
 	}

@@ -24,7 +24,7 @@ func clusterRepairCommand() *cobra.Command {
 		Short: "Show, pause or configure self-repair",
 		Long: `With self-repair, a cluster rebuilds the replicas of a dead node on other nodes, returns
 leaders to a restarted node, and evens out bytes and load. It is on in a new cluster, and
-off in one that was created by release 0.2.0. See docs/REPAIR.md.
+off in one that was created by release 0.2.0. See docs/operate/recovery.md.
 
 "pause" begins no further move. "off" also withdraws the copies that are under way. The
 cluster stores the mode and the settings; a flag that is not given keeps its value. Only

@@ -28,7 +28,7 @@ addresses, and together repeat later erasures and revocations. Then start "parle
 on every node; a shard serves once a majority of its replicas has a copy.
 
 If the command is interrupted, run it again wherever it has not succeeded: it resumes.
-See docs/BACKUP-CLUSTER.md.`,
+See docs/operate/cluster-backup.md.`,
 		Example: `  parley cluster restore s3://chat-backup/parley --config /etc/parley/parley.yaml
   parley cluster restore s3://chat-backup/parley --config /etc/parley/parley.yaml --to 2026-12-24T18:00:00Z`,
 		Args: exactly(1, "a backup location"),

@@ -22,7 +22,7 @@ const planHelp = `
 
 The cluster stores the plan and carries it out while it serves, also through failovers.
 The command follows the progress; interrupting it stops nothing. "parley cluster pause"
-does, and running the command again resumes. See docs/SHARDING.md.`
+does, and running the command again resumes. See docs/operate/sharding.md.`
 
 // planned makes cmd send the change that prepare has completed, and follow it to its end.
 func planned(cmd *cobra.Command, change *placement.Change, prepare func(args []string) error) *cobra.Command {

@@ -22,7 +22,7 @@ func keyCommand() *cobra.Command {
 		Use:   "key",
 		Short: "Create, list and revoke API keys for the REST API",
 		Long: `Manage the API keys that your backend and tools use to call the REST API (see
-docs/REST.md). The keys are stored in the data directory. The server can be running.
+docs/backend/rest.md). The keys are stored in the data directory. The server can be running.
 
 In a cluster the leader stores them. Pass the data directory of any running node, or --peers.`,
 		Example: `  parley key create backend --scope tokens,users --data /var/lib/parley

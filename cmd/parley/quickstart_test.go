@@ -18,7 +18,7 @@ import (
 // quickStartAddress is the server address that the quick start uses.
 const quickStartAddress = "127.0.0.1:8080"
 
-// TestQuickStart runs the commands of docs/QUICKSTART.md in an empty directory and
+// TestQuickStart runs the commands of docs/start/quickstart.md in an empty directory and
 // compares their output with the page. Only the port differs.
 func TestQuickStart(t *testing.T) {
 	page := quickStartSections(t)
@@ -87,7 +87,7 @@ func TestQuickStart(t *testing.T) {
 // quickStartSections returns the page's code blocks by heading and language.
 func quickStartSections(t *testing.T) map[string]map[string]string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/QUICKSTART.md")
+	page, err := os.ReadFile("../../docs/start/quickstart.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,13 +16,13 @@ import (
 	"github.com/parleychat/parley/internal/config"
 )
 
-var updateDocs = flag.Bool("update", false, "regenerate docs/CLI.md and docs/CONFIGURATION.md")
+var updateDocs = flag.Bool("update", false, "regenerate docs/reference/cli.md and docs/reference/configuration.md")
 
 const updateCommand = "go test ./cmd/parley -run TestReferenceDocs -update"
 
 func TestReferenceDocs(t *testing.T) {
-	for name, text := range map[string]string{"CLI.md": cliReference(), "CONFIGURATION.md": configurationReference(t)} {
-		path := "../../docs/" + name
+	for name, text := range map[string]string{"cli.md": cliReference(), "configuration.md": configurationReference(t)} {
+		path := "../../docs/reference/" + name
 		if *updateDocs {
 			if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 				t.Fatal(err)
@@ -124,7 +124,7 @@ func flagReference(cmd *cobra.Command) string {
 		text = "\n| Flag | Type | Default | Description |\n|---|---|---|---|\n" + rows
 	}
 	if server {
-		text += "\nFlags described in [CONFIGURATION.md](CONFIGURATION.md): " + strings.Join(shared, ", ") + ".\n"
+		text += "\nFlags described in [Configuration](configuration.md): " + strings.Join(shared, ", ") + ".\n"
 	}
 	return text
 }

@@ -16,11 +16,11 @@ import (
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-// What docs/REST.md shows runs as it stands, but for the address, and prints what it
+// What docs/backend/rest.md shows runs as it stands, but for the address, and prints what it
 // says.
 func TestRESTExamples(t *testing.T) {
 	testenv.SkipIfShort(t, "bash, curl and jq")
-	page, err := os.ReadFile("../../docs/REST.md")
+	page, err := os.ReadFile("../../docs/backend/rest.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,11 +40,11 @@ func TestRESTExamples(t *testing.T) {
 	}
 }
 
-// What docs/AUTH.md asks a server for runs as it stands, too: users are there who never
+// What docs/backend/authentication.md asks a server for runs as it stands, too: users are there who never
 // logged in, and one who is shut out hears it at once.
 func TestAuthExamples(t *testing.T) {
 	testenv.SkipIfShort(t, "bash, curl and jq")
-	page, err := os.ReadFile("../../docs/AUTH.md")
+	page, err := os.ReadFile("../../docs/backend/authentication.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -123,7 +123,7 @@ func TestWebhookSettingErrors(t *testing.T) {
 
 // A gateway reads the same file as the store, and needs no access to the secrets.
 func TestDocumentedWebhooksLoadInEveryCommand(t *testing.T) {
-	page, err := os.ReadFile("../../docs/EVENTS.md")
+	page, err := os.ReadFile("../../docs/backend/events.md")
 	if err != nil {
 		t.Fatal(err)
 	}

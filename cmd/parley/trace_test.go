@@ -29,7 +29,7 @@ func traced(t *testing.T, args ...string) (string, error) {
 
 // A message that was sent over HTTP has a way, too: it begins where it was asked for.
 func TestTrace(t *testing.T) {
-	t.Setenv(keyVariable, "") // who has followed docs/REST.md has one
+	t.Setenv(keyVariable, "") // who has followed docs/backend/rest.md has one
 	server := newChatServer(t)
 	key, err := auth.CreateAPIKey(server.config.Data, "test", 0, auth.ScopeConversations, auth.ScopeMessages)
 	if err != nil {

@@ -76,7 +76,7 @@ func TestWALDump(t *testing.T) {
 func TestWALDumpNamesCommands(t *testing.T) {
 	var pages []byte
 	for _, name := range []string{"chat.md", "rules.md", "keys.md", "encryption.md", "streaming.md", "deletion.md"} {
-		b, err := os.ReadFile("../../docs/format/" + name)
+		b, err := os.ReadFile("../../docs/internals/format/" + name)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,7 +16,7 @@ x-node: &node
   <<: *container
   environment:
     # Development mode lets anyone sign in as any user. For production, replace it
-    # with PARLEY_JWKS_URL, PARLEY_ISSUER and PARLEY_AUDIENCE: see docs/AUTH.md.
+    # with PARLEY_JWKS_URL, PARLEY_ISSUER and PARLEY_AUDIENCE: see docs/backend/authentication.md.
     PARLEY_DEV: "true"
     # Each node finds its own entry by its host name.
     PARLEY_PEERS: node1:7400,node2:7400,node3:7400

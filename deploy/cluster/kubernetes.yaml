@@ -10,7 +10,7 @@
 #
 # Put further settings in a secret named parley-env. Attachments need PARLEY_MEDIA_STORE=s3://BUCKET/PREFIX
 # and the bucket's credentials. Route clients to the service "parley" through a proxy that terminates TLS.
-# Changing `replicas` does not change the members: see docs/CLUSTER.md.
+# Changing `replicas` does not change the members: see docs/operate/cluster.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
 # Alert rules for Parley. Severity "page" means that users are affected now, and "ticket" that
-# they will be if nothing is done. docs/RUNBOOK.md gives the action for each alert.
+# they will be if nothing is done. docs/operate/runbook.md gives the action for each alert.
 groups:
   - name: parley
     rules:
@@ -40,7 +40,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B free."
-          description: Uploads are rejected below --media-reserve (2 GiB by default) and sends below --disk-reserve. See "Full disk" in docs/RUNBOOK.md.
+          description: Uploads are rejected below --media-reserve (2 GiB by default) and sends below --disk-reserve. See "Full disk" in docs/operate/runbook.md.
 
       - alert: ParleyHeadsWait
         expr: parley_engine_heads_waiting >= parley_engine_heads_max - 1
@@ -102,14 +102,14 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} cannot load conversations from disk."
-          description: Run parley segment verify on the file named in the log; the server may keep running. See "Repairing a damaged segment" in docs/RUNBOOK.md.
+          description: Run parley segment verify on the file named in the log; the server may keep running. See "Repairing a damaged segment" in docs/operate/runbook.md.
 
       - alert: ParleySegmentDamaged
         expr: parley_engine_segments_damaged > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} segments on {{ $labels.instance }} are damaged."
-          description: Data in the damaged blocks is unreadable. The log names the file and offset. Stop pruning backups and check the disk. See "Repairing a damaged segment" in docs/RUNBOOK.md.
+          description: Data in the damaged blocks is unreadable. The log names the file and offset. Stop pruning backups and check the disk. See "Repairing a damaged segment" in docs/operate/runbook.md.
 
       - alert: ParleyScrubLate
         expr: parley_engine_scrub_every_seconds > 0 and parley_engine_scrub_began_seconds > 0 and time() - parley_engine_scrub_began_seconds > 1.5 * parley_engine_scrub_every_seconds
@@ -133,7 +133,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Message expiry on {{ $labels.instance }} is more than 3 hours behind."
-          description: The messages are hidden, but are still stored and count as unread. This is expected for a while after --retention is set. See docs/RUNBOOK.md for other causes.
+          description: The messages are hidden, but are still stored and count as unread. This is expected for a while after --retention is set. See docs/operate/runbook.md for other causes.
 
       - alert: ParleyCertificateEnds
         expr: parley_tls_certificate_expires_seconds - time() < 14 * 86400 and parley_tls_certificate_expires_seconds > 0
@@ -228,7 +228,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has had no backup for more than 36 hours, or has never had one."
-          description: If the disk fails, newer data is lost unless its WAL was shipped. Run parley backup create and check its output. See docs/BACKUP.md.
+          description: If the disk fails, newer data is lost unless its WAL was shipped. Run parley backup create and check its output. See docs/operate/backup.md.
 
       - alert: ParleyLogNotSent
         expr: parley_backup_log_sent_seconds > 0 and time() - parley_backup_log_sent_seconds > 300
@@ -295,7 +295,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "More than a tenth of the {{ $labels.provider }} notifications of {{ $labels.instance }} fail."
-          description: The log names the provider's response. See docs/PUSH-PROVIDERS.md.
+          description: The log names the provider's response. See docs/reference/push-providers.md.
 
       - alert: ParleyNotifierLag
         expr: parley_notifier_lag_records > 10000 or rate(parley_notifier_failures_total[5m]) > 0

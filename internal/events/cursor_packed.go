@@ -14,7 +14,7 @@ import (
 	"github.com/parleychat/parley/internal/rules"
 )
 
-// A packed cursor is a composite in 2 to 7 characters for each shard; docs/format/events.md has its
+// A packed cursor is a composite in 2 to 7 characters for each shard; docs/internals/format/events.md has its
 // layout. Neighbouring shards have the same incarnation and similar positions, so it stores differences.
 const packedPrefix = "p."
 

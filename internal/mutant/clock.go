@@ -1,6 +1,6 @@
 package mutant
 
-// Faults in how far clocks are trusted. The numbers are the rules of docs/decisions/0045-clocks.md.
+// Faults in how far clocks are trusted. The numbers are the rules of docs/internals/decisions/0045-clocks.md.
 const (
 	ClockFarLeads     Name = "clock-far-leads"     // 1: a node whose clock is far from the majority keeps leading
 	ClockStampsAlone  Name = "clock-stamps-alone"  // 2: a leader takes timestamps from its own clock, whatever the majority says

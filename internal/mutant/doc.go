@@ -4,8 +4,8 @@
 // variable PARLEY_MUTANT names the one that is alive.
 //
 // scripts/mutants.sh names the test that must catch each fault. A number before a description is the
-// rule that the fault breaks: of docs/decisions/0034-replication.md for replica- and gateway- faults,
-// of docs/decisions/0045-clocks.md for clock- faults, and of docs/decisions/0037-shards.md for the others.
+// rule that the fault breaks: of docs/internals/decisions/0034-replication.md for replica- and gateway- faults,
+// of docs/internals/decisions/0045-clocks.md for clock- faults, and of docs/internals/decisions/0037-shards.md for the others.
 package mutant
 
 // Name is one seeded fault.

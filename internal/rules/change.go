@@ -79,7 +79,7 @@ const (
 
 func flagIf(flag uint8, on bool) uint8 { return flag * uint8(one(on)) }
 
-// appendTo appends the encoding that docs/format/events.md specifies.
+// appendTo appends the encoding that docs/internals/format/events.md specifies.
 func (c *Change) appendTo(b []byte) []byte {
 	flags := flagIf(changeHasUser, !c.User.IsZero()) | flagIf(changeHasValue, c.value != 0) | flagIf(changeHasRole, c.Role != 0) |
 		flagIf(changeHasEmoji, c.Emoji != "") | flagIf(changeIsQuiet, c.Quiet) | flagIf(changeOpens, c.opens) |

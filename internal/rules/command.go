@@ -55,7 +55,7 @@ const CommandVersion = 1
 //	timer     conversation (16) actor (16) seconds (4)
 //	expire    see expiry
 //
-// docs/format/rules.md has the commands and fields that later rules versions add.
+// docs/internals/format/rules.md has the commands and fields that later rules versions add.
 //
 // In each of a conversation's the id stands first. The two facts of a mark are
 // about messages that stand already and so never change; the proposer looks

@@ -10,7 +10,7 @@ import (
 // A deleted conversation keeps its row, because the engine never reuses a sequence. The row of a
 // group or channel is then a tombstone. A direct conversation, whose ID is fixed by its users,
 // becomes dormant: it keeps their blocks, and can start again above its floor.
-// docs/format/deletion.md specifies the commands and the rows.
+// docs/internals/format/deletion.md specifies the commands and the rows.
 
 // flagDeletion says that the texts begin with a Deletion. It is never cleared.
 const flagDeletion = 1 << 6

@@ -10,7 +10,7 @@ import (
 )
 
 // A user's signed device lists are the messages of a row on disk, so that they can be erased. The
-// version of a list is its sequence. docs/format/keys.md specifies the row and the commands.
+// version of a list is its sequence. docs/internals/format/keys.md specifies the row and the commands.
 
 // rowDeviceLists starts the row. The SHA-256 of the newest list follows, unless the lists are erased.
 const rowDeviceLists = 'l'

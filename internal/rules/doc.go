@@ -13,5 +13,5 @@
 // Package chat exports some of these types through aliases, such as Machine, Told and Change. An
 // exported method or field of one is public API, so add a function instead.
 //
-// docs/format/chat.md specifies the stored bytes.
+// docs/internals/format/chat.md specifies the stored bytes.
 package rules

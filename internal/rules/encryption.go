@@ -16,7 +16,7 @@ import (
 const flagEncrypted = 1 << 5
 
 // GroupState is the part of an encrypted conversation's row that sends are checked against.
-// It is changed in place. docs/format/encryption.md has the layout.
+// It is changed in place. docs/internals/format/encryption.md has the layout.
 type GroupState []byte
 
 // The offsets in a GroupState.

@@ -10,7 +10,7 @@ import (
 
 // The key directory keeps key packages on disk and only an index in memory. Each publish
 // command is a message in the user's key log, and the user's key ring says which packages of
-// which message are left. docs/format/keys.md specifies the rows and commands.
+// which message are left. docs/internals/format/keys.md specifies the rows and commands.
 
 const (
 	tableKeyRing     uint8 = 10

@@ -8,7 +8,7 @@ import (
 )
 
 // A note is an MLS message between devices. It is an entry of the group log, and nothing else
-// refers to it. docs/format/encryption.md specifies the commands and the row.
+// refers to it. docs/internals/format/encryption.md specifies the commands and the row.
 
 // NoteMax limits the ciphertext of a note. It is part of the rules, so it never changes.
 const NoteMax = 32 << 10

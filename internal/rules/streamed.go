@@ -9,7 +9,7 @@ import (
 )
 
 // A streamed reply is stored as two commands: a send without text, which is its placeholder, and
-// a finish with the whole text. In between it is open. docs/format/streaming.md specifies both.
+// a finish with the whole text. In between it is open. docs/internals/format/streaming.md specifies both.
 
 const tableOpenReplies uint8 = 21
 

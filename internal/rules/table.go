@@ -212,7 +212,7 @@ const (
 	loadBans                         // the banned users
 )
 
-// CommandName returns the name that docs/format gives a kind, or "" if this build has no such command.
+// CommandName returns the name that docs/internals/format gives a kind, or "" if this build has no such command.
 func CommandName(kind uint8) string { return commands[kind].name }
 
 // ChangesUser reports whether a command can change what other shards cache about the user whose ID starts its body.

@@ -13,7 +13,7 @@ import (
 // A log must replay to the same state in every later release, so apply never changes
 // for existing logs. A release that changes apply adds a version, and uses the new
 // behaviour only in partitions where a rules command has enabled it. Version 1 needs no
-// command. docs/format/rules.md lists what each version changes.
+// command. docs/internals/format/rules.md lists what each version changes.
 const NewestRules = Version5
 
 // The rules versions.

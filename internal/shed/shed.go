@@ -3,7 +3,7 @@
 // A queue is overloaded if it is both long and slow. Either alone is not: a long queue on a fast
 // machine empties in time, and a short one that is slow has met a pause, which refusals cannot help.
 // Other requests, such as receipts, complete accepted work and are never shed.
-// See docs/decisions/0040-shed-sends.md.
+// See docs/internals/decisions/0040-shed-sends.md.
 package shed
 
 import (

@@ -1,5 +1,5 @@
 // Package userfile describes the opaque, named files that a server keeps for each user, such as
-// encrypted backups. Package media stores them, and docs/USER-FILES.md is the view of a client.
+// encrypted backups. Package media stores them, and docs/reference/protocol-features.md is the view of a client.
 package userfile
 
 import (

@@ -26,7 +26,7 @@ import (
 //	sse        AES256 or aws:kms: the server encrypts what it stores; kms-key names its key
 //
 // Credentials are those of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, of the profile in
-// ~/.aws, or of an IAM role (docs/STORAGE.md). They are never in the URL. Nothing is asked of a
+// ~/.aws, or of an IAM role (docs/operate/storage.md). They are never in the URL. Nothing is asked of a
 // bucket until it is used, and what fails there is tried again, as Retry says.
 func Open(at string) (Store, error) {
 	scheme, _, found := strings.Cut(at, "://")

@@ -25,5 +25,5 @@
 //   - What a file says of itself is held against its size before memory is made
 //     for it: bytes of whatever origin cost no more than the limits in format.go.
 //
-// The bytes are drawn in format.go and in docs/format/segment.md.
+// The bytes are drawn in format.go and in docs/internals/format/segment.md.
 package segment

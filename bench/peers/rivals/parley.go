@@ -238,7 +238,7 @@ func (c *parleyConnection) mark(n *news) error {
 	}}))
 }
 
-// take does what PROTOCOL.md says of each kind of message.
+// take does what docs/reference/protocol.md says of each kind of message.
 func (c *parleyConnection) take(m *wire.ServerMessage, n *news) error {
 	switch {
 	case m.Error != nil:

@@ -1,5 +1,5 @@
 // Package archive reads and writes link codes, recovery codes and the encrypted files that carry
-// a user's history between devices. docs/format/archive.md specifies them.
+// a user's history between devices. docs/internals/format/archive.md specifies them.
 //
 //	keys, err := archive.NewKeys()
 //	a := archive.Archive{Keys: keys, User: hash}

@@ -1,5 +1,5 @@
 // What an app sees of this package: the options that it gives, the values that it
-// gets, and the events that it hears. docs/CLIENT-JS.md says how to use them.
+// gets, and the events that it hears. docs/sdk/javascript.md says how to use them.
 import type { Encryption, EncryptionApi } from "./encryption-api.js";
 
 /** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case.
@@ -48,7 +48,7 @@ export interface Connection {
 
 /**
  * Why something failed. The names of the server's codes are those of
- * docs/PROTOCOL.md; the others are this package's own.
+ * docs/reference/protocol.md; the others are this package's own.
  */
 export type FailureCode =
   // The server's refusals.

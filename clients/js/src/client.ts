@@ -32,7 +32,7 @@ const catchUpMax = 1_000;
 /** How old the token may be that `open` read the user from, to be used once more. */
 const tokenFresh = 30_000;
 
-/** One user's device; see docs/CLIENT-JS.md. */
+/** One user's device; see docs/sdk/javascript.md. */
 export class Client implements ClientApi {
   readonly #mirror = new Mirror();
   readonly #emitter = new Emitter();

@@ -1,4 +1,4 @@
-// The types of end-to-end encryption that apps use. See docs/ENCRYPTION.md.
+// The types of end-to-end encryption that apps use. See docs/features/encryption.md.
 import type { ConversationId, Device, DeviceId, UserId } from "./api.js";
 
 /** The encryption layer, as `encryption()` of `@parleychat/client/encryption` returns it. */
@@ -103,7 +103,7 @@ export type FailureReason =
   | "mistyped_code" | "wrong_code_kind" | "used_code" | "other_user" | "unknown_device" | "no_backup" | "no_link"
   | "damaged" | "older" | "newer_format" | "oversized" | "not_linked" | "unsent";
 
-/** `Client.encryption`, with the calls about the user's devices. See docs/DEVICES.md. */
+/** `Client.encryption`, with the calls about the user's devices. See docs/features/devices.md. */
 export interface DevicesApi extends EncryptionApi {
   /** Works offline, with what the device knew last. */
   account(): Promise<Account>;

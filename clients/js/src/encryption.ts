@@ -1,4 +1,4 @@
-// @parleychat/client/encryption: end-to-end encryption with MLS. See docs/ENCRYPTION.md.
+// @parleychat/client/encryption: end-to-end encryption with MLS. See docs/features/encryption.md.
 import type { Provider } from "./core/layer.js";
 import type { Encryption } from "./encryption-api.js";
 import { webHttp } from "./encryption/http.js";

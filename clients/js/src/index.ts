@@ -1,4 +1,4 @@
-// The client of Parley, for browsers and Node. docs/CLIENT-JS.md is its manual.
+// The client of Parley, for browsers and Node. docs/sdk/javascript.md is its manual.
 export type * from "./api.js";
 export type * from "./encryption-api.js";
 export type * from "./search-api.js";

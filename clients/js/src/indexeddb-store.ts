@@ -15,7 +15,7 @@ import type { Changes, ConversationRecord, DraftRecord, LaneRecord, MessageRecor
 const version = 2;
 const all = ["meta", "conversations", "lanes", "drafts", "messages"];
 
-/** Keeps everything in a database of the browser; see docs/CLIENT-JS.md. */
+/** Keeps everything in a database of the browser; see docs/sdk/javascript.md. */
 export class IndexedDBStore implements Store {
   #db: IDBDatabase | undefined;
   #epoch = 0;

@@ -1,4 +1,4 @@
-// @parleychat/client/sqlite/node: the SQLite stores in Node. See docs/CLIENT-STORES.md.
+// @parleychat/client/sqlite/node: the SQLite stores in Node. See docs/sdk/javascript.md.
 /// <reference types="node" />
 import { closeSync, mkdirSync, openSync, realpathSync, rmSync } from "node:fs";
 import { dirname, resolve } from "node:path";

@@ -1,4 +1,4 @@
-// @parleychat/client/sqlite: durable stores on any SQLite driver. See docs/CLIENT-STORES.md.
+// @parleychat/client/sqlite: durable stores on any SQLite driver. See docs/sdk/javascript.md.
 export type * from "./sqlite/driver.js";
 export { SqliteEncryptionStore } from "./sqlite/encryption-store.js";
 export { SqliteStore } from "./sqlite/store.js";

@@ -1,4 +1,4 @@
-// Runs the JavaScript section of docs/QUICKSTART.md against the packed SDK. Only the port
+// Runs the JavaScript section of docs/start/quickstart.md against the packed SDK. Only the port
 // differs from the page. cmd/parley/quickstart_test.go runs the other sections.
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -12,7 +12,7 @@ const sdk = process.env.PARLEY_JS ?? "";
 
 /** Returns the code blocks of one language in the JavaScript section. */
 function blocks(language: string): string {
-  const page = readFileSync(sdk + "../../docs/QUICKSTART.md", "utf8");
+  const page = readFileSync(sdk + "../../docs/start/quickstart.md", "utf8");
   const section = page.split("\n## ").find((s) => s.startsWith("Send a message with JavaScript\n")) ?? "";
   const found = [...section.matchAll(/```(\w*)\n([^]*?)```/g)].filter((b) => b[1] === language);
   assert.ok(found.length > 0, `the section has no ${language} block`);

@@ -1,4 +1,4 @@
-// "@parleychat/react-native": the client on Expo's modules, its provider, and the hooks. docs/REACT-NATIVE.md is the manual.
+// "@parleychat/react-native": the client on Expo's modules, its provider, and the hooks. docs/sdk/react-native.md is the manual.
 export { ParleyError, StoreError } from "@parleychat/client";
 export type { DownloadOptions, FileSource, HostClient, LocalFile, MlsInstance } from "@parleychat/client/host";
 export {

@@ -9,7 +9,7 @@ import { useLive } from "./live.ts";
 import { PictureChoice } from "./PictureChoice.tsx";
 import { explain } from "./Toasts.tsx";
 
-const descriptionMax = 2000; // characters, as docs/PROTOCOL.md says
+const descriptionMax = 2000; // characters, as docs/reference/protocol.md says
 
 /** DescribeDialog changes what a group or channel says of itself. */
 export function DescribeDialog({ conversation: c, description: current, close }: { conversation: Conversation; description: string; close: () => void }) {

@@ -8,7 +8,7 @@ import { useLive } from "./live.ts";
 import { PeoplePicker } from "./PeoplePicker.tsx";
 import { explain, refusals } from "./Toasts.tsx";
 
-export const titleMax = 200; // characters, as docs/PROTOCOL.md says
+export const titleMax = 200; // characters, as docs/reference/protocol.md says
 
 interface Props {
   kind: "group" | "channel";

@@ -1,6 +1,6 @@
 import type { DataKind, Kind, MediaId } from "@parleychat/client";
 
-/** Attached is what a message says of its files; docs/MEDIA.md has the form. */
+/** Attached is what a message says of its files; docs/features/attachments.md has the form. */
 export interface Attached {
   readonly caption: string;
   readonly files: readonly AttachedFile[];

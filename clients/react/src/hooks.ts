@@ -1,4 +1,4 @@
-// "@parleychat/react/hooks": the provider and the hooks, which need no DOM. docs/REACT.md is the manual.
+// "@parleychat/react/hooks": the provider and the hooks, which need no DOM. docs/sdk/react.md is the manual.
 export type { Translations } from "./i18n.ts";
 export { ParleyProvider, useClient, useConnection, type ParleyProviderProps } from "./public/ParleyProvider.tsx";
 export { useBadge } from "./use-badge.ts";

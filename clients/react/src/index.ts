@@ -1,4 +1,4 @@
-// "@parleychat/react": the components, and everything in hooks.ts. docs/REACT.md is the manual.
+// "@parleychat/react": the components, and everything in hooks.ts. docs/sdk/react.md is the manual.
 export * from "./hooks.ts";
 export type { Components } from "./parts.tsx";
 export { Chat, ConversationList, type ChatProps } from "./public/Chat.tsx";

@@ -38,7 +38,7 @@ async function unit(stage, url) {
 }
 
 async function newPackage(stage, url) {
-  const examples = [...readFileSync(at("docs/IOS.md"), "utf8").matchAll(/```swift\n(.*?)```/gs)].map(([, code]) => code);
+  const examples = [...readFileSync(at("docs/sdk/ios.md"), "utf8").matchAll(/```swift\n(.*?)```/gs)].map(([, code]) => code);
   const example = (word) => examples.find((code) => code.includes(word)) ?? assert.fail(`the manual has no example with ${word}`);
   const directory = mkdtempSync(join(tmpdir(), "parley-swift-"));
   try {

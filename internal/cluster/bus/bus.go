@@ -1,7 +1,7 @@
 // Package bus carries connections to the cluster ports of other regions over NATS, so that the
 // number of long-distance connections does not grow with the fleet. What it carries is the cluster
 // port's own protocol, mutual TLS included, so NATS sees no message and cannot forge one.
-// docs/format/cluster-port.md specifies the frames.
+// docs/internals/format/cluster-port.md specifies the frames.
 package bus
 
 import (

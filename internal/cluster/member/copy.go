@@ -26,7 +26,7 @@ func (h *Host) checkCopy() error {
 		return nil
 	case actual.Site != recorded.Site:
 		h.opts.Logger.Warn("the data directory was copied to another disk, machine or path; if most nodes start from copies "+
-			"that are older than their last run, stop them and restore a backup instead; see docs/BACKUP.md", "dir", h.data.path)
+			"that are older than their last run, stop them and restore a backup instead; see docs/operate/backup.md", "dir", h.data.path)
 		return nil
 	}
 	ids, err := h.data.stored()
@@ -39,7 +39,7 @@ func (h *Host) checkCopy() error {
 			return a.Err == nil && a.Status.Leader != "" && a.Status.Leader != h.address
 		}) {
 			return fmt.Errorf(`%w, and no other node leads shard %d. To go back to this copy, run "parley backup create" on it, `+
-				`then "parley backup restore" and "parley cluster init"; see docs/BACKUP.md. `+
+				`then "parley backup restore" and "parley cluster init"; see docs/operate/backup.md. `+
 				`If the node has not run since it was copied, delete %s`, ErrCopy, id, h.data.join(markerFile))
 		}
 	}

@@ -1,5 +1,5 @@
 // Package mux carries many streams over one connection. Each stream has its own flow control, and
-// one write carries the frames of all. docs/format/streams.md specifies the protocol.
+// one write carries the frames of all. docs/internals/format/streams.md specifies the protocol.
 package mux
 
 import (

@@ -3,7 +3,7 @@
 //
 // A gateway has a Writer. A node has a Reader, and a Fanout for each shard that it leads. The
 // registry is soft state: each part reports the buckets that it cannot vouch for, and the gateways
-// then make those users sync. docs/format/registry.md describes the keys.
+// then make those users sync. docs/internals/format/registry.md describes the keys.
 package registry
 
 import (

@@ -19,7 +19,7 @@ import (
 const Dir = "raft"
 
 // state is what a member must not forget, whatever happens to its log and its store. It is
-// kept twice, so that damage to one file loses no vote. docs/format/raft.md has its bytes.
+// kept twice, so that damage to one file loses no vote. docs/internals/format/raft.md has its bytes.
 type state struct {
 	Serial     uint64 // counts the writes
 	ID         ID

@@ -1,5 +1,5 @@
 // Package shard describes which partitions each shard owns, and carries calls between the
-// leaders of shards. docs/SHARDING.md describes the design.
+// leaders of shards. docs/operate/sharding.md describes the design.
 package shard
 
 import (

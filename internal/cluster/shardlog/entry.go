@@ -11,7 +11,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
-// The parts of an entry that shipping needs; see docs/format/raft.md.
+// The parts of an entry that shipping needs; see docs/internals/format/raft.md.
 const (
 	entryVersion   = 1
 	entryStart     = 1 + 4 // the version and the count

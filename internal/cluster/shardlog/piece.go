@@ -1,5 +1,5 @@
 // Package shardlog ships the committed raft entries of a cluster's shards to a backup location, and
-// reads them back for a restore to any time. docs/format/shard-log.md describes the objects.
+// reads them back for a restore to any time. docs/internals/format/shard-log.md describes the objects.
 package shardlog
 
 import (

@@ -1,6 +1,6 @@
 // Package values describes the replicated key-value table in which a cluster keeps the state
 // that a standalone server keeps in files beside its store. It lets the owners of that state
-// use the table without importing the engine. docs/format/values.md lists the keys.
+// use the table without importing the engine. docs/internals/format/values.md lists the keys.
 package values
 
 // Value is a key with its value. In Set, a nil value deletes the key, and its earlier values

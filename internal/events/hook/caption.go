@@ -7,7 +7,7 @@ import (
 )
 
 // attachmentText returns the captions and file names in the metadata of attachments
-// (docs/MEDIA.md), one on each line.
+// (docs/features/attachments.md), one on each line.
 //
 // It finds what any client may show: every such field, at any depth, in any case, and before a
 // syntax error. Unmarshal would let a sender hide one behind a duplicate key or deep nesting.

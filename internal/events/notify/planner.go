@@ -1,7 +1,7 @@
 // Package notify decides who gets a push notification, and when. Its Planner consumes the
 // event outbox a grace period late, and notifies the members whose devices have not confirmed
 // delivery by then. It also clears notifications, and keeps the badges of phones right.
-// docs/NOTIFICATIONS.md has the rules.
+// docs/features/notifications.md has the rules.
 package notify
 
 import (

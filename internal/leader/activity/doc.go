@@ -6,7 +6,7 @@
 //	page, err := x.Find(ctx, &activity.Query{Metadata: []string{"status:open"}, Limit: 100})
 //
 // The index is in memory only. The first query builds it from the stored rows, and each later one
-// first reads the conversations that apply has reported since. See docs/decisions/0048.
+// first reads the conversations that apply has reported since. See docs/internals/decisions/0048.
 //
 // Invariants:
 //

@@ -1,4 +1,4 @@
-// Package search finds messages by scanning history. There is no index; docs/SEARCH.md has the design.
+// Package search finds messages by scanning history. There is no index; docs/features/search.md has the design.
 //
 //	page, err := search.Messages(ctx, service, search.Query{By: who, Text: "lunch"})
 //

@@ -26,12 +26,12 @@ import (
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-// pageCommands returns the arguments of the commands in one section of docs/RECOVERY.md.
+// pageCommands returns the arguments of the commands in one section of docs/operate/recovery.md.
 func pageCommands(t *testing.T, heading string) (commands [][]string) {
-	page, err := os.ReadFile("../../../docs/RECOVERY.md")
+	page, err := os.ReadFile("../../../docs/operate/recovery.md")
 	_, section, found := strings.Cut(string(page), "# "+heading+"\n")
 	if err != nil || !found {
-		t.Fatalf("docs/RECOVERY.md has no section %q: %v", heading, err)
+		t.Fatalf("docs/operate/recovery.md has no section %q: %v", heading, err)
 	}
 	section, _, _ = strings.Cut(section, "\n#")
 	for _, m := range regexp.MustCompile(`(?m)^ *parley (.*)$`).FindAllStringSubmatch(section, -1) {
@@ -179,7 +179,7 @@ func (c *cluster) interruptRecovery(step string) {
 	}
 }
 
-// TestRecover follows docs/RECOVERY.md after a shard has lost its majority, with messages that devices
+// TestRecover follows docs/operate/recovery.md after a shard has lost its majority, with messages that devices
 // and an event consumer have seen. It loses each of two shards, and a cluster's only one.
 func TestRecover(t *testing.T) {
 	testenv.LongOnly(t)

@@ -166,7 +166,7 @@ func (d *disaster) run(n *node, args ...string) (string, error) {
 // restore runs the commands of the manual on new nodes.
 func (d *disaster) restore(nodes int, to time.Time) *cluster {
 	c := d.newCluster(nodes)
-	page, err := os.ReadFile("../../../docs/BACKUP-CLUSTER.md")
+	page, err := os.ReadFile("../../../docs/operate/cluster-backup.md")
 	c.must(err)
 	_, section, _ := strings.Cut(string(page), "## Losing a region or a whole cluster")
 	section, _, _ = strings.Cut(section, "\n##")

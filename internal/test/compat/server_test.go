@@ -37,7 +37,7 @@ func TestReleasedServer(t *testing.T) {
 // TestReleasedMetricsPage covers the metrics that only some deployments have, such as those of a
 // notifier. Package node checks that the page is generated from what the processes export.
 func TestReleasedMetricsPage(t *testing.T) {
-	page, err := os.ReadFile(root + "/docs/METRICS.md")
+	page, err := os.ReadFile(root + "/docs/reference/metrics.md")
 	must(t, err)
 	var lines []string
 	for _, m := range regexp.MustCompile("(?m)^\\| `(parley_\\w+)` \\| (\\w+) ").FindAllStringSubmatch(string(page), -1) {

@@ -20,11 +20,11 @@ import (
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-// TestUnitRunsTheManualsCluster starts the three machines of docs/CLUSTER.md with the command and
+// TestUnitRunsTheManualsCluster starts the three machines of docs/operate/cluster.md with the command and
 // the restrictions of the systemd unit. The peers are on loopback, and the media store is a directory.
 func TestUnitRunsTheManualsCluster(t *testing.T) {
 	testenv.RequireUserNamespaces(t)
-	_, manual, _ := strings.Cut(readFile(t, "../../../docs/CLUSTER.md"), "## Setting up three machines")
+	_, manual, _ := strings.Cut(readFile(t, "../../../docs/operate/cluster.md"), "## Setting up three machines")
 	config := strings.ReplaceAll(regexp.MustCompile("(?s)```yaml(.*?)```").FindStringSubmatch(manual)[1], "\n   ", "\n")
 	c, err := server.NewCluster(t.TempDir())
 	if err != nil {

@@ -23,7 +23,7 @@ var errCut = errors.New("the connection ended")
 var errGone = errors.New("the user does not belong any more")
 
 // device is one of a user: a connection, an outbox, and what it shows. It keeps that as
-// docs/PROTOCOL.md tells clients to. One goroutine uses it; another one reads its socket.
+// docs/reference/protocol.md tells clients to. One goroutine uses it; another one reads its socket.
 type device struct {
 	user string
 	id   parley.DeviceID

@@ -1,6 +1,6 @@
 // Package model holds a real server to a naive copy of its rules.
 //
-// The rules are written a second time, from docs/PROTOCOL.md alone, with slices and maps
+// The rules are written a second time, from docs/reference/protocol.md alone, with slices and maps
 // and no thought for speed: rules_test.go, messages_test.go, members_test.go and, for what
 // a user is shown, shown_test.go. They know nothing of logs, rows or counts that are kept.
 //

@@ -16,7 +16,7 @@ import (
 	"github.com/parleychat/parley/wire"
 )
 
-// call is a request over HTTP, as docs/REST.md and docs/openapi.json have it.
+// call is a request over HTTP, as docs/backend/rest.md and docs/openapi.json have it.
 type call struct {
 	method, path string // below /v1
 	body         any

@@ -20,7 +20,7 @@ func (w *world) names() names {
 	return all
 }
 
-// world is all that there is, by the rules of docs/PROTOCOL.md.
+// world is all that there is, by the rules of docs/reference/protocol.md.
 type world struct {
 	limits        limits
 	users         map[string]*user

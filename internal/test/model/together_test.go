@@ -19,7 +19,7 @@ type asked struct {
 
 // together has several devices ask for several things each, without waiting. With a crash the
 // server is killed meanwhile: what was not answered is sent again to the next one, as
-// docs/PROTOCOL.md says. What comes of it depends on who came first, and that is told by the
+// docs/reference/protocol.md says. What comes of it depends on who came first, and that is told by the
 // sequences of the messages: the model follows them.
 func (p *play) together(crash bool) error {
 	p.sum.together.Add(1)

@@ -200,7 +200,7 @@ func (o *oracle) end(id messageID, at chat.Position) bool {
 	return m.gone == at
 }
 
-// describe returns the change that docs/format/events.md specifies for a command. Its type is 0 if there is none.
+// describe returns the change that docs/internals/format/events.md specifies for a command. Its type is 0 if there is none.
 func describe(c *verify.Command) chat.Change {
 	in := func(t chat.ChangeType, id parley.ConversationID, actor, user parley.UserID, seq parley.Seq) chat.Change {
 		return chat.Change{Type: t, Conversation: id, Actor: actor, User: user, Seq: seq}

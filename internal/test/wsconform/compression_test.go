@@ -45,7 +45,7 @@ func material(t testing.TB) (all []string) {
 		picture.WriteRune(rune(level + 0x100))
 		document.WriteRune(rune(random.IntN(0xd000) + 0x100))
 	}
-	for _, s := range []string{read("deploy/grafana/parley.json"), picture.String(), read("docs/PROTOCOL.md"), read("web/index.html") + read("CHANGELOG.md"), document.String()} {
+	for _, s := range []string{read("deploy/grafana/parley.json"), picture.String(), read("docs/reference/protocol.md"), read("web/index.html") + read("CHANGELOG.md"), document.String()} {
 		s = strings.Map(func(c rune) rune {
 			if c < ' ' || c == '"' || c == '\\' {
 				return ' '

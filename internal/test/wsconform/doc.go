@@ -7,7 +7,7 @@
 //   - compression_test.go: permessage-deflate.
 //   - handshake_test.go: the upgrade in HTTP.
 //   - abuse_test.go: floods, slow and silent clients, messages that inflate.
-//   - autobahn_test.go: holds docs/CONFORMANCE.md to all of that.
+//   - autobahn_test.go: holds docs/internals/websocket-conformance.md to all of that.
 //
 // A case goes by the number that it has in the Autobahn test suite, where that has
 // it. The server does not echo, as Autobahn expects; but asked for the profile of

@@ -23,7 +23,7 @@ func Text(kind parley.Kind, body []byte) string {
 
 func hasFiles(k parley.Kind) bool { return k >= parley.KindImage && k <= parley.KindDocument }
 
-// appendAttached appends the caption and the file names in attachment metadata (docs/MEDIA.md).
+// appendAttached appends the caption and the file names in attachment metadata (docs/features/attachments.md).
 // The result is meaningful only if data is valid JSON. Unlike encoding/json it skips a thumbnail
 // with one IndexByte, and allocates only for a string with escapes.
 func appendAttached(dst, data []byte) []byte {

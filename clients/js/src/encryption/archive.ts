@@ -1,4 +1,4 @@
-// The files of a link or a backup: age files of records, each after its length. See docs/format/archive.md.
+// The files of a link or a backup: age files of records, each after its length. See docs/internals/format/archive.md.
 import { ParleyError, reasonOf } from "../errors.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import { encode, join, unmarshal, type Init } from "../wire/codec.js";

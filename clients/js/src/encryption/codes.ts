@@ -1,4 +1,4 @@
-// Link codes and recovery codes. See docs/format/archive.md.
+// Link codes and recovery codes. See docs/internals/format/archive.md.
 import { ParleyError } from "../errors.js";
 import { fromHex, randomHex, toHex, utf8 } from "../wire/bytes.js";
 

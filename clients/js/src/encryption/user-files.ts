@@ -1,4 +1,4 @@
-// The opaque files that the server keeps for the user. See docs/USER-FILES.md.
+// The opaque files that the server keeps for the user. See docs/reference/protocol-features.md.
 import type * as wire from "../wire/schema.js";
 import { fileMax, oversized } from "./archive.js";
 import { hashOf } from "./codes.js";

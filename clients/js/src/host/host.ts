@@ -1,4 +1,4 @@
-// What a platform implements to run the SDK, and what it gets in return. See docs/MOBILE.md.
+// What a platform implements to run the SDK, and what it gets in return. See docs/sdk/phones.md.
 import type { ConversationId, MediaId, Options, UploadOptions, UserId, WebSocketConstructor } from "../api.js";
 import type { Client } from "../client.js";
 import type { SqlDriver, SqliteOptions } from "../sqlite/driver.js";

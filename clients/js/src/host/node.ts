@@ -1,4 +1,4 @@
-// @parleychat/client/host/node: the host for Node. It is also the model for other hosts. See docs/MOBILE.md.
+// @parleychat/client/host/node: the host for Node. It is also the model for other hosts. See docs/sdk/phones.md.
 /// <reference types="node" />
 import { createCipheriv, createDecipheriv, createHash, randomBytes, randomFillSync } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";

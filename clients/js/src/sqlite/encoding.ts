@@ -1,4 +1,4 @@
-// Records as JSON text; see docs/format/client-sqlite.md. Only the few fields that JSON cannot hold are
+// Records as JSON text; see docs/internals/format/client-sqlite.md. Only the few fields that JSON cannot hold are
 // converted, because a replacer or a reviver costs a call for every field, which is slow in an interpreter.
 import type { ConversationRecord, DraftRecord, LaneRecord, MessageRecord, MetaRecord } from "../store.js";
 

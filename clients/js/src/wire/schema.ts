@@ -430,7 +430,7 @@ export interface Upload {
 
 /**
  * PutUserFile asks for a Ticket to upload an opaque file that only the user can read. The upload
- * replaces any file of that name. See docs/USER-FILES.md.
+ * replaces any file of that name. See docs/reference/protocol-features.md.
  */
 export interface PutUserFile {
   /** 1 to 128 bytes of a-z, 0-9 and -, with single slashes between the parts */
@@ -660,7 +660,7 @@ export interface ServerMessage {
 }
 
 /**
- * Error refuses a request. docs/PROTOCOL.md lists the codes: 1000 and above say
+ * Error refuses a request. docs/reference/protocol.md lists the codes: 1000 and above say
  * retry, 2000 and above fix the request, 3000 and above log in again.
  */
 export interface Error {
@@ -1476,7 +1476,7 @@ export interface Resend {
 
 /**
  * ArchiveRecord is one record of an archive, and has one field. Each record follows its length
- * as a varint. See docs/format/archive.md.
+ * as a varint. See docs/internals/format/archive.md.
  */
 export interface ArchiveRecord {
   header?: ArchiveHeader | undefined;

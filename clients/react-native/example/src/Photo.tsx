@@ -4,7 +4,7 @@ import { useEffect, useState } from "react";
 import { Image } from "react-native";
 import { styles } from "./styles";
 
-/** Lets the user pick a photo, and sends it in the format of docs/MEDIA.md, which the messenger also shows. */
+/** Lets the user pick a photo, and sends it in the format of docs/features/attachments.md, which the messenger also shows. */
 export async function sendPhoto(client: HostClient, id: string): Promise<void> {
   const photo = (await launchImageLibraryAsync({ quality: 0.8 })).assets?.[0];
   if (!photo) return;
