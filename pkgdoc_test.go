@@ -28,11 +28,23 @@ func TestEverythingIsDocumented(t *testing.T) {
 	}
 }
 
-// sources maps each folder with Go code to its files, tests left out. Folders
-// with a go.mod of their own are other modules.
+// sources maps each folder with Go code to its files, tests left out.
 func sources(t *testing.T) map[string][]string {
 	t.Helper()
 	found := make(map[string][]string)
+	for _, file := range goFiles(t) {
+		if !strings.HasSuffix(file, "_test.go") {
+			dir := filepath.ToSlash(filepath.Dir(file))
+			found[dir] = append(found[dir], file)
+		}
+	}
+	return found
+}
+
+// goFiles lists the module's Go files. Directories with a go.mod of their own are other modules.
+func goFiles(t *testing.T) []string {
+	t.Helper()
+	var found []string
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -40,9 +52,8 @@ func sources(t *testing.T) map[string][]string {
 		if d.IsDir() && path != "." && (d.Name() == "testdata" || d.Name() == "node_modules" || strings.HasPrefix(d.Name(), ".") || hasModule(path)) {
 			return fs.SkipDir
 		}
-		if !d.IsDir() && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
-			dir := filepath.ToSlash(filepath.Dir(path))
-			found[dir] = append(found[dir], path)
+		if !d.IsDir() && strings.HasSuffix(path, ".go") {
+			found = append(found, filepath.ToSlash(path))
 		}
 		return nil
 	})
