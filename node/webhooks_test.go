@@ -376,9 +376,9 @@ func TestWebhooksPassIndependentLibrariesAndTheSchema(t *testing.T) {
 	}
 }
 
-func eventsManual(t *testing.T) string {
+func readManual(t *testing.T, path string) string {
 	t.Helper()
-	page, err := os.ReadFile("../docs/backend/events.md")
+	page, err := os.ReadFile("../" + path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -386,7 +386,7 @@ func eventsManual(t *testing.T) string {
 }
 
 func TestWebhookManualListsEveryEventType(t *testing.T) {
-	_, table, _ := strings.Cut(eventsManual(t), "### Event types")
+	_, table, _ := strings.Cut(readManual(t, "docs/reference/events.md"), "## Event types")
 	table, _, _ = strings.Cut(table, "\n#")
 	var got, want []string
 	for _, row := range regexp.MustCompile("(?m)^\\| `(.+?)`").FindAllStringSubmatch(table, -1) {
@@ -399,7 +399,7 @@ func TestWebhookManualListsEveryEventType(t *testing.T) {
 	slices.Sort(got)
 	slices.Sort(want)
 	if err != nil || !slices.Equal(got, want) {
-		t.Errorf("docs/backend/events.md lists %q, want %q (%v)", got, want, err)
+		t.Errorf("docs/reference/events.md lists %q, want %q (%v)", got, want, err)
 	}
 }
 
@@ -407,7 +407,7 @@ func TestWebhookReceiverFromTheManual(t *testing.T) {
 	modules := webhookModules(t)
 	t.Parallel()
 	dir := t.TempDir()
-	script := regexp.MustCompile("(?s)```js\n(.*?)```").FindStringSubmatch(eventsManual(t))[1]
+	script := regexp.MustCompile("(?s)```js\n(.*?)```").FindStringSubmatch(readManual(t, "docs/backend/events.md"))[1]
 	for name, text := range map[string]string{"receiver.mjs": script, "webhook.secret": webhookSecret + "\n"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
