@@ -19,6 +19,6 @@
 //     that a storm of reconnecting clients costs a hash each.
 //
 // The signatures are golang-jwt's; all else is checked here, for libraries let
-// pass what RFC 7515 and RFC 8725 forbid. docs/backend/authentication.md describes tokens and key
+// pass what RFC 7515 and RFC 8725 forbid. docs/reference/tokens.md describes tokens and key
 // files for those who issue them.
 package auth

@@ -87,7 +87,7 @@ type Verifier struct {
 	stats      Stats
 }
 
-// Open makes a Verifier of the keys in a file; docs/backend/authentication.md describes it. keyFile
+// Open makes a Verifier of the keys in a file; docs/reference/tokens.md describes it. keyFile
 // may be empty if Options.JWKSURL or Options.Discover is set. Open does not wait for the provider.
 func Open(keyFile string, o Options) (*Verifier, error) {
 	return newVerifier(keyFile, o, jwksTransport())

@@ -54,7 +54,7 @@ Import [parley.json](../../deploy/grafana/parley.json) into Grafana for a dashbo
 sockets, presence and the Go runtime.
 
 [parley.rules.yml](../../deploy/prometheus/parley.rules.yml) has Prometheus alerts of two severities: ~page~ for faults
-that affect users now, and ~ticket~ for those that will if nobody acts. The [runbook](../operate/runbook.md) gives the action
+that affect users now, and ~ticket~ for those that will if nobody acts. [Alerts and health codes](alerts.md) gives the action
 for each alert.
 `
 

@@ -61,7 +61,7 @@ type cloudEvent struct {
 	Subject         string         `json:"subject,omitempty" format:"uuid" doc:"The ID of the conversation, or of the user. Absent for a gap."`
 	Time            time.Time      `json:"time"`
 	DataContentType string         `json:"datacontenttype" enum:"application/json"`
-	Data            map[string]any `json:"data" doc:"Depends on the type. docs/backend/events.md lists the fields."`
+	Data            map[string]any `json:"data" doc:"Depends on the type. docs/reference/events.md lists the fields."`
 }
 
 func (f feedRoutes) list(ctx context.Context, tenant parley.TenantID, in *feedInput) (*content[eventPage], error) {

@@ -1,5 +1,5 @@
 // Package web holds the messenger that a server shows at its root, as bundled from
-// src; docs/operate/messenger.md tells how it is made. It is a client like any other: all that it
+// src; docs/internals/messenger.md tells how it is made. It is a client like any other: all that it
 // knows of the protocol is the TypeScript client's, in clients/js.
 //
 //	http.Handle("/", http.FileServerFS(web.Files()))

@@ -1,5 +1,5 @@
 # Alert rules for Parley. Severity "page" means that users are affected now, and "ticket" that
-# they will be if nothing is done. docs/operate/runbook.md gives the action for each alert.
+# they will be if nothing is done. docs/reference/alerts.md gives the action for each alert.
 groups:
   - name: parley
     rules:
@@ -133,7 +133,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Message expiry on {{ $labels.instance }} is more than 3 hours behind."
-          description: The messages are hidden, but are still stored and count as unread. This is expected for a while after --retention is set. See docs/operate/runbook.md for other causes.
+          description: The messages are hidden, but are still stored and count as unread. This is expected for a while after --retention is set. See docs/reference/alerts.md for other causes.
 
       - alert: ParleyCertificateEnds
         expr: parley_tls_certificate_expires_seconds - time() < 14 * 86400 and parley_tls_certificate_expires_seconds > 0

@@ -1,6 +1,6 @@
 // Package events publishes the changes in a store's outbox as CloudEvents: to sinks, each at
 // its own pace, and through a pull feed. Delivery is at least once and in log order.
-// docs/backend/events.md has the schema.
+// docs/reference/events.md has the schema.
 package events
 
 import (
