@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/mutant"
+	"github.com/parleychat/parley/internal/oneshot"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -81,6 +82,7 @@ func (r *Replica) Start(c Consensus) {
 	r.e.intake.Lock()
 	defer r.e.intake.Unlock()
 	_, r.pace.enabled = c.(paced)
+	r.pace.timer = oneshot.New(r.endCollecting)
 	r.consensus.Store(&c)
 }
 
@@ -221,7 +223,7 @@ func (r *Replica) resign() {
 	e.intake.Lock()
 	lost := e.pending.drop(r.inFlight)
 	r.elected, r.term, r.proposals, r.inFlight, r.bytes = 0, 0, nil, 0, 0
-	r.pace.disarm()
+	r.pace.timer.Stop()
 	r.pace.uncommitted = 0
 	r.leads.Store(false)
 	e.intake.Unlock()

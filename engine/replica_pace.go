@@ -3,6 +3,7 @@ package engine
 import (
 	"time"
 
+	"github.com/parleychat/parley/internal/oneshot"
 	"github.com/parleychat/parley/internal/timing"
 )
 
@@ -29,8 +30,7 @@ type pace struct {
 	enabled     bool
 	uncommitted int           // entries that Take has returned and Feed has not had
 	last        time.Duration // when Take returned one
-	timer       *time.Timer
-	armed       bool
+	timer       oneshot.Timer // calls endCollecting
 
 	window   time.Duration // when the current one began
 	commands int           // in it
@@ -40,7 +40,7 @@ type pace struct {
 
 // took counts an entry.
 func (p *pace) took(commands int) {
-	p.disarm()
+	p.timer.Stop()
 	p.uncommitted, p.last = p.uncommitted+1, timing.Now()
 	if age := p.last - p.window; age >= busyWindow {
 		p.busy = time.Duration(p.commands)*busyWindow >= busyCommands*age
@@ -49,34 +49,33 @@ func (p *pace) took(commands int) {
 	p.commands, p.shared = p.commands+commands, commands > 1
 }
 
-func (p *pace) disarm() {
-	if p.armed {
-		p.armed = false
-		p.timer.Stop()
-	}
-}
-
 // collects reports whether the oldest proposal is to wait. If so, Consensus.Proposed follows within collectMax.
 func (r *Replica) collects() bool {
 	p := &r.pace
-	if !p.enabled || r.e.opts.Manual || p.uncommitted == 0 && (!p.busy || !p.shared) || len(r.proposals) > 1 || len(r.proposals[0]) >= collectBytes {
+	if !p.enabled || r.e.opts.Manual {
 		return false
-	} else if p.armed {
+	}
+	if p.uncommitted == 0 && (!p.busy || !p.shared) {
+		return false
+	}
+	if len(r.proposals) > 1 || len(r.proposals[0]) >= collectBytes {
+		return false
+	}
+	if p.timer.Armed() {
 		return true
 	}
 	wait := p.last + collectMax - timing.Now()
-	if p.armed = wait > 0; p.armed && p.timer == nil {
-		p.timer = time.AfterFunc(wait, r.endCollecting)
-	} else if p.armed {
-		p.timer.Reset(wait)
+	if wait <= 0 {
+		return false
 	}
-	return p.armed
+	p.timer.Start(wait)
+	return true
 }
 
 func (r *Replica) endCollecting() {
 	r.e.intake.Lock()
 	defer r.e.intake.Unlock()
-	r.pace.disarm()
+	r.pace.timer.Stop()
 	r.announce()
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/cluster/mux"
+	"github.com/parleychat/parley/internal/oneshot"
 )
 
 // Each side beats so often, and takes a silent other one for dead after a while.
@@ -48,9 +49,8 @@ type outlet struct {
 	rest  []byte    // what a socket did not take of busy
 	wrote time.Time // when a write began last
 
-	draining bool        // a quiet link's drain runs
-	soon     *time.Timer // see flushSoon
-	deferred bool        // soon is running
+	draining bool          // a quiet link's drain runs
+	soon     oneshot.Timer // see flushSoon
 
 	// Owned by who writes directly.
 	direct []byte
@@ -60,6 +60,7 @@ type outlet struct {
 func newOutlet(conn net.Conn) *outlet {
 	o := &outlet{conn: conn, wake: make(chan struct{}, 1), done: make(chan struct{})}
 	o.stream, _ = conn.(*mux.Stream)
+	o.soon = oneshot.New(o.flush)
 	if c, ok := conn.(syscall.Conn); ok {
 		o.raw, _ = c.SyscallConn() // an error is that of a connection that is closed
 	}

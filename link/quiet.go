@@ -15,10 +15,7 @@ const quietKeptMax = 16 << 10
 func (o *outlet) flushQuiet() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.deferred {
-		o.deferred = false
-		o.soon.Stop()
-	}
+	o.soon.Stop()
 	if o.ended != nil || o.draining || len(o.queue) == 0 {
 		return
 	}
@@ -59,7 +56,8 @@ func (o *outlet) beatLater() {
 	}
 	used.Lock()
 	defer used.Unlock()
-	if used.outlets = append(used.outlets, o); len(used.outlets) == 1 {
+	used.outlets = append(used.outlets, o)
+	if len(used.outlets) == 1 {
 		time.AfterFunc(beatEvery, beatUsed)
 	}
 }
@@ -71,7 +69,8 @@ func beatUsed() {
 	used.outlets = nil
 	used.Unlock()
 	for _, o := range outlets {
-		if o.listed.Store(false); o.onBeat != nil {
+		o.listed.Store(false)
+		if o.onBeat != nil {
 			o.onBeat()
 		}
 		o.flushQuiet()

@@ -19,10 +19,5 @@ func onlyMarks(requests []*wire.Request) bool {
 func (o *outlet) flushSoon() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.soon == nil {
-		o.soon = time.AfterFunc(markDelay, o.flush)
-	} else if !o.deferred {
-		o.soon.Reset(markDelay)
-	}
-	o.deferred = true
+	o.soon.Start(markDelay)
 }

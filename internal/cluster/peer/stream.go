@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/oneshot"
 )
 
 // stream sends the raft messages of all shards to one address, and reconnects as needed.
@@ -21,13 +22,12 @@ type stream struct {
 	limit        int
 	some, redial chan struct{}
 
-	mu      sync.Mutex // guards below
-	queue   []envelope
-	bytes   map[shard.ID]int
-	held    map[shard.ID]held
-	timer   *time.Timer // calls release
-	holding bool        // it is running
-	failed  error       // the last dial
+	mu     sync.Mutex // guards below
+	queue  []envelope
+	bytes  map[shard.ID]int
+	held   map[shard.ID]held
+	timer  oneshot.Timer // calls release
+	failed error         // the last dial
 }
 
 // held is a shard's messages that may wait. They leave with its next other message, or after holdMax.
@@ -52,8 +52,16 @@ const (
 )
 
 func (s *Server) startStream(ctx context.Context, address string, limit int) *stream {
-	st := &stream{server: s, address: address, limit: limit, some: make(chan struct{}, 1), redial: make(chan struct{}, 1), bytes: make(map[shard.ID]int), held: make(map[shard.ID]held)}
-	st.timer = time.AfterFunc(holdMax, st.release)
+	st := &stream{
+		server:  s,
+		address: address,
+		limit:   limit,
+		some:    make(chan struct{}, 1),
+		redial:  make(chan struct{}, 1),
+		bytes:   make(map[shard.ID]int),
+		held:    make(map[shard.ID]held),
+	}
+	st.timer = oneshot.New(st.release)
 	s.running.Go(func() { st.run(ctx) })
 	return st
 }
@@ -67,10 +75,7 @@ func (s *stream) add(id shard.ID, m *replica.Message) {
 	}
 	if m.MayWait && h.bytes+m.Size() < writeTarget {
 		s.held[id] = held{append(h.messages, m), h.bytes + m.Size()}
-		if !s.holding {
-			s.holding = true
-			s.timer.Reset(holdMax)
-		}
+		s.timer.Start(holdMax)
 		return
 	}
 	for _, earlier := range h.messages {
@@ -90,7 +95,7 @@ func (s *stream) release() {
 		}
 	}
 	clear(s.held)
-	s.holding = false
+	s.timer.Stop()
 }
 
 // enqueue drops the message if the shard's part of the queue is full. Raft sends again what is needed.
@@ -128,18 +133,23 @@ func (s *stream) run(ctx context.Context) {
 		s.mu.Lock()
 		s.failed = err
 		s.mu.Unlock()
-		if wait = backoff(wait, err); err == nil {
+		wait = backoff(wait, err)
+		if err == nil {
 			began := time.Now()
-			if s.write(ctx, c, other.Beats); time.Since(began) > redialMax {
+			s.write(ctx, c, other.Beats)
+			if time.Since(began) > redialMax {
 				wait = 0
 			}
 		} else {
 			s.take(nil)
 		}
 		// Every refusal is reported, because a last message of the member may arrive after the first.
-		if !isGone(err) {
+		if isGone(err) {
+			refused++
+		} else {
 			refused = 0
-		} else if refused++; refused >= 2 {
+		}
+		if refused >= 2 {
 			s.server.node.Unreachable(s.address)
 		}
 	}
@@ -156,13 +166,15 @@ func backoff(last time.Duration, err error) time.Duration {
 // isGone reports whether a dial has shown that no replica runs at the address. A proxy in
 // front of a dead process accepts the connection and closes it.
 func isGone(err error) bool {
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, errNotRunning)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) ||
+		errors.Is(err, io.EOF) || errors.Is(err, errNotRunning)
 }
 
 // write sends the queue until the connection fails. Without beats, it drops the messages of the replica.Node.
 func (s *stream) write(ctx context.Context, c *Conn, beats bool) {
 	// The receiver's pings show that bytes arrive, so a write may take as long as it needs.
-	if c.timeout = silenceMax; c.conn.SetWriteDeadline(time.Time{}) != nil {
+	c.timeout = silenceMax
+	if c.conn.SetWriteDeadline(time.Time{}) != nil {
 		c.Close()
 		return
 	}
@@ -186,7 +198,8 @@ func (s *stream) write(ctx context.Context, c *Conn, beats bool) {
 		case <-broken:
 			return
 		}
-		if queue = s.take(queue[:0]); !beats {
+		queue = s.take(queue[:0])
+		if !beats {
 			queue = slices.DeleteFunc(queue, func(e envelope) bool { return e.shard == nodeShard })
 		}
 		if len(queue) > 0 {

@@ -8,12 +8,13 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/oneshot"
 )
 
 func TestHeldMessagesAreLateButNeverOvertaken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &stream{limit: logQueueMax, bytes: map[shard.ID]int{}, held: map[shard.ID]held{}}
-		s.timer = time.AfterFunc(time.Hour, s.release)
+		s.timer = oneshot.New(s.release)
 		sent := func(why string, want ...*replica.Message) {
 			t.Helper()
 			synctest.Wait()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/oneshot"
 )
 
 // feeder queues what the engine is to be given, so that raft never waits for the engine. The
@@ -14,10 +15,9 @@ type feeder struct {
 	some chan struct{}
 	led  uint64 // the last term in which this member was elected; owned by StepFeed
 
-	mu      sync.Mutex // guards below
-	steps   []step
-	timer   *time.Timer // see addLate
-	delayed bool        // it is running
+	mu    sync.Mutex // guards below
+	steps []step
+	timer oneshot.Timer // calls endDelay
 }
 
 // step is a committed entry, or else the start or end of a term, or a call.
@@ -43,17 +43,13 @@ const followerDelay = 20 * time.Millisecond
 func (f *feeder) addLate(s step) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.steps = append(f.steps, s); f.timer == nil {
-		f.timer = time.AfterFunc(followerDelay, f.endDelay)
-	} else if !f.delayed {
-		f.timer.Reset(followerDelay)
-	}
-	f.delayed = true
+	f.steps = append(f.steps, s)
+	f.timer.Start(followerDelay)
 }
 
 func (f *feeder) endDelay() {
 	f.mu.Lock()
-	f.delayed = false
+	f.timer.Stop()
 	f.mu.Unlock()
 	f.signal()
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/clock"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/elastic"
+	"github.com/parleychat/parley/internal/oneshot"
 	"github.com/parleychat/parley/wal"
 )
 
@@ -147,7 +148,14 @@ func Open(fs vfs.FS, data string, e *engine.Engine, o Options) (*Group, error) {
 	if o.Random == nil {
 		o.Random = rand.Reader
 	}
-	g := &Group{opts: o, engine: e, replica: engine.ReplicaOf(e), wake: make(chan struct{}, 1), done: make(chan struct{}), peers: make(map[ID]*peer)}
+	g := &Group{
+		opts:    o,
+		engine:  e,
+		replica: engine.ReplicaOf(e),
+		wake:    make(chan struct{}, 1),
+		done:    make(chan struct{}),
+		peers:   make(map[ID]*peer),
+	}
 	if err := g.open(fs, data); err != nil {
 		if g.storage.log != nil {
 			err = errors.Join(err, g.storage.log.Close())
@@ -155,7 +163,8 @@ func Open(fs vfs.FS, data string, e *engine.Engine, o Options) (*Group, error) {
 		return nil, fmt.Errorf("replica: %w", err)
 	}
 	g.replica.Start(consensus{g})
-	if g.published.Store(g.storage.state.Term); o.Node != nil {
+	g.published.Store(g.storage.state.Term)
+	if o.Node != nil {
 		o.Node.add(g)
 	}
 	g.expectClocks()
@@ -175,11 +184,13 @@ func Open(fs vfs.FS, data string, e *engine.Engine, o Options) (*Group, error) {
 
 func (g *Group) open(fs vfs.FS, data string) (err error) {
 	cut, s := g.replica.Cut(), &g.storage
-	if g.members, err = decodeMembers(cut.Members); err != nil {
+	g.members, err = decodeMembers(cut.Members)
+	if err != nil {
 		return err
 	}
 	s.fs, s.data, s.conf = fs, data, g.members.confState()
-	if s.state, err = readState(fs, data); err != nil {
+	s.state, err = readState(fs, data)
+	if err != nil {
 		return err
 	}
 	s.writer = newStateWriter(fs, data, s.state)
@@ -197,6 +208,7 @@ func (g *Group) open(fs vfs.FS, data string) (err error) {
 	}
 	newChild := s.state.Log == 0 && s.state.Term != 0
 	g.feeder.some = make(chan struct{}, 1)
+	g.feeder.timer = oneshot.New(g.feeder.endDelay)
 	seed, err := newID(g.opts.Random)
 	if err != nil {
 		return err
@@ -219,7 +231,8 @@ func (g *Group) open(fs vfs.FS, data string) (err error) {
 		MaxSizePerMsg: 1 << 20, MaxCommittedSizePerReady: 64 << 20, MaxInflightMsgs: 1024, MaxInflightBytes: 16 << 20,
 		AsyncStorageWrites: true, CheckQuorum: true, PreVote: true, DisableProposalForwarding: true, StepDownOnRemoval: true,
 	})
-	if g.campaignSoon(); newChild && err == nil {
+	g.campaignSoon()
+	if newChild && err == nil {
 		g.campaignFirst(s.state.Vote == uint64(g.id))
 	}
 	return err
@@ -292,7 +305,8 @@ func (g *Group) run() {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for due := 0; ; { // the ticks that the timer stands for; 0 if it is not set
-		if g.Poll(); !g.Resting() {
+		g.Poll()
+		if !g.Resting() {
 			if stride := g.stride(); due == 0 || due > stride {
 				span := time.Duration(stride) * TickInterval
 				wait := span - (time.Since(started)+phase)%span
