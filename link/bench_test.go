@@ -38,7 +38,8 @@ type window struct {
 const batchSize = 32
 
 func (w *window) ReplyEncoded(wire.SessionID, []byte) error {
-	if w.replies++; w.replies%batchSize == 0 {
+	w.replies++
+	if w.replies%batchSize == 0 {
 		<-w.credits
 	}
 	return nil

@@ -100,7 +100,8 @@ func (q *checks) add(c check) bool {
 		q.users = make(map[parley.UserID]bool)
 	}
 	q.users[c.who.User] = true
-	if q.queue = append(q.queue, c); q.workers < checkWorkers {
+	q.queue = append(q.queue, c)
+	if q.workers < checkWorkers {
 		q.workers++
 		h := c.port.hub
 		h.serving.Add(1)

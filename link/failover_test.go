@@ -421,14 +421,16 @@ func TestRejectedGateways(t *testing.T) {
 	c := newLeaders(t)
 	first := c.elect(nil)
 	standalone, _ := startUplink(t, c.dial, UplinkOptions{})
-	if <-standalone.Tried(); !errors.Is(standalone.Err(), ErrVersion) {
+	<-standalone.Tried()
+	if !errors.Is(standalone.Err(), ErrVersion) {
 		t.Errorf("version 1: %v", standalone.Err())
 	}
 	for i := range uint32(clusterPortsMax) {
 		first.hub.owed.at(i).Store(1) // keeps the number in use
 	}
 	extra, _ := startUplink(t, c.dial, UplinkOptions{Hold: time.Hour})
-	if <-extra.Tried(); !strings.Contains(fmt.Sprint(extra.Err()), "limit of 8191 gateways") || extra.Ready() == nil {
+	<-extra.Tried()
+	if !strings.Contains(fmt.Sprint(extra.Err()), "limit of 8191 gateways") || extra.Ready() == nil {
 		t.Errorf("gateway 8192: %v", extra.Err())
 	}
 }

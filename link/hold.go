@@ -116,7 +116,8 @@ func (h *holder) submit(s *line, requests []*wire.Request, from Origin) {
 			b.add(requests[0], s.note(requests[0]), from)
 		}
 		o = h.up.out.Load()
-		if sent = !behind && o != nil && s.announceLocked(o) && b.write(o, s.session); !sent {
+		sent = !behind && o != nil && s.announceLocked(o) && b.write(o, s.session)
+		if !sent {
 			h.hold(s, b, h.until(o))
 		}
 	})
@@ -172,7 +173,8 @@ func (h *holder) linkEnded() {
 				if r.state != inFlight {
 					continue
 				}
-				if r.uncertain = true; r.repeatable && !mutant.On(mutant.GatewayResendsNothing) {
+				r.uncertain = true
+				if r.repeatable && !mutant.On(mutant.GatewayResendsNothing) {
 					b.requeue(i)
 					h.resent.Add(1)
 				} else {
@@ -244,7 +246,8 @@ func (h *holder) sweep() {
 		s.mu.Unlock()
 		h.edit(s, false, func(b *backlog) {
 			o := h.up.out.Load()
-			if h.hold(s, b, h.until(o)); o != nil && s.announceLocked(o) {
+			h.hold(s, b, h.until(o))
+			if o != nil && s.announceLocked(o) {
 				b.write(o, s.session)
 			}
 		})
@@ -323,7 +326,8 @@ func replyBody(item []byte) ([]byte, error) {
 	if len(body) == 0 || body[0] != replyToTag {
 		return body, nil
 	}
-	if _, n = binary.Uvarint(body[1:]); n <= 0 {
+	_, n = binary.Uvarint(body[1:])
+	if n <= 0 {
 		return nil, fmt.Errorf("%w: reply has an invalid request ID", errFrame)
 	}
 	return body[1+n:], nil

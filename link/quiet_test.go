@@ -17,7 +17,8 @@ import (
 type once struct{ net.Conn }
 
 func (o *once) Accept() (conn net.Conn, err error) {
-	if conn, o.Conn = o.Conn, nil; conn == nil {
+	conn, o.Conn = o.Conn, nil
+	if conn == nil {
 		return nil, net.ErrClosed
 	}
 	return conn, nil

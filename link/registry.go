@@ -159,7 +159,8 @@ func (h *Hub) pushRegistered(to []parley.UserID, but wire.SessionID, m *wire.Ser
 	a := addresses.Get().(*address)
 	defer addresses.Put(a)
 	a.item = wire.AppendServerMessage(a.item[:0], wire.Binary, m)
-	if h.fanout.Push(to, but, a.item); cap(a.item) > keptMax {
+	h.fanout.Push(to, but, a.item)
+	if cap(a.item) > keptMax {
 		a.item = nil
 	}
 }

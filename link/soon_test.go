@@ -24,7 +24,8 @@ func TestDeferredFramesLeaveWithTheNextFlushOrSoon(t *testing.T) {
 				t.Fatal("the frames did not wait")
 			}
 			end()
-			if synctest.Wait(); o.waiting() > 0 {
+			synctest.Wait()
+			if o.waiting() > 0 {
 				t.Fatal("the frames still wait")
 			}
 		}

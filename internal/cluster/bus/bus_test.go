@@ -107,7 +107,8 @@ func TestFramesBeyondTheWindowOrAfterAGap(t *testing.T) {
 		"window": append(frame(nil, kindData, 0, 0), make([]byte, window+1)...),
 	} {
 		tunnel := newTunnel(nil, nil, "")
-		if tunnel.receive(&nats.Msg{Data: m}); tunnel.ctx.Err() == nil || len(tunnel.queued) > 0 {
+		tunnel.receive(&nats.Msg{Data: m})
+		if tunnel.ctx.Err() == nil || len(tunnel.queued) > 0 {
 			t.Errorf("%s: the frame was accepted", name)
 		}
 	}

@@ -132,7 +132,8 @@ func (t *tunnel) run() {
 			t.mu.Lock()
 			silent := time.Since(t.heard) > silenceMax
 			t.mu.Unlock()
-			if t.send(kindData, nil); silent {
+			t.send(kindData, nil)
+			if silent {
 				t.cancel()
 			}
 		}

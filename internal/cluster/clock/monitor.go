@@ -131,7 +131,8 @@ func (m *Monitor) Safe() time.Time {
 func (m *Monitor) Steady() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.check(); m.jumped == 0 {
+	m.check()
+	if m.jumped == 0 {
 		return m.Now()
 	}
 	_, uptime := m.read()
@@ -188,7 +189,8 @@ func (m *Monitor) check() (s Status) {
 		m.agreed.Store(int64(reference))
 	}
 	m.stamps.Store(int64(stamps))
-	if m.safe = min(reference, m.steady).at(uptime); m.opts.Injected != nil && wall.Before(m.safe) {
+	m.safe = min(reference, m.steady).at(uptime)
+	if m.opts.Injected != nil && wall.Before(m.safe) {
 		m.safe = wall // its timestamps do not follow the majority
 	}
 	return s

@@ -91,7 +91,8 @@ func TestVotersWithoutATime(t *testing.T) {
 	m.skew = year
 	m.Check()
 	m.want("a jump", year, 0)
-	if m.hear("b", 0); !m.Check().NoMajority {
+	m.hear("b", 0)
+	if !m.Check().NoMajority {
 		t.Errorf("two upgraded nodes disagree, but the status is %+v", m.Check())
 	}
 }
@@ -156,10 +157,12 @@ func TestJumps(t *testing.T) {
 	m.want("a jump back", 0, -year)
 	m.elapsed += time.Hour
 	m.want("each jump is timed separately", 0, -year)
-	if m.skew = 0; m.Check() != (Status{}) || m.Confirm() != 0 {
+	m.skew = 0
+	if m.Check() != (Status{}) || m.Confirm() != 0 {
 		t.Errorf("after the correction: %+v", m.Check())
 	}
-	if m.skew = time.Hour; m.Confirm() != time.Hour {
+	m.skew = time.Hour
+	if m.Confirm() != time.Hour {
 		t.Error("Confirm does not return the jump")
 	}
 	m.want("confirmed", time.Hour, time.Hour)
@@ -186,7 +189,8 @@ func TestRestarts(t *testing.T) {
 		m := newMachine(t, false)
 		m.elapsed, m.skew = time.Hour, c.before
 		r := m.Record("first")
-		if m.elapsed, m.skew = m.elapsed+c.down, c.after; c.boot != "first" {
+		m.elapsed, m.skew = m.elapsed+c.down, c.after
+		if c.boot != "first" {
 			m.booted = m.elapsed
 		}
 		m.Monitor = New(Options{Read: m.clocks})
@@ -200,10 +204,12 @@ func TestMajority(t *testing.T) {
 	m.skew = year
 	m.Expect("b")
 	m.Expect("c")
-	if m.hear("b", 0); !m.Check().NoMajority || m.Safe().Unix() != 0 {
+	m.hear("b", 0)
+	if !m.Check().NoMajority || m.Safe().Unix() != 0 {
 		t.Errorf("with one other clock: %+v, safe until %v", m.Check(), m.Safe())
 	}
-	if m.hear("c", time.Second); !m.Check().Far() {
+	m.hear("c", time.Second)
+	if !m.Check().Far() {
 		t.Errorf("a year ahead of two others: %+v", m.Check())
 	}
 	m.want("outvoted", 0, 0)
@@ -226,7 +232,8 @@ func TestInjectedClockIsFollowed(t *testing.T) {
 	now := start
 	m := New(Options{Injected: func() time.Time { return now }})
 	for _, by := range []time.Duration{year, -2 * year} {
-		if now = now.Add(by); !m.Now().Equal(now) || m.Safe().Sub(now).Abs() > time.Microsecond || m.Check().Held() {
+		now = now.Add(by)
+		if !m.Now().Equal(now) || m.Safe().Sub(now).Abs() > time.Microsecond || m.Check().Held() {
 			t.Errorf("at %v: Now = %v, Safe = %v, %+v", now, m.Now(), m.Safe(), m.Check())
 		}
 	}

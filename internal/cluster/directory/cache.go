@@ -47,7 +47,8 @@ func (c *Cache[E]) leave(s *site[E]) {
 	defer s.mu.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if delete(c.caches, c); len(c.caches) == 0 {
+	delete(c.caches, c)
+	if len(c.caches) == 0 {
 		s.store = nil
 		c.stop()
 	}
@@ -119,7 +120,8 @@ func (c *Cache[E]) Peek(u parley.UserID) *Record[E] {
 func (c *Cache[E]) Get(u parley.UserID) (r *Record[E], current bool) {
 	c.mu.RLock()
 	e := c.use(u)
-	if current = c.current(e); e != nil {
+	current = c.current(e)
+	if e != nil {
 		r = e.record
 	}
 	c.mu.RUnlock()
@@ -148,11 +150,13 @@ func (c *Cache[E]) Pin(u parley.UserID, n Name) {
 	if c.pins == nil {
 		return
 	}
-	if c.pins[u]++; c.pins[u] == 1 {
+	c.pins[u]++
+	if c.pins[u] == 1 {
 		c.pin(u)
 	}
 	if e := c.entries[u]; n.Subject != "" && c.use(u) == nil {
-		if e.known = c.now(); e.record == nil {
+		e.known = c.now()
+		if e.record == nil {
 			e.record = &Record[E]{ID: u, Name: n}
 		}
 	}

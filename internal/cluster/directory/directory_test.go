@@ -167,7 +167,12 @@ func TestHomeWaitsForSilentCache(t *testing.T) {
 		t.Errorf("the name is not found without a lease: %v", err)
 	}
 	_, unfound := w.cache.Find(t.Context(), []Name{nameOf(bob)})
-	for i, err := range []error{w.cache.Load(t.Context(), []parley.UserID{ann}, false), w.cache.Load(t.Context(), []parley.UserID{bob}, true), unfound} {
+	failures := []error{
+		w.cache.Load(t.Context(), []parley.UserID{ann}, false),
+		w.cache.Load(t.Context(), []parley.UserID{bob}, true),
+		unfound,
+	}
+	for i, err := range failures {
 		if !errors.Is(err, parley.Unavailable) {
 			t.Errorf("lookup %d: error %v, want unavailable", i, err)
 		}

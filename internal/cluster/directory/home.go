@@ -40,7 +40,14 @@ var errEnded = fmt.Errorf("%w: the shard's leader has stopped", parley.Unavailab
 // happen before this node serves any of the partitions with another Home.
 func NewHome[E any](life context.Context, o Options[E]) *Home[E] {
 	o.Lease = cmp.Or(o.Lease, defaultLease)
-	h := &Home[E]{opts: o, life: life, id: rand.Uint64() | 1, holders: map[uint64]holder{}, logged: make(chan struct{}), seen: make(chan struct{})}
+	h := &Home[E]{
+		opts:    o,
+		life:    life,
+		id:      rand.Uint64() | 1,
+		holders: map[uint64]holder{},
+		logged:  make(chan struct{}),
+		seen:    make(chan struct{}),
+	}
 	if !mutant.On(mutant.ShardInheritedLeaseIgnored) {
 		h.inherited = o.Peers.Now().Add(o.Lease)
 	}

@@ -80,7 +80,8 @@ func (c *Cache[E]) Find(ctx context.Context, names []Name) (map[Name]*Record[E],
 	for some := range slices.Chunk(ask, requestMax) {
 		err := c.fetch(ctx, loadTime, request{Names: some}, func(r *Record[E]) { found[r.Name] = r })
 		for i := 0; err != nil && i < len(some); i++ {
-			if found[some[i]] = c.Named(some[i]); found[some[i]] == nil {
+			found[some[i]] = c.Named(some[i])
+			if found[some[i]] == nil {
 				return nil, err
 			}
 		}
@@ -103,7 +104,8 @@ func (c *store[E]) fetch(ctx context.Context, limit time.Duration, q request, go
 	var failed error
 	for range raceRetries {
 		again, err := c.exchange(ctx, want, q, got)
-		if want, failed = again, cmp.Or(failed, err); len(again) == 0 {
+		want, failed = again, cmp.Or(failed, err)
+		if len(again) == 0 {
 			return failed
 		}
 	}
@@ -120,7 +122,8 @@ func (c *store[E]) exchange(ctx context.Context, want shard.Set, all request, go
 		q.Names = slices.DeleteFunc(slices.Clone(all.Names), func(n Name) bool { return !r.Has(c.opts.PlaceName(n)) })
 		c.mu.RLock()
 		defer c.mu.RUnlock()
-		if sent[r] = c.now(); c.streams[r] != nil {
+		sent[r] = c.now()
+		if c.streams[r] != nil {
 			q.Home, q.Seen = c.streams[r].home, c.streams[r].log.end()
 		}
 		return q
@@ -146,7 +149,8 @@ func (c *store[E]) exchange(ctx context.Context, want shard.Set, all request, go
 func (c *store[E]) accept(r shard.Range, sent time.Duration, a *response[E], got func(*Record[E])) (err error) {
 	s := c.streams[r]
 	if s == nil || s.home != a.Home || a.Changes.From > s.log.end() {
-		if s = c.follow(r, sent, a); s == nil {
+		s = c.follow(r, sent, a)
+		if s == nil {
 			return errRaced
 		}
 	}
@@ -223,7 +227,8 @@ func (c *store[E]) refresh(p parley.PartitionID) {
 	for c.life.Err() == nil {
 		c.mu.Lock()
 		users := slices.Collect(maps.Keys(c.wanted[p]))
-		if clear(c.wanted[p]); len(users) == 0 {
+		clear(c.wanted[p])
+		if len(users) == 0 {
 			delete(c.wanted, p)
 			c.mu.Unlock()
 			return

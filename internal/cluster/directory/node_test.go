@@ -115,7 +115,8 @@ func TestHungHomeHoldsUpNoOtherLease(t *testing.T) {
 			f.Error("the hung home has granted a lease")
 		}
 		began := time.Now()
-		if f.change(&f.anns.leader, ann, 1); time.Since(began) > 0 {
+		f.change(&f.anns.leader, ann, 1)
+		if time.Since(began) > 0 {
 			f.Errorf("a change at the other home took %v", time.Since(began))
 		}
 		f.bobs.hung.Store(false)
@@ -199,7 +200,8 @@ func TestPinsBelongToTheirLeader(t *testing.T) {
 		var reported sync.Map
 		start := func(id shard.ID) (*Cache[int], context.CancelFunc) {
 			return f.startCache(0, id, func(_, now *Record[int]) {
-				if reported.Store(id, now.Value); id == 3 {
+				reported.Store(id, now.Value)
+				if id == 3 {
 					<-f.Context().Done()
 				}
 			})
@@ -222,7 +224,8 @@ func TestPinsBelongToTheirLeader(t *testing.T) {
 		for want, stop := range []func(){stopHung, stop} {
 			stop()
 			synctest.Wait()
-			if hung.Unpin(ann); f.cache.pinned != 1-want {
+			hung.Unpin(ann)
+			if f.cache.pinned != 1-want {
 				f.Errorf("%d users are pinned after %d leaders have ended", f.cache.pinned, want+1)
 			}
 		}

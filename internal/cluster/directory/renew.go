@@ -31,7 +31,8 @@ func (c *store[E]) separate(s *stream) {
 		delete(c.nodes[s.node], s.From)
 		s.refused = c.now() + c.opts.Lease
 	}
-	if s.node, s.shared = "", false; !s.alone {
+	s.node, s.shared = "", false
+	if !s.alone {
 		s.alone = true
 		c.background(func() { c.renewAlone(s) })
 	}
@@ -49,7 +50,8 @@ func (c *store[E]) renewAlone(s *stream) {
 		}
 		ctx, cancel := context.WithTimeout(c.life, c.opts.Lease)
 		_, err := c.exchange(ctx, shard.SetOf(s.From), request{Wait: true}, nil)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			time.Sleep(c.opts.Lease / 20)
 		}
 	}

@@ -54,7 +54,13 @@ var renewCall = shard.Method[renewal, renewed]{Name: "directory.renew"}
 func siteOf[E any](o Options[E]) *site[E] {
 	n := o.Peers.Node()
 	return shard.Shared(n, func() *site[E] {
-		s := &site[E]{peers: n.Peers(), began: n.Peers().Now(), lease: cmp.Or(o.Lease, defaultLease), homes: map[shard.ID]*Home[E]{}, changed: make(chan struct{})}
+		s := &site[E]{
+			peers:   n.Peers(),
+			began:   n.Peers().Now(),
+			lease:   cmp.Or(o.Lease, defaultLease),
+			homes:   map[shard.ID]*Home[E]{},
+			changed: make(chan struct{}),
+		}
 		renewCall.Handle(s.peers, s.answer)
 		return s
 	})
@@ -104,7 +110,8 @@ func (s *site[E]) answer(ctx context.Context, q renewal) (r renewed, err error) 
 		s.mu.Lock()
 		changed := s.changed
 		s.mu.Unlock()
-		if claims, r.Refused = s.due(&q, next.Add(-s.lease/2)); len(claims)+len(r.Refused) > 0 || len(q.Homes) == 0 {
+		claims, r.Refused = s.due(&q, next.Add(-s.lease/2))
+		if len(claims)+len(r.Refused) > 0 || len(q.Homes) == 0 {
 			break
 		}
 		select {

@@ -104,7 +104,8 @@ func (c *store[E]) pin(u parley.UserID) {
 		e = &entry[E]{}
 		c.entries[u] = e
 	}
-	if e.pins++; e.pins == 1 {
+	e.pins++
+	if e.pins == 1 {
 		p := c.opts.Place(u)
 		if c.pinnedIn[p] == nil {
 			c.pinnedIn[p] = map[parley.UserID]struct{}{}
@@ -116,12 +117,14 @@ func (c *store[E]) pin(u parley.UserID) {
 
 func (c *store[E]) unpin(u parley.UserID) {
 	e := c.entries[u]
-	if e.pins--; e.pins > 0 {
+	e.pins--
+	if e.pins > 0 {
 		return
 	}
 	delete(c.pinnedIn[c.opts.Place(u)], u)
 	c.pinned--
-	if e.used.Store(c.tick.Load()); !c.evict() { // no room
+	e.used.Store(c.tick.Load())
+	if !c.evict() { // no room
 		c.remove(u, e)
 	}
 }
@@ -144,7 +147,8 @@ func (c *store[E]) put(r *Record[E], from *stream) *Record[E] {
 	}
 	c.unname(e)
 	e.known = max(e.known, min(e.leased(), c.now()))
-	if e.record, e.stream, e.loaded = r, from, true; r.Exists() {
+	e.record, e.stream, e.loaded = r, from, true
+	if r.Exists() {
 		c.names[r.Name] = r.ID
 	}
 	return r
@@ -165,7 +169,8 @@ func (c *store[E]) remove(u parley.UserID, e *entry[E]) {
 func (c *store[E]) evict() bool {
 	idle, looks := c.tick.Load()-2, 64
 	for u, e := range c.entries { // starts at a random place
-		if looks--; looks < 0 || len(c.entries)-c.pinned < c.opts.Size {
+		looks--
+		if looks < 0 || len(c.entries)-c.pinned < c.opts.Size {
 			break
 		}
 		if e.pins == 0 && e.used.Load() <= idle {

@@ -49,7 +49,8 @@ func (m machine) address(listen string, peers []string) (string, error) {
 	})
 	if len(found) != 1 {
 		var own []netip.Addr
-		if own, err = m.listensOn(host, wildcard); err != nil {
+		own, err = m.listensOn(host, wildcard)
+		if err != nil {
 			return "", fmt.Errorf("--cluster-listen %s: %w", listen, err)
 		}
 		found = matching(func(h string) bool {
@@ -60,12 +61,14 @@ func (m machine) address(listen string, peers []string) (string, error) {
 	}
 	switch len(found) {
 	case 0:
-		return "", errors.Join(fmt.Errorf("--cluster-listen %s matches no entry of --peers (%s); --peers must include this node's own address, with the same port",
+		return "", errors.Join(fmt.Errorf("--cluster-listen %s matches no entry of --peers (%s); "+
+			"--peers must include this node's own address, with the same port",
 			listen, strings.Join(peers, ",")), err)
 	case 1:
 		return found[0], nil
 	}
-	return "", fmt.Errorf("--cluster-listen %s matches several entries of --peers (%s); set it to the one that is this node", listen, strings.Join(found, ","))
+	return "", fmt.Errorf("--cluster-listen %s matches several entries of --peers (%s); set it to the one that is this node",
+		listen, strings.Join(found, ","))
 }
 
 func isWildcard(host string) bool {

@@ -152,7 +152,8 @@ func startCluster(t *testing.T, size int) *cluster {
 func (c *cluster) add(address string, peers []string) *testNode {
 	n := &testNode{}
 	n.opts = Options{
-		Data: c.t.TempDir(), Listen: address, Advertise: address, Peers: peers, Credentials: c.credentials, Release: "test", Logger: slog.New(slog.NewTextHandler(&n.log, nil)),
+		Data: c.t.TempDir(), Listen: address, Advertise: address, Peers: peers, Credentials: c.credentials, Release: "test",
+		Logger: slog.New(slog.NewTextHandler(&n.log, nil)),
 		Open: func(_ shard.ID, dir string) (Store, error) {
 			e, err := n.openEngineIn(dir, true)
 			return plainStore{e}, err
@@ -194,7 +195,8 @@ func (n *testNode) openEngine(replicated bool) (*engine.Engine, error) {
 }
 
 func (n *testNode) openEngineIn(dir string, replicated bool) (*engine.Engine, error) {
-	return engine.Open(vfs.Default, dir, engine.Plain{}, engine.Options{Replicated: replicated, Partitions: 2, HeadSize: 256 << 10, Logger: n.opts.Logger})
+	o := engine.Options{Replicated: replicated, Partitions: 2, HeadSize: 256 << 10, Logger: n.opts.Logger}
+	return engine.Open(vfs.Default, dir, engine.Plain{}, o)
 }
 
 var conversation = parley.ConversationID{1}
@@ -251,7 +253,8 @@ func (c *cluster) ctx() context.Context {
 func (c *cluster) send(count, size int) {
 	c.t.Helper()
 	ctx := c.ctx()
-	web := &http.Client{Timeout: patience, Transport: &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return c.client.DialLeader(ctx, 0) }}}
+	dial := func(context.Context, string, string) (net.Conn, error) { return c.client.DialLeader(ctx, 0) }
+	web := &http.Client{Timeout: patience, Transport: &http.Transport{DialContext: dial}}
 	defer web.CloseIdleConnections()
 	for range count {
 		body := make([]byte, size)
@@ -315,7 +318,8 @@ func (n *testNode) messages() (bodies [][]byte) {
 		return nil
 	}
 	e := s.Engine()
-	for m, err := range e.Read(context.Background(), e.Partition(parley.DefaultTenant, conversation), conversation, parley.SeqRange{From: 1, To: 1 << 20}) {
+	partition := e.Partition(parley.DefaultTenant, conversation)
+	for m, err := range e.Read(context.Background(), partition, conversation, parley.SeqRange{From: 1, To: 1 << 20}) {
 		if err != nil {
 			return nil
 		}

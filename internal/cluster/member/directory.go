@@ -35,7 +35,9 @@ const (
 )
 
 // otherReplicaFiles are what a replica may have besides replica.StoreDirs.
-var otherReplicaFiles = []string{replica.Dir, replica.Incoming, "installing", "splitting", "splitting.old", outgoingDir, standaloneLog, "INCARNATION", "TORN"}
+var otherReplicaFiles = []string{
+	replica.Dir, replica.Incoming, "installing", "splitting", "splitting.old", outgoingDir, standaloneLog, "INCARNATION", "TORN",
+}
 
 var errNoStore = errors.New("the data directory has no store")
 
@@ -112,7 +114,8 @@ func (d *directory) holdStore() (err error) {
 
 func (d *directory) releaseStore() error {
 	lock := d.storeLock
-	if d.storeLock = nil; lock == nil {
+	d.storeLock = nil
+	if lock == nil {
 		return nil
 	}
 	return lock.Close()
@@ -160,7 +163,8 @@ func (d *directory) openStore(marker marker, open func() (Store, error)) (Store,
 // missing or has the wrong size, and a changed name in its OPTIONS file.
 func isDamage(err error) bool {
 	says := func(text string) bool { return strings.Contains(err.Error(), text) }
-	return engine.IsDamage(err) || says("catalogue: ") && (errors.Is(err, os.ErrNotExist) || says("object size mismatch") || says("name from file"))
+	return engine.IsDamage(err) ||
+		says("catalogue: ") && (errors.Is(err, os.ErrNotExist) || says("object size mismatch") || says("name from file"))
 }
 
 func needsSnapshot(err error) bool {

@@ -88,7 +88,8 @@ func (h *Host) followFences(asked map[string]bool) {
 		for _, n := range h.client.Nodes() {
 			connected, still[n.Address] = append(connected, n.Address), asked[n.Address]
 		}
-		if asked = still; h.data.marked().Cluster != 0 && !h.askForFences(connected, asked) {
+		asked = still
+		if h.data.marked().Cluster != 0 && !h.askForFences(connected, asked) {
 			peer.Sleep(h.ctx, fenceInterval)
 			continue
 		}
@@ -105,7 +106,8 @@ func (h *Host) askForFences(addresses []string, asked map[string]bool) (complete
 	for _, a := range h.client.Ask(h.ctx, slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return asked[a] })) {
 		err := a.Err
 		if err == nil && a.Status.Cluster == h.data.marked().Cluster && !mutant.On(mutant.RecoveryFenceNotLearned) {
-			if err = h.addFences(a.Status.Fences); err != nil {
+			err = h.addFences(a.Status.Fences)
+			if err != nil {
 				h.opts.Logger.Warn("cannot store the fences of recovered shards; retrying", "err", err)
 			}
 		}

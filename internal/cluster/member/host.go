@@ -56,7 +56,8 @@ func Start(o Options) (*Host, error) {
 		return nil, err
 	}
 	h := &Host{opts: o, address: address, failed: make(chan error, 1), recheck: make(chan struct{}, 1), members: make(map[shard.ID]*Member)}
-	if h.data, err = lockData(o.Data); err != nil {
+	h.data, err = lockData(o.Data)
+	if err != nil {
 		return nil, err
 	}
 	h.server, err = peer.Listen(peer.ServerOptions{
@@ -223,7 +224,8 @@ func (h *Host) fail(err error) {
 // Placed reports whether replicas are placed on some of the nodes, as opposed to a cluster of one
 // shard that all nodes keep.
 func (h *Host) Placed() bool {
-	return h.opts.Replicas != 0 || len(h.client.Map()) > 1 || slices.ContainsFunc(h.Members(), func(m *Member) bool { return m.id != shard.Meta })
+	return h.opts.Replicas != 0 || len(h.client.Map()) > 1 ||
+		slices.ContainsFunc(h.Members(), func(m *Member) bool { return m.id != shard.Meta })
 }
 
 // Address returns this node's entry of Options.Peers.

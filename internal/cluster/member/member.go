@@ -46,8 +46,17 @@ type Member struct {
 const unbounded shard.ID = math.MaxUint16
 
 func (h *Host) newMember(id, end shard.ID) *Member {
-	m := &Member{host: h, id: id, shard: h.client.Shard(id), logger: h.opts.Logger, dir: h.data.of(id), check: make(chan struct{}, 1), phase: phase{state: peer.StateStarting}}
-	if m.bound.Store(uint32(end)); id != shard.Meta {
+	m := &Member{
+		host:   h,
+		id:     id,
+		shard:  h.client.Shard(id),
+		logger: h.opts.Logger,
+		dir:    h.data.of(id),
+		check:  make(chan struct{}, 1),
+		phase:  phase{state: peer.StateStarting},
+	}
+	m.bound.Store(uint32(end))
+	if id != shard.Meta {
 		m.logger = m.logger.With("shard", id)
 	}
 	return m
@@ -103,7 +112,8 @@ func (m *Member) keepOpen(store Store, err error) error {
 		if !peer.Sleep(m.host.ctx, pause) {
 			return m.host.ctx.Err()
 		}
-		if err = m.recover(err); err != nil || m.host.ctx.Err() != nil {
+		err = m.recover(err)
+		if err != nil || m.host.ctx.Err() != nil {
 			return err
 		}
 		pause = min(2*pause+50*time.Millisecond, 5*time.Second)

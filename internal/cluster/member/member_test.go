@@ -43,7 +43,8 @@ func TestFormsInAnyOrder(t *testing.T) {
 			c.start(c.nodes[order[2]])
 			c.send(3, 100)
 			c.settle(c.nodes...)
-			if founded := [...]int32{c.nodes[0].founded.Load(), c.nodes[1].founded.Load(), c.nodes[2].founded.Load()}; founded != [...]int32{1, 0, 0} {
+			founded := [...]int32{c.nodes[0].founded.Load(), c.nodes[1].founded.Load(), c.nodes[2].founded.Load()}
+			if founded != [...]int32{1, 0, 0} {
 				t.Errorf("calls of Found: %v", founded)
 			}
 			s, err = c.patient.Status(c.ctx())

@@ -63,7 +63,8 @@ func (h *Host) checkVacated(address string) error {
 		return fmt.Errorf("--cluster-previous-address: %w", err)
 	}
 	if a := h.client.Ask(h.ctx, []string{address})[0]; a.Err == nil && !mutant.On(mutant.MoveWhileOriginalRuns) {
-		return fmt.Errorf("%w: a node still runs at --cluster-previous-address %s; stop it before you copy or move its data directory", peer.ErrDuplicateID, address)
+		return fmt.Errorf("%w: a node still runs at --cluster-previous-address %s; stop it before you copy or move its data directory",
+			peer.ErrDuplicateID, address)
 	}
 	return nil
 }

@@ -136,9 +136,14 @@ func (m *Member) holdIfFenced(store Store) error {
 	if engine.ReplicaOf(e).Cut().Term >= h.fencing.of(m.id).Term {
 		return nil
 	}
-	x := peer.Survivor{State: peer.StateStopped, Fenced: true, Detail: `a forced recovery has discarded its group; if the shard has no leader, run "parley cluster recover" again`}
+	x := peer.Survivor{
+		State:  peer.StateStopped,
+		Fenced: true,
+		Detail: `a forced recovery has discarded its group; if the shard has no leader, run "parley cluster recover" again`,
+	}
 	remains, unusable := replica.ReadRemains(vfs.Default, m.dir.path, e)
-	if unusable = cmp.Or(describeStore(&x, e), unusable); unusable == nil {
+	unusable = cmp.Or(describeStore(&x, e), unusable)
+	if unusable == nil {
 		x.Holding = remains.Holding
 	} else {
 		x.Detail = unusable.Error()
@@ -213,7 +218,12 @@ func (m *Member) refound(e *engine.Engine, remains *replica.Remains, o *peer.Ref
 		return err
 	}
 	invited := slices.DeleteFunc(slices.Clone(unfinished.Former), func(a string) bool { return a == h.address || a == "" })
-	members := replica.Members{Cluster: h.data.marked().Cluster, Version: o.Term, Placed: o.Placed, Invited: invited[:min(len(invited), replica.MembersMax-1)]}
+	members := replica.Members{
+		Cluster: h.data.marked().Cluster,
+		Version: o.Term,
+		Placed:  o.Placed,
+		Invited: invited[:min(len(invited), replica.MembersMax-1)],
+	}
 	if err := remains.Refound(h.ctx, o.Term, members, h.address, rand.Reader, b.Dropped, append(b.Commands, cmds...)); err != nil {
 		return err
 	}

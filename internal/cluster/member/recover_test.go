@@ -88,7 +88,8 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	for _, n := range c.nodes {
 		e := n.Store().Engine()
 		first, err := engine.FoundingIncarnation(e)
-		if check(t, err); e.Incarnation() != refound.Incarnation || first != before || n.self().ID == oldID {
+		check(t, err)
+		if e.Incarnation() != refound.Incarnation || first != before || n.self().ID == oldID {
 			t.Errorf("%s has the incarnation %x, the founding one %x and the ID %v", n.Address(), e.Incarnation(), first, n.self().ID)
 		}
 	}
@@ -121,7 +122,8 @@ func TestNewAddress(t *testing.T) {
 	twin.moveTo(address, append(slices.Clone(c.peers[:2]), address))
 	twin.opts.Dialer = dialPatiently // it takes the address for vacant after a timeout
 	var err error
-	if twin.Host, err = Start(twin.opts); !errors.Is(err, peer.ErrDuplicateID) {
+	twin.Host, err = Start(twin.opts)
+	if !errors.Is(err, peer.ErrDuplicateID) {
 		t.Fatalf("the copy of a running node: got %v, want ErrDuplicateID", err)
 	}
 

@@ -89,7 +89,8 @@ func (m *Member) openSession(store Store) (*session, error) {
 		return nil, err
 	}
 	if own := m.host.data.marked().Cluster; m.id != shard.Meta && own != 0 && own != members.Cluster {
-		return nil, fmt.Errorf("%w: %s belongs to cluster %v, but the node to cluster %v; check which disk is mounted there", peer.ErrOtherCluster, m.dir.path, members.Cluster, own)
+		return nil, fmt.Errorf("%w: %s belongs to cluster %v, but the node to cluster %v; check which disk is mounted there",
+			peer.ErrOtherCluster, m.dir.path, members.Cluster, own)
 	}
 	m.bound.Store(uint32(engine.Owned(store.Engine()).To))
 	if err := m.host.joined(members.Cluster); err != nil {
@@ -106,10 +107,12 @@ func (m *Member) openSession(store Store) (*session, error) {
 	}
 	s := &session{store: store, transport: m.host.server.NewTransport(m.id), terms: make(chan *replica.Term, 1)}
 	s.group, err = replica.Open(vfs.Default, m.dir.path, store.Engine(), replica.Options{
-		Address: m.host.address, Transport: s.transport, Elected: s.elected, Rules: m.host.opts.Rules, Release: m.host.opts.Release, Logger: m.logger,
+		Address: m.host.address, Transport: s.transport, Elected: s.elected,
+		Rules: m.host.opts.Rules, Release: m.host.opts.Release, Logger: m.logger,
 		Clock: m.host.opts.Clock, Ships: m.host.opts.Ships, Node: m.host.server.Node(), Shard: m.id,
 		Changed: func() {
-			if s.transport.Publish(); engine.ReplicaOf(store.Engine()).Damage() != nil {
+			s.transport.Publish()
+			if engine.ReplicaOf(store.Engine()).Damage() != nil {
 				signal(m.check)
 			}
 		},

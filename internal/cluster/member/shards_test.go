@@ -21,7 +21,8 @@ func (c *cluster) awaitReplicas(r shard.Range, nodes ...*testNode) {
 		s, err := c.client.Shard(r.From).Status(c.ctx())
 		return err == nil && s.Range == r && s.Leader != "" && len(s.Nodes) == len(nodes) && !slices.ContainsFunc(nodes, func(n *testNode) bool {
 			seen, own := s.Node(n.Address()), n.Host.Status(r.From)
-			return seen == nil || own.Range != r || own.Leader == "" || !seen.Reachable || seen.Role != peer.RoleLeader && seen.Role != peer.RoleFollower
+			return seen == nil || own.Range != r || own.Leader == "" || !seen.Reachable ||
+				seen.Role != peer.RoleLeader && seen.Role != peer.RoleFollower
 		})
 	})
 }
@@ -58,7 +59,8 @@ func TestMoveEverythingToASpare(t *testing.T) {
 	c := startSplit(t, 4)
 	from, to := c.nodes[0], c.nodes[3]
 	check(t, c.client.Shard(0).Split(c.ctx(), 1))
-	if self := c.patient.Ask(c.ctx(), c.peers[3:])[0].Status.Node(to.Address()); self.State != peer.StateSpare || self.Zone != to.opts.Zone || len(self.Shards) != 0 {
+	self := c.patient.Ask(c.ctx(), c.peers[3:])[0].Status.Node(to.Address())
+	if self.State != peer.StateSpare || self.Zone != to.opts.Zone || len(self.Shards) != 0 {
 		t.Errorf("the spare's status: %+v", self)
 	}
 	lone := peer.NewClient(c.peers[3:], nil) // it knows only the spare
@@ -120,7 +122,8 @@ func TestWipedNodeRejoinsAllShards(t *testing.T) {
 
 	// Crashes in the middle of deleting both replicas.
 	c.stop(n)
-	check(t, errors.Join(os.WriteFile(filepath.Join(n.opts.Data, deletingFile), nil, 0o600), os.RemoveAll(filepath.Join(n.opts.Data, "segments")),
+	check(t, errors.Join(os.WriteFile(filepath.Join(n.opts.Data, deletingFile), nil, 0o600),
+		os.RemoveAll(filepath.Join(n.opts.Data, "segments")),
 		os.Rename(filepath.Join(n.opts.Data, catalogueDir), filepath.Join(n.opts.Data, "splitting.old")), // and a discarded child
 		os.Rename(Dir(n.opts.Data, 1), Dir(n.opts.Data, 1)+deletedSuffix)))
 	d, err := lockData(n.opts.Data)

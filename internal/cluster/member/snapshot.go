@@ -52,7 +52,8 @@ type sum struct {
 func (s *sums) get(name string, info os.FileInfo) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if known, ok := s.files[name]; ok && os.SameFile(known.info, info) && known.info.Size() == info.Size() && known.info.ModTime().Equal(info.ModTime()) {
+	known, ok := s.files[name]
+	if ok && os.SameFile(known.info, info) && known.info.Size() == info.Size() && known.info.ModTime().Equal(info.ModTime()) {
 		return known.value
 	}
 	return nil

@@ -93,7 +93,8 @@ func (m *Member) join(ctx context.Context, id replica.ID) (*peer.Conn, error) {
 // there may be no leader until it can vote again.
 func (m *Member) sourceWithoutLeader(ctx context.Context, id replica.ID) string {
 	s, err := m.shard.Status(ctx)
-	if err != nil || s.Leader != "" || !slices.ContainsFunc(s.Nodes, func(n peer.Node) bool { return n.ID == id && n.Role == peer.RoleFollower }) {
+	follows := func(n peer.Node) bool { return n.ID == id && n.Role == peer.RoleFollower }
+	if err != nil || s.Leader != "" || !slices.ContainsFunc(s.Nodes, follows) {
 		return ""
 	}
 	var best peer.Node
@@ -226,7 +227,8 @@ func (m *Member) fetchFile(ctx context.Context, c *peer.Conn, f file) error {
 	if err != nil {
 		return err
 	}
-	if info, err = os.Stat(path); err == nil {
+	info, err = os.Stat(path)
+	if err == nil {
 		m.sums.put(f.Name, info, r.Sum)
 	}
 	return err
@@ -244,7 +246,8 @@ func (m *Member) receiveFile(c *peer.Conn, path string, n int64, hash hash.Hash)
 		hash.Write(chunk)
 		written, err := part.Write(chunk)
 		m.progress(func(p *peer.Progress) { p.Done, p.Fetched = p.Done+int64(written), p.Fetched+int64(written) })
-		if unsynced += written; err == nil && unsynced >= syncInterval {
+		unsynced += written
+		if err == nil && unsynced >= syncInterval {
 			unsynced, err = 0, part.Sync()
 		}
 		return written, err
@@ -253,7 +256,8 @@ func (m *Member) receiveFile(c *peer.Conn, path string, n int64, hash hash.Hash)
 		return nil, err
 	}
 	want, err := c.ReadFrame()
-	if sum = hash.Sum(nil); err != nil || !bytes.Equal(sum, want) {
+	sum = hash.Sum(nil)
+	if err != nil || !bytes.Equal(sum, want) {
 		return nil, cmp.Or(err, errors.New("checksum mismatch")) // the next attempt replaces the file
 	}
 	if err := c.Busy(part.Sync); err != nil {

@@ -119,7 +119,8 @@ func (h *Host) sendSnapshot(ctx context.Context, of shard.ID, to replica.ID, rat
 	}
 	for err == nil {
 		var r request
-		if err = c.Receive(&r); err != nil {
+		err = c.Receive(&r)
+		if err != nil {
 			break
 		}
 		i := slices.IndexFunc(files, func(f file) bool { return f.Name == r.Name })

@@ -106,17 +106,26 @@ func (m *Member) currentPhase() phase {
 }
 
 func (h *Host) describe(id shard.ID, p phase, s *session) *peer.Status {
-	status := &peer.Status{Self: h.address, Peers: h.opts.Peers, Empty: h.empty.Load(), Cluster: h.data.marked().Cluster, Range: shard.Range{From: id}}
+	status := &peer.Status{
+		Self:    h.address,
+		Peers:   h.opts.Peers,
+		Empty:   h.empty.Load(),
+		Cluster: h.data.marked().Cluster,
+		Range:   shard.Range{From: id},
+	}
 	if s != nil {
 		s.describe(status, h.server.Node())
 	}
 	if status.Node(h.address) == nil {
-		status.Nodes = append(status.Nodes, peer.Node{Address: h.address, ID: p.id, Role: peer.RoleNone, Reachable: true, Release: h.opts.Release, Rules: h.opts.Rules})
+		status.Nodes = append(status.Nodes, peer.Node{
+			Address: h.address, ID: p.id, Role: peer.RoleNone, Reachable: true, Release: h.opts.Release, Rules: h.opts.Rules,
+		})
 	}
 	self := status.Node(h.address)
 	self.State, self.Detail, self.CertificateExpires = p.state, p.detail, h.opts.Credentials.Expires()
 	self.Relayed = h.client.Relayed()
-	if self.Zone, self.Region = h.opts.Zone, h.opts.Region; p.progress.Total > 0 {
+	self.Zone, self.Region = h.opts.Zone, h.opts.Region
+	if p.progress.Total > 0 {
 		self.Snapshot = &p.progress
 	}
 	return status

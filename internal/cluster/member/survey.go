@@ -26,7 +26,8 @@ func (h *Host) surveyor() func(shard.ID, peer.Scope) []*peer.Status {
 			}
 		}
 		for _, s := range all {
-			if s.Peers = nil; s.Leader == s.Self {
+			s.Peers = nil
+			if s.Leader == s.Self {
 				s.Usage = h.Member(s.Range.From).usage()
 			}
 		}

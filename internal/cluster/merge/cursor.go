@@ -73,7 +73,8 @@ func (p *part) flags() byte {
 	if progress == current {
 		progress = finished
 	}
-	return byte(progress) | flag(p.whole, flagWhole) | flag(p.resumed, flagResumed) | flag(p.sum != 0, flagSum) | flag(len(p.then) > 0, flagThen)
+	return byte(progress) | flag(p.whole, flagWhole) | flag(p.resumed, flagResumed) |
+		flag(p.sum != 0, flagSum) | flag(len(p.then) > 0, flagThen)
 }
 
 func (p *part) equal(o *part) bool {
@@ -102,10 +103,12 @@ func (d *delta) decode(b []byte) (c, rest []byte, ok bool) {
 		return nil, nil, false
 	}
 	last, prefix, suffix, between := []byte(*d), int(b[0]), int(b[1]), int(b[2])
-	if b = b[3:]; prefix+suffix > len(last) || between > len(b) || prefix+suffix+between > shardCursorMax {
+	b = b[3:]
+	if prefix+suffix > len(last) || between > len(b) || prefix+suffix+between > shardCursorMax {
 		return nil, nil, false
 	}
-	if c = slices.Concat(last[:prefix], b[:between], last[len(last)-suffix:]); len(c) > 0 {
+	c = slices.Concat(last[:prefix], b[:between], last[len(last)-suffix:])
+	if len(c) > 0 {
 		*d = c
 	}
 	return c, b[between:], true
@@ -124,7 +127,8 @@ func (p *position) encode() []byte {
 		if v.sum != 0 {
 			b = binary.LittleEndian.AppendUint32(b, v.sum)
 		}
-		if b = last.encode(b, cursor); len(v.then) > 0 {
+		b = last.encode(b, cursor)
+		if len(v.then) > 0 {
 			b = last.encode(b, v.then)
 		}
 		parts = parts[n:]
@@ -137,7 +141,8 @@ func decode(cursor []byte, m shard.Map) (p position, err error) {
 	parts := []part{{Range: shard.Range{To: m[len(m)-1].To}, cursor: cursor}}
 	ok := len(cursor) <= shardCursorMax
 	if len(cursor) > 0 && cursor[0] == marker {
-		if ok = len(cursor) > 2 && cursor[1] <= flagOwed|flagPartial; ok {
+		ok = len(cursor) > 2 && cursor[1] <= flagOwed|flagPartial
+		if ok {
 			p.owed, p.partial = cursor[1]&flagOwed != 0, cursor[1]&flagPartial != 0
 			parts, ok = decodeParts(cursor[2:], m.Partitions())
 		}
@@ -173,13 +178,15 @@ func decodeParts(b []byte, partitions int) (parts []part, ok bool) {
 			Range:    shard.Range{From: parley.PartitionID(from), To: parley.PartitionID(to)},
 			progress: progress(flags & progressMask), whole: flags&flagWhole != 0, resumed: flags&flagResumed != 0,
 		}
-		if b = b[n+1:]; flags&flagSum != 0 {
+		b = b[n+1:]
+		if flags&flagSum != 0 {
 			if len(b) < 4 {
 				return nil, false
 			}
 			v.sum, b = binary.LittleEndian.Uint32(b), b[4:]
 		}
-		if v.cursor, b, ok = last.decode(b); ok && flags&flagThen != 0 {
+		v.cursor, b, ok = last.decode(b)
+		if ok && flags&flagThen != 0 {
 			v.then, b, ok = last.decode(b)
 		}
 		if !ok {

@@ -94,9 +94,11 @@ func List[T any](ctx context.Context, s Shards, cursor []byte, limits Limits, su
 		size += pinned[i].bytes
 	}
 	for ; n < len(rest) && (end == nil || rest[n].compare(*end) >= 0); n++ {
-		if size += rest[n].bytes; n == limits.States || n > 0 && !limits.fits(size) {
+		size += rest[n].bytes
+		if n == limits.States || n > 0 && !limits.fits(size) {
 			// A conversation that got a message while the shard read it is above the cursor.
-			if end = &rest[n-1].place; end.compare(from) > 0 {
+			end = &rest[n-1].place
+			if end.compare(from) > 0 {
 				end = &from
 			}
 			break

@@ -64,7 +64,8 @@ func All[R any](ctx context.Context, s Shards, ask func(context.Context, shard.R
 				return
 			}
 			var err error
-			if answers[i], err = ask(ctx, needed[i]); err != nil {
+			answers[i], err = ask(ctx, needed[i])
+			if err != nil {
 				failed.CompareAndSwap(nil, &err)
 			}
 		})

@@ -60,7 +60,8 @@ func (w *world) cluster() Shards {
 func (w *world) unchanged(ctx context.Context, in []shard.Range, cursors [][]byte) {
 	for i, r := range in {
 		page, err := w.sync(ctx, r, cursors[i], 1)
-		if cursors[i] = page.Cursor; err != nil || len(page.States) > 0 || page.More || page.Authoritative {
+		cursors[i] = page.Cursor
+		if err != nil || len(page.States) > 0 || page.More || page.Authoritative {
 			cursors[i] = nil
 		}
 	}
@@ -122,7 +123,8 @@ func (w *world) enter(r shard.Range) (own []state, err error) {
 // fit returns how many states a shard puts on a page.
 func fit(states []state, limit int) (n int) {
 	for bytes := 0; n < min(limit, len(states)); n++ {
-		if bytes += states[n].Bytes; bytes > pageBytes {
+		bytes += states[n].Bytes
+		if bytes > pageBytes {
 			break
 		}
 	}
@@ -211,7 +213,8 @@ func (d *device) sync(w *world, limits Limits, between func(page int)) (complete
 		if page.More {
 			continue
 		}
-		if d.cursor = cursor; page.Authoritative {
+		d.cursor = cursor
+		if page.Authoritative {
 			for _, s := range w.states {
 				if partial || !s.left && !seen[s.Conversation] {
 					return false, fmt.Errorf("an authoritative listing omits %+v (partial: %v)", s, partial)
@@ -307,11 +310,12 @@ func TestSyncIsIncrementalAndItsCursorSmall(t *testing.T) {
 		t.Fatalf("%d of %d states: %v", len(d.states), len(w.states), err)
 	}
 	w.touch(&w.states[7])
-	page, err := Sync(t.Context(), w.cluster(), d.cursor, Limits{States: 200}, summarize, func(ctx context.Context, r shard.Range, c []byte, n int) (SyncPage[state], error) {
+	skewed := func(ctx context.Context, r shard.Range, c []byte, n int) (SyncPage[state], error) {
 		page, err := ask(ctx, r, c, n)
 		binary.LittleEndian.PutUint32(page.Cursor[10:], rand.Uint32()) // the shards' clocks differ by an hour
 		return page, err
-	})
+	}
+	page, err := Sync(t.Context(), w.cluster(), d.cursor, Limits{States: 200}, summarize, skewed)
 	if err != nil || len(page.States) != 1 || page.More || page.Authoritative {
 		t.Errorf("after one change: %+v, %v", page, err)
 	}
@@ -323,18 +327,20 @@ func TestSyncIsIncrementalAndItsCursorSmall(t *testing.T) {
 func TestBorrowedCursorsAreSmall(t *testing.T) {
 	w, d := newWorld(1, 256), device{states: map[parley.ConversationID]state{}}
 	for p := range parley.PartitionID(256) {
-		if w.shards = w.shards.With(shard.Range{From: p, To: p}); p%2 == 0 {
+		w.shards = w.shards.With(shard.Range{From: p, To: p})
+		if p%2 == 0 {
 			w.create(p)
 		}
 	}
 	if ok, err := d.sync(w, Limits{States: 200}, func(int) {}); !ok {
 		t.Fatal(err)
 	}
-	page, err := Sync(t.Context(), w.cluster(), d.cursor, Limits{States: 200}, summarize, func(ctx context.Context, r shard.Range, c []byte, n int) (SyncPage[state], error) {
+	skewed := func(ctx context.Context, r shard.Range, c []byte, n int) (SyncPage[state], error) {
 		page, err := w.sync(ctx, r, c, n)
 		binary.LittleEndian.PutUint32(page.Cursor[10:], rand.Uint32()) // the shards' clocks differ by an hour
 		return page, err
-	})
+	}
+	page, err := Sync(t.Context(), w.cluster(), d.cursor, Limits{States: 200}, summarize, skewed)
 	if err != nil || len(page.Cursor) > 2400 {
 		t.Fatalf("the cursor has %d bytes: %v", len(page.Cursor), err)
 	}
@@ -354,7 +360,8 @@ func TestCursorOf1024Shards(t *testing.T) {
 	for conversations, limit := range map[int]int{30: 1 << 10, 1024: 16 << 10} {
 		w, d := newWorld(1, 1024), device{states: map[parley.ConversationID]state{}}
 		for p := range parley.PartitionID(1024) {
-			if w.shards = w.shards.With(shard.Range{From: p, To: p}); int(p)%(1024/conversations) == 0 {
+			w.shards = w.shards.With(shard.Range{From: p, To: p})
+			if int(p)%(1024/conversations) == 0 {
 				w.create(p)
 			}
 		}
@@ -420,10 +427,12 @@ func order(states []state) (pinned, rest []state) {
 
 func (w *world) list(_ context.Context, r shard.Range, cursor []byte, limit int) (page ListPage[state], err error) {
 	own, err := w.enter(r)
-	if page.Pinned, own = order(own); len(cursor) > 0 {
+	page.Pinned, own = order(own)
+	if len(cursor) > 0 {
 		page.Pinned, own = nil, slices.DeleteFunc(own, func(s state) bool { return placeOfState(s).compare(placeOf(cursor)) >= 0 })
 	}
-	if page.States = own[:fit(own, limit)]; len(page.States) < len(own) {
+	page.States = own[:fit(own, limit)]
+	if len(page.States) < len(own) {
 		page.Cursor = placeOfState(own[len(page.States)-1]).append(nil)
 	}
 	return page, err
@@ -443,7 +452,8 @@ func TestListAgainstModel(t *testing.T) {
 			}
 			limits := Limits{States: 1 + w.IntN(20), Bytes: pageBytes}
 			page, err := List(t.Context(), w.cluster(), cursor, limits, summarize, w.list)
-			if n := len(page.States); err != nil || fit(page.States, limits.States) < n || n == 0 && page.Cursor != nil || !first && len(page.Pinned) > 0 {
+			n := len(page.States)
+			if err != nil || fit(page.States, limits.States) < n || n == 0 && page.Cursor != nil || !first && len(page.Pinned) > 0 {
 				t.Fatalf("seed %d: %+v, %v", seed, page, err)
 			}
 			cursor, pinned, rest = page.Cursor, append(pinned, page.Pinned...), append(rest, page.States...)
@@ -459,7 +469,8 @@ func TestAllAsksTheNeededShardsOfTheNewestMap(t *testing.T) {
 	stale, split := shard.NewMap(8, 4), shard.NewMap(8, 2, 4, 6)
 	current.Store(&stale)
 	ask := func(_ context.Context, r shard.Range) (shard.ID, error) {
-		if current.Store(&split); !slices.Contains(split, r) || r.From == 6 {
+		current.Store(&split)
+		if !slices.Contains(split, r) || r.From == 6 {
 			return 0, parley.Unavailable
 		}
 		return r.From, nil

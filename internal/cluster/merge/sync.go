@@ -42,7 +42,8 @@ func Sync[T any](ctx context.Context, s Shards, cursor []byte, limits Limits, su
 			page, err = ask(ctx, m[0], cursor, limits.States)
 		} else {
 			y := syncer[T]{shards: s, limits: limits, summary: summary, ask: ask}
-			if y.position, err = decode(cursor, m); err == nil {
+			y.position, err = decode(cursor, m)
+			if err == nil {
 				page, err = y.page(ctx)
 			}
 		}
@@ -71,7 +72,8 @@ func (y *syncer[T]) page(ctx context.Context) (page SyncPage[T], err error) {
 		// Shards that are underway come first, so that few have a long cursor at a time.
 		if open := append(y.needed(underway), y.needed(pending)...); len(open) > 0 {
 			room := y.limits.States - len(y.items)
-			if page.More = y.full || room <= 0; page.More {
+			page.More = y.full || room <= 0
+			if page.More {
 				break
 			}
 			open = open[:min(len(open), width, room)]
@@ -85,7 +87,8 @@ func (y *syncer[T]) page(ctx context.Context) (page SyncPage[T], err error) {
 	if err != nil {
 		return SyncPage[T]{}, err
 	}
-	if page.Unavailable = y.partial && !mutant.On(mutant.MergeHidesSilent); !page.More {
+	page.Unavailable = y.partial && !mutant.On(mutant.MergeHidesSilent)
+	if !page.More {
 		page.Authoritative = y.end()
 	}
 	page.States, page.Cursor = y.states(), y.encode()
@@ -192,13 +195,15 @@ func (s Summary) hash() uint32 {
 }
 
 func (y *syncer[T]) advance(v *part, page *SyncPage[T]) {
-	if v.cursor, v.progress = page.Cursor, underway; page.More {
+	v.cursor, v.progress = page.Cursor, underway
+	if page.More {
 		return
 	}
 	if page.Authoritative {
 		y.owed, v.whole = true, !v.resumed || mutant.On(mutant.MergeTrustsResumed)
 	}
-	if v.progress, v.resumed = current, false; len(v.then) > 0 {
+	v.progress, v.resumed = current, false
+	if len(v.then) > 0 {
 		v.cursor, v.then, v.progress, v.sum = v.then, nil, pending, 0
 	}
 }

@@ -104,10 +104,12 @@ func TestWindowGrowsWithUse(t *testing.T) {
 			defer s.mu.Unlock()
 			return s.granted
 		}
-		if echo(t, s, 1000); granted() > windowFirst {
+		echo(t, s, 1000)
+		if granted() > windowFirst {
 			t.Errorf("a stream that has read 1000 bytes may be sent %d", granted())
 		}
-		if echo(t, s, 2*windowMax); granted() <= windowMax/2 {
+		echo(t, s, 2*windowMax)
+		if granted() <= windowMax/2 {
 			t.Errorf("a busy stream may be sent only %d bytes", granted())
 		}
 	})

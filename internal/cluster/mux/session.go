@@ -149,7 +149,8 @@ func (s *Session) Open(ctx context.Context, target uint16) (*Stream, error) {
 		return st, nil
 	}
 	err := st.err
-	if st.close(); err == nil {
+	st.close()
+	if err == nil {
 		return nil, ctx.Err()
 	} else if errors.Is(err, io.EOF) {
 		return nil, ErrRefused

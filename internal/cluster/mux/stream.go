@@ -103,7 +103,8 @@ func (s *Stream) account(buffered int) {
 // end fails writes, and reads once the buffer is empty.
 func (s *Stream) end(err error) {
 	if s.err == nil {
-		if s.err = err; s.session != nil {
+		s.err = err
+		if s.session != nil {
 			delete(s.session.streams, s.id)
 		}
 	}
@@ -142,7 +143,8 @@ func (s *Stream) Read(b []byte) (int, error) {
 func (s *Stream) take(b []byte) int {
 	n, _ := s.in.Read(b) // it is not empty
 	left := s.in.Len()
-	if s.account(-n); left == 0 {
+	s.account(-n)
+	if left == 0 {
 		s.dropBuffer()
 	}
 	next := min(2*s.window, windowMax)
@@ -160,7 +162,8 @@ func (s *Stream) take(b []byte) int {
 
 func (s *Stream) dropBuffer() {
 	s.account(-s.in.Len())
-	if s.in.Reset(); s.in.Cap() <= 2*windowFirst {
+	s.in.Reset()
+	if s.in.Cap() <= 2*windowFirst {
 		buffers.Put(s.in)
 	}
 	s.in = nil
@@ -183,7 +186,8 @@ func (s *Stream) Write(b []byte) (n int, err error) {
 		case s.writeBy.passed():
 			return n, os.ErrDeadlineExceeded
 		}
-		if n += s.put(b[n:]); n == len(b) {
+		n += s.put(b[n:])
+		if n == len(b) {
 			return n, nil
 		}
 		if s.credit > 0 && !s.blocked {
@@ -232,7 +236,8 @@ func (s *Stream) close() {
 	if s.err == nil {
 		s.send(kindClose, nil)
 	}
-	if s.closed = true; s.in != nil {
+	s.closed = true
+	if s.in != nil {
 		s.dropBuffer()
 	}
 	s.end(net.ErrClosed)
@@ -299,7 +304,8 @@ type deadline struct {
 }
 
 func (d *deadline) set(at time.Time) {
-	if d.at = at; d.timer != nil {
+	d.at = at
+	if d.timer != nil {
 		d.timer.Stop()
 	}
 }

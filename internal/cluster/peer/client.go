@@ -126,7 +126,8 @@ func (c *Client) tryLeader(ctx context.Context, r request, try func(context.Cont
 			if err == nil || errors.Is(err, parley.NotAllowed) || refusal(err) != nil && r.Purpose != forLeader {
 				return l, err
 			}
-			if retry = time.After(max(retryInterval, backoff(0, err))); ctx.Err() == nil {
+			retry = time.After(max(retryInterval, backoff(0, err)))
+			if ctx.Err() == nil {
 				last = err
 			}
 		default:

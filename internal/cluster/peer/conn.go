@@ -41,7 +41,8 @@ func (c *Conn) ReadFrame() (frame []byte, err error) {
 		if err := c.conn.SetReadDeadline(time.Now().Add(c.timeout)); err != nil {
 			return nil, err
 		}
-		if frame, err = readFrame(c.conn, c.in, frameMax); err != nil {
+		frame, err = readFrame(c.conn, c.in, frameMax)
+		if err != nil {
 			return nil, err
 		}
 		c.in = frame

@@ -106,11 +106,14 @@ func issue(template *x509.Certificate, ca *tls.Certificate) (cert, key []byte, e
 		ca = &tls.Certificate{Leaf: template, PrivateKey: private}
 	}
 	template.NotBefore = time.Now().Add(-clockSkewMax)
-	if cert, err = x509.CreateCertificate(rand.Reader, template, ca.Leaf, private.Public(), ca.PrivateKey); err != nil {
+	cert, err = x509.CreateCertificate(rand.Reader, template, ca.Leaf, private.Public(), ca.PrivateKey)
+	if err != nil {
 		return nil, nil, err
 	}
 	key, err = x509.MarshalPKCS8PrivateKey(private)
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), err
+	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
+	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})
+	return certPEM, keyPEM, err
 }
 
 func writeNew(path string, content []byte) error {
@@ -162,7 +165,8 @@ func loadConfig(dir string) (*tls.Config, error) {
 		chain.AddCert(cert)
 	}
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if _, err := pair.Leaf.Verify(x509.VerifyOptions{DNSName: certificateName, Roots: roots, Intermediates: chain, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
+		options := x509.VerifyOptions{DNSName: certificateName, Roots: roots, Intermediates: chain, KeyUsages: []x509.ExtKeyUsage{usage}}
+		if _, err := pair.Leaf.Verify(options); err != nil {
 			return nil, fmt.Errorf("%w: %s: %w", ErrCertificate, certFile, err)
 		}
 	}

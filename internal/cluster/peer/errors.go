@@ -61,7 +61,8 @@ func toRemote(err error) *remoteError {
 
 // refusal returns which of the errors that need an operator err is, or nil.
 func refusal(err error) error {
-	for _, kind := range []error{ErrCertificate, ErrTLSMismatch, ErrOtherCluster, ErrDuplicateID, ErrIncompatible, ErrDevMismatch, errNotPeer} {
+	kinds := []error{ErrCertificate, ErrTLSMismatch, ErrOtherCluster, ErrDuplicateID, ErrIncompatible, ErrDevMismatch, errNotPeer}
+	for _, kind := range kinds {
 		if errors.Is(err, kind) {
 			return kind
 		}
@@ -76,7 +77,8 @@ func explainTLS(err error) error {
 		return fmt.Errorf("%w: the other side's certificate is invalid (%w); %s", ErrCertificate, bad.Err, advice)
 	}
 	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
-		return fmt.Errorf("%w: the other side rejected this one's certificate, which is expired, has another name or is from another CA (%w); %s", ErrCertificate, alert.Err, advice)
+		return fmt.Errorf("%w: the other side rejected this one's certificate, "+
+			"which is expired, has another name or is from another CA (%w); %s", ErrCertificate, alert.Err, advice)
 	}
 	if strings.HasPrefix(err.Error(), "tls: client didn't provide a certificate") { // crypto/tls has no value for it
 		return fmt.Errorf("%w: the other side has none; %s", ErrCertificate, advice)
@@ -90,7 +92,8 @@ func explainTLS(err error) error {
 	return err
 }
 
-var errOneSidedTLS = fmt.Errorf("%w: one side uses TLS and the other plain TCP; set --cluster-credentials on all nodes and gateways", ErrTLSMismatch)
+var errOneSidedTLS = fmt.Errorf("%w: one side uses TLS and the other plain TCP; set --cluster-credentials on all nodes and gateways",
+	ErrTLSMismatch)
 
 const (
 	refusalInterval = time.Minute

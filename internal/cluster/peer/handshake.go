@@ -226,10 +226,12 @@ func admit(self, caller *identity, members []replica.MemberStatus) error {
 	}
 	if caller.ProtocolMin > self.ProtocolMax || caller.ProtocolMax < self.ProtocolMin {
 		return fmt.Errorf("%w: %s (release %q) speaks cluster protocol %d to %d, but %s (release %q) speaks %d to %d; upgrade the older one",
-			ErrIncompatible, name, caller.Release, caller.ProtocolMin, caller.ProtocolMax, self.Address, self.Release, self.ProtocolMin, self.ProtocolMax)
+			ErrIncompatible, name, caller.Release, caller.ProtocolMin, caller.ProtocolMax,
+			self.Address, self.Release, self.ProtocolMin, self.ProtocolMax)
 	}
 	if caller.Cluster != 0 && self.Cluster != 0 && caller.Cluster != self.Cluster {
-		return fmt.Errorf("%w: %s belongs to cluster %v, but %s to cluster %v; check --peers and --data", ErrOtherCluster, name, caller.Cluster, self.Address, self.Cluster)
+		return fmt.Errorf("%w: %s belongs to cluster %v, but %s to cluster %v; check --peers and --data",
+			ErrOtherCluster, name, caller.Cluster, self.Address, self.Cluster)
 	}
 	if caller.Dev != nil && self.Dev != nil && *caller.Dev != *self.Dev && !mutant.On(mutant.NodeIgnoresDevMode) {
 		dev, production := self.Address, name

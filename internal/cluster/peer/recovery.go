@@ -126,7 +126,8 @@ func (c *Client) Order(ctx context.Context, address string, o Order) (all Result
 	err = conn.Send(o)
 	for i := 0; err == nil && !all.Done; i++ {
 		var r Result
-		if err = conn.Receive(&r); r.Error != "" {
+		err = conn.Receive(&r)
+		if r.Error != "" {
 			err = errors.New(r.Error)
 		} else if i == resultFramesMax {
 			err = fmt.Errorf("its answer has more than %d parts", resultFramesMax)

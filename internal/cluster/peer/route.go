@@ -87,7 +87,8 @@ func (t *tracker) probe(ctx context.Context, address string) {
 	c := t.client
 	for good := 0; good < probesNeeded && Sleep(ctx, probeInterval); {
 		conn, _, err := c.dialVia(ctx, c.logger(), "", address, c.hello(request{Purpose: forStatus}))
-		if good++; err != nil {
+		good++
+		if err != nil {
 			good = 0
 		} else {
 			conn.Close()

@@ -78,7 +78,8 @@ func Listen(o ServerOptions) (*Server, error) {
 	}
 	o.Logger = cmp.Or(o.Logger, slog.Default())
 	s := &Server{endpoint: newEndpoint(o.Credentials, o.Dialer, o.Address, o.Release), opts: o, listener: listener}
-	if s.node, err = replica.NewNode(replica.NodeOptions{Address: o.Address, Transport: &Transport{server: s, shard: nodeShard}, Clock: o.Clock}); err != nil {
+	s.node, err = replica.NewNode(replica.NodeOptions{Address: o.Address, Transport: &Transport{server: s, shard: nodeShard}, Clock: o.Clock})
+	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
 	s.self.Load().Dev, s.self.Load().Beats = new(o.Dev), true
@@ -231,7 +232,8 @@ func (s *Server) dispatch(c *Conn, h *hello) error {
 			return s.opts.Snapshot(s.ctx, h.Shard, h.ID, func() int64 { return t.rate(h.Address) }, c)
 		}
 	default:
-		return s.answer(c, fmt.Errorf("%w: %s (release %q) does not support %q requests", ErrIncompatible, s.opts.Address, s.opts.Release, h.Purpose))
+		return s.answer(c, fmt.Errorf("%w: %s (release %q) does not support %q requests",
+			ErrIncompatible, s.opts.Address, s.opts.Release, h.Purpose))
 	}
 	if err := s.answer(c, nil); err != nil {
 		return err

@@ -73,7 +73,10 @@ func (s Shard) split(ctx context.Context, at parley.PartitionID) error {
 	if err != nil {
 		return err
 	}
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return s.Dial(ctx) }}
+	transport := &http.Transport{
+		DisableKeepAlives: true,
+		DialContext:       func(context.Context, string, string) (net.Conn, error) { return s.Dial(ctx) },
+	}
 	r, err := transport.RoundTrip(q)
 	if err != nil {
 		return err

@@ -207,8 +207,20 @@ func newest(answers []Answer) (best *Status) {
 		}
 	}
 	for _, a := range answers {
-		if s := a.Status; s != nil && (best == nil || cmp.Or(votes[s.Cluster]-votes[best.Cluster], cmp.Compare(s.Term, best.Term), cmp.Compare(min(s.Range.To, 1), min(best.Range.To, 1))) > 0 ||
-			s.Cluster == best.Cluster && s.Term == best.Term && s.Leader == s.Self) {
+		s := a.Status
+		if s == nil {
+			continue
+		}
+		if best == nil {
+			best = s
+			continue
+		}
+		order := cmp.Or(
+			votes[s.Cluster]-votes[best.Cluster],
+			cmp.Compare(s.Term, best.Term),
+			cmp.Compare(min(s.Range.To, 1), min(best.Range.To, 1)),
+		)
+		if order > 0 || s.Cluster == best.Cluster && s.Term == best.Term && s.Leader == s.Self {
 			best = s
 		}
 	}
@@ -217,7 +229,8 @@ func newest(answers []Answer) (best *Status) {
 
 func (s *Status) merge(a Answer) {
 	if a.Err == nil {
-		if a.Address = a.Status.Self; a.Status.Cluster != 0 && a.Status.Cluster != s.Cluster {
+		a.Address = a.Status.Self
+		if a.Status.Cluster != 0 && a.Status.Cluster != s.Cluster {
 			a.Err = fmt.Errorf("%w: it belongs to cluster %v", ErrOtherCluster, a.Status.Cluster)
 		}
 	}
@@ -236,7 +249,8 @@ func (s *Status) merge(a Answer) {
 		own.Replaces = n.Role == RoleLeader || n.Role == RoleFollower
 		n.Role = RoleNone
 	}
-	if own.Role = n.Role; own.State == StateRunning && n.Role != RoleNone {
+	own.Role = n.Role
+	if own.State == StateRunning && n.Role != RoleNone {
 		own.Reachable, own.Detail = n.Reachable, cmp.Or(own.Detail, n.Detail) // for the leader, which is what counts
 	}
 	*n = own

@@ -84,7 +84,8 @@ func (c *Client) carry(address string, t *trunk) {
 		delete(c.trunks.to, address)
 	}()
 	conn, _, err := c.open(c.tracker.ctx, address, request{Purpose: forStreams})
-	if t.err = err; err != nil {
+	t.err = err
+	if err != nil {
 		close(t.dialed)
 		return
 	}

@@ -75,7 +75,8 @@ func (c *Client) Survey(ctx context.Context, scope Scope, more ...string) *Surve
 	for i, address := range addresses {
 		asking.Go(func() {
 			s.Nodes[i].Address = address
-			if all[i], s.Nodes[i].Err = c.survey(ctx, address, scope); s.Nodes[i].Err == nil {
+			all[i], s.Nodes[i].Err = c.survey(ctx, address, scope)
+			if s.Nodes[i].Err == nil {
 				s.Nodes[i].Status = all[i][0]
 			}
 		})
@@ -136,7 +137,8 @@ func receiveStatus(c *Conn, address string) (*Status, error) {
 
 // Node returns the answer of the node at an address, or nil if it was not asked.
 func (s *Survey) Node(address string) *Answer {
-	if i, ok := slices.BinarySearchFunc(s.Nodes, address, func(a Answer, address string) int { return strings.Compare(a.Address, address) }); ok {
+	byAddress := func(a Answer, address string) int { return strings.Compare(a.Address, address) }
+	if i, ok := slices.BinarySearchFunc(s.Nodes, address, byAddress); ok {
 		return &s.Nodes[i]
 	}
 	return nil

@@ -127,7 +127,8 @@ func (t *tracker) leader(id shard.ID, serving bool) (l leader, changed <-chan st
 	}
 	t.start()
 	g := t.group(id)
-	if l.term = g.term; g.changed == nil {
+	l.term = g.term
+	if g.changed == nil {
 		g.changed = make(chan struct{})
 	}
 	for w, v := range g.views {
@@ -202,7 +203,8 @@ func (t *tracker) watch(address string) {
 		for wait := time.Duration(0); Sleep(ctx, wait); {
 			began, relays := time.Now(), t.relays(address)
 			dialled, err := t.follow(ctx, address, w)
-			if t.update(w, view{}, err); dialled || refusal(err) != nil {
+			t.update(w, view{}, err)
+			if dialled || refusal(err) != nil {
 				relays = nil
 			}
 			t.reroute(address, w, relays)
@@ -238,7 +240,8 @@ func (t *tracker) follow(ctx context.Context, address string, w *watch) (dialled
 		if err := c.Receive(&v); err != nil {
 			return true, fmt.Errorf("%s: %w", address, err)
 		}
-		if c.in = nil; !t.update(w, v, nil) {
+		c.in = nil
+		if !t.update(w, v, nil) {
 			return true, fmt.Errorf("%s: it has joined cluster %v", address, v.Cluster) // the next handshake is refused
 		}
 	}

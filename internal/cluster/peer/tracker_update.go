@@ -37,7 +37,8 @@ func (t *tracker) update(w *watch, v view, err error) bool {
 	}
 	w.err, w.connected = err, err == nil
 	followed := t.cluster
-	if t.followMajority(); t.cluster != followed {
+	t.followMajority()
+	if t.cluster != followed {
 		t.shardMap.Store(nil)
 		t.dropOtherClusters()
 	}
@@ -141,7 +142,8 @@ func (t *tracker) followGroup(g *group) {
 	number := uint64(0)
 	g.newest = shardView{}
 	for _, v := range g.views {
-		if number = max(number, v.Term); v.Version >= g.newest.Version {
+		number = max(number, v.Term)
+		if v.Version >= g.newest.Version {
 			g.newest = v
 		}
 	}
@@ -159,7 +161,8 @@ func (t *tracker) followGroup(g *group) {
 func (t *tracker) name(addresses []string, by int) {
 	for _, address := range addresses {
 		before := t.named[address]
-		if t.named[address] += by; before+by == 0 {
+		t.named[address] += by
+		if before+by == 0 {
 			delete(t.named, address)
 		}
 		t.renamed = t.renamed || before == 0 || before+by == 0
@@ -196,7 +199,8 @@ func (t *tracker) followMajority() {
 		if !ok || !errors.Is(e, ErrOtherCluster) {
 			continue
 		}
-		if votes[e.cluster]++; votes[e.cluster] > len(t.client.peers)/2 {
+		votes[e.cluster]++
+		if votes[e.cluster] > len(t.client.peers)/2 {
 			t.cluster = cmp.Or(t.client.self.Load().Cluster, e.cluster)
 		}
 	}

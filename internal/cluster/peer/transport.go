@@ -95,7 +95,8 @@ func (t *Transport) Send(address string, m *replica.Message) {
 		r = &remote{log: s.startStream(ctx, address, logQueueMax), control: s.startStream(ctx, address, controlQueueMax), cancel: cancel}
 		s.remotes[address] = r
 	}
-	if r.used = true; m.Ordered() {
+	r.used = true
+	if m.Ordered() {
 		r.log.add(t.shard, m)
 	} else {
 		r.control.add(t.shard, m)
@@ -175,17 +176,22 @@ func (s *Server) receive(c *Conn, h *hello) error {
 		case len(frame) < shardSize:
 			return errors.New("received a raft frame without a shard")
 		}
-		var m *replica.Message
 		id := shard.ID(binary.LittleEndian.Uint16(frame))
-		if t := s.transports()[id]; t == nil && id != nodeShard {
-			err = c.WriteFrame(frame[:shardSize])
-		} else if m, err = decoder.Decode(id, frame[shardSize:]); err == nil && t == nil {
-			s.node.Receive(m)
-		} else if err == nil {
-			t.group.Receive(m)
+		t := s.transports()[id]
+		if t == nil && id != nodeShard {
+			if err := c.WriteFrame(frame[:shardSize]); err != nil {
+				return err
+			}
+			continue
 		}
+		m, err := decoder.Decode(id, frame[shardSize:])
 		if err != nil {
 			return err
+		}
+		if t == nil {
+			s.node.Receive(m)
+		} else {
+			t.group.Receive(m)
 		}
 	}
 }

@@ -40,7 +40,8 @@ type shardView struct {
 
 // equal relies on the version for the membership.
 func (v *shardView) equal(w *shardView) bool {
-	return v.Range == w.Range && v.Term == w.Term && v.Leads == w.Leads && v.Serving == w.Serving && v.Version == w.Version && len(v.Members) == len(w.Members)
+	return v.Range == w.Range && v.Term == w.Term && v.Leads == w.Leads && v.Serving == w.Serving &&
+		v.Version == w.Version && len(v.Members) == len(w.Members)
 }
 
 // views passes a server's view to the clients that watch it.
@@ -68,7 +69,8 @@ func (t *Transport) view() shardView {
 		v.Serving = v.Leads && r.term.Number == v.Term
 	}
 	for _, m := range status.Members {
-		if v.Members = append(v.Members, m.Address); m.ID == status.Self {
+		v.Members = append(v.Members, m.Address)
+		if m.ID == status.Self {
 			v.Version, v.Placed = m.Report.Members.Version, m.Report.Members.Placed
 		}
 	}
@@ -89,8 +91,11 @@ func (t *Transport) Publish() {
 		vs.shards[t.shard], vs.node.Partitions = v, current.partitions
 	} else if !listed {
 		return
-	} else if delete(vs.shards, t.shard); len(vs.shards) == 0 {
-		vs.node.Partitions = 0
+	} else {
+		delete(vs.shards, t.shard)
+		if len(vs.shards) == 0 {
+			vs.node.Partitions = 0
+		}
 	}
 	for w := range vs.watchers {
 		if w.changed != nil {
@@ -113,7 +118,8 @@ func (s *Server) publishNode() {
 	}
 	slices.Sort(nodes)
 	v, cluster, reaches := &vs.node, s.self.Load().Cluster, s.routes.Load().reaches()
-	if nodes = slices.Compact(nodes); v.Cluster == cluster && slices.Equal(v.Nodes, nodes) && slices.Equal(v.Reaches, reaches) {
+	nodes = slices.Compact(nodes)
+	if v.Cluster == cluster && slices.Equal(v.Nodes, nodes) && slices.Equal(v.Reaches, reaches) {
 		return
 	}
 	v.Cluster, v.Nodes, v.Reaches = cluster, nodes, reaches
@@ -185,7 +191,8 @@ func (vs *views) next(w *watcher, deltas bool) view {
 	vs.mu.Lock()
 	defer vs.mu.Unlock()
 	v, ids := vs.node, maps.Keys(vs.shards)
-	if v.Delta = w.changed != nil; v.Delta {
+	v.Delta = w.changed != nil
+	if v.Delta {
 		ids = maps.Keys(w.changed)
 	}
 	for _, id := range slices.Sorted(ids) {

@@ -70,7 +70,8 @@ func (l *Layout) candidate(s *Shard, region, replaced string, load map[string]in
 		if !l.hasRoom(n.Address, s, freeRoomy) {
 			tight = 1
 		}
-		if (best == nil || cmp.Or(neighbours-fewest, tight-bestTight, cmp.Compare(load[n.Address], lowest)) < 0) && !slices.Contains(s.Replicas, n.Address) {
+		better := best == nil || cmp.Or(neighbours-fewest, tight-bestTight, cmp.Compare(load[n.Address], lowest)) < 0
+		if better && !slices.Contains(s.Replicas, n.Address) {
 			best, fewest, bestTight, lowest = n, neighbours, tight, load[n.Address]
 		}
 	}
@@ -79,7 +80,9 @@ func (l *Layout) candidate(s *Shard, region, replaced string, load map[string]in
 
 // fill gives a shard n replicas in a region, and keeps as many as it can.
 func (l *Layout) fill(s *Shard, region string, n int) error {
-	s.Replicas = slices.DeleteFunc(s.Replicas, func(address string) bool { return l.node(address).Drained || l.node(address).Region != region })
+	s.Replicas = slices.DeleteFunc(s.Replicas, func(address string) bool {
+		return l.node(address).Drained || l.node(address).Region != region
+	})
 	s.Replicas = s.Replicas[:min(n, len(s.Replicas))]
 	for len(s.Replicas) < n {
 		to := l.candidate(s, region, "", l.loads(l.keeping, NodesMax))
@@ -88,7 +91,8 @@ func (l *Layout) fill(s *Shard, region string, n int) error {
 			if region != "" {
 				where = " in the region " + region
 			}
-			return refuse(`shard %d needs %d nodes%s, but only %d are reachable, not drained and have disk space; run "parley cluster add --spare" first`, s.From, n, where, len(s.Replicas))
+			return refuse(`shard %d needs %d nodes%s, but only %d are reachable, not drained and have disk space; `+
+				`run "parley cluster add --spare" first`, s.From, n, where, len(s.Replicas))
 		}
 		s.Replicas = append(s.Replicas, to.Address)
 		l.occupy(to.Address, l.bytes(s))

@@ -147,7 +147,8 @@ func (c *Controller) load() error {
 		c.follow(p)
 		return nil
 	}
-	if p = (&plan{Incarnation: o.Incarnation}); o.Shards <= 1 && o.Replicas == 0 {
+	p = (&plan{Incarnation: o.Incarnation})
+	if o.Shards <= 1 && o.Replicas == 0 {
 		return c.store(p)
 	}
 	p.include(o.Peers...)
@@ -157,13 +158,15 @@ func (c *Controller) load() error {
 		return fmt.Errorf("%s has not joined yet", states[i].Joining[0])
 	}
 	first := Change{Shards: max(o.Shards, len(states)), Replicas: cmp.Or(o.Replicas, min(3, len(o.Peers))), Rebalance: true}
-	if p, err = changed(p, seen, nil, &first); err != nil {
+	p, err = changed(p, seen, nil, &first)
+	if err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(p.Nodes, func(n Node) bool { return n.Down }); i >= 0 {
 		return fmt.Errorf("%s does not answer", p.Nodes[i].Address)
 	}
-	if p.Founding = true; len(states) == 1 {
+	p.Founding = true
+	if len(states) == 1 {
 		p.groupLeaders(states[0].Replicas[0])
 	}
 	return c.store(p)
@@ -173,7 +176,14 @@ func (c *Controller) load() error {
 // rates has the commands a second of each shard.
 func changed(old *plan, seen *Observation, rates map[shard.ID]float64, change *Change) (*plan, error) {
 	states := seen.Shards
-	p := &plan{Layout: *old.clone(), Incarnation: old.Incarnation, Pending: true, Paused: change.Pause, Rate: change.Rate, Parallel: change.Parallel}
+	p := &plan{
+		Layout:      *old.clone(),
+		Incarnation: old.Incarnation,
+		Pending:     true,
+		Paused:      change.Pause,
+		Rate:        change.Rate,
+		Parallel:    change.Parallel,
+	}
 	if old.Pending {
 		p.Rate, p.Parallel = cmp.Or(p.Rate, old.Rate), cmp.Or(p.Parallel, old.Parallel)
 	} else if l, err := old.current(seen, old.Jobs); err != nil {
@@ -220,7 +230,8 @@ func (c *Controller) follow(p *plan) {
 	defer c.mu.Unlock()
 	c.stopWork()
 	c.plan, c.problems = p, map[shard.ID]string{}
-	if c.repairer.notify(); !p.Pending || p.Paused || c.ctx.Err() != nil {
+	c.repairer.notify()
+	if !p.Pending || p.Paused || c.ctx.Err() != nil {
 		return
 	}
 	ctx, cancel := context.WithCancel(c.ctx)

@@ -51,7 +51,8 @@ func TestPlanOfAFleetFitsAnEntry(t *testing.T) {
 			t.Error("the plan has changed", err)
 		}
 		var released plan // as release 0.2.0 reads it: all of it, or nothing to do
-		if err := json.Unmarshal(stored, &released); err != nil || released.Incarnation != 1 || released.Pending != (len(released.Shards) == 1024) {
+		if err := json.Unmarshal(stored, &released); err != nil ||
+			released.Incarnation != 1 || released.Pending != (len(released.Shards) == 1024) {
 			t.Error(released.Pending, len(released.Shards), err)
 		}
 	}

@@ -77,7 +77,8 @@ func (c *Controller) Request(ctx context.Context, change *Change) (*Report, erro
 	states := seen.Shards
 	if change != nil {
 		var err error
-		if p, err = changed(p, seen, c.repairer.rates(settings.Delay), change); err != nil {
+		p, err = changed(p, seen, c.repairer.rates(settings.Delay), change)
+		if err != nil {
 			return nil, err
 		}
 		p.Pending = p.Pending && (len(p.steps(states)) > 0 || unknown(states))
@@ -94,7 +95,8 @@ func (c *Controller) Request(ctx context.Context, change *Change) (*Report, erro
 	}
 	seen.Describe(l.Nodes)
 	report := &Report{Nodes: l.Nodes, Shards: states, Steps: []Step{}, Pending: p.Pending, Paused: p.Pending && p.Paused}
-	if report.Repair = c.repairer.preview(p, settings, seen); p.Pending {
+	report.Repair = c.repairer.preview(p, settings, seen)
+	if p.Pending {
 		report.Steps = append(report.Steps, p.steps(states)...)
 	}
 	return report, nil

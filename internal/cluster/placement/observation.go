@@ -45,7 +45,8 @@ func States(known shard.Map, state func(shard.ID) (State, error)) (all []State) 
 func (o *Observation) Describe(nodes []Node) {
 	for i := range nodes {
 		m, answered := o.Machines[nodes[i].Address]
-		if nodes[i].Down = !answered; answered {
+		nodes[i].Down = !answered
+		if answered {
 			nodes[i].Zone, nodes[i].Region = m.Zone, m.Region
 		}
 	}

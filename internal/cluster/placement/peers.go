@@ -35,11 +35,13 @@ func stateOf(status *peer.Status, err error) (State, error) {
 		switch n.Role {
 		case peer.RoleLeader:
 		case peer.RoleFollower:
-			if s.Replicas = append(s.Replicas, n.Address); !n.Reachable || n.Unfit || n.State != "" && n.State != peer.StateRunning {
+			s.Replicas = append(s.Replicas, n.Address)
+			if !n.Reachable || n.Unfit || n.State != "" && n.State != peer.StateRunning {
 				s.Down = append(s.Down, n.Address)
 			}
 		default:
-			if s.Joining = append(s.Joining, n.Address); n.State == peer.StateSnapshot && n.Snapshot != nil {
+			s.Joining = append(s.Joining, n.Address)
+			if n.State == peer.StateSnapshot && n.Snapshot != nil {
 				s.Copied, s.Total = n.Snapshot.Done, n.Snapshot.Total
 			}
 		}

@@ -153,14 +153,17 @@ func TestNewClusterAndDrain(t *testing.T) {
 	f := newFake("a", "a", "b", "b", "c", "c")
 	c := f.start(t, 4)
 	l := finish(t, c, nil)
-	if checkSpread(t, l, 128, 64); len(l.Shards) != 4 {
+	checkSpread(t, l, 128, 64)
+	if len(l.Shards) != 4 {
 		t.Fatal(l.Shards)
 	}
 	l = finish(t, c, &Change{Drain: "n0"})
-	if checkSpread(t, l, 256, 128); len(l.Holds("n0")) > 0 {
+	checkSpread(t, l, 256, 128)
+	if len(l.Holds("n0")) > 0 {
 		t.Error(l.Shards)
 	}
-	if l = finish(t, c, &Change{Remove: "n0"}); len(l.Nodes) != 5 || f.fewest < 3 {
+	l = finish(t, c, &Change{Remove: "n0"})
+	if len(l.Nodes) != 5 || f.fewest < 3 {
 		t.Error(l.Nodes, f.fewest)
 	}
 }
@@ -274,7 +277,8 @@ func TestMoves(t *testing.T) {
 	}
 	move := Move{From: "n1", To: without([]string{"n0", "n3"}, l.Shards[0].Replicas)[0]}
 	for range 2 {
-		if l = finish(t, c, &Change{Move: &move}); len(l.Holds("n1")) > 0 || len(l.Holds(move.To)) != 1 {
+		l = finish(t, c, &Change{Move: &move})
+		if len(l.Holds("n1")) > 0 || len(l.Holds(move.To)) != 1 {
 			t.Fatal(l.Shards)
 		}
 	}

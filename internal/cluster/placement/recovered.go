@@ -49,7 +49,8 @@ func (l *Layout) refill(s *Shard, r Refill) {
 	}
 	keep(false)
 	_ = l.fill(s, l.node(r.Survivor).Region, wanted) // it adds as many as it can
-	if keep(true); len(s.Replicas) == 0 {
+	keep(true)
+	if len(s.Replicas) == 0 {
 		s.Replicas = []string{r.Survivor}
 	}
 }

@@ -72,7 +72,15 @@ func (c *Controller) repair() {
 }
 
 func (p *plan) situation(settings Settings, seen *Observation) *Situation {
-	return &Situation{Observation: seen, Settings: settings, Planned: &p.Layout, Jobs: p.Jobs, Fresh: p.Fresh, Pinned: p.Pinned, Busy: p.Pending}
+	return &Situation{
+		Observation: seen,
+		Settings:    settings,
+		Planned:     &p.Layout,
+		Jobs:        p.Jobs,
+		Fresh:       p.Fresh,
+		Pinned:      p.Pinned,
+		Busy:        p.Pending,
+	}
 }
 
 // repairOnce acts on an observation that is newer than the plan, and reports whether the next is urgent.
@@ -149,7 +157,13 @@ func (c *Controller) publish(before []Job, d *Decision, settings Settings, seen 
 }
 
 func newRepairStatus(settings Settings, jobs []Job, waiting []string, seen *Observation, last *RepairStatus) *RepairStatus {
-	r := &RepairStatus{Settings: settings, Jobs: append([]Job{}, jobs...), Waiting: append([]string{}, waiting...), Degraded: []shard.ID{}, Oversized: []shard.ID{}}
+	r := &RepairStatus{
+		Settings:  settings,
+		Jobs:      append([]Job{}, jobs...),
+		Waiting:   append([]string{}, waiting...),
+		Degraded:  []shard.ID{},
+		Oversized: []shard.ID{},
+	}
 	if last != nil {
 		r.Moves, r.Transfers = last.Moves, last.Transfers
 	}
@@ -157,7 +171,8 @@ func newRepairStatus(settings Settings, jobs []Job, waiting []string, seen *Obse
 		if len(s.Replicas) == 0 || s.heard() < len(s.Replicas) || len(s.Failed) > 0 {
 			r.Degraded = append(r.Degraded, s.From)
 		}
-		if r.Largest = max(r.Largest, s.Bytes); settings.SizeLimit > 0 && s.Bytes > settings.SizeLimit {
+		r.Largest = max(r.Largest, s.Bytes)
+		if settings.SizeLimit > 0 && s.Bytes > settings.SizeLimit {
 			r.Oversized = append(r.Oversized, s.From)
 		}
 	}

@@ -26,7 +26,8 @@ func (r *round) balance(healthy bool) {
 		r.uneven = time.Time{}
 		return
 	case r.unrest != "":
-		if r.uneven = (time.Time{}); healthy && len(r.next.Jobs) == 0 {
+		r.uneven = (time.Time{})
+		if healthy && len(r.next.Jobs) == 0 {
 			r.next.Waiting = append(r.next.Waiting, "nothing is balanced while "+r.unrest)
 		}
 		clear(r.ceded)
@@ -48,7 +49,8 @@ func (r *round) balance(healthy bool) {
 		r.uneven = r.now
 	}
 	if left := r.Delay - r.now.Sub(r.uneven); left > 0 && !mutant.On(mutant.RepairBalancesAtOnce) {
-		r.next.Waiting = append(r.next.Waiting, fmt.Sprintf("the nodes are unevenly used; balancing begins in %v if they stay up", left.Round(time.Second)))
+		r.next.Waiting = append(r.next.Waiting,
+			fmt.Sprintf("the nodes are unevenly used; balancing begins in %v if they stay up", left.Round(time.Second)))
 		return
 	}
 	for n := 0; led != nil && n < transfersMax; n++ {

@@ -35,11 +35,13 @@ func (j Job) String() string {
 func (j *Job) apply(s *State, replicas []string) []string {
 	stays, goes := j.To, j.From
 	if j.Withdrawn {
-		if stays, goes = j.From, j.To; !s.lists(stays) && slices.Contains(s.Replicas, goes) {
+		stays, goes = j.From, j.To
+		if !s.lists(stays) && slices.Contains(s.Replicas, goes) {
 			return replicas
 		}
 	}
-	if replicas = without(replicas, []string{goes}); !slices.Contains(replicas, stays) && (s.lists(stays) || !j.Withdrawn) {
+	replicas = without(replicas, []string{goes})
+	if !slices.Contains(replicas, stays) && (s.lists(stays) || !j.Withdrawn) {
 		replicas = append(replicas, stays)
 	}
 	return replicas
@@ -70,7 +72,8 @@ func (r *round) full(at string) bool {
 		if s := r.state(j.Shard); s == nil || slices.Contains(s.Replicas, j.To) {
 			continue
 		}
-		if all++; j.To == at {
+		all++
+		if j.To == at {
 			incoming++
 		}
 	}
@@ -123,7 +126,8 @@ func (r *round) advance(j *Job, s *State) bool {
 	}
 	left, out := r.due(j.Shard, j.To)
 	switch {
-	case votes && s.hears(j.To) && (!slices.Contains(s.Down, j.To) || !s.hears(j.From)), mutant.On(mutant.RepairRemovesFirst) && s.lists(j.From):
+	case votes && s.hears(j.To) && (!slices.Contains(s.Down, j.To) || !s.hears(j.From)),
+		mutant.On(mutant.RepairRemovesFirst) && s.lists(j.From):
 		p.at = r.now
 		r.finish(j, s)
 	case out && left <= 0:

@@ -39,7 +39,8 @@ func newModel(t *testing.T, nodes, zones, shards int) *model {
 	}
 	seen := &Observation{Machines: m.machines, Shards: []State{{Shard: Shard{shard.Range{To: 1024}, m.plan.addresses()[:3]}}}}
 	var err error
-	if m.plan, err = changed(m.plan, seen, nil, &Change{Shards: shards, Replicas: 3, Rebalance: true}); err != nil {
+	m.plan, err = changed(m.plan, seen, nil, &Change{Shards: shards, Replicas: 3, Rebalance: true})
+	if err != nil {
 		t.Fatal(err)
 	}
 	m.plan.Pending, m.plan.Fresh = false, nil
@@ -85,7 +86,8 @@ func (m *model) observe() *Observation {
 		if up := without(s.Replicas, s.Down); s.hasMajority() && up[0] != s.Replicas[0] {
 			*s = s.after(Step{Action: Transfer, Node: up[0]})[0]
 		}
-		if o.Shards = append(o.Shards, *s); !s.hasMajority() || m.hidden[s.Replicas[0]] {
+		o.Shards = append(o.Shards, *s)
+		if !s.hasMajority() || m.hidden[s.Replicas[0]] {
 			o.Shards[i] = State{Shard: Shard{Range: s.Range}}
 		}
 	}
@@ -97,7 +99,8 @@ func (m *model) run(delays float64) int {
 	before := m.moves
 	for end := m.now.Add(time.Duration(delays * float64(DefaultDelay))); m.now.Before(end); m.now = m.now.Add(modelStep) {
 		d := m.policy.Decide(m.now, m.plan.situation(m.settings, m.observe()))
-		if m.waiting = strings.Join(d.Waiting, "\n"); !slices.Equal(d.Jobs, m.plan.Jobs) {
+		m.waiting = strings.Join(d.Waiting, "\n")
+		if !slices.Equal(d.Jobs, m.plan.Jobs) {
 			m.plan.Layout, m.plan.Jobs = *d.Layout, d.Jobs
 		}
 		copies := 0
@@ -105,7 +108,8 @@ func (m *model) run(delays float64) int {
 			s := &m.shards[m.plan.owner(step.Shard)]
 			switch step.Action {
 			case Add:
-				if copies++; !s.lists(step.Node) {
+				copies++
+				if !s.lists(step.Node) {
 					s.Joining, m.moves = append(s.Joining, step.Node), m.moves+1
 				}
 				continue
@@ -149,7 +153,8 @@ func (m *model) waits(delays float64, reason string) {
 func (m *model) empties(delays float64, i int) {
 	m.t.Helper()
 	m.run(delays)
-	if holds, _ := m.count(i); holds > 0 || slices.ContainsFunc(m.shards, func(s State) bool { return len(s.Replicas) != 3 || len(s.Joining) > 0 }) {
+	unsettled := func(s State) bool { return len(s.Replicas) != 3 || len(s.Joining) > 0 }
+	if holds, _ := m.count(i); holds > 0 || slices.ContainsFunc(m.shards, unsettled) {
 		m.t.Fatalf("%s holds %d shards; jobs: %v; waiting: %s", name(i), holds, m.plan.Jobs, m.waiting)
 	}
 }

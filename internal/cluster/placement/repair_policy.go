@@ -87,7 +87,12 @@ type round struct {
 // Decide takes an observation that is newer than the last, and returns what to do.
 func (p *Policy) Decide(now time.Time, s *Situation) Decision {
 	if p.last.IsZero() || now.Sub(p.last) > blindMax {
-		*p = Policy{progress: map[replicaAt]progress{}, avoided: map[string]time.Time{}, moved: map[shard.ID]time.Time{}, ceded: map[shard.ID]time.Time{}}
+		*p = Policy{
+			progress: map[replicaAt]progress{},
+			avoided:  map[string]time.Time{},
+			moved:    map[shard.ID]time.Time{},
+			ceded:    map[shard.ID]time.Time{},
+		}
 	}
 	r := &round{Policy: p, Situation: s, now: now, waits: make(map[string][]shard.ID)}
 	r.decide()
@@ -113,14 +118,16 @@ func (r *round) decide() {
 	r.watchReplicas(actual)
 	r.watchRates()
 	if r.Busy && !mutant.On(mutant.RepairFightsPlan) {
-		if r.next.Jobs, r.uneven = r.Jobs, (time.Time{}); r.Mode != RepairOff {
+		r.next.Jobs, r.uneven = r.Jobs, (time.Time{})
+		if r.Mode != RepairOff {
 			r.next.Waiting = []string{`an operator's plan comes first; if it waits for a dead node, run "parley cluster drain"`}
 		}
 		return
 	}
 	r.advanceJobs()
 	r.layout, _ = r.Planned.current(r.Observation, r.next.Jobs) // it has not failed above
-	if r.next.Layout = r.layout; r.Mode == RepairOff || r.Mode == RepairPaused && !mutant.On(mutant.RepairIgnoresPause) {
+	r.next.Layout = r.layout
+	if r.Mode == RepairOff || r.Mode == RepairPaused && !mutant.On(mutant.RepairIgnoresPause) {
 		r.uneven = time.Time{}
 		return
 	}

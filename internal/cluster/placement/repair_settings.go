@@ -63,7 +63,9 @@ func (c *SettingsChange) apply(s Settings) (Settings, error) {
 	case RepairPaused, RepairResume:
 		if s.Mode == RepairOff {
 			return s, refuse(`self-repair is off; "parley cluster repair on" turns it on`)
-		} else if s.Mode = RepairOn; c.Mode == RepairPaused {
+		}
+		s.Mode = RepairOn
+		if c.Mode == RepairPaused {
 			s.Mode = RepairPaused
 		}
 	default:

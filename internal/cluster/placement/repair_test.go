@@ -17,7 +17,8 @@ func TestRepairOfAFleet(t *testing.T) {
 	held, _ := m.count(7)
 	m.dead[name(7)] = true
 	m.waits(0.9, "n007 is unreachable; rebuilding begins in")
-	if m.empties(1.2, 7); m.moves != held || m.busiest > 24 {
+	m.empties(1.2, 7)
+	if m.moves != held || m.busiest > 24 {
 		t.Errorf("%d moves for %d replicas, %d at once", m.moves, held, m.busiest)
 	}
 	checkSpread(t, &m.plan.Layout, 32, 20)
@@ -37,7 +38,8 @@ func TestRepairOfTwoNodesAndTheirReturn(t *testing.T) {
 			t.Errorf("%s holds %d shards and leads %d", name(i), holds, leads)
 		}
 	}
-	if m.waits(30, ""); m.busiest > 4 || m.waiting != "" {
+	m.waits(30, "")
+	if m.busiest > 4 || m.waiting != "" {
 		t.Error(m.busiest, m.waiting)
 	}
 }
@@ -105,11 +107,13 @@ func TestRepairWithdrawsCopies(t *testing.T) {
 	m := newModel(t, 5, 5, 1)
 	m.dead[name(1)], m.stuck[name(3)], m.stuck[name(4)] = true, true, true
 	m.run(2)
-	if m.settings.Mode = RepairOff; m.run(1) > 0 || m.moves != 1 || len(m.plan.Jobs)+len(m.shards[0].Joining) > 0 {
+	m.settings.Mode = RepairOff
+	if m.run(1) > 0 || m.moves != 1 || len(m.plan.Jobs)+len(m.shards[0].Joining) > 0 {
 		t.Fatal("after off:", m.plan.Jobs, m.shards)
 	}
 	m.settings.Mode, m.stuck[name(4)] = RepairOn, false
-	if m.empties(5, 1); m.moves != 3 {
+	m.empties(5, 1)
+	if m.moves != 3 {
 		t.Error(m.moves)
 	}
 	m.dead[name(1)] = false
@@ -130,7 +134,8 @@ func TestRepairTakesChildrenFirst(t *testing.T) {
 	m := newModel(t, 3, 3, 2)
 	m.add(3, "z3")
 	m.dead[name(2)], m.plan.Fresh = true, []shard.ID{512}
-	if m.run(1.2); len(m.plan.Jobs) != 1 || m.plan.Jobs[0].Shard != 512 {
+	m.run(1.2)
+	if len(m.plan.Jobs) != 1 || m.plan.Jobs[0].Shard != 512 {
 		t.Fatal(m.plan.Jobs)
 	}
 	m.empties(2, 2)
@@ -157,7 +162,8 @@ func TestBalanceByBytesAndLoadComesToRest(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	large, hot := m.plan.Holds(name(0)), m.plan.Holds(name(1))
 	for i := range m.shards {
-		if m.shards[i].Bytes = 100 << 30; slices.Contains(large, m.shards[i].From) {
+		m.shards[i].Bytes = 100 << 30
+		if slices.Contains(large, m.shards[i].From) {
 			m.shards[i].Bytes *= 4
 		}
 	}
@@ -223,7 +229,8 @@ func TestOperatorTakesOverJobs(t *testing.T) {
 		t.Fatal(p, err)
 	}
 	p, err := changed(m.plan, seen, nil, &Change{Shards: 8})
-	if err != nil || len(p.Jobs) > 0 || len(p.Holds(name(1))) > 0 || slices.ContainsFunc(p.Shards, func(s Shard) bool { return len(s.Replicas) != 3 }) {
+	incomplete := func(s Shard) bool { return len(s.Replicas) != 3 }
+	if err != nil || len(p.Jobs) > 0 || len(p.Holds(name(1))) > 0 || slices.ContainsFunc(p.Shards, incomplete) {
 		t.Error(p, err)
 	}
 }

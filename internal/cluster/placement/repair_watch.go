@@ -61,7 +61,8 @@ func (r *round) watchNodes(actual *Layout) {
 			clear(r.ceded)
 		}
 	}
-	if r.mixed = r.mixed && !mutant.On(mutant.RepairDuringUpgrade); r.mixed {
+	r.mixed = r.mixed && !mutant.On(mutant.RepairDuringUpgrade)
+	if r.mixed {
 		r.unrest = "the nodes run different releases"
 	}
 	r.started, r.outage = started, make(map[string]string)
@@ -124,7 +125,8 @@ func (r *round) watchReplicas(actual *Layout) {
 			case s != nil && s.hears(address) && !mutant.On(mutant.RepairTrustsController):
 				continue
 			}
-			if out[at] = since; !was {
+			out[at] = since
+			if !was {
 				out[at] = r.now
 			}
 		}

@@ -39,7 +39,12 @@ type disk struct{ free, size int64 }
 // measure gives the layout the usage of an observation. rates has the commands a second of each shard.
 func (l *Layout) measure(seen *Observation, rates map[shard.ID]float64) {
 	partitions := int(l.Shards[len(l.Shards)-1].To)
-	u := &usage{bytes: make([]int64, partitions+1), keep: make([]int64, partitions+1), lead: make([]int64, partitions+1), disks: make(map[string]disk)}
+	u := &usage{
+		bytes: make([]int64, partitions+1),
+		keep:  make([]int64, partitions+1),
+		lead:  make([]int64, partitions+1),
+		disks: make(map[string]disk),
+	}
 	stored, busy := slices.Repeat([]float64{bytesFloor}, partitions), slices.Repeat([]float64{rateFloor}, partitions)
 	for _, s := range seen.Shards {
 		for p := s.From; p < s.To; p++ {

@@ -84,8 +84,11 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 			continue
 		}
 		incarnation = cmp.Or(incarnation, l.Incarnation)
-		if p.Uneven = p.Uneven || l.Incarnation != incarnation; l.Unfinished != nil {
-			p.Shards = append(p.Shards, Loss{Range: g.Range, Node: l.node, Resumed: true, Newest: l.Unfinished.Since, Voters: l.Unfinished.Former, Missing: []string{}})
+		p.Uneven = p.Uneven || l.Incarnation != incarnation
+		if l.Unfinished != nil {
+			p.Shards = append(p.Shards, Loss{
+				Range: g.Range, Node: l.node, Resumed: true, Newest: l.Unfinished.Since, Voters: l.Unfinished.Former, Missing: []string{},
+			})
 		} else if named {
 			led = errors.Join(led, fmt.Errorf("shard %d has a leader, %s, and needs no recovery", g.From, l.node))
 		}
@@ -113,14 +116,16 @@ func (p *Plan) addLost(ctx context.Context, g *group, wanted bool) error {
 			if m.Learner {
 				continue
 			}
-			if l.Voters = append(l.Voters, m.Address); !slices.ContainsFunc(g.copies, func(x held) bool { return x.ID == m.ID && x.Members != nil }) {
+			l.Voters = append(l.Voters, m.Address)
+			if !slices.ContainsFunc(g.copies, func(x held) bool { return x.ID == m.ID && x.Members != nil }) {
 				l.Missing = append(l.Missing, m.Address)
 			}
 		}
 	}
 	best := g.best()
 	if best != nil {
-		if l.Node, l.Entry, l.Newest = best.node, best.Last.Index, best.Newest; best.Unfinished != nil {
+		l.Node, l.Entry, l.Newest = best.node, best.Last.Index, best.Newest
+		if best.Unfinished != nil {
 			l.Newest, l.Voters = best.Unfinished.Since, best.Unfinished.Former
 		}
 	}
@@ -152,7 +157,8 @@ func (p *Plan) considerBackup(ctx context.Context, g *group, l *Loss) error {
 	if node == "" {
 		return nil
 	}
-	r, err := p.opts.Client.Order(ctx, node, peer.Order{Restore: &peer.Restore{Range: g.Range, Location: p.opts.From, Store: p.seen.store, DryRun: true}})
+	dryRun := &peer.Restore{Range: g.Range, Location: p.opts.From, Store: p.seen.store, DryRun: true}
+	r, err := p.opts.Client.Order(ctx, node, peer.Order{Restore: dryRun})
 	for _, x := range r.Survivors {
 		if l.Node == "" || x.Last.Index > l.Entry && x.Newest.After(g.best().Newest) {
 			l.Node, l.Restore, l.Entry, l.Newest = node, true, x.Last.Index, x.Newest
@@ -192,7 +198,8 @@ func (p *Plan) readRevocations(ctx context.Context) error {
 		if location == "" || slices.Contains(p.Backups, location) {
 			continue
 		}
-		r, err := p.opts.Client.Order(ctx, n.Address, peer.Order{Revocations: &peer.Revocations{Location: location, Store: p.seen.store, Since: p.since()}})
+		wanted := &peer.Revocations{Location: location, Store: p.seen.store, Since: p.since()}
+		r, err := p.opts.Client.Order(ctx, n.Address, peer.Order{Revocations: wanted})
 		if err != nil {
 			return fmt.Errorf("cannot read the erasures and revocations at %s; --skip-revocations goes on without them: %w", location, err)
 		}

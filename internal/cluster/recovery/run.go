@@ -60,7 +60,8 @@ func (p *Plan) Run(ctx context.Context) (out Outcome, err error) {
 	lost := slices.DeleteFunc(slices.Clone(p.Shards), func(l Loss) bool { return l.Resumed })
 	if len(lost) > 0 || p.Uneven {
 		var keys []string
-		if err = p.fence(ctx, lost, term); err == nil {
+		err = p.fence(ctx, lost, term)
+		if err == nil {
 			err = p.restore(ctx, lost)
 		}
 		if err == nil {
@@ -73,7 +74,8 @@ func (p *Plan) Run(ctx context.Context) (out Outcome, err error) {
 	if err != nil || len(p.Shards) == 0 {
 		return out, err
 	}
-	if out.NotRepeated, err = p.repeat(ctx); err != nil {
+	out.NotRepeated, err = p.repeat(ctx)
+	if err != nil {
 		return out, err
 	}
 	if err := p.refill(ctx); err != nil {
@@ -107,7 +109,8 @@ func (p *Plan) restore(ctx context.Context, lost []Loss) error {
 				continue
 			}
 			p.opts.Progress(fmt.Sprintf("restoring shard %d on %s", l.From, l.Node))
-			if err := p.order(ctx, l.Node, peer.Order{Restore: &peer.Restore{Range: l.Range, Location: p.opts.From, Store: p.seen.store}}); err != nil {
+			restore := &peer.Restore{Range: l.Range, Location: p.opts.From, Store: p.seen.store}
+			if err := p.order(ctx, l.Node, peer.Order{Restore: restore}); err != nil {
 				return fmt.Errorf("restore shard %d: %w", l.From, err)
 			}
 		}
@@ -135,7 +138,8 @@ func (p *Plan) announce(ctx context.Context, lost []Loss, to parley.Incarnation)
 			err := p.post(ctx, g.From, IncarnationPath, to, &own)
 			mu.Lock()
 			defer mu.Unlock()
-			if done[g.Range] = true; own != nil {
+			done[g.Range] = true
+			if own != nil {
 				keys = append(own, keys...)
 			}
 			return err
@@ -155,7 +159,8 @@ func (p *Plan) refound(ctx context.Context, lost []Loss, common peer.Refound) er
 	return each(lost, func(_ int, l Loss) error {
 		p.opts.Progress(fmt.Sprintf("recovering shard %d on %s", l.From, l.Node))
 		o := common
-		if o.Range, o.Former = l.Range, l.Voters; len(o.Former) == 0 {
+		o.Range, o.Former = l.Range, l.Voters
+		if len(o.Former) == 0 {
 			o.Former = p.usualVoters(l.Node)
 		}
 		if err := p.order(ctx, l.Node, peer.Order{Refound: &o}); err != nil {

@@ -66,7 +66,8 @@ func look(ctx context.Context, c *peer.Client, addresses []string) (*survey, err
 		})
 		named := map[string]bool{}
 		for i, r := range results {
-			if failures[addresses[i]] = errs[i]; r.Inventory == nil || r.Inventory.Cluster == 0 {
+			failures[addresses[i]] = errs[i]
+			if r.Inventory == nil || r.Inventory.Cluster == 0 {
 				continue
 			}
 			answers[r.Inventory.Address] = r
@@ -103,21 +104,25 @@ func merge(answers map[string]peer.Result) (*survey, error) {
 	var ranges []shard.Range
 	for _, address := range slices.Sorted(maps.Keys(answers)) {
 		n := answers[address].Inventory
-		if s.nodes = append(s.nodes, *n); n.Cluster != s.nodes[0].Cluster {
+		s.nodes = append(s.nodes, *n)
+		if n.Cluster != s.nodes[0].Cluster {
 			return nil, fmt.Errorf("%w: %s and %s belong to different clusters; check --peers", peer.ErrOtherCluster, address, s.nodes[0].Address)
 		}
-		if s.placed, ranges = s.placed || n.Placed, append(ranges, n.Map...); len(n.Map) > 0 {
+		s.placed, ranges = s.placed || n.Placed, append(ranges, n.Map...)
+		if len(n.Map) > 0 {
 			partitions = n.Map.Partitions()
 		}
 		for _, f := range n.Fences {
 			s.term, ranges = max(s.term, f.Term), append(ranges, f.Range)
 		}
 		for _, x := range answers[address].Survivors {
-			if copies[x.From] = append(copies[x.From], held{x, address}); x.Members == nil {
+			copies[x.From] = append(copies[x.From], held{x, address})
+			if x.Members == nil {
 				continue
 			}
 			s.placed, s.term, partitions = s.placed || x.Members.Placed, max(s.term, x.Term, x.Members.Version), x.Partitions
-			if s.store = x.Store; !x.Fenced { // its fence has the range, and it may be the child of a discarded split
+			s.store = x.Store
+			if !x.Fenced { // its fence has the range, and it may be the child of a discarded split
 				ranges = append(ranges, x.Range)
 			}
 		}
@@ -166,10 +171,12 @@ func (g *group) alive() error {
 			continue
 		}
 		own := slices.IndexFunc(g.copies, func(x held) bool { return x.ID == m.ID && x.State != peer.StateStopped })
-		if voters++; own < 0 && !slices.ContainsFunc(g.copies, func(x held) bool { return slices.Contains(x.Hears, m.ID) }) {
+		voters++
+		if own < 0 && !slices.ContainsFunc(g.copies, func(x held) bool { return slices.Contains(x.Hears, m.ID) }) {
 			continue
 		}
-		if running++; own < 0 || !g.copies[own].Suspect {
+		running++
+		if own < 0 || !g.copies[own].Suspect {
 			intact++
 		}
 	}

@@ -221,7 +221,8 @@ func (f *Fanout) work(ctx context.Context) {
 		f.mu.Unlock()
 		missing = f.resolve(ctx, batch.users, missing[:0], found)
 		f.send(batch, found)
-		if clear(found); batch.size() > queueKeptMax {
+		clear(found)
+		if batch.size() > queueKeptMax {
 			batch, missing, found = queue{}, nil, map[parley.UserID][]Gateway{}
 		}
 	}

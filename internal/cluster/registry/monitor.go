@@ -125,7 +125,8 @@ func (f *Fanout) apply(p probe) {
 		case !g.stranger && Now()-g.absent > min(leaseWait, f.reader.Idle):
 			g.stranger = true
 			f.links.Report(g.link, nil)
-			f.reader.Logger.Warn("a gateway has no lease in this node's Redis, so it attaches all its sessions; check its --redis and --redis-prefix", "gateway", g.name)
+			f.reader.Logger.Warn("a gateway has no lease in this node's Redis, so it attaches all its sessions; "+
+				"check its --redis and --redis-prefix", "gateway", g.name)
 		}
 	}
 }

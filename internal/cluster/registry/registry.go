@@ -175,7 +175,9 @@ var errNotConnected = errors.New("not connected to Redis")
 
 // do sends n commands in one batch. Each gets its own result, so one failed Redis node does not
 // affect the others.
-func (s *store) do(ctx context.Context, timeout time.Duration, n int, command func(b rueidis.Builder, i int) rueidis.Completed) []rueidis.RedisResult {
+func (s *store) do(
+	ctx context.Context, timeout time.Duration, n int, command func(b rueidis.Builder, i int) rueidis.Completed,
+) []rueidis.RedisResult {
 	client := s.client.Load()
 	if client == nil || n == 0 {
 		results := make([]rueidis.RedisResult, n)

@@ -223,7 +223,8 @@ func TestInvalidationOvertakesLookup(t *testing.T) {
 	flight := w.reader.reserve(to)
 	w.reader.invalidated(nil)
 	w.reader.reserve(to)
-	if w.reader.fill(to[0], flight, nil); !w.fanout.Online(to[0]) {
+	w.reader.fill(to[0], flight, nil)
+	if !w.fanout.Online(to[0]) {
 		t.Error("a stale result was cached")
 	}
 }
@@ -240,10 +241,12 @@ func TestReachesDropsAStaleLookup(t *testing.T) {
 	w.reader.fill(user(1), w.reader.reserve([]parley.UserID{user(1)}), nil)
 	flight := w.reader.reserve([]parley.UserID{user(2)})
 	reached := w.fanout.Reaches(user(1), other) && w.fanout.Reaches(user(2), other)
-	if w.reader.fill(user(2), flight, nil); !reached || !w.fanout.Online(user(1)) || !w.fanout.Online(user(2)) {
+	w.reader.fill(user(2), flight, nil)
+	if !reached || !w.fanout.Online(user(1)) || !w.fanout.Online(user(2)) {
 		t.Error("a lookup from before the sync still counts")
 	}
-	if w.fanout.apply(probe{down: new(AllBuckets())}); w.fanout.Reaches(user(1), other) {
+	w.fanout.apply(probe{down: new(AllBuckets())})
+	if w.fanout.Reaches(user(1), other) {
 		t.Error("a user is reached through an unreadable bucket")
 	}
 }
@@ -338,7 +341,8 @@ func TestFailover(t *testing.T) {
 	var u parley.UserID
 	for key := range strings.FieldsSeq(keys) {
 		if v, ok := parseUserKey(key); ok {
-			if there.Add(BucketOf(v)); v != user(0) {
+			there.Add(BucketOf(v))
+			if v != user(0) {
 				u = v
 			}
 		}

@@ -146,7 +146,8 @@ func (w *Writer) Add(u parley.UserID) *Entry {
 		e = &Entry{user: u, bucket: b}
 		b.users[u] = e
 	}
-	if e.sessions++; e.sessions == 1 {
+	e.sessions++
+	if e.sessions == 1 {
 		b.pending[e] = struct{}{}
 		signal(w.wake)
 	}
@@ -241,7 +242,8 @@ func (w *Writer) round(ctx context.Context) error {
 	before := w.stats.Unreachable
 	for i := range writes {
 		intact, failure := results[i].AsBool()
-		if err = cmp.Or(err, failure); !w.finish(&writes[i], intact, failure) {
+		err = cmp.Or(err, failure)
+		if !w.finish(&writes[i], intact, failure) {
 			lost.Add(writes[i].bucket)
 		}
 	}
@@ -298,7 +300,8 @@ func (b *bucket) take(v *write) {
 			return
 		}
 		delete(b.pending, e)
-		if e.sent = true; e.sessions > 0 {
+		e.sent = true
+		if e.sessions > 0 {
 			v.add = append(v.add, e)
 		} else {
 			e.since.Store(0)
@@ -332,7 +335,8 @@ func (w *Writer) finish(v *write, intact bool, err error) bool {
 			}
 		}
 		b.answered = false
-		if b.failures++; b.failures != failuresMax {
+		b.failures++
+		if b.failures != failuresMax {
 			return true
 		}
 		b.since.Store(0)
@@ -370,7 +374,8 @@ func (w *Writer) finish(v *write, intact bool, err error) bool {
 			delete(b.users, e.user)
 		}
 	}
-	if w.stats.Written += uint64(len(v.add) + len(v.remove)); len(b.pending) > 0 {
+	w.stats.Written += uint64(len(v.add) + len(v.remove))
+	if len(b.pending) > 0 {
 		signal(w.wake)
 	}
 	return true

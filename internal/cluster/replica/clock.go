@@ -60,7 +60,8 @@ func (g *Group) waitsForClocks(t *Term) bool {
 	if g.opts.Clock == nil {
 		return false
 	}
-	if g.clock = g.opts.Clock.Check(); g.clockIsFar() {
+	g.clock = g.opts.Clock.Check()
+	if g.clockIsFar() {
 		return g.now-t.began < successorWaitTicks
 	}
 	unheard := false

@@ -19,7 +19,8 @@ type election struct {
 // heard restarts the timer after a message that raft has accepted from a leader, or a vote.
 func (g *Group) heard(m *pb.Message) {
 	s := g.raft.BasicStatus()
-	fromLeader := s.Lead == m.GetFrom() && s.GetTerm() == m.GetTerm() && (m.GetType() == pb.MsgApp || m.GetType() == pb.MsgHeartbeat || m.GetType() == pb.MsgSnap)
+	fromLeader := s.Lead == m.GetFrom() && s.GetTerm() == m.GetTerm() &&
+		(m.GetType() == pb.MsgApp || m.GetType() == pb.MsgHeartbeat || m.GetType() == pb.MsgSnap)
 	switch {
 	case fromLeader:
 		g.heardLeader()
@@ -89,7 +90,8 @@ func (g *Group) Unreachable(address string) {
 			return
 		}
 		p := g.peer(m.ID)
-		if p.refused, p.current = g.now, false; g.Resting() {
+		p.refused, p.current = g.now, false
+		if g.Resting() {
 			p.lose()
 			g.publish()
 		}
@@ -119,7 +121,8 @@ const hungAfter = 5 * time.Second
 
 func (g *Group) timeSaving() {
 	serial := g.storage.writer.durable.Load().Serial
-	if g.saving++; serial != g.saved || serial == g.storage.state.Serial {
+	g.saving++
+	if serial != g.saved || serial == g.storage.state.Serial {
 		g.saving, g.saved = 0, serial
 	}
 }

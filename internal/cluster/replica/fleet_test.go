@@ -121,7 +121,8 @@ func (m *fleetMember) Send(address string, x *Message) { m.node.post(letter{x, a
 
 func (n *fleetNode) post(l letter) {
 	n.sent[l.kind()]++
-	if n.reached[l.to] = true; n.fleet.hold == nil || !n.fleet.hold(l) {
+	n.reached[l.to] = true
+	if n.fleet.hold == nil || !n.fleet.hold(l) {
 		n.fleet.queue = append(n.fleet.queue, l)
 	}
 }

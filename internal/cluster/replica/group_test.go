@@ -132,7 +132,8 @@ func (c *cluster) join(address string) {
 // set stores a value through whichever member leads, and returns that member.
 func (c *cluster) set(key string) (l *leader) {
 	c.await("a leader to store "+key, func() bool {
-		if l = c.leader.Load(); l == nil || c.member(l.address) == nil {
+		l = c.leader.Load()
+		if l == nil || c.member(l.address) == nil {
 			return false
 		}
 		return engine.ValuesOf(c.member(l.address).engine).Set(c.t.Context(), engine.Value{Key: key, Value: []byte(key)}) == nil

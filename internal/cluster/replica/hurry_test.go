@@ -15,7 +15,8 @@ func TestOnlyAMajorityGetsEntriesAtOnce(t *testing.T) {
 		}
 		before := leader.applied.Index
 		leader.do(func() { f.must(leader.raft.Propose(nil)) })
-		if f.work(); leader.applied.Index == before {
+		f.work()
+		if leader.applied.Index == before {
 			t.Fatal("the entry was not committed")
 		}
 		return spare
@@ -25,7 +26,8 @@ func TestOnlyAMajorityGetsEntriesAtOnce(t *testing.T) {
 	if len(spare) != 1 {
 		t.Fatalf("the entry may wait for %v", spare)
 	}
-	if leader.hurry(); len(commit()) != 0 {
+	leader.hurry()
+	if len(commit()) != 0 {
 		t.Error("the slower follower gets no new chance")
 	}
 	for _, n := range f.nodes {

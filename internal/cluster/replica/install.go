@@ -17,7 +17,10 @@ import (
 // Found makes a standalone store the only member of a new cluster, at the first of the given
 // addresses, and invites the others. With wait, the cluster serves once a majority of them
 // has joined. It closes the engine. The values are as in engine.Replicate.
-func Found(ctx context.Context, fs vfs.FS, data string, e *engine.Engine, addresses []string, wait bool, random io.Reader, values func(set func(string, []byte) error) error) error {
+func Found(
+	ctx context.Context, fs vfs.FS, data string, e *engine.Engine, addresses []string, wait bool, random io.Reader,
+	values func(set func(string, []byte) error) error,
+) error {
 	m := Members{Invited: addresses[1:], VotersMin: 1}
 	if wait {
 		m.VotersMin = len(addresses)/2 + 1
@@ -49,7 +52,8 @@ func Install(fs vfs.FS, data string) error {
 	if err != nil {
 		return err
 	}
-	if s.Installed = s.Log != 0; s.Installed {
+	s.Installed = s.Log != 0
+	if s.Installed {
 		if err := s.write(fs, data); err != nil {
 			return err
 		}
@@ -86,7 +90,8 @@ func FinishInstall(fs vfs.FS, data string) error {
 		if err != nil || !slices.Contains(left, dir) {
 			continue
 		}
-		if err = moveDir(fs, from, data, dir); err != nil {
+		err = moveDir(fs, from, data, dir)
+		if err != nil {
 			return fmt.Errorf("install snapshot: %w", err)
 		}
 	}

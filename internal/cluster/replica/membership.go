@@ -36,7 +36,11 @@ func (g *Group) request(step func() error, done func(error)) {
 
 // propose proposes the next list of members. Raft ignores it while another change is pending.
 func (g *Group) propose(kind pb.ConfChangeType, id ID, next *Members) error {
-	if !g.term.splitting.Load() && g.raft.ProposeConfChange(&pb.ConfChange{Type: kind.Enum(), NodeId: new(uint64(id)), Context: next.encode()}) == nil {
+	if g.term.splitting.Load() {
+		return ErrPending
+	}
+	change := &pb.ConfChange{Type: kind.Enum(), NodeId: new(uint64(id)), Context: next.encode()}
+	if g.raft.ProposeConfChange(change) == nil {
 		g.term.membersProposed = next.Version
 	}
 	return ErrPending // the caller repeats it
@@ -93,7 +97,8 @@ const emptyOnlyIf = "only if `parley cluster status` shows that every shard has 
 // ExplainDuplicate says why the node at one address has the ID of the member at another, and what to do.
 func ExplainDuplicate(id ID, owner, user string) string {
 	return fmt.Sprintf("%s has the data directory of the node at %s (member %v); if disks or addresses were swapped, swap them back; "+
-		"if the node has moved, start it with --cluster-previous-address %[2]s; if it is a copy, empty it, but %[4]s", user, owner, id, emptyOnlyIf)
+		"if the node has moved, start it with --cluster-previous-address %[2]s; if it is a copy, empty it, but %[4]s",
+		user, owner, id, emptyOnlyIf)
 }
 
 // Remove removes the member or the invitation at an address. The leader hands over first.
@@ -181,11 +186,13 @@ const promoteWithin = 256
 func (g *Group) promote() {
 	var ready ID
 	g.raft.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		if p.IsLearner && p.State == tracker.StateReplicate && p.Match > 0 && p.Match+promoteWithin >= g.term.committed && g.alive(ID(id)) != nil && !g.awaitsShipping(ID(id)) {
+		caughtUp := p.State == tracker.StateReplicate && p.Match > 0 && p.Match+promoteWithin >= g.term.committed
+		if p.IsLearner && caughtUp && g.alive(ID(id)) != nil && !g.awaitsShipping(ID(id)) {
 			ready = ID(id)
 		}
 	})
-	if g.term.committed = g.applied.Index; ready != 0 {
+	g.term.committed = g.applied.Index
+	if ready != 0 {
 		next := g.members.next()
 		next.Find(ready).Learner = false
 		_ = g.propose(pb.ConfChangeAddNode, ready, next) // the next call repeats it

@@ -122,7 +122,8 @@ func Decode(b []byte, cluster ID, address string) (*Message, error) {
 	m := &Message{Cluster: cluster, Address: address, From: ID(binary.LittleEndian.Uint64(b[1:])), To: ID(binary.LittleEndian.Uint64(b[9:]))}
 	switch body := b[messageHeaderSize:]; b[0] {
 	case kindRaft:
-		if m.raft = (&pb.Message{}); proto.Unmarshal(body, m.raft) == nil && m.raft.GetFrom() == uint64(m.From) {
+		m.raft = (&pb.Message{})
+		if proto.Unmarshal(body, m.raft) == nil && m.raft.GetFrom() == uint64(m.From) {
 			return m, nil
 		}
 	case kindReport:

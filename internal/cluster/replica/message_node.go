@@ -54,7 +54,11 @@ func (m *Message) decodeForNode(kind byte, body []byte) bool {
 		m.request = make([]question, len(body)/questionSize)
 		for i := range m.request {
 			q := body[i*questionSize:]
-			m.request[i] = question{shard: shard.ID(binary.LittleEndian.Uint16(q)), member: ID(binary.LittleEndian.Uint64(q[2:])), term: binary.LittleEndian.Uint64(q[10:])}
+			m.request[i] = question{
+				shard:  shard.ID(binary.LittleEndian.Uint16(q)),
+				member: ID(binary.LittleEndian.Uint64(q[2:])),
+				term:   binary.LittleEndian.Uint64(q[10:]),
+			}
 		}
 		return len(m.request) > 0
 	case kind == kindAnswers:

@@ -158,7 +158,8 @@ func (n *Node) list(g *Group) {
 		if !ok {
 			n.links = slices.Insert(n.links, i, &link{address: m.Address, groups: make(map[*Group]bool)})
 		}
-		if n.links[i].groups[g] = !m.Learner; !m.Learner {
+		n.links[i].groups[g] = !m.Learner
+		if !m.Learner {
 			n.links[i].votes++
 		}
 	}

@@ -33,7 +33,8 @@ func Installing(fs vfs.FS, data string) bool {
 // includes those that the member does not know to be committed: they may have been acknowledged.
 func Unflushed(fs vfs.FS, data string, cut engine.ReplicaCut) (entries []engine.Entry, err error) {
 	s := &storage{MemoryStorage: raft.NewMemoryStorage(), fs: fs, data: data}
-	if s.state, err = readState(fs, data); err != nil || s.state.Log == 0 {
+	s.state, err = readState(fs, data)
+	if err != nil || s.state.Log == 0 {
 		return nil, err
 	}
 	if cut.Index < s.state.BaseIndex && !s.state.Installed {
@@ -42,7 +43,8 @@ func Unflushed(fs vfs.FS, data string, cut engine.ReplicaCut) (entries []engine.
 	if files, _ := wal.List(fs, s.logDir()); len(files) == 0 {
 		return nil, fmt.Errorf("%w: %s has no files", wal.ErrShort, s.logDir())
 	}
-	if err := s.ApplySnapshot(&pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: new(s.state.BaseIndex), Term: new(s.state.BaseTerm)}}); err != nil {
+	base := &pb.SnapshotMetadata{Index: new(s.state.BaseIndex), Term: new(s.state.BaseTerm)}
+	if err := s.ApplySnapshot(&pb.Snapshot{Metadata: base}); err != nil {
 		return nil, err
 	}
 	if _, _, err := wal.Scan(fs, s.logDir(), wal.LSN(s.state.From), s.replay); err != nil {

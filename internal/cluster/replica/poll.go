@@ -24,7 +24,8 @@ func (g *Group) receive(m *Message) {
 		return
 	}
 	p := g.peer(m.From)
-	if p.address, p.heard, p.refused, p.wiped = m.Address, g.now, 0, false; m.report != nil {
+	p.address, p.heard, p.refused, p.wiped = m.Address, g.now, 0, false
+	if m.report != nil {
 		g.reported(m.From, m.report)
 		return
 	}
@@ -64,7 +65,8 @@ func (g *Group) receive(m *Message) {
 			if r == nil || !slices.ContainsFunc(r.Cuts, func(d Digest) bool { return d.Index >= at.Index }) {
 				return // a newer report says which splits the snapshot has
 			}
-			if at, ok = g.unfinishedSplit(r); !ok {
+			at, ok = g.unfinishedSplit(r)
+			if !ok {
 				g.stop(ErrBehind)
 			}
 			if !ok || at.Index <= g.raft.BasicStatus().GetCommit() {
@@ -72,7 +74,9 @@ func (g *Group) receive(m *Message) {
 			}
 		}
 		// The log reaches that far, so the message only says what is committed.
-		m = &Message{raft: &pb.Message{Type: pb.MsgApp.Enum(), From: m.raft.From, To: m.raft.To, Term: m.raft.Term, Index: &at.Index, LogTerm: &at.Term, Commit: &at.Index}}
+		m = &Message{raft: &pb.Message{
+			Type: pb.MsgApp.Enum(), From: m.raft.From, To: m.raft.To, Term: m.raft.Term, Index: &at.Index, LogTerm: &at.Term, Commit: &at.Index,
+		}}
 	}
 	_ = g.raft.Step(m.raft) // it refuses only responses of strangers
 	g.heard(m.raft)
@@ -243,7 +247,8 @@ func (g *Group) Tick() {
 		return
 	}
 	g.now++
-	if g.full++; !g.storage.full() {
+	g.full++
+	if !g.storage.full() {
 		g.full = 0
 	}
 	g.timeSaving()

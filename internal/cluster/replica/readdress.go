@@ -15,7 +15,8 @@ import (
 // old address, or another has the new one. The member repeats it until its own list has the new one.
 func (g *Group) Readdress(id ID, from, to string) {
 	g.do(func() {
-		if m := g.members.Find(id); m != nil && m.Address == from && id != g.id && (g.alive(id) == nil || mutant.On(mutant.MoveWhileOriginalRuns)) {
+		m := g.members.Find(id)
+		if m != nil && m.Address == from && id != g.id && (g.alive(id) == nil || mutant.On(mutant.MoveWhileOriginalRuns)) {
 			g.useAddress(id, to)
 		}
 		logged, err := decodeMembers(g.encoded)

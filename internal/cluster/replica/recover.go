@@ -98,7 +98,9 @@ func (r *Remains) Salvage(ctx context.Context) error {
 
 // Refound follows Salvage. It makes the replica the only member of a new group, at an address. The
 // other fields of members are kept. See engine.Replica.BeginHistory for dropped and cmds.
-func (r *Remains) Refound(ctx context.Context, term uint64, members Members, address string, random io.Reader, dropped []string, cmds []engine.Command) error {
+func (r *Remains) Refound(
+	ctx context.Context, term uint64, members Members, address string, random io.Reader, dropped []string, cmds []engine.Command,
+) error {
 	for _, name := range stateFiles { // first, so that a crash leaves no state without its log
 		if err := r.fs.Remove(r.fs.PathJoin(r.data, Dir, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err

@@ -128,7 +128,8 @@ func (g *Group) compareDigests() error {
 		if len(others) < g.members.quorum() && g.now-g.disputed < divergedTicks {
 			return nil
 		}
-		return fmt.Errorf("%w: its digest at entry %d is %v, unlike that of %v; keep a copy of its data directory for a bug report, and empty it %s",
+		return fmt.Errorf("%w: its digest at entry %d is %v, unlike that of %v; "+
+			"keep a copy of its data directory for a bug report, and empty it %s",
 			ErrDiverged, own.Index, own.Sum, others, emptyOnlyIf)
 	}
 	return nil

@@ -80,7 +80,8 @@ func (g *Group) mayRest() bool {
 func (g *Group) agrees(m Member) bool {
 	p := g.peer(m.ID)
 	r := p.report
-	return p.current && r.Calm == ID(g.rest.state.leader) && r.Last == g.storage.tail && len(r.Cuts) > 0 && r.Cuts[len(r.Cuts)-1] == g.cuts[len(g.cuts)-1]
+	return p.current && r.Calm == ID(g.rest.state.leader) && r.Last == g.storage.tail &&
+		len(r.Cuts) > 0 && r.Cuts[len(r.Cuts)-1] == g.cuts[len(g.cuts)-1]
 }
 
 // isGone reports whether a member is silent for a reason whose end will wake the group: a node's
@@ -90,12 +91,14 @@ func (g *Group) isGone(m Member) bool {
 	if m.ID == g.id || g.alive(m.ID) != nil || p.report != nil && p.report.Epoch == (epoch{}) {
 		return false
 	}
-	return g.opts.Node.epochOf(m.Address) == epoch{} || p.refused != 0 && g.now-p.refused < electionTicks/2 || mutant.On(mutant.ReplicaRestsWithoutMember)
+	return g.opts.Node.epochOf(m.Address) == epoch{} || p.refused != 0 && g.now-p.refused < electionTicks/2 ||
+		mutant.On(mutant.ReplicaRestsWithoutMember)
 }
 
 // wakeIfDue follows everything that a resting member does.
 func (g *Group) wakeIfDue() {
-	if g.updateCalm(); !g.mayRest() {
+	g.updateCalm()
+	if !g.mayRest() {
 		g.resting.Store(false)
 		g.publish()
 	}
@@ -140,7 +143,8 @@ func (g *Group) notified(notices map[string]bool) {
 			continue
 		}
 		p := g.peer(m.ID)
-		if p.current, p.refused = false, 0; down && g.Resting() { // else the group's own timers run
+		p.current, p.refused = false, 0
+		if down && g.Resting() { // else the group's own timers run
 			p.lose()
 			g.loseLeader(m.ID)
 			g.publish()

@@ -20,11 +20,13 @@ func TestIdleCostsFollowNodes(t *testing.T) {
 		f.count(func() { f.pass(beats * reportTicks) })
 		most := 0
 		for _, n := range f.nodes {
-			if most = max(most, len(n.reached)); len(n.sent) > 1 || n.sent[kindBeat] != beats*len(n.reached) {
+			most = max(most, len(n.reached))
+			if len(n.sent) > 1 || n.sent[kindBeat] != beats*len(n.reached) {
 				t.Fatalf("%d groups: %s has sent %v to %d nodes in %d beats", groups, n.address, n.sent, len(n.reached), beats)
 			}
 		}
-		t.Logf("%d nodes, %d groups: a node has raft streams to at most %d others, and sends %d idle messages a second", nodes, groups, most, most*int(time.Second/BeatInterval))
+		t.Logf("%d nodes, %d groups: a node has raft streams to at most %d others, and sends %d idle messages a second",
+			nodes, groups, most, most*int(time.Second/BeatInterval))
 	}
 }
 
@@ -33,7 +35,8 @@ func TestFailoverOfRestingGroups(t *testing.T) {
 	lost, terms := f.leader(0).node, map[*fleetMember]uint64{}
 	for id := range f.groups {
 		for _, m := range f.groups[id] {
-			if terms[m] = m.Status().Term; f.leader(id).node == lost {
+			terms[m] = m.Status().Term
+			if f.leader(id).node == lost {
 				terms[m]++
 			}
 		}
@@ -143,7 +146,8 @@ func TestConfirmationsShareARound(t *testing.T) {
 	leader := f.leader(0)
 	f.hold = func(l letter) bool { return l.kind() == kindAnswers }
 	o := confirm(leader)
-	if f.await("ReadIndex in place of lost answers", func() bool { return o.done }); o.err != nil {
+	f.await("ReadIndex in place of lost answers", func() bool { return o.done })
+	if o.err != nil {
 		t.Error(o.err)
 	}
 }
@@ -176,7 +180,8 @@ func TestDeposedLeaderIsNotConfirmed(t *testing.T) {
 			f.queue = append(late, f.queue...)
 			f.work()
 			f.hold = nil
-			if f.await("an outcome", func() bool { return read.done }); !errors.Is(read.err, engine.ErrDeposed) {
+			f.await("an outcome", func() bool { return read.done })
+			if !errors.Is(read.err, engine.ErrDeposed) {
 				t.Errorf("the read ended with %v", read.err)
 			}
 		})
@@ -187,7 +192,10 @@ func TestBadNodeMessagesAreRefused(t *testing.T) {
 	for _, bad := range []struct {
 		kind byte
 		body string
-	}{{kindBeat, "null"}, {kindBeat, "{}"}, {kindBeat, "{"}, {kindRequest, ""}, {kindRequest, "short"}, {kindAnswers, ""}, {kindAnswers + 1, "x"}} {
+	}{
+		{kindBeat, "null"}, {kindBeat, "{}"}, {kindBeat, "{"},
+		{kindRequest, ""}, {kindRequest, "short"}, {kindAnswers, ""}, {kindAnswers + 1, "x"},
+	} {
 		b := append(make([]byte, messageHeaderSize), bad.body...)
 		b[0] = bad.kind
 		if _, err := Decode(b, 1, "node0"); err == nil {

@@ -38,7 +38,8 @@ func LeadAlone(e *engine.Engine) (*Alone, error) {
 func (a *Alone) feed(r *engine.Replica, entry engine.Entry) error {
 	defer r.Resign()
 	for {
-		if entry.Data = r.Take(entry.Term); entry.Data != nil {
+		entry.Data = r.Take(entry.Term)
+		if entry.Data != nil {
 			entry.Index++
 			if err := r.Feed(entry); err != nil {
 				return err

@@ -29,7 +29,13 @@ func RefoundAmong(fs vfs.FS, data string, e *engine.Engine, cluster ID, addresse
 	if err := errors.Join(err, idErr); err != nil {
 		return errors.Join(err, e.Close())
 	}
-	m := Members{Cluster: cluster, Members: []Member{{ID: id, Address: addresses[0]}}, Invited: addresses[1:], VotersMin: len(addresses)/2 + 1, Placed: true}
+	m := Members{
+		Cluster:   cluster,
+		Members:   []Member{{ID: id, Address: addresses[0]}},
+		Invited:   addresses[1:],
+		VotersMin: len(addresses)/2 + 1,
+		Placed:    true,
+	}
 	if mutant.On(servesOneCopy) {
 		m.VotersMin = 1
 	}

@@ -32,7 +32,8 @@ func TestUnshippedEntriesOutlastTheLeader(t *testing.T) {
 		for _, s := range c.all() {
 			previous, entries := s.group.ReadCommitted(0, s.group.Committed(), 1<<30)
 			if previous.Index != index || previous.Index+uint64(len(entries)) != s.group.Committed() {
-				t.Fatalf("%s: %s has %d entries after %d, want those after %d up to %d", what, s.host.address, len(entries), previous.Index, index, s.group.Committed())
+				t.Fatalf("%s: %s has %d entries after %d, want those after %d up to %d",
+					what, s.host.address, len(entries), previous.Index, index, s.group.Committed())
 			}
 		}
 	}
@@ -64,7 +65,8 @@ func TestLearnerWaitsForShipping(t *testing.T) {
 		c.repeat(0, func(g *replica.Group, done func(error)) { g.Invite(b.address, done) })
 		c.join(b, 0)
 		votes := func() bool { return !leader.Status().Members[1].Learner }
-		if c.pass(100); votes() {
+		c.pass(100)
+		if votes() {
 			t.Fatal("a replica votes although its log lacks entries that are not shipped")
 		}
 		if ships {

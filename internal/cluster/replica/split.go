@@ -78,7 +78,8 @@ func (t *Term) StartSplit(at parley.PartitionID, done func(error)) {
 		t.splitting.Store(true)
 		// The feeder finishes the split before it takes another step.
 		err := g.replica.ProposeSplit(t.Number, at, func(err error) { g.feeder.add(step{then: func() { finish(err) }}) })
-		if proposed = err == nil; !proposed {
+		proposed = err == nil
+		if !proposed {
 			t.splitting.Store(false)
 		}
 		return err
@@ -145,7 +146,8 @@ func (g *Group) makeChild(s engine.Split) error {
 	marker := g.childMarker(s.At)
 	made, err := exists(fs, marker)
 	if err == nil && (!made || mutant.On(mutant.SplitChildRecreated)) {
-		if err = g.writeChild(s, staged); err == nil {
+		err = g.writeChild(s, staged)
+		if err == nil {
 			err = touch(fs, marker)
 		}
 	}
@@ -200,7 +202,8 @@ func (g *Group) discardStaged() error {
 	fs, data := g.storage.fs, g.storage.data
 	staged, discarded := fs.PathJoin(data, splittingDir), fs.PathJoin(data, discardedDir)
 	found, err := exists(fs, staged)
-	if err = errors.Join(err, fs.RemoveAll(discarded)); err != nil || !found {
+	err = errors.Join(err, fs.RemoveAll(discarded))
+	if err != nil || !found {
 		return err
 	}
 	if err := errors.Join(fs.Rename(staged, discarded), durable.SyncDir(fs, data)); err != nil {
@@ -230,7 +233,8 @@ const firstElectionTicks = 15
 
 // campaignFirst sets the timer of a member whose group a split has just made.
 func (g *Group) campaignFirst(ledParent bool) {
-	if g.election.eager = ledParent; ledParent {
+	g.election.eager = ledParent
+	if ledParent {
 		g.campaignEagerly()
 		g.signal()
 	} else {
@@ -240,7 +244,8 @@ func (g *Group) campaignFirst(ledParent bool) {
 
 // campaignEagerly repeats the pre-vote at every tick, because the others are still opening the child.
 func (g *Group) campaignEagerly() {
-	if g.election.eager = g.now < electionTicks; g.raft.BasicStatus().RaftState != raft.StateCandidate {
+	g.election.eager = g.now < electionTicks
+	if g.raft.BasicStatus().RaftState != raft.StateCandidate {
 		_ = g.raft.Campaign() // it never fails
 	}
 }

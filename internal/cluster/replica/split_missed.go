@@ -54,7 +54,8 @@ func reserveID(fs vfs.FS, marker string, heir ID) (bool, error) {
 	} else if !errors.Is(err, os.ErrNotExist) {
 		return false, err
 	}
-	if f, err = fs.Create(marker+".new", vfs.WriteCategoryUnspecified); err != nil {
+	f, err = fs.Create(marker+".new", vfs.WriteCategoryUnspecified)
+	if err != nil {
 		return false, err
 	}
 	_, err = f.Write([]byte(heir.String()))

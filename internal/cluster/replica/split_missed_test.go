@@ -32,13 +32,16 @@ func TestIDIsPassedExactlyOnce(t *testing.T) {
 		h.mu.Lock()
 		h.cutIn, cut = 0, h.remain != nil
 		h.mu.Unlock()
-		if h.stop(); cut {
+		h.stop()
+		if cut {
 			h.disk = h.remain
 		}
-		if h.open(0); !pass() {
+		h.open(0)
+		if !pass() {
 			t.Fatalf("a power cut before write %d has lost the ID", write)
 		}
-		if c.must(h.disk.RemoveAll(shardDir(4))); pass() {
+		c.must(h.disk.RemoveAll(shardDir(4)))
+		if pass() {
 			t.Fatal("a replica that may have forgotten its votes has got the ID again")
 		}
 		c.close()

@@ -199,7 +199,8 @@ func TestSplitWithPowerCuts(t *testing.T) {
 		c.must(c.split(4))
 		c.leader(4)
 		h.stop()
-		if cut = h.remain != nil; cut {
+		cut = h.remain != nil
+		if cut {
 			h.disk = h.remain
 		}
 		h.cutIn = 0

@@ -115,7 +115,8 @@ func Identify(fs vfs.FS, data string, random io.Reader) (ID, error) {
 	if !errors.Is(err, os.ErrNotExist) {
 		return s.ID, err
 	}
-	if s.ID, err = newID(random); err != nil {
+	s.ID, err = newID(random)
+	if err != nil {
 		return 0, err
 	}
 	if err := errors.Join(fs.RemoveAll(fs.PathJoin(data, Dir)), durable.MakeDir(fs, fs.PathJoin(data, Dir))); err != nil {

@@ -81,7 +81,8 @@ func TestCandidateDoesNotWinBeforeItsTermIsDurable(t *testing.T) {
 	c.nodes[1].stateHangs = true
 	c.nodes[0].shards[0].group.Transfer("b", func(error) {})
 	for range 30 {
-		if c.pass(1); c.nodes[1].shards[0].group.Status().LeaderAddress() == "b" {
+		c.pass(1)
+		if c.nodes[1].shards[0].group.Status().LeaderAddress() == "b" {
 			t.Fatal("the two other votes have made a leader that a restart would return to the term before")
 		}
 	}

@@ -64,7 +64,15 @@ func (s *Status) Rules() uint32 {
 
 func (g *Group) publish() {
 	b := g.raft.BasicStatus()
-	s := &Status{Cluster: g.cluster, Self: g.id, Leader: ID(b.Lead), Term: b.GetTerm(), Commit: b.GetCommit(), Invited: g.members.Invited, Log: g.storage.log.Stats()}
+	s := &Status{
+		Cluster: g.cluster,
+		Self:    g.id,
+		Leader:  ID(b.Lead),
+		Term:    b.GetTerm(),
+		Commit:  b.GetCommit(),
+		Invited: g.members.Invited,
+		Log:     g.storage.log.Stats(),
+	}
 	s.Range, s.Resting = engine.Owned(g.engine), g.Resting()
 	for _, m := range g.members.Members {
 		if m.ID == g.id {

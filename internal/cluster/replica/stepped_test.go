@@ -110,9 +110,12 @@ func (h *host) beforeWrite(op errorfs.Op) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	// Pebble removes files in the background, at any moment.
-	if h.cutIn > 0 && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose && (op.Kind != errorfs.OpRemove || !strings.Contains(op.Path, "catalogue")) {
-		if h.cutIn--; h.cutIn == 0 {
-			h.remain = h.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: rand.New(rand.NewPCG(uint64(len(op.Path)), uint64(op.Kind)))})
+	if h.cutIn > 0 && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileClose &&
+		(op.Kind != errorfs.OpRemove || !strings.Contains(op.Path, "catalogue")) {
+		h.cutIn--
+		if h.cutIn == 0 {
+			random := rand.New(rand.NewPCG(uint64(len(op.Path)), uint64(op.Kind)))
+			h.remain = h.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: random})
 		}
 	}
 	return nil
@@ -196,7 +199,8 @@ func (c *stepped) step() (worked bool) {
 	}
 	for _, h := range c.nodes {
 		for _, id := range h.ready {
-			if worked = true; h.shards[id] == nil {
+			worked = true
+			if h.shards[id] == nil {
 				h.open(id)
 			}
 		}
@@ -215,7 +219,8 @@ func (c *stepped) await(what string, done func() bool) (ticks int) {
 		for _, s := range c.all() {
 			s.group.Tick()
 		}
-		if ticks++; ticks > 2000 {
+		ticks++
+		if ticks > 2000 {
 			for _, s := range c.all() {
 				c.Logf("%s, shard %d: %v", s.host.address, s.id, s.group.Err())
 			}
@@ -335,14 +340,16 @@ func (c *stepped) check() {
 	c.pass(20)
 	for _, s := range c.all() {
 		c.must(s.group.Err())
-		if got, want := engine.ReplicaOf(s.engine).Cut(), engine.ReplicaOf(c.leader(s.id).engine).Cut(); got.Digest != want.Digest || got.Range != want.Range {
+		got, want := engine.ReplicaOf(s.engine).Cut(), engine.ReplicaOf(c.leader(s.id).engine).Cut()
+		if got.Digest != want.Digest || got.Range != want.Range {
 			c.Fatalf("%s is at %+v, and the leader at %+v", s.host.address, got, want)
 		}
 		for id, want := range c.sent {
 			p, got := s.engine.Partition(parley.DefaultTenant, id), 0
 			var failed error
 			for m, err := range s.engine.Read(c.Context(), p, id, parley.SeqRange{From: 1, To: 1000}) {
-				if failed = err; err == nil && slices.Equal(engine.PlainBody(m), text(id, got+1)) {
+				failed = err
+				if err == nil && slices.Equal(engine.PlainBody(m), text(id, got+1)) {
 					got++
 				}
 			}

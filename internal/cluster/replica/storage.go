@@ -160,7 +160,8 @@ func (s *storage) openLog(o wal.Options) (err error) {
 		return err
 	}
 	o.From = wal.LSN(s.state.From)
-	if s.log, err = wal.Open(s.fs, s.logDir(), o); err == nil {
+	s.log, err = wal.Open(s.fs, s.logDir(), o)
+	if err == nil {
 		s.last = s.log.Durable()
 		s.durable.Store(&position{lsn: s.last})
 	}
@@ -176,7 +177,12 @@ func (s *storage) replay(g wal.Group) error {
 		if n(1) <= s.state.BaseIndex || n(1) > s.lastIndex()+1 {
 			return fmt.Errorf("%w: record %d has entry %d, after entry %d", wal.ErrCorrupt, lsn, n(1), s.lastIndex())
 		}
-		e := &pb.Entry{Index: new(n(1)), Term: new(n(2)), Type: pb.EntryType(record[24]).Enum(), Data: append([]byte(nil), record[recordHeaderSize:]...)}
+		e := &pb.Entry{
+			Index: new(n(1)),
+			Term:  new(n(2)),
+			Type:  pb.EntryType(record[24]).Enum(),
+			Data:  append([]byte(nil), record[recordHeaderSize:]...),
+		}
 		s.commit = max(s.commit, min(n(0), n(1)))
 		if err := s.add(e, lsn); err != nil {
 			return err
@@ -275,7 +281,8 @@ func (s *storage) advance() (responses []*pb.Message, err error) {
 	for ; s.full(); s.written++ {
 		w := &s.writes[s.written]
 		for ; len(w.entries) > 0; w.entries = w.entries[1:] {
-			if err = s.appendRecord(w.entries[0], w.commit); err != nil {
+			err = s.appendRecord(w.entries[0], w.commit)
+			if err != nil {
 				break
 			}
 		}
@@ -335,7 +342,8 @@ func (s *storage) trim(index uint64) error {
 		return err
 	}
 	next := s.state
-	if next.From, next.BaseIndex, next.BaseTerm = uint64(s.lsns[n-1])+1, index, term; n < uint64(len(s.lsns)) && s.lsns[n] <= s.log.Durable() {
+	next.From, next.BaseIndex, next.BaseTerm = uint64(s.lsns[n-1])+1, index, term
+	if n < uint64(len(s.lsns)) && s.lsns[n] <= s.log.Durable() {
 		next.From = uint64(s.lsns[n])
 	}
 	s.state, s.lsns = next, append([]wal.LSN(nil), s.lsns[n:]...)

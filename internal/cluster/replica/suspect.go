@@ -40,7 +40,8 @@ func (g *Group) mayVoteFor(last entryID) bool {
 		others++
 		// Members that are still in an earlier term could yet help to commit a lost entry.
 		if r := g.peer(m.ID).report; r != nil && r.Term >= g.storage.state.Suspect && !last.before(r.Last) {
-			if asked++; !r.Suspect {
+			asked++
+			if !r.Suspect {
 				intact++
 			}
 		}
@@ -54,7 +55,8 @@ func (g *Group) mayLead() bool { return g.members.votes(g.id) && g.mayVoteFor(g.
 // counts on the lost entries.
 func (g *Group) followSuspect(from ID, term uint64) {
 	if term > g.raft.BasicStatus().GetTerm() {
-		_ = g.raft.Step(&pb.Message{Type: pb.MsgAppResp.Enum(), From: new(uint64(from)), To: new(uint64(g.id)), Term: new(term)}) // fails only for strangers
+		response := &pb.Message{Type: pb.MsgAppResp.Enum(), From: new(uint64(from)), To: new(uint64(g.id)), Term: new(term)}
+		_ = g.raft.Step(response) // fails only for strangers
 		g.campaignSoon()
 	}
 }

@@ -40,7 +40,8 @@ type fleet struct {
 type once struct{ net.Conn }
 
 func (o *once) Accept() (conn net.Conn, err error) {
-	if conn, o.Conn = o.Conn, nil; conn == nil {
+	conn, o.Conn = o.Conn, nil
+	if conn == nil {
 		return nil, net.ErrClosed
 	}
 	return conn, nil
@@ -112,7 +113,9 @@ func (f *fleet) serve(node int, conn net.Conn) error {
 	}
 	var shards []object
 	for id := node; id < len(f.hubs); id += len(f.addresses) {
-		shards = append(shards, object{"from": id, "to": id + 1, "term": 1, "leads": true, "serving": true, "members": f.addresses[node : node+1]})
+		shards = append(shards, object{
+			"from": id, "to": id + 1, "term": 1, "leads": true, "serving": true, "members": f.addresses[node : node+1],
+		})
 	}
 	err := send(nil, object{"cluster": "0000000000000001", "partitions": len(f.hubs), "shards": shards, "nodes": f.addresses, "streams": true})
 	for ; err == nil; f.frames.Add(1) {
@@ -152,7 +155,8 @@ func TestFleetCostsFollowProcesses(t *testing.T) {
 		client.Logger = quiet
 		defer client.Close()
 		eventually(t, "the map", func() bool { return len(client.Map()) == shards })
-		r := New(Options{Cluster: client, Uplink: link.UplinkOptions{Hold: time.Hour, SessionsMax: 1 << 16, Logger: quiet, Stats: func() []byte { return nil }}})
+		uplink := link.UplinkOptions{Hold: time.Hour, SessionsMax: 1 << 16, Logger: quiet, Stats: func() []byte { return nil }}
+		r := New(Options{Cluster: client, Uplink: uplink})
 		r.Start(&world{prompts: map[wire.SessionID]int{}})
 		defer r.Close()
 		eventually(t, "all links", func() bool { return r.Stats().Links >= uint64(shards) })

@@ -83,7 +83,9 @@ const redirectsMax = 3
 
 // Authenticate implements gateway.Backend. Any leader verifies the token, and names the user's
 // home if that is another shard.
-func (r *Router) Authenticate(ctx context.Context, token string, device *wire.Device) (who parley.Identity, welcome *wire.Welcome, expires time.Time, err error) {
+func (r *Router) Authenticate(
+	ctx context.Context, token string, device *wire.Device,
+) (who parley.Identity, welcome *wire.Welcome, expires time.Time, err error) {
 	if r.standalone != nil {
 		return r.standalone.Authenticate(ctx, token, device)
 	}

@@ -34,7 +34,8 @@ const (
 func (r *Router) syncs(s *session, need shard.Set) {
 	s.mu.Lock()
 	first := s.synced == nil
-	if s.all = s.all || need == nil; s.all {
+	s.all = s.all || need == nil
+	if s.all {
 		s.synced = nil
 	} else {
 		s.synced = append(s.synced, make(shard.Set, max(len(need)-len(s.synced), 0))...)
@@ -116,7 +117,8 @@ func (r *Router) audit() {
 			})
 		}
 		workers.Wait()
-		if outdated = slices.DeleteFunc(outdated, func(id wire.SessionID) bool { return id == 0 }); len(outdated) > 0 {
+		outdated = slices.DeleteFunc(outdated, func(id wire.SessionID) bool { return id == 0 })
+		if len(outdated) > 0 {
 			r.sockets.SyncSoon(outdated)
 		}
 	}

@@ -31,7 +31,8 @@ var quiet = slog.New(slog.DiscardHandler)
 func idIn(p parley.PartitionID) []byte {
 	id := [16]byte{byte(p)}
 	for n := uint64(1); ; n++ {
-		if binary.LittleEndian.PutUint64(id[8:], n); shard.Partition(parley.DefaultTenant, id, partitions) == p {
+		binary.LittleEndian.PutUint64(id[8:], n)
+		if shard.Partition(parley.DefaultTenant, id, partitions) == p {
 			return id[:]
 		}
 	}
@@ -216,7 +217,8 @@ func (l *leader) Submit(session wire.SessionID, _ parley.Identity, requests []*w
 	for _, q := range requests {
 		r := received{session, new(wire.Request)}
 		b, err := q.MarshalVT()
-		if err = errors.Join(err, r.UnmarshalVT(b)); err != nil {
+		err = errors.Join(err, r.UnmarshalVT(b))
+		if err != nil {
 			l.world.t.Error(err)
 		}
 		l.world.set(func() { l.received = append(l.received, r) })
@@ -238,7 +240,8 @@ func (l *leader) fail(r received, code parley.Code) {
 
 // succeed answers as if the user had one conversation in the shard.
 func (l *leader) succeed(r received) {
-	m, states := new(wire.ServerMessage), []*wire.State{{Conversation: idIn(l.own.From), Changed: int64(l.own.From), Active: int64(l.own.From)}}
+	m := new(wire.ServerMessage)
+	states := []*wire.State{{Conversation: idIn(l.own.From), Changed: int64(l.own.From), Active: int64(l.own.From)}}
 	switch {
 	case r.Sync != nil:
 		m.SyncPage = &wire.SyncPage{States: states, Cursor: []byte{1}, Authoritative: len(r.Sync.Cursor) == 0}
@@ -336,7 +339,8 @@ func (w *world) expect(want string) (all []*wire.ServerMessage) {
 	for _, m := range all {
 		got = append(got, fmt.Sprintf("%d:%s", m.ReplyTo, parley.Code(m.Error.GetCode()).String()))
 	}
-	if slices.Sort(got); strings.Join(got, " ") != want {
+	slices.Sort(got)
+	if strings.Join(got, " ") != want {
 		w.t.Fatalf("the client received %v, want %s", got, want)
 	}
 	return all

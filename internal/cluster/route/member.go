@@ -36,7 +36,8 @@ type member struct {
 func (r *Router) newMember(id shard.ID, sibling *member) *member {
 	m := &member{Sockets: r.sockets, router: r, id: id, ready: make(chan struct{})}
 	o := r.options.Uplink
-	if o.Handshake = m.handshake; r.options.Registry != nil {
+	o.Handshake = m.handshake
+	if r.options.Registry != nil {
 		o.Registrant = m
 	}
 	if sibling == nil {
@@ -168,7 +169,8 @@ func (r *Router) replaceTable(m *member, own shard.Range, partitions int) (added
 			}
 		}
 	}
-	shards := shard.NewMap(partitions, slices.DeleteFunc(boundaries, func(p parley.PartitionID) bool { return p != own.From && own.Has(p) })...)
+	inside := func(p parley.PartitionID) bool { return p != own.From && own.Has(p) }
+	shards := shard.NewMap(partitions, slices.DeleteFunc(boundaries, inside)...)
 	members := make([]*member, len(shards))
 	for i, v := range shards {
 		if int(v.From) < len(last.owners) && last.owners[v.From].id == v.From {

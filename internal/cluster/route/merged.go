@@ -96,7 +96,8 @@ func (g *merger) ask(ctx context.Context, r shard.Range, q *wire.Request) (*wire
 	t := g.router.table.Load()
 	m := t.exactly(r)
 	if m != nil {
-		if ok, counted = m.beginWait(t); ok {
+		ok, counted = m.beginWait(t)
+		if ok {
 			q.Id = 1
 			m.uplink.Forward(g.session.link, link.Origin{Receiver: c}, q)
 		}
@@ -147,7 +148,9 @@ func (g *merger) sync(ctx context.Context, shards merge.Shards) (*wire.ServerMes
 			if p != nil && p.Incarnation != uint64(s.link.Incarnation()) {
 				incarnation.Store(p.Incarnation)
 			}
-			return merge.SyncPage[*wire.State]{States: p.GetStates(), Cursor: p.GetCursor(), More: p.GetMore(), Authoritative: p.GetAuthoritative()}, err
+			return merge.SyncPage[*wire.State]{
+				States: p.GetStates(), Cursor: p.GetCursor(), More: p.GetMore(), Authoritative: p.GetAuthoritative(),
+			}, err
 		})
 	if page.Unavailable && prompt.Load() {
 		r.sockets.PushesLostFor([]wire.SessionID{s.id})

@@ -50,7 +50,12 @@ func (r *Router) RegistryStats() (RegistryStats, bool) {
 		return RegistryStats{}, false
 	}
 	c := &r.registration
-	s := RegistryStats{WriterStats: r.options.Registry.Stats(), Pushes: c.pushes.Load(), Detached: c.detached.Load(), Prompts: c.prompts.Load()}
+	s := RegistryStats{
+		WriterStats: r.options.Registry.Stats(),
+		Pushes:      c.pushes.Load(),
+		Detached:    c.detached.Load(),
+		Prompts:     c.prompts.Load(),
+	}
 	for _, m := range r.table.Load().members {
 		if m.stranger.Load() || m.unreachable() != (registry.Buckets{}) {
 			s.Impaired++
@@ -100,7 +105,8 @@ func (m *member) RegistryID() registry.Gateway { return m.router.options.Registr
 // Reach implements link.Registrant.
 func (m *member) Reach(down *registry.Buckets) {
 	r, last := m.router, m.unreachable()
-	if m.stranger.Store(down == nil); down == nil {
+	m.stranger.Store(down == nil)
+	if down == nil {
 		m.setDown(nil)
 		for s := range r.each {
 			m.subscribe(s)
@@ -211,7 +217,8 @@ func (r *Router) auditEntries() {
 		passed := func(at time.Duration) bool { return s.checked < at && at <= now }
 		since := r.readableSince(s)
 		outage := since == 0 || !readable.Has(registry.BucketOf(s.who.User))
-		if since != 0 && (passed(since+invalidatedAfter) || passed(since+r.options.Registry.Idle)) || outage && passed(s.checked+outageAuditEvery) {
+		if since != 0 && (passed(since+invalidatedAfter) || passed(since+r.options.Registry.Idle)) ||
+			outage && passed(s.checked+outageAuditEvery) {
 			s.checked = now
 			r.audits.add(s)
 		}

@@ -273,7 +273,10 @@ func (r *Router) Ready() (err error) {
 func (r *Router) Stats() (sum link.UplinkStats) {
 	for _, m := range r.table.Load().members {
 		s := m.uplink.Stats()
-		sum.Links, sum.Refused, sum.Resent, sum.HeldBytes = sum.Links+s.Links, sum.Refused+s.Refused, sum.Resent+s.Resent, sum.HeldBytes+s.HeldBytes
+		sum.Links += s.Links
+		sum.Refused += s.Refused
+		sum.Resent += s.Resent
+		sum.HeldBytes += s.HeldBytes
 	}
 	return sum
 }

@@ -46,7 +46,8 @@ func TestRequestsReachTheirShards(t *testing.T) {
 	if _, _, _, err := w.router.Authenticate(t.Context(), "9", &wire.Device{}); !errors.Is(err, parley.BadToken) {
 		t.Errorf("a bad token: %v", err)
 	}
-	c.submit(send(1, 0), send(2, 7), ack(3, 6, 1, 7), send(4, 7), ack(5, 2, 3), &wire.Request{Id: 6, Join: &wire.Join{Code: "bad"}}, &wire.Request{Id: 7})
+	c.submit(send(1, 0), send(2, 7), ack(3, 6, 1, 7), send(4, 7), ack(5, 2, 3),
+		&wire.Request{Id: 6, Join: &wire.Join{Code: "bad"}}, &wire.Request{Id: 7})
 	w.expect("1:ok 2:ok 3:ok 4:ok 5:ok 6:ok 7:ok")
 	w.leader(0).expect("send1 ack1")
 	w.leader(2).expect("ack23 other other")
@@ -164,7 +165,8 @@ func TestShardDown(t *testing.T) {
 	var cursor []byte
 	for _, m := range w.expect("1:overloaded 2:ok 3:ok 4:unavailable 5:unavailable 6:ok") {
 		if p := m.SyncPage; p != nil {
-			if cursor = p.Cursor; len(p.States) != 2 || !p.Unavailable || p.Authoritative || p.More {
+			cursor = p.Cursor
+			if len(p.States) != 2 || !p.Unavailable || p.Authoritative || p.More {
 				t.Errorf("a partial sync: %v", p)
 			}
 		} else if m.Presences != nil && !m.Presences.Degraded {

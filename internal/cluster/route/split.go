@@ -148,7 +148,8 @@ func (j *ackJoin) Receive(code parley.Code, reply []byte) {
 }
 
 func (j *ackJoin) finish(err error) (last bool) {
-	if last = j.done(err); last {
+	last = j.done(err)
+	if last {
 		j.router.reply(j.session, j.id, &j.reply, j.err)
 		j.router, j.session = nil, nil
 		ackJoins.Put(j)

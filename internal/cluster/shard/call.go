@@ -132,7 +132,8 @@ func (m Method[In, Out]) Each(ctx context.Context, p *Peers, want Set, ask func(
 		if errors.Is(err, ErrUnreachable) && retried.Meets(r) { // it would say that nothing was sent
 			err = unavailable(r, "its leader has stopped answering")
 		}
-		if failed = errors.Join(failed, err); err == nil && got != nil {
+		failed = errors.Join(failed, err)
+		if err == nil && got != nil {
 			got(r, out)
 		}
 	}

@@ -37,7 +37,8 @@ func (n *Node) dial(ctx context.Context, _, address string) (net.Conn, error) {
 		return n.dialNode(ctx, name)
 	}
 	number, parseErr := strconv.ParseUint(host, 10, 16)
-	if err = errors.Join(err, parseErr); err != nil {
+	err = errors.Join(err, parseErr)
+	if err != nil {
 		return nil, err
 	}
 	id, began, limit := ID(number), time.Now(), hold

@@ -73,7 +73,8 @@ func TestCallsFailFastAfterATimeout(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), hold+time.Second)
 			began := time.Now()
 			_, err := Method[int, int]{Name: "any"}.Call(ctx, p, 1, 0)
-			if cancel(); err == nil || time.Since(began) != want {
+			cancel()
+			if err == nil || time.Since(began) != want {
 				t.Fatalf("the call returned %v after %v, want a failure after %v", err, time.Since(began), want)
 			}
 		}

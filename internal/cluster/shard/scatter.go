@@ -9,7 +9,9 @@ import (
 // Scatter sends each item to the owner of its partition, as Method.Each does. ask makes a shard's
 // request from its items. got, which may be nil, is given their indexes and the answer of each
 // shard that succeeds. If p is nil, m.Alone answers for all items.
-func Scatter[T, In, Out any](ctx context.Context, p *Peers, m Method[In, Out], items []T, place func(T) parley.PartitionID, ask func([]T) In, got func([]int, Out)) error {
+func Scatter[T, In, Out any](
+	ctx context.Context, p *Peers, m Method[In, Out], items []T, place func(T) parley.PartitionID, ask func([]T) In, got func([]int, Out),
+) error {
 	if got == nil {
 		got = func([]int, Out) {}
 	}

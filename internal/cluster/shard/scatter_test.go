@@ -48,7 +48,8 @@ func TestEndOfTermDiscardsTheResult(t *testing.T) {
 			return true, nil
 		})
 		for range 2 {
-			if _, err := method.Call(t.Context(), p, 0, true); !errors.Is(err, shard.ErrStopped) || errors.Is(err, parley.Stopping) == once || runs != 1 {
+			_, err := method.Call(t.Context(), p, 0, true)
+			if !errors.Is(err, shard.ErrStopped) || errors.Is(err, parley.Stopping) == once || runs != 1 {
 				t.Errorf("Once is %v: %v after %d runs", once, err, runs)
 			}
 		}

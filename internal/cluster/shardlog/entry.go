@@ -34,7 +34,8 @@ func eachCommand(e *engine.Entry, f func(*engine.Command)) (err error) {
 			return fmt.Errorf("%w: entry %d is truncated", ErrDamaged, e.Index)
 		}
 		end := 4 + int(binary.LittleEndian.Uint32(rest))
-		if c, err = engine.ParseRecord(rest[4:end]); err != nil {
+		c, err = engine.ParseRecord(rest[4:end])
+		if err != nil {
 			return fmt.Errorf("%w: entry %d: %w", ErrDamaged, e.Index, err)
 		}
 		f(&c)
@@ -72,10 +73,12 @@ func appendNotices(notices []string, changes []byte) []string {
 			break // the engine stops at such a command
 		}
 		key, rest := string(changes[n:n+int(size)]), changes[n+int(size):]
-		if size, n = binary.Uvarint(rest); n <= 0 || size > uint64(len(rest)-n)+1 {
+		size, n = binary.Uvarint(rest)
+		if n <= 0 || size > uint64(len(rest)-n)+1 {
 			break
 		}
-		if changes = rest[n+int(max(size, 1))-1:]; size == 0 { // a deletion
+		changes = rest[n+int(max(size, 1))-1:]
+		if size == 0 { // a deletion
 			continue
 		}
 		if id, ok := strings.CutPrefix(key, "api-key-revoked/"); ok {

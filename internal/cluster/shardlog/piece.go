@@ -77,7 +77,8 @@ func (l Log) nameOf(p *piece) string {
 
 func (l Log) parse(name string) (p piece, err error) {
 	_, err = fmt.Sscanf(strings.TrimPrefix(name, l.prefix()), pieceFormat, &p.shard, &p.term, &p.last, &p.first, &p.until, &p.split)
-	if p.name, p.term, p.last = name, ^p.term, ^p.last; err != nil || p.first == 0 || p.first > p.last {
+	p.name, p.term, p.last = name, ^p.term, ^p.last
+	if err != nil || p.first == 0 || p.first > p.last {
 		return p, fmt.Errorf("%w: invalid object name %s", ErrDamaged, name)
 	}
 	return p, nil

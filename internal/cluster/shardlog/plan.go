@@ -117,7 +117,8 @@ func (p *planner) plan(ctx context.Context, to time.Time) ([]Target, error) {
 	err := each(len(p.bases), func(i int) (err error) {
 		b := p.bases[i]
 		t := Target{Range: b.Range, Path: []Step{{b.From, b.Index, b.Index}}, Last: b.Index, Until: b.Newest}
-		if found[i] = []Target{t}; b.Index != 0 {
+		found[i] = []Target{t}
+		if b.Index != 0 {
 			found[i], err = p.follow(ctx, t, b.Term, limit)
 		}
 		return err
@@ -155,21 +156,25 @@ func (p *planner) follow(ctx context.Context, t Target, term uint64, to int64) (
 	until, step := t.Until.UnixMicro(), &t.Path[len(t.Path)-1]
 	for i := 0; i < len(pieces) && until <= to; i++ {
 		x := &pieces[i]
-		if t.Gap = x.first > step.Last+1 || recovered(term, x.term); t.Gap {
+		t.Gap = x.first > step.Last+1 || recovered(term, x.term)
+		if t.Gap {
 			break
 		}
 		term = x.term
 		last := x.last
 		if last > committed {
-			if last, err = p.lastBefore(ctx, x, step.Last, to); err != nil {
+			last, err = p.lastBefore(ctx, x, step.Last, to)
+			if err != nil {
 				return nil, err
 			}
 		}
-		if step.Last = last; last < x.last {
+		step.Last = last
+		if last < x.last {
 			until = to
 			break
 		}
-		if until = max(until, x.until); t.Has(x.split) && x.split != t.From {
+		until = max(until, x.until)
+		if t.Has(x.split) && x.split != t.From {
 			upper, err := p.follow(ctx, Target{
 				Range: shard.Range{From: x.split, To: t.To}, Path: append(slices.Clone(t.Path), Step{x.split, last, last}),
 				Last: last, Until: time.UnixMicro(until),

@@ -26,10 +26,12 @@ func (l Log) Replay(ctx context.Context, step Step, index, term uint64, feed fun
 		for i, e := range entries {
 			switch {
 			case e.Index == index && e.Term != term && !mutant.On(ignoresForks):
-				return fmt.Errorf("%w: entry %d of shard %d has term %d instead of %d, as after a forced recovery; restore a later backup, or to an earlier time",
+				return fmt.Errorf("%w: entry %d of shard %d has term %d instead of %d, as after a forced recovery; "+
+					"restore a later backup, or to an earlier time",
 					ErrDamaged, index, step.Shard, e.Term, term)
 			case e.Index == index+1 && e.Index <= step.Last && recovered(term, e.Term):
-				return fmt.Errorf("%w: shard %d was recovered by force after entry %d; restore a later backup, or to an earlier time", ErrDamaged, step.Shard, index)
+				return fmt.Errorf("%w: shard %d was recovered by force after entry %d; restore a later backup, or to an earlier time",
+					ErrDamaged, step.Shard, index)
 			case i > 0 && e.Index == index+1 && e.Index <= step.Last:
 				if err := feed(e); err != nil {
 					return err

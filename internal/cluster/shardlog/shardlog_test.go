@@ -112,7 +112,8 @@ func newWorld(t *testing.T) *world {
 func (w *world) newNode() *Shipper { return NewShipper(w.Log, slog.New(slog.DiscardHandler)) }
 
 func (w *world) must(err error) {
-	if w.Helper(); err != nil {
+	w.Helper()
+	if err != nil {
 		w.Fatal(err)
 	}
 }
@@ -120,7 +121,8 @@ func (w *world) must(err error) {
 func (w *world) try(node *Shipper, second int64, logs ...*raftLog) error {
 	var leaders []Leader
 	for _, l := range logs {
-		leaders = append(leaders, Leader{Source: l, Shard: l.id, Term: l.term, Born: l.born, Notices: func(time.Time) ([]string, error) { return []string{"erased/stored"}, nil }})
+		notices := func(time.Time) ([]string, error) { return []string{"erased/stored"}, nil }
+		leaders = append(leaders, Leader{Source: l, Shard: l.id, Term: l.term, Born: l.born, Notices: notices})
 	}
 	return node.Round(w.Context(), at(second), leaders)
 }
@@ -160,7 +162,8 @@ func (w *world) want(to time.Time, want string) {
 	targets, err := w.Cut(w.Context(), w.bases, to)
 	w.must(err)
 	got, err := w.replay(targets)
-	if w.must(err); got != want {
+	w.must(err)
+	if got != want {
 		w.Errorf("restored to %v: %q, want %q", to, got, want)
 	}
 }
@@ -261,7 +264,8 @@ func TestSplits(t *testing.T) {
 	targets, err := w.Cut(t.Context(), w.bases, at(1))
 	w.must(err)
 	later, err := w.Later(t.Context(), &targets[1], func(c *engine.Command) bool { return c.Kind == 1 })
-	if w.must(err); len(later) != 3 {
+	w.must(err)
+	if len(later) != 3 {
 		t.Errorf("the commands after second 1: %+v", later)
 	}
 }
@@ -287,7 +291,8 @@ func TestTrimmedLog(t *testing.T) {
 	whole, trimmed := w.b.split(9, 6), w.a.split(9, 2)
 	trimmed.say(10)
 	trimmed.entries = trimmed.entries[1:]
-	if w.ship(11, w.a, trimmed, w.b, whole); w.node.Gaps() != 2 {
+	w.ship(11, w.a, trimmed, w.b, whole)
+	if w.node.Gaps() != 2 {
 		t.Errorf("%d gaps after a new shard has lost its start", w.node.Gaps())
 	}
 	w.wantIncomplete(latest, 2, 8, true)
@@ -368,7 +373,8 @@ func TestErasuresPrecedeTheirEntries(t *testing.T) {
 	if err := w.try(w.node, 2, w.a); err == nil {
 		t.Fatal("the bucket has taken a piece")
 	}
-	if got := slices.Sorted(slices.Values(w.bucket.puts)); !slices.Equal(got, []string{"erased/stored", "erased/u", "revocations/r", "revoked/k"}) {
+	want := []string{"erased/stored", "erased/u", "revocations/r", "revoked/k"}
+	if got := slices.Sorted(slices.Values(w.bucket.puts)); !slices.Equal(got, want) {
 		t.Errorf("uploaded %q", got)
 	}
 }

@@ -101,7 +101,8 @@ func (s *Shipper) Round(ctx context.Context, now time.Time, leaders []Leader) er
 		if c == nil || c.leading != l.Term {
 			c = &cursor{leading: l.Term, expected: s.begun}
 		}
-		if cursors[l.Shard], targets[i] = c, (claim{l.Committed(), l.Term, now.UnixMicro()}); c.known && c.index == targets[i].Index {
+		cursors[l.Shard], targets[i] = c, (claim{l.Committed(), l.Term, now.UnixMicro()})
+		if c.known && c.index == targets[i].Index {
 			c.claim = targets[i]
 		} else {
 			busy = append(busy, i)
@@ -141,7 +142,11 @@ func (s *Shipper) Round(ctx context.Context, now time.Time, leaders []Leader) er
 // ship uploads a shard's entries up to a target.
 func (s *Shipper) ship(ctx context.Context, l *Leader, c *cursor, target claim) error {
 	if !c.known {
-		if err := s.log.newestFirst(ctx, l.Shard, func(p piece) bool { c.index, c.term, c.until = p.last, p.term, p.until; return false }); err != nil {
+		resume := func(p piece) bool {
+			c.index, c.term, c.until = p.last, p.term, p.until
+			return false
+		}
+		if err := s.log.newestFirst(ctx, l.Shard, resume); err != nil {
 			return err
 		}
 		if c.index == 0 {
@@ -213,7 +218,8 @@ func (s *Shipper) skip(ctx context.Context, l *Leader, c *cursor) error {
 	if err := s.notifyStored(ctx, l, c); err != nil {
 		return err
 	}
-	s.logger.Error("the shard's log does not continue the shipped one; take a new backup to close the gap", "shard", l.Shard, "shipped", c.index)
+	s.logger.Error("the shard's log does not continue the shipped one; take a new backup to close the gap",
+		"shard", l.Shard, "shipped", c.index)
 	s.gaps.Add(1)
 	c.index, c.term = 0, 0
 	return nil

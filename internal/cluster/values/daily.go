@@ -59,7 +59,8 @@ func (d *Daily) expire(oldest int64) error {
 		}
 		var batch []Value
 		err := Each(d.Table, d.Prefix+strings.TrimPrefix(marker.Key, markers)+"/", func(v Value) (err error) {
-			if batch = append(batch, Value{Key: v.Key}); len(batch) == deletionsMax {
+			batch = append(batch, Value{Key: v.Key})
+			if len(batch) == deletionsMax {
 				err, batch = d.Table.Set(batch...), nil
 			}
 			return err

@@ -46,7 +46,8 @@ func (t *Table) Set(changes ...values.Value) error {
 		t.before(changes)
 	}
 	for _, v := range changes {
-		if t.values[v.Key] = v.Value; v.Value == nil {
+		t.values[v.Key] = v.Value
+		if v.Value == nil {
 			delete(t.values, v.Key)
 		}
 	}
