@@ -3,6 +3,7 @@ package link
 import (
 	"bytes"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -105,32 +106,65 @@ func (q *checks) add(c check) bool {
 		q.workers++
 		h := c.port.hub
 		h.serving.Add(1)
-		select {
-		case idleCheckers <- h:
-		default:
-			go runChecker(h)
-		}
+		idleCheckers.start(h)
 	}
 	return true
 }
 
-// idleCheckers passes a hub to a goroutine that has finished another's checks. A new one would
-// have to grow its stack for each check.
-var idleCheckers = make(chan *Hub)
+// checkerPool passes a hub to a goroutine that has finished another's checks. A new one would have
+// to grow its stack for each check. Each goroutine waits on a channel of its own, because waiting
+// on a global one would stop simulated time.
+type checkerPool struct {
+	mu   sync.Mutex
+	idle []chan *Hub
+}
+
+var idleCheckers checkerPool
 
 const checkerIdleMax = 200 * time.Millisecond
 
-func runChecker(h *Hub) {
-	for idle := time.NewTimer(checkerIdleMax); ; {
+func (p *checkerPool) start(h *Hub) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	last := len(p.idle) - 1
+	if last < 0 {
+		go p.run(h)
+		return
+	}
+	p.idle[last] <- h
+	p.idle = p.idle[:last]
+}
+
+func (p *checkerPool) run(h *Hub) {
+	next := make(chan *Hub, 1)
+	timer := time.NewTimer(checkerIdleMax)
+	for {
 		h.checks.work()
 		h.serving.Done()
-		idle.Reset(checkerIdleMax)
+		p.mu.Lock()
+		p.idle = append(p.idle, next)
+		p.mu.Unlock()
+		timer.Reset(checkerIdleMax)
 		select {
-		case h = <-idleCheckers:
-		case <-idle.C:
-			return
+		case h = <-next:
+		case <-timer.C:
+			if p.leave(next) {
+				return
+			}
+			h = <-next
 		}
 	}
+}
+
+// leave removes an idle goroutine's channel. It reports false if start has just sent a hub on it.
+func (p *checkerPool) leave(next chan *Hub) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i := slices.Index(p.idle, next)
+	if i >= 0 {
+		p.idle = slices.Delete(p.idle, i, i+1)
+	}
+	return i >= 0
 }
 
 func (q *checks) work() {

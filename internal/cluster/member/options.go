@@ -37,6 +37,7 @@ type Options struct {
 	Advertise    string            // this node's entry of Peers; by default the one that Listen matches
 	Credentials  *peer.Credentials // nil: plain TCP, on loopback only
 	Dialer       peer.Dialer
+	Listener     peer.Listener
 	Zone, Region string
 
 	// Replicas is the number of Peers that become members of a new cluster; 0 means all. If it is

@@ -95,6 +95,16 @@ func (d Dialer) connect(ctx context.Context, address string) (net.Conn, error) {
 	return d(ctx, address)
 }
 
+// Listener opens the cluster port at an address. Nil stands for TCP.
+type Listener func(address string) (net.Listener, error)
+
+func (l Listener) listen(address string) (net.Listener, error) {
+	if l == nil {
+		return net.Listen("tcp", address)
+	}
+	return l(address)
+}
+
 // endpoint is what the connections of one server or client share.
 type endpoint struct {
 	nodeCalls atomic.Pointer[nodeListener] // see Client.ServeNode

@@ -19,9 +19,10 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
-// ServerOptions configure a Server. Only Zone, Region, Credentials, Release, Logger and Clock are optional.
+// ServerOptions configure a Server. Only Dialer, Listener, Zone, Region, Credentials, Release, Logger and Clock are optional.
 type ServerOptions struct {
-	Dialer Dialer
+	Dialer   Dialer
+	Listener Listener
 
 	Listen       string
 	Address      string // at which the others reach this node
@@ -72,7 +73,7 @@ func Listen(o ServerOptions) (*Server, error) {
 	if err := CheckAddress(o.Listen, o.Credentials); err != nil {
 		return nil, err
 	}
-	listener, err := net.Listen("tcp", o.Listen)
+	listener, err := o.Listener.listen(o.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("cluster port: %w", err)
 	}

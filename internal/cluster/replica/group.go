@@ -309,7 +309,11 @@ func (g *Group) run() {
 		if !g.Resting() {
 			if stride := g.stride(); due == 0 || due > stride {
 				span := time.Duration(stride) * TickInterval
-				wait := span - (time.Since(started)+phase)%span
+				passed := (time.Since(started) + phase) % span
+				if passed < 0 { // simulated time begins before the process did
+					passed += span
+				}
+				wait := span - passed
 				due = int((wait + TickInterval - 1) / TickInterval)
 				timer.Reset(wait)
 			}
