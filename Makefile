@@ -72,31 +72,28 @@ tools: ## install the programs that the tests need
 	scripts/tools.sh
 
 ##@ Test
-.PHONY: test test-long test-go test-race test-peers js-test js-scenarios react-test web-test web-check rest-check
-.PHONY: mutants-short check vet lint generate-check cross-compile
+.PHONY: test test-changed test-go test-race npm-dependencies js-test js-scenarios react-test web-test web-check rest-check
+.PHONY: mutants-short check vet lint generate-check
 
-# Suites run two at a time, because most of them spend much of their time waiting.
-SUITES := test-go test-race web-test js-test react-test check js-scenarios react-native-test kotlin-test rest-check test-peers mutants-short
+# internal/test/suites/table.go lists the suites. A target below is part of `make test` only if it is listed there.
+RUN_SUITES := $(GO) run ./internal/test/suites
 
 test: ## run every suite in its short form, as CI does
-	@$(MAKE) --no-print-directory --jobs=2 build tools
-	@$(MAKE) --no-print-directory --jobs=4 $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
-	@$(MAKE) --no-print-directory --assume-old=build --jobs=2 --keep-going --output-sync=target $(SUITES)
-	@echo 'all suites passed'
+	@$(RUN_SUITES)
 
-test-go test-peers js-test js-scenarios: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
+SINCE ?= HEAD
+test-changed: ## only the suites whose inputs differ from the commit SINCE (HEAD); LIST=1 prints their names instead
+	@$(RUN_SUITES) --since '$(or $(SINCE),HEAD)' $(if $(LIST),--list)
 
-test-go: build $(LINT_DEPS) $(JS_DEPS) $(E2EE_DEPS) ## the Go tests
-	$(GO) test -count=1 -vet=off -p 3 -timeout 30m ./...
+test-go: ## only the Go tests
+	@$(RUN_SUITES) go
 
-# The message path. test-race-long covers the other packages.
-RACE := wal engine cluster internal/leader/... internal/cluster/route gateway link
+test-race: ## only the most concurrent packages, under the race detector
+	@$(RUN_SUITES) race
 
-test-race: ## the most concurrent packages, under the race detector
-	CGO_ENABLED=1 $(GO) test -race -short -count=1 -vet=off -timeout 30m $(addprefix ./,$(RACE))
+npm-dependencies: $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
 
-test-peers: build ## the comparison harness, without SQLite and the slow servers
-	cd bench/peers && $(GO) test -count=1 -skip '^TestPeers$$' ./...
+js-test js-scenarios: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 
 js-test: build $(JS_DEPS) $(LINT_DEPS) ## the JavaScript SDK: types, released exports, tests in Node.js and a browser
 	cd clients/js && npm test
@@ -137,7 +134,7 @@ rest-check: build ## fuzz the REST API against its OpenAPI specification; LONG=1
 mutants-short: ## check that the tests catch a few injected faults
 	scripts/mutants.sh --quick ack-before-sync cut-past-log repeat-as-new
 
-check: vet lint generate-check web-check cross-compile ## all static checks
+check: vet lint generate-check web-check ## all static checks
 
 vet: ## go vet and gofmt
 	$(GO) vet ./...
@@ -153,16 +150,13 @@ generate-check: ## fail if the Protobuf code is stale
 web-check: $(WEB_DEPS) ## type-check the messenger, and fail if web/dist is stale
 	cd web && node check.mjs
 
-cross-compile: ## check that the server compiles for macOS
-	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/parley
-
 ##@ Long tests
-.PHONY: test-go-long test-race-long test-peers-long test-years released-clients rolling-upgrade dist-check react-apps mls-check scenarios mutants frame-mutants fuzz
+.PHONY: test-long test-go-long test-race-long test-peers-long cross-compile test-years released-clients rolling-upgrade dist-check react-apps mls-check scenarios mutants frame-mutants fuzz
 .PHONY: crash crash-long crash-counts crash-tiers crash-events sim-long model-long soak chaos
 .PHONY: cluster-sim cluster-fleet idle-calls cluster-faults cluster-recovery cluster-repair cluster-shards shard-suites
 
 test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
-	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long test-years \
+	$(MAKE) --no-print-directory --keep-going LONG=1 test-go-long test-race-long test-peers-long cross-compile lint test-years \
 		scenarios shard-suites web-test react-test react-apps react-native-test kotlin-test swift-test rest-check released-clients dist-check mls-check phones-together mutants fuzz
 
 test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
@@ -174,6 +168,9 @@ test-race-long: $(JS_DEPS) $(E2EE_DEPS) ## every Go package under the race detec
 test-peers-long: ## the comparison harness with SQLite, NATS and PostgreSQL
 	scripts/peers.sh nats-server redis-server postgres
 	cd bench/peers && export CGO_ENABLED=1 && $(GO) vet ./... && PARLEY_LONG=1 $(GO) test -count=1 ./...
+
+cross-compile: ## check that the server compiles for macOS
+	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/parley
 
 test-years: ## store and read back 5 million messages over three simulated years
 	PARLEY_YEARS=5000000 $(GO) test -count=1 -timeout 1h -run TestYears ./bench

@@ -1,0 +1,155 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/parleychat/parley/internal/test/testenv"
+)
+
+const (
+	logDir = "bin/test/logs"
+	// Test binaries stay in binaryDir between runs, and the go command links only those that are out of date.
+	binaryDir = "bin/test/packages"
+)
+
+// A result is the outcome of a suite, or of a step of the preparation.
+type result struct {
+	name      string
+	err       error
+	wall, cpu time.Duration // cpu covers the child processes that were waited for
+}
+
+func (r result) logFile() string {
+	return filepath.Join(logDir, strings.NewReplacer("/", "-", ":", "-", " ", "-", ".", "root").Replace(r.name)+".log")
+}
+
+// prepare installs and compiles what the suites need. It stops at the first step that fails.
+func prepare(suites []suite) []result {
+	var needs []string
+	for _, s := range suites {
+		needs = append(needs, s.needs...)
+	}
+	slices.Sort(needs)
+	steps := []struct {
+		name     string
+		commands []*exec.Cmd
+	}{
+		{"(install)", []*exec.Cmd{makeCommand("--jobs=4", "tools", "npm-dependencies")}},
+		{"(build)", buildCommands(slices.Compact(needs))},
+		{"(compile tests)", slices.Concat(compileCommands(suites, false), compileCommands(suites, true))},
+	}
+	var results []result
+	for _, step := range steps {
+		r := measure(step.name, step.commands...)
+		results = append(results, r)
+		if r.err != nil {
+			break
+		}
+	}
+	return results
+}
+
+func makeCommand(args ...string) *exec.Cmd {
+	return exec.Command("make", append([]string{"--no-print-directory"}, args...)...)
+}
+
+func buildCommands(needs []string) []*exec.Cmd {
+	if len(needs) == 0 {
+		return nil
+	}
+	return []*exec.Cmd{makeCommand(append([]string{"--jobs=2"}, needs...)...)}
+}
+
+// binary returns the path of a Go suite's test binary. The go command names it after the last element of the import
+// path, so packages that share that element need different directories.
+func (s suite) binary() string {
+	mode := "plain"
+	if s.race {
+		mode = "race"
+	}
+	return filepath.Join(binaryDir, mode, fmt.Sprint(s.namesakes), path.Base(path.Join(module, s.dir))+".test")
+}
+
+// compileCommands compiles the Go suites with one command for each output directory, because loading the packages
+// again for each suite would take longer than many of the suites do.
+func compileCommands(suites []suite, race bool) []*exec.Cmd {
+	var commands []*exec.Cmd
+	byDir := map[string]*exec.Cmd{}
+	for _, s := range suites {
+		if s.dir == "" || s.race != race {
+			continue
+		}
+		dir := filepath.Dir(s.binary()) + "/"
+		if byDir[dir] == nil {
+			// As `go test` does when it runs a binary itself, the flags leave out the debug information.
+			cmd := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", dir)
+			if race {
+				cmd.Args = append(cmd.Args, "-race")
+				cmd.Env = append(os.Environ(), "CGO_ENABLED=1")
+			}
+			byDir[dir] = cmd
+			commands = append(commands, cmd)
+		}
+		byDir[dir].Args = append(byDir[dir].Args, "./"+s.dir)
+	}
+	return commands
+}
+
+// execute runs a suite. In the background, it has a lower priority than other processes.
+func execute(s suite, background bool) result {
+	root, err := os.Getwd()
+	if err != nil {
+		return result{name: s.name, err: err}
+	}
+	var args []string
+	if background {
+		// A higher value would starve the suite on a machine that has other work.
+		args = []string{"nice", "-n", "5"}
+	}
+	if s.dir == "" {
+		args = append(args, "make", "--no-print-directory", s.name)
+		for _, built := range s.needs {
+			args = append(args, "--assume-old="+built)
+		}
+	} else {
+		args = append(args, filepath.Join(root, s.binary()), "-test.v", "-test.paniconexit0",
+			fmt.Sprintf("-test.timeout=%v", testenv.Timeout(30*time.Minute)), fmt.Sprintf("-test.short=%t", s.race))
+	}
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir = filepath.Join(root, s.dir)
+	cmd.Env = append(cmd.Environ(), "PARLEY_TEST_BINARY="+filepath.Join(root, "bin", "parley"))
+	return measure(s.name, cmd)
+}
+
+// measure runs commands one after the other until one fails, and prints a line about them.
+func measure(name string, commands ...*exec.Cmd) result {
+	r := result{name: name}
+	start := time.Now()
+	log, err := os.Create(r.logFile())
+	if err != nil {
+		r.err = err
+		return r
+	}
+	for _, cmd := range commands {
+		cmd.Stdout, cmd.Stderr = log, log
+		r.err = cmd.Run()
+		if cmd.ProcessState != nil {
+			r.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+		}
+		if r.err != nil {
+			break
+		}
+	}
+	r.err = errors.Join(r.err, log.Close())
+	r.wall = time.Since(start)
+	fmt.Printf("%-4s  %s  %.1fs\n", r.verdict(), r.name, r.wall.Seconds())
+	return r
+}

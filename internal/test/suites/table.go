@@ -1,0 +1,133 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+)
+
+// A target is a suite that the Makefile runs.
+type target struct {
+	name   string
+	lane   lane
+	needs  []string // targets that build what it reads; `build` also makes the server's sources an input
+	inputs []string // see inputs.paths
+}
+
+const everything = ""
+
+var targets = []target{
+	{"web-test", realClock, []string{"build", "js"}, []string{"web", "clients/js", "clients/react"}},
+	{"js-test", realClock, []string{"build", "js"}, []string{"clients/js", "examples", "docs/start", "wire", "internal/test"}},
+	{"js-scenarios", realClock, []string{"build", "js"}, scenarioInputs},
+	{"react-test", realClock, []string{"build", "js"}, []string{"clients/js", "clients/react", "web", "docs/start", "docs/sdk"}},
+	{"react-native-test", realClock, []string{"build", "js", "react-native-actor"}, slices.Concat(scenarioInputs, reactNative)},
+	{"kotlin-test", realClock, []string{"build", "js", "kotlin-actor"}, slices.Concat(scenarioInputs, []string{"clients/kotlin"})},
+	{"rest-check", realClock, []string{"build"}, nil},
+	{"mutants-short", compute, []string{"build"}, []string{"internal/test/sim", "internal/test/simdisk"}},
+	{"vet", compute, nil, []string{"*.go"}},
+	{"lint", compute, nil, []string{"*.go", "*.ts", "*.tsx", "*.js", "*.mjs", ".golangci.yml"}},
+	{"generate-check", compute, nil, []string{"wire", "clients/js", "internal/requests", "internal/leader/request"}},
+	{"swift-generate-check", compute, nil, []string{"clients/js", "clients/swift"}},
+	{"web-check", compute, []string{"js"}, []string{"web", "clients/js", "clients/react", "internal/mls"}},
+}
+
+var (
+	scenarioInputs = []string{"clients/js", "clients/scenarios", "clients/conformance", "client", "internal/test"}
+	reactNative    = []string{"clients/react-native", "clients/react"}
+)
+
+// sharedInputs are inputs of every suite.
+var sharedInputs = []string{"Makefile", "go.mod", "go.sum", "scripts", "tools", "internal/test/suites"}
+
+// racePackages are the message path, whose tests also run with -race and -short.
+var racePackages = []string{"wal", "engine", "cluster", "internal/leader/...", "internal/cluster/route", "gateway", "link"}
+
+// computePackages have no test that a stall can fail: they use a simulated clock or none.
+var computePackages = []string{"internal/test/sim", "internal/test/clustersim", "verify", "tiering/segment", "wire"}
+
+// slowest lists the suites that start first, so that none of them is left running alone at the end.
+var slowest = []string{"web-test", "node", "internal/test/clustertest", "internal/test/e2eetest", "js-test"}
+
+// A suite is a command that passes or fails as a whole.
+type suite struct {
+	name   string
+	lane   lane
+	needs  []string
+	inputs inputs
+
+	// For the tests of a Go package.
+	dir       string
+	race      bool
+	namesakes int // how many earlier packages have the same last element in their path
+}
+
+// selectedBy reports whether a name on the command line means this suite. "go" and "race" each mean a group.
+func (s suite) selectedBy(name string) bool {
+	switch name {
+	case "go":
+		return s.dir != "" && !s.race
+	case "race":
+		return s.race
+	}
+	return s.name == name
+}
+
+// allSuites returns the suites in the order in which they start.
+func allSuites() ([]suite, error) {
+	packages, err := listPackages()
+	if err != nil {
+		return nil, err
+	}
+	server := packages.sources("cmd/parley")
+	var suites []suite
+	for _, t := range targets {
+		s := suite{name: t.name, lane: t.lane, needs: t.needs, inputs: inputs{paths: t.inputs}}
+		if slices.Contains(t.needs, "build") {
+			s.inputs.sources = server
+		}
+		suites = append(suites, s)
+	}
+	seen := map[string]int{}
+	for _, dir := range packages.withTests() {
+		base := path.Base(path.Join(module, dir))
+		s := suite{name: dir, dir: dir, namesakes: seen[base], needs: []string{"build", "js"}}
+		seen[base]++
+		s.inputs, err = packages.testInputs(dir)
+		if err != nil {
+			return nil, err
+		}
+		if matches(computePackages, dir) {
+			s.lane = compute
+		}
+		suites = append(suites, s)
+		if matches(racePackages, dir) {
+			s.name, s.race = "race:"+dir, true
+			suites = append(suites, s)
+		}
+	}
+	for _, pattern := range slices.Concat(racePackages, computePackages, slowest) {
+		if !slices.ContainsFunc(suites, func(s suite) bool { return matches([]string{pattern}, s.name) }) {
+			return nil, fmt.Errorf("internal/test/suites/table.go names %q, which is no suite", pattern)
+		}
+	}
+	slices.SortStableFunc(suites, func(a, b suite) int { return cmp.Compare(position(a), position(b)) })
+	return suites, nil
+}
+
+func position(s suite) int {
+	if i := slices.Index(slowest, s.name); i >= 0 {
+		return i
+	}
+	return len(slowest)
+}
+
+// matches reports whether a package is in a list, where "dir/..." also stands for the packages below dir.
+func matches(patterns []string, dir string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		parent, isTree := strings.CutSuffix(pattern, "/...")
+		return dir == parent || isTree && strings.HasPrefix(dir, parent+"/")
+	})
+}
