@@ -34,7 +34,7 @@ func TestEveryFlagAcceptsOrdinaryValues(t *testing.T) {
 	if len(seen) != len(examples) {
 		t.Errorf("found only flags of the kinds %v", seen)
 	}
-	if help, err := execute("serve", "--help"); err != nil || strings.Contains(strings.Join(strings.Fields(help), " "), "(default 0s)") {
+	if help, err := execute("serve", "--help-all"); err != nil || strings.Contains(strings.Join(strings.Fields(help), " "), "(default 0s)") {
 		t.Errorf("help shows zero durations as defaults (error: %v):\n%s", err, help)
 	}
 }
