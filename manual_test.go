@@ -1,0 +1,99 @@
+package parley_test
+
+import (
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// trackedFiles returns the files in Git that match the patterns, test data aside.
+func trackedFiles(t *testing.T, patterns ...string) []string {
+	t.Helper()
+	out, err := exec.Command("git", append([]string{"ls-files", "-z", "--", ":!*/testdata/*"}, patterns...)...).Output()
+	if err != nil {
+		t.Fatalf("git ls-files: %v", err)
+	}
+	var files []string
+	for file := range strings.SplitSeq(string(out), "\x00") {
+		if info, err := os.Lstat(file); err == nil && info.Mode().IsRegular() {
+			files = append(files, file)
+		}
+	}
+	if len(files) == 0 {
+		t.Fatalf("no file matches %q", patterns)
+	}
+	return files
+}
+
+// TestPathsIntoTheManualResolve covers what is not a Markdown link: error messages, help, alerts and comments.
+func TestPathsIntoTheManualResolve(t *testing.T) {
+	reference := regexp.MustCompile(`(?:^|[^\w/-]|\.\./|/main/)(docs/[\w/.-]+\.(?:md|json|svg))\b(#[\w-]+)?`)
+	// The release tools also name the pages of earlier releases, and recorded results the files that their commands wrote.
+	files := trackedFiles(t, ".", ":!*.png", ":!*.gz", ":!*.wasm", ":!internal/test/compat", ":!scripts/release*", ":!docs/bench")
+	for _, file := range files {
+		text := read(t, file)
+		if !strings.Contains(text, "docs/") {
+			continue
+		}
+		for _, m := range reference.FindAllStringSubmatch(text, -1) {
+			page, err := os.ReadFile(m[1])
+			if err != nil || m[2] != "" && !hasAnchor(string(page), m[2][1:]) {
+				t.Errorf("%s names %s%s, which does not exist", file, m[1], m[2])
+			}
+		}
+	}
+}
+
+func TestIndexListsEveryPage(t *testing.T) {
+	for index, pattern := range map[string]string{
+		"docs/README.md":                     "docs/*/*.md",
+		"docs/internals/decisions/README.md": "docs/internals/decisions/*.md",
+	} {
+		text := read(t, index)
+		pages, _ := filepath.Glob(pattern)
+		if len(pages) == 0 {
+			t.Errorf("no page matches %s", pattern)
+		}
+		for _, page := range pages {
+			target := strings.TrimPrefix(page, path.Dir(index)+"/")
+			if page != index && !strings.Contains(text, "]("+target+")") {
+				t.Errorf("%s does not link to %s", index, page)
+			}
+		}
+	}
+	if pages, _ := filepath.Glob("docs/*.md"); len(pages) > 5 {
+		t.Errorf("the top of docs/ has %d pages; put them into its folders", len(pages))
+	}
+}
+
+func TestEveryDependencyIsListed(t *testing.T) {
+	const page = "docs/internals/decisions/dependencies.md"
+	listed := read(t, page)
+	// The first expression finds the sections of a manifest that hold dependencies, and the second the names in them.
+	for _, manifest := range []struct{ pattern, section, name string }{
+		{"*go.mod", `(?ms)^require \(.*?^\)|^require [^(]*?$`, `(?m)^(?:require |\t)(\S+) v\S+$`},
+		{"*package.json", `(?s)"\w*[dD]ependencies": \{.*?\}`, `"([^"]+)": "`},
+		{"mls/Cargo.toml", `(?s)\[dependencies\].*?\n\n`, `(?m)^([\w-]*[a-z]2?) =`},
+		{"clients/kotlin/*pom.xml", `(?s)<dependencies>.*?</dependencies>`, `<artifactId>([\w-]+?)(?:-jvm)?<`},
+		{"clients/swift/Package.swift", `\.(?:apt|package)\(.*`, `"([^"]+)"`},
+		{"*requirements.txt", `(?s).+`, `(?m)^([\w-]+)==`},
+	} {
+		found := 0
+		for _, file := range trackedFiles(t, manifest.pattern) {
+			sections := strings.Join(regexp.MustCompile(manifest.section).FindAllString(read(t, file), -1), "\n")
+			for _, m := range regexp.MustCompile(manifest.name).FindAllStringSubmatch(sections, -1) {
+				found++
+				if !strings.Contains(m[1], "parley") && !strings.Contains(listed, m[1]+"`") {
+					t.Errorf("%s depends on %s, which %s does not list", file, m[1], page)
+				}
+			}
+		}
+		if found == 0 {
+			t.Errorf("found no dependency in %s", manifest.pattern)
+		}
+	}
+}
