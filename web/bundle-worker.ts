@@ -10,11 +10,15 @@ export function bundleWorker(): Plugin {
   return {
     name: "bundle-worker",
     apply: "build",
-    configResolved: (resolved) => { config = resolved; },
+    configResolved: (resolved) => {
+      config = resolved;
+    },
     async writeBundle() {
       const { outDir, target } = config.build;
       const files = readdirSync(outDir, { recursive: true, withFileTypes: true })
-        .filter((e) => e.isFile()).map((e) => relative(outDir, join(e.parentPath, e.name))).sort();
+        .filter((e) => e.isFile())
+        .map((e) => relative(outDir, join(e.parentPath, e.name)))
+        .sort();
       const digest = createHash("sha256");
       for (const name of files) digest.update(name).update(readFileSync(join(outDir, name)));
       // Code that the page does not name is imported on demand, and only encryption and some dialogs are.
@@ -30,11 +34,19 @@ export function bundleWorker(): Plugin {
         root: config.root,
         publicDir: false,
         define: {
-          ASSETS: JSON.stringify(assets), ENCRYPTION: JSON.stringify(lazy.filter((name) => !catalogs.includes(name) && !emoji.includes(name))),
-          OIDC: JSON.stringify(oidc), CATALOGS: JSON.stringify(catalogs),
+          ASSETS: JSON.stringify(assets),
+          ENCRYPTION: JSON.stringify(lazy.filter((name) => !catalogs.includes(name) && !emoji.includes(name))),
+          OIDC: JSON.stringify(oidc),
+          CATALOGS: JSON.stringify(catalogs),
           VERSION: JSON.stringify(digest.digest("hex").slice(0, 16)),
         },
-        build: { outDir, target, emptyOutDir: false, reportCompressedSize: false, lib: { entry: "worker/main.ts", formats: ["iife"], name: "worker", fileName: () => "sw.js" } },
+        build: {
+          outDir,
+          target,
+          emptyOutDir: false,
+          reportCompressedSize: false,
+          lib: { entry: "worker/main.ts", formats: ["iife"], name: "worker", fileName: () => "sw.js" },
+        },
       });
     },
   };

@@ -10,10 +10,19 @@ const icons = {
   192: [192, logo],
   512: [512, logo],
   // Launchers crop this one, and keep only a circle of 80 % of its width for certain.
-  maskable: [512, logo.replace("0 0 64 64", "-8 -7 80 80").replace(background, `<rect x="-8" y="-7" width="80" height="80" fill="${color}"/>`)],
+  maskable: [
+    512,
+    logo.replace("0 0 64 64", "-8 -7 80 80").replace(background, `<rect x="-8" y="-7" width="80" height="80" fill="${color}"/>`),
+  ],
   // Android's status bar shows only the alpha channel.
-  badge: [96, logo.replace("0 0 64 64", "8 11 48 48").replace(background, '<mask id="m">').replace(`stroke="${color}"`, 'stroke="#000"')
-    .replace("</svg>", '</mask><rect width="64" height="64" fill="#fff" mask="url(#m)"/></svg>')],
+  badge: [
+    96,
+    logo
+      .replace("0 0 64 64", "8 11 48 48")
+      .replace(background, '<mask id="m">')
+      .replace(`stroke="${color}"`, 'stroke="#000"')
+      .replace("</svg>", '</mask><rect width="64" height="64" fill="#fff" mask="url(#m)"/></svg>'),
+  ],
 };
 
 const browser = await launch();

@@ -2,7 +2,21 @@
 import type * as preact from "preact";
 
 export {
-  Component, createContext, createElement, createRef, Fragment, useCallback, useContext, useEffect, useId, useImperativeHandle, useLayoutEffect, useMemo, useReducer, useRef, useState,
+  Component,
+  createContext,
+  createElement,
+  createRef,
+  Fragment,
+  useCallback,
+  useContext,
+  useEffect,
+  useId,
+  useImperativeHandle,
+  useLayoutEffect,
+  useMemo,
+  useReducer,
+  useRef,
+  useState,
 } from "preact/compat";
 export type { ComponentProps, ComponentType, CSSProperties, FunctionComponent, ReactNode, RefObject } from "preact/compat";
 

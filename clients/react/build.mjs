@@ -17,7 +17,10 @@ cpSync("dist/all/react/src", "dist/types", { recursive: true });
 rmSync("dist/all", { recursive: true });
 
 // The package includes the few emoji files that it uses, because all of emojibase-data is 50 MB.
-const emoji = { name: "emoji", setup: (b) => b.onResolve({ filter: /^emojibase-data\// }, ({ path }) => ({ path: resolve("node_modules", path) })) };
+const emoji = {
+  name: "emoji",
+  setup: (b) => b.onResolve({ filter: /^emojibase-data\// }, ({ path }) => ({ path: resolve("node_modules", path) })),
+};
 writeFileSync("dist/THIRD_PARTY_NOTICES.txt", `emojibase-data (npm)\n\n${readFileSync("node_modules/emojibase-data/LICENSE", "utf8")}`);
 
 const { metafile } = await build({
@@ -39,9 +42,13 @@ const { metafile } = await build({
 });
 
 // One style sheet has everything, including what the messenger loads on demand.
-const firstLoad = [...readFileSync("src/styles/index.css", "utf8").matchAll(/@import "\.\/(.*)";/g)].map(([, name]) => `src/styles/${name}`);
+const firstLoad = [...readFileSync("src/styles/index.css", "utf8").matchAll(/@import "\.\/(.*)";/g)].map(
+  ([, name]) => `src/styles/${name}`,
+);
 const onDemand = Object.keys(metafile.inputs).filter((name) => name.endsWith(".css"));
-const source = ["src/styles/reset.css", ...firstLoad, ...onDemand, "src/styles/embed.css"].map((name) => readFileSync(name, "utf8")).join("\n");
+const source = ["src/styles/reset.css", ...firstLoad, ...onDemand, "src/styles/embed.css"]
+  .map((name) => readFileSync(name, "utf8"))
+  .join("\n");
 const { css } = await postcss(scopeCss({ embedded: true })).process(source, { from: undefined });
 writeFileSync("dist/styles.css", (await transform(css, { loader: "css", minifyWhitespace: true })).code);
 writeFileSync("dist/types/styles.d.ts", "export {};\n");

@@ -30,8 +30,12 @@ export const scopeCss = ({ applies = () => true, embedded = false }) => ({
   OnceExit(sheet, { AtRule }) {
     if (!applies(sheet.source?.input.file ?? "")) return;
     if (embedded) followSystem(sheet, AtRule);
-    sheet.walkAtRules("keyframes", (rule) => { rule.params = `parley-${rule.params}`; });
-    sheet.walkRules((rule) => { if (rule.parent.name !== "keyframes") rule.selectors = rule.selectors.map((s) => scoped(s, embedded)); });
+    sheet.walkAtRules("keyframes", (rule) => {
+      rule.params = `parley-${rule.params}`;
+    });
+    sheet.walkRules((rule) => {
+      if (rule.parent.name !== "keyframes") rule.selectors = rule.selectors.map((s) => scoped(s, embedded));
+    });
     sheet.walkDecls((d) => {
       d.prop = d.prop.replace(/^--/, "--parley-");
       d.value = d.value.replaceAll("var(--", "var(--parley-");

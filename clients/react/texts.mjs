@@ -11,7 +11,9 @@ function textsIn(directory) {
   const texts = new Set();
   for (const name of readdirSync(directory, { recursive: true }).sort()) {
     if (!/\.tsx?$/.test(name) || name === "i18n.ts") continue;
-    for (const [call, literal] of readFileSync(join(directory, name), "utf8").matchAll(/(?<![\w.])(?:t|rich)\(\s*(?:("(?:[^"\\]|\\.)*")\s*[,)]|.*)/g)) {
+    for (const [call, literal] of readFileSync(join(directory, name), "utf8").matchAll(
+      /(?<![\w.])(?:t|rich)\(\s*(?:("(?:[^"\\]|\\.)*")\s*[,)]|.*)/g,
+    )) {
       if (!literal) throw new Error(`${name}: the text must be one string literal: ${call}`);
       texts.add(JSON.parse(literal));
     }
@@ -23,7 +25,10 @@ function textsIn(directory) {
 export function usedTexts() {
   const [components, messenger] = [here("src"), here("../../web/src")];
   const shared = textsIn(components);
-  return new Map([[components, [...shared]], [messenger, [...textsIn(messenger)].filter((text) => !shared.has(text))]]);
+  return new Map([
+    [components, [...shared]],
+    [messenger, [...textsIn(messenger)].filter((text) => !shared.has(text))],
+  ]);
 }
 
 const placeholders = (text) => new Set(text.match(/\{\w+\}/g));
@@ -31,7 +36,9 @@ const placeholders = (text) => new Set(text.match(/\{\w+\}/g));
 /** Returns what is wrong with a catalog, one line for each fault. */
 export function compare(texts, catalog, language) {
   const categories = new Intl.PluralRules(language).resolvedOptions().pluralCategories;
-  const faults = Object.keys(catalog).filter((text) => !texts.includes(text)).map((text) => `unused: ${text}`);
+  const faults = Object.keys(catalog)
+    .filter((text) => !texts.includes(text))
+    .map((text) => `unused: ${text}`);
   for (const text of texts) {
     if (!Object.hasOwn(catalog, text)) {
       faults.push(`missing: ${text}`);
@@ -41,12 +48,14 @@ export function compare(texts, catalog, language) {
     const plural = typeof entry === "object";
     // Spanish has "many" only for whole millions, where "other" will do.
     const lacking = categories.filter((c) => !entry[c] && !(language === "es" && c === "many"));
-    if ((plural || (text.includes("|") && text.includes("{count}"))) && lacking.length > 0) faults.push(`no plural form ${lacking.join(", ")}: ${text}`);
+    if ((plural || (text.includes("|") && text.includes("{count}"))) && lacking.length > 0)
+      faults.push(`no plural form ${lacking.join(", ")}: ${text}`);
     const wanted = placeholders(text);
     for (const [category, form] of Object.entries(plural ? entry : { other: entry })) {
       const found = placeholders(form);
       if (wanted.has("{count}") && ["zero", "one", "two"].includes(category)) found.add("{count}"); // these may spell the number out
-      if (found.size !== wanted.size || [...found].some((name) => !wanted.has(name))) faults.push(`other placeholders in "${form}": ${text}`);
+      if (found.size !== wanted.size || [...found].some((name) => !wanted.has(name)))
+        faults.push(`other placeholders in "${form}": ${text}`);
     }
   }
   return faults;

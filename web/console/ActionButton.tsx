@@ -14,7 +14,8 @@ export function ActionButton({ action, after, primary, children }: Props) {
   const start = useAction();
   return (
     <button class={primary ? "primary" : action.confirm && "danger"} onClick={() => start(action, after)}>
-      {action.label}{children && <span class="hidden-text"> {children}</span>}
+      {action.label}
+      {children && <span class="hidden-text"> {children}</span>}
     </button>
   );
 }

@@ -53,7 +53,9 @@ export function Actions({ place, children }: { place: string; children: Componen
     <Context.Provider value={start}>
       {children}
       {asking && <ConfirmDialog action={asking.action} run={() => run(asking.action, asking.after)} onClose={() => setAsking(undefined)} />}
-      <div class="toast" role="status">{result && <p class={result.failed ? "notice bad" : "notice good"}>{result.text}</p>}</div>
+      <div class="toast" role="status">
+        {result && <p class={result.failed ? "notice bad" : "notice good"}>{result.text}</p>}
+      </div>
     </Context.Provider>
   );
 }

@@ -11,7 +11,12 @@ const interval = 2000;
 /** The time that the charts cover, in milliseconds. It grows with the samples. */
 const spans = [30_000, 60_000, 120_000] as const;
 
-const charts = { connections: "Connections", requests: "Requests per second", writes: "Writes per second", overloaded: "Overload refusals per second" } as const;
+const charts = {
+  connections: "Connections",
+  requests: "Requests per second",
+  writes: "Writes per second",
+  overloaded: "Overload refusals per second",
+} as const;
 
 export function Activity() {
   const stats = useLoad<Stats>("/stats", interval);
@@ -29,17 +34,23 @@ export function Activity() {
   return (
     <>
       <Heading title="Activity" />
-      <Result of={stats}>{({ incomplete }) => (
-        <>
-          <p class="soft">All tenants, measured while this screen is open. Writes are messages, read marks and all other changes.</p>
-          {incomplete && <p class="notice" role="alert">Some shards do not answer, so the numbers are too low.</p>}
-          <div class="charts">
-            {(Object.keys(charts) as (keyof typeof charts)[]).map((name) => (
-              <Chart key={name} title={charts[name]} span={span} points={samples.map((s) => ({ at: s.at, value: s[name] }))} />
-            ))}
-          </div>
-        </>
-      )}</Result>
+      <Result of={stats}>
+        {({ incomplete }) => (
+          <>
+            <p class="soft">All tenants, measured while this screen is open. Writes are messages, read marks and all other changes.</p>
+            {incomplete && (
+              <p class="notice" role="alert">
+                Some shards do not answer, so the numbers are too low.
+              </p>
+            )}
+            <div class="charts">
+              {(Object.keys(charts) as (keyof typeof charts)[]).map((name) => (
+                <Chart key={name} title={charts[name]} span={span} points={samples.map((s) => ({ at: s.at, value: s[name] }))} />
+              ))}
+            </div>
+          </>
+        )}
+      </Result>
     </>
   );
 }

@@ -10,17 +10,27 @@ export function App() {
 
   const signIn = (key: string) => {
     setRevoked(false);
-    setApi(new Api(key, () => {
-      setApi(undefined);
-      setRevoked(true);
-    }));
+    setApi(
+      new Api(key, () => {
+        setApi(undefined);
+        setRevoked(true);
+      }),
+    );
   };
-  useEffect(() => void developmentKey().then((key) => {
-    if (key) signIn(key);
-    setDevelopment({ key });
-  }), []);
+  useEffect(
+    () =>
+      void developmentKey().then((key) => {
+        if (key) signIn(key);
+        setDevelopment({ key });
+      }),
+    [],
+  );
 
   if (!development) return null;
   if (!api) return <SignIn developmentKey={development.key} revoked={revoked} onKey={signIn} />;
-  return <ApiContext.Provider value={api}><Shell onSignOut={() => setApi(undefined)} /></ApiContext.Provider>;
+  return (
+    <ApiContext.Provider value={api}>
+      <Shell onSignOut={() => setApi(undefined)} />
+    </ApiContext.Provider>
+  );
 }

@@ -8,16 +8,25 @@ import { UserLink } from "./UserLink.tsx";
 /** The author of a reported message. `conversation` is absent where nobody can be banned. */
 export function Author({ name, conversation, bans }: { name: string; conversation?: string; bans: Loaded<{ users: string[] }> }) {
   const user = useLoad<User>(path`/users/${name}`);
-  const banned = bans.data?.users.includes(name), suspended = user.data?.suspended;
+  const banned = bans.data?.users.includes(name),
+    suspended = user.data?.suspended;
   return (
     <li>
       <p class="byline">
-        <UserLink name={name} /><bdi class="soft">{user.data?.name}</bdi>
-        {banned && <span class="tag bad">Banned</span>}{suspended && <span class="tag bad">Suspended</span>}
+        <UserLink name={name} />
+        <bdi class="soft">{user.data?.name}</bdi>
+        {banned && <span class="tag bad">Banned</span>}
+        {suspended && <span class="tag bad">Suspended</span>}
       </p>
       <div class="buttons">
-        {conversation && <ActionButton action={(banned ? liftBan : ban)(conversation, name)} after={bans.reload}>{name}</ActionButton>}
-        <ActionButton action={(suspended ? reinstate : suspend)(name)} after={user.reload}>{name}</ActionButton>
+        {conversation && (
+          <ActionButton action={(banned ? liftBan : ban)(conversation, name)} after={bans.reload}>
+            {name}
+          </ActionButton>
+        )}
+        <ActionButton action={(suspended ? reinstate : suspend)(name)} after={user.reload}>
+          {name}
+        </ActionButton>
       </div>
     </li>
   );

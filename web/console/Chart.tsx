@@ -9,7 +9,8 @@ function ceiling(value: number): number {
 /** A line chart of the last `span` milliseconds, with the newest point on the right. */
 export function Chart({ title, span, points }: { title: string; span: number; points: { at: number; value: number }[] }) {
   const last = points.at(-1);
-  const peak = Math.max(0, ...points.map((p) => p.value)), top = ceiling(peak);
+  const peak = Math.max(0, ...points.map((p) => p.value)),
+    top = ceiling(peak);
   const x = (at: number) => 100 - (100 * ((last?.at ?? at) - at)) / span;
   const line = points.map(({ at, value }) => `${x(at)},${100 - (100 * value) / top}`).join(" ");
   return (
@@ -22,7 +23,10 @@ export function Chart({ title, span, points }: { title: string; span: number; po
         {points[0] && <polygon points={`${x(points[0].at)},100 ${line} 100,100`} />}
         <polyline points={line} />
       </svg>
-      <p class="axis"><span>{duration(span / 1000)} ago</span><span>now</span></p>
+      <p class="axis">
+        <span>{duration(span / 1000)} ago</span>
+        <span>now</span>
+      </p>
     </section>
   );
 }

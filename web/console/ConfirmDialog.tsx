@@ -23,10 +23,16 @@ export function ConfirmDialog({ action, run, onClose }: { action: Action; run: (
     <dialog ref={ref} aria-labelledby="question" aria-describedby="effect" onCancel={onClose}>
       <h2 id="question">{action.confirm?.question}</h2>
       <p id="effect">{action.confirm?.effect}</p>
-      {error && <p class="notice bad" role="alert">{error}</p>}
+      {error && (
+        <p class="notice bad" role="alert">
+          {error}
+        </p>
+      )}
       <div class="buttons">
         <button onClick={onClose}>Cancel</button>
-        <button class="primary danger" disabled={busy} onClick={confirm}>{action.label}</button>
+        <button class="primary danger" disabled={busy} onClick={confirm}>
+          {action.label}
+        </button>
       </div>
     </dialog>
   );

@@ -3,18 +3,29 @@ import { go, link } from "./route.ts";
 
 export function ConversationFilters({ params }: { params: URLSearchParams }) {
   const field = (label: string, name: string, placeholder?: string) => (
-    <label>{label}<input name={name} defaultValue={params.get(name) ?? ""} placeholder={placeholder} autocapitalize="off" /></label>
+    <label>
+      {label}
+      <input name={name} defaultValue={params.get(name) ?? ""} placeholder={placeholder} autocapitalize="off" />
+    </label>
   );
   return (
-    <form class="filters" role="search" onSubmit={(e) => {
-      e.preventDefault();
-      go(link("conversations", Object.fromEntries([...new FormData(e.currentTarget)].map(([name, value]) => [name, String(value)]))));
-    }}>
+    <form
+      class="filters"
+      role="search"
+      onSubmit={(e) => {
+        e.preventDefault();
+        go(link("conversations", Object.fromEntries([...new FormData(e.currentTarget)].map(([name, value]) => [name, String(value)]))));
+      }}
+    >
       <label>
         Kind
         <select name="kind">
           <option value="">Any</option>
-          {Object.entries(kinds).map(([kind, name]) => <option key={kind} value={kind} selected={params.get("kind") === kind}>{name}</option>)}
+          {Object.entries(kinds).map(([kind, name]) => (
+            <option key={kind} value={kind} selected={params.get("kind") === kind}>
+              {name}
+            </option>
+          ))}
         </select>
       </label>
       {field("Member", "member")}

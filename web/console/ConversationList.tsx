@@ -14,26 +14,49 @@ const listedMembers = 100;
 
 export function ConversationList({ params }: { params: URLSearchParams }) {
   const value = (name: string) => params.get(name) ?? "";
-  const list = useLoad<{ conversations: Conversation[]; cursor?: string }>(`/conversations${query({
-    kind: value("kind"), member: value("member"), metadata: value("metadata"), last_message_not_from: value("not_from"),
-    external_id: value("external_id"), order: value("external_id") ? "" : "activity", cursor: value("cursor"), limit: 50,
-  })}`);
+  const list = useLoad<{ conversations: Conversation[]; cursor?: string }>(
+    `/conversations${query({
+      kind: value("kind"),
+      member: value("member"),
+      metadata: value("metadata"),
+      last_message_not_from: value("not_from"),
+      external_id: value("external_id"),
+      order: value("external_id") ? "" : "activity",
+      cursor: value("cursor"),
+      limit: 50,
+    })}`,
+  );
   return (
     <>
       <Heading title="Conversations" />
       <ConversationFilters params={params} />
-      <Result of={list}>{({ conversations, cursor }) => (
-        <>
-          <Table label="Conversations" rows={conversations} empty={cursor ? "No match on this page. The next page continues the search." : "No conversations match."} columns={{
-            Conversation: (c) => <a class="strong" href={link("conversations", { id: c.id })}><bdi>{titleOf(c)}</bdi></a>,
-            Kind: (c) => <>{kinds[c.kind]} {c.encrypted && <span class="tag">Encrypted</span>}</>,
-            Members: (c) => number(c.members.length + (c.followers ?? 0)) + (c.members.length === listedMembers ? "+" : ""),
-            Messages: (c) => number(c.last),
-            "Last message": (c) => <span class="whole">{date(c.active)}</span>,
-          }} />
-          <Pager screen="conversations" params={params} next={cursor} />
-        </>
-      )}</Result>
+      <Result of={list}>
+        {({ conversations, cursor }) => (
+          <>
+            <Table
+              label="Conversations"
+              rows={conversations}
+              empty={cursor ? "No match on this page. The next page continues the search." : "No conversations match."}
+              columns={{
+                Conversation: (c) => (
+                  <a class="strong" href={link("conversations", { id: c.id })}>
+                    <bdi>{titleOf(c)}</bdi>
+                  </a>
+                ),
+                Kind: (c) => (
+                  <>
+                    {kinds[c.kind]} {c.encrypted && <span class="tag">Encrypted</span>}
+                  </>
+                ),
+                Members: (c) => number(c.members.length + (c.followers ?? 0)) + (c.members.length === listedMembers ? "+" : ""),
+                Messages: (c) => number(c.last),
+                "Last message": (c) => <span class="whole">{date(c.active)}</span>,
+              }}
+            />
+            <Pager screen="conversations" params={params} next={cursor} />
+          </>
+        )}
+      </Result>
     </>
   );
 }

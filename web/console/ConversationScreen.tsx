@@ -15,23 +15,59 @@ export function ConversationScreen({ id }: { id: string }) {
   const title = conversation.data ? titleOf(conversation.data) : "Conversation";
   return (
     <>
-      <Heading title={title}>{conversation.data && <ActionButton action={deleteConversation(id, title)} after={() => go(link("conversations"))} />}</Heading>
+      <Heading title={title}>
+        {conversation.data && <ActionButton action={deleteConversation(id, title)} after={() => go(link("conversations"))} />}
+      </Heading>
       <div class="columns">
         <div>
           <h2>Details</h2>
-          <Result of={conversation}>{(c) => (
-            <>
-              <dl class="card">
-                <dt>Kind</dt><dd>{kinds[c.kind]} {c.encrypted && <span class="tag">Encrypted</span>}</dd>
-                {c.description && <><dt>Description</dt><dd class="text" dir="auto">{c.description}</dd></>}
-                {c.kind === "channel" && <><dt>Followers</dt><dd>{number(c.followers ?? 0)}</dd></>}
-                <dt>ID</dt><dd><code>{c.id}</code></dd>
-                {c.external_id && <><dt>External ID</dt><dd><code>{c.external_id}</code></dd></>}
-                {c.metadata && <><dt>Metadata</dt><dd><code>{JSON.stringify(c.metadata)}</code></dd></>}
-              </dl>
-              <Members conversation={c} onChanged={conversation.reload} />
-            </>
-          )}</Result>
+          <Result of={conversation}>
+            {(c) => (
+              <>
+                <dl class="card">
+                  <dt>Kind</dt>
+                  <dd>
+                    {kinds[c.kind]} {c.encrypted && <span class="tag">Encrypted</span>}
+                  </dd>
+                  {c.description && (
+                    <>
+                      <dt>Description</dt>
+                      <dd class="text" dir="auto">
+                        {c.description}
+                      </dd>
+                    </>
+                  )}
+                  {c.kind === "channel" && (
+                    <>
+                      <dt>Followers</dt>
+                      <dd>{number(c.followers ?? 0)}</dd>
+                    </>
+                  )}
+                  <dt>ID</dt>
+                  <dd>
+                    <code>{c.id}</code>
+                  </dd>
+                  {c.external_id && (
+                    <>
+                      <dt>External ID</dt>
+                      <dd>
+                        <code>{c.external_id}</code>
+                      </dd>
+                    </>
+                  )}
+                  {c.metadata && (
+                    <>
+                      <dt>Metadata</dt>
+                      <dd>
+                        <code>{JSON.stringify(c.metadata)}</code>
+                      </dd>
+                    </>
+                  )}
+                </dl>
+                <Members conversation={c} onChanged={conversation.reload} />
+              </>
+            )}
+          </Result>
         </div>
         <div>
           <h2>Messages</h2>

@@ -8,5 +8,12 @@ export function Heading({ title, children }: { title: string; children?: Compone
     scrollTo(0, 0);
     ref.current?.focus({ preventScroll: true });
   }, []);
-  return <div class="heading"><h1 ref={ref} tabIndex={-1}><bdi>{title}</bdi></h1>{children}</div>;
+  return (
+    <div class="heading">
+      <h1 ref={ref} tabIndex={-1}>
+        <bdi>{title}</bdi>
+      </h1>
+      {children}
+    </div>
+  );
 }

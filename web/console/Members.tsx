@@ -23,17 +23,38 @@ export function Members({ conversation: { id, kind, members }, onChanged }: { co
       <ul class="card rows">
         {members.slice(0, all ? undefined : shownAtFirst).map(({ user, name, role }, i) => (
           <li key={user || i}>
-            <p class="byline"><UserLink name={user} /><bdi class="soft">{name}</bdi>{role !== "member" && <span class="tag">{role}</span>}</p>
-            {kind !== "direct" && user && <ActionButton action={ban(id, user)} after={changed}>{user}</ActionButton>}
+            <p class="byline">
+              <UserLink name={user} />
+              <bdi class="soft">{name}</bdi>
+              {role !== "member" && <span class="tag">{role}</span>}
+            </p>
+            {kind !== "direct" && user && (
+              <ActionButton action={ban(id, user)} after={changed}>
+                {user}
+              </ActionButton>
+            )}
           </li>
         ))}
       </ul>
-      {!all && members.length > shownAtFirst && <div class="buttons"><button onClick={() => setAll(true)}>Show all members</button></div>}
+      {!all && members.length > shownAtFirst && (
+        <div class="buttons">
+          <button onClick={() => setAll(true)}>Show all members</button>
+        </div>
+      )}
       {bans.data && bans.data.users.length > 0 && (
         <>
           <h2>Banned</h2>
           <ul class="card rows">
-            {bans.data.users.map((user) => <li key={user}><p class="byline"><UserLink name={user} /></p><ActionButton action={liftBan(id, user)} after={changed}>{user}</ActionButton></li>)}
+            {bans.data.users.map((user) => (
+              <li key={user}>
+                <p class="byline">
+                  <UserLink name={user} />
+                </p>
+                <ActionButton action={liftBan(id, user)} after={changed}>
+                  {user}
+                </ActionButton>
+              </li>
+            ))}
           </ul>
         </>
       )}

@@ -7,28 +7,48 @@ import { UserLink } from "./UserLink.tsx";
 
 /** What the author of a system message did, for the types of event that do not say it themselves. */
 const verbs: Record<string, string> = {
-  role: "changed the role of", renamed: "changed the title to", described: "changed the description or picture", policy: "changed the permissions",
-  timer: "changed the timer for disappearing messages", encrypted: "turned on encryption", encryption_reset: "reset the encryption",
+  role: "changed the role of",
+  renamed: "changed the title to",
+  described: "changed the description or picture",
+  policy: "changed the permissions",
+  timer: "changed the timer for disappearing messages",
+  encrypted: "turned on encryption",
+  encryption_reset: "reset the encryption",
 };
 
-interface Props { conversation: string; message: Message; reported: boolean; onDeleted: () => void }
+interface Props {
+  conversation: string;
+  message: Message;
+  reported: boolean;
+  onDeleted: () => void;
+}
 
 export function MessageRow({ conversation, message, reported, onDeleted }: Props) {
   const { seq, from, event } = message;
   if (event) {
     const object = event.title ?? (event.type === "left" || event.type === "joined" ? "" : event.users?.join(", "));
-    return <li class="system soft"><bdi>{event.by_operator ? "The operator" : from || "An erased user"}</bdi> {verbs[event.type] ?? event.type} <bdi>{object}</bdi></li>;
+    return (
+      <li class="system soft">
+        <bdi>{event.by_operator ? "The operator" : from || "An erased user"}</bdi> {verbs[event.type] ?? event.type} <bdi>{object}</bdi>
+      </li>
+    );
   }
   return (
     <li class={reported ? "reported" : undefined}>
       <div>
         <p class="byline">
-          <UserLink name={from} /><span class="soft">{date(message.at)}</span>
-          {message.edited && <span class="tag">Edited</span>}{reported && <span class="tag warn">Reported</span>}
+          <UserLink name={from} />
+          <span class="soft">{date(message.at)}</span>
+          {message.edited && <span class="tag">Edited</span>}
+          {reported && <span class="tag warn">Reported</span>}
         </p>
         {message.deleted ? <p class="soft">This message was deleted.</p> : <MessageText message={message} />}
       </div>
-      {!message.deleted && <ActionButton action={deleteMessage(conversation, seq, from)} after={onDeleted}>message {seq}</ActionButton>}
+      {!message.deleted && (
+        <ActionButton action={deleteMessage(conversation, seq, from)} after={onDeleted}>
+          message {seq}
+        </ActionButton>
+      )}
     </li>
   );
 }

@@ -20,10 +20,22 @@ export function ReportDetails({ report }: { report: Report }) {
       <div>
         <h2>Details</h2>
         <dl class="card">
-          <dt>Reason</dt><dd class="text" dir="auto">{report.reason || "None given"}</dd>
-          <dt>Reported by</dt><dd><UserLink name={report.by} /></dd>
-          <dt>Time</dt><dd>{date(report.at)}</dd>
-          <dt>Conversation</dt><dd><a href={link("conversations", { id })}><bdi>{conversation ? titleOf(conversation) : id}</bdi></a></dd>
+          <dt>Reason</dt>
+          <dd class="text" dir="auto">
+            {report.reason || "None given"}
+          </dd>
+          <dt>Reported by</dt>
+          <dd>
+            <UserLink name={report.by} />
+          </dd>
+          <dt>Time</dt>
+          <dd>{date(report.at)}</dd>
+          <dt>Conversation</dt>
+          <dd>
+            <a href={link("conversations", { id })}>
+              <bdi>{conversation ? titleOf(conversation) : id}</bdi>
+            </a>
+          </dd>
         </dl>
         <h2>Messages as reported</h2>
         <ul class="card rows copies">
@@ -31,13 +43,22 @@ export function ReportDetails({ report }: { report: Report }) {
             const copy = copies.find((c) => c.seq === seq);
             return (
               <li key={seq}>
-                {!copy ? <p class="soft">The report has no copy of message {seq}.</p> : (
+                {!copy ? (
+                  <p class="soft">The report has no copy of message {seq}.</p>
+                ) : (
                   <div>
-                    <p class="byline"><UserLink name={copy.from} />{copy.quoted && <span class="tag warn">Quoted by the reporter, not verified</span>}</p>
+                    <p class="byline">
+                      <UserLink name={copy.from} />
+                      {copy.quoted && <span class="tag warn">Quoted by the reporter, not verified</span>}
+                    </p>
                     <MessageText message={copy} />
                   </div>
                 )}
-                {messages.length > 1 && <button onClick={() => setAround(seq)}>Show<span class="hidden-text"> message {seq}</span></button>}
+                {messages.length > 1 && (
+                  <button onClick={() => setAround(seq)}>
+                    Show<span class="hidden-text"> message {seq}</span>
+                  </button>
+                )}
               </li>
             );
           })}
@@ -46,7 +67,9 @@ export function ReportDetails({ report }: { report: Report }) {
           <>
             <h2>{authors.length > 1 ? "Authors" : "Author"}</h2>
             <ul class="card rows">
-              {authors.map((name) => <Author key={name} name={name} conversation={conversation?.kind === "direct" ? undefined : id} bans={bans} />)}
+              {authors.map((name) => (
+                <Author key={name} name={name} conversation={conversation?.kind === "direct" ? undefined : id} bans={bans} />
+              ))}
             </ul>
           </>
         )}

@@ -14,9 +14,15 @@ export function ReportScreen({ seq }: { seq: number }) {
   return (
     <>
       <Heading title={`Report ${seq}`}>
-        {report && (report.closed
-          ? <><span class="tag">Closed</span><ActionButton action={reopenReport(seq)} after={page.reload} /></>
-          : <ActionButton primary action={closeReport(seq)} after={() => go(link("reports"))} />)}
+        {report &&
+          (report.closed ? (
+            <>
+              <span class="tag">Closed</span>
+              <ActionButton action={reopenReport(seq)} after={page.reload} />
+            </>
+          ) : (
+            <ActionButton primary action={closeReport(seq)} after={() => go(link("reports"))} />
+          ))}
       </Heading>
       <Result of={page}>{() => (report ? <ReportDetails report={report} /> : <p class="card empty">There is no such report.</p>)}</Result>
     </>

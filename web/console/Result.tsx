@@ -5,7 +5,12 @@ import { isTransient, type Loaded } from "./use-load.ts";
 export function Result<T>({ of: { data, error, reload }, children }: { of: Loaded<T>; children: (data: T) => ComponentChildren }) {
   return (
     <>
-      {error && <p class="notice" role="alert"><span>{error.message}</span>{isTransient(error) && <button onClick={reload}>Try again</button>}</p>}
+      {error && (
+        <p class="notice" role="alert">
+          <span>{error.message}</span>
+          {isTransient(error) && <button onClick={reload}>Try again</button>}
+        </p>
+      )}
       {data !== undefined ? children(data) : !error && <p class="soft loading">Loading…</p>}
     </>
   );

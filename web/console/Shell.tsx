@@ -11,17 +11,30 @@ import { useRoute, type Route } from "./route.ts";
 import { UserList } from "./UserList.tsx";
 import { UserScreen } from "./UserScreen.tsx";
 
-const screens = { reports: "Reports", users: "Users", conversations: "Conversations", events: "Events", cluster: "Cluster", activity: "Activity" };
+const screens = {
+  reports: "Reports",
+  users: "Users",
+  conversations: "Conversations",
+  events: "Events",
+  cluster: "Cluster",
+  activity: "Activity",
+};
 
 function content({ screen, params }: Route) {
   const id = params.get("id");
   switch (screen) {
-    case "users": return id ? <UserScreen name={id} /> : <UserList params={params} />;
-    case "conversations": return id ? <ConversationScreen id={id} /> : <ConversationList params={params} />;
-    case "events": return <ConsumerList />;
-    case "cluster": return <ClusterScreen />;
-    case "activity": return <Activity />;
-    default: return id ? <ReportScreen seq={Number(id)} /> : <ReportList params={params} />;
+    case "users":
+      return id ? <UserScreen name={id} /> : <UserList params={params} />;
+    case "conversations":
+      return id ? <ConversationScreen id={id} /> : <ConversationList params={params} />;
+    case "events":
+      return <ConsumerList />;
+    case "cluster":
+      return <ClusterScreen />;
+    case "activity":
+      return <Activity />;
+    default:
+      return id ? <ReportScreen seq={Number(id)} /> : <ReportList params={params} />;
   }
 }
 
@@ -32,14 +45,27 @@ export function Shell({ onSignOut }: { onSignOut: () => void }) {
   return (
     <div class="shell">
       <header>
-        <span class="brand"><img src={icon} alt="" width="28" height="28" />Parley console</span>
+        <span class="brand">
+          <img src={icon} alt="" width="28" height="28" />
+          Parley console
+        </span>
         <nav aria-label="Console">
-          {Object.entries(screens).map(([screen, name]) => <a key={screen} href={`#${screen}`} aria-current={screen === shown ? "page" : undefined}>{name}</a>)}
+          {Object.entries(screens).map(([screen, name]) => (
+            <a key={screen} href={`#${screen}`} aria-current={screen === shown ? "page" : undefined}>
+              {name}
+            </a>
+          ))}
         </nav>
-        <button class="sign-out" onClick={onSignOut}>Sign out</button>
+        <button class="sign-out" onClick={onSignOut}>
+          Sign out
+        </button>
       </header>
       <main>
-        <Actions place={place}><div class="screen" key={place}>{content(route)}</div></Actions>
+        <Actions place={place}>
+          <div class="screen" key={place}>
+            {content(route)}
+          </div>
+        </Actions>
       </main>
     </div>
   );

@@ -2,7 +2,11 @@ import { useState } from "preact/hooks";
 import icon from "../src/icon.svg";
 import { Api, ApiError } from "./api.ts";
 
-interface Props { developmentKey?: string; revoked: boolean; onKey: (key: string) => void }
+interface Props {
+  developmentKey?: string;
+  revoked: boolean;
+  onKey: (key: string) => void;
+}
 
 export function SignIn({ developmentKey, revoked, onKey }: Props) {
   const [text, setText] = useState("");
@@ -18,7 +22,8 @@ export function SignIn({ developmentKey, revoked, onKey }: Props) {
       await new Api(key, () => undefined).get("/users?limit=1");
       onKey(key);
     } catch (e) {
-      if (e instanceof ApiError && e.code === "not_allowed") onKey(key); // it is valid, and has other scopes
+      if (e instanceof ApiError && e.code === "not_allowed")
+        onKey(key); // it is valid, and has other scopes
       else setError((e as Error).message);
     }
     setBusy(false);
@@ -29,10 +34,23 @@ export function SignIn({ developmentKey, revoked, onKey }: Props) {
       <form class="card" onSubmit={submit}>
         <img src={icon} alt="" width="48" height="48" />
         <h1>Parley console</h1>
-        <label>API key<input type="password" required autocomplete="off" value={text} onInput={(e) => setText(e.currentTarget.value)} /></label>
-        {error && <p class="notice bad" role="alert">{error}</p>}
-        <button class="primary" disabled={busy}>Sign in</button>
-        {developmentKey && <button type="button" onClick={() => onKey(developmentKey)}>Use the development key</button>}
+        <label>
+          API key
+          <input type="password" required autocomplete="off" value={text} onInput={(e) => setText(e.currentTarget.value)} />
+        </label>
+        {error && (
+          <p class="notice bad" role="alert">
+            {error}
+          </p>
+        )}
+        <button class="primary" disabled={busy}>
+          Sign in
+        </button>
+        {developmentKey && (
+          <button type="button" onClick={() => onKey(developmentKey)}>
+            Use the development key
+          </button>
+        )}
         <p class="soft">The key stays in this tab’s memory, so a reload asks for it again. To create one, run:</p>
         <code>parley key create moderator --scope read,messages,conversations,users</code>
       </form>

@@ -14,24 +14,38 @@ export function UserList({ params }: { params: URLSearchParams }) {
   return (
     <>
       <Heading title="Users" />
-      <form class="filters" role="search" onSubmit={(e) => {
-        e.preventDefault();
-        go(link("users", { id: String(new FormData(e.currentTarget).get("user")) }));
-      }}>
-        <label>Exact user name<input name="user" required maxLength={128} autocapitalize="off" /></label>
+      <form
+        class="filters"
+        role="search"
+        onSubmit={(e) => {
+          e.preventDefault();
+          go(link("users", { id: String(new FormData(e.currentTarget).get("user")) }));
+        }}
+      >
+        <label>
+          Exact user name
+          <input name="user" required maxLength={128} autocapitalize="off" />
+        </label>
         <button>Find</button>
       </form>
-      <Result of={list}>{({ users, cursor }) => (
-        <>
-          <Table label="Users" rows={users} empty="No users yet." columns={{
-            User: (u) => <UserLink name={u.user} />,
-            Name: (u) => <bdi>{u.name || "–"}</bdi>,
-            Created: (u) => date(u.created),
-            Status: (u) => (u.suspended ? <span class="tag bad">Suspended</span> : "Active"),
-          }} />
-          <Pager screen="users" params={params} next={cursor} />
-        </>
-      )}</Result>
+      <Result of={list}>
+        {({ users, cursor }) => (
+          <>
+            <Table
+              label="Users"
+              rows={users}
+              empty="No users yet."
+              columns={{
+                User: (u) => <UserLink name={u.user} />,
+                Name: (u) => <bdi>{u.name || "–"}</bdi>,
+                Created: (u) => date(u.created),
+                Status: (u) => (u.suspended ? <span class="tag bad">Suspended</span> : "Active"),
+              }}
+            />
+            <Pager screen="users" params={params} next={cursor} />
+          </>
+        )}
+      </Result>
     </>
   );
 }

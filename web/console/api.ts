@@ -9,12 +9,20 @@ const timeout = 30_000;
 /** A refused or failed request. Its message is a sentence for the moderator. */
 export class ApiError extends Error {
   /** `status` is 0 if there was no response. `code` is the name of the server's error code. */
-  constructor(message: string, readonly status = 0, readonly code = "") {
+  constructor(
+    message: string,
+    readonly status = 0,
+    readonly code = "",
+  ) {
     super(message);
   }
 }
 
-interface Problem { name?: string; detail?: string; flaws?: { message?: string }[] }
+interface Problem {
+  name?: string;
+  detail?: string;
+  flaws?: { message?: string }[];
+}
 
 const explanations: Record<string, string> = {
   bad_token: "The server does not accept this API key. It may have been revoked.",
@@ -29,7 +37,9 @@ function explain(status: number, { name = "", detail = "", flaws = [] }: Problem
   if (known) return known;
   const text = [detail.replace(/^\w+: /, ""), ...flaws.map((flaw) => flaw.message)].filter(Boolean).join(": ");
   if (text) return `${text[0]!.toUpperCase()}${text.slice(1)}.`;
-  return status === 429 || status >= 500 ? "The server is busy or unavailable. Try again." : `The server refused the request (${name || status}).`;
+  return status === 429 || status >= 500
+    ? "The server is busy or unavailable. Try again."
+    : `The server refused the request (${name || status}).`;
 }
 
 /** Builds a path from a template, with each value as one escaped segment. */
@@ -63,10 +73,17 @@ export class Api {
 
   async #request(method: string, target: string): Promise<Response> {
     // A browser resolves such a segment even if it is escaped, so the request would reach another route.
-    if (/\/\.{1,2}(\/|\?|$)/.test(target)) throw new ApiError("A browser cannot address a user named “.” or “..”. Use the parley admin command.");
+    if (/\/\.{1,2}(\/|\?|$)/.test(target))
+      throw new ApiError("A browser cannot address a user named “.” or “..”. Use the parley admin command.");
     const response = await fetch(`${root}admin${target}`, {
-      method, headers: { Authorization: `Bearer ${this.#key}` }, cache: "no-store", redirect: "error", signal: AbortSignal.timeout(timeout),
-    }).catch(() => { throw new ApiError("Cannot reach the server."); });
+      method,
+      headers: { Authorization: `Bearer ${this.#key}` },
+      cache: "no-store",
+      redirect: "error",
+      signal: AbortSignal.timeout(timeout),
+    }).catch(() => {
+      throw new ApiError("Cannot reach the server.");
+    });
     if (response.ok) return response;
     const problem = (await response.json().catch(() => ({}))) as Problem;
     if (response.status === 401) this.#onRevoked();
@@ -77,7 +94,11 @@ export class Api {
 /** Returns the key that a server with --dev gives to its own page, or undefined. */
 export async function developmentKey(): Promise<string | undefined> {
   try {
-    const response = await fetch(`${root}dev/key`, { method: "POST", headers: { "Content-Type": "application/json" }, signal: AbortSignal.timeout(timeout) });
+    const response = await fetch(`${root}dev/key`, {
+      method: "POST",
+      headers: { "Content-Type": "application/json" },
+      signal: AbortSignal.timeout(timeout),
+    });
     return response.ok ? ((await response.json()) as { key: string }).key : undefined;
   } catch {
     return undefined;

@@ -22,7 +22,9 @@ export function bytes(n: number): string {
 export const kinds = { direct: "Direct", group: "Group", channel: "Channel" };
 
 export function titleOf(c: Conversation): string {
-  return c.kind === "direct" ? c.members.map((m) => m.user || "erased user").join(" and ") || "Direct conversation" : c.title || `Untitled ${c.kind}`;
+  return c.kind === "direct"
+    ? c.members.map((m) => m.user || "erased user").join(" and ") || "Direct conversation"
+    : c.title || `Untitled ${c.kind}`;
 }
 
 const attachments: Partial<Record<Content["kind"], string>> = { image: "Image", video: "Video", audio: "Audio", document: "File" };
@@ -32,8 +34,12 @@ export function contentOf({ kind, text = "", data = "" }: Content): { text: stri
   if (kind === "text") return { text };
   if (kind === "ciphertext") return { text: "", note: "End-to-end encrypted" };
   const note = attachments[kind] ?? kind;
-  try { // the sender chooses the bytes, and JSON is only a convention
-    const { caption, files } = JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(data), (c) => c.charCodeAt(0)))) as { caption?: unknown; files?: { name?: unknown }[] };
+  try {
+    // the sender chooses the bytes, and JSON is only a convention
+    const { caption, files } = JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(data), (c) => c.charCodeAt(0)))) as {
+      caption?: unknown;
+      files?: { name?: unknown }[];
+    };
     const names = Array.isArray(files) ? files.map((file) => file.name) : [];
     return { text: [caption, ...names].filter((part) => typeof part === "string" && part).join("\n"), note };
   } catch {

@@ -3,7 +3,9 @@ import { App } from "./App.tsx";
 import "./styles.css";
 
 const dark = matchMedia("(prefers-color-scheme: dark)");
-const followTheme = () => { document.documentElement.dataset.theme = dark.matches ? "dark" : "light"; };
+const followTheme = () => {
+  document.documentElement.dataset.theme = dark.matches ? "dark" : "light";
+};
 followTheme();
 dark.addEventListener("change", followTheme);
 

@@ -1,7 +1,10 @@
 import { useEffect, useState } from "preact/hooks";
 
 /** The screen is in the URL's fragment, as in #users?id=ann. */
-export interface Route { screen: string; params: URLSearchParams }
+export interface Route {
+  screen: string;
+  params: URLSearchParams;
+}
 
 function current(): Route {
   const [, screen = "", search = ""] = /^#?([^?]*)(.*)$/.exec(location.hash) ?? [];
@@ -21,7 +24,11 @@ export function useRoute(): Route {
 
 /** Returns the link to a screen, without the empty parameters. */
 export function link(screen: string, params: Record<string, string | number | undefined> = {}): string {
-  const search = new URLSearchParams(Object.entries(params).filter(([, v]) => v !== undefined && v !== "").map(([name, v]) => [name, String(v)]));
+  const search = new URLSearchParams(
+    Object.entries(params)
+      .filter(([, v]) => v !== undefined && v !== "")
+      .map(([name, v]) => [name, String(v)]),
+  );
   return search.size > 0 ? `#${screen}?${search}` : `#${screen}`;
 }
 

@@ -17,7 +17,12 @@ export interface Message extends Content {
   event?: { type: string; users?: string[]; title?: string; by_operator?: boolean };
 }
 
-export interface Messages { from: number; to: number; last: number; messages: Message[] }
+export interface Messages {
+  from: number;
+  to: number;
+  last: number;
+  messages: Message[];
+}
 
 export interface Report {
   seq: number;
@@ -30,15 +35,41 @@ export interface Report {
   closed?: boolean;
 }
 
-export interface Reports { reports: Report[]; open: number }
+export interface Reports {
+  reports: Report[];
+  open: number;
+}
 
-export interface ListedUser { user: string; name?: string; created: string; suspended?: boolean }
+export interface ListedUser {
+  user: string;
+  name?: string;
+  created: string;
+  suspended?: boolean;
+}
 
-export interface Device { id: string; name?: string; platform?: string; created: string; seen: string; push?: string }
+export interface Device {
+  id: string;
+  name?: string;
+  platform?: string;
+  created: string;
+  seen: string;
+  push?: string;
+}
 
-export interface User { user: string; name?: string; seen?: string; suspended?: boolean; metadata?: object; devices: Device[] }
+export interface User {
+  user: string;
+  name?: string;
+  seen?: string;
+  suspended?: boolean;
+  metadata?: object;
+  devices: Device[];
+}
 
-export interface Member { user: string; name?: string; role: string }
+export interface Member {
+  user: string;
+  name?: string;
+  role: string;
+}
 
 export interface Conversation {
   id: string;

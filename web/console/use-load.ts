@@ -9,7 +9,8 @@ export interface Loaded<T> {
 }
 
 /** Reports whether the same request can succeed later. */
-export const isTransient = (error: Error): boolean => !(error instanceof ApiError) || error.status === 0 || error.status === 429 || error.status >= 500;
+export const isTransient = (error: Error): boolean =>
+  !(error instanceof ApiError) || error.status === 0 || error.status === 429 || error.status >= 500;
 
 /** Gets a path of the admin API, and again every `interval` milliseconds while the page is visible. */
 export function useLoad<T>(target: string, interval?: number): Loaded<T> {
@@ -19,16 +20,22 @@ export function useLoad<T>(target: string, interval?: number): Loaded<T> {
   useEffect(() => {
     let stopped = false;
     let timer: number | undefined;
-    const later = () => { if (interval) timer = setTimeout(() => (document.hidden ? later() : load()), interval); };
-    const load = (): void => void api.get<T>(target).then((data) => {
-      if (stopped) return;
-      setState({ target, data });
-      later();
-    }, (error: Error) => {
-      if (stopped) return;
-      setState((old) => ({ target, data: old.target === target && isTransient(error) ? old.data : undefined, error }));
-      if (isTransient(error)) later();
-    });
+    const later = () => {
+      if (interval) timer = setTimeout(() => (document.hidden ? later() : load()), interval);
+    };
+    const load = (): void =>
+      void api.get<T>(target).then(
+        (data) => {
+          if (stopped) return;
+          setState({ target, data });
+          later();
+        },
+        (error: Error) => {
+          if (stopped) return;
+          setState((old) => ({ target, data: old.target === target && isTransient(error) ? old.data : undefined, error }));
+          if (isTransient(error)) later();
+        },
+      );
     load();
     return () => {
       stopped = true;

@@ -5,7 +5,9 @@ import { appName, settings } from "./settings.ts";
 
 /** LoginCard frames a login screen with the operator's name and logo. */
 export function LoginCard({ status, children }: { status: string; children: ComponentChildren }) {
-  useEffect(() => { document.title = appName; }, []);
+  useEffect(() => {
+    document.title = appName;
+  }, []);
   return (
     <main class="login">
       <div class="login-card">

@@ -17,10 +17,12 @@ const statuses = (): Record<PushStatus, string> => ({
 
 /** Why notifications cannot be turned on, if so. */
 function obstacle(): string | undefined {
-  if (permission() === "denied") return t("Notifications are blocked. Allow them for this site in your browser’s settings, then turn them on here.");
+  if (permission() === "denied")
+    return t("Notifications are blocked. Allow them for this site in your browser’s settings, then turn them on here.");
   if (permission() !== "unsupported") return undefined;
   if (!isSecureContext) return t("Notifications need a secure (HTTPS) connection.");
-  if (platform() === "iPhone" || platform() === "iPad") return t("To get notifications, add Parley to your Home Screen from the Share menu and open it from there.");
+  if (platform() === "iPhone" || platform() === "iPad")
+    return t("To get notifications, add Parley to your Home Screen from the Share menu and open it from there.");
   return t("This browser doesn’t support notifications.");
 }
 
@@ -31,7 +33,8 @@ export function NotificationsDialog({ close }: { close: () => void }) {
   const [on, previews, blocked] = [notificationsOn(), previewsOn(), obstacle()];
   const update = () => void subscription.update();
 
-  useEffect(() => { // the user may come back from the browser's settings
+  useEffect(() => {
+    // the user may come back from the browser's settings
     const redraw = () => live.changed("subscription");
     addEventListener("focus", redraw);
     return () => removeEventListener("focus", redraw);
@@ -39,14 +42,46 @@ export function NotificationsDialog({ close }: { close: () => void }) {
 
   return (
     <Dialog title={t("Notifications")} close={close} flush>
-      <button class="option" data-first role="switch" aria-checked={on} disabled={!!blocked} onClick={() => askForNotifications(!on).then(update)}>
-        <span>{t("Show notifications")}<small>{t("For new messages, on this device.")}</small></span><span class="toggle" />
+      <button
+        class="option"
+        data-first
+        role="switch"
+        aria-checked={on}
+        disabled={!!blocked}
+        onClick={() => askForNotifications(!on).then(update)}
+      >
+        <span>
+          {t("Show notifications")}
+          <small>{t("For new messages, on this device.")}</small>
+        </span>
+        <span class="toggle" />
       </button>
-      <button class="option" role="switch" aria-checked={on && previews} disabled={!on} onClick={() => { setPreviews(!previews); update(); }}>
-        <span>{t("Show message previews")}<small>{t("When off, notifications don’t include the text.")}</small></span><span class="toggle" />
+      <button
+        class="option"
+        role="switch"
+        aria-checked={on && previews}
+        disabled={!on}
+        onClick={() => {
+          setPreviews(!previews);
+          update();
+        }}
+      >
+        <span>
+          {t("Show message previews")}
+          <small>{t("When off, notifications don’t include the text.")}</small>
+        </span>
+        <span class="toggle" />
       </button>
-      <p class="lead padded" role="status">{blocked ?? statuses()[on ? subscription.status : "off"]}</p>
-      {on && subscription.status === "failed" && <div class="padded"><button class="button primary small" onClick={update}>{t("Try again")}</button></div>}
+      <p class="lead padded" role="status">
+        {blocked ?? statuses()[on ? subscription.status : "off"]}
+      </p>
+      {on && subscription.status === "failed" && (
+        <div class="padded">
+          <button class="button primary small" onClick={update}>
+            {t("Try again")}
+          </button>
+        </div>
+      )}
     </Dialog>
   );
 }

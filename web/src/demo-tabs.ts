@@ -8,7 +8,9 @@ const lockOf = (key: string) => `parley-demo-tab.${key}`;
 export function markTab(login: Login | null): (() => void) | undefined {
   if (!login || !("demo" in login) || !navigator.locks) return undefined;
   let release: (() => void) | undefined;
-  const released = new Promise<void>((resolve) => { release = resolve; });
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
   navigator.locks.request(lockOf(keyOf(login)), { mode: "shared" }, () => released).catch(() => undefined);
   return release;
 }

@@ -9,7 +9,12 @@ const catalogs = new Map<string, () => Promise<{ default: Translations }>>([
 
 /** followLanguage shows the page in the browser's language. */
 export async function followLanguage(): Promise<void> {
-  const own = catalogs.get(navigator.language.split("-")[0]!)?.().then((module) => module.default, () => undefined);
+  const own = catalogs
+    .get(navigator.language.split("-")[0]!)?.()
+    .then(
+      (module) => module.default,
+      () => undefined,
+    );
   await setLanguage(navigator.language, own);
   const { lang, dir } = language();
   Object.assign(document.documentElement, { lang, dir });

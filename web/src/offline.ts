@@ -3,10 +3,16 @@ import { subjectClaim } from "./settings.ts";
 
 /** unreachable reports whether the server that serves this page is down or out of reach. */
 export const unreachable = (): Promise<boolean> =>
-  fetch(location.pathname, { method: "HEAD", cache: "no-store", signal: AbortSignal.timeout(3_000) }).then((r) => r.status >= 500, () => true);
+  fetch(location.pathname, { method: "HEAD", cache: "no-store", signal: AbortSignal.timeout(3_000) }).then(
+    (r) => r.status >= 500,
+    () => true,
+  );
 
 /** unsignedToken names a user, which is all that the SDK needs to open their store. No server accepts it. */
 export function unsignedToken(claims: { sub?: unknown; tenant?: unknown }): string {
   const json = new TextEncoder().encode(JSON.stringify({ [subjectClaim]: claims.sub, tenant: claims.tenant }));
-  return `offline.${btoa(String.fromCharCode(...json)).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "")}.offline`;
+  return `offline.${btoa(String.fromCharCode(...json))
+    .replaceAll("+", "-")
+    .replaceAll("/", "_")
+    .replaceAll("=", "")}.offline`;
 }

@@ -24,13 +24,25 @@ export class Subscription {
   private readonly end: () => void;
   private updates = 0;
 
-  constructor(private readonly client: Client, private readonly account: string, private readonly changed: () => void) {
+  constructor(
+    private readonly client: Client,
+    private readonly account: string,
+    private readonly changed: () => void,
+  ) {
     this.end = client.on("connection", ({ connection }) => {
       if (connection.status === "online" && (this.status === "pending" || this.status === "failed")) void this.update();
     });
-    void workerTray.then((tray) => tray && navigator.serviceWorker.addEventListener("message", async ({ data }: MessageEvent<WorkerMessage>) => {
-      if (data.type === "resubscribe" && (await tray.owner())?.account === account) await this.update();
-    }, { signal: this.closing.signal }));
+    void workerTray.then(
+      (tray) =>
+        tray &&
+        navigator.serviceWorker.addEventListener(
+          "message",
+          async ({ data }: MessageEvent<WorkerMessage>) => {
+            if (data.type === "resubscribe" && (await tray.owner())?.account === account) await this.update();
+          },
+          { signal: this.closing.signal },
+        ),
+    );
     void this.update();
   }
 

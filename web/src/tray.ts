@@ -45,7 +45,9 @@ export class Tray {
   }
 
   async setOwner(owner: Owner): Promise<void> {
-    await this.update(async (state) => { state.owner = owner; });
+    await this.update(async (state) => {
+      state.owner = owner;
+    });
   }
 
   /** Replaces the conversation's notification, unless this message or a later one was dismissed
@@ -65,8 +67,10 @@ export class Tray {
 
   /** Returns the operator's name for the app, which a service worker finds only in the stored manifest. */
   appName(): Promise<string> {
-    return caches.match(`${this.registration.scope}manifest.webmanifest`, { ignoreVary: true })
-      .then(async (manifest) => ((await manifest!.json()) as { name: string }).name).catch(() => "Parley");
+    return caches
+      .match(`${this.registration.scope}manifest.webmanifest`, { ignoreVary: true })
+      .then(async (manifest) => ((await manifest!.json()) as { name: string }).name)
+      .catch(() => "Parley");
   }
 
   /** Shows a notification that reveals nothing. */
@@ -132,7 +136,8 @@ export class Tray {
       state.marks = state.marks.filter((m) => Math.abs(Date.now() - m.at) < markLifetime);
       const result = await change(state);
       const after = JSON.stringify(state);
-      if (!state.owner && state.marks.length === 0) await caches.delete(name); // needs no free space
+      if (!state.owner && state.marks.length === 0)
+        await caches.delete(name); // needs no free space
       else if (after !== before) await (await caches.open(name)).put(scope, new Response(after));
       return result;
     });

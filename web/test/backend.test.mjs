@@ -9,7 +9,10 @@ let server, browser, ann, admin;
 
 /** adminOf returns a function that calls a server's admin API. */
 async function adminOf(s) {
-  const key = execFileSync(binary, ["key", "create", "test", "--scope", "users,conversations,messages", "--data", s.data], { encoding: "utf8", stdio: "pipe" }).trim();
+  const key = execFileSync(binary, ["key", "create", "test", "--scope", "users,conversations,messages", "--data", s.data], {
+    encoding: "utf8",
+    stdio: "pipe",
+  }).trim();
   const headers = { Authorization: `Bearer ${key}`, "Content-Type": "application/json" };
   return async (method, path, body) => {
     const call = () => fetch(`${s.url}/v1/admin/${path}`, { method, headers, body: JSON.stringify(body) });
@@ -25,7 +28,13 @@ before(async () => {
   admin = await adminOf(server);
   browser = await launch();
   ann = await logIn(browser, server, "ann");
-  await admin("POST", "users", { users: [{ user: "u55", name: "Cemal" }, { user: "u56", name: "Maya Roth" }, { user: "u57", name: "Maya Lind" }] });
+  await admin("POST", "users", {
+    users: [
+      { user: "u55", name: "Cemal" },
+      { user: "u56", name: "Maya Roth" },
+      { user: "u57", name: "Maya Lind" },
+    ],
+  });
 });
 
 after(async () => {
@@ -68,7 +77,11 @@ test("a streamed reply grows, survives a reload, and is stopped by its reader", 
   await online(ann.page);
   const stop = bubble(ann.page, "One <b> word").getByRole("button", { name: "Stop this reply" });
   await stop.click();
-  await until("the writer is asked to stop", () => append(12, ""), (appended) => appended.stop);
+  await until(
+    "the writer is asked to stop",
+    () => append(12, ""),
+    (appended) => appended.stop,
+  );
   await admin("POST", `${replies}/${seq}/finish`, { text: "One <b> word." });
   await stop.waitFor({ state: "detached" });
   assert.doesNotMatch(await bubble(ann.page, "One <b> word.").textContent(), /edited/);
@@ -109,7 +122,9 @@ test("changes by the backend have no author", longOnly, async () => {
 });
 
 test("the page asks for persistent storage", longOnly, async () => {
-  await ann.page.addInitScript(() => { navigator.storage.persist = async () => (globalThis.persisted = true); });
+  await ann.page.addInitScript(() => {
+    navigator.storage.persist = async () => (globalThis.persisted = true);
+  });
   await ann.page.reload();
   await ann.page.waitForFunction(() => globalThis.persisted);
 });

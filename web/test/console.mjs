@@ -6,7 +6,9 @@ import { late } from "./browser.mjs";
 export async function call(server, credential, route, body) {
   const [method, path] = route.split(" ");
   const response = await fetch(`${server.url}/v1${path}`, {
-    method, headers: { Authorization: `Bearer ${credential}`, "Content-Type": "application/json" }, body: body && JSON.stringify(body),
+    method,
+    headers: { Authorization: `Bearer ${credential}`, "Content-Type": "application/json" },
+    body: body && JSON.stringify(body),
   });
   const text = await response.text();
   assert.ok(response.ok, `${route}: ${response.status} ${text}`);
@@ -28,14 +30,23 @@ export async function reportedGroup(server) {
   const admin = await backendOf(server);
   const names = { maya: "Maya Chen", daniel: "Daniel Okafor", priya: "Priya Nair", sam: "Sam Deals" };
   await admin("POST /users", { users: Object.entries(names).map(([user, name]) => ({ user, name })) });
-  const { id } = await admin("POST /conversations", { as: "maya", kind: "group", title: "Harbour market", members: ["daniel", "priya", "sam"], metadata: { city: "hamburg" } });
+  const { id } = await admin("POST /conversations", {
+    as: "maya",
+    kind: "group",
+    title: "Harbour market",
+    members: ["daniel", "priya", "sam"],
+    metadata: { city: "hamburg" },
+  });
   const say = async (from, text) => (await admin("POST /messages", { from, conversation: id, text })).messages[0].seq;
   await say("daniel", "Does anyone have a spare bike pump?");
   await say("priya", "I do. Come by after six.");
   const seq = await say("sam", spam);
   await say("daniel", "Is that real?");
   await say("maya", "No, please don’t click it. I have reported it.");
-  await call(server, await tokenOf(server, "maya"), `POST /conversations/${id}/reports`, { messages: [seq], reason: "A scam. They ask for card numbers." });
+  await call(server, await tokenOf(server, "maya"), `POST /conversations/${id}/reports`, {
+    messages: [seq],
+    reason: "A scam. They ask for card numbers.",
+  });
   return { id, seq };
 }
 
@@ -44,9 +55,12 @@ export async function openConsole(browser, server, options = {}) {
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: "en-GB", ...options });
   context.setDefaultTimeout(late);
   const page = await context.newPage();
-  const errors = [], urls = [];
+  const errors = [],
+    urls = [];
   page.on("pageerror", (e) => errors.push(String(e)));
-  page.on("console", (m) => { if (m.type() === "error" && !/Failed to load resource/.test(m.text())) errors.push(m.text()); });
+  page.on("console", (m) => {
+    if (m.type() === "error" && !/Failed to load resource/.test(m.text())) errors.push(m.text());
+  });
   page.on("request", (request) => urls.push(request.url()));
   await page.goto(`${server.url}/console`);
   return { page, errors, urls };

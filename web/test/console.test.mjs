@@ -21,13 +21,26 @@ let directory, site, siteURL, server, browser, admin, group;
 before(async () => {
   // Another origin. It serves a page with a frame, and is a webhook receiver that fails.
   site = createServer((request, response) => {
-    response.writeHead(request.method === "GET" ? 200 : 500, { "Content-Type": "text/html" }).end(`<iframe src="${server?.url}/console/"></iframe>`);
+    response
+      .writeHead(request.method === "GET" ? 200 : 500, { "Content-Type": "text/html" })
+      .end(`<iframe src="${server?.url}/console/"></iframe>`);
   });
-  await new Promise((done) => { site.listen(0, "127.0.0.1", done); });
+  await new Promise((done) => {
+    site.listen(0, "127.0.0.1", done);
+  });
   siteURL = `http://127.0.0.1:${site.address().port}`;
   directory = mkdtempSync(join(tmpdir(), "parley-web-console-"));
   writeFileSync(join(directory, "secret"), `whsec_${randomBytes(32).toString("base64")}`, { mode: 0o600 });
-  server = await startServer(["serve", "--dev", "--origin", "*", "--webhook-url", siteURL, "--webhook-secret-file", join(directory, "secret")]);
+  server = await startServer([
+    "serve",
+    "--dev",
+    "--origin",
+    "*",
+    "--webhook-url",
+    siteURL,
+    "--webhook-secret-file",
+    join(directory, "secret"),
+  ]);
   browser = await launch();
   admin = await backendOf(server);
   group = await reportedGroup(server);
@@ -54,22 +67,35 @@ async function check(page, ...texts) {
   for (const text of texts) await shows(page, text);
   await page.locator(".loading").first().waitFor({ state: "detached" });
   assert.deepEqual(await violations(page), [], page.url());
-  assert.deepEqual(await page.evaluate(() => ({
-    hacked: globalThis.hacked, wide: document.documentElement.scrollWidth > innerWidth,
-    foreign: document.querySelectorAll("body script, img[src=x], a:not([href^='#'])").length,
-  })), { hacked: undefined, wide: false, foreign: 0 }, page.url());
+  assert.deepEqual(
+    await page.evaluate(() => ({
+      hacked: globalThis.hacked,
+      wide: document.documentElement.scrollWidth > innerWidth,
+      foreign: document.querySelectorAll("body script, img[src=x], a:not([href^='#'])").length,
+    })),
+    { hacked: undefined, wide: false, foreign: 0 },
+    page.url(),
+  );
 }
 
 const keyCommand = (...args) => execFileSync(binary, ["key", ...args, "--data", server.data], { encoding: "utf8", stdio: "pipe" }).trim();
-const statusOf = async (credential, path) => (await fetch(`${server.url}/v1${path}`, { headers: { Authorization: `Bearer ${credential}` } })).status;
+const statusOf = async (credential, path) =>
+  (await fetch(`${server.url}/v1${path}`, { headers: { Authorization: `Bearer ${credential}` } })).status;
 
 /** connectOnce gives a user a device. */
 async function connectOnce(user, name) {
   const page = await browser.newPage();
   await page.goto(`${server.url}/healthz`);
-  await page.evaluate(([url, token]) => new Promise((done, fail) => {
-    Object.assign(new WebSocket(url, ["parley.v1.json", `parley.token.${token}`]), { onmessage: () => done(), onerror: fail });
-  }), [`${server.url.replace("http", "ws")}/ws?${new URLSearchParams({ device: randomBytes(16).toString("hex"), name })}`, await tokenOf(server, user)]);
+  await page.evaluate(
+    ([url, token]) =>
+      new Promise((done, fail) => {
+        Object.assign(new WebSocket(url, ["parley.v1.json", `parley.token.${token}`]), { onmessage: () => done(), onerror: fail });
+      }),
+    [
+      `${server.url.replace("http", "ws")}/ws?${new URLSearchParams({ device: randomBytes(16).toString("hex"), name })}`,
+      await tokenOf(server, user),
+    ],
+  );
   await page.close();
 }
 
@@ -122,12 +148,21 @@ test("a moderator handles a report from start to end", async () => {
 
 test("every screen is accessible, and shows hostile names and texts as text", async () => {
   await admin("POST /users", { users: [{ user: hostile, name: markup }] });
-  const { id } = await admin("POST /conversations", { as: hostile, kind: "group", title: markup, members: ["maya"], external_id: markup, metadata: { note: markup } });
+  const { id } = await admin("POST /conversations", {
+    as: hostile,
+    kind: "group",
+    title: markup,
+    members: ["maya"],
+    external_id: markup,
+    metadata: { note: markup },
+  });
   const send = async (draft) => (await admin("POST /messages", { from: hostile, conversation: id, ...draft })).messages[0].seq;
   const image = (body) => send({ kind: "image", data: Buffer.from(body).toString("base64") });
   const messages = [
     await send({ text: `${markup} javascript:alert(1) https://evil.example \u202e${"W".repeat(400)}` }),
-    await image(JSON.stringify({ caption: `Caption ${markup}`, files: [{ name: { not: "text" } }] })), await image("null"), await image("{"),
+    await image(JSON.stringify({ caption: `Caption ${markup}`, files: [{ name: { not: "text" } }] })),
+    await image("null"),
+    await image("{"),
   ];
   await call(server, await tokenOf(server, "maya"), `POST /conversations/${id}/reports`, { messages, reason: `Reason ${markup}` });
   const device = `Phone ${markup.slice(0, 28)}`;
@@ -160,7 +195,10 @@ test("every screen is accessible, and shows hostile names and texts as text", as
     await check(page);
     await click(page, "button", "Sign out");
     await check(page, "Use the development key");
-    assert.deepEqual([errors, urls.filter((url) => !url.startsWith(`${server.url}/console`) && !url.startsWith(`${server.url}/v1/`))], [[], []]);
+    assert.deepEqual(
+      [errors, urls.filter((url) => !url.startsWith(`${server.url}/console`) && !url.startsWith(`${server.url}/v1/`))],
+      [[], []],
+    );
     await page.context().close();
   }
 
@@ -187,7 +225,11 @@ test("every screen is accessible, and shows hostile names and texts as text", as
 
 test("a key does what its scopes allow, is stored nowhere, and stops working when revoked", async () => {
   const key = keyCommand("create", "reader", "--scope", "read");
-  await until("the server knows the key", () => statusOf(key, "/admin/reports"), (status) => status === 200);
+  await until(
+    "the server knows the key",
+    () => statusOf(key, "/admin/reports"),
+    (status) => status === 200,
+  );
   const { page, urls } = await openConsole(browser, server);
   const signIn = async (text) => {
     await page.getByLabel("API key").fill(text);
@@ -209,11 +251,24 @@ test("a key does what its scopes allow, is stored nowhere, and stops working whe
   await visit(page, "Users");
   await shows(page, "Maya Chen");
 
-  assert.deepEqual(await page.evaluate(async () => [localStorage.length, sessionStorage.length, await indexedDB.databases(), await caches.keys(), history.state]), [0, 0, [], [], null]);
+  assert.deepEqual(
+    await page.evaluate(async () => [
+      localStorage.length,
+      sessionStorage.length,
+      await indexedDB.databases(),
+      await caches.keys(),
+      history.state,
+    ]),
+    [0, 0, [], [], null],
+  );
   assert.deepEqual([await page.context().cookies(), [page.url(), ...urls].filter((url) => url.includes("parley_"))], [[], []]);
 
   keyCommand("revoke", key.split("_")[1]);
-  await until("the server refuses the key", () => statusOf(key, "/admin/reports"), (status) => status === 401);
+  await until(
+    "the server refuses the key",
+    () => statusOf(key, "/admin/reports"),
+    (status) => status === 401,
+  );
   await visit(page, "Reports");
   await shows(page, "no longer accepts your API key");
   await page.context().close();
@@ -223,8 +278,18 @@ test("a page of another origin can neither frame the console nor get the develop
   const page = await browser.newPage();
   await page.goto(siteURL);
   assert.equal(await page.frames()[1].locator("#app").count(), 0);
-  const read = await page.evaluate((url) => Promise.all(["application/json", "text/plain"].map((type) =>
-    fetch(`${url}/v1/dev/key`, { method: "POST", headers: { "Content-Type": type } }).then((r) => r.text(), () => "refused"))), server.url);
+  const read = await page.evaluate(
+    (url) =>
+      Promise.all(
+        ["application/json", "text/plain"].map((type) =>
+          fetch(`${url}/v1/dev/key`, { method: "POST", headers: { "Content-Type": type } }).then(
+            (r) => r.text(),
+            () => "refused",
+          ),
+        ),
+      ),
+    server.url,
+  );
   assert.deepEqual(read, ["refused", "refused"]);
   await page.close();
 });

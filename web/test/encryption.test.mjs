@@ -1,7 +1,26 @@
 // End-to-end encryption. The short form has the first two tests; the others continue from them.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { begin, bubble, encrypt, launch, logIn, longOnly, makeGroup, mark, menu, message, open, photo, reconnect, row, texts, title, until, write } from "./browser.mjs";
+import {
+  begin,
+  bubble,
+  encrypt,
+  launch,
+  logIn,
+  longOnly,
+  makeGroup,
+  mark,
+  menu,
+  message,
+  open,
+  photo,
+  reconnect,
+  row,
+  texts,
+  title,
+  until,
+  write,
+} from "./browser.mjs";
 import { accessible, attach, details, digits, enter, finishLinking, logOut, onDisk, openLinking, safety, showLinkCode } from "./keys.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -31,7 +50,10 @@ async function device(user, options) {
 const keyless = {
   async newContext(options) {
     const context = await browser.newContext({ ...options, serviceWorkers: "block" });
-    await context.route((url) => isEncryptionFile(url.href), (route) => route.abort());
+    await context.route(
+      (url) => isEncryptionFile(url.href),
+      (route) => route.abort(),
+    );
     return context;
   },
 };
@@ -50,10 +72,11 @@ after(async () => {
 const isEncryptionFile = (url) => /\/assets\/(encryption-.*\.js|.*\.wasm)$/.test(url);
 const line = (page, text) => page.locator(".system", { hasText: text });
 
-const cached = (page) => page.evaluate(async () => {
-  await navigator.serviceWorker.ready;
-  return (await (await caches.open((await caches.keys())[0])).keys()).map((request) => request.url);
-});
+const cached = (page) =>
+  page.evaluate(async () => {
+    await navigator.serviceWorker.ready;
+    return (await (await caches.open((await caches.keys())[0])).keys()).map((request) => request.url);
+  });
 
 test("once encryption is turned on, it hides the text from the server", async () => {
   await begin(ann.page, "bob");
@@ -69,19 +92,32 @@ test("once encryption is turned on, it hides the text from the server", async ()
   await bubble(bob.page, "secret-one").waitFor();
   await line(bob.page, "ann turned on end-to-end encryption").waitFor();
   await row(bob.page, "ann").getByText("secret-one").waitFor();
-  for (const place of [row(bob.page, "ann"), bob.page.locator(".chat-bar")]) await place.getByText("end-to-end encrypted").waitFor({ state: "attached" });
-  await until("both files are stored for offline use", async () => (await cached(bob.page)).filter(isEncryptionFile), (files) => files.length === 2);
-  assert.deepEqual(["in the clear", "secret-"].map((text) => sent.some((s) => s.includes(text))), [true, false]);
+  for (const place of [row(bob.page, "ann"), bob.page.locator(".chat-bar")])
+    await place.getByText("end-to-end encrypted").waitFor({ state: "attached" });
+  await until(
+    "both files are stored for offline use",
+    async () => (await cached(bob.page)).filter(isEncryptionFile),
+    (files) => files.length === 2,
+  );
+  assert.deepEqual(
+    ["in the clear", "secret-"].map((text) => sent.some((s) => s.includes(text))),
+    [true, false],
+  );
   assert.deepEqual([...ann.errors, ...bob.errors], []);
 });
 
 test("a new browser is usable before the module arrives, gets the history by linking, and withdraws at logout", async () => {
   let release;
-  const released = new Promise((resolve) => { release = resolve; });
+  const released = new Promise((resolve) => {
+    release = resolve;
+  });
   const slow = {
     async newContext(options) {
       const context = await recording.newContext({ ...options, serviceWorkers: "block" });
-      await context.route((url) => isEncryptionFile(url.href), (route) => released.then(() => route.continue()));
+      await context.route(
+        (url) => isEncryptionFile(url.href),
+        (route) => released.then(() => route.continue()),
+      );
       return context;
     },
   };
@@ -112,7 +148,9 @@ test("replies, edits, reactions and deletions work", longOnly, async () => {
   await message(bob.page, "secret-reply", "Edit");
   await bob.page.getByLabel("Edit message").fill("secret-edited");
   await bob.page.keyboard.press("Enter");
-  await bubble(ann.page, "secret-edited").getByRole("button", { name: /^Edited/ }).click();
+  await bubble(ann.page, "secret-edited")
+    .getByRole("button", { name: /^Edited/ })
+    .click();
   await ann.page.getByRole("dialog").getByText("secret-reply").waitFor();
   await ann.page.keyboard.press("Escape");
   await message(ann.page, "secret-edited", "React with ❤️");
@@ -127,9 +165,16 @@ test("replies, edits, reactions and deletions work", longOnly, async () => {
 test("a photo is shown, and a document is fetched at the click and saved under its name", longOnly, async () => {
   await attach(ann.page, await photo(ann.page, 300, 200, "secret-lake.jpg"), "secret-caption");
   const picture = bubble(bob.page, "secret-caption").locator("img:not(.blurred)");
-  await until("the photo is decrypted", () => picture.evaluate((i) => i.naturalWidth), (width) => width === 300);
+  await until(
+    "the photo is decrypted",
+    () => picture.evaluate((i) => i.naturalWidth),
+    (width) => width === 300,
+  );
   await picture.click();
-  const [image] = await Promise.all([bob.page.waitForEvent("download"), bob.page.getByRole("dialog").getByRole("button", { name: "Download" }).click()]);
+  const [image] = await Promise.all([
+    bob.page.waitForEvent("download"),
+    bob.page.getByRole("dialog").getByRole("button", { name: "Download" }).click(),
+  ]);
   assert.equal(image.suggestedFilename(), "secret-lake.jpg");
   await bob.page.keyboard.press("Escape");
 
@@ -171,8 +216,11 @@ test("both users see the same safety number, and a new device clears the mark an
   await open(phone.page, "ann");
   await bubble(phone.page, "secret-two").waitFor();
   await line(phone.page, "aren’t available on this device").first().waitFor();
-  await until("Ann has declined what Bob has already read", () => texts(phone.page),
-    (all) => all.filter((text) => text !== "This message was deleted").join() === "in the clear,secret-two");
+  await until(
+    "Ann has declined what Bob has already read",
+    () => texts(phone.page),
+    (all) => all.filter((text) => text !== "This message was deleted").join() === "in the clear,secret-two",
+  );
   await accessible(phone.page);
   await phone.close();
 });
@@ -224,18 +272,32 @@ test("only admins encrypt a group, and its long history is resent or folded into
   await bubble(dee.page, "Waiting for this message").waitFor();
   await ann.page.getByRole("button", { name: "Resend 141" }).click();
   await bubble(dee.page, "secret-0.").waitFor();
-  await until("nothing is awaited", () => texts(dee.page), (all) => !all.includes("Waiting for this message"));
+  await until(
+    "nothing is awaited",
+    () => texts(dee.page),
+    (all) => !all.includes("Waiting for this message"),
+  );
 
   const laptop = await device("bob"); // Bob's first browser has decrypted them all, so Ann declines
   await open(laptop.page, "Walkers");
-  await until("the readable messages are shown", () => texts(laptop.page), (all) => all.join() === "before the lock");
+  await until(
+    "the readable messages are shown",
+    () => texts(laptop.page),
+    (all) => all.join() === "before the lock",
+  );
   assert.equal(await line(laptop.page, "aren’t available on this device").count(), 1);
   await Promise.all([dee.close(), laptop.close()]);
 });
 
 test("nothing that was sent or stored has the plaintext", longOnly, () => {
-  assert.deepEqual(sent.filter((s) => s.includes("secret-")), []);
-  assert.deepEqual(["in the clear", "secret-"].map((text) => onDisk(server, text)), [true, false]);
+  assert.deepEqual(
+    sent.filter((s) => s.includes("secret-")),
+    [],
+  );
+  assert.deepEqual(
+    ["in the clear", "secret-"].map((text) => onDisk(server, text)),
+    [true, false],
+  );
 });
 
 test("forwarding works in both directions, and warns before it leaves encryption", longOnly, async () => {
@@ -285,14 +347,16 @@ test("the app opens offline with its keys, and sends later", longOnly, async () 
 
 test("a damaged message shows as undecryptable, and a damaged commit resets the encryption", longOnly, async () => {
   let damaged = Buffer.from("0001000220", "hex"); // how an MLS private message begins
-  await cem.page.routeWebSocket(/\/ws/, (socket) => socket.connectToServer().onMessage((frame) => {
-    const at = frame instanceof Buffer ? frame.indexOf(damaged) : -1;
-    if (at >= 0) {
-      damaged = Buffer.from(frame.subarray(at, at + 100)); // from now on only this one, however often it is read
-      frame[at + 100] ^= 1;
-    }
-    socket.send(frame);
-  }));
+  await cem.page.routeWebSocket(/\/ws/, (socket) =>
+    socket.connectToServer().onMessage((frame) => {
+      const at = frame instanceof Buffer ? frame.indexOf(damaged) : -1;
+      if (at >= 0) {
+        damaged = Buffer.from(frame.subarray(at, at + 100)); // from now on only this one, however often it is read
+        frame[at + 100] ^= 1;
+      }
+      socket.send(frame);
+    }),
+  );
   await cem.page.reload();
   await open(ann.page, "cem");
   await write(ann.page, "secret-damaged");
@@ -323,7 +387,8 @@ test("if encryption cannot be fetched, the page says so and sends nothing in the
 });
 
 test("logging out warns, and deletes the keys and the history", longOnly, async () => {
-  const databases = () => cem.page.evaluate(async () => (await indexedDB.databases()).map((db) => db.name).filter((name) => name.includes("cem")));
+  const databases = () =>
+    cem.page.evaluate(async () => (await indexedDB.databases()).map((db) => db.name).filter((name) => name.includes("cem")));
   assert.ok((await databases()).some((name) => name.startsWith("keys")));
   await menu(cem.page, "Log out");
   const dialog = cem.page.getByRole("dialog");
@@ -335,9 +400,15 @@ test("logging out warns, and deletes the keys and the history", longOnly, async 
   await cem.page.getByRole("button", { name: "Log in", exact: true }).click();
   await open(cem.page, "ann");
   await line(cem.page, "aren’t available on this device").first().waitFor();
-  assert.deepEqual((await texts(cem.page)).filter((text) => text !== "Waiting for this message"), []);
+  assert.deepEqual(
+    (await texts(cem.page)).filter((text) => text !== "Waiting for this message"),
+    [],
+  );
 });
 
 test("no page reported an error", longOnly, () => {
-  assert.deepEqual(devices.flatMap((d) => d.errors), []);
+  assert.deepEqual(
+    devices.flatMap((d) => d.errors),
+    [],
+  );
 });

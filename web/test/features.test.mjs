@@ -1,7 +1,25 @@
 // Formatting, bare links, the emoji picker, selecting, the gallery, clearing a chat and group pictures.
 import assert from "node:assert/strict";
 import { violations } from "./axe.mjs";
-import { begin, bubble, encrypt, expectToast, launch, logIn, longOnly, makeGroup, mark, message, online, open, photo, row, texts, until, write } from "./browser.mjs";
+import {
+  begin,
+  bubble,
+  encrypt,
+  expectToast,
+  launch,
+  logIn,
+  longOnly,
+  makeGroup,
+  mark,
+  message,
+  online,
+  open,
+  photo,
+  row,
+  texts,
+  until,
+  write,
+} from "./browser.mjs";
 import { sendAll } from "./fill.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -12,8 +30,13 @@ const emojiFetches = [];
 before(async () => {
   server = await startServer();
   browser = await launch();
-  [bob, ann] = [await logIn(browser, server, "bob"), await logIn(browser, server, "ann", { permissions: ["clipboard-read", "clipboard-write"] })];
-  ann.context.on("request", (r) => { if (r.url().includes("/assets/data-")) emojiFetches.push(r.url()); });
+  [bob, ann] = [
+    await logIn(browser, server, "bob"),
+    await logIn(browser, server, "ann", { permissions: ["clipboard-read", "clipboard-write"] }),
+  ];
+  ann.context.on("request", (r) => {
+    if (r.url().includes("/assets/data-")) emojiFetches.push(r.url());
+  });
   await makeGroup(ann.page, "Hikers", "bob");
   await open(bob.page, "Hikers");
 });
@@ -25,11 +48,21 @@ after(async () => {
 
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const accessible = async (page) => assert.deepEqual(await violations(page), []);
-const shown = (page, want) => until("the messages", () => texts(page), (all) => JSON.stringify(all) === JSON.stringify(want));
-const loaded = (images, count) => until("the pictures", () => images.evaluateAll((all) => all.filter((i) => i.naturalWidth > 0).length), (n) => n === count);
+const shown = (page, want) =>
+  until(
+    "the messages",
+    () => texts(page),
+    (all) => JSON.stringify(all) === JSON.stringify(want),
+  );
+const loaded = (images, count) =>
+  until(
+    "the pictures",
+    () => images.evaluateAll((all) => all.filter((i) => i.naturalWidth > 0).length),
+    (n) => n === count,
+  );
 
 async function details(page, name) {
-  if (await page.locator(".details").count() === 0) await page.locator(".chat-bar .who").click();
+  if ((await page.locator(".details").count()) === 0) await page.locator(".chat-bar .who").click();
   await button(page.locator(".details"), name).click();
 }
 
@@ -40,7 +73,10 @@ async function attach(page, files) {
 
 async function setPicture(page) {
   await details(page, "Add picture and description");
-  await page.getByRole("dialog").getByLabel("Picture").setInputFiles(await photo(page, 90, 60));
+  await page
+    .getByRole("dialog")
+    .getByLabel("Picture")
+    .setInputFiles(await photo(page, 90, 60));
   await button(page, "Remove picture").waitFor();
   await accessible(page);
   await button(page, "Save").click();
@@ -50,9 +86,21 @@ test("markers format a message and are left out of its preview, and bare domains
   await write(ann.page, "*Plan for @bob* _a ~b~_ `*<i>*` snake_case_word notes.txt *example.com/a_b_c*\n```\nx = 1\n```");
   const body = bubble(bob.page, "Plan for").locator(".body");
   await body.waitFor();
-  assert.deepEqual(await body.locator("strong, em, s, code, a, .mention, i").evaluateAll((all) => all.map((e) => `${e.localName} ${e.href ?? e.textContent}`)), [
-    "strong Plan for @bob", "b @bob", "em a b", "s b", "code *<i>*", "strong example.com/a_b_c", "a https://example.com/a_b_c", "code x = 1",
-  ]);
+  assert.deepEqual(
+    await body
+      .locator("strong, em, s, code, a, .mention, i")
+      .evaluateAll((all) => all.map((e) => `${e.localName} ${e.href ?? e.textContent}`)),
+    [
+      "strong Plan for @bob",
+      "b @bob",
+      "em a b",
+      "s b",
+      "code *<i>*",
+      "strong example.com/a_b_c",
+      "a https://example.com/a_b_c",
+      "code x = 1",
+    ],
+  );
   await row(bob.page, "Hikers").getByText("Plan for @bob a b *<i>* snake_case_word").waitFor();
 });
 
@@ -68,7 +116,11 @@ test("the emoji picker loads when it opens, and works by keyboard in the compose
   assert.notDeepEqual(emojiFetches, []);
   await accessible(page);
   await page.keyboard.press("Enter");
-  await until("the input has the focus", () => field.evaluate((f) => f === document.activeElement && f.selectionStart), (at) => at === 6);
+  await until(
+    "the input has the focus",
+    () => field.evaluate((f) => f === document.activeElement && f.selectionStart),
+    (at) => at === 6,
+  );
   await page.keyboard.press("Enter");
   await mark(page, "off 🚀we go", "read");
 
@@ -99,7 +151,11 @@ test("selected messages are copied, forwarded in their order and deleted", async
   await button(page, "Forward").click();
   await page.getByRole("checkbox", { name: "Hikers" }).click();
   await button(page.getByRole("dialog"), "Send").click();
-  await until("they arrive", () => texts(bob.page), (all) => all.slice(-2).join() === "one,three");
+  await until(
+    "they arrive",
+    () => texts(bob.page),
+    (all) => all.slice(-2).join() === "one,three",
+  );
 
   await select();
   await button(page, "Delete").click();
@@ -146,7 +202,11 @@ test("an encrypted group keeps its picture, and its gallery pages", longOnly, as
   await bubble(bob.page, "hello").waitFor();
   const lake = await photo(ann.page, 60, 40);
   for (let i = 0; i < 3; i++) await attach(ann.page, Array(9).fill(lake));
-  await until("they arrive", () => bob.page.locator(".picture").count(), (n) => n === 27);
+  await until(
+    "they arrive",
+    () => bob.page.locator(".picture").count(),
+    (n) => n === 27,
+  );
   await bob.page.reload();
   await loaded(row(bob.page, "Secret").locator("img.face"), 1);
 
@@ -160,7 +220,11 @@ test("an encrypted group keeps its picture, and its gallery pages", longOnly, as
 });
 
 test("a long chat stays empty after it was cleared, and shows new messages", longOnly, async () => {
-  await sendAll(ann, "bob", Array.from({ length: 3000 }, (_, i) => `line ${i}`));
+  await sendAll(
+    ann,
+    "bob",
+    Array.from({ length: 3000 }, (_, i) => `line ${i}`),
+  );
   await row(bob.page, "ann").getByText("line 2999").waitFor();
   await open(bob.page, "ann");
   await details(bob.page, "Clear chat");

@@ -2,10 +2,39 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import {
-  begin, bubble, encrypt, launch, logIn, long, longOnly, makeGroup, mark, menu, open, photo, reconnect, row, texts, until, write,
+  begin,
+  bubble,
+  encrypt,
+  launch,
+  logIn,
+  long,
+  longOnly,
+  makeGroup,
+  mark,
+  menu,
+  open,
+  photo,
+  reconnect,
+  row,
+  texts,
+  until,
+  write,
 } from "./browser.mjs";
 import {
-  accessible, attach, choose, details, dialog, digits, enter, finishLinking, logOut, onDisk, openLinking, safety, setUp, showLinkCode,
+  accessible,
+  attach,
+  choose,
+  details,
+  dialog,
+  digits,
+  enter,
+  finishLinking,
+  logOut,
+  onDisk,
+  openLinking,
+  safety,
+  setUp,
+  showLinkCode,
 } from "./keys.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -52,27 +81,46 @@ async function closeSafety(page) {
 /** Waits until Ann sees Dora as verified, with the number that she verified and without a notice. */
 async function stillVerified() {
   await openSafety(ann.page);
-  await until("the safety number is the same", () => digits(ann.page), (now) => now === number);
+  await until(
+    "the safety number is the same",
+    () => digits(ann.page),
+    (now) => now === number,
+  );
   await safety(ann.page).getByRole("switch", { checked: true }).waitFor();
   await closeSafety(ann.page);
-  await until("no notice is left", () => ann.page.locator(".notice.warn").count(), (n) => n === noticesBefore);
+  await until(
+    "no notice is left",
+    () => ann.page.locator(".notice.warn").count(),
+    (n) => n === noticesBefore,
+  );
 }
 
 /** Gives a page a camera, which sees an element of another page. */
 async function pointCamera(page, element) {
-  await page.evaluate(async (bytes) => {
-    const picture = await createImageBitmap(new Blob([new Uint8Array(bytes)]));
-    const canvas = Object.assign(document.createElement("canvas"), { width: 640, height: 480 });
-    const pen = canvas.getContext("2d");
-    setInterval(() => { pen.fillStyle = "#ddd"; pen.fillRect(0, 0, 640, 480); pen.drawImage(picture, 130, 50, 380, 380); }, 200);
-    navigator.mediaDevices.enumerateDevices = async () => [{ kind: "videoinput" }];
-    navigator.mediaDevices.getUserMedia = async () => canvas.captureStream();
-  }, [...await element.screenshot()]);
+  await page.evaluate(
+    async (bytes) => {
+      const picture = await createImageBitmap(new Blob([new Uint8Array(bytes)]));
+      const canvas = Object.assign(document.createElement("canvas"), { width: 640, height: 480 });
+      const pen = canvas.getContext("2d");
+      setInterval(() => {
+        pen.fillStyle = "#ddd";
+        pen.fillRect(0, 0, 640, 480);
+        pen.drawImage(picture, 130, 50, 380, 380);
+      }, 200);
+      navigator.mediaDevices.enumerateDevices = async () => [{ kind: "videoinput" }];
+      navigator.mediaDevices.getUserMedia = async () => canvas.captureStream();
+    },
+    [...(await element.screenshot())],
+  );
 }
 
 async function showsPhoto(page) {
   const picture = bubble(page, "secret-photo").locator("img:not(.blurred)");
-  await until("the photo is decrypted", () => picture.evaluate((i) => i.naturalWidth), (width) => width === 300);
+  await until(
+    "the photo is decrypted",
+    () => picture.evaluate((i) => i.naturalWidth),
+    (width) => width === 300,
+  );
 }
 
 /** Confirms the recovery code that is shown, from its downloaded file, and returns it. */
@@ -117,7 +165,11 @@ test("a message sent during a logout is not shown as read, and is resent with on
   await ann.page.getByRole("button", { name: "Resend", exact: true }).click();
   await mark(ann.page, "secret-missed", "read");
   await ann.page.getByText("Not delivered").waitFor({ state: "detached" });
-  await until("only the missed message is resent", () => texts(dora.page), (all) => all.join() === "secret-missed,secret-back");
+  await until(
+    "only the missed message is resent",
+    () => texts(dora.page),
+    (all) => all.join() === "secret-missed,secret-back",
+  );
 });
 
 test("starting over gives contacts one notice, and the safety number is verified by camera", longOnly, async () => {
@@ -137,8 +189,16 @@ test("starting over gives contacts one notice, and the safety number is verified
   await choose(dora.page, "Your devices", "Close");
 
   for (const { page } of [ann, dora]) await openSafety(page);
-  await until("the lost browser has left", () => Promise.all([ann, dora].map((d) => d.page.locator(".unverified").count())), (n) => n.join() === "0,0");
-  [number] = await until("both see one number", () => Promise.all([digits(ann.page), digits(dora.page)]), ([a, b]) => a === b);
+  await until(
+    "the lost browser has left",
+    () => Promise.all([ann, dora].map((d) => d.page.locator(".unverified").count())),
+    (n) => n.join() === "0,0",
+  );
+  [number] = await until(
+    "both see one number",
+    () => Promise.all([digits(ann.page), digits(dora.page)]),
+    ([a, b]) => a === b,
+  );
   await accessible(ann.page);
   await pointCamera(ann.page, safety(dora.page).getByRole("img", { name: /^QR code/ }));
   await choose(ann.page, "Safety number", "Scan or paste their code");
@@ -169,7 +229,10 @@ test("a bad link code gets a message that names the cause", longOnly, async () =
 
 test("linking by camera shows progress, resumes after reloads, and brings attachments", longOnly, async () => {
   await pointCamera(dora.page, laptop.page.getByRole("img", { name: "QR code for linking" }));
-  await dora.context.route(() => true, (route) => (route.request().method() === "PUT" ? undefined : route.continue()));
+  await dora.context.route(
+    () => true,
+    (route) => (route.request().method() === "PUT" ? undefined : route.continue()),
+  );
   await openLinking(dora.page);
   await choose(dora.page, "Link a device", "Scan QR code");
   await choose(dora.page, "Link this device?", "Link");
@@ -195,7 +258,9 @@ test("linking by camera shows progress, resumes after reloads, and brings attach
 
 test("a browser with keys shows its stored messages while the module is still being fetched", longOnly, async () => {
   let release;
-  const released = new Promise((resolve) => { release = resolve; });
+  const released = new Promise((resolve) => {
+    release = resolve;
+  });
   await laptop.context.route("**/*.wasm", (route) => released.then(() => route.continue()));
   await Promise.all([laptop.page.waitForRequest("**/*.wasm"), laptop.page.reload()]);
   await row(laptop.page, "ann").getByText("secret-photo").waitFor();
@@ -243,7 +308,11 @@ test("a group has the same safety number, and Read by leaves out a member who ca
   await ann.page.getByText("Read by 2 of 3").waitFor();
   await ann.page.getByText("Read by 2 of 2").waitFor();
   await Promise.all([cem.close(), again.close(), eve.close()]);
-  for (const [{ page }, name] of [[ann, "dora"], [dora, "ann"]]) await open(page, name);
+  for (const [{ page }, name] of [
+    [ann, "dora"],
+    [dora, "ann"],
+  ])
+    await open(page, name);
 });
 
 test("a backup brings history and identity back after every device has logged out", longOnly, async () => {
@@ -273,7 +342,11 @@ test("a backup brings history and identity back after every device has logged ou
   await enter(dora.page, "Restore your backup", handwritten(recoveryCode));
   await choose(dora.page, "Backup restored", "Done");
   await showsPhoto(dora.page);
-  await until("the history is back", () => texts(dora.page), (all) => all.join() === history.join());
+  await until(
+    "the history is back",
+    () => texts(dora.page),
+    (all) => all.join() === history.join(),
+  );
   await stillVerified();
   assert.equal(onDisk(server, "secret-"), false);
 });
@@ -290,7 +363,11 @@ test("revoking a linked device replaces the recovery code", longOnly, async () =
   await choose(dora.page, "Log out this device?", "Log out");
   assert.notEqual(await saveRecoveryCode(dora.page), recoveryCode);
   await laptop.page.getByRole("heading", { name: "This device was logged out" }).waitFor();
-  await until("Ann is notified", () => ann.page.getByRole("button", { name: /^dora’s account key changed/ }).count(), (n) => n === 2);
+  await until(
+    "Ann is notified",
+    () => ann.page.getByRole("button", { name: /^dora’s account key changed/ }).count(),
+    (n) => n === 2,
+  );
   await choose(dora.page, "Your devices", "Close");
   await menu(dora.page, "Encrypted backup");
   await choose(dora.page, "Encrypted backup", "Restore your backup");
@@ -333,5 +410,8 @@ test("the encryption switch is hidden where the operator forbids it", longOnly, 
 });
 
 test("no page reported an error", longOnly, () => {
-  assert.deepEqual(devices.flatMap((d) => d.errors), []);
+  assert.deepEqual(
+    devices.flatMap((d) => d.errors),
+    [],
+  );
 });

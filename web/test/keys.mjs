@@ -63,8 +63,10 @@ export async function attach(page, file, caption) {
 }
 
 /** Reports whether any file in the server's data directory has the text. */
-export const onDisk = (server, text) => readdirSync(server.data, { recursive: true, withFileTypes: true })
-  .some((e) => e.isFile() && readFileSync(join(e.parentPath, e.name)).includes(text));
+export const onDisk = (server, text) =>
+  readdirSync(server.data, { recursive: true, withFileTypes: true }).some(
+    (e) => e.isFile() && readFileSync(join(e.parentPath, e.name)).includes(text),
+  );
 
 /** Checks the page with axe, in both themes. */
 export async function accessible(page) {

@@ -20,7 +20,10 @@ export const arabicTitle = "رحلة الجمعة";
 
 /** arabicGroup opens a group of two with messages in both scripts. The reader's browser is Arabic, the writer's English. */
 export async function arabicGroup(browser, server, readerName, writerName, options) {
-  const [reader, writer] = await Promise.all([logInWith(browser, server, readerName, { ...options, locale: "ar-EG" }), logIn(browser, server, writerName)]);
+  const [reader, writer] = await Promise.all([
+    logInWith(browser, server, readerName, { ...options, locale: "ar-EG" }),
+    logIn(browser, server, writerName),
+  ]);
   await makeGroup(writer.page, arabicTitle, readerName);
   await open(reader.page, arabicTitle);
   await write(writer.page, "مرحبًا! متى ننطلق يوم الجمعة؟");

@@ -26,7 +26,9 @@ test("Arabic is laid out right-to-left, with its dual, its digits and isolated n
   assert.equal(await language(page), "ar rtl");
   assert.equal(await page.locator(".system").first().textContent(), `أنشأ \u2068samir\u2069 المجموعة «\u2068${arabicTitle}\u2069»`);
   assert.match(await bubble(page, "القهوة").locator("time").textContent(), /^[٠-٩]+:[٠-٩]+/);
-  const [list, other, own] = await Promise.all([page.locator(".pane.list"), bubble(page, "see you"), bubble(page, "القهوة")].map((e) => e.boundingBox()));
+  const [list, other, own] = await Promise.all(
+    [page.locator(".pane.list"), bubble(page, "see you"), bubble(page, "القهوة")].map((e) => e.boundingBox()),
+  );
   assert.ok(own.x < other.x && other.x < list.x, "own messages are at the left, and the list at the right");
   await page.locator(".chat-bar .who").click();
   await page.getByText("عضوان", { exact: true }).waitFor();
@@ -36,7 +38,11 @@ test("Arabic is laid out right-to-left, with its dual, its digits and isolated n
 test("in Arabic, a swipe to the left replies", async () => {
   const { page } = reader;
   const message = bubble(page, "see you");
-  for (const [type, clientX] of [["pointerdown", 300], ["pointermove", 220], ["pointerup", 220]]) {
+  for (const [type, clientX] of [
+    ["pointerdown", 300],
+    ["pointermove", 220],
+    ["pointerup", 220],
+  ]) {
     await message.dispatchEvent(type, { pointerType: "touch", clientX, clientY: 100 });
   }
   await page.locator(".composer .quote", { hasText: "see you" }).waitFor();
@@ -53,9 +59,18 @@ test("German has the components' and the messenger's texts, and only its own cat
   await page.getByRole("button", { name: "Menü", exact: true }).click();
   await page.getByRole("menuitem", { name: "Benachrichtigungen" }).waitFor();
   assert.deepEqual(await violations(page), []);
-  const catalogs = () => page.evaluate(() => performance.getEntriesByType("resource").flatMap((e) => /assets\/(ar|de|es)-/.exec(e.name)?.[1] ?? []));
+  const catalogs = () =>
+    page.evaluate(() => performance.getEntriesByType("resource").flatMap((e) => /assets\/(ar|de|es)-/.exec(e.name)?.[1] ?? []));
   assert.deepEqual(await catalogs(), ["de", "de"]);
-  const stored = () => page.evaluate(() => Promise.all(performance.getEntriesByType("resource").filter((e) => e.name.includes("/de-")).map(async (e) => !!await caches.match(e.name, { ignoreVary: true }))));
+  const stored = () =>
+    page.evaluate(() =>
+      Promise.all(
+        performance
+          .getEntriesByType("resource")
+          .filter((e) => e.name.includes("/de-"))
+          .map(async (e) => !!(await caches.match(e.name, { ignoreVary: true }))),
+      ),
+    );
   await until("the catalogs are stored for offline use", stored, (all) => all.every(Boolean));
   assert.deepEqual(errors, []);
 });

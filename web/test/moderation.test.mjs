@@ -17,11 +17,22 @@ before(async () => {
     const reason = reasons[(await json(request)).data.text];
     response.writeHead(200, { "Content-Type": "application/json" }).end(JSON.stringify({ allow: reason === undefined, reason }));
   });
-  await new Promise((done) => { hook.listen(0, "127.0.0.1", done); });
+  await new Promise((done) => {
+    hook.listen(0, "127.0.0.1", done);
+  });
   directory = mkdtempSync(join(tmpdir(), "parley-web-hook-"));
   const secret = join(directory, "secret");
   writeFileSync(secret, `whsec_${randomBytes(32).toString("base64")}`, { mode: 0o600 });
-  server = await startServer(["serve", "--dev", "--hook-url", `http://127.0.0.1:${hook.address().port}`, "--hook-secret-file", secret, "--hook-timeout", "10s"]);
+  server = await startServer([
+    "serve",
+    "--dev",
+    "--hook-url",
+    `http://127.0.0.1:${hook.address().port}`,
+    "--hook-secret-file",
+    secret,
+    "--hook-timeout",
+    "10s",
+  ]);
   browser = await launch();
 });
 

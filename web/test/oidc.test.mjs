@@ -14,7 +14,10 @@ async function start(options, more = "") {
   let provider;
   const server = await startConfigured(async ({ url, folder }) => {
     provider = await startProvider(url, options);
-    writeFileSync(`${folder}/logo.svg`, '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 2 2"><circle cx="1" cy="1" r="1" fill="#fc0"/></svg>');
+    writeFileSync(
+      `${folder}/logo.svg`,
+      '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 2 2"><circle cx="1" cy="1" r="1" fill="#fc0"/></svg>',
+    );
     return `issuer: ${provider.url}\noidc-client-id: parley\nbrand-name: ${brand}\nbrand-logo: ${folder}/logo.svg\nbrand-color: "#ffcc00"\n${more}`;
   });
   return [server, provider];
@@ -55,14 +58,23 @@ async function begin(page, user, name) {
 }
 
 /** Returns the session that the page has stored, after changing some of its fields. */
-const session = (page, change = {}) => page.evaluate((change) => new Promise((done) => {
-  indexedDB.open("parley-oidc").onsuccess = ({ target: { result: db } }) => {
-    const transaction = db.transaction("sessions", "readwrite");
-    let found;
-    transaction.objectStore("sessions").openCursor().onsuccess = ({ target: { result: at } }) => at?.update(found = { ...at.value, ...change });
-    transaction.oncomplete = () => { db.close(); done(found); };
-  };
-}), change);
+const session = (page, change = {}) =>
+  page.evaluate(
+    (change) =>
+      new Promise((done) => {
+        indexedDB.open("parley-oidc").onsuccess = ({ target: { result: db } }) => {
+          const transaction = db.transaction("sessions", "readwrite");
+          let found;
+          transaction.objectStore("sessions").openCursor().onsuccess = ({ target: { result: at } }) =>
+            at?.update((found = { ...at.value, ...change }));
+          transaction.oncomplete = () => {
+            db.close();
+            done(found);
+          };
+        };
+      }),
+    change,
+  );
 
 /** Makes the page take its ID token for expired, without the wait. */
 const expire = (page) => session(page, { renewAt: 0, expiresAt: 0 });
@@ -84,7 +96,12 @@ test("two people log in, see each other's real names, and chat on after their to
   await bubble(bob.page, "So am I").waitFor();
   assert.deepEqual([...new Set(provider.renewals)].sort(), ["ann", "bob"]);
   assert.deepEqual([...provider.refusals, ...ann.errors, ...bob.errors], []);
-  for (const d of [ann, bob]) await until("a lasting token", () => session(d.page), (s) => s.renewAt > Date.now() + 60_000);
+  for (const d of [ann, bob])
+    await until(
+      "a lasting token",
+      () => session(d.page),
+      (s) => s.renewAt > Date.now() + 60_000,
+    );
 });
 
 test("tabs that start together use the refresh token once", async () => {
@@ -92,7 +109,11 @@ test("tabs that start together use the refresh token once", async () => {
   await expire(ann.page);
   const tabs = await Promise.all([ann.tab(), ann.tab()]);
   for (const tab of tabs) await tab.getByRole("heading", { name: "Chats" }).waitFor();
-  await until("a renewal", () => session(ann.page), (s) => s.renewAt > 0);
+  await until(
+    "a renewal",
+    () => session(ann.page),
+    (s) => s.renewAt > 0,
+  );
   for (const tab of tabs) await tab.close();
   assert.deepEqual([provider.renewals.length - before, provider.refusals], [1, []]);
 });
@@ -156,7 +177,9 @@ test("the operator's name, logo and colour are shown, as text and readably", asy
   assert.equal(await d.page.getByRole("heading").textContent(), brand);
   assert.equal(await d.page.title(), brand);
   assert.match(await d.page.locator(".login-card img").evaluate((img) => img.decode().then(() => img.src)), /assets\/logo-/);
-  const [red, green, blue] = await d.page.getByRole("button", { name: "Log in" }).evaluate((b) => getComputedStyle(b).backgroundColor.match(/\d+/g).map(Number));
+  const [red, green, blue] = await d.page
+    .getByRole("button", { name: "Log in" })
+    .evaluate((b) => getComputedStyle(b).backgroundColor.match(/\d+/g).map(Number));
   assert.ok(red > green && green > blue, `${red} ${green} ${blue} is no yellow`);
   assert.deepEqual(await serious(d.page), []);
   await d.close();

@@ -16,31 +16,50 @@ export async function startProvider(messenger, { namesInIdToken = true } = {}) {
   const port = await freePort();
   const self = { url: `http://127.0.0.1:${port}`, lifetime: 3600, down: false, gone: new Set(), renewals: [], refusals: [], revoked: 0 };
   const provider = new Provider(self.url, {
-    clients: [{
-      client_id: "parley", token_endpoint_auth_method: "none", grant_types: ["authorization_code", "refresh_token"],
-      redirect_uris: [`${messenger}/`], post_logout_redirect_uris: [`${messenger}/`],
-    }],
+    clients: [
+      {
+        client_id: "parley",
+        token_endpoint_auth_method: "none",
+        grant_types: ["authorization_code", "refresh_token"],
+        redirect_uris: [`${messenger}/`],
+        post_logout_redirect_uris: [`${messenger}/`],
+      },
+    ],
     jwks: { keys: [key] },
     cookies: { keys: ["test"] },
     claims: { openid: ["sub", "oid"], profile: ["name", "picture"] },
     conformIdTokenClaims: !namesInIdToken,
     clientBasedCORS: (_, origin) => origin === messenger,
-    findAccount: (_, sub) => (self.gone.has(sub) ? undefined : { accountId: sub, claims: () => ({ sub, oid: `oid-${sub}`, name: people[sub] }) }),
+    findAccount: (_, sub) =>
+      self.gone.has(sub) ? undefined : { accountId: sub, claims: () => ({ sub, oid: `oid-${sub}`, name: people[sub] }) },
     ttl: { IdToken: () => self.lifetime, AccessToken: 3600, RefreshToken: 3600, Interaction: 3600, Session: 3600, Grant: 3600 },
-    renderError: (ctx, { error }) => { ctx.body = page(error); },
+    renderError: (ctx, { error }) => {
+      ctx.body = page(error);
+    },
     features: {
       devInteractions: { enabled: false }, // those pages load a font from the internet
       revocation: { enabled: true },
-      rpInitiatedLogout: { logoutSource: (ctx, form) => { ctx.body = page(`${form}<button form="op.logoutForm" name="logout" value="yes">Sign out</button>`); } },
+      rpInitiatedLogout: {
+        logoutSource: (ctx, form) => {
+          ctx.body = page(`${form}<button form="op.logoutForm" name="logout" value="yes">Sign out</button>`);
+        },
+      },
     },
   });
-  provider.on("grant.success", ({ oidc }) => { if (oidc.params.grant_type === "refresh_token") self.renewals.push(oidc.account.accountId); });
+  provider.on("grant.success", ({ oidc }) => {
+    if (oidc.params.grant_type === "refresh_token") self.renewals.push(oidc.account.accountId);
+  });
   provider.on("grant.error", (_, e) => self.refusals.push(e.error_detail ?? e.message));
-  provider.on("refresh_token.destroyed", () => { self.revoked++; });
+  provider.on("refresh_token.destroyed", () => {
+    self.revoked++;
+  });
 
   async function interact(q, a) {
     const choice = new URL(q.url, self.url).searchParams.get("as");
-    if (!choice) return a.setHeader("Content-Type", "text/html").end(page([...Object.keys(people), "deny"].map((name) => `<a href="?as=${name}">${name}</a> `).join("")));
+    if (!choice)
+      return a
+        .setHeader("Content-Type", "text/html")
+        .end(page([...Object.keys(people), "deny"].map((name) => `<a href="?as=${name}">${name}</a> `).join("")));
     if (choice === "deny") return provider.interactionFinished(q, a, { error: "access_denied" });
     const grant = new provider.Grant({ accountId: choice, clientId: "parley" });
     grant.addOIDCScope((await provider.interactionDetails(q, a)).params.scope);
@@ -53,7 +72,12 @@ export async function startProvider(messenger, { namesInIdToken = true } = {}) {
     else if (q.url.startsWith("/interaction/")) interact(q, a).catch((e) => a.writeHead(500).end(String(e)));
     else callback(q, a);
   });
-  await new Promise((done) => { server.listen(port, "127.0.0.1", done); });
-  self.stop = () => { server.closeAllConnections(); server.close(); };
+  await new Promise((done) => {
+    server.listen(port, "127.0.0.1", done);
+  });
+  self.stop = () => {
+    server.closeAllConnections();
+    server.close();
+  };
   return self;
 }

@@ -18,7 +18,9 @@ export async function startReceiver() {
     bodies.push(await buffer(request));
     response.writeHead(201).end();
   });
-  await new Promise((done) => { server.listen(0, "127.0.0.1", done); });
+  await new Promise((done) => {
+    server.listen(0, "127.0.0.1", done);
+  });
   const payloads = () => bodies.map((body) => ece.decrypt(body, { version: "aes128gcm", privateKey, authSecret: auth }).toString());
   return {
     subscription: { endpoint: `http://127.0.0.1:${server.address().port}/push`, p256dh: [...p256dh], auth: [...auth] },
@@ -38,12 +40,14 @@ export async function startReceiver() {
 function replacePushManager({ endpoint, ...keys }) {
   const current = () => {
     const key = JSON.parse(localStorage.getItem("test.subscription"));
-    return key && {
-      endpoint,
-      options: { applicationServerKey: new Uint8Array(key).buffer },
-      getKey: (name) => new Uint8Array(keys[name]).buffer,
-      unsubscribe: async () => localStorage.removeItem("test.subscription"),
-    };
+    return (
+      key && {
+        endpoint,
+        options: { applicationServerKey: new Uint8Array(key).buffer },
+        getKey: (name) => new Uint8Array(keys[name]).buffer,
+        unsubscribe: async () => localStorage.removeItem("test.subscription"),
+      }
+    );
   };
   if (!globalThis.PushManager) return; // about:blank
   PushManager.prototype.getSubscription = async () => current();
@@ -61,7 +65,10 @@ export class Installed extends Device {
     const context = await chromium.launchPersistentContext(profile, {
       executablePath: process.env.CHROMIUM_FULL ?? "/usr/bin/chromium",
       args: [...flags, "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
-      viewport: { width: 1280, height: 800 }, locale: "en-GB", reducedMotion: "reduce", ...options,
+      viewport: { width: 1280, height: 800 },
+      locale: "en-GB",
+      reducedMotion: "reduce",
+      ...options,
     });
     context.setDefaultTimeout(late);
     await context.addInitScript(replacePushManager, receiver.subscription);
@@ -78,7 +85,11 @@ export class Installed extends Device {
 
   /** Waits for the active service worker, in a running status if one is given. */
   worker(status) {
-    return until("the service worker", () => [...this.versions.values()].find((v) => v.status === "activated"), (v) => v && (!status || v.runningStatus === status));
+    return until(
+      "the service worker",
+      () => [...this.versions.values()].find((v) => v.status === "activated"),
+      (v) => v && (!status || v.runningStatus === status),
+    );
   }
 
   async stopWorker() {
@@ -95,11 +106,18 @@ export class Installed extends Device {
   /** Waits until exactly these notifications are shown, each as "title: body". */
   shows(...expected) {
     // Chromium forgets a notification that is listed while it is being shown, hence the worker's lock.
-    const list = () => this.observer.evaluate(() => navigator.locks.request(`parley-tray ${location.origin}/`, async () => {
-      const all = await (await navigator.serviceWorker.getRegistration()).getNotifications();
-      return all.map((n) => `${n.title}: ${n.body}`).sort();
-    }));
-    return until(`the notifications ${JSON.stringify(expected)}`, list, (all) => JSON.stringify(all) === JSON.stringify(expected.toSorted()));
+    const list = () =>
+      this.observer.evaluate(() =>
+        navigator.locks.request(`parley-tray ${location.origin}/`, async () => {
+          const all = await (await navigator.serviceWorker.getRegistration()).getNotifications();
+          return all.map((n) => `${n.title}: ${n.body}`).sort();
+        }),
+      );
+    return until(
+      `the notifications ${JSON.stringify(expected)}`,
+      list,
+      (all) => JSON.stringify(all) === JSON.stringify(expected.toSorted()),
+    );
   }
 
   subscribed() {

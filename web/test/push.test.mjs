@@ -1,6 +1,23 @@
 // The installed app: push notifications from the server to the screen, and starting offline.
 import assert from "node:assert/strict";
-import { begin, bubble, encrypt, launch, logIn, longOnly, makeGroup, mark, menu, online, open, reconnect, row, title, until, write } from "./browser.mjs";
+import {
+  begin,
+  bubble,
+  encrypt,
+  launch,
+  logIn,
+  longOnly,
+  makeGroup,
+  mark,
+  menu,
+  online,
+  open,
+  reconnect,
+  row,
+  title,
+  until,
+  write,
+} from "./browser.mjs";
 import { Installed, startReceiver } from "./push.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -31,11 +48,21 @@ async function enter() {
 
 const setting = (name) => ann.page.getByRole("switch", { name });
 const active = () => ann.page.getByText("You will be notified even when Parley is closed.").waitFor();
-const permit = (setting) => ann.session.send("Browser.setPermission", { permission: { name: "notifications" }, setting, origin: server.url });
+const permit = (setting) =>
+  ann.session.send("Browser.setPermission", { permission: { name: "notifications" }, setting, origin: server.url });
 const generic = "Parley: You may have new messages.";
 
 /** A payload about a conversation that the server does not know. */
-const payload = (n, content) => JSON.stringify({ type: "message", user: "ann", conversation: `00000000-0000-8000-8000-00000000000${n}`, seq: 1, badge: 1, title: `c${n}`, ...content });
+const payload = (n, content) =>
+  JSON.stringify({
+    type: "message",
+    user: "ann",
+    conversation: `00000000-0000-8000-8000-00000000000${n}`,
+    seq: 1,
+    badge: 1,
+    title: `c${n}`,
+    ...content,
+  });
 
 /** Runs a function in the service worker. */
 async function inWorker(run) {
@@ -177,10 +204,19 @@ test("late, malformed and misaddressed pushes reveal and replace nothing", async
   await ann.deliver(payload(3, { type: "clear" }));
   await ann.shows("c1: six");
 
-  for (const bad of ["{", "null", payload(4, { seq: "1" }), payload(4, { conversation: "../x" }), payload(4, { title: {} }), payload(4, { user: "bob", body: "not hers" })]) {
+  for (const bad of [
+    "{",
+    "null",
+    payload(4, { seq: "1" }),
+    payload(4, { conversation: "../x" }),
+    payload(4, { title: {} }),
+    payload(4, { user: "bob", body: "not hers" }),
+  ]) {
     await ann.deliver(bad);
     await ann.shows("c1: six", generic);
-    await ann.observer.evaluate(async () => (await (await navigator.serviceWorker.getRegistration()).getNotifications({ tag: "generic" }))[0].close());
+    await ann.observer.evaluate(async () =>
+      (await (await navigator.serviceWorker.getRegistration()).getNotifications({ tag: "generic" }))[0].close(),
+    );
     await ann.shows("c1: six");
   }
 });
@@ -203,8 +239,14 @@ test("a changed subscription is registered again, and signing out ends it", asyn
   await ann.page.getByRole("button", { name: "Log out", exact: true }).click();
   await ann.page.getByText("Enter a name to log in.").waitFor();
   await ann.shows();
-  await ann.page.evaluate(() => { delete document.hidden; });
-  await until("no subscription", () => ann.subscribed(), (is) => !is);
+  await ann.page.evaluate(() => {
+    delete document.hidden;
+  });
+  await until(
+    "no subscription",
+    () => ann.subscribed(),
+    (is) => !is,
+  );
   await ann.deliver(payload(5, { body: "too late" }));
   await ann.shows(generic);
 });
@@ -217,7 +259,11 @@ test("revoking the device ends its subscription", async () => {
   await elsewhere.page.locator(".person", { hasText: "online" }).getByRole("button").click();
   await elsewhere.page.getByRole("dialog", { name: "Log out this device?" }).getByRole("button", { name: "Log out" }).click();
   await ann.page.getByRole("heading", { name: "This device was logged out" }).waitFor();
-  await until("no subscription", () => ann.subscribed(), (is) => !is);
+  await until(
+    "no subscription",
+    () => ann.subscribed(),
+    (is) => !is,
+  );
   await ann.shows();
   assert.deepEqual([...ann.errors, ...bob.errors], []);
 });

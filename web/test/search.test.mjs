@@ -10,7 +10,10 @@ let server, browser, ann, bob;
 const frames = [];
 let uploads = 0;
 
-const chats = [{ kind: "plain", annSees: "Open", bobSees: "Open" }, { kind: "encrypted", annSees: "bob", bobSees: "ann" }];
+const chats = [
+  { kind: "plain", annSees: "Open", bobSees: "Open" },
+  { kind: "encrypted", annSees: "bob", bobSees: "ann" },
+];
 
 before(async () => {
   server = await startServer();
@@ -18,12 +21,16 @@ before(async () => {
   const recording = {
     async newContext(options) {
       const context = await browser.newContext(options);
-      context.on("page", (page) => page.on("websocket", (socket) => socket.on("framesent", ({ payload }) => frames.push(payload.toString()))));
+      context.on("page", (page) =>
+        page.on("websocket", (socket) => socket.on("framesent", ({ payload }) => frames.push(payload.toString()))),
+      );
       return context;
     },
   };
   [bob, ann] = [await logIn(recording, server, "bob"), await logIn(browser, server, "ann")];
-  ann.page.on("request", (request) => { if (request.method() === "PUT") uploads++; });
+  ann.page.on("request", (request) => {
+    if (request.method() === "PUT") uploads++;
+  });
   await makeGroup(ann.page, "Open", "bob");
   await begin(ann.page, "bob");
   await details(ann.page);
@@ -39,8 +46,17 @@ after(async () => {
 
 const field = (page) => page.getByLabel("Search conversations");
 const hits = (page) => page.getByRole("region", { name: "Search results" }).locator(".hit");
-const found = (page, want) => until("the results", () => hits(page).locator("mark").allTextContents(), (got) => got.join() === want.join());
-const loaded = (picture) => picture.locator("img:not(.blurred)").evaluate((i) => (i.complete ? i.naturalWidth : 0)).catch(() => 0);
+const found = (page, want) =>
+  until(
+    "the results",
+    () => hits(page).locator("mark").allTextContents(),
+    (got) => got.join() === want.join(),
+  );
+const loaded = (picture) =>
+  picture
+    .locator("img:not(.blurred)")
+    .evaluate((i) => (i.complete ? i.naturalWidth : 0))
+    .catch(() => 0);
 
 for (const { kind, annSees, bobSees } of chats) {
   test(`${kind}: a chat is searched whatever the case and accents, and a result opens in its context`, async () => {
@@ -59,15 +75,26 @@ for (const { kind, annSees, bobSees } of chats) {
 
     await hits(bob.page).click();
     const marks = bubble(bob.page, "Meet at").locator("mark");
-    await until("the matches", () => marks.allTextContents(), (got) => got.join() === "Café,鈴虫");
-    await until("the message is in sight", () => marks.first().evaluate((e) => e.getBoundingClientRect().top), (top) => top > 60 && top < 740);
+    await until(
+      "the matches",
+      () => marks.allTextContents(),
+      (got) => got.join() === "Café,鈴虫",
+    );
+    await until(
+      "the message is in sight",
+      () => marks.first().evaluate((e) => e.getBoundingClientRect().top),
+      (top) => top > 60 && top < 740,
+    );
     await bob.page.getByRole("button", { name: "Clear search" }).click();
     await marks.first().waitFor({ state: "detached" });
   });
 
   test(`${kind}: a voice message is recorded and played`, async () => {
     await ann.page.getByRole("button", { name: "Record a voice message" }).click();
-    await dialog(ann.page, "Voice message").getByRole("timer").filter({ hasNotText: /0:0[01]/ }).waitFor();
+    await dialog(ann.page, "Voice message")
+      .getByRole("timer")
+      .filter({ hasNotText: /0:0[01]/ })
+      .waitFor();
     if (kind === "plain") {
       await choose(ann.page, "Voice message", "Stop");
       await dialog(ann.page, "Voice message").getByRole("button", { name: "Play voice message" }).waitFor();
@@ -78,7 +105,11 @@ for (const { kind, annSees, bobSees } of chats) {
     assert.equal(await note.locator(".waveform i").count(), 48);
     assert.doesNotMatch(await note.locator("small").textContent(), /0:0[01]/);
     await note.getByRole("button", { name: "Play voice message" }).click();
-    await until("it plays", () => note.locator("audio").evaluate((audio) => (audio.played.length > 0 ? audio.played.end(0) : 0)), (seconds) => seconds > 0);
+    await until(
+      "it plays",
+      () => note.locator("audio").evaluate((audio) => (audio.played.length > 0 ? audio.played.end(0) : 0)),
+      (seconds) => seconds > 0,
+    );
   });
 
   test(`${kind}: a photo is forwarded, and stays when the original is deleted`, async () => {
@@ -97,7 +128,14 @@ for (const { kind, annSees, bobSees } of chats) {
     await ann.page.getByRole("button", { name: "Delete for everyone" }).click();
     await bubble(ann.page, "You deleted this message").waitFor();
     await bob.page.reload();
-    assert.equal(await until("the photo", () => loaded(copy.getByRole("button", { name: "View photo" })), (width) => width > 0), 300);
+    assert.equal(
+      await until(
+        "the photo",
+        () => loaded(copy.getByRole("button", { name: "View photo" })),
+        (width) => width > 0,
+      ),
+      300,
+    );
   });
 }
 

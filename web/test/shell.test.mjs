@@ -23,14 +23,19 @@ async function answer(request, response) {
   const upstream = await fetch(server.url + request.url.slice("/chat".length).replace(`${release}.js`, ".js"));
   let body = Buffer.from(await upstream.arrayBuffer());
   if (/^\/chat\/(\?.*|sw\.js)?$/.test(request.url)) {
-    body = body.toString().replace(/(index-[\w-]+)\.js/g, `$1${release}.js`).replace(/\b[0-9a-f]{16}\b/, `$&${release}`);
+    body = body
+      .toString()
+      .replace(/(index-[\w-]+)\.js/g, `$1${release}.js`)
+      .replace(/\b[0-9a-f]{16}\b/, `$&${release}`);
   }
   response.writeHead(upstream.status, { "Content-Type": upstream.headers.get("content-type"), "Cache-Control": "no-store" }).end(body);
 }
 
 before(async () => {
   front = createServer((request, response) => answer(request, response).catch(() => response.destroy()));
-  await new Promise((done) => { front.listen(0, "127.0.0.1", done); });
+  await new Promise((done) => {
+    front.listen(0, "127.0.0.1", done);
+  });
   front.url = `http://127.0.0.1:${front.address().port}`;
   server = await startServer(["serve", "--dev", "--login", `${front.url}/token`]);
   browser = await launch();
@@ -46,10 +51,11 @@ after(async () => {
 const installed = (page) => page.evaluate(() => navigator.serviceWorker.ready.then(() => true));
 
 /** The paths in all caches. */
-const cached = (page) => page.evaluate(async () => {
-  const all = await Promise.all((await caches.keys()).map(async (name) => (await caches.open(name)).keys()));
-  return all.flat().map((request) => request.url.slice(location.origin.length));
-});
+const cached = (page) =>
+  page.evaluate(async () => {
+    const all = await Promise.all((await caches.keys()).map(async (name) => (await caches.open(name)).keys()));
+    return all.flat().map((request) => request.url.slice(location.origin.length));
+  });
 
 test("under a path prefix, a new release replaces the stored one", async () => {
   loggedIn = false; // the login page stays on screen
@@ -59,15 +65,28 @@ test("under a path prefix, a new release replaces the stored one", async () => {
   release = "-next";
   const script = () => page.locator("script").getAttribute("src");
   // The worker serves the stored page if the server takes longer than networkWait, so only a faster load must be the new one.
-  await until("a load that did not time out", async () => {
-    const began = performance.now();
-    await page.reload();
-    return performance.now() - began < networkWait || /-next\.js$/.test(await script());
-  }, Boolean);
+  await until(
+    "a load that did not time out",
+    async () => {
+      const began = performance.now();
+      await page.reload();
+      return performance.now() - began < networkWait || /-next\.js$/.test(await script());
+    },
+    Boolean,
+  );
   assert.match(await script(), /-next\.js$/);
-  await page.evaluate(async () => { await (await navigator.serviceWorker.ready).update(); });
-  await until("only the new release is stored", async () => (await cached(page)).filter((path) => /(\.js|\/)$/.test(path)).sort().join(" "),
-    (paths) => /^\/chat\/ \/chat\/assets\/[\w-]+-next\.js$/.test(paths));
+  await page.evaluate(async () => {
+    await (await navigator.serviceWorker.ready).update();
+  });
+  await until(
+    "only the new release is stored",
+    async () =>
+      (await cached(page))
+        .filter((path) => /(\.js|\/)$/.test(path))
+        .sort()
+        .join(" "),
+    (paths) => /^\/chat\/ \/chat\/assets\/[\w-]+-next\.js$/.test(paths),
+  );
   down = true;
   await page.reload();
   await page.getByRole("heading", { name: "Parley" }).waitFor();
@@ -79,12 +98,18 @@ test("once the files of encryption are stored, a new release stores them too", l
   [release, down] = ["", false];
   const d = await Device.open(browser, { url: `${front.url}/chat` });
   const { page } = d;
-  const code = async () => (await cached(page)).filter((path) => /\.(js|wasm)$/.test(path)).sort().join(" ");
+  const code = async () =>
+    (await cached(page))
+      .filter((path) => /\.(js|wasm)$/.test(path))
+      .sort()
+      .join(" ");
   await page.evaluate(async () => (await navigator.serviceWorker.ready).active.postMessage("encryption"));
   const first = await until("they are stored", code, (paths) => paths.includes(".wasm"));
   assert.match(first, /\/encryption-/);
   release = "-next";
-  await page.evaluate(async () => { await (await navigator.serviceWorker.ready).update(); });
+  await page.evaluate(async () => {
+    await (await navigator.serviceWorker.ready).update();
+  });
   await until("only the new release is stored", code, (paths) => paths === first.replace(/(index-[\w-]+)\.js/, "$1-next.js"));
   await d.close();
 });
@@ -96,12 +121,17 @@ test("with --login, the last user's chats open offline until their token expires
   const { page } = d;
   const chats = page.getByRole("heading", { name: "Chats" });
   // The page treats a server that takes 3 seconds to respond as unreachable. Here only a failed request may count.
-  await d.context.addInitScript((ms) => { AbortSignal.timeout = AbortSignal.timeout.bind(AbortSignal, ms); }, late);
+  await d.context.addInitScript((ms) => {
+    AbortSignal.timeout = AbortSignal.timeout.bind(AbortSignal, ms);
+  }, late);
   await installed(page);
   await page.goto(`${server.url}/?private=1`);
   await chats.waitFor();
   await online(page);
-  assert.deepEqual((await cached(page)).filter((path) => !/^\/(assets\/.*|icons\/.*|manifest\.webmanifest)$/.test(path)), ["/"]);
+  assert.deepEqual(
+    (await cached(page)).filter((path) => !/^\/(assets\/.*|icons\/.*|manifest\.webmanifest)$/.test(path)),
+    ["/"],
+  );
 
   const reload = async (shown) => {
     await page.reload();

@@ -12,7 +12,9 @@ for (const file of readdirSync(new URL(".", import.meta.url)).filter((f) => f.en
 
 describe("messenger", { concurrency: 2 }, () => {
   let browser;
-  before(async () => { browser = await shareBrowser(); });
+  before(async () => {
+    browser = await shareBrowser();
+  });
   after(() => browser?.close());
   for (const [file, register] of suites) describe(file, { concurrency: 1 }, register);
 });

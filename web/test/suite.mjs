@@ -3,7 +3,10 @@
 import * as runner from "node:test";
 
 let recorded = null;
-const recordable = (register) => (...args) => (recorded ? recorded.push(() => register(...args)) : register(...args));
+const recordable =
+  (register) =>
+  (...args) =>
+    recorded ? recorded.push(() => register(...args)) : register(...args);
 
 export const before = recordable(runner.before);
 export const after = recordable(runner.after);

@@ -8,7 +8,9 @@ declare const self: ServiceWorkerGlobalScope;
 self.addEventListener("install", (e) => e.waitUntil(storeShell().then(() => self.skipWaiting())));
 self.addEventListener("activate", (e) => e.waitUntil(deleteOldShells()));
 self.addEventListener("fetch", respond);
-self.addEventListener("message", (e) => { if (e.data === "encryption") e.waitUntil(storeEncryption()); });
+self.addEventListener("message", (e) => {
+  if (e.data === "encryption") e.waitUntil(storeEncryption());
+});
 self.addEventListener("push", (e) => e.waitUntil(onPush(e.data)));
 self.addEventListener("notificationclick", (e) => e.waitUntil(onClick(e.notification)));
 self.addEventListener("pushsubscriptionchange", (e) => e.waitUntil(onSubscriptionChange(e)));

@@ -11,7 +11,10 @@ const tray = new Tray(self.registration);
 export async function onPush(data: PushMessageData | null): Promise<void> {
   const content = parse(data);
   const owner = await tray.owner().catch(() => undefined);
-  if (owner === null) void subscription().then((s) => s?.unsubscribe()).catch(() => undefined); // a sign-out was interrupted
+  if (owner === null)
+    void subscription()
+      .then((s) => s?.unsubscribe())
+      .catch(() => undefined); // a sign-out was interrupted
   if (!content || content.user !== owner?.user) {
     if (content?.type !== "clear") return tray.showGeneric(owner?.texts?.generic);
   } else {
@@ -19,7 +22,8 @@ export async function onPush(data: PushMessageData | null): Promise<void> {
     const about = { account: owner.account, conversation: content.conversation.replaceAll("-", "").toLowerCase(), seq };
     const { one, many } = owner.texts ?? { one: "New message", many: "{count} new messages" };
     const text = (owner.previews && body) || (unread > 1 ? many.replace("{count}", String(unread)) : one);
-    const current = content.type === "clear" ? await tray.clear(about) : await tray.show(about, title || await tray.appName(), text, true);
+    const current =
+      content.type === "clear" ? await tray.clear(about) : await tray.show(about, title || (await tray.appName()), text, true);
     if (current) await setBadge(content.badge);
     if (current && content.type === "message") return;
   }
@@ -32,9 +36,11 @@ const subscription = async (): Promise<PushSubscription | null> => self.registra
 function parse(data: PushMessageData | null): PushContent | undefined {
   try {
     const c = data?.json() as PushContent;
-    const valid = (c.type === "message" || c.type === "clear") && /^[0-9a-f]{32}$/i.test(c.conversation.replaceAll("-", ""))
-      && [c.user, c.title ?? "", c.body ?? ""].every((text) => typeof text === "string")
-      && [c.seq, c.badge, c.unread ?? 0].every((n) => Number.isSafeInteger(n) && n >= 0);
+    const valid =
+      (c.type === "message" || c.type === "clear") &&
+      /^[0-9a-f]{32}$/i.test(c.conversation.replaceAll("-", "")) &&
+      [c.user, c.title ?? "", c.body ?? ""].every((text) => typeof text === "string") &&
+      [c.seq, c.badge, c.unread ?? 0].every((n) => Number.isSafeInteger(n) && n >= 0);
     return valid ? c : undefined;
   } catch {
     return undefined;
@@ -47,8 +53,8 @@ export async function onClick(notification: Notification): Promise<void> {
   const about = notification.data as NoticeData | null;
   const all = await tabs();
   const accounts = await Promise.all(all.map(accountOf));
-  const tab = about ? all[accounts.indexOf(about.account)] ?? all[accounts.indexOf(undefined)] : all[0];
-  if (!tab) return void await self.clients.openWindow(self.registration.scope + (about ? `#${about.conversation}` : ""));
+  const tab = about ? (all[accounts.indexOf(about.account)] ?? all[accounts.indexOf(undefined)]) : all[0];
+  if (!tab) return void (await self.clients.openWindow(self.registration.scope + (about ? `#${about.conversation}` : "")));
   if (about) tab.postMessage({ type: "open", conversation: about.conversation } satisfies WorkerMessage);
   await tab.focus();
 }

@@ -26,7 +26,8 @@ const assets = new Set([...ASSETS, ...ENCRYPTION, ...CATALOGS].map((name) => sco
 export async function storeShell(): Promise<void> {
   await (await caches.open(cacheName)).addAll(ASSETS.map((name) => scope + name));
   if (await encryptionUsed()) await storeEncryption();
-  if (!(await storePage(await fetch(scope, { cache: "no-cache" })))) throw new Error("the server's page does not match this service worker");
+  if (!(await storePage(await fetch(scope, { cache: "no-cache" }))))
+    throw new Error("the server's page does not match this service worker");
 }
 
 /** Stores the code and the module of encryption for the page. The worker never runs them. */
@@ -82,7 +83,10 @@ const stored = (url: string): Promise<Response | undefined> => caches.match(url,
 async function page(event: FetchEvent): Promise<Response> {
   const network = fetch(event.request);
   event.waitUntil(network.then((response) => storePage(response.clone())).catch(() => undefined));
-  const response = await Promise.race([network.catch(() => undefined), new Promise<undefined>((resolve) => setTimeout(resolve, networkWait))]);
+  const response = await Promise.race([
+    network.catch(() => undefined),
+    new Promise<undefined>((resolve) => setTimeout(resolve, networkWait)),
+  ]);
   if (response && response.status < 500) return response;
   return (await stored(scope)) ?? network;
 }

@@ -15,15 +15,19 @@ export class Blobs {
   get(key: string, open: () => Promise<Blob | undefined>): Promise<string | undefined> {
     const entry: Entry = this.#known.get(key) ?? {
       size: 0,
-      url: open().then((blob) => {
-        if (!blob) return void this.#known.delete(key);
-        this.#bytes += entry.size = blob.size + 1; // 0 means in flight
-        for (const [other, { size }] of this.#known) if (other !== key && size && (this.#bytes > bytesMax || this.#known.size > filesMax)) this.#revoke(other);
-        return URL.createObjectURL(blob);
-      }, (e: unknown) => {
-        this.#known.delete(key);
-        throw e;
-      }),
+      url: open().then(
+        (blob) => {
+          if (!blob) return void this.#known.delete(key);
+          this.#bytes += entry.size = blob.size + 1; // 0 means in flight
+          for (const [other, { size }] of this.#known)
+            if (other !== key && size && (this.#bytes > bytesMax || this.#known.size > filesMax)) this.#revoke(other);
+          return URL.createObjectURL(blob);
+        },
+        (e: unknown) => {
+          this.#known.delete(key);
+          throw e;
+        },
+      ),
     };
     this.#known.delete(key);
     this.#known.set(key, entry);
@@ -38,6 +42,9 @@ export class Blobs {
     const { url, size } = this.#known.get(key)!;
     this.#known.delete(key);
     this.#bytes -= size;
-    url.then((u) => u && URL.revokeObjectURL(u), () => {});
+    url.then(
+      (u) => u && URL.revokeObjectURL(u),
+      () => {},
+    );
   }
 }

@@ -45,15 +45,20 @@ export class AccountCalls {
   }
 
   async #call<N extends keyof DeviceCalls>(
-    name: N, { onProgress, signal }: TransferOptions = {}, argument = "",
+    name: N,
+    { onProgress, signal }: TransferOptions = {},
+    argument = "",
   ): Promise<Awaited<ReturnType<DeviceCalls[N]>>> {
     signal?.throwIfAborted();
     const call = randomHex(8);
-    const abort = () => void this.#link().call("account", "abort", call, "").catch(() => {});
+    const abort = () =>
+      void this.#link()
+        .call("account", "abort", call, "")
+        .catch(() => {});
     signal?.addEventListener("abort", abort);
     this.#transfers.set(call, onProgress);
     try {
-      return await this.#link().call("account", name, call, String(argument)) as Awaited<ReturnType<DeviceCalls[N]>>;
+      return (await this.#link().call("account", name, call, String(argument))) as Awaited<ReturnType<DeviceCalls[N]>>;
     } catch (e) {
       signal?.throwIfAborted();
       throw e;

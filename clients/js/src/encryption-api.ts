@@ -100,8 +100,19 @@ export interface ResendRequest {
 
 /** The cause of a failure about codes, archives or logging out, as `ParleyError.reason`. The README explains each. */
 export type FailureReason =
-  | "mistyped_code" | "wrong_code_kind" | "used_code" | "other_user" | "unknown_device" | "no_backup" | "no_link"
-  | "damaged" | "older" | "newer_format" | "oversized" | "not_linked" | "unsent";
+  | "mistyped_code"
+  | "wrong_code_kind"
+  | "used_code"
+  | "other_user"
+  | "unknown_device"
+  | "no_backup"
+  | "no_link"
+  | "damaged"
+  | "older"
+  | "newer_format"
+  | "oversized"
+  | "not_linked"
+  | "unsent";
 
 /** `Client.encryption`, with the calls about the user's devices. See docs/features/devices.md. */
 export interface DevicesApi extends EncryptionApi {

@@ -1,7 +1,19 @@
 // @parleychat/client/encryption/node: a durable store for the encryption layer.
 /// <reference types="node" />
 import { randomUUID } from "node:crypto";
-import { closeSync, fdatasync, fdatasyncSync, fstatSync, fsyncSync, mkdirSync, openSync, readSync, renameSync, rmSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  fdatasync,
+  fdatasyncSync,
+  fstatSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  renameSync,
+  rmSync,
+  writeSync,
+} from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
@@ -58,8 +70,9 @@ class Log {
         if (end === size) return;
         throw new Error(`invalid index at offset ${this.end}`);
       }
-      const entries = (JSON.parse(index.toString()) as [string, number?, number?][])
-        .map(([key, length, crc]) => [key, length === undefined ? undefined : { at: (at += length) - length, size: length, crc: crc! }] as const);
+      const entries = (JSON.parse(index.toString()) as [string, number?, number?][]).map(
+        ([key, length, crc]) => [key, length === undefined ? undefined : { at: (at += length) - length, size: length, crc: crc! }] as const,
+      );
       if (end === size && entries.some(([, p]) => p && crc32(this.#bytes(p.at, p.size)) !== p.crc)) return;
       for (const [key, place] of entries) this.#place(key, place);
       this.end = end;
@@ -92,11 +105,13 @@ class Log {
     bytes.writeUInt32LE(crc32(index), 12);
     this.put(bytes, this.end);
     this.end += HEADER + index.length;
-    return entries.flatMap(({ key, value, crc }) => this.#place(key, value && { at: (this.end += value.length) - value.length, size: value.length, crc }) ?? []);
+    return entries.flatMap(
+      ({ key, value, crc }) => this.#place(key, value && { at: (this.end += value.length) - value.length, size: value.length, crc }) ?? [],
+    );
   }
 
   put(bytes: Uint8Array, at: number): void {
-    for (let done = 0; done < bytes.length; ) done += writeSync(this.fd, bytes, done, bytes.length - done, at + done);
+    for (let done = 0; done < bytes.length;) done += writeSync(this.fd, bytes, done, bytes.length - done, at + done);
   }
 
   #place(key: string, place: Place | undefined): Place | undefined {
@@ -153,7 +168,11 @@ export class FileEncryptionStore implements EncryptionStore {
   }
 
   read(from: string, to: string, max: number): Promise<[string, Uint8Array][]> {
-    return this.#guarded(async () => this.#opened().places.range(from, to, max).map(([key, place]) => [key, this.#opened().value(place)]));
+    return this.#guarded(async () =>
+      this.#opened()
+        .places.range(from, to, max)
+        .map(([key, place]) => [key, this.#opened().value(place)]),
+    );
   }
 
   write(changes: ReadonlyMap<string, Uint8Array | undefined>): Promise<void> {

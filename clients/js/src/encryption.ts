@@ -59,9 +59,11 @@ interface NodeProcess {
 }
 
 async function compile(wasm: NonNullable<EncryptionOptions["wasm"]>): Promise<WebAssembly.Module> {
-  if (typeof wasm !== "string" && !(wasm instanceof URL)) return wasm instanceof WebAssembly.Module ? wasm : WebAssembly.compile(wasm as BufferSource);
+  if (typeof wasm !== "string" && !(wasm instanceof URL))
+    return wasm instanceof WebAssembly.Module ? wasm : WebAssembly.compile(wasm as BufferSource);
   const { process } = globalThis as { process?: NodeProcess };
-  if (process && String(wasm).startsWith("file:")) return WebAssembly.compile(await process.getBuiltinModule("fs/promises").readFile(new URL(wasm)));
+  if (process && String(wasm).startsWith("file:"))
+    return WebAssembly.compile(await process.getBuiltinModule("fs/promises").readFile(new URL(wasm)));
   const response = await fetch(wasm, { signal: AbortSignal.timeout(300_000) });
   if (!response.ok) throw new Error(`cannot load ${wasm}: HTTP ${response.status}`);
   return WebAssembly.compile(await response.arrayBuffer());

@@ -4,13 +4,21 @@ import { ParleyError, reasonOf } from "./errors.js";
 import type { Link } from "./tabs.js";
 
 /** Implements `Client.forward`. The copy has the body and the files, and nothing that points to the source. */
-export async function forward(c: ClientApi, link: Link, from: ConversationId, seq: number, to: ConversationId, copy = copyFile): Promise<Draft> {
+export async function forward(
+  c: ClientApi,
+  link: Link,
+  from: ConversationId,
+  seq: number,
+  to: ConversationId,
+  copy = copyFile,
+): Promise<Draft> {
   const { items, partial } = await c.history(from, { after: seq - 1, limit: 1 });
   const [m] = items;
   if (!m && partial) throw new ParleyError("network", `not connected, and this device does not hold message ${seq}`);
   if (m?.type !== "message" || m.seq !== seq || m.deleted) throw new ParleyError("unknown", `there is no message ${seq}`);
   if (m.streaming) throw new ParleyError("bad_request", `message ${seq} is still being written`);
-  if (!["text", "image", "video", "audio", "document"].includes(m.kind)) throw new ParleyError("bad_request", `cannot forward a message of kind ${m.kind}`);
+  if (!["text", "image", "video", "audio", "document"].includes(m.kind))
+    throw new ParleyError("bad_request", `cannot forward a message of kind ${m.kind}`);
   const media: MediaId[] = [];
   for (const file of m.media) media.push(await copy(c, link, from, file, to));
   return c.send(to, m.text ?? { kind: m.kind as DataKind, data: m.data ?? new Uint8Array() }, { forwarded: true, media });
@@ -29,7 +37,7 @@ async function copyFile(c: ClientApi, link: Link, from: ConversationId, media: M
   }
   const failed = (e: unknown) => Promise.reject(new ParleyError("network", "download failed: " + reasonOf(e), { cause: e }));
   // A page may not be allowed to follow a redirect to the object store.
-  const response = await fetch(await c.url(from, media) + "?relay").catch(failed);
+  const response = await fetch((await c.url(from, media)) + "?relay").catch(failed);
   if (!response.ok) throw new ParleyError(response.status === 404 ? "no_media" : "unavailable", `download failed: HTTP ${response.status}`);
   return c.upload(to, await response.blob().catch(failed));
 }

@@ -24,7 +24,7 @@ export function messageIdOf(conversation: ConversationId, seq: number): string {
   // The sequence is XORed into the last seven bytes, big-endian. The UUID has version 8.
   const id = fromHex(plainId(conversation));
   for (let i = 15; i > 8; i--, seq /= 256) id[i]! ^= seq % 256;
-  id[6] = id[6]! & 0x0f | 0x80;
-  id[8] = id[8]! & 0x3f | 0x80;
+  id[6] = (id[6]! & 0x0f) | 0x80;
+  id[8] = (id[8]! & 0x3f) | 0x80;
   return uuidOf(toHex(id));
 }

@@ -18,8 +18,17 @@ const joined = /^(?:и\u0306|[ぁ-ゖ][\u3099\u309a]|[\u1100-\u1112가-힣][\u11
 function simplify(d: string): string {
   if (omitted.test(d)) return "";
   const c = d.toUpperCase().toLowerCase();
-  return letters.split(" ").find((pair) => pair[0] === c)?.slice(1) ?? c.replace(/\p{White_Space}/u, " ").replace(/\p{Pd}/u, "-")
-    .replace(/[ァ-ヶ]/, (k) => String.fromCharCode(k.charCodeAt(0) - 0x60)).replace(/[٠-٩۰-۹]/, (n) => String(n.charCodeAt(0) & 15));
+  return (
+    letters
+      .split(" ")
+      .find((pair) => pair[0] === c)
+      ?.slice(1) ??
+    c
+      .replace(/\p{White_Space}/u, " ")
+      .replace(/\p{Pd}/u, "-")
+      .replace(/[ァ-ヶ]/, (k) => String.fromCharCode(k.charCodeAt(0) - 0x60))
+      .replace(/[٠-٩۰-۹]/, (n) => String(n.charCodeAt(0) & 15))
+  );
 }
 
 const cache = new Map<string, (readonly [decomposed: string, folded: string])[]>();
@@ -66,7 +75,14 @@ export function fold(text: string, sources?: [number, number][]): string {
 export function partsOf(query: string): string[] {
   const bad = (why: string) => new ParleyError("bad_request", "the query " + why);
   if (query.length > 2 * queryMax || [...query].length > queryMax) throw bad(`is longer than ${queryMax} characters`);
-  const parts = [...new Set(fold(query).split('"').flatMap((s, i) => (i % 2 ? s.trim() : s.split(" "))).filter(Boolean))];
+  const parts = [
+    ...new Set(
+      fold(query)
+        .split('"')
+        .flatMap((s, i) => (i % 2 ? s.trim() : s.split(" ")))
+        .filter(Boolean),
+    ),
+  ];
   if (parts.length === 0) throw bad("is empty");
   if (parts.length > partsMax) throw bad(`has ${parts.length} parts, and the limit is ${partsMax}; put a phrase in double quotes`);
   return parts;
@@ -80,7 +96,8 @@ export function rangesOf(parts: readonly string[], text: string): MatchRange[] {
   const found: [number, number][] = [];
   fold(text, sources);
   for (const p of parts) {
-    for (let i = folded.indexOf(p); i >= 0; i = folded.indexOf(p, i + p.length)) found.push([sources[i]![0], sources[i + p.length - 1]![1]]);
+    for (let i = folded.indexOf(p); i >= 0; i = folded.indexOf(p, i + p.length))
+      found.push([sources[i]![0], sources[i + p.length - 1]![1]]);
   }
   const merged: [number, number][] = [];
   const marks = /\p{M}*/uy;
@@ -109,8 +126,13 @@ export function matchRanges(query: string, text: string): MatchRange[] {
 /** Returns the caption and the file names in attachment metadata, one on each line. */
 export function attachedText(data: Uint8Array): string {
   try {
-    const { caption, files } = JSON.parse(new TextDecoder("utf-8", { ignoreBOM: true }).decode(data)) as { caption?: unknown; files?: ({ name?: unknown } | null)[] };
-    return [caption, ...(Array.isArray(files) ? files.slice(0, 10).map((f) => f?.name) : [])].filter((s) => typeof s === "string" && s).join("\n");
+    const { caption, files } = JSON.parse(new TextDecoder("utf-8", { ignoreBOM: true }).decode(data)) as {
+      caption?: unknown;
+      files?: ({ name?: unknown } | null)[];
+    };
+    return [caption, ...(Array.isArray(files) ? files.slice(0, 10).map((f) => f?.name) : [])]
+      .filter((s) => typeof s === "string" && s)
+      .join("\n");
   } catch {
     return "";
   }

@@ -35,8 +35,12 @@ function filterOf(query: string, o: SearchOptions): Filter {
   if (o.kind === "ciphertext") throw new ParleyError("bad_request", "messages of kind ciphertext cannot be searched");
   partsOf(query);
   return {
-    query: wellFormed(query), conversation: o.conversation ?? "", sender: o.sender ?? "", archive: !!o.archive,
-    since: Math.min(since, Number.MAX_SAFE_INTEGER), until: Math.min(until, Number.MAX_SAFE_INTEGER),
+    query: wellFormed(query),
+    conversation: o.conversation ?? "",
+    sender: o.sender ?? "",
+    archive: !!o.archive,
+    since: Math.min(since, Number.MAX_SAFE_INTEGER),
+    until: Math.min(until, Number.MAX_SAFE_INTEGER),
     kind: o.kind === "text" ? KIND_TEXT : o.kind ? kindNumber(o.kind as "image") : 0,
     limit: Math.min(Math.max(Math.floor(o.limit || 20), 1), limitMax),
   };
@@ -101,6 +105,8 @@ function abortable<T>(signal: AbortSignal | undefined, run: () => Promise<T>): P
     signal?.throwIfAborted();
     const abort = () => reject(signal!.reason as Error);
     signal?.addEventListener("abort", abort);
-    void run().then(resolve, reject).finally(() => signal?.removeEventListener("abort", abort));
+    void run()
+      .then(resolve, reject)
+      .finally(() => signal?.removeEventListener("abort", abort));
   });
 }

@@ -33,7 +33,8 @@ const preparedMax = 100;
 /** Returns a store for the `store` option of `Client.open`. It creates the directory, which only its owner can read. */
 export function nodeStore(directory: string, options: NodeStoreOptions = {}): SqliteStore {
   const driver = nodeSqlite(options.database);
-  if (typeof directory !== "string" || !directory) throw new ParleyError("bad_request", `invalid store directory ${JSON.stringify(directory)}`);
+  if (typeof directory !== "string" || !directory)
+    throw new ParleyError("bad_request", `invalid store directory ${JSON.stringify(directory)}`);
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     directory = realpathSync(directory);
@@ -47,20 +48,26 @@ export function nodeStore(directory: string, options: NodeStoreOptions = {}): Sq
 /** Returns a driver for a synchronous SQLite class; by default that of `node:sqlite`. */
 export function nodeSqlite(database?: SqliteClass): SqlDriver {
   const Class = database ?? (process.getBuiltinModule("node:sqlite") as { DatabaseSync: SqliteClass } | undefined)?.DatabaseSync;
-  if (!Class) throw new ParleyError("unsupported", `Node ${process.versions.node} has no node:sqlite; use Node 22.13 or later, or pass a SQLite class`);
+  if (!Class)
+    throw new ParleyError(
+      "unsupported",
+      `Node ${process.versions.node} has no node:sqlite; use Node 22.13 or later, or pass a SQLite class`,
+    );
   return {
-    openDatabase: (path) => coded(() => {
-      mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-      try {
-        closeSync(openSync(path, "wx", 0o600)); // never an existing file: closing it would drop this process's locks
-      } catch (e) {
-        if ((e as { code?: unknown }).code !== "EEXIST") throw e;
-      }
-      return connectionOf(new Class(resolve(path)));
-    }),
-    deleteDatabase: (path) => coded(() => {
-      for (const suffix of ["-wal", "-shm", "-journal", ""]) rmSync(path + suffix, { force: true });
-    }),
+    openDatabase: (path) =>
+      coded(() => {
+        mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+        try {
+          closeSync(openSync(path, "wx", 0o600)); // never an existing file: closing it would drop this process's locks
+        } catch (e) {
+          if ((e as { code?: unknown }).code !== "EEXIST") throw e;
+        }
+        return connectionOf(new Class(resolve(path)));
+      }),
+    deleteDatabase: (path) =>
+      coded(() => {
+        for (const suffix of ["-wal", "-shm", "-journal", ""]) rmSync(path + suffix, { force: true });
+      }),
   };
 }
 
@@ -90,12 +97,13 @@ function connectionOf(db: InstanceType<SqliteClass>): SqlDatabase {
       });
       await new Promise(setImmediate); // so that the next transaction takes everything that arrived meanwhile
     },
-    query: (sql, params) => coded(() => {
-      const prepared = prepare(sql);
-      if (prepared.reader !== false) return prepared.all(...params).map((row) => Object.values(row).map(plain));
-      prepared.run(...params);
-      return [];
-    }),
+    query: (sql, params) =>
+      coded(() => {
+        const prepared = prepare(sql);
+        if (prepared.reader !== false) return prepared.all(...params).map((row) => Object.values(row).map(plain));
+        prepared.run(...params);
+        return [];
+      }),
     close: () => coded(() => void db.close()),
   };
 }

@@ -17,7 +17,11 @@ export interface WebPushOptions {
  * Rejects with `unsupported` if the browser or the server lacks Web Push, `not_allowed` without
  * permission, and `unavailable` if the browser cannot subscribe.
  */
-export async function subscribeWebPush(client: Pick<ClientApi, "push">, registration: ServiceWorkerRegistration, options: WebPushOptions = {}): Promise<PushSubscription> {
+export async function subscribeWebPush(
+  client: Pick<ClientApi, "push">,
+  registration: ServiceWorkerRegistration,
+  options: WebPushOptions = {},
+): Promise<PushSubscription> {
   if (!registration.pushManager) throw new ParleyError("unsupported", "this browser does not support Web Push");
   const { web, webKey } = await client.push.settings();
   if (!web) throw new ParleyError("unsupported", "Web Push is off on this server; start it with --push-contact");
@@ -26,8 +30,11 @@ export async function subscribeWebPush(client: Pick<ClientApi, "push">, registra
     throw new ParleyError(denied ? "not_allowed" : "unavailable", `push subscription failed: ${reasonOf(cause)}`, { cause });
   });
   await client.push.set({
-    provider: "web", address: subscription.endpoint, hidePreview: options.hidePreview ?? false,
-    p256dh: bytesOf(subscription.getKey("p256dh")), auth: bytesOf(subscription.getKey("auth")),
+    provider: "web",
+    address: subscription.endpoint,
+    hidePreview: options.hidePreview ?? false,
+    p256dh: bytesOf(subscription.getKey("p256dh")),
+    auth: bytesOf(subscription.getKey("auth")),
   });
   return subscription;
 }
@@ -37,7 +44,10 @@ export async function subscribeWebPush(client: Pick<ClientApi, "push">, registra
  * if one fails. Either is enough to stop notifications.
  */
 export async function unsubscribeWebPush(client: Pick<ClientApi, "push">, registration: ServiceWorkerRegistration): Promise<void> {
-  const results = await Promise.allSettled([registration.pushManager?.getSubscription().then((s) => s?.unsubscribe()), client.push.remove()]);
+  const results = await Promise.allSettled([
+    registration.pushManager?.getSubscription().then((s) => s?.unsubscribe()),
+    client.push.remove(),
+  ]);
   for (const result of results) if (result.status === "rejected") throw result.reason;
 }
 

@@ -19,10 +19,17 @@ test("the vector's codes and file are read", async () => {
   const keys = await parseRecoveryCode(v.recovery);
   assert.deepEqual([keys.recipient, keys.secret], [v.recipient, v.secret]);
   assert.deepEqual(await parseLinkCode(v.link), {
-    userHash: v.user, device: v.device, key: v.signatureKey, secret: v.secret, recipient: v.recipient,
+    userHash: v.user,
+    device: v.device,
+    key: v.signatureKey,
+    secret: v.secret,
+    recipient: v.recipient,
   });
   const { records } = await unseal(keys, v.user, v.name, file);
-  assert.deepEqual(records.map((r) => r.message?.content?.text ?? !!r.conversation), [true, v.text]);
+  assert.deepEqual(
+    records.map((r) => r.message?.content?.text ?? !!r.conversation),
+    [true, v.text],
+  );
 });
 
 test("a code survives white space and letter case, and no typing error", async () => {
@@ -30,7 +37,9 @@ test("a code survives white space and letter case, and no typing error", async (
     assert.equal(await read(` ${code.slice(0, 9)} \u00a0${code.slice(9, 40).toLowerCase()}\r\n\t${code.slice(40)}\n`), code);
     for (let i = 0; i < code.length; i++) {
       for (const typo of [
-        code.slice(0, i), code.slice(0, i) + code.slice(i + 1), code.slice(0, i) + (code[i] === "7" ? "6" : "7") + code.slice(i + 1),
+        code.slice(0, i),
+        code.slice(0, i) + code.slice(i + 1),
+        code.slice(0, i) + (code[i] === "7" ? "6" : "7") + code.slice(i + 1),
       ]) {
         await assert.rejects(read(typo), { code: "bad_request", reason: "mistyped_code" }, typo);
       }
@@ -63,6 +72,36 @@ test("a bad file is refused with its cause", async () => {
 });
 
 test("spans are shortened by closing their smallest gaps, and another device's are put in order", () => {
-  assert.deepEqual(covering([[1, 1], [10, 10], [12, 12], [30, 31], [34, 34]], 3), [[1, 1], [10, 12], [30, 34]]);
-  assert.deepEqual(fromWire([{ from: 8, to: 2 ** 60 }, { from: 5, to: 4 }, { from: 0, to: 2 }, { from: 3, to: 3 }], 9), [[1, 3], [8, 9]]);
+  assert.deepEqual(
+    covering(
+      [
+        [1, 1],
+        [10, 10],
+        [12, 12],
+        [30, 31],
+        [34, 34],
+      ],
+      3,
+    ),
+    [
+      [1, 1],
+      [10, 12],
+      [30, 34],
+    ],
+  );
+  assert.deepEqual(
+    fromWire(
+      [
+        { from: 8, to: 2 ** 60 },
+        { from: 5, to: 4 },
+        { from: 0, to: 2 },
+        { from: 3, to: 3 },
+      ],
+      9,
+    ),
+    [
+      [1, 3],
+      [8, 9],
+    ],
+  );
 });

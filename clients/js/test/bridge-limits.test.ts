@@ -21,13 +21,22 @@ test("calls beyond the limit are refused, and a cancelled call frees its place",
   const outputs: { op: string; id: number; error?: CallError }[] = [];
   Object.assign(globalThis, { __host: (json: string) => (outputs.push(JSON.parse(json) as never), "{}") });
   const never = new Promise(() => {});
-  const inputs = callInputs((method) => () => (method === "wait" ? never : "done"), () => {});
+  const inputs = callInputs(
+    (method) => () => (method === "wait" ? never : "done"),
+    () => {},
+  );
   for (let id = 1; id <= 20_000; id++) inputs.call({ id, method: "wait" });
   inputs.call({ id: 20_001, method: "quick" });
   inputs.cancel({ id: 1 });
   inputs.call({ id: 20_002, method: "quick" });
   await until("two answers", () => outputs.length >= 2);
-  assert.deepEqual(outputs.map(({ op, id, error }) => [op, id, error?.code]), [["error", 20_001, "overloaded"], ["result", 20_002, undefined]]);
+  assert.deepEqual(
+    outputs.map(({ op, id, error }) => [op, id, error?.code]),
+    [
+      ["error", 20_001, "overloaded"],
+      ["result", 20_002, undefined],
+    ],
+  );
 });
 
 test("unfinished replies are limited, and only finished or refused ones make room", async () => {
@@ -52,7 +61,7 @@ test("unfinished replies are limited, and only finished or refused ones make roo
 
 test("the search cursor that was used least recently expires", async () => {
   const call = await bridged({ search: async () => ({ hits: [], skipped: [], cursor: {} }) });
-  const search = async (cursor?: unknown) => (await call("search", "word", { cursor }) as SearchResult).cursor;
+  const search = async (cursor?: unknown) => ((await call("search", "word", { cursor })) as SearchResult).cursor;
   const cursors = await Promise.all(Array.from({ length: 64 }, () => search()));
   await search(cursors[0]);
   await assert.rejects(search(cursors[1]), { code: "bad_request", message: /expired/ });

@@ -31,15 +31,18 @@ async function pair(name: string): Promise<[Device, Device, string]> {
 
 /** Returns the contents of the files in the server's data directory, by path. */
 function onServer(): Map<string, Buffer> {
-  const paths = readdirSync(parley.dir + "/data", { recursive: true, withFileTypes: true }).filter((e) => e.isFile())
+  const paths = readdirSync(parley.dir + "/data", { recursive: true, withFileTypes: true })
+    .filter((e) => e.isFile())
     .map((e) => join(e.parentPath, e.name));
-  return new Map(paths.flatMap((path) => {
-    try {
-      return [[path, readFileSync(path)] as const];
-    } catch {
-      return []; // it was deleted meanwhile
-    }
-  }));
+  return new Map(
+    paths.flatMap((path) => {
+      try {
+        return [[path, readFileSync(path)] as const];
+      } catch {
+        return []; // it was deleted meanwhile
+      }
+    }),
+  );
 }
 
 describe("devices", { concurrency: 4 }, () => {
@@ -66,7 +69,8 @@ describe("devices", { concurrency: 4 }, () => {
     await agree(id, ann, bob, laptop);
     assert.deepEqual((await bob.c.encryption.status(id)).unverified, [{ user: ann.user, device: laptop.c.device }]);
     assert.deepEqual(
-      [await noticesOf(bob, id), (await bob.c.encryption.safetyNumber(id, ann.user))!.verified], [["device " + ann.user], false],
+      [await noticesOf(bob, id), (await bob.c.encryption.safetyNumber(id, ann.user))!.verified],
+      [["device " + ann.user], false],
     );
     await reads(laptop, id, ["<history>", "<history>", "<history>", "<deleted>", "<history>"]);
 
@@ -78,7 +82,10 @@ describe("devices", { concurrency: 4 }, () => {
     await linked;
     assert.deepEqual(progress.at(-1), { phase: "import", done: 3, total: 3 });
     await reads(laptop, id, ["marker-ann", "marker-bob", "marker-edited", "<deleted>", "<history>"]);
-    assert.deepEqual((await messages(laptop.c, id)).map((m) => [m.own, m.reactions.length]).slice(0, 2), [[true, 1], [false, 0]]);
+    assert.deepEqual((await messages(laptop.c, id)).map((m) => [m.own, m.reactions.length]).slice(0, 2), [
+      [true, 1],
+      [false, 0],
+    ]);
     assert.equal(await (await fetch(await laptop.c.url(id, media))).text(), "marker-file");
     assert.deepEqual([await laptop.c.encryption.account(), changes > 0], [{ state: "linked", canLink: true, backup: false }, true]);
     assert.deepEqual(await bob.c.encryption.safetyNumber(id, ann.user), { number, qr, verified: true });
@@ -180,22 +187,32 @@ describe("devices", { concurrency: 4 }, () => {
     };
     const stored = [...onServer().values()];
     for (const { putUserFile: q } of ann.requests) {
-      const file = q &&
-        stored.find((bytes) => bytes.length === q.size && Buffer.from(q.sha256).equals(createHash("sha256").update(bytes).digest()));
+      const file =
+        q && stored.find((bytes) => bytes.length === q.size && Buffer.from(q.sha256).equals(createHash("sha256").update(bytes).digest()));
       if (file) files.set(q.name, file);
     }
     assert.equal(files.size, 2);
     for (const target of files.keys()) {
       for (const change of [
-        (f: Buffer) => f.subarray(0, -1), (f: Buffer) => Buffer.from(f.map((b, i) => b ^ Number(i === 300))), () => Buffer.alloc(0),
+        (f: Buffer) => f.subarray(0, -1),
+        (f: Buffer) => Buffer.from(f.map((b, i) => b ^ Number(i === 300))),
+        () => Buffer.alloc(0),
       ]) {
         serve((name, file) => (name === target ? change(file) : undefined));
         await assert.rejects(phone.c.encryption.restore(code), { code: "bad_request", reason: "damaged" });
       }
     }
-    assert.deepEqual([await phone.c.encryption.account(), /marker/.test(await phone.stored())], [{
-      state: "unlinked", canLink: false, backup: false,
-    }, false]);
+    assert.deepEqual(
+      [await phone.c.encryption.account(), /marker/.test(await phone.stored())],
+      [
+        {
+          state: "unlinked",
+          canLink: false,
+          backup: false,
+        },
+        false,
+      ],
+    );
 
     serve(() => undefined);
     await ann.say(id, "marker-newer");
@@ -294,7 +311,10 @@ describe("devices", { concurrency: 4 }, () => {
     await bob.say(id, "late");
     await reads(ann, id, ["marker-ann", "marker-bob", "late"]);
     await sleep(1_500); // longer than a note waits
-    assert.deepEqual(ann.requests.slice(sent).filter((q) => q.sendNote), []);
+    assert.deepEqual(
+      ann.requests.slice(sent).filter((q) => q.sendNote),
+      [],
+    );
     const error = { code: 2002, name: "not_allowed", message: "", expected: 0, retryAfterMs: 0 };
     ann.incoming = (m) => (m.devices ? [m, { replyTo: withdrawal, error }] : [m]);
     await ann.c.devices();
@@ -307,7 +327,10 @@ describe("devices", { concurrency: 4 }, () => {
     const [ann, , id] = await pair("report");
     await ann.c.report(id, [3], "spam");
     await ann.c.report(id, [3], "spam", ["quoted"]);
-    assert.deepEqual(ann.requests.flatMap((q) => (q.report ? [q.report.quotes] : [])), [[], ["quoted"]]);
+    assert.deepEqual(
+      ann.requests.flatMap((q) => (q.report ? [q.report.quotes] : [])),
+      [[], ["quoted"]],
+    );
     const laptop = new Device(parley, ann.user);
     laptop.incoming = (m) => [m.welcome ? { ...m, welcome: { ...m.welcome, cannotEncrypt: true } } : m];
     await laptop.online();
@@ -338,5 +361,8 @@ describe("devices", { concurrency: 4 }, () => {
 test("no text is anywhere on the server, archives included", () => {
   const all = [...onServer()];
   assert.ok(all.some(([, bytes]) => bytes.includes("age-encryption.org/v1")));
-  assert.deepEqual(all.filter(([, bytes]) => bytes.includes("marker-")).map(([path]) => path), []);
+  assert.deepEqual(
+    all.filter(([, bytes]) => bytes.includes("marker-")).map(([path]) => path),
+    [],
+  );
 });

@@ -61,16 +61,17 @@ async function take<T>(stream: Pending<T>, wanted: (item: T) => boolean): Promis
   }
 }
 
-const messagesOf = (host: ReferenceHost, id: string, count: number) => eventually(async () => {
-  const page = await host.call<Page>("history", id).catch(() => undefined);
-  const messages = page?.items.filter((i): i is Message => i.type === "message" && i.kind !== "system" && !i.unreadable) ?? [];
-  return messages.length >= count && messages;
-});
+const messagesOf = (host: ReferenceHost, id: string, count: number) =>
+  eventually(async () => {
+    const page = await host.call<Page>("history", id).catch(() => undefined);
+    const messages = page?.items.filter((i): i is Message => i.type === "message" && i.kind !== "system" && !i.unreadable) ?? [];
+    return messages.length >= count && messages;
+  });
 
 test("text, bytes, dates and metadata cross unchanged", async (t) => {
   const [ann, bob] = await Promise.all([online(t, "ann"), online(t, "bob", "none", { subprotocol: "json" })]);
   const { id } = await ann.call<Conversation>("createDirect", "bob", null);
-  const text = "a\0b 😀 é %u0041 \\ud800 \u2028\x7f\"$b\"";
+  const text = 'a\0b 😀 é %u0041 \\ud800 \u2028\x7f"$b"';
   const metadata = JSON.stringify({ $b: [0, 1], since: 5, metadata: "😀" });
   const draft = await ann.call<Draft>("send", id, text + "\ud800", { metadata, replyTo: null });
   assert.equal(typeof draft.createdAt, "number");
@@ -84,7 +85,10 @@ test("text, bytes, dates and metadata cross unchanged", async (t) => {
   await bob.call("mute", id, later);
   await eventually(async () => +(await bob.call<Conversation>("conversation", id)).mutedUntil! === later);
   await bob.call("markRead", id, 1);
-  const ticks = JSON.stringify([{ from: 1, to: 1, tick: "read" }, { from: 2, to: 2, tick: "delivered" }]);
+  const ticks = JSON.stringify([
+    { from: 1, to: 1, tick: "read" },
+    { from: 2, to: 2, tick: "delivered" },
+  ]);
   await eventually(async () => JSON.stringify((await ann.call<Conversation>("conversation", id)).ticks) === ticks);
 });
 
@@ -106,7 +110,10 @@ test("streams merge what a slow consumer has not taken, and end with the client"
   await until("the first event", () => events.items.length > 0);
   assert.deepEqual([events.items.length, cancelled.items.length], [1, 0]);
   const seen: unknown[] = [];
-  await take(events, (e) => e.type === "messages" && seen.push(...e.items.flatMap((i) => (i.type === "message" && i.seq > 1 ? i.text : []))) >= texts.length);
+  await take(
+    events,
+    (e) => e.type === "messages" && seen.push(...e.items.flatMap((i) => (i.type === "message" && i.seq > 1 ? i.text : []))) >= texts.length,
+  );
   assert.deepEqual(seen, texts);
   await take(drafts, (all) => all.length === 0);
 
@@ -130,7 +137,10 @@ test("search pages by cursor, and a streamed reply can be stopped", async (t) =>
   const options = { limit: 1, deviceOnly: true, since: 1_000 };
   const first = await fay.call<SearchResult>("search", "cafe", options);
   const second = await fay.call<SearchResult>("search", "cafe", { ...options, cursor: first.cursor });
-  assert.deepEqual([...first.hits, ...second.hits].map((h) => h.ranges), [[{ start: 0, end: 4 }], [{ start: 2, end: 6 }]]);
+  assert.deepEqual(
+    [...first.hits, ...second.hits].map((h) => h.ranges),
+    [[{ start: 0, end: 4 }], [{ start: 2, end: 6 }]],
+  );
   await assert.rejects(fay.call("search", "cafe", { cursor: { token: "old" } }), { code: "bad_request" });
 
   const reply = await eve.call<number>("streamReply", id);
@@ -147,7 +157,12 @@ test("search pages by cursor, and a streamed reply can be stopped", async (t) =>
 test("encrypted attachments and linking work with both kinds of MLS", async (t) => {
   const [gus, hal] = await Promise.all([online(t, "gus", "wasm"), online(t, "hal", "native")]);
   const { id } = await gus.call<Conversation>("createGroup", "secret", ["hal"], { encrypted: true });
-  await eventually(() => hal.call<{ joined: boolean }>("encryption.status", id).then((s) => s.joined, () => false));
+  await eventually(() =>
+    hal.call<{ joined: boolean }>("encryption.status", id).then(
+      (s) => s.joined,
+      () => false,
+    ),
+  );
   const [path, photo] = [newPath() + ".jpg", randomBytes(200_000)];
   writeFileSync(path, photo);
   const upload = gus.start<string>("upload", id, path);
@@ -197,7 +212,10 @@ test("a queued message survives an engine that is destroyed", async (t) => {
   await jon.call("send", id, "queued");
   jon.destroy();
   const again = await online(t, "jon", "none", { directory });
-  assert.deepEqual((await messagesOf(again, id, 1)).map((m) => m.text), ["queued"]);
+  assert.deepEqual(
+    (await messagesOf(again, id, 1)).map((m) => m.text),
+    ["queued"],
+  );
   await again.call("erase");
   assert.ok(!existsSync(directory + "/messages.db"));
 });
@@ -232,7 +250,10 @@ test("errors are typed and show no JavaScript, and the pump outlives them", asyn
   await assert.rejects(kim.call("send", id, "lost"), { code: "store_full" });
   kim.ops.sqlRun = run;
   await kim.call("send", id, "kept");
-  assert.deepEqual((await messagesOf(kim, id, 1)).map((m) => m.text), ["kept"]);
+  assert.deepEqual(
+    (await messagesOf(kim, id, 1)).map((m) => m.text),
+    ["kept"],
+  );
 });
 
 test("the other methods return what the model says", async (t) => {
@@ -245,11 +266,34 @@ test("the other methods return what the model says", async (t) => {
   const invitation = await lea.call<{ code: string; expires: number }>("invite", id, { expires, uses: 2 });
   assert.equal(invitation.expires, expires);
   const calls: [string, ...unknown[]][] = [
-    ["watch", [id]], ["edit", id, seq, "two"], ["react", id, seq, "👍"], ["edits", id, seq], ["forward", id, seq, id], ["govern", id, { membersAdd: true }],
-    ["setTimer", id, 3_600], ["describe", id, { removeMetadata: true, encrypted: false }], ["setRole", id, "max", "admin"], ["members", id], ["invitations", id],
-    ["lookAtInvitation", invitation.code], ["markRead", id], ["deleteRangeForMe", id, { from: seq, to: seq }], ["messages", id], ["history", id], ["drafts", id],
-    ["list"], ["badge"], ["presence", ["max"]], ["devices"], ["setProfile", { name: "Lea" }], ["profiles", ["max"]], ["push.settings"],
-    ["createChannel", "news"], ["block", "max", true], ["findConversation", "none"], ["conversations"],
+    ["watch", [id]],
+    ["edit", id, seq, "two"],
+    ["react", id, seq, "👍"],
+    ["edits", id, seq],
+    ["forward", id, seq, id],
+    ["govern", id, { membersAdd: true }],
+    ["setTimer", id, 3_600],
+    ["describe", id, { removeMetadata: true, encrypted: false }],
+    ["setRole", id, "max", "admin"],
+    ["members", id],
+    ["invitations", id],
+    ["lookAtInvitation", invitation.code],
+    ["markRead", id],
+    ["deleteRangeForMe", id, { from: seq, to: seq }],
+    ["messages", id],
+    ["history", id],
+    ["drafts", id],
+    ["list"],
+    ["badge"],
+    ["presence", ["max"]],
+    ["devices"],
+    ["setProfile", { name: "Lea" }],
+    ["profiles", ["max"]],
+    ["push.settings"],
+    ["createChannel", "news"],
+    ["block", "max", true],
+    ["findConversation", "none"],
+    ["conversations"],
   ];
   for (const call of calls) await lea.call(...call);
   await eventually(async () => !(await lea.call<Conversation>("conversation", id)).metadata);
@@ -271,12 +315,21 @@ test("static methods need no client", async (t) => {
 });
 
 test("the model describes what the script converts", () => {
-  const names = (types: typeof model.types, kind: string) => new Set(types.flatMap((t) => t.fields ?? []).filter((f) => f.type.kind === kind).map((f) => f.name));
+  const names = (types: typeof model.types, kind: string) =>
+    new Set(
+      types
+        .flatMap((t) => t.fields ?? [])
+        .filter((f) => f.type.kind === kind)
+        .map((f) => f.name),
+    );
   const inputs = model.types.filter((t) => t.input);
   assert.deepEqual(names(inputs, "date"), dateFields);
   assert.deepEqual(names(inputs, "uint64"), new Set());
   assert.deepEqual(names(model.types, "json"), new Set(["metadata"]));
   // Parameters of these kinds are converted by their methods.
-  assert.deepEqual(model.methods.filter((m) => m.params.some((p) => ["date", "json", "uint64"].includes(p.type.kind))).map((m) => m.wire), ["mute", "notificationOf"]);
+  assert.deepEqual(
+    model.methods.filter((m) => m.params.some((p) => ["date", "json", "uint64"].includes(p.type.kind))).map((m) => m.wire),
+    ["mute", "notificationOf"],
+  );
   assert.doesNotMatch(readFileSync(process.env.PARLEY_JS + "dist/parley-core.js", "latin1"), /[\u0080-\u00ff]/);
 });

@@ -59,7 +59,10 @@ export class Device {
   loses: (m: wire.ServerMessage) => boolean = () => false;
   #published = false;
 
-  constructor(readonly parley: Parley, readonly user: string) {}
+  constructor(
+    readonly parley: Parley,
+    readonly user: string,
+  ) {}
 
   /** Opens a client, and waits until the server has its keys. */
   async online(o: Partial<Options> = {}): Promise<this> {
@@ -70,7 +73,12 @@ export class Device {
 
   async open(o: Partial<Options> = {}): Promise<this> {
     this.#published = false;
-    this.c = await this.parley.open(this.user, { store: this.store, encryption: encryption({ store: this.keys, wasm }), webSocket: this.#socket(), ...o });
+    this.c = await this.parley.open(this.user, {
+      store: this.store,
+      encryption: encryption({ store: this.keys, wasm }),
+      webSocket: this.#socket(),
+      ...o,
+    });
     return this;
   }
 
@@ -88,17 +96,25 @@ export class Device {
   #socket(): WebSocketConstructor {
     const sent = (data: string | Uint8Array) => {
       const subprotocol = typeof data === "string" ? "json" : "proto";
-      return join(subprotocol, decode("Request", data).map((q) => {
-        this.outgoing(q);
-        this.requests.push(q);
-        return encode(subprotocol, "Request", q);
-      }));
+      return join(
+        subprotocol,
+        decode("Request", data).map((q) => {
+          this.outgoing(q);
+          this.requests.push(q);
+          return encode(subprotocol, "Request", q);
+        }),
+      );
     };
     const received = (data: string | Uint8Array) => {
       const subprotocol = typeof data === "string" ? "json" : "proto";
       const all = decode("ServerMessage", data).flatMap((m) => this.incoming(m));
       this.#published ||= all.some((m) => m.keyStatus?.oneTime);
-      return all.some(this.loses) ? undefined : join(subprotocol, all.map((m) => encode(subprotocol, "ServerMessage", m)));
+      return all.some(this.loses)
+        ? undefined
+        : join(
+            subprotocol,
+            all.map((m) => encode(subprotocol, "ServerMessage", m)),
+          );
     };
     return class extends WebSocket {
       #cut = false;

@@ -23,7 +23,11 @@ test("a follower tab encrypts, takes over from the leader, and erases the keys",
   await context.route("**/sdk/*", (route) => {
     const name = route.request().url().split("/").at(-1)!;
     fetched.push(name);
-    return route.fulfill(name === "page" ? { contentType: "text/html", body: "" } : { contentType: "text/javascript", body: readFileSync(`${process.env.PARLEY_JS}dist/${name}`) });
+    return route.fulfill(
+      name === "page"
+        ? { contentType: "text/html", body: "" }
+        : { contentType: "text/javascript", body: readFileSync(`${process.env.PARLEY_JS}dist/${name}`) },
+    );
   });
   const token = parley.token("ann");
   const tab = async (): Promise<Page> => {
@@ -51,22 +55,31 @@ test("a follower tab encrypts, takes over from the leader, and erases the keys",
   await leader.close();
   await eventually(() => shown(bob.c, id), ["one", "two", "three"]);
   await bob.say(id, "four");
-  await eventually(() => follower.evaluate(async (id) => (await c.history(id)).items.flatMap((i) => (i.type === "message" && i.text) || []), id), ["one", "two", "three", "four"]);
+  await eventually(
+    () => follower.evaluate(async (id) => (await c.history(id)).items.flatMap((i) => (i.type === "message" && i.text) || []), id),
+    ["one", "two", "three", "four"],
+  );
 
   const third = await tab();
-  assert.deepEqual(await third.evaluate(async (id) => {
-    const media = (await c.history(id)).items.flatMap((i) => (i.type === "message" ? i.media : []));
-    return [c.leader, await (await fetch(await c.url(id, media[0]!))).text(), (await c.encryption.status(id)).authenticator];
-  }, id), [false, "picture", (await bob.c.encryption.status(id)).authenticator]);
+  assert.deepEqual(
+    await third.evaluate(async (id) => {
+      const media = (await c.history(id)).items.flatMap((i) => (i.type === "message" ? i.media : []));
+      return [c.leader, await (await fetch(await c.url(id, media[0]!))).text(), (await c.encryption.status(id)).authenticator];
+    }, id),
+    [false, "picture", (await bob.c.encryption.status(id)).authenticator],
+  );
   assert.equal(await third.evaluate(async () => (await indexedDB.databases()).length), 2);
   assert.deepEqual(await third.evaluate(() => c.erase().then(() => indexedDB.databases())), []);
 
   // A former leader writes nothing once another tab has opened the store.
-  assert.equal(await third.evaluate(`import("/sdk/encryption.js").then(async ({ IndexedDBEncryptionStore: Store }) => {
+  assert.equal(
+    await third.evaluate(`import("/sdk/encryption.js").then(async ({ IndexedDBEncryptionStore: Store }) => {
     const [former, current] = [new Store("fenced"), new Store("fenced")];
     await former.open();
     await current.open();
     const code = await former.write(new Map([["a", new Uint8Array(1)]])).catch((e) => e.code);
     return code + (await current.read("a", "b", 1)).length;
-  })`), "replaced0");
+  })`),
+    "replaced0",
+  );
 });

@@ -16,7 +16,8 @@ after(() => parley.stop());
 
 const device = (user: string): Promise<Device> => new Device(parley, user).online();
 const reads = (d: Device, id: string, want: string[]): Promise<void> => eventually(() => shown(d.c, id), want);
-const messagesIn = (m: wire.ServerMessage): wire.Message[] => [m.message, ...m.page?.items.map((i) => i.message) ?? []].filter((w) => !!w);
+const messagesIn = (m: wire.ServerMessage): wire.Message[] =>
+  [m.message, ...(m.page?.items.map((i) => i.message) ?? [])].filter((w) => !!w);
 
 /** Changes every message that a device receives. */
 function tamper(d: Device, change: (w: wire.Message) => void): void {
@@ -28,7 +29,9 @@ function tamper(d: Device, change: (w: wire.Message) => void): void {
 
 async function pair(name: string, kind: "direct" | "group" = "direct"): Promise<[Device, Device, string]> {
   const [ann, bob] = [await device("ann-" + name), await device("bob-" + name)];
-  const { id } = await (kind === "direct" ? ann.c.createDirect(bob.user, { encrypted: true }) : ann.c.createGroup("g", [bob.user], { encrypted: true }));
+  const { id } = await (kind === "direct"
+    ? ann.c.createDirect(bob.user, { encrypted: true })
+    : ann.c.createGroup("g", [bob.user], { encrypted: true }));
   await ann.say(id, "first");
   await reads(bob, id, ["first"]);
   return [ann, bob, id];
@@ -36,8 +39,19 @@ async function pair(name: string, kind: "direct" | "group" = "direct"): Promise<
 
 /** What an app shows of a message, apart from its place, its time and its reactions. */
 const seen = (m: Message) => ({
-  from: m.from, own: m.own, kind: m.kind, text: m.text, data: m.data, replyTo: m.replyTo, forwarded: m.forwarded, mentions: m.mentions,
-  media: m.media, metadata: m.metadata, imported: m.importedAt, event: m.event, edited: !!m.editedAt,
+  from: m.from,
+  own: m.own,
+  kind: m.kind,
+  text: m.text,
+  data: m.data,
+  replyTo: m.replyTo,
+  forwarded: m.forwarded,
+  mentions: m.mentions,
+  media: m.media,
+  metadata: m.metadata,
+  imported: m.importedAt,
+  event: m.event,
+  edited: !!m.editedAt,
 });
 const reactions = (m: Message) => m.reactions.map((r) => JSON.stringify(r));
 
@@ -49,19 +63,39 @@ describe("a dishonest server", { concurrency: 4 }, () => {
     await absent.c.close();
     const blank = unmarshal("ServerMessage", marshal("ServerMessage", { message: { seq: 1 } })).message!;
     const forged: Partial<Record<keyof wire.Message, (w: wire.Message) => unknown>> = {
-      from: (w) => (w.from === ann.user ? bob.user : ann.user), kind: () => wire.KIND_TEXT, text: () => "forged", data: (w) => w.data.map((b, i) => (i > 60 ? ~b : b)),
-      event: () => ({ type: wire.EVENT_RENAMED, users: [], role: 0, title: "forged" }), replyTo: () => 1, forwarded: (w) => !w.forwarded,
-      mentions: () => [""], media: () => [fromHex(randomHex(16))], imported: () => 1e6, metadata: () => '{"forged":1}', editedAt: (w) => w.at + 1,
-      reactions: (w) => [...w.reactions, ...w.reactions, { emoji: "💣", count: 1, mine: true, users: [ann.user] }].map((r) => ({ ...r, mine: true, count: 9, users: [ann.user] })),
+      from: (w) => (w.from === ann.user ? bob.user : ann.user),
+      kind: () => wire.KIND_TEXT,
+      text: () => "forged",
+      data: (w) => w.data.map((b, i) => (i > 60 ? ~b : b)),
+      event: () => ({ type: wire.EVENT_RENAMED, users: [], role: 0, title: "forged" }),
+      replyTo: () => 1,
+      forwarded: (w) => !w.forwarded,
+      mentions: () => [""],
+      media: () => [fromHex(randomHex(16))],
+      imported: () => 1e6,
+      metadata: () => '{"forged":1}',
+      editedAt: (w) => w.at + 1,
+      reactions: (w) =>
+        [...w.reactions, ...w.reactions, { emoji: "💣", count: 1, mine: true, users: [ann.user] }].map((r) => ({
+          ...r,
+          mine: true,
+          count: 9,
+          users: [ann.user],
+        })),
     };
-    const cases = (Object.keys(forged) as (keyof wire.Message)[]).flatMap((field) => ["alter", "remove", "swap"].map((how) => ({ field, how })));
+    const cases = (Object.keys(forged) as (keyof wire.Message)[]).flatMap((field) =>
+      ["alter", "remove", "swap"].map((how) => ({ field, how })),
+    );
     const start = ann.c.conversation(id)!.last + 1;
     const caseOf = (seq: number) => cases[Math.floor((seq - start) / 2)];
     const twinOf = (seq: number) => start + ((seq - start) ^ 1);
     const honest = new Map<number, wire.Message>();
     const change = (w: wire.Message) => {
       const { field, how } = caseOf(w.seq) ?? {};
-      if (field) Object.assign(w, { [field]: how === "alter" ? forged[field]!(w) : how === "remove" ? blank[field] : (honest.get(twinOf(w.seq)) ?? w)[field] });
+      if (field)
+        Object.assign(w, {
+          [field]: how === "alter" ? forged[field]!(w) : how === "remove" ? blank[field] : (honest.get(twinOf(w.seq)) ?? w)[field],
+        });
     };
     live.incoming = (m) => {
       messagesIn(m).forEach(change);
@@ -72,7 +106,7 @@ describe("a dishonest server", { concurrency: 4 }, () => {
     // Each case has a message of the own user and one of the other. Every version that they ever had is true.
     const versions = new Map<number, Message[]>();
     const remember = async () => {
-      for (const m of await messages(ann.c, id)) versions.set(m.seq, [...versions.get(m.seq) ?? [], m]);
+      for (const m of await messages(ann.c, id)) versions.set(m.seq, [...(versions.get(m.seq) ?? []), m]);
     };
     for (const [i] of cases.entries()) {
       for (const [j, d] of [ann, bob].entries()) {
@@ -105,12 +139,18 @@ describe("a dishonest server", { concurrency: 4 }, () => {
       for (const m of all) {
         const { field, how } = caseOf(m.seq)!;
         const what = `${how} ${field}: ${JSON.stringify(seen(m))} ${reactions(m)}`;
-        assert.ok(reactions(m).every((r) => reactions(versions.get(m.seq)!.at(-1)!).includes(r)), what);
+        assert.ok(
+          reactions(m).every((r) => reactions(versions.get(m.seq)!.at(-1)!).includes(r)),
+          what,
+        );
         if (m.unreadable) {
           assert.ok(["kind", "data", "editedAt"].includes(field), what);
           assert.deepEqual([m.text, m.replyTo, m.mentions, m.media, m.metadata], [undefined, undefined, [], [], undefined], what);
         } else {
-          assert.ok(versions.get(m.seq)!.some((v) => isDeepStrictEqual(seen(v), seen(m))), what);
+          assert.ok(
+            versions.get(m.seq)!.some((v) => isDeepStrictEqual(seen(v), seen(m))),
+            what,
+          );
         }
       }
     }
@@ -129,7 +169,14 @@ describe("a dishonest server", { concurrency: 4 }, () => {
     await reads(ann, id, ["first", "Lunch?", "May I have your car?", "Yes"]);
     tamper(laptop, (w) => (w.data = w.seq === 3 || w.seq === 4 ? questions.find((q) => q.seq === 7 - w.seq)!.data : w.data));
     await laptop.online();
-    await eventually(async () => (await messages(laptop.c, id)).slice(1).map((m) => [m.text, m.replyTo]), [["May I have your car?", undefined], ["Lunch?", undefined], ["Yes", 4]]);
+    await eventually(
+      async () => (await messages(laptop.c, id)).slice(1).map((m) => [m.text, m.replyTo]),
+      [
+        ["May I have your car?", undefined],
+        ["Lunch?", undefined],
+        ["Yes", 4],
+      ],
+    );
   });
 
   for (const kind of ["direct", "group"] as const) {
@@ -158,12 +205,14 @@ describe("a dishonest server", { concurrency: 4 }, () => {
           for (const { handshake: h } of m.groupLog?.entries ?? []) {
             if (h?.type === wire.HANDSHAKE_JOIN) Object.assign(h, { commit: { data: joined.commit }, roster: joined.roster });
           }
-          for (const w of messagesIn(m)) if (w.from === bob.user && w.data.length > 0) Object.assign(w, { from: from.replace(/^bob.*/, bob.user), data });
+          for (const w of messagesIn(m))
+            if (w.from === bob.user && w.data.length > 0) Object.assign(w, { from: from.replace(/^bob.*/, bob.user), data });
           return [m];
         };
         await ann.online();
         await reads(ann, id, ["first", "<invalid>"]);
-        if (kind === "direct") await until("a new group", () => ann.requests.filter((q) => q.commit?.handshake?.type === wire.HANDSHAKE_CREATE).length > 1);
+        if (kind === "direct")
+          await until("a new group", () => ann.requests.filter((q) => q.commit?.handshake?.type === wire.HANDSHAKE_CREATE).length > 1);
         else await eventually(async () => (await ann.c.encryption.status(id)).unverified!.some((d) => d.user === ""), true);
       });
     }
@@ -182,7 +231,10 @@ test("a device deletes a message under a timer by itself", async (t) => {
   const now = Date.now();
   t.mock.method(Date, "now", () => now + 3_601_000);
   await bob.open({ url: `ws://${parley.address}/nowhere` });
-  await eventually(async () => /marker/.test(await bob.stored() + JSON.stringify((await bob.store.messages(id, 1, 9, 9)).map((m) => m.text))), false);
+  await eventually(
+    async () => /marker/.test((await bob.stored()) + JSON.stringify((await bob.store.messages(id, 1, 9, 9)).map((m) => m.text))),
+    false,
+  );
   assert.deepEqual(await shown(bob.c, id), ["first"]);
 });
 

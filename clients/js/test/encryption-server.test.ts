@@ -16,7 +16,9 @@ const reads = (d: Device, id: string, want: string[]): Promise<void> => eventual
 
 async function pair(name: string, kind: "direct" | "group", encrypted = true): Promise<[Device, Device, string]> {
   const [ann, bob] = [await device("ann-" + name), await device("bob-" + name)];
-  const { id } = await (kind === "direct" ? ann.c.createDirect(bob.user, { encrypted }) : ann.c.createGroup("g", [bob.user], { encrypted }));
+  const { id } = await (kind === "direct"
+    ? ann.c.createDirect(bob.user, { encrypted })
+    : ann.c.createGroup("g", [bob.user], { encrypted }));
   await ann.say(id, "first");
   await reads(bob, id, ["first"]);
   return [ann, bob, id];
@@ -38,7 +40,10 @@ for (const fault of ["third", "replaced"]) {
     };
     await ann.online();
     await ann.say(id, "second");
-    assert.deepEqual(ann.requests.filter((q) => q.claimKeys?.devices.some((d) => d.user === "eve")), []);
+    assert.deepEqual(
+      ann.requests.filter((q) => q.claimKeys?.devices.some((d) => d.user === "eve")),
+      [],
+    );
     assert.deepEqual((await ann.c.encryption.status(id)).waitingFor, []);
     if (fault === "third") await reads(bob, id, ["first", "second"]);
   });
@@ -49,10 +54,23 @@ test("an encrypted group is not shown as direct, and a conversation without an I
   ann.incoming = (m) => {
     if (!m.state) return [m];
     const state: wire.State = { ...m.state, kind: wire.CONVERSATION_DIRECT };
-    return [{ ...m, state }, { replyTo: 0, state: { ...state, conversation: new Uint8Array() } }];
+    return [
+      { ...m, state },
+      { replyTo: 0, state: { ...state, conversation: new Uint8Array() } },
+    ];
   };
   await ann.c.describe(id, { encrypted: true }).catch(() => {}); // a request about the conversation without an ID ends the connection
-  await eventually(() => ann.c.conversations().map((c) => [c.id, c.id && c.kind, c.encrypted]).sort(), [["", "", false], [id, "group", true]]);
+  await eventually(
+    () =>
+      ann.c
+        .conversations()
+        .map((c) => [c.id, c.id && c.kind, c.encrypted])
+        .sort(),
+    [
+      ["", "", false],
+      [id, "group", true],
+    ],
+  );
 });
 
 test("a channel that the server calls encrypted shows no plaintext", async () => {
@@ -61,7 +79,7 @@ test("a channel that the server calls encrypted shows no plaintext", async () =>
   await ann.say(id, "plain");
   const other = new Device(parley, ann.user);
   other.incoming = (m) => {
-    for (const state of [m.state, ...m.syncPage?.states ?? []]) if (state) state.encryptedSince = 1;
+    for (const state of [m.state, ...(m.syncPage?.states ?? [])]) if (state) state.encryptedSince = 1;
     return [m];
   };
   await other.online();
@@ -78,7 +96,13 @@ test("a page in the reply to another request is ignored", async () => {
   let forged = 0;
   ann.incoming = (m) => {
     const item = m.page?.items.find((i) => i.message?.seq === seq);
-    if (item) page = { ...m.page!, from: 1000, to: 1000, items: [{ ...item, message: { ...item.message!, seq: 1000, kind: wire.KIND_TEXT, text: "forged" } }] };
+    if (item)
+      page = {
+        ...m.page!,
+        from: 1000,
+        to: 1000,
+        items: [{ ...item, message: { ...item.message!, seq: 1000, kind: wire.KIND_TEXT, text: "forged" } }],
+      };
     if (!m.members || !page) return [m];
     forged++;
     return [{ replyTo: m.replyTo, page }];
@@ -99,7 +123,9 @@ test("a member list without a user does not hide their notice", async () => {
   ann.outgoing = (q) => void (q.sendNote = undefined); // a note would make Ann reset the group from the forged list
   await device(bob.user);
   await eventually(noticed, [bob.user]);
-  ann.incoming = (m) => [m.members ? { ...m, members: { ...m.members, members: m.members.members.filter((x) => x.user !== bob.user) } } : m];
+  ann.incoming = (m) => [
+    m.members ? { ...m, members: { ...m.members, members: m.members.members.filter((x) => x.user !== bob.user) } } : m,
+  ];
   const cem = "cem-omitted";
   await parley.online(cem); // has no keys, so a background commit cannot add this user to the group
   await ann.c.addMembers(id, [cem]);
@@ -116,11 +142,17 @@ test("an edit, a reaction and an upload wait while encryption is turned on", asy
     ann.c.react(id, seq, "👍"),
     ann.c.upload(id, new Blob(["secret"], { type: "text/plain" })),
   ]);
-  assert.deepEqual(ann.requests.filter((q) => q.edit?.text || q.react?.emoji || q.upload?.type === "text/plain"), []);
+  assert.deepEqual(
+    ann.requests.filter((q) => q.edit?.text || q.react?.emoji || q.upload?.type === "text/plain"),
+    [],
+  );
 });
 
 const forgery = (id: string, seq: number, from: string): wire.Message =>
-  unmarshal("ServerMessage", marshal("ServerMessage", { message: { conversation: fromHex(id), seq, from, at: 1, kind: wire.KIND_TEXT, text: "forged" } })).message!;
+  unmarshal(
+    "ServerMessage",
+    marshal("ServerMessage", { message: { conversation: fromHex(id), seq, from, at: 1, kind: wire.KIND_TEXT, text: "forged" } }),
+  ).message!;
 
 test("plaintext that is pushed early does not take the place of an encrypted message", async () => {
   const [ann, bob, id] = await pair("planted", "direct", false);
@@ -137,10 +169,10 @@ for (const proof of ["listed", "sent", "decrypted"]) {
   test(`encryption cannot start long after a message that was ${proof}`, async () => {
     const [ann, bob, id] = await pair("late-" + proof, "direct", false);
     ann.incoming = (m) => {
-      for (const state of [m.state, ...m.syncPage?.states ?? []]) {
+      for (const state of [m.state, ...(m.syncPage?.states ?? [])]) {
         if (state?.encryptedSince) Object.assign(state, { encryptedSince: 50, last: proof === "listed" ? state.last : 50 });
       }
-      for (const w of [m.message, ...m.page?.items.map((i) => i.message) ?? []]) {
+      for (const w of [m.message, ...(m.page?.items.map((i) => i.message) ?? [])]) {
         if (w?.event) w.event = undefined;
         if (w?.replyTo) Object.assign(w, { kind: wire.KIND_TEXT, text: "forged" });
       }
@@ -152,7 +184,8 @@ for (const proof of ["listed", "sent", "decrypted"]) {
     const secrets = proof === "listed" ? [] : ["secret"];
     await (proof === "sent" ? ann : bob).say(id, ...secrets);
     await bob.c.send(id, "reply", { replyTo: 1 });
-    const held = async () => (await ann.c.messages(id)).items.flatMap((i) => (i.type === "message" && i.kind !== "system" ? i.unreadable ?? i.text : []));
+    const held = async () =>
+      (await ann.c.messages(id)).items.flatMap((i) => (i.type === "message" && i.kind !== "system" ? (i.unreadable ?? i.text) : []));
     await eventually(held, ["first", ...secrets, "invalid"]);
   });
 }
@@ -192,7 +225,10 @@ test("a list's preview is checked even if the session ends with the reply", asyn
   await ann.c.markRead(id, ann.c.conversation(id)!.last);
   await ann.c.deleteForMe(id, { from: 1, to: 9 });
   const { conversations } = await ann.c.list();
-  assert.deepEqual(conversations.map((c) => [c.encrypted, c.preview?.text]), [[true, undefined]]);
+  assert.deepEqual(
+    conversations.map((c) => [c.encrypted, c.preview?.text]),
+    [[true, undefined]],
+  );
 });
 
 test("turning encryption on fails if the server does not report it", async () => {

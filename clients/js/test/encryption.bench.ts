@@ -31,7 +31,11 @@ const burst = 100;
 const warmUp = 3000;
 
 async function tokenOf(address: string, user: string): Promise<string> {
-  const response = await fetch(`http://${address}/v1/dev/token`, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ user }) });
+  const response = await fetch(`http://${address}/v1/dev/token`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ user }),
+  });
   return ((await response.json()) as { token: string }).token;
 }
 
@@ -39,7 +43,7 @@ async function publish(address: string, user: string): Promise<void> {
   const [mls, device] = [await Mls.create(wasm), randomHex(16)];
   mls.load(DEVICE_SCOPE, []);
   mls.createDevice(user, device);
-  const ws = new WebSocket(`ws://${address}/ws?device=${device}`, ["parley.v1.proto", "parley.token." + await tokenOf(address, user)]);
+  const ws = new WebSocket(`ws://${address}/ws?device=${device}`, ["parley.v1.proto", "parley.token." + (await tokenOf(address, user))]);
   await once(ws, "message");
   ws.send(encodeRequest("proto", { id: 1, publishKeys: { serial: 1, lastResort: mls.keyPackages(1, true, Date.now())[0] } }));
   for (;;) {
@@ -51,7 +55,12 @@ async function publish(address: string, user: string): Promise<void> {
 
 async function open(address: string, dir: string, user: string): Promise<Client> {
   const token = await tokenOf(address, user);
-  const c = await Client.open({ url: `ws://${address}/ws`, token: () => token, webSocket, encryption: encryption({ wasm, store: new FileEncryptionStore(`${dir}/${user}`) }) });
+  const c = await Client.open({
+    url: `ws://${address}/ws`,
+    token: () => token,
+    webSocket,
+    encryption: encryption({ wasm, store: new FileEncryptionStore(`${dir}/${user}`) }),
+  });
   await until("online", () => c.connection.status === "online");
   return c;
 }
@@ -80,9 +89,11 @@ function watch(c: Client): (serial: number) => Promise<void> {
 async function peer(address: string, dir: string): Promise<void> {
   process.once("disconnect", () => process.exit());
   const queue = [...users, ...users.slice(2)];
-  await Promise.all(Array.from({ length: 8 }, async () => {
-    for (let user = queue.pop(); user; user = queue.pop()) await publish(address, user);
-  }));
+  await Promise.all(
+    Array.from({ length: 8 }, async () => {
+      for (let user = queue.pop(); user; user = queue.pop()) await publish(address, user);
+    }),
+  );
   const c = await open(address, dir, "u1");
   const shows = watch(c);
   const follow = async (order: Order) => {

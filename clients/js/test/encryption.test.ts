@@ -19,7 +19,8 @@ after(() => parley.stop());
 
 const device = (user: string): Promise<Device> => new Device(parley, user).online();
 const reads = (d: Device, id: string, want: string[]): Promise<void> => eventually(() => shown(d.c, id), want);
-const inPlaintext = (d: Device): wire.Request[] => d.requests.filter((q) => q.send?.text || q.edit?.text || q.react?.emoji || q.send?.metadata);
+const inPlaintext = (d: Device): wire.Request[] =>
+  d.requests.filter((q) => q.send?.text || q.edit?.text || q.react?.emoji || q.send?.metadata);
 
 async function pair(name: string): Promise<[Device, Device, string]> {
   const [ann, bob] = [await device("ann-" + name), await device("bob-" + name)];
@@ -32,7 +33,10 @@ async function pair(name: string): Promise<[Device, Device, string]> {
 describe("encryption", { concurrency: 4 }, () => {
   for (const subprotocol of ["proto", "json"] as const) {
     test(`a direct conversation over ${subprotocol}: order, counts, receipts, previews, limits`, async () => {
-      const [ann, bob] = [await new Device(parley, "ann-" + subprotocol).online({ subprotocol }), await new Device(parley, "bob-" + subprotocol).online({ subprotocol })];
+      const [ann, bob] = [
+        await new Device(parley, "ann-" + subprotocol).online({ subprotocol }),
+        await new Device(parley, "bob-" + subprotocol).online({ subprotocol }),
+      ];
       const { id, encrypted } = await ann.c.createDirect(bob.user, { encrypted: true });
       assert.ok(encrypted);
       const all = Array.from({ length: 100 }, (_, i) => `${i} 👋🏽`);
@@ -44,7 +48,10 @@ describe("encryption", { concurrency: 4 }, () => {
       await eventually(() => [bob.c.conversation(id)!.unread, bob.c.conversation(id)!.mentions], [101, 1]);
       assert.equal((await bob.c.list()).conversations[0]!.preview!.text, "last");
       await bob.c.markRead(id, last.seq - 1);
-      await eventually(() => [ann.c.conversation(id)!.tick(last.seq - 1), ann.c.conversation(id)!.tick(last.seq), bob.c.conversation(id)!.unread], ["read", "delivered", 1]);
+      await eventually(
+        () => [ann.c.conversation(id)!.tick(last.seq - 1), ann.c.conversation(id)!.tick(last.seq), bob.c.conversation(id)!.unread],
+        ["read", "delivered", 1],
+      );
       await assert.rejects(ann.c.send(id, "x".repeat(ann.c.bodyMax - 10)), { code: "too_large" });
       assert.deepEqual(inPlaintext(ann), []);
       await agree(id, ann, bob);
@@ -69,8 +76,12 @@ describe("encryption", { concurrency: 4 }, () => {
     await ann.c.setTimer(id, 3600);
     await bob.online();
     await reads(bob, id, ["first", "<deleted>", "<deleted>", "fixed"]);
-    assert.deepEqual((await bob.c.edits(id, 6)).map((e) => e.text), ["typo", "fixed"]);
-    for (const d of [ann, bob]) await eventually(async () => (await messages(d.c, id))[0]!.reactions.map((r) => [r.emoji, r.count, r.mine]), [["👍", 2, true]]);
+    assert.deepEqual(
+      (await bob.c.edits(id, 6)).map((e) => e.text),
+      ["typo", "fixed"],
+    );
+    for (const d of [ann, bob])
+      await eventually(async () => (await messages(d.c, id))[0]!.reactions.map((r) => [r.emoji, r.count, r.mine]), [["👍", 2, true]]);
     await eventually(async () => /marker-/.test(await bob.stored()), false);
     assert.equal(bob.c.conversation(id)!.unread, 1);
     await assert.rejects(bob.c.edit(id, 6, "mine"), { code: "not_allowed" });
@@ -81,15 +92,22 @@ describe("encryption", { concurrency: 4 }, () => {
 
   test("attachments are encrypted, and only safe types keep their type", async () => {
     const [ann, bob, id] = await pair("files");
-    const media = [await ann.c.upload(id, new Blob(["picture"], { type: "image/png" })), await ann.c.upload(id, new Blob(["<script>"], { type: "text/html" }))];
+    const media = [
+      await ann.c.upload(id, new Blob(["picture"], { type: "image/png" })),
+      await ann.c.upload(id, new Blob(["<script>"], { type: "text/html" })),
+    ];
     await ann.c.send(id, "files", { media });
     await reads(bob, id, ["first", "files"]);
     assert.deepEqual((await messages(bob.c, id))[1]!.media, media);
     const blobs = await Promise.all(media.map(async (m) => (await fetch(await bob.c.url(id, m))).blob()));
-    assert.deepEqual(await Promise.all(blobs.map(async (b) => [b.type, await b.text()])), [["image/png", "picture"], ["application/octet-stream", "<script>"]]);
+    assert.deepEqual(await Promise.all(blobs.map(async (b) => [b.type, await b.text()])), [
+      ["image/png", "picture"],
+      ["application/octet-stream", "<script>"],
+    ]);
     const plain = await parley.online(bob.user);
     assert.doesNotMatch(await (await fetch(await plain.url(id, media[0]!))).text(), /picture/);
-    for (const call of [plain.send(id, "x"), plain.react(id, 2, "👍"), plain.edit(id, 2, "x"), plain.upload(id, new Uint8Array(1))]) await assert.rejects(call, { code: "encrypted" });
+    for (const call of [plain.send(id, "x"), plain.react(id, 2, "👍"), plain.edit(id, 2, "x"), plain.upload(id, new Uint8Array(1))])
+      await assert.rejects(call, { code: "encrypted" });
   });
 
   test("a group: invitation with nobody online, a second device, verification, revocation, removal", async () => {
@@ -113,7 +131,10 @@ describe("encryption", { concurrency: 4 }, () => {
     await agree(id, ann, bob, cem, phone);
     await ann.say(id, "three");
     await reads(phone, id, ["<history>", "<history>", "three"]);
-    assert.deepEqual((await ann.c.encryption.status(id)).notices.map((n) => n.user), [bob.user]);
+    assert.deepEqual(
+      (await ann.c.encryption.status(id)).notices.map((n) => n.user),
+      [bob.user],
+    );
     assert.ok(events.length > 0 && !(await ann.c.encryption.safetyNumber(id, bob.user))!.verified);
     await assert.rejects(ann.c.encryption.verify(id, bob.user, safety.number), { code: "too_late" });
 
@@ -176,7 +197,8 @@ describe("encryption", { concurrency: 4 }, () => {
     await bob.online();
     await reads(bob, id, ["marker"]);
     // The shortest timer is an hour, so the test adds the push.
-    bob.incoming = (m) => (m.message ? [m, { replyTo: 0, expired: { conversation: m.message.conversation, version: 0, ranges: [{ from: 2, to: 2 }] } }] : [m]);
+    bob.incoming = (m) =>
+      m.message ? [m, { replyTo: 0, expired: { conversation: m.message.conversation, version: 0, ranges: [{ from: 2, to: 2 }] } }] : [m];
     await ann.say(id, "later");
     await reads(bob, id, ["later"]);
     assert.doesNotMatch(await bob.stored(), /marker/);
@@ -220,7 +242,10 @@ describe("encryption", { concurrency: 4 }, () => {
     const phone = new Device(parley, ann.user);
     phone.outgoing = (q) => q.commit?.handshake?.commit?.data.fill(7, 100);
     await phone.online();
-    await eventually(async () => (await bob.c.history(id)).items.some((i) => i.type === "message" && i.event?.type === "encryption_reset"), true);
+    await eventually(
+      async () => (await bob.c.history(id)).items.some((i) => i.type === "message" && i.event?.type === "encryption_reset"),
+      true,
+    );
     await ann.say(id, "again");
     await eventually(async () => (await shown(bob.c, id)).at(-1), "again");
     await agree(id, ann, bob, phone);
@@ -233,7 +258,11 @@ describe("encryption", { concurrency: 4 }, () => {
     const all = Array.from({ length: 1_010 }, (_, i) => String(i));
     const events = record(bob.c, "messages");
     for (let i = 0; i < all.length; i += 101) await ann.say(id, ...all.slice(i, i + 101));
-    await eventually(() => events.flatMap((e) => (e.type === "messages" ? e.items : [])).flatMap((i) => (i.type === "message" && i.seq > 2 ? [i.text] : [])), all);
+    await eventually(
+      () =>
+        events.flatMap((e) => (e.type === "messages" ? e.items : [])).flatMap((i) => (i.type === "message" && i.seq > 2 ? [i.text] : [])),
+      all,
+    );
     assert.equal(await epoch(), first + 1);
 
     await ann.c.close();
@@ -255,7 +284,10 @@ describe("encryption", { concurrency: 4 }, () => {
     await bob.say(id, "two");
     await bob.c.close();
     await (await parley.online("dan-erased")).close(); // has no keys
-    const waiting = [(await ann.c.createDirect("dan-erased", { encrypted: true })).id, (await ann.c.createGroup("w", ["dan-erased"], { encrypted: true })).id];
+    const waiting = [
+      (await ann.c.createDirect("dan-erased", { encrypted: true })).id,
+      (await ann.c.createGroup("w", ["dan-erased"], { encrypted: true })).id,
+    ];
     for (const w of waiting) {
       await ann.c.send(w, "queued");
       await eventually(async () => (await ann.c.encryption.status(w)).waitingFor, ["dan-erased"]);
@@ -283,7 +315,9 @@ describe("encryption", { concurrency: 4 }, () => {
     await ann.c.close();
     ann.incoming = (m) => [m.state ? { ...m, state: { ...m.state, encryptedSince: 0 } } : m];
     let loads = 0;
-    await ann.open({ encryption: async () => (++loads === 1 ? Promise.reject(new Error("offline")) : encryption({ wasm, store: ann.keys })) });
+    await ann.open({
+      encryption: async () => (++loads === 1 ? Promise.reject(new Error("offline")) : encryption({ wasm, store: ann.keys })),
+    });
     await ann.say(id, "secret");
     assert.deepEqual(inPlaintext(ann), []);
   });
@@ -331,18 +365,29 @@ describe("encryption", { concurrency: 4 }, () => {
       const keys = ann.keys;
       let writes = 0;
       stopped = false;
-      await ann.open({ encryption: encryption({ wasm, store: {
-        open: () => keys.open(), read: (...range) => keys.read(...range), close: () => keys.close(), erase: () => keys.erase(),
-        async write(changes) {
-          if (writes++ < step >> 1) return keys.write(changes);
-          if (step % 2) await keys.write(changes);
-          stopped = true;
-          throw Object.assign(new Error("stopped"), { code: "replaced" });
-        },
-      } }) });
-      await ann.c.send(id, `a${step}`).then(() => sent.push(`a${step}`), () => {});
+      await ann.open({
+        encryption: encryption({
+          wasm,
+          store: {
+            open: () => keys.open(),
+            read: (...range) => keys.read(...range),
+            close: () => keys.close(),
+            erase: () => keys.erase(),
+            async write(changes) {
+              if (writes++ < step >> 1) return keys.write(changes);
+              if (step % 2) await keys.write(changes);
+              stopped = true;
+              throw Object.assign(new Error("stopped"), { code: "replaced" });
+            },
+          },
+        }),
+      });
+      await ann.c.send(id, `a${step}`).then(
+        () => sent.push(`a${step}`),
+        () => {},
+      );
       await bob.c.send(id, `b${step}`);
-      await until("a stop", () => stopped || ann.c.drafts(id).length === 0 && bob.c.drafts(id).length === 0);
+      await until("a stop", () => stopped || (ann.c.drafts(id).length === 0 && bob.c.drafts(id).length === 0));
       await ann.c.close();
       stopped ||= step < 12;
     }
@@ -398,7 +443,7 @@ test("after a restore the group is reset, and what the backup has stays readable
   await ann.say(id, "lost");
   await parley.end();
   run("restore", parley.dir + "/backup", parley.dir + "/restored");
-  execFileSync("sh", ["-c", 'cp -n data/*.key data/*.json restored/ 2>/dev/null; true'], { cwd: parley.dir });
+  execFileSync("sh", ["-c", "cp -n data/*.key data/*.json restored/ 2>/dev/null; true"], { cwd: parley.dir });
   renameSync(parley.dir + "/data", parley.dir + "/old");
   renameSync(parley.dir + "/restored", parley.dir + "/data");
   await parley.run();

@@ -16,7 +16,10 @@ const args = ["--no-sandbox", "--disable-gpu", "--disable-software-rasterizer", 
 /** Returns a directory that looks like the repository after `make build js`. */
 function checkout(): string {
   const dir = mkdtempSync(tmpdir() + "/parley-example-");
-  cpSync(root + "examples/order-chat", dir + "/examples/order-chat", { recursive: true, filter: (path) => !/\/(data|keys\.json)$/.test(path) });
+  cpSync(root + "examples/order-chat", dir + "/examples/order-chat", {
+    recursive: true,
+    filter: (path) => !/\/(data|keys\.json)$/.test(path),
+  });
   symlinkSync(root + "clients", dir + "/clients");
   mkdirSync(dir + "/bin");
   build(dir + "/bin");
@@ -93,7 +96,7 @@ await test("the order chat example", async (t) => {
   assert.equal(await ann.getByRole("alert").textContent(), "");
 
   const status = await ann.evaluate(async (parley) => {
-    const { token } = await (await fetch("/token?user=ann", { method: "POST" })).json() as { token: string };
+    const { token } = (await (await fetch("/token?user=ann", { method: "POST" })).json()) as { token: string };
     const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };
     return (await fetch(`${parley}/v1/conversations`, { method: "POST", headers, body: '{"kind": "direct", "peer": "bob"}' })).status;
   }, `http://127.0.0.1:${ports[8080]}`);

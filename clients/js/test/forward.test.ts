@@ -14,21 +14,32 @@ before(async () => {
 after(() => parley.stop());
 
 const photo = new Uint8Array(Buffer.from("\x89PNG\r\n\x1a\nthe lake", "latin1"));
-const data = new TextEncoder().encode(JSON.stringify({ caption: "At the lake", files: [{ kind: "image", type: "image/png", size: photo.length }] }));
+const data = new TextEncoder().encode(
+  JSON.stringify({ caption: "At the lake", files: [{ kind: "image", type: "image/png", size: photo.length }] }),
+);
 
 async function newest(d: Device, id: string, count: number): Promise<Message> {
   await eventually(async () => (await messages(d.c, id)).length, count);
   return (await messages(d.c, id)).at(-1)!;
 }
 
-for (const [source, target] of [[false, false], [false, true], [true, false], [true, true]] as const) {
+for (const [source, target] of [
+  [false, false],
+  [false, true],
+  [true, false],
+  [true, true],
+] as const) {
   const name = (encrypted: boolean) => (encrypted ? "an encrypted" : "a plain");
   test(`a photo is forwarded from ${name(source)} to ${name(target)} conversation`, async () => {
     const from = (await ann.c.createGroup("from", [], { encrypted: source })).id;
     const to = (await ann.c.createGroup("to", [bob.user], { encrypted: target })).id;
     await ann.say(from, "first");
     const media = [await ann.c.upload(from, photo, { type: "image/png" })];
-    await ann.c.send(from, { kind: "image", data }, { media, replyTo: (await newest(ann, from, 1)).seq, mentions: [ann.user], metadata: { a: 1 } });
+    await ann.c.send(
+      from,
+      { kind: "image", data },
+      { media, replyTo: (await newest(ann, from, 1)).seq, mentions: [ann.user], metadata: { a: 1 } },
+    );
     const original = await newest(ann, from, 2);
 
     ann.requests.length = 0;

@@ -29,12 +29,15 @@ after(async () => {
   await parley.stop();
 });
 
-const code = (expected: string) => (e: unknown) => e instanceof phones.sdk.ParleyError && e.code === expected || assert.fail(e as Error);
+const code = (expected: string) => (e: unknown) => (e instanceof phones.sdk.ParleyError && e.code === expected) || assert.fail(e as Error);
 const withFiles = (files: Partial<HostFiles>): Host => ({ ...host, files: { ...host.files, ...files } });
 const noMls: Host = { ...host, mls: undefined };
 
 function photo(size = 200_000): { path: string; bytes: Buffer } {
-  const [path, bytes] = [`${parley.dir}/photo ${count++}.PNG`, Buffer.concat([Buffer.from("89504e470d0a1a0a", "hex"), randomBytes(size - 8)])];
+  const [path, bytes] = [
+    `${parley.dir}/photo ${count++}.PNG`,
+    Buffer.concat([Buffer.from("89504e470d0a1a0a", "hex"), randomBytes(size - 8)]),
+  ];
   writeFileSync(path, bytes);
   return { path, bytes };
 }
@@ -51,7 +54,7 @@ async function post(c: Client, id: string, media: string): Promise<Message> {
 
 async function arrived(c: Client, id: string, media: string): Promise<Message> {
   const find = async () => (await messages(c, id)).find((m) => m.media.includes(media));
-  await eventually(async () => !!await find(), true);
+  await eventually(async () => !!(await find()), true);
   return (await find())!;
 }
 
@@ -62,11 +65,27 @@ test("addresses and paths are resolved without the URL class", () => {
     assert.equal(address.resolve(url), new URL(url, socket.replace("ws", "http")).href);
   }
   assert.throws(() => address.resolve("file:///etc/hosts"), { code: "protocol" });
-  assert.deepEqual([...new URL(address.socketUrl([["device", "1"], ["name", "a&b=é \ud800"]])).searchParams], [["region", "eu"], ["device", "1"], ["name", "a&b=é \ufffd"]]);
-  for (const url of ["", "chat.example", "ftp://chat.example", "ws:///ws", "ws://a b/ws"]) assert.throws(() => new ServerAddress(url), { code: "bad_request" });
+  assert.deepEqual(
+    [
+      ...new URL(
+        address.socketUrl([
+          ["device", "1"],
+          ["name", "a&b=é \ud800"],
+        ]),
+      ).searchParams,
+    ],
+    [
+      ["region", "eu"],
+      ["device", "1"],
+      ["name", "a&b=é \ufffd"],
+    ],
+  );
+  for (const url of ["", "chat.example", "ftp://chat.example", "ws:///ws", "ws://a b/ws"])
+    assert.throws(() => new ServerAddress(url), { code: "bad_request" });
   const path = "/data/a b/100% é#?.png";
   assert.deepEqual([fileURLToPath(fileUrlOf(path)), pathOf(pathToFileURL(path).href, ""), pathOf(path, "")], [path, path, path]);
-  for (const bad of ["a.png", "content://media/1", "file:///%zz", "file:///a%00", undefined]) assert.throws(() => pathOf(bad, ""), { code: "bad_request" });
+  for (const bad of ["a.png", "content://media/1", "file:///%zz", "file:///a%00", undefined])
+    assert.throws(() => pathOf(bad, ""), { code: "bad_request" });
   for (const type of ["text/html", "image/svg+xml", "../../x", "constructor"]) assert.equal(safeType(type).extension, "bin");
 });
 
@@ -81,19 +100,31 @@ test("the Node host follows redirects, reports statuses, rejects a cut download,
   t.after(() => server.close());
   const [{ files }, base, path] = [host, `http://127.0.0.1:${(server.address() as AddressInfo).port}`, parley.dir + "/download"];
   const transfer = { progress() {}, signal: new AbortController().signal };
-  assert.deepEqual([await files.download(base + "/moved", path, transfer), readFileSync(path, "utf8")], [{ status: 200, type: "text/plain" }, "hello"]);
-  assert.deepEqual([(await files.download(base + "/loop", path, transfer)).status, await files.upload(base, path, "text/plain", transfer)], [302, 413]);
+  assert.deepEqual(
+    [await files.download(base + "/moved", path, transfer), readFileSync(path, "utf8")],
+    [{ status: 200, type: "text/plain" }, "hello"],
+  );
+  assert.deepEqual(
+    [(await files.download(base + "/loop", path, transfer)).status, await files.upload(base, path, "text/plain", transfer)],
+    [302, 413],
+  );
   await assert.rejects(files.download(base + "/cut", path, transfer));
   const key = randomBytes(32);
   writeFileSync(path, "");
   await files.encrypt(path, path + ".sealed", key);
-  assert.deepEqual([await files.decrypt(path + ".sealed", path + ".opened", key), await files.decrypt(path, path + ".opened", key)], [true, false]);
+  assert.deepEqual(
+    [await files.decrypt(path + ".sealed", path + ".opened", key), await files.decrypt(path, path + ".opened", key)],
+    [true, false],
+  );
 });
 
 describe("a client on a host", { concurrency: true }, () => {
   test("without MLS, it sends plain files by path and reports that encryption is unsupported", async () => {
     const unread = { ...withFiles({ read: () => assert.fail("a file entered the script") }), mls: undefined };
-    const [ann, bob] = [await phones.online("ann1", { device: { name: "Ann's & phone" } }, unread), await phones.online("bob1", {}, unread)];
+    const [ann, bob] = [
+      await phones.online("ann1", { device: { name: "Ann's & phone" } }, unread),
+      await phones.online("bob1", {}, unread),
+    ];
     assert.equal((await ann.devices())[0]!.name, "Ann's & phone");
     await assert.rejects(ann.createDirect("bob1", { encrypted: true }), code("unsupported"));
     await assert.rejects(ann.encryption.linkCode(), code("unsupported"));
@@ -103,7 +134,10 @@ describe("a client on a host", { concurrency: true }, () => {
     const { seq } = await post(ann, id, media);
     await arrived(bob, id, media);
     const [file, same] = await Promise.all([bob.download(id, media), bob.download(id, media, { progress: (done) => received.push(done) })]);
-    assert.deepEqual([file.type, file.size, same, sent.at(-1), received.at(-1)], ["image/png", bytes.length, file, bytes.length, bytes.length]);
+    assert.deepEqual(
+      [file.type, file.size, same, sent.at(-1), received.at(-1)],
+      ["image/png", bytes.length, file, bytes.length, bytes.length],
+    );
     assert.match(file.path, /\/parley-files\/\w+\/\w+\.png$/);
     assert.ok(readFileSync(file.path).equals(bytes));
     const fetched = async (url: string) => Buffer.from(await (await fetch(url)).arrayBuffer());
@@ -127,7 +161,12 @@ describe("a client on a host", { concurrency: true }, () => {
 
   test("it exchanges encrypted files with a browser, forwards them, and deletes them with their message", async () => {
     const [ann, web] = [await phones.online("ann2"), (await new Device(parley, "web2").online()).c];
-    const [{ id }, plain, mine, theirs] = [await ann.createDirect("web2", { encrypted: true }), await ann.createGroup("Plain", ["web2"]), photo(), photo()];
+    const [{ id }, plain, mine, theirs] = [
+      await ann.createDirect("web2", { encrypted: true }),
+      await ann.createGroup("Plain", ["web2"]),
+      photo(),
+      photo(),
+    ];
     const sent = await ann.upload(id, { path: mine.path });
     await post(ann, id, sent);
     await arrived(web, id, sent);
@@ -138,7 +177,10 @@ describe("a client on a host", { concurrency: true }, () => {
     await post(web, id, media);
     const { seq } = await arrived(ann, id, media);
     const file = await ann.download(id, media);
-    assert.deepEqual([file.type, file.size, fileURLToPath(await ann.url(id, media))], ["application/octet-stream", theirs.bytes.length, file.path]);
+    assert.deepEqual(
+      [file.type, file.size, fileURLToPath(await ann.url(id, media))],
+      ["application/octet-stream", theirs.bytes.length, file.path],
+    );
     assert.ok(readFileSync(file.path).equals(theirs.bytes));
     const copy = await arrived(ann, plain.id, (await ann.forward(id, seq, plain.id)).media![0]!);
     const back = await arrived(ann, id, (await ann.forward(plain.id, copy.seq, id)).media![0]!);
@@ -198,9 +240,14 @@ describe("a client on a host", { concurrency: true }, () => {
     let download = host.files.download;
     let decrypt = host.files.decrypt;
     await assert.rejects(phones.open("ann5", { directory: "relative" }), code("bad_request"));
-    const ann = await phones.online("ann5", {}, withFiles({ download: (...all) => download(...all), decrypt: (...all) => decrypt(...all) }));
+    const ann = await phones.online(
+      "ann5",
+      {},
+      withFiles({ download: (...all) => download(...all), decrypt: (...all) => decrypt(...all) }),
+    );
     const { id } = await ann.createGroup("Alone", [], { encrypted: true });
-    for (const path of [parley.dir + "/missing", parley.dir, "relative.png"]) await assert.rejects(ann.upload(id, { path }), code("bad_request"));
+    for (const path of [parley.dir + "/missing", parley.dir, "relative.png"])
+      await assert.rejects(ann.upload(id, { path }), code("bad_request"));
     await assert.rejects(ann.upload(id, photo(), { type: "a\r\nb: c" }), code("bad_request"));
     await assert.rejects(ann.download(id, "../x"), code("no_media"));
     const uploading = new AbortController();
@@ -208,7 +255,9 @@ describe("a client on a host", { concurrency: true }, () => {
     const media = (await post(ann, id, await ann.upload(id, photo()))).media[0]!;
 
     const downloading = new AbortController();
-    await assert.rejects(ann.download(id, media, { signal: downloading.signal, progress: () => downloading.abort() }), { name: "AbortError" });
+    await assert.rejects(ann.download(id, media, { signal: downloading.signal, progress: () => downloading.abort() }), {
+      name: "AbortError",
+    });
     const faults: [string, HostFiles["download"]][] = [
       ["store_full", () => Promise.reject(Object.assign(new Error("no space"), { code: "ENOSPC" }))],
       ["network", () => Promise.reject(new Error("connection reset"))],
@@ -226,10 +275,11 @@ describe("a client on a host", { concurrency: true }, () => {
     await eventually(() => filesOf(ann), []);
 
     const started = new Promise<void>((resolve) => {
-      download = (_url, _path, { signal }) => new Promise((_, reject) => {
-        signal.addEventListener("abort", () => reject(new Error("aborted")));
-        resolve();
-      });
+      download = (_url, _path, { signal }) =>
+        new Promise((_, reject) => {
+          signal.addEventListener("abort", () => reject(new Error("aborted")));
+          resolve();
+        });
     });
     await Promise.all([assert.rejects(ann.download(id, media), code("closed")), started.then(() => ann.close())]);
   });

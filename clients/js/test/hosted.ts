@@ -10,7 +10,18 @@ import { webSocket } from "./fake.js";
 import type { Parley } from "./parley.js";
 
 const here = process.env.PARLEY_JS!;
-const missing = ["Blob", "fetch", "URL", "URLSearchParams", "WebAssembly", "ReadableStream", "TransformStream", "Response", "DOMException", "crypto.subtle"];
+const missing = [
+  "Blob",
+  "fetch",
+  "URL",
+  "URLSearchParams",
+  "WebAssembly",
+  "ReadableStream",
+  "TransformStream",
+  "Response",
+  "DOMException",
+  "crypto.subtle",
+];
 
 export type Sdk = typeof import("../src/host/index.js") & Pick<typeof import("../src/index.js"), "ParleyError">;
 
@@ -20,9 +31,12 @@ export async function bareSdk(directory: string): Promise<Sdk> {
   await build({
     stdin: { contents: 'export * from "./dist/host.js"; export { ParleyError } from "./dist/index.js";', resolveDir: here },
     define: Object.fromEntries(missing.map((name) => [name, "undefined"])),
-    bundle: true, format: "esm", outfile, logLevel: "error",
+    bundle: true,
+    format: "esm",
+    outfile,
+    logLevel: "error",
   });
-  return await import(pathToFileURL(outfile).href) as Sdk;
+  return (await import(pathToFileURL(outfile).href)) as Sdk;
 }
 
 export const host: Host = nodeHost({ webSocket, database: DatabaseSync, wasm: here + "dist/mls.wasm" });
@@ -32,7 +46,10 @@ export type Phone = HostClient & { readonly directory: string };
 export class Phones {
   readonly #opened: HostClient[] = [];
 
-  constructor(readonly sdk: Sdk, readonly parley: Parley) {}
+  constructor(
+    readonly sdk: Sdk,
+    readonly parley: Parley,
+  ) {}
 
   async open(user: string, options: Partial<HostOptions> = {}, on = host): Promise<Phone> {
     const [token, directory] = [this.parley.token(user), options.directory ?? mkdtempSync(this.parley.dir + "/phone é%-")];

@@ -28,7 +28,8 @@ test("queries have the server's parts and limits", () => {
 
 test("matches have the server's ranges", () => {
   assert.ok(vectors.matches.length > 0);
-  for (const { query, text, ranges } of vectors.matches) assert.deepEqual(matchRanges(query, text).flat(), ranges ?? [], `${query} in ${text}`);
+  for (const { query, text, ranges } of vectors.matches)
+    assert.deepEqual(matchRanges(query, text).flat(), ranges ?? [], `${query} in ${text}`);
 });
 
 test("only the caption and the file names of an attachment are searched", () => {

@@ -12,7 +12,11 @@ const NOW = 1_800_000_000_000;
 
 async function load(records: MlsRecord[] = []): Promise<Mls> {
   const mls = await Mls.create(wasm);
-  for (const scope of [DEVICE_SCOPE, ROOM]) mls.load(scope, records.filter((r) => r.scope === scope && r.value));
+  for (const scope of [DEVICE_SCOPE, ROOM])
+    mls.load(
+      scope,
+      records.filter((r) => r.scope === scope && r.value),
+    );
   return mls;
 }
 

@@ -16,7 +16,14 @@ interface Field {
 }
 
 export interface Model {
-  readonly types: readonly { name: string; input: boolean; union?: string; fields?: Field[]; values?: { value: string }[]; variants?: { value: string; type: Type }[] }[];
+  readonly types: readonly {
+    name: string;
+    input: boolean;
+    union?: string;
+    fields?: Field[];
+    values?: { value: string }[];
+    variants?: { value: string; type: Type }[];
+  }[];
   readonly methods: readonly { wire: string; params: Field[]; result?: Type; resultOptional?: true; stream?: true; progress?: Type }[];
 }
 
@@ -37,19 +44,29 @@ function check(model: Model, type: Type, value: unknown, path: string): void {
   const { fields, values, variants, union } = model.types.find((t) => t.name === type.name) ?? {};
   const object = value as Record<string, unknown>;
   switch (type.kind) {
-    case "string": return is(typeof value === "string");
-    case "bool": return is(typeof value === "boolean");
-    case "uint64": return is(typeof value === "string" && /^\d+$/.test(value));
-    case "json": return is(typeof value === "string" && typeof JSON.parse(value) === "object");
-    case "bytes": return is(value instanceof Uint8Array);
-    case "enum": return is(values!.some((v) => v.value === value));
-    case "list": return (value as unknown[]).forEach((item) => check(model, type.of!, item, path + "[]"));
-    case "union": return check(model, variants!.find((v) => v.value === object.type)!.type, value, path);
+    case "string":
+      return is(typeof value === "string");
+    case "bool":
+      return is(typeof value === "boolean");
+    case "uint64":
+      return is(typeof value === "string" && /^\d+$/.test(value));
+    case "json":
+      return is(typeof value === "string" && typeof JSON.parse(value) === "object");
+    case "bytes":
+      return is(value instanceof Uint8Array);
+    case "enum":
+      return is(values!.some((v) => v.value === value));
+    case "list":
+      return (value as unknown[]).forEach((item) => check(model, type.of!, item, path + "[]"));
+    case "union":
+      return check(model, variants!.find((v) => v.value === object.type)!.type, value, path);
     case "struct":
       is(typeof value === "object" && value !== null);
       for (const f of fields!) if (!f.optional || object[f.name] !== undefined) check(model, f.type, object[f.name], `${path}.${f.name}`);
-      for (const key of Object.keys(object)) assert.ok(fields!.some((f) => f.name === key) || union && key === "type", `${path}.${key} is not in the model`);
+      for (const key of Object.keys(object))
+        assert.ok(fields!.some((f) => f.name === key) || (union && key === "type"), `${path}.${key} is not in the model`);
       return;
-    default: return is(Number.isSafeInteger(value));
+    default:
+      return is(Number.isSafeInteger(value));
   }
 }

@@ -75,9 +75,24 @@ describe("pause", { concurrency: true }, () => {
     await eventually(() => shown(bob, id), ["Lunch?"]);
     await bob.markRead(id);
     const { last: seq } = bob.conversation(id)!;
-    await eventually(() => notifications("bob1").filter((n) => n.action === "show"), [{
-      action: "show", user: "bob1", conversation: id, tag: toUuid(id), seq, title: "ann1", body: "Lunch?", badge: 1, from: "ann1", unread: 1, mention: false,
-    }]);
+    await eventually(
+      () => notifications("bob1").filter((n) => n.action === "show"),
+      [
+        {
+          action: "show",
+          user: "bob1",
+          conversation: id,
+          tag: toUuid(id),
+          seq,
+          title: "ann1",
+          body: "Lunch?",
+          badge: 1,
+          from: "ann1",
+          unread: 1,
+          mention: false,
+        },
+      ],
+    );
     assert.deepEqual([bob.connection.status, ann.conversation(id)!.tick(seq)], ["online", "sent"]);
 
     for (const send of seen.held.splice(0)) send();
@@ -87,7 +102,9 @@ describe("pause", { concurrency: true }, () => {
     bob.resume();
     assert.equal(bob.connection.status, "connecting");
     await eventually(() => ann.conversation(id)!.tick(seq), "read");
-    await until("the notification is removed", () => notifications("bob1").some((n) => n.action === "remove" && n.conversation === id && n.badge === 0));
+    await until("the notification is removed", () =>
+      notifications("bob1").some((n) => n.action === "remove" && n.conversation === id && n.badge === 0),
+    );
   });
 
   test("an encrypted message gives generic text, and sends are queued until resume", async () => {
@@ -152,8 +169,13 @@ describe("pause", { concurrency: true }, () => {
     let seed = 41;
     const pick = (n: number) => (seed = (seed * 48_271) % 2_147_483_647) % n;
     const steps = [
-      () => void pauses.push(ann.pause(pick(3) * 10)), () => ann.pause(5), () => ann.resume(), () => ann.resume(), () => ann.reconnect(),
-      () => ann.send(id, sent[sent.push(`m${sent.length}`) - 1]!), () => new Promise((resolve) => setTimeout(resolve, pick(10))),
+      () => void pauses.push(ann.pause(pick(3) * 10)),
+      () => ann.pause(5),
+      () => ann.resume(),
+      () => ann.resume(),
+      () => ann.reconnect(),
+      () => ann.send(id, sent[sent.push(`m${sent.length}`) - 1]!),
+      () => new Promise((resolve) => setTimeout(resolve, pick(10))),
     ];
     for (let round = 0; round < 4; round++) {
       for (let i = 0; i < (process.env.LONG ? 2_000 : 80); i++) {

@@ -24,9 +24,28 @@ const pump = new Script("__parley.pump()");
 
 /** The fields of all requests. */
 interface Request extends SqlStatement {
-  op: string; id: number; ms: number; size: number; db: number; socket: number; task: number; mls: number; code: number;
-  message: string; path: string; from: string; to: string; url: string; contentType: string; text?: string; protocols: string[];
-  data: Uint8Array; key: Uint8Array; statements: SqlStatement[]; value: unknown; error: CallError;
+  op: string;
+  id: number;
+  ms: number;
+  size: number;
+  db: number;
+  socket: number;
+  task: number;
+  mls: number;
+  code: number;
+  message: string;
+  path: string;
+  from: string;
+  to: string;
+  url: string;
+  contentType: string;
+  text?: string;
+  protocols: string[];
+  data: Uint8Array;
+  key: Uint8Array;
+  statements: SqlStatement[];
+  value: unknown;
+  error: CallError;
 }
 
 /** What the caller of a method sees. */
@@ -38,8 +57,11 @@ export interface Pending<T = unknown> {
   cancel(): void;
 }
 
-const faultOf = (e: Error & { code?: string; errcode?: number }) =>
-  ({ message: e.message, code: e.code === "ENOENT" || e.code === "ENOSPC" ? e.code : undefined, resultCode: e.errcode });
+const faultOf = (e: Error & { code?: string; errcode?: number }) => ({
+  message: e.message,
+  code: e.code === "ENOENT" || e.code === "ENOSPC" ? e.code : undefined,
+  resultCode: e.errcode,
+});
 
 export class ReferenceHost {
   state: ClientState | undefined;
@@ -53,7 +75,10 @@ export class ReferenceHost {
   readonly instances = new Map<number, MlsInstance>();
   readonly #context: Context;
   readonly #queue: object[] = [];
-  readonly #calls = new Map<number, Pick<Pending, "items" | "progress"> & { method: string; resolve(value: unknown): void; reject(error: CallError): void }>();
+  readonly #calls = new Map<
+    number,
+    Pick<Pending, "items" | "progress"> & { method: string; resolve(value: unknown): void; reject(error: CallError): void }
+  >();
   readonly #transfers = new Map<number, AbortController>();
   #side: Buffer = Buffer.alloc(0);
   #wake: NodeJS.Timeout | undefined;
@@ -67,11 +92,19 @@ export class ReferenceHost {
     const task = (work: (r: Request, transfer: Transfer) => unknown) => (r: Request) => {
       const abort = new AbortController();
       this.#transfers.set(r.task, abort);
-      const transfer = { signal: abort.signal, progress: (done: number, size: number) => this.input({ type: "moved", task: r.task, done, size }) };
-      void (async () => work(r, transfer))().then((value) => ({ value }), (e: Error) => ({ error: faultOf(e) })).then((outcome) => {
-        this.#transfers.delete(r.task);
-        this.input({ type: "done", task: r.task, ...outcome });
-      });
+      const transfer = {
+        signal: abort.signal,
+        progress: (done: number, size: number) => this.input({ type: "moved", task: r.task, done, size }),
+      };
+      void (async () => work(r, transfer))()
+        .then(
+          (value) => ({ value }),
+          (e: Error) => ({ error: faultOf(e) }),
+        )
+        .then((outcome) => {
+          this.#transfers.delete(r.task);
+          this.input({ type: "done", task: r.task, ...outcome });
+        });
     };
     const end = (id: number) => {
       const call = this.#calls.get(id);
@@ -92,7 +125,12 @@ export class ReferenceHost {
 
       sqlOpen: ({ db, path }) => void this.databases.set(db, new DatabaseSync(path)),
       sqlRun: ({ db, statements }) => transact(this.databases.get(db)!, statements),
-      sqlQuery: ({ db, sql, params }) => this.databases.get(db)!.prepare(sql).all(...params).map((row) => Object.values(row)),
+      sqlQuery: ({ db, sql, params }) =>
+        this.databases
+          .get(db)!
+          .prepare(sql)
+          .all(...params)
+          .map((row) => Object.values(row)),
       sqlClose: ({ db }) => {
         this.databases.get(db)!.close();
         this.databases.delete(db);
@@ -108,7 +146,9 @@ export class ReferenceHost {
         const ws = new WebSocket(url, protocols);
         this.sockets.set(socket, ws);
         ws.on("error", () => {});
-        ws.on("message", (data: Buffer, binary) => this.input({ type: "socketMessage", socket, ...(binary ? { data } : { text: String(data) }) }));
+        ws.on("message", (data: Buffer, binary) =>
+          this.input({ type: "socketMessage", socket, ...(binary ? { data } : { text: String(data) }) }),
+        );
         ws.on("close", (code, reason) => {
           this.sockets.delete(socket);
           this.input({ type: "socketClosed", socket, code, reason: String(reason) });
@@ -137,10 +177,13 @@ export class ReferenceHost {
       item: ({ id, value }) => void this.#calls.get(id)?.items.push(value),
       state: ({ value }) => void (this.state = value as ClientState),
     };
-    this.#context = createContext({
-      __host: (json: string, bytes?: Int8Array) => this.#perform(json, bytes),
-      __hostBytes: () => new Bytes(this.#side),
-    }, { microtaskMode: "afterEvaluate", codeGeneration: { strings: false } });
+    this.#context = createContext(
+      {
+        __host: (json: string, bytes?: Int8Array) => this.#perform(json, bytes),
+        __hostBytes: () => new Bytes(this.#side),
+      },
+      { microtaskMode: "afterEvaluate", codeGeneration: { strings: false } },
+    );
     const Bytes = runInContext("Int8Array", this.#context) as Int8ArrayConstructor;
     runInContext(`delete globalThis.console; ${kind === "wasm" ? "" : "delete globalThis.WebAssembly"}`, this.#context);
     core.runInContext(this.#context);
@@ -156,7 +199,9 @@ export class ReferenceHost {
     try {
       assert.match(json, /^[ -~]*$/);
       if (bytes) assert.equal(bytes.byteLength, bytes.buffer.byteLength);
-      const request = JSON.parse(json, (_, v: { $b?: [number, number] } | null) => (v?.$b ? new Uint8Array(bytes!.buffer, ...v.$b).slice() : v)) as Request;
+      const request = JSON.parse(json, (_, v: { $b?: [number, number] } | null) =>
+        v?.$b ? new Uint8Array(bytes!.buffer, ...v.$b).slice() : v,
+      ) as Request;
       if (["result", "item", "progress", "state"].includes(request.op)) this.#inspect(request);
       const reply = JSON.stringify({ value: this.ops[request.op]!(request) }, function (this: Record<string, unknown>, key, v: unknown) {
         const raw = this[key];

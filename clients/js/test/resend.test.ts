@@ -16,8 +16,13 @@ after(() => parley.stop());
 
 const device = (user: string): Promise<Device> => new Device(parley, user).online();
 const reads = (d: Device, id: string, want: string[]): Promise<void> =>
-  eventually(async () => (await messages(d.c, id))
-    .map((m) => (m.deleted ? "<deleted>" : m.waiting ? "<waiting>" : m.unreadable ? `<${m.unreadable}>` : m.text)), want);
+  eventually(
+    async () =>
+      (await messages(d.c, id)).map((m) =>
+        m.deleted ? "<deleted>" : m.waiting ? "<waiting>" : m.unreadable ? `<${m.unreadable}>` : m.text,
+      ),
+    want,
+  );
 const asked = async (d: Device, id: string) => (await d.c.encryption.resendRequests(id)).map(({ user, seqs }) => [user, seqs]);
 const marked = (d: Device, seq: number) =>
   until("the read mark", () => d.requests.some((q) => q.acknowledge?.marks.some((m) => m.read === seq)));
@@ -238,7 +243,8 @@ describe("resends", { concurrency: 4 }, () => {
     await reads(dora, id, ["first", "second"]);
     await dora.c.markRead(id);
     await marked(dora, 3);
-    const order = dora.requests.slice(sent)
+    const order = dora.requests
+      .slice(sent)
       .flatMap((q) => (q.sendNote ? "note" : q.acknowledge?.marks.some((m) => m.read === 3 || m.delivered === 3) ? "mark" : []));
     assert.equal(order[0], "note");
   });

@@ -12,16 +12,21 @@ after(() => parley.stop());
 
 const device = (user: string): Promise<Device> => new Device(parley, user).online();
 const asked = (d: Device): number => d.requests.filter((q) => q.searchMessages).length;
-const found = async (d: Device, query: string, o?: SearchOptions): Promise<string[]> => (await d.c.search(query, o)).hits.map((h) => h.text);
+const found = async (d: Device, query: string, o?: SearchOptions): Promise<string[]> =>
+  (await d.c.search(query, o)).hits.map((h) => h.text);
 const holds = (d: Device, id: string, count: number): Promise<void> => eventually(async () => (await messages(d.c, id)).length, count);
 
 /** Returns the texts of each page that has any. */
 async function pages(d: Device, query: string, o: SearchOptions, cursor?: SearchCursor): Promise<string[][]> {
   const r = await d.c.search(query, { ...o, cursor });
-  return [...r.hits.length > 0 ? [r.hits.map((h) => h.text)] : [], ...r.cursor ? await pages(d, query, o, r.cursor) : []];
+  return [...(r.hits.length > 0 ? [r.hits.map((h) => h.text)] : []), ...(r.cursor ? await pages(d, query, o, r.cursor) : [])];
 }
 
-for (const [name, encrypted, deviceOnly] of [["the server", false, false], ["the device", false, true], ["an encrypted conversation", true, false]] as const) {
+for (const [name, encrypted, deviceOnly] of [
+  ["the server", false, false],
+  ["the device", false, true],
+  ["an encrypted conversation", true, false],
+] as const) {
   test(`a search of ${name} follows filters, edits and deletions`, async () => {
     const [ann, bob] = [await device(`ann-${encrypted}-${deviceOnly}`), await device(`bob-${encrypted}-${deviceOnly}`)];
     const { id } = await ann.c.createGroup("cafe", [bob.user], { encrypted });
@@ -39,7 +44,17 @@ for (const [name, encrypted, deviceOnly] of [["the server", false, false], ["the
     const o = { conversation: id, deviceOnly };
     await eventually(() => found(bob, "cafe", o), ["menu\nCAFE.pdf", "😀 Café one"]);
     const { hits, skipped, cursor } = await bob.c.search("one CAFE", o);
-    assert.deepEqual(hits, [{ conversation: id, message: first, text: "😀 Café one", ranges: [[3, 7], [8, 11]] }]);
+    assert.deepEqual(hits, [
+      {
+        conversation: id,
+        message: first,
+        text: "😀 Café one",
+        ranges: [
+          [3, 7],
+          [8, 11],
+        ],
+      },
+    ]);
     assert.deepEqual([skipped, cursor], [{ offline: false, unavailable: false, archive: false, encrypted: [] }, undefined]);
     assert.deepEqual(await found(bob, "juice", o), ["now juice"]);
     assert.deepEqual(await found(bob, "tea", o), ["tea"]);
@@ -91,7 +106,10 @@ test("the key store is searched for what the client's store lacks", async () => 
 
   await Promise.all([ann.c.close(), bob.c.close()]); // or they would resend
   const laptop = await device(bob.user);
-  await eventually(async () => (await laptop.c.search("rare")).skipped.encrypted.map((s) => [s.conversation, s.ranges[0]!.from]), [[id, 2]]);
+  await eventually(
+    async () => (await laptop.c.search("rare")).skipped.encrypted.map((s) => [s.conversation, s.ranges[0]!.from]),
+    [[id, 2]],
+  );
 });
 
 test("the server searches the part from before encryption, and its word on the rest counts for nothing", async () => {
@@ -110,7 +128,8 @@ test("the server searches the part from before encryption, and its word on the r
   const last = ann.c.conversation(id)!.last;
   ann.incoming = (m) => {
     const hit = m.searchPage?.hits[0];
-    if (hit) m.searchPage!.hits.push({ ...hit, text: "word forged", message: { ...hit.message!, conversation: fromHex(id), seq: last - 1 } });
+    if (hit)
+      m.searchPage!.hits.push({ ...hit, text: "word forged", message: { ...hit.message!, conversation: fromHex(id), seq: last - 1 } });
     return [m];
   };
   assert.deepEqual(await found(ann, "word", { conversation: id }), ["word after", "word before"]);
@@ -122,7 +141,8 @@ test("bad input and an aborted signal end a search before it is sent", async () 
   await ann.c.createGroup("g", []);
   const many = Array.from({ length: 17 }, (_, i) => "w" + i).join(" ");
   for (const query of ["", ' "" ', "a".repeat(257), many]) await assert.rejects(ann.c.search(query), { code: "bad_request" });
-  for (const o of [{ kind: "system" }, { since: new Date(NaN) }] as const) await assert.rejects(ann.c.search("a", o), { code: "bad_request" });
+  for (const o of [{ kind: "system" }, { since: new Date(NaN) }] as const)
+    await assert.rejects(ann.c.search("a", o), { code: "bad_request" });
   await assert.rejects(ann.c.search("a", { conversation: "0".repeat(32) }), { code: "unknown" });
   await assert.rejects(ann.c.search("a", { signal: AbortSignal.abort(new Error("enough")) }), /enough/);
   assert.equal(asked(ann), 0);

@@ -42,7 +42,14 @@ test("base64 round-trips, and refuses what Node refuses", () => {
 });
 
 test("structuredClone copies what a search cursor holds", () => {
-  const value = { seen: new Set(["a"]), map: new Map([[1, [2n]]]), at: new Date(5), data: Uint8Array.of(1), metadata: JSON.parse('{"__proto__":{"a":1}}') as object, self: {} };
+  const value = {
+    seen: new Set(["a"]),
+    map: new Map([[1, [2n]]]),
+    at: new Date(5),
+    data: Uint8Array.of(1),
+    metadata: JSON.parse('{"__proto__":{"a":1}}') as object,
+    self: {},
+  };
   value.self = value;
   const copy = clone.structuredClone(value);
   assert.deepEqual(copy, value);
@@ -59,13 +66,19 @@ const early = `
   globalThis.AbortController = class { signal = new AbortSignal(); abort() { this.signal.aborted = true; this.signal.dispatchEvent(new Event("abort")) } };
 `;
 
-for (const [name, before] of [["is missing", ""], ["has no reasons", early]] as const) {
+for (const [name, before] of [
+  ["is missing", ""],
+  ["has no reasons", early],
+] as const) {
   test(`AbortController works where it ${name}`, async () => {
     const context = createContext({ setTimeout, EventTarget, Event });
     runInContext(before, context);
     const existing = runInContext("globalThis.AbortController", context) as unknown;
     runInContext(install, context);
-    const shimmed = runInContext("({ AbortController, AbortSignal })", context) as Pick<typeof globalThis, "AbortController" | "AbortSignal">;
+    const shimmed = runInContext("({ AbortController, AbortSignal })", context) as Pick<
+      typeof globalThis,
+      "AbortController" | "AbortSignal"
+    >;
     if (existing) assert.equal(shimmed.AbortController, existing);
 
     const [a, b] = [new shimmed.AbortController(), new shimmed.AbortController()];

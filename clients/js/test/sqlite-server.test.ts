@@ -40,7 +40,10 @@ test("the outbox survives restarts, and a restored one sends nothing twice and d
   // The copy still has "two" queued, and would give the number of "three" to its next draft.
   const restored = await parley.open("ann", { store: storeOf("copy"), webSocket: noNetwork });
   assert.notEqual(restored.device, first.device);
-  assert.deepEqual(restored.drafts(id).map((d) => [d.text, d.error?.code]), [["two", "interrupted"]]);
+  assert.deepEqual(
+    restored.drafts(id).map((d) => [d.text, d.error?.code]),
+    [["two", "interrupted"]],
+  );
   await restored.close();
   const online = await parley.online("ann", { store: storeOf("copy") });
   await online.send(id, "four");
@@ -48,7 +51,10 @@ test("the outbox survives restarts, and a restored one sends nothing twice and d
   await original.send(id, "five");
   await sent(original, id);
   assert.deepEqual(await texts(bob, id), ["one\0", "two", "three", "four", "five"]);
-  assert.deepEqual((await messages(bob, id)).map((m) => m.number), [1, 2, 3, 1, 4]);
+  assert.deepEqual(
+    (await messages(bob, id)).map((m) => m.number),
+    [1, 2, 3, 1, 4],
+  );
 
   // A second client on the same directory takes over.
   const next = await parley.online("ann", { store: storeOf("ann") });

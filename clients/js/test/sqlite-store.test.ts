@@ -17,7 +17,8 @@ import { changes, database, detached, draft, fill, message, meta, onDisk, openOf
 const root = mkdtempSync(tmpdir() + "/parley-js-");
 after(() => rmSync(root, { recursive: true }));
 const fresh = (): string => mkdtempSync(root + "/");
-const storeIn = (directory: string, hooks: Hooks = {}, more: Partial<SqliteOptions> = {}) => new SqliteStore({ driver: strictDriver(hooks), directory, ...more });
+const storeIn = (directory: string, hooks: Hooks = {}, more: Partial<SqliteOptions> = {}) =>
+  new SqliteStore({ driver: strictDriver(hooks), directory, ...more });
 const rounds = process.env["LONG"] ? 5_000 : 150;
 
 function random(seed: number): (below: number) => number {
@@ -27,9 +28,20 @@ function random(seed: number): (below: number) => number {
 /** JSON has no `undefined`, and the order of records is not part of the contract. */
 function defined(v: unknown): unknown {
   if (typeof v !== "object" || !v || v instanceof Uint8Array) return v;
-  return Array.isArray(v) ? v.map(defined) : Object.fromEntries(Object.entries(v).filter(([, x]) => x !== undefined).map(([key, x]) => [key, defined(x)]));
+  return Array.isArray(v)
+    ? v.map(defined)
+    : Object.fromEntries(
+        Object.entries(v)
+          .filter(([, x]) => x !== undefined)
+          .map(([key, x]) => [key, defined(x)]),
+      );
 }
-const comparable = (s: Saved) => [s.meta && defined(s.meta), new Set(s.conversations.map(defined)), new Set(s.lanes), new Set(s.drafts.map(defined))];
+const comparable = (s: Saved) => [
+  s.meta && defined(s.meta),
+  new Set(s.conversations.map(defined)),
+  new Set(s.lanes),
+  new Set(s.drafts.map(defined)),
+];
 
 async function sql(path: string, statement: string): Promise<void> {
   const db = await nodeSqlite(database).openDatabase(path);
@@ -41,14 +53,28 @@ async function sql(path: string, statement: string): Promise<void> {
 async function used(directory = fresh(), more: Partial<SqliteOptions> = {}): Promise<string> {
   const store = storeIn(directory, {}, more);
   await store.load();
-  await store.apply(changes({
-    meta, drafts: [draft("d", "queued")], lanes: [{ conversation: room(), stream: meta.stream, next: 2, broken: false }], conversations: [blankRecord(room(), 1n)],
-  }));
+  await store.apply(
+    changes({
+      meta,
+      drafts: [draft("d", "queued")],
+      lanes: [{ conversation: room(), stream: meta.stream, next: 2, broken: false }],
+      conversations: [blankRecord(room(), 1n)],
+    }),
+  );
   await store.apply(changes({ messages: Array.from({ length: 300 }, (_, i) => message(room(), i + 1, "hello")) }));
   const keys = store.encryptionStore;
   await keys.open();
-  await keys.write(new Map(Object.entries({ device: JSON.stringify({ user: "ann", device: meta.device }), "mls/x": "key", "account/x": "key", "c/x": "text", ["room/" + room()]: "{}" })
-    .map(([key, value]) => [key, utf8(value)])));
+  await keys.write(
+    new Map(
+      Object.entries({
+        device: JSON.stringify({ user: "ann", device: meta.device }),
+        "mls/x": "key",
+        "account/x": "key",
+        "c/x": "text",
+        ["room/" + room()]: "{}",
+      }).map(([key, value]) => [key, utf8(value)]),
+    ),
+  );
   await Promise.all([store.close(), keys.close()]);
   return directory;
 }
@@ -63,25 +89,53 @@ test("random changes give the same results as in memory", async () => {
   const next = random(41);
   const pick = <T>(all: readonly T[]): T => all[next(all.length)]!;
   const some = <T>(max: number, make: () => T): T[] => Array.from({ length: next(max + 1) }, make);
-  const text = () => some(4, () => pick(["a", "\0", "\ud800", "\udfff", "😀", "\uffff", "\ufeff", "null", '{"$number":"1"}', "'); DROP TABLE messages;--", "\\", "é"])).join("");
+  const text = () =>
+    some(4, () =>
+      pick(["a", "\0", "\ud800", "\udfff", "😀", "\uffff", "\ufeff", "null", '{"$number":"1"}', "'); DROP TABLE messages;--", "\\", "é"]),
+    ).join("");
   const bytes = () => new Uint8Array(some(5, () => next(256)));
   const id = () => pick([room(1), room(2), room(3), "\0", "\0a"]);
   const seq = () => pick([1 + next(12), 1 + next(12), Number.MAX_SAFE_INTEGER]);
   const body = () => (next(2) ? { text: text() } : { data: bytes() });
-  const anyMessage = (): MessageRecord => ({ conversation: id(), seq: seq(), from: text(), at: 1, kind: 1, stream: meta.stream, number: 1, amended: next(3), ...body() });
+  const anyMessage = (): MessageRecord => ({
+    conversation: id(),
+    seq: seq(),
+    from: text(),
+    at: 1,
+    kind: 1,
+    stream: meta.stream,
+    number: 1,
+    amended: next(3),
+    ...body(),
+  });
   const amendment = (): AmendmentRecord => ({
-    conversation: pick([room(1), room(2)]), seq: seq(), version: next(9), editedAt: next(2), deleted: next(6) === 0, body: next(2) ? { text: text(), data: bytes() } : undefined,
-    reactions: some(2, () => ({ emoji: text(), count: 1, mine: false, users: [text()] })), ...(next(2) && { news: { mine: text() } }),
+    conversation: pick([room(1), room(2)]),
+    seq: seq(),
+    version: next(9),
+    editedAt: next(2),
+    deleted: next(6) === 0,
+    body: next(2) ? { text: text(), data: bytes() } : undefined,
+    reactions: some(2, () => ({ emoji: text(), count: 1, mine: false, users: [text()] })),
+    ...(next(2) && { news: { mine: text() } }),
   });
   const [memory, store] = [new MemoryStore(), storeIn(fresh())];
   assert.deepEqual(comparable(await store.load()), comparable(await memory.load()));
   for (let round = 0; round < rounds; round++) {
     const c = changes({
       meta: next(2) ? { ...meta, user: text(), cursor: bytes() } : undefined,
-      conversations: some(2, () => ({ ...blankRecord(id(), meta.incarnation), title: text(), known: pick([3, Infinity]), preview: next(2) ? anyMessage() : undefined })),
+      conversations: some(2, () => ({
+        ...blankRecord(id(), meta.incarnation),
+        title: text(),
+        known: pick([3, Infinity]),
+        preview: next(2) ? anyMessage() : undefined,
+      })),
       lanes: some(2, () => ({ conversation: id(), stream: meta.stream, next: next(9), broken: next(2) === 0 })),
-      drafts: some(3, () => ({ ...draft(text(), ""), text: undefined, ...body() })), dropped: some(3, text), gone: next(8) ? [] : [id()],
-      cut: some(1, () => ({ conversation: id(), from: seq(), to: pick([seq(), Infinity]) })), messages: some(8, anyMessage), amendments: some(8, amendment),
+      drafts: some(3, () => ({ ...draft(text(), ""), text: undefined, ...body() })),
+      dropped: some(3, text),
+      gone: next(8) ? [] : [id()],
+      cut: some(1, () => ({ conversation: id(), from: seq(), to: pick([seq(), Infinity]) })),
+      messages: some(8, anyMessage),
+      amendments: some(8, amendment),
     });
     assert.deepEqual(defined(await store.apply(c)), defined(await memory.apply(c)));
     const range = [id(), pick([0, seq(), 2.5]), pick([seq(), Infinity]), pick([1, 3, 1000, Infinity])] as const;
@@ -101,7 +155,9 @@ test("random keys give the same results as in memory", async () => {
   const [memory, store] = [new MemoryEncryptionStore(), new SqliteEncryptionStore({ driver: strictDriver(), directory: fresh() })];
   for (let round = 0; round < rounds; round++) {
     if (round % 50 === 0) await store.open();
-    const c = new Map(Array.from({ length: next(6) }, () => [key(), next(3) ? new Uint8Array(next(3)).fill(next(256)) : undefined] as const));
+    const c = new Map(
+      Array.from({ length: next(6) }, () => [key(), next(3) ? new Uint8Array(next(3)).fill(next(256)) : undefined] as const),
+    );
     await Promise.all([store.write(c), memory.write(c)]);
     const range = [limit(), limit(), [1, 5, 2 ** 31][next(3)]!] as const;
     assert.deepEqual(await store.read(...range), await memory.read(...range));
@@ -113,8 +169,13 @@ test("large values and batches stay within Android's limits, and apply copies it
   const store = storeIn(fresh());
   await store.load();
   const data = new Uint8Array(randomBytes(1 << 20));
-  const messages = [...Array.from({ length: 2_100 }, (_, i) => message(room(), i + 1, "a")), { ...message(room(), 2_101, "€😀".repeat(300_000)), data }];
-  const amendments = messages.slice(0, 1_100).map(({ conversation, seq }) => ({ conversation, seq, version: 1, editedAt: 0, deleted: true, reactions: [] }));
+  const messages = [
+    ...Array.from({ length: 2_100 }, (_, i) => message(room(), i + 1, "a")),
+    { ...message(room(), 2_101, "€😀".repeat(300_000)), data },
+  ];
+  const amendments = messages
+    .slice(0, 1_100)
+    .map(({ conversation, seq }) => ({ conversation, seq, version: 1, editedAt: 0, deleted: true, reactions: [] }));
   const want = structuredClone(messages);
   const applied = store.apply(changes({ messages }));
   data.fill(0);
@@ -122,7 +183,10 @@ test("large values and batches stay within Android's limits, and apply copies it
   assert.deepEqual(await store.messages(room(), 1, Infinity, Infinity), want);
   assert.equal((await store.apply(changes({ amendments }))).length, 1_100);
   const keys = store.encryptionStore;
-  const values: [string, Uint8Array][] = [3 << 20, 256 << 10, (256 << 10) + 1].map((size, i) => [`k${i}`, new Uint8Array(randomBytes(size))]);
+  const values: [string, Uint8Array][] = [3 << 20, 256 << 10, (256 << 10) + 1].map((size, i) => [
+    `k${i}`,
+    new Uint8Array(randomBytes(size)),
+  ]);
   await keys.open();
   await keys.write(new Map(values));
   assert.deepEqual(await keys.read("k", "l", 10), values);
@@ -136,12 +200,22 @@ test("deleted messages and replaced keys leave the files while the store is open
   await store.load();
   await keys.open();
   const seqs = Array.from({ length: 600 }, (_, i) => 1 + ((i * 77) % 600));
-  await store.apply(changes({ drafts: [draft("d", "secret")], messages: seqs.map((seq) => message(room(), seq, seq % 3 ? "secret ".repeat(seq) : "kept")) }));
+  await store.apply(
+    changes({
+      drafts: [draft("d", "secret")],
+      messages: seqs.map((seq) => message(room(), seq, seq % 3 ? "secret ".repeat(seq) : "kept")),
+    }),
+  );
   await keys.write(new Map(seqs.map((seq) => [`k${seq}`, utf8("secret ".repeat(seq))])));
-  await store.apply(changes({
-    dropped: ["d"], cut: seqs.filter((seq) => seq % 3 === 1).map((seq) => ({ conversation: room(), from: seq, to: seq })),
-    amendments: seqs.filter((seq) => seq % 3 === 2).map((seq) => ({ conversation: room(), seq, version: 1, editedAt: 0, deleted: true, reactions: [] })),
-  }));
+  await store.apply(
+    changes({
+      dropped: ["d"],
+      cut: seqs.filter((seq) => seq % 3 === 1).map((seq) => ({ conversation: room(), from: seq, to: seq })),
+      amendments: seqs
+        .filter((seq) => seq % 3 === 2)
+        .map((seq) => ({ conversation: room(), seq, version: 1, editedAt: 0, deleted: true, reactions: [] })),
+    }),
+  );
   await keys.write(new Map(seqs.map((seq) => [`k${seq}`, seq % 2 ? utf8("new") : undefined])));
   await eventually(() => onDisk(directory, "secret"), false);
   assert.ok(onDisk(directory, "kept"));
@@ -174,7 +248,15 @@ test("a full disk refuses a send, changes nothing, and the client goes on", asyn
   await assert.rejects(c.send(room(), "x".repeat(50_000)), { code: "store_full" });
   const keys = store.encryptionStore;
   await keys.open();
-  await assert.rejects(keys.write(new Map([["a", utf8("a")], ["b", new Uint8Array(50_000)]])), (e) => e instanceof StoreError && e.code === "store_full");
+  await assert.rejects(
+    keys.write(
+      new Map([
+        ["a", utf8("a")],
+        ["b", new Uint8Array(50_000)],
+      ]),
+    ),
+    (e) => e instanceof StoreError && e.code === "store_full",
+  );
   assert.deepEqual(await keys.read("", "z", 9), []);
   full = false;
   await c.send(room(), "second");
@@ -201,7 +283,11 @@ const damages: Record<string, (path: string) => unknown> = {
   garbage: (path) => writeFileSync(path, randomBytes(20_000)),
   empty: (path) => truncateSync(path),
   missing: (path) => rmSync(path),
-  "the other store's": (path) => cpSync(path.replace(/\w+\.db$/, (name) => (name === "keys.db" ? "messages.db" : "keys.db")), path),
+  "the other store's": (path) =>
+    cpSync(
+      path.replace(/\w+\.db$/, (name) => (name === "keys.db" ? "messages.db" : "keys.db")),
+      path,
+    ),
 };
 
 for (const [name, damage] of Object.entries(damages)) {
@@ -268,7 +354,10 @@ test("a stop at any point of a repair keeps the outbox, the device and the keys"
     const store = storeIn(directory);
     if (stops++ % 2) await store.repair();
     const saved = await store.load();
-    assert.deepEqual([saved.meta?.device, saved.lanes.length, saved.drafts.map((d) => d.status), store.restored], [meta.device, 1, ["queued"], false]);
+    assert.deepEqual(
+      [saved.meta?.device, saved.lanes.length, saved.drafts.map((d) => d.status), store.restored],
+      [meta.device, 1, ["queued"], false],
+    );
     await store.apply(changes({ drafts: [draft("e", "later")] }));
     assert.deepEqual([(await store.load()).drafts.length, await keysOf(store)], [2, allKeys]);
     await store.close();
@@ -307,7 +396,8 @@ test("another program's database is never changed or deleted", async () => {
     const [path, store] = [`${directory}/${file}`, storeIn(directory)];
     await sql(path, "CREATE TABLE state (text)");
     const before = readFileSync(path);
-    for (const call of [() => openOffline({ store }), () => store.repair()]) await assert.rejects(call, { code: "bad_request", message: /another program's/ });
+    for (const call of [() => openOffline({ store }), () => store.repair()])
+      await assert.rejects(call, { code: "bad_request", message: /another program's/ });
     await store.erase();
     assert.deepEqual([readdirSync(directory), readFileSync(path)], [[file], before]);
   }
@@ -337,7 +427,8 @@ test("two first openers do not make the store look restored, wherever one of the
     const directory = fresh();
     const [driver, other] = [strictDriver(), storeIn(directory)];
     left = calls;
-    const stall = async () => left-- === 0 && await other.load().then(() => other.apply(changes({ meta, drafts: [draft("d", "queued")] })));
+    const stall = async () =>
+      left-- === 0 && (await other.load().then(() => other.apply(changes({ meta, drafts: [draft("d", "queued")] }))));
     const slow = new SqliteStore({
       directory,
       driver: {
@@ -360,7 +451,8 @@ test("a newer format is refused, also by repair", async () => {
     const directory = await used();
     await sql(`${directory}/${file}`, "PRAGMA user_version = 2");
     const store = storeIn(directory);
-    for (const call of [() => openOffline({ store }), () => store.repair()]) await assert.rejects(call, { code: "unsupported", message: /has format 2, but this SDK reads format 1/ });
+    for (const call of [() => openOffline({ store }), () => store.repair()])
+      await assert.rejects(call, { code: "unsupported", message: /has format 2, but this SDK reads format 1/ });
     await sql(`${directory}/${file}`, "PRAGMA user_version = 1");
     assert.deepEqual([(await store.load()).drafts[0]?.status, await keysOf(store)], ["queued", allKeys]);
     await store.close();
@@ -370,7 +462,10 @@ test("a newer format is refused, also by repair", async () => {
 async function expectNewDevice(store: SqliteStore): Promise<void> {
   const saved = await store.load();
   assert.notEqual(saved.meta!.device, meta.device);
-  assert.deepEqual([saved.meta!.stream, saved.lanes, saved.drafts.map((d) => [d.status, d.name, d.text])], [0n, [], [["failed", "interrupted", "queued"]]]);
+  assert.deepEqual(
+    [saved.meta!.stream, saved.lanes, saved.drafts.map((d) => [d.status, d.name, d.text])],
+    [0n, [], [["failed", "interrupted", "queued"]]],
+  );
   assert.equal((await store.messages(room(), 1, 300, 300)).length, 300);
 }
 
@@ -391,15 +486,18 @@ test("every kind of copy starts once as a new device", async () => {
     [false, async () => ({ installation: "another phone" })],
     [false, putBack("keys.db")],
     [true, putBack("messages.db")], // the encryption layer replaces the keys of another device ID
-    [true, async (_, markers) => {
-      writeFileSync(detached(markers + "/messages-marker.db"), randomBytes(9_000));
-      return {};
-    }],
+    [
+      true,
+      async (_, markers) => {
+        writeFileSync(detached(markers + "/messages-marker.db"), randomBytes(9_000));
+        return {};
+      },
+    ],
   ];
   for (const [keysKept, copy] of copies) {
     const [directory, markerDirectory] = [fresh(), fresh()];
     await used(directory, { markerDirectory });
-    const store = storeIn(directory, {}, { markerDirectory, ...await copy(directory, markerDirectory) });
+    const store = storeIn(directory, {}, { markerDirectory, ...(await copy(directory, markerDirectory)) });
     await expectNewDevice(store);
     assert.equal(store.restored, true);
     assert.deepEqual(await keysOf(store), keysKept ? allKeys : ["c", "device", "room"]);
@@ -411,7 +509,7 @@ test("every kind of copy starts once as a new device", async () => {
 
 test("keys that were copied without the messages do not keep their device", async () => {
   const directory = fresh();
-  cpSync(await used() + "/keys.db", directory + "/keys.db");
+  cpSync((await used()) + "/keys.db", directory + "/keys.db");
   const keys = new SqliteEncryptionStore({ driver: strictDriver(), directory });
   await keys.open();
   const record = JSON.parse(textOf((await keys.read("device", "e", 1))[0]![1])) as { user: string; device: string };
@@ -427,7 +525,13 @@ test("a stop after any write neither hides a restore nor invents one", async () 
       cpSync(original, directory, { recursive: true, filter: (path) => !restored || !path.includes("marker") });
       let left = writes;
       const dying = storeIn(directory, { before: () => assert.ok(left >= 0), pragma: () => void assert.ok(--left >= 0) });
-      finished = await dying.load().then(() => dying.apply(changes({ messages: [message(room(), 1, "x")] }))).then(() => left >= 0, () => false);
+      finished = await dying
+        .load()
+        .then(() => dying.apply(changes({ messages: [message(room(), 1, "x")] })))
+        .then(
+          () => left >= 0,
+          () => false,
+        );
       const store = storeIn(directory);
       if (restored) await expectNewDevice(store);
       else assert.deepEqual((await store.load()).meta, meta);
@@ -445,7 +549,10 @@ test("nodeStore keeps its files private, detects a copied directory, and names b
   for (const name of ["", ...readdirSync(directory)]) assert.equal(statSync(`${directory}/${name}`).mode & 0o077, 0, name);
   await c.close();
   cpSync(directory, directory + "2", { recursive: true });
-  for (const [path, status] of [[directory, "queued"], [directory + "2", "failed"]] as const) {
+  for (const [path, status] of [
+    [directory, "queued"],
+    [directory + "2", "failed"],
+  ] as const) {
     const again = await openOffline({ store: nodeStore(path, { database }) });
     assert.deepEqual([again.device === c.device, again.drafts(room()).map((d) => d.status)], [status === "queued", [status]]);
     await again.erase();
@@ -462,7 +569,10 @@ test("opening reads no more with ten times the messages, also with encryption", 
     const directory = fresh();
     await fill(storeIn(directory), 50, each, true);
     let count = 0;
-    const c = await openOffline({ store: storeIn(directory, { rows: (rows) => (count += rows.length) }), encryption: encryption({ wasm }) });
+    const c = await openOffline({
+      store: storeIn(directory, { rows: (rows) => (count += rows.length) }),
+      encryption: encryption({ wasm }),
+    });
     assert.equal(c.conversations().filter((v) => v.preview?.seq === each).length, 50);
     await c.encryption.status(room());
     await c.close();

@@ -17,7 +17,10 @@ for (const encrypted of [false, true]) {
   for (let run = 0; run < 9; run++) {
     for (const { directory, times } of sizes) {
       const start = performance.now();
-      const client = await openOffline({ store: nodeStore(directory, { database }), ...(encrypted && { encryption: encryption({ wasm }) }) });
+      const client = await openOffline({
+        store: nodeStore(directory, { database }),
+        ...(encrypted && { encryption: encryption({ wasm }) }),
+      });
       if (client.conversations().length !== conversations) throw new Error("the list is incomplete");
       if (encrypted) await client.encryption.status(room());
       times.push(performance.now() - start);

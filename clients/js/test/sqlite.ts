@@ -13,7 +13,9 @@ import { utf8 } from "../src/wire/bytes.js";
 import { room, tokenOf } from "./fake.js";
 
 // Node 20 has no node:sqlite, so the default is a package with its API. PARLEY_SQLITE can name node:sqlite or better-sqlite3.
-const loaded = createRequire(process.env.PARLEY_JS!)(process.env["PARLEY_SQLITE"] ?? "@photostructure/sqlite") as SqliteClass & { DatabaseSync?: SqliteClass };
+const loaded = createRequire(process.env.PARLEY_JS!)(process.env["PARLEY_SQLITE"] ?? "@photostructure/sqlite") as SqliteClass & {
+  DatabaseSync?: SqliteClass;
+};
 export const database = loaded.DatabaseSync ?? loaded;
 
 export interface Hooks {
@@ -56,7 +58,10 @@ export function strictDriver(hooks: Hooks = {}): SqlDriver {
           hooks.before?.(path);
           checkPortable(params);
           const rows = await db.query(sql, params);
-          for (const row of rows) assert.ok(row.reduce<number>((n, v) => n + (typeof v === "string" || v instanceof Uint8Array ? Buffer.byteLength(v) : 8), 0) < 1e6);
+          for (const row of rows)
+            assert.ok(
+              row.reduce<number>((n, v) => n + (typeof v === "string" || v instanceof Uint8Array ? Buffer.byteLength(v) : 8), 0) < 1e6,
+            );
           hooks.rows?.(rows);
           return rows;
         },
@@ -69,14 +74,45 @@ export function strictDriver(hooks: Hooks = {}): SqlDriver {
 export const changes = (some: Partial<Changes>): Changes => ({ ...noChanges(), ...some });
 
 export const meta: MetaRecord = {
-  user: "ann", tenant: 0, device: room(7), incarnation: 2n ** 64n - 1n, restoring: false, cursor: new Uint8Array([0, 255]), stream: 2n ** 63n + 1n, streams: [2n ** 63n + 1n], nextOrder: 1, bodyMax: 0,
+  user: "ann",
+  tenant: 0,
+  device: room(7),
+  incarnation: 2n ** 64n - 1n,
+  restoring: false,
+  cursor: new Uint8Array([0, 255]),
+  stream: 2n ** 63n + 1n,
+  streams: [2n ** 63n + 1n],
+  nextOrder: 1,
+  bodyMax: 0,
 };
 
-export const message = (conversation: string, seq: number, text: string): MessageRecord =>
-  ({ conversation, seq, from: "bob", at: 1_800_000_000_000_000 + seq, kind: 1, text, stream: meta.stream, number: seq, amended: 0 });
+export const message = (conversation: string, seq: number, text: string): MessageRecord => ({
+  conversation,
+  seq,
+  from: "bob",
+  at: 1_800_000_000_000_000 + seq,
+  kind: 1,
+  text,
+  stream: meta.stream,
+  number: seq,
+  amended: 0,
+});
 
-export const draft = (id: string, text: string): DraftRecord =>
-  ({ id, order: 1, conversation: room(), stream: meta.stream, number: 1, kind: 1, text, status: "queued", seq: 0, code: 0, name: "", reason: "", createdAt: 1 });
+export const draft = (id: string, text: string): DraftRecord => ({
+  id,
+  order: 1,
+  conversation: room(),
+  stream: meta.stream,
+  number: 1,
+  kind: 1,
+  text,
+  status: "queued",
+  seq: 0,
+  code: 0,
+  name: "",
+  reason: "",
+  createdAt: 1,
+});
 
 /**
  * Gives a closed database a new file, and returns its path. Call it before changing the file's bytes:
@@ -90,7 +126,8 @@ export function detached(path: string): string {
 }
 
 /** Whether a file in a directory has a text. */
-export const onDisk = (directory: string, text: string): boolean => readdirSync(directory).some((name) => readFileSync(`${directory}/${name}`).includes(text));
+export const onDisk = (directory: string, text: string): boolean =>
+  readdirSync(directory).some((name) => readFileSync(`${directory}/${name}`).includes(text));
 
 /** Fills a store as a synced device would. With `encrypted`, the key store has every message too. */
 export async function fill(store: SqliteStore, conversations: number, each: number, encrypted: boolean): Promise<void> {
@@ -106,8 +143,21 @@ export async function fill(store: SqliteStore, conversations: number, each: numb
       if (encrypted) keys.set(`c/${id}/message/${padded(seq)}`, utf8(JSON.stringify({ text })));
     }
     all.conversations.push({
-      ...blankRecord(id, meta.incarnation), kind: 2, role: 1, title: `Group ${n}`, version: 1, metadata: "", groupEntries: 0, encryptedSince: encrypted ? 1 : 0, screened: 1,
-      last: each, tail: each, counted: each, ordinal: each, held: [[1, each]], preview: all.messages.at(-1),
+      ...blankRecord(id, meta.incarnation),
+      kind: 2,
+      role: 1,
+      title: `Group ${n}`,
+      version: 1,
+      metadata: "",
+      groupEntries: 0,
+      encryptedSince: encrypted ? 1 : 0,
+      screened: 1,
+      last: each,
+      tail: each,
+      counted: each,
+      ordinal: each,
+      held: [[1, each]],
+      preview: all.messages.at(-1),
     });
     if (encrypted) keys.set("room/" + id, utf8(JSON.stringify({ ...roomRecord({ since: 1, seq: each }), incarnation: { $bigint: "1" } })));
   }

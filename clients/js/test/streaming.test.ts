@@ -12,7 +12,8 @@ after(() => parley.stop());
 /** Every form in which events have shown a message. */
 function follow(c: Client, seq: number): Message[] {
   const seen: Message[] = [];
-  for (const name of ["messages", "amended"] as const) c.on(name, (e) => seen.push(...e.items.filter((m): m is Message => m.type === "message" && m.seq === seq)));
+  for (const name of ["messages", "amended"] as const)
+    c.on(name, (e) => seen.push(...e.items.filter((m): m is Message => m.type === "message" && m.seq === seq)));
   return seen;
 }
 
@@ -89,5 +90,8 @@ test("an encrypted conversation gets only the final text, also if encryption sta
   await early.finish();
   await late.finish();
   await eventually(async () => (await shown(bob.c, id)).filter(Boolean), ["secret one", "secret two"]);
-  assert.deepEqual(ann.requests.filter((q) => (q.send ?? q.appendText ?? q.finishText)?.text), []);
+  assert.deepEqual(
+    ann.requests.filter((q) => (q.send ?? q.appendText ?? q.finishText)?.text),
+    [],
+  );
 });

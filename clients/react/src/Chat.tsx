@@ -62,29 +62,47 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
     if (!hit) void opened.open(start !== undefined && c!.unread > 15 ? start : undefined);
   });
   useEffect(() => () => edit(null), [live, id]);
-  useEffect(() => { if (hit) list.current?.show(hit.message.seq); }, [hit, timeline]);
+  useEffect(() => {
+    if (hit) list.current?.show(hit.message.seq);
+  }, [hit, timeline]);
 
   // Who belongs, and how far each has read: for names, mentions and ticks in a group.
   const group = conversation.kind === "group" && !conversation.left;
   const online = live.client.connection.status === "online";
-  useEffect(() => { if (group && online) live.client.members(id).catch(() => undefined); }, [live, id, group, online]);
+  useEffect(() => {
+    if (group && online) live.client.members(id).catch(() => undefined);
+  }, [live, id, group, online]);
 
   // What comes while nobody looks is marked as new, once.
-  useEffect(() => live.client.on("messages", (e) => {
-    const first = e.items.find((i) => i.type === "message" && !i.own && i.kind !== "system");
-    if (e.id === id && document.hidden && first?.type === "message") setUnread((u) => (u !== undefined && live.client.conversation(id)!.unread > e.items.length ? u : first.seq));
-  }), [live, id]);
+  useEffect(
+    () =>
+      live.client.on("messages", (e) => {
+        const first = e.items.find((i) => i.type === "message" && !i.own && i.kind !== "system");
+        if (e.id === id && document.hidden && first?.type === "message")
+          setUnread((u) => (u !== undefined && live.client.conversation(id)!.unread > e.items.length ? u : first.seq));
+      }),
+    [live, id],
+  );
 
-  const seen = useCallback((seq: number) => {
-    const c = live.client.conversation(id);
-    if (c && !document.hidden && !(details && covered(pane.current)) && seq > c.read) void live.client.markRead(id, seq).catch(() => undefined);
-  }, [live, id, details]);
+  const seen = useCallback(
+    (seq: number) => {
+      const c = live.client.conversation(id);
+      if (c && !document.hidden && !(details && covered(pane.current)) && seq > c.read)
+        void live.client.markRead(id, seq).catch(() => undefined);
+    },
+    [live, id, details],
+  );
 
   // To open it takes the mark away that it is unread; one made while it is open stays.
   const marked = useRef(conversation.markedUnread);
   useEffect(() => {
     if (!marked.current || !online) return;
-    live.client.markUnread(id, false).then(() => { marked.current = false; }, () => undefined);
+    live.client.markUnread(id, false).then(
+      () => {
+        marked.current = false;
+      },
+      () => undefined,
+    );
   }, [live, id, online]);
 
   const sent = useCallback(() => {
@@ -96,13 +114,21 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
 
   const act: Act = (what, m, which) => {
     switch (what) {
-      case "react": return void attempt(live.client.react(id, m.seq, which ?? ""));
-      case "reply": edit(null); return live.answer(id, m);
-      case "copy": return copyMessages([m], live);
-      case "select": return toggle(m);
-      case "edit": return edit(m);
-      case "show": return list.current?.show(m.replyTo!);
-      default: ask({ what, message: m, which });
+      case "react":
+        return void attempt(live.client.react(id, m.seq, which ?? ""));
+      case "reply":
+        edit(null);
+        return live.answer(id, m);
+      case "copy":
+        return copyMessages([m], live);
+      case "select":
+        return toggle(m);
+      case "edit":
+        return edit(m);
+      case "show":
+        return list.current?.show(m.replyTo!);
+      default:
+        ask({ what, message: m, which });
     }
   };
   const unselect = () => {
@@ -118,17 +144,37 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
   // Who begins to write while the messages have the focus writes in the field.
   const keys = (e: KeyboardEvent) => {
     const on = e.target as HTMLElement;
-    if (selecting && e.key === "Escape" && !on.closest("dialog")) { e.preventDefault(); unselect(); }
-    if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li")) on.closest(".chat")!.querySelector("textarea")?.focus();
+    if (selecting && e.key === "Escape" && !on.closest("dialog")) {
+      e.preventDefault();
+      unselect();
+    }
+    if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li"))
+      on.closest(".chat")!.querySelector("textarea")?.focus();
   };
   const holdsFiles = (e: DragEvent) => write && !!e.dataTransfer?.types.includes("Files");
   const Pane = wholePage ? "main" : only ? "div" : "section";
   return (
     <Pane
-      ref={pane} className="pane chat" aria-label={only ? undefined : live.face(conversation).name} onKeyDown={keys}
-      onDragOver={(e) => { if (holdsFiles(e)) { e.preventDefault(); setOver(true); } }}
-      onDragLeave={(e) => { if (!e.currentTarget.contains(e.relatedTarget as Node | null)) setOver(false); }}
-      onDrop={(e) => { setOver(false); if (holdsFiles(e)) { e.preventDefault(); attach([...e.dataTransfer!.files]); } }}
+      ref={pane}
+      className="pane chat"
+      aria-label={only ? undefined : live.face(conversation).name}
+      onKeyDown={keys}
+      onDragOver={(e) => {
+        if (holdsFiles(e)) {
+          e.preventDefault();
+          setOver(true);
+        }
+      }}
+      onDragLeave={(e) => {
+        if (!e.currentTarget.contains(e.relatedTarget as Node | null)) setOver(false);
+      }}
+      onDrop={(e) => {
+        setOver(false);
+        if (holdsFiles(e)) {
+          e.preventDefault();
+          attach([...e.dataTransfer!.files]);
+        }
+      }}
     >
       {!only && (
         <Part part="Header" conversation={conversation}>
@@ -138,23 +184,53 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
       <div className="scroll" hidden={only === "composer"}>
         {timeline && only !== "composer" && (
           <MessageList
-            self={list} live={live} conversation={conversation} timeline={timeline} items={timeline.items}
-            drafts={timeline.after ? none : live.client.drafts(id)} uploads={timeline.after ? none : live.uploads.of(id)} unread={unread} seen={seen} act={act}
-            notices={encryption?.notices ?? none} unverified={encryption?.unverified ?? none} verify={verify} selected={selected}
+            self={list}
+            live={live}
+            conversation={conversation}
+            timeline={timeline}
+            items={timeline.items}
+            drafts={timeline.after ? none : live.client.drafts(id)}
+            uploads={timeline.after ? none : live.uploads.of(id)}
+            unread={unread}
+            seen={seen}
+            act={act}
+            notices={encryption?.notices ?? none}
+            unverified={encryption?.unverified ?? none}
+            verify={verify}
+            selected={selected}
           />
         )}
-        {over && <div className="drop"><Icon name="clip" />{t("Drop files here")}</div>}
+        {over && (
+          <div className="drop">
+            <Icon name="clip" />
+            {t("Drop files here")}
+          </div>
+        )}
       </div>
       {only !== "composer" && conversation.encrypted && <ResendNotice conversation={conversation} verify={verify} />}
-      {only !== "composer" && write && conversation.encrypted && <WaitingNotice conversation={conversation} status={encryption} live={live} />}
-      {selecting && <SelectionBar messages={selected} conversation={conversation} live={live} done={unselect} />}
-      {only !== "messages" && (!selecting || editing) && ( // unmounting would discard the edit
-        <Part part="Composer" conversation={conversation}>
-          {write
-            ? <Composer key={editing ? `edit ${editing.seq}` : "new"} live={live} conversation={conversation} autoFocus={autoFocus || edited.current} editLast={editLast} attach={attach} record={() => setRecording(true)} sent={sent} />
-            : <Closed conversation={conversation} live={live} />}
-        </Part>
+      {only !== "composer" && write && conversation.encrypted && (
+        <WaitingNotice conversation={conversation} status={encryption} live={live} />
       )}
+      {selecting && <SelectionBar messages={selected} conversation={conversation} live={live} done={unselect} />}
+      {only !== "messages" &&
+        (!selecting || editing) && ( // unmounting would discard the edit
+          <Part part="Composer" conversation={conversation}>
+            {write ? (
+              <Composer
+                key={editing ? `edit ${editing.seq}` : "new"}
+                live={live}
+                conversation={conversation}
+                autoFocus={autoFocus || edited.current}
+                editLast={editLast}
+                attach={attach}
+                record={() => setRecording(true)}
+                sent={sent}
+              />
+            ) : (
+              <Closed conversation={conversation} live={live} />
+            )}
+          </Part>
+        )}
       {files && <AttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
       {recording && <VoiceDialog conversation={id} close={() => setRecording(false)} sent={sent} />}
       {verifying !== null && <VerifyDialog conversation={conversation} user={verifying} close={() => verify(null)} />}
@@ -166,9 +242,22 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
 /** Closed stands in the place of the field where the user can not write. */
 function Closed({ conversation: c, live }: { conversation: Conversation; live: Live }) {
   const { peer } = c;
-  if (c.left) return <div className="composer closed">{c.kind === "channel" ? t("You are no longer a member of this channel.") : t("You are no longer a member of this group.")}</div>;
+  if (c.left)
+    return (
+      <div className="composer closed">
+        {c.kind === "channel" ? t("You are no longer a member of this channel.") : t("You are no longer a member of this group.")}
+      </div>
+    );
   if (peerErased(c)) return <div className="composer closed">{t("This account was deleted.")}</div>;
-  if (c.blocked && peer) return <div className="composer closed">{t("You have blocked {name}.", { name: live.name(peer.user) })}<button className="button plain small" onClick={() => attempt(live.client.block(peer.user, false))}>{t("Unblock")}</button></div>;
+  if (c.blocked && peer)
+    return (
+      <div className="composer closed">
+        {t("You have blocked {name}.", { name: live.name(peer.user) })}
+        <button className="button plain small" onClick={() => attempt(live.client.block(peer.user, false))}>
+          {t("Unblock")}
+        </button>
+      </div>
+    );
   return <div className="composer closed">{t("Only admins can send messages.")}</div>;
 }
 

@@ -26,15 +26,29 @@ export function ChatBar({ conversation: c, back, details, setDetails, search }: 
   const now = typing.length > 0;
   return (
     <header className="bar chat-bar">
-      {back && <button className="icon-button back" aria-label={t("Back to chats")} onClick={back}><Icon name="back" /></button>}
+      {back && (
+        <button className="icon-button back" aria-label={t("Back to chats")} onClick={back}>
+          <Icon name="back" />
+        </button>
+      )}
       <button className="who" aria-expanded={details} onClick={() => setDetails(!details)}>
         <Avatar {...face} size="medium" />
         <span>
-          <WithLock conversation={c}><span className="title one-line" dir="auto" role="heading" aria-level={2}>{face.name}</span></WithLock>
-          <span className={`status one-line ${now ? "now" : ""}`} aria-live="polite">{now ? typingText(c, typing, live) : statusText(c, presence, live)}</span>
+          <WithLock conversation={c}>
+            <span className="title one-line" dir="auto" role="heading" aria-level={2}>
+              {face.name}
+            </span>
+          </WithLock>
+          <span className={`status one-line ${now ? "now" : ""}`} aria-live="polite">
+            {now ? typingText(c, typing, live) : statusText(c, presence, live)}
+          </span>
         </span>
       </button>
-      {search && <button className="icon-button" aria-label={t("Search this chat")} onClick={search}><Icon name="search" /></button>}
+      {search && (
+        <button className="icon-button" aria-label={t("Search this chat")} onClick={search}>
+          <Icon name="search" />
+        </button>
+      )}
       <ConversationMenu conversation={c} details={() => setDetails(true)} />
     </header>
   );

@@ -15,7 +15,12 @@ export function ClearDialog({ conversation: c, close }: { conversation: Conversa
     toast(t("Chat cleared"));
   }
   return (
-    <Confirm title={t("Clear this chat?")} action={t("Clear chat")} close={close} act={() => void attempt(clear())}
-      text={t("All its messages will be deleted from all your devices. Others will still see them. This can’t be undone.")} />
+    <Confirm
+      title={t("Clear this chat?")}
+      action={t("Clear chat")}
+      close={close}
+      act={() => void attempt(clear())}
+      text={t("All its messages will be deleted from all your devices. Others will still see them. This can’t be undone.")}
+    />
   );
 }

@@ -22,17 +22,36 @@ export function CodeForm({ label, action, submit, scannable, busy, children }: P
   }
   return (
     <form className="field-stack" onSubmit={send}>
-      {scannable && <Scanner found={(code) => { setText(code); submit(code); }} />}
+      {scannable && (
+        <Scanner
+          found={(code) => {
+            setText(code);
+            submit(code);
+          }}
+        />
+      )}
       <label className="field">
         <span>{label}</span>
         <textarea
-          className="input mono code-input" data-first={!scannable || undefined} rows={3} dir="ltr" readOnly={!!busy}
-          spellCheck="false" autoComplete="off" autoCapitalize="characters" value={text} onChange={(e) => setText(e.currentTarget.value)}
-          onKeyDown={(e) => { if (e.key === "Enter" && !e.shiftKey && !composing(e)) send(e); }}
+          className="input mono code-input"
+          data-first={!scannable || undefined}
+          rows={3}
+          dir="ltr"
+          readOnly={!!busy}
+          spellCheck="false"
+          autoComplete="off"
+          autoCapitalize="characters"
+          value={text}
+          onChange={(e) => setText(e.currentTarget.value)}
+          onKeyDown={(e) => {
+            if (e.key === "Enter" && !e.shiftKey && !composing(e)) send(e);
+          }}
         />
       </label>
       {children}
-      <button className="button primary wide" disabled={!text.trim() || !!busy}>{action}</button>
+      <button className="button primary wide" disabled={!text.trim() || !!busy}>
+        {action}
+      </button>
     </form>
   );
 }

@@ -11,10 +11,21 @@ export function CodeText({ code, children }: { code: string; children?: ReactNod
   const copy = async () => navigator.clipboard.writeText(code);
   return (
     <div className="code-text">
-      <code dir="ltr" {...untranslated}>{code}</code>
+      <code dir="ltr" {...untranslated}>
+        {code}
+      </code>
       <div>
-        <button className="button plain small" onClick={() => copy().then(() => setOutcome(t("Copied")), () => setOutcome(t("Couldn’t copy")))}>
-          <Icon name="copy" />{t("Copy")}
+        <button
+          className="button plain small"
+          onClick={() =>
+            copy().then(
+              () => setOutcome(t("Copied")),
+              () => setOutcome(t("Couldn’t copy")),
+            )
+          }
+        >
+          <Icon name="copy" />
+          {t("Copy")}
         </button>
         {children}
         <small role="status">{outcome}</small>

@@ -13,12 +13,26 @@ export function DeviceRow({ device: d, unlinked, revoke }: { device: Device; unl
   const seen = d.current ? t("This device") : d.online ? t("online") : d.lastSeen ? seenTime(d.lastSeen.getTime()) : "";
   return (
     <li className="person">
-      <span className={`device-icon ${d.online ? "online" : ""}`}><Icon name="devices" /></span>
+      <span className={`device-icon ${d.online ? "online" : ""}`}>
+        <Icon name="devices" />
+      </span>
       <span className="text">
         <bdi className="one-line">{deviceTitle(d)}</bdi>
-        <small>{seen}{unlinked && <>{seen && " · "}<b className="unlinked">{t("Not linked")}</b></>}</small>
+        <small>
+          {seen}
+          {unlinked && (
+            <>
+              {seen && " · "}
+              <b className="unlinked">{t("Not linked")}</b>
+            </>
+          )}
+        </small>
       </span>
-      {revoke && d.id && <button className="button danger small" aria-label={t("Log out {device}", { device: deviceTitle(d) })} onClick={revoke}>{t("Log out")}</button>}
+      {revoke && d.id && (
+        <button className="button danger small" aria-label={t("Log out {device}", { device: deviceTitle(d) })} onClick={revoke}>
+          {t("Log out")}
+        </button>
+      )}
     </li>
   );
 }

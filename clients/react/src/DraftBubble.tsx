@@ -32,7 +32,12 @@ interface Props {
 /** DraftBubble is a message on its way: a clock while it waits, and what to do when it was refused. */
 export function DraftBubble({ live, draft: d, answered, first, last }: Props) {
   const emoji = d.kind === "text" && !d.replyTo && !d.forwarded && fewEmoji(d.text ?? "") > 0;
-  const meta = <span className="meta" dir="ltr"><time>{clockTime(d.createdAt.getTime())}</time><Ticks mark={d.status} /></span>;
+  const meta = (
+    <span className="meta" dir="ltr">
+      <time>{clockTime(d.createdAt.getTime())}</time>
+      <Ticks mark={d.status} />
+    </span>
+  );
   const failed = d.status === "failed";
   const mentions = (d.mentions ?? []).map((u) => live.person(u));
   return (
@@ -41,16 +46,39 @@ export function DraftBubble({ live, draft: d, answered, first, last }: Props) {
         <div className={`bubble ${emoji ? "emoji" : ""}`}>
           <span className="hidden-text">{t("You")}: </span>
           {d.replyTo && <Quote message={answered} live={live} />}
-          {d.kind === "text" && <Text text={d.text ?? ""} mentions={mentions}>{meta}</Text>}
-          {fileKinds.has(d.kind) && <Attachment message={d} live={live} mentions={mentions} view={undefined}>{meta}</Attachment>}
-          {d.kind !== "text" && !fileKinds.has(d.kind) && <p className="body neutral">{kindTitle(d.kind)}{meta}</p>}
+          {d.kind === "text" && (
+            <Text text={d.text ?? ""} mentions={mentions}>
+              {meta}
+            </Text>
+          )}
+          {fileKinds.has(d.kind) && (
+            <Attachment message={d} live={live} mentions={mentions} view={undefined}>
+              {meta}
+            </Attachment>
+          )}
+          {d.kind !== "text" && !fileKinds.has(d.kind) && (
+            <p className="body neutral">
+              {kindTitle(d.kind)}
+              {meta}
+            </p>
+          )}
         </div>
       </div>
       {failed && (
         <div className="failed-line" role="alert">
-          <span>{d.error?.code === "rejected" ? rich("Not sent: {reason}", { reason: <bdi>{rejection(d.error)}</bdi> }) : refusals()[d.error?.code ?? ""] ?? t("Not sent.")}</span>
-          {d.error?.code !== "too_large" && <button className="button plain small" onClick={() => attempt(live.client.resend(d))}>{t("Resend")}</button>}
-          <button className="button danger small" onClick={() => attempt(live.client.discard(d))}>{t("Discard")}</button>
+          <span>
+            {d.error?.code === "rejected"
+              ? rich("Not sent: {reason}", { reason: <bdi>{rejection(d.error)}</bdi> })
+              : (refusals()[d.error?.code ?? ""] ?? t("Not sent."))}
+          </span>
+          {d.error?.code !== "too_large" && (
+            <button className="button plain small" onClick={() => attempt(live.client.resend(d))}>
+              {t("Resend")}
+            </button>
+          )}
+          <button className="button danger small" onClick={() => attempt(live.client.discard(d))}>
+            {t("Discard")}
+          </button>
         </div>
       )}
     </>

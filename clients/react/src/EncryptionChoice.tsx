@@ -17,14 +17,18 @@ export function EncryptionChoice({ conversation: c }: { conversation: Conversati
   if (!c.encrypted && (!may.encrypt(c) || !canEncrypt || client.connection.cannotEncrypt)) return null;
   return (
     <div className="section">
-      {c.encrypted
-        ? (
-          <button className="option" onClick={() => verify(true)}>
-            <Icon name="lock" /><span>{t("End-to-end encrypted")}<small>{c.kind === "group" ? t("Verify safety numbers") : t("Verify safety number")}</small></span>
-            {c.peer && <Verified conversation={c} user={c.peer.user} />}
-          </button>
-        )
-        : <EncryptionSwitch on={false} set={() => void attempt(client.describe(c.id, { encrypted: true }))} />}
+      {c.encrypted ? (
+        <button className="option" onClick={() => verify(true)}>
+          <Icon name="lock" />
+          <span>
+            {t("End-to-end encrypted")}
+            <small>{c.kind === "group" ? t("Verify safety numbers") : t("Verify safety number")}</small>
+          </span>
+          {c.peer && <Verified conversation={c} user={c.peer.user} />}
+        </button>
+      ) : (
+        <EncryptionSwitch on={false} set={() => void attempt(client.describe(c.id, { encrypted: true }))} />
+      )}
       <UnverifiedNotice conversation={c} />
       {verifying && <VerifyDialog conversation={c} close={() => verify(false)} />}
     </div>
@@ -40,13 +44,21 @@ export function EncryptionSwitch({ on, set }: { on: boolean; set: (on: boolean) 
     <>
       <button className="option" role="switch" aria-checked={on} disabled={!isSecureContext} onClick={() => (on ? set(false) : ask(true))}>
         <Icon name="lock" />
-        <span>{t("End-to-end encryption")}<small>{isSecureContext ? t("Only members can read the messages") : t("Needs HTTPS")}</small></span>
+        <span>
+          {t("End-to-end encryption")}
+          <small>{isSecureContext ? t("Only members can read the messages") : t("Needs HTTPS")}</small>
+        </span>
         <span className="toggle" />
       </button>
       {asking && (
         <Confirm
-          title={t("Turn on end-to-end encryption?")} action={t("Turn on")} close={() => ask(false)} act={() => set(true)}
-          text={t("This is permanent: it can’t be turned off for this conversation. Only the members’ devices will be able to read new messages and files. A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted.")}
+          title={t("Turn on end-to-end encryption?")}
+          action={t("Turn on")}
+          close={() => ask(false)}
+          act={() => set(true)}
+          text={t(
+            "This is permanent: it can’t be turned off for this conversation. Only the members’ devices will be able to read new messages and files. A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted.",
+          )}
         />
       )}
     </>

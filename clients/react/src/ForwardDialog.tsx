@@ -35,27 +35,61 @@ export function ForwardDialog({ messages, live, close, done }: Props) {
     close();
     done?.();
     const all = chosen.map(async (id) => {
-      for (const m of messages) await (m.kind === "text" ? live.uploads.send(id, [], m.text ?? "", { forwarded: true }) : live.client.forward(m.conversation, m.seq, id));
+      for (const m of messages)
+        await (m.kind === "text"
+          ? live.uploads.send(id, [], m.text ?? "", { forwarded: true })
+          : live.client.forward(m.conversation, m.seq, id));
     });
-    if (await attempt(Promise.all(all))) toast(chosen.length === 1 ? t("Forwarded") : t("Forwarded to {count} conversation|Forwarded to {count} conversations", { count: chosen.length }));
+    if (await attempt(Promise.all(all)))
+      toast(
+        chosen.length === 1
+          ? t("Forwarded")
+          : t("Forwarded to {count} conversation|Forwarded to {count} conversations", { count: chosen.length }),
+      );
   }
 
   return (
-    <Dialog title={t("Forward")} close={close} tall flush footer={
-      <>
-        <p className="error-text footer-note" role="status">{exposed ? t("The server can read what you forward to a conversation without a lock.") : null}</p>
-        <button className="button plain" onClick={close}>{t("Cancel")}</button>
-        <button className="button primary" disabled={chosen.length === 0} onClick={send}>{chosen.length > 1 ? t("Send to {count}", { count: chosen.length }) : t("Send")}</button>
-      </>
-    }>
-      <div className="dialog-search"><input className="input" data-first placeholder={t("Search")} aria-label={t("Search recipients")} autoComplete="off" dir="auto" value={sought} onChange={(e) => setSought(e.currentTarget.value)} /></div>
+    <Dialog
+      title={t("Forward")}
+      close={close}
+      tall
+      flush
+      footer={
+        <>
+          <p className="error-text footer-note" role="status">
+            {exposed ? t("The server can read what you forward to a conversation without a lock.") : null}
+          </p>
+          <button className="button plain" onClick={close}>
+            {t("Cancel")}
+          </button>
+          <button className="button primary" disabled={chosen.length === 0} onClick={send}>
+            {chosen.length > 1 ? t("Send to {count}", { count: chosen.length }) : t("Send")}
+          </button>
+        </>
+      }
+    >
+      <div className="dialog-search">
+        <input
+          className="input"
+          data-first
+          placeholder={t("Search")}
+          aria-label={t("Search recipients")}
+          autoComplete="off"
+          dir="auto"
+          value={sought}
+          onChange={(e) => setSought(e.currentTarget.value)}
+        />
+      </div>
       <ul>
         {all.map((c) => {
           const face = live.face(c);
           return (
             <li key={c.id}>
               <button className="option" role="checkbox" aria-checked={chosen.includes(c.id)} onClick={() => toggle(c.id)}>
-                <Avatar {...face} size="medium" /><WithLock conversation={c}><bdi className={`one-line ${c.encrypted ? "" : "picker-name"}`}>{face.name}</bdi></WithLock>
+                <Avatar {...face} size="medium" />
+                <WithLock conversation={c}>
+                  <bdi className={`one-line ${c.encrypted ? "" : "picker-name"}`}>{face.name}</bdi>
+                </WithLock>
                 <span className="box">{chosen.includes(c.id) && <Icon name="check" />}</span>
               </button>
             </li>

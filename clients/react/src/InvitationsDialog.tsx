@@ -20,7 +20,9 @@ export function InvitationsDialog({ conversation: c, close }: { conversation: Co
   const [once, setOnce] = useState(false);
   const [error, setError] = useState("");
   const read = useCallback(() => live.client.invitations(c.id).then(setAll, (e: Failure) => setError(explain(e))), [live, c.id]);
-  useEffect(() => { void read(); }, [read]);
+  useEffect(() => {
+    void read();
+  }, [read]);
 
   async function make(e: SyntheticEvent) {
     e.preventDefault();
@@ -31,22 +33,51 @@ export function InvitationsDialog({ conversation: c, close }: { conversation: Co
   return (
     <Dialog title={t("Invite via link")} close={close} flush>
       <form className="invite-form" onSubmit={make}>
-        <label className="field"><span>{t("Link expires")}</span>
+        <label className="field">
+          <span>{t("Link expires")}</span>
           <select className="input" data-first value={time} onChange={(e) => setTime(e.currentTarget.value as keyof typeof lasts)}>
-            {Object.entries(times()).map(([value, title]) => <option key={value} value={value}>{title}</option>)}
+            {Object.entries(times()).map(([value, title]) => (
+              <option key={value} value={value}>
+                {title}
+              </option>
+            ))}
           </select>
         </label>
-        <div className="choices"><label><input type="checkbox" checked={once} onChange={() => setOnce(!once)} />{t("Limit to one use")}</label></div>
+        <div className="choices">
+          <label>
+            <input type="checkbox" checked={once} onChange={() => setOnce(!once)} />
+            {t("Limit to one use")}
+          </label>
+        </div>
         <button className="button primary">{t("Create invite link")}</button>
-        <p className="error-text" role="alert">{error}</p>
+        <p className="error-text" role="alert">
+          {error}
+        </p>
       </form>
-      {!all && !error && <div className="padded"><span className="spinner" /></div>}
+      {!all && !error && (
+        <div className="padded">
+          <span className="spinner" />
+        </div>
+      )}
       <ul>
         {all?.map((i) => (
           <li className="person" key={i.code}>
-            <span className="text"><span className="one-line" dir="ltr">{linkOf(i.code).replace(/^https?:\/\//, "")}</span><small>{limitsOf(i)}</small></span>
-            <button className="icon-button" aria-label={t("Copy link")} onClick={() => void copy(i.code)}><Icon name="copy" /></button>
-            <button className="icon-button" aria-label={t("Revoke link")} onClick={() => attempt(live.client.takeBackInvitation(i.code)).then(read)}><Icon name="trash" /></button>
+            <span className="text">
+              <span className="one-line" dir="ltr">
+                {linkOf(i.code).replace(/^https?:\/\//, "")}
+              </span>
+              <small>{limitsOf(i)}</small>
+            </span>
+            <button className="icon-button" aria-label={t("Copy link")} onClick={() => void copy(i.code)}>
+              <Icon name="copy" />
+            </button>
+            <button
+              className="icon-button"
+              aria-label={t("Revoke link")}
+              onClick={() => attempt(live.client.takeBackInvitation(i.code)).then(read)}
+            >
+              <Icon name="trash" />
+            </button>
           </li>
         ))}
       </ul>
@@ -55,7 +86,10 @@ export function InvitationsDialog({ conversation: c, close }: { conversation: Co
 }
 
 async function copy(code: string): Promise<void> {
-  await navigator.clipboard.writeText(linkOf(code)).then(() => toast(t("Link copied")), () => toast(t("Couldn’t copy to the clipboard.")));
+  await navigator.clipboard.writeText(linkOf(code)).then(
+    () => toast(t("Link copied")),
+    () => toast(t("Couldn’t copy to the clipboard.")),
+  );
 }
 
 function limitsOf(i: Invitation): string {

@@ -6,5 +6,11 @@ import { Icon } from "./Icon.tsx";
 /** Puts a lock after the name of an encrypted conversation. */
 export function WithLock({ conversation, children }: { conversation: Conversation; children: ReactNode }) {
   if (!conversation.encrypted) return <>{children}</>;
-  return <span className="with-mark">{children}<Icon name="lock" /><span className="hidden-text">{t("end-to-end encrypted")}</span></span>;
+  return (
+    <span className="with-mark">
+      {children}
+      <Icon name="lock" />
+      <span className="hidden-text">{t("end-to-end encrypted")}</span>
+    </span>
+  );
 }

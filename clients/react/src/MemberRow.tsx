@@ -11,7 +11,15 @@ import { attempt, refusals } from "./Toasts.tsx";
 import { Verified } from "./Verified.tsx";
 
 /** MemberRow is a member of a group, and what the user may do about him. */
-export function MemberRow({ conversation: c, member: m, go }: { conversation: Conversation; member: Member; go: (id: ConversationId) => void }) {
+export function MemberRow({
+  conversation: c,
+  member: m,
+  go,
+}: {
+  conversation: Conversation;
+  member: Member;
+  go: (id: ConversationId) => void;
+}) {
   const live = useLive("people", "presence");
   const [removing, setRemoving] = useState(false);
   const [verifying, verify] = useState(false);
@@ -27,7 +35,11 @@ export function MemberRow({ conversation: c, member: m, go }: { conversation: Co
       <Avatar id={m.user} name={p.name} picture={p.picture} size="medium" online={!me && !!presence?.online} />
       <span className="text">
         <bdi className="one-line">{me ? t("You") : p.name}</bdi>
-        {p.name !== m.user && <small className="one-line" dir="auto">{m.user}</small>}
+        {p.name !== m.user && (
+          <small className="one-line" dir="auto">
+            {m.user}
+          </small>
+        )}
       </span>
       {c.encrypted && !me && <Verified conversation={c} user={m.user} />}
       {m.role !== "member" && <span className="role">{m.role === "owner" ? t("owner") : t("admin")}</span>}
@@ -35,23 +47,91 @@ export function MemberRow({ conversation: c, member: m, go }: { conversation: Co
         <Menu label={t("Options for {name}", { name: p.name })}>
           {(close) => (
             <>
-              <MenuItem icon="chat" act={() => { close(); void attempt(live.client.createDirect(m.user).then((d) => go(d.id)), refusals().create); }}>{t("Message {name}", { name: p.name })}</MenuItem>
-              {c.encrypted && <MenuItem icon="lock" act={() => { close(); verify(true); }}>{t("Verify safety number")}</MenuItem>}
-              {mayRole && m.role !== "admin" && <MenuItem icon="key" act={() => { close(); void give("admin"); }}>{t("Make admin")}</MenuItem>}
-              {mayRole && m.role !== "owner" && <MenuItem icon="key" act={() => { close(); void give("owner"); }}>{t("Make owner")}</MenuItem>}
-              {mayRole && m.role !== "member" && <MenuItem icon="person" act={() => { close(); void give("member"); }}>{t("Change to member")}</MenuItem>}
-              {mayRemove && <MenuItem icon="trash" danger act={() => { close(); setRemoving(true); }}>{c.kind === "channel" ? t("Remove from channel") : t("Remove from group")}</MenuItem>}
+              <MenuItem
+                icon="chat"
+                act={() => {
+                  close();
+                  void attempt(
+                    live.client.createDirect(m.user).then((d) => go(d.id)),
+                    refusals().create,
+                  );
+                }}
+              >
+                {t("Message {name}", { name: p.name })}
+              </MenuItem>
+              {c.encrypted && (
+                <MenuItem
+                  icon="lock"
+                  act={() => {
+                    close();
+                    verify(true);
+                  }}
+                >
+                  {t("Verify safety number")}
+                </MenuItem>
+              )}
+              {mayRole && m.role !== "admin" && (
+                <MenuItem
+                  icon="key"
+                  act={() => {
+                    close();
+                    void give("admin");
+                  }}
+                >
+                  {t("Make admin")}
+                </MenuItem>
+              )}
+              {mayRole && m.role !== "owner" && (
+                <MenuItem
+                  icon="key"
+                  act={() => {
+                    close();
+                    void give("owner");
+                  }}
+                >
+                  {t("Make owner")}
+                </MenuItem>
+              )}
+              {mayRole && m.role !== "member" && (
+                <MenuItem
+                  icon="person"
+                  act={() => {
+                    close();
+                    void give("member");
+                  }}
+                >
+                  {t("Change to member")}
+                </MenuItem>
+              )}
+              {mayRemove && (
+                <MenuItem
+                  icon="trash"
+                  danger
+                  act={() => {
+                    close();
+                    setRemoving(true);
+                  }}
+                >
+                  {c.kind === "channel" ? t("Remove from channel") : t("Remove from group")}
+                </MenuItem>
+              )}
             </>
           )}
         </Menu>
       )}
       {verifying && <VerifyDialog conversation={c} user={m.user} close={() => verify(false)} />}
       {removing && (
-        <Confirm title={t("Remove {name}?", { name: p.name })} action={t("Remove")} close={() => setRemoving(false)}
-          text={c.kind === "channel"
-            ? t("{name} will no longer receive messages from this channel.", { name: p.name })
-            : t("{name} will no longer receive messages from this group.", { name: p.name })}
-          act={() => void attempt(live.client.removeMembers(c.id, [m.user]))} />
+        <Confirm
+          title={t("Remove {name}?", { name: p.name })}
+          action={t("Remove")}
+          close={() => setRemoving(false)}
+          text={
+            c.kind === "channel"
+              ? t("{name} will no longer receive messages from this channel.", { name: p.name })
+              : t("{name} will no longer receive messages from this group.", { name: p.name })
+          }
+          act={() => void attempt(live.client.removeMembers(c.id, [m.user]))}
+        />
       )}
     </li>
   );

@@ -36,21 +36,49 @@ interface Props {
 /** MessageBubble is one message. It is drawn each time that the list is: a component
  * that keeps what it drew before (shouldComponentUpdate) ties that to the tree of now,
  * and Preact, which keeps an old tree here and there, then keeps all between them. */
-export function MessageBubble({ message: m, first, last, person, answered, tick, receipts, group, mayReact, opened, rowKey, readers, act, live }: Props) {
+export function MessageBubble({
+  message: m,
+  first,
+  last,
+  person,
+  answered,
+  tick,
+  receipts,
+  group,
+  mayReact,
+  opened,
+  rowKey,
+  readers,
+  act,
+  live,
+}: Props) {
   const plain = !m.replyTo && !m.forwarded;
   const emoji = plain && m.kind === "text" && !m.deleted && !m.streaming && fewEmoji(m.text ?? "") > 0;
   const meta = <Meta {...{ message: m, tick, group, opened, rowKey, readers, act }} />;
   return (
     <>
       <div className={`message ${m.own ? "own" : ""} ${first ? "first" : ""} ${last ? "last" : ""}`}>
-        {person && (last ? <Avatar id={person.user} name={person.name} picture={person.picture} size="small" /> : <span className="avatar-space" />)}
+        {person &&
+          (last ? <Avatar id={person.user} name={person.name} picture={person.picture} size="small" /> : <span className="avatar-space" />)}
         <div className={`bubble ${emoji ? "emoji" : ""}`}>
           {person && first && <bdi className={`from hue-${hueOf(person.user)}`}>{person.name}</bdi>}
           {!person && !m.own && <span className="hidden-text">{live.name(m.from)}: </span>}
           {m.own && <span className="hidden-text">{t("You")}: </span>}
-          {m.forwarded && <p className="forwarded"><Icon name="forward" />{t("Forwarded")}</p>}
-          {m.replyTo && !m.deleted && <button className="quote-button" onClick={() => act("show", m)}><span className="hidden-text">{t("Replying to")} </span><Quote message={answered} live={live} /></button>}
-          <Body message={m} live={live} act={act}>{meta}</Body>
+          {m.forwarded && (
+            <p className="forwarded">
+              <Icon name="forward" />
+              {t("Forwarded")}
+            </p>
+          )}
+          {m.replyTo && !m.deleted && (
+            <button className="quote-button" onClick={() => act("show", m)}>
+              <span className="hidden-text">{t("Replying to")} </span>
+              <Quote message={answered} live={live} />
+            </button>
+          )}
+          <Body message={m} live={live} act={act}>
+            {meta}
+          </Body>
         </div>
       </div>
       {m.reactions.length > 0 && <Reactions message={m} live={live} react={mayReact ? (m, emoji) => act("react", m, emoji) : undefined} />}
@@ -61,13 +89,54 @@ export function MessageBubble({ message: m, first, last, person, answered, tick,
 
 function Body({ message: m, live, act, children }: { message: Message; live: Live; act: Act; children: ReactNode }) {
   const mentions = m.mentions.map((u) => live.person(u));
-  if (m.deleted) return <p className="body neutral">{summary(m, live)}{children}</p>;
-  if (m.waiting) return <p className="body neutral waiting"><Icon name="timer" />{summary(m, live)}{children}</p>;
-  if (m.unreadable) return <p className="body neutral"><Icon name="alert" />{summary(m, live)}{children}</p>;
-  if (m.text === "" && !m.streaming) return <p className="body neutral">{summary(m, live)}{children}</p>;
-  if (m.kind === "text") return <Text text={m.text ?? ""} mentions={mentions} unfolded={!!m.streaming}>{m.streaming ? <Writing message={m} live={live} /> : children}</Text>;
-  if (fileKinds.has(m.kind)) return <Attachment message={m} live={live} mentions={mentions} view={(media) => act("view", m, media)}>{children}</Attachment>;
-  return <p className="body neutral">{kindTitle(m.kind)}{children}</p>;
+  if (m.deleted)
+    return (
+      <p className="body neutral">
+        {summary(m, live)}
+        {children}
+      </p>
+    );
+  if (m.waiting)
+    return (
+      <p className="body neutral waiting">
+        <Icon name="timer" />
+        {summary(m, live)}
+        {children}
+      </p>
+    );
+  if (m.unreadable)
+    return (
+      <p className="body neutral">
+        <Icon name="alert" />
+        {summary(m, live)}
+        {children}
+      </p>
+    );
+  if (m.text === "" && !m.streaming)
+    return (
+      <p className="body neutral">
+        {summary(m, live)}
+        {children}
+      </p>
+    );
+  if (m.kind === "text")
+    return (
+      <Text text={m.text ?? ""} mentions={mentions} unfolded={!!m.streaming}>
+        {m.streaming ? <Writing message={m} live={live} /> : children}
+      </Text>
+    );
+  if (fileKinds.has(m.kind))
+    return (
+      <Attachment message={m} live={live} mentions={mentions} view={(media) => act("view", m, media)}>
+        {children}
+      </Attachment>
+    );
+  return (
+    <p className="body neutral">
+      {kindTitle(m.kind)}
+      {children}
+    </p>
+  );
 }
 
 type MetaProps = Pick<Props, "message" | "tick" | "group" | "opened" | "rowKey" | "readers" | "act">;
@@ -76,13 +145,30 @@ type MetaProps = Pick<Props, "message" | "tick" | "group" | "opened" | "rowKey" 
  * has come. */
 function Meta({ message: m, tick, group, opened, rowKey, readers, act }: MetaProps) {
   const { clock, exact } = timesOf(m);
-  const time = <><time title={exact}>{clock}</time>{tick && !m.deleted && <Ticks mark={tick} />}</>;
+  const time = (
+    <>
+      <time title={exact}>{clock}</time>
+      {tick && !m.deleted && <Ticks mark={tick} />}
+    </>
+  );
   return (
     <span className="meta" dir="ltr">
-      {m.editedAt && !m.deleted && <button aria-label={t("Edited. View edit history")} onClick={() => act("edits", m)}>{t("edited")}</button>}
-      {group && m.own && !m.deleted
-        ? <button aria-expanded={opened} aria-label={t("{time}, {status}. View read receipts", { time: clock, status: markText(tick ?? "sent") })} onClick={() => readers(rowKey)}>{time}</button>
-        : time}
+      {m.editedAt && !m.deleted && (
+        <button aria-label={t("Edited. View edit history")} onClick={() => act("edits", m)}>
+          {t("edited")}
+        </button>
+      )}
+      {group && m.own && !m.deleted ? (
+        <button
+          aria-expanded={opened}
+          aria-label={t("{time}, {status}. View read receipts", { time: clock, status: markText(tick ?? "sent") })}
+          onClick={() => readers(rowKey)}
+        >
+          {time}
+        </button>
+      ) : (
+        time
+      )}
     </span>
   );
 }

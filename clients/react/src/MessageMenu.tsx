@@ -21,8 +21,15 @@ interface Props {
 /** MessageMenu is what one may do with a message. */
 export function MessageMenu({ conversation: c, message: m, at, emoji, act, close }: Props) {
   const [picking, setPicking] = useState(emoji);
-  const doing: Act = (what, m, e) => { close(); act(what, m, e); };
-  const item = (what: Action, icon: IconName, text: string, danger = false) => <MenuItem icon={icon} danger={danger} act={() => doing(what, m)}>{text}</MenuItem>;
+  const doing: Act = (what, m, e) => {
+    close();
+    act(what, m, e);
+  };
+  const item = (what: Action, icon: IconName, text: string, danger = false) => (
+    <MenuItem icon={icon} danger={danger} act={() => doing(what, m)}>
+      {text}
+    </MenuItem>
+  );
   const mine = m.reactions.find((r) => r.mine)?.emoji;
   if (picking) return <EmojiPicker at={at} mine={mine} choose={(e) => act("react", m, e === mine ? "" : e)} close={close} />;
   return (

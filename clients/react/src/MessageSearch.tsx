@@ -34,22 +34,43 @@ export function MessageSearch({ query, conversation, jump }: Props) {
   return (
     <section className="hits" aria-label={t("Search results")} aria-busy={busy}>
       <label className="device-only">
-        <input type="checkbox" checked={deviceOnly} onChange={() => keepOnDevice(!deviceOnly)} />{t("Search only on this device")}
+        <input type="checkbox" checked={deviceOnly} onChange={() => keepOnDevice(!deviceOnly)} />
+        {t("Search only on this device")}
       </label>
-      <ul>{hits.map((hit) => <Hit key={`${hit.conversation} ${hit.message.seq}`} hit={hit} live={live} jump={jump} />)}</ul>
+      <ul>
+        {hits.map((hit) => (
+          <Hit key={`${hit.conversation} ${hit.message.seq}`} hit={hit} live={live} jump={jump} />
+        ))}
+      </ul>
       <div className="empty" role="status">
         {busy && <span className="spinner" role="img" aria-label={t("Searching")} />}
         {error && <p className="error-text">{explain(error, refusals())}</p>}
-        {skipped && !busy && hits.length === 0 && <><Icon name="search" /><h2>{t("No messages found")}</h2></>}
+        {skipped && !busy && hits.length === 0 && (
+          <>
+            <Icon name="search" />
+            <h2>{t("No messages found")}</h2>
+          </>
+        )}
         {skipped && !deviceOnly && gaps(skipped).map((text) => <p key={text}>{text}</p>)}
-        {more && !busy && <button className="button plain" onClick={more}>{error ? t("Try again") : t("Show more")}</button>}
-        {skipped?.archive && !busy && !more && <button className="button plain" onClick={() => setArchive(true)}>{t("Search older messages")}</button>}
+        {more && !busy && (
+          <button className="button plain" onClick={more}>
+            {error ? t("Try again") : t("Show more")}
+          </button>
+        )}
+        {skipped?.archive && !busy && !more && (
+          <button className="button plain" onClick={() => setArchive(true)}>
+            {t("Search older messages")}
+          </button>
+        )}
       </div>
     </section>
   );
 }
 
-const refusals = () => ({ bad_request: t("Enter a shorter search, with at least one letter or number."), too_large: t("Enter a shorter search.") });
+const refusals = () => ({
+  bad_request: t("Enter a shorter search, with at least one letter or number."),
+  too_large: t("Enter a shorter search."),
+});
 
 /** gaps says what was not searched. */
 function gaps({ offline, unavailable, encrypted }: SearchResult["skipped"]): string[] {
@@ -70,11 +91,17 @@ function Hit({ hit, live, jump }: { hit: SearchHit; live: Live; jump: Props["jum
         <Avatar {...face} size="medium" />
         <span className="text">
           <span className="line">
-            <WithLock conversation={c}><bdi className="name one-line">{face.name}</bdi></WithLock>
+            <WithLock conversation={c}>
+              <bdi className="name one-line">{face.name}</bdi>
+            </WithLock>
             <time>{listTime(hit.message.at.getTime())}</time>
           </span>
           <span className="excerpt">
-            {(c.kind !== "direct" || hit.message.own) && <><bdi>{live.name(hit.message.from)}</bdi>: </>}
+            {(c.kind !== "direct" || hit.message.own) && (
+              <>
+                <bdi>{live.name(hit.message.from)}</bdi>:{" "}
+              </>
+            )}
             <bdi>{excerpt(hit)}</bdi>
           </span>
         </span>
@@ -94,5 +121,10 @@ function excerpt({ text, ranges }: SearchHit) {
     parts.push(text.slice(at, from), <mark key={from}>{text.slice(from, to)}</mark>);
     at = to;
   }
-  return <>{parts}{text.slice(at, end)}</>;
+  return (
+    <>
+      {parts}
+      {text.slice(at, end)}
+    </>
+  );
 }

@@ -10,7 +10,15 @@ import { explain, refusals } from "./Toasts.tsx";
 import { searchUsers, usePeople } from "./user-search.ts";
 
 /** NewChatDialog begins a conversation with one person, known or named. */
-export function NewChatDialog({ close, go, group }: { close: () => void; go: (id: ConversationId) => void; group: (encrypted: boolean) => void }) {
+export function NewChatDialog({
+  close,
+  go,
+  group,
+}: {
+  close: () => void;
+  go: (id: ConversationId) => void;
+  group: (encrypted: boolean) => void;
+}) {
   const live = useLive("list");
   const [text, setText] = useState("");
   const [error, setError] = useState("");
@@ -46,24 +54,62 @@ export function NewChatDialog({ close, go, group }: { close: () => void; go: (id
 
   const byId = other && (
     <button className="option" disabled={busy} onClick={() => begin(named)}>
-      <Avatar id={named} name={named} size="medium" /><span className="one-line">{rich("Message {name}", { name: <b><bdi>{named}</bdi></b> })}</span>
+      <Avatar id={named} name={named} size="medium" />
+      <span className="one-line">
+        {rich("Message {name}", {
+          name: (
+            <b>
+              <bdi>{named}</bdi>
+            </b>
+          ),
+        })}
+      </span>
     </button>
   );
   return (
     <Dialog title={t("New conversation")} close={close} tall flush>
-      <form className="dialog-search" onSubmit={(e) => { e.preventDefault(); if (other) void begin(named); else if (found[0]) void begin(found[0].user); }}>
-        <input className="input" data-first placeholder={t("Name")} aria-label={t("Recipient")} autoComplete="off" autoCapitalize="none" spellCheck="false" dir="auto" value={text} onChange={(e) => { setText(e.currentTarget.value); setError(""); }} />
-        <p className="error-text" role="alert">{error}</p>
+      <form
+        className="dialog-search"
+        onSubmit={(e) => {
+          e.preventDefault();
+          if (other) void begin(named);
+          else if (found[0]) void begin(found[0].user);
+        }}
+      >
+        <input
+          className="input"
+          data-first
+          placeholder={t("Name")}
+          aria-label={t("Recipient")}
+          autoComplete="off"
+          autoCapitalize="none"
+          spellCheck="false"
+          dir="auto"
+          value={text}
+          onChange={(e) => {
+            setText(e.currentTarget.value);
+            setError("");
+          }}
+        />
+        <p className="error-text" role="alert">
+          {error}
+        </p>
       </form>
       <EncryptionSwitch on={encrypted} set={setEncrypted} />
-      <button className="option accent" onClick={() => group(encrypted)}><Icon name="people" /><span>{t("New group")}</span></button>
+      <button className="option accent" onClick={() => group(encrypted)}>
+        <Icon name="people" />
+        <span>{t("New group")}</span>
+      </button>
       {!byName && byId}
       <ul>
         {found.map((p) => (
           <li key={p.user}>
             <button className="option" disabled={busy} onClick={() => begin(p.user)}>
               <Avatar id={p.user} name={p.name} picture={p.picture} size="medium" />
-              <span className="one-line"><bdi>{p.name}</bdi>{p.name !== p.user && <small className="one-line">{p.user}</small>}</span>
+              <span className="one-line">
+                <bdi>{p.name}</bdi>
+                {p.name !== p.user && <small className="one-line">{p.user}</small>}
+              </span>
             </button>
           </li>
         ))}

@@ -43,17 +43,45 @@ export function NewGroupDialog({ kind, encrypt = false, close, go }: Props) {
   }
 
   return (
-    <Dialog title={kind === "group" ? t("New group") : t("New channel")} close={close} tall={kind === "group"} footer={
-      <>
-        <button className="button plain" type="button" onClick={close}>{t("Cancel")}</button>
-        <button className="button primary" form="new-group" disabled={!title.trim() || busy}>{busy ? t("Creating…") : kind === "group" ? t("Create group") : t("Create channel")}</button>
-      </>
-    }>
+    <Dialog
+      title={kind === "group" ? t("New group") : t("New channel")}
+      close={close}
+      tall={kind === "group"}
+      footer={
+        <>
+          <button className="button plain" type="button" onClick={close}>
+            {t("Cancel")}
+          </button>
+          <button className="button primary" form="new-group" disabled={!title.trim() || busy}>
+            {busy ? t("Creating…") : kind === "group" ? t("Create group") : t("Create channel")}
+          </button>
+        </>
+      }
+    >
       {kind === "group" && <EncryptionSwitch on={encrypted} set={setEncrypted} />}
       <form id="new-group" className="field-stack" onSubmit={make}>
-        <label className="field"><span>{kind === "channel" ? t("Channel name") : t("Group name")}</span><input className="input" data-first autoComplete="off" dir="auto" value={title} onChange={(e) => { setTitle(e.currentTarget.value); setError(""); }} /></label>
-        <p className="error-text" role="alert">{error}</p>
-        {kind === "group" ? <PeoplePicker chosen={chosen} choose={setChosen} /> : <p className="lead">{t("Only admins can post in a channel. Add followers or invite them with a link.")}</p>}
+        <label className="field">
+          <span>{kind === "channel" ? t("Channel name") : t("Group name")}</span>
+          <input
+            className="input"
+            data-first
+            autoComplete="off"
+            dir="auto"
+            value={title}
+            onChange={(e) => {
+              setTitle(e.currentTarget.value);
+              setError("");
+            }}
+          />
+        </label>
+        <p className="error-text" role="alert">
+          {error}
+        </p>
+        {kind === "group" ? (
+          <PeoplePicker chosen={chosen} choose={setChosen} />
+        ) : (
+          <p className="lead">{t("Only admins can post in a channel. Add followers or invite them with a link.")}</p>
+        )}
       </form>
     </Dialog>
   );

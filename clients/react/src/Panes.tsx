@@ -52,7 +52,9 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
   const matches = useMemo(() => hit?.ranges.map(([from, to]) => hit.text.slice(from, to)) ?? [], [hit]);
   const conversation = open ? live.client.conversation(open) : undefined;
 
-  useEffect(() => { if (!hit || scope === "chats") setFound(undefined); }, [open, scope]);
+  useEffect(() => {
+    if (!hit || scope === "chats") setFound(undefined);
+  }, [open, scope]);
 
   // A conversation that is gone is closed, once the list is known. One that a backend has just created is fetched first.
   const shown = useRef<ConversationId | null>(null);
@@ -62,8 +64,12 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
     if (!open || conversation || !online) return;
     if (shown.current === open) return go(null);
     let wanted = !listOnly;
-    live.client.history(open, { limit: 1 }).catch(() => { if (wanted) go(null); });
-    return () => { wanted = false; };
+    live.client.history(open, { limit: 1 }).catch(() => {
+      if (wanted) go(null);
+    });
+    return () => {
+      wanted = false;
+    };
   }, [open, !conversation, online]);
 
   const close = () => go(null);
@@ -75,7 +81,11 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
       search.current?.select();
     } else if (e.altKey && (e.key === "ArrowDown" || e.key === "ArrowUp")) {
       e.preventDefault();
-      const next = neighbour(live.list().map((c) => c.id), open, e.key === "ArrowDown" ? 1 : -1);
+      const next = neighbour(
+        live.list().map((c) => c.id),
+        open,
+        e.key === "ArrowDown" ? 1 : -1,
+      );
       if (next) go(next);
     } else if (e.key === "Escape" && !e.defaultPrevented) {
       if (details) setDetails(false);
@@ -84,41 +94,76 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
   };
   useEffect(() => {
     // On the window, so that the components' own handlers run first.
-    const pressed = (e: KeyboardEvent) => { if (wholePage || e.composedPath().includes(box.current!)) keys(e); };
+    const pressed = (e: KeyboardEvent) => {
+      if (wholePage || e.composedPath().includes(box.current!)) keys(e);
+    };
     addEventListener("keydown", pressed);
     return () => removeEventListener("keydown", pressed);
   });
 
   // Uploads that could not be stored are lost with the page.
   useEffect(() => {
-    const ask = (e: BeforeUnloadEvent) => { if (live.uploads.volatile) e.preventDefault(); };
+    const ask = (e: BeforeUnloadEvent) => {
+      if (live.uploads.volatile) e.preventDefault();
+    };
     addEventListener("beforeunload", ask);
     return () => removeEventListener("beforeunload", ask);
   }, [live]);
 
-  const jump = (to: SearchHit) => { setFound({ ...to }); go(to.conversation); }; // a copy, so that a second click jumps again
+  const jump = (to: SearchHit) => {
+    setFound({ ...to });
+    go(to.conversation);
+  }; // a copy, so that a second click jumps again
   const searchOpen = () => {
     setScope({ conversation: open! });
     if (phone(box.current)) close();
   };
-  const begin = (id: ConversationId) => { setDialog(null); putAway(); go(id); };
+  const begin = (id: ConversationId) => {
+    setDialog(null);
+    putAway();
+    go(id);
+  };
   return (
     <div className="app" ref={box}>
       <Banner />
       <div className={listOnly ? "panes single" : `panes ${open ? "reading" : ""} ${open && details ? "with-details" : ""}`}>
-        <ConversationList open={open} go={go} search={search} scope={scope} setScope={setScope} jump={jump} show={setDialog} menu={menu(setDialog)} />
-        {listOnly ? null : open && conversation
-          ? (
-            <Matches.Provider value={matches}>
-              <Chat key={open} id={open} back={close} details={details} setDetails={setDetails} search={searchOpen} hit={hit} wholePage={wholePage} />
-            </Matches.Provider>
-          )
-          : <div className="pane chat" role={wholePage ? "main" : undefined}>{!open && <NothingOpen logo={logo} />}</div>}
-        {open && conversation && details && <Details key={`details ${open}`} id={open} close={() => setDetails(false)} go={begin} left={close} />}
+        <ConversationList
+          open={open}
+          go={go}
+          search={search}
+          scope={scope}
+          setScope={setScope}
+          jump={jump}
+          show={setDialog}
+          menu={menu(setDialog)}
+        />
+        {listOnly ? null : open && conversation ? (
+          <Matches.Provider value={matches}>
+            <Chat
+              key={open}
+              id={open}
+              back={close}
+              details={details}
+              setDetails={setDetails}
+              search={searchOpen}
+              hit={hit}
+              wholePage={wholePage}
+            />
+          </Matches.Provider>
+        ) : (
+          <div className="pane chat" role={wholePage ? "main" : undefined}>
+            {!open && <NothingOpen logo={logo} />}
+          </div>
+        )}
+        {open && conversation && details && (
+          <Details key={`details ${open}`} id={open} close={() => setDetails(false)} go={begin} left={close} />
+        )}
       </div>
       {!listOnly && <Announcer open={open} notify={notify} />}
       <Toasts />
-      {dialog === "chat" && <NewChatDialog close={() => setDialog(null)} go={begin} group={(encrypted) => setDialog(encrypted ? "encrypted group" : "group")} />}
+      {dialog === "chat" && (
+        <NewChatDialog close={() => setDialog(null)} go={begin} group={(encrypted) => setDialog(encrypted ? "encrypted group" : "group")} />
+      )}
       {(dialog === "group" || dialog === "channel") && <NewGroupDialog kind={dialog} close={() => setDialog(null)} go={begin} />}
       {dialog === "encrypted group" && <NewGroupDialog kind="group" encrypt close={() => setDialog(null)} go={begin} />}
       {code && <JoinDialog key={code} code={code} close={putAway} go={begin} />}
@@ -140,7 +185,20 @@ function NothingOpen({ logo }: { logo: ReactNode }) {
       {logo}
       <h2>{t("Your conversations")}</h2>
       <p>{t("Select a conversation or start a new one.")}</p>
-      <p className="hint">{rich("{search} to search · {next} for the next conversation", { search: <bdi><kbd>{t("Ctrl")}</kbd> <kbd>K</kbd></bdi>, next: <bdi><kbd>Alt</kbd> <kbd>↓</kbd></bdi> })}</p>
+      <p className="hint">
+        {rich("{search} to search · {next} for the next conversation", {
+          search: (
+            <bdi>
+              <kbd>{t("Ctrl")}</kbd> <kbd>K</kbd>
+            </bdi>
+          ),
+          next: (
+            <bdi>
+              <kbd>Alt</kbd> <kbd>↓</kbd>
+            </bdi>
+          ),
+        })}
+      </p>
     </div>
   );
 }

@@ -28,7 +28,22 @@ export function PeoplePicker({ chosen, choose, without, first }: Props) {
     setText("");
   };
 
-  const byId = <li><button type="button" className="option" onClick={() => toggle(named)}><Avatar id={named} name={named} size="medium" /><span className="one-line">{rich("Add {name}", { name: <b><bdi>{named}</bdi></b> })}</span></button></li>;
+  const byId = (
+    <li>
+      <button type="button" className="option" onClick={() => toggle(named)}>
+        <Avatar id={named} name={named} size="medium" />
+        <span className="one-line">
+          {rich("Add {name}", {
+            name: (
+              <b>
+                <bdi>{named}</bdi>
+              </b>
+            ),
+          })}
+        </span>
+      </button>
+    </li>
+  );
   return (
     <div className="picker">
       <div className="chips">
@@ -36,18 +51,33 @@ export function PeoplePicker({ chosen, choose, without, first }: Props) {
           const p = live.person(u);
           return (
             <span className="chip" key={u}>
-              <Avatar id={u} name={p.name} picture={p.picture} /><bdi className="one-line">{p.name}</bdi>
-              <button type="button" aria-label={t("Remove {name}", { name: p.name })} onClick={() => toggle(u)}><Icon name="close" /></button>
+              <Avatar id={u} name={p.name} picture={p.picture} />
+              <bdi className="one-line">{p.name}</bdi>
+              <button type="button" aria-label={t("Remove {name}", { name: p.name })} onClick={() => toggle(u)}>
+                <Icon name="close" />
+              </button>
             </span>
           );
         })}
       </div>
       <input
-        className="input" placeholder={t("Add people by name")} aria-label={t("Add people by name")} autoComplete="off" autoCapitalize="none" spellCheck="false" dir="auto" value={text} data-first={first || undefined}
+        className="input"
+        placeholder={t("Add people by name")}
+        aria-label={t("Add people by name")}
+        autoComplete="off"
+        autoCapitalize="none"
+        spellCheck="false"
+        dir="auto"
+        value={text}
+        data-first={first || undefined}
         onChange={(e) => setText(e.currentTarget.value)}
         onKeyDown={(e) => {
           if (composing(e)) return;
-          if (e.key === "Enter" && named) { e.preventDefault(); if (idFirst) toggle(named); else if (found[0]) toggle(found[0].user); }
+          if (e.key === "Enter" && named) {
+            e.preventDefault();
+            if (idFirst) toggle(named);
+            else if (found[0]) toggle(found[0].user);
+          }
           if (e.key === "Backspace" && !text && chosen.length > 0) choose(chosen.slice(0, -1));
         }}
       />
@@ -57,7 +87,10 @@ export function PeoplePicker({ chosen, choose, without, first }: Props) {
           <li key={p.user}>
             <button type="button" className="option" role="checkbox" aria-checked={chosen.includes(p.user)} onClick={() => toggle(p.user)}>
               <Avatar id={p.user} name={p.name} picture={p.picture} size="medium" />
-              <span className="one-line picker-name"><bdi>{p.name}</bdi>{p.name !== p.user && <small className="one-line">{p.user}</small>}</span>
+              <span className="one-line picker-name">
+                <bdi>{p.name}</bdi>
+                {p.name !== p.user && <small className="one-line">{p.user}</small>}
+              </span>
               <span className="box">{chosen.includes(p.user) && <Icon name="check" />}</span>
             </button>
           </li>

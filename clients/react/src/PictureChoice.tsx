@@ -25,9 +25,23 @@ export function PictureChoice({ disabled, removable, change, fail }: Props) {
 
   return (
     <div>
-      <button className="button plain small" type="button" disabled={disabled} onClick={() => chooser.current!.click()}>{t("Upload picture")}</button>
-      {removable && <button className="button plain small" type="button" onClick={() => change(null, "")}>{t("Remove picture")}</button>}
-      <input ref={chooser} type="file" accept="image/*" hidden aria-label={t("Picture")} disabled={disabled} onChange={(e) => choose(e.currentTarget)} />
+      <button className="button plain small" type="button" disabled={disabled} onClick={() => chooser.current!.click()}>
+        {t("Upload picture")}
+      </button>
+      {removable && (
+        <button className="button plain small" type="button" onClick={() => change(null, "")}>
+          {t("Remove picture")}
+        </button>
+      )}
+      <input
+        ref={chooser}
+        type="file"
+        accept="image/*"
+        hidden
+        aria-label={t("Picture")}
+        disabled={disabled}
+        onChange={(e) => choose(e.currentTarget)}
+      />
     </div>
   );
 }

@@ -20,8 +20,22 @@ export function PolicyDialog({ conversation, close }: { conversation: Conversati
       {says().map((p, i) => {
         const on = c.policy[p.name] !== !!p.not;
         return (
-          <button key={p.name} className="option" data-first={i === 0 || undefined} role="switch" aria-checked={on} onClick={() => attempt(live.client.govern(c.id, { [p.name]: !c.policy[p.name] }))}>
-            <span>{p.title}<small>{p.text}{p.name === "openHistory" && c.encrypted && ` ${t("They can’t read earlier encrypted messages.")}`}</small></span><span className="toggle" />
+          <button
+            key={p.name}
+            className="option"
+            data-first={i === 0 || undefined}
+            role="switch"
+            aria-checked={on}
+            onClick={() => attempt(live.client.govern(c.id, { [p.name]: !c.policy[p.name] }))}
+          >
+            <span>
+              {p.title}
+              <small>
+                {p.text}
+                {p.name === "openHistory" && c.encrypted && ` ${t("They can’t read earlier encrypted messages.")}`}
+              </small>
+            </span>
+            <span className="toggle" />
           </button>
         );
       })}

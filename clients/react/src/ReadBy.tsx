@@ -12,7 +12,12 @@ export function ReadBy({ conversation, seq, opened, live }: { conversation: Conv
   const excluded = useExcluded(conversation, seq);
   const members = excluded && conversation.members?.filter((m) => !excluded.includes(m.user));
   const lacking = useLacking(conversation, seq);
-  if (!members || !lacking) return opened ? <div className="read-by"><div>{t("Read receipts are not available.")}</div></div> : null;
+  if (!members || !lacking)
+    return opened ? (
+      <div className="read-by">
+        <div>{t("Read receipts are not available.")}</div>
+      </div>
+    ) : null;
   const without = new Set(lacking);
   const reached = members.filter((m) => m.read >= seq || m.delivered >= seq);
   const read = reached.filter((m) => m.read >= seq && !without.has(m.user));
@@ -23,7 +28,12 @@ export function ReadBy({ conversation, seq, opened, live }: { conversation: Conv
   return (
     <div className="read-by">
       <div>
-        <People title={t("Read by {count} of {total}", { count: read.length, total: members.length })} mark="read" people={read} live={live} />
+        <People
+          title={t("Read by {count} of {total}", { count: read.length, total: members.length })}
+          mark="read"
+          people={read}
+          live={live}
+        />
         <People title={t("Delivered to {count} more", { count: delivered.length })} mark="delivered" people={delivered} live={live} />
         <People title={t("Not yet readable by {count}", { count: waiting.length })} mark="sent" people={waiting} live={live} />
         <People title={t("Not yet delivered to {count}", { count: sent.length })} mark="sent" people={sent} live={live} />
@@ -32,17 +42,26 @@ export function ReadBy({ conversation, seq, opened, live }: { conversation: Conv
   );
 }
 
-const readLine = (read: number, of: number): string => (read < of ? t("Read by {count} of {total}", { count: read, total: of }) : read === 1 ? t("Read") : t("Read by all"));
+const readLine = (read: number, of: number): string =>
+  read < of ? t("Read by {count} of {total}", { count: read, total: of }) : read === 1 ? t("Read") : t("Read by all");
 
 function People({ title, mark, people, live }: { title: string; mark: "read" | "delivered" | "sent"; people: Member[]; live: Live }) {
   if (people.length === 0 && mark !== "read") return null;
   return (
     <>
-      <h3><Ticks mark={mark} />{title}</h3>
+      <h3>
+        <Ticks mark={mark} />
+        {title}
+      </h3>
       <ul>
         {people.slice(0, 50).map((m) => {
           const p = live.person(m.user);
-          return <li key={m.user}><Avatar id={p.user} name={p.name} picture={p.picture} size="small" /><bdi className="one-line">{p.name}</bdi></li>;
+          return (
+            <li key={m.user}>
+              <Avatar id={p.user} name={p.name} picture={p.picture} size="small" />
+              <bdi className="one-line">{p.name}</bdi>
+            </li>
+          );
         })}
       </ul>
     </>

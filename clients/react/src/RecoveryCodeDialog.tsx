@@ -14,25 +14,41 @@ export function RecoveryCodeDialog({ code, replaced, close }: { code: string; re
   const [error, setError] = useState("");
 
   function compare(entered: string) {
-    if (entered.replace(/\s/g, "").toUpperCase() !== code.toUpperCase()) return setError(t("This isn’t your new recovery code. Check what you saved."));
+    if (entered.replace(/\s/g, "").toUpperCase() !== code.toUpperCase())
+      return setError(t("This isn’t your new recovery code. Check what you saved."));
     unfinished.end();
     close();
   }
 
   if (confirming) {
-    const back = () => { setError(""); setConfirming(false); };
+    const back = () => {
+      setError("");
+      setConfirming(false);
+    };
     return (
       <Dialog key="confirm" title={t("Confirm your recovery code")} close={back}>
         <p className="lead">{t("Paste or type the code from where you saved it.")}</p>
-        <CodeForm label={t("Recovery code")} action={t("Confirm")} submit={compare}><p className="error-text" role="alert">{error}</p></CodeForm>
-        <button className="button plain" onClick={back}>{t("Show the code again")}</button>
+        <CodeForm label={t("Recovery code")} action={t("Confirm")} submit={compare}>
+          <p className="error-text" role="alert">
+            {error}
+          </p>
+        </CodeForm>
+        <button className="button plain" onClick={back}>
+          {t("Show the code again")}
+        </button>
       </Dialog>
     );
   }
   return (
     <Dialog
-      key="show" title={t("Save your recovery code")} close={() => setLeaving(true)}
-      footer={<button className="button primary" onClick={() => setConfirming(true)}>{t("I have saved it")}</button>}
+      key="show"
+      title={t("Save your recovery code")}
+      close={() => setLeaving(true)}
+      footer={
+        <button className="button primary" onClick={() => setConfirming(true)}>
+          {t("I have saved it")}
+        </button>
+      }
     >
       <p className="lead">
         {replaced && <b>{t("Your previous code no longer works.")} </b>}
@@ -40,12 +56,16 @@ export function RecoveryCodeDialog({ code, replaced, close }: { code: string; re
       </p>
       <CodeText code={code}>
         <a className="button plain small" download="parley-recovery-code.txt" href={`data:text/plain,${encodeURIComponent(code)}%0A`}>
-          <Icon name="download" />{t("Download")}
+          <Icon name="download" />
+          {t("Download")}
         </a>
       </CodeText>
       {leaving && (
         <Confirm
-          title={t("Close without confirming?")} action={t("Close anyway")} close={() => setLeaving(false)} act={close}
+          title={t("Close without confirming?")}
+          action={t("Close anyway")}
+          close={() => setLeaving(false)}
+          act={close}
           text={t("This code can’t be shown again. Without it, your backup is useless until you make a new code.")}
         />
       )}

@@ -10,7 +10,12 @@ import { explain, toast } from "./Toasts.tsx";
 
 const reasonMax = 1000; // characters
 /** The labels by the reason that is sent. Reasons stay English, like the admin console that shows them. */
-const reasons = () => ({ "Spam": t("Spam"), "Harassment or threats": t("Harassment or threats"), "Impersonation": t("Impersonation"), "Other": t("Other") });
+const reasons = () => ({
+  Spam: t("Spam"),
+  "Harassment or threats": t("Harassment or threats"),
+  Impersonation: t("Impersonation"),
+  Other: t("Other"),
+});
 
 interface Props {
   conversation: Conversation;
@@ -40,7 +45,12 @@ export function ReportDialog({ conversation: c, message, live, close }: Props) {
         return setError(t("There are no recent messages to report."));
       }
       const quotes = c.encrypted ? named.map((m) => m.text || attachedOf(m).caption || summary(m, live)) : undefined;
-      await live.client.report(c.id, named.map((m) => m.seq), text, quotes);
+      await live.client.report(
+        c.id,
+        named.map((m) => m.seq),
+        text,
+        quotes,
+      );
       if (block && peer) await live.client.block(peer.user, true);
       toast(t("Report submitted. Thank you."));
       close();
@@ -51,27 +61,60 @@ export function ReportDialog({ conversation: c, message, live, close }: Props) {
   }
 
   return (
-    <Dialog title={t("Report")} close={close} footer={
-      <>
-        <button className="button plain" type="button" onClick={close}>{t("Cancel")}</button>
-        <button className="button primary" form="report" disabled={busy}>{t("Report")}</button>
-      </>
-    }>
+    <Dialog
+      title={t("Report")}
+      close={close}
+      footer={
+        <>
+          <button className="button plain" type="button" onClick={close}>
+            {t("Cancel")}
+          </button>
+          <button className="button primary" form="report" disabled={busy}>
+            {t("Report")}
+          </button>
+        </>
+      }
+    >
       <form id="report" className="field-stack" onSubmit={report}>
         <fieldset className="choices">
-          <legend>{message
-            ? t("The server’s administrators will see this message and your reason. No one else will be notified.")
-            : t("The server’s administrators will see the most recent messages and your reason. No one else will be notified.")}</legend>
-          {Object.entries(reasons()).map(([r, label], i) => <label key={r}><input type="radio" name="reason" data-first={i === 0 || undefined} checked={r === reason} onChange={() => setReason(r)} />{label}</label>)}
+          <legend>
+            {message
+              ? t("The server’s administrators will see this message and your reason. No one else will be notified.")
+              : t("The server’s administrators will see the most recent messages and your reason. No one else will be notified.")}
+          </legend>
+          {Object.entries(reasons()).map(([r, label], i) => (
+            <label key={r}>
+              <input type="radio" name="reason" data-first={i === 0 || undefined} checked={r === reason} onChange={() => setReason(r)} />
+              {label}
+            </label>
+          ))}
         </fieldset>
         {c.encrypted && (
-          <p className="lead">{message
-            ? t("This conversation is end-to-end encrypted, so your report will quote the decrypted text of this message. Files are not included.")
-            : t("This conversation is end-to-end encrypted, so your report will quote the decrypted text of up to 5 recent messages. Files are not included.")}</p>
+          <p className="lead">
+            {message
+              ? t(
+                  "This conversation is end-to-end encrypted, so your report will quote the decrypted text of this message. Files are not included.",
+                )
+              : t(
+                  "This conversation is end-to-end encrypted, so your report will quote the decrypted text of up to 5 recent messages. Files are not included.",
+                )}
+          </p>
         )}
-        <label className="field"><span>{t("Additional details (optional)")}</span><input className="input" dir="auto" autoComplete="off" value={more} onChange={(e) => setMore(e.currentTarget.value)} /></label>
-        {peer && <div className="choices"><label><input type="checkbox" checked={block} onChange={() => setBlock(!block)} />{t("Also block {name}", { name: live.name(peer.user) })}</label></div>}
-        <p className="error-text" role="alert">{error}</p>
+        <label className="field">
+          <span>{t("Additional details (optional)")}</span>
+          <input className="input" dir="auto" autoComplete="off" value={more} onChange={(e) => setMore(e.currentTarget.value)} />
+        </label>
+        {peer && (
+          <div className="choices">
+            <label>
+              <input type="checkbox" checked={block} onChange={() => setBlock(!block)} />
+              {t("Also block {name}", { name: live.name(peer.user) })}
+            </label>
+          </div>
+        )}
+        <p className="error-text" role="alert">
+          {error}
+        </p>
       </form>
     </Dialog>
   );
@@ -81,5 +124,7 @@ export function ReportDialog({ conversation: c, message, live, close }: Props) {
  * message, or one that the user can not see. */
 async function newest(live: Live, id: ConversationId): Promise<Message[]> {
   const { items } = await live.client.history(id);
-  return items.flatMap((i) => (i.type === "message" && !i.own && !i.deleted && i.kind !== "system" && i.unreadable !== "history" ? [i] : [])).slice(-5);
+  return items
+    .flatMap((i) => (i.type === "message" && !i.own && !i.deleted && i.kind !== "system" && i.unreadable !== "history" ? [i] : []))
+    .slice(-5);
 }

@@ -26,8 +26,12 @@ export function ResendNotice({ conversation: c, verify }: { conversation: Conver
             <Icon name="alert" />
             <span>{rich("Not delivered: {name} has a new device.", { name: <bdi>{live.name(user)}</bdi> })}</span>
             <span className="actions">
-              <button className="button small" aria-haspopup="dialog" onClick={() => verify(user)}>{t("Verify")}</button>
-              <button className="button small primary" disabled={busy} onClick={() => resend(user)}>{count > 1 ? t("Resend {count}", { count }) : t("Resend")}</button>
+              <button className="button small" aria-haspopup="dialog" onClick={() => verify(user)}>
+                {t("Verify")}
+              </button>
+              <button className="button small primary" disabled={busy} onClick={() => resend(user)}>
+                {count > 1 ? t("Resend {count}", { count }) : t("Resend")}
+              </button>
             </span>
           </p>
         );

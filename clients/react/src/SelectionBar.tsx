@@ -24,11 +24,26 @@ export function SelectionBar({ messages, conversation, live, done }: Props) {
   const close = () => ask(null);
   return (
     <div className="composer selection-bar" role="group" aria-label={t("Selected messages")}>
-      <button className="icon-button" aria-label={t("Cancel selection")} onClick={done}><Icon name="close" /></button>
+      <button className="icon-button" aria-label={t("Cancel selection")} onClick={done}>
+        <Icon name="close" />
+      </button>
       <span role="status">{t("{count} selected|{count} selected", { count: messages.length })}</span>
-      <button className="icon-button" aria-label={t("Copy text")} onClick={() => { copyMessages(messages, live); done(); }}><Icon name="copy" /></button>
-      <button className="icon-button" aria-label={t("Forward")} disabled={!messages.every(may.forward)} onClick={() => ask("forward")}><Icon name="forward" /></button>
-      <button className="icon-button" aria-label={t("Delete")} onClick={() => ask("delete")}><Icon name="trash" /></button>
+      <button
+        className="icon-button"
+        aria-label={t("Copy text")}
+        onClick={() => {
+          copyMessages(messages, live);
+          done();
+        }}
+      >
+        <Icon name="copy" />
+      </button>
+      <button className="icon-button" aria-label={t("Forward")} disabled={!messages.every(may.forward)} onClick={() => ask("forward")}>
+        <Icon name="forward" />
+      </button>
+      <button className="icon-button" aria-label={t("Delete")} onClick={() => ask("delete")}>
+        <Icon name="trash" />
+      </button>
       {asking === "forward" && <ForwardDialog {...{ messages, live, close, done }} />}
       {asking === "delete" && <DeleteDialog {...{ messages, conversation, live, close, done }} />}
     </div>
@@ -42,5 +57,8 @@ export function copyMessages(messages: readonly Message[], live: Live): void {
     return messages.length === 1 ? text : `[${exactTime(m.at.getTime())}] ${live.person(m.from).name}: ${text}`;
   });
   const write = async () => navigator.clipboard.writeText(lines.join("\n")); // there is no clipboard without HTTPS
-  write().then(() => toast(t("Copied")), () => toast(t("Couldn’t copy to the clipboard.")));
+  write().then(
+    () => toast(t("Copied")),
+    () => toast(t("Couldn’t copy to the clipboard.")),
+  );
 }

@@ -26,9 +26,22 @@ export function SetUpLine() {
         <div className="set-up-line">
           <button aria-haspopup="dialog" onClick={() => setOpen(task ?? "set up")}>
             <Icon name="key" />
-            <span>{task ? reminders()[task.kind] : <>{t("Set up this browser")}<small>{t("Get your encrypted history")}</small></>}</span>
+            <span>
+              {task ? (
+                reminders()[task.kind]
+              ) : (
+                <>
+                  {t("Set up this browser")}
+                  <small>{t("Get your encrypted history")}</small>
+                </>
+              )}
+            </span>
           </button>
-          {task && <button className="icon-button" aria-label={t("Dismiss")} onClick={() => live.unfinished.end()}><Icon name="close" /></button>}
+          {task && (
+            <button className="icon-button" aria-label={t("Dismiss")} onClick={() => live.unfinished.end()}>
+              <Icon name="close" />
+            </button>
+          )}
         </div>
       )}
       {open === "set up" ? <SetUpDialog close={close} /> : open && <UnfinishedDialog task={open} close={close} />}

@@ -22,7 +22,14 @@ export function Text({ text, mentions = [], unfolded = false, children }: Props)
   return (
     <p className="body" dir="auto">
       {rendered(parse(folded ? cut(text) : text, mentions), matches)}
-      {folded && <>… <button className="more" onClick={() => setWhole(true)}>{t("Read more")}</button></>}
+      {folded && (
+        <>
+          …{" "}
+          <button className="more" onClick={() => setWhole(true)}>
+            {t("Read more")}
+          </button>
+        </>
+      )}
       {children}
     </p>
   );
@@ -32,11 +39,27 @@ function rendered(spans: readonly Span[], matches: readonly string[]): ReactNode
   return spans.map((span, i) => {
     if (typeof span === "string") return <Fragment key={i}>{highlighted(span, matches)}</Fragment>;
     switch (span.type) {
-      case "link": return <a key={i} href={span.href} target="_blank" rel="noopener noreferrer nofollow">{highlighted(span.text, matches)}</a>;
-      case "mention": return <b key={i} className="mention">{span.text}</b>;
+      case "link":
+        return (
+          <a key={i} href={span.href} target="_blank" rel="noopener noreferrer nofollow">
+            {highlighted(span.text, matches)}
+          </a>
+        );
+      case "mention":
+        return (
+          <b key={i} className="mention">
+            {span.text}
+          </b>
+        );
       case "code":
-      case "block": return <code key={i} className={`code-${span.type === "block" ? "block" : "inline"}`} dir="auto">{highlighted(span.text, matches)}</code>;
-      default: return <span.type key={i}>{rendered(span.children, matches)}</span.type>;
+      case "block":
+        return (
+          <code key={i} className={`code-${span.type === "block" ? "block" : "inline"}`} dir="auto">
+            {highlighted(span.text, matches)}
+          </code>
+        );
+      default:
+        return <span.type key={i}>{rendered(span.children, matches)}</span.type>;
     }
   });
 }

@@ -33,20 +33,26 @@ type Texts = Partial<Record<Failure["code"], string>>;
 const unknownUsers = () => t("One of these users was not found. Check the names and try again.");
 
 /** refusals are the texts for actions where an error code has a more specific cause. */
-export const refusals = () => ({
-  create: { not_allowed: t("You can’t start conversations on this server. The app creates them for you."), unknown_user: unknownUsers() },
-  add: { not_allowed: t("You can’t add these people. You may lack permission, or one of them may be banned."), unknown_user: unknownUsers() },
-  join: { not_allowed: t("You can’t join this conversation. You may have been banned from it.") },
-  role: { not_allowed: t("Only owners can change roles, and there must always be at least one owner.") },
-  leave: { not_allowed: t("Make someone else an owner before you leave.") },
-}) satisfies Record<string, Texts>;
+export const refusals = () =>
+  ({
+    create: { not_allowed: t("You can’t start conversations on this server. The app creates them for you."), unknown_user: unknownUsers() },
+    add: {
+      not_allowed: t("You can’t add these people. You may lack permission, or one of them may be banned."),
+      unknown_user: unknownUsers(),
+    },
+    join: { not_allowed: t("You can’t join this conversation. You may have been banned from it.") },
+    role: { not_allowed: t("Only owners can change roles, and there must always be at least one owner.") },
+    leave: { not_allowed: t("Make someone else an owner before you leave.") },
+  }) satisfies Record<string, Texts>;
 
 /** rejection is the moderation hook's reason. The SDK puts the code in front of a call's message. */
 export const rejection = (e: Failure): string => e.message.replace(/^rejected(: |$)/, "") || t("This message isn’t allowed.");
 
 /** explain says to the user why something failed. */
 export const explain = (e: Failure, texts?: Texts): string =>
-  e.code === "rejected" ? rejection(e) : texts?.[e.code] ?? says()[e.code] ?? t("Something went wrong ({code}).", { code: e.code ?? e.message });
+  e.code === "rejected"
+    ? rejection(e)
+    : (texts?.[e.code] ?? says()[e.code] ?? t("Something went wrong ({code}).", { code: e.code ?? e.message }));
 
 type Toast = { id: number; text: string };
 let toasts: Toast[] = [];
@@ -55,14 +61,23 @@ const drawn = new Set<() => void>();
 
 export function toast(text: string): void {
   const added = { id: ++ids, text };
-  const set = (list: Toast[]) => { toasts = list; drawn.forEach((d) => d()); };
+  const set = (list: Toast[]) => {
+    toasts = list;
+    drawn.forEach((d) => d());
+  };
   set([...toasts.slice(-2), added]);
   setTimeout(() => set(toasts.filter((other) => other !== added)), 5000);
 }
 
 /** attempt says so when something that the user asked for failed. */
 export function attempt(work: Promise<unknown>, texts?: Texts): Promise<boolean> {
-  return work.then(() => true, (e: Failure) => { toast(explain(e, texts)); return false; });
+  return work.then(
+    () => true,
+    (e: Failure) => {
+      toast(explain(e, texts));
+      return false;
+    },
+  );
 }
 
 export function Toasts() {
@@ -70,7 +85,17 @@ export function Toasts() {
   useEffect(() => {
     const d = () => show([...drawn][0] === d ? toasts : []); // once, if the page has several chats
     drawn.add(d);
-    return () => { drawn.delete(d); };
+    return () => {
+      drawn.delete(d);
+    };
   }, []);
-  return <div className="toasts" role="status" aria-live="polite">{shown.map(({ id, text }) => <div className="toast" key={id}>{text}</div>)}</div>;
+  return (
+    <div className="toasts" role="status" aria-live="polite">
+      {shown.map(({ id, text }) => (
+        <div className="toast" key={id}>
+          {text}
+        </div>
+      ))}
+    </div>
+  );
 }

@@ -13,13 +13,18 @@ export function UnverifiedNotice({ conversation, users }: { conversation: Conver
   if (devices.length === 0) return null;
   const owners = [...new Set(devices.map((d) => d.user))];
   const name = (user: UserId) => (user === live.client.user ? t("you") : user ? live.name(user) : t("someone who is not a member"));
-  const names = <bdi>{owners.length > namedMost ? t("{count} member|{count} members", { count: owners.length }) : formatList(owners.map(name))}</bdi>;
+  const names = (
+    <bdi>{owners.length > namedMost ? t("{count} member|{count} members", { count: owners.length }) : formatList(owners.map(name))}</bdi>
+  );
   return (
     <p className="unverified">
       <Icon name="alert" />
       <span>
-        {rich("An unverified device can read new messages, logged in as {names}.|{count} unverified devices can read new messages, logged in as {names}.", { count: devices.length, names })}
-        {" "}{t("A device is verified once its owner links it.")}
+        {rich(
+          "An unverified device can read new messages, logged in as {names}.|{count} unverified devices can read new messages, logged in as {names}.",
+          { count: devices.length, names },
+        )}{" "}
+        {t("A device is verified once its owner links it.")}
       </span>
     </p>
   );

@@ -5,5 +5,10 @@ import { useSafetyNumber } from "./use-encryption.ts";
 
 /** Marks a member whose current safety number the user has verified. */
 export function Verified({ conversation, user }: { conversation: Conversation; user: UserId }) {
-  return useSafetyNumber(conversation, user)?.verified ? <span className="verified"><Icon name="verified" />{t("Verified")}</span> : null;
+  return useSafetyNumber(conversation, user)?.verified ? (
+    <span className="verified">
+      <Icon name="verified" />
+      {t("Verified")}
+    </span>
+  ) : null;
 }

@@ -29,11 +29,20 @@ export function VerifyDialog({ conversation: c, user, close }: Props) {
     <Dialog title={other === undefined ? t("Safety numbers") : t("Safety number")} close={close} flush>
       {own && (
         <>
-          <p className="lead padded">{t("Your devices or your account key changed, and with them your safety numbers. Link a device that is yours, and log out any that you don’t recognize.")}</p>
-          <button className="option accent" onClick={() => showDevices(true)}><Icon name="devices" /><span>{t("Review your devices")}</span></button>
+          <p className="lead padded">
+            {t(
+              "Your devices or your account key changed, and with them your safety numbers. Link a device that is yours, and log out any that you don’t recognize.",
+            )}
+          </p>
+          <button className="option accent" onClick={() => showDevices(true)}>
+            <Icon name="devices" />
+            <span>{t("Review your devices")}</span>
+          </button>
         </>
       )}
-      {other !== undefined ? <SafetyComparison key={other} conversation={c} user={other} /> : (
+      {other !== undefined ? (
+        <SafetyComparison key={other} conversation={c} user={other} />
+      ) : (
         <>
           <p className="lead padded">{t("You have one safety number with each member. Choose a member to compare it.")}</p>
           <UnverifiedNotice conversation={c} />
@@ -42,7 +51,10 @@ export function VerifyDialog({ conversation: c, user, close }: Props) {
               <li key={p.user}>
                 <button className="option" onClick={() => choose(p.user)}>
                   <Avatar id={p.user} name={p.name} picture={p.picture} size="medium" />
-                  <span className="one-line"><bdi>{p.name}</bdi>{p.name !== p.user && <small className="one-line">{p.user}</small>}</span>
+                  <span className="one-line">
+                    <bdi>{p.name}</bdi>
+                    {p.name !== p.user && <small className="one-line">{p.user}</small>}
+                  </span>
                   <Verified conversation={c} user={p.user} />
                 </button>
               </li>

@@ -27,7 +27,7 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
 
   async function send(file: Prepared) {
     const answers = live.answers(id);
-    if (!await attempt(live.uploads.send(id, [file], "", answers ? { replyTo: answers.seq } : {}))) return;
+    if (!(await attempt(live.uploads.send(id, [file], "", answers ? { replyTo: answers.seq } : {})))) return;
     live.answer(id, undefined);
     sent();
     close();
@@ -35,14 +35,27 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
 
   useEffect(() => {
     let closed = false;
-    const stopping = stop.current = new AbortController();
-    record(stopping.signal, (seconds, levels) => setProgress({ seconds, levels })).then((file) => {
-      if (sendWhenStopped.current) void send(file);
-      setNote({ file, url: URL.createObjectURL(file.blob) });
-    }, (e: Error) => closed || setError(errors()[e.name] ?? (isSecureContext ? t("This browser can’t record audio.") : t("Recording needs an HTTPS connection."))));
-    return () => { closed = true; stopping.abort(); };
+    const stopping = (stop.current = new AbortController());
+    record(stopping.signal, (seconds, levels) => setProgress({ seconds, levels })).then(
+      (file) => {
+        if (sendWhenStopped.current) void send(file);
+        setNote({ file, url: URL.createObjectURL(file.blob) });
+      },
+      (e: Error) =>
+        closed ||
+        setError(errors()[e.name] ?? (isSecureContext ? t("This browser can’t record audio.") : t("Recording needs an HTTPS connection."))),
+    );
+    return () => {
+      closed = true;
+      stopping.abort();
+    };
   }, []);
-  useEffect(() => () => { if (note) URL.revokeObjectURL(note.url); }, [note]);
+  useEffect(
+    () => () => {
+      if (note) URL.revokeObjectURL(note.url);
+    },
+    [note],
+  );
 
   const recording = !!progress && !note && !error;
   const submit = () => {
@@ -52,17 +65,36 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
     else stop.current!.abort();
   };
   return (
-    <Dialog title={t("Voice message")} close={recording ? () => stop.current!.abort() : close} footer={
-      <>
-        <button className="button plain" onClick={close}>{t("Discard")}</button>
-        {recording && <button className="button plain" onClick={() => stop.current!.abort()}>{t("Stop")}</button>}
-        <button className="button primary" disabled={!progress || !!error} onClick={submit}>{t("Send")}</button>
-      </>
-    }>
+    <Dialog
+      title={t("Voice message")}
+      close={recording ? () => stop.current!.abort() : close}
+      footer={
+        <>
+          <button className="button plain" onClick={close}>
+            {t("Discard")}
+          </button>
+          {recording && (
+            <button className="button plain" onClick={() => stop.current!.abort()}>
+              {t("Stop")}
+            </button>
+          )}
+          <button className="button primary" disabled={!progress || !!error} onClick={submit}>
+            {t("Send")}
+          </button>
+        </>
+      }
+    >
       {note && <VoiceNote file={note.file.about} url={note.url} />}
-      {recording && <div className="voice recording"><Waveform levels={progress.levels} played={1} /><small role="timer">{durationOf(progress.seconds)}</small></div>}
+      {recording && (
+        <div className="voice recording">
+          <Waveform levels={progress.levels} played={1} />
+          <small role="timer">{durationOf(progress.seconds)}</small>
+        </div>
+      )}
       {!progress && !error && <p className="lead">{t("Waiting for the microphone…")}</p>}
-      <p className="error-text" role="alert">{error}</p>
+      <p className="error-text" role="alert">
+        {error}
+      </p>
     </Dialog>
   );
 }

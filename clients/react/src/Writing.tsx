@@ -11,7 +11,11 @@ export function Writing({ message: m, live }: { message: Message; live: Live }) 
   return (
     <span className="writing" dir="ltr">
       <span className="spinner" role="img" aria-label={t("Writing")} />
-      {c && may.write(c) && <button className="more" aria-label={t("Stop this reply")} onClick={stop}>{t("Stop")}</button>}
+      {c && may.write(c) && (
+        <button className="more" aria-label={t("Stop this reply")} onClick={stop}>
+          {t("Stop")}
+        </button>
+      )}
     </span>
   );
 }

@@ -2,7 +2,7 @@ const frameEvery = 150; // milliseconds
 const frameMost = 1280; // pixels on the longer side
 
 export const hasCamera = async (): Promise<boolean> =>
-  (await navigator.mediaDevices?.enumerateDevices().catch(() => []) ?? []).some((device) => device.kind === "videoinput");
+  ((await navigator.mediaDevices?.enumerateDevices().catch(() => [])) ?? []).some((device) => device.kind === "videoinput");
 
 /** Shows the camera in `video` until it sees a QR code, and returns the code's text, or undefined after an abort. */
 export async function scan(video: HTMLVideoElement, signal: AbortSignal): Promise<string | undefined> {
@@ -15,7 +15,9 @@ export async function scan(video: HTMLVideoElement, signal: AbortSignal): Promis
       if (!stream.active) throw new Error("the camera has stopped");
       try {
         if (video.videoWidth > 0) return decodeQR(frameOf(video, pen));
-      } catch { /* this frame has no readable code */ }
+      } catch {
+        /* this frame has no readable code */
+      }
       await new Promise((resolve) => setTimeout(resolve, frameEvery));
     }
     return undefined;

@@ -37,12 +37,17 @@ export async function loadEmoji(locale: string): Promise<readonly Emoji[]> {
     const entries = (await sources[language]!()).default as readonly Entry[];
     const listed = entries.filter((e) => e.group !== undefined && e.group !== components).sort((a, b) => a.order! - b.order!);
     const newest = newestDrawn(listed);
-    loaded.set(language, listed.filter((e) => e.version <= newest).map((e) => ({
-      name: e.label,
-      group: e.group!,
-      tones: [e, ...(e.skins ?? []).filter((s) => typeof s.tone === "number" && s.version <= newest)].map(qualified),
-      words: ` ${fold([e.label, ...(e.tags ?? [])].join(" "))}`,
-    })));
+    loaded.set(
+      language,
+      listed
+        .filter((e) => e.version <= newest)
+        .map((e) => ({
+          name: e.label,
+          group: e.group!,
+          tones: [e, ...(e.skins ?? []).filter((s) => typeof s.tone === "number" && s.version <= newest)].map(qualified),
+          words: ` ${fold([e.label, ...(e.tags ?? [])].join(" "))}`,
+        })),
+    );
   }
   return loaded.get(language)!;
 }
@@ -58,13 +63,15 @@ function newestDrawn(entries: readonly Entry[]): number {
   pen.font = `${size}px "Apple Color Emoji", "Segoe UI Emoji", "Noto Color Emoji", sans-serif`;
   pen.textBaseline = "top";
   const versions = [...new Set(entries.map((e) => e.version))].filter((v) => v > everywhere).sort((a, b) => b - a);
-  return versions.find((version) => {
-    const { emoji } = entries.find((e) => e.version === version)!;
-    pen.clearRect(0, 0, size, size);
-    pen.fillText(emoji, 0, 0);
-    const coloured = pen.getImageData(0, 0, size, size).data.some((value, i) => i % 4 < 3 && value > 32);
-    return coloured && pen.measureText(emoji).width < 1.8 * size;
-  }) ?? everywhere;
+  return (
+    versions.find((version) => {
+      const { emoji } = entries.find((e) => e.version === version)!;
+      pen.clearRect(0, 0, size, size);
+      pen.fillText(emoji, 0, 0);
+      const coloured = pen.getImageData(0, 0, size, size).data.some((value, i) => i % 4 < 3 && value > 32);
+      return coloured && pen.measureText(emoji).width < 1.8 * size;
+    }) ?? everywhere
+  );
 }
 
 /** Returns the emoji with a word that starts with each word of the query. Exact names come first, and then whole words. */
@@ -72,5 +79,9 @@ export function searchEmoji(all: readonly Emoji[], query: string): Emoji[] {
   const sought = fold(query);
   const words = sought.split(" ");
   const rank = (e: Emoji) => (fold(e.name) === sought ? 0 : `${e.words} `.includes(` ${sought} `) ? 1 : 2);
-  return all.filter((e) => words.every((w) => e.words.includes(` ${w}`))).map((e) => ({ e, rank: rank(e) })).sort((a, b) => a.rank - b.rank).map(({ e }) => e);
+  return all
+    .filter((e) => words.every((w) => e.words.includes(` ${w}`)))
+    .map((e) => ({ e, rank: rank(e) }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ e }) => e);
 }

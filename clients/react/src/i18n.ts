@@ -36,7 +36,15 @@ export async function setLanguage(wanted: string | undefined, extra?: Translatio
   const request = ++requests;
   const locale = canonical(wanted);
   const base = locale?.split("-")[0] ?? "en";
-  const [catalog, overrides] = await Promise.all([catalogs.get(base)?.().then((module) => module.default, () => undefined), extra]);
+  const [catalog, overrides] = await Promise.all([
+    catalogs
+      .get(base)?.()
+      .then(
+        (module) => module.default,
+        () => undefined,
+      ),
+    extra,
+  ]);
   if (request !== requests) return;
   const lang = catalog || overrides ? base : "en";
   current = { locale, lang, dir: rightToLeft.has(lang) ? "rtl" : "ltr", texts: { ...catalog, ...overrides } };
@@ -58,7 +66,9 @@ export function useLanguage(): Language {
     const update = () => setSeen(current);
     update();
     listeners.add(update);
-    return () => { listeners.delete(update); };
+    return () => {
+      listeners.delete(update);
+    };
   }, []);
   return current;
 }
@@ -95,7 +105,10 @@ function pieces<T>(english: string, values: Readonly<Record<string, T>>): (strin
   const count = Number(values.count);
   const found = Object.hasOwn(current.texts, english) ? current.texts[english] : undefined;
   const [one, other = one] = english.replace(/#\w+$/, "").split("|") as [string, string?];
-  const text = typeof found === "object" ? found[plurals()?.select(count) ?? (count === 1 ? "one" : "other")] ?? found.other : found ?? (count === 1 ? one : other);
+  const text =
+    typeof found === "object"
+      ? (found[plurals()?.select(count) ?? (count === 1 ? "one" : "other")] ?? found.other)
+      : (found ?? (count === 1 ? one : other));
   return text.split(/\{(\w+)\}/).map((piece, i) => {
     if (i % 2 === 0) return piece.replaceAll("Parley", () => productName);
     const value = Object.hasOwn(values, piece) ? values[piece]! : `{${piece}}`;
@@ -115,4 +128,5 @@ export function t(english: string, values: Readonly<Record<string, string | numb
 }
 
 /** Like `t`, with elements among the values. */
-export const rich = (english: string, values: Readonly<Record<string, ReactNode>>): ReactNode => createElement(Fragment, null, ...pieces(english, values));
+export const rich = (english: string, values: Readonly<Record<string, ReactNode>>): ReactNode =>
+  createElement(Fragment, null, ...pieces(english, values));

@@ -11,7 +11,13 @@ export function useInvitation(): [string | null, () => void] {
     addEventListener("hashchange", follow);
     return () => removeEventListener("hashchange", follow);
   }, []);
-  return [code, () => { if (invitation()) history.replaceState(null, "", location.pathname + location.search); set(null); }];
+  return [
+    code,
+    () => {
+      if (invitation()) history.replaceState(null, "", location.pathname + location.search);
+      set(null);
+    },
+  ];
 }
 
 function invitation(): string | null {

@@ -59,7 +59,11 @@ export class Live {
   private readonly named = new WeakSet<Conversation>();
   private listed: { of: readonly Conversation[]; chats: readonly Conversation[]; archive: readonly Conversation[] } | null = null;
 
-  constructor(readonly client: Client, store: UploadStore, account: string) {
+  constructor(
+    readonly client: Client,
+    store: UploadStore,
+    account: string,
+  ) {
     this.unfinished = new Unfinished(account, () => this.changed("unfinished"));
     this.files = new Files(client);
     this.uploads = new Uploads(client, this.files, store, (...topics) => {
@@ -72,14 +76,38 @@ export class Live {
       on("stopped", () => this.changed("connection")),
       on("conversation", (e) => this.changed("list", e.id)),
       on("gone", (e) => this.changed("list", e.id)),
-      on("draft", (e) => { this.listed = null; this.changed("list", "outbox", e.id); }),
-      on("messages", (e) => { for (const i of e.items) if (i.type === "message") this.stopped(e.id, i.from); }),
-      on("presence", (e) => { this.presences.set(e.presence.user, e.presence); this.changed("presence"); }),
+      on("draft", (e) => {
+        this.listed = null;
+        this.changed("list", "outbox", e.id);
+      }),
+      on("messages", (e) => {
+        for (const i of e.items) if (i.type === "message") this.stopped(e.id, i.from);
+      }),
+      on("presence", (e) => {
+        this.presences.set(e.presence.user, e.presence);
+        this.changed("presence");
+      }),
       on("profile", (e) => this.learn(e.profile)),
       on("typing", (e) => this.typed(e.id, e.user, e.active)),
-      on("restored", () => this.tell({ id: "restored", tone: "calm", text: t("The server was restored from a backup, or lost power. Some recent messages may be missing. Any that you sent are marked as not sent.") })),
+      on("restored", () =>
+        this.tell({
+          id: "restored",
+          tone: "calm",
+          text: t(
+            "The server was restored from a backup, or lost power. Some recent messages may be missing. Any that you sent are marked as not sent.",
+          ),
+        }),
+      ),
       on("encryption", () => this.putAway("unavailable")), // it works again
-      on("trouble", (e) => this.tell(troubles()[e.error.code] ?? { id: e.error.code, tone: "danger", text: t("Something went wrong: {reason}", { reason: e.error.message }) })),
+      on("trouble", (e) =>
+        this.tell(
+          troubles()[e.error.code] ?? {
+            id: e.error.code,
+            tone: "danger",
+            text: t("Something went wrong: {reason}", { reason: e.error.message }),
+          },
+        ),
+      ),
     );
     const draw = () => this.draw(); // a page that was hidden meanwhile gets no frame
     globalThis.document?.addEventListener("visibilitychange", draw);
@@ -98,7 +126,9 @@ export class Live {
     let set = this.listeners.get(topic);
     if (!set) this.listeners.set(topic, (set = new Set()));
     set.add(draw);
-    return () => { set.delete(draw); };
+    return () => {
+      set.delete(draw);
+    };
   }
 
   /** changed has the components of these topics draw again, soon and once. */
@@ -145,7 +175,9 @@ export class Live {
     const users = [...this.wanted].slice(0, 200);
     try {
       for (const p of await this.client.profiles(users)) this.learn(p);
-    } catch { /* asked again when it is shown again after the connection is back */ }
+    } catch {
+      /* asked again when it is shown again after the connection is back */
+    }
     for (const u of users) this.wanted.delete(u);
     if (this.wanted.size > 0) setTimeout(() => this.ask(), 20);
   }
@@ -168,10 +200,16 @@ export class Live {
       this.named.add(c);
       for (const m of c.members) this.learn(m);
     }
-    if (c.kind !== "direct") return { id: c.id, name: c.title || (c.kind === "group" ? t("Group") : t("Channel")), picture: c.picture, group: true };
+    if (c.kind !== "direct")
+      return { id: c.id, name: c.title || (c.kind === "group" ? t("Group") : t("Channel")), picture: c.picture, group: true };
     const user = c.peer?.user ?? "";
     const known = this.people.get(user);
-    return { id: user, name: known?.name || c.peer?.name || user || erasedName(), picture: known?.picture ?? c.peer?.picture ?? "", group: false };
+    return {
+      id: user,
+      name: known?.name || c.peer?.name || user || erasedName(),
+      picture: known?.picture ?? c.peer?.picture ?? "",
+      group: false,
+    };
   }
 
   presence(user: UserId): Presence | undefined {
@@ -184,7 +222,9 @@ export class Live {
     try {
       for (const p of await this.client.presence(users)) this.presences.set(p.user, p);
       this.changed("presence");
-    } catch { /* asked again */ }
+    } catch {
+      /* asked again */
+    }
   }
 
   /** watch asks for a conversation's typing and presence events, until the returned function is called. */
@@ -274,7 +314,7 @@ export class Live {
 
   private begunOf(id: ConversationId): Begun {
     let w = this.writing.get(id);
-    if (!w) this.writing.set(id, w = { leaving: [] });
+    if (!w) this.writing.set(id, (w = { leaving: [] }));
     return w;
   }
 
@@ -302,8 +342,16 @@ const watchedMax = 8; // the SDK's limit
 const erasedName = () => t("Deleted user");
 
 const troubles = (): Record<string, News> => ({
-  store_full: { id: "store_full", tone: "danger", text: t("Browser storage is full. Your message was not sent. Free up some space and try again.") },
-  unavailable: { id: "unavailable", tone: "danger", text: t("Encryption couldn’t start, so encrypted conversations are paused. Check your connection and reload the page.") },
+  store_full: {
+    id: "store_full",
+    tone: "danger",
+    text: t("Browser storage is full. Your message was not sent. Free up some space and try again."),
+  },
+  unavailable: {
+    id: "unavailable",
+    tone: "danger",
+    text: t("Encryption couldn’t start, so encrypted conversations are paused. Check your connection and reload the page."),
+  },
   store_broken: { id: "store_broken", tone: "calm", text: t("Browser storage was cleared. Reloading your conversations from the server.") },
 });
 

@@ -24,9 +24,15 @@ export function parse(text: string, people: readonly Person[] = []): Span[] {
   let open: { marker: string; span: number }[] = [];
   let at = 0; // everything before this is in spans
 
-  const matches = (pattern: RegExp, index: number) => { pattern.lastIndex = index; return pattern.test(text); };
+  const matches = (pattern: RegExp, index: number) => {
+    pattern.lastIndex = index;
+    return pattern.test(text);
+  };
   const filled = (index: number) => /\S/.test(text[index] ?? "");
-  const add = (span: Span, length: number) => { if (length > 0) spans.push(span); at += length; };
+  const add = (span: Span, length: number) => {
+    if (length > 0) spans.push(span);
+    at += length;
+  };
 
   function addMarker(marker: Marker) {
     const i = open.findIndex((o) => o.marker === marker);
@@ -53,10 +59,11 @@ export function parse(text: string, people: readonly Person[] = []): Span[] {
   function addProse(prose: string) {
     for (const part of linked(prose)) {
       if (typeof part !== "string") addLink(part.text);
-      else for (const piece of people.length > 0 ? marked(part, people) : [part]) {
-        if (typeof piece === "string") addWords(piece);
-        else add({ type: "mention", text: piece.text }, piece.text.length);
-      }
+      else
+        for (const piece of people.length > 0 ? marked(part, people) : [part]) {
+          if (typeof piece === "string") addWords(piece);
+          else add({ type: "mention", text: piece.text }, piece.text.length);
+        }
     }
   }
 
@@ -64,7 +71,8 @@ export function parse(text: string, people: readonly Person[] = []): Span[] {
   function addLink(address: string) {
     let end = address.length;
     for (const { marker } of open) if (address[end - 1] === marker) end--;
-    for (const part of linked(address.slice(0, end))) add(typeof part === "string" ? part : { type: "link", ...part }, (typeof part === "string" ? part : part.text).length);
+    for (const part of linked(address.slice(0, end)))
+      add(typeof part === "string" ? part : { type: "link", ...part }, (typeof part === "string" ? part : part.text).length);
     addWords(address.slice(end));
   }
 
@@ -89,7 +97,8 @@ function joined(spans: readonly Span[]): Span[] {
   return out;
 }
 
-const textOf = (span: Span): string => (typeof span === "string" ? span : "children" in span ? span.children.map(textOf).join("") : span.text);
+const textOf = (span: Span): string =>
+  typeof span === "string" ? span : "children" in span ? span.children.map(textOf).join("") : span.text;
 
 /** Returns a text without its formatting markers. */
 export const unformatted = (text: string): string => (/[*_~`]/.test(text) ? parse(text).map(textOf).join("") : text);

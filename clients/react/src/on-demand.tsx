@@ -15,16 +15,19 @@ function onDemand<Name extends keyof typeof Dialogs>(name: Name): LazyDialog<Nam
   return function OnDemand(props) {
     const [dialogs, setDialogs] = useState(loaded);
     useEffect(() => {
-      import("./lazy-dialogs.ts").then((module) => {
-        loaded = module;
-        setDialogs(module);
-      }, () => {
-        toast(t("This screen couldn’t be loaded. Check your connection and reload the page."));
-        props.close();
-      });
+      import("./lazy-dialogs.ts").then(
+        (module) => {
+          loaded = module;
+          setDialogs(module);
+        },
+        () => {
+          toast(t("This screen couldn’t be loaded. Check your connection and reload the page."));
+          props.close();
+        },
+      );
     }, []);
     const Loaded = dialogs?.[name] as FunctionComponent<{ close: () => void }> | undefined;
-    return Loaded ? <Loaded {...props as { close: () => void }} /> : null;
+    return Loaded ? <Loaded {...(props as { close: () => void })} /> : null;
   };
 }
 

@@ -27,7 +27,11 @@ export function Part({ part, children, ...props }: Props) {
   if (!Replacement) return <>{children}</>;
   return (
     <span className="parley-part" style={contents}>
-      <Replacement {...props}><span className="parley-default" style={contents}>{children}</span></Replacement>
+      <Replacement {...props}>
+        <span className="parley-default" style={contents}>
+          {children}
+        </span>
+      </Replacement>
     </span>
   );
 }

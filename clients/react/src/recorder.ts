@@ -23,7 +23,9 @@ export async function record(stop: AbortSignal, progress: (seconds: number, leve
     const recorder = new MediaRecorder(stream, { mimeType, audioBitsPerSecond: 48_000 });
     const chunks: Blob[] = [];
     recorder.ondataavailable = (e) => chunks.push(e.data);
-    const stopped = new Promise((resolve) => { recorder.onstop = resolve; });
+    const stopped = new Promise((resolve) => {
+      recorder.onstop = resolve;
+    });
     recorder.start();
     stop.addEventListener("abort", () => recorder.stop());
 
@@ -33,8 +35,16 @@ export async function record(stop: AbortSignal, progress: (seconds: number, leve
     const peaks: number[] = [];
     timer = window.setInterval(() => {
       analyser.getFloatTimeDomainData(samples);
-      peaks.push(Math.min(1, samples.reduce((peak, sample) => Math.max(peak, Math.abs(sample)), 0)));
-      progress(seconds(), peaks.slice(-bars).map((peak) => Math.round(Math.sqrt(peak) * 255)));
+      peaks.push(
+        Math.min(
+          1,
+          samples.reduce((peak, sample) => Math.max(peak, Math.abs(sample)), 0),
+        ),
+      );
+      progress(
+        seconds(),
+        peaks.slice(-bars).map((peak) => Math.round(Math.sqrt(peak) * 255)),
+      );
       if (seconds() >= secondsMax) recorder.stop();
     }, sampleEvery);
     await stopped;
@@ -43,7 +53,10 @@ export async function record(stop: AbortSignal, progress: (seconds: number, leve
     const blob = new Blob(chunks, { type });
     if (blob.size === 0) throw new RangeError("the recording is empty");
     const name = `Voice message${extensions[type] ?? ""}`;
-    return { blob, about: { kind: "audio", name, type, size: blob.size, duration: Math.round(seconds() * 10) / 10, waveform: waveformOf(peaks) } };
+    return {
+      blob,
+      about: { kind: "audio", name, type, size: blob.size, duration: Math.round(seconds() * 10) / 10, waveform: waveformOf(peaks) },
+    };
   } finally {
     clearInterval(timer);
     for (const track of stream.getTracks()) track.stop();
@@ -56,5 +69,5 @@ function waveformOf(peaks: readonly number[]): number[] {
   const step = peaks.length / bars;
   const all = Array.from({ length: bars }, (_, i) => Math.max(0, ...peaks.slice(Math.floor(i * step), Math.ceil((i + 1) * step))));
   const loudest = Math.max(0.05, ...all);
-  return all.map((peak) => Math.round(peak / loudest * 255));
+  return all.map((peak) => Math.round((peak / loudest) * 255));
 }

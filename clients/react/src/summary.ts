@@ -6,8 +6,14 @@ import type { Live } from "./live.ts";
 import { unformatted } from "./markup.ts";
 
 const kinds = (): Record<Kind, string> => ({
-  text: "", system: "", image: t("Photo"), video: t("Video"), audio: t("Audio"), document: t("Document"),
-  ciphertext: t("Encrypted message"), unknown: t("Unsupported message. Reload to update Parley."),
+  text: "",
+  system: "",
+  image: t("Photo"),
+  video: t("Video"),
+  audio: t("Audio"),
+  document: t("Document"),
+  ciphertext: t("Encrypted message"),
+  unknown: t("Unsupported message. Reload to update Parley."),
 });
 
 /** kindTitle names what is inside a message that is not text. */
@@ -20,7 +26,8 @@ export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, li
   if (m.waiting) return t("Waiting for this message");
   if (m.unreadable) return m.unreadable === "history" ? t("Message not available on this device") : t("This message couldn’t be decrypted");
   if (m.kind === "audio" && !attachedOf(m).caption && attachedOf(m).files[0]?.waveform) return t("Voice message");
-  if (m.kind !== "text") return inLine(plain(attachedOf(m).caption) || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds()[m.kind]);
+  if (m.kind !== "text")
+    return inLine(plain(attachedOf(m).caption) || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds()[m.kind]);
   return inLine(plain(m.text ?? "")) || (m.streaming ? t("Writing…") : t("Empty message"));
 }
 

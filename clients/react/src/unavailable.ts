@@ -16,9 +16,11 @@ export function foldUnavailable(items: readonly Item[]): readonly Item[] {
   const folded: Item[] = [];
   for (const i of items) {
     const item: Item | Unavailable = belongsInRun(i)
-      ? { type: "withheld", conversation: i.conversation, from: i.seq, to: i.seq, unavailable: true } : i;
+      ? { type: "withheld", conversation: i.conversation, from: i.seq, to: i.seq, unavailable: true }
+      : i;
     const last = folded.at(-1);
-    if (item.type === "withheld" && last?.type === "withheld" && isUnavailable(item) === isUnavailable(last)) folded[folded.length - 1] = { ...last, to: Math.max(last.to, item.to) };
+    if (item.type === "withheld" && last?.type === "withheld" && isUnavailable(item) === isUnavailable(last))
+      folded[folded.length - 1] = { ...last, to: Math.max(last.to, item.to) };
     else folded.push(item);
   }
   return folded;

@@ -9,7 +9,10 @@ const kinds: unknown[] = ["receive", "send", "restore", "backup"] satisfies Task
 export class Unfinished {
   private readonly key: string;
 
-  constructor(account: string, private readonly changed: () => void) {
+  constructor(
+    account: string,
+    private readonly changed: () => void,
+  ) {
     this.key = `unfinished.${account}`;
   }
 

@@ -37,7 +37,9 @@ export class UploadStore {
   async setError(id: string, error: Failure | null): Promise<void> {
     await this.transact("readwrite", (s) => {
       const found = s.get(id);
-      found.onsuccess = () => { if (found.result) s.put({ ...found.result, error }); };
+      found.onsuccess = () => {
+        if (found.result) s.put({ ...found.result, error });
+      };
       return found;
     });
   }

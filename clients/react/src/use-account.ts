@@ -11,11 +11,19 @@ export function useAccount(wanted = true): Account | null | undefined {
     let latest = 0;
     const refresh = () => {
       const turn = ++latest;
-      void client.encryption.account().catch(() => null).then((a) => { if (turn === latest) setAccount(a); });
+      void client.encryption
+        .account()
+        .catch(() => null)
+        .then((a) => {
+          if (turn === latest) setAccount(a);
+        });
     };
     refresh();
     const end = client.encryption.onAccount(refresh);
-    return () => { latest++; end(); };
+    return () => {
+      latest++;
+      end();
+    };
   }, [client, wanted, client.connection.status === "online"]);
   return account;
 }

@@ -25,21 +25,32 @@ export function useAttachments(id: ConversationId, wanted: (found: Found) => boo
   const reading = !found.complete && wanted(found);
   const online = client.connection.status === "online";
 
-  useEffect(() => client.on("amended", (e) => {
-    if (e.id === id) setFound((now) => ({ ...now, messages: amended(now.messages, e.items) }));
-  }), [client, id]);
+  useEffect(
+    () =>
+      client.on("amended", (e) => {
+        if (e.id === id) setFound((now) => ({ ...now, messages: amended(now.messages, e.items) }));
+      }),
+    [client, id],
+  );
 
   useEffect(() => {
     if (!reading) return;
     let stale = false;
     setFailed(false);
-    client.history(id, { before: found.from, limit: readMax }).then((page) => {
-      if (stale) return;
-      if (page.partial && page.from >= found.from) return setFailed(true);
-      const more = page.items.filter((i): i is Message => i.type === "message" && !i.deleted && fileKinds.has(i.kind)).reverse();
-      setFound((now) => ({ messages: [...now.messages, ...more], from: page.from, complete: !page.before }));
-    }, () => { if (!stale) setFailed(true); });
-    return () => { stale = true; };
+    client.history(id, { before: found.from, limit: readMax }).then(
+      (page) => {
+        if (stale) return;
+        if (page.partial && page.from >= found.from) return setFailed(true);
+        const more = page.items.filter((i): i is Message => i.type === "message" && !i.deleted && fileKinds.has(i.kind)).reverse();
+        setFound((now) => ({ messages: [...now.messages, ...more], from: page.from, complete: !page.before }));
+      },
+      () => {
+        if (!stale) setFailed(true);
+      },
+    );
+    return () => {
+      stale = true;
+    };
   }, [client, id, reading, found.from, online]);
 
   return { ...found, status: !reading ? "idle" : failed ? "failed" : "reading" };

@@ -45,13 +45,18 @@ export function useComposer(conversation: string | null | undefined): ComposerSt
   const [failure, setFailure] = useState({ id, text: "" });
   const c = live?.client.conversation(id);
   const editing = live?.editing(id) ?? null;
-  const replyTo = editing ? null : live?.answers(id) ?? null;
+  const replyTo = editing ? null : (live?.answers(id) ?? null);
   const stored = useMemo(() => live?.begun(id), [live, id]); // read once, so that typing in another tab does not change this input
-  const current = () => (editing ? (edited?.of === editing ? edited.text : textOf(editing)) : live?.begun(id, stored) ?? "");
+  const current = () => (editing ? (edited?.of === editing ? edited.text : textOf(editing)) : (live?.begun(id, stored) ?? ""));
   const text = current();
   const setError = (text: string) => setFailure({ id, text });
 
-  useEffect(() => () => { if (id) live?.client.typing(id, false); }, [live, id]);
+  useEffect(
+    () => () => {
+      if (id) live?.client.typing(id, false);
+    },
+    [live, id],
+  );
 
   function setText(value: string): void {
     setError("");
@@ -67,11 +72,22 @@ export function useComposer(conversation: string | null | undefined): ComposerSt
     const body = typed.trim();
     if (!live || !c || !body) return false;
     const excess = bytesOf(typed) - live.client.bodyMax;
-    setError(excess > 0 ? t("This message is too long: {count} bytes over the limit.|This message is too long: {count} bytes over the limit.", { count: excess }) : "");
+    setError(
+      excess > 0
+        ? t("This message is too long: {count} bytes over the limit.|This message is too long: {count} bytes over the limit.", {
+            count: excess,
+          })
+        : "",
+    );
     if (excess > 0) return false;
     try {
       if (editing) {
-        if (body !== textOf(editing)) await live.client.edit(id, editing.seq, editing.kind === "text" ? body : attachedBytes({ ...attachedOf(editing), caption: body }));
+        if (body !== textOf(editing))
+          await live.client.edit(
+            id,
+            editing.seq,
+            editing.kind === "text" ? body : attachedBytes({ ...attachedOf(editing), caption: body }),
+          );
         if (live.editing(id) === editing) live.edit(id, null);
         return true;
       }
@@ -91,10 +107,17 @@ export function useComposer(conversation: string | null | undefined): ComposerSt
   }
 
   return {
-    text, setText, send, replyTo, editing,
+    text,
+    setText,
+    send,
+    replyTo,
+    editing,
     canSend: !!c && may.write(c) && text.trim() !== "",
     error: failure.id === id ? failure.text : "",
     setReplyTo: (message) => live?.answer(id, message ?? undefined),
-    setEditing: (message) => { setEdited(null); live?.edit(id, message); },
+    setEditing: (message) => {
+      setEdited(null);
+      live?.edit(id, message);
+    },
   };
 }

@@ -34,12 +34,17 @@ export function useConversation(conversation: string | null | undefined): Conver
   const timeline = useTimeline(id, (opened) => opened.open());
   const items = timeline?.items;
   const messages = useMemo(() => items?.filter((i) => i.type === "message") ?? none, [items]);
-  const actions = useMemo(() => ({
-    loadOlder: async () => timeline?.older(),
-    loadNewer: async () => timeline?.newer(),
-    jumpTo: async (seq?: number) => timeline?.open(seq),
-    markRead: async () => { if (timeline?.to) await live?.client.markRead(id, timeline.to).catch(() => undefined); },
-  }), [timeline]);
+  const actions = useMemo(
+    () => ({
+      loadOlder: async () => timeline?.older(),
+      loadNewer: async () => timeline?.newer(),
+      jumpTo: async (seq?: number) => timeline?.open(seq),
+      markRead: async () => {
+        if (timeline?.to) await live?.client.markRead(id, timeline.to).catch(() => undefined);
+      },
+    }),
+    [timeline],
+  );
   return {
     conversation: live?.client.conversation(id),
     messages,
@@ -61,7 +66,10 @@ export function useTimeline(id: ConversationId, start: (timeline: Timeline) => u
     const unwatch = live.watch(id);
     setState({ live, timeline });
     start(timeline);
-    return () => { timeline.close(); unwatch(); };
+    return () => {
+      timeline.close();
+      unwatch();
+    };
   }, [live, id]);
   return state && state.live === live && state.timeline.id === id ? state.timeline : null;
 }

@@ -7,10 +7,16 @@ export const useEncryptionStatus = (c: Conversation): EncryptionStatus | undefin
 
 /** Returns the safety number with a member: undefined until it is read, and null while there is none. */
 export const useSafetyNumber = (c: Conversation, user: UserId): SafetyNumber | null | undefined =>
-  useEncryption(c, user, (e) => e.safetyNumber(c.id, user).then((number) => number ?? null, () => null));
+  useEncryption(c, user, (e) =>
+    e.safetyNumber(c.id, user).then(
+      (number) => number ?? null,
+      () => null,
+    ),
+  );
 
 /** Returns the requests of unverified devices for the user's messages, which wait for approval. */
-export const useResendRequests = (c: Conversation): readonly ResendRequest[] | undefined => useEncryption(c, "", (e) => e.resendRequests(c.id));
+export const useResendRequests = (c: Conversation): readonly ResendRequest[] | undefined =>
+  useEncryption(c, "", (e) => e.resendRequests(c.id));
 
 /** Returns the user's devices that are not linked. Only groups pair devices with keys, so it asks the latest encrypted conversation. */
 export function useUnlinkedDevices(): DeviceId[] {
@@ -35,7 +41,9 @@ export function useExcluded(c: Conversation, seq: number): readonly UserId[] | u
 
 /** Reads a value of the encryption layer, and again after each change. `key` identifies what `read` asks for. */
 function useEncryption<T>(
-  { id, encrypted }: Pick<Conversation, "id" | "encrypted">, key: string, read: (e: DevicesApi) => Promise<T>,
+  { id, encrypted }: Pick<Conversation, "id" | "encrypted">,
+  key: string,
+  read: (e: DevicesApi) => Promise<T>,
 ): T | undefined {
   const { client } = useLive("connection");
   const [value, setValue] = useState<T>();
@@ -44,11 +52,21 @@ function useEncryption<T>(
     let latest = 0;
     const refresh = () => {
       const turn = ++latest;
-      read(client.encryption).then((v) => { if (turn === latest) setValue(v); }, () => undefined); // read again after reconnecting
+      read(client.encryption).then(
+        (v) => {
+          if (turn === latest) setValue(v);
+        },
+        () => undefined,
+      ); // read again after reconnecting
     };
     refresh();
-    const end = client.on("encryption", (e) => { if (e.id === id) refresh(); });
-    return () => { latest++; end(); };
+    const end = client.on("encryption", (e) => {
+      if (e.id === id) refresh();
+    });
+    return () => {
+      latest++;
+      end();
+    };
   }, [client, id, encrypted, key, client.connection.status === "online"]);
   return value;
 }

@@ -18,9 +18,14 @@ export function usePresencePolling(users: UserId[]): void {
   const online = live?.client.connection.status === "online";
   useEffect(() => {
     if (users.length === 0 || !online) return;
-    const ask = () => { if (!globalThis.document?.hidden) void live.askPresences(users); };
+    const ask = () => {
+      if (!globalThis.document?.hidden) void live.askPresences(users);
+    };
     const soon = setTimeout(ask, 80); // not while a list scrolls by
     const again = setInterval(ask, 60_000);
-    return () => { clearTimeout(soon); clearInterval(again); };
+    return () => {
+      clearTimeout(soon);
+      clearInterval(again);
+    };
   }, [live, users.join("\n"), online]);
 }

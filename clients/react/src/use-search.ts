@@ -43,24 +43,42 @@ export function useSearch(text: string, { conversation, deviceOnly, archive }: U
       setSearch(({ hits }) => ({ hits, loading: true }));
       try {
         const page = await client!.search(query, {
-          deviceOnly, archive, limit: pageSize, signal: stop.signal, ...conversation && { conversation }, ...cursor && { cursor },
+          deviceOnly,
+          archive,
+          limit: pageSize,
+          signal: stop.signal,
+          ...(conversation && { conversation }),
+          ...(cursor && { cursor }),
         });
         const more = page.cursor && { loadMore: () => void load(page.cursor) };
-        if (!stop.signal.aborted) setSearch(({ hits }) => ({ hits: [...hits, ...page.hits], skipped: page.skipped, loading: false, ...more }));
+        if (!stop.signal.aborted)
+          setSearch(({ hits }) => ({ hits: [...hits, ...page.hits], skipped: page.skipped, loading: false, ...more }));
       } catch (e) {
-        if (!stop.signal.aborted) setSearch(({ hits }) => ({ hits, loading: false, error: e as Failure, loadMore: () => void load(cursor) }));
+        if (!stop.signal.aborted)
+          setSearch(({ hits }) => ({ hits, loading: false, error: e as Failure, loadMore: () => void load(cursor) }));
       }
     }
     const timer = setTimeout(() => void load(), debounce);
-    return () => { stop.abort(); clearTimeout(timer); };
+    return () => {
+      stop.abort();
+      clearTimeout(timer);
+    };
   }, [client, query, conversation, deviceOnly, archive, online]);
 
-  useEffect(() => client?.on("amended", ({ id, items }) => {
-    const outdated = ({ conversation, message: m }: SearchHit) => conversation === id && items.some((i) => (i.type === "message"
-      ? i.seq === m.seq && (i.deleted || i.editedAt?.getTime() !== m.editedAt?.getTime())
-      : i.from <= m.seq && m.seq <= i.to));
-    setSearch((s) => (s.hits.some(outdated) ? { ...s, hits: s.hits.filter((hit) => !outdated(hit)) } : s));
-  }), [client]);
+  useEffect(
+    () =>
+      client?.on("amended", ({ id, items }) => {
+        const outdated = ({ conversation, message: m }: SearchHit) =>
+          conversation === id &&
+          items.some((i) =>
+            i.type === "message"
+              ? i.seq === m.seq && (i.deleted || i.editedAt?.getTime() !== m.editedAt?.getTime())
+              : i.from <= m.seq && m.seq <= i.to,
+          );
+        setSearch((s) => (s.hits.some(outdated) ? { ...s, hits: s.hits.filter((hit) => !outdated(hit)) } : s));
+      }),
+    [client],
+  );
 
   return search;
 }

@@ -11,13 +11,18 @@ const most = 100;
 export function useSelection(id: ConversationId) {
   const { client } = useLive();
   const [selected, setSelected] = useState<readonly Message[]>([]);
-  useEffect(() => client.on("amended", (e) => {
-    if (e.id === id) setSelected((now) => (now.length > 0 ? amended(now, e.items) : now));
-  }), [client, id]);
+  useEffect(
+    () =>
+      client.on("amended", (e) => {
+        if (e.id === id) setSelected((now) => (now.length > 0 ? amended(now, e.items) : now));
+      }),
+    [client, id],
+  );
   const toggle = (m: Message) => {
     const others = selected.filter((s) => s.seq !== m.seq);
     if (others.length < selected.length) setSelected(others);
-    else if (selected.length >= most) toast(t("You can select up to {count} message.|You can select up to {count} messages.", { count: most }));
+    else if (selected.length >= most)
+      toast(t("You can select up to {count} message.|You can select up to {count} messages.", { count: most }));
     else setSelected([...selected, m].sort((a, b) => a.seq - b.seq));
   };
   return { selected, toggle, clear: () => setSelected([]) };

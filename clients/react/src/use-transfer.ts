@@ -45,10 +45,15 @@ export function useTransfer(): Transfer {
     run(work, done) {
       const { signal } = closing.current;
       setState({ busy: true });
-      work({ signal, onProgress: (progress) => setState((now) => (now.busy ? { busy: true, progress } : now)) }).then((result) => {
-        setState({ busy: false });
-        if (!signal.aborted) done?.(result);
-      }, (e: ParleyError) => { if (!signal.aborted) setState({ busy: false, error: (e.reason && reasons()[e.reason]) ?? explain(e, codes()) }); });
+      work({ signal, onProgress: (progress) => setState((now) => (now.busy ? { busy: true, progress } : now)) }).then(
+        (result) => {
+          setState({ busy: false });
+          if (!signal.aborted) done?.(result);
+        },
+        (e: ParleyError) => {
+          if (!signal.aborted) setState({ busy: false, error: (e.reason && reasons()[e.reason]) ?? explain(e, codes()) });
+        },
+      );
     },
   };
 }

@@ -40,11 +40,15 @@ export function usePeople(live: Live, text: string): People {
       const people = await searchUsers(live.client, text);
       if (!stale) setResults({ text, people });
     }, debounce);
-    return () => { stale = true; clearTimeout(timer); };
+    return () => {
+      stale = true;
+      clearTimeout(timer);
+    };
   }, [live, text]);
 
   const remote = results.text === text ? results.people : [];
-  const found = [...new Map([...matching(known, text), ...remote].map((p) => [p.user, p])).values()]
-    .sort((a, b) => Number(b.user === text) - Number(a.user === text));
+  const found = [...new Map([...matching(known, text), ...remote].map((p) => [p.user, p])).values()].sort(
+    (a, b) => Number(b.user === text) - Number(a.user === text),
+  );
   return { found, other: text !== "" && text !== live.client.user && found[0]?.user !== text, byName: remote.length > 0 };
 }

@@ -10,7 +10,7 @@ test("every catalog has exactly the texts in use, with their placeholders and pl
 test("the comparison reports each kind of fault", () => {
   const texts = ["Send", "Block {name}?", "{count} file|{count} files", "{count} day|{count} days"];
   const catalog = {
-    "Gone": "Weg",
+    Gone: "Weg",
     "Block {name}?": "{user} blockieren?",
     "{count} file|{count} files": { other: "{count} Dateien" },
     "{count} day|{count} days": { one: "ein Tag", other: "Tage" },

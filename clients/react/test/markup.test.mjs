@@ -4,11 +4,17 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
-const { outputFiles } = await build({ entryPoints: [fileURLToPath(new URL("../src/markup.ts", import.meta.url))], bundle: true, format: "esm", write: false });
+const { outputFiles } = await build({
+  entryPoints: [fileURLToPath(new URL("../src/markup.ts", import.meta.url))],
+  bundle: true,
+  format: "esm",
+  write: false,
+});
 const { parse, unformatted } = await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
 
 const people = [{ user: "bo_b_", name: "bo_b_" }];
-const print = (spans) => spans.map((s) => (typeof s === "string" ? s : `${s.type}[${s.children ? print(s.children) : s.href ?? s.text}]`)).join("");
+const print = (spans) =>
+  spans.map((s) => (typeof s === "string" ? s : `${s.type}[${s.children ? print(s.children) : (s.href ?? s.text)}]`)).join("");
 
 test("markers format whole words, and domains are links", () => {
   for (const [text, want] of [
@@ -24,15 +30,42 @@ test("markers format whole words, and domains are links", () => {
     ["*_example.com/a_*.", "strong[em[link[https://example.com/a]]]."],
     ["(Example.com/page?q=1), bbc.co.uk.", "(link[https://example.com/page?q=1]), link[https://bbc.co.uk/]."],
     ["docs.rs/qr a.io:8080", "link[https://docs.rs/qr] link[https://a.io:8080/]"],
-  ]) assert.equal(print(parse(text, people)), want);
+  ])
+    assert.equal(print(parse(text, people)), want);
 });
 
 test("other text stays as it is", () => {
   for (const text of [
-    "snake_case_word", "__init__", "2*3*4", "2 * 3 * 4", "* a\n* b", "*a\nb*", "**", "``", "```a", "¯\\_(ツ)_/¯", "~/a ~/b", "<b>a</b>",
-    "notes.txt", "README.md", "main.py", "a.zip", "node.js/express", "src/app.de", "example.com.txt", "v1.2.3", "e.g.", "done.It works", "console.info(x)",
-    "ann@example.com", "ann.de@example.com", "ftp://example.com", "javascript:alert(1)", "münchen.de",
-  ]) assert.deepEqual(parse(text), [text]);
+    "snake_case_word",
+    "__init__",
+    "2*3*4",
+    "2 * 3 * 4",
+    "* a\n* b",
+    "*a\nb*",
+    "**",
+    "``",
+    "```a",
+    "¯\\_(ツ)_/¯",
+    "~/a ~/b",
+    "<b>a</b>",
+    "notes.txt",
+    "README.md",
+    "main.py",
+    "a.zip",
+    "node.js/express",
+    "src/app.de",
+    "example.com.txt",
+    "v1.2.3",
+    "e.g.",
+    "done.It works",
+    "console.info(x)",
+    "ann@example.com",
+    "ann.de@example.com",
+    "ftp://example.com",
+    "javascript:alert(1)",
+    "münchen.de",
+  ])
+    assert.deepEqual(parse(text), [text]);
 });
 
 // With quadratic time, these would take minutes.

@@ -11,13 +11,21 @@ import { binary, startServer } from "../../../web/test/server.mjs";
 import { at, visit } from "./site.mjs";
 
 const example = at("../../../examples/react-app");
-const tarballs = readdirSync(at("../../../dist")).filter((name) => /^parleychat-(client|react)-\d.*\.tgz$/.test(name)).map((name) => at(`../../../dist/${name}`));
+const tarballs = readdirSync(at("../../../dist"))
+  .filter((name) => /^parleychat-(client|react)-\d.*\.tgz$/.test(name))
+  .map((name) => at(`../../../dist/${name}`));
 const port = await new Promise((found) => {
-  const probe = createServer().listen(0, "127.0.0.1", () => { const { port } = probe.address(); probe.close(() => found(String(port))); });
+  const probe = createServer().listen(0, "127.0.0.1", () => {
+    const { port } = probe.address();
+    probe.close(() => found(String(port)));
+  });
 });
 const origin = `http://127.0.0.1:${port}`;
 const parley = await startServer(["serve", "--dev", "--origin", origin]);
-const key = execFileSync(binary, ["key", "create", "app", "--scope", "tokens", "--data", parley.data], { encoding: "utf8", stdio: "pipe" }).trim();
+const key = execFileSync(binary, ["key", "create", "app", "--scope", "tokens", "--data", parley.data], {
+  encoding: "utf8",
+  stdio: "pipe",
+}).trim();
 const env = { ...process.env, NEXT_TELEMETRY_DISABLED: "1", PARLEY_URL: parley.url, PARLEY_KEY: key };
 const outside = mkdtempSync(join(tmpdir(), "parley-new-apps-"));
 const browser = await launch();
@@ -30,7 +38,15 @@ async function chat(cwd, name, command) {
   const server = spawn(process.execPath, command, { cwd, env, stdio: ["ignore", "ignore", "inherit"] });
   const exited = new Promise((resolve) => server.once("exit", resolve));
   try {
-    await until("the app's server", () => fetch(origin).then((r) => r.ok, () => false), Boolean);
+    await until(
+      "the app's server",
+      () =>
+        fetch(origin).then(
+          (r) => r.ok,
+          () => false,
+        ),
+      Boolean,
+    );
     const [ann, bob] = [await visit(browser, `${origin}/?user=ann-${name}`), await visit(browser, `${origin}/?user=bob-${name}`)];
     for (const { page } of [ann, bob]) await page.getByText("No conversations yet").waitFor();
     await begin(ann.page, `bob-${name}`);

@@ -12,7 +12,10 @@ import { begin, bubble, launch, long, mark, message, open, photo, row, texts, un
 import { binary } from "../../../web/test/server.mjs";
 import { at, bundle, startSite, visit } from "./site.mjs";
 
-let site, browser, devices = [], users = 0;
+let site,
+  browser,
+  devices = [],
+  users = 0;
 
 before(async () => {
   [site, browser] = await Promise.all([startSite(), launch()]);
@@ -30,7 +33,9 @@ async function closeDevices() {
   assert.deepEqual(errors, []);
 }
 
-const html = (root = "") => `<!doctype html><html lang="en"><title>Shop</title><link rel="stylesheet" href="/app.css"><script type="module" src="/app.js"></script>
+const html = (
+  root = "",
+) => `<!doctype html><html lang="en"><title>Shop</title><link rel="stylesheet" href="/app.css"><script type="module" src="/app.js"></script>
   <main><h1>Shop</h1><p id="own"><button class="button">Buy</button> <a class="badge icon" href="#a">New</a> <input aria-label="Coupon" class="input"></p><div id="root">${root}</div></main>`;
 
 async function serve(entry, library, options) {
@@ -49,7 +54,11 @@ const holds = (page, condition, argument) => page.waitForFunction(condition, arg
 const style = (locator, name) => locator.evaluate((e, name) => getComputedStyle(e)[name], name);
 
 async function tokenOf(user) {
-  const response = await fetch(`${site.parley.url}/v1/dev/token`, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ user }) });
+  const response = await fetch(`${site.parley.url}/v1/dev/token`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ user }),
+  });
   return (await response.json()).token;
 }
 
@@ -58,10 +67,15 @@ async function pair(props) {
   const [user, other] = [`ann${++users}`, `bob${users}`];
   const page = await newPage();
   await show(page, { url: site.socket, token: await tokenOf(user), peer: other });
-  await page.evaluate(async ([url, token]) => { globalThis.peer = await sdk.Client.open({ url, token: () => token }); }, [site.socket, await tokenOf(other)]);
+  await page.evaluate(
+    async ([url, token]) => {
+      globalThis.peer = await sdk.Client.open({ url, token: () => token });
+    },
+    [site.socket, await tokenOf(other)],
+  );
   await holds(page, () => globalThis.client?.connection.status === "online" && peer.connection.status === "online");
   const id = await page.evaluate(async (user) => (await peer.createDirect(user)).id, user);
-  const receive = (text) => page.evaluate(async ([id, text]) => void await peer.send(id, text), [id, text]);
+  const receive = (text) => page.evaluate(async ([id, text]) => void (await peer.send(id, text)), [id, text]);
   await show(page, { conversation: id.replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-"), ...props });
   return { page, id, user, other, receive };
 }
@@ -111,7 +125,14 @@ for (const library of ["React 19", "React 18", "Preact"]) {
     if (library === "Preact") return;
 
     test("everything renders on a server without a connection, and hydrates", async () => {
-      const props = { scene: "all", url: site.socket, token: await tokenOf(`cem${++users}`), peer: "nobody", conversation: "0".repeat(32), locale: "de" };
+      const props = {
+        scene: "all",
+        url: site.socket,
+        token: await tokenOf(`cem${++users}`),
+        peer: "nobody",
+        conversation: "0".repeat(32),
+        locale: "de",
+      };
       const rendered = await renderOnServer(library, props);
       assert.match(rendered, /<output>connecting<\/output>.*class="parley".*aria-busy="true"/);
       assert.ok(!rendered.includes(props.token));
@@ -124,7 +145,10 @@ for (const library of ["React 19", "React 18", "Preact"]) {
 
     test("the hooks list, page, compose, search, and follow typing and presence", async () => {
       const { page, id, other, receive } = await pair();
-      await page.evaluate(async (id) => { for (let i = 1; i <= 40; i++) await peer.send(id, `note ${i}`); await peer.setProfile({ name: "Bob" }); }, id);
+      await page.evaluate(async (id) => {
+        for (let i = 1; i <= 40; i++) await peer.send(id, `note ${i}`);
+        await peer.setProfile({ name: "Bob" });
+      }, id);
       await holds(page, (id) => client.conversation(id)?.last === 40, id);
       await show(page, { scene: "hooks", query: "note 17" });
       await holds(page, () => globalThis.hooks?.one.hasOlder && hooks.badge === 40 && hooks.presence?.online && hooks.user.name === "Bob");
@@ -132,7 +156,14 @@ for (const library of ["React 19", "React 18", "Preact"]) {
       await page.evaluate(() => hooks.one.loadOlder());
       await holds(page, () => hooks.one.messages.length === 40 && !hooks.one.hasOlder && hooks.search.hits[0]?.text === "note 17");
       await page.evaluate(() => hooks.one.markRead());
-      await holds(page, (id) => { peer.typing(id, true); return hooks.badge === 0 && hooks.typing.length === 1; }, id);
+      await holds(
+        page,
+        (id) => {
+          peer.typing(id, true);
+          return hooks.badge === 0 && hooks.typing.length === 1;
+        },
+        id,
+      );
 
       const compose = async (text) => {
         await page.evaluate((text) => hooks.composer.setText(text), text);
@@ -191,7 +222,8 @@ describe("in an app's page", () => {
 
   test("styles stay inside, the page's stay outside, and variables, parts and texts can be replaced", async () => {
     postcss.parse(readFileSync(at("../dist/styles.css"), "utf8")).walk((node) => {
-      if (node.type === "rule" && node.parent.name !== "keyframes") for (const s of node.selectors) assert.match(s, /^(:where\()?\.parley\b/);
+      if (node.type === "rule" && node.parent.name !== "keyframes")
+        for (const s of node.selectors) assert.match(s, /^(:where\()?\.parley\b/);
       if (node.name === "keyframes") assert.match(node.params, /^parley-/);
       if (node.prop?.startsWith("--")) assert.match(node.prop, /^--parley-/);
     });
@@ -202,11 +234,12 @@ describe("in an app's page", () => {
     assert.equal(await page.evaluate(() => document.activeElement === document.body), true, "it does not take the focus");
 
     const [styled, plain] = await page.evaluate(() => {
-      const outside = () => [...document.querySelectorAll("html, body, h1, #own, #own *, .mine")].map((e) => {
-        const computed = getComputedStyle(e);
-        const inherited = e.matches(".mine") ? [] : ["color", "font", "--parley-accent"];
-        return ["background", "border", "box-sizing", "margin", "padding", ...inherited].map((name) => computed.getPropertyValue(name));
-      });
+      const outside = () =>
+        [...document.querySelectorAll("html, body, h1, #own, #own *, .mine")].map((e) => {
+          const computed = getComputedStyle(e);
+          const inherited = e.matches(".mine") ? [] : ["color", "font", "--parley-accent"];
+          return ["background", "border", "box-sizing", "margin", "padding", ...inherited].map((name) => computed.getPropertyValue(name));
+        });
       const before = outside();
       document.styleSheets[0].disabled = true;
       const after = outside();
@@ -215,7 +248,9 @@ describe("in an app's page", () => {
     });
     assert.deepEqual(styled, plain);
 
-    await page.addStyleTag({ content: "button, .bubble, p { border: 9px solid red; text-transform: uppercase } .parley { --parley-other: rgb(1, 2, 3) }" });
+    await page.addStyleTag({
+      content: "button, .bubble, p { border: 9px solid red; text-transform: uppercase } .parley { --parley-other: rgb(1, 2, 3) }",
+    });
     assert.equal(await style(bubble(page, "hello"), "backgroundColor"), "rgb(1, 2, 3)");
     assert.equal(await style(bubble(page, "hello"), "borderTopWidth"), "0px");
     assert.equal(await style(bubble(page, "hello").locator(".body"), "textTransform"), "none");
@@ -229,37 +264,60 @@ describe("in an app's page", () => {
   test("a long history keeps a bounded number of elements", async () => {
     const count = long ? 100_000 : 600;
     const { page, id } = await pair();
-    await page.evaluate(async ([id, count]) => {
-      for (let i = 0; i < count; i += 200) {
-        await Promise.all(Array.from({ length: 200 }, (_, n) => peer.send(id, `number ${i + n + 1}`)));
-        while (peer.drafts(id).length > 200) await new Promise((resolve) => setTimeout(resolve, 20));
-      }
-    }, [id, count]);
+    await page.evaluate(
+      async ([id, count]) => {
+        for (let i = 0; i < count; i += 200) {
+          await Promise.all(Array.from({ length: 200 }, (_, n) => peer.send(id, `number ${i + n + 1}`)));
+          while (peer.drafts(id).length > 200) await new Promise((resolve) => setTimeout(resolve, 20));
+        }
+      },
+      [id, count],
+    );
     await holds(page, ([id, count]) => client.conversation(id)?.last === count, [id, count]);
     await page.evaluate((id) => client.markRead(id), id);
     await show(page, { scene: "view" });
     await bubble(page, `number ${count}`).waitFor();
-    const scrollUp = () => page.locator(".messages").evaluate((list) => {
-      list.scrollTop = 0;
-      return { first: Number(list.querySelector("[data-seq]").dataset.seq), messages: list.querySelectorAll("[data-seq]").length, elements: list.querySelectorAll("*").length };
-    });
-    await until("older messages", scrollUp, ({ first, messages, elements }) => {
-      assert.ok(messages <= 200 && elements <= 3_000, `${messages} messages in ${elements} elements`);
-      return first <= count - (long ? 2_000 : 250);
-    }, 600_000);
+    const scrollUp = () =>
+      page.locator(".messages").evaluate((list) => {
+        list.scrollTop = 0;
+        return {
+          first: Number(list.querySelector("[data-seq]").dataset.seq),
+          messages: list.querySelectorAll("[data-seq]").length,
+          elements: list.querySelectorAll("*").length,
+        };
+      });
+    await until(
+      "older messages",
+      scrollUp,
+      ({ first, messages, elements }) => {
+        assert.ok(messages <= 200 && elements <= 3_000, `${messages} messages in ${elements} elements`);
+        return first <= count - (long ? 2_000 : 250);
+      },
+      600_000,
+    );
   });
 
   test("the provider retries a failed token, closes its own client only, and forgets an erased user's text", async () => {
     const { page, id, user } = await pair({ scene: "view" });
     await page.getByLabel("Message", { exact: true }).fill("not sent");
-    await page.evaluate(() => { globalThis.first = client; globalThis.show({ token: undefined, client: peer }); });
+    await page.evaluate(() => {
+      globalThis.first = client;
+      globalThis.show({ token: undefined, client: peer });
+    });
     await page.locator(".chat-bar .title", { hasText: user }).waitFor();
     await holds(page, () => globalThis.first.connection.status === "stopped");
     assert.equal(await page.getByLabel("Message", { exact: true }).inputValue(), "");
 
-    await page.evaluate(() => globalThis.show({ client: undefined, token: () => globalThis.token ?? Promise.reject(new Error("backend down")) }));
+    await page.evaluate(() =>
+      globalThis.show({ client: undefined, token: () => globalThis.token ?? Promise.reject(new Error("backend down")) }),
+    );
     await page.getByText("Couldn’t log in to the chat").waitFor();
-    await page.evaluate((token) => { globalThis.token = token; }, await tokenOf(user));
+    await page.evaluate(
+      (token) => {
+        globalThis.token = token;
+      },
+      await tokenOf(user),
+    );
     await holds(page, () => document.querySelector("textarea")?.value === "not sent");
     assert.match(devices[0].errors.splice(0).join(), /backend down/);
     assert.notEqual(await page.evaluate(() => peer.connection.status), "stopped");
@@ -271,7 +329,11 @@ describe("in an app's page", () => {
 
   test("with the encryption prop, a group can be encrypted", async () => {
     const page = await newPage();
-    await page.evaluate((props) => globalThis.show({ ...props, encryption: sdk.encryption() }), { scene: "chat", url: site.socket, token: await tokenOf("dora") });
+    await page.evaluate((props) => globalThis.show({ ...props, encryption: sdk.encryption() }), {
+      scene: "chat",
+      url: site.socket,
+      token: await tokenOf("dora"),
+    });
     await holds(page, () => globalThis.client?.connection.status === "online");
     await page.evaluate(() => client.createGroup("Notes", []).then(() => {}));
     await open(page, "Notes");
@@ -288,7 +350,10 @@ test("two users chat in examples/react-app, which has at most 15 lines", async (
   const entry = at("../../../examples/react-app/src/main.jsx");
   assert.ok(readFileSync(entry, "utf8").trimEnd().split("\n").length <= 15);
   await serve(entry, "React 19", { define: { "import.meta.env.VITE_PARLEY_URL": JSON.stringify(site.socket) } });
-  const key = execFileSync(binary, ["key", "create", "app", "--scope", "tokens", "--data", site.parley.data], { encoding: "utf8", stdio: "pipe" }).trim();
+  const key = execFileSync(binary, ["key", "create", "app", "--scope", "tokens", "--data", site.parley.data], {
+    encoding: "utf8",
+    stdio: "pipe",
+  }).trim();
   site.routes.set("/chat-token", chatToken(site.parley.url, key));
   const [ann, bob] = [await newPage("/?user=ann"), await newPage("/?user=bob")];
   for (const page of [ann, bob]) await page.getByText("No conversations yet").waitFor();
@@ -300,7 +365,9 @@ test("two users chat in examples/react-app, which has at most 15 lines", async (
 });
 
 test("an agent takes and answers a customer's ticket in examples/support-inbox", async () => {
-  await serve(at("../../../examples/support-inbox/src/main.jsx"), "React 19", { define: { "import.meta.env.VITE_PARLEY_URL": JSON.stringify(site.socket) } });
+  await serve(at("../../../examples/support-inbox/src/main.jsx"), "React 19", {
+    define: { "import.meta.env.VITE_PARLEY_URL": JSON.stringify(site.socket) },
+  });
   const create = ["key", "create", "desk", "--scope", "tokens,users,conversations", "--data", site.parley.data];
   const key = execFileSync(binary, create, { encoding: "utf8", stdio: "pipe" }).trim();
   site.routes.set("/help", await until("the key works", () => helpDesk(site.parley.url, key).catch(() => null), Boolean));

@@ -1,21 +1,43 @@
 // The apps that the tests render, in a browser and on a server.
 import { StrictMode, useEffect } from "react";
 import { Chat, Composer, ConversationList, ConversationView, MessageList, ParleyProvider, SupportWidget } from "@parleychat/react";
-import { useBadge, useClient, useComposer, useConnection, useConversation, useConversations, usePresence, useSearch, useTyping, useUser } from "@parleychat/react/hooks";
+import {
+  useBadge,
+  useClient,
+  useComposer,
+  useConnection,
+  useConversation,
+  useConversations,
+  usePresence,
+  useSearch,
+  useTyping,
+  useUser,
+} from "@parleychat/react/hooks";
 
 /** Hooks gives the test the hooks' latest results. */
 function Hooks({ conversation, peer, query = "" }) {
   const results = {
-    badge: useBadge(), composer: useComposer(conversation), connection: useConnection(), one: useConversation(conversation), list: useConversations(),
-    presence: usePresence(peer), search: useSearch(query), typing: useTyping(conversation), user: useUser(peer ?? ""),
+    badge: useBadge(),
+    composer: useComposer(conversation),
+    connection: useConnection(),
+    one: useConversation(conversation),
+    list: useConversations(),
+    presence: usePresence(peer),
+    search: useSearch(query),
+    typing: useTyping(conversation),
+    user: useUser(peer ?? ""),
   };
-  useEffect(() => { globalThis.hooks = results; });
+  useEffect(() => {
+    globalThis.hooks = results;
+  });
   return <output>{results.connection.status}</output>;
 }
 
 function ExposeClient() {
   const client = useClient();
-  useEffect(() => { globalThis.client = client; }, [client]);
+  useEffect(() => {
+    globalThis.client = client;
+  }, [client]);
   return null;
 }
 
@@ -27,17 +49,33 @@ const scenes = {
   view: ({ conversation }) => <ConversationView conversation={conversation} style={box} />,
   parts: ({ conversation }) => (
     <div style={{ ...box, display: "grid", gridTemplate: "1fr auto / 320px 1fr" }}>
-      <ConversationList conversation={conversation} onConversationChange={(id) => globalThis.show({ conversation: id })} style={{ gridRow: "span 2" }} />
+      <ConversationList
+        conversation={conversation}
+        onConversationChange={(id) => globalThis.show({ conversation: id })}
+        style={{ gridRow: "span 2" }}
+      />
       <MessageList conversation={conversation} />
       <Composer conversation={conversation} />
     </div>
   ),
   widget: ({ peer }) => <SupportWidget conversation={(client) => client.createDirect(peer)} />,
-  all: (props) => <>{["hooks", "chat", "view", "parts", "widget"].map((name) => { const Scene = scenes[name]; return <Scene key={name} {...props} />; })}</>,
+  all: (props) => (
+    <>
+      {["hooks", "chat", "view", "parts", "widget"].map((name) => {
+        const Scene = scenes[name];
+        return <Scene key={name} {...props} />;
+      })}
+    </>
+  ),
 };
 
 const replacements = {
-  Message: ({ message, children }) => <>{children}<button className="badge mine">Star {message.seq}</button></>,
+  Message: ({ message, children }) => (
+    <>
+      {children}
+      <button className="badge mine">Star {message.seq}</button>
+    </>
+  ),
   Header: ({ conversation }) => <h2>Order of {conversation.peer.user}</h2>,
 };
 

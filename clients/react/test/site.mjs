@@ -12,13 +12,24 @@ const compat = at("../../../web/node_modules/preact/compat");
 const libraries = {
   "React 19": { react: at("../node_modules/react"), "react-dom": at("../node_modules/react-dom") },
   "React 18": { react: at("react18/node_modules/react"), "react-dom": at("react18/node_modules/react-dom") },
-  Preact: { react: compat, "react-dom": compat, "react-dom/client": `${compat}/client.mjs`, "react/jsx-runtime": `${compat}/jsx-runtime.mjs` },
+  Preact: {
+    react: compat,
+    "react-dom": compat,
+    "react-dom/client": `${compat}/client.mjs`,
+    "react/jsx-runtime": `${compat}/jsx-runtime.mjs`,
+  },
 };
 
 /** bundle returns the files of an app, with the library's development build, which reports mistakes on the console. */
 export async function bundle(entry, library, options = {}) {
   const { outputFiles } = await build({
-    entryPoints: { app: entry }, outdir: "/", write: false, bundle: true, format: "esm", jsx: "automatic", tsconfigRaw: {},
+    entryPoints: { app: entry },
+    outdir: "/",
+    write: false,
+    bundle: true,
+    format: "esm",
+    jsx: "automatic",
+    tsconfigRaw: {},
     alias: {
       ...libraries[library],
       "@parleychat/react": at("../dist"),
@@ -44,7 +55,10 @@ export async function startSite() {
   const url = `http://127.0.0.1:${http.address().port}`;
   const parley = await startServer(["serve", "--dev", "--origin", url]);
   return {
-    url, routes, parley, socket: `${parley.url.replace("http", "ws")}/ws`,
+    url,
+    routes,
+    parley,
+    socket: `${parley.url.replace("http", "ws")}/ws`,
     async stop() {
       http.close().closeAllConnections();
       await parley.stop();
@@ -54,7 +68,12 @@ export async function startSite() {
 
 /** visit opens an address in a new browser profile. */
 export async function visit(browser, url, options = {}) {
-  const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: "en-GB", reducedMotion: "reduce", ...options });
+  const context = await browser.newContext({
+    viewport: { width: 1280, height: 800 },
+    locale: "en-GB",
+    reducedMotion: "reduce",
+    ...options,
+  });
   context.setDefaultTimeout(Number(process.env.STEP_TIMEOUT ?? 90_000));
   const device = new Device(context, { url: new URL(url).origin });
   device.page = await device.tab(url.slice(device.server.url.length + 1));

@@ -9,12 +9,20 @@ export function LoginButton({ logIn, failure }: { logIn: () => Promise<void>; fa
   const click = () => {
     setBusy(true);
     setError(undefined);
-    void logIn().catch(setError).finally(() => setBusy(false));
+    void logIn()
+      .catch(setError)
+      .finally(() => setBusy(false));
   };
   return (
     <>
-      {error !== undefined && <p class="error-text" role="alert">{explain(error)}</p>}
-      <button class="button primary wide" disabled={busy} onClick={click}>{busy ? t("Logging in…") : t("Log in")}</button>
+      {error !== undefined && (
+        <p class="error-text" role="alert">
+          {explain(error)}
+        </p>
+      )}
+      <button class="button primary wide" disabled={busy} onClick={click}>
+        {busy ? t("Logging in…") : t("Log in")}
+      </button>
     </>
   );
 }

@@ -9,7 +9,12 @@ export function OidcScreen({ enter, left }: { enter: (login: OidcLogin) => void;
   const [outcome, setOutcome] = useState<{ failure?: unknown } | null>(null);
 
   useEffect(() => {
-    finishLogin().then((login) => login ?? storedLogin()).then((login) => (login ? enter(login) : setOutcome({})), (failure: unknown) => setOutcome({ failure }));
+    finishLogin()
+      .then((login) => login ?? storedLogin())
+      .then(
+        (login) => (login ? enter(login) : setOutcome({})),
+        (failure: unknown) => setOutcome({ failure }),
+      );
   }, []);
 
   async function logIn() {

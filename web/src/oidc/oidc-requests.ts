@@ -36,8 +36,14 @@ const options = {
 /** Throws an error of the library as a LoginFailure. */
 function fail(e: unknown): never {
   if (e instanceof LoginFailure) throw e;
-  if (!(e instanceof oauth.AuthorizationResponseError || e instanceof oauth.ResponseBodyError)) throw new LoginFailure("invalid", (e as Error).message);
-  const reasons = { access_denied: "denied", invalid_grant: "expired", temporarily_unavailable: "unreachable", server_error: "unreachable" } as const;
+  if (!(e instanceof oauth.AuthorizationResponseError || e instanceof oauth.ResponseBodyError))
+    throw new LoginFailure("invalid", (e as Error).message);
+  const reasons = {
+    access_denied: "denied",
+    invalid_grant: "expired",
+    temporarily_unavailable: "unreachable",
+    server_error: "unreachable",
+  } as const;
   const reason = Object.hasOwn(reasons, e.error) ? reasons[e.error as keyof typeof reasons] : "refused";
   throw new LoginFailure(reason, e.error_description ? `${e.error} (${e.error_description})` : e.error);
 }
@@ -45,7 +51,11 @@ function fail(e: unknown): never {
 /** Runs requests with the provider's current discovery document. Fetching it also shows that the provider is up before the page leaves for it. */
 async function withProvider<T>(use: (provider: oauth.AuthorizationServer) => Promise<T>): Promise<T> {
   const issuer = new URL(config.issuer);
-  return oauth.discoveryRequest(issuer, options).then((response) => oauth.processDiscoveryResponse(issuer, response)).then(use).catch(fail);
+  return oauth
+    .discoveryRequest(issuer, options)
+    .then((response) => oauth.processDiscoveryResponse(issuer, response))
+    .then(use)
+    .catch(fail);
 }
 
 /** Returns a page of the provider to navigate to, which must not be a script. */
@@ -57,32 +67,61 @@ function pageUrl(endpoint: string | undefined, parameters: Record<string, string
 }
 
 /** Returns the provider's login page. `askAgain` makes the provider ignore its own session. */
-export const authorize = (askAgain: boolean): Promise<{ url: string; attempt: Attempt }> => withProvider(async (provider) => {
-  const attempt = { state: oauth.generateRandomState(), nonce: oauth.generateRandomNonce(), verifier: oauth.generateRandomCodeVerifier() };
-  const scope = config.scope ?? (provider.scopes_supported?.includes("offline_access") ? "openid profile offline_access" : "openid profile");
-  const consent = scope.split(" ").includes("offline_access") && !config.skipConsent; // OpenID Connect Core 1.0, section 11
-  const url = pageUrl(provider.authorization_endpoint, {
-    response_type: "code", client_id: config.clientId, redirect_uri: redirectUri, scope, state: attempt.state, nonce: attempt.nonce,
-    code_challenge: await oauth.calculatePKCECodeChallenge(attempt.verifier), code_challenge_method: "S256",
-    prompt: [askAgain && "login", consent && "consent"].filter(Boolean).join(" "),
+export const authorize = (askAgain: boolean): Promise<{ url: string; attempt: Attempt }> =>
+  withProvider(async (provider) => {
+    const attempt = {
+      state: oauth.generateRandomState(),
+      nonce: oauth.generateRandomNonce(),
+      verifier: oauth.generateRandomCodeVerifier(),
+    };
+    const scope =
+      config.scope ?? (provider.scopes_supported?.includes("offline_access") ? "openid profile offline_access" : "openid profile");
+    const consent = scope.split(" ").includes("offline_access") && !config.skipConsent; // OpenID Connect Core 1.0, section 11
+    const url = pageUrl(provider.authorization_endpoint, {
+      response_type: "code",
+      client_id: config.clientId,
+      redirect_uri: redirectUri,
+      scope,
+      state: attempt.state,
+      nonce: attempt.nonce,
+      code_challenge: await oauth.calculatePKCECodeChallenge(attempt.verifier),
+      code_challenge_method: "S256",
+      prompt: [askAgain && "login", consent && "consent"].filter(Boolean).join(" "),
+    });
+    return { url, attempt };
   });
-  return { url, attempt };
-});
 
 function sessionOf(tokens: oauth.TokenEndpointResponse, refreshToken?: string): Session {
   const { exp, iat } = oauth.getValidatedIdTokenClaims(tokens)!;
   const lifetime = (exp - iat) * 1000;
   const expiresAt = Date.now() + lifetime - 1000; // iat is rounded down
-  return { idToken: tokens.id_token!, refreshToken: tokens.refresh_token ?? refreshToken, expiresAt, renewAt: expiresAt - Math.min(0.6 * lifetime, renewAheadMax) };
+  return {
+    idToken: tokens.id_token!,
+    refreshToken: tokens.refresh_token ?? refreshToken,
+    expiresAt,
+    renewAt: expiresAt - Math.min(0.6 * lifetime, renewAheadMax),
+  };
 }
 
 /** Exchanges the code that the provider redirected back with. */
-export const redeem = (query: URLSearchParams, attempt: Attempt): Promise<{ session: Session; info: UserInfo }> => withProvider(async (provider) => {
-  const parameters = oauth.validateAuthResponse(provider, client, query, attempt.state);
-  const response = await oauth.authorizationCodeGrantRequest(provider, client, oauth.None(), parameters, redirectUri, attempt.verifier, options);
-  const tokens = await oauth.processAuthorizationCodeResponse(provider, client, response, { expectedNonce: attempt.nonce, requireIdToken: true });
-  return { session: sessionOf(tokens), info: await userInfo(provider, tokens).catch(() => ({})) };
-});
+export const redeem = (query: URLSearchParams, attempt: Attempt): Promise<{ session: Session; info: UserInfo }> =>
+  withProvider(async (provider) => {
+    const parameters = oauth.validateAuthResponse(provider, client, query, attempt.state);
+    const response = await oauth.authorizationCodeGrantRequest(
+      provider,
+      client,
+      oauth.None(),
+      parameters,
+      redirectUri,
+      attempt.verifier,
+      options,
+    );
+    const tokens = await oauth.processAuthorizationCodeResponse(provider, client, response, {
+      expectedNonce: attempt.nonce,
+      requireIdToken: true,
+    });
+    return { session: sessionOf(tokens), info: await userInfo(provider, tokens).catch(() => ({})) };
+  });
 
 async function userInfo(provider: oauth.AuthorizationServer, tokens: oauth.TokenEndpointResponse): Promise<UserInfo> {
   const claims = oauth.getValidatedIdTokenClaims(tokens)!;
@@ -97,16 +136,19 @@ async function userInfo(provider: oauth.AuthorizationServer, tokens: oauth.Token
 }
 
 /** Gets a new ID token. The standard lets a provider omit it (OpenID Connect Core 1.0, section 12.2), which ends the session. */
-export const refresh = (refreshToken: string): Promise<Session> => withProvider(async (provider) => {
-  const response = await oauth.refreshTokenGrantRequest(provider, client, oauth.None(), refreshToken, options);
-  const tokens = await oauth.processRefreshTokenResponse(provider, client, response);
-  if (!tokens.id_token) throw new LoginFailure("expired");
-  return sessionOf(tokens, refreshToken);
-});
+export const refresh = (refreshToken: string): Promise<Session> =>
+  withProvider(async (provider) => {
+    const response = await oauth.refreshTokenGrantRequest(provider, client, oauth.None(), refreshToken, options);
+    const tokens = await oauth.processRefreshTokenResponse(provider, client, response);
+    if (!tokens.id_token) throw new LoginFailure("expired");
+    return sessionOf(tokens, refreshToken);
+  });
 
 /** Revokes the refresh token, and returns the provider's logout page if it has one. */
-export const revoke = ({ idToken, refreshToken }: Session): Promise<string | undefined> => withProvider(async (provider) => {
-  if (refreshToken && provider.revocation_endpoint) await oauth.revocationRequest(provider, client, oauth.None(), refreshToken, options).catch(() => undefined);
-  const page = provider.end_session_endpoint;
-  return page && pageUrl(page, { id_token_hint: idToken, client_id: config.clientId, post_logout_redirect_uri: redirectUri });
-});
+export const revoke = ({ idToken, refreshToken }: Session): Promise<string | undefined> =>
+  withProvider(async (provider) => {
+    if (refreshToken && provider.revocation_endpoint)
+      await oauth.revocationRequest(provider, client, oauth.None(), refreshToken, options).catch(() => undefined);
+    const page = provider.end_session_endpoint;
+    return page && pageUrl(page, { id_token_hint: idToken, client_id: config.clientId, post_logout_redirect_uri: redirectUri });
+  });

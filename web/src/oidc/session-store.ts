@@ -22,12 +22,14 @@ function transact<T>(mode: IDBTransactionMode, act: (store: IDBObjectStore) => I
     opening.onupgradeneeded = () => opening.result.createObjectStore("sessions");
     opening.onsuccess = () => resolve(opening.result);
     opening.onerror = () => reject(opening.error);
-  }).then((db) => new Promise<T>((resolve, reject) => {
-    const transaction = db.transaction("sessions", mode, { durability: "strict" });
-    const request = act(transaction.objectStore("sessions"));
-    transaction.oncomplete = () => resolve(request.result);
-    transaction.onabort = () => reject(transaction.error);
-  }).finally(() => db.close()));
+  }).then((db) =>
+    new Promise<T>((resolve, reject) => {
+      const transaction = db.transaction("sessions", mode, { durability: "strict" });
+      const request = act(transaction.objectStore("sessions"));
+      transaction.oncomplete = () => resolve(request.result);
+      transaction.onabort = () => reject(transaction.error);
+    }).finally(() => db.close()),
+  );
 }
 
 export async function readSession(): Promise<Session | undefined> {
@@ -37,7 +39,10 @@ export async function readSession(): Promise<Session | undefined> {
 /** Replaces or deletes the session. Call it within `exclusively`. */
 export async function writeSession(session: Session | undefined): Promise<void> {
   const written = session ? transact("readwrite", (s) => s.put(session, key())) : transact("readwrite", (s) => s.delete(key()));
-  unsaved = await written.then(() => undefined, () => ({ session }));
+  unsaved = await written.then(
+    () => undefined,
+    () => ({ session }),
+  );
 }
 
 /** Runs one change to the session at a time, across tabs. A page that may not use locks shares no storage either. */

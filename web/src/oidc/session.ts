@@ -44,25 +44,26 @@ export async function storedLogin(): Promise<OidcLogin | undefined> {
 }
 
 /** Returns a valid ID token, renewed if it is due, or undefined if the session has ended. It throws if a later call may succeed. */
-export const currentToken = (): Promise<string | undefined> => exclusively(async () => {
-  const session = await readSession();
-  if (!session || Date.now() < session.renewAt) return session?.idToken;
-  let { refreshToken } = session;
-  if (refreshToken) {
-    try {
-      const renewed = await (await requests()).refresh(refreshToken);
-      await writeSession(renewed);
-      return renewed.idToken;
-    } catch (e) {
-      const expired = Date.now() >= session.expiresAt; // until then, an invalid response may be followed by a valid one
-      if (e instanceof LoginFailure && e.reason !== "unreachable" && (e.reason !== "invalid" || expired)) refreshToken = undefined;
-      else if (expired) throw e;
+export const currentToken = (): Promise<string | undefined> =>
+  exclusively(async () => {
+    const session = await readSession();
+    if (!session || Date.now() < session.renewAt) return session?.idToken;
+    let { refreshToken } = session;
+    if (refreshToken) {
+      try {
+        const renewed = await (await requests()).refresh(refreshToken);
+        await writeSession(renewed);
+        return renewed.idToken;
+      } catch (e) {
+        const expired = Date.now() >= session.expiresAt; // until then, an invalid response may be followed by a valid one
+        if (e instanceof LoginFailure && e.reason !== "unreachable" && (e.reason !== "invalid" || expired)) refreshToken = undefined;
+        else if (expired) throw e;
+      }
     }
-  }
-  const valid = Date.now() < session.expiresAt;
-  await writeSession(valid ? { ...session, refreshToken } : undefined);
-  return valid ? session.idToken : undefined;
-});
+    const valid = Date.now() < session.expiresAt;
+    await writeSession(valid ? { ...session, refreshToken } : undefined);
+    return valid ? session.idToken : undefined;
+  });
 
 /**
  * Deletes the session and revokes its refresh token. Returns the provider's logout page, if it is reachable and has one.
@@ -75,7 +76,12 @@ export async function endSession(): Promise<string | undefined> {
     await writeSession(undefined);
     return last;
   });
-  return session && requests().then((r) => r.revoke(session)).catch(() => undefined);
+  return (
+    session &&
+    requests()
+      .then((r) => r.revoke(session))
+      .catch(() => undefined)
+  );
 }
 
 /** Fills a new user's profile from the UserInfo response. The server has already applied what the ID token says. */

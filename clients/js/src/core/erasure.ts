@@ -48,7 +48,7 @@ export class Erasure {
     for (const v of this.#conversations) {
       const { id } = v.r;
       next.messages = next.messages.map((m) => (m.conversation === id ? this.#anonymized(v, m) : m));
-      for (let from = 1; ; ) {
+      for (let from = 1; ;) {
         const page = await store.messages(id, from, Number.MAX_SAFE_INTEGER, pageMax);
         const again = { from, to: page.at(-1)?.seq ?? 0 };
         const messages = page.map((m) => this.#anonymized(v, m)).filter((m, i) => m !== page[i]);
@@ -66,10 +66,13 @@ export class Erasure {
   #anonymized(v: Conv, m: MessageRecord): MessageRecord {
     const { from, mentions, event, reactions } = m;
     const named = [from, mentions, event?.users, reactions?.map((r) => r.users)].flat(2).includes(this.#user);
-    if (!named || v !== this.#direct && m.at > this.#at) return m;
+    if (!named || (v !== this.#direct && m.at > this.#at)) return m;
     const one = (user: string) => (user === this.#user ? "" : user);
     return {
-      ...m, from: one(from), ...(mentions && { mentions: mentions.map(one) }), ...(event && { event: { ...event, users: event.users.map(one) } }),
+      ...m,
+      from: one(from),
+      ...(mentions && { mentions: mentions.map(one) }),
+      ...(event && { event: { ...event, users: event.users.map(one) } }),
       ...(reactions && { reactions: reactions.map((r) => ({ ...r, users: r.users.map(one) })) }),
     };
   }

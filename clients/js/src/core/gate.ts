@@ -134,7 +134,7 @@ export class Gate {
 
   /** Returns up to which sequence the watermarks of a conversation may rise. The layer has them sent when that changes. */
   markable(id: string): number {
-    return this.pins.has(id) && this.#core.o.encryption ? this.layer?.markable(id) ?? 0 : Infinity;
+    return this.pins.has(id) && this.#core.o.encryption ? (this.layer?.markable(id) ?? 0) : Infinity;
   }
 
   /** Sends a request of the core. */
@@ -143,15 +143,18 @@ export class Gate {
     const content = q.send ?? q.edit ?? q.react ?? q.upload ?? q.forwardFile ?? q.appendText ?? q.finishText;
     const conversation = (content ?? q.history ?? q.amendments ?? q.edits ?? q.delete)?.conversation;
     const id = conversation ? toHex(conversation) : "";
-    if (!id || !core.o.encryption && !(content && this.pins.has(id))) return s.write(q, answer);
+    if (!id || (!core.o.encryption && !(content && this.pins.has(id)))) return s.write(q, answer);
     const turning = content && this.turning.get(id);
     if (turning) return void turning.then(() => this.ask(s, q, answer));
-    const route = () => void this.#route(s, id, q, !!content).catch((e: unknown) => (s.open ? refusal(UNAVAILABLE, "unavailable", reasonOf(e)) : undefined)).then((m) => {
-      answer(core.session === s ? m : undefined);
-      core.tend();
-    });
-    const plain = this.#checked.has(id) || s.synced && !s.unavailable && core.conversations.get(id)?.r.role;
-    if (this.pins.has(id) || content && (!plain || this.#checks.has(id))) return route();
+    const route = () =>
+      void this.#route(s, id, q, !!content)
+        .catch((e: unknown) => (s.open ? refusal(UNAVAILABLE, "unavailable", reasonOf(e)) : undefined))
+        .then((m) => {
+          answer(core.session === s ? m : undefined);
+          core.tend();
+        });
+    const plain = this.#checked.has(id) || (s.synced && !s.unavailable && core.conversations.get(id)?.r.role);
+    if (this.pins.has(id) || (content && (!plain || this.#checks.has(id)))) return route();
     s.write(q, (m) => {
       if (m?.error?.code === ENCRYPTED) this.pins.add(id);
       if (m && (content ? m.error?.code === ENCRYPTED : this.pins.has(id) || looksEncrypted(m))) route();
@@ -195,21 +198,29 @@ export class Gate {
   push(s: Session, m: wire.ServerMessage, conversation: Uint8Array, take: () => void): void {
     const core = this.#core;
     const id = core.o.encryption ? toHex(conversation) : "";
-    if (!id || !this.pins.has(id) && !this.#checks.has(id) && !looksEncrypted(m)) return take();
+    if (!id || (!this.pins.has(id) && !this.#checks.has(id) && !looksEncrypted(m))) return take();
     void (async () => {
       if (!this.pins.has(id) && !(await this.#check(s, id))?.state) throw new Error("no state");
       if (this.pins.has(id)) await (await this.load()).push(s, id, m);
-    })().then(() => core.session === s && take(), () => core.session === s && core.sync.start(s)); // as if the push was lost
+    })().then(
+      () => core.session === s && take(),
+      () => core.session === s && core.sync.start(s),
+    ); // as if the push was lost
   }
 
   /** Decrypts the previews of a list, and removes those that cannot be decrypted now. */
   async previews(s: Session, states: readonly wire.State[]): Promise<void> {
     if (!this.#core.o.encryption) return;
-    await Promise.all(states.map(async (w) => {
-      const id = toHex(w.conversation);
-      this.#core.inbox.state(s, w);
-      if (w.preview && (w.encryptedSince || this.pins.has(id))) w.preview = await this.load().then((l) => l.preview(s, id, w.preview!)).catch(() => undefined);
-    }));
+    await Promise.all(
+      states.map(async (w) => {
+        const id = toHex(w.conversation);
+        this.#core.inbox.state(s, w);
+        if (w.preview && (w.encryptedSince || this.pins.has(id)))
+          w.preview = await this.load()
+            .then((l) => l.preview(s, id, w.preview!))
+            .catch(() => undefined);
+      }),
+    );
   }
 }
 
@@ -222,17 +233,18 @@ export function refusal(code: number, name: string, message: string): wire.Serve
   return { replyTo: 0, error: { code, name, message, expected: 0, retryAfterMs: 0 } };
 }
 
-export const encryptedRefusal = (): wire.ServerMessage => refusal(ENCRYPTED, "encrypted", "the conversation is encrypted; set the encryption option");
+export const encryptedRefusal = (): wire.ServerMessage =>
+  refusal(ENCRYPTED, "encrypted", "the conversation is encrypted; set the encryption option");
 
 /**
  * Whether a push or reply has an MLS private message, an encrypted reaction, or the event that starts encryption.
  * Apps can send other ciphertext.
  */
 function looksEncrypted(m: wire.ServerMessage): boolean {
-  const all = [m.message, m.amendment, ...m.page?.items.map((i) => i.message) ?? [], ...m.amendments?.amendments ?? []];
+  const all = [m.message, m.amendment, ...(m.page?.items.map((i) => i.message) ?? []), ...(m.amendments?.amendments ?? [])];
   return all.some((x) => {
     if (x && "event" in x && x.event?.type === wire.EVENT_ENCRYPTED) return true;
     const data = x && ("data" in x ? x.data : x.body?.data);
-    return data && toHex(data.subarray(0, 5)) === "0001000220" || x?.reactions.some((r) => /^🔒\w{32}$/u.test(r.emoji));
+    return (data && toHex(data.subarray(0, 5)) === "0001000220") || x?.reactions.some((r) => /^🔒\w{32}$/u.test(r.emoji));
   });
 }

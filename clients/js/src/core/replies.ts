@@ -43,7 +43,8 @@ export class Replies {
         return m;
       }
       const { left, blocked } = this.#core.conversations.get(id)?.r ?? {};
-      if (!m.streaming || left || blocked || this.#core.gate.pins.has(id)) { // parts may precede encryption
+      if (!m.streaming || left || blocked || this.#core.gate.pins.has(id)) {
+        // parts may precede encryption
         this.#open.delete(id + m.seq);
         return m.streaming ? { ...m, streaming: false } : m; // this user would not see it end
       }
@@ -86,7 +87,8 @@ export class Replies {
     const bytes = utf8(text);
     if (offset > r.size) return this.#ask(r);
     if (offset === 0 && !r.text.startsWith(text)) r.text = text;
-    else if (offset + bytes.length > r.size) r.text += new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes.subarray(r.size - offset));
+    else if (offset + bytes.length > r.size)
+      r.text += new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytes.subarray(r.size - offset));
     else return;
     r.size = offset + bytes.length;
     const tell = () => {

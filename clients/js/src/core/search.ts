@@ -57,7 +57,10 @@ function layerCall<N extends "decryptedRanges" | "decrypted">(core: Core, name: 
 }
 
 async function isOnline(core: Core): Promise<boolean> {
-  return core.online(core.connection.status === "offline" ? 0 : connectWait).then(() => true, () => false);
+  return core.online(core.connection.status === "offline" ? 0 : connectWait).then(
+    () => true,
+    () => false,
+  );
 }
 
 async function scopeOf(core: Core, { r }: Conv): Promise<Scope> {
@@ -108,32 +111,51 @@ function hitOf(core: Core, m: MessageRecord, text: string, found: readonly Match
 }
 
 /** Asks the server for one page. It resolves with undefined if the server is unreachable or cannot search. */
-async function ask(host: Host, f: Filter, cursor: Uint8Array): Promise<(Omit<wire.SearchPage, "hits"> & { hits: SearchHit[] }) | undefined> {
+async function ask(
+  host: Host,
+  f: Filter,
+  cursor: Uint8Array,
+): Promise<(Omit<wire.SearchPage, "hits"> & { hits: SearchHit[] }) | undefined> {
   const { core } = host;
   if (!(await isOnline(core))) return undefined;
   const reply = await host.ask({ searchMessages: { ...f, conversation: fromHex(f.conversation), cursor } }).catch((e: ParleyError) => {
     if (!["network", "interrupted", "unsupported"].includes(e.code)) throw e;
   });
   const page = reply?.searchPage;
-  return page && {
-    ...page,
-    hits: page.hits.flatMap(({ message: w, text, ranges: at }) => {
-      const id = w ? toHex(w.conversation) : "";
-      if (!w || w.seq >= encryptedFrom(core, id)) return [];
-      w.reactions = w.reactions.filter((r) => !/^🔒\w{32}$/u.test(r.emoji)); // encrypted, on an older message
-      return hitOf(core, messageOf(id, w), text, at.flatMap((end, i): MatchRange[] => (i % 2 ? [[at[i - 1]!, end]] : [])));
-    }),
-  };
+  return (
+    page && {
+      ...page,
+      hits: page.hits.flatMap(({ message: w, text, ranges: at }) => {
+        const id = w ? toHex(w.conversation) : "";
+        if (!w || w.seq >= encryptedFrom(core, id)) return [];
+        w.reactions = w.reactions.filter((r) => !/^🔒\w{32}$/u.test(r.emoji)); // encrypted, on an older message
+        return hitOf(
+          core,
+          messageOf(id, w),
+          text,
+          at.flatMap((end, i): MatchRange[] => (i % 2 ? [[at[i - 1]!, end]] : [])),
+        );
+      }),
+    }
+  );
 }
 
 function searchedText(m: MessageRecord, f: Filter): string {
-  if (m.deleted || m.streaming || f.sender && m.from !== f.sender || f.kind && m.kind !== f.kind) return "";
-  if (m.at < f.since || f.until && m.at >= f.until) return "";
-  return m.kind === wire.KIND_TEXT ? m.text ?? "" : m.kind >= wire.KIND_IMAGE && m.kind <= wire.KIND_DOCUMENT && m.data ? attachedText(m.data) : "";
+  if (m.deleted || m.streaming || (f.sender && m.from !== f.sender) || (f.kind && m.kind !== f.kind)) return "";
+  if (m.at < f.since || (f.until && m.at >= f.until)) return "";
+  return m.kind === wire.KIND_TEXT
+    ? (m.text ?? "")
+    : m.kind >= wire.KIND_IMAGE && m.kind <= wire.KIND_DOCUMENT && m.data
+      ? attachedText(m.data)
+      : "";
 }
 
 /** Searches the next messages of a conversation, backwards, in the core's store and in the key store. */
-async function scan({ core }: Host, f: Filter, s: Scope & { from: number }): Promise<Pick<Scope, "to" | "newest"> & { hits: SearchHit[]; unreadable: number[] }> {
+async function scan(
+  { core }: Host,
+  f: Filter,
+  s: Scope & { from: number },
+): Promise<Pick<Scope, "to" | "newest"> & { hits: SearchHit[]; unreadable: number[] }> {
   core.usable();
   await core.settled();
   const r = core.conversations.get(s.id)?.r;
@@ -143,7 +165,7 @@ async function scan({ core }: Host, f: Filter, s: Scope & { from: number }): Pro
   const { held } = r;
   const all = (await core.store.messages(s.id, from, to, scanMax)).filter((m) => ranges.run(held, m.seq));
   const rest = ranges.missing(held, from, to).flatMap((span) => ranges.within(s.stored, ...span));
-  if (rest.length > 0) all.push(...(await layerCall(core, "decrypted", s.id, rest, [f.sender, ...r.members.map((m) => m.user)])) ?? []);
+  if (rest.length > 0) all.push(...((await layerCall(core, "decrypted", s.id, rest, [f.sender, ...r.members.map((m) => m.user)])) ?? []));
   all.sort((a, b) => b.seq - a.seq);
 
   const parts = partsOf(f.query);

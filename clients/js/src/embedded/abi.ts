@@ -31,7 +31,8 @@ export function stringify(value: unknown): string {
 }
 
 /** JNI's modified UTF-8 differs from the engine's outside ASCII. */
-const ascii = (json: string): string => json.replace(/[\u007f-\uffff]+/g, (run) => escape(run).replaceAll("%", "\\u00").replaceAll("\\u00u", "\\u"));
+const ascii = (json: string): string =>
+  json.replace(/[\u007f-\uffff]+/g, (run) => escape(run).replaceAll("%", "\\u00").replaceAll("\\u00u", "\\u"));
 
 /** Performs an operation and returns its value. It throws the native side's error. */
 export function ask<T = void>(request: { readonly op: string; readonly [field: string]: unknown }): T {

@@ -15,7 +15,8 @@ interface Running {
   more?: () => void;
 }
 
-const isStream = (value: unknown): value is AsyncIterable<unknown> => typeof value === "object" && value !== null && Symbol.asyncIterator in value;
+const isStream = (value: unknown): value is AsyncIterable<unknown> =>
+  typeof value === "object" && value !== null && Symbol.asyncIterator in value;
 
 /** Returns the handlers of the inputs about calls. `beforeOutput` runs before anything is delivered. */
 export function callInputs(find: (method: string) => Method, beforeOutput: () => void) {

@@ -15,8 +15,11 @@ const cursorsMax = 64;
 
 export const rangesOf = (ranges: readonly (readonly [number, number])[]): MatchRange[] => ranges.map(([start, end]) => ({ start, end }));
 
-const fileOptions = ({ signal, progress }: Call<FileProgress>, type?: string) =>
-  ({ signal, progress: (done: number, size: number) => progress({ done, size }), ...(type && { type }) });
+const fileOptions = ({ signal, progress }: Call<FileProgress>, type?: string) => ({
+  signal,
+  progress: (done: number, size: number) => progress({ done, size }),
+  ...(type && { type }),
+});
 const transferOptions = ({ signal, progress }: Call<Progress>): TransferOptions => ({ signal, onProgress: progress });
 
 function searchMethod(client: HostClient): AdaptedApi["search"] {
@@ -32,7 +35,11 @@ function searchMethod(client: HostClient): AdaptedApi["search"] {
     if (given && !from) throw new ParleyError("bad_request", "the search cursor has expired; start the search again");
     if (from) keep(given.token, from);
     const { hits, cursor, skipped } = await client.search(query, { ...options, cursor: from, signal: this.signal });
-    return { hits: hits.map((hit) => ({ ...hit, ranges: rangesOf(hit.ranges) })), skipped, ...(cursor && { cursor: keep(randomHex(8), cursor) }) };
+    return {
+      hits: hits.map((hit) => ({ ...hit, ranges: rangesOf(hit.ranges) })),
+      skipped,
+      ...(cursor && { cursor: keep(randomHex(8), cursor) }),
+    };
   };
 }
 

@@ -3,7 +3,17 @@ import type { ConversationId, DataKind, Draft, Extras, MediaId, PushApi, Range, 
 import type { Account, DevicesApi, Progress, TransferOptions } from "../encryption-api.js";
 import type { DownloadOptions, HostClient, LocalFile, NotificationTexts, PushNotification } from "../host/host.js";
 import type {
-  ClientState, ConversationChanges, DescriptionChange, Event, FileProgress, JsonText, MatchRange, OpenOptions, PushAddress, SearchOptions, SearchResult,
+  ClientState,
+  ConversationChanges,
+  DescriptionChange,
+  Event,
+  FileProgress,
+  JsonText,
+  MatchRange,
+  OpenOptions,
+  PushAddress,
+  SearchOptions,
+  SearchResult,
 } from "./native-types.js";
 
 /** The `this` of a method. One that reports progress names the type. */
@@ -15,16 +25,74 @@ export interface Call<P = never> {
 /** The methods that cross unchanged, by the object that has them. */
 export const direct = {
   client: [
-    "conversations", "conversation", "previews", "list", "badge", "findConversation", "drafts", "forward", "stopReply", "messages", "history",
-    "edits", "deleteForEveryone", "react", "report", "url", "pictureUrl", "markRead", "markUnread", "archive", "pin", "block",
-    "createDirect", "createGroup", "createChannel", "rename", "description", "govern", "setTimer",
-    "addMembers", "removeMembers", "leave", "setRole", "members", "invite", "invitations", "takeBackInvitation", "lookAtInvitation", "join",
-    "presence", "watch", "typing", "devices", "revoke", "profiles", "searchUsers", "setProfile",
-    "reconnect", "pause", "resume", "close", "erase", "logOut",
+    "conversations",
+    "conversation",
+    "previews",
+    "list",
+    "badge",
+    "findConversation",
+    "drafts",
+    "forward",
+    "stopReply",
+    "messages",
+    "history",
+    "edits",
+    "deleteForEveryone",
+    "react",
+    "report",
+    "url",
+    "pictureUrl",
+    "markRead",
+    "markUnread",
+    "archive",
+    "pin",
+    "block",
+    "createDirect",
+    "createGroup",
+    "createChannel",
+    "rename",
+    "description",
+    "govern",
+    "setTimer",
+    "addMembers",
+    "removeMembers",
+    "leave",
+    "setRole",
+    "members",
+    "invite",
+    "invitations",
+    "takeBackInvitation",
+    "lookAtInvitation",
+    "join",
+    "presence",
+    "watch",
+    "typing",
+    "devices",
+    "revoke",
+    "profiles",
+    "searchUsers",
+    "setProfile",
+    "reconnect",
+    "pause",
+    "resume",
+    "close",
+    "erase",
+    "logOut",
   ],
   encryption: [
-    "status", "safetyNumber", "verify", "unverify", "account", "resetIdentity", "linkCode", "describeLink", "disableBackup",
-    "resendRequests", "approveResend", "lacking", "excluded",
+    "status",
+    "safetyNumber",
+    "verify",
+    "unverify",
+    "account",
+    "resetIdentity",
+    "linkCode",
+    "describeLink",
+    "disableBackup",
+    "resendRequests",
+    "approveResend",
+    "lacking",
+    "excluded",
   ],
   push: ["remove", "settings"],
 } as const;
@@ -80,11 +148,11 @@ export interface AdaptedApi {
 
 type Grouped<G extends string, T> = { [K in keyof T & string as `${G}.${K}`]: T[K] };
 
-export type NativeApi = { open(options: OpenOptions): Promise<void> }
-  & Pick<HostClient, (typeof direct.client)[number]>
-  & Grouped<"encryption", Pick<DevicesApi, (typeof direct.encryption)[number]>>
-  & Grouped<"push", Pick<PushApi, (typeof direct.push)[number]>>
-  & AdaptedApi & StaticApi;
+export type NativeApi = { open(options: OpenOptions): Promise<void> } & Pick<HostClient, (typeof direct.client)[number]> &
+  Grouped<"encryption", Pick<DevicesApi, (typeof direct.encryption)[number]>> &
+  Grouped<"push", Pick<PushApi, (typeof direct.push)[number]>> &
+  AdaptedApi &
+  StaticApi;
 
 /** Fails to compile, and names the member, unless `T` is empty. */
 type None<T extends never> = T;

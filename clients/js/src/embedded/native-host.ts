@@ -17,7 +17,10 @@ const tasks = new Map<number, Task>();
 const sockets = new Map<number, Socket>();
 
 /** Starts work on another thread. An aborted transfer ends only once the native side has closed its file. */
-export async function runTask<T = void>(request: { readonly op: string; readonly [field: string]: unknown }, transfer?: Transfer): Promise<T> {
+export async function runTask<T = void>(
+  request: { readonly op: string; readonly [field: string]: unknown },
+  transfer?: Transfer,
+): Promise<T> {
   const task = ++last;
   const abort = () => ask({ op: "abort", task });
   transfer?.signal.throwIfAborted();
@@ -127,7 +130,9 @@ function wasmMls(): MlsInstance {
   module ??= new WebAssembly.Module(ask<Uint8Array<ArrayBuffer>>({ op: "mlsModule" }));
   const fill = (at: number, size: number) => new Uint8Array(memory.buffer).set(random(size), at >>> 0);
   const { memory, reserve, run } = new WebAssembly.Instance(module, { host: { random: fill } }).exports as {
-    memory: WebAssembly.Memory; reserve: (size: number) => number; run: () => number;
+    memory: WebAssembly.Memory;
+    reserve: (size: number) => number;
+    run: () => number;
   };
   return {
     call(request) {
@@ -143,5 +148,13 @@ function wasmMls(): MlsInstance {
 export function nativeHost(): Host {
   const kind = ask<string>({ op: "mlsKind" });
   const mls = kind === "native" ? nativeMls : kind === "wasm" && typeof WebAssembly === "object" ? wasmMls : undefined;
-  return { webSocket: Socket, random, sha256: (bytes: Uint8Array) => ask<Uint8Array>({ op: "sha256", data: side(bytes) }), openDatabase, deleteDatabase, files, mls };
+  return {
+    webSocket: Socket,
+    random,
+    sha256: (bytes: Uint8Array) => ask<Uint8Array>({ op: "sha256", data: side(bytes) }),
+    openDatabase,
+    deleteDatabase,
+    files,
+    mls,
+  };
 }

@@ -12,7 +12,9 @@ interface Entry {
   readonly finished: AbortController;
 }
 
-export function replyMethods(client: Client): Pick<AdaptedApi, "streamReply" | "replySeq" | "replyAppend" | "replyFinish" | "replyStopped"> {
+export function replyMethods(
+  client: Client,
+): Pick<AdaptedApi, "streamReply" | "replySeq" | "replyAppend" | "replyFinish" | "replyStopped"> {
   const entries = new Map<number, Entry>();
   let last = 0;
   const entryOf = (reply: number): Entry => {

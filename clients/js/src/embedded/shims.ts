@@ -7,7 +7,8 @@ import { TextDecoder, TextEncoder } from "./shims/text.js";
 /** Defines the properties that an object lacks, as the engine would: writable, and not enumerable. */
 export function supply(target: object, properties: Record<string, unknown>): void {
   for (const [name, value] of Object.entries(properties)) {
-    if ((target as Record<string, unknown>)[name] === undefined) Object.defineProperty(target, name, { value, writable: true, configurable: true });
+    if ((target as Record<string, unknown>)[name] === undefined)
+      Object.defineProperty(target, name, { value, writable: true, configurable: true });
   }
 }
 
@@ -17,7 +18,9 @@ function at(this: ArrayLike<unknown>, index: number): unknown {
 }
 
 function queueMicrotask(task: () => void): void {
-  Promise.resolve().then(task).catch((e: unknown) => console.error(e));
+  Promise.resolve()
+    .then(task)
+    .catch((e: unknown) => console.error(e));
 }
 
 /** Installs what is missing. Call it before any other module of the SDK is evaluated. Timers, `console` and `performance.now` must exist. */

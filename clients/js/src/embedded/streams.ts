@@ -16,7 +16,10 @@ function eventsOf(client: Client, signal: AbortSignal, wanted: (event: AnyEvent)
 
 /** Yields what `read` returns, at once and again if it is another object after `listen` has reported a change. It ends when the client stops. */
 async function* snapshots<T>(
-  client: Client, signal: AbortSignal, listen: (changed: () => void) => (() => void)[], read: () => T | Promise<T>,
+  client: Client,
+  signal: AbortSignal,
+  listen: (changed: () => void) => (() => void)[],
+  read: () => T | Promise<T>,
 ): AsyncIterable<T> {
   let previous: T | undefined;
   let dirty = true;
@@ -44,7 +47,9 @@ async function* snapshots<T>(
   }
 }
 
-export function streamMethods(client: Client): Pick<AdaptedApi, "events" | "subscribe" | "conversationChanges" | "draftLists" | "encryption.accounts"> {
+export function streamMethods(
+  client: Client,
+): Pick<AdaptedApi, "events" | "subscribe" | "conversationChanges" | "draftLists" | "encryption.accounts"> {
   return {
     events() {
       return eventsOf(client, this.signal, () => true);
@@ -63,10 +68,20 @@ export function streamMethods(client: Client): Pick<AdaptedApi, "events" | "subs
       }
     },
     draftLists(id) {
-      return snapshots(client, this.signal, (changed) => [client.subscribe(id, changed)], () => client.drafts(id));
+      return snapshots(
+        client,
+        this.signal,
+        (changed) => [client.subscribe(id, changed)],
+        () => client.drafts(id),
+      );
     },
     "encryption.accounts"() {
-      return snapshots(client, this.signal, (changed) => [client.encryption.onAccount(changed)], () => client.encryption.account());
+      return snapshots(
+        client,
+        this.signal,
+        (changed) => [client.encryption.onAccount(changed)],
+        () => client.encryption.account(),
+      );
     },
   };
 }

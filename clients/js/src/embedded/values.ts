@@ -17,7 +17,8 @@ export function encode(value: unknown): unknown {
   const copy: Record<string, unknown> = { ...value };
   for (const key in copy) {
     const field = copy[key];
-    if (typeof field === "object") copy[key] = key === "metadata" ? stringify(field) : key === "error" ? failureOf(field as Failure) : encode(field);
+    if (typeof field === "object")
+      copy[key] = key === "metadata" ? stringify(field) : key === "error" ? failureOf(field as Failure) : encode(field);
     else if (typeof field === "bigint") copy[key] = String(field);
     else if (typeof field === "number" && field % 1) copy[key] = Math.round(field); // times and estimates
   }
@@ -48,9 +49,12 @@ export function decode(value: unknown): unknown {
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value ?? undefined;
   if (Array.isArray(value)) return value.map(decode);
   const fields = Object.entries(value).filter(([, field]) => field !== null);
-  return Object.fromEntries(fields.map(([key, field]) => [
-    key, key === "metadata" ? parse(field as string, key) : dateFields.has(key) ? new Date(field as number) : decode(field),
-  ]));
+  return Object.fromEntries(
+    fields.map(([key, field]) => [
+      key,
+      key === "metadata" ? parse(field as string, key) : dateFields.has(key) ? new Date(field as number) : decode(field),
+    ]),
+  );
 }
 
 export function parse(json: string, name: string): unknown {
@@ -62,7 +66,8 @@ export function parse(json: string, name: string): unknown {
 }
 
 /** The wording of the engines' own exceptions, which the SDK can quote as the cause of a failure. */
-const engineWording = /\b(Type|Reference|Range|Syntax|Internal|URI)Error\b|\b(of|is) undefined\b|\bundefined is not\b|: undefined$|\bnot a function\b|\[object \w+\]/;
+const engineWording =
+  /\b(Type|Reference|Range|Syntax|Internal|URI)Error\b|\b(of|is) undefined\b|\bundefined is not\b|: undefined$|\bnot a function\b|\[object \w+\]/;
 const optionMissing = noEncryption().message;
 const fault = "a fault in the SDK; the log has the details";
 
@@ -75,7 +80,8 @@ function failureOf({ code, message }: Failure): Failure {
 
 /** Returns what a call threw as it crosses. */
 export function callErrorOf(e: unknown): CallError {
-  if (e instanceof ParleyError) return { ...failureOf(e), ...(e.reason && { reason: e.reason }), ...(e.retryAfter > 0 && { retryAfter: e.retryAfter }) };
+  if (e instanceof ParleyError)
+    return { ...failureOf(e), ...(e.reason && { reason: e.reason }), ...(e.retryAfter > 0 && { retryAfter: e.retryAfter }) };
   log(e);
   return { code: "internal", message: fault };
 }

@@ -47,17 +47,23 @@ export class AccountState {
   leaving = false;
   #shown = "";
 
-  private constructor(readonly core: Core, readonly vault: Vault, readonly r: AccountRecord) {}
+  private constructor(
+    readonly core: Core,
+    readonly vault: Vault,
+    readonly r: AccountRecord,
+  ) {}
 
   static async load(core: Core, vault: Vault): Promise<AccountState> {
-    return new AccountState(core, vault, await vault.get<AccountRecord>(KEY) ?? { replacements: [], linked: {}, used: [], imported: {} });
+    return new AccountState(core, vault, (await vault.get<AccountRecord>(KEY)) ?? { replacements: [], linked: {}, used: [], imported: {} });
   }
 
   view(): Account {
     const account = this.vault.mls.account();
     const { backup } = this.r;
     return {
-      state: !account ? "none" : account.listed ? "linked" : "unlinked", canLink: !!account?.holder && account.listed, backup: !!backup,
+      state: !account ? "none" : account.listed ? "linked" : "unlinked",
+      canLink: !!account?.holder && account.listed,
+      backup: !!backup,
       ...(backup?.at && { backedUpAt: new Date(backup.at) }),
     };
   }

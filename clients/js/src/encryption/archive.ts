@@ -31,7 +31,7 @@ export async function decryptRecords(identity: string, file: Uint8Array): Promis
 }
 
 function* recordsIn(bytes: Uint8Array): Generator<wire.ArchiveRecord, undefined> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     let size = 0;
     for (let shift = 1, more = true; more; shift *= 0x80) {
       const byte = bytes[at++];
@@ -54,7 +54,11 @@ function* recordsIn(bytes: Uint8Array): Generator<wire.ArchiveRecord, undefined>
 
 /** Returns a file with a header and records. `number` is 0 except in an index. */
 export async function seal(
-  keys: WriteKeys, userHash: string, name: string, number: number, records: readonly Uint8Array[],
+  keys: WriteKeys,
+  userHash: string,
+  name: string,
+  number: number,
+  records: readonly Uint8Array[],
 ): Promise<Uint8Array> {
   const header = { version: VERSION, secret: fromHex(keys.secret), user: fromHex(userHash), name, number, at: Date.now() * 1000 };
   const file = await encryptRecords(keys.recipient, [encodeRecord({ header }), ...records]);
@@ -64,15 +68,18 @@ export async function seal(
 
 /** Checks that a file belongs to an archive under a name. age does not authenticate a sender; the secret does. */
 export async function unseal(
-  keys: ReadKeys, userHash: string, name: string, file: Uint8Array,
+  keys: ReadKeys,
+  userHash: string,
+  name: string,
+  file: Uint8Array,
 ): Promise<{ number: number; records: wire.ArchiveRecord[] }> {
   const records = await decryptRecords(keys.identity, file);
   const header = records.next().value?.header;
   if (!header?.version) throw damaged("it has no header");
   if (header.version > VERSION) {
-    throw new ParleyError(
-      "bad_request", `the archive has the newer format ${header.version}; upgrade the application`, { reason: "newer_format" },
-    );
+    throw new ParleyError("bad_request", `the archive has the newer format ${header.version}; upgrade the application`, {
+      reason: "newer_format",
+    });
   }
   if (toHex(header.secret) !== keys.secret) throw older("it was made for another code");
   if (toHex(header.user) !== userHash) throw damaged("it belongs to another user");

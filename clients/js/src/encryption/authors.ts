@@ -19,7 +19,8 @@ export function belongs(room: Room, me: string, hash: string): boolean {
   return isDirect(room.id) ? hash === room.r.peer : room.nameOf(hash) !== undefined || !!room.people.former?.includes(hash);
 }
 
-export const authored = (room: Room, me: string, sender: string): Authored => (belongs(room, me, sender) ? { sender } : { sender, stranger: true });
+export const authored = (room: Room, me: string, sender: string): Authored =>
+  belongs(room, me, sender) ? { sender } : { sender, stranger: true };
 
 /** Returns the author's name, given the one that the server claims: empty if they were erased, undefined if they were never a member. */
 export function authorOf(room: Room, me: string, { sender, stranger }: Authored, claimed: string): string | undefined {

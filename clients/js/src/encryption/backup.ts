@@ -29,13 +29,14 @@ async function blank(c: Context, keys: WriteKeys): Promise<Backup> {
 
 /** The server refuses a ticket, or with status 413 the upload. */
 const isOverQuota = (e: unknown): boolean =>
-  (e instanceof Refused ? e.error.name === "over_quota" : (e as ParleyError | undefined)?.code === "too_large");
+  e instanceof Refused ? e.error.name === "over_quota" : (e as ParleyError | undefined)?.code === "too_large";
 
 /** Whether the automatic backup has work. */
 export function isBackupDue(c: Context): boolean {
   const { backup } = c.account.r;
-  return !!backup && Math.abs(Date.now() - backup.at) >= backupEvery &&
-    (backup.stale || c.rooms.all().some(({ r }) => r.unsaved.length > 0));
+  return (
+    !!backup && Math.abs(Date.now() - backup.at) >= backupEvery && (backup.stale || c.rooms.all().some(({ r }) => r.unsaved.length > 0))
+  );
 }
 
 /** Moves the changes of all conversations to the backups that are being written. */
@@ -91,12 +92,13 @@ export async function enableBackup(c: Context, transfer: Transfer): Promise<stri
   if (!account.view().canLink) throw notLinked(); // it would replace a backup that has the key
   if (!r.next) {
     const keys = await newKeys();
-    r.next = { ...await blank(c, keys), identity: keys.identity, todo: everything(c) };
+    r.next = { ...(await blank(c, keys)), identity: keys.identity, todo: everything(c) };
   }
   try {
     await write(c, r.next, transfer);
   } catch (e) {
-    if (isOverQuota(e)) { // its parts would keep the earlier backup from growing
+    if (isOverQuota(e)) {
+      // its parts would keep the earlier backup from growing
       await deleteFiles(server, r.next.directory);
       r.next = undefined;
       await account.save();

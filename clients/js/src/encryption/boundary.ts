@@ -6,7 +6,7 @@ import type { Room } from "./room.js";
 
 /** Notes that encryption starts at a sequence or before it. A server cannot move that to a later message. */
 export function pin(room: Room, since: number): void {
-  if (!since || room.r.since && room.r.since <= since) return;
+  if (!since || (room.r.since && room.r.since <= since)) return;
   room.r.since = since;
   room.save();
 }
@@ -22,7 +22,7 @@ export function pinReported(room: Room, { encryptedSince = 0, last }: { encrypte
  */
 export function screen(core: Core, v: Conv, since: number): void {
   const { r } = v;
-  if (!since || !v.stated || r.screened && r.screened <= since) return;
+  if (!since || !v.stated || (r.screened && r.screened <= since)) return;
   r.screened = since;
   r.encryptedSince = Math.min(r.encryptedSince || since, since);
   const [from, to] = [since + 1, Math.max(ranges.top(r.held), ranges.top(r.doubt))];

@@ -48,7 +48,9 @@ async function sendStatus(c: Context, room: Room): Promise<void> {
   await sendNote(c, room, { have: toWire(have.slice(-spansMax)), want: toWire(want), recipient: requestKeys?.recipient });
   // Sending can read further messages.
   Object.assign(r, {
-    owed: r.have === have && r.owed === owed ? NOT_OWED : r.owed, reported: Math.min(surveyed, r.seq), reportedAt: Date.now(),
+    owed: r.have === have && r.owed === owed ? NOT_OWED : r.owed,
+    reported: Math.min(surveyed, r.seq),
+    reportedAt: Date.now(),
   });
   room.save();
 }
@@ -60,7 +62,7 @@ const chores: Record<string, Chore> = {
   survey: { due: (_, { r }) => when(r.since > 0 && r.surveyed < r.seq), run: survey },
   answers: { due: (_, { r }) => when(r.answers), run: openAnswers },
   recount: {
-    due: (c, room) => when(room.r.recount || room.r.want.length > 0 && !room.live(c.server).recounted),
+    due: (c, room) => when(room.r.recount || (room.r.want.length > 0 && !room.live(c.server).recounted)),
     async run(c, room) {
       await recount(c, room);
       room.live(c.server).recounted = true;

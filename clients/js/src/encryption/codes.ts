@@ -63,7 +63,7 @@ export async function parseLinkCode(code: string): Promise<LinkRequest> {
 export async function parseRecoveryCode(code: string): Promise<ReadKeys> {
   const { hex, ageKey } = await parse(RECOVERY, code, 16);
   const age = await loadAge();
-  const recipient = ageKey.startsWith("AGE-SECRET-KEY-1") && await age.recipientOf(ageKey).catch(() => "");
+  const recipient = ageKey.startsWith("AGE-SECRET-KEY-1") && (await age.recipientOf(ageKey).catch(() => ""));
   if (!recipient) throw mistyped("its age identity is invalid");
   return { identity: ageKey, recipient, secret: hex };
 }
@@ -76,7 +76,10 @@ async function format(prefix: string, hex: string, ageKey: string): Promise<stri
   const bytes = fromHex(hex);
   const check = (await hashOf(Uint8Array.of(...bytes, ...utf8(ageKey)))).subarray(0, checkSize);
   const bits = [...bytes, ...check].map((b) => b.toString(2).padStart(8, "0")).join("");
-  return `${prefix}${bits.match(/.{1,5}/g)!.map((five) => ALPHABET[parseInt(five.padEnd(5, "0"), 2)]).join("")}-${ageKey}`;
+  return `${prefix}${bits
+    .match(/.{1,5}/g)!
+    .map((five) => ALPHABET[parseInt(five.padEnd(5, "0"), 2)])
+    .join("")}-${ageKey}`;
 }
 
 async function parse(prefix: keyof typeof kinds, typed: string, size: number): Promise<{ hex: string; ageKey: string }> {
@@ -91,6 +94,6 @@ async function parse(prefix: keyof typeof kinds, typed: string, size: number): P
   const bits = [...digits].map((digit) => ALPHABET.indexOf(digit).toString(2).padStart(5, "0")).join("");
   const bytes = Uint8Array.from(bits.match(/.{8}/g) ?? [], (eight) => parseInt(eight, 2));
   const hex = toHex(bytes.subarray(0, size));
-  if (bytes.length !== size + checkSize || await format(prefix, hex, ageKey) !== code) throw mistyped("its checksum is wrong");
+  if (bytes.length !== size + checkSize || (await format(prefix, hex, ageKey)) !== code) throw mistyped("its checksum is wrong");
   return { hex, ageKey };
 }

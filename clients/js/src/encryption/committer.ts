@@ -120,7 +120,11 @@ export class Committer {
     const tree = await server.download(id, h.tree);
     let made: Handshake | undefined;
     try {
-      made = tree && vault.untrusted(vault.mls.digest(tree), () => vault.mls.commit(id, { type: "join", groupInfo: h.groupInfo, tree, roster: h.roster }, server.now));
+      made =
+        tree &&
+        vault.untrusted(vault.mls.digest(tree), () =>
+          vault.mls.commit(id, { type: "join", groupInfo: h.groupInfo, tree, roster: h.roster }, server.now),
+        );
     } catch (e) {
       if (!isBadInput(e)) throw e;
     }
@@ -157,14 +161,23 @@ export class Committer {
     if (!needed && add.length === 0) return missing.length > changesMax;
     let made: Handshake;
     try {
-      made = vault.mls.commit(id, create ? { type: "create", add } : { type: "commit", add, remove: remove.slice(0, changesMax) }, server.now);
+      made = vault.mls.commit(
+        id,
+        create ? { type: "create", add } : { type: "commit", add, remove: remove.slice(0, changesMax) },
+        server.now,
+      );
     } catch (e) {
       if (create || !isBadInput(e)) throw e;
       this.#unusable = group.version; // the tree has a key to which nothing can be encrypted
       return true;
     }
     for (const key of made.skipped) this.#packages.set(toHex(key), new Uint8Array());
-    await this.#send(create ? wire.HANDSHAKE_CREATE : wire.HANDSHAKE_COMMIT, group, made, Math.max(missing.length, remove.length) > changesMax);
+    await this.#send(
+      create ? wire.HANDSHAKE_CREATE : wire.HANDSHAKE_COMMIT,
+      group,
+      made,
+      Math.max(missing.length, remove.length) > changesMax,
+    );
     if (!sameBytes(vault.mls.info(id).group, made.group) || vault.mls.info(id).epoch !== made.epoch) return true;
     for (const key of made.added) this.#packages.delete(toHex(key));
     if (create && group.latest) room.resets = { count: room.resets.count + 1, at: now() };
@@ -188,10 +201,15 @@ export class Committer {
   async #send(type: wire.HandshakeType, group: wire.Group, made: Handshake, more: boolean): Promise<void> {
     const [{ server }, room] = [this.#c, this.#room];
     const parts: Partial<Record<"commit" | "welcome" | "tree", Init<wire.Part>>> = {};
-    const names = (["commit", "welcome", "tree"] as const).filter((name) => made[name].length > 0).sort((a, b) => made[b].length - made[a].length);
+    const names = (["commit", "welcome", "tree"] as const)
+      .filter((name) => made[name].length > 0)
+      .sort((a, b) => made[b].length - made[a].length);
     for (const name of names) parts[name] = { data: made[name] };
     const commit = (): Init<wire.Commit> => ({
-      conversation: room.conversation, add: made.added, remove: type === wire.HANDSHAKE_COMMIT ? made.removed : [], more,
+      conversation: room.conversation,
+      add: made.added,
+      remove: type === wire.HANDSHAKE_COMMIT ? made.removed : [],
+      more,
       handshake: { type, version: group.version, group: made.group, epoch: made.epoch, groupInfo: made.groupInfo, ...parts },
     });
     try {

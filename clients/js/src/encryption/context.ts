@@ -43,7 +43,12 @@ export class Context {
   readonly vault: Vault;
   readonly me: string;
 
-  constructor(readonly account: AccountState, session: Session, readonly rooms: Rooms, readonly options: Choices) {
+  constructor(
+    readonly account: AccountState,
+    session: Session,
+    readonly rooms: Rooms,
+    readonly options: Choices,
+  ) {
     const { core, vault } = account;
     [this.core, this.vault] = [core, vault];
     this.server = new Server(session, options.http);
@@ -75,7 +80,11 @@ export class Context {
   isCurrent(room: Room): boolean {
     const { entries } = room.live(this.server);
     const heard = this.core.conversations.get(room.id)?.r.groupEntries ?? 0;
-    return room.r.incarnation === this.server.incarnation && (entries >= 0 || this.server.session.synced) && heard <= Math.max(entries, room.r.entry);
+    return (
+      room.r.incarnation === this.server.incarnation &&
+      (entries >= 0 || this.server.session.synced) &&
+      heard <= Math.max(entries, room.r.entry)
+    );
   }
 
   async catchUp(room: Room): Promise<void> {

@@ -28,7 +28,7 @@ interface Call extends Transfer {
 }
 
 const isTransient = (e: unknown): boolean =>
-  (e instanceof Refused ? !isPermanent(e) : ["network", "unavailable", "overloaded", undefined].includes((e as ParleyError).code));
+  e instanceof Refused ? !isPermanent(e) : ["network", "unavailable", "overloaded", undefined].includes((e as ParleyError).code);
 
 /** Devices runs the app's calls about the account. They run one at a time, and continue in the next session if one ends. */
 export class Devices {
@@ -94,7 +94,9 @@ export class Devices {
   async #track<T>(id: string, run: (call: Call) => Promise<T>): Promise<T> {
     if (this.#running.size >= callsMax) throw new ParleyError("overloaded", "too many pending calls");
     const call: Call = {
-      aborted: false, failures: 0, checked: new Set(),
+      aborted: false,
+      failures: 0,
+      checked: new Set(),
       progress: (phase, done, total) => {
         this.#check(call);
         const step = `${phase} ${done} ${total}`;
@@ -137,7 +139,7 @@ export class Devices {
         return await task(c, call);
       } catch (e) {
         if (e instanceof MlsError && e.code === "trap") this.#account.vault.fail(e);
-        if (session.open && !isTransient(e) || ++call.failures >= attemptsMax) throw e;
+        if ((session.open && !isTransient(e)) || ++call.failures >= attemptsMax) throw e;
         if (session.open) await this.#pause(call, Math.max(backoff(call.failures - 1), e instanceof Refused ? e.error.retryAfterMs : 0));
       }
     }

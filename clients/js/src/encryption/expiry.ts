@@ -52,10 +52,16 @@ export class Expirer {
     if (this.#stopped || at >= this.#due) return;
     this.#due = at;
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => {
-      this.#due = Infinity;
-      this.#run().then((next) => this.#wake(next), () => this.#wake(Date.now() + checkEvery));
-    }, Math.min(Math.max(at - Date.now(), 0), checkEvery));
+    this.#timer = setTimeout(
+      () => {
+        this.#due = Infinity;
+        this.#run().then(
+          (next) => this.#wake(next),
+          () => this.#wake(Date.now() + checkEvery),
+        );
+      },
+      Math.min(Math.max(at - Date.now(), 0), checkEvery),
+    );
   }
 
   /** Deletes a batch, and returns when the next message expires. */
@@ -70,7 +76,7 @@ export class Expirer {
         break;
       }
       keys.push(key);
-      due.set(id, [...due.get(id) ?? [], Number(seq)]);
+      due.set(id, [...(due.get(id) ?? []), Number(seq)]);
     }
     for (const [id, seqs] of due) await this.#expire(id, seqs);
     for (const key of keys) this.#vault.delete(key);

@@ -32,7 +32,10 @@ export interface Export extends WriteKeys {
 /** Returns the whole history, as `Export.todo`. */
 export function everything(c: Context): Export["todo"] {
   return Object.fromEntries(
-    c.rooms.all().filter(({ r }) => !r.gone).map(({ id, r }) => [id, r.first > 0 && r.first <= r.seq ? [[r.first, r.seq]] : []]),
+    c.rooms
+      .all()
+      .filter(({ r }) => !r.gone)
+      .map(({ id, r }) => [id, r.first > 0 && r.first <= r.seq ? [[r.first, r.seq]] : []]),
   );
 }
 
@@ -41,12 +44,14 @@ export async function readAll(c: Context): Promise<void> {
   await c.synced();
   for (const room of c.rooms.all()) {
     const v = c.core.conversations.get(room.id)?.r;
-    if (!v || c.isCurrent(room) && room.r.seq >= v.last && room.r.amended >= v.amended) continue;
-    await c.rooms.run(room, async () => {
-      const { amended } = v;
-      await c.catchUp(room);
-      if (amended > room.r.amended) await c.reader(room).prune(amended);
-    }).catch(ignorePermanent);
+    if (!v || (c.isCurrent(room) && room.r.seq >= v.last && room.r.amended >= v.amended)) continue;
+    await c.rooms
+      .run(room, async () => {
+        const { amended } = v;
+        await c.catchUp(room);
+        if (amended > room.r.amended) await c.reader(room).prune(amended);
+      })
+      .catch(ignorePermanent);
   }
 }
 
@@ -76,9 +81,11 @@ class Part {
       const ledger = first ? vault.mls.exportLedger(id) : undefined;
       const fits = ledger && ledger.length < recordMax - 1024;
       const peer = fromHex(r.peer ?? "");
-      this.add(encodeRecord({
-        conversation: { conversation: room.conversation, encryptedSince: r.since, peer, ledger: fits ? ledger : undefined },
-      }));
+      this.add(
+        encodeRecord({
+          conversation: { conversation: room.conversation, encryptedSince: r.since, peer, ledger: fits ? ledger : undefined },
+        }),
+      );
     }
     // An archive cannot say that a sender was no member.
     const valid = (x: Authored) => authorOf(room, me, x, "") !== undefined;
@@ -117,8 +124,8 @@ export async function writeParts(c: Context, e: Export, transfer: Transfer): Pro
   transfer.progress("upload", 0, left());
   for (const [id, spans] of Object.entries(e.todo)) {
     const room = c.rooms.get(id);
-    for (let from = 0; from < Infinity; ) {
-      from = 1 + await c.rooms.run(room, () => part.read(room, c.me, within(spans, from, Infinity), from === 0));
+    for (let from = 0; from < Infinity;) {
+      from = 1 + (await c.rooms.run(room, () => part.read(room, c.me, within(spans, from, Infinity), from === 0)));
       if (part.bytes >= partSize) await upload();
     }
   }
@@ -133,7 +140,7 @@ export async function writeIndex(c: Context, e: Export, backup: WriteKeys | unde
   await c.account.save();
   const records = [
     { accounts: vault.mls.exportAccounts() },
-    ...backup ? [{ backup: { recipient: backup.recipient, secret: fromHex(backup.secret) } }] : [],
+    ...(backup ? [{ backup: { recipient: backup.recipient, secret: fromHex(backup.secret) } }] : []),
     ...e.parts.map((part) => ({ part })),
   ];
   await putFile(server, name, await seal(e, vault.hash(c.me), name, e.number, records.map(encodeRecord)));

@@ -21,13 +21,18 @@ const pageMax = 500;
 const uploadKeep = 30 * DAY;
 
 /** The types that the server shows inline. A blob URL has the page's origin, so no other type is safe. */
-const inline = /^(image\/(jpeg|png|gif|webp|avif|heic|bmp)|video\/(mp4|quicktime|3gpp|webm|x-matroska|ogg)|audio\/(mpeg|mp4|3gpp|aac|ogg|webm|wav|flac|amr))$/;
+const inline =
+  /^(image\/(jpeg|png|gif|webp|avif|heic|bmp)|video\/(mp4|quicktime|3gpp|webm|x-matroska|ogg)|audio\/(mpeg|mp4|3gpp|aac|ogg|webm|wav|flac|amr))$/;
 
 const hashOf = async (bytes: ArrayBuffer): Promise<Uint8Array> => new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
 
 export async function encryptFile(file: Blob): Promise<{ key: Uint8Array; sha256: Uint8Array; blob: Blob }> {
   const key = crypto.getRandomValues(new Uint8Array(32));
-  const ciphertext = await crypto.subtle.encrypt(algorithm, await crypto.subtle.importKey("raw", key, "AES-GCM", false, ["encrypt"]), await file.arrayBuffer());
+  const ciphertext = await crypto.subtle.encrypt(
+    algorithm,
+    await crypto.subtle.importKey("raw", key, "AES-GCM", false, ["encrypt"]),
+    await file.arrayBuffer(),
+  );
   return { key, sha256: await hashOf(ciphertext), blob: new Blob([ciphertext], { type: OPAQUE }) };
 }
 

@@ -19,7 +19,7 @@ export const webHttp = (socket: string): Http => ({
     const [{ status }, body] = [response, response.body?.getReader()];
     try {
       const chunks: Uint8Array[] = [];
-      for (let size = 0; status === 200 && size <= max; ) {
+      for (let size = 0; status === 200 && size <= max;) {
         const chunk = (await body?.read().catch(failed))?.value;
         if (!chunk) return { status, body: join("proto", chunks) as Uint8Array };
         size += chunk.length;

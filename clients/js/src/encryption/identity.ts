@@ -60,23 +60,30 @@ export class Identity {
 
   /** Like `refresh`, and then publishes the list that `sign` returns, if any. It calls `sign` again after losing a race. */
   change(sign: () => Uint8Array | undefined): Promise<void> {
-    const result = this.#queue.then(async () => {
-      for (let round = 0; round < roundsMax; round++) {
-        const { version, repair } = await this.#read();
-        const list = repair ?? sign();
-        if (!list) return;
-        const stored = await this.#publish(list, version);
-        if (stored && !repair) return;
-      }
-      throw Refused.as("overloaded", "other devices keep changing the device list");
-    }).then(() => this.#c.account.save());
+    const result = this.#queue
+      .then(async () => {
+        for (let round = 0; round < roundsMax; round++) {
+          const { version, repair } = await this.#read();
+          const list = repair ?? sign();
+          if (!list) return;
+          const stored = await this.#publish(list, version);
+          if (stored && !repair) return;
+        }
+        throw Refused.as("overloaded", "other devices keep changing the device list");
+      })
+      .then(() => this.#c.account.save());
     this.#queue = result.catch(() => {});
     return result;
   }
 
   /** Returns the version of the server's list, and the list that must replace it. */
   async #read(): Promise<{ version: number; repair: Uint8Array | undefined }> {
-    const { server, vault: { mls }, lists, me } = this.#c;
+    const {
+      server,
+      vault: { mls },
+      lists,
+      me,
+    } = this.#c;
     const { list, version = 0 } = (await server.ask({ getDeviceLists: {} }, "deviceLists")).lists[0] ?? {};
     const current = lists.pin(me, list);
     const account = mls.account();

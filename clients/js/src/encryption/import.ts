@@ -47,7 +47,10 @@ export async function readIndex(c: Context, keys: ReadKeys, directory: string): 
   if (parts.some((part) => part.size > fileMax)) throw oversized("a file", fileMax);
   const backup = records.find((r) => r.backup)?.backup;
   return {
-    directory, number, parts, accounts: records.find((r) => r.accounts.length > 0)?.accounts,
+    directory,
+    number,
+    parts,
+    accounts: records.find((r) => r.accounts.length > 0)?.accounts,
     backup: backup && { recipient: backup.recipient, secret: toHex(backup.secret) },
   };
 }
@@ -71,7 +74,11 @@ async function readPart(c: Context, keys: ReadKeys, part: wire.ArchivePart): Pro
 
 /** Calls `read` with each part that is not imported yet. */
 async function eachPart(
-  c: Context, indexes: readonly Index[], transfer: Transfer, phase: "check" | "import", read: (part: wire.ArchivePart) => Promise<void>,
+  c: Context,
+  indexes: readonly Index[],
+  transfer: Transfer,
+  phase: "check" | "import",
+  read: (part: wire.ArchivePart) => Promise<void>,
 ): Promise<void> {
   const parts = indexes.flatMap((index) => index.parts);
   const total = parts.reduce((n, part) => n + part.messages, 0);
@@ -109,7 +116,11 @@ export async function importAccounts(c: Context, indexes: readonly Index[]): Pro
 
 /** Imports the messages of checked archives. With `saved`, they need no backup. */
 export async function importHistory(
-  c: Context, keys: ReadKeys, indexes: readonly Index[], saved: boolean, transfer: Transfer,
+  c: Context,
+  keys: ReadKeys,
+  indexes: readonly Index[],
+  saved: boolean,
+  transfer: Transfer,
 ): Promise<void> {
   const { vault, rooms, account } = c;
   await c.synced();
@@ -126,7 +137,10 @@ export async function importHistory(
       room.news = true;
     });
   }
-  const numbers = [...Object.entries(account.r.imported), ...saved ? indexes.map((index) => [index.directory, index.number] as const) : []];
+  const numbers = [
+    ...Object.entries(account.r.imported),
+    ...(saved ? indexes.map((index) => [index.directory, index.number] as const) : []),
+  ];
   account.r.imported = Object.fromEntries(numbers.slice(-directoriesMax));
   await vault.deleteAll(DONE);
   await account.save();
@@ -150,8 +164,13 @@ async function importSection(c: Context, { conversation, messages }: Section, sa
     if (known && messages.some((m) => m.seq > r.seq)) await c.catchUp(room).catch(ignorePermanent);
   });
   for (let i = 0; i < messages.length && c.core.conversations.has(id); i += batchMax) {
-    await c.rooms.run(
-      room, () => importBatch(c, room, messages.slice(i, i + batchMax).filter((m) => m.seq <= r.seq && !m.content?.timer), saved),
+    await c.rooms.run(room, () =>
+      importBatch(
+        c,
+        room,
+        messages.slice(i, i + batchMax).filter((m) => m.seq <= r.seq && !m.content?.timer),
+        saved,
+      ),
     );
   }
 }
@@ -165,13 +184,20 @@ async function described(c: Context, room: Room, m: wire.ArchiveMessage): Promis
 async function importBatch(c: Context, room: Room, messages: wire.ArchiveMessage[], saved: boolean): Promise<void> {
   const { r } = room;
   for (const [i, m] of messages.entries()) if (!m.content && m.at === 0) messages[i] = await described(c, room, m);
-  const records = await recordsAt(room, messages.map((m) => m.seq));
+  const records = await recordsAt(
+    room,
+    messages.map((m) => m.seq),
+  );
   const { unsaved } = r;
   // Another timestamp means that a restored server has given the sequence to another message.
   const filled = messages.filter((m, i) => (records[i]?.at ?? m.at) === m.at && fill(room, records[i], m));
   if (saved) r.unsaved = unsaved;
   if (filled.length === 0) return;
-  mark(room, "refresh", filled.map((m) => [m.seq, m.seq]));
+  mark(
+    room,
+    "refresh",
+    filled.map((m) => [m.seq, m.seq]),
+  );
   owe(room, BATCHED);
   r.amended = 0; // the sweep deletes again what was deleted since
   const own = filled.filter((m) => m.audience.length > 0);

@@ -6,8 +6,18 @@ import type { Context } from "./context.js";
 import { hide } from "./expiry.js";
 import { contradicts } from "./files.js";
 import {
-  bodyOf, forget, hasExpired, isSecret, isYoung, lacksEntry, NONE, recordsAt, replyTarget, translateAmendment,
-  translateMessage, type Plaintext,
+  bodyOf,
+  forget,
+  hasExpired,
+  isSecret,
+  isYoung,
+  lacksEntry,
+  NONE,
+  recordsAt,
+  replyTarget,
+  translateAmendment,
+  translateMessage,
+  type Plaintext,
 } from "./plaintext.js";
 import { forgetAmended } from "./reader.js";
 import type { Room } from "./room.js";
@@ -16,7 +26,12 @@ import { ignorePermanent, Refused } from "./server.js";
 const needsKeys = (room: Room, w: wire.Message): boolean => w.kind === wire.KIND_CIPHERTEXT && !w.deleted && isSecret(room, w.seq);
 
 /** Returns the records of messages, after catching up if they lack something. */
-async function recordsFor(c: Context, room: Room, seqs: readonly number[], lacks: (i: number, p: Plaintext | undefined) => boolean): Promise<(Plaintext | undefined)[]> {
+async function recordsFor(
+  c: Context,
+  room: Room,
+  seqs: readonly number[],
+  lacks: (i: number, p: Plaintext | undefined) => boolean,
+): Promise<(Plaintext | undefined)[]> {
   const records = await recordsAt(room, seqs);
   if (!records.some((p, i) => lacks(i, p))) return records;
   await c.catchUp(room);
@@ -24,13 +39,18 @@ async function recordsFor(c: Context, room: Room, seqs: readonly number[], lacks
 }
 
 /** Lists the members again if an author is not known as one, or if the server calls someone erased who may be one. */
-async function checkAuthors(c: Context, room: Room, all: readonly (wire.Message | wire.Amendment)[], records: readonly (Plaintext | undefined)[]): Promise<void> {
+async function checkAuthors(
+  c: Context,
+  room: Room,
+  all: readonly (wire.Message | wire.Amendment)[],
+  records: readonly (Plaintext | undefined)[],
+): Promise<void> {
   const unknown = () => records.some((p) => p && [p, ...p.reactions].some((x) => x.stranger && !belongs(room, c.me, x.sender)));
   const erased = all.some((w, i) => {
     const p = records[i];
     if (!p) return false;
-    const authors = [...w.reactions.some((r) => r.users.includes("")) ? p.reactions : [], ..."from" in w && w.from === "" ? [p] : []];
-    return authors.some((x) => room.nameOf(x.sender) !== undefined) || "mentions" in w && w.mentions.includes("");
+    const authors = [...(w.reactions.some((r) => r.users.includes("")) ? p.reactions : []), ...("from" in w && w.from === "" ? [p] : [])];
+    return authors.some((x) => room.nameOf(x.sender) !== undefined) || ("mentions" in w && w.mentions.includes(""));
   });
   if (erased || unknown()) await room.listMembers(c.server, c.me).catch(ignorePermanent);
   if (unknown()) await c.catchUp(room); // the author may have left since
@@ -38,11 +58,17 @@ async function checkAuthors(c: Context, room: Room, all: readonly (wire.Message 
 
 async function messages(c: Context, room: Room, all: readonly Translated[], preview = false): Promise<void> {
   for (const w of all) if (w.deleted) await forget(room, w.seq, w.seq);
-  const records = await recordsFor(c, room, all.map((w) => w.seq), (i, p) => {
-    const w = all[i]!;
-    if (needsKeys(room, w) && p?.at !== w.at && (w.seq > room.r.seq || !c.isCurrent(room) || room.live(c.server).entries < 0)) return true;
-    return lacksEntry(room, p, needsKeys(room, w) && w.editedAt ? w.data : undefined, w.reactions);
-  });
+  const records = await recordsFor(
+    c,
+    room,
+    all.map((w) => w.seq),
+    (i, p) => {
+      const w = all[i]!;
+      if (needsKeys(room, w) && p?.at !== w.at && (w.seq > room.r.seq || !c.isCurrent(room) || room.live(c.server).entries < 0))
+        return true;
+      return lacksEntry(room, p, needsKeys(room, w) && w.editedAt ? w.data : undefined, w.reactions);
+    },
+  );
   await checkAuthors(c, room, all, records);
   for (const [i, w] of all.entries()) {
     // Reporting it as unreadable would be final.
@@ -52,7 +78,7 @@ async function messages(c: Context, room: Room, all: readonly Translated[], prev
       hide(c.core, room.id, w.seq);
       p = undefined;
     }
-    if (p?.content?.files.length && await contradicts(room, p.content.files)) p = { ...p, content: undefined, invalid: true };
+    if (p?.content?.files.length && (await contradicts(room, p.content.files))) p = { ...p, content: undefined, invalid: true };
     translateMessage(room, c.me, w, p, preview);
     // The survey corrects this guess.
     const wanted = w.seq > room.r.surveyed && w.from !== c.me && w.from !== "" && isYoung(w.at, c.server.now);
@@ -62,10 +88,15 @@ async function messages(c: Context, room: Room, all: readonly Translated[], prev
 }
 
 async function amendments(c: Context, room: Room, all: readonly wire.Amendment[]): Promise<void> {
-  const records = await recordsFor(c, room, all.map((a) => a.seq), (i, p) => {
-    const a = all[i]!;
-    return lacksEntry(room, p, isSecret(room, a.seq) ? a.body?.data : undefined, a.reactions);
-  });
+  const records = await recordsFor(
+    c,
+    room,
+    all.map((a) => a.seq),
+    (i, p) => {
+      const a = all[i]!;
+      return lacksEntry(room, p, isSecret(room, a.seq) ? a.body?.data : undefined, a.reactions);
+    },
+  );
   await checkAuthors(c, room, all, records);
   all.forEach((a, i) => translateAmendment(room, c.me, a, records[i]));
 }
@@ -87,8 +118,13 @@ export async function preview(c: Context, room: Room, w: wire.Message): Promise<
 }
 
 export async function page(c: Context, room: Room, { items }: wire.Page): Promise<void> {
-  for (const { withheld } of items) if (withheld?.reason === wire.HIDDEN || withheld?.reason === wire.EXPIRED) await forget(room, withheld.from, withheld.to);
-  await messages(c, room, items.flatMap((i) => i.message ?? []));
+  for (const { withheld } of items)
+    if (withheld?.reason === wire.HIDDEN || withheld?.reason === wire.EXPIRED) await forget(room, withheld.from, withheld.to);
+  await messages(
+    c,
+    room,
+    items.flatMap((i) => i.message ?? []),
+  );
 }
 
 export async function amendmentPage(c: Context, room: Room, reply: wire.Amendments): Promise<void> {

@@ -44,7 +44,9 @@ export class IndexedDBEncryptionStore implements EncryptionStore {
     let refused: StoreError | undefined;
     owner.onsuccess = () => {
       if (owner.result !== this.#token) {
-        refused = owner.result ? new StoreError("replaced", "another tab is the leader") : new StoreError("store_broken", "the database was cleared");
+        refused = owner.result
+          ? new StoreError("replaced", "another tab is the leader")
+          : new StoreError("store_broken", "the database was cleared");
         return tx.abort();
       }
       for (const [key, value] of changes) {

@@ -57,20 +57,23 @@ export class Keys {
   }
 
   #run(): Promise<void> {
-    return (this.#publishing ??= this.#publish().then(() => {
-      this.#publishing = undefined;
-      this.#failures = 0;
-      if (this.#low) this.refill();
-    }, (e: unknown) => {
-      this.#publishing = undefined;
-      if (!isPermanent(e) && this.#server.session.open) {
-        this.#retry ??= setTimeout(() => {
-          this.#retry = undefined;
-          this.refill();
-        }, backoff(this.#failures++));
-      }
-      throw e;
-    }));
+    return (this.#publishing ??= this.#publish().then(
+      () => {
+        this.#publishing = undefined;
+        this.#failures = 0;
+        if (this.#low) this.refill();
+      },
+      (e: unknown) => {
+        this.#publishing = undefined;
+        if (!isPermanent(e) && this.#server.session.open) {
+          this.#retry ??= setTimeout(() => {
+            this.#retry = undefined;
+            this.refill();
+          }, backoff(this.#failures++));
+        }
+        throw e;
+      },
+    ));
   }
 
   async #publish(): Promise<void> {
@@ -103,13 +106,18 @@ export class Keys {
     if ((last ? this.#server.now - last.at < absenceMin : this.#vault.fresh) || this.#reads >= readsMax) return;
     if (!this.#reading) {
       this.#reading = true;
-      void this.#readWelcomes().then(() => (this.#reads = readsMax), () => this.#reads++).then(() => {
-        this.#reading = false;
-        if (this.#reads < readsMax || !this.#server.session.open) return;
-        clearTimeout(this.#retry);
-        this.#retry = undefined;
-        this.refill();
-      });
+      void this.#readWelcomes()
+        .then(
+          () => (this.#reads = readsMax),
+          () => this.#reads++,
+        )
+        .then(() => {
+          this.#reading = false;
+          if (this.#reads < readsMax || !this.#server.session.open) return;
+          clearTimeout(this.#retry);
+          this.#retry = undefined;
+          this.refill();
+        });
     }
     throw Refused.as("unavailable", "this device is still reading what it missed");
   }

@@ -248,7 +248,8 @@ export class MlsLayer implements Layer {
     if (q.send) return send(c, room, q.send).finally(() => this.#followUp(room));
     if (q.edit) return edit(c, room, q.edit).finally(() => this.#followUp(room));
     if (q.react) return react(c, room, q.react).finally(() => this.#followUp(room));
-    if (q.forwardFile || q.upload && !this.#sealed.has(q.upload.sha256!)) throw Refused.as("encrypted", "files must be encrypted in this conversation");
+    if (q.forwardFile || (q.upload && !this.#sealed.has(q.upload.sha256!)))
+      throw Refused.as("encrypted", "files must be encrypted in this conversation");
     if (q.history) {
       const page = await c.server.ask(q, "page");
       await this.#translate(s, id, () => incoming.page(c, room, page));
@@ -280,36 +281,42 @@ export class MlsLayer implements Layer {
       if (c) await updateDevices(c, this.#room(id), user).catch(() => {}); // it works offline too
       return this.#within(id, (room) => safetyNumberOf(room, user));
     },
-    verify: (id, user, number) => this.#within(id, (room) => {
-      verify(room, user, number);
-      this.#verified(room, user);
-    }),
-    unverify: (id, user) => this.#within(id, (room) => {
-      this.#vault.mls.verify(id, user, false);
-      this.#verified(room, user);
-    }),
+    verify: (id, user, number) =>
+      this.#within(id, (room) => {
+        verify(room, user, number);
+        this.#verified(room, user);
+      }),
+    unverify: (id, user) =>
+      this.#within(id, (room) => {
+        this.#vault.mls.verify(id, user, false);
+        this.#verified(room, user);
+      }),
     resendRequests: (id) => this.#within(id, (room) => openRequests(room, this.#core.meta.user, this.#now)),
     approveResend: (id, user) => this.#within(id, (room) => approve(room, user)),
-    lacking: (id, seq) => this.#within(id, async (room) => {
-      const c = this.#online;
-      if (!this.#account.r.supported || !(seq > 0)) return [];
-      if (c && (!c.isCurrent(room) || room.r.seq < seq)) await c.catchUp(room).catch(() => {}); // it works offline too
-      return lackingOf(room, seq, await recordOf(room, seq)).flatMap((hash) => room.nameOf(hash) ?? []);
-    }),
+    lacking: (id, seq) =>
+      this.#within(id, async (room) => {
+        const c = this.#online;
+        if (!this.#account.r.supported || !(seq > 0)) return [];
+        if (c && (!c.isCurrent(room) || room.r.seq < seq)) await c.catchUp(room).catch(() => {}); // it works offline too
+        return lackingOf(room, seq, await recordOf(room, seq)).flatMap((hash) => room.nameOf(hash) ?? []);
+      }),
     excluded: (id, seq) => this.#within(id, async (room) => (seq > 0 ? excludedFrom(room, await recordOf(room, seq)) : [])),
     decryptedRanges: async (id) => decryptedRanges(this.#room(id)),
     decrypted: (id, spans, names) => this.#within(id, (room) => decrypted(room, this.#core.meta.user, spans, names)),
     sealFile: async (id, file, type) => {
       const { key, sha256, blob } = await encryptFile(file);
-      return { ...await this.calls.keepFile(id, { key, sha256, type }, blob.size), blob };
+      return { ...(await this.calls.keepFile(id, { key, sha256, type }, blob.size)), blob };
     },
     keepFile: async (id, { key, sha256, type }, size) => {
-      if (!/^[ -~]*$/.test(type) || type.length > typeMax) throw new ParleyError("bad_request", `a file's type has at most ${typeMax} ASCII characters`);
+      if (!/^[ -~]*$/.test(type) || type.length > typeMax)
+        throw new ParleyError("bad_request", `a file's type has at most ${typeMax} ASCII characters`);
       this.#sealed.add(sha256);
       const ticket = await this.#core.calls.upload(id, size, OPAQUE, sha256);
       const { keys, server } = this.#attach(await this.#core.online(onlineWait)).context;
       await keys.published();
-      await this.#within(id, (room) => keepUpload(room, ticket.media, { file: { media: fromHex(ticket.media), key, sha256, type }, at: server.now }));
+      await this.#within(id, (room) =>
+        keepUpload(room, ticket.media, { file: { media: fromHex(ticket.media), key, sha256, type }, at: server.now }),
+      );
       return ticket;
     },
     openFile: async (id, media) => {

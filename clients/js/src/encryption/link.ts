@@ -25,27 +25,40 @@ const isListed = (c: Context, key: string): boolean => !!c.vault.mls.account()?.
 
 /** Returns the code that a new device shows. */
 export async function linkCode(c: Context): Promise<string> {
-  const { account, vault, core: { meta: { device } } } = c;
+  const {
+    account,
+    vault,
+    core: {
+      meta: { device },
+    },
+  } = c;
   const { r } = account;
   if (!r.code || Math.abs(Date.now() - r.code.at) > DAY) {
     await deleteFiles(c.server, directoryOf(device));
-    r.code = { ...await newKeys(), at: Date.now() };
+    r.code = { ...(await newKeys()), at: Date.now() };
     await account.save();
   }
   const { code } = r;
   // The history ends when the code is scanned, so this device must be able to read everything from now on.
   await c.synced();
   for (const room of c.rooms.all().filter(({ id, r: { joined } }) => !joined && c.core.conversations.get(id)?.r.left === false)) {
-    await c.rooms.run(room, async () => {
-      if (!room.r.joined) await new Committer(c, room).prepare(true);
-    }).catch(ignorePermanent);
+    await c.rooms
+      .run(room, async () => {
+        if (!room.r.joined) await new Committer(c, room).prepare(true);
+      })
+      .catch(ignorePermanent);
   }
   return linkCodeOf({ ...code, userHash: vault.hash(c.me), device, key: toHex(vault.key) });
 }
 
 /** Imports what the old device has uploaded, and returns false if it has not finished yet. */
 export async function takeLink(c: Context, transfer: Transfer): Promise<boolean> {
-  const { account, core: { meta: { device } } } = c;
+  const {
+    account,
+    core: {
+      meta: { device },
+    },
+  } = c;
   const { code } = account.r;
   if (!code) throw new ParleyError("bad_request", "this device shows no link code; call linkCode first", { reason: "no_link" });
   let index: Index | undefined;
@@ -89,8 +102,13 @@ async function checkCode(c: Context, code: string): Promise<{ request: LinkReque
 export const describeLink = async (c: Context, code: string): Promise<Device> => (await checkCode(c, code)).device;
 
 export async function link(c: Context, code: string, transfer: Transfer): Promise<void> {
-  const { request: { device, key, recipient, secret } } = await checkCode(c, code);
-  const { account, vault: { mls } } = c;
+  const {
+    request: { device, key, recipient, secret },
+  } = await checkCode(c, code);
+  const {
+    account,
+    vault: { mls },
+  } = c;
   const { r } = account;
   await readAll(c);
   if (r.link?.secret !== secret) r.link = { recipient, secret, directory: directoryOf(device), number: 0, parts: [], todo: everything(c) };

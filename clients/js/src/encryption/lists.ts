@@ -81,7 +81,10 @@ export class Lists {
     const { doubted } = room.live(server);
     if (room.r.membersStale) await room.listMembers(server, me);
     const due = new Set([...room.r.gained, ...[...doubted].filter((hash) => this.#doubtDue(hash) <= now())]);
-    await this.fetch(room, room.people.members.filter((user) => due.has(vault.hash(user)) || !this.#fetched.has(vault.hash(user))));
+    await this.fetch(
+      room,
+      room.people.members.filter((user) => due.has(vault.hash(user)) || !this.#fetched.has(vault.hash(user))),
+    );
     for (const hash of due) {
       const last = this.#fetched.get(hash);
       if (last) last.wait = room.r.gained.includes(hash) ? doubtMin : Math.min(2 * last.wait, doubtMax);

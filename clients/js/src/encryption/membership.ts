@@ -48,7 +48,7 @@ export async function fetchMembership(room: Room, server: Server, me: string, se
   const last = isDirect(room.id) ? seq : (await server.ask({ state: { conversation } }, "state")).last;
   const was = new Map<string, boolean>(); // by the first later event that names the user
   let to = Infinity;
-  for (let from = seq + 1; from <= Math.min(last, to); ) {
+  for (let from = seq + 1; from <= Math.min(last, to);) {
     const page = await server.ask({ history: { conversation, from, to: last } }, "page");
     if (page.to < from) throw Refused.as("unavailable", `history has no message ${from}`);
     for (const { message, withheld } of page.items) {
@@ -60,6 +60,6 @@ export async function fetchMembership(room: Room, server: Server, me: string, se
     }
     from = page.to + 1;
   }
-  const users = [...to === Infinity ? room.people.members : [], ...was.keys()].filter((user) => was.get(user) !== false);
+  const users = [...(to === Infinity ? room.people.members : []), ...was.keys()].filter((user) => was.get(user) !== false);
   return { from: seq, to, users: new Set(users) };
 }

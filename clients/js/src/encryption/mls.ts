@@ -305,7 +305,15 @@ export class Mls {
   /** Describes the group. It is cheap enough to call for every message. */
   info(conversation: string): Info {
     const f = this.#call("info", conversation);
-    return { pending: f.number() !== 0, group: f.optional(), epoch: f.number(), authenticator: f.bytes(), roster: f.bytes(), sent: f.number(), since: f.number() };
+    return {
+      pending: f.number() !== 0,
+      group: f.optional(),
+      epoch: f.number(),
+      authenticator: f.bytes(),
+      roster: f.bytes(),
+      sent: f.number(),
+      since: f.number(),
+    };
   }
 
   /** Returns the devices in the group, sorted by key. */
@@ -331,8 +339,16 @@ export class Mls {
     ]);
     const keys = (): Bytes[] => f.list(() => f.bytes());
     return {
-      group: f.bytes(), epoch: f.number(), commit: f.bytes(), welcome: f.bytes(), tree: f.bytes(), groupInfo: f.bytes(),
-      roster: f.bytes(), added: keys(), removed: keys(), skipped: keys(),
+      group: f.bytes(),
+      epoch: f.number(),
+      commit: f.bytes(),
+      welcome: f.bytes(),
+      tree: f.bytes(),
+      groupInfo: f.bytes(),
+      roster: f.bytes(),
+      added: keys(),
+      removed: keys(),
+      skipped: keys(),
     };
   }
 
@@ -461,7 +477,14 @@ export class Mls {
    * Records a decrypted status note. `delivered` is its sender's delivered watermark when it was stored.
    * Throws `invalid` for more than 256 spans in a list, or one that ends before it starts.
    */
-  recordNote(conversation: string, userHash: string, key: Uint8Array, have: readonly Span[], want: readonly Span[], delivered: number): void {
+  recordNote(
+    conversation: string,
+    userHash: string,
+    key: Uint8Array,
+    have: readonly Span[],
+    want: readonly Span[],
+    delivered: number,
+  ): void {
     const spans = [have, want].flatMap((list) => [list.length, ...list.flatMap((s) => [s.from, s.to])]);
     this.#call("record_note", conversation, 0, [fromHex(userHash), key, ...spans, delivered]);
   }
@@ -508,7 +531,12 @@ export class Mls {
   // mls/src/abi.rs describes requests and responses. The result is valid until the next call.
   #call(op: string, scope: string, now = 0, args: readonly Field[] = []): Fields {
     if (this.#trap) throw this.#trap;
-    const fields = [ops[op] ??= encoder.encode(op), fromHex(scope), Math.max(now, 0), ...args.map((a) => (typeof a === "string" ? encoder.encode(a) : a))];
+    const fields = [
+      (ops[op] ??= encoder.encode(op)),
+      fromHex(scope),
+      Math.max(now, 0),
+      ...args.map((a) => (typeof a === "string" ? encoder.encode(a) : a)),
+    ];
     const { memory } = this.#exports;
     let at: number;
     try {

@@ -19,13 +19,15 @@ export function readNote(room: Room, live: Live, me: string, entry: wire.Entry):
   try {
     const from = vault.untrusted(vault.mls.digest(entry.data), () => vault.mls.decrypt(id, entry.data));
     const note = noteIn(from.plaintext);
-    if (!note || isDirect(id) && r.peer && !belongs(room, me, from.userHash)) return;
+    if (!note || (isDirect(id) && r.peer && !belongs(room, me, from.userHash))) return;
     if (!note.resend && vault.mls.standing(id, from.userHash) !== "listed") live.doubted.add(from.userHash);
     if (from.userHash === vault.hash(me)) return;
     if (!note.resend) return readStatus(room, from, note, entry);
     if (note.resend.recipient !== r.requestKeys?.recipient || note.resend.data.length > partMax) return;
     vault.put(`${room.prefix}answer/${padded(entry.number)}`, {
-      sender: from.userHash, device: from.device, resend: note.resend,
+      sender: from.userHash,
+      device: from.device,
+      resend: note.resend,
     } satisfies Answer);
     r.answers = true;
   } catch (e) {
@@ -58,8 +60,17 @@ function readStatus(room: Room, { userHash, device, key }: Decrypted, note: wire
   }
   if (want.length === 0 && !old?.want.length) return;
   room.putRequest({
-    tries: [], approved: [], answeredAt: 0, ...old, userHash, device, key: toHex(key), recipient: note.recipient, want,
-    rest: want, asked: intersect(old?.asked ?? [], want),
+    tries: [],
+    approved: [],
+    answeredAt: 0,
+    ...old,
+    userHash,
+    device,
+    key: toHex(key),
+    recipient: note.recipient,
+    want,
+    rest: want,
+    asked: intersect(old?.asked ?? [], want),
   });
   room.news ||= !!old && subtract(old.want, want).length > 0;
 }

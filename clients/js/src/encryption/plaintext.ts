@@ -76,9 +76,16 @@ export const isYoung = (at: number, serverNow: number): boolean => serverNow - a
 
 /** Whether content is a message within the limits that the server enforces on plaintext. */
 export function isMessage(c: wire.Content): boolean {
-  return c.type === wire.CONTENT_MESSAGE && c.kind > wire.KIND_UNSPECIFIED && c.kind !== wire.KIND_SYSTEM && c.mentions.length <= 50 &&
-    c.replyTo >= 0 && c.files.length <= 10 && c.files.every((f) => f.media.length > 0 && f.media.length <= 64) &&
-    (c.metadata === "" || c.metadata.trimStart().startsWith("{") && utf8(c.metadata).length <= 2048);
+  return (
+    c.type === wire.CONTENT_MESSAGE &&
+    c.kind > wire.KIND_UNSPECIFIED &&
+    c.kind !== wire.KIND_SYSTEM &&
+    c.mentions.length <= 50 &&
+    c.replyTo >= 0 &&
+    c.files.length <= 10 &&
+    c.files.every((f) => f.media.length > 0 && f.media.length <= 64) &&
+    (c.metadata === "" || (c.metadata.trimStart().startsWith("{") && utf8(c.metadata).length <= 2048))
+  );
 }
 
 export const hasExpired = (p: Plaintext | undefined): boolean => !!p?.expires && p.expires <= Date.now();
@@ -141,12 +148,23 @@ export function bodyOf(room: Room, p: Plaintext | undefined, ciphertext: Uint8Ar
 const reactionOf = (p: Plaintext | undefined, emoji: string) => p?.reactions.find((r) => LOCK + r.digest === emoji);
 
 /** Whether a message or an amendment has an edit or a reaction that is not in its record. */
-export function lacksEntry(room: Room, p: Plaintext | undefined, edit: Uint8Array | undefined, reactions: readonly wire.Reaction[]): boolean {
-  return !!edit && !bodyOf(room, p, edit) || reactions.some((r) => r.emoji.startsWith(LOCK) && !reactionOf(p, r.emoji));
+export function lacksEntry(
+  room: Room,
+  p: Plaintext | undefined,
+  edit: Uint8Array | undefined,
+  reactions: readonly wire.Reaction[],
+): boolean {
+  return (!!edit && !bodyOf(room, p, edit)) || reactions.some((r) => r.emoji.startsWith(LOCK) && !reactionOf(p, r.emoji));
 }
 
 /** Groups reactions by their emoji. Each counts once, for the user who encrypted it. */
-function translateReactions(room: Room, me: string, seq: number, p: Plaintext | undefined, list: readonly wire.Reaction[]): wire.Reaction[] {
+function translateReactions(
+  room: Room,
+  me: string,
+  seq: number,
+  p: Plaintext | undefined,
+  list: readonly wire.Reaction[],
+): wire.Reaction[] {
   const merged = new Map<string, wire.Reaction>();
   const counted = new Set<string>();
   for (let r of list) {
@@ -160,7 +178,12 @@ function translateReactions(room: Room, me: string, seq: number, p: Plaintext | 
       continue;
     }
     const same = merged.get(r.emoji);
-    merged.set(r.emoji, same ? { emoji: r.emoji, count: same.count + r.count, mine: same.mine || r.mine, users: [...same.users, ...r.users].slice(0, 20) } : r);
+    merged.set(
+      r.emoji,
+      same
+        ? { emoji: r.emoji, count: same.count + r.count, mine: same.mine || r.mine, users: [...same.users, ...r.users].slice(0, 20) }
+        : r,
+    );
   }
   return [...merged.values()];
 }
@@ -175,15 +198,24 @@ export function translateMessage(room: Room, me: string, w: Translated, record: 
   if (w.deleted || w.kind === wire.KIND_SYSTEM) return;
   const c = p?.content;
   const from = c && w.kind === wire.KIND_CIPHERTEXT ? authorOf(room, me, p, w.from) : undefined;
-  const body = c && from !== undefined && ((preview ? undefined : bodyOf(room, p, ciphertext)) ?? (w.editedAt ? p.edits.at(-1) ?? c : preview && c));
+  const body =
+    c && from !== undefined && ((preview ? undefined : bodyOf(room, p, ciphertext)) ?? (w.editedAt ? (p.edits.at(-1) ?? c) : preview && c));
   if (!c || !body) {
     w.unreadable = c || p?.invalid || w.kind !== wire.KIND_CIPHERTEXT ? "invalid" : "history";
     Object.assign(w, { kind: wire.KIND_CIPHERTEXT, editedAt: 0, event: undefined });
     return;
   }
-  const erased = (user: string) => w.mentions.includes("") && !w.mentions.includes(user) && user !== me && !room.people.members.includes(user);
+  const erased = (user: string) =>
+    w.mentions.includes("") && !w.mentions.includes(user) && user !== me && !room.people.members.includes(user);
   Object.assign(w, {
-    from, kind: c.kind, text: body.text, data: body.data, metadata: c.metadata, replyTo: c.replyTo, forwarded: c.forwarded, event: undefined,
+    from,
+    kind: c.kind,
+    text: body.text,
+    data: body.data,
+    metadata: c.metadata,
+    replyTo: c.replyTo,
+    forwarded: c.forwarded,
+    event: undefined,
     editedAt: body === c ? 0 : w.editedAt || w.at,
     mentions: c.mentions.map((user) => (erased(user) ? "" : user)),
     media: c.files.map((file) => file.media),

@@ -42,8 +42,21 @@ export interface Progress {
 /** Returns the progress of a room that has read up to a sequence without keeping any. */
 export function blankProgress(seq: number): Progress {
   return {
-    have: [], want: [], surveyed: 0, recount: false, owed: NOT_OWED, reported: 0, reportedAt: 0, answers: false, requests: false,
-    refresh: [], checked: seq, lacking: {}, recheck: [], excused: [], unsaved: seq > 0 ? [[1, seq]] : [],
+    have: [],
+    want: [],
+    surveyed: 0,
+    recount: false,
+    owed: NOT_OWED,
+    reported: 0,
+    reportedAt: 0,
+    answers: false,
+    requests: false,
+    refresh: [],
+    checked: seq,
+    lacking: {},
+    recheck: [],
+    excused: [],
+    unsaved: seq > 0 ? [[1, seq]] : [],
   };
 }
 
@@ -78,7 +91,12 @@ export function rewind(room: Room, last: number): void {
   r.lacking = Object.fromEntries(Object.entries(r.lacking).map(([hash, spans]) => [hash, cut(spans)]));
   for (const q of room.requests.values()) {
     room.putRequest({
-      ...q, want: cut(q.want), rest: cut(q.rest), asked: cut(q.asked), approved: cut(q.approved), tries: q.tries.map(cut),
+      ...q,
+      want: cut(q.want),
+      rest: cut(q.rest),
+      asked: cut(q.asked),
+      approved: cut(q.approved),
+      tries: q.tries.map(cut),
     });
   }
   room.vault.mls.rewind(room.id, last);

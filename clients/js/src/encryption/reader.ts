@@ -13,7 +13,7 @@ import { BATCHED, gain, owe, rewind } from "./progress.js";
 import type { Room } from "./room.js";
 import { ignorePermanent, Refused, type Server } from "./server.js";
 
-type Opened = Authored & { readonly content: wire.Content; readonly audience?: string | undefined } | "invalid" | "missed";
+type Opened = (Authored & { readonly content: wire.Content; readonly audience?: string | undefined }) | "invalid" | "missed";
 
 /**
  * Reader decrypts a conversation forwards: the messages, merged with the entries of the group log.
@@ -40,9 +40,12 @@ export class Reader {
     for (;;) {
       const from = r.entry + 1;
       // With a pending handshake, skipping to a welcome could skip that handshake.
-      const log = await this.#server.ask({
-        groupLog: { conversation, from, welcome: !r.joined && !room.pending, notes: true },
-      }, "groupLog");
+      const log = await this.#server.ask(
+        {
+          groupLog: { conversation, from, welcome: !r.joined && !room.pending, notes: true },
+        },
+        "groupLog",
+      );
       for (const entry of log.entries) {
         if (entry.number <= r.entry) continue;
         await this.#readTo(entry.after, log.last);
@@ -99,14 +102,16 @@ export class Reader {
       const item = this.#items.shift();
       if (!item) {
         const page = await this.#server.ask({ history: { conversation, from: r.seq + 1, to: Math.max(seq, last) } }, "page");
-        if (!page.items.some((i) => (i.message?.seq ?? i.withheld?.to ?? 0) > r.seq)) throw Refused.as("unavailable", `history has no message ${r.seq + 1}`);
+        if (!page.items.some((i) => (i.message?.seq ?? i.withheld?.to ?? 0) > r.seq))
+          throw Refused.as("unavailable", `history has no message ${r.seq + 1}`);
         this.#items = page.items;
-      } else if (item.message && item.message.seq > seq || item.withheld && item.withheld.to > seq) {
+      } else if ((item.message && item.message.seq > seq) || (item.withheld && item.withheld.to > seq)) {
         this.#items.unshift(item);
         this.#advance(seq);
       } else if (item.message && item.message.seq > r.seq) {
         const ciphertext = await this.original(item.message);
-        if (this.#needsMembers(item.message, ciphertext)) { // a user who has left knows only the group's leaves
+        if (this.#needsMembers(item.message, ciphertext)) {
+          // a user who has left knows only the group's leaves
           room.membership = await fetchMembership(room, this.#server, this.#me, item.message.seq).catch(ignorePermanent);
         }
         this.#message(item.message, ciphertext, true);
@@ -134,7 +139,13 @@ export class Reader {
       if (!u) return;
       const { seq, at, digest, audience } = u;
       this.#keep(seq, {
-        at, sender: room.vault.hash(this.#me), digest, content: unmarshal("Content", u.plaintext), audience, edits: [], reactions: [],
+        at,
+        sender: room.vault.hash(this.#me),
+        digest,
+        content: unmarshal("Content", u.plaintext),
+        audience,
+        edits: [],
+        reactions: [],
       });
       this.#advance(seq);
     }
@@ -157,7 +168,8 @@ export class Reader {
   /** Returns the ciphertext with which a message was sent. History has that of its newest edit. */
   async original(w: wire.Message): Promise<Uint8Array | undefined> {
     if (!w.editedAt || w.deleted || !isSecret(this.#room, w.seq)) return w.data;
-    return (await this.#server.ask({ edits: { conversation: this.#room.conversation, seq: w.seq } }, "edits").catch(ignorePermanent))?.bodies[0]?.data;
+    return (await this.#server.ask({ edits: { conversation: this.#room.conversation, seq: w.seq } }, "edits").catch(ignorePermanent))
+      ?.bodies[0]?.data;
   }
 
   /** Reads one message. Unless all entries before it were read, it leaves one of another epoch unread. */
@@ -174,7 +186,14 @@ export class Reader {
       const opened = this.#open(w.from, ciphertext, digest);
       if (opened === "missed" && !inOrder) return;
       const valid = typeof opened === "object" && isMessage(opened.content);
-      this.#keep(w.seq, { at: w.at, sender: vault.hash(w.from), digest, edits: [], reactions: [], ...(valid ? opened : { invalid: opened !== "missed" }) });
+      this.#keep(w.seq, {
+        at: w.at,
+        sender: vault.hash(w.from),
+        digest,
+        edits: [],
+        reactions: [],
+        ...(valid ? opened : { invalid: opened !== "missed" }),
+      });
     }
     this.#advance(w.seq);
   }
@@ -184,7 +203,9 @@ export class Reader {
     if (!p.content) return keep(room, seq, p);
     const own = p.sender === room.vault.hash(this.#me);
     keep(room, seq, {
-      ...p, expires: expiryOf(p.content, p.at), ...(own && !p.audience && { audience: this.#audience(seq), copied: true }),
+      ...p,
+      expires: expiryOf(p.content, p.at),
+      ...(own && !p.audience && { audience: this.#audience(seq), copied: true }),
     });
     pin(room, seq);
     gain(room, seq, seq);
@@ -195,7 +216,7 @@ export class Reader {
   /** Returns whom a message of another own device was for. */
   #audience(seq: number): string | undefined {
     const room = this.#room;
-    return room.r.joined ? room.vault.mls.audience(room.id, [...membersAt(room, seq) ?? []], this.#server.now) : undefined;
+    return room.r.joined ? room.vault.mls.audience(room.id, [...(membersAt(room, seq) ?? [])], this.#server.now) : undefined;
   }
 
   /** Decrypts a ciphertext, or finds it among this device's own. */
@@ -214,7 +235,8 @@ export class Reader {
         const [claimed, current] = [vault.mls.header(ciphertext), vault.mls.info(id)];
         return sameBytes(claimed.group, current.group) && claimed.epoch < current.epoch ? "invalid" : "missed";
       }
-      if (from === this.#me) { // this device may have sent it, with a store that was rolled back since
+      if (from === this.#me) {
+        // this device may have sent it, with a store that was rolled back since
         room.r.rotate = true;
         room.unprepare();
       }
@@ -247,8 +269,13 @@ export class Reader {
     const opened = this.#open(entry.from, entry.data, digest);
     this.#passed(entry);
     if (!p || typeof opened !== "object" || toHex(opened.content.target) !== p.digest) return;
-    const { sender, stranger, content: { type, text, data } } = opened;
-    if (type === wire.CONTENT_EDIT && sender === p.sender && p.digest !== "") { // also if the message itself may be resent later
+    const {
+      sender,
+      stranger,
+      content: { type, text, data },
+    } = opened;
+    if (type === wire.CONTENT_EDIT && sender === p.sender && p.digest !== "") {
+      // also if the message itself may be resent later
       p.edits = [...p.edits, { digest, text, data }].slice(-editsMax);
     } else if (type === wire.CONTENT_REACTION && text !== "" && utf8(text).length <= emojiMax) {
       p.reactions = [...p.reactions.filter((x) => x.sender !== sender), { digest, sender, stranger, emoji: text }];
@@ -262,13 +289,18 @@ export class Reader {
     const room = this.#room;
     const { r, id, vault } = room;
     const mine = room.pending?.handshake;
-    const own = mine && sameBytes(h.signatureKey, vault.key) && h.version === mine.version && h.epoch === mine.epoch && sameBytes(h.group, mine.group);
+    const own =
+      mine &&
+      sameBytes(h.signatureKey, vault.key) &&
+      h.version === mine.version &&
+      h.epoch === mine.epoch &&
+      sameBytes(h.group, mine.group);
     const follows = r.joined && h.type !== wire.HANDSHAKE_CREATE && h.count === r.handshake.count + 1;
-    const welcome = !own && (!r.rewound || h.incarnation === r.incarnation) && await this.#server.download(id, h.welcome);
-    const tree = welcome && await this.#server.download(id, h.tree);
-    const commit = !own && !tree && follows && await this.#server.download(id, h.commit);
+    const welcome = !own && (!r.rewound || h.incarnation === r.incarnation) && (await this.#server.download(id, h.welcome));
+    const tree = welcome && (await this.#server.download(id, h.tree));
+    const commit = !own && !tree && follows && (await this.#server.download(id, h.commit));
     // A restore gives sequences to other messages, so the cursor can be past the start of a new group.
-    const starts = !!tree || own && h.type !== wire.HANDSHAKE_COMMIT;
+    const starts = !!tree || (own && h.type !== wire.HANDSHAKE_COMMIT);
     if (starts && r.seq > entry.after) {
       await forget(room, entry.after + 1, r.seq);
       rewind(room, entry.after);
@@ -294,7 +326,14 @@ export class Reader {
     }
     const now = vault.mls.info(id);
     if (changed) {
-      room.entered(entry, changed, vault.mls.leaves(id).filter((leaf) => !before.has(toHex(leaf.key))).map((leaf) => leaf.userHash));
+      room.entered(
+        entry,
+        changed,
+        vault.mls
+          .leaves(id)
+          .filter((leaf) => !before.has(toHex(leaf.key)))
+          .map((leaf) => leaf.userHash),
+      );
     }
     if (!changed || now.epoch !== h.epoch || !sameBytes(now.group, h.group) || !sameBytes(now.roster, h.roster)) {
       if (r.joined || room.pending) room.leave();
@@ -309,8 +348,10 @@ export class Reader {
   async prune(version: number): Promise<void> {
     const room = this.#room;
     const { r, conversation } = room;
-    for (let from = r.first; from > 0 && from <= r.seq; ) {
-      const page = await this.#server.ask({ amendments: { conversation, from, to: r.seq, since: r.amended } }, "amendments").catch(ignorePermanent);
+    for (let from = r.first; from > 0 && from <= r.seq;) {
+      const page = await this.#server
+        .ask({ amendments: { conversation, from, to: r.seq, since: r.amended } }, "amendments")
+        .catch(ignorePermanent);
       if (!page) break;
       await forgetAmended(room, page);
       if (page.to < from) break;

@@ -16,13 +16,16 @@ const reactionsMax = 8_192;
 export function encodeMessage(seq: number, p: Plaintext): Uint8Array {
   const [sender, target] = [fromHex(p.sender), fromHex(p.digest)];
   const amendments: Init<wire.ArchiveAmendment>[] = [
-    ...p.edits.map(
-      ({ digest, text, data }) =>
-        ({ sender, digest: fromHex(digest), content: { type: wire.CONTENT_EDIT, kind: p.content?.kind, text, data, target } }),
-    ),
-    ...p.reactions.map(
-      (r) => ({ sender: fromHex(r.sender), digest: fromHex(r.digest), content: { type: wire.CONTENT_REACTION, text: r.emoji, target } }),
-    ),
+    ...p.edits.map(({ digest, text, data }) => ({
+      sender,
+      digest: fromHex(digest),
+      content: { type: wire.CONTENT_EDIT, kind: p.content?.kind, text, data, target },
+    })),
+    ...p.reactions.map((r) => ({
+      sender: fromHex(r.sender),
+      digest: fromHex(r.digest),
+      content: { type: wire.CONTENT_REACTION, text: r.emoji, target },
+    })),
   ];
   const record = encodeRecord({
     message: { seq, at: p.at, sender, digest: target, content: p.content, audience: fromHex(p.audience ?? ""), amendments },
@@ -35,9 +38,13 @@ export function encodeMessage(seq: number, p: Plaintext): Uint8Array {
 /** Whether a record has the shape that `fill` needs. */
 export function isWellFormed(m: wire.ArchiveMessage): boolean {
   const hash = (bytes: Uint8Array) => bytes.length === 16 || bytes.length === 0;
-  return m.seq > 0 && Number.isSafeInteger(m.seq) && [m.sender, m.digest, m.audience].every(hash) &&
-    (!m.content || isMessage(m.content) && m.sender.length > 0 && m.digest.length > 0) &&
-    m.amendments.every((a) => a.content && a.sender.length === 16 && a.digest.length === 16);
+  return (
+    m.seq > 0 &&
+    Number.isSafeInteger(m.seq) &&
+    [m.sender, m.digest, m.audience].every(hash) &&
+    (!m.content || (isMessage(m.content) && m.sender.length > 0 && m.digest.length > 0)) &&
+    m.amendments.every((a) => a.content && a.sender.length === 16 && a.digest.length === 16)
+  );
 }
 
 /** Adds to a stored message what it lacks of a record, and returns whether that was anything. */
@@ -47,7 +54,7 @@ export function fill(room: Room, known: Plaintext | undefined, m: wire.ArchiveMe
   const old = known?.digest === digest ? known : undefined;
   const edits: Plaintext["edits"] = [];
   const reactions: Plaintext["reactions"] = [];
-  const seen = new Set([...old?.edits ?? [], ...old?.reactions ?? []].map((x) => x.digest));
+  const seen = new Set([...(old?.edits ?? []), ...(old?.reactions ?? [])].map((x) => x.digest));
   for (const a of m.amendments) {
     const { type, text, data, target } = a.content!;
     if (seen.has(toHex(a.digest)) || toHex(target) !== digest) continue;
@@ -64,8 +71,9 @@ export function fill(room: Room, known: Plaintext | undefined, m: wire.ArchiveMe
   // Edits that were decrypted while the message was missing are newer than the record's.
   const own = old?.sender === sender ? old.edits : [];
   keep(room, m.seq, {
-    ...base, edits: (readable ? [...edits, ...own] : [...own, ...edits]).slice(-editsMax),
-    reactions: [...old?.reactions ?? [], ...reactions].slice(-reactionsMax),
+    ...base,
+    edits: (readable ? [...edits, ...own] : [...own, ...edits]).slice(-editsMax),
+    reactions: [...(old?.reactions ?? []), ...reactions].slice(-reactionsMax),
   });
   if (readable) gain(room, m.seq - (known?.idle ?? 0), m.seq);
   room.r.recount ||= !!known?.waiting;

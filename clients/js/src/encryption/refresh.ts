@@ -11,7 +11,7 @@ const pageMax = 200;
 
 function differs(room: Room, m: MessageRecord, p: Plaintext | undefined): boolean {
   if (!isSecret(room, m.seq)) return !!p?.reactions.length;
-  return !!m.unreadable && (!!p?.content || m.unreadable === "history" && !!m.waiting !== !!p?.waiting);
+  return !!m.unreadable && (!!p?.content || (m.unreadable === "history" && !!m.waiting !== !!p?.waiting));
 }
 
 /**
@@ -32,16 +32,26 @@ export async function refresh(c: Context, room: Room): Promise<void> {
   if (!v || !last) return;
   const span = within([last], last[1] - pageMax + 1, last[1])[0]!;
   const held = await core.store.messages(room.id, ...span, pageMax);
-  const records = await recordsAt(room, held.map((m) => m.seq));
+  const records = await recordsAt(
+    room,
+    held.map((m) => m.seq),
+  );
   let stale = held.filter((m, i) => differs(room, m, records[i])).map((m) => m.seq);
   while (stale.length > 0) {
     const { amended } = v.r;
-    const page = await server.ask({
-      history: { conversation: room.conversation, from: stale[0], to: stale.at(-1), limit: pageMax },
-    }, "page");
+    const page = await server.ask(
+      {
+        history: { conversation: room.conversation, from: stale[0], to: stale.at(-1), limit: pageMax },
+      },
+      "page",
+    );
     await incoming.page(c, room, page);
     if (core.session !== server.session || core.conversations.get(room.id) !== v) return;
-    core.amender.replace(v, page.items.flatMap(({ message }) => (message && stale.includes(message.seq) ? message : [])), amended);
+    core.amender.replace(
+      v,
+      page.items.flatMap(({ message }) => (message && stale.includes(message.seq) ? message : [])),
+      amended,
+    );
     stale = stale.slice(1).filter((seq) => seq > page.to);
   }
   await core.settled();

@@ -27,7 +27,7 @@ async function decide(room: Room, q: Request, seq: number, p: Plaintext, serverN
   if (!p.audience || !isYoung(p.at, serverNow)) return "decline";
   const decision = room.vault.mls.decide(room.id, p.audience, seq, fromHex(q.key));
   // A copy got its audience when this device read it. A key that was pinned after the message was sent may be a thief's.
-  return decision === "resend" && p.copied && await pinnedAt(room, q.userHash) > p.at ? "ask" : decision;
+  return decision === "resend" && p.copied && (await pinnedAt(room, q.userHash)) > p.at ? "ask" : decision;
 }
 
 const isOwn = (room: Room, me: string, p: Plaintext): boolean => !!p.content && p.sender === room.vault.hash(me) && !hasExpired(p);
@@ -47,7 +47,7 @@ export async function openRequests(room: Room, me: string, serverNow: number): P
     const user = room.nameOf(q.userHash);
     const seqs: number[] = [];
     for await (const [seq, p] of recordsIn(room, subtract(q.asked, q.approved))) {
-      if (isOwn(room, me, p) && await decide(room, q, seq, p, serverNow) === "ask") seqs.push(seq);
+      if (isOwn(room, me, p) && (await decide(room, q, seq, p, serverNow)) === "ask") seqs.push(seq);
     }
     if (user !== undefined && seqs.length > 0) open.push({ user, device: q.device, seqs });
   }
@@ -75,7 +75,9 @@ export async function answerRequests(c: Context, room: Room): Promise<number> {
     const q = room.requests.get(key);
     if (q?.rest.length && waitOf(q) <= 0) await answer(c, room, q);
   }
-  const waits = current(room).filter((q) => q.rest.length > 0).map(waitOf);
+  const waits = current(room)
+    .filter((q) => q.rest.length > 0)
+    .map(waitOf);
   r.requests = waits.length > 0;
   room.save();
   return Math.max(Math.min(...waits), 0);
@@ -92,13 +94,15 @@ interface Pass {
 
 async function answer(c: Context, room: Room, q: Request): Promise<void> {
   const user = room.nameOf(q.userHash);
-  if (user === undefined) { // until `listMembers` finds that they have returned
+  if (user === undefined) {
+    // until `listMembers` finds that they have returned
     room.news ||= q.asked.length > 0;
     return room.putRequest({ ...q, rest: [], asked: [] });
   }
   const todo = subtract(q.rest, q.tries[triesMax - 1] ?? []);
   let pass = await plan(c, room, q, todo);
-  if (pass.asked.length > 0) { // the device may have been linked since
+  if (pass.asked.length > 0) {
+    // the device may have been linked since
     await c.lists.fetch(room, [user]);
     pass = await plan(c, room, q, todo);
   }
@@ -122,7 +126,8 @@ async function answer(c: Context, room: Room, q: Request): Promise<void> {
   const done = within(q.rest, 1, end);
   const answered = subtract(done, asked);
   const tries = Array.from({ length: triesMax }, (_, i) =>
-    covering(union(q.tries[i] ?? [], i > 0 ? intersect(q.tries[i - 1] ?? [], answered) : answered), 4 * spansMax));
+    covering(union(q.tries[i] ?? [], i > 0 ? intersect(q.tries[i - 1] ?? [], answered) : answered), 4 * spansMax),
+  );
   const open = covering(intersect(union(subtract(now.asked, done), asked), now.want), 4 * spansMax);
   room.news ||= !same(open, now.asked);
   room.putRequest({ ...now, tries, asked: open, rest: subtract(now.rest, done), answeredAt: todo.length > 0 ? Date.now() : q.answeredAt });
@@ -142,7 +147,7 @@ async function plan(c: Context, room: Room, q: Request, spans: readonly Span[]):
       continue;
     }
     const decision = await decide(room, q, seq, p, c.server.now);
-    const allowed = decision === "resend" || decision === "ask" && (c.options.resendToUnverified || !!run(q.approved, seq));
+    const allowed = decision === "resend" || (decision === "ask" && (c.options.resendToUnverified || !!run(q.approved, seq)));
     const record = allowed ? encodeMessage(seq, { ...p, audience: undefined, edits: p.edits.slice(-1), reactions: [] }) : undefined;
     if (record && record.length + overhead <= partsMax * partMax) {
       if (fileSize + record.length + overhead > partMax) {
@@ -154,7 +159,8 @@ async function plan(c: Context, room: Room, q: Request, spans: readonly Span[]):
       bytes += record.length;
     } else if (decision === "ask" && !allowed) {
       append(pass.asked, seq);
-    } else if (!p.copied) { // the sending device may know a wider audience
+    } else if (!p.copied) {
+      // the sending device may know a wider audience
       append(pass.declined, seq === declinedTo + 1 ? pass.declined.at(-1)![1] : seq, seq);
       declinedTo = seq;
     }

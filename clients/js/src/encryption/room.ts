@@ -137,9 +137,23 @@ const formerMax = 4_096;
 /** Returns the record of a new room, or completes one that an earlier release stored. */
 export function roomRecord(stored: Partial<RoomRecord>): RoomRecord {
   return {
-    ...blankProgress(stored.seq ?? 0), gained: [], replacements: 0,
-    since: 0, seq: 0, entry: 0, handshake: { number: 0, at: 0, count: 0 }, incarnation: 0n, rewound: false,
-    joined: false, broken: "", rotate: false, first: 0, amended: 0, membersStale: true, gone: false, ...stored,
+    ...blankProgress(stored.seq ?? 0),
+    gained: [],
+    replacements: 0,
+    since: 0,
+    seq: 0,
+    entry: 0,
+    handshake: { number: 0, at: 0, count: 0 },
+    incarnation: 0n,
+    rewound: false,
+    joined: false,
+    broken: "",
+    rotate: false,
+    first: 0,
+    amended: 0,
+    membersStale: true,
+    gone: false,
+    ...stored,
   };
 }
 
@@ -168,7 +182,11 @@ export class Room {
   #queued = 0;
   #loaded = false;
 
-  constructor(readonly vault: Vault, readonly id: string, readonly r: RoomRecord) {
+  constructor(
+    readonly vault: Vault,
+    readonly id: string,
+    readonly r: RoomRecord,
+  ) {
     this.conversation = fromHex(id);
     this.prefix = `c/${id}/`;
   }
@@ -176,8 +194,20 @@ export class Room {
   live(server: Server): Live {
     if (this.#live?.server !== server) {
       this.#live = {
-        server, entries: -1, last: -1, prepared: false, waiting: false, wanted: false, refusal: undefined, joinAt: 0, refusedAt: -1,
-        failures: 0, retries: new Map(), doubted: new Set(), recounted: false, answerAt: 0,
+        server,
+        entries: -1,
+        last: -1,
+        prepared: false,
+        waiting: false,
+        wanted: false,
+        refusal: undefined,
+        joinAt: 0,
+        refusedAt: -1,
+        failures: 0,
+        retries: new Map(),
+        doubted: new Set(),
+        recounted: false,
+        answerAt: 0,
       };
     }
     return this.#live;
@@ -325,7 +355,8 @@ export class Room {
     const { members } = await server.ask({ members: { conversation: this.conversation } }, "members");
     const { r, people, vault } = this;
     let users = members.map((m) => m.user).filter(Boolean);
-    if (isDirect(this.id)) { // the server can neither add a third user nor replace the second
+    if (isDirect(this.id)) {
+      // the server can neither add a third user nor replace the second
       const other = users.find((user) => user !== me);
       if (other && !r.peer) {
         r.peer = vault.hash(other);
@@ -334,7 +365,9 @@ export class Room {
       users = users.filter((user) => user === me || vault.hash(user) === r.peer);
     }
     const [listed, present] = [new Set(users), this.present()];
-    const unlisted = r.peerErased ? [] : [...people.members, ...people.unlisted ?? []].filter((user) => !listed.has(user) && present.has(vault.hash(user)));
+    const unlisted = r.peerErased
+      ? []
+      : [...people.members, ...(people.unlisted ?? [])].filter((user) => !listed.has(user) && present.has(vault.hash(user)));
     if (users.join("\0") !== people.members.join("\0") || unlisted.length !== (people.unlisted?.length ?? 0)) {
       mark(this, "recheck", Object.values(r.lacking).flat());
       const known = new Set(people.members);
@@ -360,7 +393,7 @@ export class Room {
 
   addFormer(hashes: readonly string[]): void {
     if (hashes.length === 0) return;
-    this.people.former = [...new Set([...this.people.former ?? [], ...hashes])].slice(-formerMax);
+    this.people.former = [...new Set([...(this.people.former ?? []), ...hashes])].slice(-formerMax);
     this.vault.put(this.prefix + "people", this.people);
   }
 

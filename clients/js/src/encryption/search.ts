@@ -23,12 +23,23 @@ export async function decrypted(room: Room, me: string, spans: readonly Span[], 
   for await (const [seq, p] of recordsIn(room, spans)) {
     const c = p.content;
     const from = authorOf(room, me, p, byHash.get(p.sender) ?? "");
-    if (!c || from === undefined || !isSecret(room, seq) || hasExpired(p) || await contradicts(room, c.files)) continue;
+    if (!c || from === undefined || !isSecret(room, seq) || hasExpired(p) || (await contradicts(room, c.files))) continue;
     const { text, data } = p.edits.at(-1) ?? c;
     all.push({
-      conversation: room.id, seq, from, at: p.at, kind: c.kind, stream: 0n, number: 0, amended: 0,
-      ...(c.kind === wire.KIND_TEXT ? { text } : { data }), ...(p.edits.length > 0 && { editedAt: p.at }),
-      replyTo: c.replyTo && await replyTarget(room, seq, c), forwarded: c.forwarded, mentions: c.mentions, metadata: c.metadata,
+      conversation: room.id,
+      seq,
+      from,
+      at: p.at,
+      kind: c.kind,
+      stream: 0n,
+      number: 0,
+      amended: 0,
+      ...(c.kind === wire.KIND_TEXT ? { text } : { data }),
+      ...(p.edits.length > 0 && { editedAt: p.at }),
+      replyTo: c.replyTo && (await replyTarget(room, seq, c)),
+      forwarded: c.forwarded,
+      mentions: c.mentions,
+      metadata: c.metadata,
       media: c.files.map((file) => toHex(file.media)),
     });
   }

@@ -25,7 +25,7 @@ function again(number: number): wire.ServerMessage {
  */
 function encrypt(room: Room, plaintext: Uint8Array, stream = 0n, number = 0): Uint8Array {
   for (const u of room.unsent.values()) {
-    if (!u.reusable || u.stream === stream && u.number < number) continue;
+    if (!u.reusable || (u.stream === stream && u.number < number)) continue;
     u.reusable = false;
     room.putUnsent(u);
   }
@@ -36,7 +36,15 @@ function encrypt(room: Room, plaintext: Uint8Array, stream = 0n, number = 0): Ui
 function stage(room: Room, plaintext: Uint8Array, stream: bigint, number: number, seq: number, audience?: string): Unsent {
   const ciphertext = encrypt(room, plaintext, stream, number);
   const u = {
-    digest: room.vault.mls.digest(ciphertext), ciphertext, plaintext, stream, number, reusable: number > 0, seq, at: 0, audience,
+    digest: room.vault.mls.digest(ciphertext),
+    ciphertext,
+    plaintext,
+    stream,
+    number,
+    reusable: number > 0,
+    seq,
+    at: 0,
+    audience,
   };
   room.putUnsent(u);
   return u;
@@ -69,13 +77,24 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
     }
     const target = replyTo ? await recordOf(room, replyTo) : undefined;
     const plaintext = marshal("Content", {
-      kind: q.kind, text: q.text, data: q.data, metadata: q.metadata, replyTo, forwarded: q.forwarded, mentions, files,
-      replyDigest: fromHex(target?.digest ?? ""), timer: c.core.conversations.get(room.id)?.r.timer,
+      kind: q.kind,
+      text: q.text,
+      data: q.data,
+      metadata: q.metadata,
+      replyTo,
+      forwarded: q.forwarded,
+      mentions,
+      files,
+      replyDigest: fromHex(target?.digest ?? ""),
+      timer: c.core.conversations.get(room.id)?.r.timer,
     });
-    const old = [...room.unsent.values()]
-      .find((x) => x.reusable && x.stream === stream && x.number === number && sameDraft(unmarshal("Content", x.plaintext), plaintext));
+    const old = [...room.unsent.values()].find(
+      (x) => x.reusable && x.stream === stream && x.number === number && sameDraft(unmarshal("Content", x.plaintext), plaintext),
+    );
     const u = old ?? stage(room, plaintext, stream, number, 0, room.vault.mls.audience(room.id, room.absent(), c.server.now));
-    const request = { send: { conversation: room.conversation, stream, number, kind: wire.KIND_CIPHERTEXT, data: u.ciphertext, replyTo, mentions, media } };
+    const request = {
+      send: { conversation: room.conversation, stream, number, kind: wire.KIND_CIPHERTEXT, data: u.ciphertext, replyTo, mentions, media },
+    };
     const reply = room.vault.flush().then(() => c.server.write(request));
     room.inFlight = Promise.allSettled([room.inFlight, reply]).then(() => {});
     return { digest: u.digest, plaintext, first: !old, reply };
@@ -115,44 +134,71 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
  * Returns the receipt of a draft that was stored with other bytes: as plaintext before encryption
  * was turned on, or as an earlier ciphertext. It is undefined if another message has the number.
  */
-async function findEarlier(c: Context, room: Room, stream: bigint, number: number, plaintext: Uint8Array): Promise<wire.ServerMessage | undefined> {
+async function findEarlier(
+  c: Context,
+  room: Room,
+  stream: bigint,
+  number: number,
+  plaintext: Uint8Array,
+): Promise<wire.ServerMessage | undefined> {
   const sent = await c.server.ask({ findSent: { conversation: room.conversation, stream, number } }, "sent");
   const p = await room.run(async () => {
     if (room.r.seq < sent.seq) await c.catchUp(room);
     return recordOf(room, sent.seq);
   });
-  const other = p?.invalid || p?.content && !sameDraft(p.content, plaintext);
+  const other = p?.invalid || (p?.content && !sameDraft(p.content, plaintext));
   return other ? undefined : { replyTo: 0, sent };
 }
 
 export function edit(c: Context, room: Room, { seq = 0, text, data }: Init<wire.Edit>): Promise<wire.ServerMessage> {
-  return amend(c, room, seq, (ciphertext) => ({ edit: { conversation: room.conversation, seq, data: ciphertext } }), async () => {
-    const p = await c.reader(room).target(seq);
-    if (!p) throw Refused.as(seq > 0 && seq <= room.r.seq ? "too_late" : "bad_request", `message ${seq} is deleted or does not exist`);
-    if (p.sender !== room.vault.hash(c.me)) throw Refused.as("not_allowed", "only the author can edit a message");
-    if (!p.content) throw Refused.as("too_late", `message ${seq} ${isSecret(room, seq) ? "cannot be read on this device" : "was sent before encryption was turned on"}`);
-    const { kind } = p.content;
-    if (kind === wire.KIND_TEXT ? data : text) throw Refused.as("bad_request", `an edit of message ${seq} needs ${kind === wire.KIND_TEXT ? "text" : "data"}`);
-    // The server cannot detect an edit that is repeated after a lost reply.
-    const body = p.edits.at(-1) ?? p.content;
-    if (body.text === wellFormed(text ?? "") && sameBytes(body.data, data)) return undefined;
-    return { type: wire.CONTENT_EDIT, kind, text, data, target: fromHex(p.digest) };
-  });
+  return amend(
+    c,
+    room,
+    seq,
+    (ciphertext) => ({ edit: { conversation: room.conversation, seq, data: ciphertext } }),
+    async () => {
+      const p = await c.reader(room).target(seq);
+      if (!p) throw Refused.as(seq > 0 && seq <= room.r.seq ? "too_late" : "bad_request", `message ${seq} is deleted or does not exist`);
+      if (p.sender !== room.vault.hash(c.me)) throw Refused.as("not_allowed", "only the author can edit a message");
+      if (!p.content)
+        throw Refused.as(
+          "too_late",
+          `message ${seq} ${isSecret(room, seq) ? "cannot be read on this device" : "was sent before encryption was turned on"}`,
+        );
+      const { kind } = p.content;
+      if (kind === wire.KIND_TEXT ? data : text)
+        throw Refused.as("bad_request", `an edit of message ${seq} needs ${kind === wire.KIND_TEXT ? "text" : "data"}`);
+      // The server cannot detect an edit that is repeated after a lost reply.
+      const body = p.edits.at(-1) ?? p.content;
+      if (body.text === wellFormed(text ?? "") && sameBytes(body.data, data)) return undefined;
+      return { type: wire.CONTENT_EDIT, kind, text, data, target: fromHex(p.digest) };
+    },
+  );
 }
 
 export function react(c: Context, room: Room, { seq = 0, emoji = "" }: Init<wire.React>): Promise<wire.ServerMessage> {
   const { conversation } = room;
   if (emoji === "") return c.server.write({ react: { conversation, seq } });
   if (utf8(emoji).length > emojiMax) throw Refused.as("bad_request", `an emoji has at most ${emojiMax} bytes`);
-  return amend(c, room, seq, (data) => ({ react: { conversation, seq, data } }), async () => {
-    const p = await c.reader(room).target(seq); // without one, the server gives the reason
-    return { type: wire.CONTENT_REACTION, text: emoji, target: p ? fromHex(p.digest) : NONE };
-  });
+  return amend(
+    c,
+    room,
+    seq,
+    (data) => ({ react: { conversation, seq, data } }),
+    async () => {
+      const p = await c.reader(room).target(seq); // without one, the server gives the reason
+      return { type: wire.CONTENT_REACTION, text: emoji, target: p ? fromHex(p.digest) : NONE };
+    },
+  );
 }
 
 /** Sends an edit or a reaction. It holds the room, so that no other ciphertext overtakes it. */
 function amend(
-  c: Context, room: Room, seq: number, request: (ciphertext: Uint8Array) => Init<wire.Request>, content: () => Promise<Init<wire.Content> | undefined>,
+  c: Context,
+  room: Room,
+  seq: number,
+  request: (ciphertext: Uint8Array) => Init<wire.Request>,
+  content: () => Promise<Init<wire.Content> | undefined>,
 ): Promise<wire.ServerMessage> {
   return room.run(async () => {
     await room.inFlight;
@@ -165,7 +211,7 @@ function amend(
       await room.vault.flush();
       const m = await c.server.write(request(u.ciphertext));
       const stale = m.error?.code === STALE_EPOCH;
-      if (stale || m.error && isPermanent(new Refused(m.error))) room.dropUnsent((x) => x.digest === u.digest);
+      if (stale || (m.error && isPermanent(new Refused(m.error)))) room.dropUnsent((x) => x.digest === u.digest);
       if (stale) room.unprepare();
       if (!stale || attempt === attemptsMax) return m;
     }

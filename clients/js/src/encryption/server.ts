@@ -16,7 +16,17 @@ const requestsMax = 16;
 const partMax = 16 * 1024 * 1024;
 const transferWait = 120_000;
 
-const codes = { overloaded: 1001, unavailable: UNAVAILABLE, not_member: 2001, not_allowed: 2002, too_large: 2003, bad_request: 2004, too_late: 2010, no_media: 2013, encrypted: 2016 };
+const codes = {
+  overloaded: 1001,
+  unavailable: UNAVAILABLE,
+  not_member: 2001,
+  not_allowed: 2002,
+  too_large: 2003,
+  bad_request: 2004,
+  too_late: 2010,
+  no_media: 2013,
+  encrypted: 2016,
+};
 
 /** A refusal of the server, or of the layer in its place. */
 export class Refused extends Error {
@@ -50,7 +60,10 @@ export class Server {
   #running = 0;
   #offset = 0;
 
-  constructor(session: Session, readonly http: Http) {
+  constructor(
+    session: Session,
+    readonly http: Http,
+  ) {
     this.session = session;
     this.incarnation = session.welcome.incarnation;
     void session.ended.then(() => this.#ended.abort());
@@ -96,7 +109,10 @@ export class Server {
 
   /** Uploads a part, and returns its media ID. */
   async upload(id: string, data: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
-    const ticket = await this.ask({ upload: { conversation: fromHex(id), size: data.length, type: OPAQUE, sha256: await hashOf(data) } }, "ticket");
+    const ticket = await this.ask(
+      { upload: { conversation: fromHex(id), size: data.length, type: OPAQUE, sha256: await hashOf(data) } },
+      "ticket",
+    );
     await this.http.put(ticket.url, data, this.signal());
     return ticket.media;
   }

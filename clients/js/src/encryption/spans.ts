@@ -37,4 +37,7 @@ export const toWire = (spans: readonly Span[]): wire.Span[] => spans.map(([from,
 
 /** Reads another device's spans, as far as they end at or before a sequence. */
 export const fromWire = (spans: readonly wire.Span[], last: number): Span[] =>
-  union([], spans.slice(0, spansMax).map(({ from, to }) => [Math.max(from, 1), Math.min(to, last)]));
+  union(
+    [],
+    spans.slice(0, spansMax).map(({ from, to }) => [Math.max(from, 1), Math.min(to, last)]),
+  );

@@ -58,7 +58,7 @@ export function showTicks(core: Core, room: Room, notes: boolean): void {
   const { r } = room;
   const v = core.conversations.get(room.id);
   if (!notes) r.checked = r.seq;
-  if (!v || !notes && !v.r.confirmed) return;
+  if (!v || (!notes && !v.r.confirmed)) return;
   if (!unions.has(r.lacking)) unions.set(r.lacking, covering(union([], Object.values(r.lacking).flat())));
   const [upTo, except] = [Math.max(r.checked, r.since), unions.get(r.lacking)!];
   const old = v.r.confirmed;

@@ -12,7 +12,10 @@ import type { Room } from "./room.js";
 
 /** Adds a notice for each replaced account key of a member, and removes those of devices that have been linked since. */
 export function updateNotices(room: Room, account: AccountState): void {
-  const { r, vault: { mls } } = room;
+  const {
+    r,
+    vault: { mls },
+  } = room;
   const { notices } = room.people;
   const kept = notices.filter((n) => !(n.unlisted && r.joined && mls.standing(room.id, n.hash) === "listed"));
   const added = account.r.replacements.filter(({ number, hash }) => number > r.replacements && room.nameOf(hash) !== undefined);
@@ -26,15 +29,18 @@ export function updateNotices(room: Room, account: AccountState): void {
 export function statusOf(room: Room, me: string): EncryptionStatus {
   const { r, id, vault, people } = room;
   const { epoch, authenticator } = vault.mls.info(id);
-  const users = new Map([...people.members, ...people.unlisted ?? []].map((user) => [vault.hash(user), user]));
-  const foreign = r.joined && (isDirect(id) || !r.membersStale)
-    ? vault.mls.leaves(id).filter((leaf) => !belongs(room, me, leaf.userHash))
-    : [];
+  const users = new Map([...people.members, ...(people.unlisted ?? [])].map((user) => [vault.hash(user), user]));
+  const foreign =
+    r.joined && (isDirect(id) || !r.membersStale) ? vault.mls.leaves(id).filter((leaf) => !belongs(room, me, leaf.userHash)) : [];
   const unlisted = r.joined ? vault.mls.unverified(id).filter((leaf) => users.has(leaf.userHash)) : [];
   return {
-    joined: r.joined, epoch, authenticator: toHex(authenticator), waitingFor: r.joined ? room.others(me).absent : [],
+    joined: r.joined,
+    epoch,
+    authenticator: toHex(authenticator),
+    waitingFor: r.joined ? room.others(me).absent : [],
     notices: people.notices.flatMap(({ hash, after, at, identity }) =>
-      (users.has(hash) ? { user: users.get(hash)!, after, at: new Date(at / 1000), kind: identity ? "identity" : "device" } as const : [])),
+      users.has(hash) ? ({ user: users.get(hash)!, after, at: new Date(at / 1000), kind: identity ? "identity" : "device" } as const) : [],
+    ),
     unverified: [...unlisted, ...foreign].map(({ userHash, device }) => ({ user: users.get(userHash) ?? "", device })),
   };
 }

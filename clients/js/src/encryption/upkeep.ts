@@ -66,7 +66,7 @@ export class Upkeep {
     const live = room.live(server);
     const v = core.conversations.get(room.id)?.r;
     const prepare = live.wanted && !live.prepared;
-    if (!server.session.synced || v && (v.version === 0 || v.incarnation !== server.incarnation)) return { prepare };
+    if (!server.session.synced || (v && (v.version === 0 || v.incarnation !== server.incarnation))) return { prepare };
     if (!v) return { prepare, gone: !r.gone && !server.session.unavailable && live.refusedAt !== 0 };
     const refused = live.refusedAt === v.version;
     return {
@@ -121,7 +121,7 @@ export class Upkeep {
     if (this.#needs(room).prune) await c.reader(room).prune(c.core.conversations.get(room.id)!.r.amended);
     if (this.#needs(room).members) await room.listMembers(c.server, c.me);
     const { prepare = false, join } = this.#needs(room);
-    if (prepare || join && now() >= live.joinAt) await new Committer(c, room).prepare(prepare);
+    if (prepare || (join && now() >= live.joinAt)) await new Committer(c, room).prepare(prepare);
     if (live.prepared) live.wanted = false;
     if (!prepare && this.#choresDue(room) <= now()) await doChores(c, room); // drafts go first
   }
@@ -137,7 +137,13 @@ export class Upkeep {
     room.people = { members: [], notices: [] };
     room.requests.clear();
     Object.assign(room.r, {
-      ...blankProgress(room.r.seq), surveyed: room.r.seq, requestKeys: undefined, unsaved: [], gone: true, first: 0, membersStale: true,
+      ...blankProgress(room.r.seq),
+      surveyed: room.r.seq,
+      requestKeys: undefined,
+      unsaved: [],
+      gone: true,
+      first: 0,
+      membersStale: true,
     });
     room.save();
   }

@@ -52,7 +52,8 @@ const encode = (value: object): Uint8Array => (value instanceof Uint8Array ? val
 
 function decode<T>(bytes: Uint8Array): T {
   return JSON.parse(textOf(bytes), (_, v: { $bytes?: string; $bigint?: string } | null) =>
-    (v?.$bytes !== undefined ? fromBase64(v.$bytes) : v?.$bigint !== undefined ? BigInt(v.$bigint) : v)) as T;
+    v?.$bytes !== undefined ? fromBase64(v.$bytes) : v?.$bigint !== undefined ? BigInt(v.$bigint) : v,
+  ) as T;
 }
 
 const sameOwner = (a: Owner, b: Owner): boolean => a.user === b.user && a.tenant === b.tenant;
@@ -105,7 +106,8 @@ export class Vault {
   async open({ user, tenant = 0, device }: MetaRecord): Promise<void> {
     await this.#store.open();
     const record = await this.get<DeviceRecord>("device");
-    if (record && !sameOwner(record, { user, tenant })) throw new StoreError("other_user", `the encryption store belongs to ${record.user}, but the token is for ${user}`);
+    if (record && !sameOwner(record, { user, tenant }))
+      throw new StoreError("other_user", `the encryption store belongs to ${record.user}, but the token is for ${user}`);
     if (record?.device === device) await this.load(DEVICE_SCOPE);
     else this.mls.load(DEVICE_SCOPE, []);
     let key = this.mls.device()?.key;

@@ -37,7 +37,10 @@ class Survey {
   /** The unreadable message that directly follows, and its record if it is requested. */
   #above: { readonly seq: number; readonly p?: Plaintext } | undefined;
 
-  constructor(readonly c: Context, readonly room: Room) {}
+  constructor(
+    readonly c: Context,
+    readonly room: Room,
+  ) {}
 
   async hole([from, to]: Span): Promise<void> {
     const { c, room } = this;
@@ -51,9 +54,12 @@ class Survey {
         to = low - 1;
         continue;
       }
-      const page = await c.server.ask({
-        history: { conversation: room.conversation, from: low, to, backward: true, limit: pageMax },
-      }, "page");
+      const page = await c.server.ask(
+        {
+          history: { conversation: room.conversation, from: low, to, backward: true, limit: pageMax },
+        },
+        "page",
+      );
       if (page.from > to || page.items.length === 0) throw Refused.as("unavailable", `history has no message ${to}`);
       for (const { message: w, withheld } of page.items.reverse()) {
         this.#outside &&= !withheld;
@@ -80,17 +86,23 @@ class Survey {
   async #message(w: wire.Message, known: Plaintext | undefined): Promise<void> {
     const { c, room } = this;
     const { type, users = [] } = w.event ?? {};
-    if (type === wire.EVENT_ADDED && users.includes(c.me) || type === wire.EVENT_JOINED && w.from === c.me) this.#outside = true;
-    if (type === wire.EVENT_REMOVED && users.includes(c.me) || type === wire.EVENT_LEFT && w.from === c.me) this.#outside = false;
+    if ((type === wire.EVENT_ADDED && users.includes(c.me)) || (type === wire.EVENT_JOINED && w.from === c.me)) this.#outside = true;
+    if ((type === wire.EVENT_REMOVED && users.includes(c.me)) || (type === wire.EVENT_LEFT && w.from === c.me)) this.#outside = false;
     this.#budget = isYoung(w.at, c.server.now) ? this.#budget - 1 : 0;
     if (known?.content) return this.#readable(w.seq, w.seq);
     if (w.deleted || w.kind === wire.KIND_SYSTEM || w.from === c.me) return this.#idle(w.seq, w.seq);
     this.#above = { seq: w.seq };
     if (this.#outside || this.#budget <= 0 || w.kind !== wire.KIND_CIPHERTEXT || w.from === "") return;
     const ciphertext = known ? undefined : await c.reader(room).original(w);
-    const p = known ?? (ciphertext && {
-      at: w.at, sender: room.vault.hash(w.from), digest: room.vault.mls.digest(ciphertext), edits: [], reactions: [],
-    });
+    const p =
+      known ??
+      (ciphertext && {
+        at: w.at,
+        sender: room.vault.hash(w.from),
+        digest: room.vault.mls.digest(ciphertext),
+        edits: [],
+        reactions: [],
+      });
     if (!p) return;
     this.#above = { seq: w.seq, p: { ...p, waiting: true } };
     keep(room, w.seq, this.#above.p!);
@@ -146,9 +158,18 @@ export async function openAnswers(c: Context, room: Room): Promise<void> {
     const current = recipient === r.requestKeys?.recipient;
     if (current) await decline(room, answer.sender, intersect(fromWire(declined, r.seq), r.want));
     const fits = current && part < parts && parts <= partsMax && (part === 0 || part === earlier.length);
-    const pieces = fits ? [...part > 0 ? earlier : [], { key, data }] : [];
+    const pieces = fits ? [...(part > 0 ? earlier : []), { key, data }] : [];
     const whole = fits && pieces.length === parts;
-    if (whole) await accept(c, room, answer.sender, join("proto", pieces.map((piece) => piece.data)) as Uint8Array);
+    if (whole)
+      await accept(
+        c,
+        room,
+        answer.sender,
+        join(
+          "proto",
+          pieces.map((piece) => piece.data),
+        ) as Uint8Array,
+      );
     const kept = whole ? [] : pieces;
     for (const piece of [...earlier, { key }]) if (!kept.some((x) => x.key === piece.key)) vault.delete(piece.key);
     partial.set(answer.device, kept);
@@ -170,7 +191,9 @@ async function decline(room: Room, author: string, spans: readonly Span[]): Prom
 /** Takes the messages of a resend that were requested, are the sender's, and have the digest of the server's ciphertext. */
 async function accept(c: Context, room: Room, sender: string, file: Uint8Array): Promise<void> {
   const { r } = room;
-  const records = await decryptRecords(r.requestKeys!.identity, file).then((all) => [...all]).catch(() => []);
+  const records = await decryptRecords(r.requestKeys!.identity, file)
+    .then((all) => [...all])
+    .catch(() => []);
   for (const { message: m } of records) {
     const p = m && within(r.want, m.seq, m.seq).length > 0 ? await recordOf(room, m.seq) : undefined;
     if (!m || !p?.waiting || p.sender !== sender) continue;

@@ -11,7 +11,8 @@ export class ServerAddress {
   readonly #query: readonly string[];
 
   constructor(url: string) {
-    const [, secure, authority, path = "/", query = ""] = /^(?:ws|http)(s?):\/\/([^\s/?#\\]+)(\/[^\s?#]*)?(?:\?([^\s#]*))?$/i.exec(url) ?? [];
+    const [, secure, authority, path = "/", query = ""] =
+      /^(?:ws|http)(s?):\/\/([^\s/?#\\]+)(\/[^\s?#]*)?(?:\?([^\s#]*))?$/i.exec(url) ?? [];
     if (!authority) throw new ParleyError("bad_request", `the url option must be like wss://host/ws, not ${JSON.stringify(url)}`);
     this.#socket = `${secure ? "wss" : "ws"}://${authority}${path}`;
     this.#scheme = secure ? "https:" : "http:";

@@ -47,7 +47,7 @@ export class Attachments {
         path = temporary();
         await disk.call("encrypting a file", (files) => files.encrypt(source.path, path, key));
         ({ size, sha256 } = await this.#digest(path));
-        const sealed = await this.#link.call("encryption", "keepFile", id, { key, sha256, type }, size) as Ticket;
+        const sealed = (await this.#link.call("encryption", "keepFile", id, { key, sha256, type }, size)) as Ticket;
         type = OPAQUE;
         return sealed;
       });
@@ -76,7 +76,7 @@ export class Attachments {
   /** Returns the keys that may open a file, or undefined if it is not encrypted. */
   async keys(id: ConversationId, media: MediaId, settled = false): Promise<FileKey[] | undefined> {
     if (!this.#encrypts) return undefined;
-    const keys = (await this.#link.call("encryption", "fileKeys", id, media, settled) as FileKey[] | undefined)?.filter(opens);
+    const keys = ((await this.#link.call("encryption", "fileKeys", id, media, settled)) as FileKey[] | undefined)?.filter(opens);
     if (keys?.length === 0) throw new ParleyError("no_media", `file ${media} was deleted`);
     return keys;
   }
@@ -95,7 +95,8 @@ export class Attachments {
       this.#reviews.set(id, false);
       for (const media of this.#downloads.of(id)) {
         // Only the server knows whether a plain file still has a message.
-        await this.keys(id, media, true).then<unknown>((keys) => keys ?? this.#link.call("download", id, media))
+        await this.keys(id, media, true)
+          .then<unknown>((keys) => keys ?? this.#link.call("download", id, media))
           .catch((e: ParleyError) => e.code === "no_media" && this.#downloads.delete(id, media));
       }
     }
@@ -143,7 +144,7 @@ export class Attachments {
       for (const file of keys.filter((f) => sameBytes(f.sha256, sha256))) {
         const { type, extension } = safeType(file.type);
         const path = temporary(extension);
-        if (!await disk.call("decrypting a file", (files) => files.decrypt(fetched, path, file.key))) continue;
+        if (!(await disk.call("decrypting a file", (files) => files.decrypt(fetched, path, file.key)))) continue;
         keep(path);
         return { path, type, size: size - tagSize };
       }

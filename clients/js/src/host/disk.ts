@@ -98,11 +98,14 @@ export class Disk {
     await this.call("creating a directory", (files) => files.makeDirectory(this.#own));
     const paths = new Set<string>();
     try {
-      return await task((extension = "bin") => {
-        const path = `${this.#own}/${randomHex(12)}.${extension}`;
-        paths.add(path);
-        return path;
-      }, (path) => paths.delete(path));
+      return await task(
+        (extension = "bin") => {
+          const path = `${this.#own}/${randomHex(12)}.${extension}`;
+          paths.add(path);
+          return path;
+        },
+        (path) => paths.delete(path),
+      );
     } finally {
       for (const path of paths) await this.remove(path);
     }
@@ -122,7 +125,12 @@ export class Disk {
     return this.#transfer("download", control, max, (files, transfer) => files.download(address, path, transfer));
   }
 
-  async #transfer<T>(what: string, { progress, signal }: Control, max: number, run: (files: HostFiles, transfer: Transfer) => Promise<T>): Promise<T> {
+  async #transfer<T>(
+    what: string,
+    { progress, signal }: Control,
+    max: number,
+    run: (files: HostFiles, transfer: Transfer) => Promise<T>,
+  ): Promise<T> {
     throwIfAborted(signal);
     const controller = new AbortController();
     let stopped: { readonly why: unknown } | undefined;
@@ -162,22 +170,24 @@ export class Disk {
 
   /** The encryption layer's transfers. They are ciphertext, and pass through a temporary file. */
   readonly http: Http = {
-    put: (url, bytes, signal) => this.scratch(async (temporary) => {
-      const path = temporary();
-      await this.call("writing a file", (files) => files.write(path, bytes));
-      await this.upload(url, path, OPAQUE, { signal });
-    }),
-    get: (url, max, signal) => this.scratch(async (temporary) => {
-      const path = temporary();
-      try {
-        const { status } = await this.download(url, path, max, { signal });
-        if (status !== 200) return { status };
-        const body = await this.call("reading a file", (files) => files.read(path));
-        return body.length > max ? { status } : { status, body };
-      } catch (e) {
-        if ((e as ParleyError).code === "too_large") return { status: 200 };
-        throw signal.aborted ? new ParleyError("network", "download failed: " + reasonOf(e), { cause: e }) : e;
-      }
-    }),
+    put: (url, bytes, signal) =>
+      this.scratch(async (temporary) => {
+        const path = temporary();
+        await this.call("writing a file", (files) => files.write(path, bytes));
+        await this.upload(url, path, OPAQUE, { signal });
+      }),
+    get: (url, max, signal) =>
+      this.scratch(async (temporary) => {
+        const path = temporary();
+        try {
+          const { status } = await this.download(url, path, max, { signal });
+          if (status !== 200) return { status };
+          const body = await this.call("reading a file", (files) => files.read(path));
+          return body.length > max ? { status } : { status, body };
+        } catch (e) {
+          if ((e as ParleyError).code === "too_large") return { status: 200 };
+          throw signal.aborted ? new ParleyError("network", "download failed: " + reasonOf(e), { cause: e }) : e;
+        }
+      }),
   };
 }

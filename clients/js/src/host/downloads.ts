@@ -83,15 +83,17 @@ export class Downloads {
   #start(id: string, media: string, load: (control: Control) => Promise<LocalFile>): Entry {
     const [callers, controller] = [new Set<Control>(), new AbortController()];
     const progress = (done: number, size: number) => callers.forEach((caller) => caller.progress!(done, size));
-    const done = this.#inTurn(() => load({ progress, signal: controller.signal })).then((file) => {
-      entry.file = file;
-      if (controller.signal.aborted) this.#drop(entry);
-      else this.#trim(entry);
-      throwIfAborted(controller.signal);
-      return file;
-    }).catch((e: unknown) => {
-      throw controller.signal.aborted ? new ParleyError("no_media", `file ${media} was deleted`) : e;
-    });
+    const done = this.#inTurn(() => load({ progress, signal: controller.signal }))
+      .then((file) => {
+        entry.file = file;
+        if (controller.signal.aborted) this.#drop(entry);
+        else this.#trim(entry);
+        throwIfAborted(controller.signal);
+        return file;
+      })
+      .catch((e: unknown) => {
+        throw controller.signal.aborted ? new ParleyError("no_media", `file ${media} was deleted`) : e;
+      });
     const entry: Entry = { id, media, done, callers, controller };
     return entry;
   }

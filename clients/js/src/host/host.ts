@@ -63,9 +63,10 @@ export interface Transfer {
 }
 
 /** Options of `openClient(host, options): Promise<HostClient>`. */
-export interface HostOptions extends
-  Pick<Options, "token" | "device" | "subjectClaim" | "newDevice" | "subprotocol" | "messagesMax" | "catchUpMax">,
-  Pick<SqliteOptions, "markerDirectory" | "installation"> {
+export interface HostOptions
+  extends
+    Pick<Options, "token" | "device" | "subjectClaim" | "newDevice" | "subprotocol" | "messagesMax" | "catchUpMax">,
+    Pick<SqliteOptions, "markerDirectory" | "installation"> {
   /** The server: ws://host:port/ws or wss://…. */
   url: string;
   /** An absolute path or `file:` URL for one user's databases and `parley-files/`. It is created if it is missing. Exclude it from device backups. */

@@ -37,13 +37,16 @@ export function nodeHost(options: NodeHostOptions = {}): Host {
     random: (size) => new Uint8Array(randomBytes(size)),
     sha256: (bytes) => new Uint8Array(createHash("sha256").update(bytes).digest()),
     files,
-    mls: async () => instanceOf(module ??= await WebAssembly.compile(await readFile(options.wasm ?? new URL("./mls.wasm", import.meta.url)))),
+    mls: async () =>
+      instanceOf((module ??= await WebAssembly.compile(await readFile(options.wasm ?? new URL("./mls.wasm", import.meta.url))))),
   };
 }
 
 async function instanceOf(module: WebAssembly.Module): Promise<MlsInstance> {
   const view = (at: number, size: number) => new Uint8Array(exports.memory.buffer, at >>> 0, size);
-  const instance = await WebAssembly.instantiate(module, { host: { random: (at: number, size: number) => void randomFillSync(view(at, size)) } });
+  const instance = await WebAssembly.instantiate(module, {
+    host: { random: (at: number, size: number) => void randomFillSync(view(at, size)) },
+  });
   const exports = instance.exports as { memory: WebAssembly.Memory; reserve(size: number): number; run(): number };
   return {
     call(request) {
@@ -56,7 +59,7 @@ async function instanceOf(module: WebAssembly.Module): Promise<MlsInstance> {
 }
 
 const files: HostFiles = {
-  makeDirectory: async (path) => void await mkdir(path, { recursive: true, mode: 0o700 }),
+  makeDirectory: async (path) => void (await mkdir(path, { recursive: true, mode: 0o700 })),
   remove: (path) => rm(path, { recursive: true, force: true }),
   rename,
   read: async (path) => new Uint8Array(await readFile(path)),
@@ -74,10 +77,14 @@ const files: HostFiles = {
 
   async encrypt(from, to, key) {
     const cipher = createCipheriv("aes-256-gcm", key, nonce);
-    await pipeline(createReadStream(from), async function* (chunks: AsyncIterable<Buffer>) {
-      for await (const chunk of chunks) yield cipher.update(chunk);
-      yield Buffer.concat([cipher.final(), cipher.getAuthTag()]);
-    }, createWriteStream(to, privately));
+    await pipeline(
+      createReadStream(from),
+      async function* (chunks: AsyncIterable<Buffer>) {
+        for await (const chunk of chunks) yield cipher.update(chunk);
+        yield Buffer.concat([cipher.final(), cipher.getAuthTag()]);
+      },
+      createWriteStream(to, privately),
+    );
   },
 
   async decrypt(from, to, key) {
@@ -87,9 +94,13 @@ const files: HostFiles = {
       if (size < 0) return false;
       const decipher = createDecipheriv("aes-256-gcm", key, nonce, { authTagLength: tagSize });
       decipher.setAuthTag((await file.read(Buffer.alloc(tagSize), 0, tagSize, size)).buffer);
-      await pipeline(async function* () {
-        if (size > 0) for await (const chunk of createReadStream(from, { end: size - 1 }) as AsyncIterable<Buffer>) yield decipher.update(chunk);
-      }, createWriteStream(to, privately));
+      await pipeline(
+        async function* () {
+          if (size > 0)
+            for await (const chunk of createReadStream(from, { end: size - 1 }) as AsyncIterable<Buffer>) yield decipher.update(chunk);
+        },
+        createWriteStream(to, privately),
+      );
       try {
         decipher.final();
         return true;
@@ -119,9 +130,11 @@ const files: HostFiles = {
       request.end();
       const body = await response;
       const { statusCode: status = 0, headers } = body;
-      if (status === 200) await pipeline(body, counted(Number(headers["content-length"]) || 0, progress), createWriteStream(path, privately), { signal });
+      if (status === 200)
+        await pipeline(body, counted(Number(headers["content-length"]) || 0, progress), createWriteStream(path, privately), { signal });
       else request.destroy();
-      if (status < 300 || status >= 400 || !headers.location || redirects === redirectsMax) return { status, type: headers["content-type"] ?? "" };
+      if (status < 300 || status >= 400 || !headers.location || redirects === redirectsMax)
+        return { status, type: headers["content-type"] ?? "" };
       url = new URL(headers.location, url).href;
     }
   },
@@ -132,10 +145,11 @@ function send(url: string, options: RequestOptions): { request: ReturnType<typeo
   return { request, response: new Promise((resolve, reject) => request.on("response", resolve).on("error", reject)) };
 }
 
-const counted = (size: number, progress: Transfer["progress"]) => async function* (chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let done = 0;
-  for await (const chunk of chunks) {
-    progress((done += chunk.length), size);
-    yield chunk;
-  }
-};
+const counted = (size: number, progress: Transfer["progress"]) =>
+  async function* (chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    let done = 0;
+    for await (const chunk of chunks) {
+      progress((done += chunk.length), size);
+      yield chunk;
+    }
+  };

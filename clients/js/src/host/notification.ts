@@ -18,15 +18,30 @@ export function notificationOf(payload: unknown, texts: NotificationTexts = {}):
   const content = contentOf(payload);
   const { type, user, seq, badge } = content;
   const tag = textOf(content.conversation);
-  if (type !== "message" && type !== "clear" || typeof user !== "string" || !uuid.test(tag) || !isCount(seq)) return undefined;
-  const common = { user, seq, title: "", body: "", unread: 0, mention: false, ...(isCount(badge) && content.badge_partial !== true && { badge }) };
+  if ((type !== "message" && type !== "clear") || typeof user !== "string" || !uuid.test(tag) || !isCount(seq)) return undefined;
+  const common = {
+    user,
+    seq,
+    title: "",
+    body: "",
+    unread: 0,
+    mention: false,
+    ...(isCount(badge) && content.badge_partial !== true && { badge }),
+  };
   const conversation = tag.replace(/-/g, "");
   if (/^0+$/.test(conversation)) return type === "clear" ? { ...common, action: "badge", conversation: "", tag: "" } : undefined;
   if (type === "clear") return { ...common, action: "remove", conversation, tag };
   const from = textOf(content.from);
   return {
-    ...common, action: "show", conversation, tag, title: textOf(content.title), body: bodyOf(content, texts),
-    ...(from && { from }), unread: isCount(content.unread) ? content.unread : 0, mention: content.mention === true,
+    ...common,
+    action: "show",
+    conversation,
+    tag,
+    title: textOf(content.title),
+    body: bodyOf(content, texts),
+    ...(from && { from }),
+    unread: isCount(content.unread) ? content.unread : 0,
+    mention: content.mention === true,
   };
 }
 

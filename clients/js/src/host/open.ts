@@ -27,7 +27,8 @@ export async function openClient(host: Host, options: HostOptions): Promise<Host
   const disk = new Disk(host.files, address, directory);
   const { encryption: wanted = true, ...rest } = options;
   const resendToUnverified = typeof wanted === "object" && !!wanted.resendToUnverified;
-  const encryption = wanted && host.mls ? hostEncryption(() => host.mls!(), store.encryptionStore, { resendToUnverified, http: disk.http }) : undefined;
+  const encryption =
+    wanted && host.mls ? hostEncryption(() => host.mls!(), store.encryptionStore, { resendToUnverified, http: disk.http }) : undefined;
   let attachments!: Attachments;
   const pauser = new Pauser();
   const hooks: Hooks = {
@@ -37,7 +38,13 @@ export async function openClient(host: Host, options: HostOptions): Promise<Host
     copyFile: (_client, _link, from, media, to) => attachments.copy(from, media, to),
     opened: (link) => (attachments = new Attachments(link, disk, !!encryption, bytesMax)),
   };
-  const all: Options & { parleyHooks: Hooks } = { ...rest, store, webSocket: host.webSocket, parleyHooks: hooks, ...(encryption && { encryption }) };
+  const all: Options & { parleyHooks: Hooks } = {
+    ...rest,
+    store,
+    webSocket: host.webSocket,
+    parleyHooks: hooks,
+    ...(encryption && { encryption }),
+  };
   const client = await Client.open(all).catch(async (e: unknown) => {
     await store.close().catch(() => {});
     throw e;
@@ -49,16 +56,18 @@ export async function openClient(host: Host, options: HostOptions): Promise<Host
   client.on("gone", ({ id }) => attachments.forget(id));
   client.on("stopped", () => void disk.close());
   const base = Client.prototype;
-  const methods: Omit<HostClient, keyof Client> & Pick<HostClient, "upload" | "uploadPicture" | "uploadGroupPicture" | "url" | "close" | "erase"> = {
+  const methods: Omit<HostClient, keyof Client> &
+    Pick<HostClient, "upload" | "uploadPicture" | "uploadGroupPicture" | "url" | "close" | "erase"> = {
     restored: store.restored,
     pause: (timeout) => pauser.pause(timeout),
     resume: () => pauser.resume(),
     upload: async (id, file, o = {}) => attachments.upload(conversationId(id), file, o),
     uploadPicture: async (file, o = {}) => "media:" + uuidOf(await attachments.upload("", file, o, true)),
-    uploadGroupPicture: async (id, file, o = {}) => `media:${uuidOf(conversationId(id))}/${uuidOf(await attachments.upload(conversationId(id), file, o, true))}`,
+    uploadGroupPicture: async (id, file, o = {}) =>
+      `media:${uuidOf(conversationId(id))}/${uuidOf(await attachments.upload(conversationId(id), file, o, true))}`,
     download: async (id, media, o = {}) => attachments.download(conversationId(id), mediaId(media), o),
     async url(id, media, name) {
-      if (!await attachments.keys(conversationId(id), mediaId(media))) return base.url.call(client, id, media, name);
+      if (!(await attachments.keys(conversationId(id), mediaId(media)))) return base.url.call(client, id, media, name);
       return fileUrlOf((await methods.download(id, media)).path);
     },
     close: () => base.close.call(client).finally(() => disk.close()),
@@ -85,7 +94,8 @@ function storeAt(host: Host, { directory: given, markerDirectory, installation }
   const directory = pathOf(given, "the directory option").replace(/(.)\/+$/, "$1");
   provideRandom(host);
   const store = new SqliteStore({
-    driver: host, directory,
+    driver: host,
+    directory,
     ...(markerDirectory !== undefined && { markerDirectory: pathOf(markerDirectory, "the markerDirectory option") }),
     ...(installation !== undefined && { installation }),
   });

@@ -25,7 +25,8 @@ export class Pauser implements Pause {
   }
 
   async pause(timeout = 5_000): Promise<void> {
-    if (!(timeout >= 0 && timeout < Infinity)) throw new ParleyError("bad_request", `the timeout must be 0 or more milliseconds, not ${timeout}`);
+    if (!(timeout >= 0 && timeout < Infinity))
+      throw new ParleyError("bad_request", `the timeout must be 0 or more milliseconds, not ${timeout}`);
     const core = this.#core;
     const read = (this.read ??= new Map([...core.conversations.values()].map(({ r }) => [r, r.read])));
     const deadline = now() + timeout;
@@ -48,7 +49,9 @@ export class Pauser implements Pause {
   #busy(): boolean {
     const { session, marks, outbox, gate } = this.#core;
     if (session?.open) marks.send(session);
-    return [...outbox.drafts.values()].some((d) => d.r.status === "queued") || marks.waiting || !!session?.asking || !!gate.layer?.reporting;
+    return (
+      [...outbox.drafts.values()].some((d) => d.r.status === "queued") || marks.waiting || !!session?.asking || !!gate.layer?.reporting
+    );
   }
 
   resume(): void {

@@ -14,8 +14,16 @@ export interface Schema {
   readonly tables: readonly string[];
 }
 
-const pragmas = ["journal_mode = WAL", "synchronous = FULL", "fullfsync = ON", "checkpoint_fullfsync = ON", "secure_delete = ON", "cell_size_check = ON"];
-const stateTable = "state (row INTEGER PRIMARY KEY, id TEXT NOT NULL, installation TEXT NOT NULL, owner TEXT NOT NULL, commits INTEGER NOT NULL)";
+const pragmas = [
+  "journal_mode = WAL",
+  "synchronous = FULL",
+  "fullfsync = ON",
+  "checkpoint_fullfsync = ON",
+  "secure_delete = ON",
+  "cell_size_check = ON",
+];
+const stateTable =
+  "state (row INTEGER PRIMARY KEY, id TEXT NOT NULL, installation TEXT NOT NULL, owner TEXT NOT NULL, commits INTEGER NOT NULL)";
 /** How long deleted and replaced data can stay in the files, in milliseconds. */
 const checkpointAfter = 1_000;
 
@@ -38,7 +46,8 @@ export class Database {
   constructor(options: SqliteOptions, schema: Schema) {
     const { driver, directory, markerDirectory = directory } = options;
     for (const path of [directory, markerDirectory]) {
-      if (typeof path !== "string" || !path || path.includes("\0")) throw new ParleyError("bad_request", `invalid store directory ${JSON.stringify(path)}`);
+      if (typeof path !== "string" || !path || path.includes("\0"))
+        throw new ParleyError("bad_request", `invalid store directory ${JSON.stringify(path)}`);
     }
     this.path = `${directory}/${schema.name}.db`;
     this.#options = options;
@@ -62,7 +71,7 @@ export class Database {
   async open<T>(then: (restored: boolean) => Promise<T>): Promise<T> {
     try {
       let empty = await this.#connect();
-      if (!empty && await this.#value("SELECT owner FROM state") === "") {
+      if (!empty && (await this.#value("SELECT owner FROM state")) === "") {
         await this.erase(); // a process was killed while it erased the file
         empty = await this.#connect();
       }
@@ -78,14 +87,17 @@ export class Database {
     await this.close();
     this.#db = await this.#options.driver.openDatabase(this.path);
     await this.#value("PRAGMA busy_timeout = 5000");
-    if (await this.#value("SELECT count(*) FROM sqlite_master WHERE name != 'android_metadata'") === 0) return true;
+    if ((await this.#value("SELECT count(*) FROM sqlite_master WHERE name != 'android_metadata'")) === 0) return true;
     const { name, applicationId, version } = this.#schema;
-    if (await this.#value("PRAGMA application_id") !== applicationId) {
+    if ((await this.#value("PRAGMA application_id")) !== applicationId) {
       const tables = await this.sql.query("SELECT sql FROM sqlite_master WHERE name = 'state'", []);
-      throw tables[0]?.[0] === "CREATE TABLE " + stateTable ? new Damaged(this.path, `it is not Parley's ${name} database`) : new Foreign(this.path);
+      throw tables[0]?.[0] === "CREATE TABLE " + stateTable
+        ? new Damaged(this.path, `it is not Parley's ${name} database`)
+        : new Foreign(this.path);
     }
     const found = Number(await this.#value("PRAGMA user_version"));
-    if (found > version) throw new ParleyError("unsupported", `${this.path} has format ${found}, but this SDK reads format ${version}; upgrade the SDK`);
+    if (found > version)
+      throw new ParleyError("unsupported", `${this.path} has format ${found}, but this SDK reads format ${version}; upgrade the SDK`);
     return false;
   }
 
@@ -93,16 +105,19 @@ export class Database {
     const db = this.sql;
     const { applicationId, version, tables } = this.#schema;
     const before = await this.#marker.open();
-    if (empty && before?.commits && await this.#value("PRAGMA application_id") === 0) throw new Damaged(this.path, "it was emptied or deleted");
+    if (empty && before?.commits && (await this.#value("PRAGMA application_id")) === 0)
+      throw new Damaged(this.path, "it was emptied or deleted");
     for (const pragma of pragmas) await db.query("PRAGMA " + pragma, []);
     this.#owner = randomHex(16);
     await db.run([
-      ...empty ? [
-        ...[stateTable, ...tables].map((table) => statement("CREATE TABLE IF NOT EXISTS " + table)),
-        statement(`PRAGMA application_id = ${applicationId}`),
-        statement(`PRAGMA user_version = ${version}`),
-        statement("INSERT OR IGNORE INTO state VALUES (1, ?, ?, '', 0)", randomHex(16), this.#installation),
-      ] : [],
+      ...(empty
+        ? [
+            ...[stateTable, ...tables].map((table) => statement("CREATE TABLE IF NOT EXISTS " + table)),
+            statement(`PRAGMA application_id = ${applicationId}`),
+            statement(`PRAGMA user_version = ${version}`),
+            statement("INSERT OR IGNORE INTO state VALUES (1, ?, ?, '', 0)", randomHex(16), this.#installation),
+          ]
+        : []),
       statement("UPDATE state SET owner = ?", this.#owner),
     ]);
     this.#checkpointSoon(); // the last owner may have been killed before its checkpoint
@@ -138,7 +153,10 @@ export class Database {
     if (this.#db && this.#markerBehind) await this.#marker.raise(this.#mark);
     await this.#commit(statements);
     // The commit stands, so a failure here fails the next write.
-    this.#markerBehind = await this.#marker.raise(this.#mark).then(() => false, () => true);
+    this.#markerBehind = await this.#marker.raise(this.#mark).then(
+      () => false,
+      () => true,
+    );
   }
 
   async #commit(statements: readonly SqlStatement[]): Promise<void> {
@@ -177,7 +195,7 @@ export class Database {
   async isDamaged(read: () => Promise<unknown>): Promise<boolean> {
     try {
       return await this.open(async () => {
-        if (await this.#value("PRAGMA integrity_check(1)") !== "ok") return true;
+        if ((await this.#value("PRAGMA integrity_check(1)")) !== "ok") return true;
         await read();
         return false;
       });
@@ -198,7 +216,9 @@ export class Database {
 
   async erase(): Promise<void> {
     // Stops any other client that has the file open. A damaged file is deleted all the same.
-    const failure = await this.#connect().then(() => this.sql.run([statement("UPDATE state SET owner = ''")])).catch((e: unknown) => e);
+    const failure = await this.#connect()
+      .then(() => this.sql.run([statement("UPDATE state SET owner = ''")]))
+      .catch((e: unknown) => e);
     await this.close();
     await this.#marker.erase();
     if (!(failure instanceof Foreign)) await this.#options.driver.deleteDatabase(this.path);

@@ -11,7 +11,8 @@ const fragile = /[\ud800-\udfff\ufffe\uffff]/g;
 /** Returns JSON without NUL or surrogates. */
 export function toJson<T>(value: T & Plain<T>): string {
   let text = JSON.stringify(value);
-  if (text.includes("null")) text = JSON.stringify(value, (_, v: unknown) => (typeof v === "number" && !Number.isFinite(v) ? { $number: String(v) } : v));
+  if (text.includes("null"))
+    text = JSON.stringify(value, (_, v: unknown) => (typeof v === "number" && !Number.isFinite(v) ? { $number: String(v) } : v));
   return text.replace(fragile, (c) => "\\u" + c.charCodeAt(0).toString(16));
 }
 
@@ -64,10 +65,27 @@ export function decodeConversation(text: string): ConversationRecord {
 }
 
 export function encodeMeta(m: MetaRecord): string {
-  return toJson({ ...m, incarnation: String(m.incarnation), cursor: toLatin1(m.cursor), stream: String(m.stream), streams: m.streams.map(String) });
+  return toJson({
+    ...m,
+    incarnation: String(m.incarnation),
+    cursor: toLatin1(m.cursor),
+    stream: String(m.stream),
+    streams: m.streams.map(String),
+  });
 }
 
 export function decodeMeta(text: string): MetaRecord {
-  const m = fromJson(text) as Omit<MetaRecord, "incarnation" | "cursor" | "stream" | "streams"> & { incarnation: string; cursor: string; stream: string; streams: string[] };
-  return { ...m, incarnation: BigInt(m.incarnation), cursor: fromLatin1(m.cursor), stream: BigInt(m.stream), streams: m.streams.map((s) => BigInt(s)) };
+  const m = fromJson(text) as Omit<MetaRecord, "incarnation" | "cursor" | "stream" | "streams"> & {
+    incarnation: string;
+    cursor: string;
+    stream: string;
+    streams: string[];
+  };
+  return {
+    ...m,
+    incarnation: BigInt(m.incarnation),
+    cursor: fromLatin1(m.cursor),
+    stream: BigInt(m.stream),
+    streams: m.streams.map((s) => BigInt(s)),
+  };
 }

@@ -5,9 +5,15 @@ import type { SqliteOptions, SqlStatement, SqlValue } from "./driver.js";
 import { SALVAGE } from "./salvage.js";
 import { put, remove, select, statement } from "./statements.js";
 
-export const keysSchema: Schema = { name: "keys", applicationId: 0x506c794b, version: 1, tables: ["records (key TEXT PRIMARY KEY NOT NULL, value BLOB)"] };
+export const keysSchema: Schema = {
+  name: "keys",
+  applicationId: 0x506c794b,
+  version: 1,
+  tables: ["records (key TEXT PRIMARY KEY NOT NULL, value BLOB)"],
+};
 
-export const removeRecords = (prefix: string): SqlStatement => statement("DELETE FROM records WHERE key >= ? AND key < ?", prefix, prefix + "\x7f");
+export const removeRecords = (prefix: string): SqlStatement =>
+  statement("DELETE FROM records WHERE key >= ? AND key < ?", prefix, prefix + "\x7f");
 
 /**
  * Keeps this device's keys and its decrypted messages in `keys.db`. If the file is a restored
@@ -22,9 +28,11 @@ export class SqliteEncryptionStore implements EncryptionStore {
 
   open(): Promise<void> {
     const database = this.#database;
-    return database.exclusive(() => database.open(async (restored) => {
-      if (restored) await database.renew(await this.#withoutKeys());
-    }));
+    return database.exclusive(() =>
+      database.open(async (restored) => {
+        if (restored) await database.renew(await this.#withoutKeys());
+      }),
+    );
   }
 
   /** The layout is that of encryption/vault.ts, which generates keys when it finds none. */
@@ -32,7 +40,10 @@ export class SqliteEncryptionStore implements EncryptionStore {
     const records = await this.#read("device", "device\0", 1);
     return [
       ...["mls/", "account/", SALVAGE].map(removeRecords),
-      ...put("records", records.map(([key, value]) => [key, utf8(JSON.stringify({ ...JSON.parse(textOf(value)) as object, device: randomHex(16) }))])),
+      ...put(
+        "records",
+        records.map(([key, value]) => [key, utf8(JSON.stringify({ ...(JSON.parse(textOf(value)) as object), device: randomHex(16) }))]),
+      ),
     ];
   }
 
@@ -43,7 +54,12 @@ export class SqliteEncryptionStore implements EncryptionStore {
   async #read(from: string, to: string, max: number): Promise<[string, Uint8Array][]> {
     // A limit that ends with NUL means "just after". No key has one, and not every driver can pass it.
     const [low, high] = [from.split("\0")[0]!, to.split("\0")[0]!];
-    const rows = await select(this.#database.sql, "records", { from: [low === from ? ">=" : ">", low], where: high === to ? "key < ?" : "key <= ?", params: [high], max });
+    const rows = await select(this.#database.sql, "records", {
+      from: [low === from ? ">=" : ">", low],
+      where: high === to ? "key < ?" : "key <= ?",
+      params: [high],
+      max,
+    });
     return rows.map(([key, value]) => [key as string, (value as Uint8Array | null) ?? new Uint8Array()]);
   }
 

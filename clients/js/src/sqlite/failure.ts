@@ -35,7 +35,8 @@ export function failureOf(path: string, cause: unknown): ParleyError {
   const { resultCode, code, message } = Object(cause) as { resultCode?: unknown; code?: unknown; message?: unknown };
   const reason = String(message ?? cause);
   const primary = resultCode === IOERR_SHMSIZE ? FULL : Number(resultCode) & 0xff;
-  const is = (wanted: number) => primary === wanted || messages.some(([n, pattern]) => n === wanted && pattern.test(`${String(code)} ${reason}`));
+  const is = (wanted: number) =>
+    primary === wanted || messages.some(([n, pattern]) => n === wanted && pattern.test(`${String(code)} ${reason}`));
   if (is(FULL)) return new StoreError("store_full", `cannot write ${path}: the disk is full`, cause);
   if (is(CORRUPT) || is(NOTADB)) return new Damaged(path, reason, cause);
   if (is(BUSY)) return new StoreError("replaced", `${path} is locked by another process`, cause);

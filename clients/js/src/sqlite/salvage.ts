@@ -10,7 +10,9 @@ export const SALVAGE = "salvage/";
 
 export function salvageRecords({ meta, lanes, drafts }: Outbox): Map<string, Uint8Array> {
   const tables = { meta: meta ? [encodeMeta(meta)] : [], lanes: lanes.map(encodeLane), drafts: drafts.map(encodeDraft) };
-  return new Map(Object.entries(tables).flatMap(([table, texts]) => texts.map((text, i) => [`${SALVAGE}${table}/${i}`, utf8(text)] as const)));
+  return new Map(
+    Object.entries(tables).flatMap(([table, texts]) => texts.map((text, i) => [`${SALVAGE}${table}/${i}`, utf8(text)] as const)),
+  );
 }
 
 /** Returns the outbox in the records, or undefined if there is none. */

@@ -17,9 +17,12 @@ function batches<T>(all: readonly T[]): T[][] {
 const repeat = (text: string, n: number): string => (text + ",").repeat(n).slice(0, -1);
 
 export function put(table: string, rows: readonly SqlValue[][]): SqlStatement[] {
-  return batches(rows).map((batch) => statement(
-    `INSERT OR REPLACE INTO ${table} VALUES ${repeat(`(${repeat("?", batch[0]!.length)})`, batch.length)}`, ...([] as SqlValue[]).concat(...batch),
-  ));
+  return batches(rows).map((batch) =>
+    statement(
+      `INSERT OR REPLACE INTO ${table} VALUES ${repeat(`(${repeat("?", batch[0]!.length)})`, batch.length)}`,
+      ...([] as SqlValue[]).concat(...batch),
+    ),
+  );
 }
 
 export function remove(table: string, keys: readonly SqlValue[], column = "key"): SqlStatement[] {
@@ -36,12 +39,17 @@ export interface Selection {
 }
 
 /** Returns keys and values in key order. Large results and large values take several queries. */
-export async function select(db: SqlDatabase, table: string, { from, where = "1", params = [], max = Infinity }: Selection): Promise<[SqlValue, SqlValue][]> {
+export async function select(
+  db: SqlDatabase,
+  table: string,
+  { from, where = "1", params = [], max = Infinity }: Selection,
+): Promise<[SqlValue, SqlValue][]> {
   const found: [SqlValue, SqlValue][] = [];
   while (max - found.length >= 1) {
     const limit = Math.floor(Math.min(max - found.length, rowsPerQuery));
     const rows = await db.query(
-      `SELECT key, substr(value, 1, ${pieceSize}) FROM ${table} WHERE key ${from[0]} ? AND ${where} ORDER BY key LIMIT ?`, [from[1], ...params, limit],
+      `SELECT key, substr(value, 1, ${pieceSize}) FROM ${table} WHERE key ${from[0]} ? AND ${where} ORDER BY key LIMIT ?`,
+      [from[1], ...params, limit],
     );
     for (const row of rows as [SqlValue, string | Uint8Array | null][]) {
       if (row[1]?.length === pieceSize) row[1] = await whole(db, `FROM ${table} WHERE key = ? AND ${where}`, [row[0], ...params], row[1]);
@@ -53,7 +61,12 @@ export async function select(db: SqlDatabase, table: string, { from, where = "1"
   return found;
 }
 
-async function whole(db: SqlDatabase, source: string, params: readonly SqlValue[], first: string | Uint8Array): Promise<string | Uint8Array> {
+async function whole(
+  db: SqlDatabase,
+  source: string,
+  params: readonly SqlValue[],
+  first: string | Uint8Array,
+): Promise<string | Uint8Array> {
   const size = (await db.query(`SELECT length(value) ${source}`, params))[0]![0] as number;
   const pieces = [first];
   for (let at = pieceSize; at < size; at += pieceSize) {

@@ -6,7 +6,17 @@ import { randomHex, textOf } from "../wire/bytes.js";
 import { Database, type Schema } from "./database.js";
 import type { SqliteOptions, SqlStatement, SqlValue } from "./driver.js";
 import {
-  decodeConversation, decodeDraft, decodeLane, decodeMessage, decodeMeta, encodeConversation, encodeDraft, encodeLane, encodeMessage, encodeMeta, toJson,
+  decodeConversation,
+  decodeDraft,
+  decodeLane,
+  decodeMessage,
+  decodeMeta,
+  encodeConversation,
+  encodeDraft,
+  encodeLane,
+  encodeMessage,
+  encodeMeta,
+  toJson,
 } from "./encoding.js";
 import { keysSchema, removeRecords, SqliteEncryptionStore } from "./encryption-store.js";
 import { Damaged, failureOf } from "./failure.js";
@@ -14,7 +24,9 @@ import { SALVAGE, salvagedOutbox, salvageRecords, type Outbox } from "./salvage.
 import { put, remove, select, statement, type Selection } from "./statements.js";
 
 const schema: Schema = {
-  name: "messages", applicationId: 0x506c794d, version: 1,
+  name: "messages",
+  applicationId: 0x506c794d,
+  version: 1,
   tables: [
     ...["meta", "conversations", "lanes", "drafts"].map((name) => `${name} (key TEXT PRIMARY KEY NOT NULL, value TEXT NOT NULL)`),
     "messages (conversation TEXT NOT NULL, key INTEGER NOT NULL, value TEXT NOT NULL, PRIMARY KEY (conversation, key))",
@@ -55,8 +67,11 @@ export class SqliteStore implements Store {
     const database = this.#database;
     const checkOwner = (found: { readonly user: string; readonly tenant?: number } | undefined): void => {
       const { user, tenant = owner?.tenant } = found ?? {};
-      if (!owner || !found || user === owner.user && tenant === owner.tenant) return;
-      throw new StoreError("other_user", `${database.path} belongs to ${user} (tenant ${tenant}), but the token is for ${owner.user} (tenant ${owner.tenant})`);
+      if (!owner || !found || (user === owner.user && tenant === owner.tenant)) return;
+      throw new StoreError(
+        "other_user",
+        `${database.path} belongs to ${user} (tenant ${tenant}), but the token is for ${owner.user} (tenant ${owner.tenant})`,
+      );
     };
     return database.exclusive(async () => {
       const keys = await this.#readKeys();
@@ -82,15 +97,16 @@ export class SqliteStore implements Store {
   }
 
   #readKeys(): Promise<KeysState> {
-    return this.#withKeys(async (restored) => ({ restored, ...await this.#keyRecords() }));
+    return this.#withKeys(async (restored) => ({ restored, ...(await this.#keyRecords()) }));
   }
 
   async #keyRecords(): Promise<Omit<KeysState, "restored">> {
-    const read = (prefix: string) => select(this.#keys.sql, "records", { from: [">=", prefix], where: "key < ?", params: [prefix + "\x7f"] });
+    const read = (prefix: string) =>
+      select(this.#keys.sql, "records", { from: [">=", prefix], where: "key < ?", params: [prefix + "\x7f"] });
     const [[device], salvaged] = [await read("device"), await read(SALVAGE)];
     try {
       return {
-        owner: device && JSON.parse(textOf(device[1] as Uint8Array)) as Owner,
+        owner: device && (JSON.parse(textOf(device[1] as Uint8Array)) as Owner),
         salvaged: salvagedOutbox(salvaged.map(([key, value]) => [key as string, textOf(value as Uint8Array)])),
       };
     } catch {
@@ -99,7 +115,11 @@ export class SqliteStore implements Store {
   }
 
   async #outbox(): Promise<Outbox> {
-    return { meta: (await this.#select("meta", decodeMeta))[0], lanes: await this.#select("lanes", decodeLane), drafts: await this.#select("drafts", decodeDraft) };
+    return {
+      meta: (await this.#select("meta", decodeMeta))[0],
+      lanes: await this.#select("lanes", decodeLane),
+      drafts: await this.#select("drafts", decodeDraft),
+    };
   }
 
   async #select<T>(table: string, decode: (text: string) => T, selection: Selection = { from: [">=", ""] }): Promise<T[]> {
@@ -133,7 +153,11 @@ export class SqliteStore implements Store {
     for (const [conversation, all] of seqs) {
       for (let i = 0; i < all.length; i += lookupMax) {
         const some = all.slice(i, i + lookupMax);
-        const selection: Selection = { from: [">=", 0], where: `conversation = ? AND key IN (${some.map(() => "?").join()})`, params: [toJson(conversation), ...some] };
+        const selection: Selection = {
+          from: [">=", 0],
+          where: `conversation = ? AND key IN (${some.map(() => "?").join()})`,
+          params: [toJson(conversation), ...some],
+        };
         for (const m of await this.#select("messages", decodeMessage, selection)) found.set(keyOf(m), m);
       }
     }
@@ -146,7 +170,12 @@ export class SqliteStore implements Store {
 
   #messages(conversation: string, from: number, to: number, max: number): Promise<MessageRecord[]> {
     const params = [toJson(conversation), clamp(Math.floor(to))];
-    return this.#select("messages", decodeMessage, { from: [">=", clamp(Math.ceil(from))], where: "conversation = ? AND key <= ?", params, max });
+    return this.#select("messages", decodeMessage, {
+      from: [">=", clamp(Math.ceil(from))],
+      where: "conversation = ? AND key <= ?",
+      params,
+      max,
+    });
   }
 
   /**
@@ -163,7 +192,7 @@ export class SqliteStore implements Store {
       }
       const { salvaged, restored } = await this.#readKeys();
       if (!salvaged) {
-        if (!await database.isDamaged(() => this.#readAll())) return replaced;
+        if (!(await database.isDamaged(() => this.#readAll()))) return replaced;
         await this.#salvage(restored);
       }
       await this.#rebuild(await this.#readKeys());
@@ -179,17 +208,19 @@ export class SqliteStore implements Store {
   /** Copies the outbox to `keys.db`, if it is readable. */
   async #salvage(keysRestored: boolean): Promise<void> {
     const [database, keys] = [this.#database, this.encryptionStore];
-    const kept = await database.open(async (restored) => {
-      const outbox = await this.#outbox();
-      return restored || keysRestored ? asNewDevice(outbox) : outbox;
-    }).catch((e: unknown) => (failureOf(database.path, e) instanceof Damaged ? undefined : Promise.reject(failureOf(database.path, e))));
+    const kept = await database
+      .open(async (restored) => {
+        const outbox = await this.#outbox();
+        return restored || keysRestored ? asNewDevice(outbox) : outbox;
+      })
+      .catch((e: unknown) => (failureOf(database.path, e) instanceof Damaged ? undefined : Promise.reject(failureOf(database.path, e))));
     await database.close();
     if (!kept?.meta) return;
     await keys.open();
     try {
       // Without its record, a conversation must still count as encrypted before any draft is sent.
       const rooms = await keys.read("room/", "room/\x7f", Infinity);
-      const pins = [...new Set([...kept.meta.pins ?? [], ...rooms.map(([key]) => key.slice(5))])];
+      const pins = [...new Set([...(kept.meta.pins ?? []), ...rooms.map(([key]) => key.slice(5))])];
       await keys.write(salvageRecords({ ...kept, meta: { ...kept.meta, cursor: new Uint8Array(), pins } }));
     } finally {
       await keys.close();
@@ -236,18 +267,35 @@ function statementsOf(c: Changes): SqlStatement[] {
     ...put("meta", c.meta ? [["meta", encodeMeta(c.meta)]] : []),
     ...remove("conversations", gone),
     ...remove("messages", gone, "conversation"),
-    ...put("conversations", c.conversations.map((v) => [toJson(v.id), encodeConversation(v)])),
-    ...put("lanes", c.lanes.map((l) => [toJson(l.conversation), encodeLane(l)])),
-    ...put("drafts", c.drafts.map((d) => [toJson(d.id), encodeDraft(d)])),
-    ...remove("drafts", c.dropped.map((id) => toJson(id))),
+    ...put(
+      "conversations",
+      c.conversations.map((v) => [toJson(v.id), encodeConversation(v)]),
+    ),
+    ...put(
+      "lanes",
+      c.lanes.map((l) => [toJson(l.conversation), encodeLane(l)]),
+    ),
+    ...put(
+      "drafts",
+      c.drafts.map((d) => [toJson(d.id), encodeDraft(d)]),
+    ),
+    ...remove(
+      "drafts",
+      c.dropped.map((id) => toJson(id)),
+    ),
     ...c.cut.map(({ conversation, from, to }) =>
-      statement("DELETE FROM messages WHERE conversation = ? AND key BETWEEN ? AND ?", toJson(conversation), clamp(from), clamp(to))),
+      statement("DELETE FROM messages WHERE conversation = ? AND key BETWEEN ? AND ?", toJson(conversation), clamp(from), clamp(to)),
+    ),
     ...put("messages", c.messages.map(messageRow)),
   ];
 }
 
 function copyOf(a: AmendmentRecord): AmendmentRecord {
-  return { ...a, body: a.body && { text: a.body.text, data: new Uint8Array(a.body.data) }, reactions: a.reactions.map((r) => ({ ...r, users: [...r.users] })) };
+  return {
+    ...a,
+    body: a.body && { text: a.body.text, data: new Uint8Array(a.body.data) },
+    reactions: a.reactions.map((r) => ({ ...r, users: [...r.users] })),
+  };
 }
 
 /** Returns what becomes of a stored message through the changes that precede the amendments. */
@@ -255,7 +303,9 @@ function afterChanges(c: Changes): (place: Place, stored: MessageRecord | undefi
   const amended = new Set(c.amendments.map(keyOf));
   const added = new Map(c.messages.filter((m) => amended.has(keyOf(m))).map((m) => [keyOf(m), decodeMessage(encodeMessage(m))]));
   const cuts = [...c.cut, ...c.gone.map((conversation) => ({ conversation, from: 0, to: Infinity }))];
-  return (p, stored) => added.get(keyOf(p)) ?? (cuts.some((cut) => cut.conversation === p.conversation && cut.from <= p.seq && p.seq <= cut.to) ? undefined : stored);
+  return (p, stored) =>
+    added.get(keyOf(p)) ??
+    (cuts.some((cut) => cut.conversation === p.conversation && cut.from <= p.seq && p.seq <= cut.to) ? undefined : stored);
 }
 
 /**
@@ -264,7 +314,11 @@ function afterChanges(c: Changes): (place: Place, stored: MessageRecord | undefi
  */
 function asNewDevice({ meta, drafts }: Outbox): Changes {
   const failed = (d: DraftRecord): DraftRecord => ({
-    ...d, status: "failed", code: -1, name: "interrupted", reason: "the store was restored from a backup or copied, and this message may already have been sent",
+    ...d,
+    status: "failed",
+    code: -1,
+    name: "interrupted",
+    reason: "the store was restored from a backup or copied, and this message may already have been sent",
   });
   return {
     ...noChanges(),

@@ -35,7 +35,9 @@ function Routed({ conversation, onConversationChange, listOnly, ...style }: Chat
   const route = { open, go, details: open !== null && detailsOf === open, setDetails: (on: boolean) => setDetailsOf(on ? open : null) };
   return (
     <Root kind={listOnly ? "list" : "chat"} {...style}>
-      <WhenOpen><Panes route={route} listOnly={listOnly} logo={<Icon name="chat" />} menu={(show) => <ListMenu show={show} />} /></WhenOpen>
+      <WhenOpen>
+        <Panes route={route} listOnly={listOnly} logo={<Icon name="chat" />} menu={(show) => <ListMenu show={show} />} />
+      </WhenOpen>
     </Root>
   );
 }
@@ -46,10 +48,46 @@ function ListMenu({ show }: { show: (dialog: DialogName) => void }) {
     <Menu label={t("Menu")}>
       {(close) => (
         <>
-          <MenuItem icon="people" act={() => { close(); show("group"); }}>{t("New group")}</MenuItem>
-          <MenuItem icon="person" act={() => { close(); show("profile"); }}>{t("Your profile")}</MenuItem>
-          {canEncrypt && <MenuItem icon="devices" act={() => { close(); show("devices"); }}>{t("Your devices")}</MenuItem>}
-          {canEncrypt && <MenuItem icon="key" act={() => { close(); show("backup"); }}>{t("Encrypted backup")}</MenuItem>}
+          <MenuItem
+            icon="people"
+            act={() => {
+              close();
+              show("group");
+            }}
+          >
+            {t("New group")}
+          </MenuItem>
+          <MenuItem
+            icon="person"
+            act={() => {
+              close();
+              show("profile");
+            }}
+          >
+            {t("Your profile")}
+          </MenuItem>
+          {canEncrypt && (
+            <MenuItem
+              icon="devices"
+              act={() => {
+                close();
+                show("devices");
+              }}
+            >
+              {t("Your devices")}
+            </MenuItem>
+          )}
+          {canEncrypt && (
+            <MenuItem
+              icon="key"
+              act={() => {
+                close();
+                show("backup");
+              }}
+            >
+              {t("Encrypted backup")}
+            </MenuItem>
+          )}
         </>
       )}
     </Menu>

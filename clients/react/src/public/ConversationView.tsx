@@ -40,7 +40,11 @@ export const Composer = (props: ComposerProps) => <Framed {...props} only="compo
 function Framed({ className, style, conversation, ...rest }: ConversationViewProps & Pick<PaneProps, "only">) {
   return (
     <Root kind={rest.only ?? "conversation"} className={className} style={style}>
-      {conversation && <WhenOpen><SinglePane key={idOf(conversation)} id={idOf(conversation)} {...rest} /></WhenOpen>}
+      {conversation && (
+        <WhenOpen>
+          <SinglePane key={idOf(conversation)} id={idOf(conversation)} {...rest} />
+        </WhenOpen>
+      )}
     </Root>
   );
 }
@@ -59,7 +63,11 @@ export function SinglePane({ id, only, header, autoFocus = false, onConversation
   const known = !!client.conversation(id);
   const online = client.connection.status === "online";
   useEffect(() => {
-    if (id && !known && online) void client.history(id, { limit: 1 }).catch(() => undefined).then(() => setMissing(!client.conversation(id)));
+    if (id && !known && online)
+      void client
+        .history(id, { limit: 1 })
+        .catch(() => undefined)
+        .then(() => setMissing(!client.conversation(id)));
   }, [client, id, known, online]);
 
   const go = (to: ConversationId | null) => {
@@ -71,9 +79,11 @@ export function SinglePane({ id, only, header, autoFocus = false, onConversation
     <div className="app">
       {only === "composer" ? <div /> : <Banner />}
       <div className={`panes single ${details ? "with-details" : ""}`}>
-        {known
-          ? <Chat id={id} only={only} header={header} autoFocus={autoFocus} details={details} setDetails={setDetails} />
-          : only !== "composer" && absent}
+        {known ? (
+          <Chat id={id} only={only} header={header} autoFocus={autoFocus} details={details} setDetails={setDetails} />
+        ) : (
+          only !== "composer" && absent
+        )}
         {known && details && <Details id={id} close={() => setDetails(false)} go={go} left={() => go(null)} />}
       </div>
       {only !== "composer" && <Announcer open={id} />}

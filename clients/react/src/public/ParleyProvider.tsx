@@ -75,7 +75,9 @@ function useOpened(props: ParleyProviderProps): { live: Live | null; opening: Co
   const { client: given, url, token } = props;
   if (given && token) throw new Error("<ParleyProvider> takes a client or a token, not both.");
   const latest = useRef(props);
-  useEffect(() => { latest.current = props; });
+  useEffect(() => {
+    latest.current = props;
+  });
   const session = useMemo(() => ({}), [given, url, typeof token === "function" || token]);
   const [state, setState] = useState({ session, live: null as Live | null, opening: connecting });
 
@@ -95,7 +97,8 @@ function useOpened(props: ParleyProviderProps): { live: Live | null; opening: Co
     async function open(retry: number): Promise<void> {
       const { options, encryption, open: openClient = (all: Options) => Client.open(all) } = latest.current;
       try {
-        const client = given ?? await openClient({ ...options, token: currentToken, ...url && { url }, ...encryption && { encryption } });
+        const client =
+          given ?? (await openClient({ ...options, token: currentToken, ...(url && { url }), ...(encryption && { encryption }) }));
         if (ended) return void client.close();
         const live = liveOf(client);
         close = () => {
@@ -108,7 +111,11 @@ function useOpened(props: ParleyProviderProps): { live: Live | null; opening: Co
         const error = e as Failure;
         console.error("Parley could not open its client:", error);
         if (error.code === "token") timer = setTimeout(() => void open(Math.min(2 * retry, retryMax)), retry);
-        setState({ session, live: null, opening: error.code === "token" ? { status: "offline", error, retryAt: Date.now() + retry } : { status: "stopped", error } });
+        setState({
+          session,
+          live: null,
+          opening: error.code === "token" ? { status: "offline", error, retryAt: Date.now() + retry } : { status: "stopped", error },
+        });
       }
     }
     return () => {
@@ -128,10 +135,16 @@ function liveOf(client: Client): Live {
   const store = new UploadStore(account);
   const live = new Live(client, store, account);
   live.canEncrypt = false;
-  void client.encryption.account().then(() => true, (e: Failure) => e.code !== "unsupported").then((can) => {
-    live.canEncrypt = can;
-    live.changed("connection");
-  });
+  void client.encryption
+    .account()
+    .then(
+      () => true,
+      (e: Failure) => e.code !== "unsupported",
+    )
+    .then((can) => {
+      live.canEncrypt = can;
+      live.changed("connection");
+    });
   // This listener outlives the provider, because apps often unmount it while `logOut` runs.
   client.on("stopped", ({ error }) => {
     if (error.code !== "erased") return;

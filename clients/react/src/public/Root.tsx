@@ -14,7 +14,15 @@ export function Root({ kind, className, style, children }: StyleProps & { kind: 
   const theme = useContext(ThemeContext);
   const { lang, dir } = useLanguage();
   return (
-    <div className={className ? `parley ${className}` : "parley"} style={style} data-parley={kind} data-theme={theme} lang={lang} dir={dir} suppressHydrationWarning>
+    <div
+      className={className ? `parley ${className}` : "parley"}
+      style={style}
+      data-parley={kind}
+      data-theme={theme}
+      lang={lang}
+      dir={dir}
+      suppressHydrationWarning
+    >
       {children}
     </div>
   );
@@ -32,7 +40,15 @@ export function WhenOpen({ children }: { children: ReactNode }) {
   return status === "offline" ? <Notice>{t("Couldn’t log in to the chat. Trying again…")}</Notice> : <Waiting />;
 }
 
-export const Notice = ({ children }: { children: ReactNode }) => <div className="empty" role="status">{children}</div>;
+export const Notice = ({ children }: { children: ReactNode }) => (
+  <div className="empty" role="status">
+    {children}
+  </div>
+);
 
 /** Waiting has no text, so the server's HTML is the same in every language. */
-export const Waiting = () => <div className="empty" aria-busy="true"><span className="spinner" /></div>;
+export const Waiting = () => (
+  <div className="empty" aria-busy="true">
+    <span className="spinner" />
+  </div>
+);

@@ -29,11 +29,13 @@ export function SupportWidget({ conversation, title = t("Support"), ...style }: 
   const { id, error, retry } = useResolved(conversation, open);
   const live = useProvided(id ?? "");
   const all = useBadge();
-  const unread = id === undefined ? all : live?.client.conversation(id)?.unread ?? 0;
+  const unread = id === undefined ? all : (live?.client.conversation(id)?.unread ?? 0);
   const launcher = useRef<HTMLButtonElement>(null);
   const panel = useRef<HTMLDivElement>(null);
   useEffect(() => setMounted(true), []);
-  useEffect(() => { if (open && !panel.current!.contains(document.activeElement)) panel.current!.focus(); }, [open]);
+  useEffect(() => {
+    if (open && !panel.current!.contains(document.activeElement)) panel.current!.focus();
+  }, [open]);
 
   const close = () => {
     setOpen(false);
@@ -48,21 +50,44 @@ export function SupportWidget({ conversation, title = t("Support"), ...style }: 
       {open && (
         <div className="widget" ref={panel} role="dialog" aria-label={title} tabIndex={-1} onKeyDown={keys}>
           <div className="bar">
-            <h2 className="grow one-line" dir="auto">{title}</h2>
-            <button type="button" className="icon-button" aria-label={t("Close")} onClick={close}><Icon name="close" /></button>
+            <h2 className="grow one-line" dir="auto">
+              {title}
+            </h2>
+            <button type="button" className="icon-button" aria-label={t("Close")} onClick={close}>
+              <Icon name="close" />
+            </button>
           </div>
           <WhenOpen>
-            {id !== undefined ? <SinglePane key={id} id={id} header={false} autoFocus />
-              : error ? <Notice>{explain(error)}<button type="button" className="button plain" onClick={retry}>{t("Try again")}</button></Notice> : <Waiting />}
+            {id !== undefined ? (
+              <SinglePane key={id} id={id} header={false} autoFocus />
+            ) : error ? (
+              <Notice>
+                {explain(error)}
+                <button type="button" className="button plain" onClick={retry}>
+                  {t("Try again")}
+                </button>
+              </Notice>
+            ) : (
+              <Waiting />
+            )}
           </WhenOpen>
         </div>
       )}
       <button
-        type="button" className="launcher" ref={launcher} aria-haspopup="dialog" aria-expanded={open} onClick={() => setOpen(!open)}
+        type="button"
+        className="launcher"
+        ref={launcher}
+        aria-haspopup="dialog"
+        aria-expanded={open}
+        onClick={() => setOpen(!open)}
         aria-label={unread > 0 ? t("{title}, {count} unread message|{title}, {count} unread messages", { title, count: unread }) : title}
       >
         <Icon name={open ? "down" : "chat"} />
-        {unread > 0 && <span className="badge" aria-hidden="true">{formatNumber(unread)}</span>}
+        {unread > 0 && (
+          <span className="badge" aria-hidden="true">
+            {formatNumber(unread)}
+          </span>
+        )}
       </button>
     </Root>
   );
@@ -82,7 +107,8 @@ function useResolved(conversation: SupportWidgetProps["conversation"], wanted: b
     if (typeof conversation !== "function" || id !== undefined || !wanted || !client || !settled || running.current === client) return;
     running.current = client;
     setResult({ client });
-    void Promise.resolve(client).then(conversation)
+    void Promise.resolve(client)
+      .then(conversation)
       .then((found) => ({ client, id: idOf(typeof found === "string" ? found : found.id) }))
       .catch((error: Failure) => ({ client, error }))
       .then((outcome) => {

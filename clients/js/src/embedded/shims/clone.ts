@@ -20,7 +20,8 @@ export function structuredClone<T>(root: T): T {
     }
     const made = keep(Array.isArray(value) ? [] : {});
     // Assignment would treat a key "__proto__" in metadata as the prototype.
-    for (const [key, item] of Object.entries(value)) Object.defineProperty(made, key, { value: copy(item), enumerable: true, writable: true, configurable: true });
+    for (const [key, item] of Object.entries(value))
+      Object.defineProperty(made, key, { value: copy(item), enumerable: true, writable: true, configurable: true });
     return made;
   };
   return copy(root) as T;

@@ -3,10 +3,14 @@
 const nonAscii = /[\u0080-\uffff]/;
 const surrogates = /[\ud800-\udbff][\udc00-\udfff]|[\ud800-\udfff]/g;
 /** A valid sequence of several bytes, or else the longest start of one, or else one byte. Only the first is captured. */
-const sequence = new RegExp([
-  "([\\xc2-\\xdf]T|(?:THREE)T|(?:FOUR)TT)", "THREE", "(?:FOUR)T?", "[\\x80-\\xff]",
-].join("|").replace(/THREE/g, "\\xe0[\\xa0-\\xbf]|\\xed[\\x80-\\x9f]|[\\xe1-\\xec\\xee\\xef]T")
-  .replace(/FOUR/g, "\\xf0[\\x90-\\xbf]|\\xf4[\\x80-\\x8f]|[\\xf1-\\xf3]T").replace(/T/g, "[\\x80-\\xbf]"), "g");
+const sequence = new RegExp(
+  ["([\\xc2-\\xdf]T|(?:THREE)T|(?:FOUR)TT)", "THREE", "(?:FOUR)T?", "[\\x80-\\xff]"]
+    .join("|")
+    .replace(/THREE/g, "\\xe0[\\xa0-\\xbf]|\\xed[\\x80-\\x9f]|[\\xe1-\\xec\\xee\\xef]T")
+    .replace(/FOUR/g, "\\xf0[\\x90-\\xbf]|\\xf4[\\x80-\\x8f]|[\\xf1-\\xf3]T")
+    .replace(/T/g, "[\\x80-\\xbf]"),
+  "g",
+);
 
 /** Returns a string with one character for each byte. */
 export function binaryOf(bytes: Uint8Array): string {
@@ -42,7 +46,12 @@ export class TextDecoder {
   }
 
   decode(input: ArrayBuffer | ArrayBufferView = new Uint8Array()): string {
-    const bytes = input instanceof Uint8Array ? input : ArrayBuffer.isView(input) ? new Uint8Array(input.buffer, input.byteOffset, input.byteLength) : new Uint8Array(input);
+    const bytes =
+      input instanceof Uint8Array
+        ? input
+        : ArrayBuffer.isView(input)
+          ? new Uint8Array(input.buffer, input.byteOffset, input.byteLength)
+          : new Uint8Array(input);
     const binary = binaryOf(bytes);
     if (!nonAscii.test(binary)) return binary;
     let text: string;
