@@ -10,7 +10,7 @@ const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 function textsIn(directory) {
   const texts = new Set();
   for (const name of readdirSync(directory, { recursive: true }).sort()) {
-    if (!/\.tsx?$/.test(name) || name === "i18n.ts") continue;
+    if (!/\.tsx?$/.test(name) || name === "base/i18n.ts") continue;
     for (const [call, literal] of readFileSync(join(directory, name), "utf8").matchAll(
       /(?<![\w.])(?:t|rich)\(\s*(?:("(?:[^"\\]|\\.)*")\s*[,)]|.*)/g,
     )) {

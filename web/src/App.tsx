@@ -7,16 +7,16 @@ import { LoginScreen } from "./LoginScreen.tsx";
 import { Messenger } from "./Messenger.tsx";
 import { StoppedScreen } from "./StoppedScreen.tsx";
 import { markTab } from "./demo-tabs.ts";
-import { deviceName, platform } from "@parleychat/react/src/device.ts";
-import { t } from "@parleychat/react/src/i18n.ts";
-import { tabKept } from "@parleychat/react/src/kept.ts";
+import { deviceName, platform } from "@parleychat/react/src/base/device.ts";
+import { t } from "@parleychat/react/src/base/i18n.ts";
+import { tabKept } from "@parleychat/react/src/base/kept.ts";
 import { appAt, demoUsers, forget, forgetAppUser, keyOf, LoggedOut, nameOf, offlineToken, remember, remembered, tokenOf, type Login } from "./login.ts";
 import { unreachable } from "./offline.ts";
 import { OidcScreen } from "./oidc/OidcScreen.tsx";
 import { adoptUserInfo, endSession } from "./oidc/session.ts";
 import { settings, subjectClaim } from "./settings.ts";
 import { signOutOfPush } from "./subscription.ts";
-import { UploadStore } from "@parleychat/react/src/upload-store.ts";
+import { UploadStore } from "@parleychat/react/src/uploads/upload-store.ts";
 
 /** How long the start waits for a renewed token, in milliseconds. */
 const providerWait = 2_000;

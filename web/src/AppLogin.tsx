@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useState } from "preact/hooks";
-import { t } from "@parleychat/react/src/i18n.ts";
+import { t } from "@parleychat/react/src/base/i18n.ts";
 import { LoginCard } from "./LoginCard.tsx";
 import { appToken, forgetAppUser, LoggedOut, offlineAppLogin, type Login } from "./login.ts";
 import { unreachable } from "./offline.ts";

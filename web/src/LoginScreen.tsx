@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Avatar } from "@parleychat/react/src/Avatar.tsx";
-import { t } from "@parleychat/react/src/i18n.ts";
+import { Avatar } from "@parleychat/react/src/ui/Avatar.tsx";
+import { t } from "@parleychat/react/src/base/i18n.ts";
 import { LoginCard } from "./LoginCard.tsx";
 import { demoToken, demoUsers, NoDemo, Refused, subjectOf, type Login } from "./login.ts";
 

@@ -1,11 +1,11 @@
 import { useState } from "preact/hooks";
-import { Dialog } from "@parleychat/react/src/Dialog.tsx";
-import { formatList, rich, t } from "@parleychat/react/src/i18n.ts";
+import { Dialog } from "@parleychat/react/src/ui/Dialog.tsx";
+import { formatList, rich, t } from "@parleychat/react/src/base/i18n.ts";
 import { useLive, type Live } from "./live.ts";
-import { BackupDialog } from "@parleychat/react/src/on-demand.tsx";
-import { TransferStatus } from "@parleychat/react/src/TransferStatus.tsx";
-import { useAccount } from "@parleychat/react/src/use-account.ts";
-import { useTransfer } from "@parleychat/react/src/use-transfer.ts";
+import { BackupDialog } from "@parleychat/react/src/ui/on-demand.tsx";
+import { TransferStatus } from "@parleychat/react/src/devices/TransferStatus.tsx";
+import { useAccount } from "@parleychat/react/src/devices/use-account.ts";
+import { useTransfer } from "@parleychat/react/src/devices/use-transfer.ts";
 
 /** LogoutDialog asks before this browser forgets what it keeps. */
 export function LogoutDialog({ close, logOut }: { close: () => void; logOut: (force: boolean) => Promise<void> }) {

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
-import { t } from "@parleychat/react/src/i18n.ts";
+import { t } from "@parleychat/react/src/base/i18n.ts";
 import type { Login } from "./login.ts";
-import { Menu, MenuItem } from "@parleychat/react/src/Menu.tsx";
+import { Menu, MenuItem } from "@parleychat/react/src/ui/Menu.tsx";
 import type { DialogName } from "./Messenger.tsx";
 import { setTheme, theme } from "./theme.ts";
 

@@ -1,7 +1,7 @@
 import { useEffect } from "preact/hooks";
-import { platform } from "@parleychat/react/src/device.ts";
-import { Dialog } from "@parleychat/react/src/Dialog.tsx";
-import { t } from "@parleychat/react/src/i18n.ts";
+import { platform } from "@parleychat/react/src/base/device.ts";
+import { Dialog } from "@parleychat/react/src/ui/Dialog.tsx";
+import { t } from "@parleychat/react/src/base/i18n.ts";
 import { useLive } from "./live.ts";
 import { askForNotifications, notificationsOn, permission, previewsOn, setPreviews } from "./notifications.ts";
 import type { PushStatus } from "./subscription.ts";

@@ -1,7 +1,7 @@
 import { useState } from "preact/hooks";
 import type { Failure, FailureCode } from "@parleychat/client";
-import { Icon } from "@parleychat/react/src/Icon.tsx";
-import { t } from "@parleychat/react/src/i18n.ts";
+import { Icon } from "@parleychat/react/src/ui/Icon.tsx";
+import { t } from "@parleychat/react/src/base/i18n.ts";
 import { nameOf, subjectOf, type Login } from "./login.ts";
 import { LoginButton } from "./oidc/LoginButton.tsx";
 import { startLogin } from "./oidc/session.ts";

@@ -1,5 +1,5 @@
 // On a development server, a second tab is usually opened to log in as a second user.
-import { kept, tabKept } from "@parleychat/react/src/kept.ts";
+import { kept, tabKept } from "@parleychat/react/src/base/kept.ts";
 import { keyOf, type Login } from "./login.ts";
 
 const lockOf = (key: string) => `parley-demo-tab.${key}`;

@@ -1,4 +1,4 @@
-import { language, setLanguage, type Translations } from "@parleychat/react/src/i18n.ts";
+import { language, setLanguage, type Translations } from "@parleychat/react/src/base/i18n.ts";
 
 /** The texts that only the messenger uses, by language. */
 const catalogs = new Map<string, () => Promise<{ default: Translations }>>([

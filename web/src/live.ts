@@ -1,10 +1,10 @@
 import type { Client } from "@parleychat/client";
-import { Live as ChatState, useLive as useChatState } from "@parleychat/react/src/live.ts";
-import type { UploadStore } from "@parleychat/react/src/upload-store.ts";
+import { Live as ChatState, useLive as useChatState } from "@parleychat/react/src/state/live.ts";
+import type { UploadStore } from "@parleychat/react/src/uploads/upload-store.ts";
 import { Notifications } from "./notifications.ts";
 import { Subscription } from "./subscription.ts";
 
-export { LiveContext } from "@parleychat/react/src/live.ts";
+export { LiveContext } from "@parleychat/react/src/state/live.ts";
 
 /** Live adds notifications and the push subscription, with the topic "subscription", to the components' state. */
 export class Live extends ChatState {

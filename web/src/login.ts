@@ -1,4 +1,4 @@
-import { kept, tabKept } from "@parleychat/react/src/kept.ts";
+import { kept, tabKept } from "@parleychat/react/src/base/kept.ts";
 import { unsignedToken } from "./offline.ts";
 import { currentToken, type OidcLogin } from "./oidc/session.ts";
 import { settings, subjectClaim } from "./settings.ts";

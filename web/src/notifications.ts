@@ -1,6 +1,6 @@
 import type { Client, ConversationId } from "@parleychat/client";
-import { kept } from "@parleychat/react/src/kept.ts";
-import { t } from "@parleychat/react/src/i18n.ts";
+import { kept } from "@parleychat/react/src/base/kept.ts";
+import { t } from "@parleychat/react/src/base/i18n.ts";
 import { workerTray } from "./service-worker.ts";
 import type { NoticeData, WorkerMessage } from "./tray.ts";
 

@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import type { ConversationId } from "@parleychat/client";
-import { phone } from "@parleychat/react/src/device.ts";
-import type { Route } from "@parleychat/react/src/Panes.tsx";
+import { phone } from "@parleychat/react/src/base/device.ts";
+import type { Route } from "@parleychat/react/src/shell/Panes.tsx";
 
 // The open conversation stands in the address (#id), so that a reload shows it
 // again, and the browser's and the phone's way back closes it. On a phone, where the

@@ -1,6 +1,6 @@
 import type { Client, Failure } from "@parleychat/client";
 import { subscribeWebPush } from "@parleychat/client/web-push";
-import { t } from "@parleychat/react/src/i18n.ts";
+import { t } from "@parleychat/react/src/base/i18n.ts";
 import { notificationsOn, previewsOn } from "./notifications.ts";
 import { workerTray } from "./service-worker.ts";
 import { setBadge, type Tray, type WorkerMessage } from "./tray.ts";

@@ -1,4 +1,4 @@
-import { kept } from "@parleychat/react/src/kept.ts";
+import { kept } from "@parleychat/react/src/base/kept.ts";
 import { applyBrandColor } from "./brand.ts";
 
 export type Theme = "system" | "light" | "dark";

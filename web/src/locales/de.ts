@@ -1,5 +1,5 @@
 // German: the texts that only the messenger uses. This is a machine translation.
-import type { Translations } from "@parleychat/react/src/i18n.ts";
+import type { Translations } from "@parleychat/react/src/base/i18n.ts";
 
 export default {
   "{count} new messages#any_count": "{count} neue Nachrichten",

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { t } from "@parleychat/react/src/i18n.ts";
+import { t } from "@parleychat/react/src/base/i18n.ts";
 import { explain } from "./failure.ts";
 
 /** LoginButton runs a login, and shows why it or an earlier one failed. */

@@ -1,5 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
-import { t } from "@parleychat/react/src/i18n.ts";
+import { t } from "@parleychat/react/src/base/i18n.ts";
 import { LoginCard } from "../LoginCard.tsx";
 import { LoginButton } from "./LoginButton.tsx";
 import { finishLogin, startLogin, storedLogin, type OidcLogin } from "./session.ts";

@@ -1,4 +1,4 @@
-import { t } from "@parleychat/react/src/i18n.ts";
+import { t } from "@parleychat/react/src/base/i18n.ts";
 
 type Reason = "denied" | "refused" | "expired" | "state" | "unreachable" | "invalid" | "insecure";
 

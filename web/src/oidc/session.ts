@@ -1,6 +1,6 @@
 // Logging in by OpenID Connect. The messenger connects to the server with the ID token.
 import type { Client } from "@parleychat/client";
-import { kept, tabKept } from "@parleychat/react/src/kept.ts";
+import { kept, tabKept } from "@parleychat/react/src/base/kept.ts";
 import { LoginFailure } from "./failure.ts";
 import type { Attempt, UserInfo } from "./oidc-requests.ts";
 import { exclusively, readSession, writeSession } from "./session-store.ts";

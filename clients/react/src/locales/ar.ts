@@ -1,5 +1,5 @@
 // Arabic. This is a machine translation.
-import type { Translations } from "../i18n.ts";
+import type { Translations } from "../base/i18n.ts";
 
 export default {
   "{count} bytes left|{count} bytes left": {

@@ -1,4 +1,4 @@
-import type { Translations } from "../i18n.ts";
+import type { Translations } from "../base/i18n.ts";
 
 /** The catalogs by language. Each is fetched when it is first used. */
 export const catalogs = new Map<string, () => Promise<{ default: Translations }>>([

@@ -1,11 +1,11 @@
 import { useState } from "react";
 import type { ConversationId } from "@parleychat/client";
-import { idOf } from "../conversation-id.ts";
-import { t } from "../i18n.ts";
-import { Icon } from "../Icon.tsx";
-import { useLive } from "../live.ts";
-import { Menu, MenuItem } from "../Menu.tsx";
-import { Panes, type DialogName } from "../Panes.tsx";
+import { idOf } from "../base/conversation-id.ts";
+import { t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import { useLive } from "../state/live.ts";
+import { Menu, MenuItem } from "../ui/Menu.tsx";
+import { Panes, type DialogName } from "../shell/Panes.tsx";
 import { Root, WhenOpen, type StyleProps } from "./Root.tsx";
 
 /** The props of `Chat` and `ConversationList`. */

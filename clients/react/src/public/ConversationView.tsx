@@ -1,13 +1,13 @@
 import { useEffect, useState } from "react";
 import type { ConversationId } from "@parleychat/client";
-import { Announcer } from "../Announcer.tsx";
-import { Banner } from "../Banner.tsx";
-import { Chat } from "../Chat.tsx";
-import { idOf } from "../conversation-id.ts";
-import { Details } from "../Details.tsx";
-import { t } from "../i18n.ts";
-import { useLive } from "../live.ts";
-import { Toasts } from "../Toasts.tsx";
+import { Announcer } from "../messages/Announcer.tsx";
+import { Banner } from "../ui/Banner.tsx";
+import { Chat } from "../conversation/Chat.tsx";
+import { idOf } from "../base/conversation-id.ts";
+import { Details } from "../conversation/Details.tsx";
+import { t } from "../base/i18n.ts";
+import { useLive } from "../state/live.ts";
+import { Toasts } from "../ui/Toasts.tsx";
 import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
 
 /** The props of `MessageList`. */

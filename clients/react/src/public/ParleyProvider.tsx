@@ -1,9 +1,9 @@
 import { createContext, useContext, useEffect, useMemo, useRef, useState, type ReactNode } from "react";
 import { Client, type Connection, type Failure, type Options } from "@parleychat/client";
-import { setLanguage, type Translations } from "../i18n.ts";
-import { Live, LiveContext, useProvided } from "../live.ts";
-import { ComponentsContext, type Components } from "../parts.tsx";
-import { UploadStore } from "../upload-store.ts";
+import { setLanguage, type Translations } from "../base/i18n.ts";
+import { Live, LiveContext, useProvided } from "../state/live.ts";
+import { ComponentsContext, type Components } from "../ui/parts.tsx";
+import { UploadStore } from "../uploads/upload-store.ts";
 
 /** `system` follows the device's setting. */
 export type Theme = "light" | "dark" | "system";

@@ -1,6 +1,6 @@
 import { useContext, type CSSProperties, type ReactNode } from "react";
-import { t, useLanguage } from "../i18n.ts";
-import { useProvided } from "../live.ts";
+import { t, useLanguage } from "../base/i18n.ts";
+import { useProvided } from "../state/live.ts";
 import { ThemeContext, useConnection } from "./ParleyProvider.tsx";
 
 /** The props that every component passes to its outermost element. */

@@ -1,0 +1,77 @@
+import { useEffect, useState, type SyntheticEvent } from "react";
+import type { Conversation } from "@parleychat/client";
+import { Dialog } from "../ui/Dialog.tsx";
+import { sizeOf } from "../base/format.ts";
+import { t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import type { Live } from "../state/live.ts";
+import { mentioned } from "../text/mentions.ts";
+import { membersOf } from "../people/people.ts";
+import { prepare, type Prepared } from "../uploads/prepare.ts";
+import { attempt } from "../ui/Toasts.tsx";
+
+export const filesMost = 10; // sent at once
+
+interface Props {
+  live: Live;
+  conversation: Conversation;
+  files: readonly File[];
+  close: () => void;
+  sent: () => void;
+}
+
+/** AttachDialog shows files before they are sent, and takes a caption for them. */
+export function AttachDialog({ live, conversation: c, files, close, sent }: Props) {
+  const [ready, setReady] = useState<readonly (Prepared & { url: string })[] | null>(null);
+  const [caption, setCaption] = useState("");
+
+  useEffect(() => {
+    let over = false;
+    const urls: string[] = [];
+    void Promise.all(files.slice(0, filesMost).map(prepare)).then((all) => {
+      if (over) return;
+      setReady(all.map((p) => {
+        const url = p.about.kind === "image" ? URL.createObjectURL(p.blob) : "";
+        if (url) urls.push(url);
+        return { ...p, url };
+      }));
+    });
+    return () => { over = true; urls.forEach((u) => URL.revokeObjectURL(u)); };
+  }, [files]);
+
+  function send(e: SyntheticEvent) {
+    e.preventDefault();
+    if (!ready) return;
+    const answers = live.answers(c.id);
+    const text = caption.trim();
+    const mentions = c.kind === "direct" ? [] : mentioned(text, membersOf(c, live));
+    live.answer(c.id, undefined);
+    const prepared = ready.map(({ blob, about }) => ({ blob, about }));
+    void attempt(live.uploads.send(c.id, prepared, text, { mentions, ...(answers && { replyTo: answers.seq }) }));
+    close();
+    sent();
+  }
+
+  const count = ready?.length ?? files.length;
+  return (
+    <Dialog title={t("Send file|Send {count} files", { count })} close={close} footer={
+      <>
+        <button className="button plain" type="button" onClick={close}>{t("Cancel")}</button>
+        <button className="button primary" form="attach" disabled={!ready}>{t("Send")}</button>
+      </>
+    }>
+      <form id="attach" className="field-stack" onSubmit={send}>
+        <ul className={`attach-list ${count === 1 ? "single" : ""}`}>
+          {!ready && <li><span className="spinner" /></li>}
+          {ready?.map((p, i) => (
+            <li key={i}>
+              {p.url ? <img src={p.url} alt={p.about.name} /> : <span className="file"><span className="file-icon"><Icon name="file" /></span><span className="file-text"><bdi className="one-line">{p.about.name}</bdi><small>{sizeOf(p.blob.size)}</small></span></span>}
+            </li>
+          ))}
+        </ul>
+        <input className="input" data-first placeholder={t("Caption")} aria-label={t("Caption")} dir="auto" autoComplete="off" maxLength={1000} value={caption} onChange={(e) => setCaption(e.currentTarget.value)} />
+        {files.length > filesMost && <p className="lead">{t("Only the first {count} files will be sent.", { count: filesMost })}</p>}
+      </form>
+    </Dialog>
+  );
+}

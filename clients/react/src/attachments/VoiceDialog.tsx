@@ -1,0 +1,100 @@
+import { useEffect, useRef, useState } from "react";
+import type { ConversationId } from "@parleychat/client";
+import { Dialog } from "../ui/Dialog.tsx";
+import { durationOf } from "../base/format.ts";
+import { t } from "../base/i18n.ts";
+import { useLive } from "../state/live.ts";
+import type { Prepared } from "../uploads/prepare.ts";
+import { record } from "./recorder.ts";
+import { attempt } from "../ui/Toasts.tsx";
+import { VoiceNote, Waveform } from "./VoiceNote.tsx";
+
+const errors = (): Record<string, string> => ({
+  NotAllowedError: t("Allow this page to use the microphone in your browser’s settings, then try again."),
+  NotFoundError: t("No microphone was found."),
+  NotReadableError: t("The microphone is in use by another app."),
+  RangeError: t("The recording was too short."),
+});
+
+/** VoiceDialog records a voice message. The user can send it at once, or stop and listen first. */
+export function VoiceDialog({ conversation: id, close, sent }: { conversation: ConversationId; close: () => void; sent: () => void }) {
+  const live = useLive();
+  const stop = useRef<AbortController | null>(null);
+  const [progress, setProgress] = useState<{ seconds: number; levels: number[] } | null>(null);
+  const [note, setNote] = useState<{ file: Prepared; url: string } | null>(null);
+  const [error, setError] = useState("");
+  const sendWhenStopped = useRef(false);
+
+  async function send(file: Prepared) {
+    const answers = live.answers(id);
+    if (!(await attempt(live.uploads.send(id, [file], "", answers ? { replyTo: answers.seq } : {})))) return;
+    live.answer(id, undefined);
+    sent();
+    close();
+  }
+
+  useEffect(() => {
+    let closed = false;
+    const stopping = (stop.current = new AbortController());
+    record(stopping.signal, (seconds, levels) => setProgress({ seconds, levels })).then(
+      (file) => {
+        if (sendWhenStopped.current) void send(file);
+        setNote({ file, url: URL.createObjectURL(file.blob) });
+      },
+      (e: Error) =>
+        closed ||
+        setError(errors()[e.name] ?? (isSecureContext ? t("This browser can’t record audio.") : t("Recording needs an HTTPS connection."))),
+    );
+    return () => {
+      closed = true;
+      stopping.abort();
+    };
+  }, []);
+  useEffect(
+    () => () => {
+      if (note) URL.revokeObjectURL(note.url);
+    },
+    [note],
+  );
+
+  const recording = !!progress && !note && !error;
+  const submit = () => {
+    if (sendWhenStopped.current && !note) return;
+    sendWhenStopped.current = true;
+    if (note) void send(note.file);
+    else stop.current!.abort();
+  };
+  return (
+    <Dialog
+      title={t("Voice message")}
+      close={recording ? () => stop.current!.abort() : close}
+      footer={
+        <>
+          <button className="button plain" onClick={close}>
+            {t("Discard")}
+          </button>
+          {recording && (
+            <button className="button plain" onClick={() => stop.current!.abort()}>
+              {t("Stop")}
+            </button>
+          )}
+          <button className="button primary" disabled={!progress || !!error} onClick={submit}>
+            {t("Send")}
+          </button>
+        </>
+      }
+    >
+      {note && <VoiceNote file={note.file.about} url={note.url} />}
+      {recording && (
+        <div className="voice recording">
+          <Waveform levels={progress.levels} played={1} />
+          <small role="timer">{durationOf(progress.seconds)}</small>
+        </div>
+      )}
+      {!progress && !error && <p className="lead">{t("Waiting for the microphone…")}</p>}
+      <p className="error-text" role="alert">
+        {error}
+      </p>
+    </Dialog>
+  );
+}

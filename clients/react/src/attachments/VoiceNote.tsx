@@ -1,0 +1,74 @@
+import { useRef, useState } from "react";
+import type { AttachedFile } from "../uploads/attached.ts";
+import { durationOf } from "../base/format.ts";
+import { t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+
+/** VoiceNote plays a recording. It uses the stored duration, which recorded files often lack. */
+export function VoiceNote({
+  file: { waveform = [], duration = 0 },
+  url,
+  failed,
+}: {
+  file: AttachedFile;
+  url: string;
+  failed?: () => void;
+}) {
+  const audio = useRef<HTMLAudioElement>(null);
+  const [playing, setPlaying] = useState(false);
+  const [at, setAt] = useState(0);
+  const seek = (seconds: number) => setAt((audio.current!.currentTime = seconds));
+  const toggle = () => {
+    for (const other of document.querySelectorAll<HTMLAudioElement>(".parley audio")) other.pause();
+    if (!playing) audio.current!.play().catch(() => setPlaying(false));
+  };
+  return (
+    <div className="voice">
+      <button
+        className="file-icon"
+        aria-label={playing ? t("Pause voice message") : t("Play voice message")}
+        disabled={!url}
+        onClick={toggle}
+      >
+        <Icon name={playing ? "pause" : "play"} />
+      </button>
+      <span className="seek">
+        <Waveform levels={waveform} played={at / duration} />
+        <input
+          type="range"
+          aria-label={t("Position")}
+          aria-valuetext={durationOf(at)}
+          max={duration}
+          step="any"
+          value={at}
+          onChange={(e) => seek(e.currentTarget.valueAsNumber)}
+        />
+      </span>
+      <small>{durationOf(at || duration)}</small>
+      <audio
+        ref={audio}
+        preload="none"
+        src={url || undefined}
+        onError={() => {
+          setPlaying(false);
+          failed?.();
+        }}
+        onEnded={() => seek(0)}
+        onPlay={() => setPlaying(true)}
+        onPause={() => setPlaying(false)}
+        onTimeUpdate={(e) => setAt(e.currentTarget.currentTime)}
+      />
+    </div>
+  );
+}
+
+/** Waveform draws levels from 0 to 255 as bars, and colours the fraction that was played. */
+export function Waveform({ levels, played }: { levels: readonly number[]; played: number }) {
+  return (
+    <span className="waveform" aria-hidden="true">
+      {levels.map((level, i) => (
+        <i key={i} className={i < played * levels.length ? "played" : ""} style={{ height: `${level / 2.55}%` }} />
+      ))}
+    </span>
+  );
+}

@@ -1,0 +1,152 @@
+import { useEffect, useId, useLayoutEffect, useRef, useState, type ClipboardEvent, type KeyboardEvent } from "react";
+import type { Conversation } from "@parleychat/client";
+import { composing, touch } from "../base/device.ts";
+import { bytesOf } from "../base/format.ts";
+import { language, t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import type { Live, Person } from "../state/live.ts";
+import type { Place } from "../ui/Menu.tsx";
+import { MentionList } from "./MentionList.tsx";
+import { mentionAt } from "../text/mentions.ts";
+import { EmojiPicker } from "../ui/on-demand.tsx";
+import { matching, membersOf } from "../people/people.ts";
+import { Quote } from "../text/Quote.tsx";
+import { useComposer } from "./use-composer.ts";
+
+const near = 0.8; // of the longest message: from here on the counter shows
+
+interface Props {
+  live: Live;
+  conversation: Conversation;
+  autoFocus: boolean;
+  editLast: () => void;
+  attach: (files: File[]) => void;
+  record: () => void;
+  sent: () => void;
+}
+
+/** Composer is where one writes. Enter sends, Shift and Enter makes a line. */
+export function Composer({ live, conversation: c, autoFocus, editLast, attach, record, sent }: Props) {
+  const { id } = c;
+  const { text, setText: write, send: submit, error, replyTo: answers, editing, setEditing } = useComposer(id);
+  const done = () => setEditing(null);
+  const [place, setPlace] = useState(0); // of the caret
+  const [chosen, choose] = useState(0); // of those who could be mentioned
+  const [put, putAway] = useState(-1); // the @ at which they were put away
+  const [picker, setPicker] = useState<Place | null>(null);
+  const inserted = useRef(-1); // where the caret goes after an emoji
+  const field = useRef<HTMLTextAreaElement>(null);
+  const listId = useId();
+  const max = live.client.bodyMax;
+  const size = text.length * 3 > max * near ? bytesOf(text) : 0; // three bytes at most for a unit
+  const over = size > max;
+  const people = membersOf(c, live);
+  const begun = c.kind === "direct" ? null : mentionAt(text, place);
+  const found = begun && begun.from !== put ? matching(people, begun.name, 8) : [];
+
+  useEffect(() => { if ((autoFocus && !touch()) || editing || answers) field.current?.focus(); }, [id, answers]);
+  useEffect(() => { if (editing) field.current!.setSelectionRange(text.length, text.length); }, []);
+  useLayoutEffect(() => {
+    const f = field.current!;
+    if (CSS.supports("field-sizing", "content")) return;
+    f.style.height = "auto";
+    f.style.height = `${Math.min(f.scrollHeight + 2, 168)}px`;
+  }, [text]);
+
+  function mention(p: Person) {
+    const alone = people.every((o) => o.user === p.user || o.name.toLocaleLowerCase() !== p.name.toLocaleLowerCase());
+    const name = `@${alone ? p.name : p.user} `;
+    write(text.slice(0, begun!.from) + name + text.slice(begun!.to).replace(/^ /, ""));
+    const caret = begun!.from + name.length;
+    setPlace(caret);
+    requestAnimationFrame(() => { field.current?.focus(); field.current?.setSelectionRange(caret, caret); });
+  }
+
+  function insert(emoji: string) {
+    const { selectionStart: from, selectionEnd: to } = field.current!;
+    inserted.current = from + emoji.length;
+    write(text.slice(0, from) + emoji + text.slice(to));
+  }
+  useLayoutEffect(() => {
+    if (inserted.current < 0 || picker) return;
+    field.current!.focus();
+    field.current!.setSelectionRange(inserted.current, inserted.current);
+    inserted.current = -1;
+  }, [text]);
+
+  function send() {
+    void submit();
+    if (editing || over || !text.trim()) return;
+    sent();
+    field.current?.focus();
+  }
+
+  function keys(e: KeyboardEvent) {
+    if (composing(e)) return;
+    const step = e.key === "ArrowDown" ? 1 : e.key === "ArrowUp" ? -1 : 0;
+    const stop = () => { e.preventDefault(); e.stopPropagation(); };
+    if (found.length > 0) {
+      if (step) { stop(); return choose((chosen + step + found.length) % found.length); }
+      if (e.key === "Enter" || e.key === "Tab") { stop(); return mention(found[Math.min(chosen, found.length - 1)]!); }
+      if (e.key === "Escape") { stop(); return putAway(begun!.from); }
+    }
+    if (e.key === "Enter" && !e.shiftKey && !touch()) { e.preventDefault(); send(); }
+    else if (e.key === "Escape" && editing) { stop(); done(); }
+    else if (e.key === "Escape" && answers) { stop(); live.answer(id, undefined); }
+    else if (e.key === "ArrowUp" && !text && !editing && !e.altKey) { stop(); editLast(); }
+  }
+
+  function paste(e: ClipboardEvent) {
+    const files = [...(e.clipboardData?.files ?? [])];
+    // Cells have a picture of them beside their text. A file's name may be text as well, but is no HTML.
+    const cells = ["text/plain", "text/html"].every((type) => e.clipboardData?.types.includes(type));
+    if (files.length === 0 || editing || cells) return;
+    e.preventDefault();
+    attach(files);
+  }
+
+  const caret = () => { setPlace(field.current!.selectionStart); choose(0); };
+  return (
+    <form className="composer" onSubmit={(e) => { e.preventDefault(); send(); }}>
+      {found.length > 0 && <MentionList id={listId} people={found} at={Math.min(chosen, found.length - 1)} choose={mention} />}
+      {error && <p className="composer-error" role="alert">{error}</p>}
+      {size > max * near && !error && <span className={`counter ${over ? "over" : ""}`} role="status">{t("{count} bytes left|{count} bytes left", { count: max - size })}</span>}
+      {(editing || answers) && (
+        <div className="about">
+          <Icon name={editing ? "pencil" : "reply"} />
+          <Quote message={editing ?? answers} live={live} />
+          <button type="button" className="icon-button" aria-label={editing ? t("Cancel editing") : t("Cancel reply")} onClick={() => (editing ? done() : live.answer(id, undefined))}><Icon name="close" /></button>
+        </div>
+      )}
+      <button
+        type="button" className="icon-button clip" aria-label={t("Insert emoji")} aria-haspopup="dialog"
+        onClick={(e) => { const r = e.currentTarget.getBoundingClientRect(); setPicker({ x: language().dir === "rtl" ? r.right : r.left, y: r.top - 14 }); }}
+      ><Icon name="smile" /></button>
+      {picker && <EmojiPicker at={picker} above choose={insert} close={() => setPicker(null)} />}
+      {!editing && <AttachButton attach={attach} />}
+      <textarea
+        ref={field} className="field-text" rows={1} dir="auto" placeholder={t("Message")} aria-label={editing ? t("Edit message") : t("Message")} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
+        aria-autocomplete={found.length > 0 ? "list" : undefined} aria-controls={found.length > 0 ? listId : undefined} aria-activedescendant={found.length > 0 ? `${listId}-${Math.min(chosen, found.length - 1)}` : undefined}
+        onChange={(e) => { write(e.currentTarget.value); caret(); }}
+        onSelect={() => { if (field.current!.selectionStart !== place) caret(); }}
+        onBlur={() => live.client.typing(id, false)}
+        onKeyDown={keys} onPaste={paste}
+      />
+      {!editing && !text && <button type="button" className="icon-button clip" aria-label={t("Record a voice message")} onClick={record}><Icon name="microphone" /></button>}
+      <button className="send" aria-label={editing ? t("Save") : t("Send")} disabled={!text.trim()}><Icon name={editing ? "check" : "send"} /></button>
+    </form>
+  );
+}
+
+function AttachButton({ attach }: { attach: (files: File[]) => void }) {
+  const input = useRef<HTMLInputElement>(null);
+  return (
+    <>
+      <button type="button" className="icon-button clip" aria-label={t("Attach files")} onClick={() => input.current!.click()}><Icon name="clip" /></button>
+      <input
+        ref={input} type="file" multiple hidden aria-label={t("Files")}
+        onChange={(e) => { const files = [...(e.currentTarget.files ?? [])]; e.currentTarget.value = ""; if (files.length > 0) attach(files); }}
+      />
+    </>
+  );
+}

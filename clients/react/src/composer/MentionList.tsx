@@ -1,0 +1,28 @@
+import { useLayoutEffect, useRef } from "react";
+import { Avatar } from "../ui/Avatar.tsx";
+import { t } from "../base/i18n.ts";
+import type { Person } from "../state/live.ts";
+
+interface Props {
+  id: string;
+  people: readonly Person[];
+  at: number; // which one Enter takes
+  choose: (person: Person) => void;
+}
+
+/** MentionList stands above the field while a name is written behind an @. The focus stays
+ * in the field. */
+export function MentionList({ id, people, at, choose }: Props) {
+  const box = useRef<HTMLUListElement>(null);
+  useLayoutEffect(() => box.current!.children[at]?.scrollIntoView({ block: "nearest" }), [at]);
+  return (
+    <ul className="mention-list" id={id} ref={box} role="listbox" aria-label={t("People to mention")}>
+      {people.map((p, i) => (
+        <li key={p.user} id={`${id}-${i}`} className="option" role="option" aria-selected={i === at} onPointerDown={(e) => { e.preventDefault(); choose(p); }}>
+          <Avatar id={p.user} name={p.name} picture={p.picture} size="small" />
+          <span className="one-line"><bdi>{p.name}</bdi>{p.name !== p.user && <small><bdi>{p.user}</bdi></small>}</span>
+        </li>
+      ))}
+    </ul>
+  );
+}

@@ -1,0 +1,123 @@
+import { useEffect, useMemo, useState } from "react";
+import type { Failure, Message } from "@parleychat/client";
+import { attachedBytes, attachedOf } from "../uploads/attached.ts";
+import { idOf } from "../base/conversation-id.ts";
+import { bytesOf } from "../base/format.ts";
+import { t } from "../base/i18n.ts";
+import { useProvided } from "../state/live.ts";
+import { may } from "../base/may.ts";
+import { mentioned } from "../text/mentions.ts";
+import { membersOf } from "../people/people.ts";
+import { explain } from "../ui/Toasts.tsx";
+
+/** The result of `useComposer`. */
+export interface ComposerState {
+  /** What the user has typed. It is kept for each conversation, in a browser also across reloads. */
+  readonly text: string;
+  /** Changes the text, and shows the other members that the user is typing. */
+  setText(text: string): void;
+  /** Whether there is a text, and the user may write in the conversation. */
+  readonly canSend: boolean;
+  /**
+   * Sends the text, or saves the edit. Resolves with true once it is in the outbox, or saved.
+   * Otherwise it resolves with false, keeps the text and sets `error`.
+   */
+  send(): Promise<boolean>;
+  /** Why the last `send` failed, in the user's language, or "". */
+  readonly error: string;
+  /** The message that the text replies to. */
+  readonly replyTo: Message | null;
+  setReplyTo(message: Message | null): void;
+  /** The user's own message that is being edited. `text` is its text meanwhile. */
+  readonly editing: Message | null;
+  setEditing(message: Message | null): void;
+}
+
+/** textOf is what the user wrote: the caption, if the message has attachments. */
+const textOf = (m: Message): string => m.text ?? attachedOf(m).caption;
+
+/** Returns the state of a conversation's input. Names after an @ become mentions. */
+export function useComposer(conversation: string | null | undefined): ComposerState {
+  const id = idOf(conversation);
+  const live = useProvided(id, `text ${id}`);
+  const [, render] = useState(0);
+  const [edited, setEdited] = useState<{ of: Message; text: string } | null>(null);
+  const [failure, setFailure] = useState({ id, text: "" });
+  const c = live?.client.conversation(id);
+  const editing = live?.editing(id) ?? null;
+  const replyTo = editing ? null : (live?.answers(id) ?? null);
+  const stored = useMemo(() => live?.begun(id), [live, id]); // read once, so that typing in another tab does not change this input
+  const current = () => (editing ? (edited?.of === editing ? edited.text : textOf(editing)) : (live?.begun(id, stored) ?? ""));
+  const text = current();
+  const setError = (text: string) => setFailure({ id, text });
+
+  useEffect(
+    () => () => {
+      if (id) live?.client.typing(id, false);
+    },
+    [live, id],
+  );
+
+  function setText(value: string): void {
+    setError("");
+    if (editing) return setEdited({ of: editing, text: value });
+    if (!live || !id) return;
+    live.begin(id, value);
+    live.client.typing(id, value.trim() !== "");
+    render((n) => n + 1); // now: a controlled input that is updated a frame later loses its caret
+  }
+
+  async function send(): Promise<boolean> {
+    const typed = current();
+    const body = typed.trim();
+    if (!live || !c || !body) return false;
+    const excess = bytesOf(typed) - live.client.bodyMax;
+    setError(
+      excess > 0
+        ? t("This message is too long: {count} bytes over the limit.|This message is too long: {count} bytes over the limit.", {
+            count: excess,
+          })
+        : "",
+    );
+    if (excess > 0) return false;
+    try {
+      if (editing) {
+        if (body !== textOf(editing))
+          await live.client.edit(
+            id,
+            editing.seq,
+            editing.kind === "text" ? body : attachedBytes({ ...attachedOf(editing), caption: body }),
+          );
+        if (live.editing(id) === editing) live.edit(id, null);
+        return true;
+      }
+      const mentions = c.kind === "direct" ? [] : mentioned(body, membersOf(c, live)).slice(0, 50);
+      live.client.typing(id, false);
+      live.answer(id, undefined);
+      await live.leave(id, body, { mentions, ...(replyTo && { replyTo: replyTo.seq }) });
+      return true;
+    } catch (e) {
+      if (!editing) {
+        live.begin(id, [typed, live.begun(id)].filter(Boolean).join("\n"));
+        live.answer(id, replyTo ?? undefined);
+      }
+      setError(explain(e as Failure));
+      return false;
+    }
+  }
+
+  return {
+    text,
+    setText,
+    send,
+    replyTo,
+    editing,
+    canSend: !!c && may.write(c) && text.trim() !== "",
+    error: failure.id === id ? failure.text : "",
+    setReplyTo: (message) => live?.answer(id, message ?? undefined),
+    setEditing: (message) => {
+      setEdited(null);
+      live?.edit(id, message);
+    },
+  };
+}

@@ -1,0 +1,264 @@
+import { useCallback, useEffect, useRef, useState, type DragEvent, type KeyboardEvent, type ReactNode } from "react";
+import type { Conversation, ConversationId, Message, SearchHit, UserId } from "@parleychat/client";
+import type { Act, Action } from "../state/actions.ts";
+import { AttachDialog } from "../attachments/AttachDialog.tsx";
+import { ChatBar } from "./ChatBar.tsx";
+import { Composer } from "../composer/Composer.tsx";
+import { covered } from "../base/device.ts";
+import { WaitingNotice } from "../encryption/EncryptionNotices.tsx";
+import { t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import { useLive, type Live } from "../state/live.ts";
+import { may, peerErased } from "../base/may.ts";
+import { MessageDialog } from "../messages/MessageDialog.tsx";
+import { MessageList } from "../messages/MessageList.tsx";
+import { VerifyDialog, VoiceDialog } from "../ui/on-demand.tsx";
+import { Part } from "../ui/parts.tsx";
+import { ResendNotice } from "../encryption/ResendNotice.tsx";
+import { copyMessages, SelectionBar } from "../messages/SelectionBar.tsx";
+import { firstUnread } from "../state/timeline.ts";
+import { attempt } from "../ui/Toasts.tsx";
+import { useTimeline } from "../state/use-conversation.ts";
+import { useEncryptionStatus } from "../state/use-encryption.ts";
+import { useSelection } from "../messages/use-selection.ts";
+
+interface Props {
+  id: ConversationId;
+  back?: (() => void) | undefined;
+  details: boolean;
+  setDetails: (on: boolean) => void;
+  search?: () => void;
+  hit?: SearchHit | undefined; // the search result to show
+  wholePage?: boolean;
+  only?: "messages" | "composer" | undefined; // renders just this part
+  header?: ReactNode; // in place of the bar
+  autoFocus?: boolean;
+}
+
+/** Chat is the open conversation: its head, its messages, and where to write. */
+export function Chat({ id, back, details, setDetails, search, hit, wholePage, only, header, autoFocus = true }: Props) {
+  const live = useLive(id, "connection", "people", "outbox", "minute");
+  const conversation = live.client.conversation(id)!;
+  const [unread, setUnread] = useState<number | undefined>(undefined);
+  const editing = live.editing(id);
+  const edit = (m: Message | null) => live.edit(id, m);
+  const edited = useRef(false); // the input gets the focus back after an edit
+  edited.current ||= !!editing;
+  const [asking, ask] = useState<{ what: Action; message: Message; which: string | undefined } | null>(null);
+  const [files, attach] = useState<readonly File[] | null>(null);
+  const [over, setOver] = useState(false); // files are held over the page
+  const [recording, setRecording] = useState(false);
+  const [verifying, verify] = useState<UserId | null>(null);
+  const encryption = useEncryptionStatus(conversation);
+  const { selected, toggle, clear } = useSelection(id);
+  const selecting = selected.length > 0;
+  const pane = useRef<HTMLDivElement>(null);
+  const list = useRef<MessageList>(null);
+
+  const timeline = useTimeline(id, (opened) => {
+    const c = live.client.conversation(id);
+    const start = firstUnread(c);
+    setUnread(start);
+    if (!hit) void opened.open(start !== undefined && c!.unread > 15 ? start : undefined);
+  });
+  useEffect(() => () => edit(null), [live, id]);
+  useEffect(() => {
+    if (hit) list.current?.show(hit.message.seq);
+  }, [hit, timeline]);
+
+  // Who belongs, and how far each has read: for names, mentions and ticks in a group.
+  const group = conversation.kind === "group" && !conversation.left;
+  const online = live.client.connection.status === "online";
+  useEffect(() => {
+    if (group && online) live.client.members(id).catch(() => undefined);
+  }, [live, id, group, online]);
+
+  // What comes while nobody looks is marked as new, once.
+  useEffect(
+    () =>
+      live.client.on("messages", (e) => {
+        const first = e.items.find((i) => i.type === "message" && !i.own && i.kind !== "system");
+        if (e.id === id && document.hidden && first?.type === "message")
+          setUnread((u) => (u !== undefined && live.client.conversation(id)!.unread > e.items.length ? u : first.seq));
+      }),
+    [live, id],
+  );
+
+  const seen = useCallback(
+    (seq: number) => {
+      const c = live.client.conversation(id);
+      if (c && !document.hidden && !(details && covered(pane.current)) && seq > c.read)
+        void live.client.markRead(id, seq).catch(() => undefined);
+    },
+    [live, id, details],
+  );
+
+  // To open it takes the mark away that it is unread; one made while it is open stays.
+  const marked = useRef(conversation.markedUnread);
+  useEffect(() => {
+    if (!marked.current || !online) return;
+    live.client.markUnread(id, false).then(
+      () => {
+        marked.current = false;
+      },
+      () => undefined,
+    );
+  }, [live, id, online]);
+
+  const sent = useCallback(() => {
+    setUnread(undefined);
+    if (list.current) list.current.toNewest();
+    else live.changed(`sent ${id}`); // to a list that is rendered separately
+  }, [live, id]);
+  useEffect(() => (only === "messages" ? live.subscribe(`sent ${id}`, sent) : undefined), [only, sent]);
+
+  const act: Act = (what, m, which) => {
+    switch (what) {
+      case "react":
+        return void attempt(live.client.react(id, m.seq, which ?? ""));
+      case "reply":
+        edit(null);
+        return live.answer(id, m);
+      case "copy":
+        return copyMessages([m], live);
+      case "select":
+        return toggle(m);
+      case "edit":
+        return edit(m);
+      case "show":
+        return list.current?.show(m.replyTo!);
+      default:
+        ask({ what, message: m, which });
+    }
+  };
+  const unselect = () => {
+    clear();
+    pane.current!.querySelector<HTMLElement>(".messages")!.focus({ preventScroll: true }); // the bar and the checkboxes go
+  };
+
+  const write = may.write(conversation);
+  const editLast = () => {
+    const m = timeline?.items.findLast((i): i is Message => i.type === "message" && i.own && may.edit(conversation, i));
+    if (m && !timeline!.after) edit(m);
+  };
+  // Who begins to write while the messages have the focus writes in the field.
+  const keys = (e: KeyboardEvent) => {
+    const on = e.target as HTMLElement;
+    if (selecting && e.key === "Escape" && !on.closest("dialog")) {
+      e.preventDefault();
+      unselect();
+    }
+    if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li"))
+      on.closest(".chat")!.querySelector("textarea")?.focus();
+  };
+  const holdsFiles = (e: DragEvent) => write && !!e.dataTransfer?.types.includes("Files");
+  const Pane = wholePage ? "main" : only ? "div" : "section";
+  return (
+    <Pane
+      ref={pane}
+      className="pane chat"
+      aria-label={only ? undefined : live.face(conversation).name}
+      onKeyDown={keys}
+      onDragOver={(e) => {
+        if (holdsFiles(e)) {
+          e.preventDefault();
+          setOver(true);
+        }
+      }}
+      onDragLeave={(e) => {
+        if (!e.currentTarget.contains(e.relatedTarget as Node | null)) setOver(false);
+      }}
+      onDrop={(e) => {
+        setOver(false);
+        if (holdsFiles(e)) {
+          e.preventDefault();
+          attach([...e.dataTransfer!.files]);
+        }
+      }}
+    >
+      {!only && (
+        <Part part="Header" conversation={conversation}>
+          {header ?? <ChatBar conversation={conversation} back={back} details={details} setDetails={setDetails} search={search} />}
+        </Part>
+      )}
+      <div className="scroll" hidden={only === "composer"}>
+        {timeline && only !== "composer" && (
+          <MessageList
+            self={list}
+            live={live}
+            conversation={conversation}
+            timeline={timeline}
+            items={timeline.items}
+            drafts={timeline.after ? none : live.client.drafts(id)}
+            uploads={timeline.after ? none : live.uploads.of(id)}
+            unread={unread}
+            seen={seen}
+            act={act}
+            notices={encryption?.notices ?? none}
+            unverified={encryption?.unverified ?? none}
+            verify={verify}
+            selected={selected}
+          />
+        )}
+        {over && (
+          <div className="drop">
+            <Icon name="clip" />
+            {t("Drop files here")}
+          </div>
+        )}
+      </div>
+      {only !== "composer" && conversation.encrypted && <ResendNotice conversation={conversation} verify={verify} />}
+      {only !== "composer" && write && conversation.encrypted && (
+        <WaitingNotice conversation={conversation} status={encryption} live={live} />
+      )}
+      {selecting && <SelectionBar messages={selected} conversation={conversation} live={live} done={unselect} />}
+      {only !== "messages" &&
+        (!selecting || editing) && ( // unmounting would discard the edit
+          <Part part="Composer" conversation={conversation}>
+            {write ? (
+              <Composer
+                key={editing ? `edit ${editing.seq}` : "new"}
+                live={live}
+                conversation={conversation}
+                autoFocus={autoFocus || edited.current}
+                editLast={editLast}
+                attach={attach}
+                record={() => setRecording(true)}
+                sent={sent}
+              />
+            ) : (
+              <Closed conversation={conversation} live={live} />
+            )}
+          </Part>
+        )}
+      {files && <AttachDialog live={live} conversation={conversation} files={files} close={() => attach(null)} sent={sent} />}
+      {recording && <VoiceDialog conversation={id} close={() => setRecording(false)} sent={sent} />}
+      {verifying !== null && <VerifyDialog conversation={conversation} user={verifying} close={() => verify(null)} />}
+      {asking && <MessageDialog {...asking} live={live} conversation={conversation} items={timeline!.items} close={() => ask(null)} />}
+    </Pane>
+  );
+}
+
+/** Closed stands in the place of the field where the user can not write. */
+function Closed({ conversation: c, live }: { conversation: Conversation; live: Live }) {
+  const { peer } = c;
+  if (c.left)
+    return (
+      <div className="composer closed">
+        {c.kind === "channel" ? t("You are no longer a member of this channel.") : t("You are no longer a member of this group.")}
+      </div>
+    );
+  if (peerErased(c)) return <div className="composer closed">{t("This account was deleted.")}</div>;
+  if (c.blocked && peer)
+    return (
+      <div className="composer closed">
+        {t("You have blocked {name}.", { name: live.name(peer.user) })}
+        <button className="button plain small" onClick={() => attempt(live.client.block(peer.user, false))}>
+          {t("Unblock")}
+        </button>
+      </div>
+    );
+  return <div className="composer closed">{t("Only admins can send messages.")}</div>;
+}
+
+const none: readonly never[] = [];

@@ -1,0 +1,75 @@
+import type { Conversation, Presence } from "@parleychat/client";
+import { Avatar } from "../ui/Avatar.tsx";
+import { ConversationMenu } from "./ConversationMenu.tsx";
+import { seenTime, sizeText } from "../base/format.ts";
+import { formatList, t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import { useLive, type Live } from "../state/live.ts";
+import { WithLock } from "../ui/Lock.tsx";
+import { usePresence } from "../presence/use-presence.ts";
+import { useTyping } from "../presence/use-typing.ts";
+
+interface Props {
+  conversation: Conversation;
+  back: (() => void) | undefined;
+  details: boolean;
+  setDetails: (on: boolean) => void;
+  search: (() => void) | undefined;
+}
+
+/** ChatBar names the conversation, and says who is here or writes. */
+export function ChatBar({ conversation: c, back, details, setDetails, search }: Props) {
+  const live = useLive("people", c.id);
+  const face = live.face(c);
+  const typing = useTyping(c.id);
+  const presence = usePresence(c.peer?.user);
+  const now = typing.length > 0;
+  return (
+    <header className="bar chat-bar">
+      {back && (
+        <button className="icon-button back" aria-label={t("Back to chats")} onClick={back}>
+          <Icon name="back" />
+        </button>
+      )}
+      <button className="who" aria-expanded={details} onClick={() => setDetails(!details)}>
+        <Avatar {...face} size="medium" />
+        <span>
+          <WithLock conversation={c}>
+            <span className="title one-line" dir="auto" role="heading" aria-level={2}>
+              {face.name}
+            </span>
+          </WithLock>
+          <span className={`status one-line ${now ? "now" : ""}`} aria-live="polite">
+            {now ? typingText(c, typing, live) : statusText(c, presence, live)}
+          </span>
+        </span>
+      </button>
+      {search && (
+        <button className="icon-button" aria-label={t("Search this chat")} onClick={search}>
+          <Icon name="search" />
+        </button>
+      )}
+      <ConversationMenu conversation={c} details={() => setDetails(true)} />
+    </header>
+  );
+}
+
+export function typingText(c: Conversation, typing: readonly string[], live: Live): string {
+  if (c.kind === "direct") return t("typing…");
+  const names = typing.map((u) => live.name(u));
+  if (names.length > 2) return t("{count} person is typing…|{count} people are typing…", { count: names.length });
+  return t("{names} is typing…|{names} are typing…", { names: formatList(names), count: names.length });
+}
+
+function statusText(c: Conversation, p: Presence | undefined, live: Live): string {
+  if (c.kind === "channel") return c.left || !c.size ? "" : sizeText(c.kind, c.size);
+  if (c.kind === "group") {
+    if (c.left) return "";
+    if (!c.members) return t("Group");
+    const names = c.members.map((m) => live.name(m.user)).slice(0, 30);
+    return formatList([...names, t("you")], true);
+  }
+  if (!p || p.hidden) return "";
+  if (p.online) return t("online");
+  return p.lastSeen ? seenTime(p.lastSeen.getTime()) : "";
+}

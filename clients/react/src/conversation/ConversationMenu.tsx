@@ -1,0 +1,42 @@
+import type { Conversation } from "@parleychat/client";
+import { t } from "../base/i18n.ts";
+import { useLive } from "../state/live.ts";
+import { Menu, MenuItem } from "../ui/Menu.tsx";
+import { mutedNow, muteFor } from "../base/mute.ts";
+import { attempt, toast } from "../ui/Toasts.tsx";
+
+/** ConversationMenu is what one may do with a conversation as a whole. */
+export function ConversationMenu({ conversation: c, details }: { conversation: Conversation; details: () => void }) {
+  return (
+    <Menu label={t("Conversation menu")}>
+      {(close) => (
+        <>
+          <MenuItem icon={c.kind === "direct" ? "person" : c.kind === "group" ? "people" : "channel"} act={() => { close(); details(); }}>{detailsTitle(c)}</MenuItem>
+          <ConversationActions conversation={c} close={close} />
+        </>
+      )}
+    </Menu>
+  );
+}
+
+export const detailsTitle = (c: Conversation): string => ({ direct: t("Contact details"), group: t("Group details"), channel: t("Channel details") })[c.kind];
+
+/** ConversationActions change how the user has a conversation in his list. */
+export function ConversationActions({ conversation: c, close }: { conversation: Conversation; close: () => void }) {
+  const live = useLive();
+  const { client } = live;
+  const muted = !!mutedNow(c);
+  const go = (work: () => Promise<unknown>) => () => { close(); void attempt(work()); };
+  const archive = async () => {
+    await client.archive(c.id, !c.archived);
+    toast(c.archived ? t("Unarchived") : t("Archived"));
+  };
+  return (
+    <>
+      {!c.archived && <MenuItem icon="pin" act={go(() => client.pin(c.id, !c.pinned))}>{c.pinned ? t("Unpin") : t("Pin")}</MenuItem>}
+      <MenuItem icon={muted ? "bell" : "muted"} act={go(() => client.mute(c.id, muted ? null : muteFor("always")))}>{muted ? t("Unmute") : t("Mute")}</MenuItem>
+      <MenuItem icon="envelope" act={go(() => client.markUnread(c.id, !c.markedUnread))}>{c.markedUnread ? t("Mark as read") : t("Mark as unread")}</MenuItem>
+      <MenuItem icon="archive" act={go(archive)}>{c.archived ? t("Unarchive") : t("Archive")}</MenuItem>
+    </>
+  );
+}

@@ -1,0 +1,74 @@
+import { useState } from "react";
+import { CodeForm } from "./CodeForm.tsx";
+import { CodeText } from "./CodeText.tsx";
+import { Confirm, Dialog } from "../ui/Dialog.tsx";
+import { t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import { useLive } from "../state/live.ts";
+
+/** Shows a new recovery code, which no device keeps, and has the user enter it to confirm that they saved it. */
+export function RecoveryCodeDialog({ code, replaced, close }: { code: string; replaced: boolean; close: () => void }) {
+  const { unfinished } = useLive();
+  const [confirming, setConfirming] = useState(false);
+  const [leaving, setLeaving] = useState(false);
+  const [error, setError] = useState("");
+
+  function compare(entered: string) {
+    if (entered.replace(/\s/g, "").toUpperCase() !== code.toUpperCase())
+      return setError(t("This isn’t your new recovery code. Check what you saved."));
+    unfinished.end();
+    close();
+  }
+
+  if (confirming) {
+    const back = () => {
+      setError("");
+      setConfirming(false);
+    };
+    return (
+      <Dialog key="confirm" title={t("Confirm your recovery code")} close={back}>
+        <p className="lead">{t("Paste or type the code from where you saved it.")}</p>
+        <CodeForm label={t("Recovery code")} action={t("Confirm")} submit={compare}>
+          <p className="error-text" role="alert">
+            {error}
+          </p>
+        </CodeForm>
+        <button className="button plain" onClick={back}>
+          {t("Show the code again")}
+        </button>
+      </Dialog>
+    );
+  }
+  return (
+    <Dialog
+      key="show"
+      title={t("Save your recovery code")}
+      close={() => setLeaving(true)}
+      footer={
+        <button className="button primary" onClick={() => setConfirming(true)}>
+          {t("I have saved it")}
+        </button>
+      }
+    >
+      <p className="lead">
+        {replaced && <b>{t("Your previous code no longer works.")} </b>}
+        {t("Keep this code somewhere safe, such as a password manager. It is the only way to open your backup, and it is shown only once.")}
+      </p>
+      <CodeText code={code}>
+        <a className="button plain small" download="parley-recovery-code.txt" href={`data:text/plain,${encodeURIComponent(code)}%0A`}>
+          <Icon name="download" />
+          {t("Download")}
+        </a>
+      </CodeText>
+      {leaving && (
+        <Confirm
+          title={t("Close without confirming?")}
+          action={t("Close anyway")}
+          close={() => setLeaving(false)}
+          act={close}
+          text={t("This code can’t be shown again. Without it, your backup is useless until you make a new code.")}
+        />
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,138 @@
+import { useState } from "react";
+import type { Conversation, ConversationId, Member, Role } from "@parleychat/client";
+import { Avatar } from "../ui/Avatar.tsx";
+import { Confirm } from "../ui/Dialog.tsx";
+import { t } from "../base/i18n.ts";
+import { useLive } from "../state/live.ts";
+import { rank } from "../base/may.ts";
+import { Menu, MenuItem } from "../ui/Menu.tsx";
+import { VerifyDialog } from "../ui/on-demand.tsx";
+import { attempt, refusals } from "../ui/Toasts.tsx";
+import { Verified } from "../encryption/Verified.tsx";
+
+/** MemberRow is a member of a group, and what the user may do about him. */
+export function MemberRow({
+  conversation: c,
+  member: m,
+  go,
+}: {
+  conversation: Conversation;
+  member: Member;
+  go: (id: ConversationId) => void;
+}) {
+  const live = useLive("people", "presence");
+  const [removing, setRemoving] = useState(false);
+  const [verifying, verify] = useState(false);
+  const me = m.user === live.client.user;
+  const p = live.person(m.user);
+  const presence = live.presence(m.user);
+  const mayRemove = !me && rank[c.role] >= rank.admin && rank[m.role] < rank[c.role];
+  const mayRole = !me && c.role === "owner";
+  const give = (role: Exclude<Role, "none">) => attempt(live.client.setRole(c.id, m.user, role), refusals().role);
+
+  return (
+    <li className="person">
+      <Avatar id={m.user} name={p.name} picture={p.picture} size="medium" online={!me && !!presence?.online} />
+      <span className="text">
+        <bdi className="one-line">{me ? t("You") : p.name}</bdi>
+        {p.name !== m.user && (
+          <small className="one-line" dir="auto">
+            {m.user}
+          </small>
+        )}
+      </span>
+      {c.encrypted && !me && <Verified conversation={c} user={m.user} />}
+      {m.role !== "member" && <span className="role">{m.role === "owner" ? t("owner") : t("admin")}</span>}
+      {!me && (
+        <Menu label={t("Options for {name}", { name: p.name })}>
+          {(close) => (
+            <>
+              <MenuItem
+                icon="chat"
+                act={() => {
+                  close();
+                  void attempt(
+                    live.client.createDirect(m.user).then((d) => go(d.id)),
+                    refusals().create,
+                  );
+                }}
+              >
+                {t("Message {name}", { name: p.name })}
+              </MenuItem>
+              {c.encrypted && (
+                <MenuItem
+                  icon="lock"
+                  act={() => {
+                    close();
+                    verify(true);
+                  }}
+                >
+                  {t("Verify safety number")}
+                </MenuItem>
+              )}
+              {mayRole && m.role !== "admin" && (
+                <MenuItem
+                  icon="key"
+                  act={() => {
+                    close();
+                    void give("admin");
+                  }}
+                >
+                  {t("Make admin")}
+                </MenuItem>
+              )}
+              {mayRole && m.role !== "owner" && (
+                <MenuItem
+                  icon="key"
+                  act={() => {
+                    close();
+                    void give("owner");
+                  }}
+                >
+                  {t("Make owner")}
+                </MenuItem>
+              )}
+              {mayRole && m.role !== "member" && (
+                <MenuItem
+                  icon="person"
+                  act={() => {
+                    close();
+                    void give("member");
+                  }}
+                >
+                  {t("Change to member")}
+                </MenuItem>
+              )}
+              {mayRemove && (
+                <MenuItem
+                  icon="trash"
+                  danger
+                  act={() => {
+                    close();
+                    setRemoving(true);
+                  }}
+                >
+                  {c.kind === "channel" ? t("Remove from channel") : t("Remove from group")}
+                </MenuItem>
+              )}
+            </>
+          )}
+        </Menu>
+      )}
+      {verifying && <VerifyDialog conversation={c} user={m.user} close={() => verify(false)} />}
+      {removing && (
+        <Confirm
+          title={t("Remove {name}?", { name: p.name })}
+          action={t("Remove")}
+          close={() => setRemoving(false)}
+          text={
+            c.kind === "channel"
+              ? t("{name} will no longer receive messages from this channel.", { name: p.name })
+              : t("{name} will no longer receive messages from this group.", { name: p.name })
+          }
+          act={() => void attempt(live.client.removeMembers(c.id, [m.user]))}
+        />
+      )}
+    </li>
+  );
+}

@@ -1,0 +1,33 @@
+import { useMemo, useState, type MouseEvent, type ReactNode } from "react";
+import type { ConversationId } from "@parleychat/client";
+import { ConversationActions } from "../conversation/ConversationMenu.tsx";
+import { Fingers } from "../ui/fingers.ts";
+import { useLive } from "../state/live.ts";
+import { FloatingMenu, type Place } from "../ui/Menu.tsx";
+
+/** RowMenus gives the conversations in it a menu: for the right button, a finger that rests,
+ * and the key for menus. */
+export function RowMenus({ children }: { children: ReactNode }) {
+  const live = useLive("list");
+  const [menu, setMenu] = useState<{ id: ConversationId; at: Place } | null>(null);
+  const open = (on: Element, at: Place) => {
+    const id = on.closest<HTMLElement>(".conversation")?.dataset.id;
+    if (id) setMenu({ id, at });
+  };
+  const fingers = useMemo(() => new Fingers(open), []);
+  const close = () => setMenu(null);
+  const c = menu && live.client.conversation(menu.id);
+  return (
+    <>
+      <div className="row-menus" onContextMenu={(e) => { e.preventDefault(); open(e.target as Element, placeOf(e)); }} {...fingers.handlers}>{children}</div>
+      {c && !c.left && <FloatingMenu key={c.id} label={live.face(c).name} at={menu.at} close={close}><ConversationActions conversation={c} close={close} /></FloatingMenu>}
+    </>
+  );
+}
+
+/** placeOf is where a menu was asked for: by key that is at what has the focus. */
+function placeOf(e: MouseEvent): Place {
+  if (e.clientX || e.clientY) return { x: e.clientX, y: e.clientY };
+  const r = (e.target as Element).getBoundingClientRect();
+  return { x: r.left + 60, y: r.bottom - 12 };
+}

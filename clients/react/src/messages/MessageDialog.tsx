@@ -1,0 +1,29 @@
+import type { Conversation, Item, Message } from "@parleychat/client";
+import type { Action } from "../state/actions.ts";
+import { DeleteDialog } from "./DeleteDialog.tsx";
+import type { Live } from "../state/live.ts";
+import { EditsDialog, ForwardDialog, ReactedDialog, ReportDialog } from "../ui/on-demand.tsx";
+import { Viewer } from "../attachments/Viewer.tsx";
+
+interface Props {
+  what: Action;
+  message: Message;
+  which: string | undefined; // of its files
+  items: readonly Item[]; // that are here
+  conversation: Conversation;
+  live: Live;
+  close: () => void;
+}
+
+/** MessageDialog asks, or shows, what an action needs. */
+export function MessageDialog({ what, message, which, items, conversation, live, close }: Props) {
+  switch (what) {
+    case "delete": return <DeleteDialog messages={[message]} {...{ conversation, live, close }} />;
+    case "edits": return <EditsDialog {...{ message, live, close }} />;
+    case "who": return <ReactedDialog {...{ message, live, close }} />;
+    case "report": return <ReportDialog conversation={conversation} message={message} live={live} close={close} />;
+    case "forward": return <ForwardDialog messages={[message]} {...{ live, close }} />;
+    case "view": return <Viewer media={which} {...{ message, items, live, close }} />;
+    default: return null;
+  }
+}

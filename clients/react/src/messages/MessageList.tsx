@@ -1,0 +1,391 @@
+import { Component, createRef, type KeyboardEvent, type MouseEvent } from "react";
+import type { Conversation, DeviceNotice, Draft, Item, Message, UnverifiedDevice, UserId } from "@parleychat/client";
+import type { Act } from "../state/actions.ts";
+import { still, touch } from "../base/device.ts";
+import { DraftBubble } from "./DraftBubble.tsx";
+import { DevicesNotice, HistoryNotice } from "../encryption/EncryptionNotices.tsx";
+import { eventText } from "../text/event-text.ts";
+import { dayTitle } from "../base/format.ts";
+import { Fingers } from "../ui/fingers.ts";
+import { formatBadge, t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import type { Live } from "../state/live.ts";
+import { may } from "../base/may.ts";
+import type { Place } from "../ui/Menu.tsx";
+import { MessageBubble } from "./MessageBubble.tsx";
+import { MessageMenu } from "./MessageMenu.tsx";
+import { MessageTools } from "./MessageTools.tsx";
+import { Part } from "../ui/parts.tsx";
+import { rowsOf, type Row } from "./rows.ts";
+import { summary } from "../text/summary.ts";
+import type { Timeline } from "../state/timeline.ts";
+import { TypingLine } from "../presence/TypingLine.tsx";
+import { UploadBubble } from "./UploadBubble.tsx";
+import type { Upload } from "../uploads/uploads.ts";
+
+interface Props {
+  self: { current: MessageList | null }; // is set to this list: a ref is not, of a component
+  live: Live;
+  conversation: Conversation;
+  timeline: Timeline;
+  items: readonly Item[];
+  drafts: readonly Draft[];
+  uploads: readonly Upload[];
+  notices: readonly DeviceNotice[];
+  unverified: readonly UnverifiedDevice[];
+  verify: (user: UserId) => void;
+  selected: readonly Message[];
+  unread: number | undefined;
+  seen: (seq: number) => void;
+  act: Act;
+}
+
+interface State {
+  away: boolean; // from the newest message
+  opened: string | null; // key of the message whose readers are shown
+  menu: { seq: number; at: Place; emoji: boolean } | null;
+}
+
+type Anchor = { key: string; bottom: number } | null;
+
+const ahead = 1200; // pixels before the end at which more is read
+const near = 40; // pixels: nearer to the end, it is followed
+const leap = 100; // messages: of more than these, who follows the end is shown the last at once
+
+/**
+ * MessageList draws the timeline and keeps its place: what the reader looks at does
+ * not move when something is put in above or taken away below. At the end it follows.
+ */
+export class MessageList extends Component<Props, State> {
+  override state: State = { away: false, opened: null, menu: null };
+  private readonly box = createRef<HTMLDivElement>();
+  private readonly list = createRef<HTMLOListElement>();
+  private following = true;
+  private placed = false;
+  private top = 0; // where it was scrolled to last
+  private watch: ResizeObserver | null = null;
+  private lookTimer = 0;
+  private lookAgain = false;
+  private rows: Row[] = [];
+  private sought = 0; // the message to be shown when it is here
+  private readonly fingers = new Fingers((on, at) => this.menuAt(on, at), (on) => this.reply(on));
+
+  override componentDidMount(): void {
+    this.props.self.current = this;
+    this.watch = new ResizeObserver(() => {
+      if (this.following && this.box.current) this.follow();
+      this.look(); // an app may have hidden the list
+    });
+    this.watch.observe(this.box.current!);
+    this.watch.observe(this.list.current!);
+    document.addEventListener("visibilitychange", this.look);
+    addEventListener("focus", this.look);
+    this.place();
+  }
+
+  override componentWillUnmount(): void {
+    this.props.self.current = null;
+    this.watch?.disconnect();
+    clearTimeout(this.lookTimer);
+    this.lookTimer = 0; // Strict Mode mounts this instance again
+    document.removeEventListener("visibilitychange", this.look);
+    removeEventListener("focus", this.look);
+  }
+
+  override getSnapshotBeforeUpdate(): Anchor {
+    return this.following ? null : this.anchor();
+  }
+
+  override componentDidUpdate(before: Props, _: State, anchor: Anchor): void {
+    if (!this.placed) return this.place();
+    const [first] = this.props.selected;
+    if (first && before.selected.length === 0) this.list.current!.querySelector<HTMLElement>(`[data-seq="${first.seq}"] .select`)?.focus({ preventScroll: true });
+    if (this.isHere(this.sought)) this.reveal(this.sought);
+    else if (this.following) this.follow();
+    else if (anchor && (before.items !== this.props.items || before.drafts !== this.props.drafts || before.uploads !== this.props.uploads || before.notices !== this.props.notices || before.unread !== this.props.unread)) this.hold(anchor);
+    this.look();
+    this.reach();
+  }
+
+  /** show goes to a message, reading it first if it is not here. */
+  show = (seq: number): void => {
+    if (this.isHere(seq)) return this.reveal(seq);
+    this.following = false;
+    this.sought = seq;
+    void this.props.timeline.open(seq);
+  };
+
+  private isHere(seq: number): boolean {
+    const { from, to } = this.props.timeline;
+    return seq > 0 && seq >= from && seq <= to;
+  }
+
+  /** reveal brings a message into the middle, at once, and has it stand out for a moment. */
+  private reveal(seq: number): void {
+    this.sought = 0;
+    const row = this.list.current!.querySelector<HTMLElement>(`[data-seq="${seq}"]`);
+    if (!row) return;
+    const b = this.box.current!;
+    this.following = false;
+    b.scrollTop = row.offsetTop - Math.max(0, (b.clientHeight - row.offsetHeight) / 2);
+    row.classList.add("found");
+    setTimeout(() => row.classList.remove("found"), 2000);
+  }
+
+  /** toNewest goes to the end, reading it first if it is not here. */
+  toNewest = (): void => {
+    const { timeline } = this.props;
+    const smooth = !timeline.after && !still() && this.distance() < 4000;
+    this.following = true;
+    if (timeline.after) void timeline.newest();
+    else if (smooth) this.box.current!.scrollTo({ top: this.box.current!.scrollHeight, behavior: "smooth" });
+    else this.follow();
+    this.setState({ away: false });
+  };
+
+  private down = (): void => {
+    this.toNewest();
+    this.box.current!.focus(); // the button goes
+  };
+
+  /** keys makes End mean the end of the conversation, and not of what is here. The arrows go
+   * from message to message, and Enter opens the menu of one. */
+  private keys = (e: KeyboardEvent): void => {
+    const target = e.target as HTMLElement;
+    const row = target.matches(".select") ? target.parentElement! : target;
+    const step = e.key === "ArrowDown" ? 1 : e.key === "ArrowUp" ? -1 : 0;
+    if (e.key === "End" && this.props.timeline.after) {
+      e.preventDefault();
+      this.toNewest();
+    } else if (step && !e.altKey && (row === this.box.current || row.dataset.seq)) {
+      e.preventDefault();
+      this.go(row.dataset.seq ? row : null, step);
+    } else if (e.key === "Enter" && target.dataset.seq) {
+      e.preventDefault();
+      const r = (row.querySelector(".bubble") ?? row).getBoundingClientRect();
+      this.menuAt(row, { x: r.left, y: Math.max(r.top, this.box.current!.getBoundingClientRect().top) });
+    }
+  };
+
+  /** go moves the focus to the next message, or at first to the last one in sight. */
+  private go(from: HTMLElement | null, step: 1 | -1): void {
+    const all = [...this.list.current!.querySelectorAll<HTMLElement>("li[data-seq]")];
+    const b = this.box.current!;
+    const inSight = all.findLastIndex((e) => e.offsetTop < b.scrollTop + b.clientHeight - 8);
+    const next = all[from ? all.indexOf(from) + step : inSight];
+    if (!next) return;
+    next.tabIndex = -1; // not before: a click would take the focus
+    (next.querySelector<HTMLElement>(".select") ?? next).focus({ preventScroll: true });
+    next.scrollIntoView({ block: "nearest" });
+  }
+
+  /** menuAt opens the menu of the message in which something was pressed. */
+  private menuAt(pressed: Element, at: Place): boolean {
+    const row = pressed.closest<HTMLElement>("li[data-seq]");
+    if (!row?.querySelector(".bubble") || this.props.selected.length > 0) return false;
+    this.setState({ menu: { seq: Number(row.dataset.seq), at, emoji: false } });
+    return true;
+  }
+
+  private reply(swiped: Element): void {
+    const m = this.props.timeline.message(Number(swiped.closest<HTMLElement>("li")?.dataset.seq));
+    if (m && !m.deleted && this.props.selected.length === 0 && may.write(this.props.conversation)) this.props.act("reply", m);
+  }
+
+  /** rightButton leaves the browser's menu to links, and to text that was chosen. */
+  private rightButton = (e: MouseEvent): void => {
+    const chosen = getSelection();
+    if ((e.target as Element).closest("a, audio") || (chosen && !chosen.isCollapsed && !touch())) return;
+    if (this.menuAt(e.target as Element, { x: e.clientX, y: e.clientY })) e.preventDefault();
+  };
+
+  private menu = (seq: number, at: Place, emoji: boolean): void => this.setState({ menu: { seq, at, emoji } });
+  private find = (seq: number) => this.props.timeline.message(seq);
+
+  private distance(): number {
+    const b = this.box.current!;
+    return b.scrollHeight - b.scrollTop - b.clientHeight;
+  }
+
+  private follow(): void {
+    const b = this.box.current!;
+    b.scrollTop = b.scrollHeight;
+  }
+
+  /** place shows the first unread message, or the newest, when the timeline has been read. */
+  private place(): void {
+    if (!this.props.timeline.loaded || (this.props.items.length === 0 && this.props.conversation.last > 0 && !this.props.timeline.partial)) return;
+    this.placed = true;
+    const b = this.box.current!;
+    const line = this.list.current!.querySelector<HTMLElement>(".unread-line");
+    if (this.isHere(this.sought)) this.reveal(this.sought);
+    else b.scrollTop = line ? line.offsetTop - b.clientHeight * 0.2 : b.scrollHeight;
+    this.following = this.distance() < near && !this.props.timeline.after;
+    this.setState({ away: !this.following && this.distance() > 300 });
+    this.look();
+    this.reach();
+  }
+
+  /** anchor is the first message in sight, and how far its end is from the top: its
+   * beginning moves when it is no longer the first of a group. */
+  private anchor(): Anchor {
+    const b = this.box.current;
+    const all = this.list.current?.children;
+    if (!b || !all || all.length === 0) return null;
+    let low = 0, high = all.length - 1;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const e = all[middle] as HTMLElement;
+      if (e.offsetTop + e.offsetHeight > b.scrollTop) high = middle;
+      else low = middle + 1;
+    }
+    for (let i = low; i < all.length; i++) {
+      const e = all[i] as HTMLElement;
+      if (e.dataset.key?.startsWith("m")) return { key: e.dataset.key, bottom: e.offsetTop + e.offsetHeight - b.scrollTop };
+    }
+    return null;
+  }
+
+  private hold(a: NonNullable<Anchor>): void {
+    const e = this.list.current!.querySelector<HTMLElement>(`[data-key="${a.key}"]`);
+    if (!e) return;
+    const b = this.box.current!;
+    const top = e.offsetTop + e.offsetHeight - a.bottom;
+    if (Math.abs(b.scrollTop - top) > 0.5) b.scrollTop = top;
+  }
+
+  /** scrolled follows the end again when it is reached, and lets go of it only when the
+   * reader goes up: what is put in below also makes it further away. */
+  private scrolled = (): void => {
+    const far = this.distance();
+    const { scrollTop } = this.box.current!;
+    const { after } = this.props.timeline;
+    if (far < near && !after) this.following = true;
+    else if (far >= near && scrollTop < this.top - 1) this.following = false;
+    this.top = scrollTop;
+    const away = !this.following && (far > 300 || after);
+    if (away !== this.state.away) this.setState({ away });
+    this.look();
+    this.reach();
+  };
+
+  /** reach reads more where the end of what is here comes near. */
+  private reach(): void {
+    if (!this.placed) return;
+    const { timeline } = this.props;
+    if (this.box.current!.scrollTop < ahead) void timeline.older();
+    if (!timeline.after || timeline.busy) return;
+    if (this.following && this.props.conversation.last - timeline.to > leap) void timeline.newest();
+    else if (this.distance() < ahead) void timeline.newer();
+  }
+
+  /** look says which messages have been seen, now and then at most. */
+  private look = (): void => {
+    this.lookAgain = this.lookTimer !== 0;
+    if (this.lookAgain) return;
+    this.lookTimer = window.setTimeout(() => {
+      this.lookTimer = 0;
+      if (this.lookAgain) this.look();
+    }, 150);
+    const seq = this.inSight();
+    if (seq > 0) this.props.seen(seq);
+  };
+
+  /** inSight is the last message in sight of a page that is looked at. */
+  private inSight(): number {
+    const b = this.box.current;
+    const { timeline } = this.props;
+    if (!b || !this.placed || document.hidden || b.clientHeight === 0) return 0;
+    if (this.following && !timeline.after) return timeline.to;
+    const all = this.list.current!.children;
+    const bottom = b.scrollTop + b.clientHeight + 4;
+    for (let i = all.length - 1; i >= 0; i--) {
+      const e = all[i] as HTMLElement;
+      if (e.dataset.seq && e.offsetTop + e.offsetHeight <= bottom) return Number(e.dataset.seq);
+    }
+    return 0;
+  }
+
+  private readers = (key: string): void => this.setState({ opened: this.state.opened === key ? null : key });
+
+  override render() {
+    const { live, conversation: c, timeline, items, drafts, uploads, notices, unread, act } = this.props;
+    const { away, opened, menu } = this.state;
+    this.rows = rowsOf(items, drafts, unread, notices.filter((n) => timeline.loaded && (n.after >= timeline.from || !timeline.before) && (n.after <= timeline.to || !timeline.after)));
+    const empty = timeline.loaded && this.rows.length === 0 && uploads.length === 0;
+    const chosen = menu && timeline.message(menu.seq);
+    const lastOwn = c.kind === "group" ? this.lastOwn() : undefined;
+    return (
+      <>
+        <div className="messages" ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label={t("Messages")} aria-busy={!timeline.loaded || timeline.busy === "older"}>
+          {!timeline.loaded && <Loading />}
+          {timeline.before && <div className="loading">{timeline.busy === "older" && <span className="spinner" />}{timeline.partial && t("Older messages will load when you reconnect.")}</div>}
+          {empty && <div className="empty chat-empty"><Icon name="chat" /><h2>{t("No messages yet")}</h2><p>{t("Say hello.")}</p></div>}
+          <ol ref={this.list} role="list" onContextMenu={this.rightButton} {...this.fingers.handlers}>
+            {this.rows.map((r) => this.row(r, live, c, opened, lastOwn))}
+            {uploads.map((u) => <li key={`u${u.id}`} data-key={`u${u.id}`}><UploadBubble upload={u} timeline={timeline} live={live} /></li>)}
+          </ol>
+          {!timeline.after && <TypingLine conversation={c} grown={() => { if (this.following) this.follow(); }} />}
+        </div>
+        {!menu && this.props.selected.length === 0 && <MessageTools box={this.box} find={this.find} mayReact={(m) => may.react(c, m)} mayReply={may.write(c)} act={act} menu={this.menu} />}
+        {menu && chosen && <MessageMenu key={menu.seq} conversation={c} message={chosen} at={menu.at} emoji={menu.emoji} act={act} close={() => this.setState({ menu: null })} />}
+        <button className="to-newest" hidden={!away} aria-label={c.unread ? t("Jump to latest message, {count} unread", { count: c.unread }) : t("Jump to latest message")} tabIndex={away ? 0 : -1} onClick={this.down}>
+          {c.unread > 0 && <span className="badge" aria-hidden="true">{formatBadge(c.unread)}</span>}
+          <Icon name="down" />
+        </button>
+      </>
+    );
+  }
+
+  /** lastOwn is the last message of the conversation if it is the user's own. */
+  private lastOwn(): string | undefined {
+    const r = this.rows[this.rows.length - 1];
+    return r?.type === "message" && r.message.own && !this.props.timeline.after ? r.key : undefined;
+  }
+
+  private row(r: Row, live: Live, c: Conversation, opened: string | null, lastOwn: string | undefined) {
+    switch (r.type) {
+      case "day":
+        return <li className="day" key={r.key}><span>{dayTitle(r.at)}</span></li>;
+      case "unread":
+        return <li className="unread-line" key={r.key}>{t("New messages")}</li>;
+      case "system":
+        return <li className="system" key={r.key} data-key={r.key} data-seq={r.message.seq}><span>{eventText(r.message.from, r.message.event, live, c.kind)}</span></li>;
+      case "withheld":
+        return <li className="system" key={r.key}><span>{t("Messages sent while you were not a member are hidden")}</span></li>;
+      case "unavailable":
+        return <li className="system" key={r.key}><HistoryNotice /></li>;
+      case "devices":
+        return <li className="system" key={r.key}><DevicesNotice notice={r.notice} unverified={this.props.unverified} live={live} verify={this.props.verify} /></li>;
+      case "waiting":
+        return <li className="system" key={r.key}><span>{t("{count} more waiting to be sent|{count} more waiting to be sent", { count: r.count })}</span></li>;
+      case "draft":
+        return <li key={r.key} data-key={r.key}><DraftBubble live={live} draft={r.draft} answered={r.draft.replyTo ? this.props.timeline.message(r.draft.replyTo) : undefined} first={r.first} last={r.last} /></li>;
+      case "message": {
+        const m = r.message;
+        const person = c.kind !== "direct" && !m.own ? live.person(m.from) : undefined;
+        const { selected, act } = this.props;
+        return (
+          <li key={r.key} data-key={r.key} data-seq={m.seq}>
+            {selected.length > 0 && (
+              <button className="select" role="checkbox" aria-checked={selected.some((s) => s.seq === m.seq)} aria-label={`${live.name(m.from)}: ${summary(m, live)}`} onClick={() => act("select", m)}>
+                <span className="box"><Icon name="check" /></span>
+              </button>
+            )}
+            <Part part="Message" message={m} conversation={c}><MessageBubble
+              message={m} first={r.first} last={r.last} person={person} tick={m.own ? c.tick(m.seq) ?? "sent" : undefined}
+              receipts={c.kind === "group" && m.own && (opened === r.key || lastOwn === r.key) ? c : undefined}
+              group={c.kind === "group"} answered={m.replyTo ? this.props.timeline.message(m.replyTo) : undefined} mayReact={may.react(c, m)}
+              opened={opened === r.key} rowKey={r.key} readers={this.readers} act={act} live={live}
+            /></Part>
+          </li>
+        );
+      }
+    }
+  }
+}
+
+function Loading() {
+  const widths = ["a", "b", "c", "d", "e", "f"];
+  return <div className="skeleton-chat" role="status" aria-label={t("Loading messages")}>{widths.map((w) => <div className={`skeleton bubble-${w}`} key={w} />)}</div>;
+}

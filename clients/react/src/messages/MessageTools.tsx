@@ -1,0 +1,100 @@
+import { useEffect, useRef, useState, type RefObject, type WheelEvent } from "react";
+import type { Message } from "@parleychat/client";
+import type { Act } from "../state/actions.ts";
+import { language, t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import type { Place } from "../ui/Menu.tsx";
+import { QuickReactions } from "../reactions/QuickReactions.tsx";
+
+interface Props {
+  box: RefObject<HTMLElement | null>; // in which the messages scroll
+  find: (seq: number) => Message | null | undefined;
+  mayReact: (m: Message) => boolean;
+  mayReply: boolean;
+  act: Act;
+  menu: (seq: number, at: Place, emoji: boolean) => void;
+}
+
+/** Where the tools stand: at the side of a message. */
+interface Beside {
+  readonly seq: number;
+  readonly right: boolean; // the message is at the right edge
+  readonly top: number;
+  readonly side: number; // free pixels between the pane's edge and the message
+}
+
+const menuWidth = 240;
+const room = { tools: 116, quick: 276 }; // pixels that they need
+
+/**
+ * MessageTools stand beside the message under the mouse. There is one set for all messages;
+ * fingers and keys have the message's menu.
+ */
+export function MessageTools({ box, find, mayReact, mayReply, act, menu }: Props) {
+  const [at, setAt] = useState<Beside | null>(null);
+  const [quick, setQuick] = useState(false);
+  const self = useRef<HTMLDivElement>(null);
+
+  useEffect(() => {
+    const b = box.current!;
+    const pane = b.parentElement!;
+    const beside = (bubble: Element, seq: number): Beside => {
+      const right = bubble.parentElement!.classList.contains("own") === (language().dir === "ltr");
+      const [r, p] = [bubble.getBoundingClientRect(), pane.getBoundingClientRect()];
+      return { seq, right, top: Math.max(4, r.top - p.top), side: right ? p.right - r.left : r.right - p.left };
+    };
+    // A message grows when its file can be fetched: they must not stand on the link.
+    const grown = new ResizeObserver(([of]) => setAt((now) => (now && of!.target.isConnected ? beside(of!.target, now.seq) : now)));
+    const hide = () => { grown.disconnect(); setAt(null); setQuick(false); };
+    const over = (e: PointerEvent) => {
+      const row = e.pointerType === "mouse" ? (e.target as Element).closest<HTMLElement>("li[data-seq]") : null;
+      const bubble = row?.querySelector(".bubble");
+      if (!bubble) return hide();
+      const seq = Number(row!.dataset.seq);
+      setAt((now) => {
+        if (now?.seq === seq) return now;
+        grown.disconnect();
+        grown.observe(bubble);
+        return beside(bubble, seq);
+      });
+    };
+    const left = (e: PointerEvent) => { if (!pane.contains(e.relatedTarget as Node | null)) hide(); };
+    b.addEventListener("pointerover", over);
+    b.addEventListener("scroll", hide);
+    pane.addEventListener("pointerleave", left);
+    return () => {
+      grown.disconnect();
+      b.removeEventListener("pointerover", over);
+      b.removeEventListener("scroll", hide);
+      pane.removeEventListener("pointerleave", left);
+    };
+  }, [box]);
+  useEffect(() => setQuick(false), [at?.seq]);
+
+  const m = at && find(at.seq);
+  if (!at || !m) return null;
+  const open = (emoji: boolean) => {
+    const r = self.current!.getBoundingClientRect();
+    setAt(null);
+    const left = at.right ? r.right - menuWidth : r.left;
+    menu(m.seq, { x: language().dir === "rtl" ? left + menuWidth : left, y: r.top }, emoji);
+  };
+  const done: Act = (what, m, e) => { setAt(null); act(what, m, e); };
+  const width = box.current!.parentElement!.clientWidth;
+  const gap = Math.min(at.side + 6, width - (quick ? room.quick : room.tools));
+  // They do not scroll with the messages, and so would keep the wheel from them.
+  const wheel = (e: WheelEvent) => box.current!.scrollBy({ top: e.deltaY * (e.deltaMode === globalThis.WheelEvent.DOM_DELTA_LINE ? 20 : 1), behavior: "instant" });
+  return (
+    <div className="tools" ref={self} onWheel={wheel} style={{ top: `${at.top}px`, [at.right ? "right" : "left"]: `${gap}px` }}>
+      {quick
+        ? <QuickReactions message={m} act={done} more={() => open(true)} />
+        : (
+          <>
+            {mayReact(m) && <button tabIndex={-1} aria-label={t("React")} onPointerEnter={() => setQuick(true)} onClick={() => setQuick(true)}><Icon name="smile" /></button>}
+            {mayReply && !m.deleted && <button tabIndex={-1} aria-label={t("Reply")} onClick={() => done("reply", m)}><Icon name="reply" /></button>}
+            <button tabIndex={-1} aria-label={t("Message options")} onClick={() => open(false)}><Icon name="dots" /></button>
+          </>
+        )}
+    </div>
+  );
+}

@@ -1,0 +1,64 @@
+import { useState } from "react";
+import type { Conversation, Message } from "@parleychat/client";
+import { attachedOf } from "../uploads/attached.ts";
+import { DeleteDialog } from "./DeleteDialog.tsx";
+import { exactTime } from "../base/format.ts";
+import { t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import type { Live } from "../state/live.ts";
+import { may } from "../base/may.ts";
+import { ForwardDialog } from "../ui/on-demand.tsx";
+import { summary } from "../text/summary.ts";
+import { toast } from "../ui/Toasts.tsx";
+
+interface Props {
+  messages: readonly Message[];
+  conversation: Conversation;
+  live: Live;
+  done: () => void;
+}
+
+/** SelectionBar copies, forwards or deletes the selected messages. */
+export function SelectionBar({ messages, conversation, live, done }: Props) {
+  const [asking, ask] = useState<"forward" | "delete" | null>(null);
+  const close = () => ask(null);
+  return (
+    <div className="composer selection-bar" role="group" aria-label={t("Selected messages")}>
+      <button className="icon-button" aria-label={t("Cancel selection")} onClick={done}>
+        <Icon name="close" />
+      </button>
+      <span role="status">{t("{count} selected|{count} selected", { count: messages.length })}</span>
+      <button
+        className="icon-button"
+        aria-label={t("Copy text")}
+        onClick={() => {
+          copyMessages(messages, live);
+          done();
+        }}
+      >
+        <Icon name="copy" />
+      </button>
+      <button className="icon-button" aria-label={t("Forward")} disabled={!messages.every(may.forward)} onClick={() => ask("forward")}>
+        <Icon name="forward" />
+      </button>
+      <button className="icon-button" aria-label={t("Delete")} onClick={() => ask("delete")}>
+        <Icon name="trash" />
+      </button>
+      {asking === "forward" && <ForwardDialog {...{ messages, live, close, done }} />}
+      {asking === "delete" && <DeleteDialog {...{ messages, conversation, live, close, done }} />}
+    </div>
+  );
+}
+
+/** Copies a message's text, or several messages with their times and authors. */
+export function copyMessages(messages: readonly Message[], live: Live): void {
+  const lines = messages.map((m) => {
+    const text = m.text || attachedOf(m).caption || summary(m, live);
+    return messages.length === 1 ? text : `[${exactTime(m.at.getTime())}] ${live.person(m.from).name}: ${text}`;
+  });
+  const write = async () => navigator.clipboard.writeText(lines.join("\n")); // there is no clipboard without HTTPS
+  write().then(
+    () => toast(t("Copied")),
+    () => toast(t("Couldn’t copy to the clipboard.")),
+  );
+}

@@ -1,0 +1,27 @@
+import type { Conversation } from "@parleychat/client";
+import { fold } from "../base/fold.ts";
+import type { Live, Person } from "../state/live.ts";
+
+/** acquainted are those the user has a conversation with, and the members of his
+ * groups as far as they are known; the newest first. */
+export function acquainted(live: Live): Person[] {
+  const found = new Map<string, Person>();
+  const meet = (user: string, name: string, picture: string) => {
+    if (user && user !== live.client.user && !found.has(user)) found.set(user, { user, name: name || user, picture });
+  };
+  const all = live.client.conversations();
+  for (const c of all) if (c.peer) meet(c.peer.user, c.peer.name, c.peer.picture);
+  for (const c of all) if (c.kind === "group") for (const m of c.members ?? []) meet(m.user, m.name, m.picture);
+  return [...found.values()];
+}
+
+/** matching are those whose name, or user name, has the words in it. */
+export function matching(people: readonly Person[], words: string, most = 50): Person[] {
+  const sought = fold(words);
+  const fits = (p: Person) => fold(p.name).includes(sought) || fold(p.user).includes(sought);
+  return (sought ? people.filter(fits) : people).slice(0, most);
+}
+
+/** membersOf are the others in a conversation, as far as they are known. */
+export const membersOf = (c: Conversation, live: Live): Person[] =>
+  (c.members ?? []).filter((m) => m.user !== live.client.user).map((m) => live.person(m.user));

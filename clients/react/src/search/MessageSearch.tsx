@@ -1,0 +1,130 @@
+import { useState, type ReactNode } from "react";
+import type { ConversationId, SearchHit, SearchResult } from "@parleychat/client";
+import { Avatar } from "../ui/Avatar.tsx";
+import { listTime } from "../base/format.ts";
+import { t } from "../base/i18n.ts";
+import { Icon } from "../ui/Icon.tsx";
+import { kept } from "../base/kept.ts";
+import { useLive, type Live } from "../state/live.ts";
+import { WithLock } from "../ui/Lock.tsx";
+import { explain } from "../ui/Toasts.tsx";
+import { useSearch } from "./use-search.ts";
+
+/** How much of a text is shown before its first match, and in all, in UTF-16 code units. */
+const [lead, shownMax] = [24, 240];
+const deviceOnlyKey = "search.device-only";
+
+interface Props {
+  query: string;
+  conversation: ConversationId | undefined;
+  jump: (hit: SearchHit) => void;
+  close: () => void;
+}
+
+/** MessageSearch lists the messages that match a query, in all conversations or in one. */
+export function MessageSearch({ query, conversation, jump }: Props) {
+  const live = useLive("people", "list", "connection");
+  const [deviceOnly, setDeviceOnly] = useState(kept.get(deviceOnlyKey) === "1");
+  const [archive, setArchive] = useState(false);
+  const { hits, skipped, loading: busy, error, loadMore: more } = useSearch(query, { conversation, deviceOnly, archive });
+  const keepOnDevice = (on: boolean) => {
+    kept.set(deviceOnlyKey, on ? "1" : "");
+    setDeviceOnly(on);
+  };
+  return (
+    <section className="hits" aria-label={t("Search results")} aria-busy={busy}>
+      <label className="device-only">
+        <input type="checkbox" checked={deviceOnly} onChange={() => keepOnDevice(!deviceOnly)} />
+        {t("Search only on this device")}
+      </label>
+      <ul>
+        {hits.map((hit) => (
+          <Hit key={`${hit.conversation} ${hit.message.seq}`} hit={hit} live={live} jump={jump} />
+        ))}
+      </ul>
+      <div className="empty" role="status">
+        {busy && <span className="spinner" role="img" aria-label={t("Searching")} />}
+        {error && <p className="error-text">{explain(error, refusals())}</p>}
+        {skipped && !busy && hits.length === 0 && (
+          <>
+            <Icon name="search" />
+            <h2>{t("No messages found")}</h2>
+          </>
+        )}
+        {skipped && !deviceOnly && gaps(skipped).map((text) => <p key={text}>{text}</p>)}
+        {more && !busy && (
+          <button className="button plain" onClick={more}>
+            {error ? t("Try again") : t("Show more")}
+          </button>
+        )}
+        {skipped?.archive && !busy && !more && (
+          <button className="button plain" onClick={() => setArchive(true)}>
+            {t("Search older messages")}
+          </button>
+        )}
+      </div>
+    </section>
+  );
+}
+
+const refusals = () => ({
+  bad_request: t("Enter a shorter search, with at least one letter or number."),
+  too_large: t("Enter a shorter search."),
+});
+
+/** gaps says what was not searched. */
+function gaps({ offline, unavailable, encrypted }: SearchResult["skipped"]): string[] {
+  return [
+    offline ? t("You are offline, so only the messages on this device were searched.") : "",
+    unavailable ? t("Some conversations couldn’t be searched. Try again later.") : "",
+    encrypted.length > 0 ? t("Encrypted messages that this device doesn’t have were not searched.") : "",
+  ].filter(Boolean);
+}
+
+function Hit({ hit, live, jump }: { hit: SearchHit; live: Live; jump: Props["jump"] }) {
+  const c = live.client.conversation(hit.conversation);
+  if (!c || c.left) return null;
+  const face = live.face(c);
+  return (
+    <li>
+      <button className="hit" onClick={() => jump(hit)}>
+        <Avatar {...face} size="medium" />
+        <span className="text">
+          <span className="line">
+            <WithLock conversation={c}>
+              <bdi className="name one-line">{face.name}</bdi>
+            </WithLock>
+            <time>{listTime(hit.message.at.getTime())}</time>
+          </span>
+          <span className="excerpt">
+            {(c.kind !== "direct" || hit.message.own) && (
+              <>
+                <bdi>{live.name(hit.message.from)}</bdi>:{" "}
+              </>
+            )}
+            <bdi>{excerpt(hit)}</bdi>
+          </span>
+        </span>
+      </button>
+    </li>
+  );
+}
+
+/** excerpt is the text from shortly before the first match, with the matches marked. */
+function excerpt({ text, ranges }: SearchHit) {
+  const boundary = (i: number) => (/[\udc00-\udfff]/.test(text.charAt(i)) ? i + 1 : i);
+  let at = boundary(Math.max(0, (ranges[0]?.[0] ?? 0) - lead));
+  const end = boundary(at + shownMax);
+  const parts: ReactNode[] = [at > 0 && "…"];
+  for (const [from, to] of ranges) {
+    if (from < at || from >= end) continue;
+    parts.push(text.slice(at, from), <mark key={from}>{text.slice(from, to)}</mark>);
+    at = to;
+  }
+  return (
+    <>
+      {parts}
+      {text.slice(at, end)}
+    </>
+  );
+}

@@ -1,0 +1,204 @@
+import { useEffect, useMemo, useRef, useState, type ReactNode } from "react";
+import type { ConversationId, SearchHit } from "@parleychat/client";
+import { Announcer, type Notify } from "../messages/Announcer.tsx";
+import { Banner } from "../ui/Banner.tsx";
+import { Chat } from "../conversation/Chat.tsx";
+import { ConversationList, type SearchScope } from "../list/ConversationList.tsx";
+import { Details } from "../conversation/Details.tsx";
+import { composing, phone } from "../base/device.ts";
+import { Matches } from "../text/highlight.tsx";
+import { rich, t } from "../base/i18n.ts";
+import { useInvitation } from "../groups/invitation.ts";
+import { JoinDialog } from "../groups/JoinDialog.tsx";
+import { useLive } from "../state/live.ts";
+import { NewChatDialog } from "../list/NewChatDialog.tsx";
+import { NewGroupDialog } from "../groups/NewGroupDialog.tsx";
+import { BackupDialog, DevicesDialog, ProfileDialog } from "../ui/on-demand.tsx";
+import { Toasts } from "../ui/Toasts.tsx";
+
+export type DialogName = "chat" | "group" | "encrypted group" | "channel" | "profile" | "devices" | "backup";
+
+/** Route is the open conversation, and whether its details are shown. */
+export interface Route {
+  open: ConversationId | null;
+  go: (id: ConversationId | null) => void;
+  details: boolean;
+  setDetails: (on: boolean) => void;
+}
+
+interface Props {
+  route: Route;
+  /** The chat is the whole page, so it has the page's landmarks and keyboard shortcuts. */
+  wholePage?: boolean;
+  /** Renders the menu above the list. */
+  menu: (show: (dialog: DialogName) => void) => ReactNode;
+  /** Shown above the hint while no conversation is open. */
+  logo: ReactNode;
+  notify?: Notify;
+  /** Renders just the list, for an app that shows the open conversation itself. */
+  listOnly?: boolean;
+}
+
+/** Panes is the list, the open conversation, and its details. */
+export function Panes({ route: { open, go, details, setDetails }, wholePage = false, menu, logo, notify, listOnly = false }: Props) {
+  const live = useLive("list", "connection");
+  const box = useRef<HTMLDivElement>(null);
+  const [code, putAway] = useInvitation();
+  const [dialog, setDialog] = useState<DialogName | null>(null);
+  const search = useRef<HTMLInputElement>(null);
+  const [scope, setScope] = useState<SearchScope>("chats");
+  const [found, setFound] = useState<SearchHit | undefined>(undefined);
+  const hit = found?.conversation === open ? found : undefined;
+  const matches = useMemo(() => hit?.ranges.map(([from, to]) => hit.text.slice(from, to)) ?? [], [hit]);
+  const conversation = open ? live.client.conversation(open) : undefined;
+
+  useEffect(() => {
+    if (!hit || scope === "chats") setFound(undefined);
+  }, [open, scope]);
+
+  // A conversation that is gone is closed, once the list is known. One that a backend has just created is fetched first.
+  const shown = useRef<ConversationId | null>(null);
+  const online = live.client.connection.status === "online";
+  useEffect(() => {
+    if (conversation) shown.current = open;
+    if (!open || conversation || !online) return;
+    if (shown.current === open) return go(null);
+    let wanted = !listOnly;
+    live.client.history(open, { limit: 1 }).catch(() => {
+      if (wanted) go(null);
+    });
+    return () => {
+      wanted = false;
+    };
+  }, [open, !conversation, online]);
+
+  const close = () => go(null);
+  const keys = (e: KeyboardEvent) => {
+    if (composing(e) || document.querySelector("dialog[open]")) return; // the keys are its own
+    if ((e.ctrlKey || e.metaKey) && !e.shiftKey && e.key.toLowerCase() === "k") {
+      e.preventDefault();
+      search.current?.focus();
+      search.current?.select();
+    } else if (e.altKey && (e.key === "ArrowDown" || e.key === "ArrowUp")) {
+      e.preventDefault();
+      const next = neighbour(
+        live.list().map((c) => c.id),
+        open,
+        e.key === "ArrowDown" ? 1 : -1,
+      );
+      if (next) go(next);
+    } else if (e.key === "Escape" && !e.defaultPrevented) {
+      if (details) setDetails(false);
+      else if (open) close();
+    }
+  };
+  useEffect(() => {
+    // On the window, so that the components' own handlers run first.
+    const pressed = (e: KeyboardEvent) => {
+      if (wholePage || e.composedPath().includes(box.current!)) keys(e);
+    };
+    addEventListener("keydown", pressed);
+    return () => removeEventListener("keydown", pressed);
+  });
+
+  // Uploads that could not be stored are lost with the page.
+  useEffect(() => {
+    const ask = (e: BeforeUnloadEvent) => {
+      if (live.uploads.volatile) e.preventDefault();
+    };
+    addEventListener("beforeunload", ask);
+    return () => removeEventListener("beforeunload", ask);
+  }, [live]);
+
+  const jump = (to: SearchHit) => {
+    setFound({ ...to });
+    go(to.conversation);
+  }; // a copy, so that a second click jumps again
+  const searchOpen = () => {
+    setScope({ conversation: open! });
+    if (phone(box.current)) close();
+  };
+  const begin = (id: ConversationId) => {
+    setDialog(null);
+    putAway();
+    go(id);
+  };
+  return (
+    <div className="app" ref={box}>
+      <Banner />
+      <div className={listOnly ? "panes single" : `panes ${open ? "reading" : ""} ${open && details ? "with-details" : ""}`}>
+        <ConversationList
+          open={open}
+          go={go}
+          search={search}
+          scope={scope}
+          setScope={setScope}
+          jump={jump}
+          show={setDialog}
+          menu={menu(setDialog)}
+        />
+        {listOnly ? null : open && conversation ? (
+          <Matches.Provider value={matches}>
+            <Chat
+              key={open}
+              id={open}
+              back={close}
+              details={details}
+              setDetails={setDetails}
+              search={searchOpen}
+              hit={hit}
+              wholePage={wholePage}
+            />
+          </Matches.Provider>
+        ) : (
+          <div className="pane chat" role={wholePage ? "main" : undefined}>
+            {!open && <NothingOpen logo={logo} />}
+          </div>
+        )}
+        {open && conversation && details && (
+          <Details key={`details ${open}`} id={open} close={() => setDetails(false)} go={begin} left={close} />
+        )}
+      </div>
+      {!listOnly && <Announcer open={open} notify={notify} />}
+      <Toasts />
+      {dialog === "chat" && (
+        <NewChatDialog close={() => setDialog(null)} go={begin} group={(encrypted) => setDialog(encrypted ? "encrypted group" : "group")} />
+      )}
+      {(dialog === "group" || dialog === "channel") && <NewGroupDialog kind={dialog} close={() => setDialog(null)} go={begin} />}
+      {dialog === "encrypted group" && <NewGroupDialog kind="group" encrypt close={() => setDialog(null)} go={begin} />}
+      {code && <JoinDialog key={code} code={code} close={putAway} go={begin} />}
+      {dialog === "profile" && <ProfileDialog close={() => setDialog(null)} />}
+      {dialog === "devices" && <DevicesDialog close={() => setDialog(null)} />}
+      {dialog === "backup" && <BackupDialog close={() => setDialog(null)} />}
+    </div>
+  );
+}
+
+function neighbour(ids: ConversationId[], open: ConversationId | null, step: 1 | -1): ConversationId | undefined {
+  const at = open ? ids.indexOf(open) : step > 0 ? -1 : ids.length;
+  return ids[Math.min(ids.length - 1, Math.max(0, at + step))];
+}
+
+function NothingOpen({ logo }: { logo: ReactNode }) {
+  return (
+    <div className="empty nothing-open">
+      {logo}
+      <h2>{t("Your conversations")}</h2>
+      <p>{t("Select a conversation or start a new one.")}</p>
+      <p className="hint">
+        {rich("{search} to search · {next} for the next conversation", {
+          search: (
+            <bdi>
+              <kbd>{t("Ctrl")}</kbd> <kbd>K</kbd>
+            </bdi>
+          ),
+          next: (
+            <bdi>
+              <kbd>Alt</kbd> <kbd>↓</kbd>
+            </bdi>
+          ),
+        })}
+      </p>
+    </div>
+  );
+}

@@ -1,0 +1,75 @@
+import { useEffect, useMemo, useState } from "react";
+import type { Conversation, ConversationId, Draft, Message } from "@parleychat/client";
+import { idOf } from "../base/conversation-id.ts";
+import { useProvided } from "./live.ts";
+import { Timeline } from "./timeline.ts";
+
+/** The result of `useConversation`. Its functions never reject. */
+export interface ConversationState {
+  /** Undefined while it loads, and if the user is not a member. */
+  readonly conversation: Conversation | undefined;
+  /** Consecutive messages, oldest first. At most 200 are kept: loading at one end drops some at the other. */
+  readonly messages: readonly Message[];
+  /** The user's messages that follow `messages`: queued, just sent or failed. */
+  readonly drafts: readonly Draft[];
+  /** True until the first page has been read. */
+  readonly loading: boolean;
+  readonly hasOlder: boolean;
+  /** While this is true, new messages are not appended. */
+  readonly hasNewer: boolean;
+  loadOlder(): Promise<void>;
+  loadNewer(): Promise<void>;
+  /** Loads the messages around a sequence number, or the newest ones. */
+  jumpTo(seq?: number): Promise<void>;
+  /** Marks the loaded messages as read. Call it when the user has seen them. */
+  markRead(): Promise<void>;
+}
+
+const none: readonly never[] = [];
+
+/** Returns a conversation and a range of its messages, which starts at the newest and follows new ones. */
+export function useConversation(conversation: string | null | undefined): ConversationState {
+  const id = idOf(conversation);
+  const live = useProvided(id);
+  const timeline = useTimeline(id, (opened) => opened.open());
+  const items = timeline?.items;
+  const messages = useMemo(() => items?.filter((i) => i.type === "message") ?? none, [items]);
+  const actions = useMemo(
+    () => ({
+      loadOlder: async () => timeline?.older(),
+      loadNewer: async () => timeline?.newer(),
+      jumpTo: async (seq?: number) => timeline?.open(seq),
+      markRead: async () => {
+        if (timeline?.to) await live?.client.markRead(id, timeline.to).catch(() => undefined);
+      },
+    }),
+    [timeline],
+  );
+  return {
+    conversation: live?.client.conversation(id),
+    messages,
+    drafts: live && timeline && !timeline.after ? live.client.drafts(id) : none,
+    loading: !!id && !timeline?.loaded,
+    hasOlder: !!timeline?.before,
+    hasNewer: !!timeline?.after,
+    ...actions,
+  };
+}
+
+/** Keeps a conversation's timeline, and renders when it changes. `start` reads its first page. */
+export function useTimeline(id: ConversationId, start: (timeline: Timeline) => unknown): Timeline | null {
+  const live = useProvided();
+  const [state, setState] = useState<{ live: unknown; timeline: Timeline } | null>(null);
+  useEffect(() => {
+    if (!live || !id) return;
+    const timeline = new Timeline(live.client, id, () => setState({ live, timeline }));
+    const unwatch = live.watch(id);
+    setState({ live, timeline });
+    start(timeline);
+    return () => {
+      timeline.close();
+      unwatch();
+    };
+  }, [live, id]);
+  return state && state.live === live && state.timeline.id === id ? state.timeline : null;
+}

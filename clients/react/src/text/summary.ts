@@ -1,0 +1,35 @@
+import type { ConversationKind, Kind, Message } from "@parleychat/client";
+import { attachedOf } from "../uploads/attached.ts";
+import { eventText } from "./event-text.ts";
+import { t } from "../base/i18n.ts";
+import type { Live } from "../state/live.ts";
+import { unformatted } from "./markup.ts";
+
+const kinds = (): Record<Kind, string> => ({
+  text: "",
+  system: "",
+  image: t("Photo"),
+  video: t("Video"),
+  audio: t("Audio"),
+  document: t("Document"),
+  ciphertext: t("Encrypted message"),
+  unknown: t("Unsupported message. Reload to update Parley."),
+});
+
+/** kindTitle names what is inside a message that is not text. */
+export const kindTitle = (kind: Kind): string => kinds()[kind];
+
+/** summary is a message in a line. */
+export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, live: Live, of?: ConversationKind): string {
+  if (m.kind === "system") return eventText(m.from ?? "", m.event, live, of);
+  if (m.deleted) return m.own ? t("You deleted this message") : t("This message was deleted");
+  if (m.waiting) return t("Waiting for this message");
+  if (m.unreadable) return m.unreadable === "history" ? t("Message not available on this device") : t("This message couldn’t be decrypted");
+  if (m.kind === "audio" && !attachedOf(m).caption && attachedOf(m).files[0]?.waveform) return t("Voice message");
+  if (m.kind !== "text")
+    return inLine(plain(attachedOf(m).caption) || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds()[m.kind]);
+  return inLine(plain(m.text ?? "")) || (m.streaming ? t("Writing…") : t("Empty message"));
+}
+
+const plain = (text: string): string => unformatted(text.slice(0, 2000));
+const inLine = (text: string): string => text.slice(0, 200).replace(/\s+/gu, " ").trim();

@@ -1,0 +1,64 @@
+import { useEffect, useState } from "react";
+import { t } from "../base/i18n.ts";
+import { Icon } from "./Icon.tsx";
+import { useLive } from "../state/live.ts";
+
+/** Banner says above everything when there is no connection, and other news. */
+export function Banner() {
+  const live = useLive("connection", "news", "outbox");
+  const { status, retryAt, error } = live.client.connection;
+  const away = status === "offline" || status === "connecting";
+  const shown = useAfter(away, 800);
+  const seconds = useSeconds(status === "offline" ? retryAt : undefined);
+  return (
+    <div className="banners">
+      <div role="status" aria-live="polite">
+        {shown && (
+          <div className="banner">
+            {status === "connecting" && <span className="spinner" />}
+            <span>
+              {status === "connecting" ? t("Connecting…") : (error?.code === "token" && navigator.onLine && live.tokenFailureText) || offline(error?.code)}
+              {status === "offline" && seconds > 0 && <span aria-hidden="true"> {t("Retrying in {seconds}s.", { seconds })}</span>}
+            </span>
+            {status === "offline" && <button className="button small" onClick={() => live.client.reconnect()}>{t("Retry now")}</button>}
+          </div>
+        )}
+      </div>
+      {live.news.map((n) => (
+        <div className={`banner ${n.tone}`} role="alert" key={n.id}>
+          <span>{n.text}</span>
+          <button className="icon-button" aria-label={t("Dismiss")} onClick={() => live.putAway(n.id)}><Icon name="close" /></button>
+        </div>
+      ))}
+    </div>
+  );
+}
+
+function offline(code: string | undefined): string {
+  if (!navigator.onLine) return t("You are offline. Your messages will be sent when you reconnect.");
+  if (code === "suspended") return t("Your account is suspended. Your messages are kept until it is reinstated.");
+  if (code === "overloaded" || code === "stopping" || code === "unavailable") return t("The server is busy. Your messages will be sent when you reconnect.");
+  return t("No connection to the server. Your messages will be sent when you reconnect.");
+}
+
+/** useAfter is true once something has been so for a while: short losses need no banner. */
+function useAfter(is: boolean, ms: number): boolean {
+  const [after, set] = useState(false);
+  useEffect(() => {
+    if (!is) return set(false);
+    const timer = setTimeout(() => set(true), ms);
+    return () => clearTimeout(timer);
+  }, [is, ms]);
+  return is && after;
+}
+
+/** useSeconds counts down to a time. */
+function useSeconds(until: number | undefined): number {
+  const [, tick] = useState(0);
+  useEffect(() => {
+    if (until === undefined) return;
+    const timer = setInterval(() => tick((n) => n + 1), 500);
+    return () => clearInterval(timer);
+  }, [until]);
+  return until === undefined ? 0 : Math.max(0, Math.ceil((until - Date.now()) / 1000));
+}
