@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import type { Conversation, Message, Tick } from "@parleychat/client";
+import type { Conversation, Message } from "@parleychat/client";
 import { Attachment } from "../attachments/Attachment.tsx";
 import { fileKinds } from "../uploads/attached.ts";
 import { Avatar } from "../ui/Avatar.tsx";
@@ -7,54 +7,48 @@ import type { Act } from "../state/actions.ts";
 import { clockTime, exactTime, fewEmoji, hueOf } from "../base/format.ts";
 import { perLocale, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
-import type { Live, Person } from "../state/live.ts";
+import { may } from "../base/may.ts";
+import type { Live } from "../state/live.ts";
 import { Quote } from "../text/Quote.tsx";
 import { Reactions } from "../reactions/Reactions.tsx";
 import { ReadBy } from "./ReadBy.tsx";
+import type { Row } from "./rows.ts";
 import { kindTitle, summary } from "../text/summary.ts";
 import { Text } from "../text/Text.tsx";
 import { markText, Ticks } from "../ui/Ticks.tsx";
 import { Writing } from "./Writing.tsx";
 
+/** The read receipts below one of the user's own messages in a group. */
+interface Receipts {
+  readonly shown: boolean;
+  /** Whether the user has expanded them. */
+  readonly opened: boolean;
+  readonly toggle: () => void;
+}
+
 interface Props {
-  message: Message;
-  first: boolean; // of those that one person sent together
-  last: boolean;
-  person: Person | undefined; // who sent it, where that must be said
-  answered: Message | null | undefined; // what it answers
-  tick: Tick | undefined; // of one's own
-  receipts: Conversation | undefined; // to say who has read it
-  group: boolean;
-  mayReact: boolean;
-  opened: boolean;
-  rowKey: string;
-  readers: (key: string) => void;
+  row: Extract<Row, { type: "message" }>;
+  conversation: Conversation;
+  /** The message that this one replies to: undefined while it loads, and null if it is unavailable. */
+  answered: Message | null | undefined;
+  receipts: Receipts;
   act: Act;
   live: Live;
 }
 
-/** MessageBubble is one message. It is drawn each time that the list is: a component
- * that keeps what it drew before (shouldComponentUpdate) ties that to the tree of now,
- * and Preact, which keeps an old tree here and there, then keeps all between them. */
-export function MessageBubble({
-  message: m,
-  first,
-  last,
-  person,
-  answered,
-  tick,
-  receipts,
-  group,
-  mayReact,
-  opened,
-  rowKey,
-  readers,
-  act,
-  live,
-}: Props) {
+/**
+ * MessageBubble renders one message, with its reactions and read receipts.
+ *
+ * Do not memoize it, as that leaks memory under Preact. A component that skips a render links its old elements
+ * to the current tree, so any old tree that Preact retains keeps all later ones alive.
+ */
+export function MessageBubble({ row, conversation: c, answered, receipts, act, live }: Props) {
+  const { message: m, first, last } = row;
+  // Only groups and channels show who sent a message.
+  const person = c.kind !== "direct" && !m.own ? live.person(m.from) : undefined;
   const plain = !m.replyTo && !m.forwarded;
   const emoji = plain && m.kind === "text" && !m.deleted && !m.streaming && fewEmoji(m.text ?? "") > 0;
-  const meta = <Meta {...{ message: m, tick, group, opened, rowKey, readers, act }} />;
+  const react = may.react(c, m) ? (message: Message, reaction: string) => act("react", message, reaction) : undefined;
   return (
     <>
       <div className={`message ${m.own ? "own" : ""} ${first ? "first" : ""} ${last ? "last" : ""}`}>
@@ -77,12 +71,12 @@ export function MessageBubble({
             </button>
           )}
           <Body message={m} live={live} act={act}>
-            {meta}
+            <Meta message={m} conversation={c} receipts={receipts} act={act} />
           </Body>
         </div>
       </div>
-      {m.reactions.length > 0 && <Reactions message={m} live={live} react={mayReact ? (m, emoji) => act("react", m, emoji) : undefined} />}
-      {receipts && <ReadBy conversation={receipts} seq={m.seq} opened={opened} live={live} />}
+      {m.reactions.length > 0 && <Reactions message={m} live={live} react={react} />}
+      {receipts.shown && <ReadBy conversation={c} seq={m.seq} opened={receipts.opened} live={live} />}
     </>
   );
 }
@@ -139,11 +133,11 @@ function Body({ message: m, live, act, children }: { message: Message; live: Liv
   );
 }
 
-type MetaProps = Pick<Props, "message" | "tick" | "group" | "opened" | "rowKey" | "readers" | "act">;
+type MetaProps = Pick<Props, "conversation" | "receipts" | "act"> & { message: Message };
 
-/** Meta is the time, and what is to be known besides: whether it was edited, and how far it
- * has come. */
-function Meta({ message: m, tick, group, opened, rowKey, readers, act }: MetaProps) {
+/** Meta shows a message's time, whether it was edited, and its delivery status. */
+function Meta({ message: m, conversation: c, receipts, act }: MetaProps) {
+  const tick = m.own ? (c.tick(m.seq) ?? "sent") : undefined;
   const { clock, exact } = timesOf(m);
   const time = (
     <>
@@ -158,11 +152,11 @@ function Meta({ message: m, tick, group, opened, rowKey, readers, act }: MetaPro
           {t("edited")}
         </button>
       )}
-      {group && m.own && !m.deleted ? (
+      {c.kind === "group" && m.own && !m.deleted ? (
         <button
-          aria-expanded={opened}
+          aria-expanded={receipts.opened}
           aria-label={t("{time}, {status}. View read receipts", { time: clock, status: markText(tick ?? "sent") })}
-          onClick={() => readers(rowKey)}
+          onClick={receipts.toggle}
         >
           {time}
         </button>
@@ -175,7 +169,7 @@ function Meta({ message: m, tick, group, opened, rowKey, readers, act }: MetaPro
 
 const times = perLocale(() => new WeakMap<Message, { clock: string; exact: string }>());
 
-/** timesOf are the times as text, made once: formatting is dear. */
+/** Returns the formatted times of a message. They are cached, because formatting is slow. */
 function timesOf(m: Message): { clock: string; exact: string } {
   let made = times().get(m);
   if (!made) times().set(m, (made = { clock: clockTime(m.at.getTime()), exact: exactTime(m.at.getTime()) }));

@@ -363,7 +363,9 @@ export class MessageList extends Component<Props, State> {
         return <li key={r.key} data-key={r.key}><DraftBubble live={live} draft={r.draft} answered={r.draft.replyTo ? this.props.timeline.message(r.draft.replyTo) : undefined} first={r.first} last={r.last} /></li>;
       case "message": {
         const m = r.message;
-        const person = c.kind !== "direct" && !m.own ? live.person(m.from) : undefined;
+        const answered = m.replyTo ? this.props.timeline.message(m.replyTo) : undefined;
+        const shown = c.kind === "group" && m.own && (opened === r.key || lastOwn === r.key);
+        const receipts = { shown, opened: opened === r.key, toggle: () => this.readers(r.key) };
         const { selected, act } = this.props;
         return (
           <li key={r.key} data-key={r.key} data-seq={m.seq}>
@@ -372,12 +374,9 @@ export class MessageList extends Component<Props, State> {
                 <span className="box"><Icon name="check" /></span>
               </button>
             )}
-            <Part part="Message" message={m} conversation={c}><MessageBubble
-              message={m} first={r.first} last={r.last} person={person} tick={m.own ? c.tick(m.seq) ?? "sent" : undefined}
-              receipts={c.kind === "group" && m.own && (opened === r.key || lastOwn === r.key) ? c : undefined}
-              group={c.kind === "group"} answered={m.replyTo ? this.props.timeline.message(m.replyTo) : undefined} mayReact={may.react(c, m)}
-              opened={opened === r.key} rowKey={r.key} readers={this.readers} act={act} live={live}
-            /></Part>
+            <Part part="Message" message={m} conversation={c}>
+              <MessageBubble row={r} conversation={c} answered={answered} receipts={receipts} act={act} live={live} />
+            </Part>
           </li>
         );
       }
