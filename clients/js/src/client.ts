@@ -3,6 +3,7 @@ import type {
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
 } from "./api.js";
 import { Blobs } from "./blobs.js";
+import type { Link } from "./core/calls.js";
 import { fetchToken } from "./core/connect.js";
 import { stoppedPatch, type CoreOptions, type Patch } from "./core/core.js";
 import { providerOf } from "./core/gate.js";
@@ -22,7 +23,7 @@ import { ownerOf, storeName } from "./owner.js";
 import { pushApi } from "./push.js";
 import { Writer } from "./reply-writer.js";
 import type { SearchOptions, SearchResult } from "./search-api.js";
-import { Alone, Tabs, type Link } from "./tabs.js";
+import { Alone, Tabs } from "./tabs.js";
 import { ConversationView, kindNumber } from "./views.js";
 import { randomHex, utf8, wellFormed } from "./wire/bytes.js";
 import * as wire from "./wire/schema.js";

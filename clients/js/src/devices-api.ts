@@ -1,9 +1,9 @@
 // The tab's side of `Client.encryption`. The leader tab does the work.
+import type { Link } from "./core/calls.js";
 import type { Patch } from "./core/core.js";
 import type { DeviceCalls } from "./core/layer.js";
 import type { DevicesApi, Progress, TransferOptions } from "./encryption-api.js";
 import { plainId } from "./ids.js";
-import type { Link } from "./tabs.js";
 import { randomHex } from "./wire/bytes.js";
 
 type AccountApi = Pick<DevicesApi, Exclude<keyof DeviceCalls, "abort" | "leave" | "stay"> | "onAccount">;

@@ -217,7 +217,8 @@ export class FileEncryptionStore implements EncryptionStore {
       let size = 0;
       for (const [key, place] of old?.places.values ?? []) {
         batch.push([key, old!.value(place)]);
-        if ((size += place.size) < slack) continue;
+        size += place.size;
+        if (size < slack) continue;
         log.append(batch);
         [batch, size] = [[], 0];
       }

@@ -1,5 +1,5 @@
 // @parleychat/client/encryption: end-to-end encryption with MLS. See docs/features/encryption.md.
-import type { Provider } from "./core/layer.js";
+import type { Provider } from "./core/gate.js";
 import type { Encryption } from "./encryption-api.js";
 import { webHttp } from "./encryption/http.js";
 import { IndexedDBEncryptionStore } from "./encryption/indexeddb-store.js";

@@ -1,7 +1,7 @@
 // Sends a copy of a message to another conversation.
 import type { ClientApi, ConversationId, DataKind, Draft, MediaId } from "./api.js";
+import type { Link } from "./core/calls.js";
 import { ParleyError, reasonOf } from "./errors.js";
-import type { Link } from "./tabs.js";
 
 /** Implements `Client.forward`. The copy has the body and the files, and nothing that points to the source. */
 export async function forward(

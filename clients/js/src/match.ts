@@ -114,7 +114,10 @@ export function rangesOf(parts: readonly string[], text: string): MatchRange[] {
   return merged;
 }
 
-/** Returns the first 32 places to highlight in a text, as a search would. It is empty if the text does not match or the query is invalid. */
+/**
+ * Returns the first 32 places to highlight in a text, as a search would.
+ * It is empty if the text does not match or the query is invalid.
+ */
 export function matchRanges(query: string, text: string): MatchRange[] {
   try {
     return rangesOf(partsOf(query), text);

@@ -1,6 +1,7 @@
 import type { AnyEvent, Connection, Conversation, Draft } from "./api.js";
+import type { ConversationData } from "./core/conversation.js";
 import type { Patch } from "./core/core.js";
-import { ConversationView, sameData, type ConversationData } from "./views.js";
+import { ConversationView, sameData } from "./views.js";
 
 interface Placed {
   readonly order: number;

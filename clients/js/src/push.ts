@@ -1,6 +1,6 @@
 import type { PushApi } from "./api.js";
+import type { Link } from "./core/calls.js";
 import { ParleyError } from "./errors.js";
-import type { Link } from "./tabs.js";
 import { pushProviders } from "./views.js";
 
 /** Implements `Client.push`. */

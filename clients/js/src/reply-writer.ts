@@ -1,8 +1,8 @@
 import type { ReplyWriter } from "./api.js";
+import type { Link } from "./core/calls.js";
 import { pause } from "./core/clock.js";
 import { ParleyError } from "./errors.js";
 import type { ExtrasRecord } from "./store.js";
-import type { Link } from "./tabs.js";
 import { randomHex, utf8, wellFormed } from "./wire/bytes.js";
 import * as wire from "./wire/schema.js";
 

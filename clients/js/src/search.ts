@@ -1,12 +1,12 @@
 // Runs a search in the calling tab: it takes steps in the core, and merges the device's hits with the server's.
 import type { Range } from "./api.js";
+import type { Link } from "./core/calls.js";
 import type { Filter, Scope, Steps } from "./core/search.js";
 import { ParleyError } from "./errors.js";
 import { partsOf } from "./match.js";
 import * as ranges from "./ranges.js";
 import type { SearchCursor, SearchHit, SearchOptions, SearchResult } from "./search-api.js";
 import type { Span } from "./store.js";
-import type { Link } from "./tabs.js";
 import { kindNumber } from "./views.js";
 import { wellFormed } from "./wire/bytes.js";
 import { KIND_TEXT } from "./wire/schema.js";

@@ -1,5 +1,5 @@
 import type { AnyEvent, Failure } from "./api.js";
-import { once, type CallName, type Calls } from "./core/calls.js";
+import { once, type CallName, type Calls, type Link } from "./core/calls.js";
 import { now } from "./core/clock.js";
 import { Core, stoppedPatch, type CoreOptions, type Patch } from "./core/core.js";
 import { closedError, erasedError, ParleyError, reasonOf, StoreError } from "./errors.js";
@@ -52,16 +52,6 @@ export interface Told {
   replace(p: Patch): void;
   apply(p: Patch): void;
   events(...events: AnyEvent[]): void;
-}
-
-/** A device, wherever it is: in this tab or in another. */
-export interface Link {
-  readonly leader: boolean;
-  readonly durable: boolean;
-  call<N extends CallName>(name: N, ...args: Parameters<Calls[N]>): Promise<Awaited<ReturnType<Calls[N]>>>;
-  watch(ids: readonly string[]): void;
-  close(): Promise<void>;
-  erase(): Promise<void>;
 }
 
 /** A device of this tab alone. */

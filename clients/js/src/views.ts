@@ -2,7 +2,7 @@
 // posted to another tab; `ConversationView` gets its method back there.
 
 import type { Audience, Conversation, ConversationKind, DataKind, Device, Draft, Edit, Failure, FailureCode, Invitation, Invited, Item, Kind, Member, Message, Metadata, Policy, Presence, Profile, Role, SystemEvent, Tick } from "./api.js";
-import type { Conv } from "./core/conversation.js";
+import type { Conv, ConversationData } from "./core/conversation.js";
 import { ParleyError } from "./errors.js";
 import { messageIdOf } from "./ids.js";
 import { metadataView } from "./metadata.js";
@@ -152,16 +152,6 @@ export function invitationView(i: wire.InviteCode): Invitation {
 export function invitedView(i: wire.Invited): Invited {
   const { title, description, picture, members } = i;
   return { conversation: toHex(i.conversation), kind: kindOf(i.kind), title, description, picture, size: members };
-}
-
-/** A conversation as it is posted: without its method, and with what that needs. */
-export interface ConversationData extends Omit<Conversation, "tick"> {
-  readonly tickDelivered: number;
-  readonly tickRead: number;
-  readonly tickExcept?: readonly Span[];
-  /** The end of what was told of it, and the version of what was changed of that. */
-  readonly told: number;
-  readonly amended: number;
 }
 
 export function conversationData(v: Conv, user: string): ConversationData {

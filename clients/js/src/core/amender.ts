@@ -6,9 +6,8 @@ import { messageView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
-import { messageOf, type Conv } from "./conversation.js";
+import { messageOf, type Conv, type Translated } from "./conversation.js";
 import type { Core } from "./core.js";
-import type { Translated } from "./layer.js";
 import type { Session } from "./session.js";
 
 /** How many messages an event names that are different now. */

@@ -2,13 +2,14 @@ import type { Audience, Badge, Device, Draft, Edit, Held, HistoryQuery, Item, Li
 import { ParleyError, StoreError } from "../errors.js";
 import * as ranges from "../ranges.js";
 import type { ExtrasRecord, Span } from "../store.js";
-import { audienceNumber, conversationData, deviceView, draftView, editView, itemsOf, messageView, presenceView, profileView, type ConversationData } from "../views.js";
+import { audienceNumber, conversationData, deviceView, draftView, editView, itemsOf, messageView, presenceView, profileView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { onlineWait } from "./ask.js";
-import { messageOf, type Conv } from "./conversation.js";
-import type { Entry } from "./outbox.js";
+import { messageOf, type Conv, type ConversationData } from "./conversation.js";
+import type { Ticket } from "./layer.js";
+import type { Entry } from "./pending.js";
 import { pageMax } from "./pull.js";
 import { ReplyCalls } from "./reply-calls.js";
 import type { Filter, Host, Steps } from "./search.js";
@@ -351,12 +352,6 @@ export interface ListData {
   readonly next?: string;
 }
 
-/** Where a file is put, or found. */
-export interface Ticket {
-  readonly media: string;
-  readonly url: string;
-}
-
 function ticketOf({ ticket }: wire.ServerMessage): Ticket {
   if (!ticket) throw new ParleyError("unavailable", "invalid server message");
   return { media: toHex(ticket.media), url: ticket.url };
@@ -406,4 +401,14 @@ function rangesOf(seqs: readonly number[]): Range[] {
     else out.push({ from: seq, to: seq });
   }
   return out;
+}
+
+/** A device, wherever it is: in this tab or in another. */
+export interface Link {
+  readonly leader: boolean;
+  readonly durable: boolean;
+  call<N extends CallName>(name: N, ...args: Parameters<Calls[N]>): Promise<Awaited<ReturnType<Calls[N]>>>;
+  watch(ids: readonly string[]): void;
+  close(): Promise<void>;
+  erase(): Promise<void>;
 }

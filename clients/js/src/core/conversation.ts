@@ -1,10 +1,24 @@
-import type { Message } from "../api.js";
+import type { Conversation, Message } from "../api.js";
 import * as ranges from "../ranges.js";
 import type { ConversationRecord, MemberRecord, MessageRecord, Span, TallyRecord } from "../store.js";
-import type { ConversationData } from "../views.js";
 import { toHex } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
-import type { Translated } from "./layer.js";
+
+/** A message after translation. */
+export interface Translated extends wire.Message {
+  unreadable?: "history" | "invalid";
+  waiting?: boolean;
+}
+
+/** A conversation as it is posted: without its method, and with what that needs. */
+export interface ConversationData extends Omit<Conversation, "tick"> {
+  readonly tickDelivered: number;
+  readonly tickRead: number;
+  readonly tickExcept?: readonly Span[];
+  /** The end of what was told of it, and the version of what was changed of that. */
+  readonly told: number;
+  readonly amended: number;
+}
 
 /** What one message adds to the counts. */
 export interface Tally {

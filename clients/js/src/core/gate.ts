@@ -1,5 +1,7 @@
 import type { Encryption } from "../encryption-api.js";
 import { ParleyError, reasonOf, StoreError } from "../errors.js";
+import type { Owner } from "../owner.js";
+import type { Store } from "../store.js";
 import { ENCRYPTED, UNAVAILABLE } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
@@ -7,8 +9,18 @@ import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Conv } from "./conversation.js";
 import type { Core } from "./core.js";
-import type { Layer, Provider } from "./layer.js";
+import type { Layer } from "./layer.js";
 import type { Answer, Session } from "./session.js";
+
+/** What `encryption()` returns. */
+export interface Provider extends Encryption {
+  /** Returns the device and the conversations that the layer's store holds, for a core whose own store is new. */
+  recall(store: Store, owner: Owner): Promise<{ readonly device: string; readonly pins: readonly string[] } | undefined>;
+  /** Loads the module and the store, and adds the store's conversations to the gate's pins. */
+  open(core: Core): Promise<Layer>;
+  /** Deletes the layer's store, unless it is the database that `IndexedDBStore.erase` deletes. */
+  erase(store: Store | undefined): Promise<void>;
+}
 
 type Reply = wire.ServerMessage | undefined;
 

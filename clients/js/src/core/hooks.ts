@@ -1,6 +1,6 @@
 import type { ClientApi, ConversationId, MediaId } from "../api.js";
 import type { ConversationRecord } from "../store.js";
-import type { Link } from "../tabs.js";
+import type { Link } from "./calls.js";
 import type { Core } from "./core.js";
 
 /** What a host replaces in the core. `openClient` passes it to `Client.open` as the private option `parleyHooks`. */

@@ -1,27 +1,15 @@
 // The interface between the core and the encryption layer, which is a separate entry point.
-import type { DevicesApi, Encryption, EncryptionApi } from "../encryption-api.js";
-import type { Owner } from "../owner.js";
-import type { MessageRecord, Span, Store } from "../store.js";
+import type { DevicesApi, EncryptionApi } from "../encryption-api.js";
+import type { MessageRecord, Span } from "../store.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
-import type { Ticket } from "./calls.js";
-import type { Core } from "./core.js";
+import type { Translated } from "./conversation.js";
 import type { Session } from "./session.js";
 
-/** What `encryption()` returns. */
-export interface Provider extends Encryption {
-  /** Returns the device and the conversations that the layer's store holds, for a core whose own store is new. */
-  recall(store: Store, owner: Owner): Promise<{ readonly device: string; readonly pins: readonly string[] } | undefined>;
-  /** Loads the module and the store, and adds the store's conversations to the gate's pins. */
-  open(core: Core): Promise<Layer>;
-  /** Deletes the layer's store, unless it is the database that `IndexedDBStore.erase` deletes. */
-  erase(store: Store | undefined): Promise<void>;
-}
-
-/** A message after translation. */
-export interface Translated extends wire.Message {
-  unreadable?: "history" | "invalid";
-  waiting?: boolean;
+/** Where a file is uploaded or downloaded. */
+export interface Ticket {
+  readonly media: string;
+  readonly url: string;
 }
 
 /** Translates between the core's plaintext and the server's ciphertext. Every promise settles when its session ends. */

@@ -7,6 +7,7 @@ import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Core } from "./core.js";
 import { encryptedRefusal } from "./gate.js";
+import type { Entry } from "./pending.js";
 import type { Session } from "./session.js";
 
 // A lane is the outbox of one conversation. Its drafts go out pipelined: several are
@@ -53,24 +54,6 @@ interface Lane {
   /** Refusals to retry in a row. */
   attempts: number;
   queued: boolean;
-}
-
-/** A draft, with what is not stored. */
-export interface Entry {
-  readonly r: DraftRecord;
-  /** In which it is stored as it stands here; it is written only after. */
-  generation: number;
-  /** Under its number, and not refused for certain since: it may be at the server. */
-  written: boolean;
-  /** Was written before the last time, too, and that copy may be stored, or still arrive. */
-  earlier: boolean;
-  /** Was stored once; one that was not can be taken back. */
-  stored: boolean;
-  refused?: wire.Error;
-  /** Hears that it was taken back. */
-  takenBack?: () => void;
-  /** The failed draft whose place it takes, as long as it may be taken back. */
-  instead?: Entry;
 }
 
 const draftsMax = 10_000;

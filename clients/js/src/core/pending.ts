@@ -1,8 +1,25 @@
 import type { AnyEvent } from "../api.js";
-import { isEmpty, noChanges, type Changes, type LaneRecord } from "../store.js";
+import { isEmpty, noChanges, type Changes, type DraftRecord, type LaneRecord } from "../store.js";
+import type * as wire from "../wire/schema.js";
 import type { Conv } from "./conversation.js";
-import type { Erasure } from "./erasure.js";
-import type { Entry } from "./outbox.js";
+
+/** A draft, with what is not stored. */
+export interface Entry {
+  readonly r: DraftRecord;
+  /** In which it is stored as it stands here; it is written only after. */
+  generation: number;
+  /** Under its number, and not refused for certain since: it may be at the server. */
+  written: boolean;
+  /** Was written before the last time, too, and that copy may be stored, or still arrive. */
+  earlier: boolean;
+  /** Was stored once; one that was not can be taken back. */
+  stored: boolean;
+  refused?: wire.Error;
+  /** Hears that it was taken back. */
+  takenBack?: () => void;
+  /** The failed draft whose place it takes, as long as it may be taken back. */
+  instead?: Entry;
+}
 
 /** What happened since the last change of the store, so that all of it costs one
  * transaction. */
@@ -19,7 +36,7 @@ export class Pending {
   /** Ranges that a restore took: own messages in them become failed drafts. */
   readonly lost: { conversation: string; from: number; to: number }[] = [];
   /** Users to remove from the stored messages first. Each comes with a conversation to store. */
-  readonly erasures: Erasure[] = [];
+  readonly erasures: { apply(next: Changes): Promise<void> }[] = [];
   /** Resolves once it is applied, and rejects if it never will be. */
   readonly done: Promise<void>;
   #resolve!: () => void;

@@ -30,7 +30,8 @@ export function pumpOf(handlers: Readonly<Record<string, (input: never) => void>
     for (let n = 0; n < inputsMax; n++) {
       const input = held ?? ask<Input | undefined>({ op: "next" });
       if (!input) return false;
-      held = input.type === (type ??= input.type) ? undefined : input;
+      type ??= input.type;
+      held = input.type === type ? undefined : input;
       if (held) break;
       try {
         handlers[input.type]!(input as never);

@@ -23,7 +23,10 @@ function queueMicrotask(task: () => void): void {
     .catch((e: unknown) => console.error(e));
 }
 
-/** Installs what is missing. Call it before any other module of the SDK is evaluated. Timers, `console` and `performance.now` must exist. */
+/**
+ * Installs what is missing. Call it before any other module of the SDK is evaluated.
+ * Timers, `console` and `performance.now` must exist.
+ */
 export function installShims(): void {
   supply(globalThis, { TextEncoder, TextDecoder, atob, btoa, structuredClone, queueMicrotask });
   supply(Array.prototype, { at });

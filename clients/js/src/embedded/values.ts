@@ -1,7 +1,8 @@
 // Converts the values and errors of NativeApi to and from their JSON forms.
 import type { Failure, Tick } from "../api.js";
+import type { ConversationData } from "../core/conversation.js";
 import { noEncryption, ParleyError } from "../errors.js";
-import { ConversationView, type ConversationData } from "../views.js";
+import { ConversationView } from "../views.js";
 import { log, side, stringify } from "./abi.js";
 import type { CallError, TickRange } from "./native-types.js";
 
@@ -66,14 +67,17 @@ export function parse(json: string, name: string): unknown {
 }
 
 /** The wording of the engines' own exceptions, which the SDK can quote as the cause of a failure. */
-const engineWording =
-  /\b(Type|Reference|Range|Syntax|Internal|URI)Error\b|\b(of|is) undefined\b|\bundefined is not\b|: undefined$|\bnot a function\b|\[object \w+\]/;
+const engineWording = [
+  /\b(Type|Reference|Range|Syntax|Internal|URI)Error\b/,
+  /\b(of|is) undefined\b|\bundefined is not\b|: undefined$/,
+  /\bnot a function\b|\[object \w+\]/,
+];
 const optionMissing = noEncryption().message;
 const fault = "a fault in the SDK; the log has the details";
 
 function failureOf({ code, message }: Failure): Failure {
   if (message === optionMissing) return { code, message: "encryption is turned off, or this platform cannot run it" };
-  if (code === "rejected" || !engineWording.test(message)) return { code, message };
+  if (code === "rejected" || !engineWording.some((wording) => wording.test(message))) return { code, message };
   log(message);
   return { code, message: fault };
 }

@@ -1,8 +1,20 @@
 import type { Core } from "../core/core.js";
 import type { Account } from "../encryption-api.js";
-import type { ReadKeys } from "./codes.js";
-import type { Export } from "./export.js";
+import type { Span } from "../store.js";
+import type * as wire from "../wire/schema.js";
+import type { ReadKeys, WriteKeys } from "./codes.js";
 import type { Vault } from "./vault.js";
+
+/** An archive that this device writes. It is part of the account's record. */
+export interface Export extends WriteKeys {
+  /** Ends in a slash. */
+  readonly directory: string;
+  /** The number of the last index. */
+  number: number;
+  parts: wire.ArchivePart[];
+  /** The sequences that are in no part yet, by conversation. */
+  todo: Record<string, Span[]>;
+}
 
 /** A backup to which this device appends. */
 export interface Backup extends Export {

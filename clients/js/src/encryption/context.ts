@@ -2,30 +2,17 @@ import { pause } from "../core/clock.js";
 import type { Core } from "../core/core.js";
 import type { Session } from "../core/session.js";
 import type { AccountState } from "./account.js";
+import type { BaseContext, Rooms } from "./base-context.js";
 import { pinReported } from "./boundary.js";
 import { Identity } from "./identity.js";
-import type { Http } from "./http.js";
 import { Keys } from "./keys.js";
 import { Lists } from "./lists.js";
 import { Reader } from "./reader.js";
 import type { Room } from "./room.js";
-import { ignorePermanent, Server } from "./server.js";
+import { ignorePermanent, Server, type Http } from "./server.js";
 import type { Vault } from "./vault.js";
 
 const syncPoll = 50;
-
-/** The layer's encrypted conversations. */
-export interface Rooms {
-  /** Returns the room of a conversation, which from then on counts as encrypted. */
-  get(id: string): Room;
-  all(): Room[];
-  /** Returns those that were used recently. */
-  loaded(): Room[];
-  /** Follows up a change that was made outside of `run`. */
-  changed(room: Room): void;
-  /** Runs a task in a room, follows up what it changed, and resolves once that is durable. */
-  run<T>(room: Room, task: () => Promise<T> | T): Promise<T>;
-}
 
 /** What the app has chosen. */
 export interface Choices {
@@ -34,7 +21,7 @@ export interface Choices {
 }
 
 /** Context is what the layer's operations share during one session. */
-export class Context {
+export class Context implements BaseContext {
   readonly server: Server;
   readonly keys: Keys;
   readonly identity = new Identity(this);

@@ -2,7 +2,7 @@
 import { size, within } from "../ranges.js";
 import type { Span } from "../store.js";
 import { fromHex, randomHex } from "../wire/bytes.js";
-import type * as wire from "../wire/schema.js";
+import type { Export } from "./account.js";
 import { encodeRecord, recordMax, seal } from "./archive.js";
 import { authorOf, type Authored } from "./authors.js";
 import type { WriteKeys } from "./codes.js";
@@ -17,17 +17,6 @@ import { deleteFiles, listFiles, putFile } from "./user-files.js";
 const partSize = 1024 * 1024;
 /** How many messages are read while a conversation is held. */
 const batchMax = 1_000;
-
-/** An archive that this device writes. It is part of the account's record. */
-export interface Export extends WriteKeys {
-  /** Ends in a slash. */
-  readonly directory: string;
-  /** The number of the last index. */
-  number: number;
-  parts: wire.ArchivePart[];
-  /** The sequences that are in no part yet, by conversation. */
-  todo: Record<string, Span[]>;
-}
 
 /** Returns the whole history, as `Export.todo`. */
 export function everything(c: Context): Export["todo"] {

@@ -21,8 +21,11 @@ const pageMax = 500;
 const uploadKeep = 30 * DAY;
 
 /** The types that the server shows inline. A blob URL has the page's origin, so no other type is safe. */
-const inline =
-  /^(image\/(jpeg|png|gif|webp|avif|heic|bmp)|video\/(mp4|quicktime|3gpp|webm|x-matroska|ogg)|audio\/(mpeg|mp4|3gpp|aac|ogg|webm|wav|flac|amr))$/;
+const inline = [
+  /^image\/(jpeg|png|gif|webp|avif|heic|bmp)$/,
+  /^video\/(mp4|quicktime|3gpp|webm|x-matroska|ogg)$/,
+  /^audio\/(mpeg|mp4|3gpp|aac|ogg|webm|wav|flac|amr)$/,
+];
 
 const hashOf = async (bytes: ArrayBuffer): Promise<Uint8Array> => new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
 
@@ -104,7 +107,7 @@ export async function downloadFile(core: Core, id: string, media: string, files:
     const key = await crypto.subtle.importKey("raw", new Uint8Array(file.key), "AES-GCM", false, ["decrypt"]);
     const plaintext = await crypto.subtle.decrypt(algorithm, key, ciphertext).catch(() => undefined);
     const type = file.type.split(";")[0]!.trim().toLowerCase();
-    if (plaintext) return new Blob([plaintext], { type: inline.test(type) ? type : OPAQUE });
+    if (plaintext) return new Blob([plaintext], { type: inline.some((pattern) => pattern.test(type)) ? type : OPAQUE });
   }
   throw new ParleyError("no_media", `file ${media} does not match the hash and key in its message`);
 }

@@ -1,14 +1,7 @@
 import { ParleyError, reasonOf } from "../errors.js";
 import { put } from "../media.js";
 import { join } from "../wire/codec.js";
-import { addressOf, OPAQUE } from "./server.js";
-
-/** Transfers the layer's own files: large handshakes and archives. Addresses are as the server gave them. */
-export interface Http {
-  put(url: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>;
-  /** There is a body only if the status is 200 and it has at most `max` bytes. */
-  get(url: string, max: number, signal: AbortSignal): Promise<{ readonly status: number; readonly body?: Uint8Array }>;
-}
+import { addressOf, OPAQUE, type Http } from "./server.js";
 
 /** Returns the transfers of browsers and Node. */
 export const webHttp = (socket: string): Http => ({

@@ -1,6 +1,7 @@
 import { backoff } from "../core/clock.js";
 import { ParleyError } from "../errors.js";
-import type { Context } from "./context.js";
+import type { BaseContext } from "./base-context.js";
+import type { Lists } from "./lists.js";
 import { isPermanent, Refused, STALE_EPOCH } from "./server.js";
 import { hasBackup } from "./user-files.js";
 
@@ -9,16 +10,20 @@ const roundsMax = 8;
 export const notLinked = (): ParleyError =>
   new ParleyError("not_allowed", "this device does not hold the account key; link it, or restore the backup", { reason: "not_linked" });
 
+interface IdentityContext extends BaseContext {
+  readonly lists: Lists;
+}
+
 /** Identity keeps the user's signed device list on the server, for one session. Its operations run one at a time. */
 export class Identity {
   /** Whether this session has read the list, or has learned that the server has none. */
   known = false;
 
-  readonly #c: Context;
+  readonly #c: IdentityContext;
   #ready: Promise<void> | undefined;
   #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(context: Context) {
+  constructor(context: IdentityContext) {
     this.#c = context;
   }
 

@@ -1,5 +1,5 @@
 // Translates pushes and replies in place. Each function runs within `Room.run`.
-import type { Translated } from "../core/layer.js";
+import type { Translated } from "../core/conversation.js";
 import * as wire from "../wire/schema.js";
 import { belongs } from "./authors.js";
 import type { Context } from "./context.js";

@@ -1,5 +1,5 @@
 import { now } from "../core/clock.js";
-import type { Context } from "./context.js";
+import type { BaseContext } from "./base-context.js";
 import { isBadInput } from "./mls-errors.js";
 import type { Room } from "./room.js";
 
@@ -16,11 +16,11 @@ export const pinnedAt = async (room: Room, hash: string): Promise<number> => (aw
 
 /** Lists fetches and pins the device lists of other users, for one session. */
 export class Lists {
-  readonly #c: Context;
+  readonly #c: BaseContext;
   /** When each user's list was last fetched, by their hash, and how long a doubt must wait after that. */
   readonly #fetched = new Map<string, { readonly at: number; wait: number }>();
 
-  constructor(context: Context) {
+  constructor(context: BaseContext) {
     this.#c = context;
   }
 

@@ -2,15 +2,8 @@
 // because it is of the present and they may be read much later. Each function runs within `Room.run`.
 import { isDirect } from "../ids.js";
 import * as wire from "../wire/schema.js";
-import type { Room } from "./room.js";
+import type { Membership, Room } from "./room.js";
 import { Refused, type Server } from "./server.js";
-
-export interface Membership {
-  /** The sequences for which `users` is known, as long as every event is followed. */
-  readonly from: number;
-  readonly to: number;
-  readonly users: Set<string>;
-}
 
 /** Returns the members at a sequence, if they are known. */
 export function membersAt({ membership: m }: Room, seq: number): Set<string> | undefined {

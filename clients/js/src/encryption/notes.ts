@@ -11,7 +11,17 @@ import { mark } from "./progress.js";
 import type { Live, Room } from "./room.js";
 import { fromWire, intersect, subtract, toWire, union } from "./spans.js";
 import { padded } from "./vault.js";
-import { partMax, type Answer } from "./wants.js";
+
+/** An answer to a request has at most this many parts, of this many bytes. */
+export const partsMax = 8;
+export const partMax = 24 * 1024;
+
+/** A note that answers this device's request. */
+export interface Answer {
+  readonly sender: string;
+  readonly device: string;
+  readonly resend: wire.Resend;
+}
 
 /** Reads a note of the group log. One that is invalid, repeated or this device's own is skipped. */
 export function readNote(room: Room, live: Live, me: string, entry: wire.Entry): void {

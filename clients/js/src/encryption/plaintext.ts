@@ -1,5 +1,5 @@
 // The stored plaintext of messages, and how it replaces the ciphertext in what the server sends.
-import type { Translated } from "../core/layer.js";
+import type { Translated } from "../core/conversation.js";
 import { within } from "../ranges.js";
 import type { Span } from "../store.js";
 import { toHex, utf8 } from "../wire/bytes.js";

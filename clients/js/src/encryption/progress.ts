@@ -1,7 +1,5 @@
 // Which messages of a conversation this device has, lacks, and has yet to report or back up.
-import { within } from "../ranges.js";
 import type { Span } from "../store.js";
-import type { Room } from "./room.js";
 import { covering, union } from "./spans.js";
 
 /** How soon a status note is owed. */
@@ -39,6 +37,12 @@ export interface Progress {
   unsaved: Span[];
 }
 
+/** What these functions need of a room. */
+interface Tracked {
+  readonly r: Progress & { readonly seq: number };
+  save(): void;
+}
+
 /** Returns the progress of a room that has read up to a sequence without keeping any. */
 export function blankProgress(seq: number): Progress {
   return {
@@ -61,45 +65,22 @@ export function blankProgress(seq: number): Progress {
 }
 
 /** Records that messages are readable or need nothing. */
-export function gain(room: Room, from: number, to: number): void {
+export function gain(room: Tracked, from: number, to: number): void {
   const { r } = room;
   r.have = union(r.have, [[from, to]]).slice(-haveMax);
   if (from <= r.surveyed + 1 && to <= r.seq + 1) r.surveyed = Math.max(r.surveyed, to);
   room.save();
 }
 
-export function owe(room: Room, urgency: number): void {
+export function owe(room: Tracked, urgency: number): void {
   if (room.r.owed >= urgency) return;
   room.r.owed = urgency;
   room.save();
 }
 
 /** Adds sequences to one of the lists that may hold more than is needed. */
-export function mark(room: Room, list: "refresh" | "recheck" | "unsaved", spans: readonly Span[]): void {
+export function mark(room: Tracked, list: "refresh" | "recheck" | "unsaved", spans: readonly Span[]): void {
   if (spans.length === 0) return;
   room.r[list] = covering(union(room.r[list], spans), 64);
-  room.save();
-}
-
-/** Forgets the sequences after `last`, which a restored server gives to other messages. */
-export function rewind(room: Room, last: number): void {
-  const { r } = room;
-  const cut = (spans: readonly Span[]) => within(spans, 1, last);
-  for (const key of ["seq", "surveyed", "reported", "checked"] as const) r[key] = Math.min(r[key], last);
-  r.have = cut(r.have);
-  room.membership = undefined;
-  r.lacking = Object.fromEntries(Object.entries(r.lacking).map(([hash, spans]) => [hash, cut(spans)]));
-  for (const q of room.requests.values()) {
-    room.putRequest({
-      ...q,
-      want: cut(q.want),
-      rest: cut(q.rest),
-      asked: cut(q.asked),
-      approved: cut(q.approved),
-      tries: q.tries.map(cut),
-    });
-  }
-  room.vault.mls.rewind(room.id, last);
-  owe(room, BATCHED); // the notes since the server's backup are gone too
   room.save();
 }

@@ -9,7 +9,8 @@ import { fetchMembership, followMembers, hidesEvents, membersAt } from "./member
 import { isBadInput } from "./mls-errors.js";
 import { readNote } from "./notes.js";
 import { editsMax, emojiMax, forget, isMessage, isSecret, keep, recordOf, type Plaintext } from "./plaintext.js";
-import { BATCHED, gain, owe, rewind } from "./progress.js";
+import { BATCHED, gain, owe } from "./progress.js";
+import { rewind } from "./rewind.js";
 import type { Room } from "./room.js";
 import { ignorePermanent, Refused, type Server } from "./server.js";
 

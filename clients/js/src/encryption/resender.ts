@@ -7,12 +7,12 @@ import { encryptRecords } from "./archive.js";
 import { loadAge } from "./codes.js";
 import type { Context } from "./context.js";
 import { pinnedAt } from "./lists.js";
+import { partMax, partsMax } from "./notes.js";
 import { hasExpired, isYoung, recordsIn, type Plaintext } from "./plaintext.js";
 import { encodeMessage } from "./records.js";
 import type { Request, Room } from "./room.js";
 import { sendNote } from "./sender.js";
 import { append, covering, intersect, same, spansMax, subtract, toWire, union } from "./spans.js";
-import { partMax, partsMax } from "./wants.js";
 
 /** A device gets each answer at most this often, in passes that are this far apart. */
 const triesMax = 3;

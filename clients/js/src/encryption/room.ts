@@ -3,11 +3,18 @@ import type { Span } from "../store.js";
 import type { Init } from "../wire/codec.js";
 import { fromHex } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
-import type { Membership } from "./membership.js";
 import { MlsError } from "./mls.js";
 import { BATCHED, blankProgress, mark, owe, URGENT, type Progress } from "./progress.js";
 import { Refused, type Server } from "./server.js";
 import type { Vault } from "./vault.js";
+
+/** Who was a member at the cursor; membership.ts maintains it. */
+export interface Membership {
+  /** The sequences for which `users` is known, as long as every event is followed. */
+  readonly from: number;
+  readonly to: number;
+  readonly users: Set<string>;
+}
 
 /** What is stored of every encrypted conversation. */
 export interface RoomRecord extends Progress {

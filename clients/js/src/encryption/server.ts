@@ -5,10 +5,16 @@ import { fromHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
 import { hashOf } from "./codes.js";
-import type { Http } from "./http.js";
 
 export const STALE_EPOCH = 1007;
 export const OPAQUE = "application/octet-stream";
+
+/** Transfers the layer's own files: large handshakes and archives. Addresses are as the server gave them. */
+export interface Http {
+  put(url: string, bytes: Uint8Array, signal: AbortSignal): Promise<void>;
+  /** There is a body only if the status is 200 and it has at most `max` bytes. */
+  get(url: string, max: number, signal: AbortSignal): Promise<{ readonly status: number; readonly body?: Uint8Array }>;
+}
 
 /** How many of the layer's own requests are in flight at once. */
 const requestsMax = 16;

@@ -9,6 +9,7 @@ import { decryptRecords } from "./archive.js";
 import { authored } from "./authors.js";
 import { loadAge } from "./codes.js";
 import type { Context } from "./context.js";
+import { partsMax, type Answer } from "./notes.js";
 import { isYoung, keep, recordOf, recordsIn, recordsOf, type Plaintext } from "./plaintext.js";
 import { BATCHED, gain, mark, owe, URGENT } from "./progress.js";
 import { fill, isWellFormed } from "./records.js";
@@ -19,15 +20,6 @@ import { append, covering, fromWire, intersect, same, union } from "./spans.js";
 /** How many missed messages are looked at, the newest first. */
 const surveyMax = 10_000;
 const pageMax = 200;
-export const partsMax = 8;
-export const partMax = 24 * 1024;
-
-/** A note that answers this device's request. */
-export interface Answer {
-  readonly sender: string;
-  readonly device: string;
-  readonly resend: wire.Resend;
-}
 
 /** Survey goes backwards through the messages that the reader skipped or could not decrypt. */
 class Survey {

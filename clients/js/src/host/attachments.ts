@@ -1,8 +1,8 @@
 // Uploads, downloads and forwards files by path. Their contents never enter the script's memory.
 import type { ConversationId, MediaId, UploadOptions } from "../api.js";
-import type { Ticket } from "../core/calls.js";
+import type { Link } from "../core/calls.js";
+import type { Ticket } from "../core/layer.js";
 import { ParleyError } from "../index.js";
-import type { Link } from "../tabs.js";
 import { sameBytes } from "../wire/bytes.js";
 import type { FileKey } from "../wire/schema.js";
 import { pathOf } from "./addresses.js";

@@ -1,5 +1,5 @@
 // The host's file calls with typed errors, limits and temporary files.
-import type { Http } from "../encryption/http.js";
+import type { Http } from "../encryption/server.js";
 import { reasonOf } from "../errors.js";
 import { ParleyError, StoreError } from "../index.js";
 import { randomHex } from "../wire/bytes.js";

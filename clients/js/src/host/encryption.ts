@@ -1,5 +1,5 @@
 // The encryption layer on a host's instance of the MLS module.
-import type { Provider } from "../core/layer.js";
+import type { Provider } from "../core/gate.js";
 import type { Choices } from "../encryption/context.js";
 import { Mls, type Exports } from "../encryption/mls.js";
 import { openLayer } from "../encryption/open.js";

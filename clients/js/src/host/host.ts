@@ -69,7 +69,10 @@ export interface HostOptions
     Pick<SqliteOptions, "markerDirectory" | "installation"> {
   /** The server: ws://host:port/ws or wss://…. */
   url: string;
-  /** An absolute path or `file:` URL for one user's databases and `parley-files/`. It is created if it is missing. Exclude it from device backups. */
+  /**
+   * An absolute path or `file:` URL for one user's databases and `parley-files/`.
+   * It is created if it is missing. Exclude it from device backups.
+   */
   directory: string;
   /** End-to-end encryption. Default: on if the host has `mls`. */
   encryption?: boolean | { readonly resendToUnverified?: boolean };

@@ -67,7 +67,10 @@ export class Database {
     return this.#db;
   }
 
-  /** Takes the database over, and calls `then`. If it is `restored`, that must call `renew` before any `write`. A failure closes the database. */
+  /**
+   * Takes the database over, and calls `then`. If it is `restored`, that must call `renew` before any `write`.
+   * A failure closes the database.
+   */
   async open<T>(then: (restored: boolean) => Promise<T>): Promise<T> {
     try {
       let empty = await this.#connect();

@@ -12,7 +12,10 @@ export interface SqlStatement {
  * the pragmas. A call rejects with an error whose `resultCode` is SQLite's primary or extended result code.
  */
 export interface SqlDatabase {
-  /** Runs statements that return no rows between `BEGIN IMMEDIATE` and `COMMIT`. After a failure, it rolls back and rejects with the first error. */
+  /**
+   * Runs statements that return no rows between `BEGIN IMMEDIATE` and `COMMIT`.
+   * After a failure, it rolls back and rejects with the first error.
+   */
   run(statements: readonly SqlStatement[]): Promise<void>;
   /** Runs a `SELECT` or a `PRAGMA` outside a transaction, and returns its rows, if any. No row exceeds 1 MB. */
   query(sql: string, params: readonly SqlValue[]): Promise<SqlValue[][]>;
@@ -33,8 +36,8 @@ export interface SqliteOptions {
   /** Holds `messages.db` and `keys.db`. Each user needs a directory of their own. */
   readonly directory: string;
   /**
-   * Holds `messages-marker.db` and `keys-marker.db`, by which a restored or copied store is detected. It must be left out of backups, must not be
-   * a cache that the system clears, and must belong to this store alone. Default: `directory`.
+   * Holds `messages-marker.db` and `keys-marker.db`, by which a restored or copied store is detected. It must be left out
+   * of backups, must not be a cache that the system clears, and must belong to this store alone. Default: `directory`.
    */
   readonly markerDirectory?: string | undefined;
   /** Identifies this installation, such as a value in a keychain that is never backed up. If it changes, the store counts as a copy. */

@@ -27,7 +27,11 @@ export function atob(text: string): string {
   const out = new Uint8Array((text.length * 3) >> 2);
   for (let i = 0, o = 0, n = 0, bits = 0; i < text.length; i++) {
     n = (n << 6) | values[text.charCodeAt(i)]!;
-    if ((bits += 6) >= 8) out[o++] = n >> (bits -= 8);
+    bits += 6;
+    if (bits >= 8) {
+      bits -= 8;
+      out[o++] = n >> bits;
+    }
   }
   return binaryOf(out);
 }
