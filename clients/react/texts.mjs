@@ -6,16 +6,19 @@ import { transform } from "esbuild";
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 
+const literal = /"(?:[^"\\]|\\.)*"/g;
+/** A call of `t` or `rich`. It captures the first argument if that consists of string literals. */
+const calls = new RegExp(String.raw`(?<![\w.])(?:t|rich)\(\s*(?:(${literal.source}(?:\s*\+\s*${literal.source})*)\s*[,)]|.*)`, "g");
+
 /** Returns the English texts that a directory passes to `t` and `rich`. */
 function textsIn(directory) {
   const texts = new Set();
   for (const name of readdirSync(directory, { recursive: true }).sort()) {
     if (!/\.tsx?$/.test(name) || name === "base/i18n.ts") continue;
-    for (const [call, literal] of readFileSync(join(directory, name), "utf8").matchAll(
-      /(?<![\w.])(?:t|rich)\(\s*(?:("(?:[^"\\]|\\.)*")\s*[,)]|.*)/g,
-    )) {
-      if (!literal) throw new Error(`${name}: the text must be one string literal: ${call}`);
-      texts.add(JSON.parse(literal));
+    for (const [call, argument] of readFileSync(join(directory, name), "utf8").matchAll(calls)) {
+      if (!argument) throw new Error(`${name}: the text must be a string literal, or several joined by +: ${call}`);
+      const pieces = argument.match(literal).map((piece) => JSON.parse(piece));
+      texts.add(pieces.join(""));
     }
   }
   return texts;

@@ -1,5 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
-import { Panes, type DialogName as ChatDialog } from "@parleychat/react/src/shell/Panes.tsx";
+import type { DialogName as ChatDialog } from "@parleychat/react/src/list/ConversationList.tsx";
+import { Panes } from "@parleychat/react/src/shell/Panes.tsx";
 import { useBadge } from "@parleychat/react/src/list/use-badge.ts";
 import icon from "./icon.svg";
 import { useLive } from "./live.ts";

@@ -1,4 +1,5 @@
-import { language, setLanguage, type Translations } from "@parleychat/react/src/base/i18n.ts";
+import { language, setLanguage } from "@parleychat/react/src/base/i18n.ts";
+import type { Translations } from "@parleychat/react/src/locales/index.ts";
 
 /** The texts that only the messenger uses, by language. */
 const catalogs = new Map<string, () => Promise<{ default: Translations }>>([

@@ -18,7 +18,8 @@ async function start(options, more = "") {
       `${folder}/logo.svg`,
       '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 2 2"><circle cx="1" cy="1" r="1" fill="#fc0"/></svg>',
     );
-    return `issuer: ${provider.url}\noidc-client-id: parley\nbrand-name: ${brand}\nbrand-logo: ${folder}/logo.svg\nbrand-color: "#ffcc00"\n${more}`;
+    const branding = `brand-name: ${brand}\nbrand-logo: ${folder}/logo.svg\nbrand-color: "#ffcc00"`;
+    return `issuer: ${provider.url}\noidc-client-id: parley\n${branding}\n${more}`;
   });
   return [server, provider];
 }

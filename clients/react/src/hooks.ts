@@ -1,5 +1,5 @@
 // "@parleychat/react/hooks": the provider and the hooks, which need no DOM. docs/sdk/react.md is the manual.
-export type { Translations } from "./base/i18n.ts";
+export type { Translations } from "./locales/index.ts";
 export { ParleyProvider, useClient, useConnection, type ParleyProviderProps } from "./public/ParleyProvider.tsx";
 export { useBadge } from "./list/use-badge.ts";
 export { useComposer, type ComposerState } from "./composer/use-composer.ts";

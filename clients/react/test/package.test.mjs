@@ -36,7 +36,8 @@ async function closeDevices() {
 const html = (
   root = "",
 ) => `<!doctype html><html lang="en"><title>Shop</title><link rel="stylesheet" href="/app.css"><script type="module" src="/app.js"></script>
-  <main><h1>Shop</h1><p id="own"><button class="button">Buy</button> <a class="badge icon" href="#a">New</a> <input aria-label="Coupon" class="input"></p><div id="root">${root}</div></main>`;
+  <main><h1>Shop</h1><p id="own"><button class="button">Buy</button> <a class="badge icon" href="#a">New</a>
+  <input aria-label="Coupon" class="input"></p><div id="root">${root}</div></main>`;
 
 async function serve(entry, library, options) {
   for (const [path, text] of await bundle(entry, library, options)) site.routes.set(path, text);

@@ -1,5 +1,5 @@
 // Arabic: the texts that only the messenger uses. This is a machine translation.
-import type { Translations } from "@parleychat/react/src/base/i18n.ts";
+import type { Translations } from "@parleychat/react/src/locales/index.ts";
 
 export default {
   "{count} new messages#any_count": "رسائل جديدة: {count}",
@@ -57,8 +57,10 @@ export default {
     "الإشعارات محظورة. اسمح بها لهذا الموقع من إعدادات المتصفح، ثم فعّلها هنا.",
   "Notifications need a secure (HTTPS) connection.": "تتطلب الإشعارات اتصالًا آمنًا (HTTPS).",
   or: "أو",
-  "Parley can’t read or save its data. Reload the page. If that doesn’t help, log out to clear the data. Encrypted messages are then lost on this device.":
-    "لا يستطيع Parley قراءة بياناته أو حفظها. أعد تحميل الصفحة. إن لم ينفع ذلك، فسجّل الخروج لمسح البيانات. وعندها ستفقد الرسائل المشفّرة على هذا الجهاز.",
+  ["Parley can’t read or save its data. Reload the page. If that doesn’t help, " +
+  "log out to clear the data. Encrypted messages are then lost on this device."]:
+    "لا يستطيع Parley قراءة بياناته أو حفظها. أعد تحميل الصفحة. " +
+    "إن لم ينفع ذلك، فسجّل الخروج لمسح البيانات. وعندها ستفقد الرسائل المشفّرة على هذا الجهاز.",
   "Parley has stopped": "توقف Parley",
   "Parley is open elsewhere": "تطبيق Parley مفتوح في مكان آخر",
   "Parley needs space to save your messages. Free up some space, then reload the page.":
@@ -93,7 +95,8 @@ export default {
   "This version of Parley is not compatible with the server.": "هذا الإصدار من Parley غير متوافق مع الخادم.",
   "To get notifications, add Parley to your Home Screen from the Share menu and open it from there.":
     "لتلقي الإشعارات، أضف Parley إلى الشاشة الرئيسية من قائمة المشاركة وافتحه من هناك.",
-  "To read them again, you will need your recovery code or a linked device.": "لقراءتها مجددًا، ستحتاج إلى رمز الاسترداد أو إلى جهاز مرتبط.",
+  "To read them again, you will need your recovery code or a linked device.":
+    "لقراءتها مجددًا، " + "ستحتاج إلى رمز الاسترداد أو إلى جهاز مرتبط.",
   Token: "رمز الدخول",
   "Turn on notifications to hear about new messages when you aren’t looking at Parley.":
     "فعّل الإشعارات لتعرف بالرسائل الجديدة عندما لا يكون Parley أمامك.",
@@ -111,7 +114,8 @@ export default {
     "لن تصلك الإشعارات إلا عندما يكون Parley مفتوحًا. لا يرسل هذا الخادم إشعارات فورية.",
   "Your conversations will be removed from this browser.": "ستُزال محادثاتك من هذا المتصفح.",
   "Your encrypted messages will be backed up first.": "ستُنسخ رسائلك المشفّرة احتياطيًا أولًا.",
-  "Your encrypted messages will be permanently lost on this device. Unless another device has them, this is the last copy, and logging in again won’t bring them back.":
+  ["Your encrypted messages will be permanently lost on this device. " +
+  "Unless another device has them, this is the last copy, and logging in again won’t bring them back."]:
     "ستفقد رسائلك المشفّرة نهائيًا على هذا الجهاز. وما لم تكن موجودة على جهاز آخر، فهذه آخر نسخة منها، ولن يعيدها تسجيل الدخول مجددًا.",
   "Your session couldn’t be renewed. Unsent messages are saved.": "تعذّر تجديد جلستك. الرسائل غير المرسلة محفوظة.",
   "Your session has expired. Unsent messages are saved and will be sent after you log in.":

@@ -1,5 +1,5 @@
 // German: the texts that only the messenger uses. This is a machine translation.
-import type { Translations } from "@parleychat/react/src/base/i18n.ts";
+import type { Translations } from "@parleychat/react/src/locales/index.ts";
 
 export default {
   "{count} new messages#any_count": "{count} neue Nachrichten",
@@ -56,8 +56,10 @@ export default {
     "Benachrichtigungen sind blockiert. Erlaube sie für diese Website in den Browsereinstellungen und schalte sie dann hier ein.",
   "Notifications need a secure (HTTPS) connection.": "Benachrichtigungen erfordern eine sichere Verbindung (HTTPS).",
   or: "oder",
-  "Parley can’t read or save its data. Reload the page. If that doesn’t help, log out to clear the data. Encrypted messages are then lost on this device.":
-    "Parley kann seine Daten weder lesen noch speichern. Lade die Seite neu. Hilft das nicht, melde dich ab, um die Daten zu löschen. Verschlüsselte Nachrichten gehen dann auf diesem Gerät verloren.",
+  ["Parley can’t read or save its data. Reload the page. If that doesn’t help, " +
+  "log out to clear the data. Encrypted messages are then lost on this device."]:
+    "Parley kann seine Daten weder lesen noch speichern. Lade die Seite neu. " +
+    "Hilft das nicht, melde dich ab, um die Daten zu löschen. Verschlüsselte Nachrichten gehen dann auf diesem Gerät verloren.",
   "Parley has stopped": "Parley wurde angehalten",
   "Parley is open elsewhere": "Parley ist woanders geöffnet",
   "Parley needs space to save your messages. Free up some space, then reload the page.":
@@ -114,8 +116,10 @@ export default {
     "Du wirst nur benachrichtigt, solange Parley geöffnet ist. Dieser Server sendet keine Push-Benachrichtigungen.",
   "Your conversations will be removed from this browser.": "Deine Unterhaltungen werden aus diesem Browser entfernt.",
   "Your encrypted messages will be backed up first.": "Deine verschlüsselten Nachrichten werden vorher gesichert.",
-  "Your encrypted messages will be permanently lost on this device. Unless another device has them, this is the last copy, and logging in again won’t bring them back.":
-    "Deine verschlüsselten Nachrichten gehen auf diesem Gerät endgültig verloren. Wenn kein anderes Gerät sie hat, ist dies die letzte Kopie, und eine neue Anmeldung bringt sie nicht zurück.",
+  ["Your encrypted messages will be permanently lost on this device. " +
+  "Unless another device has them, this is the last copy, and logging in again won’t bring them back."]:
+    "Deine verschlüsselten Nachrichten gehen auf diesem Gerät endgültig verloren. " +
+    "Wenn kein anderes Gerät sie hat, ist dies die letzte Kopie, und eine neue Anmeldung bringt sie nicht zurück.",
   "Your session couldn’t be renewed. Unsent messages are saved.":
     "Deine Sitzung konnte nicht verlängert werden. Ungesendete Nachrichten sind gespeichert.",
   "Your session has expired. Unsent messages are saved and will be sent after you log in.":

@@ -1,5 +1,5 @@
 // Spanish: the texts that only the messenger uses. This is a machine translation.
-import type { Translations } from "@parleychat/react/src/base/i18n.ts";
+import type { Translations } from "@parleychat/react/src/locales/index.ts";
 
 export default {
   "{count} new messages#any_count": "{count} mensajes nuevos",
@@ -57,8 +57,10 @@ export default {
     "Las notificaciones están bloqueadas. Permítelas para este sitio en los ajustes del navegador y actívalas aquí.",
   "Notifications need a secure (HTTPS) connection.": "Las notificaciones requieren una conexión segura (HTTPS).",
   or: "o",
-  "Parley can’t read or save its data. Reload the page. If that doesn’t help, log out to clear the data. Encrypted messages are then lost on this device.":
-    "Parley no puede leer ni guardar sus datos. Recarga la página. Si no funciona, cierra sesión para borrar los datos. Los mensajes cifrados se perderán entonces en este dispositivo.",
+  ["Parley can’t read or save its data. Reload the page. If that doesn’t help, " +
+  "log out to clear the data. Encrypted messages are then lost on this device."]:
+    "Parley no puede leer ni guardar sus datos. Recarga la página. Si no funciona, cierra sesión para borrar los datos. " +
+    "Los mensajes cifrados se perderán entonces en este dispositivo.",
   "Parley has stopped": "Parley se ha detenido",
   "Parley is open elsewhere": "Parley está abierto en otro lugar",
   "Parley needs space to save your messages. Free up some space, then reload the page.":
@@ -114,8 +116,10 @@ export default {
     "Solo recibirás notificaciones mientras Parley esté abierto. Este servidor no envía notificaciones push.",
   "Your conversations will be removed from this browser.": "Tus conversaciones se quitarán de este navegador.",
   "Your encrypted messages will be backed up first.": "Antes se hará una copia de seguridad de tus mensajes cifrados.",
-  "Your encrypted messages will be permanently lost on this device. Unless another device has them, this is the last copy, and logging in again won’t bring them back.":
-    "Tus mensajes cifrados se perderán para siempre en este dispositivo. Si no están en otro dispositivo, esta es la última copia, y volver a iniciar sesión no los recuperará.",
+  ["Your encrypted messages will be permanently lost on this device. " +
+  "Unless another device has them, this is the last copy, and logging in again won’t bring them back."]:
+    "Tus mensajes cifrados se perderán para siempre en este dispositivo. " +
+    "Si no están en otro dispositivo, esta es la última copia, y volver a iniciar sesión no los recuperará.",
   "Your session couldn’t be renewed. Unsent messages are saved.": "No se pudo renovar tu sesión. Los mensajes pendientes están guardados.",
   "Your session has expired. Unsent messages are saved and will be sent after you log in.":
     "Tu sesión ha caducado. Los mensajes pendientes están guardados y se enviarán cuando inicies sesión.",

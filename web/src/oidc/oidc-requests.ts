@@ -48,7 +48,10 @@ function fail(e: unknown): never {
   throw new LoginFailure(reason, e.error_description ? `${e.error} (${e.error_description})` : e.error);
 }
 
-/** Runs requests with the provider's current discovery document. Fetching it also shows that the provider is up before the page leaves for it. */
+/**
+ * Runs requests with the provider's current discovery document.
+ * Fetching it also shows that the provider is up before the page leaves for it.
+ */
 async function withProvider<T>(use: (provider: oauth.AuthorizationServer) => Promise<T>): Promise<T> {
   const issuer = new URL(config.issuer);
   return oauth
@@ -125,7 +128,8 @@ export const redeem = (query: URLSearchParams, attempt: Attempt): Promise<{ sess
 
 async function userInfo(provider: oauth.AuthorizationServer, tokens: oauth.TokenEndpointResponse): Promise<UserInfo> {
   const claims = oauth.getValidatedIdTokenClaims(tokens)!;
-  if ([config.nameClaim, config.pictureClaim].every((claim) => !claim || claim in claims)) return {}; // the server takes them from the token
+  // The server takes them from the token, if they are there.
+  if ([config.nameClaim, config.pictureClaim].every((claim) => !claim || claim in claims)) return {};
   const response = await oauth.userInfoRequest(provider, client, tokens.access_token, options);
   const info = await oauth.processUserInfoResponse(provider, client, claims.sub, response);
   const [name, picture] = [config.nameClaim, config.pictureClaim].map((claim) => claim && info[claim]);

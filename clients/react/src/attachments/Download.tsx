@@ -27,11 +27,7 @@ export function Download({ live, id, media, url, name, label }: Props) {
     link.click(); // which is not old now
   }
   if (live.client.conversation(id)?.encrypted) return <EncryptedDownload {...{ live, id, media, name, label }} />;
-  return (
-    <a className="icon-button" href={named(url, name)} download={name} target="_blank" rel="noopener" aria-label={label} onClick={follow}>
-      <Icon name="download" />
-    </a>
-  );
+  return <a className="icon-button" href={named(url, name)} download={name} target="_blank" rel="noopener" aria-label={label} onClick={follow}><Icon name="download" /></a>;
 }
 
 /** EncryptedDownload fetches and decrypts a file at the click, and saves it without sending its name to the server. */
@@ -40,18 +36,10 @@ function EncryptedDownload({ live, id, media, name, label }: Omit<Props, "url">)
   async function save() {
     if (busy) return;
     setBusy(true);
-    await attempt(
-      live.client
-        .url(id, media)
-        .then((href) => Object.assign(document.createElement("a"), { href, download: name, target: "_blank", rel: "noopener" }).click()),
-    );
+    await attempt(live.client.url(id, media).then((href) => Object.assign(document.createElement("a"), { href, download: name, target: "_blank", rel: "noopener" }).click()));
     setBusy(false);
   }
-  return (
-    <button className="icon-button" aria-label={label} aria-busy={busy} onClick={save}>
-      {busy ? <span className="spinner" /> : <Icon name="download" />}
-    </button>
-  );
+  return <button className="icon-button" aria-label={label} aria-busy={busy} onClick={save}>{busy ? <span className="spinner" /> : <Icon name="download" />}</button>;
 }
 
 /** named asks the server to send the file name: browsers ignore `download` after a redirect to another origin. */

@@ -1,13 +1,7 @@
 // Translation. A page has one language at a time. It is only ever set in the browser, so
 // requests that share a server process cannot affect each other.
 import { createElement, Fragment, useEffect, useState, type ReactNode } from "react";
-import { catalogs } from "../locales/index.ts";
-
-/**
- * Translations by their English text. `{name}` is replaced by a value. A text that depends on
- * `{count}` has one form for each plural category of the language.
- */
-export type Translations = Readonly<Record<string, string | ({ readonly other: string } & Partial<Record<Intl.LDMLPluralRule, string>>)>>;
+import { catalogs, type Translations } from "../locales/index.ts";
 
 interface Language {
   /** The locale of dates and numbers, or undefined for the system's. */

@@ -6,6 +6,7 @@ import { formatList, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive, type Live } from "../state/live.ts";
 import { WithLock } from "../ui/Lock.tsx";
+import { typingText } from "../presence/typing-text.ts";
 import { usePresence } from "../presence/use-presence.ts";
 import { useTyping } from "../presence/use-typing.ts";
 
@@ -52,13 +53,6 @@ export function ChatBar({ conversation: c, back, details, setDetails, search }: 
       <ConversationMenu conversation={c} details={() => setDetails(true)} />
     </header>
   );
-}
-
-export function typingText(c: Conversation, typing: readonly string[], live: Live): string {
-  if (c.kind === "direct") return t("typing…");
-  const names = typing.map((u) => live.name(u));
-  if (names.length > 2) return t("{count} person is typing…|{count} people are typing…", { count: names.length });
-  return t("{names} is typing…|{names} are typing…", { names: formatList(names), count: names.length });
 }
 
 function statusText(c: Conversation, p: Presence | undefined, live: Live): string {

@@ -131,6 +131,7 @@ function stateOf(account: Account | null): string {
   if (account.backup)
     return t("Backup is on. New encrypted messages are added about once an hour while Parley is open, and when you log out.");
   return t(
-    "Backup is off in this browser. A backup brings your encrypted messages back if you lose all your devices. It is stored on the server, and only your recovery code can open it.",
+    "Backup is off in this browser. A backup brings your encrypted messages back if you lose all your devices. " +
+      "It is stored on the server, and only your recovery code can open it.",
   );
 }

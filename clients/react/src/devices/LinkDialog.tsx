@@ -75,7 +75,8 @@ export function LinkDialog({ interrupted, close }: { interrupted?: string; close
       </ul>
       <p className="lead">
         {t(
-          "It will get all your encrypted messages, and your contacts will trust it as you. Continue only if the code is from a device in front of you. Never use a code that someone sent you.",
+          "It will get all your encrypted messages, and your contacts will trust it as you. " +
+            "Continue only if the code is from a device in front of you. Never use a code that someone sent you.",
         )}
       </p>
       <TransferStatus transfer={transfer} idle={t("Preparing your history…")} />

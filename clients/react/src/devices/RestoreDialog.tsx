@@ -33,7 +33,8 @@ export function RestoreDialog({ close, done }: { close: () => void; done: () => 
           canLink
             ? t("This browser has your history, and your safety numbers stay the same.")
             : t(
-                "This browser has your history. Your account key has changed since the backup, so link this browser or start over to verify it.",
+                "This browser has your history. " +
+                  "Your account key has changed since the backup, so link this browser or start over to verify it.",
               ),
         ),
     );

@@ -54,10 +54,12 @@ export function RevokeDialog({ device, account, close }: { device: Device; accou
         <p className="lead">
           {account.backup
             ? t(
-                "If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. You will also get a new recovery code. To avoid that, log out on the device itself.",
+                "If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. " +
+                  "You will also get a new recovery code. To avoid that, log out on the device itself.",
               )
             : t(
-                "If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. To avoid that, log out on the device itself.",
+                "If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. " +
+                  "To avoid that, log out on the device itself.",
               )}
         </p>
       )}

@@ -11,7 +11,8 @@ import { useTransfer } from "./use-transfer.ts";
 
 const startingOver = () =>
   t(
-    "This browser gets a new account key, without your earlier encrypted messages. Your contacts are notified that your safety number changed, and your other devices become unverified until you link them from here.",
+    "This browser gets a new account key, without your earlier encrypted messages. Your contacts are notified " +
+      "that your safety number changed, and your other devices become unverified until you link them from here.",
   );
 
 /** Offers a browser without the account key the three ways to get one. */

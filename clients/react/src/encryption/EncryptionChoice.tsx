@@ -57,7 +57,9 @@ export function EncryptionSwitch({ on, set }: { on: boolean; set: (on: boolean) 
           close={() => ask(false)}
           act={() => set(true)}
           text={t(
-            "This is permanent: it can’t be turned off for this conversation. Only the members’ devices will be able to read new messages and files. A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted.",
+            "This is permanent: it can’t be turned off for this conversation. " +
+              "Only the members’ devices will be able to read new messages and files. " +
+              "A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted.",
           )}
         />
       )}

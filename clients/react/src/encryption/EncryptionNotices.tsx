@@ -44,7 +44,8 @@ function changeText(kind: DeviceNotice["kind"], unverified: boolean, name: React
   if (kind === "identity") {
     return name
       ? rich(
-          "{name}’s account key changed, and so did the safety number. This happens after losing a device, or logging out without a backup.",
+          "{name}’s account key changed, and so did the safety number. " +
+            "This happens after losing a device, or logging out without a backup.",
           { name },
         )
       : t("Your account key changed, and so did the safety number. This happens after losing a device, or logging out without a backup.");

@@ -21,7 +21,8 @@ export function UnverifiedNotice({ conversation, users }: { conversation: Conver
       <Icon name="alert" />
       <span>
         {rich(
-          "An unverified device can read new messages, logged in as {names}.|{count} unverified devices can read new messages, logged in as {names}.",
+          "An unverified device can read new messages, logged in as {names}.|" +
+            "{count} unverified devices can read new messages, logged in as {names}.",
           { count: devices.length, names },
         )}{" "}
         {t("A device is verified once its owner links it.")}

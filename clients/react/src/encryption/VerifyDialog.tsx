@@ -31,7 +31,8 @@ export function VerifyDialog({ conversation: c, user, close }: Props) {
         <>
           <p className="lead padded">
             {t(
-              "Your devices or your account key changed, and with them your safety numbers. Link a device that is yours, and log out any that you don’t recognize.",
+              "Your devices or your account key changed, and with them your safety numbers. " +
+                "Link a device that is yours, and log out any that you don’t recognize.",
             )}
           </p>
           <button className="option accent" onClick={() => showDevices(true)}>

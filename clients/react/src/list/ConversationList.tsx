@@ -8,10 +8,12 @@ import { formatNumber, rich, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive, type Live } from "../state/live.ts";
 import { MessageSearch } from "../ui/on-demand.tsx";
-import type { DialogName } from "../shell/Panes.tsx";
 import { RowMenus } from "./RowMenus.tsx";
 import { SetUpLine } from "../devices/SetUpLine.tsx";
 import { useConversations } from "./use-conversations.ts";
+
+/** The dialogs that the list and its menu can open. */
+export type DialogName = "chat" | "group" | "encrypted group" | "channel" | "profile" | "devices" | "backup";
 
 /** SearchScope is what the search field looks in: the names of the chats, all messages, or those of one conversation. */
 export type SearchScope = "chats" | "messages" | { readonly conversation: ConversationId };

@@ -1,6 +1,6 @@
 import type { Conversation, ConversationId, Kind } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
-import { typingText } from "../conversation/ChatBar.tsx";
+import { typingText } from "../presence/typing-text.ts";
 import { listTime } from "../base/format.ts";
 import { formatBadge, t } from "../base/i18n.ts";
 import { Icon, type IconName } from "../ui/Icon.tsx";

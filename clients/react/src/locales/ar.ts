@@ -1,5 +1,5 @@
 // Arabic. This is a machine translation.
-import type { Translations } from "../base/i18n.ts";
+import type { Translations } from "./index.ts";
 
 export default {
   "{count} bytes left|{count} bytes left": {
@@ -199,15 +199,15 @@ export default {
   "an admin": "مشرف",
   "An image URL. Anyone who views the group loads the image from that site.": "رابط صورة. كل من يعرض المجموعة يحمّل الصورة من ذلك الموقع.",
   "an owner": "مالك",
-  "An unverified device can read new messages, logged in as {names}.|{count} unverified devices can read new messages, logged in as {names}.":
-    {
-      zero: "يستطيع {count} جهاز غير موثّق قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
-      one: "يستطيع جهاز غير موثّق قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
-      two: "يستطيع جهازان غير موثّقين قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
-      few: "يستطيع {count} أجهزة غير موثّقة قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
-      many: "يستطيع {count} جهازًا غير موثّق قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
-      other: "يستطيع {count} جهاز غير موثّق قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
-    },
+  ["An unverified device can read new messages, logged in as {names}.|" +
+  "{count} unverified devices can read new messages, logged in as {names}."]: {
+    zero: "يستطيع {count} جهاز غير موثّق قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
+    one: "يستطيع جهاز غير موثّق قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
+    two: "يستطيع جهازان غير موثّقين قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
+    few: "يستطيع {count} أجهزة غير موثّقة قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
+    many: "يستطيع {count} جهازًا غير موثّق قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
+    other: "يستطيع {count} جهاز غير موثّق قراءة الرسائل الجديدة. تسجيل الدخول باسم: {names}.",
+  },
   "Animals and nature": "الحيوانات والطبيعة",
   "Applies to members who join from now on.": "ينطبق على الأعضاء الذين ينضمون من الآن فصاعدًا.",
   Archive: "أرشفة",
@@ -218,8 +218,10 @@ export default {
   "Back to all chats": "العودة إلى كل الدردشات",
   "Back to chats": "العودة إلى الدردشات",
   "Back up now": "النسخ الاحتياطي الآن",
-  "Backup is off in this browser. A backup brings your encrypted messages back if you lose all your devices. It is stored on the server, and only your recovery code can open it.":
-    "النسخ الاحتياطي متوقف في هذا المتصفح. تعيد النسخة الاحتياطية رسائلك المشفّرة إذا فقدت كل أجهزتك. وهي تُحفظ على الخادم، ولا يفتحها إلا رمز الاسترداد الخاص بك.",
+  ["Backup is off in this browser. A backup brings your encrypted messages back if you lose all your devices. " +
+  "It is stored on the server, and only your recovery code can open it."]:
+    "النسخ الاحتياطي متوقف في هذا المتصفح. تعيد النسخة الاحتياطية رسائلك المشفّرة إذا فقدت كل أجهزتك. " +
+    "وهي تُحفظ على الخادم، ولا يفتحها إلا رمز الاسترداد الخاص بك.",
   "Backup is on. New encrypted messages are added about once an hour while Parley is open, and when you log out.":
     "النسخ الاحتياطي مفعّل. تُضاف الرسائل المشفّرة الجديدة كل ساعة تقريبًا ما دام Parley مفتوحًا، وعند تسجيل الخروج.",
   "Backup restored": "تمت استعادة النسخة الاحتياطية",
@@ -261,7 +263,8 @@ export default {
   Confirm: "تأكيد",
   "Confirm your recovery code": "تأكيد رمز الاسترداد",
   "Connecting…": "جارٍ الاتصال…",
-  "Connection lost. Check whether the change was saved before trying again.": "انقطع الاتصال. تحقّق مما إذا حُفظ التغيير قبل إعادة المحاولة.",
+  "Connection lost. Check whether the change was saved before trying again.":
+    "انقطع الاتصال. " + "تحقّق مما إذا حُفظ التغيير قبل إعادة المحاولة.",
   Contact: "جهة الاتصال",
   "Contact details": "تفاصيل جهة الاتصال",
   Continue: "متابعة",
@@ -371,10 +374,13 @@ export default {
   "Group name": "اسم المجموعة",
   "Harassment or threats": "مضايقة أو تهديد",
   "I have saved it": "لقد حفظته",
-  "If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. To avoid that, log out on the device itself.":
+  ["If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. " +
+  "To avoid that, log out on the device itself."]:
     "إذا كان مرتبطًا، فسيُستبدل مفتاح حسابك، وتُبلَّغ جهات اتصالك بتغيّر رقم الأمان. لتجنّب ذلك، سجّل الخروج من الجهاز نفسه.",
-  "If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. You will also get a new recovery code. To avoid that, log out on the device itself.":
-    "إذا كان مرتبطًا، فسيُستبدل مفتاح حسابك، وتُبلَّغ جهات اتصالك بتغيّر رقم الأمان. وستحصل أيضًا على رمز استرداد جديد. لتجنّب ذلك، سجّل الخروج من الجهاز نفسه.",
+  ["If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. " +
+  "You will also get a new recovery code. To avoid that, log out on the device itself."]:
+    "إذا كان مرتبطًا، فسيُستبدل مفتاح حسابك، وتُبلَّغ جهات اتصالك بتغيّر رقم الأمان. " +
+    "وستحصل أيضًا على رمز استرداد جديد. لتجنّب ذلك، سجّل الخروج من الجهاز نفسه.",
   "If you have no other device and no recovery code": "إذا لم يكن لديك جهاز آخر ولا رمز استرداد",
   Impersonation: "انتحال شخصية",
   "Importing…": "جارٍ الاستيراد…",
@@ -386,8 +392,10 @@ export default {
   "Invite via link": "الدعوة عبر رابط",
   "It doesn’t have your account key": "ليس لديه مفتاح حسابك",
   "It has your history, and your safety numbers stay the same.": "أصبح سجلّك فيه، وتبقى أرقام الأمان كما هي.",
-  "It will get all your encrypted messages, and your contacts will trust it as you. Continue only if the code is from a device in front of you. Never use a code that someone sent you.":
-    "سيحصل على كل رسائلك المشفّرة، وستثق به جهات اتصالك على أنه أنت. لا تتابع إلا إذا كان الرمز من جهاز أمامك. لا تستخدم أبدًا رمزًا أرسله إليك أحد.",
+  ["It will get all your encrypted messages, and your contacts will trust it as you. " +
+  "Continue only if the code is from a device in front of you. Never use a code that someone sent you."]:
+    "سيحصل على كل رسائلك المشفّرة، وستثق به جهات اتصالك على أنه أنت. " +
+    "لا تتابع إلا إذا كان الرمز من جهاز أمامك. لا تستخدم أبدًا رمزًا أرسله إليك أحد.",
   "Join group": "الانضمام إلى المجموعة",
   "Jump to latest message": "الانتقال إلى أحدث رسالة",
   "Jump to latest message, {count} unread": "الانتقال إلى أحدث رسالة، غير المقروءة: {count}",
@@ -706,8 +714,10 @@ export default {
   "This browser can’t record audio.": "لا يستطيع هذا المتصفح تسجيل الصوت.",
   "This browser doesn’t have your account key. Link it from another device, or restore your backup, first.":
     "ليس لدى هذا المتصفح مفتاح حسابك. اربطه أولًا من جهاز آخر، أو استعد نسختك الاحتياطية.",
-  "This browser gets a new account key, without your earlier encrypted messages. Your contacts are notified that your safety number changed, and your other devices become unverified until you link them from here.":
-    "سيحصل هذا المتصفح على مفتاح حساب جديد، دون رسائلك المشفّرة السابقة. وتُبلَّغ جهات اتصالك بتغيّر رقم الأمان، وتصبح أجهزتك الأخرى غير موثّقة حتى تربطها من هنا.",
+  ["This browser gets a new account key, without your earlier encrypted messages. Your contacts are notified " +
+  "that your safety number changed, and your other devices become unverified until you link them from here."]:
+    "سيحصل هذا المتصفح على مفتاح حساب جديد، دون رسائلك المشفّرة السابقة. " +
+    "وتُبلَّغ جهات اتصالك بتغيّر رقم الأمان، وتصبح أجهزتك الأخرى غير موثّقة حتى تربطها من هنا.",
   "This browser has your history, and your safety numbers stay the same.": "أصبح سجلّك في هذا المتصفح، وتبقى أرقام الأمان كما هي.",
   "This browser has your history. Your account key has changed since the backup, so link this browser or start over to verify it.":
     "أصبح سجلّك في هذا المتصفح. تغيّر مفتاح حسابك بعد النسخة الاحتياطية، لذا اربط هذا المتصفح أو ابدأ من جديد لتوثيقه.",
@@ -722,7 +732,8 @@ export default {
   "This conversation has just been encrypted. Try again.": "تم تشفير هذه المحادثة للتو. حاول مجددًا.",
   "This conversation is end-to-end encrypted, so your report will quote the decrypted text of this message. Files are not included.":
     "هذه المحادثة مشفّرة بين الطرفين، لذا سيتضمن بلاغك نص هذه الرسالة بعد فك تشفيره. لا تُضمَّن الملفات.",
-  "This conversation is end-to-end encrypted, so your report will quote the decrypted text of up to 5 recent messages. Files are not included.":
+  ["This conversation is end-to-end encrypted, so your report will quote " +
+  "the decrypted text of up to 5 recent messages. Files are not included."]:
     "هذه المحادثة مشفّرة بين الطرفين، لذا سيتضمن بلاغك نص ما يصل إلى 5 رسائل حديثة بعد فك تشفيره. لا تُضمَّن الملفات.",
   "This conversation isn’t available.": "هذه المحادثة غير متاحة.",
   "This device": "هذا الجهاز",
@@ -730,8 +741,11 @@ export default {
   "This invite link is invalid or has expired.": "رابط الدعوة هذا غير صالح أو انتهت صلاحيته.",
   "This is another kind of code. A link code starts with PARLEY-LINK, and a recovery code with PARLEY-RECOVERY.":
     "هذا نوع آخر من الرموز. يبدأ رمز الربط بـ PARLEY-LINK، ورمز الاسترداد بـ PARLEY-RECOVERY.",
-  "This is permanent: it can’t be turned off for this conversation. Only the members’ devices will be able to read new messages and files. A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted.":
-    "هذا الإجراء دائم: لا يمكن إيقافه في هذه المحادثة. لن تتمكن إلا أجهزة الأعضاء من قراءة الرسائل والملفات الجديدة. ولا يحصل الجهاز الجديد على ما سبق إلا بالربط أو من نسخة احتياطية. الأسماء والصور والأوصاف غير مشفّرة.",
+  ["This is permanent: it can’t be turned off for this conversation. " +
+  "Only the members’ devices will be able to read new messages and files. " +
+  "A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted."]:
+    "هذا الإجراء دائم: لا يمكن إيقافه في هذه المحادثة. لن تتمكن إلا أجهزة الأعضاء من قراءة الرسائل والملفات الجديدة. " +
+    "ولا يحصل الجهاز الجديد على ما سبق إلا بالربط أو من نسخة احتياطية. الأسماء والصور والأوصاف غير مشفّرة.",
   "This isn’t a safety number, which has 60 digits.": "هذا ليس رقم أمان، فرقم الأمان يتكون من 60 خانة.",
   "This isn’t your new recovery code. Check what you saved.": "هذا ليس رمز الاسترداد الجديد. تحقّق مما حفظته.",
   "This link code is no longer in use. Show a new one.": "لم يعد رمز الربط هذا مستخدمًا. اعرض رمزًا جديدًا.",
@@ -749,7 +763,8 @@ export default {
   "This message was deleted": "تم حذف هذه الرسالة",
   "This message will be deleted from all your devices. Others will still see it.": "ستُحذف هذه الرسالة من كل أجهزتك. وسيظل الآخرون يرونها.",
   "This reply has already ended.": "انتهى هذا الرد بالفعل.",
-  "This screen couldn’t be loaded. Check your connection and reload the page.": "تعذّر تحميل هذه الشاشة. تحقّق من اتصالك وأعد تحميل الصفحة.",
+  "This screen couldn’t be loaded. Check your connection and reload the page.":
+    "تعذّر تحميل هذه الشاشة. " + "تحقّق من اتصالك وأعد تحميل الصفحة.",
   "This server doesn’t support that feature.": "لا يدعم هذا الخادم هذه الميزة.",
   Today: "اليوم",
   "today, {time}": "اليوم، {time}",
@@ -863,7 +878,8 @@ export default {
   "Your devices": "أجهزتك",
   "Your devices changed, and one is unverified.": "تغيّرت أجهزتك، وأحدها غير موثّق.",
   "Your devices changed, and so did the safety number.": "تغيّرت أجهزتك، وتغيّر معها رقم الأمان.",
-  "Your devices or your account key changed, and with them your safety numbers. Link a device that is yours, and log out any that you don’t recognize.":
+  ["Your devices or your account key changed, and with them your safety numbers. " +
+  "Link a device that is yours, and log out any that you don’t recognize."]:
     "تغيّرت أجهزتك أو مفتاح حسابك، وتغيّرت معها أرقام الأمان. اربط الجهاز الذي يخصّك، وسجّل الخروج من أي جهاز لا تعرفه.",
   "Your history doesn’t fit in your storage on this server. Ask its operator for more.":
     "لا تتسع مساحتك على هذا الخادم لسجلّك. اطلب المزيد من مشغّله.",

@@ -1,5 +1,5 @@
 // German. This is a machine translation.
-import type { Translations } from "../base/i18n.ts";
+import type { Translations } from "./index.ts";
 
 export default {
   "{count} bytes left|{count} bytes left": { one: "noch {count} Byte", other: "noch {count} Bytes" },
@@ -45,14 +45,18 @@ export default {
   "{name} will no longer receive messages from this channel.": "{name} erhält keine Nachrichten mehr aus diesem Kanal.",
   "{name} will no longer receive messages from this group.": "{name} erhält keine Nachrichten mehr aus dieser Gruppe.",
   "{name}’s account key changed, and so did the safety number. This happens after losing a device, or logging out without a backup.":
-    "Der Kontoschlüssel von {name} hat sich geändert, und damit die Sicherheitsnummer. Das passiert nach dem Verlust eines Geräts oder einer Abmeldung ohne Backup.",
+    "Der Kontoschlüssel von {name} hat sich geändert, und damit die Sicherheitsnummer. " +
+    "Das passiert nach dem Verlust eines Geräts oder einer Abmeldung ohne Backup.",
   "{name}’s devices changed, and one is unverified.": "Die Geräte von {name} haben sich geändert, und eines ist nicht verifiziert.",
   "{name}’s devices changed, and so did the safety number.": "Die Geräte von {name} haben sich geändert, und damit die Sicherheitsnummer.",
   "{names} and {count} more": "{names} sowie {count} weitere",
   "{names} can’t read messages here until they log in with an app that supports encryption. Yours can be resent then.": {
-    one: "{names} kann hier erst nach der Anmeldung mit einer App mitlesen, die Verschlüsselung unterstützt. Deine Nachrichten lassen sich dann erneut senden.",
+    one:
+      "{names} kann hier erst nach der Anmeldung mit einer App mitlesen, die Verschlüsselung unterstützt. " +
+      "Deine Nachrichten lassen sich dann erneut senden.",
     other:
-      "{names} können hier erst nach der Anmeldung mit einer App mitlesen, die Verschlüsselung unterstützt. Deine Nachrichten lassen sich dann erneut senden.",
+      "{names} können hier erst nach der Anmeldung mit einer App mitlesen, die Verschlüsselung unterstützt. " +
+      "Deine Nachrichten lassen sich dann erneut senden.",
   },
   "{names} is now {role}|{names} are now {role}": { one: "{names} ist jetzt {role}", other: "{names} sind jetzt {role}" },
   "{names} is typing…|{names} are typing…": { one: "{names} schreibt…", other: "{names} schreiben…" },
@@ -98,11 +102,11 @@ export default {
   "An image URL. Anyone who views the group loads the image from that site.":
     "Die URL eines Bildes. Wer die Gruppe ansieht, lädt das Bild von dieser Website.",
   "an owner": "Inhaber",
-  "An unverified device can read new messages, logged in as {names}.|{count} unverified devices can read new messages, logged in as {names}.":
-    {
-      one: "Ein nicht verifiziertes Gerät kann neue Nachrichten lesen. Angemeldet als: {names}.",
-      other: "{count} nicht verifizierte Geräte können neue Nachrichten lesen. Angemeldet als: {names}.",
-    },
+  ["An unverified device can read new messages, logged in as {names}.|" +
+  "{count} unverified devices can read new messages, logged in as {names}."]: {
+    one: "Ein nicht verifiziertes Gerät kann neue Nachrichten lesen. Angemeldet als: {names}.",
+    other: "{count} nicht verifizierte Geräte können neue Nachrichten lesen. Angemeldet als: {names}.",
+  },
   "Animals and nature": "Tiere und Natur",
   "Applies to members who join from now on.": "Gilt für Mitglieder, die ab jetzt beitreten.",
   Archive: "Archivieren",
@@ -113,10 +117,13 @@ export default {
   "Back to all chats": "Zurück zu allen Chats",
   "Back to chats": "Zurück zu den Chats",
   "Back up now": "Jetzt sichern",
-  "Backup is off in this browser. A backup brings your encrypted messages back if you lose all your devices. It is stored on the server, and only your recovery code can open it.":
-    "Das Backup ist in diesem Browser ausgeschaltet. Ein Backup bringt deine verschlüsselten Nachrichten zurück, wenn du alle deine Geräte verlierst. Es liegt auf dem Server, und nur dein Wiederherstellungscode kann es öffnen.",
+  ["Backup is off in this browser. A backup brings your encrypted messages back if you lose all your devices. " +
+  "It is stored on the server, and only your recovery code can open it."]:
+    "Das Backup ist in diesem Browser ausgeschaltet. Ein Backup bringt deine verschlüsselten Nachrichten zurück, " +
+    "wenn du alle deine Geräte verlierst. Es liegt auf dem Server, und nur dein Wiederherstellungscode kann es öffnen.",
   "Backup is on. New encrypted messages are added about once an hour while Parley is open, and when you log out.":
-    "Das Backup ist eingeschaltet. Neue verschlüsselte Nachrichten werden etwa stündlich gesichert, solange Parley geöffnet ist, und wenn du dich abmeldest.",
+    "Das Backup ist eingeschaltet. Neue verschlüsselte Nachrichten werden etwa stündlich gesichert, " +
+    "solange Parley geöffnet ist, und wenn du dich abmeldest.",
   "Backup restored": "Backup wiederhergestellt",
   "Backups need a connection to a server that supports them.": "Backups brauchen eine Verbindung zu einem Server, der sie unterstützt.",
   Block: "Blockieren",
@@ -217,7 +224,8 @@ export default {
     "Verschlüsselte Nachrichten, die dieses Gerät nicht hat, wurden nicht durchsucht.",
   "Encrypting and uploading…": "Verschlüsseln und hochladen…",
   "Encryption couldn’t start, so encrypted conversations are paused. Check your connection and reload the page.":
-    "Die Verschlüsselung konnte nicht starten, daher pausieren verschlüsselte Unterhaltungen. Prüfe deine Verbindung und lade die Seite neu.",
+    "Die Verschlüsselung konnte nicht starten, daher pausieren verschlüsselte Unterhaltungen. " +
+    "Prüfe deine Verbindung und lade die Seite neu.",
   "Encryption couldn’t start. Check your connection and reload the page.":
     "Die Verschlüsselung konnte nicht starten. Prüfe deine Verbindung und lade die Seite neu.",
   "Encryption was reset by a device of {name}. Messages sent just before may be unavailable.":
@@ -232,7 +240,8 @@ export default {
     "Gib eine kürzere Suche mit mindestens einem Buchstaben oder einer Ziffer ein.",
   "Enter a shorter search.": "Gib eine kürzere Suche ein.",
   "Enter the recovery code that you saved when you turned on the backup. Spaces and letter case don’t matter.":
-    "Gib den Wiederherstellungscode ein, den du beim Einschalten des Backups gespeichert hast. Leerzeichen und Großschreibung spielen keine Rolle.",
+    "Gib den Wiederherstellungscode ein, den du beim Einschalten des Backups gespeichert hast. " +
+    "Leerzeichen und Großschreibung spielen keine Rolle.",
   "Enter your recovery code": "Gib deinen Wiederherstellungscode ein",
   Everyone: "Alle",
   "Expires {time}": "Läuft ab: {time}",
@@ -259,10 +268,15 @@ export default {
   "Group name": "Gruppenname",
   "Harassment or threats": "Belästigung oder Drohungen",
   "I have saved it": "Ich habe ihn gespeichert",
-  "If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. To avoid that, log out on the device itself.":
-    "Ist es verknüpft, wird dein Kontoschlüssel ersetzt, und deine Kontakte erfahren, dass sich deine Sicherheitsnummer geändert hat. Um das zu vermeiden, melde dich auf dem Gerät selbst ab.",
-  "If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. You will also get a new recovery code. To avoid that, log out on the device itself.":
-    "Ist es verknüpft, wird dein Kontoschlüssel ersetzt, und deine Kontakte erfahren, dass sich deine Sicherheitsnummer geändert hat. Du erhältst außerdem einen neuen Wiederherstellungscode. Um das zu vermeiden, melde dich auf dem Gerät selbst ab.",
+  ["If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. " +
+  "To avoid that, log out on the device itself."]:
+    "Ist es verknüpft, wird dein Kontoschlüssel ersetzt, und deine Kontakte erfahren, " +
+    "dass sich deine Sicherheitsnummer geändert hat. Um das zu vermeiden, melde dich auf dem Gerät selbst ab.",
+  ["If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. " +
+  "You will also get a new recovery code. To avoid that, log out on the device itself."]:
+    "Ist es verknüpft, wird dein Kontoschlüssel ersetzt, und deine Kontakte erfahren, " +
+    "dass sich deine Sicherheitsnummer geändert hat. Du erhältst außerdem einen neuen Wiederherstellungscode. " +
+    "Um das zu vermeiden, melde dich auf dem Gerät selbst ab.",
   "If you have no other device and no recovery code": "Wenn du weder ein anderes Gerät noch einen Wiederherstellungscode hast",
   Impersonation: "Identitätsmissbrauch",
   "Importing…": "Importieren…",
@@ -274,15 +288,18 @@ export default {
   "Invite via link": "Per Link einladen",
   "It doesn’t have your account key": "Er hat deinen Kontoschlüssel nicht",
   "It has your history, and your safety numbers stay the same.": "Er hat deinen Verlauf, und deine Sicherheitsnummern bleiben gleich.",
-  "It will get all your encrypted messages, and your contacts will trust it as you. Continue only if the code is from a device in front of you. Never use a code that someone sent you.":
-    "Es erhält alle deine verschlüsselten Nachrichten, und deine Kontakte vertrauen ihm wie dir. Fahre nur fort, wenn der Code von einem Gerät stammt, das vor dir liegt. Verwende nie einen Code, den dir jemand geschickt hat.",
+  ["It will get all your encrypted messages, and your contacts will trust it as you. " +
+  "Continue only if the code is from a device in front of you. Never use a code that someone sent you."]:
+    "Es erhält alle deine verschlüsselten Nachrichten, und deine Kontakte vertrauen ihm wie dir. " +
+    "Fahre nur fort, wenn der Code von einem Gerät stammt, das vor dir liegt. Verwende nie einen Code, den dir jemand geschickt hat.",
   "Join group": "Gruppe beitreten",
   "Jump to latest message": "Zur neuesten Nachricht",
   "Jump to latest message, {count} unread": "Zur neuesten Nachricht, {count} ungelesen",
   "Keep Parley open on the new device while it imports your history.":
     "Lass Parley auf dem neuen Gerät geöffnet, während es deinen Verlauf importiert.",
   "Keep this code somewhere safe, such as a password manager. It is the only way to open your backup, and it is shown only once.":
-    "Bewahre diesen Code sicher auf, etwa in einem Passwortmanager. Nur mit ihm lässt sich dein Backup öffnen, und er wird nur einmal angezeigt.",
+    "Bewahre diesen Code sicher auf, etwa in einem Passwortmanager. " +
+    "Nur mit ihm lässt sich dein Backup öffnen, und er wird nur einmal angezeigt.",
   "Kind of file": "Dateiart",
   "Last backup: {time}": "Letztes Backup: {time}",
   "last seen {count} min ago|last seen {count} min ago": {
@@ -534,7 +551,8 @@ export default {
   "That already exists.": "Das gibt es bereits.",
   "That exceeds the size limit.": "Das überschreitet die zulässige Größe.",
   "The backup is deleted from the server. If you then lose or log out of all your devices, your encrypted messages are lost.":
-    "Das Backup wird vom Server gelöscht. Wenn du dann alle deine Geräte verlierst oder abmeldest, sind deine verschlüsselten Nachrichten verloren.",
+    "Das Backup wird vom Server gelöscht. " +
+    "Wenn du dann alle deine Geräte verlierst oder abmeldest, sind deine verschlüsselten Nachrichten verloren.",
   "The camera couldn’t be used. Paste the code instead.": "Die Kamera konnte nicht verwendet werden. Füge den Code stattdessen ein.",
   "The channel “{title}” was created": "Der Kanal „{title}“ wurde erstellt",
   "The channel info was updated": "Die Kanalinfo wurde aktualisiert",
@@ -555,7 +573,8 @@ export default {
   "The microphone is in use by another app.": "Das Mikrofon wird von einer anderen App verwendet.",
   "The name is too long.": "Der Name ist zu lang.",
   "The numbers don’t match. Check that it is the number for this conversation. If it is, someone may have replaced a key.":
-    "Die Nummern stimmen nicht überein. Prüfe, ob es die Nummer dieser Unterhaltung ist. Falls ja, hat vielleicht jemand einen Schlüssel ausgetauscht.",
+    "Die Nummern stimmen nicht überein. Prüfe, ob es die Nummer dieser Unterhaltung ist. " +
+    "Falls ja, hat vielleicht jemand einen Schlüssel ausgetauscht.",
   "The picture and description are not end-to-end encrypted.": "Bild und Beschreibung sind nicht Ende-zu-Ende-verschlüsselt.",
   "The picture must be an HTTPS URL of up to 512 characters.": "Das Bild muss eine HTTPS-URL mit höchstens 512 Zeichen sein.",
   "The recording was too short.": "Die Aufnahme war zu kurz.",
@@ -572,7 +591,8 @@ export default {
     "Der Server hat einen älteren Verlauf angeboten, als dieser Browser schon hat. Er wurde daher nicht importiert.",
   "The server rejected the request as invalid.": "Der Server hat die Anfrage als ungültig abgelehnt.",
   "The server was restored from a backup, or lost power. Some recent messages may be missing. Any that you sent are marked as not sent.":
-    "Der Server wurde aus einem Backup wiederhergestellt oder hatte einen Stromausfall. Einige neuere Nachrichten fehlen vielleicht. Deine eigenen davon sind als nicht gesendet markiert.",
+    "Der Server wurde aus einem Backup wiederhergestellt oder hatte einen Stromausfall. " +
+    "Einige neuere Nachrichten fehlen vielleicht. Deine eigenen davon sind als nicht gesendet markiert.",
   "The server’s administrators will see the most recent messages and your reason. No one else will be notified.":
     "Die Administratoren des Servers sehen die neuesten Nachrichten und deinen Grund. Sonst wird niemand benachrichtigt.",
   "The server’s administrators will see this message and your reason. No one else will be notified.":
@@ -588,16 +608,21 @@ export default {
   "They can’t read earlier encrypted messages.": "Frühere verschlüsselte Nachrichten können sie nicht lesen.",
   "This account was deleted.": "Dieses Konto wurde gelöscht.",
   "This browser can read new encrypted messages, but it doesn’t have your earlier ones, and your contacts see it as unverified.":
-    "Dieser Browser kann neue verschlüsselte Nachrichten lesen, hat aber deine früheren nicht, und deine Kontakte sehen ihn als nicht verifiziert.",
+    "Dieser Browser kann neue verschlüsselte Nachrichten lesen, " +
+    "hat aber deine früheren nicht, und deine Kontakte sehen ihn als nicht verifiziert.",
   "This browser can’t record audio.": "Dieser Browser kann keinen Ton aufnehmen.",
   "This browser doesn’t have your account key. Link it from another device, or restore your backup, first.":
     "Dieser Browser hat deinen Kontoschlüssel nicht. Verknüpfe ihn zuerst von einem anderen Gerät aus oder stelle dein Backup wieder her.",
-  "This browser gets a new account key, without your earlier encrypted messages. Your contacts are notified that your safety number changed, and your other devices become unverified until you link them from here.":
-    "Dieser Browser erhält einen neuen Kontoschlüssel, ohne deine früheren verschlüsselten Nachrichten. Deine Kontakte erfahren, dass sich deine Sicherheitsnummer geändert hat, und deine anderen Geräte sind nicht verifiziert, bis du sie von hier aus verknüpfst.",
+  ["This browser gets a new account key, without your earlier encrypted messages. Your contacts are notified " +
+  "that your safety number changed, and your other devices become unverified until you link them from here."]:
+    "Dieser Browser erhält einen neuen Kontoschlüssel, ohne deine früheren verschlüsselten Nachrichten. " +
+    "Deine Kontakte erfahren, dass sich deine Sicherheitsnummer geändert hat, " +
+    "und deine anderen Geräte sind nicht verifiziert, bis du sie von hier aus verknüpfst.",
   "This browser has your history, and your safety numbers stay the same.":
     "Dieser Browser hat deinen Verlauf, und deine Sicherheitsnummern bleiben gleich.",
   "This browser has your history. Your account key has changed since the backup, so link this browser or start over to verify it.":
-    "Dieser Browser hat deinen Verlauf. Dein Kontoschlüssel hat sich seit dem Backup geändert. Verknüpfe diesen Browser oder beginne neu, um ihn zu verifizieren.",
+    "Dieser Browser hat deinen Verlauf. Dein Kontoschlüssel hat sich seit dem Backup geändert. " +
+    "Verknüpfe diesen Browser oder beginne neu, um ihn zu verifizieren.",
   "This browser is linked": "Dieser Browser ist verknüpft",
   "This code can’t be shown again. Without it, your backup is useless until you make a new code.":
     "Dieser Code kann nicht erneut angezeigt werden. Ohne ihn ist dein Backup nutzlos, bis du einen neuen Code erstellst.",
@@ -608,20 +633,28 @@ export default {
   "This code is mistyped or incomplete. Check it and try again.":
     "Dieser Code ist falsch geschrieben oder unvollständig. Prüfe ihn und versuche es erneut.",
   "This code isn’t from another device on which you are logged in. Show a new one on the device that you want to link.":
-    "Dieser Code stammt nicht von einem anderen Gerät, auf dem du angemeldet bist. Zeige einen neuen auf dem Gerät an, das du verknüpfen willst.",
+    "Dieser Code stammt nicht von einem anderen Gerät, auf dem du angemeldet bist. " +
+    "Zeige einen neuen auf dem Gerät an, das du verknüpfen willst.",
   "This conversation has just been encrypted. Try again.": "Diese Unterhaltung wurde gerade verschlüsselt. Versuche es erneut.",
   "This conversation is end-to-end encrypted, so your report will quote the decrypted text of this message. Files are not included.":
-    "Diese Unterhaltung ist Ende-zu-Ende-verschlüsselt, daher zitiert deine Meldung den entschlüsselten Text dieser Nachricht. Dateien sind nicht enthalten.",
-  "This conversation is end-to-end encrypted, so your report will quote the decrypted text of up to 5 recent messages. Files are not included.":
-    "Diese Unterhaltung ist Ende-zu-Ende-verschlüsselt, daher zitiert deine Meldung den entschlüsselten Text von bis zu 5 aktuellen Nachrichten. Dateien sind nicht enthalten.",
+    "Diese Unterhaltung ist Ende-zu-Ende-verschlüsselt, daher zitiert deine Meldung " +
+    "den entschlüsselten Text dieser Nachricht. Dateien sind nicht enthalten.",
+  ["This conversation is end-to-end encrypted, so your report will quote " +
+  "the decrypted text of up to 5 recent messages. Files are not included."]:
+    "Diese Unterhaltung ist Ende-zu-Ende-verschlüsselt, daher zitiert deine Meldung den " +
+    "entschlüsselten Text von bis zu 5 aktuellen Nachrichten. Dateien sind nicht enthalten.",
   "This conversation isn’t available.": "Diese Unterhaltung ist nicht verfügbar.",
   "This device": "Dieses Gerät",
   "This file is not a picture that your browser can read.": "Diese Datei ist kein Bild, das dein Browser lesen kann.",
   "This invite link is invalid or has expired.": "Dieser Einladungslink ist ungültig oder abgelaufen.",
   "This is another kind of code. A link code starts with PARLEY-LINK, and a recovery code with PARLEY-RECOVERY.":
     "Das ist eine andere Art von Code. Ein Verknüpfungscode beginnt mit PARLEY-LINK, ein Wiederherstellungscode mit PARLEY-RECOVERY.",
-  "This is permanent: it can’t be turned off for this conversation. Only the members’ devices will be able to read new messages and files. A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted.":
-    "Das ist endgültig: Sie lässt sich für diese Unterhaltung nicht mehr ausschalten. Nur die Geräte der Mitglieder können neue Nachrichten und Dateien lesen. Ein neues Gerät erhält die früheren nur durch Verknüpfen oder aus einem Backup. Namen, Bilder und Beschreibungen werden nicht verschlüsselt.",
+  ["This is permanent: it can’t be turned off for this conversation. " +
+  "Only the members’ devices will be able to read new messages and files. " +
+  "A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted."]:
+    "Das ist endgültig: Sie lässt sich für diese Unterhaltung nicht mehr ausschalten. " +
+    "Nur die Geräte der Mitglieder können neue Nachrichten und Dateien lesen. Ein neues Gerät erhält die früheren " +
+    "nur durch Verknüpfen oder aus einem Backup. Namen, Bilder und Beschreibungen werden nicht verschlüsselt.",
   "This isn’t a safety number, which has 60 digits.": "Das ist keine Sicherheitsnummer. Sie hat 60 Ziffern.",
   "This isn’t your new recovery code. Check what you saved.":
     "Das ist nicht dein neuer Wiederherstellungscode. Prüfe, was du gespeichert hast.",
@@ -757,13 +790,16 @@ export default {
   "Your account is suspended. Your messages are kept until it is reinstated.":
     "Dein Konto ist gesperrt. Deine Nachrichten werden aufbewahrt, bis es wieder freigegeben ist.",
   "Your account key changed, and so did the safety number. This happens after losing a device, or logging out without a backup.":
-    "Dein Kontoschlüssel hat sich geändert, und damit die Sicherheitsnummer. Das passiert nach dem Verlust eines Geräts oder einer Abmeldung ohne Backup.",
+    "Dein Kontoschlüssel hat sich geändert, und damit die Sicherheitsnummer. " +
+    "Das passiert nach dem Verlust eines Geräts oder einer Abmeldung ohne Backup.",
   "Your conversations": "Deine Unterhaltungen",
   "Your devices": "Deine Geräte",
   "Your devices changed, and one is unverified.": "Deine Geräte haben sich geändert, und eines ist nicht verifiziert.",
   "Your devices changed, and so did the safety number.": "Deine Geräte haben sich geändert, und damit die Sicherheitsnummer.",
-  "Your devices or your account key changed, and with them your safety numbers. Link a device that is yours, and log out any that you don’t recognize.":
-    "Deine Geräte oder dein Kontoschlüssel haben sich geändert, und damit deine Sicherheitsnummern. Verknüpfe ein Gerät, das dir gehört, und melde alle ab, die du nicht kennst.",
+  ["Your devices or your account key changed, and with them your safety numbers. " +
+  "Link a device that is yours, and log out any that you don’t recognize."]:
+    "Deine Geräte oder dein Kontoschlüssel haben sich geändert, und damit deine Sicherheitsnummern. " +
+    "Verknüpfe ein Gerät, das dir gehört, und melde alle ab, die du nicht kennst.",
   "Your history doesn’t fit in your storage on this server. Ask its operator for more.":
     "Dein Verlauf passt nicht in deinen Speicherplatz auf diesem Server. Bitte den Betreiber um mehr.",
   "Your messages will be sent once this device has set up encryption.":

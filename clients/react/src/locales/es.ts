@@ -1,5 +1,5 @@
 // Spanish. This is a machine translation.
-import type { Translations } from "../base/i18n.ts";
+import type { Translations } from "./index.ts";
 
 export default {
   "{count} bytes left|{count} bytes left": { one: "Queda {count} byte", other: "Quedan {count} bytes" },
@@ -48,14 +48,18 @@ export default {
   "{name} will no longer receive messages from this channel.": "{name} ya no recibirá mensajes de este canal.",
   "{name} will no longer receive messages from this group.": "{name} ya no recibirá mensajes de este grupo.",
   "{name}’s account key changed, and so did the safety number. This happens after losing a device, or logging out without a backup.":
-    "La clave de la cuenta de {name} cambió, y también el número de seguridad. Esto ocurre al perder un dispositivo o cerrar sesión sin copia de seguridad.",
+    "La clave de la cuenta de {name} cambió, y también el número de seguridad. " +
+    "Esto ocurre al perder un dispositivo o cerrar sesión sin copia de seguridad.",
   "{name}’s devices changed, and one is unverified.": "Los dispositivos de {name} cambiaron, y uno no está verificado.",
   "{name}’s devices changed, and so did the safety number.": "Los dispositivos de {name} cambiaron, y también el número de seguridad.",
   "{names} and {count} more": "{names} y {count} más",
   "{names} can’t read messages here until they log in with an app that supports encryption. Yours can be resent then.": {
-    one: "{names} no puede leer los mensajes de aquí hasta iniciar sesión con una app compatible con el cifrado. Entonces podrás volver a enviar los tuyos.",
+    one:
+      "{names} no puede leer los mensajes de aquí hasta iniciar sesión con una app compatible con el cifrado. " +
+      "Entonces podrás volver a enviar los tuyos.",
     other:
-      "{names} no pueden leer los mensajes de aquí hasta iniciar sesión con una app compatible con el cifrado. Entonces podrás volver a enviar los tuyos.",
+      "{names} no pueden leer los mensajes de aquí hasta iniciar sesión con una app compatible con el cifrado. " +
+      "Entonces podrás volver a enviar los tuyos.",
   },
   "{names} is now {role}|{names} are now {role}": {
     one: "{names} ahora tiene el rol de {role}",
@@ -104,11 +108,11 @@ export default {
   "An image URL. Anyone who views the group loads the image from that site.":
     "La URL de una imagen. Quien vea el grupo cargará la imagen desde ese sitio.",
   "an owner": "propietario",
-  "An unverified device can read new messages, logged in as {names}.|{count} unverified devices can read new messages, logged in as {names}.":
-    {
-      one: "Un dispositivo no verificado puede leer los mensajes nuevos. Sesión iniciada como: {names}.",
-      other: "{count} dispositivos no verificados pueden leer los mensajes nuevos. Sesión iniciada como: {names}.",
-    },
+  ["An unverified device can read new messages, logged in as {names}.|" +
+  "{count} unverified devices can read new messages, logged in as {names}."]: {
+    one: "Un dispositivo no verificado puede leer los mensajes nuevos. Sesión iniciada como: {names}.",
+    other: "{count} dispositivos no verificados pueden leer los mensajes nuevos. Sesión iniciada como: {names}.",
+  },
   "Animals and nature": "Animales y naturaleza",
   "Applies to members who join from now on.": "Se aplica a los miembros que se unan a partir de ahora.",
   Archive: "Archivar",
@@ -119,10 +123,13 @@ export default {
   "Back to all chats": "Volver a todos los chats",
   "Back to chats": "Volver a los chats",
   "Back up now": "Hacer copia ahora",
-  "Backup is off in this browser. A backup brings your encrypted messages back if you lose all your devices. It is stored on the server, and only your recovery code can open it.":
-    "La copia de seguridad está desactivada en este navegador. Una copia recupera tus mensajes cifrados si pierdes todos tus dispositivos. Se guarda en el servidor, y solo tu código de recuperación puede abrirla.",
+  ["Backup is off in this browser. A backup brings your encrypted messages back if you lose all your devices. " +
+  "It is stored on the server, and only your recovery code can open it."]:
+    "La copia de seguridad está desactivada en este navegador. Una copia recupera tus mensajes cifrados si " +
+    "pierdes todos tus dispositivos. Se guarda en el servidor, y solo tu código de recuperación puede abrirla.",
   "Backup is on. New encrypted messages are added about once an hour while Parley is open, and when you log out.":
-    "La copia de seguridad está activada. Los mensajes cifrados nuevos se añaden más o menos cada hora mientras Parley está abierto, y al cerrar sesión.",
+    "La copia de seguridad está activada. " +
+    "Los mensajes cifrados nuevos se añaden más o menos cada hora mientras Parley está abierto, y al cerrar sesión.",
   "Backup restored": "Copia de seguridad restaurada",
   "Backups need a connection to a server that supports them.": "Las copias de seguridad requieren conexión con un servidor que las admita.",
   Block: "Bloquear",
@@ -264,10 +271,14 @@ export default {
   "Group name": "Nombre del grupo",
   "Harassment or threats": "Acoso o amenazas",
   "I have saved it": "Ya lo he guardado",
-  "If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. To avoid that, log out on the device itself.":
-    "Si está vinculado, se sustituye la clave de tu cuenta y se avisa a tus contactos de que tu número de seguridad cambió. Para evitarlo, cierra sesión en el propio dispositivo.",
-  "If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. You will also get a new recovery code. To avoid that, log out on the device itself.":
-    "Si está vinculado, se sustituye la clave de tu cuenta y se avisa a tus contactos de que tu número de seguridad cambió. También recibirás un código de recuperación nuevo. Para evitarlo, cierra sesión en el propio dispositivo.",
+  ["If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. " +
+  "To avoid that, log out on the device itself."]:
+    "Si está vinculado, se sustituye la clave de tu cuenta y se avisa a tus contactos de que tu número de seguridad cambió. " +
+    "Para evitarlo, cierra sesión en el propio dispositivo.",
+  ["If it is linked, your account key is replaced, and your contacts are notified that your safety number changed. " +
+  "You will also get a new recovery code. To avoid that, log out on the device itself."]:
+    "Si está vinculado, se sustituye la clave de tu cuenta y se avisa a tus contactos de que tu número de seguridad cambió. " +
+    "También recibirás un código de recuperación nuevo. Para evitarlo, cierra sesión en el propio dispositivo.",
   "If you have no other device and no recovery code": "Si no tienes otro dispositivo ni código de recuperación",
   Impersonation: "Suplantación de identidad",
   "Importing…": "Importando…",
@@ -279,15 +290,18 @@ export default {
   "Invite via link": "Invitar con un enlace",
   "It doesn’t have your account key": "No tiene la clave de tu cuenta",
   "It has your history, and your safety numbers stay the same.": "Tiene tu historial, y tus números de seguridad no cambian.",
-  "It will get all your encrypted messages, and your contacts will trust it as you. Continue only if the code is from a device in front of you. Never use a code that someone sent you.":
-    "Recibirá todos tus mensajes cifrados, y tus contactos confiarán en él como en ti. Continúa solo si el código es de un dispositivo que tienes delante. Nunca uses un código que alguien te haya enviado.",
+  ["It will get all your encrypted messages, and your contacts will trust it as you. " +
+  "Continue only if the code is from a device in front of you. Never use a code that someone sent you."]:
+    "Recibirá todos tus mensajes cifrados, y tus contactos confiarán en él como en ti. " +
+    "Continúa solo si el código es de un dispositivo que tienes delante. Nunca uses un código que alguien te haya enviado.",
   "Join group": "Unirse al grupo",
   "Jump to latest message": "Ir al último mensaje",
   "Jump to latest message, {count} unread": "Ir al último mensaje, {count} sin leer",
   "Keep Parley open on the new device while it imports your history.":
     "Mantén Parley abierto en el dispositivo nuevo mientras importa tu historial.",
   "Keep this code somewhere safe, such as a password manager. It is the only way to open your backup, and it is shown only once.":
-    "Guarda este código en un lugar seguro, como un gestor de contraseñas. Es la única forma de abrir tu copia de seguridad, y solo se muestra una vez.",
+    "Guarda este código en un lugar seguro, como un gestor de contraseñas. " +
+    "Es la única forma de abrir tu copia de seguridad, y solo se muestra una vez.",
   "Kind of file": "Tipo de archivo",
   "Last backup: {time}": "Última copia: {time}",
   "last seen {count} min ago|last seen {count} min ago": { one: "últ. vez hace {count} minuto", other: "últ. vez hace {count} minutos" },
@@ -536,7 +550,8 @@ export default {
   "That already exists.": "Ya existe.",
   "That exceeds the size limit.": "Supera el límite de tamaño.",
   "The backup is deleted from the server. If you then lose or log out of all your devices, your encrypted messages are lost.":
-    "La copia se elimina del servidor. Si después pierdes todos tus dispositivos o cierras sesión en ellos, perderás tus mensajes cifrados.",
+    "La copia se elimina del servidor. " +
+    "Si después pierdes todos tus dispositivos o cierras sesión en ellos, perderás tus mensajes cifrados.",
   "The camera couldn’t be used. Paste the code instead.": "No se pudo usar la cámara. Pega el código en su lugar.",
   "The channel “{title}” was created": "Se creó el canal «{title}»",
   "The channel info was updated": "Se actualizó la información del canal",
@@ -574,7 +589,8 @@ export default {
     "El servidor ofreció un historial más antiguo que el de este navegador, así que no se importó.",
   "The server rejected the request as invalid.": "El servidor rechazó la solicitud por no ser válida.",
   "The server was restored from a backup, or lost power. Some recent messages may be missing. Any that you sent are marked as not sent.":
-    "El servidor se restauró desde una copia de seguridad o sufrió un corte de luz. Pueden faltar algunos mensajes recientes. Los que enviaste tú aparecen como no enviados.",
+    "El servidor se restauró desde una copia de seguridad o sufrió un corte de luz. " +
+    "Pueden faltar algunos mensajes recientes. Los que enviaste tú aparecen como no enviados.",
   "The server’s administrators will see the most recent messages and your reason. No one else will be notified.":
     "Los administradores del servidor verán los mensajes más recientes y tu motivo. No se avisará a nadie más.",
   "The server’s administrators will see this message and your reason. No one else will be notified.":
@@ -594,12 +610,15 @@ export default {
   "This browser can’t record audio.": "Este navegador no puede grabar audio.",
   "This browser doesn’t have your account key. Link it from another device, or restore your backup, first.":
     "Este navegador no tiene la clave de tu cuenta. Primero vincúlalo desde otro dispositivo o restaura tu copia de seguridad.",
-  "This browser gets a new account key, without your earlier encrypted messages. Your contacts are notified that your safety number changed, and your other devices become unverified until you link them from here.":
-    "Este navegador recibe una clave de cuenta nueva, sin tus mensajes cifrados anteriores. Se avisa a tus contactos de que tu número de seguridad cambió, y tus otros dispositivos quedan sin verificar hasta que los vincules desde aquí.",
+  ["This browser gets a new account key, without your earlier encrypted messages. Your contacts are notified " +
+  "that your safety number changed, and your other devices become unverified until you link them from here."]:
+    "Este navegador recibe una clave de cuenta nueva, sin tus mensajes cifrados anteriores. Se avisa a tus contactos de " +
+    "que tu número de seguridad cambió, y tus otros dispositivos quedan sin verificar hasta que los vincules desde aquí.",
   "This browser has your history, and your safety numbers stay the same.":
     "Este navegador tiene tu historial, y tus números de seguridad no cambian.",
   "This browser has your history. Your account key has changed since the backup, so link this browser or start over to verify it.":
-    "Este navegador tiene tu historial. La clave de tu cuenta cambió después de la copia, así que vincula este navegador o empieza de cero para verificarlo.",
+    "Este navegador tiene tu historial. La clave de tu cuenta cambió después de la copia, " +
+    "así que vincula este navegador o empieza de cero para verificarlo.",
   "This browser is linked": "Este navegador está vinculado",
   "This code can’t be shown again. Without it, your backup is useless until you make a new code.":
     "Este código no se puede volver a mostrar. Sin él, tu copia de seguridad no sirve hasta que crees un código nuevo.",
@@ -613,17 +632,24 @@ export default {
     "Este código no es de otro dispositivo en el que hayas iniciado sesión. Muestra uno nuevo en el dispositivo que quieres vincular.",
   "This conversation has just been encrypted. Try again.": "Esta conversación acaba de cifrarse. Inténtalo de nuevo.",
   "This conversation is end-to-end encrypted, so your report will quote the decrypted text of this message. Files are not included.":
-    "Esta conversación está cifrada de extremo a extremo, así que tu denuncia citará el texto descifrado de este mensaje. No se incluyen archivos.",
-  "This conversation is end-to-end encrypted, so your report will quote the decrypted text of up to 5 recent messages. Files are not included.":
-    "Esta conversación está cifrada de extremo a extremo, así que tu denuncia citará el texto descifrado de hasta 5 mensajes recientes. No se incluyen archivos.",
+    "Esta conversación está cifrada de extremo a extremo, " +
+    "así que tu denuncia citará el texto descifrado de este mensaje. No se incluyen archivos.",
+  ["This conversation is end-to-end encrypted, so your report will quote " +
+  "the decrypted text of up to 5 recent messages. Files are not included."]:
+    "Esta conversación está cifrada de extremo a extremo, así que tu denuncia citará " +
+    "el texto descifrado de hasta 5 mensajes recientes. No se incluyen archivos.",
   "This conversation isn’t available.": "Esta conversación no está disponible.",
   "This device": "Este dispositivo",
   "This file is not a picture that your browser can read.": "Este archivo no es una imagen que tu navegador pueda leer.",
   "This invite link is invalid or has expired.": "Este enlace de invitación no es válido o ha caducado.",
   "This is another kind of code. A link code starts with PARLEY-LINK, and a recovery code with PARLEY-RECOVERY.":
     "Este es otro tipo de código. Un código de vinculación empieza por PARLEY-LINK, y uno de recuperación por PARLEY-RECOVERY.",
-  "This is permanent: it can’t be turned off for this conversation. Only the members’ devices will be able to read new messages and files. A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted.":
-    "Es permanente: no se puede desactivar en esta conversación. Solo los dispositivos de los miembros podrán leer los mensajes y archivos nuevos. Un dispositivo nuevo solo obtiene los anteriores al vincularlo o desde una copia de seguridad. Los nombres, las imágenes y las descripciones no se cifran.",
+  ["This is permanent: it can’t be turned off for this conversation. " +
+  "Only the members’ devices will be able to read new messages and files. " +
+  "A new device gets the earlier ones only by linking or from a backup. Names, pictures and descriptions are not encrypted."]:
+    "Es permanente: no se puede desactivar en esta conversación. " +
+    "Solo los dispositivos de los miembros podrán leer los mensajes y archivos nuevos. Un dispositivo nuevo solo obtiene " +
+    "los anteriores al vincularlo o desde una copia de seguridad. Los nombres, las imágenes y las descripciones no se cifran.",
   "This isn’t a safety number, which has 60 digits.": "Esto no es un número de seguridad, que tiene 60 dígitos.",
   "This isn’t your new recovery code. Check what you saved.": "Este no es tu código de recuperación nuevo. Comprueba lo que guardaste.",
   "This link code is no longer in use. Show a new one.": "Este código de vinculación ya no está en uso. Muestra uno nuevo.",
@@ -754,13 +780,16 @@ export default {
   "Your account is suspended. Your messages are kept until it is reinstated.":
     "Tu cuenta está suspendida. Tus mensajes se conservan hasta que se reactive.",
   "Your account key changed, and so did the safety number. This happens after losing a device, or logging out without a backup.":
-    "La clave de tu cuenta cambió, y también el número de seguridad. Esto ocurre al perder un dispositivo o cerrar sesión sin copia de seguridad.",
+    "La clave de tu cuenta cambió, y también el número de seguridad. " +
+    "Esto ocurre al perder un dispositivo o cerrar sesión sin copia de seguridad.",
   "Your conversations": "Tus conversaciones",
   "Your devices": "Tus dispositivos",
   "Your devices changed, and one is unverified.": "Tus dispositivos cambiaron, y uno no está verificado.",
   "Your devices changed, and so did the safety number.": "Tus dispositivos cambiaron, y también el número de seguridad.",
-  "Your devices or your account key changed, and with them your safety numbers. Link a device that is yours, and log out any that you don’t recognize.":
-    "Tus dispositivos o la clave de tu cuenta cambiaron, y con ellos tus números de seguridad. Vincula los dispositivos que sean tuyos y cierra sesión en los que no reconozcas.",
+  ["Your devices or your account key changed, and with them your safety numbers. " +
+  "Link a device that is yours, and log out any that you don’t recognize."]:
+    "Tus dispositivos o la clave de tu cuenta cambiaron, y con ellos tus números de seguridad. " +
+    "Vincula los dispositivos que sean tuyos y cierra sesión en los que no reconozcas.",
   "Your history doesn’t fit in your storage on this server. Ask its operator for more.":
     "Tu historial no cabe en tu espacio de este servidor. Pide más a su operador.",
   "Your messages will be sent once this device has set up encryption.":

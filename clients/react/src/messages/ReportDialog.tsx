@@ -93,10 +93,12 @@ export function ReportDialog({ conversation: c, message, live, close }: Props) {
           <p className="lead">
             {message
               ? t(
-                  "This conversation is end-to-end encrypted, so your report will quote the decrypted text of this message. Files are not included.",
+                  "This conversation is end-to-end encrypted, " +
+                    "so your report will quote the decrypted text of this message. Files are not included.",
                 )
               : t(
-                  "This conversation is end-to-end encrypted, so your report will quote the decrypted text of up to 5 recent messages. Files are not included.",
+                  "This conversation is end-to-end encrypted, so your report will quote " +
+                    "the decrypted text of up to 5 recent messages. Files are not included.",
                 )}
           </p>
         )}

@@ -1,6 +1,6 @@
 import { useLayoutEffect } from "react";
 import type { Conversation } from "@parleychat/client";
-import { typingText } from "../conversation/ChatBar.tsx";
+import { typingText } from "./typing-text.ts";
 import { useLive } from "../state/live.ts";
 import { useTyping } from "./use-typing.ts";
 

@@ -5,7 +5,8 @@ import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
 import { Menu, MenuItem } from "../ui/Menu.tsx";
-import { Panes, type DialogName } from "../shell/Panes.tsx";
+import type { DialogName } from "../list/ConversationList.tsx";
+import { Panes } from "../shell/Panes.tsx";
 import { Root, WhenOpen, type StyleProps } from "./Root.tsx";
 
 /** The props of `Chat` and `ConversationList`. */

@@ -1,6 +1,7 @@
 import { createContext, useContext, useEffect, useMemo, useRef, useState, type ReactNode } from "react";
 import { Client, type Connection, type Failure, type Options } from "@parleychat/client";
-import { setLanguage, type Translations } from "../base/i18n.ts";
+import { setLanguage } from "../base/i18n.ts";
+import type { Translations } from "../locales/index.ts";
 import { Live, LiveContext, useProvided } from "../state/live.ts";
 import { ComponentsContext, type Components } from "../ui/parts.tsx";
 import { UploadStore } from "../uploads/upload-store.ts";

@@ -3,7 +3,7 @@ import type { ConversationId, SearchHit } from "@parleychat/client";
 import { Announcer, type Notify } from "../messages/Announcer.tsx";
 import { Banner } from "../ui/Banner.tsx";
 import { Chat } from "../conversation/Chat.tsx";
-import { ConversationList, type SearchScope } from "../list/ConversationList.tsx";
+import { ConversationList, type DialogName, type SearchScope } from "../list/ConversationList.tsx";
 import { Details } from "../conversation/Details.tsx";
 import { composing, phone } from "../base/device.ts";
 import { Matches } from "../text/highlight.tsx";
@@ -15,8 +15,6 @@ import { NewChatDialog } from "../list/NewChatDialog.tsx";
 import { NewGroupDialog } from "../groups/NewGroupDialog.tsx";
 import { BackupDialog, DevicesDialog, ProfileDialog } from "../ui/on-demand.tsx";
 import { Toasts } from "../ui/Toasts.tsx";
-
-export type DialogName = "chat" | "group" | "encrypted group" | "channel" | "profile" | "devices" | "backup";
 
 /** Route is the open conversation, and whether its details are shown. */
 export interface Route {

@@ -94,7 +94,8 @@ export class Live {
           id: "restored",
           tone: "calm",
           text: t(
-            "The server was restored from a backup, or lost power. Some recent messages may be missing. Any that you sent are marked as not sent.",
+            "The server was restored from a backup, or lost power. " +
+              "Some recent messages may be missing. Any that you sent are marked as not sent.",
           ),
         }),
       ),
@@ -266,7 +267,10 @@ export class Live {
     this.changed("news");
   }
 
-  /** begun is the text that the user began in a conversation and has not sent. Until they type in this tab, it is `stored`, or else what any tab has stored. */
+  /**
+   * begun is the text that the user began in a conversation and has not sent.
+   * Until they type in this tab, it is `stored`, or else what any tab has stored.
+   */
   begun(id: ConversationId, stored?: string): string {
     return this.writing.get(id)?.text ?? stored ?? kept.get(this.begunKey(id)) ?? "";
   }

@@ -40,15 +40,8 @@ function usePicture(picture = ""): string | null {
   useEffect(() => {
     if (!uploaded) return;
     let stale = false;
-    live.client.pictureUrl(picture).then(
-      (url) => {
-        if (!stale) setFound({ picture, url });
-      },
-      () => undefined,
-    ); // the initials remain
-    return () => {
-      stale = true;
-    };
+    live.client.pictureUrl(picture).then((url) => { if (!stale) setFound({ picture, url }); }, () => undefined); // the initials remain
+    return () => { stale = true; };
   }, [picture, online]);
   return uploaded && found.picture === picture ? found.url : pictureOf(picture);
 }

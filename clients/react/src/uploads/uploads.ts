@@ -39,15 +39,9 @@ export class Uploads {
   private readonly ends: (() => void)[];
   private closed = false;
 
-  constructor(
-    private readonly client: Client,
-    private readonly files: Files,
-    private readonly store: UploadStore,
-    private readonly changed: (...topics: string[]) => void,
-  ) {
+  constructor(private readonly client: Client, private readonly files: Files, private readonly store: UploadStore, private readonly changed: (...topics: string[]) => void) {
     this.channel = client.durable && typeof BroadcastChannel === "function" ? new BroadcastChannel(store.name) : undefined;
-    if (this.channel)
-      this.channel.onmessage = ({ data }: MessageEvent<Progress | null>) => (data ? this.progressed(data) : void this.load());
+    if (this.channel) this.channel.onmessage = ({ data }: MessageEvent<Progress | null>) => (data ? this.progressed(data) : void this.load());
     this.ends = [
       client.on("connection", () => this.resume()),
       client.on("leader", () => void this.load()),
@@ -96,7 +90,7 @@ export class Uploads {
   async discard(u: Upload): Promise<void> {
     this.removing.add(u.id);
     this.drop(u);
-    if ((await this.write(() => this.store.remove(u.id))) || u.place === "memory") this.removing.delete(u.id);
+    if (await this.write(() => this.store.remove(u.id)) || u.place === "memory") this.removing.delete(u.id);
     this.resume();
   }
 
@@ -119,13 +113,7 @@ export class Uploads {
   /** write changes the store and notifies the other tabs. It reports whether that worked. */
   private async write(change: () => Promise<void>): Promise<boolean> {
     if (!this.client.durable || this.closed) return false;
-    return change().then(
-      () => {
-        this.post(null);
-        return true;
-      },
-      () => false,
-    );
+    return change().then(() => { this.post(null); return true; }, () => false);
   }
 
   private post(progress: Progress | null): void {
@@ -135,14 +123,7 @@ export class Uploads {
   private add(r: UploadRecord, place: Upload["place"]): Upload {
     const first = r.files[0];
     const u: Upload = {
-      ...r,
-      place,
-      size: r.files.reduce((n, f) => n + f.blob.size, 0),
-      there: [],
-      encrypted: false,
-      sent: 0,
-      failures: 0,
-      stop: new AbortController(),
+      ...r, place, size: r.files.reduce((n, f) => n + f.blob.size, 0), there: [], encrypted: false, sent: 0, failures: 0, stop: new AbortController(),
       picture: first?.about.kind === "image" ? URL.createObjectURL(first.blob) : "",
     };
     this.all = [...this.all, u].sort((a, b) => a.at - b.at);
@@ -183,13 +164,8 @@ export class Uploads {
   }
 
   private mayRun(u: Upload): boolean {
-    const {
-      leader,
-      connection: { status },
-    } = this.client;
-    return (
-      (u.place === "memory" || (u.place === "store" && leader)) && (status === "online" || status === "syncing" || u.files.length === 0)
-    );
+    const { leader, connection: { status } } = this.client;
+    return (u.place === "memory" || u.place === "store" && leader) && (status === "online" || status === "syncing" || u.files.length === 0);
   }
 
   /** run sends a conversation's messages one at a time, until one has to wait. */
@@ -207,10 +183,7 @@ export class Uploads {
         if (u.stop.signal.aborted) continue;
         if (this.client.connection.status === "stopped" || code === "closed") break;
         if (temporary.has(code)) {
-          this.retries.set(
-            id,
-            setTimeout(() => void this.run(id), Math.min(1000 * 2 ** u.failures, backoffMax)),
-          );
+          this.retries.set(id, setTimeout(() => void this.run(id), Math.min(1000 * 2 ** u.failures, backoffMax)));
           this.report(u, 0, u.failures + 1);
           break;
         }
@@ -237,9 +210,7 @@ export class Uploads {
     signal.throwIfAborted();
     if (encrypted() !== u.encrypted) return this.deliver(u);
     const first = u.files[0];
-    const body = first
-      ? { kind: first.about.kind, data: attachedBytes({ caption: u.caption, files: u.files.map((f) => f.about) }) }
-      : u.caption;
+    const body = first ? { kind: first.about.kind, data: attachedBytes({ caption: u.caption, files: u.files.map((f) => f.about) }) } : u.caption;
     await this.client.send(u.conversation, body, { ...u.extras, media: u.there, key: u.id });
   }
 }
