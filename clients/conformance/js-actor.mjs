@@ -33,7 +33,8 @@ function ticksOf(conversation) {
  * @param {(bytes: Uint8Array) => string} platform.toBase64
  * @param {(text: string) => Uint8Array} platform.fromBase64
  * @param {Function} platform.ParleyError The class of the SDK's typed errors.
- * @param {Record<string, Function>} platform.statics The methods without a client: `memory`, `eraseDirectory`, `repairDirectory` and `notificationOf`, whose payload is JSON text.
+ * @param {Record<string, Function>} platform.statics The methods without a client: `memory`, `eraseDirectory`, `repairDirectory`
+ *   and `notificationOf`, whose payload is JSON text.
  */
 export function createActor({ open, write, toBase64, fromBase64, ParleyError, statics }) {
   const clients = new Map();

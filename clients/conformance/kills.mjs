@@ -114,9 +114,8 @@ async function killSender(lab) {
       (await last.drafts(ledger.id)).filter(({ status }) => status === "failed"),
       [],
     );
-    console.log(
-      `     ${kills} kills, ${ledger.kind}: ${ledger.attempted.length} sends begun, ${ledger.accepted.size} returned, ${stored.length} arrived`,
-    );
+    const sends = `${ledger.attempted.length} sends begun, ${ledger.accepted.size} returned, ${stored.length} arrived`;
+    console.log(`     ${kills} kills, ${ledger.kind}: ${sends}`);
   }
 }
 

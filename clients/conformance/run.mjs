@@ -51,7 +51,8 @@ const failed = [];
 const total = waiting.length;
 
 async function work() {
-  for (let next; (next = waiting.shift()) !== undefined;) {
+  while (waiting.length > 0) {
+    const next = waiting.shift();
     const lab = new Lab(run);
     const begun = performance.now();
     const report = (word) => console.log(`${word} ${next.name} (${((performance.now() - begun) / 1000).toFixed(1)} s)`);

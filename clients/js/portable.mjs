@@ -8,6 +8,10 @@ export const portableAge = {
   name: "portable-age",
   setup: (b) =>
     b.onLoad({ filter: /age-encryption[\\/]dist[\\/]\w+\.js$/ }, ({ path }) => ({
-      contents: `${readFileSync(path, "utf8")}\nimport { ReadableStream, Response, TransformStream } from ${streams};\n${path.endsWith("x25519.js") ? "forceWebCryptoOff(true);" : ""}`,
+      contents: [
+        readFileSync(path, "utf8"),
+        `import { ReadableStream, Response, TransformStream } from ${streams};`,
+        path.endsWith("x25519.js") ? "forceWebCryptoOff(true);" : "",
+      ].join("\n"),
     })),
 };

@@ -5,13 +5,16 @@ const methods = {
   close: "Disconnects and closes the stores. Queued messages are sent after the client is opened again.",
   erase: "Closes the client and deletes everything that it stores on this device.",
   logOut:
-    "Sends the outbox, backs up, removes this device from the account, and erases it. Without `force`, it fails and erases nothing if a draft is unsent or a step fails.",
+    "Sends the outbox, backs up, removes this device from the account, and erases it. " +
+    "Without `force`, it fails and erases nothing if a draft is unsent or a step fails.",
   eraseDirectory: "Deletes the stores in a directory that no client has open: for logging out when opening fails.",
   repairDirectory:
-    "Call it after `store_broken`, while no client is open, with the values that the client is opened with. It replaces damaged databases with empty ones, keeps the outbox if that is readable, and returns the replaced paths.",
+    "Call it after `store_broken`, while no client is open, with the values that the client is opened with. " +
+    "It replaces damaged databases with empty ones, keeps the outbox if that is readable, and returns the replaced paths.",
   reconnect: "Tries to connect at once. Call it when the network changes.",
   pause:
-    "Call it when the app leaves the foreground. It stops confirming deliveries so that notifications arrive, sends the outbox for up to `timeout` (5 seconds by default), and disconnects.",
+    "Call it when the app leaves the foreground. It stops confirming deliveries so that notifications arrive, " +
+    "sends the outbox for up to `timeout` (5 seconds by default), and disconnects.",
   resume: "Reconnects and syncs after `pause`.",
   notificationOf: "Returns what to display for a push payload, or nothing if the payload is not Parley's.",
   matchRanges: "Returns the parts of a text that match a search query.",
@@ -28,19 +31,25 @@ const methods = {
   badge: "Returns the unread counts from the server.",
   findConversation: "Finds the user's conversation with an external ID, on the device or else on the server.",
 
-  send: "Adds a text message to the outbox, and returns when it is stored on this device, also while offline. After `outbox_full`, `too_large` or `store_full`, nothing was stored.",
+  send:
+    "Adds a text message to the outbox, and returns when it is stored on this device, also while offline. " +
+    "After `outbox_full`, `too_large` or `store_full`, nothing was stored.",
   sendData: "Adds a message of another kind than text to the outbox, as `send` does.",
   forward:
-    "Adds a copy of a message to the outbox of another conversation. Attachments need a connection. The server can read what is forwarded from an encrypted conversation to a plain one.",
+    "Adds a copy of a message to the outbox of another conversation. Attachments need a connection. " +
+    "The server can read what is forwarded from an encrypted conversation to a plain one.",
   drafts: "Returns the drafts of a conversation that are queued, failed, or sent and not yet among its messages, oldest first.",
   resend: "Queues a failed draft again, and returns the draft that replaces it.",
   discard: "Deletes a failed draft.",
   messages:
-    "Returns what this device holds of a range, without asking the server. By default the range is the whole conversation. It covers at most the last 1,000 sequences of the range.",
+    "Returns what this device holds of a range, without asking the server. " +
+    "By default the range is the whole conversation. It covers at most the last 1,000 sequences of the range.",
   history:
-    "Returns a page of messages, and fetches those that this device lacks. Set at most one of `before`, `after` and `around`; without them, it returns the newest.",
+    "Returns a page of messages, and fetches those that this device lacks. " +
+    "Set at most one of `before`, `after` and `around`; without them, it returns the newest.",
   search:
-    "Finds messages whose text, caption or file names contain every part of the query. The server searches plain messages. This device searches encrypted ones, and everything that it holds while it is offline.",
+    "Finds messages whose text, caption or file names contain every part of the query. The server searches plain messages. " +
+    "This device searches encrypted ones, and everything that it holds while it is offline.",
 
   streamReply:
     "Starts a text message that readers see grow. In an encrypted conversation, or without a connection, only the final text is sent.",
@@ -62,12 +71,15 @@ const methods = {
     "Reports up to 20 messages to the operator. `quotes` discloses the text of encrypted ones: one for each sequence, empty for none.",
 
   upload:
-    "Uploads a file, encrypted if the conversation is, and returns the ID to send in `media`. `type` is a media type such as image/jpeg, by default that of the path's extension. It needs a connection and is not retried.",
+    "Uploads a file, encrypted if the conversation is, and returns the ID to send in `media`. " +
+    "`type` is a media type such as image/jpeg, by default that of the path's extension. It needs a connection and is not retried.",
   uploadBytes: "Uploads bytes as `upload` uploads a file.",
   uploadPicture: "Uploads a profile picture, and returns the reference to pass to `setProfile`.",
   uploadGroupPicture: "Uploads the picture of a group or channel that is not encrypted, and returns the reference to pass to `describe`.",
   download: "Saves an attachment to a file, and decrypts it if it is encrypted.",
-  url: "Returns a temporary URL of an attachment. An encrypted one is downloaded, and gets a file URL. With `name`, a browser saves the download under that name.",
+  url:
+    "Returns a temporary URL of an attachment. An encrypted one is downloaded, and gets a file URL. " +
+    "With `name`, a browser saves the download under that name.",
   pictureUrl: "Returns a temporary URL for an uploaded picture. Any other `picture` is returned unchanged and unchecked.",
 
   markRead: "Marks the messages up to `seq` as read, by default all. It works offline.",
@@ -104,18 +116,21 @@ const methods = {
   revoke: "Signs one of the user's devices out permanently.",
   profiles: "Returns the profiles of users, from memory where they are known.",
   searchUsers:
-    "Finds users by display name, best match first: 20 by default and at most 50. It fails with `unsupported` unless the server runs with `--user-search`.",
+    "Finds users by display name, best match first: 20 by default and at most 50. " +
+    "It fails with `unsupported` unless the server runs with `--user-search`.",
   setProfile: "Changes the user's profile. Absent values stay as they are.",
 
   "push.set":
-    "Registers this device's push address in place of the previous one. Call it at every start. It fails with `unsupported` if the server is not configured for the provider.",
+    "Registers this device's push address in place of the previous one. Call it at every start. " +
+    "It fails with `unsupported` if the server is not configured for the provider.",
   "push.remove": "Stops notifications to this device.",
   "push.settings": "Returns the push services that the server supports, and this device's address.",
 
   "encryption.status": "Returns the state of a conversation's encryption. It works offline.",
   "encryption.safetyNumber": "Returns the safety number with a user, or nothing while they or this device are not in the group.",
   "encryption.verify":
-    "Marks the safety number as verified. Pass the `number` that the users compared: the call fails with `too_late` if it has changed since.",
+    "Marks the safety number as verified. " +
+    "Pass the `number` that the users compared: the call fails with `too_late` if it has changed since.",
   "encryption.unverify": "Removes the mark that `verify` set.",
   "encryption.account": "Returns this device's place in the user's account. It works offline.",
   "encryption.accounts": "This device's place in the user's account, now and whenever it may have changed.",
@@ -165,7 +180,8 @@ const types = {
   "Conversation.mutedUntil": "Set while it is muted.",
   "Conversation.preview": "The newest message, if this device holds it; see `previews`.",
   "Conversation.members":
-    "The other members, if this device knows all of them: always in a direct conversation, and in a group after `members` or an own message.",
+    "The other members, if this device knows all of them: " +
+    "always in a direct conversation, and in a group after `members` or an own message.",
   "Conversation.left": "The user is no longer a member. Stored messages stay readable.",
   ConversationEvent: "A conversation is new or has changed.",
   "CreateOptions.encrypted": "Turns on end-to-end encryption, also if the conversation exists.",
@@ -227,7 +243,8 @@ const types = {
   MessagesEvent: "The next messages of a conversation, in order.",
   "MessagesEvent.hole": "Sequences between the previous event and these items, which `history` fetches.",
   NotificationAction:
-    "`show`: show it in place of the notification with the same tag. `remove`: remove the notification with the tag, unless its sequence is higher. `badge`: only set the badge.",
+    "`show`: show it in place of the notification with the same tag. " +
+    "`remove`: remove the notification with the tag, unless its sequence is higher. `badge`: only set the badge.",
   "OpenOptions.newDevice": "Continues as a new device, and keeps the outbox. Set it when the user signs in again after `revoked`.",
   "OpenOptions.subprotocol": "Default `proto`. `json` is for debugging.",
   "OpenOptions.messagesMax":

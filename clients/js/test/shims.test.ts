@@ -63,7 +63,10 @@ const install = buildSync({ stdin, bundle: true, write: false }).outputFiles[0]!
 /** An AbortController without reasons, as React Native has it. */
 const early = `
   globalThis.AbortSignal = class extends EventTarget { aborted = false };
-  globalThis.AbortController = class { signal = new AbortSignal(); abort() { this.signal.aborted = true; this.signal.dispatchEvent(new Event("abort")) } };
+  globalThis.AbortController = class {
+    signal = new AbortSignal();
+    abort() { this.signal.aborted = true; this.signal.dispatchEvent(new Event("abort")) }
+  };
 `;
 
 for (const [name, before] of [

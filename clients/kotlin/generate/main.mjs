@@ -54,7 +54,8 @@ function method({ name, wire, doc, params: given, result, resultOptional, stream
     docs.push("@param onProgress Runs in the caller's context. Cancelling the caller stops the transfer.");
   }
   const value = result ? typeName(result) + (resultOptional ? "?" : "") : "Unit";
-  const head = `${manual ? "internal" : "public"} ${stream ? "" : "suspend "}fun ${name}(${block(declared)}): ${stream ? `Flow<${value}>` : value}`;
+  const modifiers = `${manual ? "internal" : "public"} ${stream ? "" : "suspend "}`;
+  const head = `${modifiers}fun ${name}(${block(declared)}): ${stream ? `Flow<${value}>` : value}`;
   const body = `bridge.${stream ? "stream" : "call"}(${args.join(", ")}) {${result ? ` ${read(result, "it", resultOptional)} ` : ""}}`;
   return `${manual ? "" : kdoc(doc, ...docs)}${head} =\n    ${wire === "pause" ? `bridge.unlessClosed { ${body} }` : body}`;
 }

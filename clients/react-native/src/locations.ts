@@ -17,7 +17,8 @@ export function locations(): Locations {
   const storage = requireOptionalNativeModule<{ directory(): string }>("ParleyStorage");
   if (storage) return { cache, databases: storage.directory() };
   console.warn(
-    "Parley's native module is missing, as in Expo Go. Messages and keys are stored in the cache, which iOS may clear. Rebuild the app to include it.",
+    "Parley's native module is missing, as in Expo Go. " +
+      "Messages and keys are stored in the cache, which iOS may clear. Rebuild the app to include it.",
   );
   return { cache, databases: cache };
 }
