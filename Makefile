@@ -65,15 +65,16 @@ generate: ## regenerate the Protobuf code
 docs: ## regenerate the CLI, configuration, metrics and OpenAPI references
 	$(GO) test ./cmd/parley ./node ./rest -run 'TestReferenceDocs|TestMetricsPage|Committed' -update
 
-fmt: ## format the Go code
+fmt: $(LINT_DEPS) ## format the Go code, and the TypeScript and JavaScript files added since the first release
 	gofmt -w .
+	scripts/lint-js.sh --format
 
 tools: ## install the programs that the tests need
 	scripts/tools.sh
 
 ##@ Test
 .PHONY: test test-changed test-go test-race npm-dependencies js-test js-scenarios react-test web-test web-check rest-check
-.PHONY: mutants-short check vet lint generate-check
+.PHONY: mutants-short check vet lint js-layering generate-check
 
 # internal/test/suites/table.go lists the suites. A target below is part of `make test` only if it is listed there.
 RUN_SUITES := $(GO) run ./internal/test/suites
@@ -134,15 +135,18 @@ rest-check: build ## fuzz the REST API against its OpenAPI specification; LONG=1
 mutants-short: ## check that the tests catch a few injected faults
 	scripts/mutants.sh --quick ack-before-sync cut-past-log repeat-as-new
 
-check: vet lint generate-check web-check ## all static checks
+check: vet lint js-layering generate-check web-check ## all static checks
 
 vet: ## go vet and gofmt
 	$(GO) vet ./...
 	cd internal/test/wsconform/clients && $(GO) vet .
 	@test -z "$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l | tee /dev/stderr)" || { echo 'run: make fmt' >&2; exit 1; }
 
-lint: $(LINT_DEPS) ## golangci-lint and ESLint on files added since the first release
+lint: $(LINT_DEPS) ## golangci-lint, Prettier and ESLint on files added since the first release
 	scripts/lint.sh
+
+js-layering: ## fail if a TypeScript import goes up a layer or closes a circle
+	node --test --test-reporter=spec tools/js/layering.test.mjs
 
 generate-check: ## fail if the Protobuf code is stale
 	scripts/generate.sh --check

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Lints the files added after the released commit: Go with internal/stylecheck and golangci-lint,
-# TypeScript and JavaScript with ESLint. Older files are never reported, even if edited or renamed.
+# TypeScript and JavaScript with lint-js.sh. Older files are never reported, even if edited or renamed.
 #
 #   scripts/lint.sh [PATH...]               only the new files below these paths (default: all)
 #   scripts/lint.sh --go-style [PATH...]    only internal/stylecheck, which takes a second
@@ -79,8 +79,5 @@ if [ -n "$go_files" ]; then
 		GOARCH=arm64 lint_go darwin < <(sort -u <<<"$darwin_files") || status=1
 	fi
 fi
-if js_files=$(grep -E '\.(ts|tsx|js|mjs)$' <<<"$added"); then
-	[ tools/js/node_modules/.package-lock.json -nt tools/js/package-lock.json ] || npm ci --prefix tools/js --loglevel error >/dev/null
-	xargs tools/js/node_modules/.bin/eslint --config tools/js/eslint.config.mjs --no-warn-ignored --max-warnings 0 <<<"$js_files" || status=1
-fi
+scripts/lint-js.sh "$@" || status=1
 exit $status

@@ -1,2 +1,2 @@
-// The format of new TypeScript and JavaScript files; scripts/lint.sh selects the files.
+// The format of new TypeScript and JavaScript files; scripts/lint-js.sh selects the files.
 export default { printWidth: 140 };
