@@ -96,11 +96,12 @@ npm-dependencies: $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(P
 
 js-test js-scenarios: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 
-js-test: build $(JS_DEPS) $(LINT_DEPS) ## the JavaScript SDK: types, released exports, tests in Node.js and a browser
-	cd clients/js && npm test
+# Only `js` writes clients/js/dist, so the suites that read it can run at the same time.
+js-test: build js $(LINT_DEPS) ## the JavaScript SDK: types, released exports, tests in Node.js and a browser
+	cd clients/js && npm run --silent check && node test/run.mjs
 	node tools/js/sdk-compat.mjs
 
-js-scenarios: js-test ## clients/scenarios with the JavaScript SDK
+js-scenarios: build js ## clients/scenarios with the JavaScript SDK
 	cd clients/js && node scenario/run.mjs
 
 react-test: build $(REACT_DEPS) ## the React package: types, and tests with React 18 and 19; LONG=1 for the long form
@@ -110,16 +111,14 @@ react-test: build $(REACT_DEPS) ## the React package: types, and tests with Reac
 react-native-actor: $(REACT_NATIVE_DEPS) ## bundle the React Native package for Hermes, with its conformance actor
 	node clients/react-native/test/hermes/build.mjs
 
-# The conformance drivers import clients/js/dist, which js-test rebuilds.
 react-native-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
-react-native-test: build $(if $(filter js-test,$(MAKECMDGOALS)),js-test,js) react-native-actor $(if $(LONG),npm-packages) ## the React Native package: types, and tests in Hermes; LONG=1 adds the feature tests and Metro
+react-native-test: build js react-native-actor $(if $(LONG),npm-packages) ## the React Native package: types, and tests in Hermes; LONG=1 adds the feature tests and Metro
 	cd clients/react-native && npm run --silent check && node --test --test-reporter=spec test/app.test.mjs
 	node clients/conformance/run.mjs scenarios $(if $(LONG),features) faults kills -- clients/react-native/actor.sh
 	$(if $(LONG),node clients/react-native/test/metro.mjs)
 
-# js-test rebuilds clients/js/dist, so the Kotlin build waits for it when both run.
 .PHONY: kotlin-actor kotlin-test
-kotlin-actor: $(if $(filter js-test,$(MAKECMDGOALS)),js-test,js) $(LINT_DEPS) ## build the Kotlin SDK for the JVM, with its conformance actor
+kotlin-actor: js $(LINT_DEPS) ## build the Kotlin SDK for the JVM, with its conformance actor
 	clients/kotlin/build.sh
 
 kotlin-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
