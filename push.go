@@ -15,7 +15,13 @@ const (
 	FCMInstallation PushProvider = 5 // FCM, with a Firebase installation ID as the address
 )
 
-var pushProviderNames = [...]string{WebPush: "web", APNs: "apns", APNsSandbox: "apns_sandbox", FCM: "fcm", FCMInstallation: "fcm_installation"}
+var pushProviderNames = [...]string{
+	WebPush:         "web",
+	APNs:            "apns",
+	APNsSandbox:     "apns_sandbox",
+	FCM:             "fcm",
+	FCMInstallation: "fcm_installation",
+}
 
 // String returns the provider's name in the REST API.
 func (p PushProvider) String() string {

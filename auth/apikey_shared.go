@@ -166,5 +166,10 @@ func ExportAPIKeys(r values.Reader, dir string) error {
 	if err != nil {
 		return fmt.Errorf("auth: API keys: %w", err)
 	}
-	return errors.Join(replaceFile(folder, revokedKeysFile, revoked), replaceFile(folder, APIKeyFile, append(text, '\n')), folder.Sync(), folder.Close())
+	return errors.Join(
+		replaceFile(folder, revokedKeysFile, revoked),
+		replaceFile(folder, APIKeyFile, append(text, '\n')),
+		folder.Sync(),
+		folder.Close(),
+	)
 }

@@ -35,7 +35,8 @@ func originOf(u *url.URL) string { return u.Scheme + "://" + u.Host }
 func newDiscovery(issuer string, transport http.RoundTripper) (*discovery, error) {
 	client, err := newJWKSClient(strings.TrimSuffix(issuer, "/")+"/.well-known/openid-configuration", transport)
 	if err != nil || strings.ContainsAny(issuer, "?#") || client.url.User != nil || !plainHost.MatchString(client.url.Host) {
-		return nil, fmt.Errorf("OpenID discovery needs an issuer that is an https:// URL (or http:// on loopback) without a query, not %q", issuer)
+		return nil, fmt.Errorf("OpenID discovery needs an issuer that is an https:// URL (or http:// on loopback) without a query, not %q",
+			issuer)
 	}
 	return &discovery{issuer: issuer, client: client}, nil
 }
@@ -49,7 +50,8 @@ func (d *discovery) run(ctx context.Context, logger *slog.Logger) {
 		delay := jwksRefresh
 		if err != nil {
 			delay, retry = retry, min(2*retry, jwksRetryMax)
-			logger.Warn("OpenID discovery failed; keeping the previous result, if any", "url", displayURL(d.client.url), "err", err, "retry_in", delay)
+			logger.Warn("OpenID discovery failed; keeping the previous result, if any",
+				"url", displayURL(d.client.url), "err", err, "retry_in", delay)
 		} else {
 			retry = jwksRetryMin
 		}

@@ -47,7 +47,8 @@ func TestDiscoveryRefusesBadDocuments(t *testing.T) {
 }
 
 func TestProviderOriginsAreSafeForAPolicy(t *testing.T) {
-	v, err := discovered(t, `{"issuer": "https://id.example/", "jwks_uri": "https://keys.example/", "token_endpoint": "https://login.example:8443/token",
+	v, err := discovered(t,
+		`{"issuer": "https://id.example/", "jwks_uri": "https://keys.example/", "token_endpoint": "https://login.example:8443/token",
 		"userinfo_endpoint": "https://a.example;script-src/me", "revocation_endpoint": "https://id.example/revoke"}`)
 	if got := v.ProviderOrigins(); err != nil || !slices.Equal(got, []string{"https://id.example", "https://login.example:8443"}) {
 		t.Errorf("got %q, %v", got, err)

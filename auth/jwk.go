@@ -96,7 +96,8 @@ func (j jwk) key() (*Key, error) {
 	case kty == "OKP" && crv == "Ed25519":
 		return j.ed25519Key()
 	}
-	return nil, fmt.Errorf(`kty is %.20q and crv is %.20q; expected kty "RSA", "oct", "EC" with crv "P-256", or "OKP" with crv "Ed25519"`, kty, crv)
+	return nil, fmt.Errorf(`kty is %.20q and crv is %.20q; expected kty "RSA", "oct", "EC" with crv "P-256", or "OKP" with crv "Ed25519"`,
+		kty, crv)
 }
 
 func (j jwk) secretKey() (*Key, error) {

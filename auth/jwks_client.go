@@ -41,7 +41,8 @@ func parseJWKSURL(rawURL string) (*url.URL, error) {
 	if u.Scheme == "https" && u.Hostname() != "" || u.Scheme == "http" && loopback {
 		return u, nil
 	}
-	return nil, fmt.Errorf("JWKS URL %q must start with https:// (http:// is allowed only for localhost and loopback addresses)", displayURL(u))
+	return nil, fmt.Errorf("JWKS URL %q must start with https:// (http:// is allowed only for localhost and loopback addresses)",
+		displayURL(u))
 }
 
 // displayURL omits the parts of a URL that may hold credentials.

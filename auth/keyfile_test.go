@@ -23,7 +23,8 @@ import (
 func TestKeyFileFormats(t *testing.T) {
 	rs, es, ed := rsaKey(), newECKey(), newEdKey()
 	rsPrivate, esPrivate := rs.sign.(*rsa.PrivateKey), es.sign.(*ecdsa.PrivateKey)
-	rsSecret := fmt.Sprintf(`"d":%q,"p":%q,"q":%q`, b64(rsPrivate.D.Bytes()), b64(rsPrivate.Primes[0].Bytes()), b64(rsPrivate.Primes[1].Bytes()))
+	rsSecret := fmt.Sprintf(`"d":%q,"p":%q,"q":%q`,
+		b64(rsPrivate.D.Bytes()), b64(rsPrivate.Primes[0].Bytes()), b64(rsPrivate.Primes[1].Bytes()))
 	encodings := map[string]func(string) string{
 		"plain":    func(s string) string { return s },
 		"BOM":      func(s string) string { return "\ufeff" + s },
@@ -100,7 +101,8 @@ func TestKeyFileErrorsNameTheCause(t *testing.T) {
 
 func TestCertificateAuthorityCannotSignTokens(t *testing.T) {
 	leaf, authority := newECKey(), newECKey()
-	chain := pemOf("CERTIFICATE", certificate(leaf, "id", authority, "ca")) + pemOf("CERTIFICATE", certificate(authority, "ca", authority, "ca"))
+	chain := pemOf("CERTIFICATE", certificate(leaf, "id", authority, "ca")) +
+		pemOf("CERTIFICATE", certificate(authority, "ca", authority, "ca"))
 	v, _ := startVerifier(t, writeKeyFile(t, "", chain), Options{}, nil)
 	expect(t, v, tokenBy(t, leaf, ""), nil)
 	expect(t, v, tokenBy(t, authority, ""), errSignature)

@@ -38,7 +38,8 @@ func parsePEM(text []byte) ([]*Key, error) {
 		}
 		if c, ok := parsed.(*x509.Certificate); ok {
 			authority := bytes.Equal(c.RawSubject, issuer)
-			if issuer = c.RawIssuer; bytes.Equal(c.RawSubject, c.RawIssuer) {
+			issuer = c.RawIssuer
+			if bytes.Equal(c.RawSubject, c.RawIssuer) {
 				issuer = nil
 			}
 			if authority { // the rest of a chain must not be able to sign tokens

@@ -24,7 +24,8 @@ func TestIdentityProviders(t *testing.T) {
 	entra := setOf(`{"use":"sig","kid":"k1","x5t":"k1",` + rsa + `,` + chain +
 		`,"cloud_instance_name":"microsoftonline.com","issuer":"https://login.microsoftonline.com/` + uuid + `/v2.0"}`)
 	const plain = `{"alg":"RS256","typ":"JWT","kid":"k1"}`
-	const firebase = `"aud":"acme-1","auth_time":1700000000,"user_id":"Xq3","firebase":{"identities":{},"sign_in_provider":"password","tenant":"eu-x1"}`
+	const firebase = `"aud":"acme-1","auth_time":1700000000,"user_id":"Xq3",` +
+		`"firebase":{"identities":{},"sign_in_provider":"password","tenant":"eu-x1"}`
 
 	for name, c := range map[string]struct {
 		key                                             *Key
@@ -43,7 +44,8 @@ func TestIdentityProviders(t *testing.T) {
 			`"aud":["parley","account"],"typ":"Bearer","azp":"web","nbf":0,"resource_access":{"account":{"roles":["view-profile"]}}`,
 		},
 		"Firebase, JWK URL": {
-			rs, setOf(`{"kid":"k1","alg":"RS256","use":"sig",` + rsa + `}`), "https://securetoken.google.com/acme-1", "acme-1", "Xq3", plain, firebase,
+			rs, setOf(`{"kid":"k1","alg":"RS256","use":"sig",` + rsa + `}`),
+			"https://securetoken.google.com/acme-1", "acme-1", "Xq3", plain, firebase,
 		},
 		"Firebase, certificate URL": {
 			rs, fmt.Sprintf(`{"k0":%[1]q,"k1":%[1]q}`, pemOf("CERTIFICATE", certificate(rs, "id", rs, "id"))),

@@ -67,7 +67,8 @@ func (p *pruning) sweepShardLog(ctx context.Context, newest *Backup) error {
 
 // noteShipped is called with the backups in order.
 func (v *verification) noteShipped(b *Backup) {
-	if v.shipped = slices.DeleteFunc(v.shipped, func(x *Backup) bool { return x.Incarnation == b.Incarnation }); b.shipsLog() {
+	v.shipped = slices.DeleteFunc(v.shipped, func(x *Backup) bool { return x.Incarnation == b.Incarnation })
+	if b.shipsLog() {
 		v.shipped = append(v.shipped, b)
 	}
 }

@@ -24,7 +24,9 @@ func Choose(ctx context.Context, s object.Store, id string, to time.Time) (*Back
 
 // FetchShard writes the store of one shard of a backup to a directory, and checks and syncs its
 // files. It keeps those that an interrupted call has left complete.
-func (b *Backup) FetchShard(ctx context.Context, s object.Store, id parley.PartitionID, disk vfs.FS, dir string, tell func(done, total int64)) error {
+func (b *Backup) FetchShard(
+	ctx context.Context, s object.Store, id parley.PartitionID, disk vfs.FS, dir string, tell func(done, total int64),
+) error {
 	own, prefix := &Backup{ID: b.ID}, (&Shard{From: id}).prefix()
 	for _, f := range b.Files {
 		if path, ok := strings.CutPrefix(f.Path, prefix); ok && strings.Contains(path, "/") && !strings.HasPrefix(path, "shards/") {
@@ -50,10 +52,12 @@ type Decisions struct {
 
 // ReadDecisions returns all that a location has.
 func ReadDecisions(ctx context.Context, s object.Store) (d Decisions, err error) {
-	if d.Erased, err = erasuresOf(ctx, s); err != nil {
+	d.Erased, err = erasuresOf(ctx, s)
+	if err != nil {
 		return d, err
 	}
-	if d.RevokedKeys, err = noticesOf(ctx, s, revoked); err != nil {
+	d.RevokedKeys, err = noticesOf(ctx, s, revoked)
+	if err != nil {
 		return d, err
 	}
 	d.Revocations, err = noticesOf(ctx, s, revocation.Prefix)

@@ -152,7 +152,8 @@ func (r *run) takeOfShard(ctx context.Context, i *item) error {
 	if err != nil {
 		return err
 	}
-	if err = r.fs.Remove(name); err == nil { // so that a crash leaves nothing
+	err = r.fs.Remove(name)
+	if err == nil { // so that a crash leaves nothing
 		err = r.fetch(ctx, h, i)
 	}
 	if err == nil {
@@ -172,7 +173,8 @@ func (r *run) fetch(ctx context.Context, to io.Writer, i *item) error {
 	}
 	for left := i.Size; left > 0 && err == nil; {
 		n := min(left, 256<<10)
-		if err = r.pace.wait(ctx, int(n)); err == nil {
+		err = r.pace.wait(ctx, int(n))
+		if err == nil {
 			_, err = io.CopyN(to, body, n)
 		}
 		left -= n

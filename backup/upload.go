@@ -98,7 +98,8 @@ func (r *run) takeDirectly(ctx context.Context, all []item) (rest []item, err er
 	refused := make([]bool, len(direct))
 	err = eachOf(ctx, min(workers*len(shards), uploadsMax), len(direct), func(ctx context.Context, i int) error {
 		err := r.upload(ctx, &direct[i])
-		if refused[i] = errors.Is(err, errors.ErrUnsupported); err != nil && !refused[i] {
+		refused[i] = errors.Is(err, errors.ErrUnsupported)
+		if err != nil && !refused[i] {
 			return fmt.Errorf("%s: %w", direct[i].Path, err)
 		}
 		return nil
@@ -115,7 +116,8 @@ func (r *run) takeDirectly(ctx context.Context, all []item) (rest []item, err er
 
 func (r *run) upload(ctx context.Context, i *item) (err error) {
 	f, q := i.File, Upload{Run: r.backup.ID, Rate: r.pace.rate}
-	if f.SHA256, err = i.shard.Upload(ctx, i.at, q); err != nil {
+	f.SHA256, err = i.shard.Upload(ctx, i.at, q)
+	if err != nil {
 		return err
 	}
 	if len(f.SHA256) != 2*sha256.Size || strings.Trim(f.SHA256, "0123456789abcdef") != "" {
@@ -125,7 +127,8 @@ func (r *run) upload(ctx context.Context, i *item) (err error) {
 		return err
 	}
 	by, known := r.known.run(&f)
-	if f.Run = by; !known || r.now().Sub(r.backup.Time) >= partialLife/2 {
+	f.Run = by
+	if !known || r.now().Sub(r.backup.Time) >= partialLife/2 {
 		f.Run, q.SHA256 = r.backup.ID, f.SHA256
 		if _, err := i.shard.Upload(ctx, i.at, q); err != nil {
 			return err

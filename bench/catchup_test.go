@@ -23,7 +23,9 @@ func TestCatchUpAfterRedundantPage(t *testing.T) {
 		{name: "server omits the message", pulls: 0}, // asking again would never end
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newRun(RunOptions{Scenario: Scenario{Users: 2, Connected: 1, Conversations: []Conversations{{2, 1}}, Sizes: []int{40}, Duration: time.Minute}})
+			r := newRun(RunOptions{
+				Scenario: Scenario{Users: 2, Connected: 1, Conversations: []Conversations{{2, 1}}, Sizes: []int{40}, Duration: time.Minute},
+			})
 			r.begin(0, parley.ConversationID{7}, 0)
 			u, id := r.users[0], r.conversations[0].id[:]
 			message := func(seq uint64, sender, number uint32) *wire.Message {
@@ -49,7 +51,8 @@ func TestCatchUpAfterRedundantPage(t *testing.T) {
 			}
 			u.page(0, page, 0)
 			if len(u.pulls) != c.pulls || r.flaws.count > 0 {
-				t.Errorf("%d history requests queued, want %d; the user holds %+v; violations: %q", len(u.pulls), c.pulls, u.places[0].held, r.flaws.first)
+				t.Errorf("%d history requests queued, want %d; the user holds %+v; violations: %q",
+					len(u.pulls), c.pulls, u.places[0].held, r.flaws.first)
 			}
 		})
 	}

@@ -70,7 +70,8 @@ func (d *dailyRun) play(ctx context.Context) (*Report, error) {
 	busyEnd, first := time.Since(d.began).Seconds(), len(d.series)
 	for n, paid := 0, -1; n < dailyRecoveryMax && paid < 0 && err == nil; n++ {
 		_, err = d.period(ctx, half, peak*dailyQuiet)
-		if paid = slices.IndexFunc(d.series[first:], func(i Interval) bool { return i.Segments == 0 }); paid >= 0 {
+		paid = slices.IndexFunc(d.series[first:], func(i Interval) bool { return i.Segments == 0 })
+		if paid >= 0 {
 			m["debt_paid_s"] = d.series[first+paid].At - busyEnd
 		}
 	}

@@ -55,11 +55,13 @@ func (o FleetOptions) Check() error {
 	case len(o.Layouts) == 0 || o.Rounds < 1:
 		return fmt.Errorf("%w: --layouts must not be empty, and --pairs must be at least 1", ErrOptions)
 	case o.Conversations < 2 || o.Conversations%2 != 0 || o.Users <= o.Conversations || o.Users%2 != 0:
-		return fmt.Errorf("%w: --conversations (%d) and --users (%d) must be even and positive, with more users", ErrOptions, o.Conversations, o.Users)
+		return fmt.Errorf("%w: --conversations (%d) and --users (%d) must be even and positive, with more users",
+			ErrOptions, o.Conversations, o.Users)
 	case o.Duration <= 0 || min(o.Warmup, o.Settle, o.Idle) < 0 || min(o.Rate, o.ReturnRate) < 0:
 		return fmt.Errorf("%w: --duration must be positive, and no other time or rate may be negative", ErrOptions)
 	case o.ReturnRate*returnStay.Seconds()*1.5 > float64(o.Users):
-		return fmt.Errorf("%w: at a --return-rate of %g, %d --users would return while they are still connected", ErrOptions, o.ReturnRate, o.Users)
+		return fmt.Errorf("%w: at a --return-rate of %g, %d --users would return while they are still connected",
+			ErrOptions, o.ReturnRate, o.Users)
 	}
 	_, err := o.layouts()
 	return err
@@ -76,7 +78,8 @@ func (o *FleetOptions) layouts() (all []fleetLayout, err error) {
 			return nil, fmt.Errorf("%w: layout %q must be NODESxSHARDS[+redis][@PROGRAM], with %d to %d nodes and 1 to %d shards",
 				ErrOptions, text, fleetReplicas, layoutNodesMax, fleetShardsMax)
 		}
-		if l.name, l.program = fmt.Sprintf("nodes%d-shards%d", l.nodes, l.shards), o.Executable; l.redis {
+		l.name, l.program = fmt.Sprintf("nodes%d-shards%d", l.nodes, l.shards), o.Executable
+		if l.redis {
 			l.name += "-redis"
 		}
 		if other {
@@ -117,7 +120,11 @@ func Fleet(ctx context.Context, o FleetOptions) (*Report, error) {
 	}
 	for i, l := range layouts {
 		m := medians(rounds[i])
-		for name, of := range map[string]string{"cpu_ratio": "cpu_us_per_msg", "return_cpu_ratio": "cpu_us_per_return", "idle_cpu_ratio": "idle_cores"} {
+		for name, of := range map[string]string{
+			"cpu_ratio":        "cpu_us_per_msg",
+			"return_cpu_ratio": "cpu_us_per_return",
+			"idle_cpu_ratio":   "idle_cores",
+		} {
 			addRatio(m, name, of, rounds[i], rounds[0], divide)
 		}
 		report.Rows = append(report.Rows, Row{l.name, m})
@@ -173,7 +180,8 @@ func (r *fleetRun) run(ctx context.Context) (err error) {
 	if err == nil {
 		r.metrics["start_s"] = time.Since(began).Seconds()
 		r.say("  started in %.1f s; admin port of the first node: %s", r.metrics["start_s"], r.servers[0].Admin())
-		if err = r.measure(ctx); err != nil {
+		err = r.measure(ctx)
+		if err != nil {
 			err = fmt.Errorf("%w\nthe first node's log ends with:\n%s", err, r.servers[0].errors)
 		}
 	}
@@ -233,7 +241,8 @@ func (r *fleetRun) measure(ctx context.Context) error {
 	before := footprintOf(r.servers.pids())
 	err = sleep(ctx, r.Idle)
 	after := footprintOf(r.servers.pids())
-	r.metrics["idle_cores"], r.metrics["idle_rss_mb"] = (after.cpu-before.cpu).Seconds()/after.at.Sub(before.at).Seconds(), float64(after.resident)/(1<<20)
+	r.metrics["idle_cores"] = (after.cpu - before.cpu).Seconds() / after.at.Sub(before.at).Seconds()
+	r.metrics["idle_rss_mb"] = float64(after.resident) / (1 << 20)
 	r.say("  idle: %.3f cores, %.0f MiB", r.metrics["idle_cores"], r.metrics["idle_rss_mb"])
 	return err
 }
@@ -270,7 +279,8 @@ func (r *fleetRun) load(ctx context.Context, rate float64, operation func(ctx co
 		"msgs_per_s": n / seconds, "cpu_us_per_msg": float64(servers.Microseconds()) / n, "server_cores": servers.Seconds() / seconds,
 		"harness_cores": harness.Seconds() / seconds, "rss_mb": float64(footprintOf(r.servers.pids()).resident) / (1 << 20),
 	}
-	if redis -= redisBefore; r.redis {
+	redis -= redisBefore
+	if r.redis {
 		m["redis_cpu_us_per_msg"] = float64(redis.Microseconds()) / n
 	}
 	addNodes(m, before, after, steady, n, roles)

@@ -9,9 +9,13 @@ import (
 )
 
 func TestFleet(t *testing.T) {
-	o := FleetOptions{Rounds: 1, TLS: true, Users: 40, Conversations: 6, ReturnRate: 20, Rate: 100, Warmup: time.Second, Duration: 3 * time.Second, Idle: time.Second}
+	o := FleetOptions{
+		Rounds: 1, TLS: true, Users: 40, Conversations: 6, ReturnRate: 20, Rate: 100,
+		Warmup: time.Second, Duration: 3 * time.Second, Idle: time.Second,
+	}
 	for _, text := range []string{"", "2x1", "3x0", "3x4097", "3x1+tls", "3x1@"} {
-		if o.Layouts = []string{text}; !errors.Is(o.Check(), ErrOptions) {
+		o.Layouts = []string{text}
+		if !errors.Is(o.Check(), ErrOptions) {
 			t.Errorf("layout %q was accepted", text)
 		}
 	}
@@ -27,7 +31,8 @@ func TestFleet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if one, several := r.Rows[0].Metrics, r.Rows[1].Metrics; one["gateway_cpu_us_per_return"] <= 0 || several["return_cpu_ratio"] <= 0 || several["cpu_ratio"] <= 0 || several["idle_rss_mb"] <= 0 {
+	one, several := r.Rows[0].Metrics, r.Rows[1].Metrics
+	if one["gateway_cpu_us_per_return"] <= 0 || several["return_cpu_ratio"] <= 0 || several["cpu_ratio"] <= 0 || several["idle_rss_mb"] <= 0 {
 		t.Errorf("rows: %v", r.Rows)
 	}
 }

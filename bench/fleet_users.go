@@ -123,7 +123,10 @@ func (u *fleetUsers) online(ctx context.Context, f func() error) error {
 
 // login uses a new token each time, because servers cache the ones that they have verified.
 func (u *fleetUsers) login(ctx context.Context, i int) (*fleetSession, error) {
-	token, err := u.sign(auth.Claims{Subject: sockets.UserName(i), Expires: time.Now().Add(time.Hour + time.Duration(u.logins.Add(1))*time.Second)})
+	token, err := u.sign(auth.Claims{
+		Subject: sockets.UserName(i),
+		Expires: time.Now().Add(time.Hour + time.Duration(u.logins.Add(1))*time.Second),
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +248,8 @@ func (s *fleetSession) call(ctx context.Context, q *wire.Request) (*wire.ServerM
 		case m := <-s.replies:
 			if m.Error == nil {
 				return m, nil
-			} else if code := parley.Code(m.Error.Code); !code.Retry() || sleep(ctx, time.Duration(max(m.Error.RetryAfterMs, 50))*time.Millisecond) != nil {
+			} else if code := parley.Code(m.Error.Code); !code.Retry() ||
+				sleep(ctx, time.Duration(max(m.Error.RetryAfterMs, 50))*time.Millisecond) != nil {
 				return nil, fmt.Errorf("%w: %s", code, m.Error.Message)
 			}
 		case <-s.ended:
@@ -264,7 +268,8 @@ func (s *fleetSession) sync(ctx context.Context, cursor []byte) (states []*wire.
 			return nil, nil, err
 		}
 		p := m.GetSyncPage()
-		if states, cursor = append(states, p.GetStates()...), p.GetCursor(); !p.GetMore() && !p.GetUnavailable() {
+		states, cursor = append(states, p.GetStates()...), p.GetCursor()
+		if !p.GetMore() && !p.GetUnavailable() {
 			return states, cursor, nil
 		}
 	}

@@ -29,13 +29,16 @@ const layoutNodesMax = 32
 // layouts parses o.Layouts.
 func (o *GatewayOptions) layouts() (all []layout, err error) {
 	if len(o.Layouts) > 0 && (o.Replicas == 0 || o.Rate <= 0 || o.silent() || o.Deaf > 0 || len(o.Baselines) > 0) {
-		return nil, fmt.Errorf("%w: --layouts requires --replicas, --rate and a shape that sends messages, and cannot be combined with --baseline or --deaf", ErrOptions)
+		return nil, fmt.Errorf("%w: --layouts requires --replicas, --rate and a shape that sends messages, "+
+			"and cannot be combined with --baseline or --deaf", ErrOptions)
 	}
 	for _, text := range o.Layouts {
 		var l layout
 		_, err := fmt.Sscanf(text, "%dx%d", &l.nodes, &l.shards)
-		if err != nil || text != fmt.Sprintf("%dx%d", l.nodes, l.shards) || l.nodes < o.Replicas || l.nodes > layoutNodesMax || l.shards < 1 || l.shards > 256 {
-			return nil, fmt.Errorf("%w: layout %q must be NODESxSHARDS, with %d to %d nodes and 1 to 256 shards", ErrOptions, text, o.Replicas, layoutNodesMax)
+		if err != nil || text != fmt.Sprintf("%dx%d", l.nodes, l.shards) || l.nodes < o.Replicas ||
+			l.nodes > layoutNodesMax || l.shards < 1 || l.shards > 256 {
+			return nil, fmt.Errorf("%w: layout %q must be NODESxSHARDS, with %d to %d nodes and 1 to 256 shards",
+				ErrOptions, text, o.Replicas, layoutNodesMax)
 		}
 		all = append(all, l)
 	}
@@ -69,7 +72,11 @@ func (o *GatewayOptions) compareLayouts(ctx context.Context) (*Report, error) {
 	delete(r.Params, "clients")
 	for i, l := range layouts {
 		m := medians(reports[i])
-		for name, of := range map[string]string{"cpu_ratio": "cpu_us_per_msg", "busiest_cpu_ratio": "busiest_cpu_us_per_msg", "busiest_disk_ratio": "busiest_disk_bytes_per_msg"} {
+		for name, of := range map[string]string{
+			"cpu_ratio":          "cpu_us_per_msg",
+			"busiest_cpu_ratio":  "busiest_cpu_us_per_msg",
+			"busiest_disk_ratio": "busiest_disk_bytes_per_msg",
+		} {
 			addRatio(m, name, of, reports[i], reports[0], divide)
 		}
 		r.Rows = append(r.Rows, Row{fmt.Sprintf("nodes%d-shards%d", l.nodes, l.shards), m})
@@ -107,14 +114,16 @@ func (l layout) start(ctx context.Context, o ServerOptions, replicas int) (nodes
 			Voters        int `json:"reachable_voters"` // only with one shard
 			Shards, Steps []struct{}
 		}
-		out, err := exec.CommandContext(ctx, o.Executable, append([]string{"cluster", "status", "--json", "--peers", peers}, secure...)...).Output()
+		args := append([]string{"cluster", "status", "--json", "--peers", peers}, secure...)
+		out, err := exec.CommandContext(ctx, o.Executable, args...).Output()
 		if err == nil && json.Unmarshal(out, &status) == nil && status.Available && len(status.Steps) == 0 &&
 			(len(status.Shards) == l.shards || l.shards == 1 && status.Voters == replicas) &&
 			!slices.ContainsFunc(started, func(s *Server) bool { return !l.ready(ctx, s) }) {
 			return started, nil
 		}
 		if err := sleep(ctx, time.Duration(200+2*l.shards)*time.Millisecond); err != nil {
-			return started, fmt.Errorf("the shards are not placed: %w: %s: %s", err, strings.Join(strings.Fields(string(out)), " "), started[0].errors)
+			return started, fmt.Errorf("the shards are not placed: %w: %s: %s",
+				err, strings.Join(strings.Fields(string(out)), " "), started[0].errors)
 		}
 	}
 }
@@ -187,7 +196,8 @@ func addNodes(m map[string]float64, before, after []usage, steady []float64, mes
 			byRole[roles[i]] = append(byRole[roles[i]], cpu)
 		}
 	}
-	if leaders, followers, spares := byRole[nodeRole{true, true}], byRole[nodeRole{replica: true}], byRole[nodeRole{}]; len(leaders) == 1 && len(followers) > 0 && len(spares) > 0 {
+	leaders, followers, spares := byRole[nodeRole{true, true}], byRole[nodeRole{replica: true}], byRole[nodeRole{}]
+	if len(leaders) == 1 && len(followers) > 0 && len(spares) > 0 {
 		gateway := median(spares)
 		m["gateway_cpu_us_per_msg"] = gateway * float64(len(after))
 		m["leader_cpu_us_per_msg"], m["follower_cpu_us_per_msg"] = leaders[0]-gateway, median(followers)-gateway

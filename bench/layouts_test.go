@@ -10,16 +10,25 @@ import (
 )
 
 func TestLayoutOptions(t *testing.T) {
-	o := GatewayOptions{Shape: ShapeSpread, Backend: BackendServer, Duration: time.Second, Replicas: 3, Rate: 10, Layouts: []string{"3x1", "6x16"}}
+	o := GatewayOptions{
+		Shape:    ShapeSpread,
+		Backend:  BackendServer,
+		Duration: time.Second,
+		Replicas: 3,
+		Rate:     10,
+		Layouts:  []string{"3x1", "6x16"},
+	}
 	if err := o.Check(); err != nil {
 		t.Fatal(err)
 	}
 	for _, text := range []string{"", "3", "2x1", "3x0", "3x257", "33x1", "3x1x", "x"} {
-		if o.Layouts = []string{text}; !errors.Is(o.Check(), ErrOptions) {
+		o.Layouts = []string{text}
+		if !errors.Is(o.Check(), ErrOptions) {
 			t.Errorf("layout %q was accepted", text)
 		}
 	}
-	if o.Layouts, o.Rate = []string{"3x1"}, 0; !errors.Is(o.Check(), ErrOptions) {
+	o.Layouts, o.Rate = []string{"3x1"}, 0
+	if !errors.Is(o.Check(), ErrOptions) {
 		t.Error("layouts without a fixed rate were accepted")
 	}
 }
@@ -51,7 +60,8 @@ func TestLayouts(t *testing.T) {
 	r := gatewayRunOf(t, executable, GatewayOptions{
 		Shape: ShapeSpread, Backend: BackendServer, Users: 48, Rate: 200, Duration: 3 * time.Second, Replicas: 3, Layouts: []string{"4x1", "3x2"},
 	})
-	if len(r.Rows) != 2 || r.Rows[0].Metrics["leader_cpu_us_per_msg"] <= 0 || r.Rows[0].Metrics["cpu_ratio"] != 1 || r.Rows[1].Metrics["busiest_cpu_ratio"] <= 0 {
+	if len(r.Rows) != 2 || r.Rows[0].Metrics["leader_cpu_us_per_msg"] <= 0 ||
+		r.Rows[0].Metrics["cpu_ratio"] != 1 || r.Rows[1].Metrics["busiest_cpu_ratio"] <= 0 {
 		t.Errorf("rows: %v", r.Rows)
 	}
 }

@@ -99,11 +99,14 @@ func (a Admin) Conversations(ctx context.Context, cursor []byte, limit int) (pag
 
 // lookRow shows a conversation's row to f. If the tenant has no such conversation, it
 // returns parley.NotMember.
-func (s *Service) lookRow(ctx context.Context, tenant parley.TenantID, c parley.ConversationID, f func(row rules.Conversation, last parley.Seq)) error {
+func (s *Service) lookRow(
+	ctx context.Context, tenant parley.TenantID, c parley.ConversationID, f func(row rules.Conversation, last parley.Seq),
+) error {
 	found := false
 	err := s.engine.Look(ctx, s.engine.Partition(tenant, c), c, func(_ *engine.View, at *engine.Conversation) {
 		var row rules.Conversation
-		if row, found = rules.RowOf(at, tenant); found {
+		row, found = rules.RowOf(at, tenant)
+		if found {
 			f(row, at.Last())
 		}
 	})
@@ -125,5 +128,6 @@ func SetMetadata(ctx context.Context, s *Service, by parley.Identity, c parley.C
 	if err := s.require(rules.Version2, "metadata"); err != nil {
 		return err
 	}
-	return s.appendTo(ctx, by, c, rules.KindDescribe, rules.AppendLongText(append(rules.AppendActor(nil, c, by.User), rules.DescribeMetadata), metadata))
+	body := append(rules.AppendActor(nil, c, by.User), rules.DescribeMetadata)
+	return s.appendTo(ctx, by, c, rules.KindDescribe, rules.AppendLongText(body, metadata))
 }

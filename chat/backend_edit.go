@@ -30,7 +30,8 @@ func EditAny(ctx context.Context, s *Service, tenant parley.TenantID, c parley.C
 	case f.Streaming:
 		return errStillOpen
 	case f.edits >= editsMax:
-		return fmt.Errorf("%w: edit limit reached: message %d and the messages stored with it were edited %d times", parley.TooLarge, seq, f.edits)
+		return fmt.Errorf("%w: edit limit reached: message %d and the messages stored with it were edited %d times",
+			parley.TooLarge, seq, f.edits)
 	}
 	return s.amendFound(ctx, backend, &f, rules.KindEdit, func(b []byte) []byte { return append(b, body...) })
 }

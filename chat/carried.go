@@ -70,7 +70,12 @@ func loadRow[T any](table values.Reader, key string, decode func([]byte) (engine
 func (c *carried) copies() (rules.Beats, OutboxState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return rules.Beats{Epochs: slices.Clone(c.beats.Epochs)}, OutboxState{Trimmed: c.outbox.Trimmed, Epochs: slices.Clone(c.outbox.Epochs), Consumers: slices.Clone(c.outbox.Consumers)}
+	outbox := OutboxState{
+		Trimmed:   c.outbox.Trimmed,
+		Epochs:    slices.Clone(c.outbox.Epochs),
+		Consumers: slices.Clone(c.outbox.Consumers),
+	}
+	return rules.Beats{Epochs: slices.Clone(c.beats.Epochs)}, outbox
 }
 
 // beat stores a heartbeat of the newest epoch.

@@ -132,7 +132,8 @@ func (s *Service) foreignDeviceKeys(ctx context.Context, users []parley.UserID) 
 	if err := d.Load(ctx, users...); err != nil {
 		return nil, err
 	}
-	return keys, shard.Scatter(ctx, s.peers, callDeviceKeys, users, d.Home, func(some []parley.UserID) []parley.UserID { return some }, func(_ []int, found []DeviceKey) {
+	ask := func(some []parley.UserID) []parley.UserID { return some }
+	return keys, shard.Scatter(ctx, s.peers, callDeviceKeys, users, d.Home, ask, func(_ []int, found []DeviceKey) {
 		for _, k := range found {
 			keys[k.User] = append(keys[k.User], k)
 		}
@@ -188,16 +189,19 @@ func showHandshake(h *rules.Handshake) *Handshake {
 func (q *Commit) check(c parley.ConversationID) error {
 	inline := len(q.GroupInfo)
 	for _, p := range []Part{q.Commit, q.Welcome, q.Tree} {
-		if inline += len(p.Data); len(p.Data) > 0 && p.Media != (parley.MediaID{}) {
+		inline += len(p.Data)
+		if len(p.Data) > 0 && p.Media != (parley.MediaID{}) {
 			return fmt.Errorf("%w: a part of a handshake has either data or media", parley.BadRequest)
 		}
 	}
 	var problem string
 	switch {
 	case inline > CommitInlineMax:
-		return fmt.Errorf("%w: the handshake has %d bytes inline, the limit is %d; upload its largest parts", parley.TooLarge, inline, CommitInlineMax)
+		return fmt.Errorf("%w: the handshake has %d bytes inline, the limit is %d; upload its largest parts",
+			parley.TooLarge, inline, CommitInlineMax)
 	case max(len(q.Add), len(q.Remove)) > CommitKeysMax:
-		return fmt.Errorf("%w: the commit adds %d devices and removes %d, the limit is %d of each", parley.TooLarge, len(q.Add), len(q.Remove), CommitKeysMax)
+		return fmt.Errorf("%w: the commit adds %d devices and removes %d, the limit is %d of each",
+			parley.TooLarge, len(q.Add), len(q.Remove), CommitKeysMax)
 	case q.Type < HandshakeCreate || q.Type > HandshakeJoin:
 		problem = "the handshake's type must be create, commit or join"
 	case len(q.Group) != rules.GroupIDSize || !bytes.HasPrefix(q.Group, c[:]):
@@ -226,7 +230,8 @@ func (v *groupView) command(by parley.UserID, device parley.DeviceID, c parley.C
 		Commit: q.Commit, Welcome: q.Welcome, Tree: q.Tree, GroupInfo: q.GroupInfo,
 	}
 	if !v.state.Precedes(h) {
-		return nil, fmt.Errorf("%w: the handshake does not follow the group's current version, ID and epoch; get the group and build a new commit", parley.StaleEpoch)
+		return nil, fmt.Errorf("%w: the handshake does not follow the group's current version, ID and epoch; "+
+			"get the group and build a new commit", parley.StaleEpoch)
 	}
 	i := slices.IndexFunc(v.devices, func(l rules.Leaf) bool { return l.User == by && l.Device == device })
 	if i < 0 {
@@ -249,14 +254,16 @@ func (v *groupView) command(by parley.UserID, device parley.DeviceID, c parley.C
 	case parley.NotAllowed:
 		return nil, fmt.Errorf("%w: this device is not in the group; join it first", code)
 	default:
-		return nil, fmt.Errorf("%w: a commit can add only new keys, up to %d in all, and remove only other devices of the group, each once", code, RosterMax)
+		return nil, fmt.Errorf("%w: a commit can add only new keys, up to %d in all, and remove only other devices of the group, each once",
+			code, RosterMax)
 	}
 	for _, key := range h.Remove {
 		if _, wanted := v.byKey[key]; wanted {
 			return nil, fmt.Errorf("%w: removed signature key %x is still among the group's devices", parley.StaleEpoch, key)
 		}
 	}
-	switch h.Digest = rules.RosterDigest(leaves); {
+	h.Digest = rules.RosterDigest(leaves)
+	switch {
 	case q.Type == HandshakeJoin:
 	case q.More:
 		h.Stale = rules.StaleSet
@@ -269,7 +276,9 @@ func (v *groupView) command(by parley.UserID, device parley.DeviceID, c parley.C
 // Commit stores a device's handshake if the group still has the version that it was made for,
 // and otherwise returns parley.StaleEpoch. It returns the files of the handshake that the group
 // log drops in exchange.
-func (g Groups) Commit(ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, q *Commit) (dropped []parley.MediaID, err error) {
+func (g Groups) Commit(
+	ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, q *Commit,
+) (dropped []parley.MediaID, err error) {
 	s := g.Service
 	if err := q.check(c); err != nil {
 		return nil, err

@@ -88,7 +88,13 @@ func appendCopies(ctx context.Context, s *Service, tenant parley.TenantID, messa
 	defer s.copying.lock(c)()
 	var cmds []engine.Command
 	add := func(kind uint8, body []byte) {
-		cmds = append(cmds, engine.Command{Partition: s.engine.Partition(tenant, c), Kind: kind, Version: rules.CommandVersion, Tenant: tenant, Body: body})
+		cmds = append(cmds, engine.Command{
+			Partition: s.engine.Partition(tenant, c),
+			Kind:      kind,
+			Version:   rules.CommandVersion,
+			Tenant:    tenant,
+			Body:      body,
+		})
 	}
 	d, timed := parley.Draft{Conversation: c, Stream: 1}, false
 	err := s.lookRow(ctx, tenant, c, func(row rules.Conversation, _ parley.Seq) {
@@ -136,7 +142,13 @@ func readCopies(ctx context.Context, s *Service, tenant parley.TenantID, r *Repo
 		}
 		for _, item := range page.Items {
 			if m := &item.Message; item.Withheld == 0 && !m.Deleted {
-				r.Copies = append(r.Copies, parley.Message{Conversation: r.Conversation, Seq: r.Messages[i], From: ref.Author, Kind: m.Kind, Body: m.Body})
+				r.Copies = append(r.Copies, parley.Message{
+					Conversation: r.Conversation,
+					Seq:          r.Messages[i],
+					From:         ref.Author,
+					Kind:         m.Kind,
+					Body:         m.Body,
+				})
 				r.Copies[len(r.Copies)-1].Forwarded = m.Forwarded
 				size += len(m.Body)
 			}

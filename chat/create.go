@@ -100,7 +100,8 @@ func (n *Creation) check(s *Service, by parley.Identity) error {
 	case len(n.Users) > usersMax:
 		return fmt.Errorf("%w: %d users in one request, the limit is %d", parley.GroupFull, len(n.Users), usersMax)
 	case n.ExternalID != "" && direct:
-		return fmt.Errorf("%w: a direct conversation cannot have an external_id, because its two users identify it; create a group", parley.BadRequest)
+		return fmt.Errorf("%w: a direct conversation cannot have an external_id, because its two users identify it; create a group",
+			parley.BadRequest)
 	case n.OpenHistory && direct:
 		return fmt.Errorf("%w: a direct conversation cannot have open_history, because nobody can join it; create a group", parley.BadRequest)
 	case n.OpenHistory && n.Kind == parley.Group && !s.has(rules.Version5):
@@ -162,7 +163,9 @@ func (s *Service) exists(ctx context.Context, tenant parley.TenantID, c parley.C
 	return cmp.Or(err, result)
 }
 
-func (n *Creation) createOnce(ctx context.Context, s *Service, by parley.Identity, group parley.ConversationID) (parley.ConversationID, error) {
+func (n *Creation) createOnce(
+	ctx context.Context, s *Service, by parley.Identity, group parley.ConversationID,
+) (parley.ConversationID, error) {
 	if p, foreign := s.elsewhere(by.Tenant, group); foreign { // one shard has the lock for both kinds
 		return callCreateOnce.Call(ctx, s.peers, p, createRequest{by, group, *n, 0})
 	}
@@ -210,7 +213,8 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 		flags |= rules.CreateOpenHistory
 	}
 	body := rules.AppendCreate(nil, id, by.User, n.Kind, n.Title, distinct(n.Users))
-	if x := (rules.CreateExtras{Flags: flags, Metadata: n.Metadata, ExternalID: n.ExternalID}); x != (rules.CreateExtras{}) && s.has(rules.Version2) {
+	x := rules.CreateExtras{Flags: flags, Metadata: n.Metadata, ExternalID: n.ExternalID}
+	if x != (rules.CreateExtras{}) && s.has(rules.Version2) {
 		body = rules.AppendText(rules.AppendLongText(append(body, x.Flags), x.Metadata), x.ExternalID)
 	}
 	users, create := append([]parley.UserID{by.User}, n.Users...), func() error { return s.appendTo(ctx, by, id, rules.KindCreate, body) }

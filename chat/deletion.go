@@ -25,7 +25,8 @@ func (a Admin) Delete(ctx context.Context, c parley.ConversationID) error {
 		err = s.appendTo(ctx, a.Identity(), c, rules.KindDeleteConversation, rules.AppendDeletion(nil, c, created))
 	}
 	if errors.Is(err, parley.TooLarge) {
-		return fmt.Errorf("%w: %d deleted conversations of the same partition are still being erased; retry later", parley.Overloaded, rules.PurgesMax)
+		return fmt.Errorf("%w: %d deleted conversations of the same partition are still being erased; retry later",
+			parley.Overloaded, rules.PurgesMax)
 	}
 	return err
 }
@@ -43,7 +44,8 @@ func (s *Service) lookStored(ctx context.Context, tenant parley.TenantID, c parl
 func (s *Service) markDeleted(ctx context.Context, tenant parley.TenantID, st *State) error {
 	return s.lookStored(ctx, tenant, st.Conversation, func(row rules.Conversation) {
 		// The version stays 0 in a channel, where each follower has their own.
-		if st.Deleted = row.Cleared(); st.Deleted && st.Version == 0 && row.Kind() != parley.Channel {
+		st.Deleted = row.Cleared()
+		if st.Deleted && st.Version == 0 && row.Kind() != parley.Channel {
 			st.Version = row.Version()
 		}
 	})
@@ -66,7 +68,9 @@ func generationOf(tenant parley.TenantID, first parley.ConversationID, n int) pa
 // findDerived returns the group or channel of the first generation of a derived ID that is not
 // deleted. If that does not exist yet, it returns its group ID and parley.NotMember. A generation is
 // created only after the previous one is deleted, so a binary search finds it.
-func findDerived(ctx context.Context, s *Service, tenant parley.TenantID, first parley.ConversationID) (found parley.ConversationID, err error) {
+func findDerived(
+	ctx context.Context, s *Service, tenant parley.TenantID, first parley.ConversationID,
+) (found parley.ConversationID, err error) {
 	err = fmt.Errorf("%w: the key or external_id was used too often", parley.TooLarge)
 	for low, high := 0, generationsMax; low < high; {
 		n := min(2*low, low+(high-low)/2)

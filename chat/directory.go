@@ -188,7 +188,10 @@ func (x *shards) exact(ctx context.Context, users ...parley.UserID) ([]*userReco
 	for i, u := range users {
 		if !x.service.foreign(u) {
 			list[i] = new(x.service.readRecord(u))
-		} else if list[i] = x.cache.Peek(u); list[i] == nil {
+			continue
+		}
+		list[i] = x.cache.Peek(u)
+		if list[i] == nil {
 			return nil, errEvicted
 		}
 	}

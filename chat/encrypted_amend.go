@@ -14,7 +14,8 @@ import (
 // Encrypted edits and reactions are amendments like the others, but their commands are entries
 // of the group log, where devices read them in order.
 
-var errCiphertext = fmt.Errorf("%w: in an encrypted conversation, data must be an MLS private message with application data", parley.BadRequest)
+var errCiphertext = fmt.Errorf("%w: in an encrypted conversation, data must be an MLS private message with application data",
+	parley.BadRequest)
 
 func isCiphertext(data []byte) bool {
 	_, _, err := mlswire.ParsePrivateMessage(data)

@@ -70,7 +70,8 @@ func (e *Eraser) Begin(ctx context.Context) error {
 		}
 	}
 	var err error
-	if e.todo = nil; s.shards == nil {
+	e.todo = nil
+	if s.shards == nil {
 		e.todo, err = s.bar(ctx, e.User.User)
 	} else {
 		err = eraseEverywhere(ctx, s, callBar, e.User.User, func(ids []parley.ConversationID) { e.todo = append(e.todo, ids...) })
@@ -132,7 +133,12 @@ func (e *Eraser) Step(ctx context.Context) (done bool, err error) {
 func (e *Eraser) step(ctx context.Context) (more bool, err error) {
 	s := e.Service
 	if p, foreign := s.elsewhere(e.User.Tenant, e.Conversation); foreign {
-		done, err := callEraseStep.Call(ctx, s.peers, p, erasureStep{User: e.User, Messages: e.Messages, Conversation: e.Conversation, Seq: e.Seq})
+		done, err := callEraseStep.Call(ctx, s.peers, p, erasureStep{
+			User:         e.User,
+			Messages:     e.Messages,
+			Conversation: e.Conversation,
+			Seq:          e.Seq,
+		})
 		if err == nil {
 			e.Seq, e.Deleted, e.Kept = done.Seq, e.Deleted+done.Deleted, e.Kept+done.Kept
 		}
@@ -145,7 +151,8 @@ func (e *Eraser) step(ctx context.Context) (more bool, err error) {
 		e.Seq = 1
 	}
 	if e.Messages {
-		if more, err = e.deleteNext(ctx); err != nil && !errors.Is(err, parley.NotMember) {
+		more, err = e.deleteNext(ctx)
+		if err != nil && !errors.Is(err, parley.NotMember) {
 			return false, err
 		}
 	}
@@ -163,7 +170,8 @@ func (e *Eraser) leave(ctx context.Context) error {
 		err = s.Leave(ctx, e.User, c)
 	}
 	for tries := 0; c.IsChannel() && errors.Is(err, parley.NotAllowed) && tries < 3; tries++ {
-		if err = e.handOver(ctx); err == nil {
+		err = e.handOver(ctx)
+		if err == nil {
 			err = s.Leave(ctx, e.User, c)
 		}
 	}
@@ -188,7 +196,8 @@ func (e *Eraser) handOver(ctx context.Context) error {
 		return err
 	}
 	backend := parley.Identity{Tenant: e.User.Tenant}
-	if err := e.Service.SetRole(ctx, backend, e.Conversation, parley.UserID(followers[i].Conversation), parley.RoleOwner); !errors.Is(err, parley.NotMember) {
+	heir := parley.UserID(followers[i].Conversation)
+	if err := e.Service.SetRole(ctx, backend, e.Conversation, heir, parley.RoleOwner); !errors.Is(err, parley.NotMember) {
 		return err
 	}
 	return nil
@@ -231,7 +240,13 @@ func (e *Eraser) deleteNext(ctx context.Context) (more bool, err error) {
 }
 
 func (e *Eraser) command(c parley.ConversationID, kind uint8, body []byte) engine.Command {
-	return engine.Command{Partition: e.Service.engine.Partition(e.User.Tenant, c), Kind: kind, Version: rules.CommandVersion, Tenant: e.User.Tenant, Body: body}
+	return engine.Command{
+		Partition: e.Service.engine.Partition(e.User.Tenant, c),
+		Kind:      kind,
+		Version:   rules.CommandVersion,
+		Tenant:    e.User.Tenant,
+		Body:      body,
+	}
 }
 
 func (e *Eraser) deleteMessages(ctx context.Context, author parley.UserID, r parley.SeqRange) error {
@@ -250,7 +265,8 @@ func (e *Eraser) deleteMessages(ctx context.Context, author parley.UserID, r par
 		}
 		if v, _ := rules.MessageOf(c, &m); v.From == author {
 			// Without an actor, no delete window, block or membership applies.
-			deletions = append(deletions, e.command(c, rules.KindDelete, rules.AppendTarget(nil, &rules.Target{Conversation: c, Seq: m.Seq, Author: author, At: m.Time, Kind: v.Kind})))
+			target := rules.Target{Conversation: c, Seq: m.Seq, Author: author, At: m.Time, Kind: v.Kind}
+			deletions = append(deletions, e.command(c, rules.KindDelete, rules.AppendTarget(nil, &target)))
 			if len(v.Media) > 0 && e.Release != nil {
 				withFiles = append(withFiles, parley.Message{Seq: m.Seq, Extras: parley.Extras{Media: v.Media}})
 			}

@@ -163,8 +163,11 @@ func (x *shards) finishErasures(ctx context.Context, idleSince time.Time) (faile
 		var err error
 		if messages := flags&jobMessages != 0; flags&jobListed != 0 {
 			err = x.forget(ctx, who)
-		} else if err = x.eraser(who, messages).run(ctx); err == nil {
-			err = x.service.Erase(ctx, who, messages)
+		} else {
+			err = x.eraser(who, messages).run(ctx)
+			if err == nil {
+				err = x.service.Erase(ctx, who, messages)
+			}
 		}
 		if err != nil {
 			x.erasing.Store(who.User, time.Time{}) // the next round tries again
@@ -201,7 +204,8 @@ func (x *shards) maintain() {
 		}
 		if !pruned {
 			err := errors.Join(x.prune(erasingPrefix), x.prune(partitionsPrefix))
-			if pruned = err == nil; !pruned && x.life.Err() == nil {
+			pruned = err == nil
+			if !pruned && x.life.Err() == nil {
 				x.logger().Warn("cannot delete the values of other shards' users; retrying", "err", err)
 			}
 		}

@@ -25,21 +25,25 @@ var explanations = map[refused]string{
 	{rules.KindBan, parley.TooLarge}:      fmt.Sprintf("the limit of %d bans is reached", rules.BansMax),
 	{rules.KindBan, parley.NotAllowed}:    "direct conversations have no bans, and a channel's only owner must be replaced first",
 	{rules.KindRole, parley.NotAllowed}:   "only an owner can set roles, and the only owner must first make another member an owner",
-	{rules.KindRemove, parley.NotAllowed}: "nobody can leave a direct conversation or remove an equal or higher role, and a channel's only owner must be replaced first",
+	{rules.KindRemove, parley.NotAllowed}: "nobody can leave a direct conversation or remove an equal or higher role, " +
+		"and a channel's only owner must be replaced first",
 	{rules.KindAdd, parley.NotAllowed}:    "the role does not allow adding members, or one of the users is banned or has rejoined too often",
 	{rules.KindFollow, parley.NotAllowed}: "the role does not allow adding followers, or one of the users is banned",
 	{rules.KindJoin, parley.NotAllowed}:   "the user is banned from the conversation, or has rejoined too often",
 
-	{rules.KindEncrypt, parley.NotAllowed}:      "a channel cannot be encrypted, a group only by an admin, and a direct conversation not while the user blocks the peer",
+	{rules.KindEncrypt, parley.NotAllowed}: "a channel cannot be encrypted, a group only by an admin, " +
+		"and a direct conversation not while the user blocks the peer",
 	{rules.KindHandshake, parley.StaleEpoch}:    "the group has changed; get it again and build a new commit",
 	{rules.KindEncryptedEdit, parley.TooLarge}:  "the edits and reactions of this message and its neighbours have reached their size limit",
 	{rules.KindEncryptedReact, parley.TooLarge}: "the message has reached its limit of reactions",
 
-	{rules.KindPublishKeys, parley.BadRequest}:    "last_resort is required with a new signature key, and after the previous one has expired",
-	{rules.KindPublishKeys, parley.NotAllowed}:    fmt.Sprintf("the device was withdrawn, or is not among the user's %d listed devices; reconnect first", rules.DevicesMax),
-	{rules.KindPublishKeys, parley.AlreadyExists}: "a one-time key package was published before, or another device of the user has the signature key",
-	{rules.KindPublishKeys, parley.TooLarge}:      fmt.Sprintf("a device can have at most %d one-time key packages", rules.OneTimeMax),
-	{rules.KindSetDeviceList, parley.StaleEpoch}:  "the device list has another version; get it again",
+	{rules.KindPublishKeys, parley.BadRequest}: "last_resort is required with a new signature key, and after the previous one has expired",
+	{rules.KindPublishKeys, parley.NotAllowed}: fmt.Sprintf("the device was withdrawn, "+
+		"or is not among the user's %d listed devices; reconnect first", rules.DevicesMax),
+	{rules.KindPublishKeys, parley.AlreadyExists}: "a one-time key package was published before, " +
+		"or another device of the user has the signature key",
+	{rules.KindPublishKeys, parley.TooLarge}:     fmt.Sprintf("a device can have at most %d one-time key packages", rules.OneTimeMax),
+	{rules.KindSetDeviceList, parley.StaleEpoch}: "the device list has another version; get it again",
 }
 
 type refused struct {

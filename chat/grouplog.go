@@ -56,14 +56,17 @@ func errEntry(c parley.ConversationID, entry parley.Seq) error {
 func decodeHandshake(c parley.ConversationID, m *engine.Message) (GroupEntry, *rules.Handshake, error) {
 	d := rules.Decoder{Rest: bytes.Clone(m.Body)}
 	e, h := entryOf(m), d.Handshake()
-	if e.From = h.By.User; m.Kind != rules.KindHandshake || !d.Whole() {
+	e.From = h.By.User
+	if m.Kind != rules.KindHandshake || !d.Whole() {
 		return e, nil, errEntry(c, m.Seq)
 	}
 	return e, h, nil
 }
 
 // readHandshake returns a nil handshake for entry 0, and for an erased one.
-func (g Groups) readHandshake(ctx context.Context, t parley.TenantID, c parley.ConversationID, entry parley.Seq) (GroupEntry, *rules.Handshake, error) {
+func (g Groups) readHandshake(
+	ctx context.Context, t parley.TenantID, c parley.ConversationID, entry parley.Seq,
+) (GroupEntry, *rules.Handshake, error) {
 	e := g.Service.engine
 	for m, err := range e.Read(ctx, e.Partition(t, c), rules.GroupLogOf(c), parley.SeqRange{From: entry, To: entry}) {
 		if err != nil || m.Erased {
@@ -94,7 +97,9 @@ type logReader struct {
 // Log returns a page of a group log, from an entry on. With welcome, the page starts at the first
 // handshake from there on that adds the device. A page can be empty although more follows.
 // It omits notes.
-func (g Groups) Log(ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, from uint64, welcome bool) (GroupLog, error) {
+func (g Groups) Log(
+	ctx context.Context, by parley.Identity, device parley.DeviceID, c parley.ConversationID, from uint64, welcome bool,
+) (GroupLog, error) {
 	return (&logReader{Groups: g, by: by, device: device, c: c}).read(ctx, from, welcome)
 }
 
@@ -123,7 +128,9 @@ func (r *logReader) read(ctx context.Context, from uint64, welcome bool) (GroupL
 	if err := r.fill(ctx, &page); err != nil {
 		return page, err
 	}
-	return page, loadNamed(ctx, r.Service, page.Entries, func(users []parley.UserID, e *GroupEntry) []parley.UserID { return append(users, e.From) })
+	return page, loadNamed(ctx, r.Service, page.Entries, func(users []parley.UserID, e *GroupEntry) []parley.UserID {
+		return append(users, e.From)
+	})
 }
 
 func (r *logReader) welcomes(h *rules.Handshake) bool {
@@ -153,10 +160,12 @@ func (r *logReader) findWelcome(ctx context.Context, page *GroupLog) (found bool
 		}
 		found = r.sees.hasEntry(e.After) && r.welcomes(h)
 		r.scanned += len(h.Commit.Data) + len(h.Welcome.Data) + len(h.Tree.Data) + len(h.Add)*rules.LeafSize
-		if page.Next = e.Number; found {
+		page.Next = e.Number
+		if found {
 			return true, nil
 		}
-		if page.Next++; r.scanned > logScanBytesMax {
+		page.Next++
+		if r.scanned > logScanBytesMax {
 			page.More = true
 			return false, nil
 		}
@@ -184,15 +193,18 @@ func (r *logReader) fill(ctx context.Context, page *GroupLog) error {
 			return err
 		}
 		if ok {
-			if size += entry.size(); size > logPageBytesMax && len(page.Entries) > 0 {
+			size += entry.size()
+			if size > logPageBytesMax && len(page.Entries) > 0 {
 				break
 			}
-			if page.Entries = append(page.Entries, entry); r.sees.former && entry.Handshake != nil {
+			page.Entries = append(page.Entries, entry)
+			if r.sees.former && entry.Handshake != nil {
 				page.Handshakes = entry.Handshake.Count
 			}
 		}
 		page.Next++
-		if r.scanned += len(m.Body); r.scanned > logScanBytesMax || len(page.Entries) == PageMax {
+		r.scanned += len(m.Body)
+		if r.scanned > logScanBytesMax || len(page.Entries) == PageMax {
 			break
 		}
 	}
@@ -223,7 +235,8 @@ func (r *logReader) show(ctx context.Context, m *engine.Message) (GroupEntry, bo
 		return e, false, err
 	}
 	e.Handshake = showHandshake(h)
-	if e.Handshake.Commit = h.Commit; r.welcomes(h) {
+	e.Handshake.Commit = h.Commit
+	if r.welcomes(h) {
 		e.Handshake.Welcome, e.Handshake.Tree = h.Welcome, h.Tree
 	}
 	return e, true, nil
@@ -248,7 +261,8 @@ func (r *logReader) showAmendment(ctx context.Context, m *engine.Message) (Group
 	if o == nil {
 		var err error
 		all := sight{amended: true, hides: r.sees.hides, timers: r.sees.timers}
-		if o, err = r.Service.overlay(ctx, r.by, r.c, &all, parley.SeqRange{From: t.Seq, To: t.Seq}); err != nil {
+		o, err = r.Service.overlay(ctx, r.by, r.c, &all, parley.SeqRange{From: t.Seq, To: t.Seq})
+		if err != nil {
 			return e, false, err
 		}
 		r.overlays[t.Seq/rules.AmendedTogether] = o

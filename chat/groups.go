@@ -46,7 +46,8 @@ func (g Groups) Encrypt(ctx context.Context, by parley.Identity, c parley.Conver
 func (g Groups) member(ctx context.Context, by parley.Identity, c parley.ConversationID, f func(m rules.Member)) error {
 	code := parley.NotMember
 	err := g.Service.lookPlace(ctx, by, c, func(m rules.Member, _ parley.Seq) {
-		if code = m.Commits(); code == parley.OK {
+		code = m.Commits()
+		if code == parley.OK {
 			f(m)
 		}
 	})
@@ -63,7 +64,9 @@ func (g Groups) member(ctx context.Context, by parley.Identity, c parley.Convers
 
 // Members reports which of the users belong to an encrypted conversation. It returns an error
 // unless the caller is a member who may commit.
-func (g Groups) Members(ctx context.Context, by parley.Identity, c parley.ConversationID, users []parley.UserID) (belongs []bool, err error) {
+func (g Groups) Members(
+	ctx context.Context, by parley.Identity, c parley.ConversationID, users []parley.UserID,
+) (belongs []bool, err error) {
 	belongs = make([]bool, len(users))
 	return belongs, g.member(ctx, by, c, func(m rules.Member) {
 		for i, u := range users {
@@ -95,7 +98,13 @@ func (g Groups) KeyRemoved(ctx context.Context, owner parley.Identity, key [32]b
 }
 
 func (g Groups) command(by parley.Identity, c parley.ConversationID, kind uint8, body []byte) engine.Command {
-	return engine.Command{Partition: g.Service.engine.Partition(by.Tenant, c), Kind: kind, Version: rules.CommandVersion, Tenant: by.Tenant, Body: body}
+	return engine.Command{
+		Partition: g.Service.engine.Partition(by.Tenant, c),
+		Kind:      kind,
+		Version:   rules.CommandVersion,
+		Tenant:    by.Tenant,
+		Body:      body,
+	}
 }
 
 // opaqueType is the only media type of files in encrypted conversations.

@@ -187,7 +187,13 @@ func TestHandshakeInApply(t *testing.T) {
 	}
 
 	plain := w.draft(bob, r.c, "plain")
-	target := rules.AppendTarget(nil, &rules.Target{Conversation: r.c, Actor: ann.User, Seq: seq, Author: ann.User, Kind: parley.KindCiphertext})
+	target := rules.AppendTarget(nil, &rules.Target{
+		Conversation: r.c,
+		Actor:        ann.User,
+		Seq:          seq,
+		Author:       ann.User,
+		Kind:         parley.KindCiphertext,
+	})
 	want(t, apply(rules.KindSend, rules.AppendSend(nil, bob.User, &plain)), parley.Encrypted)
 	want(t, apply(rules.KindEdit, append(slices.Clone(target), "plain"...)), parley.Encrypted)
 	want(t, apply(rules.KindReact, rules.AppendText(slices.Clone(target), "x")), parley.Encrypted)

@@ -173,7 +173,8 @@ func (x KeyDirectory) Claim(ctx context.Context, by parley.Identity, c parley.Co
 		return q
 	}
 	if x.s.shards != nil {
-		err = shard.Scatter(ctx, x.s.peers, callClaim, members, func(i int) parley.PartitionID { return x.s.place(devices[i].User) }, ask, func(asked []int, keys []ClaimedKey) {
+		home := func(i int) parley.PartitionID { return x.s.place(devices[i].User) }
+		err = shard.Scatter(ctx, x.s.peers, callClaim, members, home, ask, func(asked []int, keys []ClaimedKey) {
 			for n, k := range keys {
 				claimed[members[asked[n]]] = k
 			}
@@ -199,14 +200,21 @@ func (x KeyDirectory) take(ctx context.Context, q claimRequest) ([]ClaimedKey, e
 			return nil, err
 		}
 		body := rules.AppendU64(rules.AppendDeviceKey(nil, &q.Devices[i]), uint64(x.s.engine.Incarnation()))
-		cmds[i] = engine.Command{Partition: x.s.place(q.Devices[i].User), Kind: rules.KindClaimKey, Version: rules.CommandVersion, Tenant: q.Tenant, Body: body}
+		cmds[i] = engine.Command{
+			Partition: x.s.place(q.Devices[i].User),
+			Kind:      rules.KindClaimKey,
+			Version:   rules.CommandVersion,
+			Tenant:    q.Tenant,
+			Body:      body,
+		}
 	}
 	results, err := x.s.engine.AppendWait(ctx, cmds...)
 	if err != nil {
 		return nil, err
 	}
 	for i := range claimed {
-		if claimed[i], err = x.read(ctx, q.Devices[i].User, &results[i]); err != nil {
+		claimed[i], err = x.read(ctx, q.Devices[i].User, &results[i])
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -214,7 +222,9 @@ func (x KeyDirectory) take(ctx context.Context, q claimRequest) ([]ClaimedKey, e
 }
 
 // membersAmong authorizes a claim, and returns the indexes of the devices of members.
-func (x KeyDirectory) membersAmong(ctx context.Context, by parley.Identity, c parley.ConversationID, devices []DeviceKey) (members []int, err error) {
+func (x KeyDirectory) membersAmong(
+	ctx context.Context, by parley.Identity, c parley.ConversationID, devices []DeviceKey,
+) (members []int, err error) {
 	users := make([]parley.UserID, len(devices))
 	for i := range devices {
 		users[i] = devices[i].User

@@ -15,7 +15,10 @@ import (
 var goldenPublication = rules.Publication{
 	DeviceKey: DeviceKey{User: goldenAnn, Device: goldenDevice.ID, Key: [32]byte{0: 0x5e, 31: 7}}, Serial: 3, Incarnation: 9,
 	OneTimeExpires: 4102444800000000, LastResortExpires: 4102444801000000,
-	Packages: []rules.StoredPackage{{Fingerprint: [8]byte{1}, Data: []byte("one-time")}, {Fingerprint: [8]byte{2}, Data: []byte("last resort")}},
+	Packages: []rules.StoredPackage{
+		{Fingerprint: [8]byte{1}, Data: []byte("one-time")},
+		{Fingerprint: [8]byte{2}, Data: []byte("last resort")},
+	},
 }
 
 func goldenKeyCommands() map[uint8][]byte {
@@ -92,7 +95,10 @@ func FuzzApplyKeys(f *testing.F) {
 	f.Fuzz(func(t *testing.T, kind uint8, body []byte) {
 		w := openKeyStore(t)
 		before := w.keyRows()
-		r := w.raw(engine.Command{Kind: rules.KindPublishKeys + kind%(rules.KindEncrypt-rules.KindPublishKeys), Body: body[:min(len(body), 8<<10)]})
+		r := w.raw(engine.Command{
+			Kind: rules.KindPublishKeys + kind%(rules.KindEncrypt-rules.KindPublishKeys),
+			Body: body[:min(len(body), 8<<10)],
+		})
 		if after := w.keyRows(); (r.Code != parley.OK || r.Repeat) && after != before {
 			t.Errorf("%+v, but the rows changed from\n%sto\n%s", r, before, after)
 		}

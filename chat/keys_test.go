@@ -72,14 +72,21 @@ func (w *world) wantClaims(by Login, c parley.ConversationID, of DeviceKey, pack
 // groupOfKeys creates an encrypted group whose MLS group has the devices.
 func (w *world) groupOfKeys(owner *keyHolder, others ...*keyHolder) parley.ConversationID {
 	w.t.Helper()
-	h := rules.Handshake{By: rules.Leaf{User: owner.User, Key: owner.key().Key, Device: owner.id}, Kind: HandshakeCreate, Stale: rules.StaleCleared, Count: 1}
+	h := rules.Handshake{
+		By:    rules.Leaf{User: owner.User, Key: owner.key().Key, Device: owner.id},
+		Kind:  HandshakeCreate,
+		Stale: rules.StaleCleared,
+		Count: 1,
+	}
 	var members []Login
 	for _, o := range others {
 		members, h.Add = append(members, o.Login), append(h.Add, rules.Leaf{User: o.User, Key: o.key().Key, Device: o.id})
 	}
 	h.Conversation = w.group(owner.Login, members...)
 	w.check(Groups{w.Service}.Encrypt(w.t.Context(), owner.Identity, h.Conversation))
-	w.check(w.lookRow(w.t.Context(), owner.Tenant, h.Conversation, func(row rules.Conversation, _ parley.Seq) { h.Version = row.Group().Version() }))
+	w.check(w.lookRow(w.t.Context(), owner.Tenant, h.Conversation, func(row rules.Conversation, _ parley.Seq) {
+		h.Version = row.Group().Version()
+	}))
 	w.check(w.appendTo(w.t.Context(), owner.Identity, h.Conversation, rules.KindHandshake, h.AppendTo(nil)))
 	return h.Conversation
 }
@@ -88,7 +95,9 @@ func (w *world) wantStale(want bool, conversations ...parley.ConversationID) {
 	w.t.Helper()
 	for i, c := range conversations {
 		var stale bool
-		w.check(w.lookRow(w.t.Context(), parley.DefaultTenant, c, func(row rules.Conversation, _ parley.Seq) { stale = row.Group().Flag(rules.GroupStale) }))
+		w.check(w.lookRow(w.t.Context(), parley.DefaultTenant, c, func(row rules.Conversation, _ parley.Seq) {
+			stale = row.Group().Flag(rules.GroupStale)
+		}))
 		if stale != want {
 			w.t.Errorf("conversation %d: stale is %v, want %v", i, stale, want)
 		}
@@ -125,7 +134,9 @@ func TestClaimsSurviveRestarts(t *testing.T) {
 
 func TestClaimsFromTheArchive(t *testing.T) {
 	const day = 24 * time.Hour
-	w := open(t, Options{Engine: engine.Options{HeadSize: 4 << 20, SealAfter: 1, SealEvery: day, Archive: object.NewMemory(time.Now), ArchiveAfter: day}})
+	w := open(t, Options{
+		Engine: engine.Options{HeadSize: 4 << 20, SealAfter: 1, SealEvery: day, Archive: object.NewMemory(time.Now), ArchiveAfter: day},
+	})
 	ann, _ := w.keyHolder("ann", 1, 0)
 	bob, first := w.keyHolder("bob", 1, rules.PublishMax)
 	c := w.groupOfKeys(ann, bob)
@@ -161,7 +172,8 @@ func TestKeysExpire(t *testing.T) {
 	w.wantClaims(ann.Login, c, bob.key(), later.OneTime[0])
 
 	w.clock.pass(10 * day)
-	if st, keys := bob.status(), w.deviceKeys(nil, bob.User, rules.Micros(w.now())); st.OneTime != 0 || st.Expires.After(st.Now) || len(keys) > 0 {
+	st, keys := bob.status(), w.deviceKeys(nil, bob.User, rules.Micros(w.now()))
+	if st.OneTime != 0 || st.Expires.After(st.Now) || len(keys) > 0 {
 		t.Errorf("after the last-resort package has expired: %+v, %v", st, keys)
 	}
 	w.wantClaims(ann.Login, c, bob.key(), nil)
@@ -299,7 +311,12 @@ func TestPendingRevocationsAreLimited(t *testing.T) {
 	tablet, _ := w.keyHolder("bob", 2, 0)
 	replace := func(key [32]byte) error { // without the job that Publish runs
 		bob.serial++
-		p := rules.Publication{DeviceKey: DeviceKey{User: bob.User, Device: bob.id, Key: key}, Serial: bob.serial, LastResortExpires: 1 << 60, Packages: []rules.StoredPackage{{Data: []byte{1}}}}
+		p := rules.Publication{
+			DeviceKey:         DeviceKey{User: bob.User, Device: bob.id, Key: key},
+			Serial:            bob.serial,
+			LastResortExpires: 1 << 60,
+			Packages:          []rules.StoredPackage{{Data: []byte{1}}},
+		}
 		return w.appendAccount(t.Context(), bob.Identity, rules.KindPublishKeys, p.Body())
 	}
 	want(t, replace(tablet.key().Key), parley.AlreadyExists)

@@ -58,7 +58,8 @@ func (r *logReader) showNote(ctx context.Context, m *engine.Message) (GroupEntry
 	}
 	if r.index.Entry == 0 {
 		var err error
-		if r.index, err = r.noteIndex(ctx, r.by.Tenant, r.c); err != nil {
+		r.index, err = r.noteIndex(ctx, r.by.Tenant, r.c)
+		if err != nil {
 			return e, false, err
 		}
 	}

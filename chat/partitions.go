@@ -194,7 +194,8 @@ func (x *shards) prune(prefix string) error {
 			if err != nil {
 				return err
 			}
-			if page = slices.DeleteFunc(page, func(v values.Value) bool { return first < v.Key && v.Key < end }); len(page) == 0 {
+			page = slices.DeleteFunc(page, func(v values.Value) bool { return first < v.Key && v.Key < end })
+			if len(page) == 0 {
 				break
 			}
 			for i := range page {

@@ -97,7 +97,8 @@ func (p *PushAddresses) Set(ctx context.Context, by parley.Identity, d Device, a
 	case d.ID.IsZero():
 		return fmt.Errorf("%w: a push address needs a device ID", parley.BadRequest)
 	case max(len(a.P256DH), len(a.Auth)) > rules.PushKeyMax:
-		return fmt.Errorf("%w: the keys of a push address have %d and %d bytes, the limit is %d", parley.BadRequest, len(a.P256DH), len(a.Auth), rules.PushKeyMax)
+		return fmt.Errorf("%w: the keys of a push address have %d and %d bytes, the limit is %d",
+			parley.BadRequest, len(a.P256DH), len(a.Auth), rules.PushKeyMax)
 	case len(a.Address) > parley.PushAddressMax || !check.Whole():
 		return fmt.Errorf("%w: a push address needs a known provider and 1 to %d bytes", parley.BadRequest, parley.PushAddressMax)
 	case !s.has(rules.Version3):

@@ -12,7 +12,12 @@ import (
 )
 
 func webAddress(name string) parley.PushAddress {
-	return parley.PushAddress{Provider: parley.WebPush, Address: "https://push.example/" + name, P256DH: bytes.Repeat([]byte{4}, 65), Auth: bytes.Repeat([]byte{1}, 16)}
+	return parley.PushAddress{
+		Provider: parley.WebPush,
+		Address:  "https://push.example/" + name,
+		P256DH:   bytes.Repeat([]byte{4}, 65),
+		Auth:     bytes.Repeat([]byte{1}, 16),
+	}
 }
 
 func pushDevice(n byte) Device { return Device{ID: parley.DeviceID{n}} }
@@ -84,7 +89,8 @@ func TestPushAddressEnds(t *testing.T) {
 	w, ctx := open(t, Options{}), t.Context()
 	p, ann := OpenPushAddresses(w.Service), w.user("ann")
 	for i, name := range []string{"expired", "revoked", "erased"} {
-		w.check(p.Set(ctx, ann.Identity, Device{ID: parley.DeviceID{byte(i + 1)}, Token: [16]byte{byte(i + 1)}, TokenExpires: w.clock.now().Add(time.Hour)}, webAddress(name)))
+		device := Device{ID: parley.DeviceID{byte(i + 1)}, Token: [16]byte{byte(i + 1)}, TokenExpires: w.clock.now().Add(time.Hour)}
+		w.check(p.Set(ctx, ann.Identity, device, webAddress(name)))
 	}
 	expired := p.Of(ann.User)[0]
 	w.check(p.Drop(ctx, ann.User, expired.Address, expired.Registered.Add(-time.Microsecond)))

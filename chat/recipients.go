@@ -18,7 +18,9 @@ type Recipients struct{ Addresses *PushAddresses }
 // Members appends the members of a conversation who may have a push address. Unless lacking
 // is 0, it leaves out those who have received that message or have nothing unread. In a channel
 // the members are its staff. It allocates only to grow the list or to load the row.
-func (r Recipients) Members(ctx context.Context, list []parley.UserID, tenant parley.TenantID, c parley.ConversationID, lacking parley.Seq) ([]parley.UserID, error) {
+func (r Recipients) Members(
+	ctx context.Context, list []parley.UserID, tenant parley.TenantID, c parley.ConversationID, lacking parley.Seq,
+) ([]parley.UserID, error) {
 	return r.members(ctx, list, tenant, c, memberFilter{lacking: lacking})
 }
 
@@ -107,7 +109,8 @@ func (r Recipients) Find(ctx context.Context, who parley.Identity, c parley.Conv
 	var w Waits
 	now := s.now()
 	err = s.lookPlace(ctx, who, c, func(m rules.Member, last parley.Seq) {
-		if ok = m.Role() != 0 && !m.Flag(rules.FlagBlocks); ok {
+		ok = m.Role() != 0 && !m.Flag(rules.FlagBlocks)
+		if ok {
 			w = waitsOf(c, m, now)
 			to = Recipient{
 				Received: max(m.Delivered(), m.Read(), m.Newest().From-1), Muted: w.muted,

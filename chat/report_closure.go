@@ -23,7 +23,8 @@ func (a Admin) CloseReport(ctx context.Context, seq parley.Seq, closed bool) err
 	}
 	err := a.Service.append(ctx, a.ReportsPartition(), a.Tenant, rules.KindCloseReport, rules.AppendCloseReport(nil, a.Tenant, seq, closed))
 	if errors.Is(err, parley.TooLarge) {
-		return fmt.Errorf("%w: the closed reports would form more than %d separate ranges; close older reports first", parley.TooLarge, rules.ClosedRangesMax)
+		return fmt.Errorf("%w: the closed reports would form more than %d separate ranges; close older reports first",
+			parley.TooLarge, rules.ClosedRangesMax)
 	}
 	return err
 }

@@ -91,7 +91,8 @@ func (r *Resolver) Resolve(ctx context.Context, changes []Change) ([]Content, er
 	clear(r.contents)
 	kept := 0
 	for i, b := range r.bodies {
-		if r.bodies[i], kept = b[:0], kept+cap(b); kept > resolvedKeptMax {
+		r.bodies[i], kept = b[:0], kept+cap(b)
+		if kept > resolvedKeptMax {
 			r.bodies[i] = nil
 		}
 	}
@@ -127,7 +128,8 @@ func (r *Resolver) Resolve(ctx context.Context, changes []Change) ([]Content, er
 	})
 	for rest := r.order; len(rest) > 0; {
 		first, n := &changes[rest[0]], 1
-		for n < len(rest) && changes[rest[n]].Conversation == first.Conversation && changes[rest[n]].Tenant == first.Tenant && changes[rest[n]].Seq == first.Seq+parley.Seq(n) {
+		for n < len(rest) && changes[rest[n]].Conversation == first.Conversation &&
+			changes[rest[n]].Tenant == first.Tenant && changes[rest[n]].Seq == first.Seq+parley.Seq(n) {
 			n++
 		}
 		if !r.recent(rest[:n]) {
@@ -148,7 +150,8 @@ func (r *Resolver) readCold(ctx context.Context) error {
 	n := min(max(len(r.cold)/coldReadsMin, 1), coldReaders)
 	read := func(i int) {
 		for _, run := range r.cold[i*len(r.cold)/n : (i+1)*len(r.cold)/n] {
-			if errs[i] = r.redactDamaged(r.messages(ctx, run, &r.bodies[i]), run...); errs[i] != nil {
+			errs[i] = r.redactDamaged(r.messages(ctx, run, &r.bodies[i]), run...)
+			if errs[i] != nil {
 				return
 			}
 		}
@@ -263,7 +266,8 @@ func (r *Resolver) messages(ctx context.Context, run []int32, bodies *bodyBuffer
 		case m.Erased:
 			out.Redacted = cmp.Or(o.redaction(m.Seq, m.Time), RedactedDeleted)
 		default:
-			if out.Redacted = o.redaction(m.Seq, m.Time); out.Redacted == 0 {
+			out.Redacted = o.redaction(m.Seq, m.Time)
+			if out.Redacted == 0 {
 				ok = bodies.send(m.Body, out)
 			}
 		}
@@ -277,7 +281,8 @@ func (r *Resolver) messages(ctx context.Context, run []int32, bodies *bodyBuffer
 // system reads a system message, and reports whether it is valid.
 func (c *Content) system(id parley.ConversationID, m engine.Message) bool {
 	shown, ok := rules.MessageOf(id, &m)
-	if c.Event = shown.Event; !ok {
+	c.Event = shown.Event
+	if !ok {
 		return false
 	}
 	d := rules.Decoder{Rest: m.Body[32:]}
@@ -314,7 +319,8 @@ func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error
 		}
 	}
 	o, err := r.overlay(ctx, c, parley.SeqRange{From: c.Seq, To: c.Seq})
-	if out.Redacted = o.redaction(c.Seq, 0); err != nil || o == nil || out.Redacted != 0 || c.Type != MessageEdited {
+	out.Redacted = o.redaction(c.Seq, 0)
+	if err != nil || o == nil || out.Redacted != 0 || c.Type != MessageEdited {
 		return err
 	}
 	a := o.of(&parley.Message{Seq: c.Seq})
@@ -323,7 +329,8 @@ func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error
 	}
 	body, sent, err := o.edited(ctx, a, c.Seq, rules.EditOf(c))
 	if err == nil {
-		if out.Redacted = o.redaction(c.Seq, sent); out.Redacted == 0 {
+		out.Redacted = o.redaction(c.Seq, sent)
+		if out.Redacted == 0 {
 			out.Kind, out.Body = a.Kind, body
 		}
 	}

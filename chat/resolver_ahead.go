@@ -38,7 +38,8 @@ func (r *Resolver) readAhead(ctx context.Context) error {
 	bytes := 0
 	r.ahead, r.aheadAfter, r.aheadThrough = cmp.Or(r.ahead, &Resolver{Service: r.Service}), first-1, 0
 	_ = Outbox{r.Service}.Read(r.aheadAfter, func(c *Change) bool { // the consumer meets the same error when it gets there
-		if r.aheadThrough = c.Position; c.Type == MessageCreated {
+		r.aheadThrough = c.Position
+		if c.Type == MessageCreated {
 			changes, bytes = append(changes, *c), bytes+c.Size
 		}
 		return len(changes) < aheadMax && bytes < aheadBytesMax
@@ -61,7 +62,8 @@ func (r *Resolver) fromAhead(run []int32, o *overlay) bool {
 		if at == len(read) || read[at].Position != c.Position || c.Type != MessageCreated {
 			return false
 		}
-		if r.contents[i] = (Content{Redacted: o.redaction(c.Seq, c.Time)}); r.contents[i].Redacted == 0 {
+		r.contents[i] = Content{Redacted: o.redaction(c.Seq, c.Time)}
+		if r.contents[i].Redacted == 0 {
 			r.contents[i] = r.ahead.contents[at]
 		}
 	}

@@ -125,7 +125,8 @@ func (l *revocationList) write(fs vfs.FS, dir, line string) error {
 	if err == nil {
 		_, err = f.WriteAt([]byte("\n"+line), info.Size())
 	}
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil && !l.synced {
+	err = errors.Join(err, f.Sync(), f.Close())
+	if err == nil && !l.synced {
 		err = durable.SyncDir(fs, dir)
 		l.synced = err == nil
 	}

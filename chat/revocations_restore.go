@@ -35,13 +35,15 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		if err != nil && (!refused || code.Retry() || code == parley.DiskFull) {
 			return n, lost, fmt.Errorf("repeat the %s: %w", e.Describe(), err)
 		}
-		if n++; err == nil || e.Kind == revocation.Unban || e.Kind == revocation.Unblock || e.Kind == revocation.Reinstatement {
+		n++
+		if err == nil || e.Kind == revocation.Unban || e.Kind == revocation.Unblock || e.Kind == revocation.Reinstatement {
 			continue
 		}
 		switch {
 		case code != parley.UnknownUser && code != parley.NotMember:
 			lost = append(lost, fmt.Sprintf("%s: %v", e.Describe(), err))
-		case e.Kind == revocation.Device || e.Kind == revocation.Ban || e.Kind == revocation.Block || e.Kind == revocation.Suspension: // the others have nothing to undo
+		case e.Kind == revocation.Device || e.Kind == revocation.Ban || e.Kind == revocation.Block || e.Kind == revocation.Suspension:
+			// The other kinds have nothing to undo.
 			lost = append(lost, e.Describe()+": the user or conversation is newer than the restored data")
 		}
 	}

@@ -44,7 +44,12 @@ func RaiseRules(ctx context.Context, s *Service, version int) error {
 	var cmds []engine.Command
 	for i, version := range versions {
 		if version < want {
-			cmds = append(cmds, engine.Command{Partition: s.own().From + parley.PartitionID(i), Kind: rules.KindRules, Version: rules.CommandVersion, Body: rules.AppendU32(nil, want)})
+			cmds = append(cmds, engine.Command{
+				Partition: s.own().From + parley.PartitionID(i),
+				Kind:      rules.KindRules,
+				Version:   rules.CommandVersion,
+				Body:      rules.AppendU32(nil, want),
+			})
 		}
 	}
 	if len(cmds) > 0 {
@@ -75,5 +80,6 @@ func (s *Service) require(version uint32, feature string) error {
 	case uint32(s.opts.Rules) >= version:
 		return parley.DiskFull // the only reason why the start could not enable it
 	}
-	return fmt.Errorf("%w: %s needs rules version %d, but the server is held at version %d", parley.Unsupported, feature, version, s.rules.Load())
+	return fmt.Errorf("%w: %s needs rules version %d, but the server is held at version %d",
+		parley.Unsupported, feature, version, s.rules.Load())
 }

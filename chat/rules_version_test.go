@@ -21,7 +21,11 @@ func TestUpgradeInTheMiddleOfALog(t *testing.T) {
 	want(t, w.Rename(ctx, u[0].Identity, after, thai), parley.Unsupported)
 	want(t, SetMetadata(ctx, w.Service, u[0].Identity, after, `{"a":1}`), parley.Unsupported)
 	want(t, Admin{Service: w.Service}.Ban(ctx, after, u[1].User, true), parley.Unsupported)
-	ban := engine.Command{Partition: w.engine.Partition(0, after), Kind: rules.KindBan, Body: append(rules.AppendActor(nil, after, u[1].User), 1)}
+	ban := engine.Command{
+		Partition: w.engine.Partition(0, after),
+		Kind:      rules.KindBan,
+		Body:      append(rules.AppendActor(nil, after, u[1].User), 1),
+	}
 	if r := w.raw(ban); r.Code != parley.Unsupported {
 		t.Fatalf("a ban under version 1: %v", r.Code)
 	}

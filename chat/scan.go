@@ -57,7 +57,8 @@ func (x *Scan) Read(ctx context.Context, want parley.SeqRange, f func(*parley.Me
 	var shown parley.Message
 	for at := want.From; want.Contains(at); {
 		part, yours := stretch(x.sees.belongs, at, want.To)
-		if at = part.To + 1; !yours {
+		at = part.To + 1
+		if !yours {
 			continue
 		}
 		for m, err := range x.service.engine.Read(ctx, o.p, o.c, part) {
@@ -68,7 +69,8 @@ func (x *Scan) Read(ctx context.Context, want parley.SeqRange, f func(*parley.Me
 				continue
 			}
 			var ok bool
-			if shown, ok = rules.MessageOf(o.c, &m); !ok {
+			shown, ok = rules.MessageOf(o.c, &m)
+			if !ok {
 				return fmt.Errorf("%w: cannot decode message %d of conversation %v", engine.ErrCorrupt, m.Seq, o.c)
 			}
 			if err := o.lay(ctx, &shown); err != nil {

@@ -80,7 +80,9 @@ func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft,
 
 // Edit returns the refusal that an edit would get. Otherwise it returns the kind of the message,
 // and whether the edit repeats the latest one.
-func (x Screen) Edit(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, body []byte) (kind parley.Kind, repeat bool, err error) {
+func (x Screen) Edit(
+	ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, body []byte,
+) (kind parley.Kind, repeat bool, err error) {
 	s := x.service
 	if len(body) > s.bodyMax {
 		return 0, false, fmt.Errorf("%w: message body is %d bytes, the limit is %d", parley.TooLarge, len(body), s.bodyMax)

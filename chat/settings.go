@@ -44,10 +44,12 @@ func exportSettings(s rules.Settings) Settings {
 // store writes the values into a settings row. The conversations were last surveyed for the given retention.
 func (to Settings) store(s *rules.Settings, surveyed uint32) {
 	s.EditWindow, s.DeleteWindow, s.RefuseBlocked = seconds(to.EditWindow), seconds(to.DeleteWindow), to.RefuseBlocked
-	if s.Retention = seconds(to.Retention); s.Retention != 0 {
+	s.Retention = seconds(to.Retention)
+	if s.Retention != 0 {
 		s.Retention = max(s.Retention, uint32(TimerMin/time.Second))
 	}
-	if s.Surveyed = surveyed; s.IsSurveyed() {
+	s.Surveyed = surveyed
+	if s.IsSurveyed() {
 		s.Surveyed = s.Retention // none was planned for later
 	}
 }

@@ -35,7 +35,8 @@ func newErasable(t *testing.T) *erasable {
 	}
 	f.check(f.on[2].Report(t.Context(), x.ann.Identity, x.groups[2], []parley.Seq{2}, "by ann"))
 	for _, w := range f.on {
-		if list, err := w.Reports(t.Context(), 0, 1, 10); err != nil || len(list) != 4 || list[3].Reason != "by ann" || string(list[1].Copies[0].Body) != "secret" {
+		list, err := w.Reports(t.Context(), 0, 1, 10)
+		if err != nil || len(list) != 4 || list[3].Reason != "by ann" || string(list[1].Copies[0].Body) != "secret" {
 			t.Fatalf("reports: %+v, %v", list, err)
 		}
 	}

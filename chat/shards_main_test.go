@@ -54,7 +54,8 @@ func (f *fleet) owner(c parley.ConversationID) int { return int(f.on[0].engine.P
 // subject returns a new subject whose home is a shard.
 func (f *fleet) subject(home int) string {
 	for {
-		if f.names++; int(HomePartition(0, fmt.Sprint("user-", f.names), 6))/2 == home {
+		f.names++
+		if int(HomePartition(0, fmt.Sprint("user-", f.names), 6))/2 == home {
 			return fmt.Sprint("user-", f.names)
 		}
 	}

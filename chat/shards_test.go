@@ -41,7 +41,8 @@ func TestShardsFindUsers(t *testing.T) {
 	f.setProfile(2, ann, ProfileChange{Name: new("Anna B")})
 	f.setProfile(2, bob, ProfileChange{Name: new("Anna")})
 	f.eventually("the change is reported", func() bool { return reported.Load() == ">Anna B" })
-	if found, err := SearchUsers(ctx, w.Service, f.user(0).Identity, "anna", 0); err != nil || !slices.Equal(found, []parley.UserID{bob.User, ann.User}) {
+	found, err := SearchUsers(ctx, w.Service, f.user(0).Identity, "anna", 0)
+	if err != nil || !slices.Equal(found, []parley.UserID{bob.User, ann.User}) {
 		t.Errorf("the search found %v, %v", found, err)
 	}
 
@@ -54,7 +55,8 @@ func TestShardsFindUsers(t *testing.T) {
 	stranger := f.user(1)
 	f.stop(1)
 	f.lapse(0, ann)
-	if got, err := d.Get(ctx, ann.User); err != nil || got[0].Subject != name || got[0].Profile.LastSeenTo != parley.Nobody || !got[0].HasBlocked(bob.User) {
+	got, err := d.Get(ctx, ann.User)
+	if err != nil || got[0].Subject != name || got[0].Profile.LastSeenTo != parley.Nobody || !got[0].HasBlocked(bob.User) {
 		t.Errorf("without a lease: %+v, %v", got, err)
 	}
 	_, err = w.Users(0, []string{missing})
@@ -147,7 +149,8 @@ func TestShardsCreateOnce(t *testing.T) {
 		switch {
 		case err != nil:
 			want(t, err, parley.Unavailable)
-			if failed++; failed > 10 {
+			failed++
+			if failed > 10 {
 				t.Fatal("new groups do not avoid the stopped shards")
 			}
 		case f.owner(c) != 0:
@@ -308,7 +311,8 @@ func TestShardsRevokeKeys(t *testing.T) {
 		t.Fatalf("the group has %d devices, stale: %v", len(g.Devices), g.Stale)
 	}
 	got, err := KeysOf(w.Service).Claim(ctx, ann.Identity, c, []DeviceKey{{User: f.user(0).User}, bob.key(), eve.key()})
-	if f.check(err); got[0].Package != nil || !slices.Equal(got[1].Package, bobs.OneTime[0]) || !slices.Equal(got[2].Package, eves.OneTime[0]) {
+	f.check(err)
+	if got[0].Package != nil || !slices.Equal(got[1].Package, bobs.OneTime[0]) || !slices.Equal(got[2].Package, eves.OneTime[0]) {
 		t.Errorf("claimed %.16v", got)
 	}
 	want(t, KeysOf(w.Service).Publish(ctx, bob.Identity, bob.id, bobs), parley.Unavailable)
@@ -361,7 +365,8 @@ func TestSplitCarriesRows(t *testing.T) {
 	f.eventually("the beat is stored", func() bool { b := child.beats(); return b.Of(child.epoch) != 0 })
 	f.failOver(1)
 	o = Outbox{child.Service}
-	if st := o.State(); !o.Enabled() || st.Trimmed != 1 || !slices.Equal(st.Consumers, []ConsumerPosition{{Name: "new", Position: 2}, {Name: "old", Position: 1}}) ||
+	if st := o.State(); !o.Enabled() || st.Trimmed != 1 ||
+		!slices.Equal(st.Consumers, []ConsumerPosition{{Name: "new", Position: 2}, {Name: "old", Position: 1}}) ||
 		st.IncarnationAt(^Position(0)) != child.engine.Incarnation() {
 		t.Errorf("the child's outbox: %+v", st)
 	}

@@ -96,7 +96,9 @@ func (x Streamed) Readable(ctx context.Context, by parley.Identity, c parley.Con
 
 // Screen returns the refusal that Finish would get. Otherwise it returns the message as it would
 // be, and whether it has that text already.
-func (x Streamed) Screen(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte) (m parley.Message, repeat bool, err error) {
+func (x Streamed) Screen(
+	ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte,
+) (m parley.Message, repeat bool, err error) {
 	if err := x.Service.checkBody(parley.KindText, text); err != nil {
 		return m, false, err
 	}
@@ -153,7 +155,8 @@ func (x Streamed) Abandon(ctx context.Context, r OpenReply, text []byte) error {
 
 func (x Streamed) finish(ctx context.Context, r *OpenReply, actor parley.UserID, text []byte) error {
 	t := r.Target(actor)
-	return x.Service.appendTo(ctx, parley.Identity{Tenant: r.Tenant, User: actor}, r.Conversation, rules.KindFinish, append(rules.AppendTarget(nil, &t), text...))
+	body := append(rules.AppendTarget(nil, &t), text...)
+	return x.Service.appendTo(ctx, parley.Identity{Tenant: r.Tenant, User: actor}, r.Conversation, rules.KindFinish, body)
 }
 
 func (s *Service) checkBody(kind parley.Kind, body []byte) error {

@@ -24,7 +24,9 @@ func TestCatchUpAfterReceiptFillsHole(t *testing.T) {
 	for send == nil || q == nil {
 		switch r := e.expect("send, sync or history", func(*wire.Request) bool { return true }); {
 		case r.Sync != nil:
-			e.answer(r, &wire.ServerMessage{SyncPage: &wire.SyncPage{Cursor: []byte("c"), Incarnation: 5, States: []*wire.State{state(1, 4, 5, 0, 0, 0)}}})
+			e.answer(r, &wire.ServerMessage{
+				SyncPage: &wire.SyncPage{Cursor: []byte("c"), Incarnation: 5, States: []*wire.State{state(1, 4, 5, 0, 0, 0)}},
+			})
 		case r.Send != nil:
 			send = r
 		case r.History != nil:

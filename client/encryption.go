@@ -347,7 +347,8 @@ func (h host) store(id parley.ConversationID, f func(*Client, *conversation) boo
 	var p *pending
 	err := ErrInterrupted
 	h.with(func(c *Client) {
-		if err = nil; c.conversations[id] != nil && f(c, c.conversations[id]) {
+		err = nil
+		if c.conversations[id] != nil && f(c, c.conversations[id]) {
 			p = c.change()
 		}
 	})

@@ -27,11 +27,30 @@ func TestErasedPeerLeavesNoName(t *testing.T) {
 					{ID: group, Kind: parley.Group, Members: []Member{former, {User: "cat"}}, Version: 1, Incarnation: 5, Left: true},
 				},
 				Messages: []Message{
-					{Conversation: group, Seq: 1, From: "cat", Kind: parley.KindSystem, Event: &SystemEvent{Type: parley.EventAdded, Users: []string{"bob"}}},
+					{
+						Conversation: group,
+						Seq:          1,
+						From:         "cat",
+						Kind:         parley.KindSystem,
+						Event:        &SystemEvent{Type: parley.EventAdded, Users: []string{"bob"}},
+					},
 					{Conversation: group, Seq: 2, From: "bob", Kind: parley.KindText, Body: []byte("kept")},
 					{Conversation: group, Seq: 3, From: "cat", Kind: parley.KindText, Extras: Extras{Mentions: []string{"bob"}}},
-					{Conversation: group, Seq: 4, From: "cat", Kind: parley.KindText, Reactions: []Reaction{{Emoji: "👍", Count: 1, Users: []string{"bob"}}}},
-					{Conversation: group, Seq: 5, From: "bob", Kind: parley.KindSystem, At: timeOf(10_000_000), Event: &SystemEvent{Type: parley.EventLeft}},
+					{
+						Conversation: group,
+						Seq:          4,
+						From:         "cat",
+						Kind:         parley.KindText,
+						Reactions:    []Reaction{{Emoji: "👍", Count: 1, Users: []string{"bob"}}},
+					},
+					{
+						Conversation: group,
+						Seq:          5,
+						From:         "bob",
+						Kind:         parley.KindSystem,
+						At:           timeOf(10_000_000),
+						Event:        &SystemEvent{Type: parley.EventLeft},
+					},
 					{Conversation: group, Seq: 6, From: "bob", Kind: parley.KindText, At: timeOf(99_000_000)}, // a new user of that name
 				},
 			})

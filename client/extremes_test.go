@@ -47,7 +47,8 @@ func TestExtremeTimesAreClamped(t *testing.T) {
 		if got := q.Prefer.GetMuteUntil(); got != c.mute {
 			t.Errorf("Mute until second %d sent %d, want %d", c.at.Unix(), got, c.mute)
 		}
-		q = e.exchange(func() error { _, err := d.Invite(t.Context(), room(1), c.at, 0); return err }, &wire.ServerMessage{Invites: &wire.Invites{}})
+		q = e.exchange(func() error { _, err := d.Invite(t.Context(), room(1), c.at, 0); return err },
+			&wire.ServerMessage{Invites: &wire.Invites{}})
 		if got := q.Invite.Expires; got != c.expiry {
 			t.Errorf("Invite until second %d sent %d, want %d", c.at.Unix(), got, c.expiry)
 		}

@@ -26,7 +26,8 @@ func (c *Client) Forward(ctx context.Context, from parley.ConversationID, seq pa
 	var messages []Message
 	if seq > 0 { // History takes 0 for the last
 		var err error
-		if messages, err = c.History(ctx, from, parley.SeqRange{From: seq, To: seq}); err != nil {
+		messages, err = c.History(ctx, from, parley.SeqRange{From: seq, To: seq})
+		if err != nil {
 			return Draft{}, err
 		}
 	}

@@ -80,12 +80,15 @@ func (c *Client) askText(r *openReply) {
 	if s == nil || !slices.Contains(c.people.watched, r.conversation) {
 		return
 	}
-	if r.again = r.asking; r.asking {
+	r.again = r.asking
+	if r.asking {
 		return
 	}
 	r.asking = true
-	s.ask(&wire.Request{GetText: &wire.GetText{Conversation: bytes.Clone(r.conversation[:]), Seq: uint64(r.seq)}}, func(m *wire.ServerMessage) {
-		if r.asking = false; m.GetTextPart() == nil {
+	request := &wire.Request{GetText: &wire.GetText{Conversation: bytes.Clone(r.conversation[:]), Seq: uint64(r.seq)}}
+	s.ask(request, func(m *wire.ServerMessage) {
+		r.asking = false
+		if m.GetTextPart() == nil {
 			return
 		}
 		if c.addText(r, m.TextPart); r.again {

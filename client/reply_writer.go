@@ -64,7 +64,8 @@ func (c *Client) StreamReply(ctx context.Context, id parley.ConversationID, extr
 	w.bodyMax = c.meta.BodyMax
 	c.mu.Unlock()
 	appending, cancel := context.WithCancel(c.stopping)
-	if w.cancel = cancel; seq != 0 {
+	w.cancel = cancel
+	if seq != 0 {
 		w.running.Go(func() { w.run(appending) })
 	}
 	return w, nil
@@ -93,11 +94,13 @@ func (c *Client) sendPlaceholder(ctx context.Context, id parley.ConversationID, 
 		}
 	}
 	if err == nil && d.Status == Failed {
-		if err = c.Discard(d.ID); err == nil {
+		err = c.Discard(d.ID)
+		if err == nil {
 			err = d.Err()
 		}
 	}
-	if errors.Is(err, parley.Encrypted) || errors.Is(err, parley.Unsupported) || errors.Is(err, parley.TooLarge) || errors.Is(err, parley.Rejected) {
+	if errors.Is(err, parley.Encrypted) || errors.Is(err, parley.Unsupported) ||
+		errors.Is(err, parley.TooLarge) || errors.Is(err, parley.Rejected) {
 		return 0, nil
 	}
 	return d.Seq, err

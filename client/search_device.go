@@ -77,7 +77,8 @@ func (s *search) scanNext(scope *searchScope) error {
 		return err
 	}
 	r := parley.SeqRange{From: s.floor(scope), To: scope.to}
-	if r.To = max(ranges(v.Held).within(r).top(), ranges{scope.stored}.within(r).top()); r.To == 0 {
+	r.To = max(ranges(v.Held).within(r).top(), ranges{scope.stored}.within(r).top())
+	if r.To == 0 {
 		scope.to = 0
 		return nil
 	}
@@ -92,10 +93,12 @@ func (s *search) scanNext(scope *searchScope) error {
 		if m.Unreadable == UnreadableHistory || m.Unreadable == UnreadableWaiting {
 			scope.lacking = slices.Clone(scope.lacking).add(parley.SeqRange{From: m.Seq, To: m.Seq})
 		}
-		if scope.newest = m.At; ranges(v.Hidden).contains(m.Seq) || !s.take(m) {
+		scope.newest = m.At
+		if ranges(v.Hidden).contains(m.Seq) || !s.take(m) {
 			continue
 		}
-		if hits++; hits == s.o.Limit {
+		hits++
+		if hits == s.o.Limit {
 			scope.to = m.Seq - 1
 			break
 		}

@@ -9,6 +9,8 @@ import (
 
 // ForwardFile copies a file that a user can download from source to target, as if they had uploaded
 // it there. The ticket has no URL. It returns parley.Unsupported unless Options.Media is a media.Folder.
-func (r *Router) ForwardFile(ctx context.Context, who parley.Identity, target, source parley.ConversationID, id parley.MediaID) (media.Ticket, error) {
+func (r *Router) ForwardFile(
+	ctx context.Context, who parley.Identity, target, source parley.ConversationID, id parley.MediaID,
+) (media.Ticket, error) {
 	return r.leader.Files.Forward(ctx, who, target, source, id)
 }

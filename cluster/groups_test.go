@@ -30,7 +30,9 @@ func TestHandshakeFilesAreKeptWithTheirHandshake(t *testing.T) {
 	must(&wire.Request{Describe: &wire.Describe{Conversation: room, Encrypt: true}})
 	file := func() *wire.Part {
 		sum := sha256.Sum256(photo)
-		ticket := must(&wire.Request{Upload: &wire.Upload{Conversation: room, Size: uint64(len(photo)), Type: "application/octet-stream", Sha256: sum[:]}}).Ticket
+		ticket := must(&wire.Request{
+			Upload: &wire.Upload{Conversation: room, Size: uint64(len(photo)), Type: "application/octet-stream", Sha256: sum[:]},
+		}).Ticket
 		a.files.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("PUT", ticket.Url, bytes.NewReader(photo)))
 		return &wire.Part{Media: ticket.Media}
 	}
@@ -40,7 +42,13 @@ func TestHandshakeFilesAreKeptWithTheirHandshake(t *testing.T) {
 			t.Fatalf("%d files, want %d", n, want)
 		}
 	}
-	h := &wire.Handshake{Type: wire.HandshakeType_HANDSHAKE_CREATE, Version: 1, Group: slices.Concat(room, room), Tree: file(), GroupInfo: []byte("info")}
+	h := &wire.Handshake{
+		Type:      wire.HandshakeType_HANDSHAKE_CREATE,
+		Version:   1,
+		Group:     slices.Concat(room, room),
+		Tree:      file(),
+		GroupInfo: []byte("info"),
+	}
 	commit := &wire.Request{Commit: &wire.Commit{Conversation: room, Handshake: h}}
 	must(commit)
 

@@ -50,9 +50,13 @@ func TestOtherShardsCloseRevokedSessions(t *testing.T) {
 	attach(ann, annName, after)
 	revoke(bob, before)
 	attach(bob, bobName, before)
-	eventually(t, "closing a session that was attached after its revocation", func() bool { return slices.Contains(p.near.closedDevices(), before) })
+	eventually(t, "closing a session that was attached after its revocation", func() bool {
+		return slices.Contains(p.near.closedDevices(), before)
+	})
 	revoke(ann, after)
-	eventually(t, "closing a session that was attached before its revocation", func() bool { return slices.Contains(p.near.closedDevices(), after) })
+	eventually(t, "closing a session that was attached before its revocation", func() bool {
+		return slices.Contains(p.near.closedDevices(), after)
+	})
 	if slices.Contains(p.near.closedDevices(), kept) {
 		t.Error("a device that is not revoked was closed")
 	}

@@ -53,19 +53,23 @@ func TestRevocationDoesNotWaitForAHungShard(t *testing.T) {
 	var session int
 	for _, d := range []parley.DeviceID{phone, laptop} {
 		session = h.connect(name, d)
-		if m := h.ask(session, &wire.Request{PublishKeys: &wire.PublishKeys{Serial: 1, LastResort: mlstest.NewDevice(name, d, 0).KeyPackage(time.Now())}}); m.Error != nil {
+		keys := &wire.PublishKeys{Serial: 1, LastResort: mlstest.NewDevice(name, d, 0).KeyPackage(time.Now())}
+		if m := h.ask(session, &wire.Request{PublishKeys: keys}); m.Error != nil {
 			t.Fatal(m.Error)
 		}
 	}
 	for p.owner(shard.Partition(0, parley.ConversationID(h.group(session)), 4)) != p.far {
 		t.Log("the group is on the near shard")
 	}
-	shard.Method[struct{ Key [32]byte }, bool]{Name: "chat.key-removed"}.Handle(chat.PeersOf(p.far.service), func(context.Context, struct{ Key [32]byte }) (bool, error) {
+	keyRemoved := shard.Method[struct{ Key [32]byte }, bool]{Name: "chat.key-removed"}
+	keyRemoved.Handle(chat.PeersOf(p.far.service), func(context.Context, struct{ Key [32]byte }) (bool, error) {
 		<-t.Context().Done()
 		return false, parley.Unavailable
 	})
 	for i, d := range []parley.DeviceID{phone, laptop} { // the laptop revokes itself last
-		h.router.Submit(wire.SessionID(session+1), h.users[session], []*wire.Request{{Id: uint32(1000 + i), RevokeDevice: &wire.RevokeDevice{Device: d[:]}}})
+		h.router.Submit(wire.SessionID(session+1), h.users[session], []*wire.Request{
+			{Id: uint32(1000 + i), RevokeDevice: &wire.RevokeDevice{Device: d[:]}},
+		})
 		eventually(t, "closing the device", func() bool { return slices.Contains(h.closedDevices(), d) })
 	}
 }

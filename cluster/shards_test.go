@@ -205,7 +205,8 @@ func TestPushesWaitForUsers(t *testing.T) {
 	if got := await(ann, 4); got[3].Message.GetSeq() != 4 {
 		t.Errorf("pushed %v", got[3])
 	}
-	if name, err := convert.Build(t.Context(), h.service, func(e *convert.Encoder) string { return e.Subject(dora) }); !errors.Is(err, parley.Unavailable) {
+	name, err := convert.Build(t.Context(), h.service, func(e *convert.Encoder) string { return e.Subject(dora) })
+	if !errors.Is(err, parley.Unavailable) {
 		t.Errorf("a failed lookup returned %q, %v", name, err)
 	}
 }

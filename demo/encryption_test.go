@@ -28,7 +28,13 @@ func TestPeopleAnswerEncryptedAndKeepTheirKeys(t *testing.T) {
 	n, err := node.Open(node.Config{Data: dir, Listen: "127.0.0.1:0", Dev: true, Logger: quiet})
 	must(err)
 	defer func() { must(n.Close()) }()
-	o := LiveOptions{URL: strings.Replace(n.URL(), "http", "ws", 1) + "/ws", Token: tokens(n.URL()), Keys: t.TempDir(), Pace: 80, Logger: quiet}
+	o := LiveOptions{
+		URL:    strings.Replace(n.URL(), "http", "ws", 1) + "/ws",
+		Token:  tokens(n.URL()),
+		Keys:   t.TempDir(),
+		Pace:   80,
+		Logger: quiet,
+	}
 	c, err := client.Open(client.Options{
 		URL: o.URL, Logger: quiet, Encryption: keys,
 		Token: func(ctx context.Context) (string, error) { return o.Token(ctx, w.Main) },

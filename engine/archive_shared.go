@@ -144,7 +144,8 @@ func (s *sharedArchive) publish(file *segment.Reader) (err error) {
 	if err := s.compare(paced, &l); err != nil {
 		return err
 	}
-	if r.Sum, err = s.sum(file); err != nil {
+	r.Sum, err = s.sum(file)
+	if err != nil {
 		return err
 	}
 	value, err := binary.Append(nil, binary.LittleEndian, &r)

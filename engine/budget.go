@@ -60,7 +60,8 @@ func (m *member) Tend(g budget.Grant) {
 
 	flushes, fed := e.stats.flushes.Load(), e.replica.weight.Load()
 	flushed := flushes != m.flushes
-	if m.quiet++; u.Commands != m.commands || flushed {
+	m.quiet++
+	if u.Commands != m.commands || flushed {
 		m.quiet = 0
 	}
 	m.commands, m.flushes = u.Commands, flushes

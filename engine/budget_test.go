@@ -107,7 +107,8 @@ func TestRowMemoryMovesToTheBusyReplica(t *testing.T) {
 	for part := range 8 {
 		readers.Go(func() {
 			for i := part; i < rows; i += 8 {
-				if all, err := readAll(t, stores[2].Engine, room(i), 1); err != nil || len(all) != 1 || string(PlainBody(all[0])) != fmt.Sprint("in ", i) {
+				all, err := readAll(t, stores[2].Engine, room(i), 1)
+				if err != nil || len(all) != 1 || string(PlainBody(all[0])) != fmt.Sprint("in ", i) {
 					t.Errorf("conversation %d has %d messages: %v", i, len(all), err)
 				}
 			}

@@ -158,7 +158,8 @@ func (r *rewrites) dueRows(due []*openSegment, before int64) (_ []*openSegment, 
 			var unread error
 			image, _, unread = o.reader.Row(x.Partition, x.Conversation, image)
 			if _, differs := erasedImage(r.merger.machine, image); differs || unread != nil {
-				if found = true; !slices.Contains(due, o) {
+				found = true
+				if !slices.Contains(due, o) {
 					due = append(due, o)
 				}
 			}

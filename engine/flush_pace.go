@@ -40,7 +40,8 @@ type flushPacer struct {
 
 // step is called for each row and message, with no lock held.
 func (p *flushPacer) step() {
-	if p.items++; p.items%flushPaceEvery == 0 && !p.e.opts.Manual {
+	p.items++
+	if p.items%flushPaceEvery == 0 && !p.e.opts.Manual {
 		p.giveWay()
 	}
 }

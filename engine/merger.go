@@ -143,7 +143,8 @@ func (m *merger) putMerged(from []*openSegment, erased []erasure, outputs ...*ou
 	for i, l := range names {
 		m.stats.mergedBytes.Add(uint64(l.size))
 		var err error
-		if opened[i], err = m.segments.openOne(l); err != nil {
+		opened[i], err = m.segments.openOne(l)
+		if err != nil {
 			return err
 		}
 	}
@@ -175,8 +176,8 @@ func mergedAgainSoon(from []*openSegment) bool {
 }
 
 // pacer lets what waits for senders go first: a merge sleeps while heads wait for their flush, or the throttle says so.
-// One that is quiet can wait for days. While somebody sends it rests quietRest times as long as it worked, or less where it would fall behind:
-// for each message that comes it may read and write quietBytes.
+// One that is quiet can wait for days. While somebody sends it rests quietRest times as long as it worked,
+// or less where it would fall behind: for each message that comes it may read and write quietBytes.
 type pacer struct {
 	m     *merger
 	quiet bool
@@ -222,7 +223,8 @@ func (p *pacer) pace(n int) error {
 		messages := p.m.stats.messages.Load()
 		rests := p.quiet && p.seen != before && messages < enough && time.Now().Before(until)
 		if !rests && !p.m.flushesLag() && (p.quiet || !p.m.throttle.wait(timing.Now())) {
-			if p.since = time.Now(); messages >= enough {
+			p.since = time.Now()
+			if messages >= enough {
 				p.sent, p.owed = max(enough, messages-min(messages, quietAhead)), 0
 			}
 			return nil

@@ -240,7 +240,9 @@ func (o *Outbox) Read(after wal.LSN, f func(*Event) bool) error {
 
 // Messages is Engine.Read for a range whose last message was made by the command of the event at
 // a position. It goes straight to that message's segment, unless that is sealed.
-func (o *Outbox) Messages(ctx context.Context, at wal.LSN, p parley.PartitionID, c parley.ConversationID, want parley.SeqRange) iter.Seq2[Message, error] {
+func (o *Outbox) Messages(
+	ctx context.Context, at wal.LSN, p parley.PartitionID, c parley.ConversationID, want parley.SeqRange,
+) iter.Seq2[Message, error] {
 	var head uint64
 	if file, _, _ := o.next(at - 1); file != nil {
 		head = file.head

@@ -61,7 +61,8 @@ func (r *eventReader) read(data []byte) error {
 		}
 		end := at + 1 + int(data[at])
 		ev.LSN, ev.Time, ev.Partition, ev.Body = ev.LSN+wal.LSN(lsn), ev.Time+time, parley.PartitionID(p), data[at+1:end:end]
-		if data = data[end:]; ev.LSN > r.after {
+		data = data[end:]
+		if ev.LSN > r.after {
 			r.after, r.stopped = ev.LSN, !r.f(ev)
 		}
 	}

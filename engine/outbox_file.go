@@ -60,7 +60,8 @@ func (o *Outbox) load() error {
 			o.trimmed = wal.LSN(binary.LittleEndian.Uint64(v))
 		case len(k) == 8 && len(v) == 24:
 			le := binary.LittleEndian
-			o.files = append(o.files, eventFile{wal.LSN(binary.BigEndian.Uint64(k)), int64(le.Uint64(v)), int64(le.Uint64(v[8:])), le.Uint64(v[16:])})
+			position := wal.LSN(binary.BigEndian.Uint64(k))
+			o.files = append(o.files, eventFile{position, int64(le.Uint64(v)), int64(le.Uint64(v[8:])), le.Uint64(v[16:])})
 		default:
 			return fmt.Errorf("%w: invalid outbox entry (%d-byte key, %d-byte value)", ErrCorrupt, len(k), len(v))
 		}

@@ -66,7 +66,8 @@ func (c *catalogue) advancePurge(own shard.Range, change func(*purgeState, *pebb
 	next, b := c.purge, c.db.NewBatch()
 	defer func() { _ = b.Close() }()
 	err := change(&next, b)
-	if err = errors.Join(err, next.put(b)); err == nil {
+	err = errors.Join(err, next.put(b))
+	if err == nil {
 		err = commitBatch(b)
 	}
 	if err == nil {
@@ -102,7 +103,8 @@ func (e *Engine) purge(ctx context.Context) (due []*openSegment, since int64) {
 	if err != nil && ctx.Err() == nil {
 		e.opts.Logger.Warn("cannot purge another shard's data from the catalogue; retrying", "dir", e.dir, "err", err)
 	}
-	if state, _ = c.purging(); state.catalogue && len(due) == 0 {
+	state, _ = c.purging()
+	if state.catalogue && len(due) == 0 {
 		return nil, 0
 	}
 	return due, state.since

@@ -150,7 +150,8 @@ func (e *Engine) loadIncarnation() (err error) {
 		e.incarnation, e.tear = e.replica.Cut().incarnation, e.replica.Cut().tear
 		return nil
 	}
-	if e.incarnation, err = openIncarnation(e.fs, e.dir, e.opts); err != nil {
+	e.incarnation, err = openIncarnation(e.fs, e.dir, e.opts)
+	if err != nil {
 		return err
 	}
 	e.tear, err = readTear(e.fs, e.dir)

@@ -42,7 +42,13 @@ func Detach(ctx context.Context, e *Engine) (err error) {
 	db, from, to := e.catalogue.db, []byte{keyValue}, []byte{keyValue + 1}
 	b := db.NewBatch()
 	defer func() { _ = b.Close() }()
-	err = errors.Join(e.catalogue.keepDeletions(b), b.Delete([]byte{keyReplica}, nil), b.Delete([]byte{keyRange}, nil), b.DeleteRange(from, to, nil), b.Set([]byte{keyStore}, storeRecord(format, len(e.partitions)), nil))
+	err = errors.Join(
+		e.catalogue.keepDeletions(b),
+		b.Delete([]byte{keyReplica}, nil),
+		b.Delete([]byte{keyRange}, nil),
+		b.DeleteRange(from, to, nil),
+		b.Set([]byte{keyStore}, storeRecord(format, len(e.partitions)), nil),
+	)
 	if err == nil {
 		err = b.Commit(pebble.Sync)
 	}

@@ -95,7 +95,8 @@ func (r *Replica) feed(x *Entry) error {
 	}
 	r.e.intake.Lock()
 	defer r.e.intake.Unlock()
-	if r.inFlight -= g.Count; own {
+	r.inFlight -= g.Count
+	if own {
 		r.bytes -= len(x.Data) - entryHeaderSize
 		r.pace.uncommitted--
 		r.announce()
@@ -155,11 +156,13 @@ func (f *feeder) copy(entry []byte, into *Batch) (g wal.Group, closes bool, err 
 		if err != nil {
 			return g, false, err
 		}
-		if closes = closes || closesHead(&c); into != nil {
+		closes = closes || closesHead(&c)
+		if into != nil {
 			into.Commands = append(into.Commands, c)
 		}
 	}
-	if f.lsn += wal.LSN(g.Count); g.Count != int(binary.LittleEndian.Uint32(entry[1:])) {
+	f.lsn += wal.LSN(g.Count)
+	if g.Count != int(binary.LittleEndian.Uint32(entry[1:])) {
 		return g, false, fmt.Errorf("%w: it has %d records instead of %d", ErrCorrupt, g.Count, binary.LittleEndian.Uint32(entry[1:]))
 	}
 	return g, closes, nil
@@ -179,7 +182,8 @@ func (f *feeder) place(record []byte) (Command, error) {
 	case isControl(&c) && c.Body[0] == controlIncarnation:
 		f.at.tear = f.at.incarnation ^ incarnationIn(&c)
 	}
-	if f.time = advance(f.time, &c); !mutant.On(mutant.ReplicaTimeUnclamped) {
+	f.time = advance(f.time, &c)
+	if !mutant.On(mutant.ReplicaTimeUnclamped) {
 		c.Time = f.time
 	}
 	f.indexes[c.Partition]++
@@ -226,7 +230,8 @@ func (r *Replica) admit(b *Batch) error {
 		}
 		p := e.partitions[c.Partition]
 		p.mu.Lock()
-		if c.place = e.place(p, &id); c.place != nil {
+		c.place = e.place(p, &id)
+		if c.place != nil {
 			c.place.pins++
 		}
 		ok = c.place != nil && e.accompany(p, b, c)

@@ -39,7 +39,8 @@ func FoundingIncarnation(e *Engine) (parley.Incarnation, error) {
 // set some values. They belong in one batch. Releases before 0.3.0 cannot read a log that has them.
 func IncarnationCommands(e *Engine, to parley.Incarnation, values ...Value) ([]Command, error) {
 	first, err := FoundingIncarnation(e)
-	founding := Value{foundingKey, binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(e.incarnation)), uint64(first))}
+	incarnation := binary.LittleEndian.AppendUint64(nil, uint64(e.incarnation))
+	founding := Value{foundingKey, binary.LittleEndian.AppendUint64(incarnation, uint64(first))}
 	return []Command{
 		valuesCommand(append(slices.Clip(values), founding)),
 		{Version: controlVersion, Body: binary.LittleEndian.AppendUint64([]byte{controlIncarnation}, uint64(to))},

@@ -26,7 +26,9 @@ type Position struct {
 //
 // Everything that was applied before the call is included, flushed or not. keep is called once for each row, in
 // order, with a version that is no older than the call. It must not block or retain the row.
-func Scan(ctx context.Context, e *Engine, after *Position, limit int, keep func(row []byte) bool) (found []Position, next *Position, err error) {
+func Scan(
+	ctx context.Context, e *Engine, after *Position, limit int, keep func(row []byte) bool,
+) (found []Position, next *Position, err error) {
 	if limit < 1 {
 		return nil, nil, fmt.Errorf("engine: scan limit must be at least 1, got %d", limit)
 	}
@@ -58,7 +60,8 @@ func Scan(ctx context.Context, e *Engine, after *Position, limit int, keep func(
 		var kept bool
 		switch {
 		case ok && (len(resident) == 0 || row.Compare(resident[0]) < 0):
-			if err = e.checkImage(row.Image); err == nil {
+			err = e.checkImage(row.Image)
+			if err == nil {
 				kept = keep(row.Image[imageHeaderSize:])
 				err = stored.skip(row.Key)
 			}
@@ -92,7 +95,8 @@ func Scan(ctx context.Context, e *Engine, after *Position, limit int, keep func(
 func residentKeys(e *Engine, after *segment.Key, n int) (keys []segment.Key, more bool, err error) {
 	truncate := func() {
 		slices.SortFunc(keys, segment.Key.Compare)
-		if keys = slices.Compact(keys); len(keys) > n {
+		keys = slices.Compact(keys)
+		if len(keys) > n {
 			keys, more = keys[:n], true
 		}
 	}
@@ -182,7 +186,8 @@ func (m *rowMerge) skip(k segment.Key) error {
 		if err != nil {
 			return err
 		}
-		if c.row = row; !ok {
+		c.row = row
+		if !ok {
 			m.cursors = slices.Delete(m.cursors, i, i+1)
 		}
 	}

@@ -38,7 +38,8 @@ func createRooms(t *testing.T, e *Engine, from, to int, stream uint32) (all []Po
 	var batch []Command
 	for n := from; n < to; n++ {
 		all = append(all, Position{e.Partition(parley.DefaultTenant, room(n)), room(n)})
-		if batch = append(batch, PlainAppend(e, room(n), born(1, stream), 1, nil)); len(batch) == 100 || n == to-1 {
+		batch = append(batch, PlainAppend(e, room(n), born(1, stream), 1, nil))
+		if len(batch) == 100 || n == to-1 {
 			if _, err := e.AppendWait(t.Context(), batch...); err != nil {
 				t.Fatal(err)
 			}
@@ -93,7 +94,8 @@ func TestScanLimitsItsWork(t *testing.T) {
 		if len(got) != 0 || shown != len(want) || calls < 3 {
 			t.Errorf("%s: found %d, examined %d of %d rows in %d calls", where, len(got), shown, len(want), calls)
 		}
-		if got, _ = scanAll(t, e, 1<<30, keepAll); !slices.Equal(got, want) {
+		got, _ = scanAll(t, e, 1<<30, keepAll)
+		if !slices.Equal(got, want) {
 			t.Errorf("%s: found %d of %d rows", where, len(got), len(want))
 		}
 		closeEngine(t, e)

@@ -28,7 +28,14 @@ func (e *Engine) connect() {
 		fs: e.fs, dir: e.dir, opts: &e.opts, space: e.space(), catalogue: e.catalogue, segments: &e.segments, naming: &e.naming,
 		fail: e.fail, failure: e.failure, failed: e.ended,
 	}
-	writer := &merger{segmentStore: store, machine: e.machine, stats: &e.stats, clear: e.clear, flushesLag: e.flushesLag, throttle: e.newThrottle()}
+	writer := &merger{
+		segmentStore: store,
+		machine:      e.machine,
+		stats:        &e.stats,
+		clear:        e.clear,
+		flushesLag:   e.flushesLag,
+		throttle:     e.newThrottle(),
+	}
 
 	e.rewrites = rewrites{
 		segmentStore: store, merger: writer, wake: e.merges.wake, renewLog: e.renewLog, unflushed: e.unflushed, closeHead: e.closeSoon,

@@ -79,7 +79,8 @@ func (r *Replica) WriteChild(dir string) error {
 	}
 	c := &catalogue{fs: e.fs, dir: e.fs.PathJoin(dir, catalogueDir), logger: e.opts.Logger, brief: true, budget: e.opts.Budget}
 	c.joinBudget()
-	if c.db, err = c.openPebble(false); err != nil {
+	c.db, err = c.openPebble(false)
+	if err != nil {
 		c.leaveBudget()
 		return err
 	}

@@ -56,7 +56,11 @@ func (marking) DecodeRow(_ Key, b []byte) (Row, error) { return textRow(b), nil 
 
 func (c *tierCluster) mark(conversation int) {
 	id, e := room(conversation), c.leader.e
-	_, err := e.AppendWait(c.Context(), Command{Partition: e.Partition(0, id), Kind: markKind, Body: fmt.Appendf(id[:], "<%d/row>", conversation)})
+	_, err := e.AppendWait(c.Context(), Command{
+		Partition: e.Partition(0, id),
+		Kind:      markKind,
+		Body:      fmt.Appendf(id[:], "<%d/row>", conversation),
+	})
 	c.must(err)
 }
 
@@ -236,7 +240,8 @@ func (c *tierCluster) checkPurged(n *tierNode) {
 	for conversation := range splitConversations {
 		_, own := c.sent[conversation]
 		for _, text := range []string{"<%d/", "<%d/row>"} {
-			if text = fmt.Sprintf(text, conversation); bytes.Contains(all, []byte(text)) != own {
+			text = fmt.Sprintf(text, conversation)
+			if bytes.Contains(all, []byte(text)) != own {
 				c.Fatalf("a node with the partitions %v has %s: %v", Owned(n.e), text, !own)
 			}
 		}
@@ -264,13 +269,15 @@ func TestSplitForgets(t *testing.T) {
 		for _, n := range half.nodes {
 			half.checkOnlyOwn(n)
 			summary, err := n.e.Summary(marker)
-			if own := Owned(n.e); own != (shard.Range{From: parley.PartitionID(i), To: parley.PartitionID(i + 1)}) || summary != nil || err != nil || n.e.Floor() < floor {
+			if own := Owned(n.e); own != (shard.Range{From: parley.PartitionID(i), To: parley.PartitionID(i + 1)}) ||
+				summary != nil || err != nil || n.e.Floor() < floor {
 				t.Fatalf("shard %d has the partitions %v, the summary %q (%v) and the floor %d, which was %d", i, own, summary, err, n.e.Floor(), floor)
 			}
 		}
 		for conversation := range half.sent {
 			half.send(conversation, 1, 0)
-			if all, err := readAll(t, half.leader.e, room(conversation), parley.Seq(len(half.sent[conversation]))); err != nil || all[0].Time < floor {
+			all, err := readAll(t, half.leader.e, room(conversation), parley.Seq(len(half.sent[conversation])))
+			if err != nil || all[0].Time < floor {
 				t.Fatalf("a message after the split is older than a cursor from before it: %v", err)
 			}
 		}
@@ -281,7 +288,8 @@ func TestSplitForgets(t *testing.T) {
 			t.Errorf("shard %d has the values %v (%v)", i, left, err)
 		}
 	}
-	if _, err := e.AppendWait(t.Context(), Command{Partition: 2, Kind: markKind}); !errors.Is(err, ErrForeign) || !errors.Is(err, parley.Unavailable) {
+	_, err := e.AppendWait(t.Context(), Command{Partition: 2, Kind: markKind})
+	if !errors.Is(err, ErrForeign) || !errors.Is(err, parley.Unavailable) {
 		t.Errorf("a foreign command returned %v", err)
 	}
 }
@@ -393,7 +401,8 @@ func TestDetachRefusesShard(t *testing.T) {
 	disk := c.leader.disk
 	_, err := c.leader.e.Snapshot(t.Context(), "copy")
 	c.must(err)
-	if err := Detach(t.Context(), open(t, disk, "copy", marking{}, Options{Detached: true})); err == nil || !strings.Contains(err.Error(), "partitions 0-0") {
+	err = Detach(t.Context(), open(t, disk, "copy", marking{}, Options{Detached: true}))
+	if err == nil || !strings.Contains(err.Error(), "partitions 0-0") {
 		t.Errorf("Detach returned %v", err)
 	}
 }
@@ -410,7 +419,8 @@ func TestDetachRestoresListEntries(t *testing.T) {
 	c.must(Detach(t.Context(), open(t, disk, "copy", marking{}, Options{Detached: true})))
 	e := open(t, disk, "copy", marking{}, Options{})
 	defer closeEngine(t, e)
-	if v, err := e.catalogue.get(appendListedKey(nil, touch{marker, room(1)})); err != nil || len(v) != stampSize || binary.LittleEndian.Uint32(v) == 0 {
+	v, err := e.catalogue.get(appendListedKey(nil, touch{marker, room(1)}))
+	if err != nil || len(v) != stampSize || binary.LittleEndian.Uint32(v) == 0 {
 		t.Errorf("the list entry is %x (%v)", v, err)
 	}
 }

@@ -127,7 +127,8 @@ func (n *tierNode) beforeWrite(op errorfs.Op) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.cutIn > 0 && changesDisk(op) {
-		if n.cutIn--; n.cutIn == 0 {
+		n.cutIn--
+		if n.cutIn == 0 {
 			n.remain = n.disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: rand.New(rand.NewPCG(1, 2))})
 		}
 	}
@@ -278,7 +279,8 @@ func (c *tierCluster) checkEqual() {
 	for _, n := range c.nodes {
 		c.checkReads(n)
 		if got, want := pagesOf(n), pagesOf(c.leader); !slices.Equal(got, want) {
-			c.Fatalf("node %d has the page segments\n%s\nand the leader\n%s", slices.Index(c.nodes, n), strings.Join(got, "\n"), strings.Join(want, "\n"))
+			c.Fatalf("node %d has the page segments\n%s\nand the leader\n%s",
+				slices.Index(c.nodes, n), strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 		if got, want := ReplicaOf(n.e).Cut(), ReplicaOf(c.leader.e).Cut(); got.Index != want.Index || got.Digest != want.Digest {
 			c.Fatalf("a node is at %+v, and the leader at %+v", got, want)
@@ -298,7 +300,8 @@ func (c *tierCluster) finish() {
 	objects := objectsIn(c, c.archive)
 	for i, n := range c.nodes {
 		if s := n.e.Stats(); s.Erasing != 0 || s.Pages != 0 || s.Archive.Segments != len(objects) || s.Archive.Leaving != 0 || len(objects) == 0 {
-			c.Fatalf("node %d: %d erasures wait, %d page segments are local, and the archive has %d objects; %+v", i, s.Erasing, s.Pages, len(objects), s.Archive)
+			c.Fatalf("node %d: %d erasures wait, %d page segments are local, and the archive has %d objects; %+v",
+				i, s.Erasing, s.Pages, len(objects), s.Archive)
 		}
 		for _, folder := range roleFolders {
 			for _, name := range names(c.T, n.disk, testDir, folder) {

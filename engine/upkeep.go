@@ -82,7 +82,8 @@ func (e *Engine) startChores() {
 	if o.Archive != nil && u.ticks%archiveLookTicks == 0 {
 		u.start(&u.archive, e.archive.catchUp)
 	}
-	if o.Archive != nil && o.ArchiveLocal > 0 && slices.ContainsFunc(e.segments.current.Load().pages, func(o *openSegment) bool { return o.copy != nil }) {
+	if o.Archive != nil && o.ArchiveLocal > 0 &&
+		slices.ContainsFunc(e.segments.current.Load().pages, func(o *openSegment) bool { return o.copy != nil }) {
 		u.start(&u.copies, e.archive.makeRoom)
 	}
 	u.ticks++

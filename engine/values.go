@@ -48,16 +48,19 @@ const pruneAtOnce = 256
 func (v Values) Prune(ctx context.Context, prefix string, drop func(Value) bool) error {
 	for after := ""; ; {
 		list, err := v.List(prefix, after, pruneAtOnce)
-		if err = errors.Join(err, ctx.Err()); err != nil || len(list) == 0 {
+		err = errors.Join(err, ctx.Err())
+		if err != nil || len(list) == 0 {
 			return err
 		}
 		var dropped []Value
 		size := 0
 		for _, x := range list {
-			if after = x.Key; !drop(x) {
+			after = x.Key
+			if !drop(x) {
 				continue
 			}
-			if dropped, size = append(dropped, Value{Key: x.Key}), size+len(x.Key); size > 8<<10 { // half of the smallest entry
+			dropped, size = append(dropped, Value{Key: x.Key}), size+len(x.Key)
+			if size > 8<<10 { // half of the smallest entry
 				break
 			}
 		}
@@ -91,7 +94,8 @@ func eachValue(b []byte, f func(key, value []byte)) bool {
 		}
 		key := b[n : n+int(size)]
 		b = b[n+len(key):]
-		if size, n = binary.Uvarint(b); n <= 0 || size > uint64(len(b)-n)+1 {
+		size, n = binary.Uvarint(b)
+		if n <= 0 || size > uint64(len(b)-n)+1 {
 			return false
 		}
 		var value []byte

@@ -83,7 +83,8 @@ func (c *Conversion) Missing(ctx context.Context) (missing, total int, err error
 		}
 		err := c.each([]uint32{d}, func(r *Record) error {
 			if r.away && !r.moving {
-				if total++; !stored[r.nameOf()] {
+				total++
+				if !stored[r.nameOf()] {
 					missing++
 				}
 			}
@@ -116,7 +117,8 @@ func (c *Conversion) Copy(ctx context.Context, progress func(files, filesTotal i
 		return err
 	}
 	if all.files > 0 && c.folder.opts.Store == nil {
-		return fmt.Errorf("media: the server has %d attachments, and a cluster keeps them in an object store that all nodes share; set --media-store", all.files)
+		return fmt.Errorf("media: the server has %d attachments, "+
+			"and a cluster keeps them in an object store that all nodes share; set --media-store", all.files)
 	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -138,7 +140,8 @@ func (c *Conversion) Copy(ctx context.Context, progress func(files, filesTotal i
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if done = (quota{done.files + 1, done.bytes + r.Size}); progress != nil {
+			done = quota{done.files + 1, done.bytes + r.Size}
+			if progress != nil {
 				progress(done.files, total.files, done.bytes, total.bytes)
 			}
 		})
@@ -171,7 +174,8 @@ func (c *Conversion) Import(set values.Setter) error {
 		_, err := f.fs.Stat(f.path(dayName(d), settledFile))
 		at := day{settled: err == nil}
 		err = c.each([]uint32{d}, func(r *Record) error {
-			if r.away = true; !r.moving {
+			r.away = true
+			if !r.moving {
 				at.files, at.bytes = at.files+1, at.bytes+r.Size
 			}
 			b, err := r.encode()

@@ -47,7 +47,8 @@ func (f *Folder) Copy(ctx context.Context, from parley.MediaID, to *File) (Ticke
 func (f *Folder) stage(ctx context.Context, from parley.MediaID, partial string, g *grant) error {
 	switch _, err := f.fs.Stat(f.pathOf(from)); {
 	case err == nil:
-		if err = vfs.LinkOrCopy(f.fs, f.pathOf(from), partial); errors.Is(err, fs.ErrNotExist) {
+		err = vfs.LinkOrCopy(f.fs, f.pathOf(from), partial)
+		if errors.Is(err, fs.ErrNotExist) {
 			return parley.NoMedia
 		}
 		return err

@@ -75,7 +75,8 @@ func TestCopyRefusesADamagedObject(t *testing.T) {
 	from := h.upload(picture(2), "image/png")
 	name, _ := Names(from)
 	damaged := bytes.ToUpper(picture(2)[8:])
-	if _, err := store.Put(t.Context(), name, bytes.NewReader(append(picture(0), damaged...)), int64(len(picture(2))), object.PutOptions{}); err != nil {
+	_, err := store.Put(t.Context(), name, bytes.NewReader(append(picture(0), damaged...)), int64(len(picture(2))), object.PutOptions{})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := h.Copy(t.Context(), from, copyOf(picture(2), room)); !errors.Is(err, parley.Unavailable) {

@@ -58,7 +58,8 @@ func (f *Folder) eraseFile(ctx context.Context, id parley.MediaID, tenant parley
 	if err != nil || r.Tenant != tenant || r.By != user {
 		return err
 	}
-	if shown != nil && f.now()-r.claimed < undecidedTime && slices.ContainsFunc(r.Claims, func(c Claim) bool { return c.By != user && c.Seq == 0 }) {
+	if shown != nil && f.now()-r.claimed < undecidedTime &&
+		slices.ContainsFunc(r.Claims, func(c Claim) bool { return c.By != user && c.Seq == 0 }) {
 		return nil // another member's message with this file may be in flight
 	}
 	if shown != nil && len(r.Claims) > 0 {

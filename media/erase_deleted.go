@@ -18,7 +18,9 @@ import (
 // With nil for files it finds their unsent uploads and what an earlier call could not delete, by
 // reading the record of every file that awaits a sweep. It then returns parley.Unavailable if the
 // object store does not answer.
-func (f *Folder) EraseDeleted(ctx context.Context, in map[parley.ConversationID]parley.TenantID, files []parley.MediaID, shown Shown) (first error) {
+func (f *Folder) EraseDeleted(
+	ctx context.Context, in map[parley.ConversationID]parley.TenantID, files []parley.MediaID, shown Shown,
+) (first error) {
 	search := files == nil
 	if search && len(in) > 0 {
 		files, first = f.unswept()

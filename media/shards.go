@@ -121,7 +121,8 @@ func (f *Folder) Locate(ctx context.Context, id parley.MediaID) (parley.Partitio
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	at, found := parley.PartitionID(0), false
-	err := callLocate.Each(ctx, s.peers, s.peers.All(), func(shard.Range) parley.MediaID { return id }, func(_ shard.Range, p parley.PartitionID) {
+	ask := func(shard.Range) parley.MediaID { return id }
+	err := callLocate.Each(ctx, s.peers, s.peers.All(), ask, func(_ shard.Range, p parley.PartitionID) {
 		at, found = p, true
 		cancel()
 	})
@@ -182,7 +183,10 @@ func (s *shards) elsewhere() (sum int64) {
 		s.mu.Unlock()
 		heard := map[shard.ID]int64{}
 		ctx, cancel := context.WithTimeout(context.Background(), usageEvery)
-		_ = callBytes.Each(ctx, s.peers, s.peers.All(), func(shard.Range) bool { return true }, func(r shard.Range, n int64) { heard[r.From] = n }) // a silent shard keeps its total
+		// A silent shard keeps its total.
+		_ = callBytes.Each(ctx, s.peers, s.peers.All(), func(shard.Range) bool { return true }, func(r shard.Range, n int64) {
+			heard[r.From] = n
+		})
 		cancel()
 		s.mu.Lock()
 		for id, n := range heard {

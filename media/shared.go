@@ -25,7 +25,8 @@ const (
 	sharedQuotaPrefix  = sharedPrefix + "quota/"
 )
 
-var errNoSharedStore = fmt.Errorf("%w: a cluster keeps attachments in a shared object store, and this node has none; start every node with --media-store", parley.Unsupported)
+var errNoSharedStore = fmt.Errorf("%w: a cluster keeps attachments in a shared object store, and this node has none; "+
+	"start every node with --media-store", parley.Unsupported)
 
 // sharedMetadata is the metadata of a cluster's leader. The totals of a day are stored with
 // each change, so that a new leader reads no records to start.
@@ -184,7 +185,8 @@ func (f *sharedMetadata) charge(file *File) error {
 	if len(b) == 16 {
 		q = quota{int(binary.LittleEndian.Uint64(b)), int64(binary.LittleEndian.Uint64(b[8:]))}
 	}
-	if q, err = f.spend(q, file); err != nil {
+	q, err = f.spend(q, file)
+	if err != nil {
 		return err
 	}
 	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(q.files)), uint64(q.bytes))

@@ -68,7 +68,8 @@ func (f *Folder) drop(d uint32, records []*Record) error {
 	var changes []values.Value
 	var files, bytes int64
 	for _, r := range records {
-		if changes = append(changes, values.Value{Key: recordKey(r.Media)}); !r.moving {
+		changes = append(changes, values.Value{Key: recordKey(r.Media)})
+		if !r.moving {
 			files, bytes = files+1, bytes+r.Size
 		}
 	}

@@ -76,7 +76,8 @@ func TestStoreRefusalsAreCountedAndLogged(t *testing.T) {
 		if err != nil || c.breakIt() != nil {
 			t.Fatalf("cannot set up %s: %v", c.cause, err)
 		}
-		if w := record(f, "PUT", ticket.URL, b); w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "attachment store") {
+		w := record(f, "PUT", ticket.URL, b)
+		if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "attachment store") {
 			t.Errorf("%s: PUT: %d %s", c.cause, w.Code, w.Body)
 		}
 		record(f, "GET", f.Download(id).URL, nil)

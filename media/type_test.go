@@ -71,7 +71,8 @@ func TestMarkupIsNeverServedInline(t *testing.T) {
 			t.Errorf("%s: %s, want %d", declared, a.Status, want)
 		}
 		a, _ := h.do("GET", h.Download(ticket.Media).URL+"?name=x.html", nil)
-		opaque := a.Header.Get("Content-Type") == "application/octet-stream" && strings.HasPrefix(a.Header.Get("Content-Disposition"), "attachment;")
+		opaque := a.Header.Get("Content-Type") == "application/octet-stream" &&
+			strings.HasPrefix(a.Header.Get("Content-Disposition"), "attachment;")
 		if a.StatusCode != http.StatusNotFound && !opaque {
 			t.Errorf("%s is served with %v", declared, a.Header)
 		}

@@ -95,7 +95,8 @@ func (f *Folder) sweepUserFiles(ctx context.Context, shown Shown) error {
 		first = cmp.Or(first, err)
 		return ctx.Err()
 	})
-	if err = cmp.Or(err, first); err == nil {
+	err = cmp.Or(err, first)
+	if err == nil {
 		f.indexSwept.Store(today)
 	}
 	return err

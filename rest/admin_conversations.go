@@ -16,7 +16,8 @@ import (
 func (a *API) registerAdminConversations() {
 	const one = "/admin/conversations/{conversation}"
 	list := anyShard.get("/admin/conversations", "list-all-conversations", "List or filter conversations, or find one by its external ID")
-	list.Description = "With a filter or `order`, the most recently active conversations come first. Otherwise the order is stable but arbitrary. " +
+	list.Description = "With a filter or `order`, the most recently active conversations come first. " +
+		"Otherwise the order is stable but arbitrary. " +
 		"A page can be short or empty before the end. An unknown query parameter is an error, unless its name starts with `_`."
 	forOperators(a, list, auth.ScopeConversations, a.listAll)
 	asBackend(a, toConversation.patch(one, "update-conversation", "Update any conversation"), a.describe)

@@ -64,7 +64,8 @@ func (in *listAllInput) check() error {
 	}
 	for _, v := range in.Metadata {
 		if !strings.Contains(v, ":") || len(v) > parley.MetadataMax {
-			return fmt.Errorf("%w: invalid metadata filter %.64q; expected key:value of at most %d bytes, such as status:open", parley.BadRequest, v, parley.MetadataMax)
+			return fmt.Errorf("%w: invalid metadata filter %.64q; expected key:value of at most %d bytes, such as status:open",
+				parley.BadRequest, v, parley.MetadataMax)
 		}
 	}
 	if in.ExternalID != "" && in.byActivity() {
@@ -125,7 +126,8 @@ func (a *API) filterShard(ctx context.Context, r shard.Range, q activity.Query) 
 			out, err = callFilter.exactly(ctx, a, r, q)
 		}
 	}
-	if page.States = out.Found; out.Next != (activity.Place{}) {
+	page.States = out.Found
+	if out.Next != (activity.Place{}) {
 		page.Cursor = append(binary.LittleEndian.AppendUint64(nil, uint64(out.Next.Active)), out.Next.Conversation[:]...)
 	}
 	return page, err

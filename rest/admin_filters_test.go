@@ -72,8 +72,10 @@ func TestFiltersAcrossShards(t *testing.T) {
 	var got []Inspected
 	for n, cursor := 0, ""; n == 0 || cursor != ""; n++ {
 		var page ConversationList
-		w.check(json.Unmarshal(adminRequest(t, apis[n%2], w.key, http.MethodGet, "/conversations?member=agent&metadata=open:true&limit=3&cursor="+cursor, ""), &page))
-		if got, cursor = append(got, page.Conversations...), page.Cursor; cursor != "" && len(page.Conversations) != 3 {
+		target := "/conversations?member=agent&metadata=open:true&limit=3&cursor=" + cursor
+		w.check(json.Unmarshal(adminRequest(t, apis[n%2], w.key, http.MethodGet, target, ""), &page))
+		got, cursor = append(got, page.Conversations...), page.Cursor
+		if cursor != "" && len(page.Conversations) != 3 {
 			t.Fatalf("page %d has %d conversations", n, len(page.Conversations))
 		}
 	}
@@ -113,17 +115,24 @@ func createTickets(b *testing.B, s *chat.Service, n int) {
 		}
 		body := append(rules.AppendCreate(nil, id, customers[i%len(customers)], parley.Group, "Ticket", members), rules.CreateByBackend)
 		body = rules.AppendText(rules.AppendLongText(body, fmt.Sprintf(`{"status":%q,"order":%d}`, status, i)), "")
-		cmds = append(cmds, engine.Command{Partition: s.Engine().Partition(0, id), Kind: rules.KindCreate, Version: rules.CommandVersion, Body: body})
+		cmds = append(cmds, engine.Command{
+			Partition: s.Engine().Partition(0, id),
+			Kind:      rules.KindCreate,
+			Version:   rules.CommandVersion,
+			Body:      body,
+		})
 		if len(cmds) < 1000 && i < n-1 {
 			continue
 		}
 		_, err := s.Engine().AppendWait(b.Context(), cmds...)
 		for errors.Is(err, parley.Overloaded) {
-			if err = s.Engine().Checkpoint(b.Context()); err == nil {
+			err = s.Engine().Checkpoint(b.Context())
+			if err == nil {
 				_, err = s.Engine().AppendWait(b.Context(), cmds...)
 			}
 		}
-		if cmds = nil; err != nil {
+		cmds = nil
+		if err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -145,7 +154,8 @@ func BenchmarkFilteredList(b *testing.B) {
 			}
 			key, keyErr := auth.CreateAPIKey(dir, "bench", parley.DefaultTenant, auth.Scopes...)
 			a, err := Open(s, alone{&server{service: s}}, Options{Data: dir, Logger: quiet, Rate: 1 << 20, Burst: 1 << 20})
-			if err = errors.Join(err, keyErr); err != nil {
+			err = errors.Join(err, keyErr)
+			if err != nil {
 				b.Fatal(err)
 			}
 			b.Cleanup(func() {

@@ -67,7 +67,8 @@ func (a *API) trafficHere(context.Context, bool) (shardTraffic, error) {
 		return shardTraffic{}, err
 	}
 	t, own := a.opts.Overview.Traffic(), a.Stats()
-	return shardTraffic{shardStats{0, a.opened, a.service.Engine().Stats().Applied, t.Requests + own.Requests, t.Overloaded + own.Overloaded}, t.Sessions}, nil
+	stats := shardStats{0, a.opened, a.service.Engine().Stats().Applied, t.Requests + own.Requests, t.Overloaded + own.Overloaded}
+	return shardTraffic{stats, t.Sessions}, nil
 }
 
 // statsTimeout is short, because a chart is better off without one shard than late.
@@ -108,5 +109,8 @@ func (a *API) developmentKey(text string) (auth.APIKey, bool) {
 	if want := a.opts.DevelopmentKey; want == "" || subtle.ConstantTimeCompare([]byte(text), []byte(want)) != 1 {
 		return auth.APIKey{}, false
 	}
-	return auth.APIKey{ID: "development", Scopes: []auth.Scope{auth.ScopeUsers, auth.ScopeConversations, auth.ScopeMessages, auth.ScopeRead}}, true
+	return auth.APIKey{
+		ID:     "development",
+		Scopes: []auth.Scope{auth.ScopeUsers, auth.ScopeConversations, auth.ScopeMessages, auth.ScopeRead},
+	}, true
 }

@@ -72,7 +72,8 @@ func (r replyRoutes) start(ctx context.Context, tenant parley.TenantID, in *star
 	if l.err != nil && !errors.Is(l.err, parley.UnknownUser) {
 		return nil, l.err
 	}
-	if l.draft.Streaming = true; in.Key != "" {
+	l.draft.Streaming = true
+	if in.Key != "" {
 		l.key = newKeyID(in.Key, []byte("start-reply"), from.User[:], c[:])
 	}
 	if l.err == nil {
@@ -103,7 +104,8 @@ func (r replyRoutes) append(ctx context.Context, tenant parley.TenantID, in *app
 	if err != nil {
 		return nil, err
 	}
-	size, stop, err := live.Streaming().Append(ctx, parley.Identity{Tenant: tenant}, in.id(), parley.Seq(in.Seq), int(in.Body.Offset), in.Body.Text)
+	backend := parley.Identity{Tenant: tenant}
+	size, stop, err := live.Streaming().Append(ctx, backend, in.id(), parley.Seq(in.Seq), int(in.Body.Offset), in.Body.Text)
 	return answer(Appended{size, stop}, err)
 }
 

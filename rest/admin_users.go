@@ -19,7 +19,8 @@ func (a *API) registerAdminUsers() {
 	const devices = "/admin/users/{user}/devices"
 	forOperators(a, anyShard.get("/admin/users", "list-users", "List users"), auth.ScopeRead, a.listUsers)
 	all := toUser.delete(devices, "revoke-user-devices", "Revoke all devices of a user")
-	all.Description = "Closes their connections, and rejects each device and the token that it last connected with. The user can sign in with another token."
+	all.Description = "Closes their connections, and rejects each device and the token that it last connected with. " +
+		"The user can sign in with another token."
 	forOperators(a, all, auth.ScopeUsers, a.revokeDevices)
 	forOperators(a, toUser.delete(devices+"/{device}", "revoke-user-device",
 		"Revoke one device of a user"), auth.ScopeUsers, a.revokeOneDevice)
@@ -65,7 +66,9 @@ func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging)
 		out.Cursor = cursorText(page[in.Limit-1].ID[:])
 	}
 	for _, u := range page {
-		out.Users = append(out.Users, ListedUser{u.Subject, u.Profile.Name, u.Profile.Picture, u.Created, Metadata(u.Profile.Metadata), u.Suspended})
+		out.Users = append(out.Users, ListedUser{
+			u.Subject, u.Profile.Name, u.Profile.Picture, u.Created, Metadata(u.Profile.Metadata), u.Suspended,
+		})
 	}
 	return answer(out, nil)
 }

@@ -52,7 +52,8 @@ func (a *API) joinShards() (err error) {
 		return nil
 	}
 	a.peers, a.forwards, a.calls = p, make(chan struct{}, a.opts.RequestsMax), make(chan struct{}, callsPerRequest*a.opts.RequestsMax)
-	if a.copies, err = startKeyCopies(a.closing, p, a.opts.Shared); err != nil {
+	a.copies, err = startKeyCopies(a.closing, p, a.opts.Shared)
+	if err != nil {
 		return err
 	}
 	for _, c := range []interface{ serve(*API) }{

@@ -45,7 +45,8 @@ type eventConsumer struct {
 func (c consumerRoutes) visible(ctx context.Context, tenant parley.TenantID) (_ []events.ConsumerStats, err error) {
 	var stats events.Stats
 	if hub := c.api.opts.Events; hub != nil {
-		if stats, err = hub.Overview(ctx); err != nil {
+		stats, err = hub.Overview(ctx)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -87,7 +88,8 @@ func (c consumerRoutes) replay(ctx context.Context, tenant parley.TenantID, in *
 	}
 	cursor := ""
 	if in.Body != nil {
-		if cursor, err = c.api.opts.Events.Expand(ctx, tenant, in.Body.Cursor); err != nil {
+		cursor, err = c.api.opts.Events.Expand(ctx, tenant, in.Body.Cursor)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -21,7 +21,8 @@ type feedRoutes struct{ api *API }
 
 func (f feedRoutes) register() {
 	op := anyShard.get("/admin/events", "list-events", "Read the event feed")
-	op.Description = "Returns the events of the key's tenant, oldest first. Fails with `unsupported` while events are off. See docs/backend/events.md."
+	op.Description = "Returns the events of the key's tenant, oldest first. " +
+		"Fails with `unsupported` while events are off. See docs/backend/events.md."
 	forOperators(f.api, op, auth.ScopeRead, f.list)
 }
 
@@ -74,7 +75,8 @@ func (f feedRoutes) list(ctx context.Context, tenant parley.TenantID, in *feedIn
 		return nil, err
 	}
 	q := events.Query{Filter: events.Filter{Types: types, Tenants: []parley.TenantID{tenant}}, Limit: in.Limit}
-	if q.Cursor, err = hub.Expand(ctx, tenant, in.Cursor); err != nil {
+	q.Cursor, err = hub.Expand(ctx, tenant, in.Cursor)
+	if err != nil {
 		return nil, err
 	}
 	page, err := hub.Feed(ctx, q)
@@ -138,7 +140,8 @@ func (p *longPolls) begin(t parley.TenantID) error {
 	case p.draining.Err() != nil:
 		return parley.Stopping
 	case p.total >= p.limit || p.byTenant[t] >= p.tenantLimit:
-		return fmt.Errorf("%w: too many requests are waiting for events (the limits are %d per tenant and %d in total); retry later", parley.Overloaded, p.tenantLimit, p.limit)
+		return fmt.Errorf("%w: too many requests are waiting for events (the limits are %d per tenant and %d in total); retry later",
+			parley.Overloaded, p.tenantLimit, p.limit)
 	}
 	p.total++
 	p.byTenant[t]++
@@ -149,7 +152,8 @@ func (p *longPolls) end(t parley.TenantID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.total--
-	if p.byTenant[t]--; p.byTenant[t] == 0 {
+	p.byTenant[t]--
+	if p.byTenant[t] == 0 {
 		delete(p.byTenant, t)
 	}
 }

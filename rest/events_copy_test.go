@@ -142,12 +142,14 @@ func (p *randomRequests) stepIn(c *playedConversation, text, metadata string) {
 	switch n := p.rng.IntN(100); {
 	case n < 25:
 		var sent struct{ Seq int }
-		body := p.oneOf(`"text":"`+text+`"`, `"kind":"image","data":"e30="`, `"text":"re","reply_to":1,"forwarded":true`, `"text":"@","mentions":["`+other+`"]`)
+		body := p.oneOf(`"text":"`+text+`"`, `"kind":"image","data":"e30="`, `"text":"re","reply_to":1,"forwarded":true`,
+			`"text":"@","mentions":["`+other+`"]`)
 		if p.try(by, "POST"+path+"/messages", "{"+body+metadata+"}", &sent) {
 			c.lastSeq = sent.Seq
 		}
 	case n < 27:
-		p.try("", "POST"+path+"/messages", fmt.Sprintf(`{"quiet":true,"messages":[{"from":%q,"at":"2020-01-01T00:00:00Z","text":%q}]}`, by, text), nil)
+		p.try("", "POST"+path+"/messages",
+			fmt.Sprintf(`{"quiet":true,"messages":[{"from":%q,"at":"2020-01-01T00:00:00Z","text":%q}]}`, by, text), nil)
 	case n < 35:
 		p.try(by, "PATCH"+message, `{"text":"`+text+`"}`, nil)
 	case n < 39:
@@ -159,7 +161,8 @@ func (p *randomRequests) stepIn(c *playedConversation, text, metadata string) {
 		p.try(byOrBackend, "POST"+path+"/members", fmt.Sprintf(`{"users":[%q,%q]}`, other, c.users[len(c.users)-1]), nil)
 	case n < 63:
 		var invitation struct{ Code string }
-		if c.users = append(c.users, p.user()); p.try(by, "POST"+path+"/invitations", "{}", &invitation) {
+		c.users = append(c.users, p.user())
+		if p.try(by, "POST"+path+"/invitations", "{}", &invitation) {
 			p.try(c.users[len(c.users)-1], "POST /invitations/"+invitation.Code+"/join", "", nil)
 		}
 	case n < 73:

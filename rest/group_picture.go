@@ -12,7 +12,9 @@ type pictureReplacer interface {
 }
 
 // replacePicture calls change, which sets a conversation's picture unless reference is nil.
-func (a *API) replacePicture(ctx context.Context, who parley.Identity, c parley.ConversationID, reference *string, change func() error) error {
+func (a *API) replacePicture(
+	ctx context.Context, who parley.Identity, c parley.ConversationID, reference *string, change func() error,
+) error {
 	if files, ok := a.sessions.(pictureReplacer); ok && reference != nil {
 		return files.ReplaceGroupPicture(ctx, who, c, *reference, change)
 	}

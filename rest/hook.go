@@ -40,7 +40,8 @@ func (m moderated) send(ctx context.Context, who parley.Identity, d parley.Draft
 func (m moderated) sendLetter(ctx context.Context, l letter, key string) (r parley.Receipt, err error) {
 	a := m.api
 	err = a.opts.Hook.Do(ctx, l.from, l.draft.Conversation, func(t *hook.Turn) (err error) {
-		if r, err = m.stored(ctx, l); !errors.Is(err, parley.ResendUnknown) {
+		r, err = m.stored(ctx, l)
+		if !errors.Is(err, parley.ResendUnknown) {
 			return err
 		}
 		if err := t.Unnumbered(ctx, &l.draft, key); err != nil {

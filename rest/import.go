@@ -58,7 +58,8 @@ func (a *API) importMessages(ctx context.Context, tenant parley.TenantID, in *im
 		l := &all[i]
 		if in.SkipUnknownMentions && len(in.Body.Messages[i].Mentions) > 0 {
 			var err error
-			if skipped[i], err = a.removeUnknownMentions(ctx, tenant, &in.Body.Messages[i].Draft); err != nil {
+			skipped[i], err = a.removeUnknownMentions(ctx, tenant, &in.Body.Messages[i].Draft)
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -124,7 +125,9 @@ func (a *API) removeUnknownMentions(ctx context.Context, tenant parley.TenantID,
 
 // importedDraft validates one message of an import. A message with the zero time is stored as not
 // imported, so it can be neither quiet nor found by the check of a request that has after.
-func (a *API) importedDraft(tenant parley.TenantID, c parley.ConversationID, m *Imported, quiet, hasAfter bool) (from parley.Identity, d parley.Draft, err error) {
+func (a *API) importedDraft(
+	tenant parley.TenantID, c parley.ConversationID, m *Imported, quiet, hasAfter bool,
+) (from parley.Identity, d parley.Draft, err error) {
 	if year := m.At.UTC().Year(); year < 1 || year > 9999 {
 		return from, d, fmt.Errorf("%w: at is in the year %d (UTC); it must be in the years 1 to 9999", parley.BadRequest, year)
 	}
@@ -132,7 +135,8 @@ func (a *API) importedDraft(tenant parley.TenantID, c parley.ConversationID, m *
 	if (quiet || hasAfter) && at.IsZero() {
 		return from, d, fmt.Errorf("%w: at is the zero time, which means that it is not set", parley.BadRequest)
 	}
-	if from, err = a.known(tenant, m.From); err != nil {
+	from, err = a.known(tenant, m.From)
+	if err != nil {
 		return from, d, err
 	}
 	d, err = a.draft(tenant, c, &m.Draft)

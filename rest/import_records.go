@@ -25,7 +25,8 @@ const importScanPages = 25
 func (a *API) registerImportRecords() {
 	op := toConversation.get("/admin/conversations/{conversation}/imports", "list-imports",
 		"List a conversation's imported messages, without their content")
-	op.Description = "An importer uses this to skip what is already stored. Repeat the request with `after` set to `to` until `to` equals `last`."
+	op.Description = "An importer uses this to skip what is already stored. " +
+		"Repeat the request with `after` set to `to` until `to` equals `last`."
 	forOperators(a, op, auth.ScopeMessages, a.listImports)
 }
 
@@ -68,7 +69,8 @@ func (a *API) listImports(ctx context.Context, tenant parley.TenantID, in *impor
 func (a *API) importRecords(ctx context.Context, tenant parley.TenantID, c parley.ConversationID, after uint64) (ImportRecords, error) {
 	out := ImportRecords{To: min(after, math.MaxInt64), Messages: []ImportRecord{}}
 	for range importScanPages {
-		page, err := a.service.InspectMessages(ctx, tenant, c, parley.SeqRange{From: parley.Seq(out.To) + 1, To: math.MaxInt64}, chat.PageMax, false)
+		remaining := parley.SeqRange{From: parley.Seq(out.To) + 1, To: math.MaxInt64}
+		page, err := a.service.InspectMessages(ctx, tenant, c, remaining, chat.PageMax, false)
 		if err != nil {
 			return out, err
 		}
@@ -87,7 +89,8 @@ func (a *API) importRecords(ctx context.Context, tenant parley.TenantID, c parle
 			}
 			out.Messages = append(out.Messages, r)
 		}
-		if out.To, out.Last = uint64(page.Range.To), uint64(page.Last); out.To == out.Last {
+		out.To, out.Last = uint64(page.Range.To), uint64(page.Last)
+		if out.To == out.Last {
 			break
 		}
 	}

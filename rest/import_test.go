@@ -69,7 +69,8 @@ func TestImportRejectsUnservableDates(t *testing.T) {
 	s := start(t, Options{})
 	post := "POST /admin/conversations/" + s.group("ann", "bob") + "/messages"
 	for _, at := range []string{"9999-12-31T23:00:00-05:00", "0000-06-01T00:00:00Z", "0001-01-01T00:00:00Z"} {
-		s.ask(s.operator, post, `{"quiet":true,"messages":[{"from":"ann","at":"`+at+`","text":"a"}]}`, "Idempotency-Key", at).refused(parley.BadRequest)
+		body := `{"quiet":true,"messages":[{"from":"ann","at":"` + at + `","text":"a"}]}`
+		s.ask(s.operator, post, body, "Idempotency-Key", at).refused(parley.BadRequest)
 	}
 }
 
@@ -92,7 +93,8 @@ func TestImportRecords(t *testing.T) {
 	s.ask(ann, "POST "+own, `{"text":"live"}`).into(nil)
 	var got ImportRecords
 	s.ask(s.operator, "GET "+admin+"/imports", "").into(&got)
-	at, sum := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), sha256.Sum256([]byte("\x00\x00\x00\x00\x00\x00\x00\x04text\x00\x00\x00\x00\x00\x00\x00\x04kept"+strings.Repeat("\x00", 16)))
+	at := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
+	sum := sha256.Sum256([]byte("\x00\x00\x00\x00\x00\x00\x00\x04text\x00\x00\x00\x00\x00\x00\x00\x04kept" + strings.Repeat("\x00", 16)))
 	want := ImportRecords{To: 5, Last: 5, Messages: []ImportRecord{
 		{Seq: 2, From: "ann", At: at, Digest: sum[:16]}, {Seq: 3, From: "ann", At: at}, {Seq: 4, From: "ann", Deleted: true},
 	}}

@@ -34,7 +34,8 @@ const (
 	staleAfter = 30 * time.Second
 )
 
-var errKeysStale = fmt.Errorf("%w: API keys cannot be checked, because shard 0 has been unreachable for more than %v", parley.Unavailable, KeyCopyMaxAge)
+var errKeysStale = fmt.Errorf("%w: API keys cannot be checked, because shard 0 has been unreachable for more than %v",
+	parley.Unavailable, KeyCopyMaxAge)
 
 // keyList is the API keys of the cluster. Keys is empty if the caller already has that version.
 type keyList struct {
@@ -67,7 +68,8 @@ func startKeyCopies(ctx context.Context, p *shard.Peers, t replicated.Table) (*k
 	}
 	refreshed := time.Now()
 	text, err := t.Get(staleKey)
-	if k.stale = len(text) > 0; k.stale {
+	k.stale = len(text) > 0
+	if k.stale {
 		err = refreshed.UnmarshalText(text)
 	}
 	if err != nil {
@@ -154,7 +156,8 @@ func (k *keyCopies) fetch(ctx context.Context) error {
 	if err != nil || list.Version == k.list.Version {
 		return err
 	}
-	if err = k.keys.Copy(list.Keys); err == nil {
+	err = k.keys.Copy(list.Keys)
+	if err == nil {
 		k.list.Version = list.Version
 	}
 	return err
@@ -176,7 +179,9 @@ func (a *API) KeysChanged(ctx context.Context) (unconfirmed []parley.PartitionID
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
 	var confirmed shard.Set
-	err := callRefresh.Each(ctx, k.peers, k.peers.All(), func(shard.Range) bool { return true }, func(r shard.Range, _ bool) { confirmed.Add(r.From) })
+	err := callRefresh.Each(ctx, k.peers, k.peers.All(), func(shard.Range) bool { return true }, func(r shard.Range, _ bool) {
+		confirmed.Add(r.From)
+	})
 	if err == nil {
 		return nil
 	}
@@ -185,7 +190,8 @@ func (a *API) KeysChanged(ctx context.Context) (unconfirmed []parley.PartitionID
 			unconfirmed = append(unconfirmed, r.From)
 		}
 	}
-	a.opts.Logger.Warn("some shards have not confirmed a change of API keys; they fetch it when they are back", "shards", unconfirmed, "err", err)
+	a.opts.Logger.Warn("some shards have not confirmed a change of API keys; they fetch it when they are back",
+		"shards", unconfirmed, "err", err)
 	return unconfirmed
 }
 

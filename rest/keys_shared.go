@@ -75,7 +75,10 @@ func (k *sharedKeys) put(all []*letter, now time.Time) error {
 			changes = append(changes, replicated.Value{Key: tomorrow})
 		}
 		v := binary.LittleEndian.AppendUint64(make([]byte, 0, sentSize), uint64(l.draft.Stream))
-		changes = append(changes, replicated.Value{Key: k.days.Key(dayOf(now), l.key[:]), Value: binary.LittleEndian.AppendUint32(v, uint32(l.draft.Number))})
+		changes = append(changes, replicated.Value{
+			Key:   k.days.Key(dayOf(now), l.key[:]),
+			Value: binary.LittleEndian.AppendUint32(v, uint32(l.draft.Number)),
+		})
 	}
 	return k.set(changes, now)
 }

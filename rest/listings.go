@@ -55,7 +55,8 @@ func (a *API) tenantUsers(ctx context.Context, tenant parley.TenantID, after par
 	}
 	for ; ; after = (parley.UserID{}) {
 		page, err := callUsers.at(ctx, a, p, scan{Tenant: tenant, After: after, Limit: limit - len(users)})
-		if users, p = append(users, page.Users...), page.Next; err != nil || p == 0 || len(users) == limit {
+		users, p = append(users, page.Users...), page.Next
+		if err != nil || p == 0 || len(users) == limit {
 			return users, err
 		}
 	}
@@ -63,14 +64,17 @@ func (a *API) tenantUsers(ctx context.Context, tenant parley.TenantID, after par
 
 // tenantConversations is chat.Admin.Conversations for all shards. A cursor is a partition (2 bytes,
 // little-endian) and the ID after which it goes on.
-func (a *API) tenantConversations(ctx context.Context, tenant parley.TenantID, cursor []byte, limit int) (ids []parley.ConversationID, next []byte, _ error) {
+func (a *API) tenantConversations(
+	ctx context.Context, tenant parley.TenantID, cursor []byte, limit int,
+) (ids []parley.ConversationID, next []byte, _ error) {
 	for {
 		var p parley.PartitionID
 		if len(cursor) >= 2 { // its owner refuses an invalid one
 			p = parley.PartitionID(int(binary.LittleEndian.Uint16(cursor)) % a.service.Engine().Partitions())
 		}
 		page, err := callConversations.at(ctx, a, p, scan{Tenant: tenant, Cursor: cursor, Limit: limit - len(ids)})
-		if ids = append(ids, page.Conversations...); err != nil || len(page.Cursor) > 0 || page.Next == 0 {
+		ids = append(ids, page.Conversations...)
+		if err != nil || len(page.Cursor) > 0 || page.Next == 0 {
 			return ids, page.Cursor, err
 		}
 		cursor = append(binary.LittleEndian.AppendUint16(nil, uint16(page.Next)), make([]byte, len(parley.ConversationID{}))...)

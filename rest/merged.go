@@ -27,7 +27,12 @@ func (a *API) listHere(ctx context.Context, q listing) (merge.ListPage[Conversat
 
 func (a *API) syncHere(ctx context.Context, q listing) (merge.SyncPage[Conversation], error) {
 	page, err := a.service.Sync(ctx, q.Who, q.Cursor, q.Limit)
-	return merge.SyncPage[Conversation]{States: a.conversations(page.Conversations), Cursor: page.Cursor, More: page.More, Authoritative: page.Authoritative}, err
+	return merge.SyncPage[Conversation]{
+		States:        a.conversations(page.Conversations),
+		Cursor:        page.Cursor,
+		More:          page.More,
+		Authoritative: page.Authoritative,
+	}, err
 }
 
 func (a *API) badgeHere(ctx context.Context, who parley.Identity) (Badge, error) {

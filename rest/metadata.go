@@ -31,7 +31,8 @@ func (m Metadata) MarshalJSON() ([]byte, error) {
 func (m *Metadata) UnmarshalJSON(text []byte) error {
 	var compact bytes.Buffer
 	err := json.Compact(&compact, text)
-	if *m = Metadata(compact.String()); *m == "null" {
+	*m = Metadata(compact.String())
+	if *m == "null" {
 		*m = ""
 	}
 	return err

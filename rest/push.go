@@ -18,7 +18,8 @@ func (p pushRoutes) register() {
 	const address = "/devices/{device}/push"
 	forUsers(p.api, anyShard.get("/push", "get-push-settings", "Get the push providers that the server offers"), p.settings)
 	set := toCaller.put(address, "set-push-address", "Set where a device receives notifications")
-	set.Description = "Takes `provider` and `address`, or a browser's `PushSubscription.toJSON()`. A device that has never connected is created. " +
+	set.Description = "Takes `provider` and `address`, or a browser's `PushSubscription.toJSON()`. " +
+		"A device that has never connected is created. " +
 		"Revoking the device also revokes the token of this request. Fails with `unsupported` if the server does not offer the provider."
 	forUsers(p.api, set, p.set)
 	forUsers(p.api, toCaller.delete(address, "remove-push-address", "Stop sending notifications to a device"), p.remove)
@@ -77,7 +78,8 @@ func (in *pushAddress) parse() (a parley.PushAddress, err error) {
 	case in.Endpoint != "" || in.Address == "" || a.Provider == 0:
 		return a, fmt.Errorf("%w: set either provider and address, or the endpoint of a Web Push subscription", parley.BadRequest)
 	}
-	if a.P256DH, err = decodePushKey("p256dh", in.Keys.P256DH); err == nil {
+	a.P256DH, err = decodePushKey("p256dh", in.Keys.P256DH)
+	if err == nil {
 		a.Auth, err = decodePushKey("auth", in.Keys.Auth)
 	}
 	return a, err
@@ -116,7 +118,8 @@ func (p pushRoutes) store(ctx context.Context, who parley.Identity, id string, a
 	if device.TokenExpires.IsZero() { // the token never expires
 		device.TokenExpires = time.Now().AddDate(100, 0, 0)
 	}
-	switch device.ID, err = deviceOf(id); {
+	device.ID, err = deviceOf(id)
+	switch {
 	case err != nil:
 		return err
 	case p.api.opts.Push != nil:

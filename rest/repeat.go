@@ -76,7 +76,8 @@ func (a *API) firstOutcomes(ctx context.Context, from parley.Identity, in *sendA
 	each := make([]Outcome, len(to))
 	for i, c := range to {
 		var ok bool
-		if each[i], ok = found[c]; !ok {
+		each[i], ok = found[c]
+		if !ok {
 			each[i] = Outcome{Conversation: c.String(), Problem: a.problemOf(refusal)}
 		}
 	}

@@ -107,7 +107,8 @@ func (a *API) readReports(ctx context.Context, tenant parley.TenantID, seqs []pa
 				size += len(one[i].Copies[j].Body)
 			}
 		}
-		if list = append(list, one...); size > reportPageBytes {
+		list = append(list, one...)
+		if size > reportPageBytes {
 			break
 		}
 	}

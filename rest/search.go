@@ -66,7 +66,8 @@ type SearchMatch struct {
 func (a *API) adminSearch(ctx context.Context, tenant parley.TenantID, in *adminSearchInput) (_ *content[SearchPage], err error) {
 	q := search.Query{By: a.admin(tenant).Identity(), Backend: true}
 	if in.User != "" {
-		if q.By, err = a.known(tenant, in.User); err != nil {
+		q.By, err = a.known(tenant, in.User)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -91,7 +92,12 @@ func (a *API) search(ctx context.Context, q search.Query, in *SearchParameters) 
 		return nil, err
 	}
 	page, err := search.Messages(ctx, a.service, q)
-	out := SearchPage{Messages: make([]FoundMessage, len(page.Hits)), Cursor: cursorText(page.Cursor), Archived: page.Archived, Unavailable: page.Unavailable}
+	out := SearchPage{
+		Messages:    make([]FoundMessage, len(page.Hits)),
+		Cursor:      cursorText(page.Cursor),
+		Archived:    page.Archived,
+		Unavailable: page.Unavailable,
+	}
 	for i := range page.Hits {
 		hit := &page.Hits[i]
 		out.Messages[i] = FoundMessage{hit.Message.Conversation.String(), a.message(&hit.Message), SearchMatch{hit.Text, hit.Ranges}}

@@ -21,7 +21,8 @@ func (s *server) found(token, path string) (texts []string) {
 		for _, m := range page.Messages {
 			texts = append(texts, m.Match.Text)
 		}
-		if cursor = page.Cursor; cursor == "" {
+		cursor = page.Cursor
+		if cursor == "" {
 			slices.Sort(texts)
 			return texts
 		}
@@ -38,7 +39,8 @@ func TestSearchMessages(t *testing.T) {
 
 	var page SearchPage
 	s.ask(s.as("bob"), "GET /search/messages?q=CAFE&sender=ann", "").into(&page)
-	if m := page.Messages[0]; m.Conversation != ours || m.Seq != 2 || m.From != "ann" || m.Text != "😀 Café" || !slices.Equal(m.Match.Ranges, []uint32{3, 7}) {
+	if m := page.Messages[0]; m.Conversation != ours || m.Seq != 2 || m.From != "ann" ||
+		m.Text != "😀 Café" || !slices.Equal(m.Match.Ranges, []uint32{3, 7}) {
 		t.Errorf("got %+v", m)
 	}
 	const text, attached, other = "😀 Café", "Lake\ncafe.jpg", "no cafe"
@@ -77,8 +79,10 @@ func TestSearchRefusesBadInput(t *testing.T) {
 		manyParts += fmt.Sprint(" ", i)
 	}
 	for _, query := range []string{
-		"", "q=", "q=+", "q=%22%22", "q=private%ff", "q=" + url.QueryEscape(manyParts), "q=" + strings.Repeat("private", 37), "q=" + strings.Repeat("private", 10_000),
-		"q=private&cursor=AAAA", "q=private&cursor=!", "q=private&kind=system", "q=private&limit=101", "q=private&since=yesterday", "q=private&conversation=7",
+		"", "q=", "q=+", "q=%22%22", "q=private%ff", "q=" + url.QueryEscape(manyParts),
+		"q=" + strings.Repeat("private", 37), "q=" + strings.Repeat("private", 10_000),
+		"q=private&cursor=AAAA", "q=private&cursor=!", "q=private&kind=system",
+		"q=private&limit=101", "q=private&since=yesterday", "q=private&conversation=7",
 	} {
 		r := s.ask(s.as("ann"), "GET /search/messages?"+query, "")
 		if r.refused(parley.BadRequest); strings.Contains(string(r.body), "private") {

@@ -130,9 +130,10 @@ func TestWriteFailsIfItsAnswerLacksAName(t *testing.T) {
 			"/direct": func(m Member) Conversation { return Conversation{Peer: &m} },
 			"/group":  func(Member) Conversation { return Conversation{} },
 		} {
-			forOperators(a, anyShard.post(path, path, ""), auth.ScopeUsers, func(context.Context, parley.TenantID, *struct{}) (*content[Conversation], error) {
-				return answer(show(a.member(&peer)), nil)
-			})
+			forOperators(a, anyShard.post(path, path, ""), auth.ScopeUsers,
+				func(context.Context, parley.TenantID, *struct{}) (*content[Conversation], error) {
+					return answer(show(a.member(&peer)), nil)
+				})
 		}
 	}
 	for path, want := range map[string]int{"/v1/direct": http.StatusServiceUnavailable, "/v1/group": http.StatusOK} {

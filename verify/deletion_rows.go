@@ -31,12 +31,14 @@ func (f *folder) findDeleted() error {
 			return err
 		}
 		for e, unread := range r.AllRows() {
-			if err = unread; err != nil {
+			err = unread
+			if err != nil {
 				break
 			}
 			f.noteDeleted(&e)
 		}
-		if _ = r.Close(); err != nil {
+		_ = r.Close()
+		if err != nil {
 			return err
 		}
 	}
@@ -61,7 +63,8 @@ func (f *folder) foldDeleted(at *placement, m *segment.Placed, c *Command) bool 
 	if d == nil {
 		return false
 	}
-	if d.stored++; m.Seq != d.stored {
+	d.stored++
+	if m.Seq != d.stored {
 		f.report.flaw("%v: found sequence %d, expected %d", m.Conversation, m.Seq, d.stored)
 		at.broken = true
 	}
@@ -105,7 +108,8 @@ func (f *folder) checkDeletedRow(id parley.ConversationID, r *row, at placement)
 		f.clearOnce(d, f.report.Model.Conversations[id])
 		return false
 	}
-	if len(r.members)+len(r.invites) > 0 || r.present > 0 || r.followers > 0 || r.title+r.description+r.picture != "" || r.hasTail() || r.due != 0 {
+	if len(r.members)+len(r.invites) > 0 || r.present > 0 || r.followers > 0 ||
+		r.title+r.description+r.picture != "" || r.hasTail() || r.due != 0 {
 		f.report.flaw("%v: the row of a deleted conversation is not empty", id)
 	}
 	if r.last != d.stored || r.last != r.deletion.floor || !f.holds(at.run, r.newest) {

@@ -38,7 +38,8 @@ var onlyDevice = parley.DeviceID{1}
 
 func (x *encrypted) open(dir string) {
 	s, err := chat.Open(x.disk, dir, chat.Options{Engine: engine.Options{
-		Partitions: 1, HeadSize: 1 << 20, Manual: true, MergeRaw: true, ScrubEvery: -1, Now: func() time.Time { return x.clock }, Logger: slog.New(slog.DiscardHandler),
+		Partitions: 1, HeadSize: 1 << 20, Manual: true, MergeRaw: true, ScrubEvery: -1,
+		Now: func() time.Time { return x.clock }, Logger: slog.New(slog.DiscardHandler),
 	}})
 	x.must(err)
 	x.Service, x.dir = s, dir
@@ -62,7 +63,10 @@ func newEncrypted(t *testing.T) *encrypted {
 		l, err := s.Login(ctx, parley.DefaultTenant, fmt.Sprint("user-", i), chat.Device{ID: onlyDevice})
 		x.must(err)
 		*u = l.Identity
-		x.must(chat.KeysOf(s).Publish(ctx, *u, onlyDevice, chat.KeyUpload{Serial: 1, LastResort: mlstest.NewDevice(fmt.Sprint("user-", i), onlyDevice, 0).KeyPackage(x.clock)}))
+		x.must(chat.KeysOf(s).Publish(ctx, *u, onlyDevice, chat.KeyUpload{
+			Serial:     1,
+			LastResort: mlstest.NewDevice(fmt.Sprint("user-", i), onlyDevice, 0).KeyPackage(x.clock),
+		}))
 	}
 	var err error
 	x.c, err = s.CreateGroup(ctx, x.ann, "group", []parley.UserID{x.bob.User, x.cem.User})
@@ -103,7 +107,8 @@ func (x *encrypted) commit(kind chat.HandshakeType) {
 	x.must(err)
 	part := chat.Part{Data: fmt.Appendf(nil, "part of version %d.", g.Version)}
 	q := &chat.Commit{Handshake: chat.Handshake{Type: kind, Version: g.Version, Tree: part, GroupInfo: part.Data}, Remove: g.Remove}
-	if x.epoch++; kind == chat.HandshakeCreate {
+	x.epoch++
+	if kind == chat.HandshakeCreate {
 		x.group, x.epoch = slices.Concat(x.c[:], fmt.Appendf(nil, "%16d", g.Version)), 1
 		for _, d := range g.Devices[1:] {
 			q.Add, q.Welcome = append(q.Add, d.Key), part
@@ -129,7 +134,8 @@ func (x *encrypted) sound(when string, handshakes int, stale bool) {
 		x.must(x.Service.Engine().Checkpoint(x.t.Context()))
 	}
 	log, rows := models[0], models[1]
-	if log.GroupState != rows.GroupState || log.RosterDigest() != rows.RosterDigest() || len(rows.Epochs) != handshakes || rows.Stale != stale || rows.Epoch.Number != x.epoch {
+	if log.GroupState != rows.GroupState || log.RosterDigest() != rows.RosterDigest() ||
+		len(rows.Epochs) != handshakes || rows.Stale != stale || rows.Epoch.Number != x.epoch {
 		x.t.Errorf("%s: the log gives %+v, the segments %+v with %d handshakes", when, log.GroupState, rows.GroupState, len(rows.Epochs))
 	}
 }

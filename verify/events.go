@@ -109,11 +109,17 @@ func (f *folder) checkEvents() error {
 	err := f.each('o', func(k, v []byte) {
 		switch {
 		case len(k) == 0 && len(v) == 8:
-			if after = wal.LSN(binary.LittleEndian.Uint64(v)); after > f.report.Cut {
+			after = wal.LSN(binary.LittleEndian.Uint64(v))
+			if after > f.report.Cut {
 				f.report.flaw("catalogue: events are trimmed to position %d, after the checkpoint at %d", after, f.report.Cut)
 			}
 		case len(k) == 8 && len(v) == 24:
-			file := &eventFile{after, wal.LSN(binary.BigEndian.Uint64(k)), int64(binary.LittleEndian.Uint64(v)), int64(binary.LittleEndian.Uint64(v[8:]))}
+			file := &eventFile{
+				after,
+				wal.LSN(binary.BigEndian.Uint64(k)),
+				int64(binary.LittleEndian.Uint64(v)),
+				int64(binary.LittleEndian.Uint64(v[8:])),
+			}
 			if err := f.checkEventFile(file); err != nil {
 				f.report.flaw("%s/%s: %v", eventsFolder, file.name(), err)
 			}
@@ -176,7 +182,8 @@ func (f *folder) checkEventFile(entry *eventFile) error {
 		}
 	}
 	if newest.position != entry.last || newest.time != entry.time || entry.size == 0 {
-		return fmt.Errorf("ends at position %d and time %d, but the catalogue has %d and %d", newest.position, newest.time, entry.last, entry.time)
+		return fmt.Errorf("ends at position %d and time %d, but the catalogue has %d and %d",
+			newest.position, newest.time, entry.last, entry.time)
 	}
 	return nil
 }

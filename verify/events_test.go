@@ -45,7 +45,14 @@ func must(t *testing.T, errs ...error) {
 func errorOf[T any](_ T, err error) error { return err }
 
 func (x *eventStore) send(t *testing.T, by parley.Identity, c parley.ConversationID, n parley.Number, extras parley.Extras) error {
-	return errorOf(x.Send(t.Context(), by, parley.Draft{Conversation: c, Stream: 1, Number: n, Kind: parley.KindText, Body: []byte("hello"), Extras: extras}))
+	return errorOf(x.Send(t.Context(), by, parley.Draft{
+		Conversation: c,
+		Stream:       1,
+		Number:       n,
+		Kind:         parley.KindText,
+		Body:         []byte("hello"),
+		Extras:       extras,
+	}))
 }
 
 // newEventStore returns a store whose only events file has a change of every type.
@@ -111,7 +118,8 @@ func TestDamageToVersion3IsNamed(t *testing.T) {
 	logged := soundModel(t, x.disk).Outbox
 	must(t, x.Engine().Checkpoint(ctx))
 	for _, o := range []verify.Outbox{logged, soundModel(t, x.disk).Outbox} {
-		if !o.On[0] || !o.On[1] || o.Trimmed != first || o.Consumers["sink"] != first || len(o.Epochs) != 1 || o.Epochs[0].Incarnation != x.Engine().Incarnation() {
+		if !o.On[0] || !o.On[1] || o.Trimmed != first || o.Consumers["sink"] != first ||
+			len(o.Epochs) != 1 || o.Epochs[0].Incarnation != x.Engine().Incarnation() {
 			t.Fatalf("the model has %+v", o)
 		}
 	}
@@ -158,14 +166,20 @@ func TestDamageToVersion3IsNamed(t *testing.T) {
 		{"an unknown type", forged(func(d []byte) { d[20] = 99 }), "invalid change (type 99"},
 		{"another author", forged(func(d []byte) { d[38]++ }), "which no segment has"},
 		{"another time", value("o\x00", "", func(v []byte) []byte { v[0]++; return v }), name + "ends at position"},
-		{"a file after the cut", set("o\x00\x00\x00\x00\x01\x00\x00\x00", make([]byte, 24)), "events/000016777216.events: ends after the checkpoint"},
+		{
+			"a file after the cut", set("o\x00\x00\x00\x00\x01\x00\x00\x00", make([]byte, 24)),
+			"events/000016777216.events: ends after the checkpoint",
+		},
 		{"a trim after the cut", set("o", bytes.Repeat([]byte{1}, 8)), "events are trimmed to position"},
 		{"an invalid key", set("o1", nil), "invalid outbox entry"},
 		{"an invalid switch", value("r\x00\x00\x08", "", func([]byte) []byte { return []byte{1, 2} }), "of table 8"},
 		{"rules version 2", value("r\x00\x00\x07", "", func(v []byte) []byte { v[1] = 2; return v }), "needs rules version 3"},
 		{"a consumer after the cut", value("r", "sink", func(v []byte) []byte { v[len(v)-1] = 1; return v }), `invalid consumer "sink"`},
 		{"a truncated address", value("r", "secret", func(v []byte) []byte { return v[:len(v)-1] }), "invalid push address"},
-		{"an address of no device", value("r", "secret", func(v []byte) []byte { v[bytes.Index(v, []byte("secret"))-13] = 9; return v }), "push address for device 9"},
+		{
+			"an address of no device", value("r", "secret", func(v []byte) []byte { v[bytes.Index(v, []byte("secret"))-13] = 9; return v }),
+			"push address for device 9",
+		},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			fs := x.disk.CrashClone(vfs.CrashCloneCfg{})
@@ -179,7 +193,9 @@ func TestDamageToVersion3IsNamed(t *testing.T) {
 	fs := x.disk.CrashClone(vfs.CrashCloneCfg{})
 	must(t, fs.Link(at, dir+"/events/000000000001.events"))
 	r, err := verify.Folder(fs, dir, nil)
-	if must(t, err); len(r.Flaws) > 0 || r.Events != 800 || r.EventFiles != 1 || !strings.Contains(strings.Join(r.Notes, ""), "events/000000000001.events: left over") {
+	must(t, err)
+	if len(r.Flaws) > 0 || r.Events != 800 || r.EventFiles != 1 ||
+		!strings.Contains(strings.Join(r.Notes, ""), "events/000000000001.events: left over") {
 		t.Errorf("with an unlisted file: %d events in %d files, flaws %q, notes %q", r.Events, r.EventFiles, r.Flaws, r.Notes)
 	}
 }

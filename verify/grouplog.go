@@ -119,7 +119,8 @@ func (j *judge) groupLog() map[parley.Seq][]entry {
 	r := &groupReplay{Encryption: Encryption{GroupState: newGroupState(e.Since), stored: e.stored}, j: j}
 	amendments := make(map[parley.Seq][]entry)
 	for _, x := range entries {
-		if all, n := j.conv.Messages, int(x.after); x.after < e.Since || n > len(all) || all[n-1].Index >= x.Index || n < len(all) && all[n].Index <= x.Index {
+		all, n := j.conv.Messages, int(x.after)
+		if x.after < e.Since || n > len(all) || all[n-1].Index >= x.Index || n < len(all) && all[n].Index <= x.Index {
 			j.flaw("group log entry %d does not follow message %d", x.number, x.after)
 		}
 		r.messagesThrough(x.after)
@@ -167,7 +168,8 @@ func (r *groupReplay) ciphertext(what string, number parley.Seq, x ciphertext) {
 	if code := r.checkEpoch(r.j.id, x); code == parley.BadRequest {
 		r.j.flaw("%s %d is not an MLS private message", what, number)
 	} else if code != parley.OK && !r.epochUnknown {
-		r.j.flaw("%s %d has epoch %d of group %x, but group %x was in epoch %d with stale=%v", what, number, x.epoch.Number, x.epoch.Group, r.Epoch.Group, r.Epoch.Number, r.Stale)
+		r.j.flaw("%s %d has epoch %d of group %x, but group %x was in epoch %d with stale=%v",
+			what, number, x.epoch.Number, x.epoch.Group, r.Epoch.Group, r.Epoch.Number, r.Stale)
 	}
 }
 
@@ -175,7 +177,8 @@ func (r *groupReplay) amendment(x entry, t *Target, data ciphertext) {
 	if !x.erased {
 		r.ciphertext("group log entry", x.number, data)
 	}
-	if all := r.j.conv.Messages; t.Seq == 0 || t.Seq > min(x.after, r.j.conv.last()) || all[t.Seq-1].From != t.Author || all[t.Seq-1].At != t.At || all[t.Seq-1].Kind != t.Kind {
+	if all := r.j.conv.Messages; t.Seq == 0 || t.Seq > min(x.after, r.j.conv.last()) ||
+		all[t.Seq-1].From != t.Author || all[t.Seq-1].At != t.At || all[t.Seq-1].Kind != t.Kind {
 		r.j.flaw("group log entry %d does not match its message %d", x.number, t.Seq)
 	}
 }
@@ -188,10 +191,12 @@ func (r *groupReplay) handshake(x entry, h *handshake) {
 		return
 	}
 	if int(h.count) != len(r.index) || h.version < r.Version || !r.epochUnknown && !h.follows(r.Epoch) {
-		r.j.flaw("handshake %d (count %d, version %d, epoch %d) does not follow version %d and epoch %d", len(r.index), h.count, h.version, h.epoch.Number, r.Version, r.Epoch.Number)
+		r.j.flaw("handshake %d (count %d, version %d, epoch %d) does not follow version %d and epoch %d",
+			len(r.index), h.count, h.version, h.epoch.Number, r.Version, r.Epoch.Number)
 	}
 	roster, code := h.change(r.roster)
-	if r.epochUnknown, r.rosterUnknown = false, r.rosterUnknown && h.kind != createsGroup; r.rosterUnknown {
+	r.epochUnknown, r.rosterUnknown = false, r.rosterUnknown && h.kind != createsGroup
+	if r.rosterUnknown {
 		roster = nil
 	} else if code != parley.OK {
 		r.j.flaw("handshake %d makes an invalid change to the roster (%v)", len(r.index), code)
@@ -211,10 +216,12 @@ func (r *groupReplay) compareState(row *Encryption) {
 		j.same("reset due", row.resetDue, r.resetDue)
 	}
 	if row.Version < r.Version || r.Stale && !row.Stale {
-		j.flaw("row has group version %d and stale=%v, but the group log gives at least version %d and stale=%v", row.Version, row.Stale, r.Version, r.Stale)
+		j.flaw("row has group version %d and stale=%v, but the group log gives at least version %d and stale=%v",
+			row.Version, row.Stale, r.Version, r.Stale)
 	}
 	for _, end := range row.frozen {
-		if handshakes, _ := slices.BinarySearch(r.index, end.entries+1); end.entries > r.end.entries || end.handshakes != uint64(handshakes) || end.entries > 0 && j.conv.Kind != parley.Direct {
+		handshakes, _ := slices.BinarySearch(r.index, end.entries+1)
+		if end.entries > r.end.entries || end.handshakes != uint64(handshakes) || end.entries > 0 && j.conv.Kind != parley.Direct {
 			j.flaw("row has an invalid frozen end of the group log (%d entries, %d handshakes)", end.entries, end.handshakes)
 		}
 	}

@@ -110,7 +110,8 @@ func (f *folder) foldKeys(n int, m *segment.Placed, p *publishKeys) {
 		f.report.flaw("%v/%d: %s stores key packages of user %v outside their key log", m.Conversation, m.Seq, f.name(n), p.user)
 	}
 	if int(m.Seq) != len(x.edits) || m.Ordinal != 0 {
-		f.report.flaw("%v: key packages with sequence %d in %s should have sequence %d and ordinal 0 (their ordinal is %d)", m.Conversation, m.Seq, f.name(n), len(x.edits), m.Ordinal)
+		f.report.flaw("%v: key packages with sequence %d in %s should have sequence %d and ordinal 0 (their ordinal is %d)",
+			m.Conversation, m.Seq, f.name(n), len(x.edits), m.Ordinal)
 	}
 }
 
@@ -199,12 +200,14 @@ func (d *ringDevice) check(log []*publishKeys) error {
 		}
 		return nil
 	}
-	if p := published(d.lastResort); p == nil || d.lastResort != (packageRun{d.lastResort.seq, p.lastResortExpires, p.oneTime, p.oneTime + 1}) {
+	if p := published(d.lastResort); p == nil ||
+		d.lastResort != (packageRun{d.lastResort.seq, p.lastResortExpires, p.oneTime, p.oneTime + 1}) {
 		return fmt.Errorf("message %d of the key log does not hold its last-resort package", d.lastResort.seq)
 	}
 	total, before := 0, uint64(0)
 	for _, run := range d.oneTime {
-		if p := published(run); p == nil || run.seq <= before || run.end != p.oneTime || run.expires != p.oneTimeExpires || d.incarnation != p.incarnation {
+		if p := published(run); p == nil || run.seq <= before || run.end != p.oneTime ||
+			run.expires != p.oneTimeExpires || d.incarnation != p.incarnation {
 			return fmt.Errorf("message %d of the key log does not hold its one-time packages %d to %d", run.seq, run.next, run.end-1)
 		}
 		total, before = total+run.end-run.next, run.seq

@@ -17,7 +17,8 @@ import (
 func TestKeyDirectory(t *testing.T) {
 	disk, ctx, clock := vfs.NewCrashableMem(), t.Context(), time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	s, err := chat.Open(disk, dir, chat.Options{Engine: engine.Options{
-		Partitions: 4, HeadSize: 192 << 10, Manual: true, MergeRaw: true, ScrubEvery: -1, Now: func() time.Time { return clock }, Logger: slog.New(slog.DiscardHandler),
+		Partitions: 4, HeadSize: 192 << 10, Manual: true, MergeRaw: true, ScrubEvery: -1,
+		Now: func() time.Time { return clock }, Logger: slog.New(slog.DiscardHandler),
 	}})
 	must := func(err error) {
 		t.Helper()
@@ -30,7 +31,11 @@ func TestKeyDirectory(t *testing.T) {
 		l, err := s.Login(ctx, parley.DefaultTenant, subject, chat.Device{ID: id})
 		must(err)
 		d := mlstest.NewDevice(subject, id, generation)
-		must(chat.KeysOf(s).Publish(ctx, l.Identity, id, chat.KeyUpload{Serial: uint64(generation + 1), OneTime: d.KeyPackages(clock, 3), LastResort: d.KeyPackage(clock)}))
+		must(chat.KeysOf(s).Publish(ctx, l.Identity, id, chat.KeyUpload{
+			Serial:     uint64(generation + 1),
+			OneTime:    d.KeyPackages(clock, 3),
+			LastResort: d.KeyPackage(clock),
+		}))
 		return l.Identity, d.SignatureKey()
 	}
 	sound := func(when string) {

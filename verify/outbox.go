@@ -100,7 +100,8 @@ func (m *Model) outboxFor(c *Command, position wal.LSN) parley.Code {
 func (b *BeginEpoch) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	o, code := &m.Outbox, m.outboxFor(c, 0)
 	if n := len(o.Epochs); code == parley.OK && (n == 0 || o.Epochs[n-1].Incarnation != b.Incarnation) {
-		if o.Epochs = append(o.Epochs, Epoch{c.LSN, b.Incarnation}); n == epochsMax {
+		o.Epochs = append(o.Epochs, Epoch{c.LSN, b.Incarnation})
+		if n == epochsMax {
 			o.Epochs = o.Epochs[1:]
 		}
 	}
@@ -158,7 +159,8 @@ func (f *folder) readOutboxRow(p parley.PartitionID, table uint8, id [16]byte, b
 
 // read decodes the row of table 9, in which no position can be after the cut.
 func (o *Outbox) read(r *fields, cut wal.LSN) (err error) {
-	if o.Trimmed = wal.LSN(r.num(8)); o.Trimmed > cut {
+	o.Trimmed = wal.LSN(r.num(8))
+	if o.Trimmed > cut {
 		err = fmt.Errorf("outbox is trimmed to position %d, after the checkpoint at %d", o.Trimmed, cut)
 	}
 	var before Epoch

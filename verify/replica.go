@@ -98,7 +98,8 @@ func (f *folder) readMemberState() (newest memberState) {
 		}
 		var s memberState
 		end := len(magic) + binary.Size(s)
-		if err == nil && (len(b) != end+4 || string(b[:len(magic)]) != magic || crc32.Checksum(b[:end], castagnoli) != binary.LittleEndian.Uint32(b[end:])) {
+		if err == nil && (len(b) != end+4 || string(b[:len(magic)]) != magic ||
+			crc32.Checksum(b[:end], castagnoli) != binary.LittleEndian.Uint32(b[end:])) {
 			err = errors.New("corrupt")
 		}
 		if err == nil {
@@ -134,7 +135,8 @@ func (f *folder) readRaftLog() {
 		f.report.note("raft/: no member state; the node joins its cluster as a new member")
 		return
 	}
-	if r.Member = fmt.Sprintf("%016x", s.ID); !slices.Contains(r.members, r.Member) {
+	r.Member = fmt.Sprintf("%016x", s.ID)
+	if !slices.Contains(r.members, r.Member) {
 		f.report.note("raft/: member %s is not in the checkpoint's list of members; the node was joining, or was removed", r.Member)
 	}
 	if s.Log == 0 {
@@ -218,7 +220,8 @@ func (f *folder) foldEntry(entry []byte, partitions []cutPartition, now *int64) 
 			split = at
 		}
 		rewinds := setsTime(n.b[:size])
-		if n.b = n.b[size:]; err != nil || int(c.Partition) >= len(partitions) {
+		n.b = n.b[size:]
+		if err != nil || int(c.Partition) >= len(partitions) {
 			return fmt.Errorf("record %d cannot be decoded", f.report.Next)
 		}
 		if rewinds || c.Time > *now {

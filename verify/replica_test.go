@@ -32,12 +32,19 @@ func (x *sound) replicate(t *testing.T) {
 	disk, o := x.copy(), engine.Options{HeadSize: 1 << 20, Logger: slog.New(slog.DiscardHandler)}
 	e, err := engine.Open(disk, dir, &chat.Machine{}, o)
 	must(err)
-	must(replica.Found(t.Context(), disk, dir, e, []string{"a"}, false, rand.Reader, func(set func(string, []byte) error) error { return set("key", []byte("value")) }))
+	must(replica.Found(t.Context(), disk, dir, e, []string{"a"}, false, rand.Reader, func(set func(string, []byte) error) error {
+		return set("key", []byte("value"))
+	}))
 	o.Replicated = true
 	s, err := chat.Open(disk, dir, chat.Options{Engine: o})
 	must(err)
 	elected := make(chan *replica.Term, 1)
-	g, err := replica.Open(disk, dir, s.Engine(), replica.Options{Address: "a", Transport: noPeers{}, Logger: o.Logger, Elected: func(term *replica.Term) { elected <- term }})
+	g, err := replica.Open(disk, dir, s.Engine(), replica.Options{
+		Address:   "a",
+		Transport: noPeers{},
+		Logger:    o.Logger,
+		Elected:   func(term *replica.Term) { elected <- term },
+	})
 	must(err)
 	(<-elected).Begin()
 	led, err := chat.Lead(t.Context(), s, chat.Options{})
@@ -123,7 +130,8 @@ func TestShards(t *testing.T) {
 	for _, purged := range []bool{false, true} {
 		conversations, users, foreign := 0, 0, uint64(0)
 		for _, half := range []string{dir, "child"} {
-			if o.Manual = true; purged {
+			o.Manual = true
+			if purged {
 				e, err := engine.Open(disk, half, &chat.Machine{}, o)
 				must(err)
 				must(errors.Join(e.Settle(t.Context()), e.Close()))

@@ -24,7 +24,9 @@ func TestClosedReports(t *testing.T) {
 		if admin.Service != nil {
 			insist(t, admin.Service.Close)
 		}
-		s, err := chat.Open(disk, dir, chat.Options{Engine: engine.Options{Partitions: 1, HeadSize: 1 << 20, Logger: slog.New(slog.DiscardHandler)}})
+		s, err := chat.Open(disk, dir, chat.Options{
+			Engine: engine.Options{Partitions: 1, HeadSize: 1 << 20, Logger: slog.New(slog.DiscardHandler)},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +48,11 @@ func TestClosedReports(t *testing.T) {
 	}
 	var reports, closures [][]byte
 	for seq := parley.Seq(1); seq <= last; seq++ {
-		reports = append(reports, rules.AppendReport(nil, 0, &rules.Report{By: parley.UserID{1}, Conversation: parley.ConversationID{2}, Messages: []parley.Seq{1}}))
+		reports = append(reports, rules.AppendReport(nil, 0, &rules.Report{
+			By:           parley.UserID{1},
+			Conversation: parley.ConversationID{2},
+			Messages:     []parley.Seq{1},
+		}))
 		if seq%2 == 1 && seq < last {
 			closures = append(closures, rules.AppendCloseReport(nil, 0, seq, true))
 		}

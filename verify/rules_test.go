@@ -20,7 +20,10 @@ import (
 
 func openWithRules(t *testing.T, fs vfs.FS, rules int) *chat.Service {
 	t.Helper()
-	s, err := chat.Open(fs, dir, chat.Options{Rules: rules, Engine: engine.Options{Partitions: 1, HeadSize: 192 << 10, Logger: slog.New(slog.DiscardHandler)}})
+	s, err := chat.Open(fs, dir, chat.Options{
+		Rules:  rules,
+		Engine: engine.Options{Partitions: 1, HeadSize: 192 << 10, Logger: slog.New(slog.DiscardHandler)},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +92,12 @@ func TestDamageToVersion2IsNamed(t *testing.T) {
 	for _, do := range []func() error{
 		func() (err error) { ann, err = s.Login(ctx, parley.DefaultTenant, "ann", chat.Device{}); return err },
 		func() (err error) {
-			group, err = chat.Create(ctx, s, ann.Identity, chat.Creation{Kind: parley.Group, Backend: true, Metadata: `{"order":7}`, ExternalID: "order-7"})
+			group, err = chat.Create(ctx, s, ann.Identity, chat.Creation{
+				Kind:       parley.Group,
+				Backend:    true,
+				Metadata:   `{"order":7}`,
+				ExternalID: "order-7",
+			})
 			return err
 		},
 		func() error { return chat.Admin{Service: s}.Ban(ctx, group, bob, true) },

@@ -52,7 +52,8 @@ func (f *folder) readSplits(v []byte) {
 		parent, at = [2]parley.PartitionID{partition(), partition()}, partition()
 		lsn, next := n.num(8), n.num(8)
 		n.num(8) // term
-		if parent != lower && parent != upper || at <= parent[0] || at >= parent[1] || next <= index || next > f.report.Replica.Index || lsn > uint64(f.report.Cut) {
+		if parent != lower && parent != upper || at <= parent[0] || at >= parent[1] ||
+			next <= index || next > f.report.Replica.Index || lsn > uint64(f.report.Cut) {
 			f.report.flaw("catalogue: invalid split of the partitions %v at %d, in entry %d and record %d", parent, at, next, lsn)
 		}
 		lower, upper, index = [2]parley.PartitionID{parent[0], at}, [2]parley.PartitionID{at, parent[1]}, next

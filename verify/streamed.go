@@ -30,7 +30,9 @@ func (f *fields) finish() *Edit {
 }
 
 func (m *Model) findReply(c *Command, id parley.ConversationID, s parley.Seq) int {
-	return slices.IndexFunc(m.replies[c.Partition], func(r openReply) bool { return r.tenant == c.Tenant && r.conversation == id && r.seq == s })
+	return slices.IndexFunc(m.replies[c.Partition], func(r openReply) bool {
+		return r.tenant == c.Tenant && r.conversation == id && r.seq == s
+	})
 }
 
 func (m *Model) closeReply(c *Command, id parley.ConversationID, s parley.Seq) {
@@ -153,7 +155,8 @@ func (j *judge) openReplies() {
 		if r.conversation != j.id {
 			continue
 		}
-		if listed[r.seq] = r; r.seq == 0 || r.seq > j.conv.last() {
+		listed[r.seq] = r
+		if r.seq == 0 || r.seq > j.conv.last() {
 			j.flaw("open reply %d is not a message", r.seq)
 		}
 	}

@@ -38,7 +38,8 @@ func openElastic(t *testing.T, fs vfs.FS, dir string, idle time.Duration, o Opti
 		return nil
 	}
 	var err error
-	if l.Log, err = Open(fs, dir, o); err != nil {
+	l.Log, err = Open(fs, dir, o)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
@@ -79,7 +80,8 @@ func (l elasticLog) held() (disk, buffers, descriptors int) {
 		if f == nil {
 			continue
 		}
-		if disk, buffers = disk+f.size, buffers+len(f.buffer); f.handle != nil {
+		disk, buffers = disk+f.size, buffers+len(f.buffer)
+		if f.handle != nil {
 			descriptors++
 		}
 	}

@@ -17,7 +17,8 @@ func deviceKeys() []*DeviceKey {
 func handshake() *Handshake {
 	return &Handshake{
 		Type: HandshakeType_HANDSHAKE_COMMIT, Version: 7, Group: []byte("0123456789abcdefa-random-half-01"), Epoch: 3,
-		Commit: &Part{Data: []byte{0, 1, 0, 1}}, Welcome: &Part{Data: []byte{0, 1, 0, 3}}, Tree: &Part{Media: media}, GroupInfo: []byte{0, 1, 0, 4},
+		Commit: &Part{Data: []byte{0, 1, 0, 1}}, Welcome: &Part{Data: []byte{0, 1, 0, 3}},
+		Tree: &Part{Media: media}, GroupInfo: []byte{0, 1, 0, 4},
 	}
 }
 
@@ -30,10 +31,16 @@ func handshakeEntry() *Entry {
 // withEncryptionRequests adds the requests about end-to-end encryption.
 func withEncryptionRequests(all map[string]*Request) map[string]*Request {
 	maps.Copy(all, map[string]*Request{
-		"publish_keys":     {Id: 60, PublishKeys: &PublishKeys{Serial: 2, OneTime: [][]byte{{0, 1, 0, 5}}, LastResort: []byte{0, 1, 0, 5, 1}}},
-		"claim_keys":       {Id: 61, ClaimKeys: &ClaimKeys{Conversation: conversation, Devices: deviceKeys()}},
-		"get_group":        {Id: 62, Group: &GetGroup{Conversation: conversation}},
-		"commit":           {Id: 63, Commit: &Commit{Conversation: conversation, Handshake: handshake(), Add: [][]byte{signatureKey}, Remove: [][]byte{bytes.Repeat([]byte("old!"), 8)}, More: true}},
+		"publish_keys": {Id: 60, PublishKeys: &PublishKeys{Serial: 2, OneTime: [][]byte{{0, 1, 0, 5}}, LastResort: []byte{0, 1, 0, 5, 1}}},
+		"claim_keys":   {Id: 61, ClaimKeys: &ClaimKeys{Conversation: conversation, Devices: deviceKeys()}},
+		"get_group":    {Id: 62, Group: &GetGroup{Conversation: conversation}},
+		"commit": {Id: 63, Commit: &Commit{
+			Conversation: conversation,
+			Handshake:    handshake(),
+			Add:          [][]byte{signatureKey},
+			Remove:       [][]byte{bytes.Repeat([]byte("old!"), 8)},
+			More:         true,
+		}},
 		"get_group_log":    {Id: 64, GroupLog: &GetGroupLog{Conversation: conversation, From: 9, Welcome: true}},
 		"describe_encrypt": {Id: 65, Describe: &Describe{Conversation: conversation, Encrypt: true}},
 		"react_data":       {Id: 66, React: &React{Conversation: conversation, Seq: 42, Data: []byte{0, 1, 0, 2}}},
@@ -46,7 +53,10 @@ func withEncryptionMessages(all map[string]*ServerMessage) map[string]*ServerMes
 	maps.Copy(all, map[string]*ServerMessage{
 		"key_status":   {ReplyTo: 60, KeyStatus: &KeyStatus{SignatureKey: signatureKey, Serial: 2, OneTime: 19, Expires: at + 1, Now: at}},
 		"key_packages": {ReplyTo: 61, KeyPackages: &KeyPackages{Packages: [][]byte{{0, 1, 0, 5}, {}}}},
-		"group":        {ReplyTo: 62, Group: &Group{Version: 8, Stale: true, Latest: handshakeEntry(), Devices: deviceKeys(), Remove: [][]byte{signatureKey}, Now: at}},
+		"group": {
+			ReplyTo: 62,
+			Group:   &Group{Version: 8, Stale: true, Latest: handshakeEntry(), Devices: deviceKeys(), Remove: [][]byte{signatureKey}, Now: at},
+		},
 		"group_log": {ReplyTo: 64, GroupLog: &GroupLog{
 			Entries: []*Entry{handshakeEntry(), {Number: 10, After: 43, At: at, From: "bob", Seq: 42, Data: []byte{0, 1, 0, 2}}},
 			Next:    11, More: true, Last: 44, Handshakes: 4,

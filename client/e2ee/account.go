@@ -39,7 +39,8 @@ func (e *Encryption) Account() (a Account, err error) {
 			return err
 		}
 		account, err := t.mls.Account()
-		if a.CanLink = account.Holder; account.Listed {
+		a.CanLink = account.Holder
+		if account.Listed {
 			a.State = AccountLinked
 		} else if account.Key != nil {
 			a.State = AccountUnlinked
@@ -247,7 +248,8 @@ func (s *session) changeList(f func(mls.Account) *listChange) (mls.Account, erro
 		list, final := account.List, false
 		if account.Key == nil || bytes.Equal(list, stored.List) {
 			change, err := s.repair(account)
-			if final = change == nil; final && f != nil {
+			final = change == nil
+			if final && f != nil {
 				change = f(account)
 			}
 			if err != nil || change == nil {
@@ -297,13 +299,16 @@ func (s *session) pinOwn(list []byte) (account mls.Account, err error) {
 	var before mls.Account
 	var result mls.Pinned
 	err = s.e.vault.update(mls.DeviceScope, func(t *txn) (err error) {
-		if before, err = t.mls.Account(); err != nil {
+		before, err = t.mls.Account()
+		if err != nil {
 			return err
 		}
-		if result, err = t.pin(s.login.Welcome.User, list); err != nil {
+		result, err = t.pin(s.login.Welcome.User, list)
+		if err != nil {
 			return err
 		}
-		if account, err = t.mls.Account(); result == mls.PinReplaced && !account.Holder {
+		account, err = t.mls.Account()
+		if result == mls.PinReplaced && !account.Holder {
 			s.noticeIdentity(t, s.hash)
 		}
 		return err

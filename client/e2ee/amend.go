@@ -62,7 +62,8 @@ func (w *worker) sealAmendment(q *wire.Request) (*wire.Request, error) {
 		}
 		d := digestOf(c.state.Amend)
 		p, _ := c.plaintext(seq, d[:])
-		if w.repeated = p != nil && bytes.Equal(p.Content, plain); w.repeated {
+		w.repeated = p != nil && bytes.Equal(p.Content, plain)
+		if w.repeated {
 			return nil // its reply was lost
 		}
 		c.state.Amend, err = c.encrypt(plain, c.outgoing(), slot{})
@@ -97,7 +98,13 @@ func (w *worker) amendmentOf(q *wire.Request, seq uint64) (*wire.Content, error)
 	case q.Edit != nil && !bytes.Equal(message.Sender, w.s.hash[:]):
 		return nil, refuse(parley.NotAllowed, "only its author can edit message %d", seq)
 	case q.Edit != nil:
-		return &wire.Content{Type: wire.ContentType_CONTENT_EDIT, Kind: original.Kind, Text: q.Edit.Text, Data: q.Edit.Data, Target: message.Digest}, nil
+		return &wire.Content{
+			Type:   wire.ContentType_CONTENT_EDIT,
+			Kind:   original.Kind,
+			Text:   q.Edit.Text,
+			Data:   q.Edit.Data,
+			Target: message.Digest,
+		}, nil
 	}
 	content := &wire.Content{Type: wire.ContentType_CONTENT_REACTION, Text: q.React.Emoji}
 	if message != nil {

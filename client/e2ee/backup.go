@@ -58,7 +58,8 @@ func (e *Encryption) backup() (b backupState, err error) {
 // parts are those of its own directory, which exists if it has lost its key store but not its ID.
 func (t *txn) joinBackup(keys archive.Keys, parts []part) {
 	var old backupState
-	if keys.Identity = ""; t.get(backupKey, &old) && old.Keys == keys {
+	keys.Identity = ""
+	if t.get(backupKey, &old) && old.Keys == keys {
 		return
 	}
 	t.put(backupKey, backupState{Keys: keys, Parts: parts})
@@ -98,7 +99,8 @@ func (n *newBackup) code() string {
 
 func (s *session) replaceBackup(ctx context.Context, next *newBackup, progress reporter) (err error) {
 	if next.keys.Recipient == "" {
-		if next.keys, err = archive.NewKeys(); err != nil {
+		next.keys, err = archive.NewKeys()
+		if err != nil {
 			return err
 		}
 	}
@@ -192,11 +194,13 @@ func (s *session) backUp(ctx context.Context, progress reporter) error {
 func (s *session) writeBackup(ctx context.Context, b backupState, all bool, files map[string][]byte, progress reporter) error {
 	x := s.export(exportChanges, b.Keys, s.ownBackupDir(b.Recipient))
 	err := s.e.vault.write(mls.DeviceScope, func(t *txn) error {
-		if all = all || t.getBytes(rewriteKey) != nil || x.resume(t) && !whole(x.Parts, files); !all {
+		all = all || t.getBytes(rewriteKey) != nil || x.resume(t) && !whole(x.Parts, files)
+		if !all {
 			t.takeDirty()
 			return nil
 		}
-		if x.kind = exportAll; !x.resume(t) || !whole(x.Parts, files) {
+		x.kind = exportAll
+		if !x.resume(t) || !whole(x.Parts, files) {
 			t.takeDirty() // an earlier backup still needs them if this one fails
 			x.begin(t)
 		}

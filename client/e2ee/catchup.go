@@ -34,7 +34,8 @@ func (w *worker) fetchOriginal(m *wire.Message) error {
 	if temporary(err) {
 		return err
 	}
-	if m.Deleted = len(edits.GetBodies()) == 0; !m.Deleted {
+	m.Deleted = len(edits.GetBodies()) == 0
+	if !m.Deleted {
 		m.Text, m.Data = edits.Bodies[0].Text, edits.Bodies[0].Data
 	}
 	return nil
@@ -100,7 +101,8 @@ func (w *worker) catchUp() error {
 		if err != nil {
 			return err
 		}
-		if more = log.More; more && log.Next <= from {
+		more = log.More
+		if more && log.Next <= from {
 			return later(0, "the group log does not advance")
 		}
 		if err := w.readEntries(log.Entries); err != nil {
@@ -183,7 +185,8 @@ func (w *worker) readMessages(to uint64) error {
 					return err
 				}
 			}
-			if c.state.Seq = end; !read {
+			c.state.Seq = end
+			if !read {
 				c.state.Unknown = c.state.Unknown.with(span(from, end))
 			}
 			return nil
@@ -308,7 +311,8 @@ func (c *change) readAmendments(entries []*wire.Entry) error {
 		p, content := c.plaintext(e.Seq, d[:]) // an own one is stored already
 		if p == nil && c.w.inEpoch(e.Data) {
 			var err error
-			if p, content, err = c.decrypt(e.From, e.After, e.Data); err != nil {
+			p, content, err = c.decrypt(e.From, e.After, e.Data)
+			if err != nil {
 				return err
 			}
 		}
@@ -321,7 +325,8 @@ func (c *change) readAmendments(entries []*wire.Entry) error {
 		case content.Type == wire.ContentType_CONTENT_REACTION,
 			content.Type == wire.ContentType_CONTENT_EDIT && message == nil && e.Seq > c.state.Since: // its message may still come
 			c.keep(e.Seq, d[:], p)
-		case content.Type == wire.ContentType_CONTENT_EDIT && original != nil && content.Kind == original.Kind && bytes.Equal(p.Sender, message.Sender):
+		case content.Type == wire.ContentType_CONTENT_EDIT && original != nil &&
+			content.Kind == original.Kind && bytes.Equal(p.Sender, message.Sender):
 			message.Edit = d[:]
 			c.keep(e.Seq, d[:], p)
 			c.keep(e.Seq, nil, message)
@@ -345,7 +350,8 @@ func (w *worker) readHandshake(e *wire.Entry) error {
 	var commit, welcome, tree []byte
 	var err error
 	if h.Welcome != nil {
-		if welcome, err = w.fetchPart(h.Welcome); err == nil {
+		welcome, err = w.fetchPart(h.Welcome)
+		if err == nil {
 			tree, err = w.fetchPart(h.Tree)
 		}
 	} else if w.joined() && h.Count == w.state.Epoch.Count+1 && !bytes.Equal(h.SignatureKey, w.s.key) {
@@ -370,7 +376,8 @@ func (w *worker) readHandshake(e *wire.Entry) error {
 func (w *worker) advance(f func(*change) error) error {
 	return w.update(func(c *change) (err error) {
 		if w.joined() {
-			if c.before, err = c.mls.Leaves(c.id); err != nil {
+			c.before, err = c.mls.Leaves(c.id)
+			if err != nil {
 				return err
 			}
 		}
@@ -423,7 +430,8 @@ func (c *change) process(e *wire.Entry, commit []byte) error {
 
 // abandonGroup marks the group of a bad handshake for replacement.
 func (c *change) abandonGroup(e *wire.Entry, why error) error {
-	c.w.s.login.Logger.Warn("encryption: invalid handshake; the conversation's group will be replaced", "conversation", c.id, "from", e.From, "err", why)
+	c.w.s.login.Logger.Warn("encryption: invalid handshake; the conversation's group will be replaced",
+		"conversation", c.id, "from", e.From, "err", why)
 	c.state.Broken = e.Handshake.Group
 	return c.drop()
 }

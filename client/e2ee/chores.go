@@ -170,7 +170,8 @@ func (w *worker) choresIn(pause time.Duration) {
 			return nil
 		}
 		err := w.chores()
-		if w.choreFailures++; err != nil {
+		w.choreFailures++
+		if err != nil {
 			w.choresAfter = time.Now().Add(s.pause(err, w.choreFailures-1))
 		} else {
 			w.choreFailures = 0

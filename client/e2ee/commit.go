@@ -66,7 +66,8 @@ func (w *worker) fetchGroup() (*wire.Group, error) {
 	if st, failed := w.fetchState(); failed != nil || st.Left || st.EncryptedSince > 0 {
 		return nil, cmp.Or(failed, err)
 	}
-	if _, err := call(w.s, &wire.Request{Describe: &wire.Describe{Conversation: w.id[:], Encrypt: true}}, (*wire.ServerMessage).GetDone); err != nil {
+	encrypt := &wire.Request{Describe: &wire.Describe{Conversation: w.id[:], Encrypt: true}}
+	if _, err := call(w.s, encrypt, (*wire.ServerMessage).GetDone); err != nil {
 		return nil, err
 	}
 	return call(w.s, q, (*wire.ServerMessage).GetGroup)
@@ -101,14 +102,16 @@ func (w *worker) reconcile(want goal) error {
 			return later(time.Second, "the server does not have this device's keys")
 		case w.outside():
 			var created bool
-			if created, err = w.join(g, want, unusable); created {
+			created, err = w.join(g, want, unusable)
+			if created {
 				want = encrypt // add the devices that did not fit into the first handshake
 			}
 		case want != encrypt:
 			return w.review()
 		default:
 			var needed bool
-			if needed, err = w.commit(g, mls.Commit, unusable); !needed && err == nil {
+			needed, err = w.commit(g, mls.Commit, unusable)
+			if !needed && err == nil {
 				return w.approve()
 			}
 		}
@@ -193,13 +196,15 @@ func (w *worker) commit(g *wire.Group, t mls.CommitType, unusable map[string]boo
 			w.thirdUser(d.User)
 	})
 	more = more || len(missing) > changeMax
-	if p.Add, err = w.claim(missing[:min(len(missing), changeMax)], unusable); err != nil {
+	p.Add, err = w.claim(missing[:min(len(missing), changeMax)], unusable)
+	if err != nil {
 		return true, err
 	}
 	if t == mls.Commit && len(p.Add)+len(p.Remove) == 0 && !g.Stale && !w.worn() {
 		return more, nil
 	}
-	if err = w.propose(g, p, more, unusable); t == mls.Commit && rejected(err) { // the tree has an unusable key
+	err = w.propose(g, p, more, unusable)
+	if t == mls.Commit && rejected(err) { // the tree has an unusable key
 		err = w.update(func(c *change) error { return c.abandonGroup(g.Latest, err) })
 	}
 	return true, err

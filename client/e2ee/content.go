@@ -70,8 +70,10 @@ func checkContent(c *wire.Content) error {
 	case c.Kind == wire.Kind_KIND_TEXT && len(c.Data) > 0, c.Kind != wire.Kind_KIND_TEXT && c.Text != "":
 		return refuse(parley.BadRequest, "a text message has only text, and any other only data")
 	case len(c.Mentions) > parley.MentionsMax || len(c.Files) > parley.MediaMax:
-		return refuse(parley.TooLarge, "%d mentions and %d attachments, limits are %d and %d", len(c.Mentions), len(c.Files), parley.MentionsMax, parley.MediaMax)
-	case c.Metadata != "" && (len(c.Metadata) > parley.MetadataMax || !json.Valid([]byte(c.Metadata)) || strings.TrimSpace(c.Metadata)[0] != '{'):
+		return refuse(parley.TooLarge, "%d mentions and %d attachments, limits are %d and %d",
+			len(c.Mentions), len(c.Files), parley.MentionsMax, parley.MediaMax)
+	case c.Metadata != "" &&
+		(len(c.Metadata) > parley.MetadataMax || !json.Valid([]byte(c.Metadata)) || strings.TrimSpace(c.Metadata)[0] != '{'):
 		return refuse(parley.BadRequest, "metadata must be a JSON object of at most %d bytes", parley.MetadataMax)
 	case slices.ContainsFunc(c.Files, badFileKey):
 		return refuse(parley.BadRequest, "an attachment's key is malformed")

@@ -33,7 +33,8 @@ func TestDirect(t *testing.T) {
 	eventually(t, func() string {
 		v, _ := bob.Conversation(id)
 		a, _ := ann.Conversation(id)
-		return unless(v.Unread() == 2 && v.Mentions == 1 && v.EncryptedSince == first-1 && a.Unread() == 0 && a.Tick(second) == client.Delivered, "bob has %+v, ann %+v", v, a)
+		return unless(v.Unread() == 2 && v.Mentions == 1 && v.EncryptedSince == first-1 && a.Unread() == 0 && a.Tick(second) == client.Delivered,
+			"bob has %+v, ann %+v", v, a)
 	})
 	check(t, bob.MarkRead(id, first))
 	eventually(t, func() string {

@@ -98,7 +98,8 @@ type fileTransaction struct {
 const inlineValueMax = 8 << 10
 
 func (t fileTransaction) seek(key []byte) (k, value []byte) {
-	if k, value = t.records.Cursor().Seek(key); k != nil && value == nil {
+	k, value = t.records.Cursor().Seek(key)
+	if k != nil && value == nil {
 		value = t.records.Bucket(k).Get(k)
 	}
 	return k, value

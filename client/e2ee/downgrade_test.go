@@ -35,7 +35,8 @@ func TestDeniedEncryption(t *testing.T) {
 			if st == nil {
 				continue
 			}
-			if st.EncryptedSince = 0; !listed.Load() {
+			st.EncryptedSince = 0
+			if !listed.Load() {
 				st.Conversation = nil
 			} else if endless.Load() {
 				st.Last = math.MaxUint64

@@ -168,7 +168,8 @@ func (x *export) upload(ctx context.Context, progress reporter) error {
 				ids = ids[1:]
 			}
 		}
-		if err = x.uploadPart(ctx, b); err == nil {
+		err = x.uploadPart(ctx, b)
+		if err == nil {
 			done += b.seen
 			progress.report(StepUpload, done, total)
 		}
@@ -184,7 +185,8 @@ func (x *export) collect(t *txn, b *batch) (err error) {
 	t.get(t.key(tableState), &st)
 	head := &wire.ArchiveConversation{Conversation: bytes.Clone(t.id[:]), EncryptedSince: st.Since, Peer: st.Other}
 	if !left.Begun {
-		if head.Ledger, err = t.mls.ExportLedger(t.id); len(head.Ledger) > archive.RecordMax-partSize {
+		head.Ledger, err = t.mls.ExportLedger(t.id)
+		if len(head.Ledger) > archive.RecordMax-partSize {
 			head.Ledger = nil // the other device then declines to resend
 		}
 	}
@@ -212,7 +214,8 @@ func (t *txn) sequences(in spans) iter.Seq[uint64] {
 				if !bytes.HasPrefix(key, prefix) {
 					return
 				}
-				if seq = binary.BigEndian.Uint64(key[keyFields:]); seq > x.To {
+				seq = binary.BigEndian.Uint64(key[keyFields:])
+				if seq > x.To {
 					break
 				}
 				if !yield(seq) {
@@ -239,7 +242,8 @@ func (t *txn) record(seq uint64) *wire.ArchiveMessage {
 		d := key[keyFields+8:]
 		stored, content := t.plaintext(seq, d)
 		a := &wire.ArchiveAmendment{Sender: stored.Sender, Digest: d, Content: content}
-		switch size += a.SizeVT(); {
+		size += a.SizeVT()
+		switch {
 		case p == nil && content.GetType() == wire.ContentType_CONTENT_EDIT: // its message may have a timer
 		case p != nil && bytes.Equal(d, p.Edit):
 			latest = append(latest, a)
@@ -247,7 +251,8 @@ func (t *txn) record(seq uint64) *wire.ArchiveMessage {
 			m.Amendments = append(m.Amendments, a)
 		}
 	}
-	if m.Amendments = append(m.Amendments, latest...); m.Content == nil && len(m.Amendments) == 0 {
+	m.Amendments = append(m.Amendments, latest...)
+	if m.Content == nil && len(m.Amendments) == 0 {
 		return nil
 	}
 	return m

@@ -156,7 +156,11 @@ func TestBadMember(t *testing.T) {
 		t.Error("the group was not replaced")
 	}
 	r.ask(&wire.Request{Commit: &wire.Commit{Conversation: id[:], Handshake: &wire.Handshake{
-		Type: wire.HandshakeType_HANDSHAKE_CREATE, Version: g.Version, Group: append(id[:], rand.Text()[:16]...), Tree: garbage, GroupInfo: garbage.Data,
+		Type:      wire.HandshakeType_HANDSHAKE_CREATE,
+		Version:   g.Version,
+		Group:     append(id[:], rand.Text()[:16]...),
+		Tree:      garbage,
+		GroupInfo: garbage.Data,
 	}}})
 	phone := w.device("ann")
 	phone.say(id, "four")
@@ -184,7 +188,8 @@ func TestRestore(t *testing.T) {
 	place := object.NewMemory(time.Now)
 	taken, err := node.TakeSnapshot(w.ctx, w.config.Data, quiet)
 	check(t, err)
-	_, err = backup.Create(w.ctx, place, backup.Source{FS: vfs.Default, Folder: taken.Folder, Snapshot: taken.Snapshot, Data: w.config.Data}, backup.CreateOptions{})
+	_, err = backup.Create(w.ctx, place,
+		backup.Source{FS: vfs.Default, Folder: taken.Folder, Snapshot: taken.Snapshot, Data: w.config.Data}, backup.CreateOptions{})
 	check(t, errors.Join(err, taken.Close()))
 
 	check(t, ann.Describe(w.ctx, denied, client.GroupChange{Encrypt: true}))

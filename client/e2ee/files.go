@@ -45,7 +45,9 @@ func readAll(r io.Reader, limit int) ([]byte, error) {
 	return data, err
 }
 
-func (h hook) Upload(id parley.ConversationID, mediaType string, r io.Reader, put func([]byte) (parley.MediaID, error)) (parley.MediaID, error) {
+func (h hook) Upload(
+	id parley.ConversationID, mediaType string, r io.Reader, put func([]byte) (parley.MediaID, error),
+) (parley.MediaID, error) {
 	if len(mediaType) > typeMax || !utf8.ValidString(mediaType) {
 		return parley.MediaID{}, refuse(parley.BadRequest, "type %.120q must be valid UTF-8 of at most %d bytes", mediaType, typeMax)
 	}

@@ -150,7 +150,8 @@ func (im *importer) run(ctx context.Context, indexes []*index) error {
 	err := s.e.vault.view(mls.DeviceScope, func(t *txn) error {
 		for _, x := range indexes {
 			for _, p := range x.parts {
-				if total += int(p.Messages); t.getBytes(importedKey(p.Sha256)) != nil {
+				total += int(p.Messages)
+				if t.getBytes(importedKey(p.Sha256)) != nil {
 					imported += int(p.Messages)
 				} else {
 					parts = append(parts, p)
@@ -164,7 +165,8 @@ func (im *importer) run(ctx context.Context, indexes []*index) error {
 	}
 	done := imported
 	for _, p := range parts {
-		if done += int(p.Messages); im.checked[string(p.Sha256)] {
+		done += int(p.Messages)
+		if im.checked[string(p.Sha256)] {
 			continue
 		}
 		if _, err := im.readPart(ctx, p); err != nil {
@@ -318,7 +320,8 @@ func (w *worker) importStretch(s stretch, backedUp bool) error {
 				filled.push(m.Seq, false)
 			}
 		}
-		if touched = spans(nil).with(c.kept); backedUp {
+		touched = spans(nil).with(c.kept)
+		if backedUp {
 			c.kept = nil
 		}
 		c.found(filled)

@@ -112,7 +112,8 @@ func (s *session) keepKeys() {
 			}
 			continue
 		}
-		if attempt = 0; permanent(err) {
+		attempt = 0
+		if permanent(err) {
 			s.login.Logger.Warn("encryption: the server rejected this device's keys", "err", err)
 		}
 		if first {
@@ -166,7 +167,8 @@ func (s *session) bind() error {
 	e.mu.Unlock()
 	err = e.vault.update(mls.DeviceScope, func(t *txn) error {
 		device, err := t.mls.Device()
-		if s.key = device.Key; err == nil && s.key == nil {
+		s.key = device.Key
+		if err == nil && s.key == nil {
 			s.created = true
 			s.key, err = t.mls.CreateDevice(o.User, o.Device)
 		}

@@ -135,7 +135,8 @@ func (s *session) takeLink(ctx context.Context, progress reporter, checked map[s
 	if err == nil {
 		err = im.run(ctx, []*index{x})
 	}
-	if p.Spent = badArchive(err); p.Spent {
+	p.Spent = badArchive(err)
+	if p.Spent {
 		return errors.Join(err, s.store(pendingLinkKey, p))
 	}
 	if err != nil {
@@ -218,7 +219,8 @@ func (e *Encryption) Link(ctx context.Context, code string, progress func(Progre
 			return cmp.Or(err, ErrNotLinked)
 		}
 		if !x.resumed {
-			if err = s.catchUpAll(ctx); err == nil {
+			err = s.catchUpAll(ctx)
+			if err == nil {
 				err = e.vault.write(mls.DeviceScope, func(t *txn) error {
 					x.begin(t)
 					return nil

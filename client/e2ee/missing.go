@@ -149,13 +149,15 @@ func (w *worker) survey() error {
 		page := &wire.Page{}
 		if pages < surveyMax && !v.ancient {
 			var err error
-			if page, err = w.fetchUnknown(from, to); temporary(err) {
+			page, err = w.fetchUnknown(from, to)
+			if temporary(err) {
 				return err
 			}
 		}
 		next := v
 		err := w.update(func(c *change) error {
-			if next = v; page.GetFrom() == 0 || page.From > to || page.To < to {
+			next = v
+			if page.GetFrom() == 0 || page.From > to || page.To < to {
 				c.lose(unknown)
 				c.outdate(unknown)
 				c.state.Unknown = nil
@@ -164,7 +166,8 @@ func (w *worker) survey() error {
 			next.read(c, page, to)
 			return nil
 		})
-		if v = next; err != nil {
+		v = next
+		if err != nil {
 			return err
 		}
 	}

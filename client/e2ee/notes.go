@@ -188,7 +188,8 @@ func (c *change) readResend(from *mls.Message, r *wire.Resend) error {
 	if len(r.Data) == 0 || len(r.Data) > resendPartSize || r.Parts > resendPartsMax || r.Part != got.Next || r.Parts != got.Of {
 		return nil
 	}
-	if got.Next, got.Data = got.Next+1, append(got.Data, r.Data...); got.Next < got.Of {
+	got.Next, got.Data = got.Next+1, append(got.Data, r.Data...)
+	if got.Next < got.Of {
 		c.put(key, got)
 		return nil
 	}

@@ -40,7 +40,8 @@ func (r reader) message(m *wire.Message, preview bool) {
 	if kind == wire.Kind_KIND_SYSTEM {
 		return
 	}
-	if m.Event = nil; m.Deleted {
+	m.Event = nil
+	if m.Deleted {
 		return
 	}
 	m.Kind = wire.Kind_KIND_CIPHERTEXT
@@ -149,7 +150,8 @@ func (r reader) amendment(a *wire.Amendment) {
 	if d := sealedEmoji(a.Emoji); d != nil || a.Seq >= r.since {
 		// The client reads from By and Emoji which reaction is the user's own.
 		p, c := r.amended(a.Seq, d, wire.ContentType_CONTENT_REACTION)
-		if a.Emoji = c.GetText(); p != nil {
+		a.Emoji = c.GetText()
+		if p != nil {
 			a.By, _ = r.author(a.By, p.Sender, a.Seq)
 		}
 	}
@@ -157,7 +159,8 @@ func (r reader) amendment(a *wire.Amendment) {
 		return
 	}
 	edit := r.latestEdit(a.Seq, digestOf(a.Body.Data))
-	if a.Body = nil; edit != nil {
+	a.Body = nil
+	if edit != nil {
 		a.Body = &wire.Body{Text: edit.Text, Data: edit.Data}
 	}
 }
@@ -189,7 +192,8 @@ func (r reader) reactor(claimed []string, sender []byte) (name string, ok bool) 
 		return name, name != ""
 	}
 	for _, user := range claimed {
-		if name, ok = r.author(user, sender, math.MaxUint64); ok {
+		name, ok = r.author(user, sender, math.MaxUint64)
+		if ok {
 			break
 		}
 	}

@@ -76,7 +76,8 @@ func (w *worker) prepareAudiences(page *wire.Page) error {
 		return err
 	}
 	if first := page.Items[relayed[0]].Message.Seq; !w.membership.covers(first) {
-		if w.membership, err = w.fetchMembership(first); permanent(err) {
+		w.membership, err = w.fetchMembership(first)
+		if permanent(err) {
 			return nil // the user has left, so only the group's leaves are known
 		} else if err != nil {
 			return err

@@ -165,7 +165,8 @@ func (c *change) reopenRequests(f func(*request) bool) {
 func (s *session) reviewRequests() {
 	s.report("read resend requests", mls.DeviceScope, s.e.vault.view(mls.DeviceScope, func(t *txn) error {
 		for id := range t.states() {
-			if t.id = id; t.any(t.key(tableRequest)) {
+			t.id = id
+			if t.any(t.key(tableRequest)) {
 				s.worker(id).followTrust()
 			}
 		}
@@ -221,7 +222,8 @@ func (w *worker) answerRequests() error {
 	var key []byte
 	var a answer
 	look := func(c *change) (err error) {
-		if a, key = (answer{}), c.nextRequest(); key != nil {
+		a, key = (answer{}), c.nextRequest()
+		if key != nil {
 			a, err = c.answer(key)
 		}
 		return err
@@ -231,7 +233,8 @@ func (w *worker) answerRequests() error {
 	}
 	var err error
 	if !a.empty() { // most requests concern other authors, and cost nothing more
-		if err = w.prepareAnswer(); err == nil {
+		err = w.prepareAnswer()
+		if err == nil {
 			err = w.update(look)
 		}
 		if err == nil {
@@ -282,7 +285,8 @@ func (c *change) answer(key []byte) (answer, error) {
 		if err != nil {
 			return a, err
 		}
-		if size += record.SizeVT(); scanned == answerScan || len(a.declined) == noteSpansMax ||
+		size += record.SizeVT()
+		if scanned == answerScan || len(a.declined) == noteSpansMax ||
 			record != nil && len(a.records) > 0 && size > resendPartSize-ageOverhead-4*len(a.records) {
 			a.covered = r.Todo.within(1, seq-1)
 			break

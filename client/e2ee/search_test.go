@@ -36,7 +36,8 @@ func (d *device) finds(query string, o client.SearchOptions, want ...string) {
 			for _, hit := range r.Hits {
 				got = append(got, hit.Text)
 			}
-			if page.Cursor = r.Cursor; o.Limit > 0 && len(r.Hits) > o.Limit {
+			page.Cursor = r.Cursor
+			if o.Limit > 0 && len(r.Hits) > o.Limit {
 				d.t.Errorf("%d hits with a limit of %d", len(r.Hits), o.Limit)
 			}
 		}

@@ -36,7 +36,8 @@ func (w *worker) askGate() layer.Gate {
 func (w *worker) openGate() error {
 	err := w.prepare()
 	gate, pause := layer.Open, time.Duration(0)
-	switch w.refused = permanent(err); {
+	w.refused = permanent(err)
+	switch {
 	case temporary(err) || errors.Is(err, errStore):
 		gate, pause = layer.Opening, w.s.pause(err, w.failures)
 		w.failures++
@@ -122,7 +123,8 @@ func (w *worker) send(batch []task) (err error) {
 	}
 	if !w.refused && (err != nil || !w.fresh || w.alone || w.worn()) {
 		var pause time.Duration
-		if w.fresh = false; w.failures > staleAtOnce || err != nil {
+		w.fresh = false
+		if w.failures > staleAtOnce || err != nil {
 			pause = w.s.pause(err, w.failures-staleAtOnce)
 		}
 		w.setGate(layer.Opening, pause)
@@ -201,7 +203,8 @@ func (c *change) sealDrafts(attempts []*attempt) error {
 			a.reply = replyOf(err)
 			return nil
 		}
-		if a.content, err = content.MarshalVT(); err != nil {
+		a.content, err = content.MarshalVT()
+		if err != nil {
 			return err
 		}
 		if sent := c.w.landed[a.slot()]; sent != nil && c.holds(sent.Seq, a.content) {
@@ -219,7 +222,8 @@ func (c *change) sealDrafts(attempts []*attempt) error {
 				return nil
 			}
 			budget--
-			if ciphertext, err = c.encrypt(a.content, stored, a.slot()); err != nil {
+			ciphertext, err = c.encrypt(a.content, stored, a.slot())
+			if err != nil {
 				return err
 			}
 			d := digestOf(ciphertext)
@@ -282,7 +286,8 @@ func (c *change) settleDrafts(attempts []*attempt) {
 		d := digestOf(a.sealed.Send.Data)
 		switch sent, failed := a.reply.Sent, a.reply.Error; {
 		case sent != nil:
-			if settled[a.slot()] = true; sent.Version > 0 {
+			settled[a.slot()] = true
+			if sent.Version > 0 {
 				c.keepOwn(d, sent.Seq, sent.At)
 			}
 		case failed != nil && permanent(errorOf(failed)) && !a.repeat:
@@ -305,7 +310,8 @@ func (w *worker) resolve(a *attempt) *wire.ServerMessage {
 	sent, err := call(w.s, &wire.Request{FindSent: q}, (*wire.ServerMessage).GetSent)
 	if err == nil && sent.Seq < w.since() {
 		var m *wire.Message
-		if m, err = w.fetchMessage(sent.Seq); err == nil {
+		m, err = w.fetchMessage(sent.Seq)
+		if err == nil {
 			same = m.Kind == s.Kind && m.Text == s.Text && bytes.Equal(m.Data, s.Data)
 		}
 	} else if err == nil {

@@ -206,9 +206,13 @@ func TestExtraBodies(t *testing.T) {
 		return &wire.Page{From: seq, To: seq, Last: seq, Items: []*wire.Item{{Message: m}}}
 	}
 	for name, extra := range map[string]*wire.ServerMessage{
-		"state": {State: &wire.State{}}, "sync": {SyncPage: &wire.SyncPage{}}, "list": {ListPage: &wire.ListPage{}}, "error": {Error: &wire.Error{}},
+		"state": {State: &wire.State{}},
+		"sync":  {SyncPage: &wire.SyncPage{}},
+		"list":  {ListPage: &wire.ListPage{}},
+		"error": {Error: &wire.Error{}},
 	} {
-		if extra.Page = forged(); !s.Reply(&wire.Request{History: &wire.History{Conversation: id[:]}}, extra) {
+		extra.Page = forged()
+		if !s.Reply(&wire.Request{History: &wire.History{Conversation: id[:]}}, extra) {
 			t.Errorf("a page next to a %s is not translated", name)
 		}
 	}

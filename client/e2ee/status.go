@@ -74,7 +74,8 @@ func (e *Encryption) Status(id parley.ConversationID) (s Status, err error) {
 		if err != nil || !s.Joined {
 			return err
 		}
-		if s.Strangers, err = t.strangers(); err != nil {
+		s.Strangers, err = t.strangers()
+		if err != nil {
 			return err
 		}
 		leaves, err := t.mls.Unverified(id)
@@ -180,7 +181,8 @@ func (e *Encryption) Verify(id parley.ConversationID, user, number string) error
 func (e *Encryption) Verified(id parley.ConversationID, user string) (bool, error) {
 	trust, strangers := mls.Unverified, 0
 	err := e.inGroup(id, func(t *txn) (err error) {
-		if _, trust, err = t.safetyNumber(user); err == nil && id.IsDirect() {
+		_, trust, err = t.safetyNumber(user)
+		if err == nil && id.IsDirect() {
 			strangers, err = t.strangers()
 		}
 		return err

@@ -120,7 +120,8 @@ func claims(messages []client.Message) (all []string) {
 		if _, ok := readable[m.Seq]; !ok {
 			continue
 		}
-		all = append(all, "text "+m.Text(), fmt.Sprintln(name(m), m.From, m.Kind, m.Forwarded, m.Mentions, m.Media, m.Metadata, m.Event, m.Imported))
+		all = append(all, "text "+m.Text(),
+			fmt.Sprintln(name(m), m.From, m.Kind, m.Forwarded, m.Mentions, m.Media, m.Metadata, m.Event, m.Imported))
 		if target, ok := readable[m.ReplyTo]; ok {
 			all = append(all, name(m)+" answers "+target)
 		}
@@ -175,7 +176,9 @@ func TestTamperedFields(t *testing.T) {
 		check(t, err)
 		return claims(messages)
 	}
-	harmless := []string{"from", "text", "event", "reply_to", "forwarded", "mentions", "media", "metadata", "imported", "users", "mine", "count"}
+	harmless := []string{
+		"from", "text", "event", "reply_to", "forwarded", "mentions", "media", "metadata", "imported", "users", "mine", "count",
+	}
 	for _, kind := range []proto.Message{&wire.Message{}, &wire.Reaction{}, &wire.Entry{}, &wire.Body{}} {
 		descriptor := kind.ProtoReflect().Descriptor()
 		for i := range descriptor.Fields().Len() {
@@ -322,7 +325,8 @@ func intrude(t *testing.T, id parley.ConversationID, latest *wire.Handshake) (*w
 	check(t, errors.Join(module.Load(mls.DeviceScope, nil), module.Load(id, nil)))
 	key, err := module.CreateDevice("eve", parley.DeviceID{1})
 	check(t, err)
-	h, err := module.Commit(id, mls.Proposal{Type: mls.Join, GroupInfo: latest.GroupInfo, Tree: latest.Tree.Data, Roster: latest.Roster}, time.Now())
+	join := mls.Proposal{Type: mls.Join, GroupInfo: latest.GroupInfo, Tree: latest.Tree.Data, Roster: latest.Roster}
+	h, err := module.Commit(id, join, time.Now())
 	check(t, err)
 	_, err = module.Confirm(id, time.Now())
 	check(t, err)

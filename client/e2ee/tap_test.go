@@ -62,7 +62,8 @@ func (d *direction) payloads(b []byte) (all [][]byte) {
 		if err != nil || n == 0 {
 			return all
 		}
-		if d.rest = d.rest[n:]; frame.Opcode == wire.OpBinary {
+		d.rest = d.rest[n:]
+		if frame.Opcode == wire.OpBinary {
 			all = append(all, frame.Payload)
 		}
 	}

@@ -63,7 +63,8 @@ func (w *worker) schedule(pause time.Duration) {
 		w.seen.omitted = false
 		s.mu.Unlock()
 		err := w.upkeep(latest)
-		if w.upkeeps++; temporary(err) {
+		w.upkeeps++
+		if temporary(err) {
 			w.schedule(s.pause(err, w.upkeeps-1))
 		} else {
 			w.upkeeps = 0
@@ -97,7 +98,8 @@ func (w *worker) upkeep(latest seen) error {
 	}
 	if latest.omitted && !latest.listed {
 		if st, err := w.fetchState(); errors.Is(err, parley.NotMember) || st.GetLeft() {
-			if err = w.catchUp(); err != nil && !permanent(err) {
+			err = w.catchUp()
+			if err != nil && !permanent(err) {
 				return err
 			}
 			return w.forget(err == nil) // only a former member can still read the group log
@@ -184,7 +186,8 @@ func (w *worker) sweepRange(from, to, since uint64) error {
 func (w *worker) review() error {
 	_, unlisted, err := w.compareMembers()
 	if err == nil && len(unlisted) > 0 {
-		if err = w.findStrangers(unlisted); err == nil {
+		err = w.findStrangers(unlisted)
+		if err == nil {
 			_, _, err = w.compareMembers()
 		}
 	}
@@ -339,7 +342,8 @@ func (w *worker) rewind() error {
 func (w *worker) lastCommon() (kept uint64, err error) {
 	for to := w.state.Top; to > 0 && kept == 0 && err == nil; {
 		var page *wire.Page
-		if page, err = w.fetchPage(0, to, true); err != nil {
+		page, err = w.fetchPage(0, to, true)
+		if err != nil {
 			break
 		}
 		err = w.s.e.vault.view(w.id, func(t *txn) error {

@@ -230,7 +230,8 @@ func (w *worker) open() error {
 	err := w.update(func(c *change) error {
 		c.state = state{Incarnation: incarnation}
 		c.get(c.key(tableState), &c.state)
-		if c.state.Since = w.since(); !c.state.Tracked {
+		c.state.Since = w.since()
+		if !c.state.Tracked {
 			c.adopt()
 		}
 		return nil
@@ -239,7 +240,8 @@ func (w *worker) open() error {
 		err = w.rewind()
 	}
 	if err == nil && w.id.IsDirect() && w.state.Other == nil { // before a handshake can name another peer
-		if _, _, err = w.compareMembers(); permanent(err) {
+		_, _, err = w.compareMembers()
+		if permanent(err) {
 			err = nil
 		}
 	}

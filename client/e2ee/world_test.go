@@ -235,7 +235,8 @@ func (l *line) carried(text string) bool {
 			if err != nil || n == 0 {
 				break
 			}
-			if rest = rest[n:]; bytes.Contains(frame.Payload, []byte(text)) {
+			rest = rest[n:]
+			if bytes.Contains(frame.Payload, []byte(text)) {
 				return true
 			}
 		}
@@ -412,7 +413,8 @@ func agree(id parley.ConversationID, devices ...*device) (first Status) {
 			if i == 0 {
 				first = s
 			}
-			problem += unless(s.Joined && len(s.Authenticator) > 0 && bytes.Equal(s.Authenticator, first.Authenticator), "%s: %+v, want %+v\n", d.user, s, first)
+			problem += unless(s.Joined && len(s.Authenticator) > 0 && bytes.Equal(s.Authenticator, first.Authenticator),
+				"%s: %+v, want %+v\n", d.user, s, first)
 		}
 		return problem
 	})

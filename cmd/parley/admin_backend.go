@@ -17,7 +17,8 @@ var conversationFilters = []struct {
 	{"kind", "kind", "list only conversations of this `kind`: direct, group or channel", false},
 	{"metadata", "metadata", "list only conversations whose metadata has this `key:value`; can be repeated", true},
 	{"last-message-not-from", "last_message_not_from", "omit conversations whose last message is from this `user`; can be repeated", true},
-	{"order", "order", "`order` of the list: activity, for the most recently active first (default: activity with a filter, otherwise arbitrary)", false},
+	{"order", "order", "`order` of the list: activity, for the most recently active first " +
+		"(default: activity with a filter, otherwise arbitrary)", false},
 }
 
 func (o *operator) conversationsCommand() *cobra.Command {

@@ -34,6 +34,7 @@ func (o *operator) replayCommand() *cobra.Command {
 			return o.call(cmd.Context(), http.MethodPost, adminPath("/events/consumers/%s/replay", args...), map[string]any{"cursor": cursor}, "")
 		},
 	}
-	cmd.Flags().StringVar(&cursor, "cursor", "", "`position` to continue after: a feed cursor, an event's id, oldest or now; without it the consumer only resumes")
+	cmd.Flags().StringVar(&cursor, "cursor", "",
+		"`position` to continue after: a feed cursor, an event's id, oldest or now; without it the consumer only resumes")
 	return cmd
 }

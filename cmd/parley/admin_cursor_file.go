@@ -43,7 +43,8 @@ func (f cursorFile) save(cursor string) error {
 		return fmt.Errorf("--cursor-file: %w", err)
 	}
 	_, err = temporary.WriteString(cursor + "\n")
-	if err = errors.Join(err, temporary.Sync(), temporary.Close()); err == nil {
+	err = errors.Join(err, temporary.Sync(), temporary.Close())
+	if err == nil {
 		err = os.Rename(temporary.Name(), string(f))
 	}
 	if err != nil {

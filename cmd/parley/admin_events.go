@@ -54,7 +54,8 @@ with status 0 on SIGINT or SIGTERM, or when its output is closed.`,
 	}
 	f := cmd.Flags()
 	f.BoolVarP(&p.follow, "follow", "f", false, "keep waiting for new events")
-	f.StringSliceVar(&p.types, "types", nil, "print only these event `types`, such as message.created or member.*; gap events are always printed")
+	f.StringSliceVar(&p.types, "types", nil,
+		"print only these event `types`, such as message.created or member.*; gap events are always printed")
 	f.StringVar(&p.cursor, "cursor", "oldest", "`position` to start after: a feed cursor, an event's id, oldest or now")
 	f.StringVar((*string)(&p.file), "cursor-file", "", "`file` that keeps the cursor between runs; once it has one, --cursor is ignored")
 	cmd.AddCommand(o.consumersCommand(), o.replayCommand())
@@ -118,7 +119,8 @@ func (p *eventPrinter) print(ctx context.Context) error {
 		if err := printJSONLines(p.out, page.Events); err != nil {
 			return err
 		}
-		if p.cursor = page.Cursor; p.cursor != saved {
+		p.cursor = page.Cursor
+		if p.cursor != saved {
 			if err := p.file.save(p.cursor); err != nil {
 				return err
 			}

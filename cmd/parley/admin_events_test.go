@@ -91,7 +91,13 @@ func TestAdminEvents(t *testing.T) {
 	a.fails("not a cursor file", "events", "--cursor-file", t.TempDir())
 	a.fails("--cursor-file", "events", "--cursor-file", filepath.Join(t.TempDir(), "missing", "cursor"))
 	a.fails(`no event consumer named "a/b"`, "events", "replay", "a/b", "--cursor", "now")
-	for _, args := range [][]string{{"--cursor", ""}, {"--cursor-file", ""}, {"--url", "example"}, {"--key", ""}, {"replay", "x", "--cursor", ""}} {
+	for _, args := range [][]string{
+		{"--cursor", ""},
+		{"--cursor-file", ""},
+		{"--url", "example"},
+		{"--key", ""},
+		{"replay", "x", "--cursor", ""},
+	} {
 		t.Setenv(keyVariable, "")
 		if _, _, err := a.run("", append([]string{"events"}, args...)...); !errors.Is(err, errUsage) {
 			t.Errorf("%q: got %v, want a usage error", args, err)
@@ -136,7 +142,8 @@ func TestAdminEventsFollowsARestart(t *testing.T) {
 	// A closed pipe is noticed both by a write and while there is nothing to write.
 	for _, cursor := range []string{"oldest", "now"} {
 		r, w, err := os.Pipe()
-		if err = errors.Join(err, r.Close()); err != nil {
+		err = errors.Join(err, r.Close())
+		if err != nil {
 			t.Fatal(err)
 		}
 		if err := errors.Join(<-a.followEvents(t.Context(), w, "--cursor", cursor), w.Close()); err != nil {

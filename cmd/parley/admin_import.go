@@ -65,7 +65,8 @@ after an interruption or after fixing the file. See docs/backend/import.md.`,
 	flags.StringVar(&f.encoding, "encoding", "utf-8", "`name` of the input's encoding, such as windows-1252; UTF-16 and UTF-32 are detected")
 	flags.StringVar(&f.timezone, "timezone", "", "time `zone` of dates that have no UTC offset, such as UTC, Europe/Berlin or +02:00")
 	flags.StringVar(&f.dateOrder, "date-order", "", "`order` of day and month in dates like 01/02/2024: dmy or mdy")
-	flags.Uint64Var(&f.base, "base", 0, "read a reply_to of this `sequence` plus n as the file's nth message (default: the conversation's last sequence before the import)")
+	flags.Uint64Var(&f.base, "base", 0,
+		"read a reply_to of this `sequence` plus n as the file's nth message (default: the conversation's last sequence before the import)")
 	flags.BoolVar(&f.notify, "notify", false, "push the imported messages to members and leave them unread")
 	flags.BoolVar(&f.progress, "progress", false, "show a progress bar on standard error (default: if it is a terminal)")
 	return cmd
@@ -76,11 +77,13 @@ func (f *importFlags) options(cmd *cobra.Command) (o importer.Options, err error
 	if f.dateOrder != "" && f.dateOrder != "dmy" && f.dateOrder != "mdy" {
 		return o, usagef("invalid value %q for --date-order: expected dmy or mdy", f.dateOrder)
 	}
-	if o.Encoding, err = htmlindex.Get(f.encoding); err != nil {
+	o.Encoding, err = htmlindex.Get(f.encoding)
+	if err != nil {
 		return o, usagef("invalid value %q for --encoding: expected a name such as windows-1252, iso-8859-2 or shift_jis", f.encoding)
 	}
 	if f.timezone != "" {
-		if o.Dates.Zone, err = importer.ParseZone(f.timezone); err != nil {
+		o.Dates.Zone, err = importer.ParseZone(f.timezone)
+		if err != nil {
 			return o, usagef("invalid value %q for --timezone: %w", f.timezone, err)
 		}
 	}
@@ -93,7 +96,9 @@ func (f *importFlags) options(cmd *cobra.Command) (o importer.Options, err error
 // importRequestTimeout is well above the time that the server allows itself for a request.
 const importRequestTimeout = 2 * time.Minute
 
-func (o *operator) runImport(ctx context.Context, conversation string, in io.Reader, options importer.Options, display *importDisplay) error {
+func (o *operator) runImport(
+	ctx context.Context, conversation string, in io.Reader, options importer.Options, display *importDisplay,
+) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM) // to remove the temporary files
 	defer stop()
 	options.Report, options.Progress = display.report, display.progress

@@ -55,7 +55,8 @@ func TestImportTellsSimilarLinesApart(t *testing.T) {
 
 	group := a.group()
 	a.imports(group, importLine("ann", 0, "a", `"metadata":{"x":"<é>","y":{"b":1,"a":2}}`))
-	a.imports(group, importLine("ann", 0, "a", `"kind":"text"`, `"media":[]`, `"metadata":{"y": {"a":2, "b":1}, "x":"\u003c\u00e9>"}`), "0 stored, 1 already")
+	a.imports(group, importLine("ann", 0, "a", `"kind":"text"`, `"media":[]`, `"metadata":{"y": {"a":2, "b":1}, "x":"\u003c\u00e9>"}`),
+		"0 stored, 1 already")
 }
 
 func TestImportResumesAfterEdit(t *testing.T) {
@@ -99,7 +100,8 @@ func TestImportAtRulesVersion1(t *testing.T) {
 	server.start()
 	a := connectAdmin(t, "http://"+server.config.Listen, server.config.Data)
 	group := a.group()
-	file := importLine("ann", 0, "a") + importLine("zed", 1, "stranger") + importLine("bob", 2, "b", `"reply_to":2`) + importLine("ann", 3, "c", `"metadata":{"n":1}`)
+	file := importLine("ann", 0, "a") + importLine("zed", 1, "stranger") +
+		importLine("bob", 2, "b", `"reply_to":2`) + importLine("ann", 3, "c", `"metadata":{"n":1}`)
 	_, notices, err := a.run(file, "import", group)
 	if err == nil || !strings.Contains(err.Error(), "rejected 2") || strings.Count(notices, "as with --notify") != 1 ||
 		strings.Count(notices, "line 2: rejected") != 1 || !strings.Contains(notices, "metadata needs rules version 2") {

@@ -21,7 +21,8 @@ import (
 
 // importLine is a message with further fields. Its timestamp is the given second of a day.
 func importLine(from string, second int, text string, fields ...string) string {
-	return fmt.Sprintf(`{"from":%q,"at":%d,"text":%q%s}`+"\n", from, 1714521600+second, text, strings.Join(append([]string{""}, fields...), ","))
+	return fmt.Sprintf(`{"from":%q,"at":%d,"text":%q%s}`+"\n",
+		from, 1714521600+second, text, strings.Join(append([]string{""}, fields...), ","))
 }
 
 // eachMessage calls f with the text of each user message: "text>quoted" for a reply to one of
@@ -40,7 +41,8 @@ func (a *adminClient) eachMessage(conversation string, f func(string)) {
 		}
 		a.request(a.key, fmt.Sprintf("GET /admin/conversations/%s/messages?limit=200&after=%d", conversation, after), "", &page)
 		for _, m := range page.Messages {
-			if recent[m.Seq%1000] = m.Text; m.ReplyTo != 0 {
+			recent[m.Seq%1000] = m.Text
+			if m.ReplyTo != 0 {
 				f(m.Text + ">" + recent[m.ReplyTo%1000])
 			} else if m.Kind != "system" {
 				f(m.Text)
@@ -56,7 +58,8 @@ func (a *adminClient) wantMessages(conversation string, want ...string) {
 	var got []string
 	a.eachMessage(conversation, func(text string) { got = append(got, text) })
 	if !slices.Equal(got, want) {
-		a.t.Errorf("the conversation has %d messages %.400s, want %d %.400s", len(got), fmt.Sprintf("%q", got), len(want), fmt.Sprintf("%q", want))
+		a.t.Errorf("the conversation has %d messages %.400s, want %d %.400s",
+			len(got), fmt.Sprintf("%q", got), len(want), fmt.Sprintf("%q", want))
 	}
 }
 
@@ -122,13 +125,15 @@ func TestImportAgainAfterChanges(t *testing.T) {
 	a.imports(group, importLine("ann", 0, "new")+ok+ok+ok+two+three, "2 stored, 4 already")
 	a.wantMessages(group, "ok", "ok", "one", "two", "three", "new", "ok")
 
-	a.imports(group, ok+ok+one+importLine("bob", 2, "too")+three, "line 4: warning: skipped, because it was imported as message 5 with different content")
+	a.imports(group, ok+ok+one+importLine("bob", 2, "too")+three,
+		"line 4: warning: skipped, because it was imported as message 5 with different content")
 	a.request(ann, "PATCH /conversations/"+group+"/messages/4", `{"text":"edited"}`, nil)
 	a.imports(group, one, "0 stored, 1 already")
 	for _, seq := range []string{"5", "6", "7"} {
 		a.request(a.key, "DELETE /admin/conversations/"+group+"/messages/"+seq, "", nil)
 	}
-	a.imports(group, one+two+three, "line 2: warning: skipped", "line 3: warning: skipped, because it was imported as message 6 and then deleted")
+	a.imports(group, one+two+three, "line 2: warning: skipped",
+		"line 3: warning: skipped, because it was imported as message 6 and then deleted")
 
 	// A deleted message that was never imported does not account for a line.
 	a.request(ann, "POST /conversations/"+group+"/messages", `{"text":"live"}`, nil)
@@ -141,7 +146,8 @@ func TestImportRepliesQuoteTheirLine(t *testing.T) {
 	a := newAdminClient(t)
 	group := a.group()
 	file := importLine("ann", 0, "hi") + importLine("zed", 1, "stranger") + importLine("bob", 2, "question") + importLine("ann", 3, "other") +
-		importLine("ann", 4, "answer", `"reply_to":4`) + importLine("bob", 5, "welcome", `"reply_to":3`) + importLine("bob", 6, "thanks", `"reply_to":6`)
+		importLine("ann", 4, "answer", `"reply_to":4`) + importLine("bob", 5, "welcome", `"reply_to":3`) +
+		importLine("bob", 6, "thanks", `"reply_to":6`)
 	busy := a.through(func(n int32, w http.ResponseWriter, forward func(http.ResponseWriter)) {
 		if n == 2 {
 			if _, _, err := a.run("", "send", "live", "--from", "bob", "--conversation", group); err != nil {
@@ -150,13 +156,15 @@ func TestImportRepliesQuoteTheirLine(t *testing.T) {
 		}
 		forward(w)
 	})
-	busy.imports(group, file, `{"imported":5}`, "line 2: rejected: unknown_user", "line 6: rejected: it replies to a line that was rejected", "error: rejected 2")
+	busy.imports(group, file, `{"imported":5}`, "line 2: rejected: unknown_user",
+		"line 6: rejected: it replies to a line that was rejected", "error: rejected 2")
 	a.imports(group, strings.Replace(file, "zed", "u55", 1), `{"imported":7}`)
 	a.wantMessages(group, "hi", "question", "other", "live", "answer>question", "thanks>answer", "stranger", "welcome>stranger")
 
 	group = a.group()
 	a.ok("send", "live", "--from", "bob", "--conversation", group)
-	a.imports(group, importLine("ann", 0, "a", `"reply_to":2`)+importLine("ann", 1, "b", `"reply_to":4`), `line 2: rejected: "reply_to" is 4`, "error: rejected 1")
+	a.imports(group, importLine("ann", 0, "a", `"reply_to":2`)+importLine("ann", 1, "b", `"reply_to":4`),
+		`line 2: rejected: "reply_to" is 4`, "error: rejected 1")
 	a.imports(group, importLine("ann", 2, "c", `"id":2`)+importLine("bob", 3, "d", `"id":3`, `"reply_to":2.0`), `"id" is not stored`)
 	a.wantMessages(group, "live", "a>live", "c", "d>c")
 }
@@ -210,7 +218,8 @@ func TestImportFileWithFlags(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.fails("line 1: byte 0xFC is not UTF-8", "import", group, file)
-	out, notices, err := a.run("", "import", group, file, "--key", narrow, "--encoding", "cp1252", "--timezone", "+02:00", "--date-order", "dmy", "--progress")
+	out, notices, err := a.run("", "import", group, file, "--key", narrow,
+		"--encoding", "cp1252", "--timezone", "+02:00", "--date-order", "dmy", "--progress")
 	if err != nil || out != "{\"imported\":1}\n" || !strings.Contains(notices, "importing") {
 		t.Errorf("got %q, %q, %v", out, notices, err)
 	}
@@ -231,17 +240,20 @@ func TestImportIsQuietAndKeepsFormerMembers(t *testing.T) {
 	a.ok("remove", group, "u55")
 	a.request(bob, "POST /conversations/"+group+"/messages", `{"text":"live"}`, nil)
 	a.imports(group, importLine("u55", 0, "a", `"metadata":{"n": 12345678901234567890}`)+
-		importLine("u55", 1, "x", `"metadata":{"n":"`+strings.Repeat("x", parley.MetadataMax)+`"}`)+importLine("u55", 2, "b")+importLine("ann", 3, "c"),
+		importLine("u55", 1, "x", `"metadata":{"n":"`+strings.Repeat("x", parley.MetadataMax)+`"}`)+
+		importLine("u55", 2, "b")+importLine("ann", 3, "c"),
 		"line 2: rejected: too_large", "error: rejected 1")
 	a.wantMessages(group, "live", "a", "b", "c")
 	wantUnread(bob, 0)
 	var page json.RawMessage
-	if a.request(bob, "GET /conversations/"+group+"/messages", "", &page); !strings.Contains(string(page), `"metadata":{"n":12345678901234567890}`) {
+	a.request(bob, "GET /conversations/"+group+"/messages", "", &page)
+	if !strings.Contains(string(page), `"metadata":{"n":12345678901234567890}`) {
 		t.Errorf("no metadata in %s", page)
 	}
 
 	// The REST default and --notify leave messages unread, and a quiet import does not hide them.
-	a.request(a.key, "POST /admin/conversations/"+group+"/messages", `{"after":6,"messages":[{"from":"ann","at":"2024-05-02T00:00:00Z","text":"d"}]}`, nil)
+	a.request(a.key, "POST /admin/conversations/"+group+"/messages",
+		`{"after":6,"messages":[{"from":"ann","at":"2024-05-02T00:00:00Z","text":"d"}]}`, nil)
 	if _, _, err := a.run(importLine("ann", 4, "e"), "import", group, "--notify"); err != nil {
 		t.Fatal(err)
 	}

@@ -18,15 +18,21 @@ import (
 func (o *operator) manageCommands() []*cobra.Command {
 	const conversationAndUser = "a conversation ID and a user name"
 	return []*cobra.Command{
-		o.usersCommand(), o.profileCommand(), o.conversationsCommand(), o.createCommand(), o.updateCommand(), o.addCommand(), o.roleCommand(), o.revokeCommand(),
-		o.pathCommand("remove CONVERSATION USER", "Remove a member from a conversation", conversationAndUser, http.MethodDelete, "/conversations/%s/members/%s"),
-		o.pathCommand("ban CONVERSATION USER", "Remove a user from a conversation and keep them from rejoining", conversationAndUser, http.MethodPut, "/conversations/%s/bans/%s"),
-		o.pathCommand("unban CONVERSATION USER", "Allow a banned user to join a conversation again", conversationAndUser, http.MethodDelete, "/conversations/%s/bans/%s"),
-		o.pathCommand("bans CONVERSATION", "List the users who are banned from a conversation", "a conversation ID", http.MethodGet, "/conversations/%s/bans"),
-		o.pathCommand("suspend USER", "Disconnect a user and reject their tokens until they are reinstated", "a user name", http.MethodPut, "/users/%s/suspension"),
+		o.usersCommand(), o.profileCommand(), o.conversationsCommand(), o.createCommand(),
+		o.updateCommand(), o.addCommand(), o.roleCommand(), o.revokeCommand(),
+		o.pathCommand("remove CONVERSATION USER", "Remove a member from a conversation",
+			conversationAndUser, http.MethodDelete, "/conversations/%s/members/%s"),
+		o.pathCommand("ban CONVERSATION USER", "Remove a user from a conversation and keep them from rejoining",
+			conversationAndUser, http.MethodPut, "/conversations/%s/bans/%s"),
+		o.pathCommand("unban CONVERSATION USER", "Allow a banned user to join a conversation again",
+			conversationAndUser, http.MethodDelete, "/conversations/%s/bans/%s"),
+		o.pathCommand("bans CONVERSATION", "List the users who are banned from a conversation",
+			"a conversation ID", http.MethodGet, "/conversations/%s/bans"),
+		o.pathCommand("suspend USER", "Disconnect a user and reject their tokens until they are reinstated",
+			"a user name", http.MethodPut, "/users/%s/suspension"),
 		o.pathCommand("reinstate USER", "End the suspension of a user", "a user name", http.MethodDelete, "/users/%s/suspension"),
-		o.pathCommand("delete-conversation CONVERSATION", "Delete a conversation with its messages and attachments, permanently", "a conversation ID",
-			http.MethodDelete, "/conversations/%s"),
+		o.pathCommand("delete-conversation CONVERSATION", "Delete a conversation with its messages and attachments, permanently",
+			"a conversation ID", http.MethodDelete, "/conversations/%s"),
 	}
 }
 
@@ -189,7 +195,8 @@ func (o *operator) updateCommand() *cobra.Command {
 	for _, name := range []string{"title", "description", "picture"} {
 		texts[name] = flags.String(name, "", "new "+name+" of the conversation")
 	}
-	flags.StringSliceVar(&policy, "policy", nil, "`rules` that replace the policy: any of admins_send, members_add, members_edit and open_history, or '' for none")
+	flags.StringSliceVar(&policy, "policy", nil,
+		"`rules` that replace the policy: any of admins_send, members_add, members_edit and open_history, or '' for none")
 	flags.DurationVar(&timer, "timer", 0, "time after which new messages disappear; 0 turns the timer off")
 	flags.BoolVar(&encrypt, "encrypt", false, "turn on end-to-end encryption in a direct conversation or group; this cannot be undone")
 	flags.StringVar(&metadata, "metadata", "", "`JSON` object that replaces the conversation's metadata; {} removes it")
@@ -218,10 +225,13 @@ func (o *operator) addCommand() *cobra.Command {
 
 func (o *operator) roleCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "role CONVERSATION USER member|admin|owner", Short: "Set a member's role", Args: exactly(3, "a conversation ID, a user name and a role"),
+		Use:     "role CONVERSATION USER member|admin|owner",
+		Short:   "Set a member's role",
+		Args:    exactly(3, "a conversation ID, a user name and a role"),
 		Example: `  parley admin role "$CONVERSATION" bob admin`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.call(cmd.Context(), http.MethodPut, adminPath("/conversations/%s/members/%s/role", args[:2]...), map[string]any{"role": args[2]}, "")
+			return o.call(cmd.Context(), http.MethodPut, adminPath("/conversations/%s/members/%s/role", args[:2]...),
+				map[string]any{"role": args[2]}, "")
 		},
 	}
 }

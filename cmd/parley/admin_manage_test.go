@@ -21,7 +21,9 @@ func (a *adminClient) prints(args []string, want ...string) {
 
 func TestAdminManagesConversations(t *testing.T) {
 	a := newAdminClient(t)
-	create := []string{"create", "--as", "shop", "--title", "Order", "--members", "ann", "--external-id", "order 17/a", "--metadata", `{"n": 17}`}
+	create := []string{
+		"create", "--as", "shop", "--title", "Order", "--members", "ann", "--external-id", "order 17/a", "--metadata", `{"n": 17}`,
+	}
 	var order struct{ ID string }
 	a.decode(a.ok(create...), &order)
 	a.prints(create, order.ID, `"metadata":{"n":17}`)
@@ -65,7 +67,8 @@ func TestAdminManagesConversations(t *testing.T) {
 
 	a.ok("update", order.ID, "--encrypt")
 	a.prints(show, `"encrypted":true`)
-	if _, _, err := a.run(`{"from": "ann", "at": "2024-05-01T12:00:00Z", "text": "hello"}`, "import", order.ID); err == nil || !strings.Contains(err.Error(), "end-to-end encrypted") {
+	_, _, err := a.run(`{"from": "ann", "at": "2024-05-01T12:00:00Z", "text": "hello"}`, "import", order.ID)
+	if err == nil || !strings.Contains(err.Error(), "end-to-end encrypted") {
 		t.Errorf("import into an encrypted conversation: %v", err)
 	}
 

@@ -23,13 +23,16 @@ func (o *operator) replyCommands() []*cobra.Command {
 
 func (o *operator) editCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "edit CONVERSATION SEQ TEXT", Short: "Replace the text of any message", Args: exactly(3, "a conversation ID, a sequence number and the new text"),
+		Use:     "edit CONVERSATION SEQ TEXT",
+		Short:   "Replace the text of any message",
+		Args:    exactly(3, "a conversation ID, a sequence number and the new text"),
 		Example: `  parley admin edit "$CONVERSATION" 17 "Your order ships on Friday"`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if seq, err := strconv.ParseUint(args[1], 10, 64); err != nil || seq == 0 {
 				return usagef("invalid sequence number %q: expected a whole number from 1", args[1])
 			}
-			return o.call(cmd.Context(), http.MethodPatch, adminPath("/conversations/%s/messages/%s", args[:2]...), map[string]any{"text": args[2]}, "")
+			return o.call(cmd.Context(), http.MethodPatch, adminPath("/conversations/%s/messages/%s", args[:2]...),
+				map[string]any{"text": args[2]}, "")
 		},
 	}
 }
@@ -37,10 +40,13 @@ func (o *operator) editCommand() *cobra.Command {
 func (o *operator) typingCommand() *cobra.Command {
 	stop := false
 	cmd := &cobra.Command{
-		Use: "typing CONVERSATION USER", Short: "Show for a few seconds that a member is typing", Args: exactly(2, "a conversation ID and a user name"),
+		Use:     "typing CONVERSATION USER",
+		Short:   "Show for a few seconds that a member is typing",
+		Args:    exactly(2, "a conversation ID and a user name"),
 		Example: `  parley admin typing "$CONVERSATION" assistant`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.call(cmd.Context(), http.MethodPost, adminPath("/conversations/%s/typing", args[0]), map[string]any{"from": args[1], "stopped": stop}, "")
+			return o.call(cmd.Context(), http.MethodPost, adminPath("/conversations/%s/typing", args[0]),
+				map[string]any{"from": args[1], "stopped": stop}, "")
 		},
 	}
 	cmd.Flags().BoolVar(&stop, "stop", false, "hide the typing indicator instead")
@@ -66,7 +72,8 @@ stored when the input ends, or when a reader stops it. Prints its sequence numbe
 				return err
 			}
 			w := replyWriter{o: o, path: fmt.Sprintf("%s/%d", path, result.Seq)}
-			if result.Stopped, err = w.copy(cmd.Context(), cmd.InOrStdin()); err != nil {
+			result.Stopped, err = w.copy(cmd.Context(), cmd.InOrStdin())
+			if err != nil {
 				return err
 			}
 			return json.NewEncoder(o.out).Encode(result)
@@ -135,7 +142,8 @@ func (w *replyWriter) copy(ctx context.Context, in io.Reader) (stopped bool, err
 				return false, fmt.Errorf("read standard input: %w", p.err)
 			}
 		}
-		if stopped, err = w.append(ctx); err != nil {
+		stopped, err = w.append(ctx)
+		if err != nil {
 			return false, err
 		}
 	}

@@ -25,7 +25,9 @@ func (o *operator) searchCommand() *cobra.Command {
 	}
 	archive := false
 	cmd := &cobra.Command{
-		Use: "search QUERY", Short: "Search messages, and print them as JSON Lines", Args: exactly(1, "one query; put quotes around several words"),
+		Use:   "search QUERY",
+		Short: "Search messages, and print them as JSON Lines",
+		Args:  exactly(1, "one query; put quotes around several words"),
 		Long: `Print the messages whose text, caption or file names contain every part of the query,
 whatever the case and accents. Without --user or --conversation, this reads all messages
 of the tenant. Encrypted messages are never searched.`,

@@ -34,7 +34,8 @@ func (a *audiences) Set(text string) error {
 		return errors.New("expected values separated by commas, without brackets")
 	}
 	for _, one := range append([]string{text}, strings.Split(text, ",")...) {
-		if one = strings.TrimSpace(one); one != "" && !slices.Contains(*a, one) {
+		one = strings.TrimSpace(one)
+		if one != "" && !slices.Contains(*a, one) {
 			*a = append(*a, one)
 		}
 	}

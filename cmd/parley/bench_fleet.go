@@ -33,7 +33,8 @@ Fails if a sync omits a change or a message is not pushed.`,
   parley bench fleet --layouts 3x1@/opt/parley-0.2.0,3x256 --return-rate 0`,
 		Args: exactly(0, "no arguments"),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if o.Executable, err = os.Executable(); err != nil {
+			o.Executable, err = os.Executable()
+			if err != nil {
 				return err
 			}
 			o.Progress = cmd.ErrOrStderr()
@@ -41,7 +42,8 @@ Fails if a sync omits a change or a message is not pushed.`,
 		},
 	}
 	flags := c.Flags()
-	flags.StringSliceVar(&o.Layouts, "layouts", []string{"3x1", "3x64+redis"}, "clusters to compare with the first, as NODESxSHARDS[+redis][@PROGRAM]")
+	flags.StringSliceVar(&o.Layouts, "layouts", []string{"3x1", "3x64+redis"},
+		"clusters to compare with the first, as NODESxSHARDS[+redis][@PROGRAM]")
 	flags.IntVar(&o.Rounds, "pairs", 1, "number of interleaved rounds")
 	flags.BoolVar(&o.TLS, "tls", false, "use TLS for clients and between the nodes")
 	flags.IntVar(&o.Users, "users", 300, "number of users")

@@ -60,7 +60,8 @@ func (s *chatSession) accountError(err error) error {
 }
 
 // chatUnlinked is the state of a device that the user's account key has not signed.
-const chatUnlinked = "* this device is not linked: it lacks your encrypted history, and contacts see it as unverified; use /link or /restore"
+const chatUnlinked = "* this device is not linked: it lacks your encrypted history, and contacts see it as unverified; " +
+	"use /link or /restore"
 
 func (s *chatSession) printAccount() error {
 	a, err := s.keys.Account()
@@ -147,7 +148,8 @@ func (s *chatSession) logOut(argument string) error {
 	question := "Log out, and remove this device from the server?"
 	if s.keys != nil {
 		var err error
-		if a, err = s.keys.Account(); err != nil {
+		a, err = s.keys.Account()
+		if err != nil {
 			return err
 		}
 		question = "Log out, and delete this device's keys and messages? It has no backup: encrypted messages that no other device has are lost."

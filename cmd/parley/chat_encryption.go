@@ -268,7 +268,8 @@ func (s *chatSession) showAbsent(id parley.ConversationID, sent bool) {
 		return
 	}
 	if x := &s.of(id).encryption; line != x.absent {
-		if x.absent = line; line != "" {
+		x.absent = line
+		if line != "" {
 			s.print("[" + chatName(v) + "] " + line)
 		}
 	}

@@ -50,7 +50,8 @@ func (s *chatSession) showHits(ctx context.Context) error {
 		s.print(fmt.Sprintf("* found in [%s] %d %s: %s", s.name(m.Conversation), m.Seq, chatFrom(m), chatClean(r.Hits[i].Text)))
 	}
 	s.showSkipped(r.Skipped)
-	switch q.options.Cursor = r.Cursor; {
+	q.options.Cursor = r.Cursor
+	switch {
 	case r.Cursor != nil:
 		s.print("* /more continues the search")
 		return nil

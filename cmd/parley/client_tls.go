@@ -36,7 +36,8 @@ func (t *clientTLSFlags) config(f *pflag.FlagSet) (c *tls.Config, err error) {
 	}
 	c = &tls.Config{MinVersion: tls.VersionTLS12, ServerName: t.serverName}
 	if t.caFile != "" {
-		if c.RootCAs, err = textfile.CertPool(t.caFile); err != nil {
+		c.RootCAs, err = textfile.CertPool(t.caFile)
+		if err != nil {
 			return nil, fmt.Errorf("--%s-ca: %w", t.flag, err)
 		}
 	}

@@ -37,7 +37,8 @@ PARLEY_CLUSTER_CREDENTIALS and the --config file. Progress goes to standard erro
 	}
 	cmd.AddCommand(clusterCredentialsCommand(), clusterInitCommand(), clusterRestoreCommand(), clusterStatusCommand(),
 		clusterAddCommand(), clusterRemoveCommand(), clusterTransferCommand(), clusterSetCommand(),
-		clusterSplitCommand(), clusterMoveCommand(), clusterDrainCommand(), clusterRebalanceCommand(), clusterPauseCommand(), clusterRepairCommand(),
+		clusterSplitCommand(), clusterMoveCommand(), clusterDrainCommand(),
+		clusterRebalanceCommand(), clusterPauseCommand(), clusterRepairCommand(),
 		clusterRecoverCommand())
 	return cmd
 }
@@ -63,13 +64,15 @@ func (t *clusterTool) local(cmd *cobra.Command, run func(ctx context.Context, ar
 	addConfigFlag(f)
 	f.BoolVar(&t.json, "json", false, "print the result as JSON")
 	f.StringSliceVar(&t.peers, "peers", nil, "cluster `addresses` (HOST:PORT) of the nodes")
-	f.StringVar(&t.credentials, "cluster-credentials", "", "`directory` with the cluster's TLS credentials (default: plain TCP, on loopback only)")
+	f.StringVar(&t.credentials, "cluster-credentials", "",
+		"`directory` with the cluster's TLS credentials (default: plain TCP, on loopback only)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		sources, err := config.Load(cmd.Flags(), configSchema(cmd))
 		if err != nil {
 			return fmt.Errorf("%w: %w", errUsage, err)
 		}
-		if t.tls, err = peer.Load(t.credentials); err != nil {
+		t.tls, err = peer.Load(t.credentials)
+		if err != nil {
 			return sources.Explain(fmt.Errorf("--cluster-credentials: %w", err))
 		}
 		for _, address := range t.peers {
@@ -111,7 +114,8 @@ func (t *clusterTool) ask(ctx context.Context, request func(context.Context) err
 	defer cancel()
 	err := request(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf(`no result after %s; the change may still take effect, so check "parley cluster status": %w`, formatValue(t.timeout), err)
+		return fmt.Errorf(`no result after %s; the change may still take effect, so check "parley cluster status": %w`,
+			formatValue(t.timeout), err)
 	}
 	return err
 }
@@ -210,7 +214,8 @@ Whoever has these files can read and change all data. Only --renew needs ca.key.
 		},
 	}
 	cmd.Flags().BoolVar(&t.json, "json", false, "print the result as JSON")
-	cmd.Flags().BoolVar(&renew, "renew", false, "replace tls.crt and tls.key by new ones from the CA in DIR; running processes load them without a restart")
+	cmd.Flags().BoolVar(&renew, "renew", false,
+		"replace tls.crt and tls.key by new ones from the CA in DIR; running processes load them without a restart")
 	return cmd
 }
 

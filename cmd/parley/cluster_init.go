@@ -48,12 +48,16 @@ A restored backup of several shards keeps its shards and its head size. They spr
 	f.StringVar(&c.Data, "data", "data", "data `directory` of the server")
 	f.StringVar(&listen, "cluster-listen", "", "cluster `address` on which this node will listen, as HOST:PORT, or PORT for loopback")
 	f.StringVar(&advertise, "cluster-advertise", "", "this node's `address` in --peers (default: the one that matches --cluster-listen)")
-	f.Var(&head, "head-size", "size of each head (memtable) on all nodes, from 64KiB to 1GiB; it cannot be changed later; a container memory limit can lower the default")
+	f.Var(&head, "head-size", "size of each head (memtable) on all nodes, from 64KiB to 1GiB; it cannot be changed later; "+
+		"a container memory limit can lower the default")
 	f.StringVar(&stores[0], "media-store", "", "`location` of attachments that all nodes can reach; required if the server has attachments")
-	f.StringVar(&stores[1], "archive", "", "`location` of archived messages that all nodes can reach; required if the server has archived messages")
-	f.StringVar(&stores[2], "copy-media-from", "", "`location` that was the server's --media-store so far; its objects are copied to --media-store")
+	f.StringVar(&stores[1], "archive", "",
+		"`location` of archived messages that all nodes can reach; required if the server has archived messages")
+	f.StringVar(&stores[2], "copy-media-from", "",
+		"`location` that was the server's --media-store so far; its objects are copied to --media-store")
 	f.StringVar(&stores[3], "copy-archive-from", "", "`location` that was the server's --archive so far; its objects are copied to --archive")
-	f.BoolVar(&c.AllowMissingMedia, "allow-missing-media", false, "convert although --media-store lacks attachments, such as those deleted since a restored backup was made")
+	f.BoolVar(&c.AllowMissingMedia, "allow-missing-media", false,
+		"convert although --media-store lacks attachments, such as those deleted since a restored backup was made")
 	return t.local(cmd, func(ctx context.Context, _ []string) (err error) {
 		switch {
 		case head < 64<<10 || head > 1<<30:
@@ -63,7 +67,8 @@ A restored backup of several shards keeps its shards and its head size. They spr
 		case stores[3] != "" && stores[1] == "":
 			return usagef("--copy-archive-from requires --archive")
 		}
-		if c.Addresses, err = foundingAddresses(listen, advertise, t.peers); err != nil {
+		c.Addresses, err = foundingAddresses(listen, advertise, t.peers)
+		if err != nil {
 			return usagef("%w", err)
 		}
 		if err := checkOwner(c.Data, "cluster init"); err != nil {
@@ -91,7 +96,8 @@ A restored backup of several shards keeps its shards and its head size. They spr
 			}
 			*s.to = store
 		}
-		if c.HeadSize = int(head); !f.Changed("head-size") && memoryLimit() > 0 {
+		c.HeadSize = int(head)
+		if !f.Changed("head-size") && memoryLimit() > 0 {
 			c.HeadSize = fitted(c.HeadSize, memoryLimit()/32) // as the server does with its default of four heads
 		}
 		return t.convert(ctx, c, progress(cmd.ErrOrStderr()))
@@ -137,7 +143,8 @@ func foundingAddresses(listen, self string, peers []string) (addresses []string,
 		}
 	}
 	if self == "" {
-		if self, err = member.Address(listen, peers); err != nil {
+		self, err = member.Address(listen, peers)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -160,9 +167,11 @@ func checkShared(warnings io.Writer, flag, location, data string) error {
 		return err
 	}
 	if below, err := filepath.Rel(data, dir); err == nil && filepath.IsLocal(below) {
-		return usagef("--%s (%s) is inside the data directory, where the other nodes cannot reach it; choose a shared location, and pass this one as --copy-%s-from if the server has used it",
+		return usagef("--%s (%s) is inside the data directory, where the other nodes cannot reach it; "+
+			"choose a shared location, and pass this one as --copy-%s-from if the server has used it",
 			flag, location, strings.TrimSuffix(flag, "-store"))
 	}
-	_, _ = fmt.Fprintf(warnings, "warning: --%s is a directory; it must be on a file system that all nodes share, and that outlives this machine\n", flag)
+	_, _ = fmt.Fprintf(warnings, "warning: --%s is a directory; "+
+		"it must be on a file system that all nodes share, and that outlives this machine\n", flag)
 	return nil
 }

@@ -61,7 +61,8 @@ replicas. Self-repair uses it, and "parley cluster rebalance" moves some there a
 		if err != nil {
 			return err
 		}
-		return t.print(map[string]any{"address": address, "id": n.ID, "voters": r.Voters}, "%s is a voter with ID %v; the cluster has %d voters\n", address, n.ID, r.Voters)
+		return t.print(map[string]any{"address": address, "id": n.ID, "voters": r.Voters},
+			"%s is a voter with ID %v; the cluster has %d voters\n", address, n.ID, r.Voters)
 	})
 }
 
@@ -74,11 +75,13 @@ func (t *clusterTool) checkNewcomer(ctx context.Context, address string) (*peer.
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	switch a := t.client.Ask(ctx, []string{address})[0]; {
-	case slices.ContainsFunc([]error{peer.ErrCertificate, peer.ErrTLSMismatch, peer.ErrIncompatible, peer.ErrOtherCluster}, func(e error) bool { return errors.Is(a.Err, e) }):
+	case slices.ContainsFunc([]error{peer.ErrCertificate, peer.ErrTLSMismatch, peer.ErrIncompatible, peer.ErrOtherCluster},
+		func(e error) bool { return errors.Is(a.Err, e) }):
 		return nil, a.Err
 	case a.Status == nil:
 	case a.Status.Cluster != 0 && s.Cluster != 0 && a.Status.Cluster != s.Cluster:
-		return nil, fmt.Errorf("%w: %s belongs to cluster %v, not to %v; check the address and its --data", peer.ErrOtherCluster, address, a.Status.Cluster, s.Cluster)
+		return nil, fmt.Errorf("%w: %s belongs to cluster %v, not to %v; check the address and its --data",
+			peer.ErrOtherCluster, address, a.Status.Cluster, s.Cluster)
 	case a.Status.Self != address:
 		return nil, fmt.Errorf("the node at %s calls itself %s; add it by that address, or change its --peers", address, a.Status.Self)
 	}
@@ -86,7 +89,9 @@ func (t *clusterTool) checkNewcomer(ctx context.Context, address string) (*peer.
 }
 
 // awaitVoter follows a node until it votes.
-func (t *clusterTool) awaitVoter(ctx context.Context, address string, report func(step, detail string)) (*clusterReport, *peer.Node, error) {
+func (t *clusterTool) awaitVoter(
+	ctx context.Context, address string, report func(step, detail string),
+) (*clusterReport, *peer.Node, error) {
 	for ok := true; ok; ok = peer.Sleep(ctx, 100*time.Millisecond) {
 		s, err := t.status(ctx, statusTimeout)
 		if ctx.Err() != nil {
@@ -126,7 +131,8 @@ func findMember(s *peer.Status, name string) (*peer.Node, error) {
 		if n.Role == peer.RoleNone && !slices.Contains(s.Invited, n.Address) {
 			continue
 		}
-		if known = append(known, n.Address); n.Address == name || n.ID != 0 && n.ID.String() == name {
+		known = append(known, n.Address)
+		if n.Address == name || n.ID != 0 && n.ID.String() == name {
 			return n, nil
 		}
 	}
@@ -161,7 +167,8 @@ If the cluster has several shards, drain the node first, and stop it yourself.`,
 			return err
 		}
 		if err := t.unlist(ctx, n.Address); err != nil {
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s may still count as a spare; check with \"parley cluster remove\" again: %v\n", n.Address, err)
+			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s may still count as a spare; check with \"parley cluster remove\" again: %v\n",
+				n.Address, err)
 		}
 		voters := newClusterReport(s).Voters
 		if n.Votes() {

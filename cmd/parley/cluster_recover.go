@@ -39,7 +39,8 @@ consumers get a gap. If the command is interrupted, run it again. See docs/opera
 	f := cmd.Flags()
 	f.BoolVar(&all, "all", false, "recover every shard that has no leader")
 	f.BoolVar(&confirm, "confirm", false, "carry out the recovery, and accept the loss of data (default: a dry run)")
-	f.StringVar(&o.From, "from", "", "backup `location`, as the nodes reach it, for shards without a surviving replica and for erasures and revocations")
+	f.StringVar(&o.From, "from", "",
+		"backup `location`, as the nodes reach it, for shards without a surviving replica and for erasures and revocations")
 	f.BoolVar(&o.SkipRevocations, "skip-revocations", false, "read no erasures and revocations from a backup location")
 	return t.remote(cmd, recoverTimeout, func(ctx context.Context, args []string) error {
 		if all == (len(args) > 0) {
@@ -75,7 +76,8 @@ func (t *clusterTool) recoverShards(ctx context.Context, o recovery.Options, con
 	case p.Empty():
 		return t.print(p, "every shard has a leader; nothing to recover\n")
 	case !confirm:
-		return t.print(p, "%s\nThis was a dry run, and nothing has changed. To go ahead, repeat the command with --confirm.\n", describeRecovery(p))
+		return t.print(p, "%s\nThis was a dry run, and nothing has changed. To go ahead, repeat the command with --confirm.\n",
+			describeRecovery(p))
 	}
 	o.Progress(describeRecovery(p))
 	out, err := p.Run(ctx)
@@ -106,9 +108,11 @@ func describeRecovery(p *recovery.Plan) string {
 		case l.Resumed:
 			fmt.Fprintf(&text, "was recovered on %s as of %s, and serves no clients until this is finished.\n", l.Node, newest)
 		case l.Restore:
-			fmt.Fprintf(&text, "is restored on %s from the backup, which has more than any replica.\n  Changes after %s may be lost.\n", l.Node, newest)
+			fmt.Fprintf(&text, "is restored on %s from the backup, which has more than any replica.\n  Changes after %s may be lost.\n",
+				l.Node, newest)
 		default:
-			fmt.Fprintf(&text, "continues from the replica on %s, whose log ends at entry %d.\n  Changes after %s may be lost. Missing voters: %s.\n",
+			fmt.Fprintf(&text, "continues from the replica on %s, whose log ends at entry %d.\n  Changes after %s may be lost. "+
+				"Missing voters: %s.\n",
 				l.Node, l.Entry, newest, orDash(strings.Join(l.Missing, ", ")))
 		}
 	}
@@ -122,7 +126,8 @@ Replicas on the missing nodes are deleted if those come back.
 Repeated afterwards: erasures, blocks and revocations of API keys that other shards know.
 `)
 		if len(p.Backups) > 0 {
-			fmt.Fprintf(&text, "Also repeated where missing: %d erasures and revocations at %s.\nNot repeated, unless they were uploaded there:\n", p.Revocations, strings.Join(p.Backups, " and "))
+			fmt.Fprintf(&text, "Also repeated where missing: %d erasures and revocations at %s.\nNot repeated, unless they were uploaded there:\n",
+				p.Revocations, strings.Join(p.Backups, " and "))
 		} else {
 			text.WriteString("Not repeated, because no backup location is read (see --from):\n")
 		}
@@ -132,6 +137,7 @@ Repeated afterwards: erasures, blocks and revocations of API keys that other sha
 Never repeated: deletions of single messages.
 `)
 	}
-	text.WriteString("All clients of the cluster reconnect and compare their messages. Encrypted conversations get new\nkeys, and event consumers get a gap.\n")
+	text.WriteString("All clients of the cluster reconnect and compare their messages. " +
+		"Encrypted conversations get new\nkeys, and event consumers get a gap.\n")
 	return text.String()
 }

@@ -12,7 +12,12 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 )
 
-var repairModes = map[string]string{"on": placement.RepairOn, "off": placement.RepairOff, "pause": placement.RepairPaused, "resume": placement.RepairResume}
+var repairModes = map[string]string{
+	"on":     placement.RepairOn,
+	"off":    placement.RepairOff,
+	"pause":  placement.RepairPaused,
+	"resume": placement.RepairResume,
+}
 
 var errNoRepair = errors.New("the leader of shard 0 runs a release without self-repair; upgrade all nodes first")
 
@@ -39,9 +44,11 @@ the command line counts: the environment and the config file change no setting.`
 		},
 	}
 	f, rate, limit := cmd.Flags(), size(0), size(placement.DefaultSizeLimit)
-	delay := f.Duration("delay", placement.DefaultDelay, "how long a node is dead before its replicas are rebuilt, and how long all are up before they are balanced")
+	delay := f.Duration("delay", placement.DefaultDelay,
+		"how long a node is dead before its replicas are rebuilt, and how long all are up before they are balanced")
 	balance := f.Bool("balance", true, "also move replicas and leaders between working nodes to even them out")
-	down := f.Int("max-down", 0, "rebuild nothing while more than this `number` of a region's nodes are down; 0 means a fifth of them, at least 1, and never a whole zone")
+	down := f.Int("max-down", 0,
+		"rebuild nothing while more than this `number` of a region's nodes are down; 0 means a fifth of them, at least 1, and never a whole zone")
 	moves := f.Int("max-moves", 0, "`number` of replicas that are copied at once; 0 means a quarter of the nodes, at least 4")
 	f.Var(&rate, "copy-rate", "maximum bytes per second for copying each replica; 0 leaves only the sender's --snapshot-rate")
 	f.Var(&limit, "size-limit", "report a shard that is larger than this; 0 means no limit")

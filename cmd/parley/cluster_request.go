@@ -39,7 +39,8 @@ func (m metaRequest) send(ctx context.Context, c *peer.Client) error {
 func (m metaRequest) attempt(ctx context.Context, c *peer.Client) (again bool, err error) {
 	var body []byte
 	if m.in != nil {
-		if body, err = json.Marshal(m.in); err != nil {
+		body, err = json.Marshal(m.in)
+		if err != nil {
 			return false, err
 		}
 	}
@@ -52,7 +53,10 @@ func (m metaRequest) attempt(ctx context.Context, c *peer.Client) (again bool, e
 		return false, err
 	}
 	defer func() { _ = conn.Close() }()
-	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }, DisableKeepAlives: true}
+	transport := &http.Transport{
+		DialContext:       func(context.Context, string, string) (net.Conn, error) { return conn, nil },
+		DisableKeepAlives: true,
+	}
 	r, err := transport.RoundTrip(q)
 	if err != nil {
 		return true, err

@@ -41,14 +41,16 @@ See docs/operate/cluster-backup.md.`,
 	f.IntVar(&c.Replicas, "replicas", 0, "`number` of nodes that hold each shard (default: all --peers with one shard, and otherwise 3)")
 	f.StringVar(&archive, "archive", "", "`location` of the cluster's --archive; needed if an erased user has archived messages")
 	f.StringVar(&c.Backup, "backup", "", "restore the backup with this `ID` (see \"parley backup list\") and replay no log")
-	f.StringVar(&moment, "to", "", "replay the log up to this `time`, such as 2026-12-24T18:00:00Z (default: the latest that all shards have shipped)")
+	f.StringVar(&moment, "to", "",
+		"replay the log up to this `time`, such as 2026-12-24T18:00:00Z (default: the latest that all shards have shipped)")
 	f.BoolVar(&c.AllowIncomplete, "allow-incomplete", false, "restore each shard as far as its shipped log goes, although others go further")
 	f.BoolVar(&c.SkipRevocations, "skip-revocations", false,
 		"do not repeat later revocations of devices and invitations, bans, blocks and removals; erased users and revoked API keys still stay out")
 	f.DurationVar(&c.Timeout, "timeout", 10*time.Minute, "how long to wait for a node that does not take part")
 	return t.local(cmd, func(ctx context.Context, args []string) (err error) {
 		if moment != "" {
-			if c.To, err = time.Parse(time.RFC3339, moment); err != nil {
+			c.To, err = time.Parse(time.RFC3339, moment)
+			if err != nil {
 				return usagef("--to (%q) must be an RFC 3339 time such as 2026-12-24T18:00:00Z", moment)
 			} else if c.Backup != "" {
 				return usagef("--to cannot be combined with --backup; remove one")
@@ -60,11 +62,13 @@ See docs/operate/cluster-backup.md.`,
 		if c.ClusterListen == "" {
 			return usagef("set --cluster-listen and --peers as this node will use them")
 		}
-		if c.Addresses, err = foundingAddresses(c.ClusterListen, advertise, t.peers); err != nil {
+		c.Addresses, err = foundingAddresses(c.ClusterListen, advertise, t.peers)
+		if err != nil {
 			return usagef("%w", err)
 		}
 		if archive != "" {
-			if c.Archive, err = object.Open(archive); err != nil {
+			c.Archive, err = object.Open(archive)
+			if err != nil {
 				return usagef("--archive: %w", err)
 			}
 			defer func() { _ = c.Archive.Close() }() // it was only read

@@ -28,7 +28,8 @@ the command line counts here: the environment and the config file change no sett
 	settings := pflag.NewFlagSet("settings", pflag.ContinueOnError)
 	settings.Duration("edit-window", 0, "how long after sending an author can edit a message; 0 means no limit")
 	settings.Duration("delete-window", 0, "how long after sending an author can delete a message for everyone; 0 means no limit")
-	settings.Duration("retention", 0, "delete messages older than this in all conversations, permanently; at least 1h, and 0 keeps them forever")
+	settings.Duration("retention", 0,
+		"delete messages older than this in all conversations, permanently; at least 1h, and 0 keeps them forever")
 	settings.Bool("refuse-blocked", false, "return a \"blocked\" error to blocked senders instead of a normal receipt")
 	settings.Bool("events", false, "record events for the event feed, webhooks, Kafka and notifications")
 	cmd.Flags().AddFlagSet(settings)

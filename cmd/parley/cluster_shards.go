@@ -47,7 +47,8 @@ func planned(cmd *cobra.Command, change *placement.Change, prepare func(args []s
 		case change.DryRun || noWait:
 			return t.print(r, "%s", describeSteps(r))
 		}
-		if r, err = t.followPlan(ctx, r, cmd.ErrOrStderr()); err != nil {
+		r, err = t.followPlan(ctx, r, cmd.ErrOrStderr())
+		if err != nil {
 			return err
 		}
 		return t.print(r, "done; shards: %d, nodes: %d\n", len(r.Shards), len(r.Nodes))
@@ -92,7 +93,8 @@ func (t *clusterTool) followPlan(ctx context.Context, r *placement.Report, to io
 		if down < 0 || len(r.Steps) > 0 {
 			moving = time.Now()
 		} else if time.Since(moving) > shardDownAfter {
-			return nil, fmt.Errorf(`shard %d has no leader, and the shards with one are as planned; the plan goes on when it is back. See "parley cluster status"`,
+			return nil, fmt.Errorf(`shard %d has no leader, and the shards with one are as planned; `+
+				`the plan goes on when it is back. See "parley cluster status"`,
 				r.Shards[down].From)
 		}
 		for _, s := range r.Shards {
@@ -155,7 +157,8 @@ first partition. A replica is removed only after its replacement has caught up.`
 	cmd.Flags().StringVar(&move.Region, "to-region", "", "`region` that should be the shard's home")
 	return planned(cmd, &placement.Change{Move: &move}, func(args []string) error {
 		id, err := strconv.ParseUint(args[0], 10, 16)
-		if move.Shard = parley.PartitionID(id); err != nil {
+		move.Shard = parley.PartitionID(id)
+		if err != nil {
 			return usagef(`%q is not the ID of a shard; "parley cluster status" lists them`, args[0])
 		}
 		if (move.From == "") != (move.To == "") || (move.To == "") == (move.Region == "") {
@@ -176,7 +179,8 @@ serving clients as a gateway; "parley cluster remove" then takes it out of the c
 		Example: `  parley cluster drain 10.0.0.1:7400 --config /etc/parley/parley.yaml`,
 		Args:    exactly(1, "the cluster address of a node"),
 	}, &change, func(args []string) error {
-		if change.Drain = args[0]; args[0] == "" {
+		change.Drain = args[0]
+		if args[0] == "" {
 			return usagef("the address of the node is empty")
 		}
 		return nil

@@ -70,7 +70,8 @@ func (t *clusterTool) shardsStatus(ctx context.Context, m shard.Map, awaitPlan f
 	}
 	r.Available = r.Problem == ""
 	plan := awaitPlan(r.Shards[0].Available)
-	if r.repair = repairSection(plan); plan != nil {
+	r.repair = repairSection(plan)
+	if plan != nil {
 		r.Nodes, r.Steps, r.Paused, r.Repair = plan.Nodes, plan.Steps, plan.Paused, plan.Repair
 	}
 	if r.Nodes == nil {
@@ -90,7 +91,8 @@ const listsMax = 64
 func newShardReport(s *peer.Status, survey *peer.Survey, lists bool) shardReport {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		if n.Shards = nil; lists && n.State != "" {
+		n.Shards = nil
+		if lists && n.State != "" {
 			n.Shards = survey.Node(n.Address).Status.Node(n.Address).Shards
 		}
 	}
@@ -113,7 +115,8 @@ func (r *shardsReport) String() string {
 		leads[s.Leader] = append(leads[s.Leader], id)
 		for i := range s.Nodes {
 			n := &s.Nodes[i]
-			if holds[n.Address] = append(holds[n.Address], id); n.Voter && n.Reachable {
+			holds[n.Address] = append(holds[n.Address], id)
+			if n.Voter && n.Reachable {
 				lag = max(lag, n.Lag)
 			}
 			if n.Digest == "differs" {
@@ -123,7 +126,8 @@ func (r *shardsReport) String() string {
 			}
 		}
 		notes = slices.DeleteFunc(notes, func(note string) bool { return note == "" })
-		row(id, s.Range.String(), orDash(s.Leader), fmt.Sprintf("%d of %d", s.Reachable, s.Voters), strconv.FormatUint(lag, 10), orDash(strings.Join(notes, "; ")))
+		row(id, s.Range.String(), orDash(s.Leader), fmt.Sprintf("%d of %d", s.Reachable, s.Voters),
+			strconv.FormatUint(lag, 10), orDash(strings.Join(notes, "; ")))
 	}
 	row()
 	row("NODE", "REGION", "ZONE", "SHARDS", "LEADS", "NOTES")

@@ -26,7 +26,8 @@ func TestClusterNodeStopsGracefullyOnHangup(t *testing.T) {
 func startSelf(t *testing.T, p *server.Process) *server.Process {
 	t.Helper()
 	var err error
-	if p.Binary, err = os.Executable(); err != nil {
+	p.Binary, err = os.Executable()
+	if err != nil {
 		t.Fatal(err)
 	}
 	p.Env = append(p.Env, runAsParley+"=1")

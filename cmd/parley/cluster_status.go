@@ -87,7 +87,8 @@ type nodeReport struct {
 func newClusterReport(s *peer.Status) *clusterReport {
 	r := &clusterReport{Cluster: s.Cluster, Leader: s.Leader, Term: s.Term, Commit: s.Commit}
 	for _, n := range s.Nodes {
-		r.Nodes = append(r.Nodes, nodeReport{n, n.Votes(), slices.Contains(s.Invited, n.Address), s.Commit - min(n.Applied, s.Commit), compareDigests(&n, s.Nodes)})
+		lag := s.Commit - min(n.Applied, s.Commit)
+		r.Nodes = append(r.Nodes, nodeReport{n, n.Votes(), slices.Contains(s.Invited, n.Address), lag, compareDigests(&n, s.Nodes)})
 	}
 	r.Voters, r.Reachable, r.Problem = s.Availability()
 	r.Available = r.Problem == ""
@@ -120,7 +121,8 @@ func compareDigests(n *peer.Node, nodes []peer.Node) string {
 func (r *clusterReport) String() string {
 	var text strings.Builder
 	if r.Cluster != 0 {
-		_, _ = fmt.Fprintf(&text, "cluster  %v\nleader   %s, term %d\ncommit   %d\nvoters   %d of %d reachable\n\n", r.Cluster, orDash(r.Leader), r.Term, r.Commit, r.Reachable, r.Voters)
+		_, _ = fmt.Fprintf(&text, "cluster  %v\nleader   %s, term %d\ncommit   %d\nvoters   %d of %d reachable\n\n",
+			r.Cluster, orDash(r.Leader), r.Term, r.Commit, r.Reachable, r.Voters)
 	}
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0) // a strings.Builder never fails
 	_, _ = fmt.Fprintln(table, "ID\tADDRESS\tROLE\tVOTER\tREACHABLE\tAPPLIED\tLAG\tDIGEST\tRELEASE\tNOTES")
@@ -133,7 +135,9 @@ func (r *clusterReport) String() string {
 		if n.Applied != 0 {
 			applied, lag = strconv.FormatUint(n.Applied, 10), strconv.FormatUint(n.Lag, 10)
 		}
-		_, _ = fmt.Fprintln(table, strings.Join([]string{id, n.Address, n.Role, yes[n.Voter], yes[n.Reachable], applied, lag, n.Digest, orDash(n.Release), orDash(n.notes())}, "\t"))
+		_, _ = fmt.Fprintln(table, strings.Join([]string{
+			id, n.Address, n.Role, yes[n.Voter], yes[n.Reachable], applied, lag, n.Digest, orDash(n.Release), orDash(n.notes()),
+		}, "\t"))
 	}
 	_ = table.Flush()
 	return text.String()
@@ -161,7 +165,8 @@ func (n *nodeReport) notes() string {
 		notes = append(notes, clockNotes(n.Clock)...)
 	}
 	note(n.Unfit && n.Reachable && !n.Clock.Far(), "cannot lead: stopping, low on disk space or damaged")
-	note(!n.CertificateExpires.IsZero() && time.Until(n.CertificateExpires) < expiryWarning, "certificate expires on "+n.CertificateExpires.Format(time.DateOnly))
+	note(!n.CertificateExpires.IsZero() && time.Until(n.CertificateExpires) < expiryWarning,
+		"certificate expires on "+n.CertificateExpires.Format(time.DateOnly))
 	note(len(n.Relayed) > 0, "no direct link to "+strings.Join(n.Relayed, ", "))
 	note(n.Detail != "", strings.Join(strings.Fields(n.Detail), " "))
 	return strings.Join(notes, "; ")

@@ -78,10 +78,12 @@ func TestClusterReport(t *testing.T) {
 			t.Errorf("available: %v; want %q in\n%s", r.Available, want, r)
 		}
 	}
-	if s.Self = "b"; newClusterReport(s).Available {
+	s.Self = "b"
+	if newClusterReport(s).Available {
 		t.Error("available although only a follower names the leader")
 	}
-	if s.Self, s.Nodes[1].Reachable = "a", false; newClusterReport(s).Available {
+	s.Self, s.Nodes[1].Reachable = "a", false
+	if newClusterReport(s).Available {
 		t.Error("available although a learner is all that the leader reaches")
 	}
 }
@@ -114,7 +116,13 @@ func archivedStore(t *testing.T) (dir, archive string) {
 	talk := func() {
 		for range 2 * segment.PageMessages {
 			number++
-			_, err := s.Send(t.Context(), ann.Identity, parley.Draft{Conversation: group, Stream: ann.Stream, Number: number, Kind: parley.KindText, Body: []byte("long ago")})
+			_, err := s.Send(t.Context(), ann.Identity, parley.Draft{
+				Conversation: group,
+				Stream:       ann.Stream,
+				Number:       number,
+				Kind:         parley.KindText,
+				Body:         []byte("long ago"),
+			})
 			must(err)
 		}
 	}
@@ -165,7 +173,8 @@ func TestClusterInitWithAnArchive(t *testing.T) {
 	}
 	address := fmt.Sprint("127.0.0.1:", port)
 	convert := func(dir string, flags ...string) error {
-		return clusterError(t, append([]string{"init", "--data", dir, "--cluster-listen", address, "--peers", address, "--head-size", "1MiB"}, flags...)...)
+		args := []string{"init", "--data", dir, "--cluster-listen", address, "--peers", address, "--head-size", "1MiB"}
+		return clusterError(t, append(args, flags...)...)
 	}
 	if err := convert(dir); err == nil || !strings.Contains(err.Error(), "set --archive") {
 		t.Fatalf("without an archive: %v", err)

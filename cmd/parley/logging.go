@@ -51,7 +51,8 @@ func (f *logFormat) String() string { return string(*f) }
 func (f *logFormat) Type() string   { return "format" }
 
 func (f *logFormat) Set(text string) error {
-	if text = strings.ToLower(text); text != "text" && text != "json" {
+	text = strings.ToLower(text)
+	if text != "text" && text != "json" {
 		return errors.New("expected text or json")
 	}
 	*f = logFormat(text)

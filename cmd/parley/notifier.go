@@ -55,7 +55,8 @@ to the server are ignored.`,
 	providers.add(f)
 	f.Lookup("push-accept").Hidden = true // only the server registers addresses
 	group(f, groupPush)
-	f.StringVar(&adminListen, "admin-listen", "", "`address` (HOST:PORT, or PORT for loopback) for /metrics and /healthz; it has no authentication, so keep it private (default: disabled)")
+	f.StringVar(&adminListen, "admin-listen", "",
+		"`address` (HOST:PORT, or PORT for loopback) for /metrics and /healthz; it has no authentication, so keep it private (default: disabled)")
 	group(f, groupMonitoring)
 	return configurable(cmd)
 }

@@ -42,7 +42,8 @@ func TestGatewaysStartWithFileCapabilities(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	server := exec.CommandContext(ctx, "/proc/self/exe", "serve", "--dev", "--gateways=1", "--listen=0", "--head-size=1MB", "--partitions=8", "--retention=30d")
+	server := exec.CommandContext(ctx, "/proc/self/exe", "serve", "--dev", "--gateways=1",
+		"--listen=0", "--head-size=1MB", "--partitions=8", "--retention=30d")
 	var log bytes.Buffer
 	server.Dir, server.Stderr = dir, &log
 	server.Env = append(os.Environ(), runAsParley+"=1", undumpable+"=1")
@@ -51,7 +52,8 @@ func TestGatewaysStartWithFileCapabilities(t *testing.T) {
 		t.Fatal(err)
 	}
 	line, err := bufio.NewReader(stdout).ReadString('\n')
-	if err := errors.Join(err, server.Process.Signal(syscall.SIGTERM), server.Wait()); err != nil || !strings.HasPrefix(line, "listening on http://127.0.0.1:") {
+	err = errors.Join(err, server.Process.Signal(syscall.SIGTERM), server.Wait())
+	if err != nil || !strings.HasPrefix(line, "listening on http://127.0.0.1:") {
 		t.Errorf("got %q, %v; log:\n%s", line, err, &log)
 	}
 }

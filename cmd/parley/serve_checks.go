@@ -24,9 +24,11 @@ func (s *storeFlags) checkAuth() error {
 	case c.Dev && c.OIDC.ClientID != "":
 		return usagef("--dev cannot be combined with --oidc-client-id; remove one")
 	case c.OIDC.ClientID != "" && auth.CheckJWKSURL(c.Issuer) != nil:
-		return usagef("--oidc-client-id requires --issuer (%q) to be the https:// URL of your identity provider; http:// is allowed only on loopback", c.Issuer)
+		return usagef("--oidc-client-id requires --issuer (%q) to be the https:// URL of your identity provider; "+
+			"http:// is allowed only on loopback", c.Issuer)
 	case !c.Dev && c.Keys == "" && c.JWKSURL == "" && auth.CheckJWKSURL(c.Issuer) != nil:
-		return usagef(`no keys to verify tokens: set --issuer to the https:// URL of an identity provider, --jwks-url for its keys, --keys for a key file (see "parley keygen"), or --dev for local development`)
+		return usagef(`no keys to verify tokens: set --issuer to the https:// URL of an identity provider, ` +
+			`--jwks-url for its keys, --keys for a key file (see "parley keygen"), or --dev for local development`)
 	case c.JWKSURL != "" && c.Issuer == "":
 		return usagef(`--jwks-url requires --issuer, the "iss" claim of your identity provider's tokens`)
 	case c.JWKSURL != "":

@@ -22,24 +22,36 @@ type clusterFlags struct {
 
 func (s *clusterFlags) add(f *pflag.FlagSet) {
 	s.snapshotRate = node.DefaultSnapshotRate
-	f.StringSliceVar(&s.config.Peers, "peers", nil, "cluster `addresses` (HOST:PORT) of all nodes, including this one; makes this server a node of a cluster")
-	f.StringVar(&s.config.ClusterListen, "cluster-listen", "", "`address` for other nodes, gateways and \"parley cluster\", as HOST:PORT, or PORT for loopback; required with --peers")
-	f.StringVar(&s.config.Advertise, "cluster-advertise", "", "this node's `address` in --peers, if others reach it through NAT or a proxy (default: the one that matches --cluster-listen)")
-	f.StringVar(&s.config.PreviousAddress, "cluster-previous-address", "", "cluster `address` that this node had until now; it keeps its data and its place in every shard")
-	f.StringVar(&s.config.Credentials, "cluster-credentials", "", "`directory` with the cluster's TLS credentials (see \"parley cluster credentials\"); required with --peers, except with --dev on loopback")
+	f.StringSliceVar(&s.config.Peers, "peers", nil,
+		"cluster `addresses` (HOST:PORT) of all nodes, including this one; makes this server a node of a cluster")
+	f.StringVar(&s.config.ClusterListen, "cluster-listen", "",
+		"`address` for other nodes, gateways and \"parley cluster\", as HOST:PORT, or PORT for loopback; required with --peers")
+	f.StringVar(&s.config.Advertise, "cluster-advertise", "",
+		"this node's `address` in --peers, if others reach it through NAT or a proxy (default: the one that matches --cluster-listen)")
+	f.StringVar(&s.config.PreviousAddress, "cluster-previous-address", "",
+		"cluster `address` that this node had until now; it keeps its data and its place in every shard")
+	f.StringVar(&s.config.Credentials, "cluster-credentials", "",
+		"`directory` with the cluster's TLS credentials (see \"parley cluster credentials\"); "+
+			"required with --peers, except with --dev on loopback")
 	f.Var(&s.snapshotRate, "snapshot-rate", "maximum bytes per second that this node sends when it copies its store to a new or wiped node")
-	f.BoolVar(&s.config.MetricsByNode, "metrics-by-node", false, "export the metrics of this node's replicas as totals, with only a few series for each shard; for clusters with many shards")
+	f.BoolVar(&s.config.MetricsByNode, "metrics-by-node", false,
+		"export the metrics of this node's replicas as totals, with only a few series for each shard; for clusters with many shards")
 	f.IntVar(&s.config.Shards, "shards", 0, "`number` of shards of a new cluster; later, use \"parley cluster split\" (default 1)")
-	f.IntVar(&s.config.Replicas, "replicas", 0, "`number` of nodes that hold each shard of a new cluster (default: all --peers with one shard, and otherwise 3)")
-	f.StringVar(&s.config.Zone, "zone", "", "`name` of this node's availability zone or rack; the replicas of a shard are placed in different ones")
-	f.StringVar(&s.backups, "backup-location", "", "`location` of the cluster's backups, to which this node ships its shards' logs and uploads their files itself; set it on all nodes")
+	f.IntVar(&s.config.Replicas, "replicas", 0,
+		"`number` of nodes that hold each shard of a new cluster (default: all --peers with one shard, and otherwise 3)")
+	f.StringVar(&s.config.Zone, "zone", "",
+		"`name` of this node's availability zone or rack; the replicas of a shard are placed in different ones")
+	f.StringVar(&s.backups, "backup-location", "",
+		"`location` of the cluster's backups, to which this node ships its shards' logs and uploads their files itself; set it on all nodes")
 	addRegionFlags(f, &s.config.Region, &s.config.NATS)
 	group(f, groupCluster)
 }
 
 func addRegionFlags(f *pflag.FlagSet, region *string, c *node.NATSConfig) {
 	f.StringVar(region, "region", "", "`name` of this process's region; all replicas of a shard are in one region")
-	f.StringVar(&c.Servers, "nats", "", "`URLs` of this region's NATS servers, separated by commas, through which other regions are reached; requires --region (default: direct connections)")
+	f.StringVar(&c.Servers, "nats", "",
+		"`URLs` of this region's NATS servers, separated by commas, through which other regions are reached; "+
+			"requires --region (default: direct connections)")
 	f.StringVar(&c.Credentials, "nats-credentials", "", "NATS credentials `file` (.creds)")
 	f.StringVar(&c.CA, "nats-ca", "", "`file` with the CA certificates of the NATS servers (default: the system's)")
 }
@@ -71,7 +83,8 @@ func (s *clusterFlags) open(c node.Config) (storeProcess, error) {
 	s.config.Config, s.config.SnapshotRate = c, int64(s.snapshotRate)
 	if s.backups != "" {
 		var err error
-		if s.config.Backups, err = object.Open(s.backups); err != nil { // it stays open until the process ends
+		s.config.Backups, err = object.Open(s.backups)
+		if err != nil { // it stays open until the process ends
 			return nil, usagef("--backup-location: %w", err)
 		}
 	}

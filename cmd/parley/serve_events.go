@@ -27,8 +27,10 @@ const eventsBacklogMin = 64 << 10
 func (s *eventFlags) add(f *pflag.FlagSet) {
 	s.backlog = node.DefaultEventsBacklog
 	f.BoolVar(&s.feed, "events", false, "record events for GET /v1/admin/events; a webhook, Kafka or a device's push address does so too")
-	f.DurationVar(&s.retention, "events-retention", node.DefaultEventsRetention, "how long events stay available to the pull feed and to replays")
-	f.Var(&s.backlog, "events-backlog", "maximum disk space for events, which take about 50 bytes each; a consumer that falls further behind gets a gap event")
+	f.DurationVar(&s.retention, "events-retention", node.DefaultEventsRetention,
+		"how long events stay available to the pull feed and to replays")
+	f.Var(&s.backlog, "events-backlog",
+		"maximum disk space for events, which take about 50 bytes each; a consumer that falls further behind gets a gap event")
 	s.webhook.add(f)
 	s.hook.add(f)
 	group(f, groupEvents)

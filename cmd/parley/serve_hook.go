@@ -17,12 +17,17 @@ type hookFlags struct {
 
 func (s *hookFlags) add(f *pflag.FlagSet) {
 	c := &s.config
-	f.StringVar(&c.URL, "hook-url", "", "`URL` of a moderation hook that allows or rejects each send and edit of a user; requires --hook-secret-file")
-	f.StringVar(&s.secretFile, "hook-secret-file", "", "`file` with the whsec_ secret that signs requests to --hook-url; one secret per line during rotation")
-	f.DurationVar(&c.Timeout, "hook-timeout", node.DefaultHookTimeout, "how long a message waits for the response of --hook-url, including its time in the queue")
+	f.StringVar(&c.URL, "hook-url", "",
+		"`URL` of a moderation hook that allows or rejects each send and edit of a user; requires --hook-secret-file")
+	f.StringVar(&s.secretFile, "hook-secret-file", "",
+		"`file` with the whsec_ secret that signs requests to --hook-url; one secret per line during rotation")
+	f.DurationVar(&c.Timeout, "hook-timeout", node.DefaultHookTimeout,
+		"how long a message waits for the response of --hook-url, including its time in the queue")
 	f.BoolVar(&c.AllText, "hook-all-text", false, "also ask --hook-url about reactions, titles, descriptions, display names and pictures")
-	f.BoolVar(&c.LiveText, "hook-live-text", false, "show users' streamed replies as they grow, although --hook-url checks only the final text")
-	f.BoolVar(&c.FailOpen, "hook-fail-open", false, "store messages unchecked when --hook-url fails or times out, instead of making senders retry")
+	f.BoolVar(&c.LiveText, "hook-live-text", false,
+		"show users' streamed replies as they grow, although --hook-url checks only the final text")
+	f.BoolVar(&c.FailOpen, "hook-fail-open", false,
+		"store messages unchecked when --hook-url fails or times out, instead of making senders retry")
 }
 
 func (s *hookFlags) apply(_ *pflag.FlagSet, config *node.Config) error {
@@ -41,7 +46,8 @@ func (s *hookFlags) apply(_ *pflag.FlagSet, config *node.Config) error {
 	if err != nil {
 		return usagef("--hook-url: %w", err)
 	}
-	if c.Secret, err = readWebhookSecret(s.secretFile); err != nil {
+	c.Secret, err = readWebhookSecret(s.secretFile)
+	if err != nil {
 		return fmt.Errorf("--hook-secret-file: %w", err)
 	}
 	config.Hook = c

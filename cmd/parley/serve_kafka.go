@@ -25,15 +25,18 @@ type kafkaFlags struct {
 func (s *kafkaFlags) add(f *pflag.FlagSet) {
 	s.addConnection(f)
 	f.StringSliceVar(&s.config.Types, "kafka-types", nil, "event `types` to publish to Kafka, such as message.created,member.* (default: all)")
-	f.BoolVar(&s.notifier, "notifier", true, `deliver notifications from this process; with --kafka-brokers, false leaves that to "parley notifier" processes`)
+	f.BoolVar(&s.notifier, "notifier", true,
+		`deliver notifications from this process; with --kafka-brokers, false leaves that to "parley notifier" processes`)
 }
 
 // addConnection adds the flags that a notifier has too.
 func (s *kafkaFlags) addConnection(f *pflag.FlagSet) {
 	c := &s.config
 	s.notifier = true
-	f.StringSliceVar(&c.Brokers, "kafka-brokers", nil, "`addresses` (HOST:PORT) of brokers in the Kafka cluster that carries events and notifications")
-	f.StringVar(&c.Topic, "kafka-topic", node.DefaultKafkaTopic, "`name` of the Kafka topic for events; notifications use NAME-notifications and NAME-feedback")
+	f.StringSliceVar(&c.Brokers, "kafka-brokers", nil,
+		"`addresses` (HOST:PORT) of brokers in the Kafka cluster that carries events and notifications")
+	f.StringVar(&c.Topic, "kafka-topic", node.DefaultKafkaTopic,
+		"`name` of the Kafka topic for events; notifications use NAME-notifications and NAME-feedback")
 	f.StringVar(&c.SASL, "kafka-sasl", "", "SASL `mechanism` for Kafka: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM")
 	f.StringVar(&c.User, "kafka-user", "", "user `name` or OAuth client ID for --kafka-sasl")
 	f.StringVar(&s.passwordFile, "kafka-password-file", "", "`file` that contains the password or OAuth client secret for --kafka-sasl")
@@ -51,7 +54,8 @@ func (s *kafkaFlags) apply(f *pflag.FlagSet, c *node.Config) (err error) {
 	if len(k.Brokers) == 0 {
 		return checkNoKafka(f)
 	}
-	if k.Brokers, err = kafkaAddresses(k.Brokers); err != nil {
+	k.Brokers, err = kafkaAddresses(k.Brokers)
+	if err != nil {
 		return err
 	}
 	iam := strings.EqualFold(k.SASL, "AWS_MSK_IAM")
@@ -63,7 +67,8 @@ func (s *kafkaFlags) apply(f *pflag.FlagSet, c *node.Config) (err error) {
 	if err := k.Check(); err != nil {
 		return usagef("%w", err)
 	}
-	if k.TLS, err = s.tls.config(f); err != nil {
+	k.TLS, err = s.tls.config(f)
+	if err != nil {
 		return err
 	}
 	if k.TLS == nil && iam {
@@ -73,7 +78,8 @@ func (s *kafkaFlags) apply(f *pflag.FlagSet, c *node.Config) (err error) {
 		slog.Warn("the Kafka password or token is sent unencrypted; set --kafka-tls")
 	}
 	if s.passwordFile != "" {
-		if k.Password, err = readPassword(s.passwordFile); err != nil {
+		k.Password, err = readPassword(s.passwordFile)
+		if err != nil {
 			return fmt.Errorf("--kafka-password-file: %w", err)
 		}
 	}
@@ -97,7 +103,8 @@ func checkNoKafka(flags *pflag.FlagSet) (err error) {
 // kafkaAddresses completes addresses that have only a host or only a port.
 func kafkaAddresses(given []string) (addresses []string, err error) {
 	for _, address := range strings.Fields(strings.Join(given, " ")) { // tolerates "a, b,"
-		if address = config.Address(address); !strings.Contains(address, ":") || strings.HasSuffix(address, "]") {
+		address = config.Address(address)
+		if !strings.Contains(address, ":") || strings.HasSuffix(address, "]") {
 			address += ":9092"
 		}
 		host, port, _ := net.SplitHostPort(address) // empty after an error
@@ -108,7 +115,8 @@ func kafkaAddresses(given []string) (addresses []string, err error) {
 		addresses = append(addresses, address)
 	}
 	if len(addresses) == 0 { // the error omits the value, because a URL can contain a password
-		return nil, usagef("--kafka-brokers takes HOST:PORT addresses without a scheme, such as 10.0.0.1:9092; set security with --kafka-tls and --kafka-sasl")
+		return nil, usagef("--kafka-brokers takes HOST:PORT addresses without a scheme, such as 10.0.0.1:9092; " +
+			"set security with --kafka-tls and --kafka-sasl")
 	}
 	return addresses, nil
 }

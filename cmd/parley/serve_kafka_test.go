@@ -48,7 +48,8 @@ func TestKafkaFlagErrors(t *testing.T) {
 		on + "--kafka-sasl gssapi --kafka-user ann --kafka-password-file x":                    "must be PLAIN",
 		on + "--kafka-sasl scram-sha-256 --kafka-user ann --kafka-password-file " + os.DevNull: "on one line",
 	} {
-		if _, err := parseKafkaFlags(t, strings.Fields(args)...); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
+		_, err := parseKafkaFlags(t, strings.Fields(args)...)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: got %v, want %q", args, err, want)
 		}
 	}
@@ -60,7 +61,8 @@ func TestKafkaFlagValues(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		c, err := parseKafkaFlags(t, "--kafka-brokers=a:1, b,[::1],", "--kafka-sasl=scram-sha-512", "--kafka-user=ann", "--kafka-password-file="+file)
+		c, err := parseKafkaFlags(t, "--kafka-brokers=a:1, b,[::1],", "--kafka-sasl=scram-sha-512",
+			"--kafka-user=ann", "--kafka-password-file="+file)
 		if err != nil || c.Password != "a b" || !slices.Equal(c.Brokers, []string{"a:1", "b:9092", "[::1]:9092"}) || c.ExternalNotifiers {
 			t.Errorf("%q: got %+v, %v", text, c, err)
 		}

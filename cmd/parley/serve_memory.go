@@ -51,7 +51,8 @@ func fitStoreMemory(c *node.Config, flags *pflag.FlagSet, limit int, log *slog.L
 		log.Info("lowered defaults to fit the cgroup memory limit", lowered...)
 	}
 	if need := baseMemory + e.RowMemory + e.HeadsMax*e.HeadSize + e.BlockCache; need > limit {
-		log.Warn("the server can exceed its cgroup memory limit and be killed; raise the limit, or lower --row-memory, --heads, --head-size or --block-cache",
+		log.Warn("the server can exceed its cgroup memory limit and be killed; "+
+			"raise the limit, or lower --row-memory, --heads, --head-size or --block-cache",
 			"needed", size(need).String())
 	}
 }

@@ -20,8 +20,10 @@ const (
 )
 
 func (s *notifyFlags) add(f *pflag.FlagSet) {
-	f.DurationVar(&s.after, "notify-after", node.DefaultNotifyAfter, "grace period: a member whose devices have not confirmed delivery of a message within it gets a push notification")
-	f.DurationVar(&s.interval, "notify-interval", node.DefaultNotifyInterval, "minimum time between two push notifications for one conversation; messages in between are coalesced")
+	f.DurationVar(&s.after, "notify-after", node.DefaultNotifyAfter,
+		"grace period: a member whose devices have not confirmed delivery of a message within it gets a push notification")
+	f.DurationVar(&s.interval, "notify-interval", node.DefaultNotifyInterval,
+		"minimum time between two push notifications for one conversation; messages in between are coalesced")
 	f.DurationVar(&s.unread, "notify-unread-after", node.DefaultNotifyUnreadAfter,
 		"send a push notification for a message that a device has confirmed, if it is still unread after this time; 0 never does")
 	f.BoolVar(&s.badges, "notify-badges", true, "send a silent push to APNs and FCM addresses when their user's badge changes")

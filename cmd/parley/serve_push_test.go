@@ -19,7 +19,8 @@ func TestPushFlags(t *testing.T) {
 		return c.Push, err
 	}
 	c, err := parse(false, "--push-allow", "10.1.2.3/16, 127.0.0.1,::1,", "--push-accept", "APNs, fcm")
-	if got := fmt.Sprint(c.Allow, c.Accept); err != nil || c.Contact != "" || got != "[10.1.0.0/16 127.0.0.1/32 ::1/128] [apns apns_sandbox fcm fcm_installation]" {
+	got := fmt.Sprint(c.Allow, c.Accept)
+	if err != nil || c.Contact != "" || got != "[10.1.0.0/16 127.0.0.1/32 ::1/128] [apns apns_sandbox fcm fcm_installation]" {
 		t.Errorf("got %s, contact %q, %v", got, c.Contact, err)
 	}
 	if c, err := parse(true); err != nil || c.Contact != node.DevPushContact {

@@ -19,11 +19,14 @@ type redisFlags struct {
 }
 
 func (r *redisFlags) add(f *pflag.FlagSet, o *presence.RedisOptions) {
-	f.StringSliceVar(&o.Addresses, "redis", nil, "`addresses` (HOST:PORT) of one Redis server, or of Redis Cluster nodes, for a cluster's connection registry; a standalone server does not need Redis, and only moves its presence data there (default: no Redis)")
+	f.StringSliceVar(&o.Addresses, "redis", nil,
+		"`addresses` (HOST:PORT) of one Redis server, or of Redis Cluster nodes, for a cluster's connection registry; "+
+			"a standalone server does not need Redis, and only moves its presence data there (default: no Redis)")
 	f.StringVar(&o.Username, "redis-user", "", "user `name` for Redis")
 	f.StringVar(&r.passwordFile, "redis-password-file", "", "`file` that contains the Redis password")
 	r.tls.add(f, "redis-tls", "Redis")
-	f.StringVar(&r.tls.serverName, "redis-tls-server-name", "", "host `name` to expect in the certificates of Redis servers (default: the host of each address)")
+	f.StringVar(&r.tls.serverName, "redis-tls-server-name", "",
+		"host `name` to expect in the certificates of Redis servers (default: the host of each address)")
 	f.StringVar(&o.Prefix, "redis-prefix", "parley:presence:", "prefix of all Redis keys, so that installations can share a cluster")
 }
 
@@ -33,10 +36,12 @@ func (r *redisFlags) apply(f *pflag.FlagSet, o *presence.RedisOptions) error {
 		return checkNoRedis(f)
 	}
 	var err error
-	if o.Addresses, err = redisAddresses(o.Addresses); err != nil {
+	o.Addresses, err = redisAddresses(o.Addresses)
+	if err != nil {
 		return err
 	}
-	if o.TLS, err = r.tls.config(f); err != nil || r.passwordFile == "" {
+	o.TLS, err = r.tls.config(f)
+	if err != nil || r.passwordFile == "" {
 		return err
 	}
 	text, err := textfile.Read(r.passwordFile)
@@ -50,17 +55,20 @@ func (r *redisFlags) apply(f *pflag.FlagSet, o *presence.RedisOptions) error {
 // redisAddresses completes addresses that have only a host or only a port.
 func redisAddresses(given []string) (addresses []string, err error) {
 	for _, address := range strings.Fields(strings.Join(given, " ")) { // tolerates "a, b,"
-		if address = config.Address(address); !strings.Contains(address, ":") {
+		address = config.Address(address)
+		if !strings.Contains(address, ":") {
 			address += ":6379"
 		}
-		if _, _, err = net.SplitHostPort(address); err != nil || strings.ContainsAny(address, "/@") {
+		_, _, err = net.SplitHostPort(address)
+		if err != nil || strings.ContainsAny(address, "/@") {
 			addresses = nil
 			break
 		}
 		addresses = append(addresses, address)
 	}
 	if len(addresses) == 0 { // the error omits the value, because a URL can contain a password
-		return nil, usagef("--redis takes HOST:PORT addresses, such as 10.0.0.1:6379; set credentials with --redis-user and --redis-password-file")
+		return nil, usagef("--redis takes HOST:PORT addresses, such as 10.0.0.1:6379; " +
+			"set credentials with --redis-user and --redis-password-file")
 	}
 	return addresses, nil
 }

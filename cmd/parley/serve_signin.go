@@ -38,5 +38,6 @@ func defaultClaims(f *pflag.FlagSet, c *node.Config) {
 func addBrandFlags(f *pflag.FlagSet, b *node.BrandConfig) {
 	f.StringVar(&b.Name, "brand-name", "", "`name` that the web messenger shows instead of Parley, up to 60 characters")
 	f.StringVar(&b.LogoFile, "brand-logo", "", "square PNG or SVG `file` of up to 1MiB that the web messenger shows as its logo and icon")
-	f.StringVar(&b.Color, "brand-color", "", "accent `color` of the web messenger, such as \"#5b3cc4\"; it is lightened or darkened to keep text readable")
+	f.StringVar(&b.Color, "brand-color", "",
+		"accent `color` of the web messenger, such as \"#5b3cc4\"; it is lightened or darkened to keep text readable")
 }

@@ -37,11 +37,15 @@ func (s *webhookFlags) add(f *pflag.FlagSet) {
 	s.named = config.Records[webhookEntry]{Max: webhook.NamedMax, Define: defineWebhook, Check: checkWebhook}
 	f.StringVar(&s.single.URL, "webhook-url", "", "`URL` that receives events as signed POST requests; requires --webhook-secret-file")
 	f.StringVar(&s.single.secretFile, "webhook-secret-file", "",
-		"`file` with the secret that signs requests to --webhook-url, or several, one per line; create it with: echo \"whsec_$(openssl rand -base64 32)\" > FILE")
-	f.StringSliceVar(&s.single.Types, "webhook-types", nil, "event `types` to send to --webhook-url, such as message.created,member.* (default: all)")
+		"`file` with the secret that signs requests to --webhook-url, or several, one per line; "+
+			"create it with: echo \"whsec_$(openssl rand -base64 32)\" > FILE")
+	f.StringSliceVar(&s.single.Types, "webhook-types", nil,
+		"event `types` to send to --webhook-url, such as message.created,member.* (default: all)")
 	f.BoolVar(&s.single.Structured, "webhook-structured", false,
 		"send --webhook-url one event per request (the structured mode of CloudEvents) instead of arrays of events")
-	f.Var(&s.named, "webhooks", "`list` of named webhook endpoints in YAML or JSON, each with name, url, secret-file and optionally types, tenants, batch-size, structured and timeout")
+	f.Var(&s.named, "webhooks",
+		"`list` of named webhook endpoints in YAML or JSON, each with name, url, "+
+			"secret-file and optionally types, tenants, batch-size, structured and timeout")
 }
 
 func defineWebhook(keys *pflag.FlagSet, e *webhookEntry) {
@@ -105,7 +109,8 @@ func (s *webhookFlags) apply(_ *pflag.FlagSet, c *node.Config) error {
 
 // addTo reads the secret and adds the endpoint to c.
 func (e *webhookEntry) addTo(c *node.Config) (err error) {
-	if e.Secret, err = readWebhookSecret(e.secretFile); err != nil {
+	e.Secret, err = readWebhookSecret(e.secretFile)
+	if err != nil {
 		return err
 	}
 	c.Webhooks = append(c.Webhooks, node.Webhook(e.Endpoint))

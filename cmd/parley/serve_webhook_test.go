@@ -62,7 +62,14 @@ webhooks:
 `, secret))
 	want := []node.Webhook{
 		{URL: "https://example.com/one", Types: []string{"message.created", "member.*"}, BatchSize: 100, Timeout: 15 * time.Second},
-		{Name: "acme", URL: "https://example.com/two?a=1,2&b=3", Types: []string{"user.erased", "*"}, Tenants: []parley.TenantID{7, 10}, BatchSize: 20, Timeout: time.Minute},
+		{
+			Name:      "acme",
+			URL:       "https://example.com/two?a=1,2&b=3",
+			Types:     []string{"user.erased", "*"},
+			Tenants:   []parley.TenantID{7, 10},
+			BatchSize: 20,
+			Timeout:   time.Minute,
+		},
 		{Name: "Other_2", URL: "https://example.com/three", BatchSize: 100, Timeout: 15 * time.Second},
 	}
 	for i := range want {
@@ -75,7 +82,8 @@ webhooks:
 		t.Errorf("with a flag that replaces the list: got %+v and %v", got, err)
 	}
 	t.Setenv("PARLEY_WEBHOOKS", `[{"name": "a", "url": "https://example.com/?hunter2", "secret": "hunter2"}]`)
-	if _, err := loadWebhooks(path); fmt.Sprint(err) != `PARLEY_WEBHOOKS: line 1: unknown key "secret"; the nearest valid key is "secret-file"` {
+	const unknownKey = `PARLEY_WEBHOOKS: line 1: unknown key "secret"; the nearest valid key is "secret-file"`
+	if _, err := loadWebhooks(path); fmt.Sprint(err) != unknownKey {
 		t.Errorf("with an invalid variable: %v", err)
 	}
 }
@@ -105,7 +113,8 @@ func TestWebhookSettingErrors(t *testing.T) {
 
 		strings.Replace(entry, "name: a", "name: a/b", 1):   `FILE:2: invalid value for name: "a/b" must be`,
 		strings.Replace(entry, "https://", "u:hunter2@", 1): "FILE:3: invalid value for url: expected an http",
-		strings.Replace(entry, "SECRET", "missing", 1):      `secret-file of "a": open missing: no such file or directory (webhooks is set by FILE:1)`,
+		strings.Replace(entry, "SECRET", "missing", 1): `secret-file of "a": open missing: ` +
+			`no such file or directory (webhooks is set by FILE:1)`,
 
 		"webhook-url: https://example.com":  "--webhook-url requires --webhook-secret-file",
 		"webhook-types: gap":                "--webhook-types requires --webhook-url",
@@ -166,7 +175,10 @@ webhooks:
 `, receiver.URL, writeConfig(t, testWebhookSecret))))
 	s.Prepare = func(cmd *exec.Cmd) { cmd.SysProcAttr.Setsid = true }
 	startSelf(t, s)
-	for _, step := range [][2]string{{"users", `{"users":[{"user":"ann"},{"user":"bob"}]}`}, {"messages", `{"from":"ann","users":["bob"],"text":"hello"}`}} {
+	for _, step := range [][2]string{
+		{"users", `{"users":[{"user":"ann"},{"user":"bob"}]}`},
+		{"messages", `{"from":"ann","users":["bob"],"text":"hello"}`},
+	} {
 		if err := server.Request(ctx, server.Web, http.MethodPost, s.URL()+"/v1/admin/"+step[0], key, step[1], nil); err != nil {
 			t.Fatalf("%s: %v", step[0], err)
 		}

@@ -58,7 +58,8 @@ func TestSettingsErrorsNameTheirSource(t *testing.T) {
 		{"serve", "dev: false", "no keys to verify tokens", true},
 		{"serve", "dev: true\nhead-size: 5GiB", "--head-size (5GiB) must be between 64KiB and 1GiB (head-size is set by FILE:2)", true},
 		{"serve", "dev: true\nheads: 1", "--heads (1) must be at least 2 (heads is set by FILE:2)", true},
-		{"serve", "dev: true\narchive-after: 24h", "--archive-after (24h) must be at least --seal-after (48h) (archive-after is set by FILE:2; seal-after is set by PARLEY_SEAL_AFTER)", true},
+		{"serve", "dev: true\narchive-after: 24h", "--archive-after (24h) must be at least --seal-after (48h) " +
+			"(archive-after is set by FILE:2; seal-after is set by PARLEY_SEAL_AFTER)", true},
 		{"serve", "dev: true\npartitions: 5000", "partitions is set by FILE:2", true},
 		{"serve", "dev: true\nheartbeat: -1s", "heartbeat is set by FILE:2", true},
 		{"serve", "proxy-from:\n- 10.0.0.0/8\n- lb", `FILE:3: invalid value "lb" for proxy-from`, true},
@@ -74,7 +75,8 @@ func TestSettingsErrorsNameTheirSource(t *testing.T) {
 	} {
 		path := writeConfig(t, c.file)
 		_, err := execute(c.command, "--config", path)
-		if want := strings.ReplaceAll(c.want, "FILE", path); err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, errUsage) != c.usage {
+		want := strings.ReplaceAll(c.want, "FILE", path)
+		if err == nil || !strings.Contains(err.Error(), want) || errors.Is(err, errUsage) != c.usage {
 			t.Errorf("%s with %q: got %v, want %q", c.command, c.file, err, want)
 		}
 	}

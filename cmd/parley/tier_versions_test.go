@@ -70,7 +70,8 @@ func TestVerifySearchesOldVersions(t *testing.T) {
 			t.Errorf("%s: exit %d\n%s", flag, code, out)
 		}
 	}
-	if out, code := output(t, "tier", "verify", "--deep", "absent", "--data", data, "--archive", server.URL("p")); code != 0 || !strings.HasSuffix(out, "the text was not found\n") {
+	out, code := output(t, "tier", "verify", "--deep", "absent", "--data", data, "--archive", server.URL("p"))
+	if code != 0 || !strings.HasSuffix(out, "the text was not found\n") {
 		t.Errorf("another text: exit %d\n%s", code, out)
 	}
 }
@@ -87,7 +88,9 @@ func TestVerifySaysThatItSkippedOldVersions(t *testing.T) {
 func TestBackupProbesItsLocation(t *testing.T) {
 	cmd := backupCommand()
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
-	cmd.SetArgs([]string{"create", denyingBucket(t, func(*http.Request) bool { return true }), "--data", filepath.Join(t.TempDir(), "missing")})
+	cmd.SetArgs([]string{
+		"create", denyingBucket(t, func(*http.Request) bool { return true }), "--data", filepath.Join(t.TempDir(), "missing"),
+	})
 	if err := cmd.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), "cannot use the backup location") {
 		t.Errorf("error is %v", err)
 	}

@@ -21,7 +21,13 @@ func TestAssistantAnswers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	config := node.Config{Data: t.TempDir(), Listen: "127.0.0.1:0", AdminListen: "127.0.0.1:0", Dev: true, Logger: slog.New(slog.DiscardHandler)}
+	config := node.Config{
+		Data:        t.TempDir(),
+		Listen:      "127.0.0.1:0",
+		AdminListen: "127.0.0.1:0",
+		Dev:         true,
+		Logger:      slog.New(slog.DiscardHandler),
+	}
 	config.Chat.Engine.Partitions, config.Chat.Engine.HeadSize, config.Media.ReserveBytes = 8, 1<<20, 1<<20
 	n, err := node.Open(config)
 	check(err)
@@ -40,7 +46,9 @@ func TestAssistantAnswers(t *testing.T) {
 		check(<-ended)
 	}()
 
-	ann, err := client.Open(client.Options{URL: url, Token: func(ctx context.Context) (string, error) { return server.DevToken(ctx, address, "ann") }})
+	ann, err := client.Open(client.Options{URL: url, Token: func(ctx context.Context) (string, error) {
+		return server.DevToken(ctx, address, "ann")
+	}})
 	check(err)
 	defer func() { check(ann.Close()) }()
 	room, err := ann.CreateDirect(ctx, "assistant")

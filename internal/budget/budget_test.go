@@ -49,8 +49,10 @@ func TestRowsAreSharedByNeed(t *testing.T) {
 	if used := simulate(stores, 200, total, func(int) int64 { return mib }); used > total/16*17 || stores[0].Rows < total/256/10*9 {
 		t.Errorf("256 busy stores use %d MiB, and one of them %d KiB", used/mib, stores[0].Rows>>10)
 	}
-	if used := simulate(stores, 120, total, only(9)); used > total/16*17 || stores[9].Rows < total/10*7 || stores[0].Rows < total/floorPart/256 {
-		t.Errorf("a busy store beside 255 full, idle ones has %d of %d MiB, and an idle one %d KiB", stores[9].Rows/mib, used/mib, stores[0].Rows>>10)
+	used := simulate(stores, 120, total, only(9))
+	if used > total/16*17 || stores[9].Rows < total/10*7 || stores[0].Rows < total/floorPart/256 {
+		t.Errorf("a busy store beside 255 full, idle ones has %d of %d MiB, and an idle one %d KiB",
+			stores[9].Rows/mib, used/mib, stores[0].Rows>>10)
 	}
 }
 

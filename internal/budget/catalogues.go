@@ -37,7 +37,8 @@ type Catalogues struct {
 func (c *Catalogues) Join(bytes int64) (memtable uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.open++; c.open == 1 {
+	c.open++
+	if c.open == 1 {
 		c.blocks, c.tables, c.unreserve = pebble.NewCache(c.size+headroom), pebble.NewFileCache(runtime.GOMAXPROCS(0), tablesMax), func() {}
 	}
 	memtable = memtableMax
@@ -60,7 +61,8 @@ func (c *Catalogues) Leave(memtable uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reserve(c.memtables - 2*memtable)
-	if c.open--; c.open == 0 {
+	c.open--
+	if c.open == 0 {
 		c.tables.Unref()
 		c.blocks.Unref()
 		c.blocks, c.tables, c.unreserve = nil, nil, nil

@@ -29,7 +29,14 @@ const flushLapse = 10 * time.Second
 
 func newTurns() (turns [kinds]chan struct{}) {
 	cores := runtime.GOMAXPROCS(0)
-	for kind, n := range [kinds]int{Flush: max(4, cores), Merge: max(2, cores/2), LongMerge: max(2, cores/2), QuietMerge: 32, Scrub: 8, Archive: 8} {
+	for kind, n := range [kinds]int{
+		Flush:      max(4, cores),
+		Merge:      max(2, cores/2),
+		LongMerge:  max(2, cores/2),
+		QuietMerge: 32,
+		Scrub:      8,
+		Archive:    8,
+	} {
 		turns[kind] = make(chan struct{}, n)
 	}
 	return turns

@@ -23,12 +23,20 @@ func TestMemoryLimit(t *testing.T) {
 		{"no cgroups", "", "", nil, 0},
 		{"v2 container", v2, "0::/", files{"memory.max": "536870912"}, 512 << 20},
 		{"v2 without a limit", v2, "0::/a", files{"a/memory.max": "max"}, 0},
-		{"v2 with a lower limit on the parent", v2, "0::/a/b/c", files{"a/b/c/memory.max": "max", "a/b/memory.max": "900", "a/memory.max": "700", "z/memory.max": "1"}, 700},
+		{"v2 with a lower limit on the parent", v2, "0::/a/b/c", files{
+			"a/b/c/memory.max": "max",
+			"a/b/memory.max":   "900",
+			"a/memory.max":     "700",
+			"z/memory.max":     "1",
+		}, 700},
 		{"v2 outside the namespace", v2, "0::/../b", files{"memory.max": "700"}, 0},
 		{"v1 container", docker, "5:cpu:/\n4:memory:/docker/a", files{"memory/memory.limit_in_bytes": "536870912"}, 512 << 20},
 		{"v1 mount of another container", docker, "4:memory:/docker/ab", files{"memory/memory.limit_in_bytes": "700"}, 0},
 		{"v1 without a limit", v1, "4:memory:/", files{"memory/memory.limit_in_bytes": none}, 0},
-		{"v1 beside an empty v2", hybrid, "4:memory:/a:b\n0::/", files{"memory/memory.limit_in_bytes": none, "memory/a:b/memory.limit_in_bytes": "700"}, 700},
+		{"v1 beside an empty v2", hybrid, "4:memory:/a:b\n0::/", files{
+			"memory/memory.limit_in_bytes":     none,
+			"memory/a:b/memory.limit_in_bytes": "700",
+		}, 700},
 	} {
 		root := fstest.MapFS{"proc/self/mountinfo": {Data: []byte(c.mounts)}, "proc/self/cgroup": {Data: []byte(c.groups + "\n")}}
 		for name, text := range c.files {

@@ -99,7 +99,8 @@ func set(flags *pflag.FlagSet, f *pflag.Flag, value string) (err error) {
 		return errors.Unwrap(flags.Set(f.Name, value)) // without the value, which may hold credentials
 	}
 	if expand := shorthandsOf(f); expand != nil {
-		if value, err = expand(value); err != nil {
+		value, err = expand(value)
+		if err != nil {
 			return fmt.Errorf("invalid value for %s: %w", f.Name, err)
 		}
 	}

@@ -70,7 +70,8 @@ func (c file) parse(text []byte) ([]*yaml.Node, error) {
 	roots, err := decode(text)
 	if err != nil {
 		line, problem := locate(text, err)
-		return nil, fmt.Errorf("%s:%d: invalid YAML: %s (use UTF-8, indent with spaces, and quote values that start with * or [)", c.path, line, problem)
+		return nil, fmt.Errorf("%s:%d: invalid YAML: %s (use UTF-8, indent with spaces, and quote values that start with * or [)",
+			c.path, line, problem)
 	}
 	switch {
 	case len(roots) == 0:

@@ -153,7 +153,11 @@ func (r *runner) prepare(a *attempt) {
 	if a.failures > 0 && a.moves == r.moves {
 		return
 	}
-	*a = attempt{moves: r.moves, fits: a.fits, selection: selection{Filter: r.Filter, after: r.position, count: cmp.Or(r.BatchMax, 100), bytes: cmp.Or(r.BatchBytes, 256<<10)}}
+	*a = attempt{
+		moves:     r.moves,
+		fits:      a.fits,
+		selection: selection{Filter: r.Filter, after: r.position, count: cmp.Or(r.BatchMax, 100), bytes: cmp.Or(r.BatchBytes, 256<<10)},
+	}
 	if r.Raw {
 		a.detail = changeOnly
 	}
@@ -184,7 +188,8 @@ func (r *runner) publish(ctx context.Context, reader *reader, a *attempt) error 
 		return err
 	}
 	var b Batch
-	if b.Events, err = reader.render(ctx, a.detail); err != nil {
+	b.Events, err = reader.render(ctx, a.detail)
+	if err != nil {
 		return fmt.Errorf("read the content of events: %w", err)
 	}
 	if !r.Raw {
@@ -221,7 +226,8 @@ func (r *runner) advance(reader *reader, a *attempt) {
 
 // failed waits before the next attempt at the same events.
 func (r *runner) failed(ctx context.Context, reader *reader, a *attempt, err error) {
-	if a.failures++; reader.through != a.after {
+	a.failures++
+	if reader.through != a.after {
 		a.until = reader.through
 	}
 	if errors.Is(err, ErrTooLarge) && len(reader.changes) > 1 && a.count > 1 {

@@ -14,7 +14,8 @@ var errDown = errors.New("the sink is down")
 
 func TestRetryHasTheSameEventsWithoutDeletedText(t *testing.T) {
 	sink, healthy := newSink(), newSink()
-	s := openStore(t, vfs.NewMem(), "data", true, Options{}, Consumer{Name: "a", Sink: sink, Filter: messages}, Consumer{Name: "b", Sink: healthy, Filter: messages})
+	s := openStore(t, vfs.NewMem(), "data", true, Options{},
+		Consumer{Name: "a", Sink: sink, Filter: messages}, Consumer{Name: "b", Sink: healthy, Filter: messages})
 	ann, c := s.pair(0)
 	seq := s.send(ann, c, "secret")
 	first := <-sink.batches
@@ -28,7 +29,8 @@ func TestRetryHasTheSameEventsWithoutDeletedText(t *testing.T) {
 	if expectSummaries(t, again.events, "deleted"); again.id != first.id || again.events[0].ID != first.events[0].ID {
 		t.Errorf("the retry of batch %s is %s", first.id, again.id)
 	}
-	if stats := s.hub.Stats().Consumers[0]; stats.Failures != 1 || stats.Lag < time.Minute || stats.Backlog == 0 || stats.Error != errDown.Error() {
+	stats := s.hub.Stats().Consumers[0]
+	if stats.Failures != 1 || stats.Lag < time.Minute || stats.Backlog == 0 || stats.Error != errDown.Error() {
 		t.Errorf("stats during the outage: %+v", stats)
 	}
 	sink.answers <- nil
@@ -69,7 +71,12 @@ func TestConsumerResumesAtItsStoredPosition(t *testing.T) {
 
 func TestBacklogLimitBecomesAGap(t *testing.T) {
 	fs, sink := vfs.NewMem(), newSink()
-	s := openStore(t, fs, "data", true, Options{Retention: time.Second, BacklogMax: 300}, Consumer{Name: "a", Sink: sink, Filter: messages, BatchMax: 1})
+	s := openStore(t, fs, "data", true, Options{Retention: time.Second, BacklogMax: 300}, Consumer{
+		Name:     "a",
+		Sink:     sink,
+		Filter:   messages,
+		BatchMax: 1,
+	})
 	ann, c := s.pair(0)
 	flush := func(text string) {
 		s.send(ann, c, text)

@@ -80,7 +80,8 @@ func parseID(text string) (id [4]uint64, ok bool) {
 		if len(parts) != len(id) {
 			return id, false
 		}
-		if id[i], err = strconv.ParseUint(parts[i], base, 64); err != nil {
+		id[i], err = strconv.ParseUint(parts[i], base, 64)
+		if err != nil {
 			return id, false
 		}
 	}

@@ -123,7 +123,8 @@ func unpack(text string, partitions int) (composite, error) {
 			}
 			bases = append(bases, string(base))
 		}
-		if from += width; r.short || i >= uint64(len(bases)) || bases[i] == "" || (width == 0) != (len(c) == 0) || max(width, from) >= uint64(partitions) {
+		from += width
+		if r.short || i >= uint64(len(bases)) || bases[i] == "" || (width == 0) != (len(c) == 0) || max(width, from) >= uint64(partitions) {
 			return nil, errCursor
 		}
 		cursor := bases[i]
@@ -190,7 +191,8 @@ type bitReader struct {
 
 func (r *bitReader) bits(n int) (v uint64) {
 	for ; n > 0; n, r.n = n-1, r.n+1 {
-		if r.short = r.n/8 >= len(r.b); r.short {
+		r.short = r.n/8 >= len(r.b)
+		if r.short {
 			return 0
 		}
 		v = v<<1 | uint64(r.b[r.n/8]>>(7-r.n%8)&1)

@@ -40,7 +40,8 @@ type storedCursor struct {
 
 var callStored = shard.Method[storedCursor, string]{Name: "events.cursor"}
 
-var errForgotten = fmt.Errorf("%w: this cursor is no longer stored; each reader needs a name of its own, and must continue from its last page", parley.BadRequest)
+var errForgotten = fmt.Errorf("%w: this cursor is no longer stored; "+
+	"each reader needs a name of its own, and must continue from its last page", parley.BadRequest)
 
 func digestOf(cursor string) string {
 	sum := sha256.Sum256([]byte(cursor))
@@ -48,7 +49,8 @@ func digestOf(cursor string) string {
 }
 
 func parseStored(cursor string) (reader, digest string, ok bool) {
-	if cursor, ok = strings.CutPrefix(cursor, storedPrefix); !ok {
+	cursor, ok = strings.CutPrefix(cursor, storedPrefix)
+	if !ok {
 		return "", "", false
 	}
 	return strings.Cut(cursor, ".")
@@ -143,12 +145,14 @@ func (h *Hub) admitReader(ctx context.Context, values engine.Values, tenant stri
 			return values.Prune(ctx, reader, func(engine.Value) bool { return true })
 		}
 	}
-	return fmt.Errorf("%w: the tenant has %d feed readers, which is the limit; use the name of one that has stopped", parley.BadRequest, readersMax)
+	return fmt.Errorf("%w: the tenant has %d feed readers, which is the limit; use the name of one that has stopped",
+		parley.BadRequest, readersMax)
 }
 
 // dropForeignCursors deletes the copies that a split of shard 0 has left in this one.
 func (h *Hub) dropForeignCursors(ctx context.Context) {
 	if h.peers != nil && !h.peers.Owns(0) {
-		_ = engine.ValuesOf(h.outbox.Service.Engine()).Prune(ctx, readersKey, func(engine.Value) bool { return true }) // the next term tries again
+		// After a failure, the next term tries again.
+		_ = engine.ValuesOf(h.outbox.Service.Engine()).Prune(ctx, readersKey, func(engine.Value) bool { return true })
 	}
 }

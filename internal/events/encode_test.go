@@ -51,9 +51,21 @@ func TestEachCommandHasItsEvent(t *testing.T) {
 		must(s.SetProfile(ctx, bob, to))
 	}
 	expect(nil, "user.updated {name:Bobby,picture:,users:[@bob]}")
-	g, err := chat.Create(ctx, s.Service, ann, chat.Creation{Kind: parley.Group, Title: "G", Users: []parley.UserID{bob.User}, Metadata: "{\n\"a\": 1}", Backend: true, ExternalID: "x1"})
+	g, err := chat.Create(ctx, s.Service, ann, chat.Creation{
+		Kind:       parley.Group,
+		Title:      "G",
+		Users:      []parley.UserID{bob.User},
+		Metadata:   "{\n\"a\": 1}",
+		Backend:    true,
+		ExternalID: "x1",
+	})
 	expect(err, "conversation.created {actor:@ann,external_id:x1,metadata:{a:1},seq:1,title:G,users:[@bob]}")
-	s.sendDraft(ann, parley.Draft{Conversation: g, Kind: parley.KindText, Body: []byte("hi"), Extras: parley.Extras{ReplyTo: 1, Mentions: []parley.UserID{bob.User}}})
+	s.sendDraft(ann, parley.Draft{
+		Conversation: g,
+		Kind:         parley.KindText,
+		Body:         []byte("hi"),
+		Extras:       parley.Extras{ReplyTo: 1, Mentions: []parley.UserID{bob.User}},
+	})
 	s.check(s.Edit(ctx, ann, g, 2, []byte("ho")))
 	expect(s.Edit(ctx, ann, g, 2, []byte("ha")), "message.created {actor:@ann,kind:text,mentions:[@bob],reply_to:1,seq:2,text:hi}",
 		"message.edited {actor:@ann,kind:text,seq:2,text:ho}", "message.edited {actor:@ann,kind:text,seq:2,text:ha}")
@@ -62,7 +74,8 @@ func TestEachCommandHasItsEvent(t *testing.T) {
 		t.Error("a member could edit another's message, or add members")
 	}
 	expect(s.Acknowledge(ctx, bob, chat.Acknowledgement{Conversation: g, Watermarks: parley.Watermarks{Delivered: 2}}))
-	expect(s.Acknowledge(ctx, bob, chat.Acknowledgement{Conversation: g, Watermarks: parley.Watermarks{Read: 2}}), "conversation.read {actor:@bob,seq:2}")
+	expect(s.Acknowledge(ctx, bob, chat.Acknowledgement{Conversation: g, Watermarks: parley.Watermarks{Read: 2}}),
+		"conversation.read {actor:@bob,seq:2}")
 	expect(s.React(ctx, bob, g, 2, "👍"), "reaction.added {actor:@bob,emoji:👍,seq:2}")
 	expect(s.React(ctx, bob, g, 2, ""), "reaction.removed {actor:@bob,seq:2}")
 	expect(s.Report(ctx, bob, g, []parley.Seq{2}, "spam"), "report.created {actor:@bob,reason:spam,report:1,seqs:[2]}")
@@ -78,7 +91,8 @@ func TestEachCommandHasItsEvent(t *testing.T) {
 	expect(s.Describe(ctx, ann, g, "D"), "conversation.updated {actor:@ann,changed:description,description:D,seq:8}")
 	expect(chat.SetMetadata(ctx, s.Service, ann, g, ""), "conversation.updated {actor:@ann,changed:metadata,metadata:null,seq:9}")
 	expect(s.Govern(ctx, ann, g, parley.MembersAdd),
-		"conversation.updated {actor:@ann,changed:policy,policy:{admins_send:false,members_add:true,members_edit:false,open_history:false},seq:10}")
+		"conversation.updated {actor:@ann,changed:policy,"+
+			"policy:{admins_send:false,members_add:true,members_edit:false,open_history:false},seq:10}")
 	expect(s.SetTimer(ctx, ann, g, time.Hour), "conversation.updated {actor:@ann,changed:timer,seq:11,timer:3600}")
 	s.send(ann, g, "fleeting")
 	s.ahead.Add(int64(2 * time.Hour))
@@ -94,7 +108,8 @@ func TestEachCommandHasItsEvent(t *testing.T) {
 	expect(err)
 
 	channel := must(s.CreateChannel(ctx, ann, "C"))
-	expect(s.Add(ctx, ann, channel, bob.User), "conversation.created {actor:@ann,seq:1,title:C,users:[]}", "member.added {actor:@ann,users:[@bob]}")
+	expect(s.Add(ctx, ann, channel, bob.User), "conversation.created {actor:@ann,seq:1,title:C,users:[]}",
+		"member.added {actor:@ann,users:[@bob]}")
 	s.send(ann, channel, "news")
 	s.check(s.Acknowledge(ctx, bob, chat.Acknowledgement{Conversation: channel, Watermarks: parley.Watermarks{Read: 2}}))
 	expect(s.React(ctx, bob, channel, 2, "🎉"), "message.created {actor:@ann,kind:text,seq:2,text:news}",
@@ -117,7 +132,8 @@ func FuzzAppendString(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string) {
 		var got, want string
 		encoded := appendString(nil, []byte(s))
-		if err := json.Unmarshal(encoded, &got); err != nil || json.Unmarshal(must(json.Marshal(s)), &want) != nil || got != want || slices.Contains(encoded, '\n') {
+		err := json.Unmarshal(encoded, &got)
+		if err != nil || json.Unmarshal(must(json.Marshal(s)), &want) != nil || got != want || slices.Contains(encoded, '\n') {
 			t.Errorf("%q became %s: %v", s, encoded, err)
 		}
 	})

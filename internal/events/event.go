@@ -25,14 +25,28 @@ type Event struct {
 const Gap = chat.OutboxResumed
 
 var typeNames = [...]string{
-	chat.MessageCreated: "message.created", chat.MessageEdited: "message.edited", chat.MessageDeleted: "message.deleted",
-	chat.MessagesExpired: "message.expired", chat.ReactionAdded: "reaction.added", chat.ReactionRemoved: "reaction.removed",
-	chat.ConversationCreated: "conversation.created", chat.ConversationUpdated: "conversation.updated", chat.ConversationRead: "conversation.read",
-	chat.MemberAdded: "member.added", chat.MemberRemoved: "member.removed", chat.MemberRoleChanged: "member.role_changed",
-	chat.MemberBanned: "member.banned", chat.MemberUnbanned: "member.unbanned",
-	chat.ReportCreated: "report.created", chat.UserErased: "user.erased", Gap: "gap",
-	chat.UserCreated: "user.created", chat.UserUpdated: "user.updated",
-	chat.UserSuspended: "user.suspended", chat.UserReinstated: "user.reinstated", chat.ConversationDeleted: "conversation.deleted",
+	chat.MessageCreated:      "message.created",
+	chat.MessageEdited:       "message.edited",
+	chat.MessageDeleted:      "message.deleted",
+	chat.MessagesExpired:     "message.expired",
+	chat.ReactionAdded:       "reaction.added",
+	chat.ReactionRemoved:     "reaction.removed",
+	chat.ConversationCreated: "conversation.created",
+	chat.ConversationUpdated: "conversation.updated",
+	chat.ConversationRead:    "conversation.read",
+	chat.MemberAdded:         "member.added",
+	chat.MemberRemoved:       "member.removed",
+	chat.MemberRoleChanged:   "member.role_changed",
+	chat.MemberBanned:        "member.banned",
+	chat.MemberUnbanned:      "member.unbanned",
+	chat.ReportCreated:       "report.created",
+	chat.UserErased:          "user.erased",
+	Gap:                      "gap",
+	chat.UserCreated:         "user.created",
+	chat.UserUpdated:         "user.updated",
+	chat.UserSuspended:       "user.suspended",
+	chat.UserReinstated:      "user.reinstated",
+	chat.ConversationDeleted: "conversation.deleted",
 }
 
 // TypeMax is the highest type.

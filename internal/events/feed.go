@@ -75,7 +75,11 @@ func (h *Hub) read(ctx context.Context, q Query) (stretch, error) {
 	}
 	events, err := r.render(ctx, complete)
 	state := h.outbox.State()
-	page := Page{Events: make([]json.RawMessage, len(events)), Cursor: cursorAt(&state, r.through), More: r.full && (restored || r.through < h.last())}
+	page := Page{
+		Events: make([]json.RawMessage, len(events)),
+		Cursor: cursorAt(&state, r.through),
+		More:   r.full && (restored || r.through < h.last()),
+	}
 	for i := range events {
 		page.Events[i] = slices.Clone(events[i].JSON)
 	}
@@ -85,7 +89,8 @@ func (h *Hub) read(ctx context.Context, q Query) (stretch, error) {
 	}
 	for i := 0; h.peers != nil && i < len(events); i++ {
 		e := &events[i]
-		if s.Marks = append(s.Marks, mark{e.Time, e.Position, cursorAt(&state, e.Position)}); e.Number == gapNumber {
+		s.Marks = append(s.Marks, mark{e.Time, e.Position, cursorAt(&state, e.Position)})
+		if e.Number == gapNumber {
 			s.Marks[i].Time = 0
 		}
 	}

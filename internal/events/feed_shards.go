@@ -96,7 +96,8 @@ func (h *Hub) feedAll(ctx context.Context, q Query) (Page, error) {
 		if err != nil || len(page.Events) > 0 || !time.Now().Before(until) {
 			return page, err
 		}
-		if q.Cursor = page.Cursor; !page.More {
+		q.Cursor = page.Cursor
+		if !page.More {
 			h.awaitAny(ctx, delegates, q, min(time.Until(until), waitMax))
 		}
 	}
@@ -132,7 +133,8 @@ func (h *Hub) mergePage(ctx context.Context, q Query) (_ Page, delegates shard.S
 	err = cause(callRead.Each(ctx, h.peers, read, func(r shard.Range) Query {
 		return Query{Filter: q.Filter, Cursor: cursors.at(r.From), Limit: each}
 	}, func(r shard.Range, s stretch) {
-		if parts = append(parts, &part{r, s}); heads[r].Range != r {
+		parts = append(parts, &part{r, s})
+		if heads[r].Range != r {
 			delegates.Add(r.From)
 		}
 	}))

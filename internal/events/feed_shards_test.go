@@ -18,7 +18,8 @@ func TestCompositeCursor(t *testing.T) {
 	c.set(shard.Range{From: 2, To: 4}, "b")
 	c.set(shard.Range{From: 6, To: 8}, "c")
 	const want = "0.a~2.b~4.a~6.c"
-	if c, err = parseComposite(c.text(8), 8); err != nil || c.text(8) != want || c.at(3) != "b" {
+	c, err = parseComposite(c.text(8), 8)
+	if err != nil || c.text(8) != want || c.at(3) != "b" {
 		t.Errorf("got %q, %v, want %q", c.text(8), err, want)
 	}
 	for _, bad := range []string{"~", "1.a~2.b", "0.a~8.b", "0.a~2.", "0.a~x.b", "0.a~-1.b"} {

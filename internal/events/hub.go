@@ -79,7 +79,9 @@ type Hub struct {
 
 // New returns a hub that does nothing before Start.
 func New(s *chat.Service, o Options) *Hub {
-	o.Retention, o.BacklogMax, o.Logger = cmp.Or(o.Retention, DefaultRetention), cmp.Or(o.BacklogMax, DefaultBacklogMax), cmp.Or(o.Logger, slog.Default())
+	o.Retention = cmp.Or(o.Retention, DefaultRetention)
+	o.BacklogMax = cmp.Or(o.BacklogMax, DefaultBacklogMax)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -90,7 +92,15 @@ func New(s *chat.Service, o Options) *Hub {
 		o.Term = context.Background()
 	}
 	o.Node = cmp.Or(o.Node, new(Node))
-	h := &Hub{outbox: chat.Outbox{Service: s}, files: engine.OutboxOf(s.Engine()), opts: o, peers: peersOf(s), stop: func() {}, replayed: make(chan struct{}, 1), unspread: make(chan struct{}, 1)}
+	h := &Hub{
+		outbox:   chat.Outbox{Service: s},
+		files:    engine.OutboxOf(s.Engine()),
+		opts:     o,
+		peers:    peersOf(s),
+		stop:     func() {},
+		replayed: make(chan struct{}, 1),
+		unspread: make(chan struct{}, 1),
+	}
 	h.readers.New = func() any { return newReader(s, o.Logger) }
 	return h
 }
@@ -126,7 +136,8 @@ func (h *Hub) Start(on bool) error {
 	}
 	err := h.begin(&state)
 	if errors.Is(err, parley.Overloaded) { // the replay has filled the row memory
-		if err = h.outbox.Service.Engine().Checkpoint(h.opts.Term); err == nil {
+		err = h.outbox.Service.Engine().Checkpoint(h.opts.Term)
+		if err == nil {
 			err = h.begin(&state)
 		}
 	}
@@ -222,7 +233,8 @@ func (h *Hub) replay(ctx context.Context, to replay) error {
 		if err == nil && h.foreignID(cursor) {
 			after, err = h.before(to.Time - replayMargin.Microseconds())
 		}
-		if after = min(after, h.last()); err == nil {
+		after = min(after, h.last())
+		if err == nil {
 			err = h.outbox.SavePosition(ctx, consumer, after)
 		}
 		if err != nil {

@@ -99,7 +99,8 @@ func appendString[T string | []byte](b []byte, s T) []byte {
 				continue
 			}
 		}
-		switch b = append(b, s[from:i]...); {
+		b = append(b, s[from:i]...)
+		switch {
 		case c >= utf8.RuneSelf:
 			b = utf8.AppendRune(b, utf8.RuneError)
 		case c == '\n':

@@ -77,12 +77,14 @@ func (h *Hub) save(ctx context.Context) error {
 		}
 		position = min(position, limit)
 		stored, known := state.PositionOf(r.Name)
-		if r.recent = append(r.recent, checkpoint{now, position}); known {
+		r.recent = append(r.recent, checkpoint{now, position})
+		if known {
 			for position = stored; len(r.recent) > 0 && (r.Redo == 0 || now.Sub(r.recent[0].at) >= r.Redo); r.recent = r.recent[1:] {
 				position = r.recent[0].position
 			}
 		}
-		if position = min(position, limit); !known || position != stored {
+		position = min(position, limit)
+		if !known || position != stored {
 			if err := h.outbox.SavePosition(ctx, r.Name, position); err != nil {
 				return err
 			}

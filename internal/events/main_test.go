@@ -76,7 +76,8 @@ func (s *store) pair(tenant parley.TenantID) (parley.Identity, parley.Conversati
 
 func (s *store) sendDraft(by parley.Identity, d parley.Draft) parley.Seq {
 	key := [2][16]byte{by.User, d.Conversation}
-	if s.numbers[key]++; s.numbers[key] == 1 {
+	s.numbers[key]++
+	if s.numbers[key] == 1 {
 		s.numbers[key] += parley.Number(must(s.State(s.t.Context(), by, d.Conversation)).Own)
 	}
 	d.Stream, d.Number = 1, s.numbers[key]

@@ -56,7 +56,13 @@ type reader struct {
 }
 
 func newReader(s *chat.Service, logger *slog.Logger) *reader {
-	return &reader{outbox: chat.Outbox{Service: s}, peers: peersOf(s), logger: logger, resolver: chat.Resolver{Service: s}, encoder: encoder{subject: s.Subject}}
+	return &reader{
+		outbox:   chat.Outbox{Service: s},
+		peers:    peersOf(s),
+		logger:   logger,
+		resolver: chat.Resolver{Service: s},
+		encoder:  encoder{subject: s.Subject},
+	}
 }
 
 // scan collects the next changes. Missing ones become a gap, which is a batch of its own.
@@ -70,7 +76,8 @@ func (r *reader) scan(sel *selection) error {
 		if sel.until != 0 && c.Position > sel.until || c.Time > sel.heldFrom && c.Time < sel.heldTo {
 			return false
 		}
-		if r.through, seen = c.Position, seen+1; sel.passes(c) && (r.peers.Owns(c.Partition) || mutant.On(mutant.ShardPublishesForeignEvent)) {
+		r.through, seen = c.Position, seen+1
+		if sel.passes(c) && (r.peers.Owns(c.Partition) || mutant.On(mutant.ShardPublishesForeignEvent)) {
 			r.changes, bytes = append(r.changes, *c), bytes+eventOverhead+c.Size
 		}
 		r.full = len(r.changes) >= sel.count || bytes >= sel.bytes || seen >= scanMax
@@ -149,7 +156,8 @@ func (r *reader) render(ctx context.Context, d detail) ([]Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.encoder.b = r.encoder.b[:0]; cap(r.encoder.b) > encodedKeptMax {
+	r.encoder.b = r.encoder.b[:0]
+	if cap(r.encoder.b) > encodedKeptMax {
 		r.encoder.b = nil
 	}
 	state, users := r.outbox.State(), chat.DirectoryOf(r.outbox.Service)

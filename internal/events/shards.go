@@ -61,7 +61,8 @@ func cause(err error) error {
 		return err
 	}
 	for _, e := range joined.Unwrap() {
-		if err = cause(e); final(err) {
+		err = cause(e)
+		if final(err) {
 			break
 		}
 	}
@@ -106,7 +107,8 @@ func (h *Hub) enableOthers(ctx context.Context) bool {
 // turns, so that usually only the first makes any calls.
 func (h *Hub) spread(ctx context.Context) {
 	for needed := false; sleep(ctx, keepEvery); {
-		if needed = needed || h.opts.Everywhere(); !needed {
+		needed = needed || h.opts.Everywhere()
+		if !needed {
 			select {
 			case <-h.unspread:
 				needed = true
@@ -175,14 +177,17 @@ func (h *Hub) replayAll(ctx context.Context, consumer, cursor string) error {
 	}
 	var at int64
 	if id, ok := parseID(cursor); ok && id[1] < uint64(partitions) {
-		if at, err = callTime.Call(ctx, h.peers, parley.PartitionID(id[1]), chat.Position(id[2])); err != nil {
+		at, err = callTime.Call(ctx, h.peers, parley.PartitionID(id[1]), chat.Position(id[2]))
+		if err != nil {
 			return err
 		}
 	}
-	return cause(callReplay.Each(ctx, h.peers, h.peers.All(), func(r shard.Range) replay { return replay{consumer, cursors.at(r.From), at} }, nil))
+	ask := func(r shard.Range) replay { return replay{consumer, cursors.at(r.From), at} }
+	return cause(callReplay.Each(ctx, h.peers, h.peers.All(), ask, nil))
 }
 
-var errForeignID = fmt.Errorf("%w: in a cluster of several shards an event's id has no position in the other shards; use the cursor of a page", parley.BadRequest)
+var errForeignID = fmt.Errorf("%w: in a cluster of several shards an event's id has no position in the other shards; "+
+	"use the cursor of a page", parley.BadRequest)
 
 // foreignID reports whether a cursor is the ID of an event that this outbox has never had.
 func (h *Hub) foreignID(cursor string) bool {

@@ -95,7 +95,8 @@ func (h *Hub) peek(f Filter, cursor string) (x head, ok bool) {
 		x.Cursor, x.More = cursorAt(&state, r.through), r.full && r.through < h.last()
 	} else {
 		c := &r.changes[0]
-		if x.Cursor, x.Next = cursorAt(&state, after), (mark{Time: c.Time, Position: c.Position}); c.Number == gapNumber {
+		x.Cursor, x.Next = cursorAt(&state, after), (mark{Time: c.Time, Position: c.Position})
+		if c.Number == gapNumber {
 			x.Next.Time = 0
 		}
 		h.peeked.Store(&peeked{x, f})
@@ -118,7 +119,8 @@ func (h *Hub) serveSurvey(ctx context.Context, q Query) (s stretch, err error) {
 		if !ok {
 			continue
 		}
-		if s.Heads = append(s.Heads, x); !x.quiet() {
+		s.Heads = append(s.Heads, x)
+		if !x.quiet() {
 			cancel()
 		} else if ctx.Err() == nil {
 			waiting.Go(func() {
@@ -195,7 +197,8 @@ func (h *Hub) survey(ctx context.Context, f Filter, cursors composite) (heads ma
 				added++
 			}
 		}
-		if round = next; added == 0 || ctx.Err() != nil {
+		round = next
+		if added == 0 || ctx.Err() != nil {
 			break
 		}
 	}

@@ -79,7 +79,8 @@ func TestFeedAsksEachNodeOnce(t *testing.T) {
 		for _, e := range events {
 			got = append(got, e.Subject)
 		}
-		if q.Cursor = cursor; len(events) == 0 {
+		q.Cursor = cursor
+		if len(events) == 0 {
 			t.Fatalf("the feed ends after %d of %d events", len(got), len(f.made))
 		}
 	}
@@ -89,7 +90,8 @@ func TestFeedAsksEachNodeOnce(t *testing.T) {
 	if !strings.HasPrefix(q.Cursor, packedPrefix) {
 		t.Errorf("the cursor of %d shards is %s", shards, q.Cursor)
 	}
-	if released := must(parseComposite(q.Cursor, shards)).text(shards); must(f.hub.Feed(t.Context(), Query{Filter: q.Filter, Cursor: released})).Cursor != q.Cursor {
+	released := must(parseComposite(q.Cursor, shards)).text(shards)
+	if must(f.hub.Feed(t.Context(), Query{Filter: q.Filter, Cursor: released})).Cursor != q.Cursor {
 		t.Error("a cursor in the form of 0.2.0 continues elsewhere")
 	}
 
@@ -108,7 +110,8 @@ func TestFeedAsksEachNodeOnce(t *testing.T) {
 		go func() { pages <- must(f.hub.Feed(t.Context(), q)) }()
 		f.create(1)
 		page := <-pages
-		if q.Cursor = page.Cursor; len(page.Events) != 1 || parse(page.Events[0]).Subject != f.made[len(f.made)-1] {
+		q.Cursor = page.Cursor
+		if len(page.Events) != 1 || parse(page.Events[0]).Subject != f.made[len(f.made)-1] {
 			t.Fatalf("a long poll returns %s", page.Events)
 		}
 	}

@@ -23,8 +23,9 @@ var (
 	offsetPattern = regexp.MustCompile(`^([+-])([01]?\d)(?::?([0-5]\d))?$`)
 	basicPattern  = regexp.MustCompile(`^(\d{8}T\d\d)(\d\d)(\d\d)`)
 	// Groups: before, hour, minute, second, fraction, AM or PM, UTC, offset, zone name, after.
-	clockPattern = regexp.MustCompile(`^(.*?)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?([AP]M\b)? ?(Z\b|UTC|GMT)? ?([+-][\d:]+)? ?([A-Z]{2,5}\b|\(.*\)|\[.*\])?(.*)$`)
-	wordPattern  = regexp.MustCompile(`\pL+|\d+`)
+	clockPattern = regexp.MustCompile(`^(.*?)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?([AP]M\b)?` +
+		` ?(Z\b|UTC|GMT)? ?([+-][\d:]+)? ?([A-Z]{2,5}\b|\(.*\)|\[.*\])?(.*)$`)
+	wordPattern = regexp.MustCompile(`\pL+|\d+`)
 
 	// fillers are the words of a date that carry no information.
 	fillers = strings.Fields("T AT ST ND RD TH MON TUE WED THU FRI SAT SUN MONDAY TUESDAY WEDNESDAY THURSDAY FRIDAY SATURDAY SUNDAY")
@@ -55,13 +56,15 @@ func number(digits string) int {
 func (d Dates) parse(text string) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		if text = strings.Join(strings.Fields(text), " "); numberPattern.MatchString(text) {
+		text = strings.Join(strings.Fields(text), " ")
+		if numberPattern.MatchString(text) {
 			t, err = parseUnix(text)
 		} else {
 			t, err = d.parseWritten(strings.ToUpper(text))
 		}
 	}
-	switch t = t.UTC().Truncate(time.Microsecond); {
+	t = t.UTC().Truncate(time.Microsecond)
+	switch {
 	case err != nil:
 		return t, err
 	case t.Year() < 1 || t.Year() > 9999:
@@ -108,7 +111,8 @@ func (d Dates) parseWritten(text string) (time.Time, error) {
 	zone := d.Zone
 	switch {
 	case offset != "":
-		if zone, err = ParseZone(offset); err != nil {
+		zone, err = ParseZone(offset)
+		if err != nil {
 			return day, errDate
 		}
 	case utc != "":

@@ -118,7 +118,8 @@ func (o *Options) listRecords(ctx context.Context, x *index) (uint64, error) {
 			x.addRecord(&page.Messages[i])
 		}
 		o.Progress("checking", page.To, page.Last)
-		if after = page.To; after >= page.Last {
+		after = page.To
+		if after >= page.Last {
 			return page.Last, nil
 		}
 	}

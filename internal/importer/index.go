@@ -73,7 +73,11 @@ func openIndex(dir string) (*index, error) {
 	if err != nil {
 		return nil, err
 	}
-	db, err := pebble.Open(filepath.Join(dir, "index"), &pebble.Options{DisableWAL: true, MemTableSize: 8 << 20, Logger: silentLogger{pebble.DefaultLogger}})
+	db, err := pebble.Open(filepath.Join(dir, "index"), &pebble.Options{
+		DisableWAL:   true,
+		MemTableSize: 8 << 20,
+		Logger:       silentLogger{pebble.DefaultLogger},
+	})
 	if err != nil {
 		return nil, errors.Join(err, seqs.Close())
 	}

@@ -57,7 +57,8 @@ func parseMessage(object []byte, line int, dates Dates) (*message, error) {
 	for at := 0; at < len(object); {
 		r, size := utf8.DecodeRune(object[at:])
 		if r == utf8.RuneError && size == 1 {
-			return nil, fmt.Errorf("line %d: byte 0x%02X is not UTF-8; pass the file's encoding, for example --encoding windows-1252", lineAt(object, at, line), object[at])
+			return nil, fmt.Errorf("line %d: byte 0x%02X is not UTF-8; pass the file's encoding, for example --encoding windows-1252",
+				lineAt(object, at, line), object[at])
 		}
 		at += size
 	}
@@ -120,7 +121,8 @@ func (m *message) set(field string, value json.RawMessage, dates Dates) (known b
 		m.replyTo, err = scalar(value)
 	case "at":
 		var text string
-		if text, err = scalar(value); err == nil {
+		text, err = scalar(value)
+		if err == nil {
 			m.At, err = dates.parse(text)
 		}
 	case "text":

@@ -118,11 +118,13 @@ func (p *parser) resolveReply(m *message, e *entry) (err error) {
 	switch {
 	case m.replyTo == "":
 	case p.hasIDs:
-		if e.Target = p.index.positionOf(m.replyTo); e.Target == 0 && m.replyTo != "0" {
+		e.Target = p.index.positionOf(m.replyTo)
+		if e.Target == 0 && m.replyTo != "0" {
 			e.Missing = m.replyTo
 		}
 	default:
-		if e.Seq, err = strconv.ParseUint(m.replyTo, 10, 64); err != nil {
+		e.Seq, err = strconv.ParseUint(m.replyTo, 10, 64)
+		if err != nil {
 			return fmt.Errorf(`"reply_to" is %.60q: expected a sequence number, because the messages have no "id"`, m.replyTo)
 		}
 	}

@@ -94,7 +94,8 @@ func (s *sender) add(ctx context.Context, position uint64, e *entry) error {
 		}
 	}
 	if target >= position {
-		s.reject(e.Line, fmt.Sprintf(`"reply_to" is %d, which is not an earlier message: the file starts at sequence %d, and this is %d`, e.Seq, s.base+1, s.base+position))
+		s.reject(e.Line, fmt.Sprintf(`"reply_to" is %d, which is not an earlier message: the file starts at sequence %d, and this is %d`,
+			e.Seq, s.base+1, s.base+position))
 		return nil
 	}
 	// This overestimates the number of JSON values. reply_to and the separator add two.
@@ -111,7 +112,8 @@ func (s *sender) add(ctx context.Context, position uint64, e *entry) error {
 			e.Line, e.Missing))
 	}
 	if target != 0 {
-		if replyTo = s.index.seqOf(target); replyTo == 0 {
+		replyTo = s.index.seqOf(target)
+		if replyTo == 0 {
 			s.reject(e.Line, "it replies to a line that was rejected")
 			return s.index.err
 		}

@@ -78,7 +78,8 @@ func (s *splitter) next() ([]byte, int, error) {
 		case r == ']' && s.array != 0:
 			s.array = 0
 		case !isSeparator(r):
-			return nil, 0, fmt.Errorf(`line %d: found %q where a message should start with "{"; the input must be JSON Lines or a JSON array of objects`, s.line, r)
+			return nil, 0, fmt.Errorf(`line %d: found %q where a message should start with "{"; `+
+				`the input must be JSON Lines or a JSON array of objects`, s.line, r)
 		}
 	}
 }

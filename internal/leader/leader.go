@@ -127,7 +127,15 @@ func Start(o Options) *Leader {
 	l.Keys = encryption.StartKeys(s, o.Sockets, l.Pool, o.Logger)
 	l.Groups = encryption.NewGroups(s, o.Sockets, l.Files)
 
-	common := people.Options{Service: s, Sockets: o.Sockets, Pool: l.Pool, Replies: l.Replies, Watches: l.Watches, Status: l.Status, Hints: &l.Hints}
+	common := people.Options{
+		Service: s,
+		Sockets: o.Sockets,
+		Pool:    l.Pool,
+		Replies: l.Replies,
+		Watches: l.Watches,
+		Status:  l.Status,
+		Hints:   &l.Hints,
+	}
 	l.Sessions = &people.Sessions{Service: s, Replies: l.Replies, Verify: o.Verify, Registry: o.Registry, Seen: l.Seen, BodyMax: o.BodyMax}
 	l.Devices = &people.Devices{Service: s, Sockets: o.Sockets, Seen: l.Seen, Push: o.Push}
 	revocations := &people.Revocations{Devices: l.Devices}
@@ -152,7 +160,8 @@ func Start(o Options) *Leader {
 		Presence: l.Presence, Typing: l.Typing, Profiles: l.Profiles, Devices: l.Devices, Streams: l.Streaming,
 	})
 	l.Sends = send.NewPath(send.Options{
-		Service: s, Pool: l.Pool, Replies: l.Replies, Hook: o.Hook, Claim: l.Files.Claim, Finish: l.Streaming.FinishInTurn, Other: l.Requests.Submit,
+		Service: s, Pool: l.Pool, Replies: l.Replies, Hook: o.Hook, Claim: l.Files.Claim,
+		Finish: l.Streaming.FinishInTurn, Other: l.Requests.Submit,
 		SubmissionsMax: o.SubmissionsMax, QueueMax: o.Pool.QueueMax, ConversationRate: o.ConversationRate,
 	})
 

@@ -53,7 +53,12 @@ func wantError(t testing.TB, err, want error) {
 }
 
 func newDevice(t testing.TB, user string) *device {
-	d := &device{t: t, user: user, Instance: must(New("")), stored: map[parley.ConversationID]map[string][]byte{DeviceScope: {}, room: {}, other: {}}}
+	d := &device{
+		t:        t,
+		user:     user,
+		Instance: must(New("")),
+		stored:   map[parley.ConversationID]map[string][]byte{DeviceScope: {}, room: {}, other: {}},
+	}
 	t.Cleanup(func() { check(d.Close()) })
 	must(rand.Read(d.id[:]))
 	d.reload()
@@ -174,7 +179,8 @@ func agree(t *testing.T, devices ...*device) {
 	want := must(devices[0].Info(room))
 	for _, d := range devices {
 		info, leaves := must(d.Info(room)), must(d.Leaves(room))
-		if len(info.Authenticator) != 32 || !bytes.Equal(info.Authenticator, want.Authenticator) || info.Epoch != want.Epoch || len(leaves) != len(devices) {
+		if len(info.Authenticator) != 32 || !bytes.Equal(info.Authenticator, want.Authenticator) ||
+			info.Epoch != want.Epoch || len(leaves) != len(devices) {
 			t.Fatalf("%s has %d leaves and %+v, want %d and %+v", d.user, len(leaves), info, len(devices), want)
 		}
 		ciphertext := d.encrypt("from " + d.user)

@@ -139,7 +139,10 @@ func TestChangedIdentity(t *testing.T) {
 	impostor.stored[room]["epoch"] = bytes.Replace(impostor.stored[room]["epoch"], bob.id[:], make([]byte, 16), 1)
 	impostor.reload()
 	h, _ = impostor.commit(room, Proposal{Type: Commit})
-	equal(t, "result", must(alice.Process(room, h.Commit, h.Roster, now)), Processed{Outcome: Invalid, Reason: "the commit changes its sender's identity"})
+	equal(t, "result", must(alice.Process(room, h.Commit, h.Roster, now)), Processed{
+		Outcome: Invalid,
+		Reason:  "the commit changes its sender's identity",
+	})
 	agree(t, alice, bob)
 }
 

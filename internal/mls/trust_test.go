@@ -65,6 +65,9 @@ func TestChangedKeys(t *testing.T) {
 	wantChanged(t, changed, bob)
 
 	// In a new conversation, only keys that she has seen nowhere count.
-	h, _ = bob2.commit(other, Proposal{Type: Create, Add: []Add{alice.offer(false), newDevice(t, "carol").offer(false), newDevice(t, "dave").offer(false)}})
+	h, _ = bob2.commit(other, Proposal{
+		Type: Create,
+		Add:  []Add{alice.offer(false), newDevice(t, "carol").offer(false), newDevice(t, "dave").offer(false)},
+	})
 	wantChanged(t, alice.welcome(other, h), carol)
 }

@@ -93,7 +93,8 @@ func TestOpenMLSKeyPackage(t *testing.T) {
 		t.Fatal(err)
 	}
 	k, err := mlswire.ParseKeyPackage(b)
-	if err != nil || k.User != mlswire.UserHash("ann") || k.Device != [16]byte{1} || k.NotBefore > uint64(now.Unix()) || k.NotAfter-k.NotBefore != 90*24*3600 {
+	if err != nil || k.User != mlswire.UserHash("ann") || k.Device != [16]byte{1} ||
+		k.NotBefore > uint64(now.Unix()) || k.NotAfter-k.NotBefore != 90*24*3600 {
 		t.Errorf("got %+v, %v", k, err)
 	}
 }
@@ -136,7 +137,8 @@ func FuzzParse(f *testing.F) {
 		if group, _, err := mlswire.ParsePrivateMessage(b); err == nil && !bytes.HasPrefix(b[4:], mlswire.AppendVector(nil, group)) {
 			t.Errorf("group %x is not at the start of %x", group, b)
 		}
-		if k, err := mlswire.ParseKeyPackage(b); err == nil && !bytes.Contains(b, slices.Concat(k.SignatureKey[:], []byte{0, 1, 32}, k.User[:], k.Device[:])) {
+		k, err := mlswire.ParseKeyPackage(b)
+		if err == nil && !bytes.Contains(b, slices.Concat(k.SignatureKey[:], []byte{0, 1, 32}, k.User[:], k.Device[:])) {
 			t.Errorf("the key and credential of %+v are not in %x", k, b)
 		}
 	})

@@ -51,7 +51,8 @@ func Dial(o rueidis.ClientOption, prefix string, logger *slog.Logger) (_ *Client
 	c.Client, err = rueidis.NewClient(o)
 	if refusal := err; errors.Is(refusal, rueidis.ErrNoCache) {
 		o.DisableCache, c.Tracking = true, false
-		if c.Client, err = rueidis.NewClient(o); err == nil {
+		c.Client, err = rueidis.NewClient(o)
+		if err == nil {
 			logger.Warn("Redis does not allow CLIENT TRACKING; lookups are not cached", "err", strings.Split(refusal.Error(), "\n")[0])
 		}
 	}

@@ -317,7 +317,8 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	if what&ChangeMetadata != 0 && enabled(tx, Version5) {
 		metadata, changes = d.LongText(), changes|ChangeMetadata
 	}
-	if !d.Whole() || len(metadata) > parley.MetadataMax || len(name) > textLimit(tx, NameMax) || len(picture) > PictureMax || privacy > parley.Nobody ||
+	if !d.Whole() || len(metadata) > parley.MetadataMax || len(name) > textLimit(tx, NameMax) ||
+		len(picture) > PictureMax || privacy > parley.Nobody ||
 		what&^changes != 0 || !known(tx, c, u) {
 		return refuse(parley.BadRequest)
 	}
@@ -325,7 +326,8 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		return refuse(parley.Revoked)
 	}
 	a := changeAccount(tx, u)
-	if what&ChangeName != 0 && a.Name != name || what&ChangePicture != 0 && a.Picture != picture || what&ChangeMetadata != 0 && a.Metadata != metadata {
+	if what&ChangeName != 0 && a.Name != name || what&ChangePicture != 0 && a.Picture != picture ||
+		what&ChangeMetadata != 0 && a.Metadata != metadata {
 		emitUser(tx, UserUpdated, c.Tenant, u)
 	}
 	if what&ChangeName != 0 {

@@ -212,7 +212,9 @@ func (d *Decoder) earlier() []parley.Seq {
 
 // Find is the amendment of a message, or where it would be.
 func (list AmendedBlock) Find(s parley.Seq) (int, bool) {
-	return slices.BinarySearchFunc(list, uint8(s%AmendedTogether), func(a AmendedMessage, place uint8) int { return int(a.Place) - int(place) })
+	return slices.BinarySearchFunc(list, uint8(s%AmendedTogether), func(a AmendedMessage, place uint8) int {
+		return int(a.Place) - int(place)
+	})
 }
 
 // change is an amendment on its way through apply.
@@ -226,7 +228,8 @@ type change struct {
 // blockOf finds what was changed about a message and its neighbours.
 func blockOf(tx *engine.Tx, c parley.ConversationID, s parley.Seq) change {
 	x := change{id: AmendmentsOf(c, s)}
-	if x.at = tx.Conversation(x.id); x.at != nil {
+	x.at = tx.Conversation(x.id)
+	if x.at != nil {
 		x.list, _ = DecodeAmendments(x.at.Row()) // CheckConversation has read it
 	}
 	return x

@@ -100,7 +100,9 @@ func AppendUser(b []byte, u parley.UserID, subject string) []byte {
 }
 
 // AppendCreate appends the body of a create command, without CreateExtras.
-func AppendCreate(b []byte, c parley.ConversationID, by parley.UserID, kind parley.ConversationKind, title string, users []parley.UserID) []byte {
+func AppendCreate(
+	b []byte, c parley.ConversationID, by parley.UserID, kind parley.ConversationKind, title string, users []parley.UserID,
+) []byte {
 	b = append(AppendActor(b, c, by), byte(kind))
 	return appendUsers(AppendText(b, title), users)
 }
@@ -262,7 +264,8 @@ func MessageOf(c parley.ConversationID, m *engine.Message) (parley.Message, bool
 			return out, false
 		}
 		out.From, out.Stream, out.Number, out.Kind = SendOf(m.Body)
-		if out.Deleted = m.Erased; m.Erased {
+		out.Deleted = m.Erased
+		if m.Erased {
 			return out, true
 		}
 		ok := false
@@ -273,7 +276,8 @@ func MessageOf(c parley.ConversationID, m *engine.Message) (parley.Message, bool
 	d := Decoder{Rest: m.Body}
 	d.Conversation()
 	out.From = d.User()
-	if out.Deleted = m.Erased; m.Erased { // with its conversation
+	out.Deleted = m.Erased
+	if m.Erased { // with its conversation
 		return out, true
 	}
 	read := commands[m.Kind].system

@@ -41,7 +41,8 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	texts := Info{Title: title, Metadata: x.Metadata, ExternalID: x.ExternalID}
 	direct, current := kind == parley.Direct, enabled(tx, Version2)
 	open := x.Flags&CreateOpenHistory != 0
-	if !d.Whole() || open && (kind != parley.Group || !enabled(tx, Version5)) || !texts.fits(textLimit(tx, 1)) || !creatable(c, id, actor, kind, users) ||
+	if !d.Whole() || open && (kind != parley.Group || !enabled(tx, Version5)) ||
+		!texts.fits(textLimit(tx, 1)) || !creatable(c, id, actor, kind, users) ||
 		x != (CreateExtras{}) && !current || direct && x.ExternalID != "" || !direct && x.Flags == CreateDormant {
 		return refuse(parley.BadRequest)
 	}

@@ -16,7 +16,14 @@ func emit(tx *engine.Tx, c *Change) {
 // emitRead is called by apply when a read watermark has risen.
 func emitRead(tx *engine.Tx, k *Mark, row Conversation) {
 	if emitting(tx) && !row.Dormant() {
-		emit(tx, &Change{Type: ConversationRead, Tenant: row.Tenant(), Conversation: k.Conversation, Version: row.Version(), Actor: k.User, Seq: k.Read})
+		emit(tx, &Change{
+			Type:         ConversationRead,
+			Tenant:       row.Tenant(),
+			Conversation: k.Conversation,
+			Version:      row.Version(),
+			Actor:        k.User,
+			Seq:          k.Read,
+		})
 	}
 }
 

@@ -48,7 +48,8 @@ func (m *Machine) evict(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resu
 	}
 	who = who.in(tx.Alter(at))
 	who.SetFlag(FlagErased, true)
-	if row = who.Row; row.Kind() != parley.Direct {
+	row = who.Row
+	if row.Kind() != parley.Direct {
 		return engine.Result{Version: row.Version()}
 	}
 	if who.Role() != 0 {

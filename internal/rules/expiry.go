@@ -86,7 +86,8 @@ func (m *Machine) expire(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if !t.expired(x.Messages) {
 		return engine.Result{Repeat: true, Version: row.Version()} // or one before them is missing
 	}
-	if t.Due = x.Next; at.Last() > x.Seen { // nobody has looked at what came since
+	t.Due = x.Next
+	if at.Last() > x.Seen { // nobody has looked at what came since
 		t.Due = MinuteAfter(tx.Time()) + 1
 	}
 	tx.Plan(at, was, t.Due)

@@ -91,7 +91,8 @@ type following struct {
 
 func followingOf(tx *engine.Tx, c parley.ConversationID, u parley.UserID) *following {
 	f := &following{id: FollowerOf(c, u)}
-	if f.at = tx.Conversation(f.id); f.at != nil {
+	f.at = tx.Conversation(f.id)
+	if f.at != nil {
 		f.Follower, _ = DecodeFollower(f.at.Row()) // CheckConversation has read it
 	}
 	return f
@@ -156,7 +157,9 @@ func (m *Machine) begin(tx *engine.Tx, c *engine.Command, at *engine.Conversatio
 }
 
 // followed ends a change that one follower alone sees.
-func (m *Machine) followed(tx *engine.Tx, c *engine.Command, id parley.ConversationID, who parley.UserID, row Conversation, f *following) engine.Result {
+func (m *Machine) followed(
+	tx *engine.Tx, c *engine.Command, id parley.ConversationID, who parley.UserID, row Conversation, f *following,
+) engine.Result {
 	f.Version++
 	f.changed = tx.Time()
 	version := row.Version() + f.Version
@@ -173,7 +176,9 @@ func (m *Machine) followed(tx *engine.Tx, c *engine.Command, id parley.Conversat
 
 // unfollow ends the following of a user: his own decision, or that of one of the staff.
 // It is not ok where who has a role.
-func (m *Machine) unfollow(tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor, who parley.UserID) (r engine.Result, ok bool) {
+func (m *Machine) unfollow(
+	tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor, who parley.UserID,
+) (r engine.Result, ok bool) {
 	at, row := conversationIn(tx, c, id)
 	if at == nil {
 		return refuse(parley.NotMember), true
@@ -281,7 +286,9 @@ func (m *Machine) markFollowing(tx *engine.Tx, c *engine.Command, at *engine.Con
 }
 
 // preferFollowing changes what one who follows a channel sees for himself.
-func (m *Machine) preferFollowing(tx *engine.Tx, c *engine.Command, at *engine.Conversation, id parley.ConversationID, who parley.UserID, p preference) engine.Result {
+func (m *Machine) preferFollowing(
+	tx *engine.Tx, c *engine.Command, at *engine.Conversation, id parley.ConversationID, who parley.UserID, p preference,
+) engine.Result {
 	if at == nil {
 		return refuse(parley.NotMember)
 	}
@@ -367,7 +374,8 @@ func (a *AmendedMessage) count(emoji string, by int) {
 		a.Counts = append(a.Counts, parley.Reaction{Emoji: emoji, Count: by})
 		return
 	}
-	if a.Counts[i].Count += by; a.Counts[i].Count == 0 {
+	a.Counts[i].Count += by
+	if a.Counts[i].Count == 0 {
 		a.Counts = slices.Delete(a.Counts, i, i+1)
 	}
 }

@@ -20,7 +20,8 @@ func TestGoldenClosedReports(t *testing.T) {
 	if golden, err := os.ReadFile(path); err != nil || !bytes.Equal(golden, now) {
 		t.Errorf("the encodings differ from %s (%v):\n%s", path, err, now)
 	}
-	if read, err := DecodeClosedReports(closed.encode()); err != nil || !slices.Equal(read, ClosedReports{{From: 1, To: 6}, {From: 8, To: 300}, {From: 302, To: 302}}) {
+	read, err := DecodeClosedReports(closed.encode())
+	if err != nil || !slices.Equal(read, ClosedReports{{From: 1, To: 6}, {From: 8, To: 300}, {From: 302, To: 302}}) {
 		t.Errorf("the row reads as %v, %v", read, err)
 	}
 	for _, row := range [][]byte{closed.encode()[:10], ClosedReports{{From: 1, To: 2}, {From: 3, To: 4}}.encode(), {rowHidden}} {

@@ -12,10 +12,18 @@ import (
 
 func TestGoldenStreamed(t *testing.T) {
 	const path = "testdata/streamed.golden"
-	placeholder := parley.Draft{Conversation: goldenRoom, Stream: 7, Number: 1, Kind: parley.KindText, Extras: parley.Extras{ReplyTo: 2, Streaming: true}}
+	placeholder := parley.Draft{
+		Conversation: goldenRoom,
+		Stream:       7,
+		Number:       1,
+		Kind:         parley.KindText,
+		Extras:       parley.Extras{ReplyTo: 2, Streaming: true},
+	}
 	reply := OpenReply{Tenant: 9, Conversation: goldenRoom, Seq: 3, Author: goldenAnn, At: 1767225600000000}
 	target, row := reply.Target(goldenAnn), &openReplies{[]OpenReply{reply}}
-	block := AmendedBlock{{Place: 3, Flags: flagStreamed, Kind: parley.KindText, Version: 5, at: 1767225601000000, Edit: 1, hash: bodyHash([]byte("text"))}}
+	block := AmendedBlock{
+		{Place: 3, Flags: flagStreamed, Kind: parley.KindText, Version: 5, at: 1767225601000000, Edit: 1, hash: bodyHash([]byte("text"))},
+	}
 	now := fmt.Appendf(nil, "command send %x\ncommand finish %x\nrow open-replies %x\ncompanion amendments %x\n",
 		AppendSend(nil, goldenAnn, &placeholder), append(AppendTarget(nil, &target), "text"...), row.AppendTo(nil), block.encode())
 	if *update {

@@ -41,12 +41,19 @@ func goldenCommands() map[string][]byte {
 	draft := parley.Draft{Conversation: goldenRoom, Stream: 0x0102030405060708, Number: 9, Kind: parley.KindImage, Body: []byte("body")}
 	rich := draft
 	rich.Extras = parley.Extras{
-		ReplyTo: 300, Forwarded: true, Mentions: []parley.UserID{goldenBob}, Media: []parley.MediaID{{0: 0xf0, 15: 5}}, Imported: time.UnixMicro(1577836800000000),
+		ReplyTo:   300,
+		Forwarded: true,
+		Mentions:  []parley.UserID{goldenBob},
+		Media:     []parley.MediaID{{0: 0xf0, 15: 5}},
+		Imported:  time.UnixMicro(1577836800000000),
 	}
 	return map[string][]byte{
-		"settings": (&Settings{BodyMax: 1 << 16, GroupMax: 300, FanoutMax: 20, EditWindow: 900, DeleteWindow: 172800, RefuseBlocked: true}).AppendBody(nil),
+		"settings": (&Settings{
+			BodyMax: 1 << 16, GroupMax: 300, FanoutMax: 20, EditWindow: 900, DeleteWindow: 172800, RefuseBlocked: true,
+		}).AppendBody(nil),
 		"settings with retention": (&Settings{
-			BodyMax: 1 << 16, GroupMax: 300, FanoutMax: 20, EditWindow: 900, DeleteWindow: 172800, RefuseBlocked: true, Retention: 31536000, Surveyed: 7776000,
+			BodyMax: 1 << 16, GroupMax: 300, FanoutMax: 20, EditWindow: 900, DeleteWindow: 172800,
+			RefuseBlocked: true, Retention: 31536000, Surveyed: 7776000,
 		}).AppendBody(nil),
 		"user":    AppendUser(nil, goldenAnn, "ann"),
 		"create":  AppendCreate(nil, goldenRoom, goldenAnn, parley.Group, "títle", []parley.UserID{goldenBob}),
@@ -76,11 +83,20 @@ func goldenCommands() map[string][]byte {
 		"hide":              append(AppendActor(nil, goldenRoom, goldenAnn), 7, 9),
 		"follow":            append(AppendActor(nil, goldenRoom, goldenAnn), goldenBob[:]...),
 		"block":             append(append(goldenAnn[:len(goldenAnn):len(goldenAnn)], goldenBob[:]...), 1),
-		"report":            AppendReport(nil, 3, &Report{By: goldenAnn, Conversation: goldenRoom, Messages: []parley.Seq{7, 300}, Reason: "späm"}),
-		"erase":             goldenAnn[:],
-		"timer":             AppendU32(AppendActor(nil, goldenRoom, goldenAnn), 86400),
+		"report": AppendReport(nil, 3, &Report{
+			By:           goldenAnn,
+			Conversation: goldenRoom,
+			Messages:     []parley.Seq{7, 300},
+			Reason:       "späm",
+		}),
+		"erase": goldenAnn[:],
+		"timer": AppendU32(AppendActor(nil, goldenRoom, goldenAnn), 86400),
 		"expire": (&Expiry{
-			Conversation: goldenRoom, Messages: parley.SeqRange{From: 65, To: 70}, Seen: 99, Next: 29453760, Sent: []Authored{{goldenBob, 0b1000110}, {goldenAnn, 0b10000}},
+			Conversation: goldenRoom,
+			Messages:     parley.SeqRange{From: 65, To: 70},
+			Seen:         99,
+			Next:         29453760,
+			Sent:         []Authored{{goldenBob, 0b1000110}, {goldenAnn, 0b10000}},
 		}).AppendTo(nil),
 	}
 }
@@ -88,14 +104,24 @@ func goldenCommands() map[string][]byte {
 // goldenCommandNames are in the order of their kinds.
 var goldenCommandNames = []string{
 	"settings", "user", "create", "add", "remove", "role", "send", "mark", "prefer", "rename", "connect", "seen", "revoke", "profile", "beat",
-	"describe", "govern", "invite", "uninvite", "join", "edit", "delete", "react", "hide", "follow", "block", "report", "erase", "timer", "expire", "settings with retention", "send with extras", "mark with deleted",
+	"describe", "govern", "invite", "uninvite", "join", "edit", "delete", "react", "hide", "follow", "block", "report",
+	"erase", "timer", "expire", "settings with retention", "send with extras", "mark with deleted",
 }
 
 // goldenCompanions are rows of companions.
 func goldenCompanions() map[string][]byte {
 	return map[string][]byte{
 		"amendments": AmendedBlock{
-			{Place: 3, Flags: flagEarlier, Version: 9, at: 1767225601000000, Edit: 7, earlier: []parley.Seq{2, 5}, hash: 0xdeadbeef, Reactions: []Reaction{{goldenAnn, "👍", 0}, {goldenBob, "🎉", 0}}},
+			{
+				Place:     3,
+				Flags:     flagEarlier,
+				Version:   9,
+				at:        1767225601000000,
+				Edit:      7,
+				earlier:   []parley.Seq{2, 5},
+				hash:      0xdeadbeef,
+				Reactions: []Reaction{{goldenAnn, "👍", 0}, {goldenBob, "🎉", 0}},
+			},
 			{Place: 7, Flags: FlagDeleted | flagCounted, Version: 12, at: 1767225602000000, Author: goldenBob},
 			{Place: 63, Version: 13, Counts: []parley.Reaction{{Emoji: "👍", Count: 70_000}}},
 		}.encode(),
@@ -105,7 +131,8 @@ func goldenCompanions() map[string][]byte {
 		}.encode(),
 		"hidden": Hidden{{From: 3, To: 5}, {From: 9, To: 9}}.Encode(),
 		"follower": (&Follower{
-			Flags: FlagFollows | FlagPinned, muted: 1767225600000000, read: 12, ordinal: 11, Version: 4, settled: 2, Reacted: []Reacted{{5, "👍"}, {9, "🎉"}},
+			Flags: FlagFollows | FlagPinned, muted: 1767225600000000, read: 12, ordinal: 11,
+			Version: 4, settled: 2, Reacted: []Reacted{{5, "👍"}, {9, "🎉"}},
 		}).encode(),
 	}
 }
@@ -150,7 +177,10 @@ func goldenConversation() Conversation {
 }
 
 // goldenTimers are of messages of a day, some of which have expired, and of a week.
-var goldenTimers = Timers{Due: 29453760, Terms: []Term{{parley.SeqRange{From: 1, To: 3}, 0}, {parley.SeqRange{From: 5, To: 9}, 86400}, {parley.SeqRange{From: 12}, 604800}}}
+var goldenTimers = Timers{
+	Due:   29453760,
+	Terms: []Term{{parley.SeqRange{From: 1, To: 3}, 0}, {parley.SeqRange{From: 5, To: 9}, 86400}, {parley.SeqRange{From: 12}, 604800}},
+}
 
 func appendGoldenInvite() Invite {
 	return append(AppendU32(AppendU64(append(Invite{}, goldenCode[:]...), 1767229200000000), 5), goldenAnn[:]...)
@@ -261,8 +291,15 @@ func checkGoldenRow(t *testing.T, name, text string) {
 func TestEpochCheckDoesNotAllocate(t *testing.T) {
 	row := goldenEncryptedRow()
 	d := parley.Draft{
-		Conversation: goldenRoom, Kind: parley.KindCiphertext, Body: mlstest.PrivateMessage(slices.Concat(goldenRoom[:], goldenCode[:]), 3, []byte("x")),
-		Extras: parley.Extras{ReplyTo: 300, Mentions: []parley.UserID{goldenBob}, Media: []parley.MediaID{{1}, {2}}, Imported: time.Unix(1, 0)},
+		Conversation: goldenRoom,
+		Kind:         parley.KindCiphertext,
+		Body:         mlstest.PrivateMessage(slices.Concat(goldenRoom[:], goldenCode[:]), 3, []byte("x")),
+		Extras: parley.Extras{
+			ReplyTo:  300,
+			Mentions: []parley.UserID{goldenBob},
+			Media:    []parley.MediaID{{1}, {2}},
+			Imported: time.Unix(1, 0),
+		},
 	}
 	body, code := AppendSend(nil, goldenAnn, &d), parley.Unavailable
 	if n := testing.AllocsPerRun(10, func() { code = row.Group().CheckSend(body) }); n != 0 || code != parley.OK {
@@ -274,8 +311,10 @@ func goldenHandshake() *Handshake {
 	return &Handshake{
 		Conversation: goldenRoom, By: Leaf{[32]byte{0: 0x51, 31: 1}, [16]byte{0x41}, goldenDevice.ID, goldenAnn},
 		Kind: HandshakeCommit, Stale: StaleCleared, Version: 6, Group: goldenCode, Epoch: 3, Count: 2, Incarnation: 0x0102030405060708,
-		Digest: [32]byte{0: 0xd1, 31: 2}, Add: []Leaf{{[32]byte{0: 0x52, 31: 2}, [16]byte{0x42}, parley.DeviceID{0xd2}, goldenBob}}, Remove: [][32]byte{{0x53}},
-		Commit: Part{Data: []byte("commit")}, Welcome: Part{Data: []byte("welcome")}, Tree: Part{Media: parley.MediaID{0xf0}}, GroupInfo: []byte("info"),
+		Digest: [32]byte{0: 0xd1, 31: 2}, Add: []Leaf{{[32]byte{0: 0x52, 31: 2}, [16]byte{0x42}, parley.DeviceID{0xd2}, goldenBob}},
+		Remove: [][32]byte{{0x53}},
+		Commit: Part{Data: []byte("commit")}, Welcome: Part{Data: []byte("welcome")},
+		Tree: Part{Media: parley.MediaID{0xf0}}, GroupInfo: []byte("info"),
 	}
 }
 
@@ -292,9 +331,16 @@ func TestGoldenEncryption(t *testing.T) {
 	rows := [][]byte{
 		goldenEncryptedRow(),
 		(&Roster{Incarnation: h.Incarnation, Count: 2, Handshakes: []parley.Seq{1, 5}, Leaves: []Leaf{h.By, h.Add[0]}}).encode(),
-		AmendedBlock{{Place: 3, Flags: flagEncryptedEdits | flagEncryptedReactions, Version: 9, Edit: 2, Reactions: []Reaction{{goldenAnn, "👍", 0}, {goldenBob, lockedEmoji([]byte("x")), 4}}}}.encode(),
+		AmendedBlock{{
+			Place:     3,
+			Flags:     flagEncryptedEdits | flagEncryptedReactions,
+			Version:   9,
+			Edit:      2,
+			Reactions: []Reaction{{goldenAnn, "👍", 0}, {goldenBob, lockedEmoji([]byte("x")), 4}},
+		}}.encode(),
 	}
-	now := fmt.Appendf(nil, "command handshake %x\nrow encrypted %x\ncompanion roster %x\ncompanion amendments %x\n", h.AppendTo(nil), rows[0], rows[1], rows[2])
+	now := fmt.Appendf(nil, "command handshake %x\nrow encrypted %x\ncompanion roster %x\ncompanion amendments %x\n",
+		h.AppendTo(nil), rows[0], rows[1], rows[2])
 	if *update {
 		if err := os.WriteFile(path, now, 0o644); err != nil {
 			t.Fatal(err)

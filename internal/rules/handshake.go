@@ -153,7 +153,8 @@ func (m *Machine) handshake(tx *engine.Tx, c *engine.Command, d Decoder) engine.
 	}
 
 	r.Incarnation, r.Count, r.Leaves = h.Incarnation, h.Count, leaves
-	if r.Handshakes = append(r.Handshakes, appendEntry(tx, at)); len(r.Handshakes) > HandshakesKept {
+	r.Handshakes = append(r.Handshakes, appendEntry(tx, at))
+	if len(r.Handshakes) > HandshakesKept {
 		eraseEntry(tx, id, r.Handshakes[0])
 		r.Handshakes = slices.Delete(r.Handshakes, 0, 1)
 	}

@@ -127,7 +127,9 @@ func (m *Machine) describe(tx *engine.Tx, c *engine.Command, d Decoder) engine.R
 }
 
 // inform changes what a group or channel says of itself.
-func (m *Machine) inform(tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID, change func(i *Info)) engine.Result {
+func (m *Machine) inform(
+	tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID, change func(i *Info),
+) engine.Result {
 	at, by, code := authorized(tx, c, id, actor, toInform)
 	if code != parley.OK {
 		return refuse(code)

@@ -62,7 +62,13 @@ func (p *Publication) Body() []byte {
 // Publication reads a publish command. The packages alias its body.
 func (d *Decoder) Publication() (p Publication, ok bool) {
 	id := d.Conversation()
-	p = Publication{DeviceKey: d.deviceKey(), Serial: d.U64(), Incarnation: parley.Incarnation(d.U64()), OneTimeExpires: int64(d.U64()), LastResortExpires: int64(d.U64())}
+	p = Publication{
+		DeviceKey:         d.deviceKey(),
+		Serial:            d.U64(),
+		Incarnation:       parley.Incarnation(d.U64()),
+		OneTimeExpires:    int64(d.U64()),
+		LastResortExpires: int64(d.U64()),
+	}
 	for n := d.U8(); n > 0 && !d.Bad; n-- {
 		x := StoredPackage{[fingerprintSize]byte(d.take(fingerprintSize)), d.take(int(d.U16()))}
 		d.Bad = d.Bad || len(x.Data) == 0 || len(x.Data) > KeyPackageMax
@@ -273,8 +279,8 @@ func (p *Publication) Add(k *mlswire.KeyPackage, data []byte, lastResort bool) e
 	p.Key, p.Packages = k.SignatureKey, append(p.Packages, stored)
 	if expires := int64(k.NotAfter) * 1e6; lastResort {
 		p.LastResortExpires = expires
-	} else if expires -= claimMargin.Microseconds(); len(p.Packages) == 1 || expires < p.OneTimeExpires {
-		p.OneTimeExpires = expires
+	} else if claimable := expires - claimMargin.Microseconds(); len(p.Packages) == 1 || claimable < p.OneTimeExpires {
+		p.OneTimeExpires = claimable
 	}
 	return nil
 }

@@ -102,7 +102,13 @@ func decodeKeyRing(b []byte) (engine.Row, error) {
 	d := Decoder{Rest: b}
 	v, r := d.U8(), &keyRing{}
 	for range d.U8() {
-		k := RingDevice{ID: d.device(), Key: [32]byte(d.take(32)), Serial: d.U64(), incarnation: parley.Incarnation(d.U64()), LastResort: d.packageRun()}
+		k := RingDevice{
+			ID:          d.device(),
+			Key:         [32]byte(d.take(32)),
+			Serial:      d.U64(),
+			incarnation: parley.Incarnation(d.U64()),
+			LastResort:  d.packageRun(),
+		}
 		for range d.U8() {
 			k.oneTime = append(k.oneTime, d.packageRun())
 		}
@@ -189,7 +195,11 @@ func decodeRevocations(b []byte) (engine.Row, error) {
 	d := Decoder{Rest: b}
 	v, r := d.U8(), &revocations{last: d.U64()}
 	for len(d.Rest) > 0 && !d.Bad {
-		r.pending = append(r.pending, Revocation{d.U64(), parley.Identity{Tenant: parley.TenantID(d.U32()), User: d.User()}, [32]byte(d.take(32))})
+		r.pending = append(r.pending, Revocation{
+			d.U64(),
+			parley.Identity{Tenant: parley.TenantID(d.U32()), User: d.User()},
+			[32]byte(d.take(32)),
+		})
 	}
 	if v != rowVersion || !d.Whole() {
 		return nil, fmt.Errorf("%w: invalid revocations row (%d bytes, version %d)", engine.ErrCorrupt, len(b), v)

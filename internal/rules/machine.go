@@ -193,7 +193,8 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 		return refuse(parley.NotMember)
 	}
 	extras, content, ok := ContentOf(c.Body)
-	if !kind.BySender() || number == 0 || !ok || extras.ReplyTo > at.Last() || (extras.Quiet || extras.Metadata != "") && !enabled(tx, Version2) {
+	if !kind.BySender() || number == 0 || !ok || extras.ReplyTo > at.Last() ||
+		(extras.Quiet || extras.Metadata != "") && !enabled(tx, Version2) {
 		return refuse(parley.BadRequest)
 	}
 	if extras.Streaming && (!enabled(tx, Version5) || !IsPlaceholder(kind, &extras, content)) {
@@ -280,7 +281,8 @@ func mention(tx *engine.Tx, at *engine.Conversation, from parley.UserID, seq par
 	row := Conversation(tx.Alter(at))
 	for i, u := range whom {
 		who := row.Member(u)
-		if who.None() || u == from || who.Read() >= seq || who.Flag(FlagBlocks) || who.Mentions() == MentionsMax || len(row) > growMax || slices.Contains(whom[:i], u) {
+		if who.None() || u == from || who.Read() >= seq || who.Flag(FlagBlocks) ||
+			who.Mentions() == MentionsMax || len(row) > growMax || slices.Contains(whom[:i], u) {
 			continue
 		}
 		who = who.in(tx.Resize(at, len(row)+mentionSize))

@@ -270,7 +270,9 @@ func (m *Machine) shownTo(tx *engine.Tx, id parley.ConversationID, by Member, c 
 
 // block has a member of a direct conversation take nothing of the other one any more:
 // what is sent meanwhile is outside the intervals in which he belongs, for ever.
-func (m *Machine) block(tx *engine.Tx, c *engine.Command, at *engine.Conversation, id parley.ConversationID, by Member, on bool) engine.Result {
+func (m *Machine) block(
+	tx *engine.Tx, c *engine.Command, at *engine.Conversation, id parley.ConversationID, by Member, on bool,
+) engine.Result {
 	last := at.Last()
 	if on {
 		by = by.in(tx.Alter(at))

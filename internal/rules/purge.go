@@ -108,7 +108,8 @@ func (*Machine) purgeMessages(tx *engine.Tx, c *engine.Command, d Decoder) engin
 	}
 	x.list = slices.DeleteFunc(x.list, func(a AmendedMessage) bool {
 		seq := first + parley.Seq(a.Place) // after the block for PlaceExpired
-		if x.AmendedMessage = &a; r.Contains(seq) {
+		x.AmendedMessage = &a
+		if r.Contains(seq) {
 			x.eraseEdits(tx, id, seq)
 		}
 		return r.Contains(seq)

@@ -74,7 +74,8 @@ func (d *Decoder) pushes(a *Account) {
 	for next := 0; len(d.Rest) > 0 && !d.Bad; {
 		i, at := int(d.U8()), int64(d.U64())
 		p := &DevicePush{d.PushAddress(), at}
-		if d.Bad = d.Bad || i < next || i >= len(a.Devices) || p.Provider == 0; !d.Bad {
+		d.Bad = d.Bad || i < next || i >= len(a.Devices) || p.Provider == 0
+		if !d.Bad {
 			a.Devices[i].Push, next = p, i+1
 		}
 	}
@@ -118,7 +119,8 @@ func (*Machine) setPush(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resu
 	}
 	device := &a.Devices[i]
 	device.Created = cmp.Or(device.Created, tx.Time()) // it may have been withdrawn
-	if device.Push = (&DevicePush{address, tx.Time()}); token != [16]byte{} {
+	device.Push = &DevicePush{address, tx.Time()}
+	if token != [16]byte{} {
 		device.Token, device.Expires = token, expires
 	}
 	return engine.Result{}

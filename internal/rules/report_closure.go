@@ -56,7 +56,8 @@ func (c ClosedReports) with(seq parley.Seq, closed bool) ClosedReports {
 //	reports (16)  sequence (8)  closed (1)
 func AppendCloseReport(b []byte, t parley.TenantID, seq parley.Seq, closed bool) []byte {
 	id := ReportsOf(t)
-	if b = AppendU64(append(b, id[:]...), uint64(seq)); closed {
+	b = AppendU64(append(b, id[:]...), uint64(seq))
+	if closed {
 		return append(b, 1)
 	}
 	return append(b, 0)

@@ -440,7 +440,8 @@ const PlacesMax = 10_000
 // the row always fits what a segment can hold. The log was decided by it, so it never changes.
 const growMax = 1 << 20
 
-const _ = uint(engine.RowMax - growMax - PlacesMax*(engine.StreamsMax*engine.StreamSize+4) - groupStateSize - timersMaxLen - infoMax - InvitesMax*inviteSize)
+const _ = uint(engine.RowMax - growMax - PlacesMax*(engine.StreamsMax*engine.StreamSize+4) -
+	groupStateSize - timersMaxLen - infoMax - InvitesMax*inviteSize)
 
 // mayGrow reports whether there is room for newcomers, so many of whom need a place.
 func (c Conversation) mayGrow(newcomers, places int) bool {
@@ -553,7 +554,8 @@ func (m Member) putInterval(r parley.SeqRange) {
 // that came before. In either case it says which one was the last.
 func (m Member) shut(last parley.Seq) {
 	r := m.Newest()
-	if r.To = last; last < r.From {
+	r.To = last
+	if last < r.From {
 		r.From = NoSeq
 	}
 	m.putInterval(r)
@@ -676,10 +678,12 @@ func CheckConversation(c Conversation) error {
 	switch {
 	case len(c) < conversationSize || c[0] != ConversationVersion:
 		return fmt.Errorf("%w: invalid conversation row (%d bytes, version %d)", engine.ErrCorrupt, len(c), c[:min(len(c), 1)])
-	case c.Kind() < parley.Direct || c.Kind() > parley.Channel || c.Policy()&^parley.Policies != 0 || c[atRowFlags]&^(flagAsks|flagAnswered|flagTimed|flagDormant|flagClosed|flagEncrypted|flagDeletion) != 0,
+	case c.Kind() < parley.Direct || c.Kind() > parley.Channel || c.Policy()&^parley.Policies != 0 ||
+		c[atRowFlags]&^(flagAsks|flagAnswered|flagTimed|flagDormant|flagClosed|flagEncrypted|flagDeletion) != 0,
 		(c.Dormant() || c.Closed()) && c.Kind() != parley.Direct, c.Kind() == parley.Direct && c.Members() != 2:
 		return fmt.Errorf("%w: invalid conversation row (kind %d, policy %x, flags %x)", engine.ErrCorrupt, c[atKind], c[atPolicy], c[atRowFlags])
-	case c.Members() > PlacesMax || c.Invites() > InvitesMax || len(c) < c.parts() || c.groupAt() > conversationSize+c.texts() || !c.hasGroupState() || !c.hasTimers() || !c.hasInfo():
+	case c.Members() > PlacesMax || c.Invites() > InvitesMax || len(c) < c.parts() ||
+		c.groupAt() > conversationSize+c.texts() || !c.hasGroupState() || !c.hasTimers() || !c.hasInfo():
 		return fmt.Errorf("%w: invalid conversation row (%d bytes, %d members)", engine.ErrCorrupt, len(c), c.Members())
 	}
 	present, end := 0, c.parts()
@@ -697,7 +701,8 @@ func CheckConversation(c Conversation) error {
 		end += m.size()
 	}
 	if end != len(c) || present != c.Present() {
-		return fmt.Errorf("%w: conversation row is %d bytes, expected %d; it has %d current members, its header says %d", engine.ErrCorrupt, len(c), end, present, c.Present())
+		return fmt.Errorf("%w: conversation row is %d bytes, expected %d; it has %d current members, its header says %d",
+			engine.ErrCorrupt, len(c), end, present, c.Present())
 	}
 	return nil
 }
@@ -712,7 +717,8 @@ func (m Member) check(part int) error {
 	case m.intervals() < 1 || m.intervals() > IntervalsMax || streams > engine.StreamsMax || m.Mentions() > MentionsMax:
 		return fmt.Errorf("%w: invalid member (%d intervals, %d streams)", engine.ErrCorrupt, m.intervals(), streams)
 	case m.part() != part || part+size > len(m.Row):
-		return fmt.Errorf("%w: member data of %d bytes is at offset %d, expected offset %d in a row of %d bytes", engine.ErrCorrupt, size, m.part(), part, len(m.Row))
+		return fmt.Errorf("%w: member data of %d bytes is at offset %d, expected offset %d in a row of %d bytes",
+			engine.ErrCorrupt, size, m.part(), part, len(m.Row))
 	}
 	return m.Streams().Check()
 }

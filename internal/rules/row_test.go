@@ -131,8 +131,10 @@ func TestRowsRefused(t *testing.T) {
 		t.Fatal("ann is not the first")
 	}
 	for what, at := range map[string]int{
-		"version": 0, "texts": atTexts, "invites": atInvites, "kind": atKind, "policy": atPolicy, "row flags": atRowFlags, "members": atMembers, "present": atPresent, "role": ann + atRole, "flags": ann + atFlags,
-		"intervals": ann + atIntervals, "streams": ann + atStreams, "mentions": ann + atMentions, "part": bob + atPart, "part's top": bob + atPart + 3,
+		"version": 0, "texts": atTexts, "invites": atInvites, "kind": atKind, "policy": atPolicy, "row flags": atRowFlags,
+		"members": atMembers, "present": atPresent, "role": ann + atRole, "flags": ann + atFlags,
+		"intervals": ann + atIntervals, "streams": ann + atStreams, "mentions": ann + atMentions,
+		"part": bob + atPart, "part's top": bob + atPart + 3,
 		"order": ann, "role of who left": bob + atRole,
 	} {
 		bad := bytes.Clone(row)
@@ -169,7 +171,11 @@ func (m stuffed) Apply(tx *engine.Tx, c *engine.Command) engine.Result {
 // Where there is no room for reactions any more, messages can be deleted all the same, and
 // reactions taken back.
 func TestDeleteWhereRowIsFull(t *testing.T) {
-	e, err := engine.Open(vfs.NewMem(), "data", stuffed{&Machine{}}, engine.Options{Partitions: 1, HeadSize: 8 << 20, Logger: slog.New(slog.DiscardHandler)})
+	e, err := engine.Open(vfs.NewMem(), "data", stuffed{&Machine{}}, engine.Options{
+		Partitions: 1,
+		HeadSize:   8 << 20,
+		Logger:     slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,7 +186,10 @@ func TestDeleteWhereRowIsFull(t *testing.T) {
 	}
 	cmds := []engine.Command{{Kind: KindCreate, Body: AppendCreate(nil, c, goldenAnn, parley.Direct, "", []parley.UserID{goldenBob})}}
 	for n := range parley.Number(40) {
-		cmds = append(cmds, engine.Command{Kind: KindSend, Body: AppendSend(nil, goldenAnn, &parley.Draft{Conversation: c, Stream: 1, Number: n + 1, Kind: parley.KindText})})
+		cmds = append(cmds, engine.Command{
+			Kind: KindSend,
+			Body: AppendSend(nil, goldenAnn, &parley.Draft{Conversation: c, Stream: 1, Number: n + 1, Kind: parley.KindText}),
+		})
 	}
 	cmds = append(cmds, engine.Command{Kind: KindReact, Body: AppendText(about(1), "stuff")})
 	full := len(cmds)
@@ -204,7 +213,12 @@ func TestDeleteWhereRowIsFull(t *testing.T) {
 }
 
 func webAddress(name string) parley.PushAddress {
-	return parley.PushAddress{Provider: parley.WebPush, Address: "https://push.example/" + name, P256DH: bytes.Repeat([]byte{4}, 65), Auth: bytes.Repeat([]byte{1}, 16)}
+	return parley.PushAddress{
+		Provider: parley.WebPush,
+		Address:  "https://push.example/" + name,
+		P256DH:   bytes.Repeat([]byte{4}, 65),
+		Auth:     bytes.Repeat([]byte{1}, 16),
+	}
 }
 
 func TestDamagedPushRowsAreRejected(t *testing.T) {

@@ -120,7 +120,8 @@ func (c Conversation) hasTimers() bool {
 // follows the last, and goes by the timer before.
 func (t *Timers) set(seconds uint32, last parley.Seq) {
 	open := &t.Terms[len(t.Terms)-1]
-	if open.To = last + 1; open.From > last {
+	open.To = last + 1
+	if open.From > last {
 		t.Terms = t.Terms[:len(t.Terms)-1]
 	}
 	t.Terms = append(t.Terms, Term{parley.SeqRange{From: last + 2}, seconds})

@@ -68,7 +68,8 @@ func (*Machine) raiseRules(tx *engine.Tx, _ *engine.Command, d Decoder) engine.R
 		return refuse(parley.BadRequest)
 	case version > NewestRules:
 		// Rejecting it would replay everything after it under the wrong rules.
-		invariant.Violated("the log enables rules version %d, but this build supports up to version %d; use a newer release", version, NewestRules)
+		invariant.Violated("the log enables rules version %d, but this build supports up to version %d; use a newer release",
+			version, NewestRules)
 	case enabled(tx, version):
 		return engine.Result{Repeat: true}
 	}

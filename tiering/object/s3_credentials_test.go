@@ -48,7 +48,8 @@ func (m *mockAWS) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodPut || strings.HasSuffix(r.URL.Path, "/"):
 		_, _ = fmt.Fprint(w, "token-or-role-name")
 	default:
-		_, _ = fmt.Fprintf(w, `{"Code":"Success","AccessKeyId":"role","SecretAccessKey":"s","Token":"t","Expiration":%q}`, time.Now().Add(m.lifetime).Format(time.RFC3339))
+		_, _ = fmt.Fprintf(w, `{"Code":"Success","AccessKeyId":"role","SecretAccessKey":"s","Token":"t","Expiration":%q}`,
+			time.Now().Add(m.lifetime).Format(time.RFC3339))
 	}
 }
 
@@ -81,9 +82,14 @@ func TestCredentialSources(t *testing.T) {
 		want                 string // in the signed URL or the error
 		asks                 bool
 	}{
-		"environment":       {env: "AWS_ACCESS_KEY_ID=env AWS_SECRET_ACCESS_KEY=s", container: true, want: "Credential=env"},
-		"half a key":        {env: "AWS_ACCESS_KEY_ID=env", container: true, want: "only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"},
-		"profile":           {env: "AWS_PROFILE=a", profiles: "[a]\naws_access_key_id=file\naws_secret_access_key=s", container: true, want: "Credential=file"},
+		"environment": {env: "AWS_ACCESS_KEY_ID=env AWS_SECRET_ACCESS_KEY=s", container: true, want: "Credential=env"},
+		"half a key":  {env: "AWS_ACCESS_KEY_ID=env", container: true, want: "only one of AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"},
+		"profile": {
+			env:       "AWS_PROFILE=a",
+			profiles:  "[a]\naws_access_key_id=file\naws_secret_access_key=s",
+			container: true,
+			want:      "Credential=file",
+		},
 		"wrong profile":     {env: "AWS_PROFILE=b", profiles: "[a]", container: true, want: `AWS_PROFILE: section "b" does not exist`},
 		"keyless profile":   {env: "AWS_PROFILE=a", profiles: "[a]\nregion=x", container: true, want: "Credential=role", asks: true},
 		"container":         {env: "AWS_EC2_METADATA_DISABLED=true", query: minio, container: true, want: "Credential=role", asks: true},
@@ -145,7 +151,8 @@ func TestFailedRenewalIsRetryable(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.status.Store(http.StatusBadGateway)
-	if _, err := Direct(t.Context(), s, "a", DirectOptions{For: time.Hour}); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "502") {
+	_, err := Direct(t.Context(), s, "a", DirectOptions{For: time.Hour})
+	if !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "502") {
 		t.Errorf("error is %v", err)
 	}
 }

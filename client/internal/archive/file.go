@@ -108,7 +108,8 @@ func readRecord(plain []byte) (r *wire.ArchiveRecord, rest []byte, err error) {
 func readRecords(plain []byte) (records []*wire.ArchiveRecord, err error) {
 	for len(plain) > 0 {
 		var r *wire.ArchiveRecord
-		if r, plain, err = readRecord(plain); err != nil {
+		r, plain, err = readRecord(plain)
+		if err != nil {
 			return nil, err
 		}
 		records = append(records, r)

@@ -90,7 +90,8 @@ func Open(path string, prepare func(*bolt.Tx) error, set Setter) (*DB, error) {
 }
 
 func (d *DB) recover(prepare func(*bolt.Tx) error) (err error) {
-	if d.tx, err = d.db.Begin(true); err != nil {
+	d.tx, err = d.db.Begin(true)
+	if err != nil {
 		return err
 	}
 	if err := prepare(d.tx); err != nil {
@@ -175,7 +176,8 @@ func (d *DB) checkpoint() (err error) {
 	if err := d.tx.Commit(); err != nil {
 		return err
 	}
-	if d.tx, err = d.db.Begin(true); err != nil {
+	d.tx, err = d.db.Begin(true)
+	if err != nil {
 		return err
 	}
 	for ; d.used > 0 && err == nil; d.used -= blockSize {
@@ -257,7 +259,8 @@ func (t Tx) Commit(level Durability) error {
 	} else if changes := d.record[headerSize:]; len(changes) > 0 {
 		binary.LittleEndian.PutUint32(d.record, uint32(len(changes)))
 		binary.LittleEndian.PutUint32(d.record[4:], d.checksum(changes))
-		if _, d.err = d.file.WriteAt(d.record, d.start+d.used); d.err == nil && level == Synced {
+		_, d.err = d.file.WriteAt(d.record, d.start+d.used)
+		if d.err == nil && level == Synced {
 			d.err = d.db.Sync()
 		}
 		d.used += blocks(len(d.record))
@@ -271,7 +274,8 @@ func (t Tx) Rollback() {
 	defer t.end()
 	if len(d.record) > headerSize {
 		d.abort()
-		if d.tx, d.err = d.db.Begin(true); d.err == nil {
+		d.tx, d.err = d.db.Begin(true)
+		if d.err == nil {
 			d.err = d.replay()
 		}
 	}
@@ -280,7 +284,8 @@ func (t Tx) Rollback() {
 func (t Tx) end() {
 	d := t.d
 	clear(d.record)
-	if d.record = d.record[:headerSize]; cap(d.record) > logSize {
+	d.record = d.record[:headerSize]
+	if cap(d.record) > logSize {
 		d.record = make([]byte, headerSize)
 	}
 	d.mu.Unlock()

@@ -19,7 +19,8 @@ func TestPerUser(t *testing.T) {
 		{0, ann, 9, true}, {0, ann, 2, false}, {0, ann, 1, true}, {0, ann, 1, false}, {0, bob, 10, true},
 		{3 * time.Second, ann, 4, false}, {0, ann, 3, true}, {time.Hour, ann, 11, false}, {0, ann, 10, true},
 	} {
-		if now = now.Add(step.after); l.Take(step.user, step.n, now) != step.want {
+		now = now.Add(step.after)
+		if l.Take(step.user, step.n, now) != step.want {
 			t.Errorf("step %d: want %v", i, step.want)
 		}
 	}

@@ -96,7 +96,8 @@ func (c *credentialChain) search(cc credentials.CredContext) (credentials.Provid
 // role fetches the credentials of a web identity, a container or an EC2 instance.
 func (c *credentialChain) role(cc credentials.CredContext) (credentials.Provider, credentials.Value, error) {
 	role, source, timeout := &credentials.IAM{}, "IAM role", roleTimeout
-	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE")+os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")+os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") == "" {
+	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") == "" && os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") == "" &&
+		os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") == "" {
 		if err := c.checkMetadata(); err != nil {
 			return nil, credentials.Value{}, err
 		}
@@ -133,5 +134,6 @@ func (c *credentialChain) checkMetadata() error {
 			return nil
 		}
 	}
-	return fmt.Errorf("EC2 instance metadata was not tried because %s is not an AWS endpoint; set AWS_EC2_METADATA_DISABLED=false to try it", c.host)
+	return fmt.Errorf("EC2 instance metadata was not tried because %s is not an AWS endpoint; set AWS_EC2_METADATA_DISABLED=false to try it",
+		c.host)
 }

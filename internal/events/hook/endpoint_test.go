@@ -21,10 +21,12 @@ func serve(t *testing.T, o Options, h http.HandlerFunc) *Endpoint {
 	s := httptest.NewServer(h)
 	t.Cleanup(s.Close)
 	var err error
-	if o.Signer, err = webhook.ParseSecrets([]byte("whsec_" + strings.Repeat("c2VjcmV0", 5))); err != nil {
+	o.Signer, err = webhook.ParseSecrets([]byte("whsec_" + strings.Repeat("c2VjcmV0", 5)))
+	if err != nil {
 		t.Fatal(err)
 	}
-	if o.URL = s.URL + "/?token=hunter2"; o.Logger == nil {
+	o.URL = s.URL + "/?token=hunter2"
+	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	e := NewEndpoint(o)

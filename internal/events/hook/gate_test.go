@@ -32,7 +32,8 @@ func TestOrderAndLimits(t *testing.T) {
 	const lightUsers = queueMax / 4 / lightUser
 	for u := range lightUsers {
 		for i := range lightUser + 1 {
-			if err := g.Go(someone(100+u), parley.ConversationID{}, func(*Turn) { <-release }); errors.Is(err, parley.Overloaded) != (i == lightUser) {
+			err := g.Go(someone(100+u), parley.ConversationID{}, func(*Turn) { <-release })
+			if errors.Is(err, parley.Overloaded) != (i == lightUser) {
 				t.Fatalf("turn %d of user %d in the reserved quarter: %v", i, u, err)
 			}
 		}
@@ -40,7 +41,8 @@ func TestOrderAndLimits(t *testing.T) {
 	if err := g.Go(someone(99), parley.ConversationID{}, nil); !errors.Is(err, parley.Overloaded) {
 		t.Errorf("with a full queue: %v", err)
 	}
-	if waiting := slices.DeleteFunc(slices.Clone(g.users[someone(0).User]), func(t *Turn) bool { return t.running }); len(waiting) != userQueueMax-userRunningMax {
+	waiting := slices.DeleteFunc(slices.Clone(g.users[someone(0).User]), func(t *Turn) bool { return t.running })
+	if len(waiting) != userQueueMax-userRunningMax {
 		t.Errorf("%d turns of a user wait", len(waiting))
 	}
 	close(release)

@@ -67,7 +67,12 @@ type Cluster struct {
 
 // New checks the configuration. It does not connect.
 func New(c Config, logger *slog.Logger) (*Cluster, error) {
-	k := &Cluster{name: cmp.Or(c.Topic, DefaultTopic), logger: cmp.Or(logger, slog.Default()), attemptMax: 15 * time.Second, settle: 15 * time.Second}
+	k := &Cluster{
+		name:       cmp.Or(c.Topic, DefaultTopic),
+		logger:     cmp.Or(logger, slog.Default()),
+		attemptMax: 15 * time.Second,
+		settle:     15 * time.Second,
+	}
 	if len(c.Brokers) == 0 {
 		return nil, errors.New("kafka: no brokers are configured")
 	}

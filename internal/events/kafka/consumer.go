@@ -75,7 +75,8 @@ func (c *Consumer) run(ctx context.Context) {
 			err = c.join(ctx)
 		}
 		for err == nil && ctx.Err() == nil {
-			if err = c.poll(ctx); err == nil && c.Stats().Partitions > 0 {
+			err = c.poll(ctx)
+			if err == nil && c.Stats().Partitions > 0 {
 				failures = 0
 			}
 		}
@@ -110,7 +111,8 @@ func (c *Consumer) join(ctx context.Context) error {
 	defer admin.close()
 	ctx, cancel := context.WithTimeout(ctx, c.cluster.attemptMax)
 	defer cancel()
-	if _, err = c.topic.ensure(ctx, admin); err != nil {
+	_, err = c.topic.ensure(ctx, admin)
+	if err != nil {
 		return err
 	}
 	c.client, err = c.cluster.newClient(
@@ -176,7 +178,8 @@ func (c *Consumer) poll(ctx context.Context) (failure error) {
 // note records that fetches were handled.
 func (c *Consumer) note(fetches kgo.Fetches, skipped dropped) {
 	if skipped.malformed > 0 {
-		c.cluster.logger.Warn("dropping Kafka records that are malformed or of an unknown version", "topic", c.topic.name, "records", skipped.malformed)
+		c.cluster.logger.Warn("dropping Kafka records that are malformed or of an unknown version",
+			"topic", c.topic.name, "records", skipped.malformed)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -228,7 +228,13 @@ func testOffsets(t *testing.T, b *kafkatest.Broker) {
 	notification := func(seq uint64, life time.Duration) push.Notification {
 		return push.Notification{
 			User: parley.UserID{1}, Registered: now, Expires: now.Add(life), Content: push.Content{Type: push.TypeMessage, Seq: seq, Body: "hi"},
-			Address: parley.PushAddress{Provider: parley.WebPush, Address: "https://push.example/1", P256DH: []byte{1}, Auth: []byte{2}, HidePreview: true},
+			Address: parley.PushAddress{
+				Provider:    parley.WebPush,
+				Address:     "https://push.example/1",
+				P256DH:      []byte{1},
+				Auth:        []byte{2},
+				HidePreview: true,
+			},
 		}
 	}
 	member := func(settle time.Duration, queued int, enqueue uint64, want ...uint64) {

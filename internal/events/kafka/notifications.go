@@ -86,7 +86,8 @@ func (q *Queue) Enqueue(ctx context.Context, batch []push.Notification) (err err
 func (q *Queue) Retain(ctx context.Context, users []push.Registered) (err error) {
 	records := make([]kgo.Record, len(users))
 	for i, u := range users {
-		if records[i], err = retainRecord(u); err != nil {
+		records[i], err = retainRecord(u)
+		if err != nil {
 			return err
 		}
 	}
@@ -128,5 +129,12 @@ func (k *Cluster) ConsumeFeedback(invalid func(context.Context, push.Invalid) er
 		}
 		return skipped, nil
 	}
-	return (&Consumer{cluster: k, topic: k.feedbackTopic(), group: k.name + "-feedback", handle: handle, finished: func() bool { return true }}).start()
+	c := &Consumer{
+		cluster:  k,
+		topic:    k.feedbackTopic(),
+		group:    k.name + "-feedback",
+		handle:   handle,
+		finished: func() bool { return true },
+	}
+	return c.start()
 }

@@ -34,7 +34,15 @@ func (k *Cluster) ConsumeNotifications(local push.Queue) *Consumer {
 	if counted, ok := local.(interface{ Stats() push.Stats }); ok {
 		n.stats = counted.Stats
 	}
-	return (&Consumer{cluster: k, topic: k.notificationsTopic(), group: k.name + "-notifiers", delay: k.settle, handle: n.handle, finished: n.finished}).start()
+	c := &Consumer{
+		cluster:  k,
+		topic:    k.notificationsTopic(),
+		group:    k.name + "-notifiers",
+		delay:    k.settle,
+		handle:   n.handle,
+		finished: n.finished,
+	}
+	return c.start()
 }
 
 func (n *notifier) handle(ctx context.Context, records []*kgo.Record) (skipped dropped, err error) {
@@ -73,7 +81,8 @@ func (n *notifier) handle(ctx context.Context, records []*kgo.Record) (skipped d
 	if len(batch) == 0 || err != nil {
 		return skipped, err
 	}
-	if err = n.local.Enqueue(ctx, batch); err == nil {
+	err = n.local.Enqueue(ctx, batch)
+	if err == nil {
 		n.dropped = before.Total(push.Dropped)
 	} else if errors.Is(err, push.ErrClosed) { // the process is stopping
 		<-ctx.Done()
@@ -87,7 +96,8 @@ func (n *notifier) awaitDrain(ctx context.Context) push.Stats {
 	s := n.stats()
 	for waited := time.Duration(0); s.Active > queuedMax && waited < drainMax && sleep(ctx, drainCheck); waited += drainCheck {
 		before := s.Active
-		if s = n.stats(); s.Active >= before {
+		s = n.stats()
+		if s.Active >= before {
 			break
 		}
 	}

@@ -111,8 +111,9 @@ func (s *instance) subscribe(user, endpoint string) {
 	key, err := ecdh.P256().GenerateKey(rand.Reader)
 	check(s.t, err)
 	public := key.PublicKey().Bytes()
-	s.request(s.token(user), fmt.Sprintf("PUT /v1/devices/%x/push", public[1:17]), fmt.Sprintf(`{"endpoint":%q,"keys":{"p256dh":%q,"auth":%q}}`,
-		endpoint, base64.RawURLEncoding.EncodeToString(public), base64.RawURLEncoding.EncodeToString(public[:16])))
+	s.request(s.token(user), fmt.Sprintf("PUT /v1/devices/%x/push", public[1:17]),
+		fmt.Sprintf(`{"endpoint":%q,"keys":{"p256dh":%q,"auth":%q}}`,
+			endpoint, base64.RawURLEncoding.EncodeToString(public), base64.RawURLEncoding.EncodeToString(public[:16])))
 }
 
 // notify sends a message to users who are offline.
@@ -133,7 +134,8 @@ func newReceiver(t *testing.T) *receiver {
 	r.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.counts[q.URL.Path]++; q.URL.Path == "/gone" {
+		r.counts[q.URL.Path]++
+		if q.URL.Path == "/gone" {
 			w.WriteHeader(http.StatusGone)
 		}
 	}))
@@ -193,7 +195,8 @@ func testNotifiers(t *testing.T, b *kafkatest.Broker) {
 			t.Errorf("%s got %d pushes, want 2", user, n)
 		}
 	}
-	if got := strings.Join(values(t, b, "shared"), "\n"); !strings.Contains(got, "conversation.created") || strings.Contains(got, "message.created") {
+	got := strings.Join(values(t, b, "shared"), "\n")
+	if !strings.Contains(got, "conversation.created") || strings.Contains(got, "message.created") {
 		t.Errorf("the type filter passed:\n%s", got)
 	}
 }
@@ -210,13 +213,15 @@ func checkOrder(t *testing.T, b *kafkatest.Broker, topic string) map[string]int 
 			Data              struct{ Text string }
 		}
 		check(t, json.Unmarshal([]byte(r.Value), &e))
-		if r.Key != e.Subject || r.Header("ce_id") != e.ID || r.Header("ce_type") != e.Type || r.Header("content-type") != "application/cloudevents+json" {
+		if r.Key != e.Subject || r.Header("ce_id") != e.ID || r.Header("ce_type") != e.Type ||
+			r.Header("content-type") != "application/cloudevents+json" {
 			t.Fatalf("the key or the headers do not match the event: %+v", r)
 		}
 		if earlier, duplicate := seen[e.ID]; duplicate && earlier != r.Value {
 			t.Fatalf("two events have one ID:\n%s\n%s", earlier, r.Value)
 		} else if !duplicate && e.Type == "parley.message.created.v1" {
-			if newest[r.Key]++; e.Data.Text != strconv.Itoa(newest[r.Key]) {
+			newest[r.Key]++
+			if e.Data.Text != strconv.Itoa(newest[r.Key]) {
 				t.Fatalf("want message %d, got %s", newest[r.Key], r.Value)
 			}
 		}

@@ -104,7 +104,8 @@ func (p *producer) write(ctx context.Context, records []kgo.Record) error {
 type timeoutError time.Duration
 
 func (e timeoutError) Error() string {
-	return fmt.Sprintf("no acknowledgement within %v; check the brokers, their advertised listeners and the in-sync replicas", time.Duration(e))
+	return fmt.Sprintf("no acknowledgement within %v; check the brokers, their advertised listeners and the in-sync replicas",
+		time.Duration(e))
 }
 
 func (w *writer) attempt(ctx context.Context, records []kgo.Record, pending *sync.WaitGroup) (err error) {

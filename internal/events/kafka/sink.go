@@ -43,7 +43,15 @@ func (k *Cluster) NewSink() *Sink { return &Sink{producer: k.newProducer(k.event
 // Consumer describes the sink to an events.Hub. Batches are large because each one waits for
 // a round trip to the brokers.
 func (s *Sink) Consumer(types events.Types) events.Consumer {
-	return events.Consumer{Name: "kafka", Sink: s, Filter: events.Filter{Types: types}, BatchMax: 16384, BatchBytes: 8 << 20, BackoffMax: 5 * time.Second, ReadAhead: true}
+	return events.Consumer{
+		Name:       "kafka",
+		Sink:       s,
+		Filter:     events.Filter{Types: types},
+		BatchMax:   16384,
+		BatchBytes: 8 << 20,
+		BackoffMax: 5 * time.Second,
+		ReadAhead:  true,
+	}
 }
 
 // Publish implements events.Sink.
@@ -55,7 +63,11 @@ func (s *Sink) Publish(ctx context.Context, b *events.Batch) error {
 	defer clear(m.headers)
 	for i := range b.Events {
 		e := &b.Events[i]
-		m.headers[i] = [3]kgo.RecordHeader{{Key: "content-type", Value: contentType}, {Key: "ce_type", Value: typeNames[e.Type]}, {Key: "ce_id", Value: e.ID}}
+		m.headers[i] = [3]kgo.RecordHeader{
+			{Key: "content-type", Value: contentType},
+			{Key: "ce_type", Value: typeNames[e.Type]},
+			{Key: "ce_id", Value: e.ID},
+		}
 		m.records[i] = kgo.Record{Value: e.JSON, Headers: m.headers[i][:]}
 		if e.Type != events.Gap {
 			m.records[i].Key = e.Key

@@ -109,8 +109,12 @@ func (p *Planner) run(ctx context.Context) {
 		wake := p.wake
 		if err == nil {
 			failures = 0
-		} else if wait, wake, failures = retryPause, nil, failures+1; failures&(failures-1) == 0 && ctx.Err() == nil {
-			p.opts.Logger.Warn("cannot queue notifications; retrying", "failures", failures, "err", err)
+		} else {
+			wait, wake = retryPause, nil
+			failures++
+			if failures&(failures-1) == 0 && ctx.Err() == nil {
+				p.opts.Logger.Warn("cannot queue notifications; retrying", "failures", failures, "err", err)
+			}
 		}
 		timer.Reset(wait)
 		select {
@@ -162,7 +166,8 @@ func (p *Planner) step(ctx context.Context, hurry bool) (time.Duration, error) {
 	}
 	for _, n := range pages {
 		w := pop(&b.ready)
-		if w.done += n; w.current.empty() || w.done < len(w.users) {
+		w.done += n
+		if w.current.empty() || w.done < len(w.users) {
 			b.paging = append(b.paging, w)
 			continue
 		}
@@ -218,7 +223,8 @@ func (p *Planner) finish(ctx context.Context) bool {
 	defer p.reportNews(ctx)
 	for more := true; more; more = p.waiting.Load() > 0 {
 		if _, err := p.step(ctx, true); err != nil {
-			p.opts.Logger.Warn("cannot queue all notifications at shutdown; the next start plans the recent ones again", "conversations", p.waiting.Load(), "err", err)
+			p.opts.Logger.Warn("cannot queue all notifications at shutdown; the next start plans the recent ones again",
+				"conversations", p.waiting.Load(), "err", err)
 			return false
 		}
 	}

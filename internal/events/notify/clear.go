@@ -107,7 +107,8 @@ func (g *page) recheck(ctx context.Context, who parley.Identity) error {
 		if err != nil {
 			return err
 		}
-		if gone = len(read.Items) == 0 || !exists(&read.Items[0]); g.gone == nil {
+		gone = len(read.Items) == 0 || !exists(&read.Items[0])
+		if g.gone == nil {
 			g.gone = make(map[parley.Seq]bool)
 		}
 		g.gone[d.seq] = gone

@@ -180,7 +180,8 @@ func (p *Planner) note(u parley.UserID, n news) {
 		// slow provider would get them without end.
 		x.known, x.sent = x.known && x.sender == p.ownShard(), now
 	}
-	if x.known = x.known && !n.Unknown; n.Lost {
+	x.known = x.known && !n.Unknown
+	if n.Lost {
 		p.check(x, now.Add(iconRetryMax))
 	} else {
 		p.check(x, now.Add(p.opts.Interval))

@@ -97,7 +97,8 @@ func (p *Planner) readInbox(ctx context.Context) (err error) {
 		p.badgeChanged(at.user) // for a new phone, and to learn when their mutes end
 	}
 	if len(registered) > 0 {
-		if err = p.queue.Retain(ctx, registered); err != nil {
+		err = p.queue.Retain(ctx, registered)
+		if err != nil {
 			err = fmt.Errorf("cancel notifications: %w", err)
 		}
 	}

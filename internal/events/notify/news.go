@@ -42,7 +42,8 @@ func (b *newsBox) add(u parley.UserID, n news) {
 	if merges {
 		n.Unknown = n.Unknown || before.Unknown || n.Sent && before.Sent && n.From != before.From
 		n.late = n.late || before.late
-		if n.Lost = n.Lost && before.Lost; !n.Sent {
+		n.Lost = n.Lost && before.Lost
+		if !n.Sent {
 			n.Sent, n.Badge, n.From = before.Sent, before.Badge, before.From
 		}
 	}

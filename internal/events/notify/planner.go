@@ -174,7 +174,13 @@ func New(s *chat.Service, addresses *chat.PushAddresses, queue push.Queue, o Opt
 
 // Stats returns the current values.
 func (p *Planner) Stats() Stats {
-	return Stats{Messages: p.messages.Load(), Clears: p.clears.Load(), Stale: p.stale.Load(), Failures: p.failures.Load(), Waiting: int(p.waiting.Load())}
+	return Stats{
+		Messages: p.messages.Load(),
+		Clears:   p.clears.Load(),
+		Stale:    p.stale.Load(),
+		Failures: p.failures.Load(),
+		Waiting:  int(p.waiting.Load()),
+	}
 }
 
 // lock begins a turn, with an empty draft.
@@ -228,7 +234,8 @@ func (p *Planner) publish(ctx context.Context, l lane, b *events.Batch) error {
 func (p *Planner) concerned(ctx context.Context) (users []parley.UserID) {
 	for i := range p.jobs {
 		if j, before := &p.jobs[i], len(users); p.backlog.all[j.conversation] == nil && !j.conversation.IsChannel() {
-			if users = p.candidates(ctx, users, j); len(users)-before > pageSize {
+			users = p.candidates(ctx, users, j)
+			if len(users)-before > pageSize {
 				users = users[:before]
 			}
 		}
@@ -305,7 +312,8 @@ func (p *Planner) begin(ctx context.Context, j *job) error {
 	if j.conversation.IsChannel() {
 		return p.postpone(j)
 	}
-	if p.users = p.candidates(ctx, p.users[:0], j); len(p.users) > pageSize {
+	p.users = p.candidates(ctx, p.users[:0], j)
+	if len(p.users) > pageSize {
 		return p.postpone(j)
 	}
 	if p.plan(ctx, j, p.users); len(p.draft.out) >= flushSize {

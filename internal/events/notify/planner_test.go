@@ -94,7 +94,10 @@ func (w *world) login(name string) chat.Login {
 func (w *world) user(name string) chat.Login {
 	w.t.Helper()
 	u := w.login(name)
-	w.check(w.planner.addresses.Set(w.t.Context(), u.Identity, chat.Device{ID: parley.DeviceID{1}}, parley.PushAddress{Provider: parley.FCM, Address: name}))
+	w.check(w.planner.addresses.Set(w.t.Context(), u.Identity, chat.Device{ID: parley.DeviceID{1}}, parley.PushAddress{
+		Provider: parley.FCM,
+		Address:  name,
+	}))
 	return u
 }
 
@@ -119,7 +122,14 @@ func (w *world) direct(a, b chat.Login) parley.ConversationID {
 func (w *world) send(from chat.Login, c parley.ConversationID, kind parley.Kind, body string, x parley.Extras) parley.Seq {
 	w.t.Helper()
 	w.numbers[slot{from.User, c}]++
-	r, err := w.Send(w.t.Context(), from.Identity, parley.Draft{Conversation: c, Stream: from.Stream, Number: w.numbers[slot{from.User, c}], Kind: kind, Body: []byte(body), Extras: x})
+	r, err := w.Send(w.t.Context(), from.Identity, parley.Draft{
+		Conversation: c,
+		Stream:       from.Stream,
+		Number:       w.numbers[slot{from.User, c}],
+		Kind:         kind,
+		Body:         []byte(body),
+		Extras:       x,
+	})
 	w.check(err)
 	return r.Seq
 }
@@ -140,7 +150,8 @@ func (w *world) batch() *events.Batch {
 	var b events.Batch
 	types := w.planner.Consumers()[laneMain].Types
 	w.check(chat.Outbox{Service: w.Service}.Read(w.position, func(c *chat.Change) bool {
-		if w.position = c.Position; types&events.TypesOf(c.Type) != 0 {
+		w.position = c.Position
+		if types&events.TypesOf(c.Type) != 0 {
 			b.Events = append(b.Events, events.Event{Change: *c})
 		}
 		return true
@@ -196,7 +207,8 @@ func (w *world) want(lines ...string) {
 
 func TestOnlyCurrentMembersAreNotified(t *testing.T) {
 	w, ctx := open(t, Options{}), t.Context()
-	ann, bob, former, late, blocker, archiver := w.user("ann"), w.user("bob"), w.user("former"), w.user("late"), w.user("blocker"), w.user("archiver")
+	ann, bob, former := w.user("ann"), w.user("bob"), w.user("former")
+	late, blocker, archiver := w.user("late"), w.user("blocker"), w.user("archiver")
 	c := w.group(ann, bob, former, blocker, archiver, w.login("without an address"))
 	w.check(w.Block(ctx, blocker.Identity, ann.User, true))
 	w.check(w.Archive(ctx, archiver.Identity, c, true))
@@ -210,7 +222,8 @@ func TestOnlyCurrentMembersAreNotified(t *testing.T) {
 	w.say(bob, c, "two", archiver.User, former.User)
 	w.say(ann, c, "three", blocker.User)
 	w.settle()
-	w.want("ann <- Team | bob: two", "bob <- Team | ann: three", "late <- Team | ann: three", "blocker <- Team | bob: two", "archiver <- Team | bob: two (mention)")
+	w.want("ann <- Team | bob: two", "bob <- Team | ann: three", "late <- Team | ann: three", "blocker <- Team | bob: two",
+		"archiver <- Team | bob: two (mention)")
 }
 
 func TestMuteEnds(t *testing.T) {
@@ -391,7 +404,8 @@ func TestFailedQueueLosesNothing(t *testing.T) {
 	c, down := w.direct(ann, bob), errors.New("the queue is down")
 	w.say(ann, c, "one")
 	b := w.batch()
-	if w.refuse = down; !errors.Is(w.planner.publish(t.Context(), laneMain, b), down) {
+	w.refuse = down
+	if !errors.Is(w.planner.publish(t.Context(), laneMain, b), down) {
 		t.Fatal("Publish hid the queue's error")
 	}
 	w.refuse = nil
@@ -459,7 +473,16 @@ func TestPreview(t *testing.T) {
 
 func TestLargestPayloadFitsWebPush(t *testing.T) {
 	escaped, most := strings.Repeat("<", 1000), ^uint64(0)
-	c := push.Content{Type: push.TypeMessage, User: escaped[:128], From: escaped[:128], Conversation: parley.ConversationID{}.String(), Seq: most, Badge: most, Unread: most, Mention: true}
+	c := push.Content{
+		Type:         push.TypeMessage,
+		User:         escaped[:128],
+		From:         escaped[:128],
+		Conversation: parley.ConversationID{}.String(),
+		Seq:          most,
+		Badge:        most,
+		Unread:       most,
+		Mention:      true,
+	}
 	c.FromName = shorten(escaped, authorMax)
 	c.Title, c.Body = titleAndBody(parley.ConversationID{}, escaped, escaped, preview(parley.KindText, []byte(escaped)))
 	if b, err := json.Marshal(c); err != nil || len(b) > 3993 {

@@ -43,7 +43,8 @@ func preview(kind parley.Kind, body []byte) string {
 // titleAndBody names the conversation in the title, or else the author. In a group, the body
 // names the author.
 func titleAndBody(c parley.ConversationID, title, author, preview string) (string, string) {
-	switch title = shorten(title, titleMax); {
+	title = shorten(title, titleMax)
+	switch {
 	case title == "":
 		return shorten(author, titleMax), preview
 	case c.IsChannel():

@@ -68,16 +68,20 @@ func (p *Planner) plan(ctx context.Context, j *job, users []parley.UserID) {
 func (p *Planner) recipient(ctx context.Context, u parley.UserID) (r recipient, _ error) {
 	if p.shards != nil {
 		var answered bool
-		if r, answered = p.shards.known[u]; !answered {
+		r, answered = p.shards.known[u]
+		if !answered {
 			return r, errHome
 		}
 		r.Devices = slices.Clone(r.Devices)
-	} else if r.Devices = p.addresses.Of(u); len(r.Devices) > 0 {
-		infos, err := chat.DirectoryOf(p.service).Get(ctx, u)
-		if err != nil {
-			return r, err
+	} else {
+		r.Devices = p.addresses.Of(u)
+		if len(r.Devices) > 0 {
+			infos, err := chat.DirectoryOf(p.service).Get(ctx, u)
+			if err != nil {
+				return r, err
+			}
+			r.info, r.Keyless = infos[0], !chat.KeysOf(p.service).HasKeys(u)
 		}
-		r.info, r.Keyless = infos[0], !chat.KeysOf(p.service).HasKeys(u)
 	}
 	r.Devices = slices.DeleteFunc(r.Devices, func(t chat.PushTarget) bool { return p.opts.Now().Sub(t.Registered) > addressLife })
 	return r, nil
@@ -114,7 +118,8 @@ func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) (err
 	}
 	if !g.read {
 		g.read = true
-		if g.recent, err = g.readMessages(ctx); g.shards != nil && (errors.Is(err, parley.Unavailable) || errors.Is(err, context.DeadlineExceeded)) {
+		g.recent, err = g.readMessages(ctx)
+		if g.shards != nil && (errors.Is(err, parley.Unavailable) || errors.Is(err, context.DeadlineExceeded)) {
 			g.silent = g.shards.lookupFailed()
 		} else if err != nil {
 			return err

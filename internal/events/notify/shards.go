@@ -94,7 +94,8 @@ func joinShards(s *chat.Service, addresses *chat.PushAddresses) *shards {
 			if err != nil {
 				return nil, err
 			}
-			if reply[i] = t.unread; t.mentions {
+			reply[i] = t.unread
+			if t.mentions {
 				reply[n+i] = 1
 			}
 			reply[2*n+i] = uint64(max(t.changes.UnixMicro(), 0))
@@ -109,7 +110,9 @@ func joinShards(s *chat.Service, addresses *chat.PushAddresses) *shards {
 
 // ask calls the shards of some partitions, except those that failed a moment ago. It returns the
 // partitions that have no answer.
-func ask[In, Out any](ctx context.Context, s *shards, m shard.Method[In, Out], want shard.Set, in func(shard.Range) In, got func(shard.Range, Out)) (missing shard.Set) {
+func ask[In, Out any](
+	ctx context.Context, s *shards, m shard.Method[In, Out], want shard.Set, in func(shard.Range) In, got func(shard.Range, Out),
+) (missing shard.Set) {
 	var asked, answered shard.Set
 	for _, r := range s.peers.Map() {
 		if time.Now().After(s.silent[r.From]) {
@@ -161,7 +164,8 @@ func (s *shards) fetch(ctx context.Context, users []parley.UserID) {
 	var holders []parley.UserID
 	ask(ctx, s, callDevices, homes, in, func(r shard.Range, found map[parley.UserID]recipient) {
 		for _, u := range in(r) {
-			if s.known[u] = found[u]; len(found[u].Devices) > 0 {
+			s.known[u] = found[u]
+			if len(found[u].Devices) > 0 {
 				holders = append(holders, u)
 			}
 		}

@@ -68,10 +68,12 @@ func newAPNs(o APNsOptions) (*apns, error) {
 	a := &apns{transport: serviceTransport(), token: &token.Token{AuthKey: key, KeyID: o.KeyID, TeamID: o.TeamID}, topic: o.Topic}
 	a.transport.Protocols.SetHTTP1(false)
 	a.transport.Protocols.SetUnencryptedHTTP2(true)
-	if a.url, err = serviceURL("--apns-url", cmp.Or(o.URL, apns2.HostProduction)); err != nil {
+	a.url, err = serviceURL("--apns-url", cmp.Or(o.URL, apns2.HostProduction))
+	if err != nil {
 		return nil, err
 	}
-	if a.sandboxURL, err = serviceURL("--apns-sandbox-url", cmp.Or(o.SandboxURL, o.URL, apns2.HostDevelopment)); err != nil {
+	a.sandboxURL, err = serviceURL("--apns-sandbox-url", cmp.Or(o.SandboxURL, o.URL, apns2.HostDevelopment))
+	if err != nil {
 		return nil, err
 	}
 	return a, nil
@@ -138,7 +140,8 @@ func (a *apns) send(ctx context.Context, n *Notification) outcome {
 	o := x.outcome(reply.Reason)
 	switch {
 	case x.status == http.StatusGone:
-		if o.result = Unregistered; reply.Timestamp > 0 {
+		o.result = Unregistered
+		if reply.Timestamp > 0 {
 			o.since = time.UnixMilli(reply.Timestamp)
 		}
 	case reply.Reason == apns2.ReasonExpiredProviderToken:

@@ -31,7 +31,8 @@ func cut(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}
-	if n -= len(ellipsis); n <= 0 {
+	n -= len(ellipsis)
+	if n <= 0 {
 		return ""
 	}
 	return textcut.Prefix(s, n) + ellipsis

@@ -36,7 +36,8 @@ func readCredentials(path string) (string, error) {
 		return "", err
 	}
 	text, err := io.ReadAll(io.LimitReader(transform.NewReader(f, unicode.BOMOverride(unicode.UTF8.NewDecoder())), credentialsMax+1))
-	if err = errors.Join(err, f.Close()); err != nil {
+	err = errors.Join(err, f.Close())
+	if err != nil {
 		return "", err
 	}
 	if len(text) > credentialsMax {

@@ -167,7 +167,8 @@ func (d *Dispatcher) enqueue(n Notification) error {
 		d.gates.resize(e, e.n.size())
 		e.gates[levelUser].newest = badgeOf(&n)
 	default:
-		if e = (&entry{key: key, host: host, n: n, queued: now}); d.gates.join(e, p) {
+		e = &entry{key: key, host: host, n: n, queued: now}
+		if d.gates.join(e, p) {
 			d.entries[key], e.gates[levelUser].newest = e, badgeOf(&n)
 			d.addActive(e, 1)
 			d.gates.advance(e)
@@ -208,7 +209,8 @@ func (d *Dispatcher) log(provider parley.PushProvider, p pool, host string, o ou
 	}
 	d.mu.Unlock()
 	if due {
-		d.logger.Warn("push notification failed", "provider", provider.String(), "host", host, "result", o.result.String(), "err", cut(o.detail, 300))
+		d.logger.Warn("push notification failed",
+			"provider", provider.String(), "host", host, "result", o.result.String(), "err", cut(o.detail, 300))
 	}
 }
 
@@ -252,7 +254,8 @@ func (d *Dispatcher) attempt(n *Notification, late bool) outcome {
 		return o
 	}
 	if o.since.IsZero() {
-		if o.since = began; n.Registered.After(began) { // by the clock of another machine
+		o.since = began
+		if n.Registered.After(began) { // by the clock of another machine
 			o.since = n.Registered
 		}
 	}
@@ -288,7 +291,8 @@ func (d *Dispatcher) finish(e *entry, o outcome) {
 	e.sending, e.newer = false, false
 	if o.result != Retried {
 		d.count(e.key.provider, o.result)
-		if e.retries = 0; newer {
+		e.retries = 0
+		if newer {
 			d.gates.advance(e)
 		} else {
 			d.remove(e)
@@ -302,7 +306,8 @@ func (d *Dispatcher) finish(e *entry, o outcome) {
 	if o.same && newer {
 		o.wait = 0
 	}
-	if e.allowed = time.Now(); !o.same {
+	e.allowed = time.Now()
+	if !o.same {
 		e.allowed = e.allowed.Add(o.wait)
 	}
 	wait := max(o.wait, min(d.timing.backoff<<min(e.retries, 20), backoffMax))
@@ -322,7 +327,8 @@ func (d *Dispatcher) finish(e *entry, o outcome) {
 		e.timer = time.AfterFunc(wait, func() {
 			d.mu.Lock()
 			defer d.mu.Unlock()
-			if e.timer = nil; !d.closed {
+			e.timer = nil
+			if !d.closed {
 				d.addActive(e, 1)
 				d.gates.advance(e)
 			}

@@ -59,7 +59,8 @@ func newFCM(o FCMOptions) (*fcm, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--fcm-credentials-file: %s: %w", o.CredentialsFile, err)
 	}
-	if project = cmp.Or(o.Project, project); project == "" {
+	project = cmp.Or(o.Project, project)
+	if project == "" {
 		return nil, fmt.Errorf("--fcm-credentials-file: %s has no project_id; set --fcm-project", o.CredentialsFile)
 	}
 	base, err := serviceURL("--fcm-url", cmp.Or(o.URL, fcmURL))

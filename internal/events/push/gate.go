@@ -89,8 +89,13 @@ type gates struct {
 
 // join reserves queue space for a new entry, and reports whether there was any.
 func (gs *gates) join(e *entry, p pool) bool {
-	for level, key := range [levels]gateKey{{p, levelUser, e.key.user, ""}, {pool: p, level: levelHost, host: e.host}, {pool: p, level: levelPool}} {
-		if e.gates[level] = gs.byKey[key]; e.gates[level] == nil {
+	for level, key := range [levels]gateKey{
+		{p, levelUser, e.key.user, ""},
+		{pool: p, level: levelHost, host: e.host},
+		{pool: p, level: levelPool},
+	} {
+		e.gates[level] = gs.byKey[key]
+		if e.gates[level] == nil {
 			e.gates[level] = &gate{key: key, limit: gs.shares[p][level]}
 		}
 	}
@@ -125,7 +130,8 @@ func (n *Notification) size() int {
 // resize changes the space that an entry takes. Size 0 ends its membership.
 func (gs *gates) resize(e *entry, size int) {
 	for _, g := range e.gates {
-		if g.used.bytes += size - e.size; g.used.bytes == 0 {
+		g.used.bytes += size - e.size
+		if g.used.bytes == 0 {
 			delete(gs.byKey, g.key)
 		} else {
 			gs.byKey[g.key] = g
@@ -159,7 +165,8 @@ func (gs *gates) release(e *entry) {
 		g := e.gates[e.passed]
 		g.used.requests--
 		if next := g.first; next != nil {
-			if g.first, next.behind = next.behind, nil; g.first == nil {
+			g.first, next.behind = next.behind, nil
+			if g.first == nil {
 				g.last = nil
 			}
 			gs.advance(next)

@@ -84,7 +84,8 @@ func (g guard) endpoint(address string) (*url.URL, error) {
 	case len(name) > 253 || !hostName.MatchString(name) || numberLast.MatchString(name):
 		return nil, errors.New("the host of a Web Push endpoint must be a DNS name or an IP address")
 	case under(name, "localhost"):
-		if err = g.permit(netip.IPv6Loopback(), tls); err != nil {
+		err = g.permit(netip.IPv6Loopback(), tls)
+		if err != nil {
 			err = g.permit(netip.AddrFrom4([4]byte{127, 0, 0, 1}), tls)
 		}
 	case !tls && len(g) == 0:

@@ -37,7 +37,12 @@ func newRig(t *testing.T, change ...func(*rig, *push.Options)) *rig {
 	r := &rig{t: t, web: pushtest.NewWeb(t), apns: pushtest.NewAPNs(t), fcm: pushtest.NewFCM(t)}
 	key, err := push.EnsureVAPIDKey(t.TempDir())
 	must(t, err)
-	o := push.Options{Web: push.WebOptions{Contact: "mailto:ops@example.com", KeyFile: key}, APNs: r.apns.Options, FCM: r.fcm.Options, Allow: pushtest.Loopback()}
+	o := push.Options{
+		Web:   push.WebOptions{Contact: "mailto:ops@example.com", KeyFile: key},
+		APNs:  r.apns.Options,
+		FCM:   r.fcm.Options,
+		Allow: pushtest.Loopback(),
+	}
 	for _, f := range change {
 		f(r, &o)
 	}
@@ -107,7 +112,9 @@ func (r *rig) idle() push.Stats {
 func message(a parley.PushAddress, body string) push.Notification {
 	return push.Notification{
 		User: parley.UserID{1}, Address: a, Registered: time.Now().Add(-time.Hour), Expires: time.Now().Add(time.Hour),
-		Content: push.Content{Type: push.TypeMessage, User: "bob", Conversation: room, Seq: 7, Badge: 5, Title: "Ann", Body: body, From: "ann", Unread: 2},
+		Content: push.Content{
+			Type: push.TypeMessage, User: "bob", Conversation: room, Seq: 7, Badge: 5, Title: "Ann", Body: body, From: "ann", Unread: 2,
+		},
 	}
 }
 

@@ -43,7 +43,8 @@ func TestEveryProviderDelivers(t *testing.T) {
 			r.send(n)
 			c := inbox.Next(a.Address).Content // the mocks check the size
 			title, cut := strings.CutSuffix(c.Title, "…")
-			if !cut || title == "" || !utf8.ValidString(title) || !strings.HasPrefix(n.Content.Title, title) || !strings.HasPrefix(n.Content.Body, strings.TrimSuffix(c.Body, "…")) {
+			if !cut || title == "" || !utf8.ValidString(title) || !strings.HasPrefix(n.Content.Title, title) ||
+				!strings.HasPrefix(n.Content.Body, strings.TrimSuffix(c.Body, "…")) {
 				t.Errorf("%v: repeated %q became %+v", p, text, c)
 			}
 			if text == "é" && len(c.Body) < 1000 {
@@ -146,7 +147,10 @@ func TestAPNsPayloadOverTLS(t *testing.T) {
 		n             push.Notification
 		priority, aps string
 	}{
-		{message(a, "hi"), "10", `{"alert":{"body":"hi","title":"Ann"},"badge":5,"mutable-content":1,"sound":"default","thread-id":"` + room + `"}`},
+		{
+			message(a, "hi"), "10",
+			`{"alert":{"body":"hi","title":"Ann"},"badge":5,"mutable-content":1,"sound":"default","thread-id":"` + room + `"}`,
+		},
 		{clearing(a), "5", `{"badge":0,"content-available":1}`},
 	} {
 		r.send(test.n)
@@ -214,10 +218,12 @@ func TestFCMPayloadAndTokenRenewal(t *testing.T) {
 		return request.Message
 	}
 	m := next(message(a, "hi"))
-	equal(t, "message", fmt.Sprintln(m.Notification, m.Android.Priority, m.Android.Notification, m.APNs.Payload.APS["badge"]), "&{Ann hi} HIGH &{"+room+" 2 true} 5\n")
+	equal(t, "message", fmt.Sprintln(m.Notification, m.Android.Priority, m.Android.Notification, m.APNs.Payload.APS["badge"]),
+		"&{Ann hi} HIGH &{"+room+" 2 true} 5\n")
 	r.fcm.RevokeTokens()
 	m = next(clearing(a))
-	equal(t, "clear", fmt.Sprintln(m.Notification, m.Android.Priority, m.Android.Notification, m.APNs.Payload.APS), "<nil> NORMAL <nil> map[badge:0 content-available:1]\n")
+	equal(t, "clear", fmt.Sprintln(m.Notification, m.Android.Priority, m.Android.Notification, m.APNs.Payload.APS),
+		"<nil> NORMAL <nil> map[badge:0 content-available:1]\n")
 	equal(t, "OAuth tokens", r.fcm.Tokens.Load(), 2)
 }
 

@@ -45,7 +45,8 @@ func (s *Shared) open(o Options) (providers, func(), error) {
 	return p.providers, sync.OnceFunc(func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if p.users--; p.users > 0 {
+		p.users--
+		if p.users > 0 {
 			return
 		}
 		for _, sender := range p.senders {

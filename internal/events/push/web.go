@@ -109,7 +109,8 @@ func newWeb(o WebOptions, g guard) (*web, error) {
 		plain:    newTransport(net.Dialer{Control: g.control(false)}),
 	}
 	w.browsers.Protocols.SetHTTP2(true)
-	if w.public, err = key.PublicKey.Bytes(); err != nil {
+	w.public, err = key.PublicKey.Bytes()
+	if err != nil {
 		return nil, err
 	}
 	w.options = webpush.Options{Subscriber: contact, VAPIDPublicKey: base64URL(w.public), VAPIDPrivateKey: base64URL(private)}

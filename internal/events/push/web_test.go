@@ -34,7 +34,12 @@ func TestWebPushDecryptsWithHTTPECE(t *testing.T) {
 	n := message(a, "Grüße <b>\"👋\"</b>")
 	r.send(n)
 	m := r.web.Next(a.Address)
-	request, err := json.Marshal(map[string]any{"authorization": m.Header.Get("Authorization"), "body": m.Body, "auth": a.Auth, "privateKey": r.web.PrivateKey(a.Address)})
+	request, err := json.Marshal(map[string]any{
+		"authorization": m.Header.Get("Authorization"),
+		"body":          m.Body,
+		"auth":          a.Auth,
+		"privateKey":    r.web.PrivateKey(a.Address),
+	})
 	must(t, err)
 	node := exec.CommandContext(t.Context(), "node", "decrypt_test.mjs")
 	node.Stdin, node.Stderr = bytes.NewReader(request), t.Output()

@@ -33,14 +33,16 @@ func ParseSecrets(file []byte) (Signer, error) {
 	var s Signer
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(textfile.Decode(file)))
 	for i, line := range strings.Split(text, "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		key, err := parseSecret(line)
 		if err != nil {
 			return Signer{}, fmt.Errorf("line %d: %w; %s", i+1, err, howToCreate)
 		}
-		if s.keys = append(s.keys, key); len(s.keys) > secretsMax {
+		s.keys = append(s.keys, key)
+		if len(s.keys) > secretsMax {
 			return Signer{}, fmt.Errorf("more than %d secrets; remove those that are no longer in use", secretsMax)
 		}
 	}
@@ -77,7 +79,8 @@ func (s Signer) Sign(h http.Header, id string, now time.Time, body []byte) error
 	signatures := make([]string, len(s.keys))
 	for i, key := range s.keys {
 		var err error
-		if signatures[i], err = key.Sign(id, now, body); err != nil {
+		signatures[i], err = key.Sign(id, now, body)
+		if err != nil {
 			return fmt.Errorf("sign webhook: %w", err)
 		}
 	}

@@ -29,7 +29,8 @@ func TestSecretFilesAsEditorsSaveThem(t *testing.T) {
 	} {
 		signer, err := ParseSecrets([]byte(file))
 		h := http.Header{}
-		if err := errors.Join(err, signer.Sign(h, "id", time.Unix(1700000000, 0), []byte("[]"))); err != nil || h.Get("webhook-signature") != want {
+		err = errors.Join(err, signer.Sign(h, "id", time.Unix(1700000000, 0), []byte("[]")))
+		if err != nil || h.Get("webhook-signature") != want {
 			t.Errorf("%q: got %v and %v, want %s", file, h, err, want)
 		}
 	}
@@ -66,13 +67,18 @@ func publish(t *testing.T, timeout time.Duration, handler http.HandlerFunc) erro
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		if _, password, _ := r.BasicAuth(); timeout == timeoutMax && (string(body) != `[{"a":1},{"b":2}]` || password != "hunter2" || r.URL.Path != "/hunter2") {
+		_, password, _ := r.BasicAuth()
+		if timeout == timeoutMax && (string(body) != `[{"a":1},{"b":2}]` || password != "hunter2" || r.URL.Path != "/hunter2") {
 			t.Errorf("unexpected request for %v: %s", r.URL, body)
 		}
 		handler(w, r)
 	}))
 	defer server.Close()
-	c, err := NewConsumer(Endpoint{URL: "http://hunter2:hunter2@" + server.Listener.Addr().String() + "/hunter2?token=hunter2", Secret: testSecret, Timeout: timeout})
+	c, err := NewConsumer(Endpoint{
+		URL:     "http://hunter2:hunter2@" + server.Listener.Addr().String() + "/hunter2?token=hunter2",
+		Secret:  testSecret,
+		Timeout: timeout,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +124,8 @@ func TestStatuses(t *testing.T) {
 			w.WriteHeader(status)
 		})
 		retry, waits := errors.AsType[*events.RetryAfterError](err)
-		if (err == nil) != (status < 300) || errors.Is(err, events.ErrGone) != (status == 410) || errors.Is(err, events.ErrTooLarge) != (status == 413) ||
+		if (err == nil) != (status < 300) || errors.Is(err, events.ErrGone) != (status == 410) ||
+			errors.Is(err, events.ErrTooLarge) != (status == 413) ||
 			waits != (status == 429) || waits && retry.After != 7*time.Second || err != nil && !strings.Contains(err.Error(), fmt.Sprint(status)) {
 			t.Errorf("%d: got %v", status, err)
 		}
@@ -128,7 +135,12 @@ func TestStatuses(t *testing.T) {
 func TestRetryAfter(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for header, want := range map[string]time.Duration{
-		"": 0, "soon": 0, "-1": 0, "90": 90 * time.Second, "Fri, 02 Jan 2026 03:06:05 GMT": 2 * time.Minute, "99999999999999999999": (1<<32 - 1) * time.Second,
+		"":                              0,
+		"soon":                          0,
+		"-1":                            0,
+		"90":                            90 * time.Second,
+		"Fri, 02 Jan 2026 03:06:05 GMT": 2 * time.Minute,
+		"99999999999999999999":          (1<<32 - 1) * time.Second,
 	} {
 		if got := retryAfter(header, now); got != want {
 			t.Errorf("%q: got %v, want %v", header, got, want)

@@ -112,7 +112,9 @@ func read(ctx context.Context, e *engine.Engine, some []reference) ([]*facts, er
 		reading.Go(func() {
 			for n := w; n < len(onDisk) && errs[w] == nil; n += readers {
 				i := onDisk[n]
-				errs[w] = e.Look(ctx, e.Partition(some[i].tenant, some[i].id), some[i].id, func(_ *engine.View, at *engine.Conversation) { take(i, at) })
+				errs[w] = e.Look(ctx, e.Partition(some[i].tenant, some[i].id), some[i].id, func(_ *engine.View, at *engine.Conversation) {
+					take(i, at)
+				})
 			}
 		})
 	}

@@ -57,7 +57,8 @@ func New(e *engine.Engine, m *rules.Machine, memory int) *Index {
 func (x *Index) Close() {
 	x.turn <- struct{}{}
 	defer x.unlock()
-	if x.closed = true; x.idle != nil {
+	x.closed = true
+	if x.idle != nil {
 		x.idle.Stop()
 	}
 	x.drop()
@@ -125,7 +126,8 @@ func (x *Index) catchUp(ctx context.Context) error {
 		if err := x.refresh(ctx); err != nil { // what an earlier query has left
 			return err
 		}
-		if x.stale, complete = x.watch.take(); !complete {
+		x.stale, complete = x.watch.take()
+		if !complete {
 			x.drop()
 		}
 	}
@@ -154,7 +156,8 @@ func (x *Index) scan(ctx context.Context) error {
 		if err := x.checkSize(); err != nil {
 			return err
 		}
-		if x.next, x.scanned = next, next == nil; x.scanned {
+		x.next, x.scanned = next, next == nil
+		if x.scanned {
 			x.finishLoad()
 		}
 	}
@@ -166,7 +169,8 @@ func (x *Index) refresh(ctx context.Context) error {
 	for len(x.stale) > 0 {
 		some := make([]reference, 0, min(len(x.stale), scanRows))
 		for id, tenant := range x.stale {
-			if some = append(some, reference{tenant, id}); len(some) == cap(some) {
+			some = append(some, reference{tenant, id})
+			if len(some) == cap(some) {
 				break
 			}
 		}
@@ -198,6 +202,7 @@ func (x *Index) checkSize() error {
 }
 
 func (x *Index) errTooLarge() error {
-	return fmt.Errorf("%w: the index of conversations needs more than %d bytes of memory; raise --list-index-memory, or list without filters and order",
+	return fmt.Errorf("%w: the index of conversations needs more than %d bytes of memory; "+
+		"raise --list-index-memory, or list without filters and order",
 		parley.Unsupported, x.memory)
 }

@@ -78,7 +78,13 @@ func (s *store) create(owner parley.Identity, metadata string, values ...string)
 
 func (s *store) send(g *group, from parley.Identity) {
 	g.sent[from.User]++
-	_, err := s.service.Send(s.t.Context(), from, parley.Draft{Conversation: g.id, Stream: 1, Number: g.sent[from.User], Kind: parley.KindText, Body: []byte("hello")})
+	_, err := s.service.Send(s.t.Context(), from, parley.Draft{
+		Conversation: g.id,
+		Stream:       1,
+		Number:       g.sent[from.User],
+		Kind:         parley.KindText,
+		Body:         []byte("hello"),
+	})
 	s.check(err)
 	g.sender = from.User
 }
@@ -95,7 +101,8 @@ func (s *store) all(q Query) (ids []parley.ConversationID) {
 		for _, p := range page.Found {
 			ids = append(ids, p.Conversation)
 		}
-		if q.After = page.Next; page.Next == (Place{}) {
+		q.After = page.Next
+		if page.Next == (Place{}) {
 			return ids
 		} else if len(page.Found) != q.Limit {
 			s.t.Fatalf("a page before the last has %d conversations, want %d", len(page.Found), q.Limit)
@@ -108,7 +115,8 @@ func (s *store) compare(q Query) {
 	s.t.Helper()
 	var places []Place
 	for _, g := range s.groups {
-		if containsAll(g.members, q.Members) && containsAll(g.values, q.Metadata) && !slices.Contains(q.NotFrom, g.sender) && q.Kind != parley.Direct {
+		if containsAll(g.members, q.Members) && containsAll(g.values, q.Metadata) &&
+			!slices.Contains(q.NotFrom, g.sender) && q.Kind != parley.Direct {
 			shown, err := s.service.Inspect(s.t.Context(), parley.DefaultTenant, g.id)
 			s.check(err)
 			places = append(places, Place{shown.Active.UnixMicro(), g.id})

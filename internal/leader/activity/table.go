@@ -94,13 +94,15 @@ func (t *table) search(k term, p *Place) (chunk, i int) {
 func (t *table) insert(k term, slot uint32) {
 	p := &t.entries[slot].Place
 	x := posting{p.Active, k, slot}
-	if t.postings++; len(t.chunks) == 0 {
+	t.postings++
+	if len(t.chunks) == 0 {
 		t.chunks = [][]posting{{x}}
 		return
 	}
 	n, i := t.search(k, p)
 	c := slices.Insert(t.chunks[n], i, x)
-	if t.chunks[n] = c; len(c) == chunkMax {
+	t.chunks[n] = c
+	if len(c) == chunkMax {
 		t.chunks[n] = c[:chunkMax/2]
 		t.chunks = slices.Insert(t.chunks, n+1, append(make([]posting, 0, chunkMax), c[chunkMax/2:]...))
 	}
@@ -187,9 +189,13 @@ func (t *table) propose(w *walk, n int) (found []Place) {
 		e := t.below(w.clauses[0], &w.at, false)
 		for i, agreed := 1, 1; e != nil && agreed < len(w.clauses); i++ {
 			next := t.below(w.clauses[i%len(w.clauses)], &e.Place, true)
-			if w.steps--; next == e {
+			w.steps--
+			if next == e {
 				agreed++
-			} else if w.at, e, agreed = e.Place, next, 1; e != nil && w.steps <= 0 {
+				continue
+			}
+			w.at, e, agreed = e.Place, next, 1
+			if e != nil && w.steps <= 0 {
 				return found
 			}
 		}
@@ -197,7 +203,8 @@ func (t *table) propose(w *walk, n int) (found []Place) {
 			w.ended = true
 			break
 		}
-		if w.at, w.steps = e.Place, w.steps-1; e.tenant == w.tenant && !slices.Contains(w.notFrom, e.sender) {
+		w.at, w.steps = e.Place, w.steps-1
+		if e.tenant == w.tenant && !slices.Contains(w.notFrom, e.sender) {
 			found = append(found, e.Place)
 		}
 	}

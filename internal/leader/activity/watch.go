@@ -30,7 +30,8 @@ func startWatch(m *rules.Machine, limit int) *watch {
 func (w *watch) add(tenant parley.TenantID, id parley.ConversationID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.changed[id] = tenant; len(w.changed) > w.limit {
+	w.changed[id] = tenant
+	if len(w.changed) > w.limit {
 		w.stop()
 	}
 }

@@ -20,7 +20,9 @@ type oneUpload struct {
 	kept   bool
 }
 
-func (s *oneUpload) EraseDeleted(ctx context.Context, _ map[parley.ConversationID]parley.TenantID, _ []parley.MediaID, shown media.Shown) (err error) {
+func (s *oneUpload) EraseDeleted(
+	ctx context.Context, _ map[parley.ConversationID]parley.TenantID, _ []parley.MediaID, shown media.Shown,
+) (err error) {
 	s.kept, err = shown(ctx, &s.record)
 	return err
 }
@@ -33,7 +35,10 @@ func TestPurgeSparesUploadsOfARestartedConversation(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s, err := chat.Open(vfs.NewMem(), "data", chat.Options{Rules: chat.NewestRules, Engine: engine.Options{Partitions: 2, HeadSize: 1 << 20, Logger: logger}})
+	s, err := chat.Open(vfs.NewMem(), "data", chat.Options{
+		Rules:  chat.NewestRules,
+		Engine: engine.Options{Partitions: 2, HeadSize: 1 << 20, Logger: logger},
+	})
 	check(err)
 	defer func() { check(s.Close()) }()
 	ann, err := s.Enter(ctx, 0, "ann", [16]byte{})

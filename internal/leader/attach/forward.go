@@ -37,7 +37,9 @@ type copier interface {
 
 // Forward copies a file that a user can download from source to a conversation in which they may
 // upload it. The copy is theirs, and does not refer to the original. The ticket has no URL.
-func (f *Files) Forward(ctx context.Context, who parley.Identity, target, source parley.ConversationID, id parley.MediaID) (t media.Ticket, err error) {
+func (f *Files) Forward(
+	ctx context.Context, who parley.Identity, target, source parley.ConversationID, id parley.MediaID,
+) (t media.Ticket, err error) {
 	store, ok := f.store.(copier)
 	switch {
 	case f.store == nil:

@@ -33,7 +33,9 @@ func namesGroupPicture(reference string, r *media.Record) bool {
 
 // ReplaceGroupPicture calls change, which sets a conversation's picture to reference or deletes
 // the conversation. It keeps the new file before that, and releases the previous one afterwards.
-func (f *Files) ReplaceGroupPicture(ctx context.Context, who parley.Identity, c parley.ConversationID, reference string, change func() error) error {
+func (f *Files) ReplaceGroupPicture(
+	ctx context.Context, who parley.Identity, c parley.ConversationID, reference string, change func() error,
+) error {
 	if f.store == nil {
 		return change()
 	}

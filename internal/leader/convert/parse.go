@@ -69,7 +69,8 @@ func Detach(body *[]byte, x *parley.Extras) {
 
 // Edit parses an edit. The body is a copy.
 func Edit(q *wire.Edit) (c parley.ConversationID, body []byte, err error) {
-	if c, err = ConversationID(q.Conversation); err != nil {
+	c, err = ConversationID(q.Conversation)
+	if err != nil {
 		return c, nil, err
 	}
 	body, err = usecase.EditedBody(q.Text, q.Data)

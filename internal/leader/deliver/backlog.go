@@ -175,13 +175,15 @@ func (b *backlog) next(id shard.ID, pushed []heldChange) (batch []heldChange) {
 		h := &pushed[i]
 		k := watch.Key{Tenant: h.Tenant, Conversation: h.Conversation}
 		c := b.conversations[k]
-		if c.changes--; c.changes == 0 {
+		c.changes--
+		if c.changes == 0 {
 			delete(b.conversations, k)
 		}
 		b.size.Add(-h.size)
 	}
 	l := b.lanes[id]
-	if batch, l.changes = l.changes, nil; len(batch) == 0 {
+	batch, l.changes = l.changes, nil
+	if len(batch) == 0 {
 		delete(b.lanes, id)
 	}
 	return batch
@@ -195,7 +197,8 @@ func (b *backlog) load(batch []heldChange) {
 	var users []parley.UserID
 	for i := range batch {
 		t := &batch[i].Told
-		if users = appendNamed(users, t); needsPrivacy(t) {
+		users = appendNamed(users, t)
+		if needsPrivacy(t) {
 			users = append(users, t.To...)
 		}
 	}
@@ -211,7 +214,8 @@ func (b *backlog) push(p *pusher, batch []heldChange) {
 	var named []parley.UserID
 	for i := range batch {
 		h := &batch[i]
-		if named = appendNamed(named[:0], &h.Told); b.directory.Cached(named...) {
+		named = appendNamed(named[:0], &h.Told)
+		if b.directory.Cached(named...) {
 			p.push(&h.Told, h.recipients)
 		} else if !mutant.On(mutant.LeaderLostPushSilent) {
 			pushLost(b.Sockets, h.recipients, 0)
@@ -225,7 +229,8 @@ func (b *backlog) push(p *pusher, batch []heldChange) {
 func copyChange(t *chat.Told, to []parley.UserID) heldChange {
 	h := heldChange{Told: *t}
 	h.To, h.Expired = slices.Clone(t.To), slices.Clone(t.Expired)
-	if h.recipients = h.To; t.Public {
+	h.recipients = h.To
+	if t.Public {
 		h.recipients = slices.Clone(to)
 	}
 	m := &h.Message

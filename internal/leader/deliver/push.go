@@ -134,7 +134,8 @@ func (p *pusher) pushMarks(t *chat.Told) {
 	p.marks.Delivered, p.marks.Read = uint64(t.Marks.Delivered), uint64(t.Marks.Read)
 	to := parley.Identity{Tenant: t.Tenant, User: p.to[0]}
 	if t.Conversation.IsDirect() && chat.DirectoryOf(p.Service).HidesRead(to, t.Conversation, t.Marker, t.Marks.Read) {
-		if p.marks.Read = 0; !t.Delivered {
+		p.marks.Read = 0
+		if !t.Delivered {
 			return
 		}
 	}

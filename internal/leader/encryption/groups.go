@@ -164,7 +164,8 @@ func commitOf(w *wire.Commit) (*chat.Commit, error) {
 }
 
 func partOf(w *wire.Part) (p chat.Part, err error) {
-	if p.Data = w.GetData(); len(w.GetMedia()) > 0 {
+	p.Data = w.GetData()
+	if len(w.GetMedia()) > 0 {
 		p.Media, err = convert.MediaID(w.Media)
 	}
 	return p, err
@@ -182,7 +183,14 @@ func signatureKeysOf(list [][]byte) ([][32]byte, error) {
 }
 
 func wireEntry(encoder *convert.Encoder, e *chat.GroupEntry) *wire.Entry {
-	out := &wire.Entry{Number: e.Number, After: uint64(e.After), At: convert.Micros(e.At), From: encoder.Subject(e.From), Seq: uint64(e.Seq), Data: e.Data}
+	out := &wire.Entry{
+		Number: e.Number,
+		After:  uint64(e.After),
+		At:     convert.Micros(e.At),
+		From:   encoder.Subject(e.From),
+		Seq:    uint64(e.Seq),
+		Data:   e.Data,
+	}
 	out.Note, out.Delivered = e.Note, uint64(e.Delivered)
 	if h := e.Handshake; h != nil {
 		out.Handshake = &wire.Handshake{

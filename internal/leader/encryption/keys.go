@@ -109,7 +109,8 @@ func (k *Keys) HandlePublishKeys(ctx context.Context, j *work.Job) (*wire.Server
 		k.rateLimited.Add(1)
 		return nil, fmt.Errorf("%w: rate limit of %d published key packages per second reached; retry later", parley.Overloaded, publishPerSecond)
 	}
-	if err := chat.KeysOf(k.service).Publish(ctx, j.Who, device, chat.KeyUpload{Serial: q.Serial, OneTime: q.OneTime, LastResort: q.LastResort}); err != nil {
+	upload := chat.KeyUpload{Serial: q.Serial, OneTime: q.OneTime, LastResort: q.LastResort}
+	if err := chat.KeysOf(k.service).Publish(ctx, j.Who, device, upload); err != nil {
 		return nil, err
 	}
 	if n > 0 {
@@ -121,7 +122,11 @@ func (k *Keys) HandlePublishKeys(ctx context.Context, j *work.Job) (*wire.Server
 func (k *Keys) status(u parley.UserID, device parley.DeviceID) *wire.ServerMessage {
 	st := chat.KeysOf(k.service).Status(u, device)
 	return &wire.ServerMessage{KeyStatus: &wire.KeyStatus{
-		SignatureKey: st.SignatureKey, Serial: st.Serial, OneTime: uint32(st.OneTime), Expires: convert.Micros(st.Expires), Now: convert.Micros(st.Now),
+		SignatureKey: st.SignatureKey,
+		Serial:       st.Serial,
+		OneTime:      uint32(st.OneTime),
+		Expires:      convert.Micros(st.Expires),
+		Now:          convert.Micros(st.Now),
 	}}
 }
 
@@ -134,7 +139,8 @@ func (k *Keys) HandleClaimKeys(ctx context.Context, j *work.Job) (*wire.ServerMe
 	devices, subjects := make([]chat.DeviceKey, len(q.Devices)), make([]string, len(q.Devices))
 	for i, d := range q.Devices {
 		if len(d.Device) != len(parley.DeviceID{}) || len(d.SignatureKey) != len(devices[i].Key) {
-			return nil, fmt.Errorf("%w: devices[%d] has a %d-byte device ID and a %d-byte signature key; they must have 16 and 32", parley.BadRequest, i, len(d.Device), len(d.SignatureKey))
+			return nil, fmt.Errorf("%w: devices[%d] has a %d-byte device ID and a %d-byte signature key; they must have 16 and 32",
+				parley.BadRequest, i, len(d.Device), len(d.SignatureKey))
 		}
 		devices[i], subjects[i] = chat.DeviceKey{Device: parley.DeviceID(d.Device), Key: [32]byte(d.SignatureKey)}, d.User
 	}
@@ -156,7 +162,8 @@ func (k *Keys) HandleClaimKeys(ctx context.Context, j *work.Job) (*wire.ServerMe
 	out := &wire.KeyPackages{Packages: make([][]byte, len(claimed))}
 	var low []chat.DeviceKey
 	for i, got := range claimed {
-		if out.Packages[i] = got.Package; got.Package == nil {
+		out.Packages[i] = got.Package
+		if got.Package == nil {
 			continue
 		}
 		if got.LastResort {

@@ -59,7 +59,8 @@ func (t *Tracker) Disconnect(u parley.UserID, d parley.DeviceID, now time.Time) 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	k := device{u, d}
-	if t.sessions[k]--; t.sessions[k] > 0 {
+	t.sessions[k]--
+	if t.sessions[k] > 0 {
 		return
 	}
 	delete(t.sessions, k)

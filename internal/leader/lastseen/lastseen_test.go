@@ -38,7 +38,8 @@ func TestRejectedUpdatesAreRetried(t *testing.T) {
 	tracker.Connect(back, d)
 	for range 3 {
 		tracker.retry(rejected)
-		if rejected = tracker.take(); len(rejected) != 1 || rejected[0].User != gone {
+		rejected = tracker.take()
+		if len(rejected) != 1 || rejected[0].User != gone {
 			t.Fatalf("retried %v", rejected)
 		}
 		if at := tracker.leftAt(gone); !at.Equal(now) {

@@ -148,7 +148,8 @@ func (p *Presence) reply(ctx context.Context, subjects []subject, fetched status
 	all, incomplete := p.Status.Get(ctx, visibleUsers(subjects), fetched)
 	out := &wire.Presences{Presences: make([]*wire.Presence, len(subjects)), Degraded: degraded || incomplete}
 	for i, s := range subjects {
-		if out.Presences[i] = (&wire.Presence{User: s.name, Hidden: !s.visible}); s.visible {
+		out.Presences[i] = &wire.Presence{User: s.name, Hidden: !s.visible}
+		if s.visible {
 			out.Presences[i].Online, out.Presences[i].LastSeen = all[s.user].Online, all[s.user].LastSeen
 		}
 	}
@@ -200,7 +201,8 @@ func (p *Presence) find(ctx context.Context, who parley.Identity, names []string
 	subjects, users := make([]subject, len(names)), []parley.UserID{who.User}
 	for i, name := range names {
 		s := &subjects[i]
-		if s.name = name; err == nil {
+		s.name = name
+		if err == nil {
 			s.user = ids[i]
 		} else if cached, ok := d.UsersNow(who.Tenant, names[i:i+1]); ok {
 			s.user = cached[0]

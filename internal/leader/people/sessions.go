@@ -48,7 +48,9 @@ func (elsewhereError) Unwrap() error { return parley.Unavailable }
 func (e elsewhereError) HomePartition() parley.PartitionID { return e.home }
 
 // Authenticate verifies a token and logs its device in; see cluster.Router.Authenticate.
-func (s *Sessions) Authenticate(ctx context.Context, token string, d *wire.Device) (who parley.Identity, welcome *wire.Welcome, expires time.Time, err error) {
+func (s *Sessions) Authenticate(
+	ctx context.Context, token string, d *wire.Device,
+) (who parley.Identity, welcome *wire.Welcome, expires time.Time, err error) {
 	tenant, subject, expires, err := s.Verify(token)
 	if err != nil {
 		return who, nil, time.Time{}, err

@@ -34,7 +34,8 @@ func (p *Presence) watch(ctx context.Context, j *work.Job, turn uint32) (*wire.S
 	}
 	members := make([][]parley.UserID, len(keys))
 	for i, k := range keys {
-		if members[i], err = p.open(ctx, j, k); err != nil {
+		members[i], err = p.open(ctx, j, k)
+		if err != nil {
 			return nil, err
 		}
 	}

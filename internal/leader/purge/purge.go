@@ -96,7 +96,8 @@ func (p *Purger) Round(ctx context.Context) (more bool, err error) {
 		}
 	}
 	if began := time.Now(); len(done) > 0 && began.After(p.finishAt) {
-		if err = p.finish(ctx, done); err == nil {
+		err = p.finish(ctx, done)
+		if err == nil {
 			p.finishAt = time.Now().Add(finishRest * time.Since(began))
 		}
 	}
@@ -189,7 +190,8 @@ func (p *Purger) finish(ctx context.Context, jobs []*job) (failed error) {
 			failed = fmt.Errorf("group log of conversation %v: %w", j.Conversation, err)
 			continue
 		}
-		if byTenant[j.Tenant] = append(byTenant[j.Tenant], j); j.cleared {
+		byTenant[j.Tenant] = append(byTenant[j.Tenant], j)
+		if j.cleared {
 			cleared[j.Conversation] = j.Tenant
 		}
 	}

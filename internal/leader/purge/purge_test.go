@@ -100,7 +100,8 @@ func (w *world) restart() *verify.Report {
 func (w *world) create(r *room) {
 	w.marks++
 	r.marker = fmt.Sprintf("<marker %d>", w.marks)
-	if r.Metadata = fmt.Sprintf(`{"m":%q}`, r.marker); r.Kind != parley.Direct {
+	r.Metadata = fmt.Sprintf(`{"m":%q}`, r.marker)
+	if r.Kind != parley.Direct {
 		r.Title, r.last = r.marker, 0
 	}
 	var err error
@@ -150,8 +151,8 @@ func (w *world) send(r *room, u chat.Login) {
 	if w.rng.IntN(8) == 0 {
 		w.marks++
 		d.Media, d.Mentions = []parley.MediaID{{1, byte(w.marks), byte(w.marks >> 8)}}, []parley.UserID{w.users[1].User}
-	} else if d.Streaming = w.rng.IntN(30) == 0; d.Streaming {
-		d.Body = nil
+	} else if w.rng.IntN(30) == 0 {
+		d.Streaming, d.Body = true, nil
 	}
 	receipt, err := w.s.Send(w.Context(), u.Identity, d)
 	if w.try(err); err != nil {
@@ -160,7 +161,8 @@ func (w *world) send(r *room, u chat.Login) {
 	if receipt.Seq <= r.last {
 		w.Fatalf("sequence %d follows %d", receipt.Seq, r.last)
 	}
-	if w.numbers[key], r.last = d.Number, receipt.Seq; d.Media != nil && receipt.Seq%2 == 0 { // act deletes only odd ones
+	w.numbers[key], r.last = d.Number, receipt.Seq
+	if d.Media != nil && receipt.Seq%2 == 0 { // act deletes only odd ones
 		r.files = append(r.files, d.Media...)
 	}
 }

@@ -89,7 +89,8 @@ func (d *Dispatcher) Submit(session wire.SessionID, who parley.Identity, q *wire
 // Handle is the work.Handler of all requests but typing and watch.
 func (d *Dispatcher) Handle(ctx context.Context, j *work.Job) (_ *wire.ServerMessage, err error) {
 	if to, id := requests.Target(j.Request); to == requests.Conversation {
-		if j.Conversation, err = convert.ConversationID(id); err != nil {
+		j.Conversation, err = convert.ConversationID(id)
+		if err != nil {
 			return nil, err
 		}
 	}

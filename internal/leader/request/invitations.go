@@ -45,7 +45,12 @@ func (h invitations) reply(ctx context.Context, list ...chat.Invitation) (*wire.
 	return convert.Build(ctx, h.service, func(e *convert.Encoder) *wire.ServerMessage {
 		out := &wire.Invites{}
 		for _, i := range list {
-			out.Invites = append(out.Invites, &wire.InviteCode{Code: i.Code, Expires: convert.Micros(i.Expires), Left: uint32(i.Left), By: e.Subject(i.By)})
+			out.Invites = append(out.Invites, &wire.InviteCode{
+				Code:    i.Code,
+				Expires: convert.Micros(i.Expires),
+				Left:    uint32(i.Left),
+				By:      e.Subject(i.By),
+			})
 		}
 		return &wire.ServerMessage{Invites: out}
 	})

@@ -55,7 +55,8 @@ func shorten(p *chat.Page, bytes int, backward bool) {
 		if backward {
 			at = len(p.Items) - 1 - i
 		}
-		if bytes -= p.Items[at].Bytes(); bytes >= 0 || i == 0 {
+		bytes -= p.Items[at].Bytes()
+		if bytes >= 0 || i == 0 {
 			continue
 		}
 		if backward {

@@ -30,14 +30,16 @@ func (h messages) HandleSearchMessages(ctx context.Context, j *work.Job) (_ *wir
 		q.Until = time.UnixMicro(w.Until).UTC()
 	}
 	if len(w.Conversation) > 0 {
-		if q.Conversation, err = convert.ConversationID(w.Conversation); err != nil {
+		q.Conversation, err = convert.ConversationID(w.Conversation)
+		if err != nil {
 			return nil, err
 		} else if q.Conversation.IsZero() { // it would mean all
 			return nil, parley.NotMember
 		}
 	}
 	if w.Sender != "" {
-		if q.Sender, err = usecase.User(h.service, j.Who.Tenant, w.Sender); err != nil {
+		q.Sender, err = usecase.User(h.service, j.Who.Tenant, w.Sender)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -179,7 +179,8 @@ func BenchmarkSendsDuringSearches(b *testing.B) {
 		who := s.user(fmt.Sprint("sender", i))
 		c, err := s.CreateGroup(b.Context(), who, "group", nil)
 		s.check(err)
-		writers = append(writers, &sender{s, who, parley.Draft{Conversation: c, Stream: s.NewStream(), Kind: parley.KindText, Body: []byte("hello")}})
+		draft := parley.Draft{Conversation: c, Stream: s.NewStream(), Kind: parley.KindText, Body: []byte("hello")}
+		writers = append(writers, &sender{s, who, draft})
 	}
 	var quiet, searching []time.Duration // the p99 of each round
 	var pages atomic.Int64

@@ -73,7 +73,8 @@ func (l *limiter) admit(s *chat.Service, q *Query) (leave func(), err error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.running--
-		if l.callers[c]--; l.callers[c] == 0 {
+		l.callers[c]--
+		if l.callers[c] == 0 {
 			delete(l.callers, c)
 		}
 	}, nil
@@ -106,7 +107,8 @@ type pace struct {
 func (l *limiter) pace(s *chat.Service) pace { return pace{limiter: l, service: s, began: time.Now()} }
 
 func (p *pace) worked(ctx context.Context, work int) {
-	if p.work += work; p.work >= sliceWork {
+	p.work += work
+	if p.work >= sliceWork {
 		p.rest(ctx)
 	}
 }

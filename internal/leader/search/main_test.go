@@ -96,7 +96,8 @@ func (s *store) pages(q Query) (all []Page) {
 	for {
 		page, err := Messages(s.t.Context(), s.Service, q)
 		s.check(err)
-		if all, q.Cursor = append(all, page), page.Cursor; q.Cursor == nil {
+		all, q.Cursor = append(all, page), page.Cursor
+		if q.Cursor == nil {
 			return all
 		}
 	}

@@ -79,7 +79,13 @@ func start(e *engine.Engine, q *Query) (p position, err error) {
 	case len(b) != cursorSize || b[0] != cursorVersion || b[2] > 1 || int(b[1])+int(b[2]) > len(depths):
 		return p, errCursor
 	}
-	p = position{b[1], b[2] == 1, parley.PartitionID(binary.LittleEndian.Uint16(b[3:])), parley.ConversationID(b[5:21]), parley.Seq(binary.LittleEndian.Uint64(b[21:]))}
+	p = position{
+		b[1],
+		b[2] == 1,
+		parley.PartitionID(binary.LittleEndian.Uint16(b[3:])),
+		parley.ConversationID(b[5:21]),
+		parley.Seq(binary.LittleEndian.Uint64(b[21:])),
+	}
 	if int(p.Partition) >= e.Partitions() || one && (p.Conversation != q.Conversation || p.Seq == 0) ||
 		p.Seq != 0 && p.Partition != e.Partition(q.By.Tenant, p.Conversation) {
 		return p, errCursor

@@ -39,7 +39,14 @@ type scanner struct {
 
 // scan reads this shard's conversations from a position to the end of its pass, or of the budget.
 func scan(ctx context.Context, s *chat.Service, m *match.Matcher, p part) (result, error) {
-	x := &scanner{service: s, matcher: m, query: p.Query, pace: process.pace(s), result: result{At: p.At, Bytes: p.Bytes}, deadline: time.Now().Add(p.Time)}
+	x := &scanner{
+		service:  s,
+		matcher:  m,
+		query:    p.Query,
+		pace:     process.pace(s),
+		result:   result{At: p.At, Bytes: p.Bytes},
+		deadline: time.Now().Add(p.Time),
+	}
 	defer x.pace.rest(ctx)
 	ctx, giveBack := engine.BorrowRows(ctx)
 	defer giveBack()
@@ -54,7 +61,8 @@ func scan(ctx context.Context, s *chat.Service, m *match.Matcher, p part) (resul
 	}
 	for _, key := range list {
 		giveBack()
-		if x.Spent = x.spent(); x.Spent {
+		x.Spent = x.spent()
+		if x.Spent {
 			return x.result, nil
 		}
 		x.At.Partition, x.At.Conversation, x.At.Seq = key.Partition, key.Conversation, newest
@@ -62,7 +70,8 @@ func scan(ctx context.Context, s *chat.Service, m *match.Matcher, p part) (resul
 			return x.result, err
 		}
 	}
-	if x.Spent = next != nil; x.Spent {
+	x.Spent = next != nil
+	if x.Spent {
 		x.At.Partition, x.At.Conversation = next.Partition, next.Conversation
 	} else {
 		x.At = x.At.startOf(own(s).To)
@@ -72,7 +81,8 @@ func scan(ctx context.Context, s *chat.Service, m *match.Matcher, p part) (resul
 
 // spent reports whether the part must end. It is false before anything was read, unless the page is full.
 func (x *scanner) spent() bool {
-	return x.full() || x.messages >= messagesMax || x.conversations >= conversationsMax || x.conversations > 0 && !time.Now().Before(x.deadline)
+	return x.full() || x.messages >= messagesMax || x.conversations >= conversationsMax ||
+		x.conversations > 0 && !time.Now().Before(x.deadline)
 }
 
 func (x *scanner) full() bool { return len(x.Page.Hits) >= x.query.Limit || x.Bytes <= 0 }
@@ -83,8 +93,12 @@ func (x *scanner) list(ctx context.Context) (list []engine.Position, next *engin
 	var ids []parley.ConversationID
 	if by.User.IsZero() {
 		cursor := append(binary.LittleEndian.AppendUint16(nil, uint16(after.Partition)), after.Conversation[:]...)
-		if ids, cursor, err = (chat.Admin{Service: s, Tenant: by.Tenant}).Conversations(ctx, cursor, conversationsMax); len(cursor) > 0 {
-			next = &engine.Position{Partition: parley.PartitionID(binary.LittleEndian.Uint16(cursor)), Conversation: parley.ConversationID(cursor[2:])}
+		ids, cursor, err = chat.Admin{Service: s, Tenant: by.Tenant}.Conversations(ctx, cursor, conversationsMax)
+		if len(cursor) > 0 {
+			next = &engine.Position{
+				Partition:    parley.PartitionID(binary.LittleEndian.Uint16(cursor)),
+				Conversation: parley.ConversationID(cursor[2:]),
+			}
 		}
 	} else {
 		ids, err = s.Conversations(ctx, by)
@@ -125,7 +139,8 @@ func (x *scanner) conversation(ctx context.Context) error {
 			x.At.Seq = 0
 			return err
 		}
-		if x.Spent = x.At.Seq >= window.From && (x.full() || x.messages >= messagesMax || !time.Now().Before(x.deadline)); x.Spent {
+		x.Spent = x.At.Seq >= window.From && (x.full() || x.messages >= messagesMax || !time.Now().Before(x.deadline))
+		if x.Spent {
 			return nil
 		}
 	}
@@ -140,7 +155,8 @@ func (x *scanner) chunk(ctx context.Context, history *chat.Scan, want parley.Seq
 	x.messages += int(want.Len())
 	from := want.From
 	if !q.Archive {
-		if from, err = x.firstLocal(ctx, want); err != nil {
+		from, err = x.firstLocal(ctx, want)
+		if err != nil {
 			return false, err
 		}
 	}
@@ -161,7 +177,8 @@ func (x *scanner) chunk(ctx context.Context, history *chat.Scan, want parley.Seq
 		return false, err
 	}
 	for _, m := range slices.Backward(x.found) {
-		if x.At.Seq = m.Seq; x.add(ctx, &m) {
+		x.At.Seq = m.Seq
+		if x.add(ctx, &m) {
 			x.At.Seq--
 		}
 		if x.full() {
@@ -182,7 +199,8 @@ func (x *scanner) wants(m *parley.Message) bool {
 func (x *scanner) add(ctx context.Context, m *parley.Message) bool {
 	const fixed, name = 256, 32 // about the bytes of the other fields, and of a user
 	text, item, first := match.Text(m.Kind, m.Body), chat.Item{Message: *m}, x.Bytes == pageBytesMax
-	if x.Bytes -= fixed + item.Bytes() + len(text) + name*len(m.Mentions); x.Bytes < 0 && !first {
+	x.Bytes -= fixed + item.Bytes() + len(text) + name*len(m.Mentions)
+	if x.Bytes < 0 && !first {
 		return false
 	}
 	x.Page.Hits = append(x.Page.Hits, Hit{*m, text, match.UTF16(text, x.matcher.Ranges(text))})

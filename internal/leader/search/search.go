@@ -131,7 +131,8 @@ func gather(ctx context.Context, s *chat.Service, m *match.Matcher, next part) (
 	one, partitions := !next.Query.Conversation.IsZero(), parley.PartitionID(s.Engine().Partitions())
 	var wanted shard.Set // nil for all
 	if !one && !next.Query.By.User.IsZero() {
-		if wanted, err = chat.DirectoryOf(s).Partitions(ctx, next.Query.By.User); err != nil {
+		wanted, err = chat.DirectoryOf(s).Partitions(ctx, next.Query.By.User)
+		if err != nil {
 			return Page{}, err
 		}
 	}

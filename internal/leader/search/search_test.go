@@ -65,7 +65,8 @@ func TestMessagesThatArriveLeaveNoGap(t *testing.T) {
 		for _, seq := range seqs(page.Hits) {
 			found[seq] = true
 		}
-		if q.Cursor = page.Cursor; q.Cursor == nil {
+		q.Cursor = page.Cursor
+		if q.Cursor == nil {
 			break
 		}
 		s.say(c, 70, always("new"))
@@ -133,11 +134,13 @@ func TestLargeMessagesShortenThePage(t *testing.T) {
 	for _, page := range s.pages(Query{By: s.ann, Text: "a"}) {
 		size := 0
 		for _, h := range page.Hits {
-			if size += len(h.Text) + len(h.Message.Body); len(h.Ranges) != 2*match.RangesMax {
+			size += len(h.Text) + len(h.Message.Body)
+			if len(h.Ranges) != 2*match.RangesMax {
 				t.Errorf("a hit has %d range offsets", len(h.Ranges))
 			}
 		}
-		if found += len(page.Hits); size > pageBytesMax {
+		found += len(page.Hits)
+		if size > pageBytesMax {
 			t.Errorf("a page has %d bytes", size)
 		}
 	}
@@ -195,7 +198,8 @@ func TestCursorGrantsNothing(t *testing.T) {
 			changed := slices.Clone(cursor)
 			changed[i] = b
 			for _, cursor := range [][]byte{changed, changed[:i+1]} {
-				if _, err := Messages(t.Context(), s.Service, Query{By: s.ann, Text: "secret", Cursor: cursor}); err != nil && !errors.Is(err, parley.BadRequest) {
+				_, err := Messages(t.Context(), s.Service, Query{By: s.ann, Text: "secret", Cursor: cursor})
+				if err != nil && !errors.Is(err, parley.BadRequest) {
 					t.Errorf("cursor %x: %v", cursor, err)
 				}
 			}

@@ -33,7 +33,8 @@ func (m moderated) send(q *wire.Send) error {
 		mentions[i] = strings.Clone(subject)
 	}
 	return m.queue(d.Conversation, func(ctx context.Context, t *hook.Turn) (_ *wire.ServerMessage, err error) {
-		if d.Mentions, err = m.path.mentions(m.who.Tenant, mentions); err != nil {
+		d.Mentions, err = m.path.mentions(m.who.Tenant, mentions)
+		if err != nil {
 			return m.path.firstAnswer(ctx, m.who, &d, err)
 		}
 		first, err := t.Send(ctx, &d)

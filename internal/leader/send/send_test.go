@@ -53,7 +53,10 @@ func newPath(t *testing.T, submissionsMax int) (*Path, replies) {
 }
 
 func marks(n int) *wire.Request {
-	return &wire.Request{Id: 1, Acknowledge: &wire.Acknowledge{Marks: slices.Repeat([]*wire.Mark{{Conversation: make([]byte, 16), Read: 1}}, n)}}
+	return &wire.Request{
+		Id:          1,
+		Acknowledge: &wire.Acknowledge{Marks: slices.Repeat([]*wire.Mark{{Conversation: make([]byte, 16), Read: 1}}, n)},
+	}
 }
 
 func TestSubmissionsAreLimited(t *testing.T) {

@@ -63,7 +63,8 @@ func (c *courier) join(w *waiter, id inboxID) {
 	if w.round != nil {
 		return
 	}
-	if w.round = c.rounds[id]; w.round == nil {
+	w.round = c.rounds[id]
+	if w.round == nil {
 		w.round = &round{}
 		c.rounds[id] = w.round
 		go c.run(w.round, id)

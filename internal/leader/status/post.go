@@ -70,7 +70,8 @@ func postOf(n *shard.Node) *post {
 func (p *post) add(of *publisher, q *update) *inbox {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.publishers[of]++; !p.checking {
+	p.publishers[of]++
+	if !p.checking {
 		p.checking = true
 		go p.check()
 	}
@@ -79,7 +80,13 @@ func (p *post) add(of *publisher, q *update) *inbox {
 	}
 	b := p.inboxes[q.Node]
 	if b == nil {
-		b = &inbox{id: inboxID{p.node.Address(), rand.Uint64()}, node: q.Node, polled: time.Now(), subscriptions: map[uint64]source{}, news: map[uint64]uint64{}}
+		b = &inbox{
+			id:            inboxID{p.node.Address(), rand.Uint64()},
+			node:          q.Node,
+			polled:        time.Now(),
+			subscriptions: map[uint64]source{},
+			news:          map[uint64]uint64{},
+		}
 		p.inboxes[q.Node] = b
 	}
 	b.subscriptions[q.ID.Token] = source{of, q.ID}
@@ -89,7 +96,8 @@ func (p *post) add(of *publisher, q *update) *inbox {
 func (p *post) remove(of *publisher, s *subscription) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.publishers[of]--; p.publishers[of] == 0 {
+	p.publishers[of]--
+	if p.publishers[of] == 0 {
 		delete(p.publishers, of)
 	}
 	if b := s.inbox; b != nil {
@@ -114,7 +122,8 @@ func (p *post) announce(s *subscription) {
 
 func (b *inbox) add(token uint64) {
 	b.newest++
-	if b.news[token] = b.newest; b.wake != nil {
+	b.news[token] = b.newest
+	if b.wake != nil {
 		close(b.wake)
 		b.wake = nil
 	}
@@ -160,7 +169,8 @@ func (p *post) servePoll(ctx context.Context, q inboxPoll) (news inboxNews, err 
 		}
 	}
 	maps.DeleteFunc(b.news, func(_, number uint64) bool { return number <= q.Seen })
-	if b.polled = time.Now(); b.wake == nil {
+	b.polled = time.Now()
+	if b.wake == nil {
 		b.wake = make(chan struct{})
 	}
 	wake, empty := b.wake, len(b.news) == 0

@@ -81,7 +81,12 @@ type subscription struct {
 var errNoSubscription = fmt.Errorf("%w: the presence subscription has ended", parley.Unavailable)
 
 func startPublisher(s *Source) *publisher {
-	p := &publisher{Source: s, post: postOf(s.opts.Peers.Node()), settled: time.Now().Add(settleTime), subscriptions: make(map[shard.ID]*subscription)}
+	p := &publisher{
+		Source:        s,
+		post:          postOf(s.opts.Peers.Node()),
+		settled:       time.Now().Add(settleTime),
+		subscriptions: make(map[shard.ID]*subscription),
+	}
 	updateCall.Handle(s.opts.Peers, p.serveUpdate)
 	pollCall.Handle(s.opts.Peers, p.servePoll)
 	return p
@@ -230,7 +235,8 @@ func (p *publisher) apply(q *update) (users []parley.UserID, reply changes, err 
 	if len(s.changed) > 0 {
 		p.announce(s)
 	}
-	if reply.Blocks, s.blocks = s.blocks, nil; s.inbox != nil {
+	reply.Blocks, s.blocks = s.blocks, nil
+	if s.inbox != nil {
 		reply.Inbox = s.inbox.id
 	}
 	return users, reply, nil

@@ -99,7 +99,8 @@ func (s *subscriber) unwatch(users []parley.UserID) {
 		if e == nil {
 			continue
 		}
-		if e.watches--; e.watches == 0 {
+		e.watches--
+		if e.watches == 0 {
 			s.opts.Directory.Unpin(u)
 			delete(h.entries, u)
 			h.dirty[u] = struct{}{}
@@ -148,7 +149,8 @@ func (s *subscriber) await(ctx context.Context, users []parley.UserID) {
 func (s *subscriber) run(h *home) {
 	for recovering := false; s.restart(h); {
 		err := s.subscribe(h, recovering)
-		if recovering = err != nil; recovering {
+		recovering = err != nil
+		if recovering {
 			s.fail(h)
 			if !sleep(s.ctx, retryPause) || mutant.On(mutant.LeaderSubscribesOnce) {
 				return

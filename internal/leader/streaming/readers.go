@@ -52,8 +52,11 @@ func (x *Replies) hint(ctx context.Context, id chat.OpenReply, offset int, text 
 }
 
 // readable returns an open reply, and whether the user would get its hints.
-func (x *Replies) readable(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq) (id chat.OpenReply, live bool, err error) {
-	if id, err = x.stored.Readable(ctx, by, c, seq); err != nil {
+func (x *Replies) readable(
+	ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq,
+) (id chat.OpenReply, live bool, err error) {
+	id, err = x.stored.Readable(ctx, by, c, seq)
+	if err != nil {
 		return id, false, err
 	}
 	return id, x.loadBlocks(ctx, by.User, id.Author) == nil && !x.opts.Service.Apart(by.User, id.Author), nil

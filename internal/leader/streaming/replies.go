@@ -77,7 +77,12 @@ type reply struct {
 
 // New returns an empty table. Start ends its abandoned replies.
 func New(o Options) *Replies {
-	return &Replies{opts: o, stored: chat.Streamed{Service: o.Service}, open: make(map[chat.OpenReply]*reply), authors: make(map[parley.UserID]int)}
+	return &Replies{
+		opts:    o,
+		stored:  chat.Streamed{Service: o.Service},
+		open:    make(map[chat.OpenReply]*reply),
+		authors: make(map[parley.UserID]int),
+	}
 }
 
 // entry finds or adds a reply. x.mu is held.
@@ -97,7 +102,8 @@ func (x *Replies) forget(id chat.OpenReply) {
 	if r := x.open[id]; r != nil {
 		delete(x.open, id)
 		x.bytes -= len(r.text)
-		if x.authors[id.Author] -= len(r.text); x.authors[id.Author] == 0 {
+		x.authors[id.Author] -= len(r.text)
+		if x.authors[id.Author] == 0 {
 			delete(x.authors, id.Author)
 		}
 	}
@@ -109,7 +115,9 @@ func (x *Replies) shown(r *reply) bool { return !r.unchecked || x.opts.Hook.Show
 // Append adds text at an offset, and passes what is new to the watchers. It returns the size of
 // the reply, and whether a reader wants it to stop. Empty text postpones the timeout, and its
 // empty hint shows a watcher that it has missed a part, as it does just after a failover.
-func (x *Replies) Append(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, offset int, text string) (size int, stop bool, err error) {
+func (x *Replies) Append(
+	ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, offset int, text string,
+) (size int, stop bool, err error) {
 	if !utf8.ValidString(text) {
 		return 0, false, fmt.Errorf("%w: text is not valid UTF-8", parley.BadRequest)
 	}
@@ -141,7 +149,8 @@ func (x *Replies) add(author parley.UserID, r *reply, backend bool, offset int, 
 	case r.ending:
 		return fmt.Errorf("%w: the server has ended the streamed reply", parley.TooLate)
 	case offset > had:
-		return fmt.Errorf("%w: offset is %d, but the server has %d bytes; send the whole text again from offset 0", parley.WrongOffset, offset, had)
+		return fmt.Errorf("%w: offset is %d, but the server has %d bytes; send the whole text again from offset 0",
+			parley.WrongOffset, offset, had)
 	case string(r.text[offset:offset+len(text)-grows]) != text[:len(text)-grows]:
 		return fmt.Errorf("%w: the text at offset %d differs from what was appended there before", parley.BadRequest, offset)
 	case had+grows > x.opts.BodyMax:
@@ -167,7 +176,9 @@ func (x *Replies) Finish(ctx context.Context, by parley.Identity, c parley.Conve
 }
 
 // FinishInTurn is Finish through the moderation hook. A rejected reply ends without text.
-func (x *Replies) FinishInTurn(ctx context.Context, t *hook.Turn, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte) error {
+func (x *Replies) FinishInTurn(
+	ctx context.Context, t *hook.Turn, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte,
+) error {
 	return x.finish(ctx, by, c, seq, func() error { return t.Finish(ctx, seq, text) })
 }
 

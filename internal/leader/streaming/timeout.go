@@ -42,7 +42,8 @@ func (x *Replies) due(now time.Time) (list []chat.OpenReply) {
 	for _, id := range all {
 		open[id] = true
 		r := x.entry(id)
-		if r.ending = r.ending || now.Sub(r.heard) > x.opts.Timeout || now.Sub(r.began) > max(lifeMax, x.opts.Timeout); r.ending {
+		r.ending = r.ending || now.Sub(r.heard) > x.opts.Timeout || now.Sub(r.began) > max(lifeMax, x.opts.Timeout)
+		if r.ending {
 			list = append(list, id)
 		}
 	}

@@ -31,14 +31,17 @@ func Create(
 	case direct:
 		members = []string{peer}
 	}
-	if n.Users, err = s.Users(who.Tenant, members); err != nil {
+	n.Users, err = s.Users(who.Tenant, members)
+	if err != nil {
 		return chat.NewScreen(s).FirstCreation(ctx, who, n, err)
 	}
 	return chat.Create(ctx, s, who, n)
 }
 
 // Add adds members or followers. With shareHistory, they can read the earlier messages.
-func Add(ctx context.Context, s *chat.Service, who parley.Identity, c parley.ConversationID, users []parley.UserID, shareHistory bool) error {
+func Add(
+	ctx context.Context, s *chat.Service, who parley.Identity, c parley.ConversationID, users []parley.UserID, shareHistory bool,
+) error {
 	switch {
 	case shareHistory && !c.IsChannel():
 		return chat.AddWithHistory(ctx, s, who, c, users...)

@@ -219,7 +219,8 @@ func (w *Table) remove(c *watched, i int) {
 	last := list[len(list)-1]
 	list[at], last.in.index[last.at] = last, at
 	list[len(list)-1] = membership{}
-	if list = list[:len(list)-1]; len(list) > 0 {
+	list = list[:len(list)-1]
+	if len(list) > 0 {
 		w.users[u] = list
 	} else {
 		delete(w.users, u)

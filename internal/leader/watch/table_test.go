@@ -19,7 +19,8 @@ func (i interests) Watch(users []parley.UserID)   { i.change(users, 1) }
 func (i interests) Unwatch(users []parley.UserID) { i.change(users, -1) }
 func (i interests) change(users []parley.UserID, by int) {
 	for _, u := range users {
-		if i[u] += by; i[u] == 0 {
+		i[u] += by
+		if i[u] == 0 {
 			delete(i, u)
 		}
 	}

@@ -168,12 +168,14 @@ func (p *Pool) next(u parley.UserID) (j Job, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.shares[u]
-	if ok = len(s.held) > 0; ok {
+	ok = len(s.held) > 0
+	if ok {
 		j, s.held, s.queued = s.held[0], s.held[1:], s.queued-1
 	} else {
 		s.running--
 	}
-	if p.shares[u] = s; s.queued == 0 && s.running == 0 {
+	p.shares[u] = s
+	if s.queued == 0 && s.running == 0 {
 		delete(p.shares, u)
 	}
 	return j, ok

@@ -58,12 +58,14 @@ func (p *Pool) take(wasBusy bool) (j Job, ok bool) {
 	}
 	for retired := q.retired; q.first == len(q.jobs); q.arrived.Wait() {
 		if p.closing || q.retired != retired {
-			if q.workers--; q.workers == 0 {
+			q.workers--
+			if q.workers == 0 {
 				q.jobs, q.first = nil, 0
 			}
 			return j, false
 		}
-		if q.waiting++; q.linger == nil {
+		q.waiting++
+		if q.linger == nil {
 			q.linger = time.AfterFunc(lingerTime, p.retire)
 		}
 	}

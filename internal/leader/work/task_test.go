@@ -17,7 +17,8 @@ func TestTaskRunsOnlyWhenWorkIsDue(t *testing.T) {
 		var ran []int
 		pauses := []time.Duration{Idle, time.Minute, Idle, Idle, time.Second}
 		p.Follow(time.Second, func() time.Duration {
-			if ran = append(ran, int(time.Since(began)/time.Second)); len(ran) == 3 {
+			ran = append(ran, int(time.Since(began)/time.Second))
+			if len(ran) == 3 {
 				p.Applied() // during a round, which may have missed the command
 			}
 			return pauses[len(ran)-1]

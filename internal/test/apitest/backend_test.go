@@ -23,7 +23,8 @@ func (b backend) pagesFrom(cursor, path, field string, limit int) (items []strin
 			b.t.Errorf("a page has %d items, the limit is %d", len(page), limit)
 		}
 		items = append(items, page...)
-		if cursor = r.text("cursor"); cursor == "" {
+		cursor = r.text("cursor")
+		if cursor == "" {
 			slices.Sort(items)
 			return items
 		}
@@ -55,7 +56,8 @@ func TestListsArePagedAcrossRestarts(t *testing.T) {
 		between()
 		got := append(firstUsers.sorted("users.user"), b.pagesFrom(firstUsers.text("cursor"), "/admin/users", "users.user", 3)...)
 		equal(t, "users", slices.Sorted(slices.Values(got)), users)
-		got = append(firstConversations.sorted("conversations.id"), b.pagesFrom(firstConversations.text("cursor"), "/admin/conversations", "conversations.id", 4)...)
+		got = append(firstConversations.sorted("conversations.id"),
+			b.pagesFrom(firstConversations.text("cursor"), "/admin/conversations", "conversations.id", 4)...)
 		equal(t, "conversations", slices.Sorted(slices.Values(got)), conversations)
 	}
 	add(0, 6)
@@ -75,13 +77,20 @@ func TestBackendManagesAConversation(t *testing.T) {
 	s := cem.connect(wire.JSON)
 	b.must("POST "+c.admin("members"), object{"users": names(cem)})
 	b.must("PUT "+c.admin("members/cem/role"), object{"role": "admin"})
-	b.must("PATCH "+c.admin(), object{"title": "Order 7", "description": "Shoes", "picture": "https://example.com/7", "policy": object{"admins_send": true}, "timer": 3600})
+	b.must("PATCH "+c.admin(), object{
+		"title":       "Order 7",
+		"description": "Shoes",
+		"picture":     "https://example.com/7",
+		"policy":      object{"admins_send": true},
+		"timer":       3600,
+	})
 	s.await("the backend's change", func(m *wire.ServerMessage) bool {
 		event := m.GetMessage().GetEvent()
 		return event.GetTitle() == "Order 7" && event.GetByOperator() && m.Message.From == ""
 	})
 	st := s.state(c)
-	equal(t, "state", list{st.Title, st.Description, st.Picture, st.Timer, st.Role}, list{"Order 7", "Shoes", "https://example.com/7", 3600, wire.Role_ROLE_ADMIN})
+	equal(t, "state", list{st.Title, st.Description, st.Picture, st.Timer, st.Role},
+		list{"Order 7", "Shoes", "https://example.com/7", 3600, wire.Role_ROLE_ADMIN})
 	bob.call("POST "+c.path("messages"), object{"text": "hello"}).fails("not_allowed")
 	b.must("DELETE "+c.admin("members/ann"), nil)
 	equal(t, "members after the owner's removal", b.roles(c), list{"bob:member", "cem:owner"})
@@ -183,7 +192,8 @@ func TestCreationIsIdempotent(t *testing.T) {
 	ids := create()
 	b.server.crash(t)
 	equal(t, "IDs after a crash", create(), ids)
-	equal(t, "ID over the socket", ann.connect(wire.Binary).must(&wire.Request{Create: &wire.Create{Key: "key"}}).State.Conversation, ids[2].bytes())
+	equal(t, "ID over the socket",
+		ann.connect(wire.Binary).must(&wire.Request{Create: &wire.Create{Key: "key"}}).State.Conversation, ids[2].bytes())
 	equal(t, "conversations", len(b.pages("/admin/conversations", "conversations.id", 200)), len(ids))
 	ann.call("POST /conversations", object{"kind": "channel"}, "Idempotency-Key", "key").fails("already_exists", "kind")
 }
@@ -258,7 +268,8 @@ func TestOnlyTheBackendCreates(t *testing.T) {
 		s.fails(&wire.Request{Create: q}, "not_allowed", "backend")
 	}
 	ann.call("POST /conversations", object{"kind": "direct", "peer": "bob"}).fails("not_allowed", "backend")
-	blocked := conversation(parley.ConversationID(s.must(&wire.Request{Block: &wire.Block{User: "cem", Off: true}}).State.Conversation).String())
+	state := s.must(&wire.Request{Block: &wire.Block{User: "cem", Off: true}}).State
+	blocked := conversation(parley.ConversationID(state.Conversation).String())
 	s.fails(s.draft(blocked, "hello"), "not_allowed")
 	ann.call("POST "+blocked.path("messages"), object{"text": "hello"}).fails("not_allowed")
 	equal(t, "cem's conversations", cem.get("/conversations").get("conversations"), list{})
@@ -266,7 +277,8 @@ func TestOnlyTheBackendCreates(t *testing.T) {
 	c := b.must("POST /admin/conversations", object{"as": "ann", "kind": "direct", "peer": "bob"}).conversation()
 	equal(t, "an existing conversation", bob.direct(ann), c)
 	bob.say(c, "hello")
-	equal(t, "a service account's message", b.must("POST /admin/messages", object{"from": "shop", "users": names(cem), "text": "hello"}).get("messages.0.seq"), 1)
+	equal(t, "a service account's message",
+		b.must("POST /admin/messages", object{"from": "shop", "users": names(cem), "text": "hello"}).get("messages.0.seq"), 1)
 }
 
 func TestHeldAtRulesVersion1(t *testing.T) {
@@ -287,7 +299,11 @@ func TestHeldAtRulesVersion1(t *testing.T) {
 			b.call("PUT "+c.admin("members/bob/role"), object{"role": "admin"}),
 			b.call("DELETE "+c.admin("members/bob"), nil),
 			b.call("PUT "+c.admin("bans/bob"), nil),
-			b.call("POST "+c.admin("messages"), object{"after": 0, "quiet": true, "messages": list{object{"from": "ann", "at": "2020-01-01T00:00:00Z", "text": "old"}}}),
+			b.call("POST "+c.admin("messages"), object{
+				"after":    0,
+				"quiet":    true,
+				"messages": list{object{"from": "ann", "at": "2020-01-01T00:00:00Z", "text": "old"}},
+			}),
 		}
 	}
 	for _, r := range features() {

@@ -46,9 +46,11 @@ func TestEncryptedConversationRefusesPlaintext(t *testing.T) {
 		line := object{"from": ann.name, "at": "2020-01-01T00:00:00Z", "text": secret}
 		imported := b.must("POST "+c.admin("messages"), object{"messages": list{line, line}}, "Idempotency-Key", "import")
 		equal(t, "imports", imported.get("messages.problem.name"), list{"encrypted", "encrypted"})
-		equal(t, "the backend's send", b.must("POST /admin/messages", object{"from": ann.name, "conversation": c, "text": secret}).get("messages.0.problem.name"), "encrypted")
+		sent := b.must("POST /admin/messages", object{"from": ann.name, "conversation": c, "text": secret})
+		equal(t, "the backend's send", sent.get("messages.0.problem.name"), "encrypted")
 		ann.call("POST "+c.path("messages"), object{"kind": "ciphertext", "data": []byte(secret)}).fails("bad_request", "MLS private message")
-		ann.call("POST "+c.path("messages"), object{"kind": "ciphertext", "data": mlstest.PrivateMessage(nil, 0, []byte{1})}).fails("stale_epoch", "epoch")
+		stale := mlstest.PrivateMessage(nil, 0, []byte{1})
+		ann.call("POST "+c.path("messages"), object{"kind": "ciphertext", "data": stale}).fails("stale_epoch", "epoch")
 		ann.must("DELETE "+c.path("messages", seq, "reaction"), nil)
 
 		last := bob.get(c.path("messages") + "?limit=1")
@@ -83,7 +85,10 @@ func TestEncryptedConversationInEventsAndExports(t *testing.T) {
 	s.must(&wire.Request{React: &wire.React{Conversation: id[:], Seq: seq, Data: seal(3)}})
 
 	for path, want := range map[string]list{
-		"type":           {"parley.conversation.updated.v1", "parley.conversation.updated.v1", "parley.message.created.v1", "parley.message.edited.v1", "parley.reaction.added.v1"},
+		"type": {
+			"parley.conversation.updated.v1", "parley.conversation.updated.v1",
+			"parley.message.created.v1", "parley.message.edited.v1", "parley.reaction.added.v1",
+		},
 		"data.changed":   {"encrypted", "encryption_reset"},
 		"data.encrypted": {true, true},
 		"data.kind":      {"ciphertext", "ciphertext"},
@@ -92,7 +97,9 @@ func TestEncryptedConversationInEventsAndExports(t *testing.T) {
 		got, _ := b.feed(cursor, "", path)
 		equal(t, path, got, want)
 	}
-	if export := b.get("/admin/users/bob/export"); !containsAll(string(export.body), []string{`"encrypted":true`, `"type":"encrypted"`, `"type":"encryption_reset"`, `"kind":"ciphertext"`}) {
+	export := b.get("/admin/users/bob/export")
+	marks := []string{`"encrypted":true`, `"type":"encrypted"`, `"type":"encryption_reset"`, `"kind":"ciphertext"`}
+	if !containsAll(string(export.body), marks) {
 		t.Errorf("the export is incomplete: %v", export)
 	}
 }

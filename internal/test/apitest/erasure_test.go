@@ -198,7 +198,8 @@ func eraseWhileWriting(b backend) {
 			m, err := s.try(q)
 			if seq := m.GetSent().GetSeq(); seq != 0 {
 				s.numbers[c]++
-				if _, err = s.try(&wire.Request{Edit: &wire.Edit{Conversation: c.bytes(), Seq: seq, Text: secret + " edited"}}); err == nil {
+				_, err = s.try(&wire.Request{Edit: &wire.Edit{Conversation: c.bytes(), Seq: seq, Text: secret + " edited"}})
+				if err == nil {
 					_, err = s.try(&wire.Request{React: &wire.React{Conversation: c.bytes(), Seq: seq, Emoji: secretEmoji}})
 				}
 			}

@@ -51,7 +51,8 @@ func TestFeedPagesWhileOthersWrite(t *testing.T) {
 		for cursor := ""; len(ids) < 2*each; {
 			page := b.get("/admin/events?types=message.created&limit=4&wait=15&cursor=" + cursor)
 			events := page.get("events").(list)
-			if cursor = page.text("cursor"); len(events) == 0 || len(events) > 4 {
+			cursor = page.text("cursor")
+			if len(events) == 0 || len(events) > 4 {
 				t.Fatal(page)
 			}
 			for _, e := range events {

@@ -15,7 +15,8 @@ func (u user) forward(to, from conversation, media string) *response {
 // showsCopy sends a forwarded file, and returns the message's sequence and a ticket with the content.
 func (u user) showsCopy(c conversation, media, content string) (uint64, string) {
 	u.t.Helper()
-	seq := u.must("POST "+c.path("messages"), object{"kind": "image", "data": []byte("{}"), "media": list{media}, "forwarded": true}).number("seq")
+	message := object{"kind": "image", "data": []byte("{}"), "media": list{media}, "forwarded": true}
+	seq := u.must("POST "+c.path("messages"), message).number("seq")
 	ticket := u.downloadURL(c.path("media", media))
 	equal(u.t, "the copy", string(fetch(u.t, "GET", ticket, nil).body), png+content)
 	return seq, ticket

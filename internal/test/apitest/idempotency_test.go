@@ -101,7 +101,8 @@ func (w *repeats) request() { w.make(repeatables[w.rng.IntN(len(repeatables))]) 
 // make makes a request, and remembers it if it succeeds.
 func (w *repeats) make(kind func(w *repeats, key string) repeatable) {
 	q := kind(w, fmt.Sprint("key-", unique.Add(1)))
-	if q.first = q.ask(); q.first[0] == '=' {
+	q.first = q.ask()
+	if q.first[0] == '=' {
 		w.asked = append(w.asked, q)
 	} else {
 		delete(w.streams, q.room) // the number may be free

@@ -14,7 +14,8 @@ func TestQuietImportIsNeitherPushedNorUnread(t *testing.T) {
 	bob.must("PUT "+c.path("marks"), object{"read": ann.say(c, "unread for cem")})
 	s := bob.connect(wire.Binary)
 	imported := func(text string, quiet bool) {
-		b.must("POST "+c.admin("messages"), object{"quiet": quiet, "messages": list{object{"from": ann.name, "at": "1969-07-20T20:17:00Z", "text": text}}}, "Idempotency-Key", text)
+		message := object{"from": ann.name, "at": "1969-07-20T20:17:00Z", "text": text}
+		b.must("POST "+c.admin("messages"), object{"quiet": quiet, "messages": list{message}}, "Idempotency-Key", text)
 	}
 	imported("quiet", true)
 	equal(t, "unread for a member who had read everything", bob.get(c.path()).number("unread"), uint64(0))

@@ -129,7 +129,8 @@ func TestHalfASurrogatePairIsExplained(t *testing.T) {
 	check(t, err)
 	check(t, r.Body.Close())
 	request := `{"id":1,"setProfile":{"name":"Ann \ud83d"}}` + "\n"
-	_, err = conn.Write(append(wire.AppendHeader(nil, wire.Header{Fin: true, Opcode: wire.OpText, Masked: true, Length: len(request)}), request...))
+	header := wire.AppendHeader(nil, wire.Header{Fin: true, Opcode: wire.OpText, Masked: true, Length: len(request)})
+	_, err = conn.Write(append(header, request...))
 	check(t, err)
 	for got := []byte{}; !bytes.Contains(got, []byte("surrogate")); {
 		b, err := in.ReadByte()

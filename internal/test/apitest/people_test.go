@@ -19,7 +19,8 @@ func TestUserSearch(t *testing.T) {
 	b := newBackend(t, sharedServer(t, devFlags...))
 	newBackend(t, b.server).must("POST /admin/users", object{"users": list{object{"user": "stranger", "name": "Cem"}}})
 	b.must("POST /admin/users", object{"users": list{
-		object{"user": "u55", "name": "Cem"}, object{"user": "u56", "name": "Ayşe Cemal"}, object{"user": "u57", "name": "Necem"}, object{"user": "u58", "name": "สมชาย"},
+		object{"user": "u55", "name": "Cem"}, object{"user": "u56", "name": "Ayşe Cemal"},
+		object{"user": "u57", "name": "Necem"}, object{"user": "u58", "name": "สมชาย"},
 		object{"user": "u59", "name": "Łukasz Søren O’Brien"},
 	}})
 	ann := b.user("ann")

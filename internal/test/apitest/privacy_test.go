@@ -23,8 +23,15 @@ func TestHiddenReadsStayHidden(t *testing.T) {
 		one, all, changes := ann.get(c.path()), ann.get("/conversations"), ann.get("/sync")
 		members := s.must(&wire.Request{Members: &wire.ListMembers{Conversation: c.bytes()}}).Members.Members
 		peer := members[slices.IndexFunc(members, func(m *wire.Member) bool { return m.User == "bob" })]
-		return list{state.Changed, synced.Changed, listed.Changed, one.get("changed"), all.get("conversations.0.changed"), changes.get("conversations.0.changed")},
-			list{state.Peer.Read, synced.Peer.Read, listed.Peer.Read, peer.Read, one.get("peer.read"), all.get("conversations.0.peer.read"), changes.get("conversations.0.peer.read")}
+		changed := list{
+			state.Changed, synced.Changed, listed.Changed, one.get("changed"),
+			all.get("conversations.0.changed"), changes.get("conversations.0.changed"),
+		}
+		read := list{
+			state.Peer.Read, synced.Peer.Read, listed.Peer.Read, peer.Read, one.get("peer.read"),
+			all.get("conversations.0.peer.read"), changes.get("conversations.0.peer.read"),
+		}
+		return changed, read
 	}
 	timesBefore, unread := view()
 	bob.must("PUT "+c.path("marks"), object{"delivered": seq, "read": seq})

@@ -33,7 +33,12 @@ var browserKey = sync.OnceValue(func() []byte {
 
 // webAddress returns a new Web Push address.
 func webAddress() parley.PushAddress {
-	return parley.PushAddress{Provider: parley.WebPush, Address: fmt.Sprint(pushService().URL, "/", unique.Add(1)), P256DH: browserKey(), Auth: []byte("\xfb\xff-a-push-secret")}
+	return parley.PushAddress{
+		Provider: parley.WebPush,
+		Address:  fmt.Sprint(pushService().URL, "/", unique.Add(1)),
+		P256DH:   browserKey(),
+		Auth:     []byte("\xfb\xff-a-push-secret"),
+	}
 }
 
 // subscription returns an address as PushSubscription.toJSON() does.
@@ -134,7 +139,11 @@ func TestPushAddressInTheGoSDK(t *testing.T) {
 	}
 	address.HidePreview = true
 	check(t, c.Push().Register(ctx, address))
-	for _, bad := range []parley.PushAddress{{}, {Provider: parley.FCM, Address: "\xff"}, {Provider: parley.WebPush, Address: "x", Auth: make([]byte, 1<<20)}} {
+	for _, bad := range []parley.PushAddress{
+		{},
+		{Provider: parley.FCM, Address: "\xff"},
+		{Provider: parley.WebPush, Address: "x", Auth: make([]byte, 1<<20)},
+	} {
 		equal(t, "an invalid address is refused", errors.Is(c.Push().Register(ctx, bad), parley.BadRequest), true)
 	}
 	expect(address)

@@ -229,7 +229,8 @@ func TestEveryRESTField(t *testing.T) {
 		r := routes[i]
 		p := &restProber{newProber(t, first, r.effect()), r}
 		// The tenant has no consumer of its own to replay, and may not see the state of the server.
-		p.try("the example", "", nil, !slices.Contains([]string{"replay-consumer", "inspect-cluster", "get-stats"}, r.OperationID), func(*restRequest) {})
+		succeeds := !slices.Contains([]string{"replay-consumer", "inspect-cluster", "get-stats"}, r.OperationID)
+		p.try("the example", "", nil, succeeds, func(*restRequest) {})
 		for _, param := range r.Parameters {
 			p.probe(param.In+"."+param.Name, param.Name, param.Schema, func(q *restRequest, change func(any) any) {
 				q.params[param.Name] = change(q.params[param.Name])

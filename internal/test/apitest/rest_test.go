@@ -40,7 +40,8 @@ func roundTrip(t *testing.T, method, target string, body any, header ...string) 
 	payload, raw := body.([]byte)
 	if !raw && body != nil {
 		var err error
-		if payload, err = json.Marshal(body); err != nil {
+		payload, err = json.Marshal(body)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -57,7 +58,12 @@ func roundTrip(t *testing.T, method, target string, body any, header ...string) 
 		if err != nil {
 			return nil, fmt.Errorf("%.300w", err)
 		}
-		r := &response{t: t, request: fmt.Sprintf("%s %.200s %.200q", method, q.URL.RequestURI(), payload), status: got.StatusCode, header: got.Header}
+		r := &response{
+			t:       t,
+			request: fmt.Sprintf("%s %.200s %.200q", method, q.URL.RequestURI(), payload),
+			status:  got.StatusCode,
+			header:  got.Header,
+		}
 		r.body, err = io.ReadAll(got.Body)
 		_ = got.Body.Close()
 		if err != nil || r.code() != "overloaded" || time.Now().After(deadline) {
@@ -204,7 +210,8 @@ type backend struct{ caller }
 func newBackend(t *testing.T, s *instance) backend {
 	t.Helper()
 	tenant := strconv.Itoa(int(s.tenants.Add(1)))
-	key, err := server.Run(t.Context(), "key", "create", "test"+tenant, "--data", s.Data, "--tenant", tenant, "--scope", "tokens,users,conversations,messages,read")
+	key, err := server.Run(t.Context(), "key", "create", "test"+tenant, "--data", s.Data, "--tenant", tenant,
+		"--scope", "tokens,users,conversations,messages,read")
 	check(t, err)
 	b := backend{caller{t, s, key}}
 	eventually(t, "the server to load the API key", func() bool { return b.call("GET /admin/reports", nil).code() == "" })
@@ -236,7 +243,8 @@ func (b backend) erase(u user, messages bool) (kept uint64) {
 	for cursor := ""; ; {
 		r := b.must(fmt.Sprintf("DELETE /admin/users/%s?messages=%t&cursor=%s", url.PathEscape(u.name), messages, cursor), nil)
 		kept += r.number("kept")
-		if cursor = r.text("cursor"); cursor == "" {
+		cursor = r.text("cursor")
+		if cursor == "" {
 			return kept
 		}
 	}

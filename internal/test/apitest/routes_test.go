@@ -47,7 +47,8 @@ func TestAPIKeyStaysInItsTenant(t *testing.T) {
 		got := r.send(r.request(w), other, other.user(w.ann.name))
 		foreign := regexp.MustCompile(`\{(conversation|code|media|external_id|consumer)\}`).MatchString(r.path) || r.OperationID == "send-as"
 		refused := got.status == http.StatusNotFound || strings.Contains(string(got.body), `"not_member"`)
-		if got.status >= 500 || revealsSecret(got.body) || foreign && !refused || !foreign && strings.Contains(string(got.body), string(w.group)) {
+		if got.status >= 500 || revealsSecret(got.body) || foreign && !refused ||
+			!foreign && strings.Contains(string(got.body), string(w.group)) {
 			t.Errorf("from another tenant: %v", got)
 		}
 		if r.admin() {
@@ -68,7 +69,9 @@ func TestMessageID(t *testing.T) {
 		send := func() string {
 			return ann.must("POST "+c.path("messages"), object{"text": "hello"}, "Idempotency-Key", "key").text("message_id")
 		}
-		sent := []string{send(), b.must("POST /admin/messages", object{"from": "ann", "conversation": c, "text": "hello"}).text("messages.0.message_id")}
+		sent := []string{
+			send(), b.must("POST /admin/messages", object{"from": "ann", "conversation": c, "text": "hello"}).text("messages.0.message_id"),
+		}
 		equal(t, "ID of a repeated send", send(), sent[0])
 		ids := bob.get(c.path("messages")).sorted("messages.message_id")
 		equal(t, "the operator's IDs", b.get(c.admin("messages")).sorted("messages.message_id"), ids)
@@ -91,7 +94,12 @@ func TestCORS(t *testing.T) {
 	for _, flags := range [][]string{devFlags, gatewayFlags} {
 		b := newBackend(t, sharedServer(t, flags...))
 		ann := b.user("ann")
-		for origin, allowed := range map[string]bool{appOrigin: true, appOrigin + ".evil.example": false, "http://app.example.com": false, "null": false} {
+		for origin, allowed := range map[string]bool{
+			appOrigin:                   true,
+			appOrigin + ".evil.example": false,
+			"http://app.example.com":    false,
+			"null":                      false,
+		} {
 			var want []string
 			if allowed {
 				want = []string{origin}
@@ -107,7 +115,8 @@ func TestCORS(t *testing.T) {
 				equal(t, "credentials", r.header.Get("Access-Control-Allow-Credentials"), "")
 			}
 			granted := preflight.header.Get("Access-Control-Allow-Methods") + preflight.header.Get("Access-Control-Allow-Headers")
-			equal(t, "preflight from "+origin, preflight.code() == "" && containsAll(granted, []string{"PATCH", "Authorization", "Content-Type", "Idempotency-Key"}), allowed)
+			needed := []string{"PATCH", "Authorization", "Content-Type", "Idempotency-Key"}
+			equal(t, "preflight from "+origin, preflight.code() == "" && containsAll(granted, needed), allowed)
 		}
 	}
 }

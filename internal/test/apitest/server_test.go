@@ -45,7 +45,8 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) (code int, err error) {
-	if workDir, err = os.MkdirTemp("", "parley-apitest"); err != nil {
+	workDir, err = os.MkdirTemp("", "parley-apitest")
+	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(workDir)) }()

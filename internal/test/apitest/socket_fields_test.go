@@ -63,7 +63,11 @@ func socketExamples(w *world, s *socket) []socketExample {
 			{User: bob, Device: w.device[:], SignatureKey: make([]byte, 32)},
 		}}}},
 		{removes, &wire.Request{Commit: &wire.Commit{Conversation: encrypted, Handshake: &wire.Handshake{
-			Type: wire.HandshakeType_HANDSHAKE_CREATE, Version: 1, Group: slices.Concat(encrypted, c), Tree: &wire.Part{Data: []byte{1}}, GroupInfo: []byte{1},
+			Type:      wire.HandshakeType_HANDSHAKE_CREATE,
+			Version:   1,
+			Group:     slices.Concat(encrypted, c),
+			Tree:      &wire.Part{Data: []byte{1}},
+			GroupInfo: []byte{1},
 		}}}},
 		{removes, &wire.Request{SendNote: &wire.SendNote{
 			Conversation: encrypted, Data: mlstest.PrivateMessage(slices.Concat(encrypted, c), 0, []byte("note")),
@@ -257,7 +261,8 @@ func (p *socketProber) valuesOf(f protoreflect.FieldDescriptor) []lazy {
 func (p *socketProber) try(what, field string, value any, must bool, change func(protoreflect.Message)) {
 	text, _ := value.(string)
 	elements, _ := value.([]struct{})
-	if p.turn++; !utf8.ValidString(text) {
+	p.turn++
+	if !utf8.ValidString(text) {
 		p.turn = 0 // JSON cannot spell it
 	}
 	writer := &p.writers[p.turn%2]
@@ -272,7 +277,9 @@ func (p *socketProber) try(what, field string, value any, must bool, change func
 	s := *writer
 	q := socketExamples(p.world, s)[p.example].request
 	if q.Commit != nil || q.SendNote != nil { // only a device with keys can commit
-		s.must(&wire.Request{PublishKeys: &wire.PublishKeys{Serial: 1, LastResort: mlstest.NewDevice(p.ann.name, parley.DeviceID{2}, 0).KeyPackage(time.Now())}})
+		s.must(&wire.Request{
+			PublishKeys: &wire.PublishKeys{Serial: 1, LastResort: mlstest.NewDevice(p.ann.name, parley.DeviceID{2}, 0).KeyPackage(time.Now())},
+		})
 	}
 	if q.SendNote != nil && field == "" { // a note needs a group
 		examples := socketExamples(p.world, s)
@@ -297,7 +304,8 @@ func (p *socketProber) try(what, field string, value any, must bool, change func
 	case m.Error != nil:
 		p.refused(what, must, m.Error.Name, strings.TrimPrefix(m.Error.Message, m.Error.Name))
 	default:
-		if q.Send != nil && m.Sent.Version != 0 && q.Send.Stream == s.conn.Welcome().Stream && slices.Equal(q.Send.Conversation, p.group.bytes()) {
+		if q.Send != nil && m.Sent.Version != 0 && q.Send.Stream == s.conn.Welcome().Stream &&
+			slices.Equal(q.Send.Conversation, p.group.bytes()) {
 			s.numbers[p.group]++
 		}
 		created := ""

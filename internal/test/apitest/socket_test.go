@@ -62,7 +62,8 @@ func (s *socket) read() error {
 		for _, borrowed := range batch {
 			m := &wire.ServerMessage{}
 			b, err := borrowed.MarshalVT()
-			if err = errors.Join(err, m.UnmarshalVT(b)); err != nil {
+			err = errors.Join(err, m.UnmarshalVT(b))
+			if err != nil {
 				return err
 			}
 			if m.ReplyTo != 0 {

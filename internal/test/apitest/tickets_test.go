@@ -17,7 +17,8 @@ func (b backend) filtered(query string) (titles []string) {
 			title, _ := descend(c, "title").(string)
 			titles = append(titles, title)
 		}
-		if cursor, _ = page.get("cursor").(string); cursor == "" {
+		cursor, _ = page.get("cursor").(string)
+		if cursor == "" {
 			return titles
 		}
 	}
@@ -31,7 +32,11 @@ func TestListTickets(t *testing.T) {
 	other.must("POST /admin/conversations", object{"as": "ann", "kind": "group", "title": "foreign", "metadata": object{"status": "open"}})
 	ticket := func(title string, by user, status string) conversation {
 		return b.must("POST /admin/conversations", object{
-			"as": by.name, "kind": "group", "title": title, "members": names(agent), "metadata": object{"status": status, "tags": list{"a,b", title}},
+			"as":       by.name,
+			"kind":     "group",
+			"title":    title,
+			"members":  names(agent),
+			"metadata": object{"status": status, "tags": list{"a,b", title}},
 		}).conversation()
 	}
 	first, second, third := ticket("first", ann, "open"), ticket("second", bob, "open"), ticket("third", ann, "closed")
@@ -117,7 +122,10 @@ func TestUserMetadata(t *testing.T) {
 	equal(t, "for the backend", b.get("/admin/users/ann").get("metadata"), plan)
 	events, _ := b.feed("oldest", "types=user.updated", "data.metadata")
 	equal(t, "in events", events, list{plan, plan})
-	for what, text := range map[string]string{"the list": string(b.get("/admin/users").body), "the export": string(b.get("/admin/users/ann/export").body)} {
+	for what, text := range map[string]string{
+		"the list":   string(b.get("/admin/users").body),
+		"the export": string(b.get("/admin/users/ann/export").body),
+	} {
 		equal(t, "in "+what, strings.Contains(text, `"metadata":{"plan":"secret"}`), true)
 	}
 	watcher.await("the new name", func(m *wire.ServerMessage) bool { return strings.Contains(fmt.Sprint(m.Profiles), "Ann") })
@@ -150,7 +158,8 @@ func TestEarlierMessagesForNewMembers(t *testing.T) {
 	ann.say(open, "earlier")
 	ann.must("POST "+open.path("members"), object{"users": names(bob)})
 	equal(t, "with open history", reads(bob, open), true)
-	equal(t, "over the socket", s.must(&wire.Request{Create: &wire.Create{Title: "Open", OpenHistory: true}}).State.Policy.GetOpenHistory(), true)
+	equal(t, "over the socket",
+		s.must(&wire.Request{Create: &wire.Create{Title: "Open", OpenHistory: true}}).State.Policy.GetOpenHistory(), true)
 	s.fails(&wire.Request{Create: &wire.Create{Peer: "bob", OpenHistory: true}}, "bad_request", "open_history")
 
 	c := ann.group()

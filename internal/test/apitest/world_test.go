@@ -120,7 +120,8 @@ func (p *prober) accepted(what, field string, value any, created conversation) {
 	if p.effect == reads {
 		return
 	}
-	if p.unread = what; p.effect == writes && !testenv.Long() && !essential(field, value) {
+	p.unread = what
+	if p.effect == writes && !testenv.Long() && !essential(field, value) {
 		return
 	}
 	text, _ := value.(string)
@@ -129,7 +130,8 @@ func (p *prober) accepted(what, field string, value any, created conversation) {
 	if mustAccept(field, text) && field != "reason" && !seen[text] {
 		p.t.Errorf("%s was accepted, but no route returns it", what)
 	}
-	if p.unread = ""; p.effect == removes || p.readings >= readingsMax {
+	p.unread = ""
+	if p.effect == removes || p.readings >= readingsMax {
 		p.renew()
 	}
 }

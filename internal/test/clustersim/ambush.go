@@ -69,7 +69,8 @@ func (w *world) reached(s step) {
 		return
 	}
 	a.last = s
-	if a.restartIn--; a.restartIn == 0 {
+	a.restartIn--
+	if a.restartIn == 0 {
 		a.restarted = a.target(w)
 		w.event(a.restarted, "ambush: restart after "+stepNames[s])
 		a.restarted.kill(w.chance(50))
@@ -84,7 +85,8 @@ func (w *world) reached(s step) {
 			}
 		})
 	}
-	if a.loss--; a.loss == 0 {
+	a.loss--
+	if a.loss == 0 {
 		w.loseDisk()
 	}
 }
@@ -97,7 +99,8 @@ func (a *ambush) target(w *world) *node {
 // loseDisk ends the ambush. Unlike impair, it does not wait until the members agree on their list.
 func (w *world) loseDisk() {
 	a := w.ambush
-	if w.ambush = (ambush{}); w.impaired() > 0 {
+	w.ambush = ambush{}
+	if w.impaired() > 0 {
 		return
 	}
 	n := a.target(w)

@@ -53,12 +53,14 @@ func (x *exchange) close() {
 
 // service returns that of a leader whose services run.
 func (x *exchange) service(p *member) (s *chat.Service, err error) {
-	if s = x.services[p]; s != nil {
+	s = x.services[p]
+	if s != nil {
 		return s, nil
 	}
 	peers := shard.NewPeers(p.serves, x)
 	peers.Transport().(*http.Transport).RegisterProtocol("http", x)
-	if s, err = chat.Lead(context.Background(), p.service, chat.Options{Shard: peers, Shared: table{p}}); err == nil {
+	s, err = chat.Lead(context.Background(), p.service, chat.Options{Shard: peers, Shared: table{p}})
+	if err == nil {
 		x.services[p] = s
 	}
 	return s, err
@@ -89,7 +91,8 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	w, response := x.w, httptest.NewRecorder()
 	p := w.leader(shard.ID(id))
-	if x.calls++; p == nil || x.calls > callsMax || x.misdirected > misdirectedMax || w.calling.mount.dead || !w.connected(w.calling.node, p.node) {
+	x.calls++
+	if p == nil || x.calls > callsMax || x.misdirected > misdirectedMax || w.calling.mount.dead || !w.connected(w.calling.node, p.node) {
 		return nil, shard.ErrUnreachable
 	}
 	err = w.call(p, func(context.Context) error {
@@ -105,7 +108,8 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", shard.ErrUnreachable, err)
 	}
-	if w.counts["calls between shards"]++; response.Code == http.StatusMisdirectedRequest {
+	w.counts["calls between shards"]++
+	if response.Code == http.StatusMisdirectedRequest {
 		w.counts["calls between shards with an outdated map"]++
 		x.misdirected++
 		x.shards.Store(new(x.Map().With(p.serves)))

@@ -222,7 +222,8 @@ func (w *world) checkDivergence() {
 	w.checkpoint(id)
 	w.await("a diverged replica to stop", func() bool { return victim.group.Err() != nil })
 	for _, n := range w.nodes {
-		if p := n.members[id]; n.wanted && p != nil && strings.Contains(fmt.Sprint(p.group.Err()), "diverged") != (p == victim) { // a seal may notice before the digests
+		// A seal may notice before the digests do.
+		if p := n.members[id]; n.wanted && p != nil && strings.Contains(fmt.Sprint(p.group.Err()), "diverged") != (p == victim) {
 			w.fail("%s has diverged, and the group of %s says: %v", victim.node.address, n.address, p.group.Err())
 		}
 	}
@@ -235,7 +236,11 @@ func (w *world) checkUnknownCommand() {
 	followers := w.members(leader.shard, func(p *member) bool { return p != leader })
 	w.finished = true
 	w.await("a command of a newer release", func() bool {
-		return leader.engine.Append(&engine.Batch{Commands: []engine.Command{{Partition: leader.shard, Kind: 200, Version: 1}}, Done: func(*engine.Batch) {}}) == nil
+		batch := &engine.Batch{
+			Commands: []engine.Command{{Partition: leader.shard, Kind: 200, Version: 1}},
+			Done:     func(*engine.Batch) {},
+		}
+		return leader.engine.Append(batch) == nil
 	})
 	w.await("a follower to stop at an unknown command", func() bool {
 		return slices.ContainsFunc(followers, func(p *member) bool { return errors.Is(p.group.Err(), engine.ErrNewerRules) })

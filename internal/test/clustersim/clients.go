@@ -70,7 +70,8 @@ func (w *world) createClients(s *chat.Service) error {
 	c, ctx := &w.clients, context.Background()
 	for i := range 5 {
 		l, err := s.Login(ctx, parley.DefaultTenant, fmt.Sprint("user-", i), chat.Device{})
-		if c.guest = l.Identity; err != nil {
+		c.guest = l.Identity
+		if err != nil {
 			return err
 		}
 		c.users = append(c.users, &user{Identity: l.Identity, home: chat.DirectoryOf(s).Home(l.User), shards: w.shards})
@@ -197,7 +198,13 @@ func (w *world) sendTo(p *member, s *chat.Service, box *outbox) {
 		}
 	})
 	for i := from; i < to; i++ {
-		d := &parley.Draft{Conversation: box.room.id, Stream: box.stream, Number: parley.Number(i + 1), Kind: parley.KindText, Body: []byte(box.drafts[i].body)}
+		d := &parley.Draft{
+			Conversation: box.room.id,
+			Stream:       box.stream,
+			Number:       parley.Number(i + 1),
+			Kind:         parley.KindText,
+			Body:         []byte(box.drafts[i].body),
+		}
 		if _, err := b.Send(box.user.Identity, d); err != nil {
 			w.fail("send: %w", err)
 		}
@@ -206,7 +213,10 @@ func (w *world) sendTo(p *member, s *chat.Service, box *outbox) {
 		return
 	}
 	if w.chance(20) {
-		b.Acknowledge(box.user.Identity, chat.Acknowledgement{Conversation: box.room.id, Watermarks: parley.Watermarks{Delivered: box.room.last, Read: box.room.last}})
+		b.Acknowledge(box.user.Identity, chat.Acknowledgement{
+			Conversation: box.room.id,
+			Watermarks:   parley.Watermarks{Delivered: box.room.last, Read: box.room.last},
+		})
 	}
 	switch err := b.Append(); {
 	case errors.Is(err, engine.ErrForeign):
@@ -224,7 +234,8 @@ func (w *world) addDraft(box *outbox) {
 }
 
 func retryable(err error) bool {
-	return errors.Is(err, parley.Unavailable) || errors.Is(err, parley.Overloaded) || errors.Is(err, parley.DiskFull) || errors.Is(err, parley.Stopping)
+	return errors.Is(err, parley.Unavailable) || errors.Is(err, parley.Overloaded) ||
+		errors.Is(err, parley.DiskFull) || errors.Is(err, parley.Stopping)
 }
 
 // receipt checks the outcome of a draft that was sent after the receipts up to the number acked,
@@ -288,7 +299,8 @@ func (w *world) callLeader() {
 		return p.engine.Checkpoint(ctx)
 	})
 	if err == nil {
-		if w.counts["other requests acknowledged"]++; done != nil {
+		w.counts["other requests acknowledged"]++
+		if done != nil {
 			done()
 		}
 	}

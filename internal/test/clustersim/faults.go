@@ -60,7 +60,8 @@ func (w *world) injectFault() {
 	}
 	at := w.random.IntN(total)
 	for _, f := range faults {
-		if at -= f.weight; at < 0 {
+		at -= f.weight
+		if at < 0 {
 			if ticks := pick(w, []int{10, 40, 90, 150}); f.inject(w, n, ticks) {
 				w.event(n, "fault: "+f.name, ticks)
 			}
@@ -98,7 +99,8 @@ func (w *world) stopFaults() {
 		n.killAfter(0)
 		n.killIfDoomed()
 	}
-	if w.splitsDue = nil; w.timed {
+	w.splitsDue = nil
+	if w.timed {
 		w.setClocks(0)
 	}
 }
@@ -217,7 +219,8 @@ func (w *world) impairLater(n *node, damage func()) bool {
 	}
 	for _, r := range w.shards {
 		h := &w.histories[r.From]
-		if n.catchUpTo[r.From] = h.commit; w.impaired() >= (h.stableVoters()-1)/2 {
+		n.catchUpTo[r.From] = h.commit
+		if w.impaired() >= (h.stableVoters()-1)/2 {
 			return false
 		}
 	}
@@ -250,7 +253,8 @@ func (n *node) damage(suffix string) {
 	dir := "/" + dataDir + "/" + pick(w, n.stored()) + "/"
 	n.disk.Walk("", func(name string, f *simdisk.Inode) {
 		// A file of the log without records has only a header at each end.
-		if strings.HasPrefix(name, dir) && strings.HasSuffix(name, kind) && len(f.Data) > 0 && (kind != ".wal" || len(f.Data) > 8192 && used(f.Data[:len(f.Data)-4096]) > 512) {
+		if strings.HasPrefix(name, dir) && strings.HasSuffix(name, kind) && len(f.Data) > 0 &&
+			(kind != ".wal" || len(f.Data) > 8192 && used(f.Data[:len(f.Data)-4096]) > 512) {
 			files = append(files, f)
 		}
 	})

@@ -56,7 +56,8 @@ func (p *member) checkStart() {
 		w.fail("%v has forgotten a term or a vote: it starts in term %d after term %d", p, term, before)
 	}
 	if r := p.report(); r != nil {
-		if p.version = r.Members.Version; r.Suspect {
+		p.version = r.Members.Version
+		if r.Suspect {
 			w.event(p, "starts as a suspect")
 		}
 	}
@@ -139,13 +140,15 @@ func (p *member) observe() {
 		return
 	}
 	h.terms[p.id] = max(h.terms[p.id], r.Term)
-	if h.versions[p.id] = max(h.versions[p.id], r.Members.Version); r.Members.Version >= h.members.Version {
+	h.versions[p.id] = max(h.versions[p.id], r.Members.Version)
+	if r.Members.Version >= h.members.Version {
 		if r.Members.Version > h.members.Version {
 			w.reached(stepMembers)
 		}
 		h.members = r.Members
 	}
-	if m := h.members.Find(p.id); n.behind[p.shard] && n.onDisk == nil && !n.badSegment[p.shard] && !r.Suspect && r.Applied >= n.catchUpTo[p.shard] &&
+	if m := h.members.Find(p.id); n.behind[p.shard] && n.onDisk == nil &&
+		!n.badSegment[p.shard] && !r.Suspect && r.Applied >= n.catchUpTo[p.shard] &&
 		m != nil && !m.Learner && r.Members == h.members {
 		mark(&n.behind, w.shards.Owner(p.shard), false)
 		w.event(p, "recoveries from damage")

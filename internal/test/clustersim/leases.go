@@ -165,7 +165,8 @@ func (w *world) useLeases() {
 // lookUp has the cache read a user, or only renew its lease, at any member that believes that it leads.
 func (w *world) lookUp() {
 	l, p := &w.leases, w.believedLeader(w.anyShard())
-	if l.asked = p; p == nil || p.home == nil {
+	l.asked = p
+	if p == nil || p.home == nil {
 		return
 	}
 	at := p.serves.From + parley.PartitionID(w.random.IntN(int(p.serves.To-p.serves.From)))
@@ -209,7 +210,8 @@ func (w *world) checkLeases() {
 			continue
 		}
 		if r, current := l.cache.Get(userIn(at)); current {
-			if w.counts["reads under a lease"]++; r.Value < l.settled[at] {
+			w.counts["reads under a lease"]++
+			if r.Value < l.settled[at] {
 				w.fail("a cache has change %d of partition %d under a lease, but %d was acknowledged", r.Value, at, l.settled[at])
 			}
 		}

@@ -89,7 +89,8 @@ func (p *member) start() error {
 
 func (p *member) open() (err error) {
 	w, n := p.w, p.node
-	if p.service, err = chat.Open(p.mount, p.dir, n.options()); err != nil {
+	p.service, err = chat.Open(p.mount, p.dir, n.options())
+	if err != nil {
 		if engine.IsDamage(err) {
 			return fmt.Errorf("%w: %w", replica.ErrDamaged, err)
 		}
@@ -219,7 +220,8 @@ func (p *member) lead() {
 		p.term, p.stopped, p.unsure = nil, nil, false
 	}
 	if t := p.elected; t != nil && p.term == nil {
-		if p.elected = nil; t.Begin() {
+		p.elected = nil
+		if t.Begin() {
 			p.term = t
 			w.event(p, "terms served", t.Number)
 		}

@@ -34,7 +34,8 @@ func (p *member) Send(address string, m *replica.Message) {
 	if term := m.Vote(); term != 0 && !p.mount.dead {
 		p.checkVote(m.From, m.To, term)
 	}
-	if p.w.network.ofGroups++; !p.mount.dead {
+	p.w.network.ofGroups++
+	if !p.mount.dead {
 		p.w.transmit(p.node, address, p.shard, m)
 	}
 }

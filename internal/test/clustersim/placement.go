@@ -89,7 +89,8 @@ func (p *member) feed() bool {
 	if s != nil && s.Index != p.split {
 		n.killIfDoomed()
 		w.reached(stepSplitting)
-		if p.split = s.Index; w.faulty && w.chance(15) {
+		p.split = s.Index
+		if w.faulty && w.chance(15) {
 			n.killAfter(1 + w.random.IntN(splitChanges))
 			n.powerless = w.chance(60)
 		}
@@ -116,7 +117,8 @@ func (w *world) changeable() (*history, int) {
 // invite starts to add a node that has no replica of a shard.
 func (w *world) invite(h *history) bool {
 	free := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.leaving || h.lists(n) })
-	if h.change.add = pick(w, free[:min(len(free), 2)]); h.change.add != nil {
+	h.change.add = pick(w, free[:min(len(free), 2)])
+	if h.change.add != nil {
 		h.change.add.wanted = true
 	}
 	return h.change.add != nil

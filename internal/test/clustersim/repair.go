@@ -85,7 +85,8 @@ func (r *repair) tick() {
 		c := r.controllers[p.node.number]
 		if c == nil || c.term != p.term {
 			c = &controller{term: p.term, began: w.now}
-			if r.controllers[p.node.number] = c; len(r.jobs) > 0 {
+			r.controllers[p.node.number] = c
+			if len(r.jobs) > 0 {
 				w.event(p, "repair: failovers of the controller during a move")
 			}
 		}
@@ -134,7 +135,8 @@ func (r *repair) observe(from *node) *placement.Observation {
 			if m.Learner {
 				s.Joining = append(s.Joining, m.Address)
 			} else if m.ID != status.Self {
-				if s.Replicas = append(s.Replicas, m.Address); stopped || !m.Reachable {
+				s.Replicas = append(s.Replicas, m.Address)
+				if stopped || !m.Reachable {
 					s.Down = append(s.Down, m.Address)
 				}
 			}
@@ -260,7 +262,8 @@ func (r *repair) take(c *controller, leader *member, step placement.Step) {
 			w.fail("%v: %w", step, err)
 		}
 	}
-	switch leader.busy = true; step.Action {
+	leader.busy = true
+	switch step.Action {
 	case placement.Add:
 		leader.group.Invite(n.address, done)
 	case placement.Remove:

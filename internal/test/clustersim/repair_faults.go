@@ -49,7 +49,8 @@ func (w *world) runRepair() {
 	}
 	w.await("all members to recover", w.settled)
 	for _, n := range w.nodes {
-		if n.wanted = true; n.release != chat.NewestRules {
+		n.wanted = true
+		if n.release != chat.NewestRules {
 			n.release = chat.NewestRules
 			n.kill(false)
 		}
@@ -142,7 +143,8 @@ func (r *repair) stop(n *node) {
 
 // restart ends stop.
 func (r *repair) restart(n *node) {
-	if n.wanted = true; !r.holds(n) && len(n.stored()) > 0 {
+	n.wanted = true
+	if !r.holds(n) && len(n.stored()) > 0 {
 		r.w.event(n, "repair: nodes that returned after their replicas were rebuilt")
 	}
 }
@@ -225,7 +227,8 @@ func (r *repair) pause(n *node) {
 // upgrade restarts the nodes one by one. One of them takes longer than the delay.
 func (r *repair) upgrade(slow *node) {
 	for i, n := range r.w.nodes {
-		if r.upgraded[i] = !r.upgraded[i]; !n.wanted {
+		r.upgraded[i] = !r.upgraded[i]
+		if !n.wanted {
 			continue
 		}
 		r.stop(n)

@@ -11,11 +11,13 @@ import (
 // A node that does not know the newest rules stands for release 0.2.0: it has no replica.Node.
 
 func (n *node) startNode() {
-	if n.raft, n.mail = nil, nil; n.release < chat.NewestRules {
+	n.raft, n.mail = nil, nil
+	if n.release < chat.NewestRules {
 		return
 	}
 	var err error
-	if n.raft, err = replica.NewNode(replica.NodeOptions{Address: n.address, Transport: n, Clock: n.clock, Random: n.w.entropy}); err != nil {
+	n.raft, err = replica.NewNode(replica.NodeOptions{Address: n.address, Transport: n, Clock: n.clock, Random: n.w.entropy})
+	if err != nil {
 		n.w.fail("%v: %w", n, err)
 	}
 }
@@ -28,7 +30,8 @@ func (n *node) work() {
 	for _, m := range n.mail {
 		n.raft.Receive(m)
 	}
-	if n.mail = n.mail[:0]; (n.w.now+7*n.number)%int(replica.BeatInterval/stepTime) == 0 {
+	n.mail = n.mail[:0]
+	if (n.w.now+7*n.number)%int(replica.BeatInterval/stepTime) == 0 {
 		n.raft.Tick()
 	}
 	n.raft.Poll()
@@ -73,7 +76,8 @@ func (w *world) awaitRest() {
 			leader := w.leader(r.From).group.Status()
 			return len(w.members(r.From, func(p *member) bool {
 				s := p.group.Status()
-				return s.Commit != leader.Commit || s.Leader != leader.Self || slices.ContainsFunc(s.Members, func(m replica.MemberStatus) bool { return !m.Reachable })
+				return s.Commit != leader.Commit || s.Leader != leader.Self ||
+					slices.ContainsFunc(s.Members, func(m replica.MemberStatus) bool { return !m.Reachable })
 			})) > 0
 		})
 	})

@@ -149,7 +149,8 @@ func (p *member) install() {
 		w.event(p, "snapshots installed")
 		w.reached(stepInstalled)
 		end := p.end
-		if err = p.open(); p.engine != nil {
+		err = p.open()
+		if p.engine != nil {
 			own := engine.Owned(p.engine)
 			// A snapshot from before a split does not repair the child that this node has made.
 			if i := slices.IndexFunc(n.members[own.From+1:own.To], func(child *member) bool { return child != nil }); i >= 0 {

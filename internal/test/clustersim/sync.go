@@ -158,7 +158,10 @@ func (w *world) ask(d *device, r shard.Range, cursor []byte, limit int) {
 			p.checkRead(err)
 			err = parley.Unavailable
 		}
-		a := answer{merge.SyncPage[chat.State]{States: page.Conversations, Cursor: page.Cursor, More: page.More, Authoritative: page.Authoritative}, err}
+		synced := merge.SyncPage[chat.State]{
+			States: page.Conversations, Cursor: page.Cursor, More: page.More, Authoritative: page.Authoritative,
+		}
+		a := answer{synced, err}
 		q.answers[r.From], q.missing[r.From] = append(q.answers[r.From], a), false
 	})
 }
@@ -181,7 +184,8 @@ func (w *world) applyPage(d *device, page merge.SyncPage[chat.State]) {
 			}
 		}
 	}
-	if d.cursor, d.request = page.Cursor, nil; page.More {
+	d.cursor, d.request = page.Cursor, nil
+	if page.More {
 		w.requestPage(d, q.limit)
 		return
 	}
@@ -196,7 +200,8 @@ func (w *world) applyPage(d *device, page merge.SyncPage[chat.State]) {
 		}
 	}
 	clear(d.named)
-	switch d.silent = nil; {
+	d.silent = nil
+	switch {
 	case page.Unavailable:
 		w.counts["syncs with a silent shard"]++
 		return

@@ -39,7 +39,8 @@ func (w *world) createVictim(s *chat.Service) error {
 		} else {
 			id, err = s.CreateGroup(ctx, v.Identity, "group", []parley.UserID{v.peer.User})
 		}
-		if v.rooms = append(v.rooms, id); err == nil {
+		v.rooms = append(v.rooms, id)
+		if err == nil {
 			_, err = s.Send(ctx, v.Identity, *v.draft(id))
 		}
 	}
@@ -50,7 +51,13 @@ func (w *world) createVictim(s *chat.Service) error {
 func (v *victim) draft(c parley.ConversationID) *parley.Draft {
 	v.streams++
 	born := uint64(epoch.Unix()) - 86400 + v.streams
-	return &parley.Draft{Conversation: c, Stream: parley.StreamID(born << 32), Number: 1, Kind: parley.KindText, Body: []byte(marker + victimText + ":")}
+	return &parley.Draft{
+		Conversation: c,
+		Stream:       parley.StreamID(born << 32),
+		Number:       1,
+		Kind:         parley.KindText,
+		Body:         []byte(marker + victimText + ":"),
+	}
 }
 
 func partitionOf(id [16]byte) parley.PartitionID {
@@ -102,12 +109,14 @@ func (w *world) eraseVictimIfDue() {
 			w.callEnds = w.after(25)
 			done, err = e.Step(ctx)
 		}
-		if w.callEnds = w.after(40); err != nil {
+		w.callEnds = w.after(40)
+		if err != nil {
 			return err
 		}
 		return s.Erase(ctx, v.Identity, true)
 	})
-	switch v.due = !v.erased; {
+	v.due = !v.erased
+	switch {
 	case v.erased && len(w.shards) > 1:
 		w.counts["users erased from several shards"]++
 	case v.due && began:

@@ -37,7 +37,8 @@ func Run(seed uint64, trace io.Writer) (counts Counts, err error) {
 		if p := recover(); p != nil {
 			w.fail("panic: %v\n%s", p, debug.Stack())
 		}
-		if counts = w.counts; w.err != nil {
+		counts = w.counts
+		if w.err != nil {
 			err = fmt.Errorf("seed %d: %w\n%s", seed, w.err, strings.Join(w.events[max(len(w.events)-40, 0):], "\n"))
 		}
 	}()
@@ -114,7 +115,8 @@ func (w *world) run() {
 	size := []int{3, 3, 3, 3, 5}[w.random.IntN(5)]
 	w.erases, w.seals = w.chance(25), w.chance(25)
 	ticks := 150 + w.random.IntN(280)
-	if w.sharded = w.chance(50) || w.repairs; w.sharded { // each shard costs as much as a cluster of one
+	w.sharded = w.chance(50) || w.repairs
+	if w.sharded { // each shard costs as much as a cluster of one
 		ticks = ticks * 3 / 5
 	}
 	w.timed = !w.erases && !w.repairs && w.chance(40)
@@ -242,11 +244,13 @@ func (w *world) describe() (s string) {
 // call runs f, which may wait in a member. The world goes on meanwhile, and f fails if that takes long.
 func (w *world) call(p *member, f func(ctx context.Context) error) error {
 	outer := w.calling
-	if w.calling, p.busy = p, true; outer == nil {
+	w.calling, p.busy = p, true
+	if outer == nil {
 		w.callEnds = w.after(25)
 	}
 	err := f(context.Background())
-	if w.calling, p.busy = outer, true; p.mount.dead {
+	w.calling, p.busy = outer, true
+	if p.mount.dead {
 		return errDead
 	}
 	return err
@@ -281,7 +285,8 @@ func pick[T any](w *world, list []T) (x T) {
 func (w *world) event(where fmt.Stringer, what string, details ...any) {
 	w.counts[what]++
 	line := fmt.Sprintf("%7.3fs %v: %s %v", (time.Duration(w.now) * stepTime).Seconds(), where, what, details)
-	if w.events = append(w.events, line); w.trace != nil {
+	w.events = append(w.events, line)
+	if w.trace != nil {
 		_, _ = fmt.Fprintln(w.trace, line)
 	}
 }

@@ -100,7 +100,8 @@ func (c *cluster) checkStored(l *load, total int) {
 		last := make(map[parley.ConversationID]parley.Seq)
 		for _, s := range u.sends {
 			m, name := stored[s.place], summary(u.name, s.text)
-			if text := m.Text(); m.From != u.name || !slices.Equal(m.Media, s.media) || (text != s.text || s.edited) && (text != s.text+editMark || !s.editing) {
+			if text := m.Text(); m.From != u.name || !slices.Equal(m.Media, s.media) ||
+				(text != s.text || s.edited) && (text != s.text+editMark || !s.editing) {
 				c.t.Fatalf("%s was acknowledged as %+v, but the cluster has %+v", name, *s, m)
 			}
 			if s.seq <= last[s.room] {
@@ -152,7 +153,12 @@ func (c *cluster) checkHistory(l *load, room parley.ConversationID) {
 	add := func(p place, increase parley.Seq, called, returned time.Time) {
 		if p.room == room {
 			first = min(first, p.seq-increase)
-			history = append(history, porcupine.Operation{Input: increase, Output: p.seq, Call: int64(called.Sub(epoch)), Return: int64(returned.Sub(epoch))})
+			history = append(history, porcupine.Operation{
+				Input:  increase,
+				Output: p.seq,
+				Call:   int64(called.Sub(epoch)),
+				Return: int64(returned.Sub(epoch)),
+			})
 		}
 	}
 	for _, u := range l.users {

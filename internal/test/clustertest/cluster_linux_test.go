@@ -200,7 +200,8 @@ func (c *cluster) compareDigests(s placement.State) {
 					c.t.Fatalf("at entry %d, %s has the digest %v and another replica %x", d.Index, a.Address, d.Sum, other)
 				}
 				digests[d.Index] = uint64(d.Sum)
-				if count[d.Index]++; count[d.Index] == len(s.Replicas) && d.Index >= index {
+				count[d.Index]++
+				if count[d.Index] == len(s.Replicas) && d.Index >= index {
 					return true
 				}
 			}

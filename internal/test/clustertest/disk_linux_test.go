@@ -8,7 +8,9 @@ import (
 )
 
 // storeFiles are the kinds of file that a node repairs without an operator.
-var storeFiles = []string{"raft/log-*/*.wal", "segments/*.seg", "catalogue/MANIFEST*", "raft/STATE-*", "catalogue/*.sst", "catalogue/*.log", "catalogue/OPTIONS*"}
+var storeFiles = []string{
+	"raft/log-*/*.wal", "segments/*.seg", "catalogue/MANIFEST*", "raft/STATE-*", "catalogue/*.sst", "catalogue/*.log", "catalogue/OPTIONS*",
+}
 
 // damage flips a bit in a file of a stopped node, or truncates the file. Each call takes the next kind of file.
 func (c *cluster) damage(n *node, truncate bool) {

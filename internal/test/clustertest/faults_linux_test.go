@@ -53,7 +53,10 @@ var (
 		return c.restart(n, func() { c.must(os.RemoveAll(n.Data)) })
 	}}
 
-	fillDisk = fault{"leader's disk full", 5, func(c *cluster) *node { c.lead(c.nodes[2]); return c.nodes[2] }, func(c *cluster, n *node) func() {
+	fillDisk = fault{"leader's disk full", 5, func(c *cluster) *node {
+		c.lead(c.nodes[2])
+		return c.nodes[2]
+	}, func(c *cluster, n *node) func() {
 		c.await("a node with a full disk to hand over", func() bool {
 			c.must(c.disk.Fill(0)) // again, because the node deletes files
 			status, err := c.Client.Status(c.t.Context())
@@ -65,7 +68,9 @@ var (
 	// Damage can stay unnoticed for a while, so it is always on the same node.
 	flipBit = fault{"bit flipped", 10, firstNode, func(c *cluster, n *node) func() { return c.restart(n, func() { c.damage(n, false) }) }}
 
-	truncateFile = fault{"file truncated", 10, firstNode, func(c *cluster, n *node) func() { return c.restart(n, func() { c.damage(n, true) }) }}
+	truncateFile = fault{"file truncated", 10, firstNode, func(c *cluster, n *node) func() {
+		return c.restart(n, func() { c.damage(n, true) })
+	}}
 )
 
 func anyNode(c *cluster) *node   { return c.nodes[rand.IntN(len(c.nodes))] }
@@ -105,7 +110,8 @@ func (c *cluster) finish(l *load) {
 	c.report(l)
 	for _, name := range slices.Sorted(maps.Keys(c.pauses)) {
 		pauses := slices.Sorted(slices.Values(c.pauses[name]))
-		c.t.Logf("%s, %d times: pause in acknowledgements: median %v, longest %v", name, len(pauses), pauses[len(pauses)/2], pauses[len(pauses)-1])
+		c.t.Logf("%s, %d times: pause in acknowledgements: median %v, longest %v",
+			name, len(pauses), pauses[len(pauses)/2], pauses[len(pauses)-1])
 	}
 }
 
@@ -148,7 +154,12 @@ func TestAvailability(t *testing.T) {
 	}
 	c := startCluster(t)
 	l := c.startLoad(30, evenShards(1), c.nodes...)
-	faults := []fault{killLeader, {"any node killed", 1, anyNode, killLeader.inject}, stopLeader, {"any node stopped with SIGTERM", 1, anyNode, stopLeader.inject}}
+	faults := []fault{
+		killLeader,
+		{"any node killed", 1, anyNode, killLeader.inject},
+		stopLeader,
+		{"any node stopped with SIGTERM", 1, anyNode, stopLeader.inject},
+	}
 	minutes := time.Tick(time.Minute)
 	for i := range int(duration / time.Minute) {
 		c.run(l, faults[i%len(faults)])

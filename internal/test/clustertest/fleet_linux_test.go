@@ -127,7 +127,8 @@ func (f *fleet) createRooms(gateway *server.Process) {
 				mu.Lock()
 				if r := &f.rooms[shard.Partition(parley.DefaultTenant, room.ID, len(f.rooms))]; r.owner == nil {
 					r.id, r.owner = room.ID, u
-					if missing--; missing == 0 {
+					missing--
+					if missing == 0 {
 						cancel()
 					}
 				}
@@ -154,7 +155,8 @@ func (f *fleet) sendToAll(what string, began time.Time, lost []shard.ID) {
 		if r.last != 0 && s.seq != r.last+1 {
 			f.t.Errorf("%s: shard %d has acknowledged message %d after %d", what, i, s.seq, r.last)
 		}
-		if r.last, all = s.seq, append(all, s.returned.Sub(began).Round(time.Millisecond)); !slices.Contains(lost, shard.ID(i)) {
+		r.last, all = s.seq, append(all, s.returned.Sub(began).Round(time.Millisecond))
+		if !slices.Contains(lost, shard.ID(i)) {
 			others = append(others, all[i])
 		}
 	}

@@ -114,7 +114,8 @@ func (c *cluster) interrupt(l *load, kills int, args []string) {
 		c.await("the plan to be stored", func() bool { r = c.plan(); return r != nil && r.Pending || ctx.Err() != nil })
 		time.Sleep(rand.N(200 * time.Millisecond))
 		victim := anyNode(c)
-		if r = c.plan(); r != nil && len(r.Steps) > 0 && rand.IntN(4) > 0 { // mostly one that has a part in the step
+		r = c.plan()
+		if r != nil && len(r.Steps) > 0 && rand.IntN(4) > 0 { // mostly one that has a part in the step
 			step := r.Steps[0]
 			leader, _ := c.Client.Shard(step.Shard).Leader()
 			if i := slices.Index(c.Peers, []string{step.Node, leader.Address}[rand.IntN(2)]); i >= 0 {

@@ -219,7 +219,8 @@ func (u *user) edit(ctx context.Context, _ parley.ConversationID) error {
 func (u *user) read(ctx context.Context, room parley.ConversationID) error {
 	called := time.Now()
 	var page struct{ Last parley.Seq }
-	if err := server.Request(ctx, web, http.MethodGet, fmt.Sprintf("http://%s/v1/conversations/%v/messages?limit=1", u.address, room), u.token, "", &page); err != nil {
+	latest := fmt.Sprintf("http://%s/v1/conversations/%v/messages?limit=1", u.address, room)
+	if err := server.Request(ctx, web, http.MethodGet, latest, u.token, "", &page); err != nil {
 		return fmt.Errorf("read: %w", err)
 	}
 	u.mu.Lock()

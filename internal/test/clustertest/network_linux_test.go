@@ -147,7 +147,8 @@ func callerSocket(conn net.Conn) string {
 	copy(m[28:], from.IP.To4())
 	copy(m[44:], to.IP.To4())
 	binary.NativeEndian.PutUint64(m[64:], math.MaxUint64) // no cookie
-	if _, err = syscall.Write(fd, m[:requestSize]); err == nil {
+	_, err = syscall.Write(fd, m[:requestSize])
+	if err == nil {
 		_, err = syscall.Read(fd, m)
 	}
 	if err != nil || binary.NativeEndian.Uint16(m[4:]) != sockDiagByFamily {

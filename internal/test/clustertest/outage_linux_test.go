@@ -120,7 +120,11 @@ func (c *cluster) outage(l *load, backend caller, events *feed, down, up shard.R
 	before := annREST.fullSync("")
 
 	t.Logf("%s shard %d goes down", time.Now().Format("15:04:05.000"), down.From)
-	others := period{name: fmt.Sprint("in the other shards while shard ", down.From, " was down"), from: time.Now(), rooms: l.roomsOutside(down)}
+	others := period{
+		name:  fmt.Sprint("in the other shards while shard ", down.From, " was down"),
+		from:  time.Now(),
+		rooms: l.roomsOutside(down),
+	}
 	c.kill(victims...)
 	c.must(ann.send(dead, nil))
 	waiting, newDevice := locked(ann, func() *send { return ann.sends[len(ann.sends)-1] }), c.openDevice(bob, address)

@@ -165,7 +165,8 @@ func (c *cluster) interruptRecovery(step string) {
 			Leader: func(ctx context.Context, id shard.ID, method, path string, in, out any) (err error) {
 				body, _ := json.Marshal(in)
 				for err = ctx.Err(); ctx.Err() == nil; peer.Sleep(ctx, 50*time.Millisecond) {
-					if err = server.Request(ctx, c.LeaderClient(id), method, "http://leader"+path, "", string(body), out); err == nil {
+					err = server.Request(ctx, c.LeaderClient(id), method, "http://leader"+path, "", string(body), out)
+					if err == nil {
 						break
 					}
 				}
@@ -335,7 +336,9 @@ func TestRecoverFromBackup(t *testing.T) {
 	c.await("the log to be shipped", func() bool {
 		own, err := c.Client.Order(t.Context(), kept.Peer, peer.Order{})
 		c.must(err)
-		r, err := c.Client.Order(t.Context(), kept.Peer, peer.Order{Restore: &peer.Restore{Range: shards[1], Location: backups, Store: own.Survivors[0].Store, DryRun: true}})
+		r, err := c.Client.Order(t.Context(), kept.Peer, peer.Order{
+			Restore: &peer.Restore{Range: shards[1], Location: backups, Store: own.Survivors[0].Store, DryRun: true},
+		})
 		return err == nil && len(r.Survivors) == 1 && r.Survivors[0].Newest.After(said)
 	})
 	c.kill(victim)
@@ -379,7 +382,8 @@ func TestNewAddresses(t *testing.T) {
 		c.Client = peer.NewClient(c.Peers, credentials)
 		c.await("the plan and the shards to have only the new addresses", func() bool {
 			r := c.plan()
-			return r != nil && len(r.Nodes) == 3 && !slices.ContainsFunc(r.Nodes, func(n placement.Node) bool { return !slices.Contains(c.Peers, n.Address) })
+			return r != nil && len(r.Nodes) == 3 &&
+				!slices.ContainsFunc(r.Nodes, func(n placement.Node) bool { return !slices.Contains(c.Peers, n.Address) })
 		})
 		c.settleShards()
 		texts = append(texts, fmt.Sprint("after ", len(moving)))

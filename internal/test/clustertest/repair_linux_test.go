@@ -82,7 +82,8 @@ func (c *cluster) settleCopies(without ...*node) []placement.State {
 	var r *placement.Report
 	for left := math.MaxInt; left > 0; {
 		c.await("one more shard to have three copies", func() bool {
-			if r = c.plan(); r == nil {
+			r = c.plan()
+			if r == nil {
 				return false
 			}
 			lacking := len(slices.DeleteFunc(slices.Clone(r.Shards), func(s placement.State) bool {

@@ -142,7 +142,8 @@ func (u caller) follow(cursor string) *feed {
 		last := make(map[parley.ConversationID]parley.Seq)
 		for cursor := f.start; peer.Sleep(t.Context(), 250*time.Millisecond); {
 			var p page
-			if err := u.call(t.Context(), "GET /admin/events?types=message.created&limit=1000&wait=1&cursor="+url.QueryEscape(cursor), "", &p); isFinal(err) {
+			err := u.call(t.Context(), "GET /admin/events?types=message.created&limit=1000&wait=1&cursor="+url.QueryEscape(cursor), "", &p)
+			if isFinal(err) {
 				t.Errorf("the feed after %s: %v", cursor, err)
 				return
 			} else if err != nil {

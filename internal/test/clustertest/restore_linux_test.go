@@ -179,7 +179,8 @@ func (d *disaster) restore(nodes int, to time.Time) *cluster {
 			on = c.nodes[nodes-1:]
 		}
 		for _, line := range lines[1:] {
-			if line = strings.TrimSpace(line); line != "sudo systemctl start parley" {
+			line = strings.TrimSpace(line)
+			if line != "sudo systemctl start parley" {
 				d.runLine(c, on, line, to)
 				continue
 			}

@@ -65,7 +65,8 @@ func (c *cluster) settleShards() (shards []placement.State) {
 	c.t.Helper()
 	c.await("the shards to settle", func() bool {
 		r := c.plan()
-		if r == nil || r.Pending || slices.ContainsFunc(r.Shards, func(s placement.State) bool { return len(s.Replicas) != 3 || len(s.Down)+len(s.Joining) > 0 }) {
+		if r == nil || r.Pending ||
+			slices.ContainsFunc(r.Shards, func(s placement.State) bool { return len(s.Replicas) != 3 || len(s.Down)+len(s.Joining) > 0 }) {
 			return false
 		}
 		shards = r.Shards
@@ -162,7 +163,8 @@ func (c *cluster) reportLatency(l *load, p period, counts func(*user) bool) (fas
 		if !counts(s.by) || p.rooms != nil && !slices.Contains(p.rooms, s.room) {
 			continue
 		}
-		if acks = append(acks, s.returned.Sub(s.called)); s.returned.Sub(s.called) > slowest.returned.Sub(slowest.called) {
+		acks = append(acks, s.returned.Sub(s.called))
+		if s.returned.Sub(s.called) > slowest.returned.Sub(slowest.called) {
 			slowest = s
 		}
 		for _, u := range l.users {
@@ -179,7 +181,8 @@ func (c *cluster) reportLatency(l *load, p period, counts func(*user) bool) (fas
 		at := func(percent int) time.Duration { return d[(len(d)-1)*percent/100].Round(time.Millisecond) }
 		return fmt.Sprintf("p50 %v, p99 %v, max %v", at(50), at(99), at(100))
 	}
-	c.t.Logf("%s (%v, %d sends): acknowledged in %s (sent at %s, partition %d); delivered in %s", p.name, p.to.Sub(p.from).Round(100*time.Millisecond),
+	c.t.Logf("%s (%v, %d sends): acknowledged in %s (sent at %s, partition %d); delivered in %s",
+		p.name, p.to.Sub(p.from).Round(100*time.Millisecond),
 		len(acks), describe(acks), slowest.called.Format("15:04:05.000"), partitionOf(slowest.room), describe(deliveries))
 	return deliveries[0]
 }

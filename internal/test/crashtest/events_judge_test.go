@@ -30,15 +30,25 @@ func judgeEvents(c *crowd, judged *verify.Report, events []event) (int, error) {
 		first, duplicate := seen[e.ID]
 		if !duplicate {
 			seen[e.ID], histories[e.Subject] = e, append(histories[e.Subject], e)
-		} else if first.Data.Text, first.Data.Redacted = e.Data.Text, e.Data.Redacted; first != e {
+			continue
+		}
+		first.Data.Text, first.Data.Redacted = e.Data.Text, e.Data.Redacted
+		if first != e {
 			return 0, fmt.Errorf("one ID names two events: %+v and %+v", first, e)
 		}
 	}
 	if len(histories) != len(c.rooms) {
-		return 0, fmt.Errorf("events of %d subjects, but there are %d conversations; without a subject: %+v", len(histories), len(c.rooms), histories[""])
+		return 0, fmt.Errorf("events of %d subjects, but there are %d conversations; without a subject: %+v",
+			len(histories), len(c.rooms), histories[""])
 	}
 	for i := 0; i < len(c.boxes); i += 2 {
-		h := history{boxes: c.boxes[i : i+2], judged: judged, edits: make(map[parley.Seq]int), deleted: make(map[parley.Seq]bool), read: make(map[string]parley.Seq)}
+		h := history{
+			boxes:   c.boxes[i : i+2],
+			judged:  judged,
+			edits:   make(map[parley.Seq]int),
+			deleted: make(map[parley.Seq]bool),
+			read:    make(map[string]parley.Seq),
+		}
 		h.conv, _ = c.boxes[i].conversation(judged)
 		if err := h.judge(histories[c.boxes[i].room.id.String()]); err != nil {
 			return 0, fmt.Errorf("conversation %v: %w", c.boxes[i].room.id, err)
@@ -88,7 +98,8 @@ func (h *history) accepts(e *event) bool {
 	redacted := e.Data.Redacted == "deleted" && e.Data.Text == "" && h.conv.IsGone(seq)
 	switch e.Type {
 	case "parley.message.created.v1":
-		if h.last++; seq != h.last || int(seq) > len(h.conv.Messages) {
+		h.last++
+		if seq != h.last || int(seq) > len(h.conv.Messages) {
 			return false
 		}
 		m, author := h.conv.Messages[seq-1], h.boxes[0]
@@ -99,7 +110,8 @@ func (h *history) accepts(e *event) bool {
 	case "parley.message.edited.v1":
 		h.edits[seq]++
 		return seq <= h.last && !h.deleted[seq] && a != nil &&
-			(a.Deleted || a.Edit != 0 && (h.edits[seq] <= a.Earlier || crc32.Checksum([]byte(e.Data.Text), crc32.MakeTable(crc32.Castagnoli)) == a.Hash))
+			(a.Deleted || a.Edit != 0 && (h.edits[seq] <= a.Earlier ||
+				crc32.Checksum([]byte(e.Data.Text), crc32.MakeTable(crc32.Castagnoli)) == a.Hash))
 	case "parley.message.deleted.v1":
 		again := h.deleted[seq]
 		h.deleted[seq] = true

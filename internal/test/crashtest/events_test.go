@@ -43,7 +43,8 @@ func TestEventsSurviveKills(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("kills %v; %d messages acknowledged, %d repeats, %d rejected", r.kills, r.crowd.figures().acknowledged, r.crowd.figures().repeated, r.crowd.figures().refused)
+	t.Logf("kills %v; %d messages acknowledged, %d repeats, %d rejected",
+		r.kills, r.crowd.figures().acknowledged, r.crowd.figures().repeated, r.crowd.figures().refused)
 	for name, read := range map[string]func() ([]event, error){"webhook": r.receiver.events, "Kafka": r.kafkaEvents} {
 		events, err := read()
 		if err != nil {
@@ -75,7 +76,8 @@ func startEventRig(t *testing.T) *eventRig {
 		t.Fatal(err)
 	}
 	r := &eventRig{crowd: c, receiver: &receiver{dir: dir, port: strconv.Itoa(port)}, kills: make(map[string]int)}
-	if r.broker, err = kafkatest.Start(t.TempDir()); err != nil {
+	r.broker, err = kafkatest.Start(t.TempDir())
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
@@ -149,7 +151,8 @@ func (r *eventRig) kafkaEvents() ([]event, error) {
 	records, err := r.broker.Read("events")
 	events := make([]event, len(records))
 	for i := 0; i < len(records) && err == nil; i++ {
-		if err = json.Unmarshal([]byte(records[i].Value), &events[i]); err == nil && records[i].Key != events[i].Subject {
+		err = json.Unmarshal([]byte(records[i].Value), &events[i])
+		if err == nil && records[i].Key != events[i].Subject {
 			err = fmt.Errorf("record %s has the key %q", records[i].Value, records[i].Key)
 		}
 	}

@@ -114,7 +114,8 @@ func TestComposeCluster(t *testing.T) {
 		c := container{s.Hostname, s.Environment, make(map[string]string), []string{"/readyz"}}
 		for _, volume := range s.Volumes {
 			name, mount, _ := strings.Cut(volume, ":")
-			if c.volumes[mount] = compose.Volumes[name]; c.volumes[mount] == "" {
+			c.volumes[mount] = compose.Volumes[name]
+			if c.volumes[mount] == "" {
 				t.Fatalf("the volume %s is not declared", name)
 			}
 		}

@@ -18,7 +18,8 @@ func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 func run(m *testing.M) int {
 	var err error
-	if binary, err = server.Binary(); err != nil {
+	binary, err = server.Binary()
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}

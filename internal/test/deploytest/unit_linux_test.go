@@ -73,7 +73,8 @@ func startUnit(t *testing.T, config, etc string, readWritePaths ...string) *serv
 	t.Helper()
 	unit := map[string]string{}
 	for _, m := range regexp.MustCompile(`(?m)^(\w+)=(.*)$`).FindAllStringSubmatch(readFile(t, "../../../deploy/systemd/parley.service"), -1) {
-		if unit[m[1]] = m[2]; !slices.Contains(knownDirectives, m[1]) {
+		unit[m[1]] = m[2]
+		if !slices.Contains(knownDirectives, m[1]) {
 			t.Fatalf("the unit has %s; apply it in confine, and add it to knownDirectives", m[1])
 		}
 	}
@@ -134,7 +135,8 @@ func confine(families, writable, command []string) error {
 	filter = append(filter,
 		unix.SockFilter{Code: result, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EAFNOSUPPORT)},
 		unix.SockFilter{Code: result, K: unix.SECCOMP_RET_ALLOW})
-	if err = errors.Join(err, unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)); err != nil {
+	err = errors.Join(err, unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0))
+	if err != nil {
 		return fmt.Errorf("confine: %w", err)
 	}
 	program := &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}

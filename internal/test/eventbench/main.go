@@ -35,14 +35,19 @@ type benchmark struct {
 }
 
 func (b *benchmark) measure(parts []string) (err error) {
-	if b.dir, err = os.MkdirTemp("", "parley-eventbench"); err != nil {
+	b.dir, err = os.MkdirTemp("", "parley-eventbench")
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
 	closed, err := child.FreePort()
 	secret := filepath.Join(b.dir, "secret")
 	err = errors.Join(err, os.WriteFile(secret, []byte("whsec_"+strings.Repeat("AAAA", 8)), 0o600))
-	b.deadSinks = []string{fmt.Sprint("--kafka-brokers=127.0.0.1:", closed), fmt.Sprint("--webhook-url=http://127.0.0.1:", closed), "--webhook-secret-file=" + secret}
+	b.deadSinks = []string{
+		fmt.Sprint("--kafka-brokers=127.0.0.1:", closed),
+		fmt.Sprint("--webhook-url=http://127.0.0.1:", closed),
+		"--webhook-secret-file=" + secret,
+	}
 	all := map[string]func() error{"cpu": b.cpu, "latency": b.latency, "kafka": b.kafka, "memory": b.memory}
 	for i := 0; i < len(parts) && err == nil; i++ {
 		if all[parts[i]] == nil {
@@ -63,7 +68,8 @@ func (b *benchmark) cpu() error {
 
 func (b *benchmark) latency() error {
 	fmt.Println("5,000 messages/s, without sinks and with a webhook and Kafka that are down")
-	return b.compare("users: 1000\nconversations: [{members: 2, count: 10000}]\nwarmup: 2s\nrate: 5000\nduration: 10s", b.deadSinks, "ack_ms_p50", "ack_ms_p99")
+	return b.compare("users: 1000\nconversations: [{members: 2, count: 10000}]\nwarmup: 2s\nrate: 5000\nduration: 10s",
+		b.deadSinks, "ack_ms_p50", "ack_ms_p99")
 }
 
 // compare prints metrics of interleaved runs without and with flags.
@@ -73,7 +79,8 @@ func (b *benchmark) compare(load string, flags []string, metrics ...string) erro
 		var runs [2]*run
 		for _, side := range []int{pair % 2, 1 - pair%2} {
 			var err error
-			if runs[side], err = b.run(load, [][]string{nil, flags}[side]); err != nil {
+			runs[side], err = b.run(load, [][]string{nil, flags}[side])
+			if err != nil {
 				return err
 			}
 		}

@@ -78,7 +78,8 @@ func (u *user) handle(e client.Event) error {
 		if e.Draft.Status == client.Failed {
 			return fmt.Errorf("a message failed with %w", e.Draft.Code)
 		}
-		if u.acked++; u.acked > 1 {
+		u.acked++
+		if u.acked > 1 {
 			u.pause = max(u.pause, time.Since(u.lastAck))
 		}
 		u.lastAck = time.Now()
@@ -87,7 +88,8 @@ func (u *user) handle(e client.Event) error {
 			if m.Kind != parley.KindText {
 				continue
 			}
-			if u.received[m.From]++; m.Text() != strconv.Itoa(u.received[m.From]) {
+			u.received[m.From]++
+			if m.Text() != strconv.Itoa(u.received[m.From]) {
 				return fmt.Errorf("message %d of %s is %q", u.received[m.From], m.From, m.Text())
 			}
 		}

@@ -63,10 +63,12 @@ func start(dir string, secure bool) (*Broker, error) {
 	}
 	b := &Broker{dir: dir, jars: jars}
 	for range 3 { // another process may take a port first
-		if err = b.format(secure); err != nil {
+		err = b.format(secure)
+		if err != nil {
 			break
 		}
-		if err = b.Restart(); err == nil {
+		err = b.Restart()
+		if err == nil {
 			return b, nil
 		} else if !strings.Contains(err.Error(), "Address already in use") {
 			break
@@ -108,11 +110,13 @@ func (b *Broker) format(secure bool) error {
 		if err != nil {
 			return err
 		}
-		if name, address := names[len(urls)], fmt.Sprintf("127.0.0.1:%d", port); !slices.Contains(slices.Collect(maps.Values(b.listeners)), address) {
+		name, address := names[len(urls)], fmt.Sprintf("127.0.0.1:%d", port)
+		if !slices.Contains(slices.Collect(maps.Values(b.listeners)), address) {
 			b.listeners[name], urls = address, append(urls, name+"://"+address)
 		}
 	}
-	text += fmt.Sprintf("listeners=%s\ncontroller.quorum.voters=1@%s\nlog.dirs=%s\n", strings.Join(urls, ","), b.listeners["CONTROLLER"], b.path("data"))
+	text += fmt.Sprintf("listeners=%s\ncontroller.quorum.voters=1@%s\nlog.dirs=%s\n",
+		strings.Join(urls, ","), b.listeners["CONTROLLER"], b.path("data"))
 	if err := os.WriteFile(b.path("server.properties"), []byte(text), 0o600); err != nil {
 		return err
 	}
@@ -146,11 +150,13 @@ func (b *Broker) Restart() error {
 	}
 	p := b.java("kafka.Kafka", b.path("server.properties"))
 	p.Stdout, p.Stderr = log, log
-	if b.ended, err = child.Start(p); err == nil {
+	b.ended, err = child.Start(p)
+	if err == nil {
 		b.process = p.Process
 		err = b.waitReady()
 	}
-	if err = errors.Join(err, log.Close()); err != nil {
+	err = errors.Join(err, log.Close())
+	if err != nil {
 		output, _ := os.ReadFile(log.Name()) // only for the message
 		return errors.Join(fmt.Errorf("start Kafka on %s: %w\n%s", b.Address(), err, output), b.Kill())
 	}
@@ -178,7 +184,8 @@ func (b *Broker) Kill() error {
 	}
 	err := b.process.Kill()
 	<-b.ended
-	if b.process = nil; errors.Is(err, os.ErrProcessDone) {
+	b.process = nil
+	if errors.Is(err, os.ErrProcessDone) {
 		return nil
 	}
 	return err

@@ -25,7 +25,8 @@ func (s *instance) prepareCluster() (err error) {
 	if shards == 0 {
 		return nil
 	}
-	if s.cluster, err = server.NewCluster(s.dir); err != nil {
+	s.cluster, err = server.NewCluster(s.dir)
+	if err != nil {
 		return err
 	}
 	l := &layout{Shards: shards, Credentials: s.cluster.Credentials, Media: s.cluster.Media}
@@ -44,10 +45,17 @@ func serveCluster(ctx context.Context, c node.Config, l *layout) (err error) {
 	ended := make(chan error, len(l.Peers))
 	for i, address := range l.Peers {
 		c.Data, c.Listen, c.Logger = l.Data[i], l.Addresses[i], logger.With("node", i+1)
-		if c.Media.Store, err = store.Open(l.Media); err != nil {
+		c.Media.Store, err = store.Open(l.Media)
+		if err != nil {
 			return err
 		}
-		r, err := node.OpenReplica(node.ReplicaConfig{Config: c, ClusterListen: address, Peers: l.Peers, Shards: l.Shards, Credentials: l.Credentials})
+		r, err := node.OpenReplica(node.ReplicaConfig{
+			Config:        c,
+			ClusterListen: address,
+			Peers:         l.Peers,
+			Shards:        l.Shards,
+			Credentials:   l.Credentials,
+		})
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,8 @@ var episodes = []func(*episode){
 // twoUsers returns connected devices of two users, or nil if it drew the same user twice.
 func (p *play) twoUsers() (a, b *device) {
 	here := p.present()
-	if a, b = here[p.rng.IntN(len(here))], here[p.rng.IntN(len(here))]; a.user == b.user {
+	a, b = here[p.rng.IntN(len(here))], here[p.rng.IntN(len(here))]
+	if a.user == b.user {
 		return nil, nil
 	}
 	return a, b
@@ -25,7 +26,8 @@ func (p *play) twoUsers() (a, b *device) {
 
 func (p *play) playEpisode() error {
 	e := &episode{play: p}
-	if e.a, e.b = p.twoUsers(); e.a != nil {
+	e.a, e.b = p.twoUsers()
+	if e.a != nil {
 		episodes[p.rng.IntN(len(episodes))](e)
 	}
 	return e.err
@@ -71,7 +73,13 @@ func removing(c *conversation, name string) *wire.Request {
 }
 
 func (p *play) sending(d *device, c *conversation) *wire.Request {
-	return &wire.Request{Send: &wire.Send{Conversation: c.id, Stream: d.stream, Number: d.numbers[string(c.id)] + 1, Kind: wire.Kind_KIND_TEXT, Text: p.signature(d.user)}}
+	return &wire.Request{Send: &wire.Send{
+		Conversation: c.id,
+		Stream:       d.stream,
+		Number:       d.numbers[string(c.id)] + 1,
+		Kind:         wire.Kind_KIND_TEXT,
+		Text:         p.signature(d.user),
+	}}
 }
 
 func (p *play) reacting(d *device, c *conversation, seq uint64) *wire.Request {
@@ -123,7 +131,9 @@ func (e *episode) blockPeer() {
 	e.do(e.a, blocking(e.b.user, true))
 	e.maybe(e.b, &wire.Request{Edit: &wire.Edit{Conversation: c.id, Seq: seq, Text: e.signature(e.b.user)}})
 	e.maybe(e.b, e.reacting(e.b, c, seq))
-	e.maybe(e.b, &wire.Request{Delete: &wire.Delete{Conversation: c.id, ForEveryone: true, Ranges: []*wire.SeqRange{{From: seq - 1, To: seq - 1}}}})
+	e.maybe(e.b, &wire.Request{
+		Delete: &wire.Delete{Conversation: c.id, ForEveryone: true, Ranges: []*wire.SeqRange{{From: seq - 1, To: seq - 1}}},
+	})
 	e.maybe(e.a, &wire.Request{Prefer: &wire.Prefer{Conversation: c.id, Pin: new(true)}})
 	e.then(func() error { return e.comesToShow(e.a) })
 	switch e.rng.IntN(4) {

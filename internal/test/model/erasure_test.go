@@ -149,7 +149,9 @@ func (p *play) erase(d *device) error {
 		}
 	}
 	p.forget(d.user)
-	p.secrets = append(p.secrets, secret{text: d.user, until: d.user, what: "an erased user"}, secret{text: u.nameMark(), what: "an erased user's name"})
+	p.secrets = append(p.secrets,
+		secret{text: d.user, until: d.user, what: "an erased user"},
+		secret{text: u.nameMark(), what: "an erased user's name"})
 	if messages {
 		p.secrets = append(p.secrets, secret{text: u.textMark(), what: "an erased user's text"})
 	}
@@ -217,7 +219,8 @@ func (s *instance) erase(name string, messages bool) error {
 		if result.Kept > 0 {
 			return fmt.Errorf("the erasure of %s kept %d messages", name, result.Kept)
 		}
-		if cursor = result.Cursor; cursor == "" {
+		cursor = result.Cursor
+		if cursor == "" {
 			return nil
 		}
 	}

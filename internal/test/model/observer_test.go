@@ -33,7 +33,8 @@ func (p *play) actUnobserved() error {
 	// Like a mute or a pin, a block counts as a change of a conversation that both users have.
 	// Ending it marks the messages in between as read.
 	return p.unobserved(actor, observer, block, func(s *wire.State) {
-		if s.Version, s.Changed = 0, 0; len(block) > 1 {
+		s.Version, s.Changed = 0, 0
+		if len(block) > 1 {
 			s.Peer.Delivered, s.Peer.Read = 0, 0
 		}
 	})

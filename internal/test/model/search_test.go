@@ -127,8 +127,10 @@ func (p *play) search(d *device, q *wire.SearchMessages, parts []string, between
 		for _, hit := range page.Hits {
 			got = append(got, p.hitLine(hit.Message.Conversation, hit.Message, hit.Text))
 		}
-		if q.Cursor = page.Cursor; between != nil {
-			if err, between = between(), nil; err != nil {
+		q.Cursor = page.Cursor
+		if between != nil {
+			err, between = between(), nil
+			if err != nil {
 				return err
 			}
 		}

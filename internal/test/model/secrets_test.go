@@ -59,13 +59,15 @@ var signatures = regexp.MustCompile(`\(by \d+:\d+\)`)
 // keepFromBlocker makes a secret of what a blocked user has just written. Edits and reactions
 // appear when the block ends; messages never do. It precedes the model's own step.
 func (p *play) keepFromBlocker(by string, q *wire.Request, got *wire.ServerMessage) {
-	c := p.world.find(slices.Concat(q.Send.GetConversation(), q.Edit.GetConversation(), q.FinishText.GetConversation(), q.React.GetConversation()))
+	id := slices.Concat(q.Send.GetConversation(), q.Edit.GetConversation(), q.FinishText.GetConversation(), q.React.GetConversation())
+	c := p.world.find(id)
 	if c == nil || got.Error != nil || !c.isDirect() || !p.world.users[c.peer(by)].blocks[by] {
 		return
 	}
 	until := blockOf(c.peer(by), by)
 	if q.Send != nil {
-		if until = ""; got.Sent.Seq <= c.last() {
+		until = ""
+		if got.Sent.Seq <= c.last() {
 			return // a repeat
 		}
 	}

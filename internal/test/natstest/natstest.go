@@ -42,10 +42,12 @@ func Start(dir string, roundTrip time.Duration, settings ...string) (_ *Regions,
 		gateway, err2 := child.FreePort()
 		clients[i], gateways[i] = fmt.Sprint("127.0.0.1:", client), fmt.Sprint("127.0.0.1:", gateway)
 		r.URLs[i] = "nats://" + clients[i]
-		if r.links[i], err = openLink(gateways[i], roundTrip/2); err != nil {
+		r.links[i], err = openLink(gateways[i], roundTrip/2)
+		if err != nil {
 			return nil, err
 		}
-		if r.stops = append(r.stops, r.links[i].close); err1 != nil || err2 != nil {
+		r.stops = append(r.stops, r.links[i].close)
+		if err1 != nil || err2 != nil {
 			return nil, errors.Join(err1, err2)
 		}
 	}

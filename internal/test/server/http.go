@@ -43,7 +43,8 @@ func Request(ctx context.Context, client *http.Client, method, url, token, body 
 		return err
 	}
 	text, err := io.ReadAll(response.Body)
-	if err = errors.Join(err, response.Body.Close()); err != nil {
+	err = errors.Join(err, response.Body.Close())
+	if err != nil {
 		return err
 	}
 	if response.StatusCode >= http.StatusMultipleChoices {

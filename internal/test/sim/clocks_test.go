@@ -95,7 +95,8 @@ func (r *clockRun) run() error {
 	defer func() { _ = r.kill(r.service) }()
 	err := r.populate()
 	for i := 0; i < 150 && err == nil; i++ {
-		if err = r.act(); err != nil {
+		err = r.act()
+		if err != nil {
 			err = fmt.Errorf("step %d, with the clock wrong by %v: %w", i, r.skew, err)
 		}
 	}
@@ -130,7 +131,8 @@ func (r *clockRun) open() error {
 func (r *clockRun) populate() (err error) {
 	ctx := context.Background()
 	for i, who := range []*parley.Identity{&r.ann, &r.bob} {
-		if *who, err = r.service.Enter(ctx, parley.DefaultTenant, fmt.Sprint("user", i), [16]byte{}); err != nil {
+		*who, err = r.service.Enter(ctx, parley.DefaultTenant, fmt.Sprint("user", i), [16]byte{})
+		if err != nil {
 			return err
 		}
 	}
@@ -184,7 +186,8 @@ func (r *clockRun) settle() error {
 }
 
 func (r *clockRun) setClock(skew time.Duration) {
-	if r.skew = skew; skew == 0 {
+	r.skew = skew
+	if skew == 0 {
 		r.wrongFor = 0
 	}
 	r.monitor.Check()

@@ -47,7 +47,8 @@ func (g *guests) erase(ctx context.Context, s *chat.Service) error {
 	if !g.heard(err) {
 		return err
 	}
-	if x.saved = *x.eraser; !done {
+	x.saved = *x.eraser
+	if !done {
 		return nil
 	}
 	if err := s.Erase(ctx, x.user, x.messages); !g.heard(err) {

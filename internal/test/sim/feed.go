@@ -102,12 +102,14 @@ func (f *feed) start(node *chat.Service) error {
 	if n := len(f.s.model.Outbox.Epochs); n > 0 && len(state.Epochs) == n+1 && state.Epochs[n].Incarnation == node.Engine().Incarnation() {
 		state.Epochs = state.Epochs[:n] // Open has begun the epoch of a new incarnation
 	}
-	if want := f.s.model.Outbox; fmt.Sprint(state.Trimmed, state.Epochs, len(state.Consumers)) != fmt.Sprint(want.Trimmed, want.Epochs, len(want.Consumers)) {
+	want := f.s.model.Outbox
+	if fmt.Sprint(state.Trimmed, state.Epochs, len(state.Consumers)) != fmt.Sprint(want.Trimmed, want.Epochs, len(want.Consumers)) {
 		return fmt.Errorf("the node's outbox has %+v, the model's %+v", state, want)
 	}
 	for i := range f.consumers {
 		c := &f.consumers[i]
-		if c.position, _ = state.PositionOf(consumerName(i)); c.saved != nil && !slices.Contains(c.saved, c.position) {
+		c.position, _ = state.PositionOf(consumerName(i))
+		if c.saved != nil && !slices.Contains(c.saved, c.position) {
 			return fmt.Errorf("%s is at position %d, expected one of %v", consumerName(i), c.position, c.saved)
 		}
 	}
@@ -141,7 +143,8 @@ func (f *feed) read(at *chat.Position, limit int, applied chat.Position) error {
 	f.s.trace.add("outbox: %d changes after position %d, gap to %d", len(changes), r.after, r.gap)
 	r.from = f.s.clock.Load()
 	r.contents, err = (&chat.Resolver{Service: f.service}).Resolve(context.Background(), changes)
-	if r.to = f.s.clock.Load(); !f.heard(err) {
+	r.to = f.s.clock.Load()
+	if !f.heard(err) {
 		r.contents = nil
 	}
 	f.readings = append(f.readings, r)
@@ -196,7 +199,8 @@ func (f *feed) step() error {
 func (f *feed) turn(ctx context.Context) error {
 	err := f.outbox().SetEnabled(ctx, f.wanted)
 	f.s.trace.add("outbox: on=%v: %v", f.wanted, err)
-	if f.switched = f.heard(err); !f.switched {
+	f.switched = f.heard(err)
+	if !f.switched {
 		return err
 	}
 	if state := f.outbox().State(); f.wanted && state.IncarnationAt(^chat.Position(0)) != f.service.Engine().Incarnation() {
@@ -215,7 +219,8 @@ func (f *feed) consume(ctx context.Context, i int) error {
 	if c.saved != nil {
 		c.saved = append(c.saved, c.position)
 	}
-	if err = f.outbox().SavePosition(ctx, consumerName(i), c.position); f.heard(err) {
+	err = f.outbox().SavePosition(ctx, consumerName(i), c.position)
+	if f.heard(err) {
 		c.saved = []chat.Position{c.position}
 		f.count("positions saved", 1)
 	}
@@ -260,7 +265,11 @@ func (f *feed) expire(ctx context.Context) error {
 	}
 	f.sends++
 	r, err := f.service.Send(ctx, by, parley.Draft{
-		Conversation: f.ephemeral, Stream: parley.StreamID(f.sends << 32), Number: 1, Kind: parley.KindText, Body: fmt.Append(nil, "ephemeral ", f.sends),
+		Conversation: f.ephemeral,
+		Stream:       parley.StreamID(f.sends << 32),
+		Number:       1,
+		Kind:         parley.KindText,
+		Body:         fmt.Append(nil, "ephemeral ", f.sends),
 	})
 	if f.heard(err) && f.s.rng.IntN(2) == 0 {
 		err = f.service.Edit(ctx, by, f.ephemeral, r.Seq, fmt.Append(nil, "edited ", f.sends))

@@ -34,7 +34,12 @@ func (f *feed) check(report *verify.Report) error {
 			return fmt.Errorf("outbox, read after position %d: %w", r.after, err)
 		}
 	}
-	for what, n := range map[string]int{"refused commands": o.refused, "repeated commands": o.unchanged, "commands while off": o.unreported, "changes": len(o.changes)} {
+	for what, n := range map[string]int{
+		"refused commands":   o.refused,
+		"repeated commands":  o.unchanged,
+		"commands while off": o.unreported,
+		"changes":            len(o.changes),
+	} {
 		f.count(what, n-f.s.figures.Outbox[what]) // the oracle counts from the first life on
 	}
 	return f.checkSnapshot(o)
@@ -43,7 +48,9 @@ func (f *feed) check(report *verify.Report) error {
 // checkState compares the log, the rows and what was acknowledged.
 func (f *feed) checkState(o *oracle, stored *verify.Model) error {
 	state := &o.model.Outbox
-	if log, rows := fmt.Sprint(state.Trimmed, state.Epochs, state.Consumers), fmt.Sprint(stored.Outbox.Trimmed, stored.Outbox.Epochs, stored.Outbox.Consumers); log != rows {
+	log := fmt.Sprint(state.Trimmed, state.Epochs, state.Consumers)
+	rows := fmt.Sprint(stored.Outbox.Trimmed, stored.Outbox.Epochs, stored.Outbox.Consumers)
+	if log != rows {
 		return fmt.Errorf("outbox: the whole log gives %s, but the rows and the rest of the log give %s", log, rows)
 	}
 	if trimmed := chat.Position(state.Trimmed); trimmed < f.trimLogged || trimmed > f.trimAsked {
@@ -52,7 +59,8 @@ func (f *feed) checkState(o *oracle, stored *verify.Model) error {
 	for p := range parley.PartitionID(partitions) {
 		// After a fault, an earlier switch with an unknown outcome can be applied late.
 		if f.switched && !f.s.excuses() && state.On[p] != f.wanted || state.On[p] != stored.Outbox.On[p] {
-			return fmt.Errorf("outbox: partition %d has on=%v in the log and %v in the rows; %v was asked for", p, state.On[p], stored.Outbox.On[p], f.wanted)
+			return fmt.Errorf("outbox: partition %d has on=%v in the log and %v in the rows; %v was asked for",
+				p, state.On[p], stored.Outbox.On[p], f.wanted)
 		}
 	}
 	for _, r := range f.s.rooms {

@@ -60,7 +60,8 @@ func (g *groups) checkSend(ctx context.Context, s *chat.Service, d *device, used
 	for _, l := range g.commitOf(group.Latest.Handshake).leaves {
 		member := slices.ContainsFunc(members, func(m chat.Member) bool { return m.User == l.User })
 		if !member || g.revoked[l.Key] {
-			return g.violated("%v: a message was accepted that device %x of user %v can read (member=%v, revoked=%v)", c, l.Device, l.User, member, g.revoked[l.Key])
+			return g.violated("%v: a message was accepted that device %x of user %v can read (member=%v, revoked=%v)",
+				c, l.Device, l.User, member, g.revoked[l.Key])
 		}
 	}
 	g.count("messages")
@@ -114,8 +115,10 @@ func (g *groups) compare(ctx context.Context, s *chat.Service, m *verify.Model) 
 		}
 		h := group.Latest.Handshake
 		q := g.commitOf(h)
-		if acknowledged := g.epochs[q.id()]; acknowledged != nil && acknowledged != q || int(h.Count) != len(e.Epochs) || h.Epoch != e.Epoch.Number || h.Roster != e.RosterDigest() {
-			return fmt.Errorf("%v: the newest handshake is %+v, which is not the acknowledged one, or not that of the model's %+v", c, *h, e.GroupState)
+		if acknowledged := g.epochs[q.id()]; acknowledged != nil && acknowledged != q ||
+			int(h.Count) != len(e.Epochs) || h.Epoch != e.Epoch.Number || h.Roster != e.RosterDigest() {
+			return fmt.Errorf("%v: the newest handshake is %+v, which is not the acknowledged one, or not that of the model's %+v",
+				c, *h, e.GroupState)
 		}
 	}
 	return nil

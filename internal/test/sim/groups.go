@@ -134,7 +134,8 @@ func (g *groups) encrypt(ctx context.Context, s *chat.Service, d *device) error 
 		return err
 	}
 	g.use(c)
-	if err = (chat.Groups{Service: s}).Encrypt(ctx, d.Identity, c); g.heard(err) {
+	err = chat.Groups{Service: s}.Encrypt(ctx, d.Identity, c)
+	if g.heard(err) {
 		g.encrypted = append(g.encrypted, c)
 	}
 	return err
@@ -151,7 +152,8 @@ func (g *groups) build(d *device, c parley.ConversationID, group *chat.Group) *c
 	} else {
 		before := g.commitOf(group.Latest.Handshake)
 		q.Type, q.Group, q.Epoch, q.Commit.Commit = chat.HandshakeCommit, before.Group, before.Epoch+1, part
-		if q.leaves = slices.Clone(before.leaves); !slices.Contains(q.leaves, d.key()) {
+		q.leaves = slices.Clone(before.leaves)
+		if !slices.Contains(q.leaves, d.key()) {
 			q.Type = chat.HandshakeJoin
 		} else if !g.chance(6) { // or else the group must stay stale
 			q.Remove = group.Remove

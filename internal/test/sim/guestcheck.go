@@ -30,7 +30,8 @@ func (g *guests) check(m *verify.Model) error {
 		for _, u := range g.users {
 			_, reads := marksOf(conv, u.User)
 			if want, ok := g.bans[membership{id, u.User}]; ok && (conv.Banned[u.User] != want || want && reads) {
-				return fmt.Errorf("%v: user %v has banned=%v and reads=%v, but banned=%v was acknowledged", id, u.User, conv.Banned[u.User], reads, want)
+				return fmt.Errorf("%v: user %v has banned=%v and reads=%v, but banned=%v was acknowledged",
+					id, u.User, conv.Banned[u.User], reads, want)
 			}
 		}
 	}
@@ -66,7 +67,8 @@ func (g *guests) compare(ctx context.Context, s *chat.Service, m *verify.Model) 
 			return fmt.Errorf("bans of %v: %w", id, err)
 		}
 		got := fmt.Sprint(c.Last, c.Policy, c.Timer, len(bans), []string{c.Title, c.Description, c.Metadata, c.ExternalID})
-		want := fmt.Sprint(len(conv.Messages), conv.Policy, time.Duration(conv.Timer)*time.Second, len(conv.Banned), []string{conv.Title, conv.Description, conv.Metadata, conv.ExternalID})
+		want := fmt.Sprint(len(conv.Messages), conv.Policy, time.Duration(conv.Timer)*time.Second, len(conv.Banned),
+			[]string{conv.Title, conv.Description, conv.Metadata, conv.ExternalID})
 		if got != want {
 			return fmt.Errorf("%v: the node has %s, the model %s", id, got, want)
 		}

@@ -62,7 +62,8 @@ type patient struct {
 
 // Err implements context.Context.
 func (p *patient) Err() error {
-	if p.calls++; p.calls > 100 {
+	p.calls++
+	if p.calls > 100 {
 		return parley.Overloaded
 	}
 	return nil

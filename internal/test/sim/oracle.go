@@ -162,7 +162,8 @@ func (o *oracle) track(c *verify.Command, record []byte, x *expected) bool {
 	conv, id := o.model.Conversations[x.Conversation], messageID{x.Conversation, x.Seq}
 	switch b := c.Body.(type) {
 	case *verify.Send:
-		if x.text = record[len(record)-b.Size:]; x.Seq > 0 {
+		x.text = record[len(record)-b.Size:]
+		if x.Seq > 0 {
 			o.messages[id] = &lifetime{}
 			if conv.Timer > 0 {
 				o.messages[id].expires = c.Time + int64(conv.Timer)*1_000_000
@@ -219,7 +220,8 @@ func describe(c *verify.Command) chat.Change {
 		x = in(chat.MessagesExpired, b.Conversation, nobody, nobody, b.From)
 	case *verify.React:
 		x = in(chat.ReactionRemoved, b.Conversation, b.Actor, nobody, b.Seq)
-		if x.Emoji = b.Emoji; b.Emoji != "" {
+		x.Emoji = b.Emoji
+		if b.Emoji != "" {
 			x.Type = chat.ReactionAdded
 		}
 	case *verify.Unreact:

@@ -63,7 +63,8 @@ func (p *pushes) step(ctx context.Context) error {
 		after[d], err = a.Address, p.addresses.Set(ctx, by, chat.Device{ID: d.device}, a)
 	}
 	for changed, address := range after {
-		if p.known[changed] = address; err != nil || p.w.off {
+		p.known[changed] = address
+		if err != nil || p.w.off {
 			delete(p.known, changed)
 		}
 	}

@@ -116,7 +116,8 @@ func TestPartialUpgrade(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err = engine.RequireRules(e, 2); err == nil {
+	err = engine.RequireRules(e, 2)
+	if err == nil {
 		_, err = e.AppendWait(t.Context(), engine.Command{Partition: 3, Kind: 31, Version: 1, Body: binary.LittleEndian.AppendUint32(nil, 2)})
 	}
 	if err := errors.Join(err, e.Close(), s.judge()); err != nil || upgraded(s.model) != 1 {

@@ -19,7 +19,8 @@ const snapshotDir = "snapshot"
 func (f *feed) takeSnapshot(ctx context.Context) error {
 	snapshot, err := f.service.Engine().Snapshot(ctx, snapshotDir)
 	f.s.trace.add("snapshot at record %d: %v", snapshot.Record, err)
-	if f.snapshot = (&engine.Snapshot{}); f.heard(err) {
+	f.snapshot = &engine.Snapshot{}
+	if f.heard(err) {
 		f.snapshot = &snapshot
 	}
 	return err
@@ -28,7 +29,8 @@ func (f *feed) takeSnapshot(ctx context.Context) error {
 // checkSnapshot restores the snapshot that has survived the end of the life, and removes it.
 func (f *feed) checkSnapshot(o *oracle) error {
 	s, snapshot := f.s, f.snapshot
-	if f.snapshot = nil; snapshot == nil {
+	f.snapshot = nil
+	if snapshot == nil {
 		return nil
 	}
 	if snapshot.Record > 0 {

@@ -19,7 +19,8 @@ type file struct {
 
 func (f *file) Read(b []byte) (int, error) {
 	n, err := f.ReadAt(b, f.at)
-	if f.at += int64(n); n > 0 {
+	f.at += int64(n)
+	if n > 0 {
 		return n, nil
 	}
 	return 0, err

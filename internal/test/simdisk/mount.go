@@ -79,7 +79,8 @@ func (m *Mount) Find(name string) (*Inode, error) {
 		if part == "." || part == "" {
 			continue
 		}
-		if n = n.Names[part]; n == nil {
+		n = n.Names[part]
+		if n == nil {
 			return nil, &os.PathError{Op: "open", Path: name, Err: os.ErrNotExist}
 		}
 	}

@@ -28,7 +28,8 @@ func run(m *testing.M) int {
 	plain = &target{server.Serve(filepath.Join(dir, "plain"))}
 	compressing = &target{server.Serve(filepath.Join(dir, "compressing"), "--compression")}
 	code := 1
-	if err = errors.Join(plain.Start(), compressing.Start()); err == nil {
+	err = errors.Join(plain.Start(), compressing.Start())
+	if err == nil {
 		code = m.Run()
 		err = errors.Join(plain.stop(), compressing.stop())
 	}

@@ -182,7 +182,8 @@ var ascii = func() (folds [utf8.RuneSelf]byte) {
 // appendFold appends the fold of text to dst, which has the fold of the text before it.
 func appendFold(dst, text []byte) []byte {
 	for {
-		if dst, text = appendShort(dst, text); len(text) == 0 {
+		dst, text = appendShort(dst, text)
+		if len(text) == 0 {
 			return dst
 		}
 		r, size := utf8.DecodeRune(text)
@@ -190,7 +191,8 @@ func appendFold(dst, text []byte) []byte {
 		if b == nil {
 			b = buildBlock(r >> 8)
 		}
-		if text = text[size:]; b[r&255] != nil {
+		text = text[size:]
+		if b[r&255] != nil {
 			dst = appendSteps(dst, b[r&255])
 		} else {
 			dst = utf8.AppendRune(dst, r)
@@ -211,7 +213,8 @@ func appendShort(dst, text []byte) (_, rest []byte) {
 			if n > 0 {
 				last = dst[n-1]
 			}
-			if dst[n] = folded; (folded^' ')|(last^' ') != 0 {
+			dst[n] = folded
+			if (folded^' ')|(last^' ') != 0 {
 				n++
 			}
 			i++
@@ -222,7 +225,8 @@ func appendShort(dst, text []byte) (_, rest []byte) {
 		if c >= 0xc2 && c < 0xe0 && i+1 < len(text) && text[i+1]&0xc0 == 0x80 {
 			r = c&0x1f<<6 | uint32(text[i+1]&0x3f)
 		} else if c&0xf0 == 0xe0 && i+2 < len(text) && text[i+1]&0xc0 == 0x80 && text[i+2]&0xc0 == 0x80 {
-			if r, size = c&0xf<<12|uint32(text[i+1]&0x3f)<<6|uint32(text[i+2]&0x3f), 3; r < 0x800 {
+			r, size = c&0xf<<12|uint32(text[i+1]&0x3f)<<6|uint32(text[i+2]&0x3f), 3
+			if r < 0x800 {
 				break
 			}
 		} else {

@@ -52,7 +52,8 @@ func New(query string) (*Matcher, error) {
 		return nil, fmt.Errorf("%w: the query is empty", parley.BadRequest)
 	}
 	if len(m.parts) > PartsMax {
-		return nil, fmt.Errorf("%w: the query has %d parts, and the limit is %d; put a phrase in double quotes", parley.BadRequest, len(m.parts), PartsMax)
+		return nil, fmt.Errorf("%w: the query has %d parts, and the limit is %d; put a phrase in double quotes",
+			parley.BadRequest, len(m.parts), PartsMax)
 	}
 	return m, nil
 }

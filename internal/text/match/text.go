@@ -39,7 +39,8 @@ func appendAttached(dst, data []byte) []byte {
 	}
 	dst = append(dst, unquote(caption)...)
 	for _, name := range names {
-		if name = unquote(name); len(name) > 0 && len(dst) > 0 {
+		name = unquote(name)
+		if len(name) > 0 && len(dst) > 0 {
 			dst = append(dst, '\n')
 		}
 		dst = append(dst, name...)
@@ -55,7 +56,8 @@ func fileNames(files []byte) (names [parley.MediaMax][]byte) {
 				names[n] = value
 			}
 		}
-		if n++; n == len(names) {
+		n++
+		if n == len(names) {
 			break
 		}
 	}
@@ -75,7 +77,8 @@ func members(data []byte, open byte) func(yield func(key, value []byte) bool) {
 			if open == '{' {
 				key, rest = cutValue(rest)
 			}
-			if value, rest = cutValue(rest); !yield(key, value) {
+			value, rest = cutValue(rest)
+			if !yield(key, value) {
 				return
 			}
 		}

@@ -20,7 +20,8 @@ func Prefix(text string, limit int) string {
 	end := 0
 	for rest, state := text[:min(len(text), limit+utf8.UTFMax)], -1; ; {
 		var character string
-		if character, rest, _, state = uniseg.FirstGraphemeClusterInString(rest, state); end+len(character) > limit {
+		character, rest, _, state = uniseg.FirstGraphemeClusterInString(rest, state)
+		if end+len(character) > limit {
 			break
 		}
 		end += len(character)

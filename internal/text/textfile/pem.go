@@ -50,7 +50,8 @@ func ReadPEM(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if text, err = cleanPEM(text); err != nil {
+	text, err = cleanPEM(text)
+	if err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
 	}
 	return text, nil

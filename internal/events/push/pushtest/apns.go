@@ -53,7 +53,10 @@ func NewAPNs(t testing.TB) *APNs {
 // Flags returns the command-line form of Options.
 func (s *APNs) Flags() []string {
 	o := &s.Options
-	return []string{"--apns-key-file", o.KeyFile, "--apns-team-id", o.TeamID, "--apns-topic", o.Topic, "--apns-url", o.URL, "--apns-sandbox-url", o.SandboxURL}
+	return []string{
+		"--apns-key-file", o.KeyFile, "--apns-team-id", o.TeamID, "--apns-topic", o.Topic,
+		"--apns-url", o.URL, "--apns-sandbox-url", o.SandboxURL,
+	}
 }
 
 // Device returns a new address of parley.APNs or parley.APNsSandbox.

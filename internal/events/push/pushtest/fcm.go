@@ -107,7 +107,14 @@ func (s *FCM) handle(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(reply.Status)
 	body := map[string]any{"name": "projects/chat-test/messages/1"}
 	if reply.Status != http.StatusOK {
-		status := map[int]string{400: "INVALID_ARGUMENT", 401: "UNAUTHENTICATED", 403: "PERMISSION_DENIED", 404: "NOT_FOUND", 429: "RESOURCE_EXHAUSTED", 503: "UNAVAILABLE"}
+		status := map[int]string{
+			400: "INVALID_ARGUMENT",
+			401: "UNAUTHENTICATED",
+			403: "PERMISSION_DENIED",
+			404: "NOT_FOUND",
+			429: "RESOURCE_EXHAUSTED",
+			503: "UNAVAILABLE",
+		}
 		e := map[string]any{"code": reply.Status, "status": status[reply.Status], "message": http.StatusText(reply.Status)}
 		if reply.Reason != "" {
 			e["details"] = []map[string]string{{"@type": "type.googleapis.com/google.firebase.fcm.v1.FcmError", "errorCode": reply.Reason}}
@@ -123,7 +130,8 @@ func (s *FCM) issue(w http.ResponseWriter, r *http.Request) {
 	_, err := jwt.ParseWithClaims(r.PostFormValue("assertion"), claims, func(*jwt.Token) (any, error) { return &s.key.PublicKey, nil },
 		jwt.WithValidMethods([]string{"RS256"}), jwt.WithIssuer(serviceAccount), jwt.WithAudience(s.URL+"/token"), jwt.WithExpirationRequired())
 	body := map[string]any{"error": "invalid_grant"}
-	if err != nil || r.PostFormValue("grant_type") != "urn:ietf:params:oauth:grant-type:jwt-bearer" || claims["scope"] != "https://www.googleapis.com/auth/firebase.messaging" {
+	if err != nil || r.PostFormValue("grant_type") != "urn:ietf:params:oauth:grant-type:jwt-bearer" ||
+		claims["scope"] != "https://www.googleapis.com/auth/firebase.messaging" {
 		w.WriteHeader(http.StatusBadRequest)
 	} else {
 		token := rand.Text()
@@ -149,7 +157,8 @@ func (s *FCM) reply(w http.ResponseWriter, r *http.Request) Reply {
 	m, decoder := &request.Message, json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
 	valid := decoder.Decode(&request) == nil && json.Unmarshal([]byte(m.Data["parley"]), &c) == nil && (m.Token == "") != (m.FID == "") &&
-		len(body)-len(m.Token+m.FID) <= 4096 && fcmDuration.MatchString(m.Android.TTL) && (m.Android.Priority == "HIGH" || m.Android.Priority == "NORMAL")
+		len(body)-len(m.Token+m.FID) <= 4096 && fcmDuration.MatchString(m.Android.TTL) &&
+		(m.Android.Priority == "HIGH" || m.Android.Priority == "NORMAL")
 	for key := range m.Data {
 		valid = valid && !reservedKey.MatchString(key)
 	}

@@ -58,7 +58,12 @@ func NewWeb(t testing.TB) *Web {
 func (s *Web) Subscribe() parley.PushAddress {
 	key, err := ecdh.P256().GenerateKey(rand.Reader)
 	must(s.t, err)
-	a := parley.PushAddress{Provider: parley.WebPush, Address: s.URL + "/" + rand.Text(), P256DH: key.PublicKey().Bytes(), Auth: []byte(rand.Text()[:16])}
+	a := parley.PushAddress{
+		Provider: parley.WebPush,
+		Address:  s.URL + "/" + rand.Text(),
+		P256DH:   key.PublicKey().Bytes(),
+		Auth:     []byte(rand.Text()[:16]),
+	}
 	s.subscriptions.Store(a.Address, subscription{key, a.Auth})
 	return a
 }
@@ -79,7 +84,8 @@ func (s *Web) handle(w http.ResponseWriter, r *http.Request) {
 	}
 	var c push.Content
 	plain, err := sub.(subscription).decrypt(body)
-	if err = errors.Join(err, s.check(r), json.Unmarshal(plain, &c)); err != nil {
+	err = errors.Join(err, s.check(r), json.Unmarshal(plain, &c))
+	if err != nil {
 		s.t.Errorf("Web Push receiver: %v", err)
 		w.WriteHeader(http.StatusBadRequest)
 		return
@@ -126,7 +132,8 @@ func (s subscription) decrypt(body []byte) ([]byte, error) {
 	key, err3 := hkdf.Key(sha256.New, ikm, salt, "Content-Encoding: aes128gcm\x00", 16)
 	nonce, err4 := hkdf.Key(sha256.New, ikm, salt, "Content-Encoding: nonce\x00", 12)
 	block, err := aes.NewCipher(key)
-	if err = errors.Join(err1, err2, err3, err4, err); err != nil {
+	err = errors.Join(err1, err2, err3, err4, err)
+	if err != nil {
 		return nil, err
 	}
 	gcm, err := cipher.NewGCM(block)
