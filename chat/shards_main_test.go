@@ -8,6 +8,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // fleet is three shards of two partitions, each with an engine of its own.
@@ -87,26 +88,17 @@ func (f *fleet) create(owner int, kind parley.ConversationKind, by Login, member
 	}
 }
 
-func (f *fleet) eventually(what string, holds func() bool) {
-	f.Helper()
-	for giveUp := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(giveUp) {
-			f.Fatal("never true:", what)
-		}
-	}
-}
-
 // current waits until a shard has leases for users.
 func (f *fleet) current(i int, users ...Login) {
 	f.Helper()
-	f.eventually("the users are current", func() bool { return DirectoryOf(f.on[i].Service).Current(ids(users)...) })
+	testenv.Eventually(f, "the users are current", func() bool { return DirectoryOf(f.on[i].Service).Current(ids(users)...) })
 }
 
 // lapse waits until a shard has lost its lease for a user.
 func (f *fleet) lapse(i int, u Login) {
 	f.Helper()
 	time.Sleep(leaseTime) // until then, a response that was in flight can renew it
-	f.eventually("the lease is over", func() bool { return !DirectoryOf(f.on[i].Service).Current(u.User) })
+	testenv.Eventually(f, "the lease is over", func() bool { return !DirectoryOf(f.on[i].Service).Current(u.User) })
 }
 
 func (f *fleet) setProfile(via int, u Login, to ProfileChange) {

@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func TestShardsFindUsers(t *testing.T) {
@@ -32,7 +33,7 @@ func TestShardsFindUsers(t *testing.T) {
 	if subject, _ := f.on[2].Subject(ann.User); subject != name {
 		t.Errorf("subject %q, want %q", subject, name)
 	}
-	f.eventually("the subject is resolved from memory", func() bool { _, ok := d.UsersNow(0, []string{name}); return ok })
+	testenv.Eventually(f, "the subject is resolved from memory", func() bool { _, ok := d.UsersNow(0, []string{name}); return ok })
 
 	d.Pin(who, name)
 	var reported atomic.Value
@@ -40,7 +41,7 @@ func TestShardsFindUsers(t *testing.T) {
 	bob := f.user(2)
 	f.setProfile(2, ann, ProfileChange{Name: new("Anna B")})
 	f.setProfile(2, bob, ProfileChange{Name: new("Anna")})
-	f.eventually("the change is reported", func() bool { return reported.Load() == ">Anna B" })
+	testenv.Eventually(f, "the change is reported", func() bool { return reported.Load() == ">Anna B" })
 	found, err := SearchUsers(ctx, w.Service, f.user(0).Identity, "anna", 0)
 	if err != nil || !slices.Equal(found, []parley.UserID{bob.User, ann.User}) {
 		t.Errorf("the search found %v, %v", found, err)
@@ -193,7 +194,7 @@ func TestShardStopsDuringBlock(t *testing.T) {
 	bob, c := f.peerOf(ann, 1, 2)
 	f.on[0].direct(ann, bob)
 	group := f.create(1, parley.Group, bob)
-	f.eventually("they are not apart", func() bool { return !f.on[2].Apart(ann.User, bob.User) })
+	testenv.Eventually(f, "they are not apart", func() bool { return !f.on[2].Apart(ann.User, bob.User) })
 
 	// The steps of Block, up to the account.
 	f.check(f.on[0].noteBlock(ctx, ann.Identity, bob.User, true))
@@ -205,7 +206,7 @@ func TestShardStopsDuringBlock(t *testing.T) {
 	want(t, f.on[1].Add(ctx, bob.Identity, group, ann.User), parley.Blocked)
 	f.failOver(2)
 	f.stop(1) // blocking does not need the peer's home
-	f.eventually("the retry succeeds", func() bool { return f.on[0].Block(ctx, ann.Identity, bob.User, true) == nil })
+	testenv.Eventually(f, "the retry succeeds", func() bool { return f.on[0].Block(ctx, ann.Identity, bob.User, true) == nil })
 	f.failOver(1)
 	f.on[2].say(bob, c, "unseen")
 	if st := f.on[0].state(ann, c); !st.Blocked || st.Last != 0 {
@@ -213,7 +214,7 @@ func TestShardStopsDuringBlock(t *testing.T) {
 	}
 
 	f.check(f.on[0].Block(ctx, ann.Identity, bob.User, false))
-	f.eventually("they are not apart", func() bool { return !f.on[1].Apart(ann.User, bob.User) })
+	testenv.Eventually(f, "they are not apart", func() bool { return !f.on[1].Apart(ann.User, bob.User) })
 	f.stop(0)
 	f.lapse(1, ann)
 	want(t, f.on[1].Add(ctx, bob.Identity, group, ann.User), parley.Unavailable)
@@ -245,7 +246,7 @@ func TestShardsHideReads(t *testing.T) {
 		}
 	}
 	shows := func(seq parley.Seq) {
-		f.eventually("the read shows", func() bool { return w.state(ann, c).Peer.Read == seq })
+		testenv.Eventually(f, "the read shows", func() bool { return w.state(ann, c).Peer.Read == seq })
 	}
 	shows(read())
 	f.setProfile(1, bob, ProfileChange{HideReads: new(true)})
@@ -338,7 +339,7 @@ func TestSplitCarriesRows(t *testing.T) {
 	f.check(Outbox{parent.Service}.SetEnabled(ctx, true))
 	f.check(Outbox{parent.Service}.SavePosition(ctx, "old", 1))
 	parent.Beat(parent.now())
-	f.eventually("the beat is applied", func() bool { return len(parent.beats().Epochs) == 1 })
+	testenv.Eventually(f, "the beat is applied", func() bool { return len(parent.beats().Epochs) == 1 })
 	kept := f.user(1)
 	f.user(0)
 	f.user(2)
@@ -362,7 +363,7 @@ func TestSplitCarriesRows(t *testing.T) {
 	f.check(o.Trim(ctx, 1))
 	online, at := f.user(1), child.now().Add(time.Millisecond)
 	child.Beat(at)
-	f.eventually("the beat is stored", func() bool { b := child.beats(); return b.Of(child.epoch) != 0 })
+	testenv.Eventually(f, "the beat is stored", func() bool { b := child.beats(); return b.Of(child.epoch) != 0 })
 	f.failOver(1)
 	o = Outbox{child.Service}
 	if st := o.State(); !o.Enabled() || st.Trimmed != 1 ||

@@ -13,12 +13,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
 // patience is how long a test waits for what must come. It is generous: tests
 // run beside others.
-const patience = 20 * time.Second
+var patience = testenv.Timeout(20 * time.Second)
 
 // server is a server whose answers the test writes. It speaks real WebSockets
 // on a real socket, and knows nothing of conversations.

@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/mlswire/mlstest"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -69,8 +70,6 @@ func TestHandshakeFilesAreKeptWithTheirHandshake(t *testing.T) {
 	wantFiles(1)
 
 	must(commit)
-	for a.files.Stats().Files != 0 { // the release follows the reply
-		time.Sleep(time.Millisecond)
-	}
+	testenv.Eventually(t, "the release that follows the reply", func() bool { return a.files.Stats().Files == 0 })
 	wantError(t, a.ask(ann, commit), parley.Overloaded)
 }

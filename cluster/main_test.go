@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/presence"
 	"github.com/parleychat/parley/wire"
 )
@@ -120,7 +121,7 @@ func (s *sockets) Flush() {
 // await returns what a session was told once it is enough.
 func (s *sockets) await(t testing.TB, session wire.SessionID, enough func([]*wire.ServerMessage) bool) []*wire.ServerMessage {
 	t.Helper()
-	late := time.After(20 * time.Second)
+	late := time.After(testenv.Timeout(20 * time.Second))
 	for {
 		s.mu.Lock()
 		told, changed := slices.Clone(s.told[session]), s.changed
@@ -217,7 +218,7 @@ func (h *house) end(user int) {
 func (h *house) heard(user int, what string, is func(*wire.ServerMessage) bool) *wire.ServerMessage {
 	h.t.Helper()
 	session := wire.SessionID(user + 1)
-	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(testenv.Timeout(20 * time.Second)); ; time.Sleep(time.Millisecond) {
 		h.sockets.mu.Lock()
 		for i, m := range h.sockets.hinted[session] {
 			if is(m) {

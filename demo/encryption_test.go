@@ -10,11 +10,12 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/e2ee"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/node"
 )
 
 func TestPeopleAnswerEncryptedAndKeepTheirKeys(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Timeout(3*time.Minute))
 	defer cancel()
 	must := func(err error) {
 		t.Helper()

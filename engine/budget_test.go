@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/budget"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // soleVoter commits each entry of its replica at once.
@@ -76,7 +77,7 @@ func budgeted(t *testing.T, fs vfs.FS, n int, limits budget.Limits, o Options) (
 // tendUntil repeats the node's tick until something is true.
 func tendUntil(t *testing.T, node *budget.Node, what string, done func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(testenv.Patience); !done(); time.Sleep(time.Millisecond) {
 		if node.Tend(); time.Now().After(deadline) {
 			t.Fatalf("timed out: %s", what)
 		}

@@ -127,7 +127,7 @@ func eventually(t testing.TB, within time.Duration, what string, holds func() bo
 
 // soon is how long a change may take from one process to another, on a machine that
 // stands still for seconds.
-const soon = 20 * time.Second
+var soon = testenv.Timeout(20 * time.Second)
 
 func wantOnline(t testing.TB, r presence.Registry, u parley.UserID, want bool, within time.Duration) {
 	t.Helper()

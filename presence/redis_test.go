@@ -62,7 +62,7 @@ func TestRestartUnderTheSameName(t *testing.T) {
 	var h heard
 	long := func(gateway string, changed func(parley.UserID, bool)) *presence.Redis {
 		o := redisOptions(t, gateway, changed)
-		o.Lease = time.Minute // far beyond soon: so nobody learns of a change by asking anew
+		o.Lease = 3 * soon // far beyond soon: so nobody learns of a change by asking anew
 		return openRedis(t, o)
 	}
 	dead, judge := long("one", nil), long("judge", h.changed)

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/events"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func startWithEvents(t *testing.T, o Options, consumers ...events.Consumer) *server {
@@ -28,17 +28,8 @@ func (s *server) newKey(tenant parley.TenantID, scopes ...auth.Scope) string {
 	s.t.Helper()
 	key, err := auth.CreateAPIKey(s.dir, "test", tenant, scopes...)
 	s.check(err)
-	s.waitFor("the key", func() bool { return s.ask(key, "GET /admin/users", "").status != http.StatusUnauthorized })
+	testenv.Eventually(s.t, "the key", func() bool { return s.ask(key, "GET /admin/users", "").status != http.StatusUnauthorized })
 	return key
-}
-
-func (s *server) waitFor(what string, f func() bool) {
-	s.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !f(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }
 
 // feedPage has the envelope of the specification, and reply.into allows no other field.
@@ -58,7 +49,7 @@ func (s *server) poll(key string) <-chan reply {
 	}
 	before, replies := waiting(), make(chan reply, 1)
 	go func() { replies <- s.ask(key, "GET /admin/events?cursor=now&types=conversation.created&wait=15", "") }()
-	s.waitFor("the request to wait", func() bool { return waiting() > before })
+	testenv.Eventually(s.t, "the request to wait", func() bool { return waiting() > before })
 	return replies
 }
 
@@ -104,7 +95,9 @@ func TestRevokedKeyGetsNoEventThatItWaitedFor(t *testing.T) {
 	keys, err := auth.ListAPIKeys(s.dir)
 	s.check(err)
 	s.check(auth.RevokeAPIKey(s.dir, keys[0].ID))
-	s.waitFor("the revocation", func() bool { return s.ask(s.operator, "GET /admin/users", "").status == http.StatusUnauthorized })
+	testenv.Eventually(s.t, "the revocation", func() bool {
+		return s.ask(s.operator, "GET /admin/users", "").status == http.StatusUnauthorized
+	})
 	s.group("ann", "bob")
 	(<-waiting).refused(parley.BadToken)
 }
@@ -189,7 +182,7 @@ func TestReplay(t *testing.T) {
 		s.ask(s.operator, "GET /admin/events/consumers", "").into(&list)
 		return list.Consumers[0]
 	}
-	s.waitFor("the suspension", func() bool { c := state(); return c.Suspended && c.Error != "" })
+	testenv.Eventually(s.t, "the suspension", func() bool { c := state(); return c.Suspended && c.Error != "" })
 	s.ask(s.operator, replay, `{"cursor":"yesterday"}`).refused(parley.BadRequest)
 	for _, step := range []struct {
 		body string
@@ -197,7 +190,7 @@ func TestReplay(t *testing.T) {
 	}{{"", ids}, {fmt.Sprintf(`{"cursor":%q}`, ids[1]), ids[2:]}, {`{"cursor":"oldest"}`, ids}} {
 		s.ask(s.operator, replay, step.body).into(nil)
 		want = append(want, step.ids...)
-		s.waitFor("the events", func() bool { return len(sink.received()) >= len(want) && state().Cursor == page.Cursor })
+		testenv.Eventually(s.t, "the events", func() bool { return len(sink.received()) >= len(want) && state().Cursor == page.Cursor })
 		if got := sink.received(); !slices.Equal(got, want) {
 			t.Fatalf("after %q the sink has %v, want %v", step.body, got, want)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func TestScopes(t *testing.T) {
@@ -49,7 +50,7 @@ func TestScopes(t *testing.T) {
 // until waits for something that comes by itself.
 func (s *server) until(what string, is func() bool) {
 	s.t.Helper()
-	for end := time.Now().Add(30 * time.Second); !is(); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(testenv.Timeout(30 * time.Second)); !is(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
 			s.t.Fatalf("waiting in vain: %s", what)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // twoShards has the shards 0 and 1, of one partition each.
@@ -53,15 +54,6 @@ func (w *twoShards) lead(i int) *API {
 	return a
 }
 
-func (w *twoShards) await(what string, holds func() bool) {
-	w.t.Helper()
-	for giveUp := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(giveUp) {
-			w.t.Fatal("never true:", what)
-		}
-	}
-}
-
 func TestKeyCopyExpires(t *testing.T) {
 	w := newTwoShards(t)
 	want := func(a *API, want error) {
@@ -82,7 +74,7 @@ func TestKeyCopyExpires(t *testing.T) {
 	want(a, parley.Unavailable)
 
 	w.lead(0)
-	w.await("a refresh", func() bool { return a.copies.refresh(t.Context()) == nil })
+	testenv.Eventually(w.t, "a refresh", func() bool { return a.copies.refresh(t.Context()) == nil })
 	want(a, nil)
 	a.stop()
 	a.copies.running.Wait()
@@ -96,14 +88,14 @@ func TestMissedKeyChangeIsFetched(t *testing.T) {
 	key, err := second.checkKey(w.key)
 	w.check(err)
 	second.copies.refreshed.Store(new(time.Now().Add(-KeyCopyMaxAge - time.Second)))
-	w.await("the copy is found current", func() bool { _, err := second.checkKey(w.key); return err == nil })
+	testenv.Eventually(w.t, "the copy is found current", func() bool { _, err := second.checkKey(w.key); return err == nil })
 
 	w.cluster.Stop(1) // it can still call shard 0
 	w.check(auth.NewSharedAPIKeys(w.tables[0]).Revoke(key.ID))
 	if got := first.KeysChanged(t.Context()); len(got) != 1 {
 		t.Fatalf("the unconfirmed shards are %v", got)
 	}
-	w.await("the key is revoked", func() bool { _, err := second.checkKey(w.key); return err != nil })
+	testenv.Eventually(w.t, "the key is revoked", func() bool { _, err := second.checkKey(w.key); return err != nil })
 }
 
 func TestKeysChangedNamesSilentShards(t *testing.T) {
@@ -113,7 +105,7 @@ func TestKeysChangedNamesSilentShards(t *testing.T) {
 		t.Errorf("the unconfirmed shards are %v", got)
 	}
 	w.lead(1)
-	w.await("all shards confirm", func() bool { return a.KeysChanged(context.Background()) == nil })
+	testenv.Eventually(w.t, "all shards confirm", func() bool { return a.KeysChanged(context.Background()) == nil })
 }
 
 // The handlers stand for one whose user has left the cache while its shard is down.

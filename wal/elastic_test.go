@@ -3,6 +3,7 @@ package wal
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/parleychat/parley/internal/elastic"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // elasticLog appends as a replica does: a refused record waits for the next file.
@@ -63,7 +65,7 @@ func (l elasticLog) write(body []byte) LSN {
 		}
 		select {
 		case <-l.ready:
-		case <-time.After(time.Minute):
+		case <-time.After(testenv.Patience):
 			l.t.Fatalf("no file is prepared for %d bytes", len(body))
 		}
 	}
@@ -90,12 +92,13 @@ func (l elasticLog) held() (disk, buffers, descriptors int) {
 
 func (l elasticLog) await(what string, done func(disk, buffers, descriptors int) bool) {
 	l.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(l.held()); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			disk, buffers, descriptors := l.held()
-			l.t.Fatalf("%s: %d bytes of files, %d of buffers, %d descriptors", what, disk, buffers, descriptors)
+	testenv.Await(l.t, func() error {
+		disk, buffers, descriptors := l.held()
+		if !done(disk, buffers, descriptors) {
+			return fmt.Errorf("%s: %d bytes of files, %d of buffers, %d descriptors", what, disk, buffers, descriptors)
 		}
-	}
+		return nil
+	})
 }
 
 func TestElasticLogGrowsAndShrinks(t *testing.T) {

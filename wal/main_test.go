@@ -18,6 +18,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // TestMain fails when a test has left a goroutine of a log behind.
@@ -113,7 +115,7 @@ func awaitFile(t testing.TB, l *Log) {
 
 func eventually(t testing.TB, what string, is func() bool) {
 	t.Helper()
-	for range 30_000 { // also while the disk is busy with others
+	for range testenv.Timeout(30*time.Second) / time.Millisecond { // also while the disk is busy with others
 		if is() {
 			return
 		}

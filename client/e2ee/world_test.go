@@ -3,6 +3,7 @@ package e2ee
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -19,6 +20,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/node"
 	"github.com/parleychat/parley/wire"
 )
@@ -40,7 +42,7 @@ func TestMain(m *testing.M) {
 }
 
 // patience is how long a test waits for what must happen.
-const patience = 25 * time.Second
+var patience = testenv.Timeout(25 * time.Second)
 
 var quiet = slog.New(slog.DiscardHandler)
 
@@ -54,15 +56,12 @@ func check(t testing.TB, err error) {
 // eventually waits until f returns the empty string, and otherwise fails with its last result.
 func eventually(t testing.TB, f func() string) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(3 * time.Millisecond) {
-		problem := f()
-		if problem == "" {
-			return
+	check(t, testenv.Poll(patience, func() error {
+		if problem := f(); problem != "" {
+			return errors.New(problem)
 		}
-		if time.Now().After(deadline) {
-			t.Fatal(problem)
-		}
-	}
+		return nil
+	}))
 }
 
 func unless(ok bool, format string, args ...any) string {

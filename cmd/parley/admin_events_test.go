@@ -13,8 +13,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/node"
 )
 
@@ -47,15 +47,6 @@ func (a *adminClient) followEvents(ctx context.Context, out io.Writer, args ...s
 	ended := make(chan error, 1)
 	go func() { ended <- root.ExecuteContext(ctx) }()
 	return ended
-}
-
-func awaitCondition(t *testing.T, what string, f func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !f(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }
 
 func TestAdminEvents(t *testing.T) {
@@ -109,9 +100,9 @@ func TestAdminEvents(t *testing.T) {
 			return strings.Contains(a.ok("events", "consumers"), fmt.Sprintf(`"published":%d,`, want))
 		}
 	}
-	awaitCondition(t, "the deliveries", published(6))
+	testenv.Eventually(t, "the deliveries", published(6))
 	a.ok("events", "replay", "webhook:crm", "--cursor", "oldest")
-	awaitCondition(t, "the replay", published(12))
+	testenv.Eventually(t, "the replay", published(12))
 	if n := deliveries.Load(); n != 12 {
 		t.Errorf("the webhook got %d requests, want 12", n)
 	}
@@ -124,7 +115,7 @@ func TestAdminEventsFollowsARestart(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	ended := a.followEvents(ctx, out, "--cursor", "now", "--cursor-file", file)
-	awaitCondition(t, "the first cursor", func() bool { _, err := os.Stat(file); return err == nil })
+	testenv.Eventually(t, "the first cursor", func() bool { _, err := os.Stat(file); return err == nil })
 	for _, text := range []string{"before", "after"} {
 		if text == "after" {
 			server.end()
@@ -132,7 +123,7 @@ func TestAdminEventsFollowsARestart(t *testing.T) {
 			http.DefaultClient.CloseIdleConnections()
 		}
 		a.ok("send", text, "--from", "ann", "--conversation", group)
-		awaitCondition(t, text, func() bool { return strings.Contains(out.text(), text) })
+		testenv.Eventually(t, text, func() bool { return strings.Contains(out.text(), text) })
 	}
 	stop()
 	if err, got := <-ended, a.eventTexts(out.text()); err != nil || !slices.Equal(got, []string{"before", "after"}) {

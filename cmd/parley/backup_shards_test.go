@@ -59,13 +59,10 @@ func TestBackupCommandsWithShards(t *testing.T) {
 		keys := strings.Split(strings.TrimSpace(mustOutput(t, "key", "list", "--data", dir)), "\n")
 		revoked := strings.Fields(keys[len(keys)-1])[0]
 		mustOutput(t, "key", "revoke", revoked, "--data", dir)
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		testenv.Await(t, func() error {
 			_, err := os.Stat(filepath.Join(place, "revoked", revoked))
-			if err == nil || time.Now().After(deadline) {
-				must(err)
-				break
-			}
-		}
+			return err
+		})
 		mustOutput(t, "key", "create", "later", "--scope", string(auth.Scopes[0]), "--data", dir)
 	})
 	prints("shards   2", "backup", "create", place, "--data", dir) // with the raft logs of a stopped node

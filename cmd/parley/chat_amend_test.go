@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // What is changed about a message shows on both sides; a stranger comes by a code.
@@ -39,7 +41,7 @@ func TestChatChangesMessages(t *testing.T) {
 // says waits for a line that begins so, and returns its rest.
 func (k *talker) says(before string) string {
 	k.t.Helper()
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
+	for end := time.Now().Add(testenv.Timeout(20 * time.Second)); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
 		if _, after, ok := strings.Cut("\n"+k.text(), "\n"+before); ok {
 			if rest, _, whole := strings.Cut(after, "\n"); whole {
 				return rest

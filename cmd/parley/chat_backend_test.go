@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"image"
 	"image/png"
 	"io"
@@ -11,11 +12,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func (f *follower) untilText(text string) (m client.Message) {
@@ -113,7 +114,7 @@ func TestSDKWithABackend(t *testing.T) {
 			x, _ := e.(client.DraftChanged)
 			return errors.Is(x.Draft.Err(), parley.UnknownUser)
 		})
-		for end := time.Now().Add(20 * time.Second); ; time.Sleep(5 * time.Millisecond) { // member lists follow
+		testenv.Await(t, func() error { // member lists follow
 			var held []any
 			for _, v := range ann.Conversations() {
 				held = append(held, v.Members, chatMust(ann.History(ctx, v.ID, parley.SeqRange{}))(t))
@@ -121,11 +122,9 @@ func TestSDKWithABackend(t *testing.T) {
 			all := string(chatMust(json.Marshal(held))(t))
 			at := max(strings.Index(all, `"bob"`), strings.Index(all, "Cem Kaya"))
 			if at < 0 {
-				return
+				return nil
 			}
-			if time.Now().After(end) {
-				t.Fatalf("the device holds %.300s", all[max(at-50, 0):])
-			}
-		}
+			return fmt.Errorf("the device holds %.300s", all[max(at-50, 0):])
+		})
 	})
 }

@@ -16,13 +16,14 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // matches waits for a line, and returns what its groups matched.
 func (k *talker) matches(line string) []string {
 	k.t.Helper()
 	pattern := regexp.MustCompile("(?m)^" + line + "$")
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
+	for end := time.Now().Add(testenv.Timeout(20 * time.Second)); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
 		if found := pattern.FindStringSubmatch(k.text()); found != nil {
 			return found[1:]
 		}
@@ -141,7 +142,7 @@ func follow(t *testing.T, s *chatServer, user string, token func(context.Context
 // until waits for an event, of those that nobody waited for before.
 func (f *follower) until(what string, fits func(client.Event) bool) {
 	f.t.Helper()
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
+	for end := time.Now().Add(testenv.Timeout(20 * time.Second)); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
 		f.mu.Lock()
 		i := slices.IndexFunc(f.events, fits)
 		if i >= 0 {
@@ -261,7 +262,7 @@ func TestTokensOfTheSDKAreRenewed(t *testing.T) {
 		sent++
 	}
 	received := 0
-	for end := time.Now().Add(20 * time.Second); received < sent && time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(testenv.Timeout(20 * time.Second)); received < sent && time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		received = 0
 		ann.mu.Lock()
 		for _, e := range ann.events {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // undumpable puts the test binary in the state that setcap leaves an ordinary user's
@@ -35,7 +37,7 @@ func init() {
 }
 
 func TestGatewaysStartWithFileCapabilities(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Timeout(5*time.Minute))
 	defer cancel()
 	dir, err := os.MkdirTemp("", "parley") // another user cannot reach t.TempDir
 	if err != nil {

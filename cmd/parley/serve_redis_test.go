@@ -50,8 +50,8 @@ func TestRedisTLSFlags(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for deadline := time.Now().Add(time.Minute); test.failure == "" && r.Stats().Beats == 0 && time.Now().Before(deadline); {
-			time.Sleep(10 * time.Millisecond)
+		if test.failure == "" {
+			testenv.Eventually(t, fmt.Sprint("a heartbeat with ", test.flags), func() bool { return r.Stats().Beats > 0 })
 		}
 		if err := r.Close(); err != nil {
 			t.Error(err)

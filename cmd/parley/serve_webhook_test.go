@@ -23,6 +23,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/config"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/node"
 )
 
@@ -152,7 +153,7 @@ func TestWebhooksUnderASupervisor(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("--gateways is tested on Linux only")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Patience)
 	defer cancel()
 	requests := make(chan string, 16)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

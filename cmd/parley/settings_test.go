@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // runAsParley makes the test binary act as the parley command, which saves a build.
@@ -99,7 +101,7 @@ func TestServeFromConfigFile(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("--gateways is tested on Linux only")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Timeout(5*time.Minute))
 	defer cancel()
 	dir := t.TempDir()
 	program, err := os.Executable()

@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/node"
 )
 
@@ -52,10 +53,12 @@ func TestAssistantAnswers(t *testing.T) {
 	check(err)
 	defer func() { check(ann.Close()) }()
 	room, err := ann.CreateDirect(ctx, "assistant")
-	for errors.Is(err, parley.UnknownUser) { // until it has logged in
-		time.Sleep(10 * time.Millisecond)
-		room, err = ann.CreateDirect(ctx, "assistant")
-	}
+	testenv.Eventually(t, "the assistant's login", func() bool {
+		if errors.Is(err, parley.UnknownUser) {
+			room, err = ann.CreateDirect(ctx, "assistant")
+		}
+		return !errors.Is(err, parley.UnknownUser)
+	})
 	check(err)
 	_, err = ann.SendText(room.ID, "Hello?")
 	check(err)

@@ -3,6 +3,7 @@ package events
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }
@@ -182,9 +184,13 @@ func (s *scriptedSink) accept(n int) (all []cloudEvent) {
 
 // await polls the stats of the first consumer.
 func (s *store) await(ok func(c ConsumerStats) bool) {
-	for !ok(s.hub.Stats().Consumers[0]) {
-		time.Sleep(time.Millisecond)
-	}
+	s.t.Helper()
+	testenv.Await(s.t, func() error {
+		if stats := s.hub.Stats().Consumers[0]; !ok(stats) {
+			return fmt.Errorf("the consumer has %+v", stats)
+		}
+		return nil
+	})
 }
 
 var messages = Filter{Types: TypesOf(chat.MessageCreated)}

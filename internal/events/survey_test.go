@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // fleet is shards of one partition, whose hubs are on two nodes. The last shard answers as 0.2.0 does.
@@ -96,14 +97,16 @@ func TestFeedAsksEachNodeOnce(t *testing.T) {
 	}
 
 	// On a slow machine a survey may time out, and the next ones find the delegates again.
-	for deadline := time.Now().Add(time.Minute); ; {
+	testenv.Await(t, func() error {
 		f.calls.Store(0)
-		if events, _ := f.feed(q); len(events) > 0 || time.Now().After(deadline) {
-			t.Fatalf("an idle feed has %d events, and makes %d calls to 3 nodes", len(events), f.calls.Load())
-		} else if f.calls.Load() == 3 {
-			break
+		if events, _ := f.feed(q); len(events) > 0 {
+			t.Fatalf("an idle feed has %d events", len(events))
 		}
-	}
+		if calls := f.calls.Load(); calls != 3 {
+			return fmt.Errorf("an idle feed makes %d calls to 3 nodes", calls)
+		}
+		return nil
+	})
 
 	for q.Wait = time.Minute; len(f.made) < 104; {
 		pages := make(chan Page)

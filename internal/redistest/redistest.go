@@ -24,13 +24,14 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // Masters is how many servers a cluster has.
 const Masters = 3
 
 // startMax is how long a cluster may take to be ready.
-const startMax = 30 * time.Second
+var startMax = testenv.Timeout(30 * time.Second)
 
 // Cluster is three masters that share the slots. Its methods are for one goroutine
 // at a time.

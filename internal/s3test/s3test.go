@@ -25,6 +25,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // What a server is started with.
@@ -44,7 +45,7 @@ const (
 )
 
 // startMax is how long a server may take to be ready.
-const startMax = 30 * time.Second
+var startMax = testenv.Timeout(30 * time.Second)
 
 // Server is one server, with an empty bucket. Its methods are for one goroutine at a time.
 type Server struct {

@@ -25,9 +25,6 @@ import (
 	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-// late is when a test gives up.
-const late = 2 * time.Minute
-
 // TestBroker shares one broker among its subtests, because a start takes seconds.
 func TestBroker(t *testing.T) {
 	b := startBroker(t)
@@ -55,19 +52,10 @@ func check(t testing.TB, err error) {
 	}
 }
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(late); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for", what)
-		}
-	}
-}
-
 func open(t testing.TB, c Config) *Cluster {
 	k, err := New(c, slog.New(slog.NewTextHandler(t.Output(), nil)))
 	check(t, err)
-	k.attemptMax = late
+	k.attemptMax = testenv.Patience
 	return k
 }
 
@@ -244,7 +232,7 @@ func testOffsets(t *testing.T, b *kafkatest.Broker) {
 		k.settle = settle
 		c := k.ConsumeNotifications(local)
 		defer c.Close()
-		await(t, "notifications", func() bool { return c.Stats().Records >= 2*uint64(len(want)) })
+		testenv.Eventually(t, "notifications", func() bool { return c.Stats().Records >= 2*uint64(len(want)) })
 		for _, seq := range want {
 			if got := <-local.received; got.Content.Seq != seq || got.Content.Body == "hi" && !reflect.DeepEqual(got, notification(seq, time.Hour)) {
 				t.Fatalf("got %+v, want notification %d", got, seq)
@@ -279,7 +267,7 @@ func testOutage(t *testing.T, b *kafkatest.Broker) {
 	sink := openSink(t, plainConfig(b, "abandoned"))
 	check(t, publish(t, sink, event("k", "first")))
 	send(5)
-	await(t, "the first events", func() bool {
+	testenv.Eventually(t, "the first events", func() bool {
 		records, _ := b.Read("outage") // the topic may not exist yet
 		return len(records) > 0
 	})
@@ -296,8 +284,8 @@ func testOutage(t *testing.T, b *kafkatest.Broker) {
 	send(5)
 
 	s.notify(ann, "bob")
-	await(t, "the server's own notifier", func() bool { return receiver.count("/bob") > 0 })
-	sink.cluster.attemptMax = late
+	testenv.Eventually(t, "the server's own notifier", func() bool { return receiver.count("/bob") > 0 })
+	sink.cluster.attemptMax = testenv.Patience
 	check(t, publish(t, sink, event("k", "last")))
 	if got := values(t, b, "abandoned"); fmt.Sprint(got) != "[first last]" {
 		t.Errorf("after a failed attempt, the topic has %q", got)
@@ -306,7 +294,7 @@ func testOutage(t *testing.T, b *kafkatest.Broker) {
 	s.Kill() // before it has stored its position, so it publishes events again
 	check(t, s.Start())
 	send(5)
-	await(t, "all events", func() bool {
+	testenv.Eventually(t, "all events", func() bool {
 		newest := checkOrder(t, b, "outage")
 		for _, g := range groups {
 			if newest[g] != sent {
@@ -330,7 +318,7 @@ func TestSilentBroker(t *testing.T) {
 	if _, ok := errors.AsType[timeoutError](publish(t, s, event("k", "v"))); !ok {
 		t.Error("the attempt did not time out")
 	}
-	await(t, "a failure of the consumer", func() bool { return c.Stats().Failures > 0 })
+	testenv.Eventually(t, "a failure of the consumer", func() bool { return c.Stats().Failures > 0 })
 }
 
 // TestBacklogWaitsOnlyForADrainingQueue checks the back-pressure of a notifier.

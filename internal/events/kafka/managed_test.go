@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/parleychat/parley/internal/test/kafkatest"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // startTokenEndpoint issues the unsigned tokens that the test broker accepts, and returns its URL.
@@ -46,7 +47,7 @@ func testCompression(t *testing.T, b *kafkatest.Broker) {
 		c.Compression = name
 		check(t, publish(t, openSink(t, c), event("k", strings.Repeat("a", 1000))))
 		var fetches kgo.Fetches
-		await(t, "the record", func() bool {
+		testenv.Eventually(t, "the record", func() bool {
 			fetches = consumer.PollRecords(t.Context(), 1)
 			check(t, fetches.Err())
 			return !fetches.Empty()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/parleychat/parley/internal/test/kafkatest"
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // process is a run of the parley command.
@@ -163,15 +164,15 @@ func testNotifiers(t *testing.T, b *kafkatest.Broker) {
 		s.subscribe(user, receiver.URL+"/"+user)
 	}
 	const partitions, records = "parley_notifier_partitions", "parley_notifier_records_total"
-	await(t, "an even assignment", func() bool { return first.metric(partitions) == 6 && second.metric(partitions) == 6 })
+	testenv.Eventually(t, "an even assignment", func() bool { return first.metric(partitions) == 6 && second.metric(partitions) == 6 })
 	first.request("", "GET /healthz", "")
 
 	ann := s.token("ann")
 	s.notify(ann, users...)
 	for _, user := range users {
-		await(t, "a push to "+user, func() bool { return receiver.count("/"+user) == 1 })
+		testenv.Eventually(t, "a push to "+user, func() bool { return receiver.count("/"+user) == 1 })
 	}
-	await(t, "both notifiers to count their share", func() bool {
+	testenv.Eventually(t, "both notifiers to count their share", func() bool {
 		a, b := first.metric(records), second.metric(records)
 		return a > 0 && b > 0 && a+b >= 2*len(users) // a record for each registration, and one for each message
 	})
@@ -180,13 +181,13 @@ func testNotifiers(t *testing.T, b *kafkatest.Broker) {
 	hasAddress := func(user string) bool {
 		return strings.Contains(string(s.request(key, "GET /v1/admin/users/"+user+"/export", "")), receiver.URL)
 	}
-	await(t, "the removal of the invalid address", func() bool { return hasAddress("user0") && !hasAddress("gone") })
+	testenv.Eventually(t, "the removal of the invalid address", func() bool { return hasAddress("user0") && !hasAddress("gone") })
 
 	first.stop() // gracefully, so the second repeats nothing
 	users = users[1:]
 	s.notify(ann, users...)
 	for _, user := range users {
-		await(t, "a second push to "+user, func() bool { return receiver.count("/"+user) >= 2 })
+		testenv.Eventually(t, "a second push to "+user, func() bool { return receiver.count("/"+user) >= 2 })
 	}
 	second.stop()
 	s.stop()

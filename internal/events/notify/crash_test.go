@@ -8,16 +8,8 @@ import (
 
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/events"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
-
-func (w *world) await(what string, done func() bool) {
-	w.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			w.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
 
 // serve feeds the planner from a hub, and returns the function that stops the hub as a crash does.
 func (w *world) serve() (crash func()) {
@@ -44,10 +36,10 @@ func TestCrashDoesNotCutAChannelShort(t *testing.T) {
 	crash := w.serve()
 	w.say(ann, c, "headline")
 	w.say(ann, w.direct(ann, cem), "done before the crash")
-	w.await("both messages", func() bool { s := w.planner.Stats(); return s.Messages == 1 && s.Waiting == 2 })
+	testenv.Eventually(w.t, "both messages", func() bool { s := w.planner.Stats(); return s.Messages == 1 && s.Waiting == 2 })
 	w.want("cem <- ann | done before the crash")
 	w.batch()
-	w.await("the stored position", func() bool {
+	testenv.Eventually(w.t, "the stored position", func() bool {
 		w.ahead.Add(int64(200 * time.Millisecond)) // towards the end of the consumers' Redo
 		state := chat.Outbox{Service: w.Service}.State()
 		stored, _ := state.PositionOf("notifications")
@@ -57,7 +49,7 @@ func TestCrashDoesNotCutAChannelShort(t *testing.T) {
 
 	w.restart()
 	w.serve()
-	w.await("the channel", func() bool { return w.planner.Stats().Waiting > 0 })
+	testenv.Eventually(w.t, "the channel", func() bool { return w.planner.Stats().Waiting > 0 })
 	w.planner.finish(ctx)
 	w.want("bob <- News | headline")
 }

@@ -3,6 +3,7 @@ package push_test
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"github.com/parleychat/parley/internal/events/push"
 	"github.com/parleychat/parley/internal/events/push/pushtest"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }
@@ -93,15 +95,15 @@ func (r *rig) send(batch ...push.Notification) {
 
 func (r *rig) await(what string, done func(push.Stats) bool) push.Stats {
 	r.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
-		s := r.Stats()
-		if done(s) {
-			return s
+	var s push.Stats
+	testenv.Await(r.t, func() error {
+		s = r.Stats()
+		if !done(s) {
+			return fmt.Errorf("waiting for %s: %+v\n%s", what, s, r.logged())
 		}
-		if time.Now().After(deadline) {
-			r.t.Fatalf("timed out waiting for %s: %+v\n%s", what, s, r.logged())
-		}
-	}
+		return nil
+	})
+	return s
 }
 
 func (r *rig) idle() push.Stats {

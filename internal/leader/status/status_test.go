@@ -10,6 +10,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/presence"
 )
 
@@ -72,21 +73,12 @@ func (l *leader) want(t *testing.T, changes ...change) {
 	for _, c := range changes {
 		missing[c] = true
 	}
-	for timeout := time.After(30 * time.Second); len(missing) > 0; {
+	for timeout := time.After(testenv.Patience); len(missing) > 0; {
 		select {
 		case c := <-l.changes:
 			delete(missing, c)
 		case <-timeout:
 			t.Fatalf("not reported: %v", missing)
-		}
-	}
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for", what)
 		}
 	}
 }
@@ -105,7 +97,7 @@ func TestSubscriptionsAreRebuilt(t *testing.T) {
 	watcher.want(t, change{bob, true})
 
 	c.Stop(1)
-	eventually(t, "the outage to be noticed", func() bool {
+	testenv.Eventually(t, "the outage to be noticed", func() bool {
 		_, degraded := watcher.Get(t.Context(), both, nil)
 		return degraded
 	})
@@ -117,7 +109,9 @@ func TestSubscriptionsAreRebuilt(t *testing.T) {
 	watcher.want(t, change{bob, false})
 
 	watcher.Unwatch(both)
-	eventually(t, "the homes to drop the users", func() bool { return lower.registry.Stats().Watched+upper.registry.Stats().Watched == 0 })
+	testenv.Eventually(t, "the homes to drop the users", func() bool {
+		return lower.registry.Stats().Watched+upper.registry.Stats().Watched == 0
+	})
 }
 
 func TestSubscriptionsAreLimited(t *testing.T) {

@@ -243,7 +243,7 @@ func eraseWhileWriting(b backend) {
 		accepted(bob.caller, "POST "+left.path("messages"), object{"text": secret})
 		return accepted(bob.caller, "DELETE "+left.path("members/bob"), nil) != nil
 	})
-	eventually(t, "all writers to be under way", func() bool {
+	testenv.Eventually(t, "all writers to be under way", func() bool {
 		return !slices.ContainsFunc(rounds, func(n *atomic.Int32) bool { return n.Load() < 2 })
 	})
 	equal(t, "kept", b.erase(bob, true), 0)

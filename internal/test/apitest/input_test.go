@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -120,7 +121,7 @@ func TestHalfASurrogatePairIsExplained(t *testing.T) {
 	conn, err := net.Dial("tcp", ann.server.Address)
 	check(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	check(t, conn.SetDeadline(time.Now().Add(patience)))
+	check(t, conn.SetDeadline(time.Now().Add(testenv.Patience)))
 	_, err = fmt.Fprintf(conn, "GET /ws HTTP/1.1\r\nHost: parley\r\nAuthorization: Bearer %s\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"+
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\nSec-WebSocket-Protocol: parley.v1.json\r\n\r\n", ann.bearer)
 	check(t, err)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 type (
@@ -23,7 +24,7 @@ type (
 	list   = []any
 )
 
-var httpClient = &http.Client{Timeout: patience, Transport: &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}}
+var httpClient = &http.Client{Timeout: testenv.Patience, Transport: &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}}
 
 // response is a complete HTTP response.
 type response struct {
@@ -45,7 +46,7 @@ func roundTrip(t *testing.T, method, target string, body any, header ...string) 
 			return nil, err
 		}
 	}
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(testenv.Patience); ; time.Sleep(100 * time.Millisecond) {
 		q, err := http.NewRequestWithContext(t.Context(), method, target, bytes.NewReader(payload))
 		if err != nil {
 			return nil, err
@@ -214,7 +215,7 @@ func newBackend(t *testing.T, s *instance) backend {
 		"--scope", "tokens,users,conversations,messages,read")
 	check(t, err)
 	b := backend{caller{t, s, key}}
-	eventually(t, "the server to load the API key", func() bool { return b.call("GET /admin/reports", nil).code() == "" })
+	testenv.Eventually(t, "the server to load the API key", func() bool { return b.call("GET /admin/reports", nil).code() == "" })
 	return b
 }
 

@@ -11,13 +11,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
-
-// patience limits every wait. Only a failing test waits that long.
-const patience = time.Minute
 
 // appOrigin is the origin that all servers allow.
 const appOrigin = "https://app.example.com"
@@ -131,7 +128,7 @@ func (s *instance) start(t *testing.T) {
 	t.Helper()
 	check(t, s.Start())
 	if shards != "" {
-		eventually(t, "the shards", func() bool { return s.Ready() == nil && fmt.Sprint(s.metric(t, "parley_replica_shards")) == shards })
+		testenv.Eventually(t, "the shards", func() bool { return s.Ready() == nil && fmt.Sprint(s.metric(t, "parley_replica_shards")) == shards })
 	}
 }
 
@@ -179,14 +176,5 @@ func equal(t *testing.T, what string, got, want any) {
 	t.Helper()
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("%s: got %.300q, want %.300q", what, fmt.Sprint(got), fmt.Sprint(want))
-	}
-}
-
-func eventually(t *testing.T, what string, f func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !f(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -94,7 +95,7 @@ func (s *socket) try(q *wire.Request) (*wire.ServerMessage, error) {
 			return s.try(q)
 		}
 		return m, nil
-	case <-time.After(patience):
+	case <-time.After(testenv.Patience):
 		return nil, fmt.Errorf("no reply to %.200v", q)
 	}
 }
@@ -146,7 +147,7 @@ func (s *socket) pushed() []*wire.ServerMessage {
 // await waits for a push or hint that matches, which may have arrived already.
 func (s *socket) await(what string, match func(*wire.ServerMessage) bool) {
 	s.t.Helper()
-	eventually(s.t, what, func() bool { return slices.ContainsFunc(s.pushed(), match) })
+	testenv.Eventually(s.t, what, func() bool { return slices.ContainsFunc(s.pushed(), match) })
 }
 
 // awaitText waits for a message. Earlier changes have then been pushed, if they ever are.
@@ -170,7 +171,7 @@ func (s *socket) awaitClose(code wire.CloseCode) {
 	s.t.Helper()
 	select {
 	case <-s.replies:
-	case <-time.After(patience):
+	case <-time.After(testenv.Patience):
 		s.t.Fatal("the session is still open")
 	}
 	if closed, ok := errors.AsType[*client.CloseError](s.err); !ok || closed.Code != code {

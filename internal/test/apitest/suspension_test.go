@@ -11,6 +11,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -50,7 +51,7 @@ func held(device *client.Client, c conversation) string {
 
 func awaitHeld(t *testing.T, device *client.Client, c conversation, want string) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("the device to have %q", want), func() bool {
+	testenv.Eventually(t, fmt.Sprintf("the device to have %q", want), func() bool {
 		_, _ = device.History(t.Context(), parley.ConversationID(c.bytes()), parley.SeqRange{}) // it fails for what is gone
 		return held(device, c) == want
 	})
@@ -109,7 +110,7 @@ func TestSuspension(t *testing.T) {
 
 func nextEvent(t *testing.T, c *client.Client) client.Event {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Patience)
 	defer cancel()
 	e, err := c.Next(ctx)
 	check(t, err)

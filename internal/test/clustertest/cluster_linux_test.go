@@ -17,7 +17,7 @@ import (
 )
 
 // patience is how long the test waits for something that must happen.
-const patience = 90 * time.Second
+var patience = testenv.Timeout(90 * time.Second)
 
 // web reuses connections, as clients do.
 var web = &http.Client{Timeout: patience}

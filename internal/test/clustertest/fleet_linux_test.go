@@ -32,7 +32,7 @@ type fleetRoom struct {
 }
 
 // fleetPatience allows for a thousand shards on a small machine.
-const fleetPatience = 15 * time.Minute
+var fleetPatience = testenv.Timeout(15 * time.Minute)
 
 // TestFleet founds PARLEY_FLEET_SHARDS (240) shards. While they rest, it kills one node, pauses another
 // and restarts all. It prints how long each step takes until every conversation has an acknowledgement.

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // patience is when a test gives up on what must come. It is generous: several of
 // them share two cores.
-const patience = time.Minute
+var patience = testenv.Timeout(time.Minute)
 
 // TestMain fails when a test has left a goroutine behind.
 func TestMain(m *testing.M) {

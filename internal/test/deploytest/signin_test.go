@@ -19,6 +19,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 const issuer, audience = "https://login.example.com/", "chat"
@@ -74,7 +75,7 @@ func (p *provider) signIn(ctx context.Context, t *testing.T, port, user string) 
 // TestSignIn follows the manual: the packaged config file with an identity provider
 // added, two users who exchange a message, and a key rotation while the server runs.
 func TestSignIn(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Patience)
 	defer cancel()
 	var idp provider
 	idp.rotate(t, "first")

@@ -55,7 +55,7 @@ func (d *deployment) connect(name string) *user {
 		}
 	})
 	d.t.Cleanup(reading.Wait)
-	d.await(name+" to connect", func() bool { return u.is(func() bool { return u.online }) })
+	testenv.Eventually(d.t, name+" to connect", func() bool { return u.is(func() bool { return u.online }) })
 	return u
 }
 
@@ -121,7 +121,7 @@ func (d *deployment) progress(users []*user) (pause time.Duration) {
 		u.mu.Lock()
 		goal := u.sent + 4*window
 		u.mu.Unlock()
-		d.await("acknowledgements for "+u.name, func() bool { return u.is(func() bool { return u.acked >= goal }) })
+		testenv.Eventually(d.t, "acknowledgements for "+u.name, func() bool { return u.is(func() bool { return u.acked >= goal }) })
 		u.mu.Lock()
 		pause, u.pause = max(pause, u.pause), 0
 		u.mu.Unlock()
@@ -168,13 +168,13 @@ func TestFailoverBehindHAProxy(t *testing.T) {
 
 	for _, reader := range users {
 		for _, writer := range users {
-			d.await(fmt.Sprintf("%s to have all messages of %s", reader.name, writer.name), func() bool {
+			testenv.Eventually(d.t, fmt.Sprintf("%s to have all messages of %s", reader.name, writer.name), func() bool {
 				return t.Failed() || reader.is(func() bool { return reader.received[writer.name] == writer.sent })
 			})
 		}
 	}
 	device, stored := d.open("ann"), &user{received: make(map[string]int)}
-	d.await("a new device to sync", func() bool { return len(device.Conversations()) == 1 })
+	testenv.Eventually(d.t, "a new device to sync", func() bool { return len(device.Conversations()) == 1 })
 	for from := parley.Seq(1); ; {
 		page, err := device.History(t.Context(), room.ID, parley.SeqRange{From: from, To: from + 99})
 		d.must(err)

@@ -21,10 +21,11 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // startMax is how long the broker may take to be ready, on a busy machine.
-const startMax = 3 * time.Minute
+var startMax = testenv.Timeout(3 * time.Minute)
 
 // settings make a cluster of one node that starts and recovers quickly.
 const settings = `

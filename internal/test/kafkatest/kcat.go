@@ -7,7 +7,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"time"
+
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // Record is a Kafka record as kcat prints it.
@@ -43,7 +44,7 @@ func (b *Broker) Read(topic string) ([]Record, error) {
 
 // Kcat runs kcat against the broker and returns its output.
 func (b *Broker) Kcat(input []byte, args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), testenv.Patience)
 	defer cancel()
 	var stderr bytes.Buffer
 	p := exec.CommandContext(ctx, "kcat", append([]string{"-F", os.DevNull, "-b", b.Address()}, args...)...) // without the user's own settings

@@ -10,11 +10,12 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
 // patience is when a test gives up on what must come.
-const patience = 30 * time.Second
+var patience = testenv.Timeout(30 * time.Second)
 
 // errCut says that the connection ended before an answer came.
 var errCut = errors.New("the connection ended")

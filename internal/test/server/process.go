@@ -18,10 +18,11 @@ import (
 
 	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/s3test"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // Patience limits every wait. Only a failing test reaches it.
-const Patience = 3 * time.Minute
+var Patience = testenv.Timeout(3 * time.Minute)
 
 // ErrEnded reports a process that ended while it was awaited.
 var ErrEnded = errors.New("the process ended")

@@ -15,12 +15,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
 // patience is when a test gives up on what must come: two slow cores are busy with
 // other tests too. PARLEY_PATIENCE makes it shorter, for a server that has a fault.
-var patience = time.Minute
+var patience = testenv.Timeout(time.Minute)
 
 func init() {
 	if d, err := time.ParseDuration(os.Getenv("PARLEY_PATIENCE")); err == nil {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // Loopback returns the networks that a server must allow to reach a Web receiver.
@@ -82,7 +83,7 @@ func (in *Inbox) Messages(address string) []Message {
 // from the test's goroutine.
 func (in *Inbox) Next(address string) Message {
 	in.t.Helper()
-	deadline := time.After(time.Minute)
+	deadline := time.After(testenv.Patience)
 	for {
 		in.mu.Lock()
 		unread, changed := in.messages[address][in.read[address]:], in.changed
