@@ -74,7 +74,7 @@ tools: ## install the programs that the tests need
 
 ##@ Test
 .PHONY: test test-changed test-go test-race npm-dependencies js-test js-scenarios react-test web-test web-check rest-check
-.PHONY: mutants-short check vet lint js-layering generate-check
+.PHONY: mutants-short check vet lint js-layering released-exports generate-check
 
 # internal/test/suites/table.go lists the suites. A target below is part of `make test` only if it is listed there.
 RUN_SUITES := $(GO) run ./internal/test/suites
@@ -97,15 +97,15 @@ npm-dependencies: $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(P
 js-test js-scenarios: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 
 # Only `js` writes clients/js/dist, so the suites that read it can run at the same time.
-js-test: build js $(LINT_DEPS) ## the JavaScript SDK: types, released exports, tests in Node.js and a browser
+js-test: build js $(LINT_DEPS) ## the JavaScript SDK: types, and tests in Node.js and a browser
 	cd clients/js && npm run --silent check && node test/run.mjs
-	node tools/js/sdk-compat.mjs
 
 js-scenarios: build js ## clients/scenarios with the JavaScript SDK
 	cd clients/js && node scenario/run.mjs
 
 react-test: build $(REACT_DEPS) ## the React package: types, and tests with React 18 and 19; LONG=1 for the long form
 	cd clients/react && npm test
+	node tools/js/css-compat.mjs
 
 .PHONY: react-native-actor react-native-test
 react-native-actor: $(REACT_NATIVE_DEPS) ## bundle the React Native package for Hermes, with its conformance actor
@@ -123,6 +123,7 @@ kotlin-actor: js $(LINT_DEPS) ## build the Kotlin SDK for the JVM, with its conf
 
 kotlin-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 kotlin-test: build kotlin-actor ## the Kotlin SDK: ktlint, unit and conformance tests; LONG=1 adds the feature tests, Android's checks and a new project
+	node tools/js/native-compat.mjs kotlin
 	clients/kotlin/test.sh
 
 web-test: build $(WEB_DEPS) ## the messenger in a browser; LONG=1 for the long form
@@ -134,7 +135,7 @@ rest-check: build ## fuzz the REST API against its OpenAPI specification; LONG=1
 mutants-short: ## check that the tests catch a few injected faults
 	scripts/mutants.sh --quick ack-before-sync cut-past-log repeat-as-new
 
-check: vet lint js-layering generate-check web-check ## all static checks
+check: vet lint js-layering released-exports generate-check web-check ## all static checks
 
 vet: ## go vet and gofmt
 	$(GO) vet ./...
@@ -143,6 +144,10 @@ vet: ## go vet and gofmt
 
 lint: $(LINT_DEPS) ## golangci-lint, Prettier and ESLint on files added since the first release
 	scripts/lint.sh
+
+released-exports: $(REACT_NATIVE_DEPS) $(LINT_DEPS) ## fail if the TypeScript packages or the Swift SDK lack an export of a release
+	node tools/js/sdk-compat.mjs
+	node tools/js/native-compat.mjs swift
 
 js-layering: ## fail if a TypeScript import goes up a layer or closes a circle
 	node --test --test-reporter=spec tools/js/layering.test.mjs

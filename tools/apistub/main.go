@@ -2,7 +2,7 @@
 // without comments, function bodies and unexported functions, as a txtar archive.
 // It includes internal packages, because exported declarations may use their types.
 //
-//	git archive COMMIT -- . ':!bench/peers' ':!*test/*' | go run -C tools ./apistub | gzip -9n > BASELINE
+// It reads a tar archive of the sources from standard input; see scripts/release.sh.
 package main
 
 import (

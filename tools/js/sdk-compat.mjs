@@ -1,41 +1,62 @@
-// Fails if the TypeScript SDK breaks a program written against the declarations of a release.
+// Fails if a TypeScript package breaks a program written against the declarations of a release.
 //
-//   node tools/js/sdk-compat.mjs [DIR]    DIR is the package, by default clients/js
+//   node tools/js/sdk-compat.mjs [PACKAGE...]    js, react or react-native; by default all
 //
 // Plain assignability cannot decide this, because it rejects additions such as a new event
 // or error code. So the two sets of types are walked side by side.
-import { readFileSync } from "node:fs";
-import { basename, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { existsSync, readFileSync } from "node:fs";
+import { join, relative } from "node:path";
 import ts from "typescript";
+import { baselinesOf, fromRoot, report } from "./baselines.mjs";
 
-const fromRoot = (path) => fileURLToPath(new URL(`../../${path}`, import.meta.url));
-const testdata = fromRoot("internal/test/compat/testdata");
-const sdk = process.argv[2] ?? fromRoot("clients/js");
-const exported = (dir) => JSON.parse(readFileSync(join(dir, "package.json"), "utf8")).exports;
+const packages = ["js", "react", "react-native"];
+const selected = process.argv.length > 2 ? process.argv.slice(2) : packages;
+const manifestOf = (dir) => JSON.parse(readFileSync(join(dir, "package.json"), "utf8"));
 
-// An entry point without types, such as mls.wasm, only has to exist.
-const entries = readFileSync(join(testdata, "releases"), "utf8")
-  .match(/^\S+/gm)
-  .flatMap((release) => {
-    const dir = join(testdata, release, "js-sdk");
-    return Object.entries(exported(dir)).map(([name, old]) => {
-      const now = exported(sdk)[name];
-      const files = old.types && now?.types ? [join(dir, basename(old.types)), join(sdk, "src", `${basename(now.types, ".d.ts")}.ts`)] : [];
-      return { title: `${join("@parleychat/client", name)} ${release}`, removed: old.types ? !now?.types : !now, files };
-    });
+/** The source files of a package's entry points, by the name that a program imports. One without declarations has none. */
+function entryPoints(name) {
+  const dir = fromRoot(`clients/${name}`);
+  const manifest = manifestOf(dir);
+  return Object.entries(manifest.exports).map(([path, { types }]) => {
+    const source = types && join(dir, types.replace(/^\.\/dist(\/types)?/, "src").replace(/\.d\.ts$/, ".ts"));
+    return [join(manifest.name, path), [source, `${source}x`].filter((file) => source && existsSync(file))];
   });
-const program = ts.createProgram(
-  entries.flatMap((entry) => entry.files),
-  {
-    target: ts.ScriptTarget.ES2022,
-    module: ts.ModuleKind.ESNext,
-    moduleResolution: ts.ModuleResolutionKind.Bundler,
-    lib: ["lib.es2023.d.ts", "lib.dom.d.ts"],
-    types: [],
-    strict: true,
+}
+
+const sources = Object.fromEntries(packages.flatMap(entryPoints));
+
+const entries = selected.flatMap((name) => {
+  if (!packages.includes(name)) throw new Error(`unknown package "${name}"; the packages are ${packages.join(", ")}`);
+  return baselinesOf(`${name}-sdk`).flatMap(({ release, path }) =>
+    Object.entries(manifestOf(path).exports).map(([subpath, { types }]) => {
+      const imported = join(manifestOf(fromRoot(`clients/${name}`)).name, subpath);
+      const title = `${imported} ${release}`;
+      // An entry point without exports, such as mls.wasm or a style sheet, only has to exist.
+      if (!types || subpath.endsWith(".css")) return { title, removed: !sources[imported], files: [] };
+      const current = sources[imported]?.[0];
+      return { title, removed: !current, files: current ? [join(path, relative("dist", types)), current] : [] };
+    }),
+  );
+});
+
+// A released package is checked against the current versions of the packages that it imports.
+const options = {
+  target: ts.ScriptTarget.ES2022,
+  module: ts.ModuleKind.ESNext,
+  moduleResolution: ts.ModuleResolutionKind.Bundler,
+  jsx: ts.JsxEmit.ReactJSX,
+  lib: ["lib.es2023.d.ts", "lib.dom.d.ts"],
+  types: [],
+  strict: true,
+  paths: {
+    ...sources,
+    react: [fromRoot("clients/react/node_modules/@types/react/index.d.ts")],
+    "react/*": [fromRoot("clients/react/node_modules/@types/react/*.d.ts")],
+    "expo-*": [fromRoot("clients/react-native/node_modules/expo-*")],
   },
-);
+};
+const host = { ...ts.createCompilerHost(options), jsDocParsingMode: ts.JSDocParsingMode.ParseNone };
+const program = ts.createProgram({ rootNames: entries.flatMap((entry) => entry.files), options, host });
 const checker = program.getTypeChecker();
 
 // A type flows out of the SDK, like a result, or into it, like an argument.
@@ -45,18 +66,19 @@ const reversed = (flow) => (flow === out ? into : out);
 const show = (type) => checker.typeToString(type);
 const typeOf = (symbol) => checker.getTypeOfSymbol(symbol);
 const isOptional = (symbol) => (symbol.flags & ts.SymbolFlags.Optional) !== 0;
-const isHidden = (node) =>
-  node !== undefined && (ts.getCombinedModifierFlags(node) & ts.ModifierFlags.NonPublicAccessibilityModifier) !== 0;
-const isReadonly = (symbol) =>
-  symbol.valueDeclaration !== undefined && (ts.getCombinedModifierFlags(symbol.valueDeclaration) & ts.ModifierFlags.Readonly) !== 0;
+const hasModifier = (node, flags) => node !== undefined && (ts.getCombinedModifierFlags(node) & flags) !== 0;
+const isHidden = (node) => hasModifier(node, ts.ModifierFlags.NonPublicAccessibilityModifier);
+const isReadonly = (symbol) => hasModifier(symbol.valueDeclaration, ts.ModifierFlags.Readonly);
 const isObject = (type) => (type.flags & (ts.TypeFlags.Object | ts.TypeFlags.Intersection)) !== 0;
 const isStandard = (symbol) => symbol?.declarations?.some((d) => program.isSourceFileDefaultLibrary(d.getSourceFile())) ?? false;
 const isContainer = (type) => checker.isTupleType(type) || (type.objectFlags & ts.ObjectFlags.Mapped ? false : isStandard(type.symbol));
 const containerOf = (type) => (checker.isTupleType(type) ? `${type.target.readonly} ${type.target.elementFlags}` : type.target);
 const constraintOf = (type) => type.getConstraint() ?? checker.getUnknownType();
 const alternatives = (type) => (type.isUnion() ? type.types : [type]);
-const byName = (symbols) => new Map(symbols.map((symbol) => [symbol.name, symbol]));
-const members = (type) => byName(checker.getPropertiesOfType(type).filter((p) => !p.name.startsWith("#") && !isHidden(p.valueDeclaration)));
+// The name of a member whose key is a unique symbol ends with a number that differs between two declarations.
+const byName = (symbols) => new Map(symbols.map((symbol) => [symbol.name.replace(/@\d+$/, ""), symbol]));
+const isPublic = (symbol) => !symbol.name.startsWith("#") && !isHidden(symbol.valueDeclaration);
+const members = (type) => byName(checker.getPropertiesOfType(type).filter(isPublic));
 
 // Pairs that are compatible or still being compared, which ends the walk of a recursive type.
 const accepted = new Set();
@@ -126,8 +148,8 @@ function signatureBreaks(where, old, now, flow) {
 }
 
 function callBreaks(where, old, now, flow) {
-  const required = (signature) =>
-    signature.parameters.filter((p) => !checker.isOptionalParameter(p.valueDeclaration) && !p.valueDeclaration.dotDotDotToken).length;
+  const isRequired = (p) => !checker.isOptionalParameter(p.valueDeclaration) && !p.valueDeclaration.dotDotDotToken;
+  const required = (signature) => signature.parameters.filter(isRequired).length;
   if (flow === out && required(now) > required(old)) return [`${where}: needs ${required(now)} arguments, was ${required(old)}`];
   const found = old.parameters.flatMap((p, i) =>
     i < now.parameters.length
@@ -161,9 +183,7 @@ function entryBreaks(files) {
 
 for (const { title, removed, files } of entries) {
   const found = removed ? ["the entry point was removed"] : entryBreaks(files);
-  if (found.length === 0) continue;
   // One change shows in every place that uses the type. Print it once, with the shortest path.
   const unique = new Map(found.sort((a, b) => b.length - a.length).map((line) => [line.replace(/^[^:]*\./, ""), line]));
-  console.error(`incompatible with ${title}:\n${[...unique.values()].sort().join("\n")}`);
-  process.exitCode = 1;
+  report(title, [...unique.values()].sort());
 }

@@ -30,6 +30,7 @@ var targets = []target{
 	{"vet", compute, nil, []string{"*.go"}},
 	{"lint", compute, nil, []string{"*.go", "*.ts", "*.tsx", "*.js", "*.jsx", "*.mjs", ".golangci.yml"}},
 	{"js-layering", compute, nil, []string{"*.ts", "*.tsx"}},
+	{"released-exports", compute, nil, []string{"clients", "internal/test/compat"}},
 	{"generate-check", compute, nil, []string{"wire", "clients/js", "internal/requests", "internal/leader/request"}},
 	{"swift-generate-check", compute, nil, []string{"clients/js", "clients/swift"}},
 	{"web-check", compute, []string{"js"}, []string{"web", "clients/js", "clients/react", "internal/mls"}},

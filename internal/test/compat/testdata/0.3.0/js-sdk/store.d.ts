@@ -1,0 +1,212 @@
+export type Span = readonly [
+    from: number,
+    to: number
+];
+export interface ExtrasRecord {
+    readonly replyTo?: number;
+    readonly forwarded?: boolean;
+    readonly streaming?: boolean;
+    readonly mentions?: readonly string[];
+    readonly media?: readonly string[];
+    metadata?: string | undefined;
+}
+export interface PolicyRecord {
+    readonly adminsSend: boolean;
+    readonly membersAdd: boolean;
+    readonly membersEdit: boolean;
+    readonly openHistory: boolean;
+}
+export interface ReactionRecord {
+    readonly emoji: string;
+    readonly count: number;
+    readonly mine: boolean;
+    readonly users: readonly string[];
+}
+export interface MessageRecord extends ExtrasRecord {
+    readonly conversation: string;
+    readonly seq: number;
+    readonly from: string;
+    readonly at: number;
+    readonly kind: number;
+    readonly text?: string;
+    readonly data?: Uint8Array;
+    readonly unreadable?: "history" | "invalid";
+    readonly waiting?: true;
+    readonly event?: {
+        readonly type: number;
+        readonly users: readonly string[];
+        readonly role: number;
+        readonly title: string;
+        readonly policy?: PolicyRecord | undefined;
+        readonly timer?: number;
+        readonly byOperator?: boolean;
+    };
+    readonly stream: bigint;
+    readonly number: number;
+    readonly imported?: number;
+    readonly amended: number;
+    readonly editedAt?: number;
+    readonly deleted?: boolean;
+    readonly reactions?: readonly ReactionRecord[];
+}
+export interface AmendmentRecord {
+    readonly conversation: string;
+    readonly seq: number;
+    readonly version: number;
+    readonly editedAt: number;
+    readonly deleted: boolean;
+    readonly body?: {
+        readonly text: string;
+        readonly data: Uint8Array;
+    } | undefined;
+    readonly reactions: readonly ReactionRecord[];
+    readonly news?: {
+        readonly mine: string | undefined;
+    };
+}
+export interface MemberRecord {
+    user: string;
+    name: string;
+    picture: string;
+    role: number;
+    delivered: number;
+    read: number;
+}
+export interface ConversationRecord {
+    readonly id: string;
+    kind: number;
+    title: string;
+    picture: string;
+    policy: PolicyRecord | undefined;
+    timer?: number;
+    metadata?: string;
+    externalId?: string;
+    encryptedSince?: number;
+    groupEntries?: number;
+    screened?: number;
+    size: number;
+    changed: number;
+    active: number;
+    role: number;
+    markedUnread: boolean;
+    mutedUntil: number;
+    archived: boolean;
+    pinned: boolean;
+    blocked: boolean;
+    left: boolean;
+    last: number;
+    held: Span[];
+    tail: number;
+    delivered: number;
+    read: number;
+    confirmedDelivered: number;
+    confirmedRead: number;
+    members: MemberRecord[];
+    membersKnown: boolean;
+    tickDelivered: number;
+    tickRead: number;
+    confirmed?: {
+        readonly upTo: number;
+        readonly except: readonly Span[];
+    } | undefined;
+    ordinal: number;
+    readOrdinal: number;
+    own: number;
+    ownAtRead: number;
+    counted: number;
+    gone: number;
+    mentions: number;
+    tallied: {
+        version: number;
+        amended: number;
+        last: number;
+    };
+    since: TallyRecord[];
+    amended: number;
+    known: number;
+    hidden: Span[];
+    withheld?: {
+        readonly spans: readonly Span[];
+        readonly at: number;
+    } | undefined;
+    version: number;
+    incarnation: bigint;
+    doubt: Span[];
+    doubtAmended: boolean;
+    preview?: MessageRecord | undefined;
+}
+export interface TallyRecord {
+    readonly seq: number;
+    readonly version: number;
+    readonly gone: number;
+    readonly mentions: number;
+}
+export interface LaneRecord {
+    readonly conversation: string;
+    stream: bigint;
+    next: number;
+    broken: boolean;
+}
+export interface DraftRecord extends ExtrasRecord {
+    readonly id: string;
+    order: number;
+    readonly conversation: string;
+    stream: bigint;
+    number: number;
+    readonly kind: number;
+    text?: string | undefined;
+    data?: Uint8Array | undefined;
+    status: "queued" | "sent" | "failed";
+    seq: number;
+    code: number;
+    name: string;
+    reason: string;
+    readonly createdAt: number;
+}
+export interface MetaRecord {
+    user: string;
+    tenant?: number;
+    readonly device: string;
+    incarnation: bigint;
+    restoring: boolean;
+    cursor: Uint8Array;
+    stream: bigint;
+    streams: bigint[];
+    nextOrder: number;
+    bodyMax: number;
+    encryption?: boolean;
+    pins?: readonly string[];
+}
+export interface Saved {
+    readonly meta?: MetaRecord | undefined;
+    readonly conversations: ConversationRecord[];
+    readonly lanes: LaneRecord[];
+    readonly drafts: DraftRecord[];
+}
+export interface Changes {
+    meta?: MetaRecord | undefined;
+    conversations: ConversationRecord[];
+    lanes: LaneRecord[];
+    drafts: DraftRecord[];
+    dropped: string[];
+    gone: string[];
+    cut: {
+        readonly conversation: string;
+        readonly from: number;
+        readonly to: number;
+    }[];
+    messages: MessageRecord[];
+    amendments: AmendmentRecord[];
+}
+export interface Store {
+    load(owner?: {
+        readonly user: string;
+        readonly tenant: number;
+    }): Promise<Saved>;
+    apply(changes: Changes): Promise<MessageRecord[]>;
+    messages(conversation: string, from: number, to: number, max: number): Promise<MessageRecord[]>;
+    close(): Promise<void>;
+    erase(): Promise<void>;
+}
+export declare function isEmpty(c: Changes): boolean;
+export declare function noChanges(): Changes;

@@ -1,0 +1,37 @@
+import type { Client, Conversation, ConversationId, Item, Message } from "@parleychat/client";
+export declare class Timeline {
+    private readonly client;
+    readonly id: ConversationId;
+    private readonly changed;
+    items: readonly Item[];
+    from: number;
+    to: number;
+    before: boolean;
+    after: boolean;
+    loaded: boolean;
+    busy: "older" | "newer" | null;
+    partial: boolean;
+    private epoch;
+    private closed;
+    private readonly aside;
+    private readonly ends;
+    constructor(client: Client, id: ConversationId, changed: () => void);
+    close(): void;
+    open(around?: number): Promise<void>;
+    newest(): Promise<void>;
+    older(): Promise<void>;
+    newer(): Promise<void>;
+    private again;
+    message(seq: number): Message | null | undefined;
+    private fetch;
+    private amended;
+    private reread;
+    private extend;
+    private prepend;
+    private append;
+    private dropFront;
+    private arrived;
+    private catchUp;
+    private read;
+}
+export declare const firstUnread: (c: Conversation | undefined) => number | undefined;
