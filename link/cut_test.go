@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -50,7 +51,7 @@ type crowd struct {
 
 // login tries until the store is there.
 func (c *crowd) login(name string) (who parley.Identity) {
-	eventually(c.t, "a login", func() (ok bool) {
+	testenv.Eventually(c.t, "a login", func() (ok bool) {
 		var err error
 		who, _, _, err = c.l.Authenticate(context.Background(), name, &wire.Device{})
 		return err == nil
@@ -87,7 +88,7 @@ func (c *crowd) use(place wire.SessionID, name string) {
 
 // answered waits until each request has had its one answer.
 func (c *crowd) answered(session wire.SessionID, asked int) {
-	eventually(c.t, "all answers", func() bool { return under(&c.s.mu, func() bool { return len(c.s.replies[session]) >= asked }) })
+	testenv.Eventually(c.t, "all answers", func() bool { return under(&c.s.mu, func() bool { return len(c.s.replies[session]) >= asked }) })
 	c.s.mu.Lock()
 	defer c.s.mu.Unlock()
 	of := make(map[uint32]int)
@@ -133,7 +134,7 @@ func TestLinksCutUnderLoad(t *testing.T) {
 		})
 	}
 	all.Wait()
-	eventually(t, "who is there, and nobody else", func() bool {
+	testenv.Eventually(t, "who is there, and nobody else", func() bool {
 		for i := range users {
 			u := userOf(fmt.Sprint("user", i))
 			if n := gateways * places / users; len(p.hub.people.of(u)) != n || under(&p.store.mu, func() int { return p.store.here[u] }) != n {
@@ -143,7 +144,7 @@ func TestLinksCutUnderLoad(t *testing.T) {
 		return true
 	})
 	for owed := range p.hub.owed.all {
-		eventually(t, "no answer is owed", func() bool { return owed.Load() == 0 })
+		testenv.Eventually(t, "no answer is owed", func() bool { return owed.Load() == 0 })
 	}
 }
 

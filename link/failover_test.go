@@ -15,6 +15,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/access/tokenid"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -24,6 +25,7 @@ const session = wire.SessionID(1 << 32)
 type leaders struct {
 	t       *testing.T
 	options HubOptions
+	address func() string // for the next leader
 	current atomic.Pointer[leader]
 }
 
@@ -43,7 +45,7 @@ type received struct {
 }
 
 func newLeaders(t *testing.T) *leaders {
-	c := &leaders{t: t}
+	c := &leaders{t: t, address: network.Address}
 	t.Cleanup(c.kill)
 	return c
 }
@@ -54,7 +56,7 @@ func (c *leaders) elect(answer func(*leader, received)) *leader {
 	l := &leader{deposed: make(chan struct{})}
 	c.options.Term++
 	c.options.Deposed = l.deposed
-	l.process = startProcess(c.t, socketPath(c.t), c.options, &store{answer: func(session wire.SessionID, r *wire.Request) {
+	l.process = startProcess(c.t, c.address(), c.options, &store{answer: func(session wire.SessionID, r *wire.Request) {
 		got := received{session, r.Id, nameOf(r)}
 		l.mu.Lock()
 		l.received = append(l.received, got)
@@ -127,7 +129,7 @@ func (l *leader) fail(r received, code parley.Code) {
 // await returns the leader's requests once it has n.
 func (l *leader) await(n int) (all []received) {
 	l.t.Helper()
-	eventually(l.t, fmt.Sprint(n, " requests"), func() bool {
+	testenv.Eventually(l.t, fmt.Sprint(n, " requests"), func() bool {
 		all = under(&l.mu, func() []received { return slices.Clone(l.received) })
 		return len(all) >= n
 	})
@@ -149,7 +151,7 @@ func (l *leader) expect(want string) {
 func (s *sockets) expect(t *testing.T, want string) {
 	t.Helper()
 	var got []string
-	eventually(t, "replies "+want, func() bool {
+	testenv.Eventually(t, "replies "+want, func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		got = nil
@@ -169,270 +171,296 @@ func (s *sockets) expect(t *testing.T, want string) {
 
 func (s *sockets) closedWith(t *testing.T, session wire.SessionID, code wire.CloseCode) {
 	t.Helper()
-	eventually(t, fmt.Sprint("close code ", code), func() bool { return under(&s.mu, func() bool { return s.ended[session] == code }) })
+	testenv.Eventually(t, fmt.Sprint("close code ", code), func() bool {
+		return under(&s.mu, func() bool { return s.ended[session] == code })
+	})
 }
 
 func unlinked(t *testing.T, l *Uplink) {
 	t.Helper()
-	eventually(t, "the end of the link", func() bool { return l.Err() != nil })
+	testenv.Eventually(t, "the end of the link", func() bool { return l.Err() != nil })
 }
 
 func TestFailoverResendsInOrder(t *testing.T) {
-	c := newLeaders(t)
-	first := c.elect(nil)
-	l, s := c.gateway(UplinkOptions{})
-	ann := enter(t, l, session, "ann")
-	l.Submit(session, ann, []*wire.Request{send(1, 5), send(2, 5), rename(3), ack(0), {Id: 0, Sync: &wire.Sync{}}, send(300, 5)})
-	requests := first.await(6)
-	first.succeed(requests[0])
-	first.succeed(requests[4]) // must not settle the acknowledgement, whose ID is 0 too
-	s.expect(t, "1:ok -")
-	c.kill()
-	unlinked(t, l)
-	l.Submit(session, ann, []*wire.Request{rename(7), send(301, 5)})
-	s.expect(t, "1:ok - 3:unavailable")
-	if err := l.Ready(); err != nil {
-		t.Errorf("not ready during an election: %v", err)
-	}
-
-	second := c.elect((*leader).succeed)
-	l.Submit(session, ann, []*wire.Request{send(302, 5)})
-	second.expect("send2 ack send300 rename send301 send302")
-	s.expect(t, "1:ok - 3:unavailable 2:ok - 300:ok 7:ok 301:ok 302:ok")
-	eventually(t, "the notice of lost pushes", func() bool { return under(&s.mu, func() bool { return s.lost == 1 && len(s.ended) == 0 }) })
-	if stats := l.Stats(); stats.Resent != 3 || stats.Refused != 1 || stats.HeldBytes != 0 {
-		t.Errorf("%+v", stats)
-	}
-}
-
-// A retryable error reaches the client only if the leader stays.
-func TestDeposedLeaderHandsOver(t *testing.T) {
-	for _, code := range []parley.Code{parley.Unavailable, parley.Stopping} {
+	testenv.Simulate(t, func(t *testing.T) {
 		c := newLeaders(t)
 		first := c.elect(nil)
 		l, s := c.gateway(UplinkOptions{})
 		ann := enter(t, l, session, "ann")
-		l.Submit(session, ann, []*wire.Request{ack(0), send(2, 5), send(3, 5)})
-		requests := first.await(3)
-		first.fail(requests[0], parley.Unavailable)
-		s.expect(t, "0:unavailable")
-		if code == parley.Unavailable {
-			close(first.deposed)
+		l.Submit(session, ann, []*wire.Request{send(1, 5), send(2, 5), rename(3), ack(0), {Id: 0, Sync: &wire.Sync{}}, send(300, 5)})
+		requests := first.await(6)
+		first.succeed(requests[0])
+		first.succeed(requests[4]) // must not settle the acknowledgement, whose ID is 0 too
+		s.expect(t, "1:ok -")
+		c.kill()
+		unlinked(t, l)
+		l.Submit(session, ann, []*wire.Request{rename(7), send(301, 5)})
+		s.expect(t, "1:ok - 3:unavailable")
+		if err := l.Ready(); err != nil {
+			t.Errorf("not ready during an election: %v", err)
 		}
-		first.fail(requests[1], code)
-		first.fail(requests[2], parley.RetryInOrder)
-		c.elect((*leader).succeed).expect("send2 send3")
-		s.expect(t, "0:unavailable 2:ok 3:ok")
-		first.stop()
-	}
+
+		second := c.elect((*leader).succeed)
+		l.Submit(session, ann, []*wire.Request{send(302, 5)})
+		second.expect("send2 ack send300 rename send301 send302")
+		s.expect(t, "1:ok - 3:unavailable 2:ok - 300:ok 7:ok 301:ok 302:ok")
+		testenv.Eventually(t, "the notice of lost pushes", func() bool {
+			return under(&s.mu, func() bool { return s.lost == 1 && len(s.ended) == 0 })
+		})
+		if stats := l.Stats(); stats.Resent != 3 || stats.Refused != 1 || stats.HeldBytes != 0 {
+			t.Errorf("%+v", stats)
+		}
+	})
+}
+
+// A retryable error reaches the client only if the leader stays.
+func TestDeposedLeaderHandsOver(t *testing.T) {
+	testenv.Simulate(t, func(t *testing.T) {
+		for _, code := range []parley.Code{parley.Unavailable, parley.Stopping} {
+			c := newLeaders(t)
+			first := c.elect(nil)
+			l, s := c.gateway(UplinkOptions{})
+			ann := enter(t, l, session, "ann")
+			l.Submit(session, ann, []*wire.Request{ack(0), send(2, 5), send(3, 5)})
+			requests := first.await(3)
+			first.fail(requests[0], parley.Unavailable)
+			s.expect(t, "0:unavailable")
+			if code == parley.Unavailable {
+				close(first.deposed)
+			}
+			first.fail(requests[1], code)
+			first.fail(requests[2], parley.RetryInOrder)
+			c.elect((*leader).succeed).expect("send2 send3")
+			s.expect(t, "0:unavailable 2:ok 3:ok")
+			first.stop()
+		}
+	})
 }
 
 // The first leader may have stored a send, so a refusal by the second proves nothing.
 func TestRefusalOfAResentSend(t *testing.T) {
-	c := newLeaders(t)
-	first := c.elect(nil)
-	l, s := c.gateway(UplinkOptions{})
-	ann := enter(t, l, session, "ann")
-	l.Submit(session, ann, []*wire.Request{send(1, 5)})
-	first.await(1)
-	c.kill()
-	unlinked(t, l)
-	l.Submit(session, ann, []*wire.Request{send(2, 5)})
-	c.elect(func(l *leader, r received) { l.fail(r, parley.NotMember) })
-	s.expect(t, "1:unavailable 2:not_member")
+	testenv.Simulate(t, func(t *testing.T) {
+		c := newLeaders(t)
+		first := c.elect(nil)
+		l, s := c.gateway(UplinkOptions{})
+		ann := enter(t, l, session, "ann")
+		l.Submit(session, ann, []*wire.Request{send(1, 5)})
+		first.await(1)
+		c.kill()
+		unlinked(t, l)
+		l.Submit(session, ann, []*wire.Request{send(2, 5)})
+		c.elect(func(l *leader, r received) { l.fail(r, parley.NotMember) })
+		s.expect(t, "1:unavailable 2:not_member")
+	})
 }
 
 func TestNewLeaderIsOverloaded(t *testing.T) {
-	c := newLeaders(t)
-	c.elect(nil)
-	l, s := c.gateway(UplinkOptions{})
-	ann := enter(t, l, session, "ann")
-	c.kill()
-	unlinked(t, l)
-	l.Submit(session, ann, []*wire.Request{send(1, 5), send(2, 5), send(3, 5)})
-	second := c.elect(nil)
-	requests := second.await(3)
-	second.fail(requests[1], parley.Overloaded)
-	second.succeed(requests[0])
-	s.expect(t, "1:ok")
-	l.Submit(session, ann, []*wire.Request{send(4, 5)})
-	second.fail(requests[2], parley.RetryInOrder)
-	second.expect("send1 send2 send3 send2 send3 send4")
-	for _, r := range second.await(6)[3:] {
-		second.succeed(r)
-	}
-	s.expect(t, "1:ok 2:ok 3:ok 4:ok")
+	testenv.Simulate(t, func(t *testing.T) {
+		c := newLeaders(t)
+		c.elect(nil)
+		l, s := c.gateway(UplinkOptions{})
+		ann := enter(t, l, session, "ann")
+		c.kill()
+		unlinked(t, l)
+		l.Submit(session, ann, []*wire.Request{send(1, 5), send(2, 5), send(3, 5)})
+		second := c.elect(nil)
+		requests := second.await(3)
+		second.fail(requests[1], parley.Overloaded)
+		second.succeed(requests[0])
+		s.expect(t, "1:ok")
+		l.Submit(session, ann, []*wire.Request{send(4, 5)})
+		second.fail(requests[2], parley.RetryInOrder)
+		second.expect("send1 send2 send3 send2 send3 send4")
+		for _, r := range second.await(6)[3:] {
+			second.succeed(r)
+		}
+		s.expect(t, "1:ok 2:ok 3:ok 4:ok")
 
-	l.Submit(session, ann, []*wire.Request{send(5, 5)}) // never held, so the client must back off
-	second.fail(second.await(7)[6], parley.Overloaded)
-	s.expect(t, "1:ok 2:ok 3:ok 4:ok 5:overloaded")
+		l.Submit(session, ann, []*wire.Request{send(5, 5)}) // never held, so the client must back off
+		second.fail(second.await(7)[6], parley.Overloaded)
+		s.expect(t, "1:ok 2:ok 3:ok 4:ok 5:overloaded")
+	})
 }
 
 func TestHoldEnds(t *testing.T) {
-	c := newLeaders(t)
-	first := c.elect(nil)
-	l, s := c.gateway(UplinkOptions{Hold: 50 * time.Millisecond})
-	ann := enter(t, l, session, "ann")
-	l.Submit(session, ann, []*wire.Request{send(1, 5)})
-	first.await(1)
-	c.kill()
-	unlinked(t, l)
-	l.Submit(session, ann, []*wire.Request{send(2, 5)})
-	if _, _, _, err := l.Authenticate(t.Context(), "bob", &wire.Device{}); !errors.Is(err, parley.Unavailable) {
-		t.Errorf("login without a leader: %v", err)
-	}
-	s.expect(t, "1:unavailable 2:overloaded")
-	if l.Ready() == nil || !errors.Is(l.Await(t.Context()), parley.Unavailable) {
-		t.Error("still ready after the hold")
-	}
-	second := c.elect((*leader).succeed)
-	eventually(t, "a link", func() bool { return l.Err() == nil })
-	l.Submit(session, ann, []*wire.Request{send(3, 5)})
-	second.expect("send3")
+	testenv.Simulate(t, func(t *testing.T) {
+		c := newLeaders(t)
+		first := c.elect(nil)
+		l, s := c.gateway(UplinkOptions{Hold: 50 * time.Millisecond})
+		ann := enter(t, l, session, "ann")
+		l.Submit(session, ann, []*wire.Request{send(1, 5)})
+		first.await(1)
+		c.kill()
+		unlinked(t, l)
+		l.Submit(session, ann, []*wire.Request{send(2, 5)})
+		if _, _, _, err := l.Authenticate(t.Context(), "bob", &wire.Device{}); !errors.Is(err, parley.Unavailable) {
+			t.Errorf("login without a leader: %v", err)
+		}
+		s.expect(t, "1:unavailable 2:overloaded")
+		if l.Ready() == nil || !errors.Is(l.Await(t.Context()), parley.Unavailable) {
+			t.Error("still ready after the hold")
+		}
+		second := c.elect((*leader).succeed)
+		testenv.Eventually(t, "a link", func() bool { return l.Err() == nil })
+		l.Submit(session, ann, []*wire.Request{send(3, 5)})
+		second.expect("send3")
+	})
 }
 
 func TestHoldBytesMax(t *testing.T) {
-	const limit, size, sessions, each = 32 << 20, 60 << 10, 10, 100
-	c := newLeaders(t)
-	c.elect(nil)
-	l, s := c.gateway(UplinkOptions{HoldBytesMax: limit})
-	var users []parley.Identity
-	for i := range wire.SessionID(sessions) {
-		users = append(users, enter(t, l, session|i, fmt.Sprint("user", i)))
-	}
-	c.kill()
-	unlinked(t, l)
-	text := strings.Repeat("x", size)
-	for i := range wire.SessionID(sessions) {
-		for n := range uint32(each) {
-			r := send(n+1, 5)
-			r.Send.Text = text
-			l.Submit(session|i, users[i], []*wire.Request{r})
+	testenv.Simulate(t, func(t *testing.T) {
+		const limit, size, sessions, each = 32 << 20, 60 << 10, 10, 100
+		c := newLeaders(t)
+		c.elect(nil)
+		l, s := c.gateway(UplinkOptions{HoldBytesMax: limit})
+		var users []parley.Identity
+		for i := range wire.SessionID(sessions) {
+			users = append(users, enter(t, l, session|i, fmt.Sprint("user", i)))
 		}
-		if held := l.Stats().HeldBytes; i == 0 && (held < limit/sessionShare || held > limit/sessionShare+2*size) {
-			t.Errorf("one session holds %d bytes", held)
+		c.kill()
+		unlinked(t, l)
+		text := strings.Repeat("x", size)
+		for i := range wire.SessionID(sessions) {
+			for n := range uint32(each) {
+				r := send(n+1, 5)
+				r.Send.Text = text
+				l.Submit(session|i, users[i], []*wire.Request{r})
+			}
+			if held := l.Stats().HeldBytes; i == 0 && (held < limit/sessionShare || held > limit/sessionShare+2*size) {
+				t.Errorf("one session holds %d bytes", held)
+			}
 		}
-	}
-	if held := l.Stats().HeldBytes; held < limit || held > limit+2*size {
-		t.Errorf("all sessions hold %d bytes", held)
-	}
-	l.Ended(session, users[0], parley.DeviceID{})
-	refused := int(l.Stats().Refused)
-	c.elect((*leader).succeed) // more is held than a link queues
-	eventually(t, "all replies", func() bool { return l.Stats().HeldBytes == 0 })
-	for i := wire.SessionID(1); i < sessions; i++ {
-		eventually(t, "one reply each", func() bool { return under(&s.mu, func() bool { return len(s.replies[session|i]) == each }) })
-	}
-	if stats := l.Stats(); int(stats.Refused) != refused || stats.Links != 2 {
-		t.Errorf("%+v, after %d refusals before the election", stats, refused)
-	}
+		if held := l.Stats().HeldBytes; held < limit || held > limit+2*size {
+			t.Errorf("all sessions hold %d bytes", held)
+		}
+		l.Ended(session, users[0], parley.DeviceID{})
+		refused := int(l.Stats().Refused)
+		c.elect((*leader).succeed) // more is held than a link queues
+		testenv.Eventually(t, "all replies", func() bool { return l.Stats().HeldBytes == 0 })
+		for i := wire.SessionID(1); i < sessions; i++ {
+			testenv.Eventually(t, "one reply each", func() bool { return under(&s.mu, func() bool { return len(s.replies[session|i]) == each }) })
+		}
+		if stats := l.Stats(); int(stats.Refused) != refused || stats.Links != 2 {
+			t.Errorf("%+v, after %d refusals before the election", stats, refused)
+		}
+	})
 }
 
 func TestLoginWaitsForTheNextLeader(t *testing.T) {
-	c := newLeaders(t)
-	first := c.elect(nil)
-	asked := make(chan struct{})
-	first.store.login = func(context.Context, string) error {
-		close(first.deposed)
-		close(asked)
-		return parley.Unavailable
-	}
-	l, _ := c.gateway(UplinkOptions{})
-	var logins sync.WaitGroup
-	login := func() {
-		if _, _, _, err := l.Authenticate(t.Context(), "ann", &wire.Device{}); err != nil {
-			t.Error(err)
+	testenv.Simulate(t, func(t *testing.T) {
+		c := newLeaders(t)
+		first := c.elect(nil)
+		asked := make(chan struct{})
+		first.store.login = func(context.Context, string) error {
+			close(first.deposed)
+			close(asked)
+			return parley.Unavailable
 		}
-	}
-	logins.Go(login)
-	<-asked
-	c.kill()
-	logins.Go(login)
-	c.elect(nil)
-	logins.Wait()
+		l, _ := c.gateway(UplinkOptions{})
+		var logins sync.WaitGroup
+		login := func() {
+			if _, _, _, err := l.Authenticate(t.Context(), "ann", &wire.Device{}); err != nil {
+				t.Error(err)
+			}
+		}
+		logins.Go(login)
+		<-asked
+		c.kill()
+		logins.Go(login)
+		c.elect(nil)
+		logins.Wait()
+	})
 }
 
 // The older session logs in under a leader whose clock is ahead, and both outlive their leaders.
 func TestSessionsAreOrderedAcrossLeaders(t *testing.T) {
-	c := newLeaders(t)
-	c.elect(nil)
-	var gate sync.Mutex
-	one, a := startUplink(t, func(ctx context.Context) (net.Conn, error) {
-		gate.Lock()
-		defer gate.Unlock()
-		return c.dial(ctx)
-	}, UplinkOptions{Hold: time.Hour})
-	ann := enter(t, one, session, "ann")
-	gate.Lock() // this gateway misses the second term
-	c.kill()
-	unlinked(t, one)
-	one.Submit(session, ann, []*wire.Request{send(99, 5)})
+	testenv.Simulate(t, func(t *testing.T) {
+		c := newLeaders(t)
+		c.elect(nil)
+		gate := newDurableMutex()
+		one, a := startUplink(t, func(ctx context.Context) (net.Conn, error) {
+			gate.Lock()
+			defer gate.Unlock()
+			return c.dial(ctx)
+		}, UplinkOptions{Hold: time.Hour})
+		ann := enter(t, one, session, "ann")
+		gate.Lock() // this gateway misses the second term
+		c.kill()
+		unlinked(t, one)
+		one.Submit(session, ann, []*wire.Request{send(99, 5)})
 
-	c.elect((*leader).succeed)
-	two, b := c.gateway(UplinkOptions{})
-	enter(t, two, session, "ann")
-	two.Submit(session, ann, []*wire.Request{send(1, 5)})
-	b.expect(t, "1:ok")
-	c.kill()
-	third := c.elect((*leader).succeed)
-	enter(t, two, session|1, "bob") // the leader has seen the newer session by then
-	gate.Unlock()
-	a.closedWith(t, session, wire.CloseReplaced)
-	enter(t, one, session|1, "cem") // and the older one's send
-	two.Submit(session, ann, []*wire.Request{send(2, 5)})
-	third.expect("send2")
+		c.elect((*leader).succeed)
+		two, b := c.gateway(UplinkOptions{})
+		enter(t, two, session, "ann")
+		two.Submit(session, ann, []*wire.Request{send(1, 5)})
+		b.expect(t, "1:ok")
+		c.kill()
+		third := c.elect((*leader).succeed)
+		enter(t, two, session|1, "bob") // the leader has seen the newer session by then
+		gate.Unlock()
+		a.closedWith(t, session, wire.CloseReplaced)
+		enter(t, one, session|1, "cem") // and the older one's send
+		two.Submit(session, ann, []*wire.Request{send(2, 5)})
+		third.expect("send2")
+	})
 }
 
 func TestRevokedDuringFailover(t *testing.T) {
-	c := newLeaders(t)
-	c.elect(nil)
-	l, s := c.gateway(UplinkOptions{})
-	ann := enter(t, l, session, "ann")
-	enter(t, l, session|1, "bob")
-	c.kill()
-	unlinked(t, l)
-	l.Submit(session, ann, []*wire.Request{send(99, 5)})
-	c.options.TokenRevoked = func(_ parley.Identity, token [16]byte) bool { return token == tokenid.Of("ann") }
-	second := c.elect((*leader).succeed)
-	s.closedWith(t, session, wire.CloseRevoked)
-	l.Submit(session|1, enter(t, l, session|2, "bob"), []*wire.Request{send(1, 6)})
-	second.expect("send1")
+	testenv.Simulate(t, func(t *testing.T) {
+		c := newLeaders(t)
+		c.elect(nil)
+		l, s := c.gateway(UplinkOptions{})
+		ann := enter(t, l, session, "ann")
+		enter(t, l, session|1, "bob")
+		c.kill()
+		unlinked(t, l)
+		l.Submit(session, ann, []*wire.Request{send(99, 5)})
+		c.options.TokenRevoked = func(_ parley.Identity, token [16]byte) bool { return token == tokenid.Of("ann") }
+		second := c.elect((*leader).succeed)
+		s.closedWith(t, session, wire.CloseRevoked)
+		l.Submit(session|1, enter(t, l, session|2, "bob"), []*wire.Request{send(1, 6)})
+		second.expect("send1")
+	})
 }
 
 func TestRestoredClusterGetsNoHeldRequests(t *testing.T) {
-	c := newLeaders(t)
-	c.options.Term = 10
-	c.elect(nil)
-	l, s := c.gateway(UplinkOptions{})
-	ann := enter(t, l, session, "ann")
-	l.Submit(session, ann, []*wire.Request{send(99, 5)})
-	c.kill()
-	c.options.Term, c.options.Incarnation = 0, func() parley.Incarnation { return 2 }
-	second := c.elect((*leader).succeed)
-	s.closedWith(t, session, wire.CloseGoingAway)
-	l.Submit(session|1, enter(t, l, session|1, "ann"), []*wire.Request{send(1, 5)})
-	second.expect("send1")
-	if term := l.line(session | 1).opened.term; term != 1 {
-		t.Errorf("the new session has term %d", term)
-	}
+	testenv.Simulate(t, func(t *testing.T) {
+		c := newLeaders(t)
+		c.options.Term = 10
+		c.elect(nil)
+		l, s := c.gateway(UplinkOptions{})
+		ann := enter(t, l, session, "ann")
+		l.Submit(session, ann, []*wire.Request{send(99, 5)})
+		c.kill()
+		c.options.Term, c.options.Incarnation = 0, func() parley.Incarnation { return 2 }
+		second := c.elect((*leader).succeed)
+		s.closedWith(t, session, wire.CloseGoingAway)
+		l.Submit(session|1, enter(t, l, session|1, "ann"), []*wire.Request{send(1, 5)})
+		second.expect("send1")
+		if term := l.line(session | 1).opened.term; term != 1 {
+			t.Errorf("the new session has term %d", term)
+		}
+	})
 }
 
 func TestRejectedGateways(t *testing.T) {
-	c := newLeaders(t)
-	first := c.elect(nil)
-	standalone, _ := startUplink(t, c.dial, UplinkOptions{})
-	<-standalone.Tried()
-	if !errors.Is(standalone.Err(), ErrVersion) {
-		t.Errorf("version 1: %v", standalone.Err())
-	}
-	for i := range uint32(clusterPortsMax) {
-		first.hub.owed.at(i).Store(1) // keeps the number in use
-	}
-	extra, _ := startUplink(t, c.dial, UplinkOptions{Hold: time.Hour})
-	<-extra.Tried()
-	if !strings.Contains(fmt.Sprint(extra.Err()), "limit of 8191 gateways") || extra.Ready() == nil {
-		t.Errorf("gateway 8192: %v", extra.Err())
-	}
+	testenv.Simulate(t, func(t *testing.T) {
+		c := newLeaders(t)
+		first := c.elect(nil)
+		standalone, _ := startUplink(t, c.dial, UplinkOptions{})
+		<-standalone.Tried()
+		if !errors.Is(standalone.Err(), ErrVersion) {
+			t.Errorf("version 1: %v", standalone.Err())
+		}
+		for i := range uint32(clusterPortsMax) {
+			first.hub.owed.at(i).Store(1) // keeps the number in use
+		}
+		extra, _ := startUplink(t, c.dial, UplinkOptions{Hold: time.Hour})
+		<-extra.Tried()
+		if !strings.Contains(fmt.Sprint(extra.Err()), "limit of 8191 gateways") || extra.Ready() == nil {
+			t.Errorf("gateway 8192: %v", extra.Err())
+		}
+	})
 }
 
 // Leaders die at random moments under pipelined sends, which they store only in order.
@@ -458,6 +486,7 @@ func TestFailoversUnderLoad(t *testing.T) {
 		}
 	}
 	c := newLeaders(t)
+	c.address = func() string { return socketPath(t) }
 	c.elect(answer)
 	l, s := c.gateway(UplinkOptions{})
 	var over atomic.Bool
@@ -475,7 +504,7 @@ func TestFailoversUnderLoad(t *testing.T) {
 				}
 				l.Submit(id, who, batch)
 			}
-			eventually(t, "all replies", func() bool { return replies() >= sent })
+			testenv.Eventually(t, "all replies", func() bool { return replies() >= sent })
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			seen := make([]bool, sent+1)
@@ -489,7 +518,7 @@ func TestFailoversUnderLoad(t *testing.T) {
 		})
 	}
 	for range 20 {
-		eventually(t, "a link", func() bool { return len(c.current.Load().hub.Stats().Gateways) == 1 })
+		testenv.Eventually(t, "a link", func() bool { return len(c.current.Load().hub.Stats().Gateways) == 1 })
 		time.Sleep(rand.N(20 * time.Millisecond))
 		c.kill()
 		c.elect(answer)

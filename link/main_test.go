@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"net/http"
-	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -115,7 +113,7 @@ func startProcess(t testing.TB, path string, o HubOptions, s *store) *process {
 	p := &process{t: t, path: path, hub: NewHub(o), store: s, done: make(chan struct{})}
 	s.hub = p.hub
 	p.hub.Start(s)
-	l, err := net.Listen("unix", path)
+	l, err := listen(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,10 +126,6 @@ func (p *process) stop() {
 	_ = p.http.Close()
 	_ = p.hub.Close()
 	<-p.done
-}
-
-func dialer(path string) Dial {
-	return func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, "unix", path) }
 }
 
 // sockets is a gateway that writes down what it is told.
@@ -236,18 +230,6 @@ func startUplink(t testing.TB, dial Dial, o UplinkOptions) (*Uplink, *sockets) {
 	l.Start(s)
 	t.Cleanup(func() { _ = l.Close() })
 	return l, s
-}
-
-func socketPath(t testing.TB) string { return filepath.Join(t.TempDir(), "s") }
-
-// eventually waits for a condition.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within 30 s", what)
-		}
-	}
 }
 
 // under looks at something that mu guards.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/test/natstest"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func must[T any](v T, err error) T {
@@ -51,16 +52,13 @@ func start(t *testing.T, settings ...string) (regions *natstest.Regions, buses [
 	return regions, buses, echo
 }
 
-func dial(t *testing.T, b *Bus) net.Conn {
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		conn, err := b.Dial(t.Context(), node)
-		if err == nil {
-			t.Cleanup(func() { _ = conn.Close() })
-			return conn
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+func dial(t *testing.T, b *Bus) (conn net.Conn) {
+	testenv.Await(t, func() (err error) {
+		conn, err = b.Dial(t.Context(), node)
+		return err
+	})
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
 }
 
 func checkEcho(t *testing.T, conn net.Conn, size int) {

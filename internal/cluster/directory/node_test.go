@@ -12,6 +12,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/shard/shardtest"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // fleet has three nodes and eight shards of one partition, on a simulated clock. Node 2 is of
@@ -28,8 +29,7 @@ type fleetHome struct {
 }
 
 func inFleet(t *testing.T, test func(*fleet)) {
-	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // for the goroutines to end
+	testenv.Simulate(t, func(t *testing.T) {
 		f := &fleet{world: &world{T: t}, nodes: shardtest.NewFleet(t, shard.NewMap(8, 1, 2, 3, 4, 5, 6, 7), 3, 2)}
 		f.values.Store(ann, 0)
 		f.values.Store(bob, 0)

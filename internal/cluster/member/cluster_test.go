@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -21,31 +20,27 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
-	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/memnet"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-// TestMain runs more tests at once than there are CPUs, because they mostly wait for timers.
-func TestMain(m *testing.M) {
-	if err := flag.Set("test.parallel", "8"); err != nil {
-		panic(err)
-	}
-	m.Run()
+var network memnet.Network
+
+func newClient(peers []string, c *peer.Credentials) *peer.Client {
+	return peer.Dialer(network.Dial).NewClient(peers, c)
 }
 
-const patience = 2 * time.Minute
-
-// cluster is a set of nodes with engine.Plain stores on loopback.
+// cluster is a set of nodes with engine.Plain stores on real files, and a network in memory.
 type cluster struct {
 	t           *testing.T
 	nodes       []*testNode // sorted by address, so the first is the founder
 	peers       []string
 	credentials *peer.Credentials
 	client      *peer.Client
-	patient     *peer.Client // for requests that are not repeated; see dialPatiently
-	sent        [][]byte     // the acknowledged messages
+	sent        [][]byte // the acknowledged messages
 }
 
 type testNode struct {
@@ -84,61 +79,18 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
-// freeAddress returns one that nothing takes while its node is stopped.
-func freeAddress(t *testing.T) string {
-	port, err := child.FreePort()
-	check(t, err)
-	return fmt.Sprint("127.0.0.1:", port)
-}
-
-// dialPatiently is a peer.Dialer whose connections outlast a stall of the machine. It is for
-// callers that take a node for absent if it does not complete the handshake in time.
-func dialPatiently(_ context.Context, address string) (net.Conn, error) {
-	conn, err := net.DialTimeout("tcp", address, patience)
-	if err != nil {
-		return nil, err
-	}
-	return patientConn{conn}, nil
-}
-
-// patientConn postpones each deadline by patience.
-type patientConn struct{ net.Conn }
-
-func (c patientConn) SetDeadline(t time.Time) error      { return c.Conn.SetDeadline(postpone(t)) }
-func (c patientConn) SetReadDeadline(t time.Time) error  { return c.Conn.SetReadDeadline(postpone(t)) }
-func (c patientConn) SetWriteDeadline(t time.Time) error { return c.Conn.SetWriteDeadline(postpone(t)) }
-
-func postpone(deadline time.Time) time.Time {
-	if deadline.IsZero() {
-		return deadline
-	}
-	return deadline.Add(patience)
-}
-
 // newCluster prepares nodes without starting them.
 func newCluster(t *testing.T, size int, credentials *peer.Credentials) *cluster {
 	c := &cluster{t: t, credentials: credentials}
 	for range size {
-		c.peers = append(c.peers, freeAddress(t))
+		c.peers = append(c.peers, network.Address())
 	}
-	slices.Sort(c.peers)
 	for _, address := range c.peers {
 		c.add(address, c.peers)
 	}
-	c.client = peer.NewClient(c.peers, credentials)
+	c.client = newClient(c.peers, credentials)
 	c.client.Logger = slog.New(slog.DiscardHandler)
 	t.Cleanup(c.client.Close)
-	c.patient = peer.Dialer(dialPatiently).NewClient(c.peers, credentials)
-	t.Cleanup(c.patient.Close)
 	return c
 }
 
@@ -153,7 +105,7 @@ func (c *cluster) add(address string, peers []string) *testNode {
 	n := &testNode{}
 	n.opts = Options{
 		Data: c.t.TempDir(), Listen: address, Advertise: address, Peers: peers, Credentials: c.credentials, Release: "test",
-		Logger: slog.New(slog.NewTextHandler(&n.log, nil)),
+		Dialer: network.Dial, Listener: network.Listen, Logger: slog.New(slog.NewTextHandler(&n.log, nil)),
 		Open: func(_ shard.ID, dir string) (Store, error) {
 			e, err := n.openEngineIn(dir, true)
 			return plainStore{e}, err
@@ -244,7 +196,7 @@ func (c *cluster) stop(nodes ...*testNode) {
 }
 
 func (c *cluster) ctx() context.Context {
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(c.t.Context(), testenv.Patience)
 	c.t.Cleanup(cancel)
 	return ctx
 }
@@ -254,12 +206,12 @@ func (c *cluster) send(count, size int) {
 	c.t.Helper()
 	ctx := c.ctx()
 	dial := func(context.Context, string, string) (net.Conn, error) { return c.client.DialLeader(ctx, 0) }
-	web := &http.Client{Timeout: patience, Transport: &http.Transport{DialContext: dial}}
+	web := &http.Client{Timeout: testenv.Patience, Transport: &http.Transport{DialContext: dial}}
 	defer web.CloseIdleConnections()
 	for range count {
 		body := make([]byte, size)
 		_, _ = rand.Read(body)
-		await(c.t, "a message is acknowledged", func() bool {
+		testenv.Eventually(c.t, "a message is acknowledged", func() bool {
 			r, err := web.Post(fmt.Sprintf("http://leader/%d", len(c.sent)+1), "", bytes.NewReader(body))
 			if ctx.Err() != nil {
 				c.t.Fatal(err)
@@ -278,7 +230,7 @@ func (n *testNode) self() *peer.Node { return n.Status().Node(n.Address()) }
 
 func (c *cluster) leader() (leader *testNode) {
 	c.t.Helper()
-	await(c.t, "there is a leader", func() bool {
+	testenv.Eventually(c.t, "there is a leader", func() bool {
 		for _, n := range c.nodes {
 			if n.Host != nil && n.self().Role == peer.RoleLeader {
 				leader = n
@@ -297,7 +249,7 @@ func (c *cluster) except(n *testNode) []*testNode {
 func (c *cluster) settle(nodes ...*testNode) {
 	c.t.Helper()
 	for _, n := range nodes {
-		await(c.t, n.Address()+" is in step", func() bool {
+		testenv.Eventually(c.t, n.Address()+" is in step", func() bool {
 			select {
 			case err := <-n.Failed():
 				c.t.Fatalf("%s failed: %v", n.Address(), err)
@@ -330,7 +282,7 @@ func (n *testNode) messages() (bodies [][]byte) {
 
 func (n *testNode) awaitDetail(t *testing.T, state, detail string) {
 	t.Helper()
-	await(t, fmt.Sprintf("%s is %s with %q", n.Address(), state, detail), func() bool {
+	testenv.Eventually(t, fmt.Sprintf("%s is %s with %q", n.Address(), state, detail), func() bool {
 		self := n.self()
 		return self.State == state && strings.Contains(self.Detail, detail)
 	})
@@ -338,7 +290,7 @@ func (n *testNode) awaitDetail(t *testing.T, state, detail string) {
 
 func (n *testNode) awaitLog(t *testing.T, text string) {
 	t.Helper()
-	await(t, fmt.Sprintf("%s logs %q", n.opts.Listen, text), func() bool { return strings.Contains(n.log.String(), text) })
+	testenv.Eventually(t, fmt.Sprintf("%s logs %q", n.opts.Listen, text), func() bool { return strings.Contains(n.log.String(), text) })
 }
 
 func (n *testNode) awaitFailure(t *testing.T) error {
@@ -346,7 +298,7 @@ func (n *testNode) awaitFailure(t *testing.T) error {
 	select {
 	case err := <-n.Failed():
 		return err
-	case <-time.After(patience):
+	case <-time.After(testenv.Patience):
 		t.Fatalf("%s has not failed", n.Address())
 		return nil
 	}

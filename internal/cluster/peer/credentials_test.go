@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func check(t *testing.T, err error) {
@@ -53,20 +55,22 @@ func TestCreate(t *testing.T) {
 }
 
 func TestRenewalNeedsNoRestart(t *testing.T) {
-	c := newCredentials(t)
-	old, err := Load(c.dir)
-	check(t, err)
-	old.dir = t.TempDir() // another machine, whose files cannot be read at the moment
-	s, _ := startServer(t, c)
+	testenv.Simulate(t, func(t *testing.T) {
+		c := newCredentials(t)
+		old, err := Load(c.dir)
+		check(t, err)
+		old.dir = t.TempDir() // another machine, whose files cannot be read at the moment
+		s, _ := startServer(t, c)
 
-	check(t, renew(c.dir, time.Now().Add(-time.Hour)))
-	if _, err := Load(c.dir); !errors.Is(err, ErrCertificate) {
-		t.Errorf("loading an expired certificate: %v", err)
-	}
-	expires := time.Now().Add(time.Hour).Truncate(time.Second)
-	check(t, renew(c.dir, expires))
-	await(t, "the new certificate is in use", func() bool { return c.Expires().Equal(expires) })
-	client, _ := startClient(t, s, old)
-	_, err = client.Status(t.Context())
-	check(t, err)
+		check(t, renew(c.dir, time.Now().Add(-time.Hour)))
+		if _, err := Load(c.dir); !errors.Is(err, ErrCertificate) {
+			t.Errorf("loading an expired certificate: %v", err)
+		}
+		expires := time.Now().Add(time.Hour).Truncate(time.Second)
+		check(t, renew(c.dir, expires))
+		testenv.Eventually(t, "the new certificate is in use", func() bool { return c.Expires().Equal(expires) })
+		client, _ := startClient(t, s, old)
+		_, err = client.Status(t.Context())
+		check(t, err)
+	})
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,16 +16,11 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/memnet"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
+var network memnet.Network
 
 type logBuffer struct {
 	mu sync.Mutex
@@ -47,11 +41,9 @@ func (l *logBuffer) count(text string) int {
 
 // startServer starts the port of member 1 of cluster 7, whose replica is not running.
 func startServer(t *testing.T, c *Credentials) (*Server, *logBuffer) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	address, log := l.Addr().String(), &logBuffer{}
-	check(t, l.Close())
+	address, log := network.Address(), &logBuffer{}
 	s, err := Listen(ServerOptions{
+		Dialer: network.Dial, Listener: network.Listen,
 		Listen: address, Address: address, Credentials: c, Logger: slog.New(slog.NewTextHandler(log, nil)),
 		Status: func(shard.ID) *Status { return &Status{Self: address, Nodes: []Node{{Address: address}}} },
 	})
@@ -64,7 +56,7 @@ func startServer(t *testing.T, c *Credentials) (*Server, *logBuffer) {
 }
 
 func startClient(t *testing.T, s *Server, c *Credentials) (*Client, *logBuffer) {
-	client, log := NewClient([]string{s.opts.Address}, c), &logBuffer{}
+	client, log := Dialer(network.Dial).NewClient([]string{s.opts.Address}, c), &logBuffer{}
 	client.Logger = slog.New(slog.NewTextHandler(log, nil))
 	t.Cleanup(client.Close)
 	return client, log
@@ -96,32 +88,32 @@ func otherName(t *testing.T, c *Credentials) *Credentials {
 }
 
 func TestRefusals(t *testing.T) {
-	t.Parallel()
-	own, foreign := newCredentials(t), newCredentials(t)
-	trusting := &Credentials{dir: t.TempDir(), config: foreign.current().Clone()}
-	trusting.config.RootCAs = own.current().RootCAs
-	anonymous := &Credentials{dir: t.TempDir(), config: own.current().Clone()}
-	anonymous.config.Certificates, anonymous.config.GetClientCertificate = nil, nil
-	for name, c := range map[string]struct {
-		server, client *Credentials
-		change         func(*identity)
-		want           error
-	}{
-		"other CA":           {own, foreign, nil, ErrCertificate},
-		"client of other CA": {own, trusting, nil, ErrCertificate},
-		"no certificate":     {own, anonymous, nil, ErrCertificate},
-		"client's name":      {own, otherName(t, own), nil, ErrCertificate},
-		"server's name":      {otherName(t, own), own, nil, ErrCertificate},
-		"expired client":     {own, expired(t, own), nil, ErrCertificate},
-		"expired server":     {expired(t, own), own, nil, ErrCertificate},
-		"plain client":       {own, nil, nil, ErrTLSMismatch},
-		"plain server":       {nil, own, nil, ErrTLSMismatch},
-		"other cluster":      {own, own, func(i *identity) { i.Cluster = 8 }, ErrOtherCluster},
-		"duplicate ID":       {nil, nil, func(i *identity) { i.ID, i.Address = 1, "127.0.0.1:1" }, ErrDuplicateID},
-		"newer protocol":     {own, own, func(i *identity) { i.ProtocolMin, i.ProtocolMax = protocolMax+1, protocolMax+1 }, ErrIncompatible},
-		"common protocol":    {own, own, func(i *identity) { i.ProtocolMax++ }, nil},
-	} {
-		t.Run(name, func(t *testing.T) {
+	testenv.Simulate(t, func(t *testing.T) {
+		own, foreign := newCredentials(t), newCredentials(t)
+		trusting := &Credentials{dir: t.TempDir(), config: foreign.current().Clone()}
+		trusting.config.RootCAs = own.current().RootCAs
+		anonymous := &Credentials{dir: t.TempDir(), config: own.current().Clone()}
+		anonymous.config.Certificates, anonymous.config.GetClientCertificate = nil, nil
+		for name, c := range map[string]struct {
+			server, client *Credentials
+			change         func(*identity)
+			want           error
+		}{
+			"other CA":           {own, foreign, nil, ErrCertificate},
+			"client of other CA": {own, trusting, nil, ErrCertificate},
+			"no certificate":     {own, anonymous, nil, ErrCertificate},
+			"client's name":      {own, otherName(t, own), nil, ErrCertificate},
+			"server's name":      {otherName(t, own), own, nil, ErrCertificate},
+			"expired client":     {own, expired(t, own), nil, ErrCertificate},
+			"expired server":     {expired(t, own), own, nil, ErrCertificate},
+			"plain client":       {own, nil, nil, ErrTLSMismatch},
+			"plain server":       {nil, own, nil, ErrTLSMismatch},
+			"other cluster":      {own, own, func(i *identity) { i.Cluster = 8 }, ErrOtherCluster},
+			"duplicate ID":       {nil, nil, func(i *identity) { i.ID, i.Address = 1, "127.0.0.1:1" }, ErrDuplicateID},
+			"newer protocol":     {own, own, func(i *identity) { i.ProtocolMin, i.ProtocolMax = protocolMax+1, protocolMax+1 }, ErrIncompatible},
+			"common protocol":    {own, own, func(i *identity) { i.ProtocolMax++ }, nil},
+		} {
+			t.Log(name)
 			s, serverLog := startServer(t, c.server)
 			client, clientLog := startClient(t, s, c.client)
 			if c.change != nil {
@@ -133,7 +125,7 @@ func TestRefusals(t *testing.T) {
 				}
 			}
 			if c.want == nil {
-				return
+				continue
 			}
 			if err := client.Invite(t.Context(), "127.0.0.1:1"); !errors.Is(err, c.want) {
 				t.Errorf("Invite: %v", err)
@@ -143,57 +135,59 @@ func TestRefusals(t *testing.T) {
 			if _, err := client.DialLeader(ctx, shard.Meta); !errors.Is(err, c.want) {
 				t.Errorf("DialLeader: %v", err)
 			}
-			await(t, "the server logs it", func() bool { return serverLog.count(c.want.Error()) > 0 })
+			testenv.Eventually(t, "the server logs it", func() bool { return serverLog.count(c.want.Error()) > 0 })
 			if there, here := serverLog.count("\n"), clientLog.count(c.want.Error()); there != 1 || here != 1 {
 				t.Errorf("logged %d times by the server and %d times by the client", there, here)
 			}
-		})
-	}
+		}
+	})
 }
 
 func TestBadRequests(t *testing.T) {
-	t.Parallel()
-	s, log := startServer(t, nil)
-	client, _ := startClient(t, s, nil)
-	for purpose, want := range map[string]error{"later": ErrIncompatible, forLeader: replica.ErrNotLeader, forRemove: replica.ErrNotLeader} {
-		if _, _, err := client.open(t.Context(), s.opts.Address, request{Purpose: purpose}); !errors.Is(err, want) {
-			t.Errorf("%s: got %v, want %v", purpose, err, want)
+	testenv.Simulate(t, func(t *testing.T) {
+		s, log := startServer(t, nil)
+		client, _ := startClient(t, s, nil)
+		for purpose, want := range map[string]error{"later": ErrIncompatible, forLeader: replica.ErrNotLeader, forRemove: replica.ErrNotLeader} {
+			if _, _, err := client.open(t.Context(), s.opts.Address, request{Purpose: purpose}); !errors.Is(err, want) {
+				t.Errorf("%s: got %v, want %v", purpose, err, want)
+			}
 		}
-	}
-	for request, want := range map[string]string{"GET / HTTP/1.1\r\n\r\n": "does not speak", magic + "\xff\xff\xff\xff": "the limit is"} {
-		conn, err := net.Dial("tcp", s.opts.Address)
-		check(t, err)
-		_, err = io.WriteString(conn, request)
-		check(t, errors.Join(err, conn.(*net.TCPConn).CloseWrite()))
-		if answer, err := io.ReadAll(conn); err != nil || !strings.Contains(string(answer), want) {
-			t.Errorf("%q: %q, %v", request, answer, err)
+		for request, want := range map[string]string{"GET / HTTP/1.1\r\n\r\n": "does not speak", magic + "\xff\xff\xff\xff": "the limit is"} {
+			conn, err := network.Dial(t.Context(), s.opts.Address)
+			check(t, err)
+			_, err = io.WriteString(conn, request)
+			check(t, err)
+			if answer, err := io.ReadAll(conn); err != nil || !strings.Contains(string(answer), want) {
+				t.Errorf("%q: %q, %v", request, answer, err)
+			}
+			conn.Close()
 		}
-		conn.Close()
-	}
-	if n := log.count("does not speak"); n != 1 {
-		t.Errorf("logged the wrong protocol %d times", n)
-	}
+		if n := log.count("does not speak"); n != 1 {
+			t.Errorf("logged the wrong protocol %d times", n)
+		}
+	})
 }
 
 func TestSendNeverWaitsAndSilentStreamIsReplaced(t *testing.T) {
-	t.Parallel()
-	s, _ := startServer(t, nil)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	defer l.Close()
-	stream := s.startStream(t.Context(), l.Addr().String(), 64<<10)
-	for range 2 { // the receiver answers the handshake, and then neither reads nor pings
-		conn, err := l.Accept()
+	testenv.Simulate(t, func(t *testing.T) {
+		s, _ := startServer(t, nil)
+		l, err := network.Listen(network.Address())
 		check(t, err)
-		defer conn.Close()
-		for range 1000 {
-			stream.add(shard.Meta, &replica.Message{})
+		defer l.Close()
+		stream := s.startStream(t.Context(), l.Addr().String(), 64<<10)
+		for range 2 { // the receiver answers the handshake, and then neither reads nor pings
+			conn, err := l.Accept()
+			check(t, err)
+			defer conn.Close()
+			for range 1000 {
+				stream.add(shard.Meta, &replica.Message{})
+			}
+			stream.mu.Lock()
+			if stream.bytes[shard.Meta] > stream.limit || len(stream.queue) == 0 {
+				t.Errorf("queued %d messages of %d bytes", len(stream.queue), stream.bytes[shard.Meta])
+			}
+			stream.mu.Unlock()
+			check(t, (&Conn{conn: conn, timeout: time.Minute}).send(magic, reply{}))
 		}
-		stream.mu.Lock()
-		if stream.bytes[shard.Meta] > stream.limit || len(stream.queue) == 0 {
-			t.Errorf("queued %d messages of %d bytes", len(stream.queue), stream.bytes[shard.Meta])
-		}
-		stream.mu.Unlock()
-		check(t, (&Conn{conn: conn, timeout: time.Minute}).send(magic, reply{}))
-	}
+	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // fake is a cluster whose steps take effect at once, except that a node joins when it is next observed.
@@ -114,20 +115,20 @@ func (f *fake) start(t *testing.T, shards int) *Controller {
 
 func finish(t *testing.T, c *Controller, change *Change) *Layout {
 	t.Helper()
-	for ; ; change = nil {
+	l := new(Layout)
+	testenv.Eventually(t, "the change is complete", func() bool {
 		r, err := c.Request(t.Context(), change)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !r.Pending {
-			l := &Layout{Nodes: r.Nodes}
-			for _, s := range r.Shards {
-				l.Shards = append(l.Shards, s.Shard)
-			}
-			return l
+		change = nil
+		l.Nodes, l.Shards = r.Nodes, nil
+		for _, s := range r.Shards {
+			l.Shards = append(l.Shards, s.Shard)
 		}
-		time.Sleep(5 * time.Millisecond)
-	}
+		return !r.Pending
+	})
+	return l
 }
 
 func checkSpread(t *testing.T, l *Layout, replicasMax, leadersMax int64) {
@@ -149,154 +150,161 @@ func checkSpread(t *testing.T, l *Layout, replicasMax, leadersMax int64) {
 }
 
 func TestNewClusterAndDrain(t *testing.T) {
-	t.Parallel()
-	f := newFake("a", "a", "b", "b", "c", "c")
-	c := f.start(t, 4)
-	l := finish(t, c, nil)
-	checkSpread(t, l, 128, 64)
-	if len(l.Shards) != 4 {
-		t.Fatal(l.Shards)
-	}
-	l = finish(t, c, &Change{Drain: "n0"})
-	checkSpread(t, l, 256, 128)
-	if len(l.Holds("n0")) > 0 {
-		t.Error(l.Shards)
-	}
-	l = finish(t, c, &Change{Remove: "n0"})
-	if len(l.Nodes) != 5 || f.fewest < 3 {
-		t.Error(l.Nodes, f.fewest)
-	}
+	testenv.Simulate(t, func(t *testing.T) {
+		f := newFake("a", "a", "b", "b", "c", "c")
+		c := f.start(t, 4)
+		l := finish(t, c, nil)
+		checkSpread(t, l, 128, 64)
+		if len(l.Shards) != 4 {
+			t.Fatal(l.Shards)
+		}
+		l = finish(t, c, &Change{Drain: "n0"})
+		checkSpread(t, l, 256, 128)
+		if len(l.Holds("n0")) > 0 {
+			t.Error(l.Shards)
+		}
+		l = finish(t, c, &Change{Remove: "n0"})
+		if len(l.Nodes) != 5 || f.fewest < 3 {
+			t.Error(l.Nodes, f.fewest)
+		}
+	})
 }
 
 func TestResumeAfterRestartsAndPause(t *testing.T) {
-	t.Parallel()
-	f := newFake("", "", "", "", "", "")
-	c := f.start(t, 1)
-	for _, n := range f.nodes[3:] {
-		finish(t, c, &Change{Add: n.Address})
-	}
-	grow := Change{Shards: 8, Rebalance: true, DryRun: true}
-	planned, err := c.Request(t.Context(), &grow)
-	if l := finish(t, c, nil); err != nil || len(planned.Steps) < 7 || len(l.Shards) != 1 {
-		t.Fatal("the dry run:", planned, l, err)
-	}
-	grow.DryRun, grow.Pause = false, true
-	if r, err := c.Request(t.Context(), &grow); err != nil || !r.Paused || !slices.Equal(r.Steps, planned.Steps) {
-		t.Fatal("the pause:", r, err)
-	}
-	if _, err := c.Request(t.Context(), &Change{}); err != nil {
-		t.Fatal(err)
-	}
-	for range 10 {
-		time.Sleep(rand.N(20 * time.Millisecond))
-		c.Close()
-		c = f.start(t, 2)
-	}
-	l := finish(t, c, nil)
-	checkSpread(t, l, 128, 64)
-	if r, err := c.Request(t.Context(), &grow); err != nil || len(r.Steps) > 0 || len(l.Shards) != 8 || f.fewest < 3 {
-		t.Error("repeating the change:", r, err, f.fewest)
-	}
+	testenv.Simulate(t, func(t *testing.T) {
+		f := newFake("", "", "", "", "", "")
+		c := f.start(t, 1)
+		for _, n := range f.nodes[3:] {
+			finish(t, c, &Change{Add: n.Address})
+		}
+		grow := Change{Shards: 8, Rebalance: true, DryRun: true}
+		planned, err := c.Request(t.Context(), &grow)
+		if l := finish(t, c, nil); err != nil || len(planned.Steps) < 7 || len(l.Shards) != 1 {
+			t.Fatal("the dry run:", planned, l, err)
+		}
+		grow.DryRun, grow.Pause = false, true
+		if r, err := c.Request(t.Context(), &grow); err != nil || !r.Paused || !slices.Equal(r.Steps, planned.Steps) {
+			t.Fatal("the pause:", r, err)
+		}
+		if _, err := c.Request(t.Context(), &Change{}); err != nil {
+			t.Fatal(err)
+		}
+		for range 10 {
+			time.Sleep(rand.N(20 * time.Millisecond))
+			c.Close()
+			c = f.start(t, 2)
+		}
+		l := finish(t, c, nil)
+		checkSpread(t, l, 128, 64)
+		if r, err := c.Request(t.Context(), &grow); err != nil || len(r.Steps) > 0 || len(l.Shards) != 8 || f.fewest < 3 {
+			t.Error("repeating the change:", r, err, f.fewest)
+		}
+	})
 }
 
 // A voter of the parent makes its replica of the child only when it applies the split.
 func TestVoterStaysUntilTheChildHasALeader(t *testing.T) {
-	t.Parallel()
-	f := newFake("", "", "", "")
-	f.unled = 128
-	c := f.start(t, 1)
-	change := &Change{Add: "n3", SplitAt: 128, Move: &Move{From: "n2", To: "n3"}, Parallel: 1}
-	for waits := false; !waits; change = nil {
-		r, err := c.Request(t.Context(), change)
-		if err != nil || !slices.Contains(r.Shards[0].Replicas, "n2") {
-			t.Fatal(r, err)
+	testenv.Simulate(t, func(t *testing.T) {
+		f := newFake("", "", "", "")
+		f.unled = 128
+		c := f.start(t, 1)
+		change := &Change{Add: "n3", SplitAt: 128, Move: &Move{From: "n2", To: "n3"}, Parallel: 1}
+		testenv.Eventually(t, "the move waits", func() bool {
+			r, err := c.Request(t.Context(), change)
+			if err != nil || !slices.Contains(r.Shards[0].Replicas, "n2") {
+				t.Fatal(r, err)
+			}
+			change = nil
+			return strings.Contains(r.Shards[0].Problem, "until shard 128 has a leader")
+		})
+		f.mu.Lock()
+		f.unled = 0
+		f.mu.Unlock()
+		if l := finish(t, c, nil); !slices.Equal(l.Holds("n2"), []shard.ID{128}) {
+			t.Error(l.Shards)
 		}
-		waits = strings.Contains(r.Shards[0].Problem, "until shard 128 has a leader")
-		time.Sleep(5 * time.Millisecond)
-	}
-	f.mu.Lock()
-	f.unled = 0
-	f.mu.Unlock()
-	if l := finish(t, c, nil); !slices.Equal(l.Holds("n2"), []shard.ID{128}) {
-		t.Error(l.Shards)
-	}
+	})
 }
 
 func TestDrainWhileAShardIsDown(t *testing.T) {
-	t.Parallel()
-	f := newFake("", "", "", "")
-	c := f.start(t, 1)
-	finish(t, c, &Change{Add: "n3", SplitAt: 128})
-	f.mu.Lock()
-	f.unled = 128
-	f.mu.Unlock()
-	for change, held := (&Change{Drain: "n2"}), true; held; change = nil {
-		r, err := c.Request(t.Context(), change)
-		if err != nil || r.Shards[0].Problem != "" {
-			t.Fatal(r, err)
+	testenv.Simulate(t, func(t *testing.T) {
+		f := newFake("", "", "", "")
+		c := f.start(t, 1)
+		finish(t, c, &Change{Add: "n3", SplitAt: 128})
+		f.mu.Lock()
+		f.unled = 128
+		f.mu.Unlock()
+		change := &Change{Drain: "n2"}
+		testenv.Eventually(t, "shard 0 has left the node", func() bool {
+			r, err := c.Request(t.Context(), change)
+			if err != nil || r.Shards[0].Problem != "" {
+				t.Fatal(r, err)
+			}
+			change = nil
+			return !slices.Contains(r.Shards[0].Replicas, "n2")
+		})
+		f.mu.Lock()
+		f.unled = 0
+		f.mu.Unlock()
+		if l := finish(t, c, nil); len(l.Holds("n2")) > 0 || len(l.Holds("n3")) != 2 {
+			t.Error(l.Shards)
 		}
-		held = slices.Contains(r.Shards[0].Replicas, "n2")
-		time.Sleep(5 * time.Millisecond)
-	}
-	f.mu.Lock()
-	f.unled = 0
-	f.mu.Unlock()
-	if l := finish(t, c, nil); len(l.Holds("n2")) > 0 || len(l.Holds("n3")) != 2 {
-		t.Error(l.Shards)
-	}
+	})
 }
 
 // A node that has missed a split gets its ID in the child from its replica of the parent.
 func TestVoterStaysUntilItRunsTheChild(t *testing.T) {
-	t.Parallel()
-	f := newFake("", "", "", "")
-	f.shards[0].Down = []string{"n2"}
-	c := f.start(t, 1)
-	change := &Change{Add: "n3", SplitAt: 128, Move: &Move{From: "n2", To: "n3"}}
-	for waits := false; !waits; change = nil {
-		r, err := c.Request(t.Context(), change)
-		if err != nil || !slices.Contains(r.Shards[0].Replicas, "n2") {
-			t.Fatal(r, err)
+	testenv.Simulate(t, func(t *testing.T) {
+		f := newFake("", "", "", "")
+		f.shards[0].Down = []string{"n2"}
+		c := f.start(t, 1)
+		change := &Change{Add: "n3", SplitAt: 128, Move: &Move{From: "n2", To: "n3"}}
+		testenv.Eventually(t, "the move waits", func() bool {
+			r, err := c.Request(t.Context(), change)
+			if err != nil || !slices.Contains(r.Shards[0].Replicas, "n2") {
+				t.Fatal(r, err)
+			}
+			change = nil
+			return strings.Contains(r.Shards[0].Problem, "until that node runs shard 128")
+		})
+		if l := finish(t, c, &Change{Drain: "n2"}); len(l.Holds("n2")) > 0 {
+			t.Error(l.Shards)
 		}
-		waits = strings.Contains(r.Shards[0].Problem, "until that node runs shard 128")
-		time.Sleep(5 * time.Millisecond)
-	}
-	if l := finish(t, c, &Change{Drain: "n2"}); len(l.Holds("n2")) > 0 {
-		t.Error(l.Shards)
-	}
+	})
 }
 
 func TestMoves(t *testing.T) {
-	t.Parallel()
-	f := newFake("a/eu", "b/eu", "c/eu", "a/eu", "x/us", "y/us", "z/us", "x/asia")
-	c := f.start(t, 2)
-	finish(t, c, nil)
-	l := finish(t, c, &Change{Move: &Move{Shard: 128, Region: "us"}, Rebalance: true})
-	if got := slices.Sorted(slices.Values(l.Shards[1].Replicas)); fmt.Sprint(got) != "[n4 n5 n6]" {
-		t.Fatal(l.Shards)
-	}
-	move := Move{From: "n1", To: without([]string{"n0", "n3"}, l.Shards[0].Replicas)[0]}
-	for range 2 {
-		l = finish(t, c, &Change{Move: &move})
-		if len(l.Holds("n1")) > 0 || len(l.Holds(move.To)) != 1 {
+	testenv.Simulate(t, func(t *testing.T) {
+		f := newFake("a/eu", "b/eu", "c/eu", "a/eu", "x/us", "y/us", "z/us", "x/asia")
+		c := f.start(t, 2)
+		finish(t, c, nil)
+		l := finish(t, c, &Change{Move: &Move{Shard: 128, Region: "us"}, Rebalance: true})
+		if got := slices.Sorted(slices.Values(l.Shards[1].Replicas)); fmt.Sprint(got) != "[n4 n5 n6]" {
 			t.Fatal(l.Shards)
 		}
-	}
-	for why, change := range map[string]Change{
-		"cannot be joined":         {Shards: 1},
-		"1 to 256 shards":          {Shards: 257},
-		"no partition 256":         {SplitAt: 256},
-		"no shard 5":               {Move: &Move{Shard: 5}},
-		"in the region asia":       {Move: &Move{Region: "asia"}},
-		"move the whole shard":     {Move: &Move{From: "n2", To: "n7"}},
-		"no replica on":            {Move: &Move{From: "n4", To: "n1"}},
-		"not a node that may hold": {Move: &Move{From: "n2", To: "n9"}},
-		"only 2 are reachable":     {Drain: "n4"},
-		"drain n2":                 {Remove: "n2"},
-		"1 to 7 replicas":          {Replicas: 8, Rebalance: true},
-	} {
-		if _, err := c.Request(t.Context(), &change); err == nil || !strings.Contains(err.Error(), why) {
-			t.Errorf("%s: %v", why, err)
+		move := Move{From: "n1", To: without([]string{"n0", "n3"}, l.Shards[0].Replicas)[0]}
+		for range 2 {
+			l = finish(t, c, &Change{Move: &move})
+			if len(l.Holds("n1")) > 0 || len(l.Holds(move.To)) != 1 {
+				t.Fatal(l.Shards)
+			}
 		}
-	}
+		for why, change := range map[string]Change{
+			"cannot be joined":         {Shards: 1},
+			"1 to 256 shards":          {Shards: 257},
+			"no partition 256":         {SplitAt: 256},
+			"no shard 5":               {Move: &Move{Shard: 5}},
+			"in the region asia":       {Move: &Move{Region: "asia"}},
+			"move the whole shard":     {Move: &Move{From: "n2", To: "n7"}},
+			"no replica on":            {Move: &Move{From: "n4", To: "n1"}},
+			"not a node that may hold": {Move: &Move{From: "n2", To: "n9"}},
+			"only 2 are reachable":     {Drain: "n4"},
+			"drain n2":                 {Remove: "n2"},
+			"1 to 7 replicas":          {Replicas: 8, Rebalance: true},
+		} {
+			if _, err := c.Request(t.Context(), &change); err == nil || !strings.Contains(err.Error(), why) {
+				t.Errorf("%s: %v", why, err)
+			}
+		}
+	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/cluster/values"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func TestRepairOfAFleet(t *testing.T) {
@@ -248,39 +249,40 @@ func TestJobsFollowANewAddress(t *testing.T) {
 }
 
 func TestExistingClustersOptIn(t *testing.T) {
-	t.Parallel()
-	if r, err := newFake("", "", "").start(t, 1).Request(t.Context(), nil); err != nil || r.Repair.Settings != DefaultSettings(RepairOn) {
-		t.Fatal("a new cluster:", r, err)
-	}
-	f := newFake("", "", "", "")
-	f.shards[0].Failed, f.shards[0].Bytes = []string{"n2"}, 2<<20
-	_ = f.Set(values.Value{Key: planKey, Value: []byte(`{"nodes":null,"shards":null,"incarnation":1}`)}) // as release 0.2.0 stores it
-	c := f.start(t, 1)
-	for why, change := range map[string]Change{
-		"self-repair is off": {Repair: &SettingsChange{Mode: RepairResume}},
-		"must be between 1s": {Repair: &SettingsChange{Delay: new(time.Duration(0))}},
-		"--max-down (-1)":    {Repair: &SettingsChange{MaxDown: new(-1)}},
-		"has no mode":        {Repair: &SettingsChange{Mode: "x"}},
-		"cannot be combined": {Repair: &SettingsChange{}, DryRun: true},
-	} {
-		if _, err := c.Request(t.Context(), &change); err == nil || !strings.Contains(err.Error(), why) {
-			t.Errorf("%s: %v", why, err)
+	testenv.Simulate(t, func(t *testing.T) {
+		if r, err := newFake("", "", "").start(t, 1).Request(t.Context(), nil); err != nil || r.Repair.Settings != DefaultSettings(RepairOn) {
+			t.Fatal("a new cluster:", r, err)
 		}
-	}
-	finish(t, c, &Change{Add: "n3"})
-	finish(t, c, &Change{Repair: &SettingsChange{Mode: RepairOn, Delay: new(time.Second), SizeLimit: new(int64(1 << 20))}})
-	c.Close()
-	c = f.start(t, 1)
-	for ; ; time.Sleep(5 * time.Millisecond) {
-		var released struct{ Pending bool }
-		if stored, _ := f.Get(planKey); json.Unmarshal(stored, &released) != nil || released.Pending {
-			t.Fatalf("release 0.2.0 would follow %s", stored)
-		}
-		if s := c.RepairStatus(); s != nil && s.Moves > 0 {
-			if l := finish(t, c, nil); len(l.Holds("n2")) > 0 || len(l.Holds("n3")) != 1 || len(s.Oversized) != 1 {
-				t.Error(l.Shards, s)
+		f := newFake("", "", "", "")
+		f.shards[0].Failed, f.shards[0].Bytes = []string{"n2"}, 2<<20
+		_ = f.Set(values.Value{Key: planKey, Value: []byte(`{"nodes":null,"shards":null,"incarnation":1}`)}) // as release 0.2.0 stores it
+		c := f.start(t, 1)
+		for why, change := range map[string]Change{
+			"self-repair is off": {Repair: &SettingsChange{Mode: RepairResume}},
+			"must be between 1s": {Repair: &SettingsChange{Delay: new(time.Duration(0))}},
+			"--max-down (-1)":    {Repair: &SettingsChange{MaxDown: new(-1)}},
+			"has no mode":        {Repair: &SettingsChange{Mode: "x"}},
+			"cannot be combined": {Repair: &SettingsChange{}, DryRun: true},
+		} {
+			if _, err := c.Request(t.Context(), &change); err == nil || !strings.Contains(err.Error(), why) {
+				t.Errorf("%s: %v", why, err)
 			}
-			return
 		}
-	}
+		finish(t, c, &Change{Add: "n3"})
+		finish(t, c, &Change{Repair: &SettingsChange{Mode: RepairOn, Delay: new(time.Second), SizeLimit: new(int64(1 << 20))}})
+		c.Close()
+		c = f.start(t, 1)
+		var s *RepairStatus
+		testenv.Eventually(t, "a replica has moved", func() bool {
+			var released struct{ Pending bool }
+			if stored, _ := f.Get(planKey); json.Unmarshal(stored, &released) != nil || released.Pending {
+				t.Fatalf("release 0.2.0 would follow %s", stored)
+			}
+			s = c.RepairStatus()
+			return s != nil && s.Moves > 0
+		})
+		if l := finish(t, c, nil); len(l.Holds("n2")) > 0 || len(l.Holds("n3")) != 1 || len(s.Oversized) != 1 {
+			t.Error(l.Shards, s)
+		}
+	})
 }

@@ -44,7 +44,7 @@ func TestDemotedPrimary(t *testing.T) {
 	w.writer.Add(user(2))
 	w.reaches("[{0 1} {1 1}]", user(1), user(2))
 	// The reader gets no error from a replica, but its results would be late.
-	eventually(t, "the reader to leave the replica", func() bool {
+	testenv.Eventually(t, "the reader to leave the replica", func() bool {
 		clients, err := old.AskMaster(0, "CLIENT", "LIST")
 		return err == nil && !strings.Contains(clients, "flags=t")
 	})

@@ -28,15 +28,6 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !done(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 // world is a leader and a gateway on link 1. User 0 is at home on the leader.
 type world struct {
 	*testing.T
@@ -117,7 +108,7 @@ func (w *world) locked(f func()) {
 
 func (w *world) await(what string, done func() bool) {
 	w.Helper()
-	eventually(w.T, what, func() (ok bool) {
+	testenv.Eventually(w.T, what, func() (ok bool) {
 		w.locked(func() { ok = done() })
 		return ok
 	})
@@ -139,7 +130,7 @@ func (w *world) take(n int) (sent []string) {
 // reaches pushes until the targets are as wanted.
 func (w *world) reaches(want string, to ...parley.UserID) {
 	w.Helper()
-	eventually(w.T, "the targets "+want, func() bool {
+	testenv.Eventually(w.T, "the targets "+want, func() bool {
 		w.fanout.Push(to, 0, nil)
 		return w.take(1)[0] == want
 	})
@@ -157,7 +148,7 @@ func TestLookups(t *testing.T) {
 		t.Error("an unknown user must count as online, unless this is their home")
 	}
 	w.reaches("[]", user(0), user(1))
-	eventually(t, "a cached offline", func() bool { w.reaches("[]", user(1)); return !w.fanout.Online(user(1)) })
+	testenv.Eventually(t, "a cached offline", func() bool { w.reaches("[]", user(1)); return !w.fanout.Online(user(1)) })
 
 	// Only an invalidation can end that, because the cache lasts for long.
 	second := w.gateway(w.options, 2)
@@ -179,7 +170,7 @@ func TestLookups(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 
-	eventually(t, "an empty queue", func() bool { return w.reader.Stats().QueuedBytes == 0 })
+	testenv.Eventually(t, "an empty queue", func() bool { return w.reader.Stats().QueuedBytes == 0 })
 	w.locked(func() { w.discard = true })
 	to, before := []parley.UserID{user(1), user(2), user(3)}, w.reader.Stats()
 	for range 100 {
@@ -195,7 +186,7 @@ func TestLookups(t *testing.T) {
 	w.reaches("[{0 1}]", user(1), user(2))
 	w.writer.Remove(again)
 	w.reaches("[]", user(1))
-	eventually(t, "the entry to be forgotten", func() bool { return w.writer.Stats().Users == 1 })
+	testenv.Eventually(t, "the entry to be forgotten", func() bool { return w.writer.Stats().Users == 1 })
 }
 
 // offline returns a fanout whose lookups never finish.
@@ -274,15 +265,15 @@ func TestGatewayOfAnotherRegistry(t *testing.T) {
 func TestLostWrite(t *testing.T) {
 	w := newWorld(t, standalone, time.Hour)
 	lease := w.reader.leaseKey(1, w.writer.ID())
-	eventually(t, "the lease", func() bool { return w.ask("EXISTS", lease) == "1" })
+	testenv.Eventually(t, "the lease", func() bool { return w.ask("EXISTS", lease) == "1" })
 	before, e := w.ask("GET", lease), w.writer.Add(user(1))
-	eventually(t, "the write", func() bool { return e.Since() != 0 })
+	testenv.Eventually(t, "the write", func() bool { return e.Since() != 0 })
 	written := e.Since()
 	w.ask("SET", lease, before)
 	w.ask("DEL", w.reader.userKey(user(1)))
 	w.ask("CLIENT", "KILL", "TYPE", "normal")
 	w.await("the loss", func() bool { return w.lost.Has(1) })
-	eventually(t, "the rewrite", func() bool { return e.Since() > written })
+	testenv.Eventually(t, "the rewrite", func() bool { return e.Since() > written })
 	w.reaches("[{0 1}]", user(1))
 	if s := w.writer.Stats(); s.Rewrites != 1 {
 		t.Errorf("only one bucket lost data: %+v", s)
@@ -293,7 +284,7 @@ func TestLostWrite(t *testing.T) {
 func TestRedisOutOfMemory(t *testing.T) {
 	w := newWorld(t, standalone, time.Hour)
 	old := w.writer.Add(user(1))
-	eventually(t, "the write", func() bool { return old.Since() != 0 })
+	testenv.Eventually(t, "the write", func() bool { return old.Since() != 0 })
 	w.ask("CONFIG", "SET", "maxmemory", "1")
 	refused := w.writer.Add(parley.UserID{0: 2, 15: 1})
 	w.await("the failure", func() bool { return w.lost.Has(1) })
@@ -301,7 +292,7 @@ func TestRedisOutOfMemory(t *testing.T) {
 		t.Errorf("the bucket still counts as written: %+v", s)
 	}
 	w.ask("CONFIG", "SET", "maxmemory", "0")
-	eventually(t, "the recovery", func() bool {
+	testenv.Eventually(t, "the recovery", func() bool {
 		return old.Since() != 0 && refused.Since() != 0 && w.writer.Stats().Unreachable == 0
 	})
 	w.reaches("[{0 1}]", refused.user)
@@ -335,7 +326,7 @@ func TestFailover(t *testing.T) {
 		w.writer.Add(user(b))
 	}
 	var there Buckets
-	eventually(t, "the writes", func() bool { return w.writer.Stats().Written >= BucketCount })
+	testenv.Eventually(t, "the writes", func() bool { return w.writer.Stats().Written >= BucketCount })
 	keys, err := w.redis.AskMaster(0, "KEYS", "*")
 	check(t, err)
 	var u parley.UserID

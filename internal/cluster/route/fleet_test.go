@@ -134,50 +134,52 @@ func memoryInUse() int64 {
 
 // A gateway's connections and idle frames follow the nodes, however many shards those lead.
 func TestFleetCostsFollowProcesses(t *testing.T) {
-	nodes, gateways, shards := testenv.Size(3, 3, 100), testenv.Size(2, 2, 16), testenv.Size(256, 256, 1024)
-	if n, err := strconv.Atoi(os.Getenv("PARLEY_GATEWAYS")); err == nil { // each takes 60 MiB in the long form
-		gateways = n
-	}
-	f, empty := new(fleet), memoryInUse()
-	defer f.running.Wait()
-	for i := range nodes {
-		f.addresses = append(f.addresses, fmt.Sprint("127.0.0.1:", i+1)) // only names: nothing is dialled
-	}
-	for id := range shard.ID(shards) {
-		h := link.NewHub(link.HubOptions{Term: 1, Partitions: shards, Shard: shard.Range{From: id, To: id + 1}, Logger: quiet})
-		h.Start(new(leader))
-		defer h.Close()
-		f.hubs = append(f.hubs, h)
-	}
-	var routers []*Router
-	for range gateways {
-		client := peer.Dialer(f.dial).NewClient(f.addresses[:3], nil)
-		client.Logger = quiet
-		defer client.Close()
-		eventually(t, "the map", func() bool { return len(client.Map()) == shards })
-		uplink := link.UplinkOptions{Hold: time.Hour, SessionsMax: 1 << 16, Logger: quiet, Stats: func() []byte { return nil }}
-		r := New(Options{Cluster: client, Uplink: uplink})
-		r.Start(&world{prompts: map[wire.SessionID]int{}})
-		defer r.Close()
-		eventually(t, "all links", func() bool { return r.Stats().Links >= uint64(shards) })
-		routers = append(routers, r)
-	}
-	pairs := int64(nodes * gateways)
-	eventually(t, "a watch and a connection with streams for each pair", func() bool { return f.open.Load() == 2*pairs })
+	testenv.Simulate(t, func(t *testing.T) {
+		nodes, gateways, shards := testenv.Size(3, 3, 100), testenv.Size(2, 2, 16), testenv.Size(256, 256, 1024)
+		if n, err := strconv.Atoi(os.Getenv("PARLEY_GATEWAYS")); err == nil { // each takes 60 MiB in the long form
+			gateways = n
+		}
+		f, empty := new(fleet), memoryInUse()
+		defer f.running.Wait()
+		for i := range nodes {
+			f.addresses = append(f.addresses, fmt.Sprint("127.0.0.1:", i+1)) // only names: nothing is dialled
+		}
+		for id := range shard.ID(shards) {
+			h := link.NewHub(link.HubOptions{Term: 1, Partitions: shards, Shard: shard.Range{From: id, To: id + 1}, Logger: quiet})
+			h.Start(new(leader))
+			defer h.Close()
+			f.hubs = append(f.hubs, h)
+		}
+		var routers []*Router
+		for range gateways {
+			client := peer.Dialer(f.dial).NewClient(f.addresses[:3], nil)
+			client.Logger = quiet
+			defer client.Close()
+			testenv.Eventually(t, "the map", func() bool { return len(client.Map()) == shards })
+			uplink := link.UplinkOptions{Hold: time.Hour, SessionsMax: 1 << 16, Logger: quiet, Stats: func() []byte { return nil }}
+			r := New(Options{Cluster: client, Uplink: uplink})
+			r.Start(&world{prompts: map[wire.SessionID]int{}})
+			defer r.Close()
+			testenv.Eventually(t, "all links", func() bool { return r.Stats().Links >= uint64(shards) })
+			routers = append(routers, r)
+		}
+		pairs := int64(nodes * gateways)
+		testenv.Eventually(t, "a watch and a connection with streams for each pair", func() bool { return f.open.Load() == 2*pairs })
 
-	began, before := time.Now(), f.frames.Load()
-	time.Sleep(testenv.Size(time.Second, time.Second, 10*time.Second)) // the time that is observed
-	eventually(t, "a ping", func() bool { return f.frames.Load() > before })
-	frames, seconds := f.frames.Load()-before, time.Since(began).Seconds()
-	// In a second, a pair has two pings on the watch and one each way on the other connection,
-	// and a gateway sends its statistics. Each may be a second early or late.
-	if limit := float64(4*pairs+int64(gateways)) * (seconds + 2); float64(frames) > limit {
-		t.Errorf("%d idle frames in %.1f s, want at most %.0f", frames, seconds, limit)
-	}
-	perLink := (memoryInUse() - empty) / int64(gateways*shards)
-	if perLink > 128<<10 {
-		t.Errorf("both ends of an idle link take %d bytes", perLink)
-	}
-	t.Logf("%d nodes, %d gateways, %d shards: %d connections and %.1f idle frames/s for each pair; %d KiB for both ends of a link",
-		nodes, len(routers), shards, f.open.Load()/pairs, float64(frames)/seconds/float64(pairs), perLink>>10)
+		began, before := time.Now(), f.frames.Load()
+		time.Sleep(testenv.Size(time.Second, time.Second, 10*time.Second)) // the time that is observed
+		testenv.Eventually(t, "a ping", func() bool { return f.frames.Load() > before })
+		frames, seconds := f.frames.Load()-before, time.Since(began).Seconds()
+		// In a second, a pair has two pings on the watch and one each way on the other connection,
+		// and a gateway sends its statistics. Each may be a second early or late.
+		if limit := float64(4*pairs+int64(gateways)) * (seconds + 2); float64(frames) > limit {
+			t.Errorf("%d idle frames in %.1f s, want at most %.0f", frames, seconds, limit)
+		}
+		perLink := (memoryInUse() - empty) / int64(gateways*shards)
+		if perLink > 128<<10 {
+			t.Errorf("both ends of an idle link take %d bytes", perLink)
+		}
+		t.Logf("%d nodes, %d gateways, %d shards: %d connections and %.1f idle frames/s for each pair; %d KiB for both ends of a link",
+			nodes, len(routers), shards, f.open.Load()/pairs, float64(frames)/seconds/float64(pairs), perLink>>10)
+	})
 }

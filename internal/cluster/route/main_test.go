@@ -17,6 +17,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/mux"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/wire"
 )
@@ -34,15 +35,6 @@ func idIn(p parley.PartitionID) []byte {
 		binary.LittleEndian.PutUint64(id[8:], n)
 		if shard.Partition(parley.DefaultTenant, id, partitions) == p {
 			return id[:]
-		}
-	}
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within 30 s", what)
 		}
 	}
 }
@@ -100,7 +92,7 @@ func (w *world) set(f func()) { w.locked(func() bool { f(); return true })() }
 // linked waits until the router has a link to every leader.
 func (w *world) linked() {
 	w.t.Helper()
-	eventually(w.t, "all links", w.locked(func() bool {
+	testenv.Eventually(w.t, "all links", w.locked(func() bool {
 		t := w.router.table.Load()
 		for id, l := range w.leaders {
 			if t.guessed || t.shards.Owner(id) != l.own || !t.owners[id].uplink.Linked() {
@@ -186,7 +178,7 @@ func (w *world) kill(id shard.ID) {
 	l := w.leader(id)
 	w.set(func() { delete(w.leaders, id) })
 	l.stop()
-	eventually(w.t, "the end of the link", func() bool { return w.router.table.Load().owners[id].uplink.Err() != nil })
+	testenv.Eventually(w.t, "the end of the link", func() bool { return w.router.table.Load().owners[id].uplink.Err() != nil })
 }
 
 type elsewhere parley.PartitionID
@@ -282,7 +274,7 @@ func (r received) name() string {
 // expect waits for a leader's next requests.
 func (l *leader) expect(want string) (all []received) {
 	l.world.t.Helper()
-	eventually(l.world.t, "requests "+want, l.world.locked(func() bool { return len(l.received) >= len(strings.Fields(want)) }))
+	testenv.Eventually(l.world.t, "requests "+want, l.world.locked(func() bool { return len(l.received) >= len(strings.Fields(want)) }))
 	l.world.set(func() { all, l.received = l.received, nil })
 	var got []string
 	for _, r := range all {
@@ -333,7 +325,7 @@ func (w *world) PushesLostFor(sessions []wire.SessionID) {
 // expect waits for the next replies, given as ID:code in the order of their IDs. Hints have ID 0.
 func (w *world) expect(want string) (all []*wire.ServerMessage) {
 	w.t.Helper()
-	eventually(w.t, "replies "+want, w.locked(func() bool { return len(w.got) >= len(strings.Fields(want)) }))
+	testenv.Eventually(w.t, "replies "+want, w.locked(func() bool { return len(w.got) >= len(strings.Fields(want)) }))
 	w.set(func() { all, w.got = w.got, nil })
 	var got []string
 	for _, m := range all {

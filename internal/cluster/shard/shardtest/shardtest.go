@@ -1,4 +1,4 @@
-// Package shardtest connects the shard.Peers of several shards on loopback, without replication.
+// Package shardtest connects the shard.Peers of several shards in memory, without replication.
 package shardtest
 
 import (
@@ -11,11 +11,13 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/memnet"
 )
 
 // Cluster implements shard.Cluster.
 type Cluster struct {
-	t testing.TB
+	t       testing.TB
+	network memnet.Network
 
 	mu      sync.Mutex // guards below
 	shards  shard.Map
@@ -33,7 +35,11 @@ func New(t testing.TB, m shard.Map) *Cluster {
 func (c *Cluster) Lead(r shard.Range) *shard.Peers {
 	c.Stop(r.From)
 	p := shard.NewPeers(r, c)
-	s := httptest.NewUnstartedServer(nil)
+	l, err := c.network.Listen(c.network.Address())
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	s := &httptest.Server{Listener: l, Config: new(http.Server)}
 	s.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		c.mu.Lock()
 		stopped := c.servers[r.From] != s
@@ -105,5 +111,5 @@ func (c *Cluster) DialLeader(ctx context.Context, id shard.ID) (net.Conn, error)
 	if s == nil {
 		return nil, errors.New("the shard is stopped")
 	}
-	return new(net.Dialer).DialContext(ctx, "tcp", s.Listener.Addr().String())
+	return c.network.Dial(ctx, s.Listener.Addr().String())
 }
