@@ -73,7 +73,7 @@ tools: ## install the programs that the tests need
 	scripts/tools.sh
 
 ##@ Test
-.PHONY: test test-changed test-go test-race npm-dependencies js-test js-scenarios react-test web-test web-check rest-check
+.PHONY: test test-changed test-go test-race npm-dependencies js-test js-scenarios go-scenarios react-test web-test web-check rest-check
 .PHONY: mutants-short check vet lint js-layering released-exports generate-check
 
 # internal/test/suites/table.go lists the suites. A target below is part of `make test` only if it is listed there.
@@ -94,7 +94,7 @@ test-race: ## only the most concurrent packages, under the race detector
 
 npm-dependencies: $(JS_DEPS) $(REACT_DEPS) $(REACT_NATIVE_DEPS) $(LINT_DEPS) $(PUSH_DEPS) $(E2EE_DEPS)
 
-js-test js-scenarios: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
+js-test js-scenarios go-scenarios: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 
 # Only `js` writes clients/js/dist, so the suites that read it can run at the same time.
 js-test: build js $(LINT_DEPS) ## the JavaScript SDK: types, and tests in Node.js and a browser
@@ -102,6 +102,9 @@ js-test: build js $(LINT_DEPS) ## the JavaScript SDK: types, and tests in Node.j
 
 js-scenarios: build js ## clients/scenarios with the JavaScript SDK
 	cd clients/js && node scenario/run.mjs
+
+go-scenarios: build ## clients/scenarios with the Go SDK
+	node clients/js/scenario/run.mjs --sdk go
 
 react-test: build $(REACT_DEPS) ## the React package: types, and tests with React 18 and 19; LONG=1 for the long form
 	cd clients/react && npm test
@@ -170,8 +173,9 @@ test-long: tools $(LINT_DEPS) ## run the long forms, from test-go-long to fuzz
 test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 	PARLEY_LONG=1 $(GO) test -count=1 -timeout 2h ./...
 
-test-race-long: $(JS_DEPS) $(E2EE_DEPS) ## every Go package under the race detector
+test-race-long: build $(JS_DEPS) $(E2EE_DEPS) ## every Go package, and the Go SDK's scenarios, under the race detector
 	CGO_ENABLED=1 $(GO) test -race -count=1 -timeout 2h ./...
+	CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race' PARLEY_TEST_BINARY=$(CURDIR)/bin/parley node clients/js/scenario/run.mjs --sdk go
 
 test-peers-long: ## the comparison harness with SQLite, NATS and PostgreSQL
 	scripts/peers.sh nats-server redis-server postgres
@@ -209,7 +213,7 @@ frame-mutants: ## only the injected WebSocket faults
 	$(GO) run ./internal/test/wsconform/mutants
 
 scenarios: js ## run clients/scenarios with both SDKs and print a table
-	cd clients/js && node scenario/run.mjs --with-go
+	cd clients/js && PARLEY_LONG=1 node scenario/run.mjs --sdk go --sdk js
 
 .PHONY: phones-together
 phones-together: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley

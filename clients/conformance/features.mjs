@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { patience } from "../js/scenario/wait.mjs";
 import { mockFcm } from "./fcm.mjs";
 import { direct, eventually, group, holds, knows, randomPhoto, reaches, rejects, textOf, written } from "./lab.mjs";
-import { patience } from "./process.mjs";
 
 const pair = (lab, encryption = false) => Promise.all(["ann", "bob"].map((user) => lab.online(user, { encryption })));
 

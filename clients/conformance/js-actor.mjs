@@ -8,8 +8,15 @@ const adapted = {
   deleteRangeForMe: (c, ...args) => c.deleteForMe(...args),
   upload: (c, id, path, type) => c.upload(id, { path }, { type }),
   uploadBytes: (c, id, data, type) => c.upload(id, data, { type }),
+  download: (c, id, media) => (c.download ? c.download(id, media) : fetchAttachment(c, id, media)),
   mute: (c, id, until) => c.mute(id, until === undefined ? null : new Date(until)),
 };
+
+/** Downloads for a client that has no files. */
+async function fetchAttachment(client, id, media) {
+  const blob = await (await fetch(await client.url(id, media))).blob();
+  return { type: blob.type, size: blob.size, bytes: new Uint8Array(await blob.arrayBuffer()) };
+}
 
 const dateFields = new Set(["expires", "since", "until"]);
 

@@ -5,10 +5,10 @@ import { mkdtempSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
-import { ActorProcess, SdkError, patience } from "./process.mjs";
+import { poll } from "../js/scenario/wait.mjs";
+import { ActorProcess, SdkError } from "./process.mjs";
 import { openRemote } from "./remote.mjs";
 
 export const long = Boolean(process.env.LONG || process.env.PARLEY_LONG);
@@ -103,14 +103,12 @@ export class Lab {
 
 /** Waits until `look` returns `expected`. */
 export async function eventually(what, look, expected = true) {
-  const deadline = performance.now() + patience;
-  for (let pause = 10; ; pause = Math.min(pause * 1.5, 250)) {
-    const actual = await look();
-    if (isDeepStrictEqual(actual, expected)) return;
-    if (performance.now() > deadline)
-      assert.fail(`waited in vain until ${what}: got ${JSON.stringify(actual)}, want ${JSON.stringify(expected)}`);
-    await sleep(pause);
-  }
+  let actual;
+  const reached = await poll(async () => {
+    actual = await look();
+    return isDeepStrictEqual(actual, expected);
+  });
+  assert.ok(reached, `waited in vain until ${what}: got ${JSON.stringify(actual)}, want ${JSON.stringify(expected)}`);
 }
 
 /** Waits for a connection status. A client that has stopped fails at once. */

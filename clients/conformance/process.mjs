@@ -2,9 +2,7 @@
 import { spawn } from "node:child_process";
 import { readFileSync, readdirSync } from "node:fs";
 import { createInterface } from "node:readline";
-
-/** How long a request or a condition may take. Only a failing test reaches it. */
-export const patience = Number(process.env.PATIENCE ?? 240) * 1000;
+import { patience, timeout } from "../js/scenario/wait.mjs";
 
 const linesKept = 25;
 const stderrKept = 6000;
@@ -68,7 +66,7 @@ export class ActorProcess {
       child.on("close", (status, signal) => {
         running.delete(child.pid);
         this.#fail(`the actor ended with ${signal ?? `status ${status}`}`);
-        resolve();
+        resolve(status);
       }),
     );
   }
@@ -89,14 +87,14 @@ export class ActorProcess {
   }
 
   /** Resolves with the result of a request, or rejects with an `SdkError`. */
-  call(client, method, args = [], timeout = patience) {
+  call(client, method, args = [], limit = patience) {
     if (this.#failure) return Promise.reject(this.#failure);
     const id = this.#nextId++;
     const given = args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
     let timer;
     return new Promise((resolve, reject) => {
       this.#calls.set(id, { method, resolve, reject });
-      timer = setTimeout(() => reject(new Error(`${method} (request ${id}) has no result after ${timeout} ms`)), timeout);
+      timer = setTimeout(() => reject(new Error(`${method} (request ${id}) has no result after ${limit} ms`)), limit);
       this.#write({ id, client, method, args: given });
     }).finally(() => {
       clearTimeout(timer);
@@ -110,12 +108,13 @@ export class ActorProcess {
     return this.#ended;
   }
 
-  /** Ends its input, so that it can clean up, and kills it if it does not exit. */
+  /** Ends its input, so that it can clean up, and kills it if it does not exit. Returns its exit status. */
   async stop() {
-    const timer = setTimeout(() => this.kill(), 10_000);
+    const timer = setTimeout(() => this.kill(), timeout(30_000));
     this.#child.stdin.end();
-    await this.#ended;
+    const status = await this.#ended;
     clearTimeout(timer);
+    return status;
   }
 
   /** Returns the IDs of the actor's processes. */

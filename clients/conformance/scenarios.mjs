@@ -3,7 +3,6 @@ import { load } from "../js/scenario/format.mjs";
 import { play } from "../js/scenario/play.mjs";
 import { onHost } from "../js/scenario/sdks.mjs";
 import { hour, long } from "./lab.mjs";
-import { patience } from "./process.mjs";
 
 /** The short form: much of the API and the main faults, with little waiting. */
 const short = [
@@ -20,7 +19,6 @@ const short = [
 function through(lab) {
   return {
     ...onHost,
-    patience,
     open(directory, { token, ...options }, again) {
       // A device that was away has news at once, and the scenario expects it as events. An expired
       // first token keeps it offline until the actor has subscribed, however slow that is.

@@ -1,18 +1,11 @@
 // A Kotlin device, a Swift device, a browser and the Go SDK share an encrypted group with photos.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { eventually, knows, nodeActor, randomPhoto, textOf, written } from "./lab.mjs";
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
-
-function buildGoActor(lab) {
-  const program = join(lab.directory, "go-actor");
-  execFileSync("go", ["build", "-o", program, "./internal/test/goactor"], { cwd: here("../.."), stdio: "inherit" });
-  return [program];
-}
 
 async function encryptedGroup(lab, hosts) {
   const device = async (user, name, command) => ({
@@ -24,7 +17,7 @@ async function encryptedGroup(lab, hosts) {
     if (!hosts.has(name)) console.log(`     no --host ${name}: the Node actor takes its place`);
     return device(user, name, hosts.get(name) ?? nodeActor);
   };
-  const go = await device("cat", "Go", buildGoActor(lab));
+  const go = await device("cat", "Go", [lab.control.build("./internal/test/goactor")]);
   const chromium = ["env", `TMPDIR=${lab.directory}`, process.execPath, here("browser-actor.mjs")]; // its profile ends with the test
   const [browser, swift] = await Promise.all([device("ann", "browser", chromium), phone("bob", "Swift")]);
   const { id } = await swift.client.createGroup("holiday", ["ann", "cat"], { encrypted: true });

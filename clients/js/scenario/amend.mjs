@@ -2,9 +2,7 @@
 // invitations and of the server's list.
 import { show } from "./actor.mjs";
 import { list } from "./shows.mjs";
-
-/** When a message is looked for again. */
-const lookAgain = 50;
+import { poll } from "./wait.mjs";
 
 /** The newest message of a text that the device holds, or that of a sequence, as "#2". */
 async function find(c, id, name) {
@@ -14,11 +12,9 @@ async function find(c, id, name) {
 
 /** A message that the device holds, or will: as long as it is open. */
 export async function awaited(c, id, name) {
-  for (;;) {
-    const m = await find(c, id, name);
-    if (m !== undefined) return m;
-    await new Promise((resolve) => setTimeout(resolve, lookAgain));
-  }
+  const m = await poll(() => find(c, id, name));
+  if (m === undefined) throw new Error(`it holds no message ${JSON.stringify(name)}`);
+  return m;
 }
 
 /** Changes a message. */

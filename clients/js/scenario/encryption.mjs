@@ -1,4 +1,4 @@
-// End-to-end encryption, as in internal/test/scenario/encryption.go.
+// The steps about end-to-end encryption.
 
 /** Marks another actor's user as verified, with the safety number that that actor shows. */
 export async function verify(actor, id, of) {

@@ -1,4 +1,4 @@
-// Attachments, as in internal/test/scenario/file.go.
+// The steps about attachments.
 import { awaited } from "./amend.mjs";
 
 /** A step's text, repeated up to its size. */

@@ -1,5 +1,4 @@
-// Reads scenarios, strictly, by the table clients/scenarios/format.json, as
-// internal/test/scenario/format.go does.
+// Reads scenarios, strictly, by the table clients/scenarios/format.json.
 import { readFileSync, readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 

@@ -1,10 +1,11 @@
-// Plays a scenario, as internal/test/scenario/play.go does.
+// Plays a scenario.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Actor } from "./actor.mjs";
 import { act } from "./act.mjs";
 import { shows, want } from "./shows.mjs";
+import { timeout } from "./wait.mjs";
 
 /** When an expectation is looked at again without an event. */
 const lookAgain = 50;
@@ -92,7 +93,8 @@ class Player {
 
   /** Waits until an actor shows what a step says, and with `for`, goes on showing it that long. */
   async expect(step) {
-    const { within = this.sdk.patience, for: hold = 0 } = step;
+    const within = step.within === undefined ? this.sdk.patience : timeout(step.within);
+    const hold = step.for ?? 0;
     const actor = this.actors.get(step.actor);
     const begun = performance.now();
     let stalled = 0; // time in which this process could take no events, which does not count towards `within`

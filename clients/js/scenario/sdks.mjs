@@ -1,17 +1,20 @@
-// The clients that scenarios can be played with. clients/conformance adds those in other processes.
+// The clients that scenarios can be played with. go.mjs and clients/conformance add those in other processes.
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import WebSocket from "ws";
 import { encryption } from "../dist/encryption.js";
 import { Client, MemoryStore } from "../dist/index.js";
 import { openOnNode } from "./node-host.mjs";
+import { newDirectory } from "./stage.mjs";
+import { patience, timeout } from "./wait.mjs";
 
 let wasm;
 
 /** The client with its stores in memory, and attachments as blobs. */
 export const inMemory = {
+  name: "memory",
   /** How many milliseconds an action or an expectation may take. */
-  patience: 30_000,
+  patience: timeout(30_000),
   newStore: () => new MemoryStore(),
   open(store, { encryption: encrypts, ...options }) {
     if (encrypts) wasm ??= new WebAssembly.Module(readFileSync(new URL("../dist/mls.wasm", import.meta.url)));
@@ -27,8 +30,9 @@ export const inMemory = {
 
 /** A client on a host, with its stores in SQLite, and attachments by path. */
 export const onHost = {
-  patience: 240_000, // one action can be hundreds of sends, each of which waits for the disk
-  newStore: (directory) => mkdtempSync(join(directory, "store-")),
+  name: "SQLite",
+  patience, // one action can be hundreds of sends, each of which waits for the disk
+  newStore: newDirectory,
   open: (directory, options) => openOnNode({ ...options, directory }),
   file(directory, content) {
     const path = join(mkdtempSync(join(directory, "file-")), "content");

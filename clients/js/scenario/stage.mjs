@@ -3,21 +3,28 @@
 import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("../../../", import.meta.url));
+
+/** Makes a directory for a store inside another. */
+export const newDirectory = (parent) => mkdtempSync(join(parent, "store-"));
+
+/** Builds a Go command into a directory, and returns its path. Without debugging information, linking takes half as long. */
+function build(bin, command) {
+  execFileSync("go", ["build", "-ldflags=-w", "-o", bin, command], { cwd: root, stdio: "inherit" });
+  return join(bin, basename(command));
+}
 
 /** Serves stages in a process of their own, until it is closed. */
 export class Control {
   static async start() {
     const bin = mkdtempSync(join(tmpdir(), "parley-scenarios-"));
     try {
-      const prebuilt = process.env.PARLEY_TEST_BINARY;
-      const stage = process.env.PARLEY_TEST_STAGE;
-      const missing = [...(prebuilt ? [] : ["./cmd/parley"]), ...(stage ? [] : ["./internal/test/scenario/stage"])];
-      if (missing.length > 0) execFileSync("go", ["build", "-o", bin, ...missing], { cwd: root, stdio: "inherit" });
-      const child = spawn(stage || join(bin, "stage"), [prebuilt || join(bin, "parley")], { stdio: ["pipe", "pipe", "inherit"] });
+      const server = process.env.PARLEY_TEST_BINARY || build(bin, "./cmd/parley");
+      const stage = process.env.PARLEY_TEST_STAGE || build(bin, "./internal/test/scenario/stage");
+      const child = spawn(stage, [server], { stdio: ["pipe", "pipe", "inherit"] });
       const url = await new Promise((resolve, reject) => {
         let said = "";
         child.on("error", reject);
@@ -38,6 +45,11 @@ export class Control {
     this.url = url;
     this.child = child;
     this.bin = bin;
+  }
+
+  /** Builds a Go command, which lasts until the control is closed. */
+  build(command) {
+    return build(this.bin, command);
   }
 
   async stage(flags) {

@@ -1,154 +1,209 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
+	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/client/e2ee"
+	"github.com/parleychat/parley/wire"
 )
 
+// device is one client of the actor.
 type device struct {
-	tokens chan string
-	client *client.Client
-	keys   *e2ee.Encryption
+	name   string
+	opened chan struct{} // closed when open has returned; it sets the next three fields
+
+	client  *client.Client
+	keys    *e2ee.Encryption // nil without encryption
+	methods map[string]any   // functions for call
+
+	events sync.WaitGroup
+	typing map[parley.ConversationID][]string // belongs to the goroutine that forwards events
+
+	mu           sync.Mutex // guards below
+	connection   object
+	tokenWaiters []chan string
+	attachments  map[parley.MediaID]client.Message // the last reported message with each, which Download needs
 }
 
-func (d *device) run(ctx context.Context, q request) (any, error) {
-	switch q.Method {
-	case "open":
-		return nil, d.open(ctx, q)
-	case "state": // open has waited for the connection
-		return object{"connection": object{"status": "online"}}, nil
-	case "encryption.account":
-		account, err := d.keys.Account()
-		return object{"state": account.State}, err
+func newDevice(name string) *device {
+	return &device{
+		name: name, opened: make(chan struct{}), connection: object{"status": "connecting"},
+		typing: make(map[parley.ConversationID][]string), attachments: make(map[parley.MediaID]client.Message),
 	}
-	var name, text string
-	if err := q.args(&name, &text); err != nil {
-		return nil, err
+}
+
+func (d *device) run(q request) (any, error) {
+	if q.Method == "open" {
+		defer close(d.opened)
+		return call(d.open, q.Args)
 	}
-	id, err := parley.ParseConversationID(name)
+	<-d.opened
+	method := d.methods[q.Method]
+	if method == nil {
+		return nil, fmt.Errorf("%s has no method %q", d.name, q.Method)
+	}
+	result, err := call(method, q.Args)
 	if err != nil {
 		return nil, err
 	}
-	switch q.Method {
-	case "conversation":
-		conversations := d.client.Conversations()
-		if i := slices.IndexFunc(conversations, func(v client.Conversation) bool { return v.ID == id }); i >= 0 {
-			return object{"encrypted": conversations[i].EncryptedSince > 0}, nil
+	return d.encode(result), nil
+}
+
+type openOptions struct {
+	URL, Directory, DeviceName, Platform, Subprotocol string
+	Encryption                                        bool
+	CatchUpMax                                        int
+	CloseWaitMs                                       time.Duration
+}
+
+func (d *device) open(o openOptions) error {
+	store, err := client.OpenFileStore(filepath.Join(o.Directory, "store"))
+	if err != nil {
+		return err
+	}
+	options := client.Options{
+		URL: o.URL, Token: d.token, Store: store, Device: client.Device{Name: o.DeviceName, Platform: o.Platform},
+		CatchUpMax: o.CatchUpMax, BackoffMin: 20 * time.Millisecond, BackoffMax: time.Second,
+		CloseWait: cmp.Or(o.CloseWaitMs*time.Millisecond, time.Second), Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+	}
+	if o.Subprotocol == "json" {
+		options.Subprotocol = wire.JSON
+	}
+	if o.Encryption {
+		d.keys, err = e2ee.Open(filepath.Join(o.Directory, "keys"))
+		if err != nil {
+			return errors.Join(err, store.Close())
 		}
-		return nil, nil
-	case "encryption.status":
-		status, err := d.keys.Status(id)
-		return object{"joined": status.Joined, "authenticator": hex.EncodeToString(status.Authenticator), "unverified": status.Unverified}, err
-	case "send":
-		_, err := d.client.SendText(id, text)
-		return nil, err
-	case "sendData":
-		return nil, d.sendImage(id, q)
-	case "upload":
-		return d.upload(ctx, id, q)
-	case "history":
-		return d.history(ctx, id)
-	case "download":
-		return d.download(ctx, id, text)
+		options.Encryption = d.keys
 	}
-	return nil, fmt.Errorf("unknown method %q", q.Method)
-}
-
-func (d *device) open(ctx context.Context, q request) error {
-	var options struct{ URL, Directory, DeviceName string }
-	if err := q.args(&options); err != nil {
-		return err
-	}
-	store, err := client.OpenFileStore(filepath.Join(options.Directory, "store"))
+	d.client, err = client.Open(options)
 	if err != nil {
 		return err
 	}
-	if d.keys, err = e2ee.Open(filepath.Join(options.Directory, "keys")); err != nil {
-		return err
+	d.methods = d.clientMethods()
+	if o.Encryption {
+		maps.Copy(d.methods, d.encryptionMethods())
+		maps.Copy(d.methods, d.accountMethods())
 	}
-	d.client, err = client.Open(client.Options{
-		URL: options.URL, Store: store, Encryption: d.keys, Device: client.Device{Name: options.DeviceName},
-		Token: func(context.Context) (string, error) {
-			emit(object{"client": q.Client, "needToken": true})
-			return <-d.tokens, nil
-		},
+	d.events.Go(func() {
+		for e := range d.client.Events(context.Background()) {
+			d.forward(e)
+		}
 	})
-	if err != nil {
-		return err
-	}
-	return d.keys.WaitPublished(ctx)
+	return nil
 }
 
-func (d *device) sendImage(id parley.ConversationID, q request) error {
-	var caption binary
-	var options struct{ Media [1]string }
-	if err := q.args(new(string), new(string), &caption, &options); err != nil {
-		return err
-	}
-	media, err := parley.ParseMediaID(options.Media[0])
-	if err != nil {
-		return err
-	}
-	_, err = d.client.SendWith(id, parley.KindImage, caption.Data, client.Extras{Media: []parley.MediaID{media}})
+func (d *device) close() error {
+	err := d.client.Close()
+	d.events.Wait()
 	return err
 }
 
-func (d *device) upload(ctx context.Context, id parley.ConversationID, q request) (string, error) {
-	var path, mediaType string
-	if err := q.args(new(string), &path, &mediaType); err != nil {
-		return "", err
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	media, err := d.client.Upload(ctx, id, mediaType, file)
-	return media.String(), errors.Join(err, file.Close())
+func (d *device) state() object {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return object{"user": d.client.User(), "connection": d.connection}
 }
 
-func (d *device) history(ctx context.Context, id parley.ConversationID) (object, error) {
-	messages, err := d.client.History(ctx, id, parley.SeqRange{})
-	items := make([]object, len(messages))
-	for i, m := range messages {
-		media := make([]string, len(m.Media))
-		for j, file := range m.Media {
-			media[j] = file.String()
-		}
-		items[i] = object{"type": "message", "from": m.From, "kind": m.Kind.String(), "media": media, "data": binary{m.Body}}
-		if m.Kind == parley.KindText {
-			items[i]["text"] = string(m.Body)
-		}
+func (d *device) token(ctx context.Context) (string, error) {
+	answer := make(chan string, 1)
+	d.mu.Lock()
+	d.tokenWaiters = append(d.tokenWaiters, answer)
+	d.mu.Unlock()
+	emit(object{"client": d.name, "needToken": true})
+	select {
+	case token := <-answer:
+		return token, nil
+	case <-ctx.Done():
+		return "", ctx.Err()
 	}
-	return object{"items": items}, err
 }
 
-func (d *device) download(ctx context.Context, id parley.ConversationID, name string) (object, error) {
-	media, err := parley.ParseMediaID(name)
-	if err != nil {
-		return nil, err
+func (d *device) takeToken(token string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if len(d.tokenWaiters) > 0 {
+		d.tokenWaiters[0] <- token
+		d.tokenWaiters = d.tokenWaiters[1:]
 	}
-	messages, _, err := d.client.Messages(id, parley.SeqRange{})
-	if err != nil {
-		return nil, err
+}
+
+// forward reports an event as the TypeScript SDK does.
+func (d *device) forward(event client.Event) {
+	switch e := event.(type) {
+	case client.Connection:
+		status := "offline"
+		if e.Synced {
+			status = "online"
+		} else if e.Online {
+			status = "syncing"
+		}
+		d.setConnection(object{"status": status})
+	case client.Stopped:
+		d.setConnection(object{"status": "stopped", "error": failure(e.Err)})
+		d.report("stopped", object{"error": failure(e.Err)})
+	case client.Changed:
+		d.report("conversation", object{"id": hexID(e.Conversation.ID)})
+	case client.Gone:
+		d.report("gone", object{"id": hexID(e.Conversation)})
+	case client.Received:
+		d.report("messages", object{"id": hexID(e.Conversation), "items": d.encode(e.Messages)})
+	case client.Amended:
+		d.report("amended", object{"id": hexID(e.Conversation), "items": d.amendedItems(e)})
+	case client.DraftChanged:
+		d.report("draft", object{"id": hexID(e.Draft.Conversation), "draft": d.encode(e.Draft)})
+	case client.PresenceChanged:
+		d.report("presence", object{"presence": d.encode(e.Presence)})
+	case client.TypingChanged:
+		for _, user := range slices.Concat(d.typing[e.Conversation], e.Users) {
+			active := slices.Contains(e.Users, user)
+			if active != slices.Contains(d.typing[e.Conversation], user) {
+				d.report("typing", object{"id": hexID(e.Conversation), "user": user, "active": active})
+			}
+		}
+		d.typing[e.Conversation] = e.Users
+	case client.Restored:
+		d.report("restored", object{"id": hexID(e.Conversation), "from": e.From})
 	}
-	i := slices.IndexFunc(messages, func(m client.Message) bool { return slices.Contains(m.Media, media) })
-	if i < 0 {
-		return nil, fmt.Errorf("no message has the attachment %s", name)
+}
+
+func (d *device) report(kind string, event object) {
+	event["type"] = kind
+	emit(object{"client": d.name, "event": event})
+}
+
+func (d *device) setConnection(connection object) {
+	d.mu.Lock()
+	d.connection = connection
+	d.mu.Unlock()
+	d.report("connection", object{"connection": connection})
+}
+
+// amendedItems returns the changed messages. What is missing from the range was deleted for the user alone.
+func (d *device) amendedItems(e client.Amended) []any {
+	items, next := []any{}, e.Range.From
+	withhold := func(to parley.Seq) {
+		if next <= to {
+			items = append(items, object{"type": "withheld", "from": next, "to": to})
+		}
 	}
-	file, err := d.client.Download(ctx, messages[i], media)
-	if err != nil {
-		return nil, err
+	for _, m := range e.Messages {
+		withhold(m.Seq - 1)
+		items = append(items, d.encode(m))
+		next = m.Seq + 1
 	}
-	content, err := io.ReadAll(file)
-	return object{"bytes": binary{content}}, errors.Join(err, file.Close())
+	withhold(e.Range.To)
+	return items
 }

@@ -1,42 +1,35 @@
-// Goactor is the Go SDK's device in the encrypted group of clients/conformance. It implements the
-// part of the actor protocol that that test uses, for one client.
+// Goactor is the Go SDK's actor: it speaks the protocol of clients/conformance/README.md, as far as the
+// scenarios and the encryption tests use it. It exits with status 1 if a closed client has left a goroutine.
+//
+// internal/test/e2eetest also builds it in the modules of releases, with a tag such as sdk0.2.0. So a method
+// that a release lacks belongs in a file which that tag excludes.
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log"
 	"os"
 	"sync"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/leak"
 )
 
+// request is a line of the input.
 type request struct {
 	ID     int
 	Client string
 	Method string
 	Args   []json.RawMessage
-	Token  string
+	Token  *string // the answer to needToken
 }
 
 // object is a JSON object of the output.
 type object = map[string]any
-
-// binary is the protocol's form of bytes.
-type binary struct {
-	Data []byte `json:"$base64"`
-}
-
-// args decodes the leading arguments of a request.
-func (q request) args(into ...any) error {
-	for i := range min(len(into), len(q.Args)) {
-		if err := json.Unmarshal(q.Args[i], into[i]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 var output sync.Mutex
 
@@ -49,22 +42,61 @@ func emit(line object) {
 }
 
 func main() {
-	d := &device{tokens: make(chan string, 1)}
+	devices := make(map[string]*device)
 	for input := json.NewDecoder(os.Stdin); ; {
 		var q request
 		if err := input.Decode(&q); errors.Is(err, io.EOF) {
-			return
+			break
 		} else if err != nil {
 			log.Fatal(err)
 		}
-		go func() {
-			if q.Token != "" {
-				d.tokens <- q.Token
-			} else if result, err := d.run(context.Background(), q); err != nil {
-				emit(object{"id": q.ID, "error": object{"code": "untyped", "message": err.Error()}})
-			} else {
-				emit(object{"id": q.ID, "result": result})
+		if q.Method == "open" {
+			devices[q.Client] = newDevice(q.Client)
+		}
+		d := devices[q.Client]
+		switch {
+		case q.Token != nil:
+			if d != nil {
+				d.takeToken(*q.Token)
 			}
-		}()
+		case q.Method == "memory":
+			reply(q, object{}, nil)
+		case d == nil:
+			reply(q, nil, fmt.Errorf("%s: no client is open as %q", q.Method, q.Client))
+		default:
+			go func() {
+				result, err := d.run(q)
+				reply(q, result, err)
+			}()
+		}
+		if q.Method == "close" {
+			delete(devices, q.Client)
+		}
 	}
+	if len(devices) == 0 {
+		os.Exit(leak.Check(0))
+	}
+}
+
+func reply(q request, result any, err error) {
+	if err != nil {
+		emit(object{"id": q.ID, "error": failure(err)})
+		return
+	}
+	emit(object{"id": q.ID, "result": result})
+}
+
+// failure returns an error with the code that the TypeScript SDK has for it.
+func failure(err error) object {
+	code := "untyped"
+	if refused, ok := errors.AsType[parley.Code](err); ok {
+		code = refused.String()
+	}
+	switch {
+	case errors.Is(err, client.ErrRestored):
+		code = "restored"
+	case errors.Is(err, client.ErrRevoked):
+		code = "revoked"
+	}
+	return object{"code": code, "message": err.Error()}
 }

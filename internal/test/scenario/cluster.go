@@ -20,7 +20,8 @@ func (s *Stage) prepare() (err error) {
 		s.servers[0].Binary = s.bin
 		return nil
 	}
-	if s.cluster, err = server.NewCluster(s.data()); err != nil {
+	s.cluster, err = server.NewCluster(s.data())
+	if err != nil {
 		return err
 	}
 	s.cluster.Binary = s.bin

@@ -1,8 +1,6 @@
 package scenario
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -188,73 +186,4 @@ func decodeStrict(r io.Reader, v any) error {
 		return errors.New("something follows the object")
 	}
 	return nil
-}
-
-// remote is a stage as a runner has it.
-type remote struct {
-	http *http.Client
-	url  string // of the stage
-}
-
-// openRemote asks a control for a stage.
-func openRemote(ctx context.Context, c *http.Client, control string, flags []string) (*remote, error) {
-	r := &remote{http: c, url: control + "/stages"}
-	var made stageID
-	if err := r.ask(ctx, http.MethodPost, "", stageFlags{flags}, &made); err != nil {
-		return nil, err
-	}
-	r.url += "/" + made.ID
-	return r, nil
-}
-
-func (r *remote) ask(ctx context.Context, method, path string, q, answer any) error {
-	body, err := json.Marshal(q)
-	if err != nil {
-		return err
-	}
-	request, err := http.NewRequestWithContext(ctx, method, r.url+path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	response, err := r.http.Do(request)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = response.Body.Close() }()
-	said, err := io.ReadAll(response.Body)
-	if err != nil {
-		return err
-	}
-	if response.StatusCode != http.StatusOK {
-		return errors.New(string(bytes.TrimSpace(said)))
-	}
-	return json.Unmarshal(said, answer)
-}
-
-func (r *remote) actor(ctx context.Context, name string) (network, error) {
-	var n network
-	err := r.ask(ctx, http.MethodPost, "/actors/"+name, nothing{}, &n)
-	return n, err
-}
-
-func (r *remote) token(ctx context.Context, user string, ms int64) (string, error) {
-	var t tokenText
-	err := r.ask(ctx, http.MethodPost, "/tokens", tokenFor{user, ms}, &t)
-	return t.Token, err
-}
-
-func (r *remote) do(ctx context.Context, s *Step) error {
-	return r.ask(ctx, http.MethodPost, "/steps", s, &nothing{})
-}
-
-func (r *remote) log(ctx context.Context) string {
-	var said string
-	if err := r.ask(ctx, http.MethodGet, "/log", nothing{}, &said); err != nil {
-		return err.Error()
-	}
-	return said
-}
-
-func (r *remote) end(ctx context.Context) error {
-	return r.ask(ctx, http.MethodDelete, "", nothing{}, &nothing{})
 }

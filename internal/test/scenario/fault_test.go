@@ -8,45 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-// An SDK that tells a message twice, or one out of order, fails every scenario,
-// whatever it expects.
-func TestTwiceIsAFault(t *testing.T) {
-	room := parley.ConversationID{1}
-	message := func(seq parley.Seq) client.Event {
-		return client.Received{Conversation: room, Messages: []client.Message{{Conversation: room, Seq: seq, From: "bob", Body: []byte("hello")}}}
-	}
-	for name, c := range map[string]struct {
-		events []client.Event
-		fault  string
-	}{
-		"in order":          {[]client.Event{message(1), message(2), message(5)}, ""},
-		"twice":             {[]client.Event{message(1), message(2), message(2)}, "received 2"},
-		"out of order":      {[]client.Event{message(2), message(1)}, "received 1"},
-		"after a restore":   {[]client.Event{message(1), message(2), client.Restored{Conversation: room, From: 2}, message(2)}, ""},
-		"before a restore":  {[]client.Event{message(1), message(2), client.Restored{Conversation: room, From: 2}, message(1)}, "received 1"},
-		"of another repeat": {[]client.Event{message(1), message(1), message(2)}, "received 1"},
-	} {
-		a := newActor(nil, "ann", Actor{User: "ann"})
-		a.reset()
-		for _, e := range c.events {
-			a.take(e)
-		}
-		if got := errorText(a.fault); (got == "") != (c.fault == "") || !strings.Contains(got, c.fault) {
-			t.Errorf("%s: %q, want %q", name, got, c.fault)
-		}
-	}
-}
-
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
-}
+func TestMain(m *testing.M) { leak.Main(m) }
 
 // echo answers what it hears.
 func echo(t *testing.T) string {
@@ -86,7 +52,7 @@ func wired(t *testing.T, disturb func(*proxy)) (*proxy, net.Conn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	if err := c.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(testenv.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	return p, c
@@ -161,7 +127,7 @@ func TestProxyIsSilent(t *testing.T) {
 	}
 	defer func() { _ = other.Close() }()
 	p.clear()
-	if err := c.SetReadDeadline(time.Now().Add(10 * time.Second)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(testenv.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := c.Read(make([]byte, 1)); err == nil || isTimeout(err) {

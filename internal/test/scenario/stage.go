@@ -28,6 +28,15 @@ type Stage struct {
 	key     *auth.Key // of the last run; a cluster's restore replaces it
 }
 
+// Step is a step of a scenario that is about the network or the server.
+type Step struct {
+	Stage   string `json:"stage"`
+	Actor   string `json:"actor"` // empty for all
+	Towards string `json:"towards"`
+	Bytes   int    `json:"bytes"`
+	Ms      int    `json:"ms"`
+}
+
 // newStage starts a server that the binary bin is.
 func newStage(bin string, flags []string) (*Stage, error) {
 	root, err := os.MkdirTemp("", "parley-stage")
@@ -35,7 +44,8 @@ func newStage(bin string, flags []string) (*Stage, error) {
 		return nil, err
 	}
 	s := &Stage{bin: bin, root: root, flags: flags, proxies: make(map[string]*proxy)}
-	if err = s.prepare(); err == nil {
+	err = s.prepare()
+	if err == nil {
 		err = s.start()
 	}
 	if err != nil {
@@ -84,7 +94,8 @@ func (s *Stage) actor(name string) (url string, connections int, err error) {
 	p := s.proxies[name]
 	if p == nil {
 		n := len(s.proxies)
-		if p, err = newProxy(func() (string, bool) { return s.listens(n) }); err != nil {
+		p, err = newProxy(func() (string, bool) { return s.listens(n) })
+		if err != nil {
 			return "", 0, err
 		}
 		s.proxies[name] = p

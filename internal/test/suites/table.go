@@ -22,6 +22,7 @@ var targets = []target{
 	{"web-test", realClock, []string{"build", "js"}, []string{"web", "clients/js", "clients/react"}},
 	{"js-test", realClock, []string{"build", "js"}, []string{"clients/js", "examples", "docs/start", "wire", "internal/test"}},
 	{"js-scenarios", realClock, []string{"build", "js"}, scenarioInputs},
+	{"go-scenarios", realClock, []string{"build"}, scenarioInputs},
 	{"react-test", realClock, []string{"build", "js"}, []string{"clients/js", "clients/react", "web", "docs/start", "docs/sdk"}},
 	{"react-native-test", realClock, []string{"build", "js", "react-native-actor"}, slices.Concat(scenarioInputs, reactNative)},
 	{"kotlin-test", realClock, []string{"build", "js", "kotlin-actor"}, slices.Concat(scenarioInputs, []string{"clients/kotlin"})},

@@ -7,6 +7,7 @@ import { transform } from "@swc/core";
 import { build } from "esbuild";
 import rewritePattern from "regexpu-core";
 import { portableAge } from "../../../js/portable.mjs";
+import { patience } from "../../../js/scenario/wait.mjs";
 import { bundle } from "./vm.mjs";
 
 process.chdir(fileURLToPath(new URL("../..", import.meta.url)));
@@ -51,7 +52,7 @@ const {
   tsconfigRaw: {},
   loader: { ".js": "jsx" },
   resolveExtensions: [".native.ts", ".native.js", ".ts", ".tsx", ".js"],
-  define: { "process.env.NODE_ENV": '"production"', "process.env.PATIENCE": process.env.PATIENCE ?? "120" },
+  define: { "process.env.NODE_ENV": '"production"', "process.env.PATIENCE_MS": String(patience) },
   plugins: [resolver, portableAge],
   logLevel: "error",
 });

@@ -3,7 +3,7 @@ import { openClient, ParleyProvider, useClient, useConnection } from "@parleycha
 import { create } from "react-test-renderer";
 import { addTimer } from "./phone/loop.js";
 
-const patience = 1000 * process.env.PATIENCE;
+const patience = process.env.PATIENCE_MS; // set by build.mjs
 
 /** The server checks that a file starts as its type does. */
 export const png = Uint8Array.of(0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0, 0, 0, 0);
