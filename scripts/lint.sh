@@ -36,6 +36,9 @@ module_of() {
 lint_module() (
 	cd "$1"
 	[ "$1" != bench/peers ] || export CGO_ENABLED=1 # SQLite
+	# make vet runs go vet on every file of the main module, as built for Linux.
+	disable=
+	[ "$1/$GOOS" != ./linux ] || disable=--disable=govet
 	shift
 	tests=true
 	[ "$GOOS" = linux ] || tests=false # the tests compile on Linux only
@@ -46,7 +49,7 @@ lint_module() (
 	packages=$(for file in "$@"; do echo "./$(dirname "$file")"; done | sort -u |
 		xargs go list -e -f '{{if or .GoFiles .CgoFiles .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}')
 	[ -z "$packages" ] || tr '\n' '\0' <<<"$packages" | xargs -0 "$golangci_lint" run --config "$root/.golangci.yml" \
-		--new-from-patch "$patch" --whole-files --tests=$tests --allow-parallel-runners --show-stats=false
+		--new-from-patch "$patch" --whole-files $disable --tests=$tests --allow-parallel-runners --show-stats=false
 )
 
 # lint_go GOOS reads file names and lints them as built for that system.
