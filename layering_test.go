@@ -55,6 +55,10 @@ var layers = [][]string{
 	{"cluster"},
 
 	// The parts of a cluster node, and the assembly of a process.
+	{"internal/cluster/controlapi", "internal/cluster/datadir"},
+	{"internal/cluster/shared"},
+	{"internal/cluster/restore", "internal/cluster/snapshot", "internal/cluster/term"},
+	{"internal/cluster/shipping"},
 	{"internal/cluster/*"},
 	{"node"},
 

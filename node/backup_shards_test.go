@@ -92,7 +92,8 @@ func TestBackupOfShards(t *testing.T) {
 	w, ctx, file := &backupWorld{}, t.Context(), []byte("GIF89a and a picture")
 	for _, s := range []*object.Store{&w.archive, &w.attachments, &w.backups} {
 		var err error
-		if *s, err = object.Open(t.TempDir()); err != nil {
+		*s, err = object.Open(t.TempDir())
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -113,7 +114,8 @@ func TestBackupOfShards(t *testing.T) {
 		w.say(erased, w.groups[i], fmt.Sprint("secret-", i))
 		w.tokens[0] = w.token(ann)
 		files[i] = w.upload(0, w.groups[i]+"/media", file)
-		w.must(w.tokens[0], "POST /v1"+w.groups[i]+"/messages", fmt.Sprintf(`{"text":"file","media":[%q]}`, files[i]), nil, "Idempotency-Key", "k")
+		w.must(w.tokens[0], "POST /v1"+w.groups[i]+"/messages",
+			fmt.Sprintf(`{"text":"file","media":[%q]}`, files[i]), nil, "Idempotency-Key", "k")
 	}
 	filler := slices.Repeat([]string{fmt.Sprintf(`{"from":%q,"at":"2020-01-01T00:00:00Z","text":"filler"}`, ann)}, segment.PageMessages)
 	for _, group := range w.groups {
@@ -122,7 +124,7 @@ func TestBackupOfShards(t *testing.T) {
 	_, l := w.shardLeader(0)
 	w.check(l.service.Engine().Checkpoint(ctx))
 	w.clock.pass(5 * 24 * time.Hour)
-	awaitWebhook(t, "the archive", func() bool {
+	testenv.Eventually(t, "the archive", func() bool {
 		_, l := w.shardLeader(0)
 		return l.service.Engine().Settle(ctx) == nil && l.service.Engine().Stats().Archive.Segments > 0
 	})
@@ -142,7 +144,8 @@ func TestBackupOfShards(t *testing.T) {
 	later.Cluster.Shards[0] = early.Cluster.Shards[0]
 	incomplete := later.Source
 	incomplete.Cluster = &backup.Cluster{Partitions: 8, Shards: later.Cluster.Shards[:2]}
-	if _, err := backup.Create(ctx, w.backups, incomplete, backup.CreateOptions{}); err == nil || !strings.Contains(err.Error(), "6-7 are missing") {
+	if _, err := backup.Create(ctx, w.backups, incomplete, backup.CreateOptions{}); err == nil ||
+		!strings.Contains(err.Error(), "6-7 are missing") {
 		t.Errorf("a backup without shard 6: %v", err)
 	}
 	w.split(7) // the snapshots outlast it
@@ -185,7 +188,8 @@ func TestBackupOfShards(t *testing.T) {
 		if w.configure(i, c); i != 0 {
 			return
 		}
-		_, err := backup.Restore(ctx, w.backups, first.ID, vfs.Default, c.Data, backup.RestoreOptions{Rules: Restored{Logger: quiet(), Archive: w.archive}})
+		_, err := backup.Restore(ctx, w.backups, first.ID, vfs.Default, c.Data,
+			backup.RestoreOptions{Rules: Restored{Logger: quiet(), Archive: w.archive}})
 		w.check(err)
 		if _, err := OpenReplica(*c); err == nil || !strings.Contains(err.Error(), "cluster init") {
 			t.Errorf("a node on the restored directory: %v", err)
@@ -218,7 +222,7 @@ func TestBackupOfShards(t *testing.T) {
 	w.must(w.token(joiner), "GET /v1/sync", "", &changes)
 	w.same("the conversations of a user who joined during the backup", len(changes.Conversations), 1)
 
-	awaitWebhook(t, "three replicas of each shard", func() bool {
+	testenv.Eventually(t, "three replicas of each shard", func() bool {
 		return !slices.ContainsFunc([]shard.ID{0, 3, 6}, func(id shard.ID) bool {
 			members, _ := w.client().Shard(id).Members()
 			return len(members) != 3
@@ -229,7 +233,7 @@ func TestBackupOfShards(t *testing.T) {
 		t.Error("the restored cluster has the old incarnation")
 	}
 	w.check(last.Close())
-	awaitWebhook(t, "the leaders to delete their snapshots", func() bool {
+	testenv.Eventually(t, "the leaders to delete their snapshots", func() bool {
 		left, _ := filepath.Glob(filepath.Join(member.Outgoing(w.configs[0].Data, 0), "*"))
 		return len(left) == 0
 	})

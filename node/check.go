@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/events/push"
@@ -21,8 +22,8 @@ func (c Config) Check() error {
 	if err != nil {
 		return err
 	}
-	if hasRestoredShards(c.Data) {
-		return errRestoredShards(c.Data)
+	if datadir.HasRestoredShards(c.Data) {
+		return datadir.RestoredShardsError(c.Data)
 	}
 	if err := member.CheckMeta(c.Data); err != nil {
 		return fmt.Errorf("node: %w; start it with --peers", err)

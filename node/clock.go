@@ -202,14 +202,14 @@ func (n *Node) timestampsAhead() time.Duration { return n.clock.timestampsAhead(
 
 // clockStats are zero on a node without replicas, which hears no clocks and deletes nothing.
 func (r *Replica) clockStats() ClockStats {
-	if len(r.openStores()) == 0 {
+	if len(r.replicas.All()) == 0 {
 		return ClockStats{}
 	}
 	return r.clock.stats()
 }
 
 func (r *Replica) timestampsAhead() (ahead time.Duration) {
-	for _, s := range r.openStores() {
+	for _, s := range r.replicas.All() {
 		ahead = max(ahead, r.clock.timestampsAhead(s.Engine()))
 	}
 	return ahead

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/cluster/controlapi"
 )
 
 // The socket for tools serves clockRepairPath, and the leader of a shard shardRepairPath.
@@ -37,23 +38,16 @@ func (l *leader) repairTime(w http.ResponseWriter, q *http.Request) {
 	})
 }
 
-// repairTime of a shard's leader ends with its layers, whose store may then be closed.
-func (s *serving) repairTime(w http.ResponseWriter, q *http.Request) {
-	ctx, cancel := context.WithCancel(q.Context())
-	defer cancel()
-	defer context.AfterFunc(s.context, cancel)()
-	s.leader.repairTime(w, q.WithContext(ctx))
-}
-
 // repairTime asks the leader of each shard.
 func (r *Replica) repairTime(w http.ResponseWriter, q *http.Request) {
 	answerRepair(w, func() (most time.Duration, err error) {
-		ctx, cancel := context.WithTimeout(q.Context(), backupLeaderWait)
+		ctx, cancel := context.WithTimeout(q.Context(), controlapi.LeaderWait)
 		defer cancel()
 		shards, err := r.host.Client().AwaitMap(ctx)
 		for _, s := range shards {
-			by, failed := readDuration(askOn(q.Context(), r.host.Client().Shard(s.From).Dial, http.MethodPost, shardRepairPath))
-			if most = max(most, by); failed != nil {
+			by, failed := readDuration(controlapi.Ask(q.Context(), r.host.Client().Shard(s.From).Dial, http.MethodPost, shardRepairPath))
+			most = max(most, by)
+			if failed != nil {
 				err = errors.Join(err, fmt.Errorf("shard %d: %w", s.From, failed))
 			}
 		}
@@ -76,7 +70,7 @@ func RepairClock(ctx context.Context, data string) (time.Duration, error) {
 }
 
 func askDuration(ctx context.Context, data, path string) (time.Duration, error) {
-	d, err := readDuration(askServer(ctx, data, http.MethodPost, path))
+	d, err := readDuration(controlapi.AskServer(ctx, data, http.MethodPost, path))
 	if err != nil {
 		return 0, tiersError(data, err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -114,14 +115,14 @@ func TestWrongClockDoesNotLead(t *testing.T) {
 	awaitReason(t, w.nodes[wrong], http.StatusOK, "clock_wrong")
 	wantMetrics(t, w.nodes[wrong], "parley_clock_wrong 1")
 	connect(t, w.nodes[wrong], "cem", wire.Binary) // a fresh token
-	awaitWebhook(t, "the wrong clock in another node's status", func() bool {
+	testenv.Eventually(t, "the wrong clock in another node's status", func() bool {
 		return w.nodes[home].host.Status(0).Node(w.nodes[wrong].host.Address()).Clock.Far()
 	})
 
 	walls[home].set(2 * aYear)
 	walls[3-home-wrong].set(3 * aYear)
 	for _, r := range w.nodes {
-		awaitWebhook(t, "the end of the majority", func() bool { return r.clock.monitor.Check().NoMajority })
+		testenv.Eventually(t, "the end of the majority", func() bool { return r.clock.monitor.Check().NoMajority })
 		r.clock.disagreed.Store(new(time.Now().Add(-clockQuietFor))) // saves the wait
 		awaitReason(t, r, http.StatusOK, "clock_no_majority")
 	}
@@ -145,7 +146,7 @@ func repairAndCheck(t *testing.T, s server, data string) {
 	if ahead := sentIn(1); ahead != aYear {
 		t.Fatalf("before the repair, a message is dated %v ahead", ahead)
 	}
-	awaitWebhook(t, "timestamps_ahead in /healthz", func() bool { return slices.Contains(healthCodes(t, s), "timestamps_ahead") })
+	testenv.Eventually(t, "timestamps_ahead in /healthz", func() bool { return slices.Contains(healthCodes(t, s), "timestamps_ahead") })
 	for _, want := range []time.Duration{aYear, 0} {
 		if by, err := RepairClock(t.Context(), data); err != nil || by.Round(24*time.Hour) != want {
 			t.Fatalf("RepairClock = %v, %v; want %v", by, err, want)

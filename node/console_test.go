@@ -18,9 +18,12 @@ import (
 
 func TestConsoleIsServedOnlyIfEnabled(t *testing.T) {
 	bundle := newPage(fstest.MapFS{
-		"index.html": {Data: []byte("messenger")}, "console/index.html": {Data: []byte("console")}, "console/assets/a.js": {Data: []byte("script")},
+		"index.html": {Data: []byte("messenger")}, "console/index.html": {Data: []byte("console")},
+		"console/assets/a.js": {Data: []byte("script")},
 	}, "")
-	for path, want := range map[string]string{"/console": "", "/console/": "console", "/console/index.html": "console", "/%63onsole/assets/a.js": "script"} {
+	for path, want := range map[string]string{
+		"/console": "", "/console/": "console", "/console/index.html": "console", "/%63onsole/assets/a.js": "script",
+	} {
 		off, on := httptest.NewRecorder(), httptest.NewRecorder()
 		withConsole(false, bundle).ServeHTTP(off, httptest.NewRequest(http.MethodGet, path, nil))
 		withConsole(true, bundle).ServeHTTP(on, httptest.NewRequest(http.MethodGet, path, nil))
@@ -75,7 +78,8 @@ func TestDevelopmentAPIKey(t *testing.T) {
 	use := func(n *Node, method, path string) int {
 		return callRoutes(t, n, method, local+"/v1/admin/"+path, nil, "Authorization", "Bearer "+given.Key).Code
 	}
-	if read, tokens := use(n, http.MethodGet, "reports"), use(n, http.MethodPost, "tokens"); read != http.StatusOK || tokens != http.StatusForbidden {
+	if read, tokens := use(n, http.MethodGet, "reports"), use(n, http.MethodPost, "tokens"); read != http.StatusOK ||
+		tokens != http.StatusForbidden {
 		t.Errorf("the key gets %d for reports and %d for tokens", read, tokens)
 	}
 	for name, change := range map[string]func(*Config){
@@ -86,11 +90,13 @@ func TestDevelopmentAPIKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		n = start(t, dir, func(c *Config) {
-			if c.DevOnProductionData = true; change != nil {
+			c.DevOnProductionData = true
+			if change != nil {
 				change(c)
 			}
 		})
-		if asked, used := callRoutes(t, n, http.MethodPost, local+"/v1/dev/key", nil).Code, use(n, http.MethodGet, "reports"); asked != http.StatusNotFound || used != http.StatusUnauthorized {
+		asked := callRoutes(t, n, http.MethodPost, local+"/v1/dev/key", nil).Code
+		if used := use(n, http.MethodGet, "reports"); asked != http.StatusNotFound || used != http.StatusUnauthorized {
 			t.Errorf("%s: asking for the key gets %d, and using it %d", name, asked, used)
 		}
 	}
@@ -112,7 +118,8 @@ func TestStatsCountTraffic(t *testing.T) {
 	connect(t, n, "bob", wire.JSON)
 	connect(t, n, "ann", wire.JSON).direct("bob")
 	read(&after)
-	if before.Connections != 0 || after.Connections != 2 || after.Shards[0].Writes <= before.Shards[0].Writes || after.Shards[0].Requests < before.Shards[0].Requests+2 {
+	if before.Connections != 0 || after.Connections != 2 || after.Shards[0].Writes <= before.Shards[0].Writes ||
+		after.Shards[0].Requests < before.Shards[0].Requests+2 {
 		t.Errorf("before %+v, after %+v", before, after)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
@@ -37,7 +38,8 @@ func (w *restoreWorld) upload(token, path, content string) string {
 	w.t.Helper()
 	content = "GIF89a" + content
 	var ticket struct{ Media, URL string }
-	_, answer := w.try(token, "POST "+path+"/media", fmt.Sprintf(`{"size":%d,"type":"image/gif","sha256":"%x"}`, len(content), sha256.Sum256([]byte(content))))
+	_, answer := w.try(token, "POST "+path+"/media",
+		fmt.Sprintf(`{"size":%d,"type":"image/gif","sha256":"%x"}`, len(content), sha256.Sum256([]byte(content))))
 	w.check(json.Unmarshal([]byte(answer), &ticket))
 	if status, _, body := do(w.t, http.MethodPut, w.server.URL()+ticket.URL, []byte(content), ""); status != http.StatusCreated {
 		w.t.Fatalf("upload: %d %s", status, body)
@@ -51,7 +53,11 @@ func (w *restoreWorld) markedConversations(marker, peer string, flush func()) (p
 	w.t.Helper()
 	ann, other := w.token("ann"), w.token(peer)
 	w.must(other, "GET /profile", "")
-	for _, fields := range []string{`"kind":"direct","peer":"PEER"`, `"kind":"group","title":"MARK","external_id":"MARK 1","members":["PEER"]`, `"kind":"channel","title":"MARK"`} {
+	for _, fields := range []string{
+		`"kind":"direct","peer":"PEER"`,
+		`"kind":"group","title":"MARK","external_id":"MARK 1","members":["PEER"]`,
+		`"kind":"channel","title":"MARK"`,
+	} {
 		fill := strings.NewReplacer("MARK", marker, "PEER", peer).Replace
 		path := "/conversations/" + w.must(w.key, "POST /admin/conversations", fill(`{"as":"ann","metadata":{"m":"MARK"},`+fields+`}`))
 		paths = append(paths, path)
@@ -88,13 +94,13 @@ func TestDeletedConversationLeavesTheDisk(t *testing.T) {
 	for _, path := range w.markedConversations(deletedMarker, "bob", flush) {
 		w.must(w.key, "DELETE /admin"+path, "")
 	}
-	if found := filesContaining(t, filepath.Join(dir, mediaDir), deletedMarker); len(found) != 6 {
+	if found := filesContaining(t, filepath.Join(dir, datadir.Media), deletedMarker); len(found) != 6 {
 		t.Fatalf("before the purge the attachments are %q", found)
 	}
 	w.check(n.Close())
 
 	w.server = start(t, dir, eraseSoon) // it finds the purges in the log
-	awaitWebhook(t, "the marker to be erased", func() bool { return len(filesContaining(t, dir, deletedMarker)) == 0 })
+	testenv.Eventually(t, "the marker to be erased", func() bool { return len(filesContaining(t, dir, deletedMarker)) == 0 })
 	for _, path := range kept {
 		if _, page := w.try(w.key, "GET /admin"+path+"/messages", ""); !strings.Contains(page, "edited "+keptMarker) {
 			t.Errorf("another conversation has lost its messages: %s", page)
@@ -103,7 +109,7 @@ func TestDeletedConversationLeavesTheDisk(t *testing.T) {
 	if _, reports := w.try(w.key, "GET /admin/reports", ""); strings.Count(reports, keptMarker) != len(kept) {
 		t.Errorf("the reports of other conversations are %s", reports)
 	}
-	if found := filesContaining(t, filepath.Join(dir, mediaDir), keptMarker); len(found) != 6 {
+	if found := filesContaining(t, filepath.Join(dir, datadir.Media), keptMarker); len(found) != 6 {
 		t.Errorf("the attachments of other conversations are %q", found)
 	}
 }
@@ -132,7 +138,7 @@ func TestDeletedConversationLeavesAllDisks(t *testing.T) {
 	})
 	places := []string{bucket, cluster.configs[0].Data, cluster.configs[1].Data, cluster.configs[2].Data}
 	for _, dir := range places {
-		awaitWebhook(t, "the marker in "+dir, func() bool { return len(filesContaining(t, dir, deletedMarker)) > 0 })
+		testenv.Eventually(t, "the marker in "+dir, func() bool { return len(filesContaining(t, dir, deletedMarker)) > 0 })
 	}
 	for _, path := range paths {
 		w.must(w.key, "DELETE /admin"+path, "")
@@ -141,7 +147,7 @@ func TestDeletedConversationLeavesAllDisks(t *testing.T) {
 	cluster.leader(leader)
 	cluster.start(leader)
 	for _, dir := range places {
-		awaitWebhook(t, "the marker to leave "+dir, func() bool { return len(filesContaining(t, dir, deletedMarker)) == 0 })
+		testenv.Eventually(t, "the marker to leave "+dir, func() bool { return len(filesContaining(t, dir, deletedMarker)) == 0 })
 	}
 	again := w.must(w.key, "POST /admin/conversations", `{"as":"ann","kind":"group","title":"new","external_id":"`+deletedMarker+` 1"}`)
 	if strings.HasSuffix(paths[1], again) {

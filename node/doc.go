@@ -17,5 +17,6 @@
 //
 // OpenReplica starts one node of a cluster instead. Each node keeps a replica of the store
 // and runs a gateway for its own clients. The layers between the two run only on the leader,
-// for one term at a time, and all gateways link to them.
+// for one term at a time, and all gateways link to them. The packages under internal/cluster
+// run the terms, backups and restores; this package connects them.
 package node

@@ -53,20 +53,23 @@ func (l *leader) openConsumers() (err error) {
 		o.Now, o.Safe = m.Now, m.Safe
 	}
 	ofNode := c
-	if x.shared = new(sharedConsumers); l.term != nil {
-		x.shared, ofNode = &l.term.node.consumers, &l.term.node.config.Config
+	x.shared = new(sharedConsumers)
+	if l.term != nil {
+		x.shared, ofNode = &l.node.consumers, &l.node.config.Config
 		o.Node = &x.shared.hubs
-		o.Term, x.abort = context.WithCancel(l.term.context)
-		x.draining, o.Everywhere = &l.term.node.draining, x.push.inUse
+		o.Term, x.abort = context.WithCancel(l.term.Context)
+		x.draining, o.Everywhere = &l.node.draining, x.push.inUse
 	}
 	x.hub = events.New(l.service, o)
 	if err := cmp.Or(x.shared.open(ofNode), addConsumers(x.hub, x.shared.webhooks)); err != nil {
 		return err
 	}
-	if x.kafka, err = x.shared.kafka.join(x.hub); err != nil {
+	x.kafka, err = x.shared.kafka.join(x.hub)
+	if err != nil {
 		return err
 	}
-	if err = x.push.open(l); err == nil {
+	err = x.push.open(l)
+	if err == nil {
 		err = x.hub.Start(c.wantsEvents() || l.keepsEvents())
 	}
 	if l.term != nil && errors.Is(err, parley.Unsupported) { // the term turns it on once it has raised the rules

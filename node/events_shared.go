@@ -22,7 +22,8 @@ type sharedConsumers struct {
 // open makes the clients on the first call. They connect when they are used.
 func (s *sharedConsumers) open(c *Config) error {
 	s.once.Do(func() {
-		if s.webhooks, s.err = webhookConsumers(c); s.err == nil {
+		s.webhooks, s.err = webhookConsumers(c)
+		if s.err == nil {
 			s.kafka, s.err = openSharedKafka(c)
 		}
 	})

@@ -33,18 +33,19 @@ func TestSyncAttachesOnlyWhereNeeded(t *testing.T) {
 	sync := func() []*wire.State {
 		w.send(others...) // the next sync lists a shard's very last change again
 		p := ann.persist(&wire.Request{Sync: &wire.Sync{Cursor: cursor}}).GetSyncPage()
-		if cursor = p.GetCursor(); p == nil || p.More || p.Unavailable {
+		cursor = p.GetCursor()
+		if p == nil || p.More || p.Unavailable {
 			t.Fatalf("got %v", p)
 		}
 		return p.States
 	}
 	leave := func() {
 		_ = ann.conn.Close() // the server's part is awaited
-		awaitWebhook(t, "the logout", func() bool { return w.attached("ann") == 0 && registryStatsOf(g).Users == 0 })
+		testenv.Eventually(t, "the logout", func() bool { return w.attached("ann") == 0 && registryStatsOf(g).Users == 0 })
 	}
 	// A slow Redis or shard makes a sync attach the session, so this may take several attempts.
 	returnUnattached := func() {
-		awaitWebhook(t, "a sync that attaches only to the home", func() bool {
+		testenv.Eventually(t, "a sync that attaches only to the home", func() bool {
 			leave()
 			ann = connect(t, g, "ann", wire.Binary)
 			return len(sync()) == 0 && w.attached("ann") == 1
@@ -55,7 +56,7 @@ func TestSyncAttachesOnlyWhereNeeded(t *testing.T) {
 	}
 	sync()
 	// If a leader's lookup in Redis times out, the session gets a prompt to sync instead of the push.
-	awaitWebhook(t, "pushes to an unattached session", func() bool {
+	testenv.Eventually(t, "pushes to an unattached session", func() bool {
 		prompts := registryStatsOf(g).Prompts
 		returnUnattached()
 		for _, r := range rooms {

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/link"
 )
 
@@ -87,7 +88,8 @@ func TestGatewayHidesInternalRoutes(t *testing.T) {
 		return response.StatusCode
 	}
 	for _, target := range []string{
-		"/link", "/link/", "/%6cink", "/LINK", "/cluster", "/cluster/keys", "//cluster/keys", "/./cluster/keys", "/%63luster/keys", "/Cluster/keys",
+		"/link", "/link/", "/%6cink", "/LINK", "/cluster", "/cluster/keys",
+		"//cluster/keys", "/./cluster/keys", "/%63luster/keys", "/Cluster/keys",
 		"/cluster%2Fkeys", "/%2Fcluster/keys", "/v1/../cluster/keys", "/v1/%2e%2e/cluster/keys", "/v1/..%2Fcluster/keys", "/cluster/%2e%2e/keys",
 		"/cluster/keys?x=/v1/", "http://parley/cluster/keys", "http:cluster/keys",
 	} {
@@ -139,7 +141,7 @@ func TestGatewayHoldsRESTRequests(t *testing.T) {
 		t.Errorf("%s: %q, %v", response.Status, body, err)
 	}
 	// REST has its own connections, so the second link can come after the answer.
-	awaitWebhook(t, "two links in the gateway's metrics", func() bool {
+	testenv.Eventually(t, "two links in the gateway's metrics", func() bool {
 		_, body := get(t, g.AdminURL()+"/metrics")
 		return strings.Contains(body, "\nparley_uplink_links_total 2\n")
 	})

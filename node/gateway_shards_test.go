@@ -19,7 +19,8 @@ func (d *device) syncAll(cursor []byte) (last map[string]uint64, page *wire.Sync
 	last, giveUp := map[string]uint64{}, time.Now().Add(late)
 	for page = (&wire.SyncPage{Cursor: cursor, More: true}); page.More; {
 		m := d.persist(&wire.Request{Sync: &wire.Sync{Cursor: page.Cursor, Limit: 2}})
-		if page = m.SyncPage; page == nil || len(page.States) > 2 || page.Incarnation != d.conn.Welcome().Incarnation {
+		page = m.SyncPage
+		if page == nil || len(page.States) > 2 || page.Incarnation != d.conn.Welcome().Incarnation {
 			d.t.Fatalf("sync: %v", m)
 		} else if page.Unavailable && time.Now().Before(giveUp) { // a shard has lost its leader
 			last, page = map[string]uint64{}, &wire.SyncPage{Cursor: cursor, More: true}
@@ -83,7 +84,8 @@ func TestGatewayRoutesAcrossASplit(t *testing.T) {
 	var listed []*wire.State
 	for page := (*wire.ListPage)(nil); page == nil || len(page.Cursor) > 0; listed = append(listed, page.States...) {
 		m := bob.persist(&wire.Request{List: &wire.GetList{Cursor: page.GetCursor(), Limit: 2}})
-		if page = m.ListPage; page == nil {
+		page = m.ListPage
+		if page == nil {
 			t.Fatalf("list: %v", m)
 		}
 	}

@@ -68,7 +68,8 @@ func TestEncryptedConversationSurvivesARestart(t *testing.T) {
 	wantLog(t, bob.log(2, true), "")
 	before, room := ann.log(0, false), ann.room
 	if h := before.Entries[2].Handshake; !bytes.Equal(h.Roster, rosterOf(ann, bob)) || !bytes.Equal(h.SignatureKey, bob.key) || h.Count != 3 ||
-		h.Incarnation != ann.conn.Welcome().Incarnation || before.Entries[2].After != seq || before.Last != seq+1 || before.Next != 4 || before.Handshakes != 3 {
+		h.Incarnation != ann.conn.Welcome().Incarnation || before.Entries[2].After != seq || before.Last != seq+1 || before.Next != 4 ||
+		before.Handshakes != 3 {
 		t.Errorf("the log is %v", before)
 	}
 
@@ -78,7 +79,8 @@ func TestEncryptedConversationSurvivesARestart(t *testing.T) {
 		}
 		n = start(t, dir, noDrain)
 		ann = connectGroupDevice(t, n, "ann", 1)
-		if ann.room = room; !proto.Equal(ann.log(0, false), before) || ann.group().Stale {
+		ann.room = room
+		if !proto.Equal(ann.log(0, false), before) || ann.group().Stale {
 			t.Errorf("after a restart: %v, %v", ann.log(0, false), ann.group())
 		}
 		if err := n.service.Engine().Checkpoint(t.Context()); err != nil {
@@ -121,7 +123,9 @@ func TestPlaintextIsRefusedEarly(t *testing.T) {
 		ann.refused(ann.edit(seq, ann.sealed("x")), parley.TooLate)
 		ann.refused(ann.react(seq, []byte(marker)), parley.BadRequest)
 		ann.refused(&wire.Request{React: &wire.React{Conversation: ann.room, Seq: seq, Emoji: marker}}, parley.Encrypted)
-		ann.refused(&wire.Request{Upload: &wire.Upload{Conversation: ann.room, Size: 1, Type: "image/png", Sha256: make([]byte, 32)}}, parley.Encrypted)
+		ann.refused(&wire.Request{
+			Upload: &wire.Upload{Conversation: ann.room, Size: 1, Type: "image/png", Sha256: make([]byte, 32)},
+		}, parley.Encrypted)
 		ann.must(ann.react(seq, nil))
 		ann.must(ann.edit(ann.post("ciphertext"), ann.sealed("edit")))
 		if hooked {
@@ -175,7 +179,8 @@ func TestOneCommitWinsARace(t *testing.T) {
 			}
 		}
 		h := all[0].group().Latest.Handshake
-		if len(winners) != 1 || h.Count != round+1 || !bytes.Equal(h.SignatureKey, all[winners[0]].key) || !bytes.Equal(h.Roster, rosterOf(all...)) {
+		if len(winners) != 1 || h.Count != round+1 || !bytes.Equal(h.SignatureKey, all[winners[0]].key) ||
+			!bytes.Equal(h.Roster, rosterOf(all...)) {
 			t.Fatalf("round %d: winners %v, latest %v", round, winners, h)
 		}
 		all[winners[0]].refused(requests[winners[0]], parley.StaleEpoch)
@@ -388,7 +393,8 @@ func TestBlocksInEncryptedConversations(t *testing.T) {
 	block("bob", true)
 	frozen, log := ann.state(), ann.log(0, false)
 	now := bob.group()
-	if now.Now = group.Now; !proto.Equal(now, group) {
+	now.Now = group.Now
+	if !proto.Equal(now, group) {
 		t.Errorf("the block changed the peer's group from %v to %v", group, now)
 	}
 	ann.refused(commit, parley.NotAllowed)

@@ -36,7 +36,8 @@ func connectGroupDevice(t *testing.T, n server, user string, id byte) *groupDevi
 	d := &groupDevice{server: n, user: user, id: parley.DeviceID{id}}
 	_, token := askToken(t, n, "application/json", `{"user":"`+user+`"}`)
 	var err error
-	if d.device, err = dialServer(t, n, "", client.DialOptions{Token: token, DeviceID: d.id}); err != nil {
+	d.device, err = dialServer(t, n, "", client.DialOptions{Token: token, DeviceID: d.id})
+	if err != nil {
 		t.Fatal(err)
 	}
 	d.publish(0)
@@ -134,7 +135,9 @@ func (d *groupDevice) sealed(text string) []byte {
 
 // ciphertext returns the device's next send.
 func (d *groupDevice) ciphertext(data []byte) *wire.Request {
-	return &wire.Request{Send: &wire.Send{Conversation: d.room, Stream: d.conn.Welcome().Stream, Number: d.sent + 1, Kind: wire.Kind_KIND_CIPHERTEXT, Data: data}}
+	return &wire.Request{
+		Send: &wire.Send{Conversation: d.room, Stream: d.conn.Welcome().Stream, Number: d.sent + 1, Kind: wire.Kind_KIND_CIPHERTEXT, Data: data},
+	}
 }
 
 func (d *groupDevice) store(q *wire.Request) uint64 {
@@ -175,7 +178,8 @@ func wantLog(t *testing.T, page *wire.GroupLog, want string) {
 		if h.GetWelcome() != nil {
 			name += "w"
 		}
-		if got = append(got, name); (h.GetTree() == nil) != (h.GetWelcome() == nil) || h.GetGroupInfo() != nil {
+		got = append(got, name)
+		if (h.GetTree() == nil) != (h.GetWelcome() == nil) || h.GetGroupInfo() != nil {
 			t.Errorf("entry %v has the wrong parts", e)
 		}
 	}
@@ -198,7 +202,9 @@ func rosterOf(devices ...*groupDevice) []byte {
 func (d *groupDevice) uploadPart(content string) *wire.Part {
 	d.t.Helper()
 	sum := sha256.Sum256([]byte(content))
-	ticket := d.must(&wire.Request{Upload: &wire.Upload{Conversation: d.room, Size: uint64(len(content)), Type: "application/octet-stream", Sha256: sum[:]}}).Ticket
+	ticket := d.must(&wire.Request{
+		Upload: &wire.Upload{Conversation: d.room, Size: uint64(len(content)), Type: "application/octet-stream", Sha256: sum[:]},
+	}).Ticket
 	if status, _, b := do(d.t, "PUT", d.server.URL()+ticket.Url, []byte(content), ""); status != http.StatusCreated {
 		d.t.Fatalf("put: %d %s", status, b)
 	}

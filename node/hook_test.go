@@ -111,11 +111,12 @@ func (m *moderator) saw(want ...string) []hookCall {
 
 func (m *moderator) until(what string, is func() bool) {
 	m.t.Helper()
-	for end := time.Now().Add(late); !is(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			m.t.Fatalf("timed out waiting for %s: %+v", what, m.router.Stats().Hook)
+	testenv.Await(m.t, func() error {
+		if is() {
+			return nil
 		}
-	}
+		return fmt.Errorf("waiting for %s: %+v", what, m.router.Stats().Hook)
+	})
 }
 
 // pair connects ann and bob, and creates their direct conversation.
@@ -237,8 +238,10 @@ func TestHookSeesOnlyNewValidMessages(t *testing.T) {
 	id := parley.ConversationID(room)
 	common := fmt.Sprintf(`"tenant":0,"conversation":"%v","conversation_kind":"direct","actor":{"id":"%v","user":"ann"}`, id, users[0])
 	for i, text := range []string{
-		fmt.Sprintf(`{"type":"parley.hook.send.v1","data":{%s,"kind":"ciphertext","data":"/w==","reply_to":1,"forwarded":true,"mentions":[{"id":"%v","user":"bob"}],"metadata":{"a":1}}}`, common, users[1]),
-		fmt.Sprintf(`{"type":"parley.hook.edit.v1","data":{%s,"kind":"text","text":"uno","seq":1,"message_id":"%v"}}`, common, parley.MessageIDOf(id, 1)),
+		fmt.Sprintf(`{"type":"parley.hook.send.v1","data":{%s,"kind":"ciphertext","data":"/w==","reply_to":1,"forwarded":true,`+
+			`"mentions":[{"id":"%v","user":"bob"}],"metadata":{"a":1}}}`, common, users[1]),
+		fmt.Sprintf(`{"type":"parley.hook.edit.v1","data":{%s,"kind":"text","text":"uno","seq":1,"message_id":"%v"}}`,
+			common, parley.MessageIDOf(id, 1)),
 	} {
 		want := hookCall{ID: calls[3+i].ID}
 		if err := json.Unmarshal([]byte(text), &want); err != nil || !reflect.DeepEqual(calls[3+i], want) {
@@ -266,7 +269,9 @@ func TestHookSeesOnlyNewValidMessages(t *testing.T) {
 	wantCode(t, edit(bob, 1, "x"), parley.NotAllowed)
 	wantCode(t, edit(ann, 99, "x"), parley.BadRequest)
 	wantCode(t, edit(ann, 1, strings.Repeat("x", 101)), parley.TooLarge)
-	wantCode(t, ann.ask(&wire.Request{Delete: &wire.Delete{Conversation: room, Ranges: []*wire.SeqRange{{From: 2, To: 2}}, ForEveryone: true}}), parley.OK)
+	wantCode(t, ann.ask(&wire.Request{
+		Delete: &wire.Delete{Conversation: room, Ranges: []*wire.SeqRange{{From: 2, To: 2}}, ForEveryone: true},
+	}), parley.OK)
 	wantCode(t, edit(ann, 2, "x"), parley.TooLate)
 	m.saw()
 	wantCode(t, ann.send(room, 7, 3, "three"), parley.Unavailable)
@@ -297,7 +302,8 @@ func TestHookWithTwoSessionsOnOneStream(t *testing.T) {
 	write := func(d *device, number uint32, text string) func() *wire.ServerMessage {
 		queued++
 		id := uint32(100 + queued)
-		if err := d.conn.Write(&wire.Request{Id: id, Send: &wire.Send{Conversation: room, Stream: 7, Number: number, Kind: wire.Kind_KIND_TEXT, Text: text}}); err != nil {
+		send := &wire.Send{Conversation: room, Stream: 7, Number: number, Kind: wire.Kind_KIND_TEXT, Text: text}
+		if err := d.conn.Write(&wire.Request{Id: id, Send: send}); err != nil {
 			t.Fatal(err)
 		}
 		m.until("the send to be queued", func() bool { return m.router.Stats().Hook.Queue == queued })
@@ -310,7 +316,9 @@ func TestHookWithTwoSessionsOnOneStream(t *testing.T) {
 
 	wantCode(t, bob.send(room, 7, 1, "hi"), parley.OK)
 	wantCode(t, laptop.ask(&wire.Request{Sync: &wire.Sync{}}), parley.OK)
-	wantCode(t, laptop.ask(&wire.Request{Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{{Conversation: room, Delivered: 1, Read: 1}}}}), parley.OK)
+	wantCode(t, laptop.ask(&wire.Request{
+		Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{{Conversation: room, Delivered: 1, Read: 1}}},
+	}), parley.OK)
 	if got := storedTexts(laptop, room); !slices.Equal(got, []string{"hi"}) {
 		t.Fatalf("history while the endpoint hangs: %q", got)
 	}
@@ -330,7 +338,8 @@ func TestHookOverREST(t *testing.T) {
 	var key string
 	m := startModerated(t, func(c *Config) {
 		var err error
-		if key, err = auth.CreateAPIKey(c.Data, "test", 0, auth.Scopes...); err != nil {
+		key, err = auth.CreateAPIKey(c.Data, "test", 0, auth.Scopes...)
+		if err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -355,7 +364,8 @@ func TestHookOverREST(t *testing.T) {
 	}
 	var up struct{ Media, URL string }
 	file := []byte("GIF89a parley")
-	ticket := askHTTP(t, m.Node, ann, "POST "+path+"/media", fmt.Sprintf(`{"size":%d,"type":"image/gif","sha256":"%x"}`, len(file), sha256.Sum256(file)))
+	ticket := askHTTP(t, m.Node, ann, "POST "+path+"/media",
+		fmt.Sprintf(`{"size":%d,"type":"image/gif","sha256":"%x"}`, len(file), sha256.Sum256(file)))
 	if err := json.Unmarshal(ticket, &up); err != nil {
 		t.Fatal(err)
 	}
@@ -395,7 +405,8 @@ func TestHookFailsOpenAndStops(t *testing.T) {
 	wantCode(t, ann.send(room, 7, 1, "bad"), parley.OK)
 
 	testenv.SkipIfShort(t, "a second to shut down")
-	if err := ann.conn.Write(&wire.Request{Id: 99, Send: &wire.Send{Conversation: room, Stream: 7, Number: 2, Kind: wire.Kind_KIND_TEXT, Text: "slow"}}); err != nil {
+	slowSend := &wire.Send{Conversation: room, Stream: 7, Number: 2, Kind: wire.Kind_KIND_TEXT, Text: "slow"}
+	if err := ann.conn.Write(&wire.Request{Id: 99, Send: slowSend}); err != nil {
 		t.Fatal(err)
 	}
 	m.until("the call", func() bool { return m.router.Stats().Hook.InFlight == 1 })
@@ -439,7 +450,8 @@ func TestHookEndpointOfTheManual(t *testing.T) {
 	}
 	m := startModerated(t, func(c *Config) { c.Hook.URL = url })
 	ann, _, room := m.pair()
-	if e := ann.send(room, 7, 1, "Best Casino 🎰").GetError(); e.GetName() != "rejected" || e.GetMessage() != "Gambling ads are not allowed." {
+	if e := ann.send(room, 7, 1, "Best Casino 🎰").GetError(); e.GetName() != "rejected" ||
+		e.GetMessage() != "Gambling ads are not allowed." {
 		t.Errorf("got %v", e)
 	}
 	captioned := &wire.Send{Conversation: room, Stream: 7, Number: 1, Kind: wire.Kind_KIND_IMAGE, Data: []byte(`{"caption":"casino"}`)}

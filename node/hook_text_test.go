@@ -44,7 +44,8 @@ func TestHookWithAllText(t *testing.T) {
 	var key string
 	m := startModerated(t, func(c *Config) {
 		var err error
-		if key, err = auth.CreateAPIKey(c.Data, "test", 0, auth.Scopes...); err != nil {
+		key, err = auth.CreateAPIKey(c.Data, "test", 0, auth.Scopes...)
+		if err != nil {
 			t.Fatal(err)
 		}
 		c.Hook.AllText = true
@@ -59,7 +60,8 @@ func TestHookWithAllText(t *testing.T) {
 		var got []string
 		for i, call := range m.saw(text, text, text, text, text) {
 			field := []string{"emoji", "title", "description", "title", "name"}[i]
-			if got = append(got, strings.Split(call.Type, ".")[2]); call.Data[field] != text {
+			got = append(got, strings.Split(call.Type, ".")[2])
+			if call.Data[field] != text {
 				t.Errorf("%s lacks %s: %v", call.Type, field, call.Data)
 			}
 		}
@@ -86,7 +88,8 @@ func TestHookWithAllText(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _ = r.Body.Close(); r.StatusCode != http.StatusForbidden {
+		_ = r.Body.Close()
+		if r.StatusCode != http.StatusForbidden {
 			t.Errorf("%s: status %d", what, r.StatusCode)
 		}
 		m.saw("bad")

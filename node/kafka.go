@@ -120,7 +120,8 @@ func (k *kafkaClient) routeNotifications(local push.Queue, invalid func(context.
 		case <-k.resigned:
 			return
 		}
-		if k.feedback = k.cluster.ConsumeFeedback(invalid); !k.external {
+		k.feedback = k.cluster.ConsumeFeedback(invalid)
+		if !k.external {
 			k.notifier.Store(k.cluster.ConsumeNotifications(local))
 		}
 	})

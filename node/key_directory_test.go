@@ -54,7 +54,9 @@ func (p *publisher) status() *wire.KeyStatus {
 // publish uploads n one-time packages and a last-resort package.
 func (p *publisher) publish(n int) *wire.PublishKeys {
 	p.t.Helper()
-	q := &wire.PublishKeys{Serial: p.status().Serial + 1, OneTime: p.keys.KeyPackages(time.Now(), n), LastResort: p.keys.KeyPackage(time.Now())}
+	q := &wire.PublishKeys{
+		Serial: p.status().Serial + 1, OneTime: p.keys.KeyPackages(time.Now(), n), LastResort: p.keys.KeyPackage(time.Now()),
+	}
 	p.must(&wire.Request{PublishKeys: q})
 	return q
 }
@@ -78,7 +80,8 @@ func (p *publisher) groupWith(peer *publisher) []byte {
 	p.t.Helper()
 	c, part := p.encryptWith(peer), &wire.Part{Data: []byte("opaque")}
 	p.must(&wire.Request{Commit: &wire.Commit{Conversation: c, Add: [][]byte{peer.keys.SignatureKey()}, Handshake: &wire.Handshake{
-		Type: wire.HandshakeType_HANDSHAKE_CREATE, Version: p.group(c).Version, Group: slices.Concat(c, c), Epoch: 1, Welcome: part, Tree: part, GroupInfo: part.Data,
+		Type: wire.HandshakeType_HANDSHAKE_CREATE, Version: p.group(c).Version,
+		Group: slices.Concat(c, c), Epoch: 1, Welcome: part, Tree: part, GroupInfo: part.Data,
 	}}})
 	if p.group(c).Stale {
 		p.t.Fatal("the new group is stale")
@@ -203,7 +206,9 @@ func TestBadKeyPackages(t *testing.T) {
 		t.Errorf("after the bad requests and a replay of the first: %v", st)
 	}
 	bob.publish(100)
-	wantKeyError(t, bob.ask(&wire.Request{PublishKeys: &wire.PublishKeys{Serial: 3, OneTime: bob.keys.KeyPackages(now, 2)}}), parley.TooLarge, "at most 200")
+	wantKeyError(t, bob.ask(&wire.Request{
+		PublishKeys: &wire.PublishKeys{Serial: 3, OneTime: bob.keys.KeyPackages(now, 2)},
+	}), parley.TooLarge, "at most 200")
 
 	wantKeyError(t, ann.ask(bob.claimIn(c, 101)), parley.TooLarge, "101 devices")
 	short := bob.claimIn(c, 1)
@@ -294,7 +299,7 @@ func TestPendingRevocationIsResumed(t *testing.T) {
 		t.Fatal(err)
 	}
 	ann = newPublisher(t, start(t, dir, nil), "ann", 1)
-	awaitWebhook(t, "the group to be stale", func() bool { return ann.group(c).Stale })
+	testenv.Eventually(t, "the group to be stale", func() bool { return ann.group(c).Stale })
 }
 
 func TestRestoreVoidsOneTimePackages(t *testing.T) {
@@ -307,7 +312,8 @@ func TestRestoreVoidsOneTimePackages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := backup.Create(t.Context(), place, backup.Source{FS: vfs.Default, Folder: taken.Folder, Snapshot: taken.Snapshot, Data: dir}, backup.CreateOptions{}); err != nil {
+	source := backup.Source{FS: vfs.Default, Folder: taken.Folder, Snapshot: taken.Snapshot, Data: dir}
+	if _, err := backup.Create(t.Context(), place, source, backup.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	if err := taken.Close(); err != nil {
@@ -328,7 +334,8 @@ func TestRestoreVoidsOneTimePackages(t *testing.T) {
 		t.Error("a package from before the restore was handed out")
 	}
 	after := bob.publish(1)
-	if got := ann.must(bob.claimIn(c, 2)).KeyPackages.Packages; !slices.EqualFunc(got, [][]byte{after.OneTime[0], after.LastResort}, bytes.Equal) {
+	remaining := [][]byte{after.OneTime[0], after.LastResort}
+	if got := ann.must(bob.claimIn(c, 2)).KeyPackages.Packages; !slices.EqualFunc(got, remaining, bytes.Equal) {
 		t.Error("the new packages were not handed out in order")
 	}
 }

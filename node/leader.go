@@ -15,9 +15,12 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/cluster"
 	"github.com/parleychat/parley/gateway"
+	"github.com/parleychat/parley/internal/cluster/controlapi"
+	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/route"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/cluster/term"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/presence"
@@ -31,7 +34,8 @@ import (
 // router as its Deliverer, and calls start.
 type leader struct {
 	config      Config
-	term        *term        // nil on a standalone server
+	node        *Replica     // nil on a standalone server
+	term        *term.Term   // likewise
 	peers       *shard.Peers // likewise
 	verifier    *auth.Verifier
 	development *auth.Key // nil without Config.Dev
@@ -49,25 +53,22 @@ type leader struct {
 	tokenLogged atomic.Int64 // when a refused token was last logged, in Unix seconds
 }
 
-// mediaDir holds the attachments, in the data directory.
-const mediaDir = "media"
-
 // build makes what needs no store.
 func (l *leader) build() {
 	c := &l.config
 	dir := c.Data
 	if l.term != nil {
-		dir = member.Dir(dir, l.term.store.id)
+		dir = member.Dir(dir, l.term.Store.ID)
 	}
-	l.media = media.New(vfs.Default, filepath.Join(dir, mediaDir), c.Media)
+	l.media = media.New(vfs.Default, filepath.Join(dir, datadir.Media), c.Media)
 	c.Cluster.Media, c.Cluster.Push, c.Cluster.Hook = l.media, l.consumers.push.registry(), l.hook.checker()
 	if c.Gateways {
 		incarnation := func() parley.Incarnation { return l.service.Engine().Incarnation() }
 		o := link.HubOptions{Incarnation: incarnation, UserSessionsMax: c.Gateway.UserSessionsMax, Logger: c.Logger}
 		if l.term != nil {
 			o.Term, o.Deposed, o.TokenRevoked = l.term.Number, l.term.Done(), l.tokenRevoked
-			o.Partitions, o.Shard = l.term.store.Engine().Partitions(), l.peers.Own()
-			o.Registry, o.Unchanged = l.term.node.registry, l.unchanged
+			o.Partitions, o.Shard = l.term.Store.Engine().Partitions(), l.peers.Own()
+			o.Registry, o.Unchanged = l.node.registry, l.unchanged
 			o.UserPartitions = func(ctx context.Context, who parley.Identity) (shard.Set, error) {
 				if err := l.term.Wait(ctx); err != nil { // a deposed home must not answer
 					return nil, err
@@ -89,7 +90,7 @@ func (l *leader) tokenRevoked(who parley.Identity, token [16]byte) bool {
 	if !known {
 		return false
 	}
-	_, err := l.service.Enter(l.term.context, who.Tenant, subject, token)
+	_, err := l.service.Enter(l.term.Context, who.Tenant, subject, token)
 	return errors.Is(err, parley.Revoked)
 }
 
@@ -101,12 +102,14 @@ func (l *leader) start() (err error) {
 	if err := l.openConsumers(); err != nil {
 		return err
 	}
-	if l.presence, err = l.registry(); err != nil {
+	l.presence, err = l.registry()
+	if err != nil {
 		l.consumers.close()
 		return err
 	}
 	l.router.Start(l.service, l.presence)
-	if l.rest, err = rest.Open(l.service, l.router, l.restOptions()); err != nil {
+	l.rest, err = rest.Open(l.service, l.router, l.restOptions())
+	if err != nil {
 		return errors.Join(err, l.stop())
 	}
 	if l.hub != nil {
@@ -162,16 +165,11 @@ func (l *leader) confirmed(next http.Handler) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := l.term.Wait(r.Context()); err != nil {
-			unavailable(w, err.Error())
+			controlapi.Unavailable(w, err.Error())
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
-}
-
-func unavailable(w http.ResponseWriter, why string) {
-	w.Header().Set("Retry-After", "1")
-	http.Error(w, why, http.StatusServiceUnavailable)
 }
 
 func (l *leader) addStats(s *Stats) {

@@ -18,6 +18,7 @@ import (
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/leak"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -36,7 +37,7 @@ func TestMain(m *testing.M) {
 }
 
 // late is when a test gives up.
-const late = 90 * time.Second
+var late = testenv.Patience
 
 func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
 
@@ -85,7 +86,7 @@ type server interface{ URL() string }
 func askToken(t *testing.T, n server, kind, body string) (status int, token string) {
 	t.Helper()
 	_, clustered := n.(*Replica)
-	awaitWebhook(t, "a token", func() bool {
+	testenv.Eventually(t, "a token", func() bool {
 		status, token = askTokenOnce(t, n, kind, body)
 		return !clustered || status != http.StatusServiceUnavailable
 	})
@@ -125,7 +126,7 @@ func dialServer(t *testing.T, n server, query string, o client.DialOptions) (*de
 		if err == nil {
 			t.Cleanup(func() { _ = conn.Close() })
 			return &device{t: t, conn: conn, clustered: clustered}, nil
-		} else if !clustered || !peer.Sleep(ctx, watchEvery) {
+		} else if !clustered || !peer.Sleep(ctx, retryEvery) {
 			return nil, err
 		}
 	}
@@ -166,7 +167,7 @@ func (d *device) await(what string, is func(*wire.ServerMessage) bool) *wire.Ser
 // ask returns the answer to a request. It asks a cluster again while that has no leader.
 func (d *device) ask(q *wire.Request) (m *wire.ServerMessage) {
 	d.t.Helper()
-	awaitWebhook(d.t, "a leader's answer", func() bool {
+	testenv.Eventually(d.t, "a leader's answer", func() bool {
 		m = d.askOnce(q)
 		code := parley.Code(m.GetError().GetCode())
 		return !d.clustered || code != parley.Unavailable && code != parley.Overloaded && code != parley.Stopping

@@ -18,7 +18,9 @@ func TestOversizedUploadGets413(t *testing.T) {
 	for name, n := range map[string]server{"one process": start(t, t.TempDir(), nil), "a gateway": startGateway(t, dir, "1", "127.0.0.1:0")} {
 		t.Run(name, func(t *testing.T) {
 			ann, _ := connect(t, n, "ann", wire.Binary), connect(t, n, "bob", wire.Binary)
-			up := ann.ask(&wire.Request{Upload: &wire.Upload{Conversation: ann.direct("bob"), Size: 10, Type: "text/plain", Sha256: make([]byte, 32)}})
+			up := ann.ask(&wire.Request{
+				Upload: &wire.Upload{Conversation: ann.direct("bob"), Size: 10, Type: "text/plain", Sha256: make([]byte, 32)},
+			})
 			if up.Ticket == nil {
 				t.Fatalf("upload: %v", up)
 			}

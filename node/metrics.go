@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/totals"
 	"github.com/parleychat/parley/internal/release"
 	"github.com/parleychat/parley/internal/timing"
 	"github.com/parleychat/parley/link"
@@ -96,7 +97,7 @@ func (m *metric[S]) value(d *prometheus.Desc, s *S) prometheus.Metric {
 }
 
 func (m *metric[S]) histogram(d *prometheus.Desc, h spread, labels ...string) prometheus.Metric {
-	return sample{prometheus.MustNewConstHistogram(d, h.count, h.sum, h.buckets, labels...), m.name, m.kind, labels, 0, h}
+	return totals.Sample{Metric: prometheus.MustNewConstHistogram(d, h.count, h.sum, h.buckets, labels...), Name: m.name, Kind: m.kind, Labels: labels, Value: h.sum, Count: h.count, Buckets: h.buckets}
 }
 
 // together is the figure of several processes.
@@ -129,7 +130,7 @@ func (m *metric[S]) number(d *prometheus.Desc, v float64, labels ...string) prom
 	if m.kind == "counter" {
 		kind = prometheus.CounterValue
 	}
-	return sample{prometheus.MustNewConstMetric(d, kind, v, labels...), m.name, m.kind, labels, v, spread{}}
+	return totals.Sample{Metric: prometheus.MustNewConstMetric(d, kind, v, labels...), Name: m.name, Kind: m.kind, Labels: labels, Value: v}
 }
 
 // cumulative maps the upper end of each bucket to what is in it and below. The

@@ -165,7 +165,8 @@ func TestMetricsPageMatchesServer(t *testing.T) {
 			t.Errorf("the page lacks the row %q; does metricSections have its prefix?", row)
 		}
 	}
-	if rows := strings.Count(page, "\n| `parley_") - strings.Count(page, "\n| `parley_replica_") - strings.Count(page, "\n| `parley_registry_") -
+	if rows := strings.Count(page, "\n| `parley_") - strings.Count(page, "\n| `parley_replica_") -
+		strings.Count(page, "\n| `parley_registry_") -
 		strings.Count(page, "\n| `parley_repair_"); rows != len(served) {
 		t.Errorf("the page lists %d metrics, the server exports %d", rows, len(served))
 	}

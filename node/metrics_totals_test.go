@@ -14,20 +14,21 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/cluster/totals"
 )
 
 // A counter that fell would look like a restart, and make every rate jump.
 func TestTotalsOfCountersNeverFall(t *testing.T) {
-	var all totals
+	var all totals.Node
 	scrape := func(applied ...uint64) map[string]float64 {
 		t.Helper()
-		var replicas []replicaMetrics
+		var replicas []totals.Replica
 		for i, n := range applied {
 			var s Stats
 			s.Engine.Applied, s.Engine.Log.Groups.Count, s.Engine.SegmentBytes, s.Engine.HeadsWaiting = n, n, 100, i
-			replicas = append(replicas, replicaMetrics{id: shard.ID(i), collect: func(to chan<- prometheus.Metric) { collectAll(to, exported, &s) }})
+			replicas = append(replicas, totals.Replica{ID: shard.ID(i), Collect: func(to chan<- prometheus.Metric) { collectAll(to, exported, &s) }})
 		}
-		families, err := newRegistry(uncheckedCollector(func(to chan<- prometheus.Metric) { all.collect(to, replicas) })).Gather()
+		families, err := newRegistry(totals.Collector(func(to chan<- prometheus.Metric) { all.Collect(to, replicas) })).Gather()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/gateway"
+	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/link"
 )
@@ -44,8 +45,8 @@ func Open(config Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if hasRestoredShards(config.Data) {
-		return nil, errRestoredShards(config.Data)
+	if datadir.HasRestoredShards(config.Data) {
+		return nil, datadir.RestoredShardsError(config.Data)
 	}
 	if err := member.CheckMeta(config.Data); err != nil {
 		return nil, fmt.Errorf("node: %w; start it with --peers", err)

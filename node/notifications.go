@@ -56,13 +56,15 @@ func (x *notifications) registry() chat.PushRegistry { return x }
 // open adds the notification service to l.consumers.hub.
 func (x *notifications) open(l *leader) (err error) {
 	c := &l.config
-	if x.hub = l.consumers.hub; l.term != nil {
+	x.hub = l.consumers.hub
+	if l.term != nil {
 		x.addresses = chat.IndexPushAddresses(l.service)
 		x.addresses.ServeShards()
 	} else {
 		x.addresses = chat.OpenPushAddresses(l.service)
 	}
-	if x.dispatcher, err = c.openDispatcher(&l.consumers.shared.push, x.forget); err != nil || x.dispatcher == nil {
+	x.dispatcher, err = c.openDispatcher(&l.consumers.shared.push, x.forget)
+	if err != nil || x.dispatcher == nil {
 		return err
 	}
 	queue := l.consumers.kafka.routeNotifications(x.dispatcher, x.forget)

@@ -118,7 +118,8 @@ func (w *iconWorld) register(p *iconPhone, u *iconUser) {
 
 func (w *iconWorld) say(u *iconUser, room []byte, mentions ...string) {
 	q := u.desktop.text(room, u.numbers[string(room)]+1, fmt.Sprint("step ", len(w.steps)))
-	if q.Send.Mentions = mentions; u.desktop.persist(q).Sent != nil {
+	q.Send.Mentions = mentions
+	if u.desktop.persist(q).Sent != nil {
 		u.numbers[string(room)]++
 	}
 }
@@ -143,7 +144,7 @@ func (w *iconWorld) handOver(p *iconPhone, to *iconUser, how int) {
 	}
 	before := refused()
 	w.say(w.courier, p.owner.inbox)
-	awaitWebhook(w.t, "a refused notification", func() bool { return refused() > before })
+	testenv.Eventually(w.t, "a refused notification", func() bool { return refused() > before })
 	p.from, p.changed = len(p.inbox.Messages(p.Address)), len(w.steps)
 	switch how {
 	case 0:
@@ -210,7 +211,8 @@ func (w *iconWorld) step() {
 	}
 	n := w.random.IntN(total)
 	for _, a := range actions {
-		if n -= a.weight; n < 0 {
+		n -= a.weight
+		if n < 0 {
 			w.steps = append(w.steps, fmt.Sprintf("%s: %s, %s, room %d, phone %d, %v, %d",
 				a.name, u.name, other.name, room, phone, on, back))
 			a.do()
@@ -268,7 +270,8 @@ func (w *iconWorld) settle(quiet time.Duration) {
 	deadline := time.Now().Add(late)
 	for right := time.Now(); time.Since(right) < quiet; time.Sleep(quiet / 4) {
 		if wrong := w.wrongIcon(); wrong != "" {
-			if right = time.Now().Add(quiet); time.Now().After(deadline) {
+			right = time.Now().Add(quiet)
+			if time.Now().After(deadline) {
 				w.t.Fatal(wrong)
 			}
 		}

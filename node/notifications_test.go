@@ -15,6 +15,7 @@ import (
 	"github.com/parleychat/parley/client"
 	"github.com/parleychat/parley/internal/events/push"
 	"github.com/parleychat/parley/internal/events/push/pushtest"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -89,7 +90,9 @@ func (w *notifyWorld) register(user string, id byte, a parley.PushAddress) *push
 	w.t.Cleanup(func() { _ = conn.Close() })
 	w.sockets = append(w.sockets, conn)
 	p.device, p.Identity = &device{t: w.t, conn: conn}, w.identity(user)
-	p.do(&wire.Request{SetPush: &wire.SetPush{Provider: wire.PushProvider(a.Provider), Address: a.Address, P256Dh: a.P256DH, Auth: a.Auth, HidePreview: a.HidePreview}})
+	p.do(&wire.Request{SetPush: &wire.SetPush{
+		Provider: wire.PushProvider(a.Provider), Address: a.Address, P256Dh: a.P256DH, Auth: a.Auth, HidePreview: a.HidePreview,
+	}})
 	return p
 }
 
@@ -135,11 +138,7 @@ func (w *notifyWorld) drain() {
 	sentinel := w.phone(name)
 	w.say(w.direct(name), "last")
 	w.next(sentinel)
-	for deadline := time.Now().Add(late); w.n.consumers.push.dispatcher.Stats().Queued > 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			w.t.Fatal("the dispatcher's queue does not drain")
-		}
-	}
+	testenv.Eventually(w.t, "the dispatcher's queue to drain", func() bool { return w.n.consumers.push.dispatcher.Stats().Queued == 0 })
 }
 
 // want compares all that a phone has received, as "user: body".

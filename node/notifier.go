@@ -47,14 +47,16 @@ func OpenNotifier(c NotifierConfig) (*Notifier, error) {
 		return nil, err
 	}
 	n := &Notifier{feedback: cluster.NewFeedback(), ports: newPorts(c.Logger)}
-	if n.dispatcher, err = OpenDispatcher(c.Push, "", n.feedback.Report, c.Logger); err != nil {
+	n.dispatcher, err = OpenDispatcher(c.Push, "", n.feedback.Report, c.Logger)
+	if err != nil {
 		return nil, err
 	}
 	if n.dispatcher == nil {
 		return nil, errors.New("no push provider is enabled; set --push-contact and --vapid-key-file, --apns-key-file or --fcm-credentials-file")
 	}
 	if c.AdminListen != "" {
-		if n.adminAt, err = net.Listen("tcp", c.AdminListen); err != nil {
+		n.adminAt, err = net.Listen("tcp", c.AdminListen)
+		if err != nil {
 			return nil, errors.Join(fmt.Errorf("--admin-listen: %w", err), n.dispatcher.Close())
 		}
 	}
@@ -92,7 +94,8 @@ func (n *Notifier) Run(ctx context.Context) (err error) {
 
 func (n *Notifier) routes() http.Handler {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(prometheus.CollectorFunc(n.collect), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(prometheus.CollectorFunc(n.collect), collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	// This does not depend on Kafka, because a restart does not help while the cluster is down.

@@ -31,8 +31,10 @@ func TestProfileFromClaims(t *testing.T) {
 		"a missing claim clears nothing": {backend, nil, renamed, "", ""},
 		"other types and schemes":        {anyone, map[string]any{"name": 7, "picture": "media:1"}, chat.Profile{}, "", ""},
 		"a name is one line":             {anyone, map[string]any{"name": " Ann\n\x00Lee "}, chat.Profile{}, "Ann Lee", ""},
-		"a long name is cut":             {anyone, map[string]any{"name": strings.Repeat("é", 101)}, chat.Profile{}, strings.Repeat("é", 100), ""},
-		"a long picture URL is ignored":  {anyone, map[string]any{"picture": picture + strings.Repeat("x", 512)}, chat.Profile{}, "", ""},
+		"a long name is cut": {
+			anyone, map[string]any{"name": strings.Repeat("é", 101)}, chat.Profile{}, strings.Repeat("é", 100), "",
+		},
+		"a long picture URL is ignored": {anyone, map[string]any{"picture": picture + strings.Repeat("x", 512)}, chat.Profile{}, "", ""},
 	} {
 		payload, _ := json.Marshal(c.claims)
 		change := c.from.Change("h."+base64.RawURLEncoding.EncodeToString(payload)+".s", c.now)
@@ -67,17 +69,20 @@ func TestMessengerShowsTheOperatorsSettingsAsText(t *testing.T) {
 
 	index := get("/")
 	body := index.Body.String()
-	if !strings.Contains(body, "<title>&lt;/title&gt;&lt;script&gt;&#34;$1&#34;&amp;</title>") || strings.Contains(body, "<script>") || strings.Contains(body, "<b>") {
+	if !strings.Contains(body, "<title>&lt;/title&gt;&lt;script&gt;&#34;$1&#34;&amp;</title>") || strings.Contains(body, "<script>") ||
+		strings.Contains(body, "<b>") {
 		t.Errorf("the page does not escape its settings:\n%s", body)
 	}
-	if policy := index.Header().Get("Content-Security-Policy"); !strings.Contains(policy, "connect-src https://id.example 'self'") || strings.Count(policy, "id.example") != 1 {
+	if policy := index.Header().Get("Content-Security-Policy"); !strings.Contains(policy, "connect-src https://id.example 'self'") ||
+		strings.Count(policy, "id.example") != 1 {
 		t.Errorf("the policy is %q", policy)
 	}
 	var manifest struct {
 		Name  string
 		Icons []struct{ Src string }
 	}
-	if err := json.Unmarshal(get("/manifest.webmanifest").Body.Bytes(), &manifest); err != nil || manifest.Name != name || len(manifest.Icons) != 1 {
+	if err := json.Unmarshal(get("/manifest.webmanifest").Body.Bytes(), &manifest); err != nil || manifest.Name != name ||
+		len(manifest.Icons) != 1 {
 		t.Fatalf("the manifest is %+v, %v", manifest, err)
 	}
 	logo := manifest.Icons[0].Src

@@ -52,12 +52,14 @@ func (o *leaderOverview) Traffic() overview.Traffic {
 func (o *leaderOverview) Cluster(ctx context.Context) (overview.ClusterStatus, error) {
 	l := o.leader
 	if l.term == nil {
-		return overview.ClusterStatus{Standalone: true, Release: release.Version(), Nodes: []overview.NodeStatus{}, Shards: []overview.ShardStatus{}}, nil
+		return overview.ClusterStatus{
+			Standalone: true, Release: release.Version(), Nodes: []overview.NodeStatus{}, Shards: []overview.ShardStatus{},
+		}, nil
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if time.Since(o.asked) > overviewMaxAge {
-		status := askCluster(ctx, l.term.node.host.Client(), l.peers.Map())
+		status := askCluster(ctx, l.node.host.Client(), l.peers.Map())
 		if err := ctx.Err(); err != nil { // every node would seem unreachable
 			return overview.ClusterStatus{}, err
 		}
@@ -107,7 +109,9 @@ func askCluster(ctx context.Context, client *peer.Client, shards shard.Map) over
 			note(s)
 			for j := range s.Nodes {
 				n := &s.Nodes[j]
-				shown.Replicas = append(shown.Replicas, overview.ReplicaStatus{Address: n.Address, Role: n.Role, Reachable: n.Reachable, Lag: s.Commit - min(n.Applied, s.Commit)})
+				shown.Replicas = append(shown.Replicas, overview.ReplicaStatus{
+					Address: n.Address, Role: n.Role, Reachable: n.Reachable, Lag: s.Commit - min(n.Applied, s.Commit),
+				})
 			}
 		})
 	}

@@ -37,7 +37,8 @@ func TestPageServesModule(t *testing.T) {
 		}
 		var body io.Reader = w.Body
 		if encoding == "gzip" {
-			if body, err = gzip.NewReader(body); err != nil {
+			body, err = gzip.NewReader(body)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

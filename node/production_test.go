@@ -13,8 +13,10 @@ import (
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // production returns the change that makes a server verify tokens with a key file.
@@ -60,7 +62,7 @@ func TestDevLeavesNoKeyBesideAnotherServer(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	start(t, dir, production(t))
-	if err := os.Remove(filepath.Join(dir, productionFile)); err != nil {
+	if err := os.Remove(filepath.Join(dir, datadir.ProductionFile)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Open(Config{Data: dir, Listen: "127.0.0.1:0", Dev: true, Logger: quiet()}); err == nil {
@@ -95,8 +97,8 @@ func TestDevNodeIsRefusedByProductionCluster(t *testing.T) {
 	c.Data = t.TempDir()
 	w.start(2)
 	refused := func() bool { return strings.Contains(w.logs[2].String(), "development mode mismatch") }
-	joined := func() bool { return w.nodes[2].storeOf(shard.Meta) != nil }
-	awaitWebhook(t, "a refusal", func() bool { return refused() || joined() })
+	joined := func() bool { return w.nodes[2].replicas.Of(shard.Meta) != nil }
+	testenv.Eventually(t, "a refusal", func() bool { return refused() || joined() })
 	if joined() {
 		t.Error("an empty node with --dev has joined")
 	}

@@ -54,20 +54,26 @@ type FCMConfig struct {
 // OpenDispatcher starts the providers that c enables, and returns nil if there are none. Data
 // is the data directory, which holds the generated VAPID key, or empty in a process without
 // one. The dispatcher calls invalid for addresses that a provider no longer knows.
-func OpenDispatcher(c PushConfig, data string, invalid func(context.Context, push.Invalid) error, logger *slog.Logger) (*push.Dispatcher, error) {
+func OpenDispatcher(
+	c PushConfig, data string, invalid func(context.Context, push.Invalid) error, logger *slog.Logger,
+) (*push.Dispatcher, error) {
 	return c.open(data, nil, invalid, logger)
 }
 
-func (c PushConfig) open(data string, shared *push.Shared, invalid func(context.Context, push.Invalid) error, logger *slog.Logger) (*push.Dispatcher, error) {
+func (c PushConfig) open(
+	data string, shared *push.Shared, invalid func(context.Context, push.Invalid) error, logger *slog.Logger,
+) (*push.Dispatcher, error) {
 	switch {
 	case c.Contact == "" && c.VAPIDKeyFile != "":
 		return nil, errors.New("push: --vapid-key-file requires --push-contact")
 	case c.Contact == "" || c.VAPIDKeyFile != "":
 	case data == "":
-		return nil, fmt.Errorf("push: --push-contact requires --vapid-key-file here: use the server's key, by default %s in its data directory", push.VAPIDKeyFile)
+		return nil, fmt.Errorf("push: --push-contact requires --vapid-key-file here: use the server's key, by default %s in its data directory",
+			push.VAPIDKeyFile)
 	default:
 		var err error
-		if c.VAPIDKeyFile, err = push.EnsureVAPIDKey(data); err != nil {
+		c.VAPIDKeyFile, err = push.EnsureVAPIDKey(data)
+		if err != nil {
 			return nil, fmt.Errorf("push: create the VAPID key: %w", err)
 		}
 	}

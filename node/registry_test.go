@@ -35,7 +35,9 @@ type registryRoom struct {
 }
 
 func (w *registryWorld) gateway(redis []string) *Gateway {
-	c := GatewayConfig{Peers: w.configs[0].Peers, Listen: "127.0.0.1:0", AdminListen: "127.0.0.1:0", Logger: quiet(), DrainTimeout: 1, registryIdle: w.idle}
+	c := GatewayConfig{
+		Peers: w.configs[0].Peers, Listen: "127.0.0.1:0", AdminListen: "127.0.0.1:0", Logger: quiet(), DrainTimeout: 1, registryIdle: w.idle,
+	}
 	c.Redis.Addresses, c.Gateway.SyncSpread = redis, testenv.Size(time.Millisecond, time.Millisecond, 0)
 	g, err := OpenGateway(c)
 	w.check(err)
@@ -52,7 +54,7 @@ func (w *registryWorld) open(g *Gateway, user string) *client.Client {
 	})
 	w.check(err)
 	w.t.Cleanup(func() { _ = c.Close() }) // it may be closed already
-	awaitWebhook(w.t, "a login", func() bool { return c.User() != "" })
+	testenv.Eventually(w.t, "a login", func() bool { return c.User() != "" })
 	return c
 }
 
@@ -84,7 +86,8 @@ func (w *registryWorld) send(rooms ...*registryRoom) (delivered func() bool) {
 	for i, r := range rooms {
 		r.sent++
 		m := w.sender.askOnce(w.sender.text(r.id[:], r.sent, "hello"))
-		if last[i] = parley.Seq(m.GetSent().GetSeq()); last[i] == 0 {
+		last[i] = parley.Seq(m.GetSent().GetSeq())
+		if last[i] == 0 {
 			w.t.Fatalf("a send failed: %v", m)
 		}
 		w.sender.told = nil
@@ -116,7 +119,7 @@ func (w *registryWorld) attached(user string) (n int) {
 func (w *registryWorld) awaitDetached(users ...string) {
 	w.t.Helper()
 	for _, user := range users {
-		awaitWebhook(w.t, user+" to be attached only to their home", func() bool { return w.attached(user) == 1 })
+		testenv.Eventually(w.t, user+" to be attached only to their home", func() bool { return w.attached(user) == 1 })
 	}
 }
 
@@ -154,13 +157,13 @@ func TestConnectionRegistry(t *testing.T) {
 	// Pushes reach detached sessions, and no gateway without a recipient.
 	raw := connect(t, aside, "raw", wire.Binary) // it never syncs
 	w.awaitDetached(users...)
-	awaitWebhook(t, "the first messages", w.send(rooms...))
+	testenv.Eventually(t, "the first messages", w.send(rooms...))
 	if n, s := w.attached("plain"), registryStatsOf(aside); n != 4 || s.Pushes != 0 {
 		t.Errorf("a gateway without Redis is attached to %d shards; one without recipients has %+v", n, s)
 	}
 
 	// A conversation on a shard that the session has never used arrives live.
-	awaitWebhook(t, "the entry", func() bool { s := registryStatsOf(aside); return s.Written > 0 && s.Impaired == 0 })
+	testenv.Eventually(t, "the entry", func() bool { s := registryStatsOf(aside); return s.Written > 0 && s.Impaired == 0 })
 	w.awaitDetached("raw") // it was attached if Redis was slow at first
 	fresh := w.room((shardOfUser("raw")+2)%8, []string{"raw"})
 	before := registryStatsOf(aside).Pushes
@@ -182,8 +185,8 @@ func TestConnectionRegistry(t *testing.T) {
 		_, err := redis.AskMaster(i, "FLUSHALL")
 		w.check(err)
 	}
-	awaitWebhook(t, "the messages after a flush", w.send(rooms...))
-	awaitWebhook(t, "a rewrite", func() bool { s := registryStatsOf(gateways[0]); return s.Rewrites >= 256 && s.Prompts > prompts })
+	testenv.Eventually(t, "the messages after a flush", w.send(rooms...))
+	testenv.Eventually(t, "a rewrite", func() bool { s := registryStatsOf(gateways[0]); return s.Rewrites >= 256 && s.Prompts > prompts })
 
 	w.awaitDetached(users...)
 	w.outage(gateways[0], rooms)
@@ -196,7 +199,7 @@ func TestConnectionRegistry(t *testing.T) {
 	w.configs[0].Presence.Addresses = nil
 	w.start(0)
 	w.awaitShards(4)
-	awaitWebhook(t, "all attachments", func() bool { return w.attached("raw") == 4 })
+	testenv.Eventually(t, "all attachments", func() bool { return w.attached("raw") == 4 })
 	w.sender, fresh.sent = connect(t, w.nodes[0], "sender", wire.Binary), 0
 	w.send(fresh)
 	raw.await("a push", func(m *wire.ServerMessage) bool { return m.GetMessage().GetSeq() == 5 })
@@ -209,8 +212,8 @@ func (w *registryWorld) outage(g *Gateway, rooms []*registryRoom) {
 		w.check(w.redis.Kill(i))
 	}
 	until, delivered := time.Now().Add(testenv.Size(0, 0, time.Minute)), w.send(rooms...)
-	awaitWebhook(t, "delivery without Redis", delivered)
-	awaitWebhook(t, "the health line", func() bool {
+	testenv.Eventually(t, "delivery without Redis", delivered)
+	testenv.Eventually(t, "the health line", func() bool {
 		_, body := get(t, g.URL()+"/readyz")
 		return strings.Contains(body, `"degraded"`) && strings.Contains(body, "registry_unreachable")
 	})
@@ -250,8 +253,8 @@ func (w *registryWorld) outage(g *Gateway, rooms []*registryRoom) {
 	if limit := 12 * len(rooms[0].readers); prompts > uint64(limit) { // a session can hear of it from each shard
 		t.Errorf("%d prompts to sync, more than %d", prompts, limit)
 	}
-	awaitWebhook(t, "the last messages", delivered)
-	awaitWebhook(t, "health", func() bool { return g.health().Status == "ok" })
+	testenv.Eventually(t, "the last messages", delivered)
+	testenv.Eventually(t, "health", func() bool { return g.health().Status == "ok" })
 }
 
 // follow checks that a device gets a channel's posts after another device of its user has joined.
@@ -267,14 +270,14 @@ func (w *registryWorld) follow(gateways []*Gateway) {
 	w.check(err)
 	_, err = joining.Join(ctx, invitation.Code)
 	w.check(errors.Join(err, joining.Close()))
-	awaitWebhook(w.t, "the other device to attach", func() bool {
+	testenv.Eventually(w.t, "the other device to attach", func() bool {
 		_, err := other.Conversation(channel.ID)
 		return err == nil && w.attached("follower") == 2 && registryStatsOf(gateways[0]).Pending == 0
 	})
 	time.Sleep(2 * w.idle) // in which it must not be detached
 	_, err = owner.SendText(channel.ID, "post")
 	w.check(err)
-	awaitWebhook(w.t, "the post", func() bool {
+	testenv.Eventually(w.t, "the post", func() bool {
 		messages, _, _ := other.Messages(channel.ID, parley.SeqRange{From: 1}) // none after an error
 		return slices.ContainsFunc(messages, func(m client.Message) bool { return string(m.Body) == "post" })
 	})

@@ -64,7 +64,7 @@ func peersOfTwoShards(t *testing.T) (peers []*shard.Peers) {
 	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		first, second := r.leaderOf(shard.Meta), r.leaderOf(2)
 		if first != nil && second != nil && first.peers.Own().To == 2 {
-			return []*shard.Peers{first.peers, second.peers, r.calls.node.Peers()}
+			return []*shard.Peers{first.peers, second.peers, r.calls.Peers()}
 		}
 	}
 	t.Fatal("the node does not lead two shards")

@@ -14,15 +14,26 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/budget"
+	"github.com/parleychat/parley/internal/cluster/datadir"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
+	"github.com/parleychat/parley/internal/cluster/readiness"
 	"github.com/parleychat/parley/internal/cluster/registry"
+	"github.com/parleychat/parley/internal/cluster/restore"
+	"github.com/parleychat/parley/internal/cluster/secrets"
+	"github.com/parleychat/parley/internal/cluster/settings"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/cluster/shipping"
+	"github.com/parleychat/parley/internal/cluster/survivor"
+	"github.com/parleychat/parley/internal/cluster/term"
+	"github.com/parleychat/parley/internal/cluster/totals"
 	"github.com/parleychat/parley/internal/release"
 	"github.com/parleychat/parley/link"
+	"github.com/parleychat/parley/rest"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -88,28 +99,26 @@ type Replica struct {
 	registry *registry.Reader // nil without Redis
 	joined   chan struct{}    // closed when host is set
 	gateway  *Gateway
-	opened   chan struct{} // closed when gateway is set
-	ports    *ports        // the admin port and the socket for tools
-	adminAt  net.Listener  // nil without Config.AdminListen
+	opened   chan struct{}      // closed when gateway is set
+	ports    *ports             // the admin port and the socket for tools
+	adminAt  net.Listener       // nil without Config.AdminListen
+	calls    *term.Calls        // set with host
+	watcher  *readiness.Watcher // likewise
+	log      *shipping.Log      // nil without ReplicaConfig.Backups
+	uploader *backup.Uploader   // likewise
+	budget   *budget.Node
 
-	keys     atomic.Pointer[tokenKeys] // with Config.Dev, nil until the node has the cluster's secrets
-	secrets  secrets
-	backups  nodeBackups
-	replicas sync.Map // the open *replicaStore for each shard.ID
-	stopping atomic.Bool
-
-	calls nodeCalls
-
-	draining sync.WaitGroup // the push and Kafka clients of stopped layers
-
-	seen     sync.Map    // the *observations for each shard.ID that the node hosts
-	wasReady atomic.Bool // all its replicas have been caught up at once
-	watching sync.WaitGroup
-	closing  chan struct{} // ends the watching
-
-	budget    *budget.Node
+	keys      atomic.Pointer[tokenKeys] // with Config.Dev, nil until the node has the cluster's secrets
+	secrets   *secrets.Files
+	replicas  term.Stores
+	followers settings.Followers
 	consumers sharedConsumers
-	totals    totals // of metrics
+	totals    totals.Node
+	stopping  atomic.Bool
+
+	draining     sync.WaitGroup // the push and Kafka clients of stopped layers
+	watching     sync.WaitGroup // what watch has started
+	stopWatching context.CancelFunc
 }
 
 // OpenReplica starts a node of a cluster. It returns once the ports are open, and does not
@@ -120,18 +129,22 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	}
 	r := &Replica{
 		config: c, ports: newPorts(c.Logger),
-		joined: make(chan struct{}), opened: make(chan struct{}), closing: make(chan struct{}),
+		joined: make(chan struct{}), opened: make(chan struct{}),
 	}
 	r.budget = c.newBudget()
 	r.page = c.messenger(func() []string { return r.keys.Load().verifier.ProviderOrigins() }) // without Dev, the keys precede the ports
-	r.backups.prepare(&r.config)
+	r.secrets = &secrets.Files{Data: c.Data, Dev: c.Dev, Logger: c.Logger, Open: r.useSecrets}
+	if c.Backups != nil {
+		r.log, r.uploader = shipping.NewLog(c.Backups, &r.replicas, c.Logger), backup.NewUploader(c.Backups)
+	}
 	r.stores.wrap(&r.config.Config)
 	r.clock.wrap(&r.config.Config, true)
 	public, err := listenPublic(c.Listen, nil)
 	if err != nil {
 		return nil, err
 	}
-	if r.sampler = openSampler(&r.config.Config, r.leader); r.sampler != nil {
+	r.sampler = openSampler(&r.config.Config, r.leader)
+	if r.sampler != nil {
 		r.sampler.leaderOf = r.leaderOfSample
 	}
 	if err := r.open(public); err != nil {
@@ -139,7 +152,7 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 		if r.adminAt != nil {
 			err = errors.Join(err, r.adminAt.Close())
 		}
-		r.calls.close()
+		r.calls.Close()
 		r.regions.close()
 		r.registry.Close()
 		r.draining.Wait()
@@ -149,17 +162,34 @@ func OpenReplica(c ReplicaConfig) (*Replica, error) {
 	r.sampler.start()
 	r.stores.start(c.Logger)
 	r.clock.start(r.clockStats, r.timestampsAhead)
-	r.watching.Go(func() { r.watch(r.closing) })
-	r.watching.Go(r.fetchSecrets)
-	r.watching.Go(r.tendLeaders)
-	r.watching.Go(r.checkSettings)
-	r.watching.Go(r.uploadRevocations)
-	r.watching.Go(r.shipLogs)
+	r.watch()
 	r.openTools()
 	if r.adminAt != nil {
 		r.ports.openInner(r.adminAt, adminRoutes(promhttp.HandlerFor(r.metrics(), promhttp.HandlerOpts{})))
 	}
 	return r, nil
+}
+
+// watch starts the node's background work, which runs until stopWatching is called.
+func (r *Replica) watch() {
+	c := &r.config
+	ctx, cancel := context.WithCancel(context.Background())
+	r.stopWatching = cancel
+	r.watching.Go(func() { r.watcher.Run(ctx) })
+	r.watching.Go(func() {
+		if err := r.secrets.Fetch(ctx, r.host); err != nil {
+			r.ports.fail(fmt.Errorf("node: %w", err))
+		}
+	})
+	r.watching.Go(func() {
+		rest.NewRoutes() // ahead of the first request
+		r.replicas.Tend(ctx)
+	})
+	r.watching.Go(func() { r.followers.Check(ctx, r.calls.Peers()) })
+	r.watching.Go(func() { shipping.UploadRevocations(ctx, c.Data, r.host.Client(), &r.replicas, c.Logger) })
+	if r.log != nil {
+		r.watching.Go(func() { r.log.Run(ctx, c.shipEvery) })
+	}
 }
 
 // eventsRules is the rules version that added the event outbox.
@@ -169,14 +199,15 @@ const eventsRules = 3
 // node is elected.
 func (c *ReplicaConfig) prepare() (err error) {
 	switch {
-	case hasRestoredShards(c.Data):
-		return errRestoredShards(c.Data)
+	case datadir.HasRestoredShards(c.Data):
+		return datadir.RestoredShardsError(c.Data)
 	case c.Gateways:
 		return errors.New("node: --gateways cannot be combined with --peers")
 	case len(c.Peers) == 0 || c.ClusterListen == "":
 		return errors.New("node: a cluster node requires --peers and --cluster-listen")
 	case c.Shards < 0 || c.Shards > cmp.Or(c.Chat.Engine.Partitions, 256):
-		return fmt.Errorf("node: --shards (%d) must be between 1 and the number of partitions, %d", c.Shards, cmp.Or(c.Chat.Engine.Partitions, 256))
+		return fmt.Errorf("node: --shards (%d) must be between 1 and the number of partitions, %d",
+			c.Shards, cmp.Or(c.Chat.Engine.Partitions, 256))
 	case c.Replicas < 0 || c.Replicas > placement.ReplicasMax:
 		return fmt.Errorf("node: --replicas (%d) must be between 1 and %d", c.Replicas, placement.ReplicasMax)
 	case c.Credentials == "" && !c.Dev:
@@ -184,7 +215,8 @@ func (c *ReplicaConfig) prepare() (err error) {
 	case c.wantsEvents() && c.Chat.Rules != 0 && c.Chat.Rules < eventsRules:
 		return fmt.Errorf("node: events need rules version %d, but --rules-version is %d", eventsRules, c.Chat.Rules)
 	}
-	if c.Config, err = c.withDefaults(); err != nil {
+	c.Config, err = c.withDefaults()
+	if err != nil {
 		return err
 	}
 	var hook sendHook
@@ -195,13 +227,10 @@ func (c *ReplicaConfig) prepare() (err error) {
 	return nil
 }
 
-// defaultReplicas is the default of ReplicaConfig.Replicas with several shards.
-const defaultReplicas = 3
-
 // replicas returns the number of replicas of each shard, or 0 if every node keeps the only shard.
 func (c *ReplicaConfig) replicas() int {
 	if c.Shards > 1 {
-		return cmp.Or(c.Replicas, min(defaultReplicas, len(c.Peers)))
+		return cmp.Or(c.Replicas, min(placement.ReplicasDefault, len(c.Peers)))
 	}
 	return c.Replicas
 }
@@ -219,14 +248,17 @@ func (r *Replica) open(public net.Listener) (err error) {
 	if err != nil {
 		return fmt.Errorf("node: %w", err)
 	}
-	if r.registry, err = c.registryReader(); err != nil {
+	r.registry, err = c.registryReader()
+	if err != nil {
 		return fmt.Errorf("node: %w", err)
 	}
-	if r.regions, err = openRegions(c.NATS, c.Region, credentials, c.Logger); err != nil {
+	r.regions, err = openRegions(c.NATS, c.Region, credentials, c.Logger)
+	if err != nil {
 		return err
 	}
 	if c.AdminListen != "" {
-		if r.adminAt, err = net.Listen("tcp", c.AdminListen); err != nil {
+		r.adminAt, err = net.Listen("tcp", c.AdminListen)
+		if err != nil {
 			return fmt.Errorf("node: %w", err)
 		}
 	}
@@ -238,11 +270,13 @@ func (r *Replica) open(public net.Listener) (err error) {
 	r.host, err = member.Start(member.Options{
 		Data: c.Data, Listen: c.ClusterListen, Peers: c.Peers, Advertise: c.Advertise, Credentials: credentials, SnapshotRate: c.SnapshotRate,
 		Zone: c.Zone, Region: c.Region, Replicas: c.replicas(), Rules: NewestRules, Release: release.Version(), Logger: c.Logger,
-		Previous: c.PreviousAddress, Moved: r.moved, Recovery: storeRecovery{c},
-		Dev: c.Dev, Dialer: r.regions.dialer(), Open: r.openStore, Found: r.found, Lead: r.lead, Clock: r.clock.monitor, Ships: c.Backups != nil,
+		Previous: c.PreviousAddress, Dev: c.Dev, Dialer: r.regions.dialer(), Clock: r.clock.monitor, Ships: c.Backups != nil,
+		Open: r.openStore, Found: r.found, Lead: r.lead, Moved: r.moved,
+		Recovery: survivor.Store{Data: c.Data, Backups: c.Backups, Options: restore.Options{Logger: c.Logger, Archive: c.Chat.Engine.Archive}},
 	})
 	if err == nil {
-		r.calls.open(r)
+		r.calls = term.OpenCalls(r.host.Address(), r.host.Client(), &r.replicas)
+		r.watcher = r.newWatcher()
 	}
 	close(r.joined)
 	if err != nil {
@@ -256,12 +290,19 @@ func (r *Replica) open(public net.Listener) (err error) {
 	r.gateway, err = OpenGateway(GatewayConfig{
 		Peers: c.Peers, Credentials: c.Credentials, Name: r.gatewayName(), Listener: public,
 		Front: c.Front, Gateway: c.Gateway, DrainTimeout: c.DrainTimeout, Logger: c.Logger, Redis: c.Presence, registryIdle: c.registryIdle,
-		dialer: r.regions.dialer(), wrapDial: r.preferLocal, leads: func(id shard.ID) bool { return r.termOf(id) != nil }, wrapRoutes: r.routes,
+		dialer: r.regions.dialer(), wrapDial: r.replicas.PreferLocal, wrapRoutes: r.routes,
+		leads: func(id shard.ID) bool { return r.termOf(id) != nil },
 	})
 	if err != nil {
 		return errors.Join(err, r.host.Close())
 	}
 	return nil
+}
+
+// moved implements member.Options.Moved.
+func (r *Replica) moved(ctx context.Context, from string) error {
+	<-r.joined
+	return survivor.Readdress(ctx, r.host.Client(), from, r.host.Address())
 }
 
 // nodeGatewayPrefix starts the names of the gateways that are part of a node.
@@ -289,28 +330,23 @@ func (r *Replica) routes(gateway http.Handler) http.Handler {
 	return mux
 }
 
-// termOf returns the term in which this node leads a shard, or nil.
-func (r *Replica) termOf(id shard.ID) *term {
-	if s := r.storeOf(id); s != nil {
-		return s.term.Load()
+// leaderOf returns the layers that serve a shard, or nil if another node does.
+func (r *Replica) leaderOf(id shard.ID) *leader {
+	if s := r.termOf(id).Current(); s != nil {
+		return &s.Layers.(*layers).leader
 	}
 	return nil
 }
 
-// leaderOf returns the layers that serve a shard, or nil if another node does.
-func (r *Replica) leaderOf(id shard.ID) *leader {
-	if t := r.termOf(id); t != nil {
-		return t.current()
-	}
-	return nil
-}
+// termOf returns the term in which this node leads a shard, or nil.
+func (r *Replica) termOf(id shard.ID) *term.Term { return r.replicas.Of(id).Term() }
 
 func (r *Replica) leader() *leader { return r.leaderOf(shard.Meta) }
 
 func (r *Replica) leaderOfSample(m engine.Sample) *leader {
-	for _, s := range r.openStores() {
+	for _, s := range r.replicas.All() {
 		if e := s.Engine(); engine.Owned(e).Has(e.Partition(m.Tenant, m.Conversation)) {
-			return r.leaderOf(s.id)
+			return r.leaderOf(s.ID)
 		}
 	}
 	return nil
@@ -351,22 +387,16 @@ func (r *Replica) Close() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)
 	defer cancel()
-	var preparing sync.WaitGroup
-	for _, s := range r.openStores() {
-		if t := s.term.Load(); t != nil {
-			preparing.Go(func() { t.prepareHandOver(ctx) })
-		}
-	}
-	preparing.Wait()
+	r.replicas.PrepareHandOver(ctx)
 	if err := r.host.Leave(ctx); err != nil {
 		r.config.Logger.Warn("stopping without a successor as the leader", "err", err)
 	}
 	r.stores.stop()
 	r.clock.stop()
-	close(r.closing)
+	r.stopWatching()
 	r.watching.Wait()
 	err := errors.Join(r.gateway.close(true), r.sampler.close(), r.ports.close(), r.host.Close())
-	r.calls.close()
+	r.calls.Close()
 	r.regions.close()
 	r.registry.Close()
 	r.draining.Wait()

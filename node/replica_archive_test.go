@@ -53,13 +53,16 @@ func TestSplitSharesArchive(t *testing.T) {
 	w.split(child)
 	w.awaitShards(2)
 	secret := sent[9]
-	if sent[9] = ""; len(filesContaining(t, bucket, secret)) != 1 {
+	sent[9] = ""
+	if len(filesContaining(t, bucket, secret)) != 1 {
 		t.Fatalf("the archive has the message in %q, want one object", filesContaining(t, bucket, secret))
 	}
-	wantCode(t, ann.persist(&wire.Request{Delete: &wire.Delete{Conversation: room, Ranges: []*wire.SeqRange{{From: 10, To: 10}}, ForEveryone: true}}), parley.OK)
-	awaitWebhook(t, "the message to leave all files", func() bool {
+	wantCode(t, ann.persist(&wire.Request{
+		Delete: &wire.Delete{Conversation: room, Ranges: []*wire.SeqRange{{From: 10, To: 10}}, ForEveryone: true},
+	}), parley.OK)
+	testenv.Eventually(t, "the message to leave all files", func() bool {
 		clock.pass(day / 4)
-		for _, e := range []*engine.Engine{node.engine(), node.storeOf(child).Engine()} {
+		for _, e := range []*engine.Engine{node.engine(), node.replicas.Of(child).Engine()} {
 			w.check(e.Settle(t.Context()))
 		}
 		return len(filesContaining(t, bucket, secret))+len(filesContaining(t, node.config.Data, secret)) == 0

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/cluster/settings"
 	"github.com/parleychat/parley/internal/events/push/pushtest"
 	"github.com/parleychat/parley/internal/test/kafkatest"
 	"github.com/parleychat/parley/internal/test/testenv"
@@ -24,8 +24,11 @@ import (
 // subscribe connects a device of a user to a node, and returns its push address.
 func (w *trio) subscribe(node int, user string, web *pushtest.Web) string {
 	w.t.Helper()
-	d, a := onDevice(w.t, w.nodes[node], tokenOf(w.t, w.nodes[node], fmt.Sprintf(`{"user":%q}`, user)), strings.Repeat("ab", 16)), web.Subscribe()
-	wantCode(w.t, d.persist(&wire.Request{SetPush: &wire.SetPush{Provider: wire.PushProvider(a.Provider), Address: a.Address, P256Dh: a.P256DH, Auth: a.Auth}}), parley.OK)
+	token := tokenOf(w.t, w.nodes[node], fmt.Sprintf(`{"user":%q}`, user))
+	d, a := onDevice(w.t, w.nodes[node], token, strings.Repeat("ab", 16)), web.Subscribe()
+	wantCode(w.t, d.persist(&wire.Request{
+		SetPush: &wire.SetPush{Provider: wire.PushProvider(a.Provider), Address: a.Address, P256Dh: a.P256DH, Auth: a.Auth},
+	}), parley.OK)
 	return a.Address
 }
 
@@ -86,12 +89,12 @@ func TestSlowDestinationDoesNotDelayTheNextTerm(t *testing.T) {
 			web.Script(address, pushtest.Reply{Status: http.StatusInternalServerError})
 			room := ann.direct("bob")
 			wantCode(t, ann.persist(ann.text(room, 1, "one")), parley.OK)
-			awaitWebhook(t, "the failure", func() bool { return len(first) == 0 })
+			testenv.Eventually(t, "the failure", func() bool { return len(first) == 0 })
 
 			w.transfer(1)
 			w.transfer(0)
 			wantCode(t, ann.persist(ann.text(room, 2, "two")), parley.OK)
-			if status, body := w.tool(http.MethodPatch, settingsPath, `{"edit-window":"1m"}`); status != http.StatusOK {
+			if status, body := w.tool(http.MethodPatch, settings.Path, `{"edit-window":"1m"}`); status != http.StatusOK {
 				t.Errorf("a change of settings: %d %s", status, body)
 			}
 			if wantCode(t, ann.persist(ann.text(room, 3, "three")), parley.OK); name == "push" {
@@ -125,7 +128,7 @@ func TestClusterHookAndPushAcrossFailover(t *testing.T) {
 	slow := ann.text(room, 2, "slow")
 	slow.Id = 100
 	w.check(ann.conn.Write(slow))
-	awaitWebhook(t, "the hook's call", func() bool {
+	testenv.Eventually(t, "the hook's call", func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		return len(m.calls) > 0
@@ -157,7 +160,7 @@ func (w *trio) expireAddress(web *pushtest.Web, address string, send func()) {
 	}
 	web.Script(address, pushtest.Reply{Status: http.StatusGone})
 	send()
-	awaitWebhook(w.t, "the address to be dropped", func() bool { return len(l.consumers.push.Of(bob)) == 0 })
+	testenv.Eventually(w.t, "the address to be dropped", func() bool { return len(l.consumers.push.Of(bob)) == 0 })
 }
 
 func TestClusterKafkaAcrossFailover(t *testing.T) {
@@ -202,7 +205,7 @@ func TestClusterKafkaAcrossFailover(t *testing.T) {
 	awaitNotice(web, address, sent[len(sent)-1])
 
 	var published []string
-	for deadline := time.Now().Add(4 * late); len(published) < len(sent) && time.Now().Before(deadline); {
+	w.check(testenv.Poll(3*testenv.Patience, func() error {
 		records, err := broker.Read("chat")
 		w.check(err)
 		published = nil
@@ -215,7 +218,11 @@ func TestClusterKafkaAcrossFailover(t *testing.T) {
 				ids[event.ID], published = true, append(published, event.Data.Text)
 			}
 		}
-	}
+		if len(published) < len(sent) {
+			return fmt.Errorf("without repeated IDs, the topic has only %q of %q", published, sent)
+		}
+		return nil
+	}))
 	if !slices.Equal(published, sent) {
 		t.Errorf("without repeated IDs, the topic has %q, want %q", published, sent)
 	}

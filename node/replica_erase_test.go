@@ -3,12 +3,15 @@ package node
 import (
 	"bytes"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"io/fs"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +19,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/s3test"
 	"github.com/parleychat/parley/internal/test/testenv"
+	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/tiering/segment"
 	"github.com/parleychat/parley/wire"
@@ -52,7 +56,7 @@ func (c *testClock) pass(d time.Duration) { c.ahead.Add(int64(d)) }
 // settleUntil has all running nodes do their background work until each meets a condition.
 func (w *trio) settleUntil(what string, done func(r *Replica) bool) {
 	w.t.Helper()
-	awaitWebhook(w.t, what, func() bool {
+	testenv.Eventually(w.t, what, func() bool {
 		all := true
 		for _, r := range w.nodes {
 			if r != nil {
@@ -71,11 +75,17 @@ func TestDeletedAttachmentRecordLeavesAllDisks(t *testing.T) {
 	w := startTrio(t, func(_ int, c *ReplicaConfig) {
 		c.Media.Store, c.Chat.Engine.EraseWithin, c.Chat.Engine.HeadSize = store, 100*time.Millisecond, 128<<10
 	})
-	l, file := w.nodes[w.leader()].leader(), sharedFile()
-	file.Type = "application/x-private"
+	const content = "an attachment"
+	l := w.nodes[w.leader()].leader()
+	file := &media.File{
+		Conversation: parley.ConversationID{1}, By: parley.UserID{2},
+		Size: int64(len(content)), Type: "application/x-private", SHA256: sha256.Sum256([]byte(content)),
+	}
 	ticket, err := l.media.Upload(file)
 	w.check(err)
-	if status := useTicket(l.media, http.MethodPut, ticket).Code; status != http.StatusCreated {
+	upload := httptest.NewRecorder()
+	l.media.ServeHTTP(upload, httptest.NewRequest(http.MethodPut, ticket.URL, strings.NewReader(content)))
+	if status := upload.Code; status != http.StatusCreated {
 		t.Fatalf("upload: status %d", status)
 	}
 	w.check(l.service.Engine().Checkpoint(t.Context()))
@@ -139,7 +149,7 @@ func TestClusterArchiveInS3(t *testing.T) {
 	clock.pass(10 * day)
 	first, settled := w.nodes[0].engine(), make(chan error, 1)
 	go func() { settled <- first.Settle(t.Context()) }()
-	awaitWebhook(t, "an attempt to upload", uploading.Load)
+	testenv.Eventually(t, "an attempt to upload", uploading.Load)
 	readOn(0)
 	if w.kill(0); <-settled == nil {
 		t.Fatal("no error although the archive is down")
@@ -164,11 +174,14 @@ func TestClusterArchiveInS3(t *testing.T) {
 
 	// One leader takes a deletion, the next rewrites the object, and a third deletes the old one.
 	secret := sent[9]
-	if sent[9] = ""; len(filesContaining(t, bucket, secret)) != 1 {
+	sent[9] = ""
+	if len(filesContaining(t, bucket, secret)) != 1 {
 		t.Fatalf("the bucket has the message in %q, want one object", filesContaining(t, bucket, secret))
 	}
 	ann = connect(t, w.nodes[2], "ann", wire.Binary)
-	wantCode(t, ann.persist(&wire.Request{Delete: &wire.Delete{Conversation: room, Ranges: []*wire.SeqRange{{From: 10, To: 10}}, ForEveryone: true}}), parley.OK)
+	wantCode(t, ann.persist(&wire.Request{
+		Delete: &wire.Delete{Conversation: room, Ranges: []*wire.SeqRange{{From: 10, To: 10}}, ForEveryone: true},
+	}), parley.OK)
 	w.kill(1)
 	w.transfer(2)
 	w.start(1)

@@ -4,12 +4,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/cluster/readiness"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/cluster/totals"
 )
 
 // Stats returns the counts so far, of the node and of the first shard that it hosts. Those of the
@@ -26,7 +30,10 @@ func (r *Replica) Stats() Stats {
 
 func (r *Replica) nodeStats() Stats {
 	s := Stats{
-		Backups: r.backupNotes(), Stores: r.stores.stats(), Spans: r.sampler.stats(), SocketStats: r.gateway.Stats(),
+		Backups: backup.ReadNotes(vfs.Default, r.config.Data), Stores: r.stores.stats(), Spans: r.sampler.stats(), SocketStats: r.gateway.Stats(),
+	}
+	if r.log != nil {
+		s.Backups.Log = r.log.Notes()
 	}
 	s.Clock, s.TimestampsAhead = r.clockStats(), r.timestampsAhead()
 	if keys := r.keys.Load(); keys != nil {
@@ -36,8 +43,8 @@ func (r *Replica) nodeStats() Stats {
 }
 
 func (r *Replica) addShardStats(s *Stats, id shard.ID) {
-	r.storeOf(id).use(func(store *chat.Service) { s.Engine = store.Engine().Stats() })
-	s.Engine.Log = logStats(r.host.Member(id))
+	r.replicas.Of(id).Use(func(store *chat.Service) { s.Engine = store.Engine().Stats() })
+	s.Engine.Log = readiness.LogStats(r.host.Member(id))
 	if l := r.leaderOf(id); l != nil {
 		l.addStats(s)
 		s.Link.Gateways = slices.DeleteFunc(s.Link.Gateways, isNodeGateway)
@@ -45,15 +52,7 @@ func (r *Replica) addShardStats(s *Stats, id shard.ID) {
 }
 
 // metrics has an unchecked collector, because the shards and their members change.
-func (r *Replica) metrics() *prometheus.Registry { return newRegistry(uncheckedCollector(r.collect)) }
-
-type uncheckedCollector func(chan<- prometheus.Metric)
-
-// Describe implements prometheus.Collector.
-func (uncheckedCollector) Describe(chan<- *prometheus.Desc) {}
-
-// Collect implements prometheus.Collector.
-func (f uncheckedCollector) Collect(to chan<- prometheus.Metric) { f(to) }
+func (r *Replica) metrics() *prometheus.Registry { return newRegistry(totals.Collector(r.collect)) }
 
 // ofNode reports whether a metric of Stats describes the node, and not one of its replicas.
 func ofNode(name string) bool {
@@ -75,9 +74,9 @@ func (r *Replica) collect(to chan<- prometheus.Metric) {
 	gateways := make(map[string][]*SocketStats)
 	members := r.host.Members()
 	sharded := len(r.host.Client().Map()) > 1 || slices.ContainsFunc(members, func(m *member.Member) bool { return m.Shard() != shard.Meta })
-	replicas := make([]replicaMetrics, len(members))
+	replicas := make([]totals.Replica, len(members))
 	for i, m := range members {
-		replicas[i] = replicaMetrics{m.Shard(), r.leaderOf(m.Shard()) != nil, func(to chan<- prometheus.Metric) {
+		replicas[i] = totals.Replica{ID: m.Shard(), Leads: r.leaderOf(m.Shard()) != nil, Collect: func(to chan<- prometheus.Metric) {
 			var stats Stats
 			if r.addShardStats(&stats, m.Shard()); m.Shard() == shard.Meta { // other gateways report to every leader
 				gateways = gatewaysByName(&stats.Link)
@@ -89,14 +88,14 @@ func (r *Replica) collect(to chan<- prometheus.Metric) {
 		}}
 	}
 	if r.config.MetricsByNode {
-		r.totals.collect(to, replicas)
+		r.totals.Collect(to, replicas)
 		replicas = nil
 	}
 	for _, m := range replicas {
 		if sharded {
-			withShard(m.id, m.collect).Collect(to)
+			totals.WithShard(m.ID, m.Collect).Collect(to)
 		} else {
-			m.collect(to)
+			m.Collect(to)
 		}
 	}
 	collectAll(to, exportedOfNodes, r.host.Status(shard.Meta).Node(r.host.Address()))
@@ -115,15 +114,16 @@ func (r *Replica) collectShard(to chan<- prometheus.Metric, m *member.Member, st
 			to <- m.value(m.desc(), stats)
 		}
 	}
-	r.storeOf(m.Shard()).use(func(*chat.Service) {
+	r.replicas.Of(m.Shard()).Use(func(*chat.Service) {
 		eventsCollector{func() *leader { return r.leaderOf(m.Shard()) }}.Collect(to)
 	})
-	collectReplica(to, replicaStats{Status: m.Status(), leaderChanges: r.observed(m).leaderChanges.Load()})
+	collectReplica(to, replicaStats{Status: m.Status(), leaderChanges: r.watcher.LeaderChanges(m)})
 }
 
 var exportedOfNodes = []metric[peer.Node]{
 	level("parley_replica_shards", "Shards of which this node keeps a replica.", func(n *peer.Node) int { return len(n.Shards) }),
-	moment("parley_replica_certificate_expires_seconds", "Unix time at which the cluster certificate expires; 0 without TLS.", func(n *peer.Node) int64 { return unixOf(n.CertificateExpires) }),
+	moment("parley_replica_certificate_expires_seconds", "Unix time at which the cluster certificate expires; 0 without TLS.",
+		func(n *peer.Node) int64 { return unixOf(n.CertificateExpires) }),
 }
 
 // replicaStats are a node's view of one shard.
@@ -142,14 +142,21 @@ var exportedOfReplicas = []metric[replicaStats]{
 	}),
 	level("parley_replica_has_leader", "1 if this node knows a leader.", func(s *replicaStats) int { return truth(s.Leader != "") }),
 	level("parley_replica_term", "Current raft term.", func(s *replicaStats) uint64 { return s.Term }),
-	counter("parley_replica_leader_changes_total", "Terms with a leader that this node has seen, including the first.", func(s *replicaStats) uint64 { return s.leaderChanges }),
+	counter("parley_replica_leader_changes_total", "Terms with a leader that this node has seen, including the first.",
+		func(s *replicaStats) uint64 { return s.leaderChanges }),
 	level("parley_replica_voters", "Voting members of the cluster.", func(s *replicaStats) int { return s.voters }),
-	level("parley_replica_voters_reachable", "Voting members that this node has heard from in about the last second, including itself.", func(s *replicaStats) int { return s.reachable }),
-	level("parley_replica_commit_index", "Last raft log entry that this node knows to be committed.", func(s *replicaStats) uint64 { return s.Commit }),
-	level("parley_replica_applied_index", "Last raft log entry that this node has passed to its store.", func(s *replicaStats) uint64 { return s.self.Applied }),
-	level("parley_replica_suspect", "1 while this node's raft log may have lost entries, so that it does not vote.", func(s *replicaStats) int { return truth(s.self.Suspect) }),
-	level("parley_replica_snapshot_bytes", "Size of the snapshot that this node is fetching; 0 if there is none.", func(s *replicaStats) int64 { return s.snapshot.Total }),
-	level("parley_replica_snapshot_done_bytes", "Bytes of that snapshot that this node has.", func(s *replicaStats) int64 { return s.snapshot.Done }),
+	level("parley_replica_voters_reachable", "Voting members that this node has heard from in about the last second, including itself.",
+		func(s *replicaStats) int { return s.reachable }),
+	level("parley_replica_commit_index", "Last raft log entry that this node knows to be committed.",
+		func(s *replicaStats) uint64 { return s.Commit }),
+	level("parley_replica_applied_index", "Last raft log entry that this node has passed to its store.",
+		func(s *replicaStats) uint64 { return s.self.Applied }),
+	level("parley_replica_suspect", "1 while this node's raft log may have lost entries, so that it does not vote.",
+		func(s *replicaStats) int { return truth(s.self.Suspect) }),
+	level("parley_replica_snapshot_bytes", "Size of the snapshot that this node is fetching; 0 if there is none.",
+		func(s *replicaStats) int64 { return s.snapshot.Total }),
+	level("parley_replica_snapshot_done_bytes", "Bytes of that snapshot that this node has.",
+		func(s *replicaStats) int64 { return s.snapshot.Done }),
 }
 
 // memberStats are one member as a node sees it.
@@ -159,10 +166,12 @@ type memberStats struct {
 }
 
 var exportedOfMembers = []metric[memberStats]{
-	level("parley_replica_member_reachable", "1 if this node has heard from the member in about the last second.", func(s *memberStats) int { return truth(s.Reachable) }),
-	level("parley_replica_member_lag_entries", "Committed raft log entries that the member had not applied at its last report.", func(s *memberStats) uint64 {
-		return s.commit - min(s.Applied, s.commit)
-	}),
+	level("parley_replica_member_reachable", "1 if this node has heard from the member in about the last second.",
+		func(s *memberStats) int { return truth(s.Reachable) }),
+	level("parley_replica_member_lag_entries", "Committed raft log entries that the member had not applied at its last report.",
+		func(s *memberStats) uint64 {
+			return s.commit - min(s.Applied, s.commit)
+		}),
 }
 
 func collectReplica(to chan<- prometheus.Metric, s replicaStats) {
@@ -170,7 +179,7 @@ func collectReplica(to chan<- prometheus.Metric, s replicaStats) {
 	if s.self.State == peer.StateSnapshot && s.self.Snapshot != nil {
 		s.snapshot = *s.self.Snapshot
 	}
-	s.reachable, s.voters = countVoters(s.Status)
+	s.reachable, s.voters = readiness.CountVoters(s.Status)
 	collectAll(to, exportedOfReplicas, &s)
 	for i := range s.Nodes {
 		n := &s.Nodes[i]

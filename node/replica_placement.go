@@ -3,49 +3,33 @@ package node
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
-	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/shard"
-	"github.com/parleychat/parley/internal/cluster/values"
 )
 
-// entryOverhead is more than the headers and keys that a log entry needs beside the plan.
-const entryOverhead = 1 << 10
-
-// startPlacement is called once in each term of shard 0. The table lasts for the whole term,
-// also through splits.
-func (r *Replica) startPlacement(table values.Table, incarnation parley.Incarnation) *placement.Controller {
-	c := &r.config
-	replicas := c.replicas()
-	if replicas == 0 && hasShards(c.Data) { // they were restored, unless the cluster has a plan
-		replicas = min(defaultReplicas, len(c.Peers))
-	}
-	entryMax := 0
-	r.storeOf(shard.Meta).use(func(s *chat.Service) { entryMax = engine.ReplicaOf(s.Engine()).EntryMax() })
-	return placement.Start(placement.Options{
-		Cluster: placement.Peers{Client: r.host.Client()}, Incarnation: incarnation, Table: table, ValueMax: max(entryMax-entryOverhead, 0), Logger: c.Logger,
-		Peers: c.Peers, Shards: c.Shards, Replicas: replicas,
-	})
-}
-
 var exportedOfRepair = []metric[placement.RepairStatus]{
-	level("parley_repair_enabled", "1 if self-repair is on or paused. Only the leader of shard 0 has the parley_repair metrics.", func(s *placement.RepairStatus) int {
-		return truth(s.Mode != placement.RepairOff)
-	}),
-	level("parley_repair_paused", "1 if self-repair is paused.", func(s *placement.RepairStatus) int { return truth(s.Mode == placement.RepairPaused) }),
-	level("parley_repair_degraded_shards", "Shards that lack a leader or a working replica.", func(s *placement.RepairStatus) int { return len(s.Degraded) }),
+	level("parley_repair_enabled", "1 if self-repair is on or paused. Only the leader of shard 0 has the parley_repair metrics.",
+		func(s *placement.RepairStatus) int {
+			return truth(s.Mode != placement.RepairOff)
+		}),
+	level("parley_repair_paused", "1 if self-repair is paused.",
+		func(s *placement.RepairStatus) int { return truth(s.Mode == placement.RepairPaused) }),
+	level("parley_repair_degraded_shards", "Shards that lack a leader or a working replica.",
+		func(s *placement.RepairStatus) int { return len(s.Degraded) }),
 	level("parley_repair_moves", "Replicas that self-repair is moving.", func(s *placement.RepairStatus) int { return len(s.Jobs) }),
-	counter("parley_repair_moves_total", "Replicas that self-repair has rebuilt or moved since this node became the leader.", func(s *placement.RepairStatus) uint64 { return s.Moves }),
-	counter("parley_repair_transfers_total", "Leadership transfers that self-repair has requested since this node became the leader.", func(s *placement.RepairStatus) uint64 { return s.Transfers }),
-	level("parley_repair_oversized_shards", "Shards above the size limit; also while self-repair is off.", func(s *placement.RepairStatus) int { return len(s.Oversized) }),
-	level("parley_repair_largest_shard_bytes", "Bytes of messages that the largest shard has on its leader's disk.", func(s *placement.RepairStatus) int64 { return s.Largest }),
+	counter("parley_repair_moves_total", "Replicas that self-repair has rebuilt or moved since this node became the leader.",
+		func(s *placement.RepairStatus) uint64 { return s.Moves }),
+	counter("parley_repair_transfers_total", "Leadership transfers that self-repair has requested since this node became the leader.",
+		func(s *placement.RepairStatus) uint64 { return s.Transfers }),
+	level("parley_repair_oversized_shards", "Shards above the size limit; also while self-repair is off.",
+		func(s *placement.RepairStatus) int { return len(s.Oversized) }),
+	level("parley_repair_largest_shard_bytes", "Bytes of messages that the largest shard has on its leader's disk.",
+		func(s *placement.RepairStatus) int64 { return s.Largest }),
 }
 
 func (r *Replica) collectRepair(to chan<- prometheus.Metric) {
 	if t := r.termOf(shard.Meta); t != nil {
-		if s := t.placement.RepairStatus(); s != nil {
+		if s := t.Placement.RepairStatus(); s != nil {
 			collectAll(to, exportedOfRepair, s)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/member"
+	"github.com/parleychat/parley/internal/cluster/settings"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/events/push"
 	"github.com/parleychat/parley/internal/test/testenv"
@@ -59,10 +61,11 @@ func TestNodesHostSeveralShards(t *testing.T) {
 	w.split(4)
 	send("split")
 	w.awaitShards(2)
-	wantMetrics(t, w.nodes[0], `parley_replica_voters{shard="0"} 3`, `parley_replica_voters{shard="4"} 3`, "parley_replica_shards 2", "parley_auth_entries ")
+	wantMetrics(t, w.nodes[0], `parley_replica_voters{shard="0"} 3`,
+		`parley_replica_voters{shard="4"} 3`, "parley_replica_shards 2", "parley_auth_entries ")
 	wantMetrics(t, w.nodes[3], "parley_replica_shards 0", "parley_gateway_sessions{")
 	var caches int64
-	for _, s := range w.nodes[0].openStores() {
+	for _, s := range w.nodes[0].replicas.All() {
 		caches += s.Engine().Stats().BlockMax
 	}
 	if caches != whole {
@@ -82,7 +85,7 @@ func TestNodesHostSeveralShards(t *testing.T) {
 
 	w.move(0, 0, 3)
 	w.move(4, 0, 3)
-	awaitWebhook(t, "the deletion of node 0's replicas", func() bool { return len(w.nodes[0].host.Members()) == 0 })
+	testenv.Eventually(t, "the deletion of node 0's replicas", func() bool { return len(w.nodes[0].host.Members()) == 0 })
 	if children, err := member.Children(w.configs[0].Data); err != nil || len(children) > 0 {
 		t.Errorf("node 0 still has the shards %v: %v", children, err)
 	}
@@ -90,7 +93,7 @@ func TestNodesHostSeveralShards(t *testing.T) {
 		t.Errorf("a standalone server in the spare's directory: %v", err)
 	}
 	keys, err := OpenAPIKeyClient(t.Context(), w.configs[0].Data)
-	if w.check(err); keys.leader == nil {
+	if w.check(err); reflect.ValueOf(keys).Elem().FieldByName("leader").IsNil() {
 		t.Error("the spare's directory keeps API keys of its own")
 	}
 	w.transferShard(0, 2)
@@ -115,7 +118,7 @@ func TestSettingsReachAllShards(t *testing.T) {
 	w := startShards(t, 2, 2, nil)
 	set := func(window time.Duration) {
 		t.Helper()
-		if status, text := w.tool(http.MethodPatch, settingsPath, fmt.Sprintf(`{"edit-window":%q}`, window)); status != http.StatusOK {
+		if status, text := w.tool(http.MethodPatch, settings.Path, fmt.Sprintf(`{"edit-window":%q}`, window)); status != http.StatusOK {
 			t.Fatal(status, text)
 		}
 	}
@@ -129,7 +132,7 @@ func TestSettingsReachAllShards(t *testing.T) {
 
 	// A change that nobody announces, as when the child was down.
 	_, l := w.shardLeader(shard.Meta)
-	_, err := l.term.changeSettings(t.Context(), map[string]any{"edit-window": "2h"})
+	_, err := settings.Change(t.Context(), l.term, map[string]any{"edit-window": "2h"})
 	w.check(err)
-	awaitWebhook(t, "the child's window", func() bool { return window() == 2*time.Hour })
+	testenv.Eventually(t, "the child's window", func() bool { return window() == 2*time.Hour })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // startShards starts a cluster whose 8 partitions are split evenly into shards of three replicas.
@@ -20,11 +21,12 @@ import (
 func startShards(t *testing.T, nodes, shards int, change func(i int, c *ReplicaConfig)) *trio {
 	t.Helper()
 	w := startNodes(t, nodes, func(i int, c *ReplicaConfig) {
-		if c.Replicas = min(nodes, 3); change != nil {
+		c.Replicas = min(nodes, 3)
+		if change != nil {
 			change(i, c)
 		}
 	})
-	awaitWebhook(t, "the first placement", func() bool {
+	testenv.Eventually(t, "the first placement", func() bool {
 		status, report := w.tool(http.MethodGet, placement.Path, "")
 		return status == http.StatusOK && strings.Contains(report, `"pending":false`)
 	})
@@ -46,7 +48,7 @@ func (w *trio) insist(what string, change func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), late)
 	defer cancel()
 	err := change(ctx)
-	for errors.Is(err, parley.NotAllowed) && peer.Sleep(ctx, watchEvery) {
+	for errors.Is(err, parley.NotAllowed) && peer.Sleep(ctx, retryEvery) {
 		err = change(ctx)
 	}
 	if err != nil {
@@ -70,7 +72,7 @@ func (w *trio) split(at parley.PartitionID) {
 func (w *trio) awaitShards(n int) {
 	w.t.Helper()
 	for i, r := range w.nodes {
-		awaitWebhook(w.t, fmt.Sprintf("node %d to serve %d shards", i, n), func() bool {
+		testenv.Eventually(w.t, fmt.Sprintf("node %d to serve %d shards", i, n), func() bool {
 			if r == nil {
 				return true
 			}
@@ -86,10 +88,11 @@ func (w *trio) awaitShards(n int) {
 // shardLeader waits until a node serves as a shard's leader, and returns it with its layers.
 func (w *trio) shardLeader(id shard.ID) (node int, l *leader) {
 	w.t.Helper()
-	awaitWebhook(w.t, fmt.Sprint("a leader of shard ", id), func() bool {
+	testenv.Eventually(w.t, fmt.Sprint("a leader of shard ", id), func() bool {
 		for node = range w.nodes {
 			if r := w.nodes[node]; r != nil {
-				if l = r.leaderOf(id); l != nil {
+				l = r.leaderOf(id)
+				if l != nil {
 					return true
 				}
 			}
@@ -102,7 +105,7 @@ func (w *trio) shardLeader(id shard.ID) (node int, l *leader) {
 // transferShard makes a node the leader of a shard.
 func (w *trio) transferShard(id shard.ID, to int) {
 	w.t.Helper()
-	awaitWebhook(w.t, "the transfer", func() bool { // an election may undo it
+	testenv.Eventually(w.t, "the transfer", func() bool { // an election may undo it
 		w.insist("transfer", func(ctx context.Context) error { return w.client().Shard(id).Transfer(ctx, w.configs[to].Peers[to]) })
 		node, _ := w.shardLeader(id)
 		return node == to
@@ -114,7 +117,7 @@ func (w *trio) move(id shard.ID, from, to int) {
 	w.t.Helper()
 	s, peers := w.client().Shard(id), w.configs[0].Peers
 	w.insist("invite", func(ctx context.Context) error { return s.Invite(ctx, peers[to], 0) })
-	awaitWebhook(w.t, "the new voter", func() bool {
+	testenv.Eventually(w.t, "the new voter", func() bool {
 		role := w.nodes[to].host.Status(id).Node(peers[to]).Role
 		return role == peer.RoleFollower || role == peer.RoleLeader
 	})

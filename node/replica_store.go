@@ -1,14 +1,10 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"slices"
-	"sync"
-	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -18,63 +14,14 @@ import (
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/replica"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/cluster/shared"
+	"github.com/parleychat/parley/internal/events/push"
 	"github.com/parleychat/parley/media"
 )
 
-// replicaStore is a node's copy of a shard. The member closes it to install a snapshot, and
-// then opens another.
-type replicaStore struct {
-	*chat.Service
-	node *Replica
-	id   shard.ID
-
-	term atomic.Pointer[term] // nil on a follower
-
-	mu     sync.RWMutex // held by Close, and shared by use
-	closed bool
-}
-
-// Close implements member.Store.
-func (s *replicaStore) Close() error {
-	s.node.replicas.CompareAndDelete(s.id, s)
-	s.mu.Lock()
-	s.closed = true
-	s.mu.Unlock()
-	return s.Service.Close()
-}
-
-// use calls f unless the store is nil or closed, and reports whether it did. f must not wait.
-func (s *replicaStore) use(f func(*chat.Service)) bool {
-	if s == nil {
-		return false
-	}
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if !s.closed {
-		f(s.Service)
-	}
-	return !s.closed
-}
-
-// storeOf returns nil while the node has no open store of a shard.
-func (r *Replica) storeOf(id shard.ID) *replicaStore {
-	s, _ := r.replicas.Load(id)
-	store, _ := s.(*replicaStore)
-	return store
-}
-
-// openStores returns those that are open, in the order of their shards.
-func (r *Replica) openStores() (all []*replicaStore) {
-	for _, s := range r.replicas.Range {
-		all = append(all, s.(*replicaStore))
-	}
-	slices.SortFunc(all, func(a, b *replicaStore) int { return cmp.Compare(a.id, b.id) })
-	return all
-}
-
 // engine returns that of shard 0, or nil while the node has none open.
 func (r *Replica) engine() (e *engine.Engine) {
-	r.storeOf(shard.Meta).use(func(s *chat.Service) { e = s.Engine() })
+	r.replicas.Of(shard.Meta).Use(func(s *chat.Service) { e = s.Engine() })
 	return e
 }
 
@@ -86,7 +33,7 @@ func (r *Replica) found(addresses []string) error {
 	if err != nil {
 		return err
 	}
-	values, err := importShared(ctx, c.Data, c.Media.Store, nil)
+	values, err := shared.Import(ctx, c.Data, c.Media.Store, nil)
 	if err != nil {
 		return errors.Join(err, s.Close())
 	}
@@ -96,7 +43,8 @@ func (r *Replica) found(addresses []string) error {
 func (r *Replica) openStore(id shard.ID, dir string) (member.Store, error) {
 	c := &r.config
 	o := c.Chat
-	if o.Engine.Replicated = true; id != shard.Meta {
+	o.Engine.Replicated = true
+	if id != shard.Meta {
 		o.Engine.Logger = c.Logger.With("shard", id)
 	}
 	o.Engine.Budget = r.budget
@@ -109,18 +57,20 @@ func (r *Replica) openStore(id shard.ID, dir string) (member.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = r.adoptSecrets(func() error {
-		if id == shard.Meta {
-			return adoptShared(service.Engine(), c.Data, c.Dev, c.Logger)
-		}
-		return writeSecrets(engine.ValuesOf(service.Engine()).Get, c.Data, c.Dev)
-	})
-	if err != nil {
+	if err := r.secrets.Adopt(id, service.Engine()); err != nil {
 		return nil, errors.Join(err, service.Close())
 	}
-	s := &replicaStore{Service: service, node: r, id: id}
-	r.replicas.Store(id, s)
-	return s, nil
+	return r.replicas.Add(id, service), nil
+}
+
+// useSecrets opens what needs the cluster's secrets. It checks the push providers, so that a mistake
+// does not wait for the node to be elected.
+func (r *Replica) useSecrets() error {
+	d, err := r.config.openDispatcher(nil, func(context.Context, push.Invalid) error { return nil })
+	if err := errors.Join(err, d.Close()); err != nil || !r.config.Dev {
+		return err
+	}
+	return r.openKeys()
 }
 
 // tokenKeys verify and sign tokens. They outlive terms, so that a new leader has them ready.

@@ -13,6 +13,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/cluster/settings"
 	"github.com/parleychat/parley/internal/events/push/pushtest"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
@@ -22,7 +23,7 @@ import (
 func wantMetrics(t *testing.T, r *Replica, lines ...string) {
 	t.Helper()
 	for _, line := range lines {
-		awaitWebhook(t, line+" in /metrics", func() bool {
+		testenv.Eventually(t, line+" in /metrics", func() bool {
 			status, body := get(t, r.AdminURL()+"/metrics")
 			return status == http.StatusOK && strings.Contains(body, "\n"+line)
 		})
@@ -31,7 +32,7 @@ func wantMetrics(t *testing.T, r *Replica, lines ...string) {
 
 func awaitReason(t *testing.T, r *Replica, wantStatus int, code string) {
 	t.Helper()
-	awaitWebhook(t, code, func() bool {
+	testenv.Eventually(t, code, func() bool {
 		status, body := get(t, r.URL()+"/readyz")
 		_, codes := told(t, body)
 		return status == wantStatus && slices.Contains(codes, code)
@@ -72,7 +73,8 @@ func TestClusterServesThroughEveryNode(t *testing.T) {
 
 		for path, want := range map[string]int{
 			"/v1/conversations/" + parley.ConversationID(room).String() + "/messages": http.StatusOK,
-			"/": http.StatusOK, "/healthz": http.StatusOK, "/readyz": http.StatusOK, settingsPath: http.StatusNotFound, "/link": http.StatusNotFound,
+			"/": http.StatusOK, "/healthz": http.StatusOK, "/readyz": http.StatusOK,
+			settings.Path: http.StatusNotFound, "/link": http.StatusNotFound,
 		} {
 			if status := statusWithToken(t, r, path, token); status != want {
 				t.Errorf("node %d: GET %s: status %d, want %d", i, path, status, want)
@@ -85,7 +87,7 @@ func TestClusterServesThroughEveryNode(t *testing.T) {
 			t.Errorf("node %d counts no writes to its raft log", i)
 		}
 	}
-	if status, _ := w.tool(http.MethodGet, settingsPath, "", "X-Forwarded-Proto", "http"); status != http.StatusNotFound {
+	if status, _ := w.tool(http.MethodGet, settings.Path, "", "X-Forwarded-Proto", "http"); status != http.StatusNotFound {
 		t.Errorf("a request that a gateway passed on reads the settings: status %d", status)
 	}
 	upload := users[0].ask(&wire.Request{Upload: &wire.Upload{Conversation: room, Size: 1, Type: "text/plain", Sha256: make([]byte, 32)}})
@@ -123,7 +125,8 @@ func TestClusterFailover(t *testing.T) {
 	ended := w.nodes[first].termOf(0)
 	w.stop(first)
 	answer := httptest.NewRecorder()
-	if ended.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/v1/badge", nil)); answer.Code != http.StatusServiceUnavailable || answer.Header().Get("Retry-After") == "" {
+	if ended.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/v1/badge", nil)); answer.Code != http.StatusServiceUnavailable ||
+		answer.Header().Get("Retry-After") == "" {
 		t.Errorf("a request after the term: status %d, headers %v", answer.Code, answer.Header())
 	}
 	w.wantHandedOver(0, first, home, (first+2)%3)
@@ -215,7 +218,7 @@ func TestClusterSettings(t *testing.T) {
 	})
 	want := func(method, body string, status int, text string) {
 		t.Helper()
-		if gotStatus, got := w.tool(method, settingsPath, body); gotStatus != status || !strings.Contains(got, text) {
+		if gotStatus, got := w.tool(method, settings.Path, body); gotStatus != status || !strings.Contains(got, text) {
 			t.Fatalf("%s %s: %d %s, want %d %s", method, body, gotStatus, got, status, text)
 		}
 	}
@@ -223,7 +226,7 @@ func TestClusterSettings(t *testing.T) {
 	want("PATCH", `{"events":true}`, http.StatusBadRequest, "rules version")
 	w.transfer(1)
 	want("GET", "", http.StatusOK, `{"delete-window":"0s","edit-window":"15m","events":"false","refuse-blocked":"false","retention":"0s"}`)
-	awaitWebhook(t, "a warning", func() bool { return strings.Contains(w.logs[1].String(), "flag=--retention value=1h cluster=0s") })
+	testenv.Eventually(t, "a warning", func() bool { return strings.Contains(w.logs[1].String(), "flag=--retention value=1h cluster=0s") })
 
 	want("PATCH", `{"retention":"5m"}`, http.StatusBadRequest, "at least 1h")
 	want("PATCH", `{"edit-window":"-1s"}`, http.StatusBadRequest, "--edit-window")
@@ -235,7 +238,8 @@ func TestClusterSettings(t *testing.T) {
 	room := ann.direct("bob")
 	wantCode(t, bob.ask(&wire.Request{Block: &wire.Block{User: "ann"}}), parley.OK)
 	wantCode(t, ann.ask(ann.text(room, 1, "one")), parley.OK)
-	want("PATCH", `{"refuse-blocked":"true","retention":"720h","events":true}`, http.StatusOK, `"events":"true","refuse-blocked":"true","retention":"720h"`)
+	want("PATCH", `{"refuse-blocked":"true","retention":"720h","events":true}`,
+		http.StatusOK, `"events":"true","refuse-blocked":"true","retention":"720h"`)
 	wantCode(t, ann.persist(ann.text(room, 2, "two")), parley.Blocked)
 
 	w.transfer(0)
@@ -260,19 +264,22 @@ func TestClusterEventsAcrossFailover(t *testing.T) {
 	w := startTrio(t, func(i int, c *ReplicaConfig) {
 		c.Media.Store = attachments
 		c.Webhooks, c.Push.Allow = []Webhook{receiver.endpoint("", "message.created")}, pushtest.Loopback()
-		if c.Notify.After = noticeAtOnce; i == 0 {
+		c.Notify.After = noticeAtOnce
+		if i == 0 {
 			c.Notify.After = noticeHeld
 		}
 	})
 	w.transfer(0)
 	ann := connect(t, w.nodes[1], "ann", wire.Binary)
 	bob, a := onDevice(t, w.nodes[2], tokenOf(t, w.nodes[2], `{"user":"bob"}`), strings.Repeat("ab", 16)), web.Subscribe()
-	wantCode(t, bob.ask(&wire.Request{SetPush: &wire.SetPush{Provider: wire.PushProvider(a.Provider), Address: a.Address, P256Dh: a.P256DH, Auth: a.Auth}}), parley.OK)
+	wantCode(t, bob.ask(&wire.Request{
+		SetPush: &wire.SetPush{Provider: wire.PushProvider(a.Provider), Address: a.Address, P256Dh: a.P256DH, Auth: a.Auth},
+	}), parley.OK)
 	room := ann.direct("bob")
 
 	receiver.status.Store(0) // it never answers
 	wantCode(t, ann.ask(ann.text(room, 1, "one")), parley.OK)
-	awaitWebhook(t, "the first attempt", func() bool { return len(receiver.requests()) > 0 })
+	testenv.Eventually(t, "the first attempt", func() bool { return len(receiver.requests()) > 0 })
 	receiver.status.Store(http.StatusOK)
 	w.kill(0)
 	receiver.expect(t, "one")
@@ -282,7 +289,7 @@ func TestClusterEventsAcrossFailover(t *testing.T) {
 	if got := web.Next(a.Address).Content; got.From != "ann" || got.Body != "one" {
 		t.Errorf("notification = %+v", got)
 	}
-	if status, body := w.tool("PATCH", settingsPath, `{"events":"false"}`); status != http.StatusBadRequest {
+	if status, body := w.tool("PATCH", settings.Path, `{"events":"false"}`); status != http.StatusBadRequest {
 		t.Errorf("turning off events that a webhook needs: %d %s", status, body)
 	}
 	sendPicture(t, w.nodes[1], w.nodes[2])
@@ -323,7 +330,7 @@ func TestReplicaRefusals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	awaitWebhook(t, "a cluster of one", func() bool { return r.health().Status != "unready" })
+	testenv.Eventually(t, "a cluster of one", func() bool { return r.health().Status != "unready" })
 	if err := r.Close(); err != nil {
 		t.Error(err)
 	}

@@ -8,7 +8,12 @@ import (
 	"path"
 	"time"
 
+	"github.com/parleychat/parley/internal/cluster/apikeys"
+	"github.com/parleychat/parley/internal/cluster/controlapi"
 	"github.com/parleychat/parley/internal/cluster/member"
+	"github.com/parleychat/parley/internal/cluster/shipping"
+	"github.com/parleychat/parley/internal/cluster/snapshot"
+	"github.com/parleychat/parley/internal/cluster/term"
 	"github.com/parleychat/parley/link"
 )
 
@@ -21,22 +26,20 @@ func (r *Replica) openTools() {
 		return
 	}
 	mux := http.NewServeMux()
-	serveReplicaSnapshots(mux, c.Data, c.Logger, r.engine, r.host.Client().Shard(0).Dial)
-	proxySnapshots(mux, r.host.Client())
-	mux.HandleFunc("GET "+shippingPath, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(c.Backups != nil) })
-	forwardKeys(mux, r.host.Client().Shard(0).Dial)
+	snapshot.Node{Data: c.Data, Store: r.engine, Client: r.host.Client(), Ships: c.Backups != nil, Logger: c.Logger}.Serve(mux)
+	apikeys.Forward(mux, r.host.Client().Shard(0).Dial)
 	mux.HandleFunc("POST "+clockConfirmPath, r.clock.serveConfirm)
 	mux.HandleFunc("POST "+clockRepairPath, r.repairTime)
 	mux.Handle("GET "+tiersPath, r.withStores(r.tiers))
 	mux.Handle("POST "+tiersPath, r.withStores(settleStores))
-	mux.Handle("GET "+revocationsPath, r.withStores(listRevocations))
+	mux.Handle("GET "+shipping.RevocationsPath, r.withStores(shipping.ListRevocations))
 	r.ports.openInner(at, mux)
 }
 
-func (r *Replica) withStores(next func(http.ResponseWriter, *http.Request, []*replicaStore) error) http.HandlerFunc {
+func (r *Replica) withStores(next func(http.ResponseWriter, *http.Request, []*term.Store) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, q *http.Request) {
-		if stores := r.openStores(); len(stores) == 0 {
-			unavailable(w, "this node has no store yet")
+		if stores := r.replicas.All(); len(stores) == 0 {
+			controlapi.Unavailable(w, "this node has no store yet")
 		} else if err := next(w, q, stores); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
@@ -44,7 +47,7 @@ func (r *Replica) withStores(next func(http.ResponseWriter, *http.Request, []*re
 }
 
 // tiers lists the segments of all replicas. Their names start with the replica's directory.
-func (r *Replica) tiers(w http.ResponseWriter, _ *http.Request, stores []*replicaStore) error {
+func (r *Replica) tiers(w http.ResponseWriter, _ *http.Request, stores []*term.Store) error {
 	all := Tiers{Leaving: make(map[string]time.Time)}
 	for _, s := range stores {
 		t, err := tiersOf(s.Engine(), &r.config.Chat.Engine)
@@ -52,10 +55,11 @@ func (r *Replica) tiers(w http.ResponseWriter, _ *http.Request, stores []*replic
 			return err
 		}
 		for _, segment := range t.Segments {
-			segment.Name = path.Join(member.Dir("", s.id), segment.Name)
+			segment.Name = path.Join(member.Dir("", s.ID), segment.Name)
 			all.Segments = append(all.Segments, segment)
 		}
-		if all.Now, all.ArchiveAfter = t.Now, t.ArchiveAfter; t.EraseBy.After(all.EraseBy) {
+		all.Now, all.ArchiveAfter = t.Now, t.ArchiveAfter
+		if t.EraseBy.After(all.EraseBy) {
 			all.EraseBy = t.EraseBy
 		}
 		maps.Copy(all.Leaving, t.Leaving)
@@ -63,7 +67,7 @@ func (r *Replica) tiers(w http.ResponseWriter, _ *http.Request, stores []*replic
 	return json.NewEncoder(w).Encode(all)
 }
 
-func settleStores(w http.ResponseWriter, q *http.Request, stores []*replicaStore) (err error) {
+func settleStores(w http.ResponseWriter, q *http.Request, stores []*term.Store) (err error) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{}) // a closed connection needs none
 	for _, s := range stores {
 		err = errors.Join(err, s.Engine().Settle(q.Context()))

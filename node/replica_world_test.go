@@ -13,13 +13,18 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/child"
 	"github.com/parleychat/parley/internal/cluster/peer"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
+
+// retryEvery is the pause before a test repeats a request that a cluster has refused.
+const retryEvery = 50 * time.Millisecond
 
 // trio is a cluster in this process, usually of three nodes. Node 0 founds it.
 type trio struct {
@@ -148,7 +153,7 @@ func (w *trio) kill(i int) {
 func (w *trio) awaitReady() {
 	w.t.Helper()
 	for _, r := range w.nodes {
-		awaitWebhook(w.t, "/readyz", func() bool {
+		testenv.Eventually(w.t, "/readyz", func() bool {
 			return r == nil || r.health().Status != "unready"
 		})
 	}
@@ -157,7 +162,7 @@ func (w *trio) awaitReady() {
 // leader waits until a node other than the excluded ones serves as the leader.
 func (w *trio) leader(excluded ...int) (leader int) {
 	w.t.Helper()
-	awaitWebhook(w.t, "a leader", func() bool {
+	testenv.Eventually(w.t, "a leader", func() bool {
 		for leader = range w.nodes {
 			if r := w.nodes[leader]; r != nil && r.leader() != nil && !slices.Contains(excluded, leader) {
 				return true
@@ -191,7 +196,9 @@ func (w *trio) tool(method, path, body string, header ...string) (int, string) {
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(w.t.Context(), late)
 	defer cancel()
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return client.DialLeader(ctx, 0) }}
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return client.DialLeader(ctx, 0)
+	}}
 	for {
 		q, err := http.NewRequestWithContext(ctx, method, "http://leader"+path, strings.NewReader(body))
 		w.check(err)
@@ -202,11 +209,12 @@ func (w *trio) tool(method, path, body string, header ...string) (int, string) {
 		r, err := transport.RoundTrip(q)
 		if err == nil {
 			b, err = io.ReadAll(r.Body)
-			if err = errors.Join(err, r.Body.Close()); err == nil && r.StatusCode != http.StatusServiceUnavailable {
+			err = errors.Join(err, r.Body.Close())
+			if err == nil && r.StatusCode != http.StatusServiceUnavailable {
 				return r.StatusCode, strings.TrimSpace(string(b))
 			}
 		}
-		if !peer.Sleep(ctx, watchEvery) {
+		if !peer.Sleep(ctx, retryEvery) {
 			w.t.Fatalf("%s %s: %s, %v", method, path, b, err)
 		}
 	}
@@ -215,7 +223,7 @@ func (w *trio) tool(method, path, body string, header ...string) (int, string) {
 // persist repeats a request while its error is retryable, as clients do.
 func (d *device) persist(q *wire.Request) (m *wire.ServerMessage) {
 	d.t.Helper()
-	awaitWebhook(d.t, "a final answer", func() bool {
+	testenv.Eventually(d.t, "a final answer", func() bool {
 		m = d.askOnce(q)
 		return !parley.Code(m.GetError().GetCode()).Retry()
 	})
@@ -223,7 +231,9 @@ func (d *device) persist(q *wire.Request) (m *wire.ServerMessage) {
 }
 
 func (d *device) text(conversation []byte, number uint32, text string) *wire.Request {
-	return &wire.Request{Send: &wire.Send{Conversation: conversation, Stream: d.conn.Welcome().Stream, Number: number, Kind: wire.Kind_KIND_TEXT, Text: text}}
+	return &wire.Request{
+		Send: &wire.Send{Conversation: conversation, Stream: d.conn.Welcome().Stream, Number: number, Kind: wire.Kind_KIND_TEXT, Text: text},
+	}
 }
 
 // partitioner forwards the connections to each node's cluster port, and can cut a node off.
@@ -257,7 +267,8 @@ func (p *partitioner) pipe(in net.Conn, to, target string) {
 	var hello []byte // it names the node that dials; gateways name none
 	for b := make([]byte, 4096); !bytes.Contains(hello, []byte(`"purpose"`)); {
 		n, err := in.Read(b)
-		if hello = append(hello, b[:n]...); err != nil {
+		hello = append(hello, b[:n]...)
+		if err != nil {
 			return
 		}
 	}
@@ -278,7 +289,8 @@ func (p *partitioner) pipe(in net.Conn, to, target string) {
 		defer func() { _, _ = in.Close(), out.Close() }()
 		for b, lost := make([]byte, 32<<10), false; ; {
 			n, err := from.Read(b)
-			if lost = lost || drops(); !lost && err == nil {
+			lost = lost || drops()
+			if !lost && err == nil {
 				_, err = to.Write(b[:n])
 			}
 			if err != nil {

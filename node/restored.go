@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math"
 	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -12,6 +11,9 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/datadir"
+	"github.com/parleychat/parley/internal/cluster/restore"
+	"github.com/parleychat/parley/internal/cluster/shared"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/tiering/object"
 )
@@ -22,12 +24,7 @@ type Restored struct {
 	Archive object.Store // that of the store, if it has one: for messages there that are to be erased
 }
 
-func (r Restored) options() engine.Options {
-	return engine.Options{
-		Restoring: true, ScrubEvery: -1, Logger: r.Logger,
-		Archive: r.Archive, WithoutArchive: r.Archive == nil, ArchiveAfter: math.MaxInt64, // nothing is sent there yet
-	}
-}
+func (r Restored) options() engine.Options { return restore.Options(r).Engine() }
 
 // Replay has the store take the log that is in its folder. A store from a cluster becomes a standalone one.
 func (r Restored) Replay(data string) error {
@@ -39,7 +36,7 @@ func (r Restored) Replay(data string) error {
 		return errors.Join(err, e.Close())
 	}
 	// The backup has the API keys and the erasures as files already.
-	if err := errors.Join(media.Export(sharedReader{engine.ValuesOf(e)}, vfs.Default, filepath.Join(data, mediaDir)), chat.RecordRules(e)); err != nil {
+	if err := errors.Join(media.Export(shared.ReaderOf(e), vfs.Default, filepath.Join(data, datadir.Media)), chat.RecordRules(e)); err != nil {
 		return errors.Join(err, e.Close())
 	}
 	return engine.Detach(context.Background(), e)
@@ -50,7 +47,7 @@ func (r Restored) Replay(data string) error {
 func (Restored) Files(c *engine.Command) (paths []string) {
 	for _, id := range chat.FilesOf(c) {
 		file, record := media.Names(id)
-		paths = append(paths, mediaDir+"/"+file, mediaDir+"/"+record)
+		paths = append(paths, datadir.Media+"/"+file, datadir.Media+"/"+record)
 	}
 	return paths
 }

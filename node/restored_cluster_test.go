@@ -22,6 +22,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/cluster/restore"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
@@ -50,7 +51,9 @@ func (s *countedStore) Get(ctx context.Context, name string, offset, length int6
 }
 
 // restoreAll runs RestoreCluster for each node at once. change may cancel that node's run.
-func restoreAll(ctx context.Context, nodes []ReplicaConfig, base RestoreConfig, change func(i int, c *RestoreConfig, cancel func())) []error {
+func restoreAll(
+	ctx context.Context, nodes []ReplicaConfig, base RestoreConfig, change func(i int, c *RestoreConfig, cancel func()),
+) []error {
 	failures := make([]error, len(nodes))
 	var running sync.WaitGroup
 	for i, n := range nodes {
@@ -104,7 +107,7 @@ func TestRestoreByShard(t *testing.T) {
 	sayAll(ann, "after-the-transfer")
 	chosen := time.Now()
 	for _, r := range w.nodes { // a round that began earlier would count later entries as committed before that time
-		awaitWebhook(t, "a later round of shipping", func() bool { return r.Stats().Backups.Log.Sent.After(chosen) })
+		testenv.Eventually(t, "a later round of shipping", func() bool { return r.Stats().Backups.Log.Sent.After(chosen) })
 	}
 	sayAll(ann, "too-late")
 	for cursor, done := "", false; !done; done = cursor == "" {
@@ -117,24 +120,26 @@ func TestRestoreByShard(t *testing.T) {
 	w.check(err)
 	w.check(keys.Revoke(ctx, list[slices.IndexFunc(list, func(k auth.APIKey) bool { return k.Name == "leaked" })].ID))
 	end := time.Now()
-	awaitWebhook(t, "the log to be shipped", func() bool {
+	testenv.Eventually(t, "the log to be shipped", func() bool {
 		until, _, err := base.Shipped(ctx, bucket)
 		return err == nil && until.After(end) && w.nodes[0].Stats().Backups.Log.Sent.After(end)
 	})
 	for i := range w.nodes {
 		w.kill(i)
 	}
-	if _, err := backup.Restore(ctx, bucket, "", vfs.Default, t.TempDir(), backup.RestoreOptions{Rules: Restored{}}); err == nil || !strings.Contains(err.Error(), "cluster restore") {
+	if _, err := backup.Restore(ctx, bucket, "", vfs.Default, t.TempDir(), backup.RestoreOptions{Rules: Restored{}}); err == nil ||
+		!strings.Contains(err.Error(), "cluster restore") {
 		t.Errorf("a restore that would leave out the log: %v", err)
 	}
-	one, err := restoreShard(ctx, bucket, base.Incarnation, 6, t.TempDir(), Restored{Logger: quiet()})
+	one, err := restore.Shard(ctx, bucket, base.Incarnation, 6, t.TempDir(), restore.Options{Logger: quiet()})
 	if w.check(err); one.Range != (shard.Range{From: 6, To: 8}) || one.Until.Before(end) {
 		t.Errorf("one shard was restored to %+v", one)
 	}
 
 	var configs []ReplicaConfig
 	w.trio = startNodes(t, 3, func(i int, c *ReplicaConfig) {
-		if configs = append(configs, *c); i < 2 {
+		configs = append(configs, *c)
+		if i < 2 {
 			return
 		}
 		config := RestoreConfig{From: place, To: chosen, Timeout: time.Minute} // a slow node may miss the news of the failure
@@ -158,7 +163,7 @@ func TestRestoreByShard(t *testing.T) {
 			ids, err := member.Stores(configs[i].Data)
 			w.check(err)
 			w.same("the share of a node", ids, []shard.ID{id})
-			e, err := engine.Open(vfs.Default, member.Dir(configs[i].Data, id), &chat.Machine{}, Restored{Logger: quiet()}.shardOptions())
+			e, err := engine.Open(vfs.Default, member.Dir(configs[i].Data, id), &chat.Machine{}, restore.Options{Logger: quiet()}.ShardEngine())
 			w.check(err)
 			members, err := replica.MembersAt(engine.ReplicaOf(e).Cut())
 			w.check(errors.Join(err, e.Close()))
@@ -168,7 +173,9 @@ func TestRestoreByShard(t *testing.T) {
 	w.tokens[0] = w.token(ann)
 	for i, group := range w.groups {
 		history := w.must(w.key, "GET /v1/admin"+group+"/messages?limit=100", "", nil)
-		for text, want := range map[string]bool{"in-the-backup": true, "after-the-splits": true, "after-the-transfer": true, "too-late": false, "secret": false} {
+		for text, want := range map[string]bool{
+			"in-the-backup": true, "after-the-splits": true, "after-the-transfer": true, "too-late": false, "secret": false,
+		} {
 			w.same(fmt.Sprintf("whether group %d has %q", i, text), bytes.Contains(history, []byte(text)), want)
 		}
 		status, _ := w.final(leaked, "GET /v1/admin"+group, "")
@@ -183,74 +190,5 @@ func TestRestoreByShard(t *testing.T) {
 	rival, err := last.Rival(ctx, bucket)
 	if w.check(errors.Join(err, last.Close())); last.Snapshot.Incarnation == base.Incarnation || rival != nil {
 		t.Errorf("the restored cluster has the old incarnation, or may not continue the backups: %v", rival)
-	}
-}
-
-func TestRestoreMeeting(t *testing.T) {
-	config := RestoreConfig{Addresses: []string{"a:1", "b:1"}, Timeout: time.Hour}
-	var m *restoreMeeting
-	restart := func(s restoreState) {
-		config.Data = t.TempDir()
-		m = newRestoreMeeting(&clusterRestore{RestoreConfig: config, state: s}, &restorePlan{Cluster: 5, Shards: make([]plannedShard, 2)})
-	}
-	say := func(address string, stage restoreStage, change func(*restoreReport)) restoreAnswer {
-		q := restoreReport{Address: address, Arguments: config.arguments(), Stage: stage}
-		if stage > stageStarted {
-			q.Cluster = 5
-		}
-		if change != nil {
-			change(&q)
-		}
-		return m.answer(q)
-	}
-	wantFailure := func(a restoreAnswer, text string) {
-		if t.Helper(); !strings.Contains(a.Failure, text) || a.Plan != nil {
-			t.Errorf("got %+v, want the failure %q", a, text)
-		}
-	}
-	both := func(stage restoreStage) restoreAnswer {
-		say("a:1", stage, nil)
-		return say("b:1", stage, nil)
-	}
-
-	restart(restoreState{})
-	other := config
-	other.To = time.Unix(1e9, 0)
-	wantFailure(say("b:1", stageStarted, func(q *restoreReport) { q.Arguments = other.arguments() }), "--to 2001-09-09T01:46:40Z")
-	wantFailure(say("b:1", stageBuilt, nil), "another restore")
-	if a := say("a:1", stageStarted, nil); a.Plan != nil || !strings.HasPrefix(fmt.Sprint(a.Waiting), "[b:1 (") {
-		t.Errorf("without the second node: %+v", a)
-	}
-	m.heard["b:1"] = time.Now().Add(-2 * time.Hour)
-	wantFailure(say("a:1", stageStarted, nil), "b:1 has not taken part")
-
-	restart(restoreState{})
-	if a := both(stageStarted); a.Plan == nil || fmt.Sprint(a.Plan.Shards[1].Nodes) != "[b:1 a:1]" {
-		t.Fatalf("with both nodes: %+v", a)
-	}
-	restarted := func(q *restoreReport) { q.Process = "new" }
-	if a := say("b:1", stageBuilt, restarted); a.Failure != "" {
-		t.Errorf("a restart during the download: %+v", a)
-	}
-	both(stageBuilt)
-	say("b:1", stageFlushed, nil)
-	wantFailure(say("b:1", stageBuilt, restarted), "b:1 was interrupted")
-	if both(stageFlushed); m.saved().Committed {
-		t.Error("a failed restore was committed")
-	}
-
-	restart(m.saved())
-	both(stageBuilt)
-	if a := say("a:1", stageFlushed, nil); a.Stage != stageBuilt {
-		t.Errorf("before the second node has flushed: %+v", a)
-	}
-	both(stageFlushed)
-	restart(m.saved())
-	wantFailure(say("b:1", stageStarted, nil), "lost its share")
-	if a := say("b:1", stageStarted, func(q *restoreReport) { q.Cluster = 5 }); a.Stage != stageFlushed {
-		t.Errorf("a node that had not heard of the commit: %+v", a)
-	}
-	if a := both(stageDone); a.Stage != stageDone {
-		t.Errorf("at the end: %+v", a)
 	}
 }

@@ -2,21 +2,29 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/backup"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/restore"
 )
+
+// RestoreShards implements backup.ShardRules. It runs the leaders of all shards in this process,
+// without a port.
+func (r Restored) RestoreShards(ctx context.Context, data string, b *backup.Backup, erased []parley.Erasure, revokedKeys []string) error {
+	return restore.Shards(ctx, data, b, erased, revokedKeys, restore.Options(r))
+}
 
 // RevokeAgain implements backup.RevocationRules.
 func (r Restored) RevokeAgain(ctx context.Context, data string, done *backup.Restored, names []string) error {
 	entries := make([]revocation.Entry, len(names))
 	for i, name := range names {
 		var ok bool
-		if entries[i], ok = revocation.Parse(name); !ok {
+		entries[i], ok = revocation.Parse(name)
+		if !ok {
 			return fmt.Errorf("invalid revocation %q", name)
 		}
 	}
@@ -28,10 +36,12 @@ func (r Restored) RevokeAgain(ctx context.Context, data string, done *backup.Res
 	if len(done.Shards) == 0 {
 		return r.withService(data, func(s *chat.Service) error { return repeat(s, done.Until) })
 	}
-	c := newRestoredCluster(done.Backup)
-	err := c.leadAll(ctx, data, r.shardOptions(), nil, nil)
-	for i := 0; err == nil && i < len(c.leaders); i++ {
-		err = repeat(c.leaders[i], done.Shards[i].Newest)
-	}
-	return errors.Join(err, c.close())
+	return restore.WithLeaders(ctx, data, done.Backup, restore.Options(r), func(leaders []*chat.Service) error {
+		for i, s := range leaders {
+			if err := repeat(s, done.Shards[i].Newest); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/parleychat/parley/internal/access/tokenid"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/cluster/shared"
 	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 	"github.com/parleychat/parley/wire"
@@ -102,7 +103,7 @@ func (w *restoreWorld) token(user string) string {
 func (w *restoreWorld) try(token, route, body string) (status int, answer string) {
 	w.t.Helper()
 	method, path, _ := strings.Cut(route, " ")
-	awaitWebhook(w.t, route, func() bool {
+	testenv.Eventually(w.t, route, func() bool {
 		q, err := http.NewRequestWithContext(w.t.Context(), method, w.server.URL()+"/v1"+path, strings.NewReader(body))
 		w.check(err)
 		q.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
@@ -227,8 +228,8 @@ func TestClusterUploadsErasuresWithoutABackup(t *testing.T) {
 		sent <- SendRevocations(ctx, w.place, dir, backup.LogOptions{Every: 20 * time.Millisecond, Logger: quiet()})
 	}()
 	w.must(w.key, "DELETE /admin/users/ann", "")
-	awaitWebhook(t, "the upload", func() bool {
-		for _, err := range w.place.List(ctx, erasurePrefix) {
+	testenv.Eventually(t, "the upload", func() bool {
+		for _, err := range w.place.List(ctx, shared.ErasurePrefix) {
 			return err == nil
 		}
 		return false
@@ -259,9 +260,9 @@ func TestNodeUploadsRevocationsOfAllShards(t *testing.T) {
 	t.Cleanup(func() { _ = place.Close() })
 	cluster := startNodes(t, 2, func(_ int, c *ReplicaConfig) { c.Replicas = 1 })
 	has := 0
-	awaitWebhook(t, "a node without a replica", func() bool {
+	testenv.Eventually(t, "a node without a replica", func() bool {
 		has, _ = cluster.shardLeader(shard.Meta)
-		return cluster.nodes[1-has].storeOf(shard.Meta) == nil
+		return cluster.nodes[1-has].replicas.Of(shard.Meta) == nil
 	})
 	dir := cluster.configs[has].Data
 	keys, err := OpenAPIKeyClient(t.Context(), dir)
@@ -276,8 +277,8 @@ func TestNodeUploadsRevocationsOfAllShards(t *testing.T) {
 		data := cluster.configs[node].Data
 		w.must(w.key, "DELETE /admin/users/"+[]string{"ann", "bob"}[n], "")
 		w.check(member.SetBackupLocation(data, member.BackupLocation{URL: location}))
-		awaitWebhook(t, "the upload", func() bool {
-			uploaded, _ := os.ReadDir(filepath.Join(location, erasurePrefix))
+		testenv.Eventually(t, "the upload", func() bool {
+			uploaded, _ := os.ReadDir(filepath.Join(location, shared.ErasurePrefix))
 			return len(uploaded) > n
 		})
 		cluster.stop(node)
@@ -350,7 +351,7 @@ func TestCopiedNodeStartsOnlyBesideALeader(t *testing.T) {
 	}
 	w.stop(2)
 	replaceByCopy(t, w.configs[2].Data)
-	awaitWebhook(t, "the copied node to start", func() bool { // the others may be between leaders
+	testenv.Eventually(t, "the copied node to start", func() bool { // the others may be between leaders
 		w.nodes[2], _ = OpenReplica(w.configs[2])
 		return w.nodes[2] != nil
 	})
@@ -364,7 +365,8 @@ func TestCopiedNodeStartsOnlyBesideALeader(t *testing.T) {
 	for i := range w.nodes {
 		replaceByCopy(t, w.configs[i].Data)
 		var err error
-		if w.nodes[i], err = OpenReplica(w.configs[i]); err == nil || !strings.Contains(err.Error(), "parley backup restore") {
+		w.nodes[i], err = OpenReplica(w.configs[i])
+		if err == nil || !strings.Contains(err.Error(), "parley backup restore") {
 			t.Fatalf("node %d on a copy: %v", i, err)
 		}
 	}
@@ -384,7 +386,8 @@ func TestClusterIsNotPutBackFromACopy(t *testing.T) {
 	w.stop(0)
 	replaceByCopy(t, w.configs[0].Data)
 	var err error
-	if w.nodes[0], err = OpenReplica(w.configs[0]); !errors.Is(err, member.ErrCopy) {
+	w.nodes[0], err = OpenReplica(w.configs[0])
+	if !errors.Is(err, member.ErrCopy) {
 		t.Errorf("a start from a copy: %v", err)
 	}
 }

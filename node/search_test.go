@@ -48,7 +48,8 @@ func TestSearchAcrossASplitAndALostShard(t *testing.T) {
 		name = fmt.Sprint("ann", i)
 		d := connect(t, w.nodes[home], name, wire.JSON)
 		_, l := w.shardLeader(0)
-		if users, err := l.service.Users(parley.DefaultTenant, []string{name}); err == nil && shard.Partition(parley.DefaultTenant, users[0], 8) < child {
+		if users, err := l.service.Users(parley.DefaultTenant, []string{name}); err == nil &&
+			shard.Partition(parley.DefaultTenant, users[0], 8) < child {
 			ann = d
 		}
 	}
@@ -67,7 +68,7 @@ func TestSearchAcrossASplitAndALostShard(t *testing.T) {
 		w.move(child, home, 1-home)
 	}
 	var got []string
-	awaitWebhook(t, "a search that all shards answer", func() (whole bool) {
+	testenv.Eventually(t, "a search that all shards answer", func() (whole bool) {
 		rest, _, unavailable := ann.searchAll(&wire.SearchMessages{Query: "rose", Limit: 1, Cursor: first.Cursor})
 		got = append(rest, name+": "+first.Hits[0].Text)
 		return !unavailable
@@ -100,7 +101,7 @@ func TestSearchReadsTheArchiveOnRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	clock.pass(3 * day)
-	awaitWebhook(t, "the upload", func() bool { return store.Settle(t.Context()) == nil && store.Stats().Archive.Segments == 1 })
+	testenv.Eventually(t, "the upload", func() bool { return store.Settle(t.Context()) == nil && store.Stats().Archive.Segments == 1 })
 	wantCode(t, ann.persist(ann.text(room, segment.PageMessages+1, "new rose")), parley.OK)
 
 	reads := store.Stats().Archive.Reads
@@ -141,7 +142,8 @@ func TestSearchQueriesAreNotLogged(t *testing.T) {
 		if wantCode(t, m, code); strings.Contains(m.String(), "private") {
 			t.Errorf("the reply repeats the query: %.200v", m)
 		}
-		q, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.URL()+"/v1/search/messages?q="+strings.ReplaceAll(query, " ", "+"), nil)
+		q, err := http.NewRequestWithContext(t.Context(), http.MethodGet,
+			n.URL()+"/v1/search/messages?q="+strings.ReplaceAll(query, " ", "+"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

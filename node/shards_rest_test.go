@@ -67,9 +67,11 @@ func startRESTWorld(t *testing.T, nodes int) *restWorld {
 		w.must(w.key, "POST /v1/admin/conversations", fmt.Sprintf(`{"as":"shop","kind":"group","external_id":"%d"}`, n), &made)
 		id, err := parley.ParseConversationID(made.ID)
 		w.check(err)
-		if w.all = append(w.all, made.ID); w.groups[third(shard.Partition(0, id, 8))] == "" {
+		w.all = append(w.all, made.ID)
+		if w.groups[third(shard.Partition(0, id, 8))] == "" {
 			w.groups[third(shard.Partition(0, id, 8))] = "/conversations/" + made.ID
-			w.must(w.key, "POST /v1/admin/conversations/"+made.ID+"/members", fmt.Sprintf(`{"users":[%q,%q,%q]}`, w.users[0], w.users[1], w.users[2]), nil)
+			w.must(w.key, "POST /v1/admin/conversations/"+made.ID+"/members",
+				fmt.Sprintf(`{"users":[%q,%q,%q]}`, w.users[0], w.users[1], w.users[2]), nil)
 		}
 	}
 	return w
@@ -101,7 +103,7 @@ func (w *restWorld) try(token, route, body string, header ...string) (int, []byt
 // final repeats a request while it is unavailable or rate limited.
 func (w *restWorld) final(token, route, body string, header ...string) (status int, b []byte) {
 	w.t.Helper()
-	awaitWebhook(w.t, route, func() bool {
+	testenv.Eventually(w.t, route, func() bool {
 		status, b = w.try(token, route, body, header...)
 		return status != http.StatusServiceUnavailable && status != http.StatusTooManyRequests
 	})
@@ -137,7 +139,8 @@ func (w *restWorld) send(user, group int, text string) (sent rest.Sent) {
 func (w *restWorld) upload(user int, path string, file []byte) (id string) {
 	w.t.Helper()
 	var ticket rest.Ticket
-	w.must(w.tokens[user], "POST /v1"+path, fmt.Sprintf(`{"size":%d,"type":"image/gif","sha256":"%x"}`, len(file), sha256.Sum256(file)), &ticket)
+	w.must(w.tokens[user], "POST /v1"+path,
+		fmt.Sprintf(`{"size":%d,"type":"image/gif","sha256":"%x"}`, len(file), sha256.Sum256(file)), &ticket)
 	w.must("", "PUT "+ticket.URL, string(file), nil)
 	return ticket.Media
 }
@@ -182,7 +185,8 @@ func (w *restWorld) feed(cursor string) (messages []string, next string) {
 func (w *restWorld) register(user int, a parley.PushAddress) {
 	w.t.Helper()
 	text := base64.RawURLEncoding.EncodeToString
-	w.must(w.tokens[user], "PUT /v1/devices/"+strings.Repeat("ab", 16)+"/push", fmt.Sprintf(`{"endpoint":%q,"keys":{"p256dh":%q,"auth":%q}}`, a.Address, text(a.P256DH), text(a.Auth)), nil)
+	w.must(w.tokens[user], "PUT /v1/devices/"+strings.Repeat("ab", 16)+"/push",
+		fmt.Sprintf(`{"endpoint":%q,"keys":{"p256dh":%q,"auth":%q}}`, a.Address, text(a.P256DH), text(a.Auth)), nil)
 }
 
 func (w *restWorld) splitInThirds() {
@@ -212,7 +216,8 @@ func TestRESTAcrossShards(t *testing.T) {
 	w.receiver.status.Store(http.StatusOK)
 	for i, group := range w.groups {
 		var again rest.Sent
-		w.must(w.tokens[0], "POST /v1"+group+"/messages", fmt.Sprintf(`{"text":"old%d","media":[%q]}`, i, files[i]), &again, "Idempotency-Key", "k")
+		w.must(w.tokens[0], "POST /v1"+group+"/messages",
+			fmt.Sprintf(`{"text":"old%d","media":[%q]}`, i, files[i]), &again, "Idempotency-Key", "k")
 		w.same("the sequences of a repeated and a new message", []uint64{again.Seq, w.send(2, i, fmt.Sprint("new", i)).Seq}, []int{3, 4})
 		w.same("an old file", w.download(1, group+"/media/"+files[i]), file)
 		w.upload((i+1)%3, group+"/media", file)
@@ -242,7 +247,7 @@ func (w *restWorld) checkEvents(want []string, early *feedPage) {
 	w.same("the events from before the split", first.Events, early.Events)
 
 	w.must(w.key, "POST /v1/admin/events/consumers/webhook/replay", "{}", nil) // ends the backoff
-	awaitWebhook(w.t, "all events", func() bool { return len(slices.Compact(slices.Sorted(slices.Values(w.receiver.accepted())))) == 6 })
+	testenv.Eventually(w.t, "all events", func() bool { return len(slices.Compact(slices.Sorted(slices.Values(w.receiver.accepted())))) == 6 })
 	got := w.receiver.accepted()
 	for i := range w.groups {
 		if slices.Index(got, fmt.Sprint("old", i)) > slices.Index(got, fmt.Sprint("new", i)) {
@@ -271,14 +276,14 @@ func (w *restWorld) checkEvents(want []string, early *feedPage) {
 	var list struct {
 		Consumers []struct{ Name, Cursor string }
 	}
-	awaitWebhook(w.t, "the webhook's cursor to reach the end", func() bool {
+	testenv.Eventually(w.t, "the webhook's cursor to reach the end", func() bool {
 		w.must(w.key, "GET /v1/admin/events/consumers", "", &list)
 		left, _ := w.feed(list.Consumers[0].Cursor)
 		return len(left) == 0
 	})
 	before := len(w.receiver.accepted())
 	w.must(w.key, "POST /v1/admin/events/consumers/webhook/replay", fmt.Sprintf(`{"cursor":%q}`, last.Events[0].ID), nil)
-	awaitWebhook(w.t, "the other shards' recent events", func() bool {
+	testenv.Eventually(w.t, "the other shards' recent events", func() bool {
 		again := w.receiver.accepted()[before:]
 		return slices.Contains(again, "new0") && slices.Contains(again, "new1")
 	})
@@ -322,13 +327,15 @@ func (w *restWorld) checkListings(syncCursor string) {
 }
 
 func (w *restWorld) checkBatches() {
-	w.must(w.key, "POST /v1/admin/users", fmt.Sprintf(`{"users":[{"user":%q,"name":""},{"user":%q,"name":""},{"user":%q,"name":""}]}`, w.users[0], w.users[1], w.users[2]), nil)
+	w.must(w.key, "POST /v1/admin/users",
+		fmt.Sprintf(`{"users":[{"user":%q,"name":""},{"user":%q,"name":""},{"user":%q,"name":""}]}`, w.users[0], w.users[1], w.users[2]), nil)
 	var profiles rest.Profiles
 	w.must(w.tokens[0], "GET /v1/profiles?user=nobody&user="+w.users[1], "", &profiles)
 	w.same("the profiles", profiles.Profiles, []rest.Profile{{User: "nobody"}, {User: w.users[1]}})
 	for range 2 {
 		var out rest.Outcomes
-		w.must(w.key, "POST /v1/admin/messages", fmt.Sprintf(`{"from":"bot","users":[%q,%q,%q],"text":"hi"}`, w.users[0], w.users[1], w.users[2]), &out, "Idempotency-Key", "k")
+		w.must(w.key, "POST /v1/admin/messages",
+			fmt.Sprintf(`{"from":"bot","users":[%q,%q,%q],"text":"hi"}`, w.users[0], w.users[1], w.users[2]), &out, "Idempotency-Key", "k")
 		for _, m := range out.Messages {
 			w.same("the sequence of a bot's message", m.Seq, 1)
 		}
@@ -359,7 +366,7 @@ func (w *restWorld) checkNotifications() {
 	w.must(w.tokens[1], "PUT /v1/blocks/"+w.users[0], "", nil)
 	w.send(0, 0, "blocked")
 	badge := 9
-	awaitWebhook(w.t, "a complete badge", func() bool { // it is partial if a shard is slow
+	testenv.Eventually(w.t, "a complete badge", func() bool { // it is partial if a shard is slow
 		badge++
 		ring := fmt.Sprint("ring", badge)
 		for w.send(2, 2, ring); ; {
@@ -374,7 +381,7 @@ func (w *restWorld) checkNotifications() {
 	})
 	w.web.Script(phone.Address, pushtest.Reply{Status: http.StatusGone})
 	w.send(2, 2, "gone")
-	awaitWebhook(w.t, "the address to be dropped", func() bool {
+	testenv.Eventually(w.t, "the address to be dropped", func() bool {
 		var devices rest.Devices
 		w.must(w.tokens[1], "GET /v1/devices", "", &devices)
 		return devices.Devices[0].Push == ""
@@ -409,7 +416,8 @@ func TestRESTWhileAShardIsDown(t *testing.T) {
 
 	w.send(0, 0, "during")
 	for _, q := range [][2]string{
-		{w.tokens[0], "GET /v1" + w.groups[2]}, {w.tokens[2], "GET /v1" + w.groups[0]}, {w.tokens[0], "GET /v1/conversations"}, {w.tokens[0], "GET /v1/badge"},
+		{w.tokens[0], "GET /v1" + w.groups[2]}, {w.tokens[2], "GET /v1" + w.groups[0]},
+		{w.tokens[0], "GET /v1/conversations"}, {w.tokens[0], "GET /v1/badge"},
 		{w.key, "GET /v1/admin/users"}, {w.key, "GET /v1/admin/conversations"}, {w.key, "GET /v1/admin/users/" + w.users[0] + "/export"},
 		{w.key, "GET /v1/admin/events/consumers"}, {w.key, feedRoute("now")},
 	} {
@@ -427,7 +435,8 @@ func TestRESTWhileAShardIsDown(t *testing.T) {
 	w.same("the status of the next page", status, http.StatusServiceUnavailable)
 	for got := ""; got != "during"; {
 		c := w.web.Next(phones[1].Address).Content
-		if got = c.Body; got == "during" && !c.BadgePartial {
+		got = c.Body
+		if got == "during" && !c.BadgePartial {
 			t.Errorf("notification = %+v", c)
 		}
 	}

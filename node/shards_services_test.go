@@ -97,10 +97,7 @@ func TestKafkaAcrossShards(t *testing.T) {
 	notify()
 
 	published := map[string][]string{}
-	for deadline := time.Now().Add(late); !maps.EqualFunc(published, sent, slices.Equal); {
-		if time.Now().After(deadline) {
-			t.Fatalf("without repeated IDs, the topic has %q, want %q", published, sent)
-		}
+	testenv.Await(t, func() error {
 		records, err := broker.Read("chat")
 		w.check(err)
 		clear(published)
@@ -117,7 +114,11 @@ func TestKafkaAcrossShards(t *testing.T) {
 				seen[event.ID], published[r.Key] = true, append(published[r.Key], event.Data.Actor.User+": "+event.Data.Text)
 			}
 		}
-	}
+		if !maps.EqualFunc(published, sent, slices.Equal) {
+			return fmt.Errorf("without repeated IDs, the topic has %q, want %q", published, sent)
+		}
+		return nil
+	})
 
 	// One leader reads the feedback topic, so one of these addresses is in another shard.
 	for i, id := range halfShards {
@@ -131,7 +132,7 @@ func TestKafkaAcrossShards(t *testing.T) {
 		}
 		web.Script(addresses[i], pushtest.Reply{Status: http.StatusGone})
 		say(rooms[0])
-		awaitWebhook(t, "the address to be dropped", func() bool { return !registered() })
+		testenv.Eventually(t, "the address to be dropped", func() bool { return !registered() })
 	}
 }
 
@@ -206,7 +207,7 @@ func TestRegistryAcrossSplits(t *testing.T) {
 	for id := shard.ID(0); id < 8; id += 2 {
 		rooms = append(rooms, w.room(id, users, first, second))
 	}
-	awaitWebhook(t, "the messages before a split", w.send(rooms...))
+	testenv.Eventually(t, "the messages before a split", w.send(rooms...))
 
 	for i, at := range []parley.PartitionID{4, 2, 6} {
 		w.split(at)
@@ -214,12 +215,12 @@ func TestRegistryAcrossSplits(t *testing.T) {
 			w.say(r, "at once")
 		}
 		w.awaitShards(i + 2)
-		awaitWebhook(t, fmt.Sprint("the messages after the split at ", at), w.send(rooms...))
+		testenv.Eventually(t, fmt.Sprint("the messages after the split at ", at), w.send(rooms...))
 	}
 
 	// Three of the four leaders can find a detached session only in Redis.
 	w.awaitDetached(users...)
-	awaitWebhook(t, "the messages to detached sessions", w.send(rooms...))
+	testenv.Eventually(t, "the messages to detached sessions", w.send(rooms...))
 	for _, r := range rooms {
 		raw.await("a push", func(m *wire.ServerMessage) bool {
 			return bytes.Equal(m.GetMessage().GetConversation(), r.id[:]) && m.Message.Seq == uint64(r.sent)+2

@@ -9,6 +9,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/cluster/settings"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
@@ -16,7 +17,7 @@ import (
 // onShard repeats f on the service of a shard's leader until it succeeds.
 func (w *trio) onShard(id shard.ID, what string, f func(context.Context, *chat.Service) error) {
 	w.t.Helper()
-	awaitWebhook(w.t, what, func() bool {
+	testenv.Eventually(w.t, what, func() bool {
 		_, l := w.shardLeader(id)
 		err := f(w.t.Context(), l.service)
 		if code, ok := errors.AsType[parley.Code](err); ok && !code.Retry() {
@@ -55,7 +56,7 @@ func TestUsersAcrossSplitsAndFailover(t *testing.T) {
 	w.split(6)
 	w.awaitShards(3)
 
-	if status, text := w.tool(http.MethodPatch, settingsPath, `{"events":true}`); status != http.StatusOK {
+	if status, text := w.tool(http.MethodPatch, settings.Path, `{"events":true}`); status != http.StatusOK {
 		t.Fatal(status, text)
 	}
 	w.onShard(6, "a consumer's position", func(ctx context.Context, s *chat.Service) error {
@@ -71,9 +72,13 @@ func TestUsersAcrossSplitsAndFailover(t *testing.T) {
 	owner := shard.Partition(0, c, 8)
 	sendAndRead := func(n parley.Number) (shown parley.Seq) {
 		w.onShard(owner, "a read message", func(ctx context.Context, s *chat.Service) error {
-			r, err := s.Send(ctx, ann.Identity, parley.Draft{Conversation: c, Stream: ann.Stream, Number: n, Kind: parley.KindText, Body: []byte("hello")})
+			r, err := s.Send(ctx, ann.Identity, parley.Draft{
+				Conversation: c, Stream: ann.Stream, Number: n, Kind: parley.KindText, Body: []byte("hello"),
+			})
 			if err == nil {
-				err = s.Acknowledge(ctx, bob.Identity, chat.Acknowledgement{Conversation: c, Watermarks: parley.Watermarks{Delivered: r.Seq, Read: r.Seq}})
+				err = s.Acknowledge(ctx, bob.Identity, chat.Acknowledgement{
+					Conversation: c, Watermarks: parley.Watermarks{Delivered: r.Seq, Read: r.Seq},
+				})
 			}
 			st, stateErr := s.State(ctx, ann.Identity, c)
 			shown = st.Peer.Read
@@ -81,7 +86,7 @@ func TestUsersAcrossSplitsAndFailover(t *testing.T) {
 		})
 		return shown
 	}
-	awaitWebhook(t, "the read to show", func() bool { return sendAndRead(1) == 1 })
+	testenv.Eventually(t, "the read to show", func() bool { return sendAndRead(1) == 1 })
 	home, _ := w.shardLeader(3)
 	w.transferShard(3, (home+1)%3)
 	w.onShard(3, "hiding reads", func(ctx context.Context, s *chat.Service) error {

@@ -35,7 +35,8 @@ func TestRevokedES256TokenCannotBeRespelled(t *testing.T) {
 	n := start(t, t.TempDir(), func(c *Config) { c.Dev, c.Keys = false, file })
 	var tokens [2]string
 	for i := range tokens {
-		if tokens[i], err = n.verifier.Sign(auth.Claims{Subject: "ann", Expires: time.Now().Add(time.Hour)}); err != nil {
+		tokens[i], err = n.verifier.Sign(auth.Claims{Subject: "ann", Expires: time.Now().Add(time.Hour)})
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

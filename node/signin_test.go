@@ -19,6 +19,7 @@ import (
 
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -115,15 +116,13 @@ func statusWithToken(t *testing.T, s server, path, token string) int {
 // awaitStatus retries while the server answers 503, as a client does.
 func awaitStatus(t *testing.T, s server, token string, want int) {
 	t.Helper()
-	for deadline := time.Now().Add(late); ; time.Sleep(20 * time.Millisecond) {
+	testenv.Eventually(t, fmt.Sprint("the handshake status ", want), func() bool {
 		got := statusWithToken(t, s, "/ws", token)
-		if got == want {
-			return
-		}
-		if got != http.StatusServiceUnavailable || time.Now().After(deadline) {
+		if got != want && got != http.StatusServiceUnavailable {
 			t.Fatalf("handshake status is %d, want %d", got, want)
 		}
-	}
+		return got == want
+	})
 }
 
 func TestSignInWithJWKS(t *testing.T) {
@@ -188,16 +187,12 @@ func TestReloadedKeyFileSignsTokens(t *testing.T) {
 	if err := os.Rename(file+".new", file); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(late); ; time.Sleep(20 * time.Millisecond) {
-		token, err := sign(0, "ann", time.Now().Add(time.Hour))
-		if err == nil {
-			signIn(t, n, token)
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+	var token string
+	testenv.Await(t, func() (err error) {
+		token, err = sign(0, "ann", time.Now().Add(time.Hour))
+		return err
+	})
+	signIn(t, n, token)
 }
 
 func TestJWKSSettingsAreChecked(t *testing.T) {

@@ -9,22 +9,24 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley/internal/cluster/snapshot"
 )
 
 // A snapshot goes with whoever asked for it, also if he is killed: it keeps room on the disk.
 func TestSnapshotGoesWithItsUser(t *testing.T) {
 	dir := t.TempDir()
 	n := start(t, dir, nil)
-	folder := filepath.Join(dir, snapshotDir)
+	folder := filepath.Join(dir, snapshot.Dir)
 	for range 2 { // one behind the other
 		s, err := TakeSnapshot(t.Context(), dir, quiet())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s.held == nil {
+		if s.taken.Conn == nil {
 			t.Fatal("the server was not asked")
 		}
-		dropSnapshot(n.config.Data, n.config.Logger) // as for somebody who is gone
+		snapshot.Drop(n.config.Data, n.config.Logger) // as for somebody who is gone
 		if _, err := os.Stat(filepath.Join(folder, "catalogue")); err != nil {
 			t.Errorf("a snapshot that is in use: %v", err)
 		}
@@ -32,11 +34,11 @@ func TestSnapshotGoesWithItsUser(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	lock, err := lockSnapshot(t.Context(), dir) // without it the server tidies up after the ones before
+	lock, err := snapshot.Lock(t.Context(), dir) // without it the server tidies up after the ones before
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, held, err := askForSnapshot(t.Context(), dir)
+	_, held, err := snapshot.Ask(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +61,7 @@ func TestSnapshotGoesWithItsUser(t *testing.T) {
 func TestSnapshotWaitsForTheLock(t *testing.T) {
 	dir := t.TempDir()
 	start(t, dir, nil)
-	lock, err := vfs.Default.Lock(filepath.Join(dir, snapshotLock))
+	lock, err := vfs.Default.Lock(filepath.Join(dir, snapshot.LockFile))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -61,10 +61,14 @@ func (s *storeMonitors) stats() (stats StoreStats) {
 // reasons lists the failing stores for /healthz and /readyz.
 func (s StoreStats) reasons() (why []reason) {
 	if s.MediaFault != "" {
-		why = append(why, reason{"media_store_failing", "the attachment store is failing (" + s.MediaFault + "); messaging is unaffected; see the log", false})
+		why = append(why, reason{
+			"media_store_failing", "the attachment store is failing (" + s.MediaFault + "); messaging is unaffected; see the log", false,
+		})
 	}
 	if s.ArchiveFault != "" {
-		why = append(why, reason{"archive_failing", "the archive is failing (" + s.ArchiveFault + "); recent messages are unaffected; see the log", false})
+		why = append(why, reason{
+			"archive_failing", "the archive is failing (" + s.ArchiveFault + "); recent messages are unaffected; see the log", false,
+		})
 	}
 	return why
 }

@@ -6,8 +6,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/tiering/object"
 )
 
@@ -32,9 +32,10 @@ func TestObjectStoresAreProbedAtStart(t *testing.T) {
 		c.Media.Store, c.Chat.Engine.Archive = refusing(403, "AccessDenied"), refusing(404, "NoSuchBucket")
 	})
 	status, body := 0, ""
-	for deadline := time.Now().Add(30 * time.Second); strings.Count(body, "_failing") < 2 && time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+	testenv.Eventually(t, "both stores to fail their check", func() bool {
 		status, body = get(t, n.URL()+"/readyz")
-	}
+		return strings.Count(body, "_failing") >= 2
+	})
 	if status != http.StatusOK || strings.Contains(body, "private-name") {
 		t.Errorf("/readyz: %d %s", status, body)
 	}

@@ -17,13 +17,14 @@ func openApp(t *testing.T, n server, user string) *client.Client {
 	t.Helper()
 	_, token := askToken(t, n, "application/json", `{"user":"`+user+`"}`)
 	c, err := client.Open(client.Options{
-		URL: "ws" + strings.TrimPrefix(n.URL(), "http") + "/ws", Logger: quiet(), Token: func(context.Context) (string, error) { return token, nil },
+		URL: "ws" + strings.TrimPrefix(n.URL(), "http") + "/ws", Logger: quiet(),
+		Token: func(context.Context) (string, error) { return token, nil },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
-	awaitWebhook(t, "a login", func() bool { return c.User() != "" })
+	testenv.Eventually(t, "a login", func() bool { return c.User() != "" })
 	return c
 }
 
@@ -87,7 +88,7 @@ func streamThrough(t *testing.T, n server, interrupt func()) {
 	for _, reader := range []*client.Client{bob, cem} {
 		awaitReply(ctx, t, reader, w.Seq(), w.Text(), true)
 	}
-	awaitWebhook(t, "the stop", func() bool { // a new leader does not know of an earlier request
+	testenv.Eventually(t, "the stop", func() bool { // a new leader does not know of an earlier request
 		check(nil, cem.StopReply(ctx, room.ID, w.Seq()))
 		select {
 		case <-w.Done():
@@ -148,7 +149,8 @@ func TestReplyIsSentWholeIfTheServerCannotStream(t *testing.T) {
 		t.Fatalf("StreamReply = %+v, %v", w, err)
 	}
 	_, err = fmt.Fprint(w, "all at once")
-	if err = errors.Join(err, w.Finish(ctx), w.Finish(ctx)); err != nil {
+	err = errors.Join(err, w.Finish(ctx), w.Finish(ctx))
+	if err != nil {
 		t.Fatal(err)
 	}
 	awaitReply(ctx, t, bob, 1, "all at once", false)

@@ -77,7 +77,7 @@ func (d *device) stored(r streamed) *wire.Message {
 // wantEnded waits until a reply is stored with a text, and not as an edit.
 func (d *device) wantEnded(r streamed, text string) {
 	d.t.Helper()
-	awaitWebhook(d.t, "the end of the reply", func() bool { return !d.stored(r).Streaming })
+	testenv.Eventually(d.t, "the end of the reply", func() bool { return !d.stored(r).Streaming })
 	if m := d.stored(r); m.Text != text || m.EditedAt != 0 {
 		d.t.Fatalf("the reply is %v, want %q without an edit", m, text)
 	}
@@ -246,7 +246,8 @@ func TestAbandonedReplyEnds(t *testing.T) {
 	ann, bob := connect(t, n, "ann", wire.Binary), connect(t, n, "bob", wire.Binary)
 	bob.wantEnded(r, "")
 	for number := uint32(1); ; number++ { // on a slow machine, the timeout can precede the append
-		if r = ann.startReply(room, number); ann.ask(r.add(0, "so far")).Error == nil {
+		r = ann.startReply(room, number)
+		if ann.ask(r.add(0, "so far")).Error == nil {
 			break
 		}
 	}

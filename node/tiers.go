@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/cluster/controlapi"
 )
 
 const tiersPath = "/tiers"
@@ -61,7 +62,7 @@ func settleTiers(w http.ResponseWriter, r *http.Request, e *engine.Engine) {
 
 // ReadTiers asks the server that has a data folder open.
 func ReadTiers(ctx context.Context, data string) (t Tiers, err error) {
-	r, err := askServer(ctx, data, http.MethodGet, tiersPath)
+	r, err := controlapi.AskServer(ctx, data, http.MethodGet, tiersPath)
 	if err != nil {
 		return t, tiersError(data, err)
 	}
@@ -70,7 +71,7 @@ func ReadTiers(ctx context.Context, data string) (t Tiers, err error) {
 
 // MoveTiers has it move what is due, and returns when that is done.
 func MoveTiers(ctx context.Context, data string) error {
-	r, err := askServer(ctx, data, http.MethodPost, tiersPath)
+	r, err := controlapi.AskServer(ctx, data, http.MethodPost, tiersPath)
 	if err != nil {
 		return tiersError(data, err)
 	}
@@ -78,7 +79,7 @@ func MoveTiers(ctx context.Context, data string) error {
 }
 
 func tiersError(data string, err error) error {
-	if isAway(err) {
+	if controlapi.IsAway(err) {
 		return fmt.Errorf("node: no server is running on %s; start it first", data)
 	}
 	return fmt.Errorf("node: %w", err)

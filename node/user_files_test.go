@@ -17,7 +17,7 @@ import (
 // transfer uses a ticket, and repeats that while a shard is unavailable.
 func (d *groupDevice) transfer(method string, ticket *wire.Ticket, body []byte) (status int, reply []byte) {
 	d.t.Helper()
-	awaitWebhook(d.t, "a transfer", func() bool {
+	testenv.Eventually(d.t, "a transfer", func() bool {
 		status, _, reply = do(d.t, method, d.server.URL()+ticket.Url, body, "")
 		return status != http.StatusServiceUnavailable && status != http.StatusConflict
 	})

@@ -113,18 +113,9 @@ func (r *webhookReceiver) accepted() (list []string) {
 // expect waits until the receiver has accepted exactly these events.
 func (r *webhookReceiver) expect(t *testing.T, want ...string) {
 	t.Helper()
-	awaitWebhook(t, fmt.Sprint(want), func() bool { return len(r.accepted()) >= len(want) })
+	testenv.Eventually(t, fmt.Sprint(want), func() bool { return len(r.accepted()) >= len(want) })
 	if got := r.accepted(); !slices.Equal(got, want) {
 		t.Fatalf("received %q, want %q", got, want)
-	}
-}
-
-func awaitWebhook(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(late); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }
 
@@ -173,10 +164,10 @@ func TestWebhookRetryOmitsDeletedText(t *testing.T) {
 	r := newWebhookReceiver(t, http.StatusServiceUnavailable)
 	g := newWebhookGroup(t, start(t, t.TempDir(), withWebhooks(r.endpoint("", "message.*"))), 0)
 	message := g.send("regrettable")
-	awaitWebhook(t, "the first attempt", func() bool { return len(r.requests()) > 0 })
+	testenv.Eventually(t, "the first attempt", func() bool { return len(r.requests()) > 0 })
 	g.do("DELETE", message+"?everyone=true", "")
 	first, before := r.requests()[0], len(r.requests())
-	awaitWebhook(t, "a retry with a later timestamp", func() bool {
+	testenv.Eventually(t, "a retry with a later timestamp", func() bool {
 		all := r.requests()
 		last := all[len(all)-1]
 		return len(all) > before && last.events[0].Data.Redacted != "" && last.Headers["webhook-timestamp"] > first.Headers["webhook-timestamp"]
@@ -209,7 +200,7 @@ func TestWebhooksAreIndependentAndFiltered(t *testing.T) {
 		all.endpoint(""),
 	))
 	ours, theirs := newWebhookGroup(t, n, 0), newWebhookGroup(t, n, 7)
-	awaitWebhook(t, "both faults", func() bool { return len(stalling.requests()) > 0 && webhookStats(n, "webhook:dead").Failures > 0 })
+	testenv.Eventually(t, "both faults", func() bool { return len(stalling.requests()) > 0 && webhookStats(n, "webhook:dead").Failures > 0 })
 	ours.send("ours")
 	theirs.send("theirs")
 	const user, group = "parley.user.created.v1", "parley.conversation.created.v1"
@@ -228,10 +219,10 @@ func TestWebhookSuspensionReplayAndRestart(t *testing.T) {
 		if err := g.node.consumers.hub.Replay(t.Context(), "webhook:crm", cursor); err != nil {
 			t.Fatal(err)
 		}
-		awaitWebhook(t, "the replay", func() bool { return webhookStats(g.node, "webhook:crm").Published == published })
+		testenv.Eventually(t, "the replay", func() bool { return webhookStats(g.node, "webhook:crm").Published == published })
 	}
 	g.send("a")
-	awaitWebhook(t, "the suspension", func() bool { return webhookStats(g.node, "webhook:crm").Suspended })
+	testenv.Eventually(t, "the suspension", func() bool { return webhookStats(g.node, "webhook:crm").Suspended })
 	g.send("b")
 	g.send("c")
 	r.status.Store(http.StatusOK)
@@ -310,7 +301,8 @@ func causeEveryEvent(t *testing.T, g *webhookGroup, key string) {
 	g.do("POST", "/members", `{"users":["cem"],"share_history":true}`)
 	g.do("PUT", "/members/bob/role", `{"role":"admin"}`)
 	g.do("PATCH", "", `{"title":"Dinner","description":"Where?","picture":"x","metadata":{"b":2},"policy":{"members_add":true}}`)
-	seq := g.field("seq", g.do("POST", "/messages", `{"text":"\"Grüße\"\n<🍕>","reply_to":1,"forwarded":true,"mentions":["bob"],"metadata":{"c":[3]}}`))
+	seq := g.field("seq",
+		g.do("POST", "/messages", `{"text":"\"Grüße\"\n<🍕>","reply_to":1,"forwarded":true,"mentions":["bob"],"metadata":{"c":[3]}}`))
 	g.do("PATCH", "/messages/"+seq, `{"text":"edited"}`)
 	admin("PATCH /admin"+g.path+"/messages/"+seq, `{"text":"corrected"}`)
 	g.do("PUT", "/messages/"+seq+"/reaction", `{"emoji":"👍"}`)
@@ -321,7 +313,8 @@ func causeEveryEvent(t *testing.T, g *webhookGroup, key string) {
 		t.Fatalf("upload: %d %s", status, body)
 	}
 	picture := g.do("POST", "/messages", `{"kind":"image","data":"e30=","media":["`+g.field("media", ticket)+`"]}`)
-	admin("POST /admin"+g.path+"/messages", `{"after":`+g.field("seq", picture)+`,"messages":[{"from":"bob","at":"2024-05-01T12:00:00Z","text":"old"}]}`)
+	admin("POST /admin"+g.path+"/messages",
+		`{"after":`+g.field("seq", picture)+`,"messages":[{"from":"bob","at":"2024-05-01T12:00:00Z","text":"old"}]}`)
 	askHTTP(t, g.node, bob, "PUT "+g.path+"/marks", `{"read":`+seq+`}`)
 	askHTTP(t, g.node, bob, "POST "+g.path+"/reports", `{"messages":[`+seq+`],"reason":"spam"}`)
 	g.do("DELETE", g.send("oops")+"?everyone=true", "")
@@ -361,7 +354,7 @@ func TestWebhooksPassIndependentLibrariesAndTheSchema(t *testing.T) {
 	if err := n.consumers.hub.Replay(t.Context(), "webhook", events.Oldest); err != nil { // with redactions, this time
 		t.Fatal(err)
 	}
-	awaitWebhook(t, "the expiry", func() bool {
+	testenv.Eventually(t, "the expiry", func() bool {
 		return slices.Contains(r.accepted(), "parley.message.expired.v1") && slices.Contains(r.accepted(), "expired")
 	})
 
@@ -432,12 +425,13 @@ func TestWebhookReceiverFromTheManual(t *testing.T) {
 		t.Fatal("the receiver did not start")
 	}
 	url := "http://127.0.0.1:" + strings.TrimPrefix(lines.Text(), "port ")
-	n := start(t, t.TempDir(), withWebhooks(Webhook{URL: url, Secret: webhookSecret}, Webhook{Name: "wrong", URL: url, Secret: webhookSecretNew}))
+	n := start(t, t.TempDir(),
+		withWebhooks(Webhook{URL: url, Secret: webhookSecret}, Webhook{Name: "wrong", URL: url, Secret: webhookSecretNew}))
 	newWebhookGroup(t, n, 0).send("Grüße 🍕")
 	if !lines.Scan() || lines.Text() != "ann: Grüße 🍕" {
 		t.Errorf("the receiver printed %q", lines.Text())
 	}
-	awaitWebhook(t, "one success and one refusal", func() bool {
+	testenv.Eventually(t, "one success and one refusal", func() bool {
 		return webhookStats(n, "webhook").Published == 3 && strings.Contains(webhookStats(n, "webhook:wrong").Error, "401")
 	})
 }

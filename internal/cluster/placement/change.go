@@ -12,6 +12,9 @@ import (
 // ReplicasMax limits the replicas of a shard. A move needs room for one more.
 const ReplicasMax = 7
 
+// ReplicasDefault is the default number of replicas of each shard, in a cluster with several shards.
+const ReplicasDefault = 3
+
 // Change is a request to change the layout. Its parts apply in the order of the fields. Applying
 // it twice gives the same layout as applying it once.
 type Change struct {

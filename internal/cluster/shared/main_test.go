@@ -1,0 +1,10 @@
+package shared_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/parleychat/parley/internal/leak"
+)
+
+func TestMain(m *testing.M) { os.Exit(leak.Check(m.Run())) }

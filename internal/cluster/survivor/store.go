@@ -1,0 +1,126 @@
+package survivor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/backup"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/revocation"
+	"github.com/parleychat/parley/internal/cluster/member"
+	"github.com/parleychat/parley/internal/cluster/peer"
+	"github.com/parleychat/parley/internal/cluster/restore"
+	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/cluster/shardlog"
+	"github.com/parleychat/parley/internal/cluster/shared"
+	"github.com/parleychat/parley/internal/cluster/shipping"
+	"github.com/parleychat/parley/tiering/object"
+)
+
+// Store implements member.Recovery.
+type Store struct {
+	Data    string
+	Backups object.Store // the node's backup location; may be nil
+	Options restore.Options
+}
+
+// Prepare implements member.Recovery.
+func (Store) Prepare(e *engine.Engine, o *peer.Refound) (b member.Beginning, err error) {
+	// A home may have lost partitions of its users. A user without a set syncs with all shards.
+	b.Dropped, b.Commands = []string{shared.PartitionSetsPrefix}, chat.EpochCommands(e, o.Incarnation)
+	if o.From == shard.Meta && o.APIKeys != nil {
+		b.Values, err = revokeKeysExcept(e, o.APIKeys)
+	}
+	return b, err
+}
+
+// configuredLocation stands for Store.Backups in an order.
+const configuredLocation = "the nodes' --backup-location"
+
+// Location implements member.Recovery.
+func (r Store) Location() string {
+	if r.Backups != nil {
+		return configuredLocation
+	}
+	return member.ReadBackupLocation(r.Data).URL
+}
+
+// withLocation opens a backup location for f. One that the operator names must hold a backup of the store.
+func (r Store) withLocation(ctx context.Context, location string, store parley.Incarnation, f func(object.Store) error) error {
+	if location == configuredLocation && r.Backups != nil {
+		return f(r.Backups)
+	}
+	if dir := strings.TrimPrefix(location, "file://"); !strings.Contains(dir, "://") {
+		if _, err := os.Stat(dir); err != nil { // opening would create it
+			return err
+		}
+	}
+	s, err := object.Open(location)
+	if err != nil {
+		return err
+	}
+	b, err := backup.Read(ctx, s, "")
+	if err == nil && b.Incarnation != store {
+		err = fmt.Errorf("the latest backup there (%s) belongs to another store", b.ID)
+	}
+	if err == nil {
+		err = f(s)
+	}
+	return errors.Join(err, s.Close())
+}
+
+// Revocations implements member.Recovery.
+func (r Store) Revocations(ctx context.Context, o *peer.Revocations) (names []string, err error) {
+	since := fmt.Sprintf("%016d", max(o.Since.UnixMicro(), 0))
+	err = r.withLocation(ctx, o.Location, o.Store, func(s object.Store) error {
+		for _, prefix := range []string{shared.ErasurePrefix, revocation.Prefix, shipping.RevokedKeyObjects} {
+			for info, err := range s.List(ctx, prefix) {
+				if err != nil {
+					return err
+				}
+				if prefix == shipping.RevokedKeyObjects || path.Base(info.Name) >= since { // the others start with their time
+					names = append(names, info.Name)
+				}
+			}
+		}
+		return nil
+	})
+	return names, err
+}
+
+// Restorable implements member.Recovery.
+func (r Store) Restorable(ctx context.Context, o *peer.Restore) (found []peer.Survivor, err error) {
+	err = r.withLocation(ctx, o.Location, o.Store, func(s object.Store) error {
+		b, err := backup.Read(ctx, s, "")
+		if err != nil {
+			return err
+		}
+		log, bases := restore.ShippedLog(s, b)
+		targets, err := log.Plan(ctx, slices.DeleteFunc(bases, func(b shardlog.Base) bool { return !b.Has(o.From) }), time.Time{})
+		for _, t := range targets {
+			x := peer.Survivor{Range: t.Range, Newest: t.Until}
+			x.Last.Index = t.Last
+			if t.Range == o.Range {
+				found = append(found, x)
+			}
+		}
+		return err
+	})
+	return found, err
+}
+
+// Restore implements member.Recovery.
+func (r Store) Restore(ctx context.Context, o *peer.Restore, dir string) error {
+	return r.withLocation(ctx, o.Location, o.Store, func(s object.Store) error {
+		_, err := restore.Shard(ctx, s, o.Store, o.From, dir, r.Options)
+		return err
+	})
+}
