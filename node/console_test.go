@@ -53,6 +53,7 @@ func callRoutes(t *testing.T, n *Node, method, url string, into any, header ...s
 }
 
 func TestDevelopmentAPIKey(t *testing.T) {
+	t.Parallel()
 	const local = "http://localhost:8080"
 	dir := t.TempDir()
 	n := start(t, dir, func(c *Config) { c.Console, c.Gateway.Origins = true, []string{"*"} })
@@ -109,6 +110,7 @@ type shownStats struct {
 }
 
 func TestStatsCountTraffic(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir(), func(c *Config) { c.Console = true })
 	var before, after shownStats
 	read := func(into *shownStats) {

@@ -68,6 +68,7 @@ func startStubGateway(t *testing.T, current *atomic.Pointer[stubLeader], wrapRou
 }
 
 func TestGatewayHidesInternalRoutes(t *testing.T) {
+	t.Parallel()
 	var current atomic.Pointer[stubLeader]
 	current.Store(startStubLeader(t, 1))
 	g := startStubGateway(t, &current, nil)
@@ -108,6 +109,7 @@ func TestGatewayHidesInternalRoutes(t *testing.T) {
 }
 
 func TestGatewayHoldsRESTRequests(t *testing.T) {
+	t.Parallel()
 	var current atomic.Pointer[stubLeader]
 	current.Store(startStubLeader(t, 1))
 	arrived := make(chan struct{})

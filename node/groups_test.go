@@ -31,6 +31,7 @@ func groupDevices(t *testing.T, n server) (ann, bob, cem *groupDevice) {
 }
 
 func TestEncryptedConversationSurvivesARestart(t *testing.T) {
+	t.Parallel()
 	dir, noDrain := t.TempDir(), func(c *Config) { c.DrainTimeout = 1 }
 	n := start(t, dir, noDrain)
 	ann, bob, _ := groupDevices(t, n)
@@ -91,6 +92,7 @@ func TestEncryptedConversationSurvivesARestart(t *testing.T) {
 }
 
 func TestPlaintextIsRefusedEarly(t *testing.T) {
+	t.Parallel()
 	const marker = "a marker that must not be stored"
 	for _, hooked := range []bool{false, true} {
 		m := startModerated(t, func(c *Config) {
@@ -147,6 +149,7 @@ func TestPlaintextIsRefusedEarly(t *testing.T) {
 }
 
 func TestOneCommitWinsARace(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir(), nil)
 	var all []*groupDevice
 	for id := range byte(6) {
@@ -191,6 +194,7 @@ func TestOneCommitWinsARace(t *testing.T) {
 }
 
 func TestChangesMakeTheGroupStale(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir(), nil)
 	ann, bob, cem := groupDevices(t, n)
 	phone, tablet := connectGroupDevice(t, n, "ann", 2), connectGroupDevice(t, n, "ann", 3)
@@ -245,6 +249,7 @@ func TestChangesMakeTheGroupStale(t *testing.T) {
 }
 
 func TestBadCommits(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir(), nil)
 	ann, bob, cem := groupDevices(t, n)
 	phone := connectGroupDevice(t, n, "bob", 2)
@@ -298,6 +303,7 @@ func TestBadCommits(t *testing.T) {
 }
 
 func TestEncryptedEditsAndReactions(t *testing.T) {
+	t.Parallel()
 	ann, bob, _ := groupDevices(t, start(t, t.TempDir(), nil))
 	createRoom(&wire.Create{Peer: "bob"}, ann, bob)
 	ann.seal(bob)
@@ -335,6 +341,7 @@ func TestEncryptedEditsAndReactions(t *testing.T) {
 }
 
 func TestGroupLogIsForMembersOfItsTime(t *testing.T) {
+	t.Parallel()
 	ann, bob, cem := groupDevices(t, start(t, t.TempDir(), nil))
 	createRoom(&wire.Create{Title: "team", Members: []string{"bob"}}, ann, bob, cem)
 	ann.must(&wire.Request{Describe: &wire.Describe{Conversation: ann.room, Policy: &wire.Policy{AdminsSend: true}, Encrypt: true}})
@@ -385,6 +392,7 @@ func TestGroupLogIsForMembersOfItsTime(t *testing.T) {
 }
 
 func TestBlocksInEncryptedConversations(t *testing.T) {
+	t.Parallel()
 	ann, bob, cem := groupDevices(t, start(t, t.TempDir(), nil))
 	block := func(user string, on bool) { ann.must(&wire.Request{Block: &wire.Block{User: user, Off: !on}}) }
 	createRoom(&wire.Create{Peer: "bob"}, ann, bob)

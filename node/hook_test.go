@@ -141,6 +141,7 @@ func storedTexts(d *device, room []byte) (texts []string) {
 }
 
 func TestHookWithTheGoSDK(t *testing.T) {
+	t.Parallel()
 	m := startModerated(t, nil)
 	_, bob, room := m.pair()
 	id, token := parley.ConversationID(room), tokenOf(t, m, `{"user":"ann"}`)
@@ -207,6 +208,7 @@ func TestHookWithTheGoSDK(t *testing.T) {
 }
 
 func TestHookSeesOnlyNewValidMessages(t *testing.T) {
+	t.Parallel()
 	m := startModerated(t, func(c *Config) { c.Chat.BodyMax = 100 })
 	ann, bob, room := m.pair()
 	eve := connect(t, m, "eve", wire.Binary)
@@ -295,6 +297,7 @@ func TestHookSeesOnlyNewValidMessages(t *testing.T) {
 // A session takes over a stream whose first send is still at the endpoint. Its second send is out
 // of order when it arrives, and new once the first is stored. The only worker stays free.
 func TestHookWithTwoSessionsOnOneStream(t *testing.T) {
+	t.Parallel()
 	m := startModerated(t, func(c *Config) { c.Cluster.Workers = 1 })
 	phone, bob, room := m.pair()
 	laptop := connect(t, m, "ann", wire.Binary)
@@ -335,6 +338,7 @@ func TestHookWithTwoSessionsOnOneStream(t *testing.T) {
 }
 
 func TestHookOverREST(t *testing.T) {
+	t.Parallel()
 	var key string
 	m := startModerated(t, func(c *Config) {
 		var err error
@@ -399,6 +403,7 @@ func TestHookOverREST(t *testing.T) {
 }
 
 func TestHookFailsOpenAndStops(t *testing.T) {
+	t.Parallel()
 	m := startModerated(t, func(c *Config) { c.Hook.FailOpen, c.DrainTimeout = true, time.Millisecond })
 	ann, _, room := m.pair()
 	m.setDown(true)
@@ -419,6 +424,7 @@ func TestHookFailsOpenAndStops(t *testing.T) {
 }
 
 func TestHookEndpointOfTheManual(t *testing.T) {
+	t.Parallel()
 	testenv.SkipIfShort(t, "Node.js")
 	page, err := os.ReadFile("../docs/backend/moderation.md")
 	if err != nil {

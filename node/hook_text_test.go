@@ -30,6 +30,7 @@ func (m *moderator) group(ann *device) []byte {
 }
 
 func TestHookSeesOtherTextOnlyIfItAsks(t *testing.T) {
+	t.Parallel()
 	m := startModerated(t, nil)
 	ann := connect(t, m, "ann", wire.Binary)
 	room := m.group(ann)
@@ -41,6 +42,7 @@ func TestHookSeesOtherTextOnlyIfItAsks(t *testing.T) {
 }
 
 func TestHookWithAllText(t *testing.T) {
+	t.Parallel()
 	var key string
 	m := startModerated(t, func(c *Config) {
 		var err error

@@ -13,6 +13,7 @@ import (
 
 // An upload that announces too much is refused from its headers alone: the body never comes.
 func TestOversizedUploadGets413(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	start(t, dir, split)
 	for name, n := range map[string]server{"one process": start(t, t.TempDir(), nil), "a gateway": startGateway(t, dir, "1", "127.0.0.1:0")} {

@@ -13,6 +13,7 @@ import (
 )
 
 func TestNotesAndDeviceLists(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir(), nil)
 	ann, bob := connectGroupDevice(t, n, "ann", 1), connectGroupDevice(t, n, "bob", 1)
 	createRoom(&wire.Create{Peer: "bob"}, ann, bob)

@@ -156,6 +156,7 @@ func (w *notifyWorld) want(name string, p *pushPhone, lines ...string) {
 // Everything happens within the grace period, which ends with a restart. So this also shows
 // that addresses and pending notifications survive one.
 func TestWhoIsNotified(t *testing.T) {
+	t.Parallel()
 	w, ctx := openNotifyWorld(t, NotifyConfig{After: noticeHeld, UnreadAfter: -1}), t.Context()
 	s, forever := w.n.service, time.Now().Add(24*time.Hour)
 	phones := map[string]*pushPhone{"ann": w.phone("ann")}
@@ -208,6 +209,7 @@ func TestWhoIsNotified(t *testing.T) {
 }
 
 func TestHalfOpenSocketIsNotifiedAndCleared(t *testing.T) {
+	t.Parallel()
 	w, ctx := openNotifyWorld(t, NotifyConfig{After: noticeAtOnce, Interval: noticeAtOnce}), t.Context()
 	if w.n.consumers.hub.Stats().Enabled {
 		t.Error("the outbox is on before any device has an address")
@@ -246,6 +248,7 @@ func TestHalfOpenSocketIsNotifiedAndCleared(t *testing.T) {
 }
 
 func TestShutdownSendsTheEndOfABurstWithoutPreviews(t *testing.T) {
+	t.Parallel()
 	config := NotifyConfig{After: noticeAtOnce, Interval: noticeHeld, HidePreviews: true}
 	w := openNotifyWorld(t, config)
 	bob := w.phone("bob")
@@ -266,6 +269,7 @@ func TestShutdownSendsTheEndOfABurstWithoutPreviews(t *testing.T) {
 }
 
 func TestUnattendedDesktopDoesNotSilenceThePhone(t *testing.T) {
+	t.Parallel()
 	w := openNotifyWorld(t, NotifyConfig{After: noticeHeld})
 	bob, c := w.phone("bob"), w.direct("bob")
 	bob.mark(c, w.say(c, "hello"), 0)
@@ -276,6 +280,7 @@ func TestUnattendedDesktopDoesNotSilenceThePhone(t *testing.T) {
 }
 
 func TestExpiredPushAddressIsForgotten(t *testing.T) {
+	t.Parallel()
 	w := openNotifyWorld(t, NotifyConfig{After: noticeAtOnce})
 	gone, kept := w.phone("bob"), w.register("bob", 2, w.web.Subscribe())
 	w.web.Script(gone.address.Address, pushtest.Reply{Status: http.StatusGone})
@@ -287,6 +292,7 @@ func TestExpiredPushAddressIsForgotten(t *testing.T) {
 }
 
 func TestPushRegistryRefusals(t *testing.T) {
+	t.Parallel()
 	ctx, keys, handset := t.Context(), t.TempDir(), chat.Device{ID: parley.DeviceID{1}}
 	address := pushtest.NewWeb(t).Subscribe()
 	for _, c := range []struct {
@@ -316,6 +322,7 @@ func TestPushRegistryRefusals(t *testing.T) {
 }
 
 func TestDataOnlyIsChosenPerAddress(t *testing.T) {
+	t.Parallel()
 	fcm, ctx := pushtest.NewFCM(t), t.Context()
 	n := start(t, t.TempDir(), func(c *Config) {
 		c.Push.FCM, c.Notify.After, c.Notify.NoBadgeUpdates = FCMConfig(fcm.Options), noticeAtOnce, true

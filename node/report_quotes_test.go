@@ -7,6 +7,7 @@ import (
 )
 
 func TestQuoteIsStoredAsACopy(t *testing.T) {
+	t.Parallel()
 	n := start(t, t.TempDir(), nil)
 	ann, bob, _ := groupDevices(t, n)
 	createRoom(&wire.Create{Peer: "bob"}, ann, bob)

@@ -20,6 +20,7 @@ import (
 
 // An ECDSA signature (r, s) has the equally valid twin (r, -s).
 func TestRevokedES256TokenCannotBeRespelled(t *testing.T) {
+	t.Parallel()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)

@@ -126,6 +126,7 @@ func awaitStatus(t *testing.T, s server, token string, want int) {
 }
 
 func TestSignInWithJWKS(t *testing.T) {
+	t.Parallel()
 	for name, gateways := range map[string]bool{"one process": false, "gateways": true} {
 		t.Run(name, func(t *testing.T) {
 			p, dir := startIdentityProvider(t), t.TempDir()
@@ -158,6 +159,7 @@ func TestSignInWithJWKS(t *testing.T) {
 }
 
 func TestStartWithJWKSDown(t *testing.T) {
+	t.Parallel()
 	p, file := startIdentityProvider(t), filepath.Join(t.TempDir(), "keys.json")
 	if err := os.WriteFile(file, []byte(rsaKeySet("old")), 0o600); err != nil {
 		t.Fatal(err)
@@ -175,6 +177,7 @@ func TestStartWithJWKSDown(t *testing.T) {
 }
 
 func TestReloadedKeyFileSignsTokens(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "keys.json")
 	if err := os.WriteFile(file, []byte(rsaKeySet("old")), 0o600); err != nil {
 		t.Fatal(err)
