@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/cluster/replica"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // cluster is members with real goroutines and files, which exchange encoded messages in memory.
@@ -66,15 +67,6 @@ func (c *cluster) must(err error) {
 	}
 }
 
-func (c *cluster) await(what string, done func() bool) {
-	c.t.Helper()
-	for end := time.Now().Add(time.Minute); !done(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			c.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 var quiet = slog.New(slog.DiscardHandler)
 
 func (c *cluster) openEngine(address string, replicated bool) *engine.Engine {
@@ -111,7 +103,7 @@ func (c *cluster) join(address string) {
 	data := filepath.Join(c.dir, address)
 	id, err := replica.Identify(vfs.Default, data, rand.Reader)
 	c.must(err)
-	c.await(address+" to join", func() bool {
+	testenv.Eventually(c.t, address+" to join", func() bool {
 		for _, m := range c.members.Range {
 			m, result := m.(*member), make(chan error, 1)
 			m.group.Join(id, address, func(err error) { result <- err })
@@ -121,7 +113,7 @@ func (c *cluster) join(address string) {
 			incoming := filepath.Join(data, replica.Incoming)
 			c.must(os.RemoveAll(incoming))
 			_, err := m.engine.Snapshot(c.t.Context(), incoming)
-			return err == nil && m.group.Status().Commit == engine.ReplicaOf(m.engine).Cut().Index
+			return err == nil && m.group.Committed() == engine.ReplicaOf(m.engine).Cut().Index
 		}
 		return false
 	})
@@ -131,7 +123,7 @@ func (c *cluster) join(address string) {
 
 // set stores a value through whichever member leads, and returns that member.
 func (c *cluster) set(key string) (l *leader) {
-	c.await("a leader to store "+key, func() bool {
+	testenv.Eventually(c.t, "a leader to store "+key, func() bool {
 		l = c.leader.Load()
 		if l == nil || c.member(l.address) == nil {
 			return false
@@ -143,7 +135,7 @@ func (c *cluster) set(key string) (l *leader) {
 
 func (c *cluster) awaitValues(n int) {
 	for address, m := range c.members.Range {
-		c.await(fmt.Sprintf("%d values on %s", n, address), func() bool {
+		testenv.Eventually(c.t, fmt.Sprintf("%d values on %s", n, address), func() bool {
 			list, err := engine.ValuesOf(m.(*member).engine).List("key-", "", 1000)
 			c.must(errors.Join(err, m.(*member).group.Err()))
 			return len(list) == n
@@ -152,76 +144,78 @@ func (c *cluster) awaitValues(n int) {
 }
 
 func TestLifecycle(t *testing.T) {
-	c, addresses := &cluster{t: t, dir: t.TempDir(), fs: vfs.Default}, []string{"a", "b", "c"}
-	stopAll := func() {
-		for _, address := range addresses {
-			c.stop(address)
-		}
-	}
-	defer stopAll()
-	e := c.openEngine("a", false)
-	incarnation := e.Incarnation()
-	c.must(replica.Found(t.Context(), vfs.Default, filepath.Join(c.dir, "a"), e, addresses, true, rand.Reader,
-		func(set func(string, []byte) error) error { return set("key-imported", []byte("x")) }))
-	c.start("a")
-	if err := engine.ValuesOf(c.member("a").engine).Set(t.Context(), engine.Value{Key: "early"}); !errors.Is(err, parley.Unavailable) {
-		t.Fatalf("a founder without a majority returned %v", err)
-	}
-	c.join("b")
-	c.join("c")
-	for _, address := range addresses {
-		c.await("three voters on "+address, func() bool {
-			m := c.member(address).group.Status().Members
-			return len(m) == 3 && !m[1].Learner && !m[2].Learner
-		})
-	}
-
-	var writers sync.WaitGroup
-	for w := range 8 {
-		writers.Go(func() {
-			for i := range 15 { // together several heads
-				c.set(fmt.Sprintf("key-%d-%d", w, i))
+	testenv.Simulate(t, func(t *testing.T) {
+		c, addresses := &cluster{t: t, dir: t.TempDir(), fs: vfs.Default}, []string{"a", "b", "c"}
+		stopAll := func() {
+			for _, address := range addresses {
+				c.stop(address)
 			}
-		})
-	}
-	writers.Wait()
-	first := c.set("key-first")
-	c.awaitValues(122)
-
-	c.stop(first.address)
-	if err := first.term.Wait(context.Background()); !errors.Is(err, engine.ErrDeposed) {
-		t.Errorf("a stopped leader confirmed a read with %v", err)
-	}
-	for _, m := range c.members.Range {
-		m.(*member).group.Unreachable(first.address)
-	}
-	if second := c.set("key-second"); second.term.Number <= first.term.Number {
-		t.Errorf("term %d follows term %d", second.term.Number, first.term.Number)
-	}
-	c.start(first.address)
-	c.awaitValues(123)
-
-	stopAll()
-	for _, address := range addresses {
-		c.start(address)
-	}
-	last := c.set("key-third")
-	c.awaitValues(124)
-	for _, address := range addresses {
-		if got := c.member(address).engine.Incarnation(); got != incarnation {
-			t.Errorf("%s has incarnation %v, want %v", address, got, incarnation)
 		}
-		if address != last.address {
-			c.stop(address)
+		defer stopAll()
+		e := c.openEngine("a", false)
+		incarnation := e.Incarnation()
+		c.must(replica.Found(t.Context(), vfs.Default, filepath.Join(c.dir, "a"), e, addresses, true, rand.Reader,
+			func(set func(string, []byte) error) error { return set("key-imported", []byte("x")) }))
+		c.start("a")
+		if err := engine.ValuesOf(c.member("a").engine).Set(t.Context(), engine.Value{Key: "early"}); !errors.Is(err, parley.Unavailable) {
+			t.Fatalf("a founder without a majority returned %v", err)
 		}
-	}
+		c.join("b")
+		c.join("c")
+		for _, address := range addresses {
+			testenv.Eventually(c.t, "three voters on "+address, func() bool {
+				m := c.member(address).group.Status().Members
+				return len(m) == 3 && !m[1].Learner && !m[2].Learner
+			})
+		}
 
-	// Without a majority nothing is acknowledged, and a group that stops ends what waits.
-	m, result := c.member(last.address), make(chan error, 1)
-	go func() { result <- engine.ValuesOf(m.engine).Set(context.Background(), engine.Value{Key: "lost"}) }()
-	time.Sleep(20 * time.Millisecond) // usually it is in flight by then
-	c.must(m.group.Close())
-	if err := <-result; !errors.Is(err, parley.Unavailable) {
-		t.Errorf("a write without a majority returned %v", err)
-	}
+		var writers sync.WaitGroup
+		for w := range 8 {
+			writers.Go(func() {
+				for i := range 15 { // together several heads
+					c.set(fmt.Sprintf("key-%d-%d", w, i))
+				}
+			})
+		}
+		writers.Wait()
+		first := c.set("key-first")
+		c.awaitValues(122)
+
+		c.stop(first.address)
+		if err := first.term.Wait(context.Background()); !errors.Is(err, engine.ErrDeposed) {
+			t.Errorf("a stopped leader confirmed a read with %v", err)
+		}
+		for _, m := range c.members.Range {
+			m.(*member).group.Unreachable(first.address)
+		}
+		if second := c.set("key-second"); second.term.Number <= first.term.Number {
+			t.Errorf("term %d follows term %d", second.term.Number, first.term.Number)
+		}
+		c.start(first.address)
+		c.awaitValues(123)
+
+		stopAll()
+		for _, address := range addresses {
+			c.start(address)
+		}
+		last := c.set("key-third")
+		c.awaitValues(124)
+		for _, address := range addresses {
+			if got := c.member(address).engine.Incarnation(); got != incarnation {
+				t.Errorf("%s has incarnation %v, want %v", address, got, incarnation)
+			}
+			if address != last.address {
+				c.stop(address)
+			}
+		}
+
+		// Without a majority nothing is acknowledged, and a group that stops ends what waits.
+		m, result := c.member(last.address), make(chan error, 1)
+		go func() { result <- engine.ValuesOf(m.engine).Set(context.Background(), engine.Value{Key: "lost"}) }()
+		time.Sleep(20 * time.Millisecond) // it is in flight by then
+		c.must(m.group.Close())
+		if err := <-result; !errors.Is(err, parley.Unavailable) {
+			t.Errorf("a write without a majority returned %v", err)
+		}
+	})
 }
