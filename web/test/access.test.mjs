@@ -1,9 +1,10 @@
 // Keyboard navigation, and axe on the main screens; with LONG=1, on every screen in both themes.
 import assert from "node:assert/strict";
 import { serious } from "./axe.mjs";
-import { begin, bubble, Device, launch, logIn, long, longOnly, menu, message, open, row, title, until, write } from "./browser.mjs";
+import { begin, bubble, Device, launch, logIn, long, longOnly, menu, message, open, row, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, bob;
 

@@ -1,9 +1,10 @@
 // Finding users, and what the messenger shows when an app's backend runs the chat.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { begin, bubble, Device, launch, logIn, longOnly, menu, online, open, title, until } from "./browser.mjs";
+import { begin, bubble, Device, launch, logIn, longOnly, menu, online, open, title } from "./browser.mjs";
 import { binary, startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, admin;
 

@@ -1,6 +1,7 @@
 // A real Chromium, and what people do in it.
 import { existsSync } from "node:fs";
 import { chromium } from "playwright-core";
+import { late, until } from "./wait.mjs";
 
 export const flags = [
   "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run",
@@ -8,9 +9,6 @@ export const flags = [
   "--disable-software-rasterizer", // the messenger needs no WebGL, and emulating a GPU is expensive
   "--use-fake-device-for-media-stream=device-count=0", "--use-fake-ui-for-media-stream", // a microphone, and no camera
 ];
-
-/** late is when a step is given up: a client may pause for half a minute before it connects again. */
-export const late = 90_000;
 
 /** long selects the long form of the tests: full sizes, both themes and more rounds. */
 export const long = process.env.LONG === "1";
@@ -32,7 +30,10 @@ export async function shareBrowser() {
 
 /** launch starts a browser, or returns a view of the shared one whose close affects only what it opened. */
 export async function launch() {
-  if (!shared) return chromium.launch({ executablePath, args: flags });
+  if (!shared) {
+    const browser = await chromium.launch({ executablePath, args: flags, timeout: late });
+    return browser.on("context", (context) => context.setDefaultTimeout(late));
+  }
   const opened = [];
   const track = (thing) => { opened.push(thing); return thing; };
   return {
@@ -46,7 +47,6 @@ export async function launch() {
 export class Device {
   static async open(browser, server, options = {}) {
     const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: "en-GB", reducedMotion: "reduce", ...options });
-    context.setDefaultTimeout(late);
     const d = new Device(context, server);
     d.page = await d.tab();
     return d;
@@ -129,18 +129,6 @@ export const mark = (page, text, how) => bubble(page, text).locator(`[data-mark=
 /** texts are the messages shown, in their order, without what stands around them. */
 export const texts = (page) => page.locator(".bubble .body").evaluateAll((all) =>
   all.map((p) => [...p.childNodes].filter((n) => !(n instanceof Element && n.matches(".meta"))).map((n) => n.textContent).join("")));
-
-/** until waits for a state of the page, and says what was there instead. */
-export async function until(what, look, good, wait = late) {
-  const end = Date.now() + wait;
-  let last;
-  for (;;) {
-    last = await look();
-    if (good(last)) return last;
-    if (Date.now() > end) throw new Error(`${what}: ${JSON.stringify(last)?.slice(0, 2000)}`);
-    await new Promise((r) => setTimeout(r, 50));
-  }
-}
 
 /** expectToast runs an action and waits for its toast. The page watches for it, because a toast is removed after 5 seconds. */
 export async function expectToast(page, text, action) {

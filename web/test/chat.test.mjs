@@ -1,8 +1,9 @@
 // Two people talk: what each writes is on the other's screen, and the ticks tell.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, mark, online, open, row, texts, title, until, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, mark, online, open, row, texts, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, bob;
 

@@ -1,6 +1,5 @@
 // What the tests and screenshots of the admin console share.
 import assert from "node:assert/strict";
-import { late } from "./browser.mjs";
 
 /** call makes a REST request with a token or API key, and returns the response's JSON. */
 export async function call(server, credential, route, body) {
@@ -53,7 +52,6 @@ export async function reportedGroup(server) {
 /** openConsole opens the console in a new browser, and records the page's errors and requests. */
 export async function openConsole(browser, server, options = {}) {
   const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: "en-GB", ...options });
-  context.setDefaultTimeout(late);
   const page = await context.newPage();
   const errors = [],
     urls = [];

@@ -7,10 +7,11 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { violations } from "./axe.mjs";
-import { launch, long, until } from "./browser.mjs";
+import { launch, long } from "./browser.mjs";
 import { backendOf, call, openConsole, reportedGroup, spam, tokenOf } from "./console.mjs";
 import { binary, startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 const markup = `<img src=x onerror=hacked=1><script>hacked=1</script>"'&lt;`;
 const hostile = `../${markup}?#%`;

@@ -1,9 +1,10 @@
 // What people do all day, in the small.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, long, longOnly, mark, menu, online, open, reconnect, row, texts, title, until, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, long, longOnly, mark, menu, online, open, reconnect, row, texts, title, write } from "./browser.mjs";
 import { sendAll } from "./fill.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let browser, server;
 before(async () => { browser = await launch(); server = await startServer(); });

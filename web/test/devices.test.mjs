@@ -1,8 +1,9 @@
 // Several devices and tabs of one user agree; a device can be shut out; tokens end.
 import assert from "node:assert/strict";
-import { begin, bubble, Device, launch, logIn, longOnly, mark, menu, online, open, row, texts, until, write } from "./browser.mjs";
+import { begin, bubble, Device, launch, logIn, longOnly, mark, menu, online, open, row, texts, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, phone, bob;
 

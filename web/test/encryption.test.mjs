@@ -18,12 +18,12 @@ import {
   row,
   texts,
   title,
-  until,
   write,
 } from "./browser.mjs";
 import { accessible, attach, details, digits, enter, finishLinking, logOut, onDisk, openLinking, safety, showLinkCode } from "./keys.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, bob, cem;
 const devices = [];

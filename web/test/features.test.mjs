@@ -17,12 +17,12 @@ import {
   photo,
   row,
   texts,
-  until,
   write,
 } from "./browser.mjs";
 import { sendAll } from "./fill.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, bob;
 const emojiFetches = [];

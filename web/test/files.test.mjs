@@ -1,8 +1,9 @@
 // Pictures and documents: chosen, shown, seen by the other, and not by strangers.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, mark, open, photo, row, until, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, mark, open, photo, row, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, bob;
 

@@ -1,8 +1,9 @@
 // A group: made, named, filled, emptied. What happens is told in it, to all.
 import assert from "node:assert/strict";
-import { begin, bubble, expectToast, launch, logIn, longOnly, mark, menu, message, open, row, title, until, write, photo } from "./browser.mjs";
+import { begin, bubble, expectToast, launch, logIn, longOnly, mark, menu, message, open, row, title, write, photo } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, bob, cem;
 

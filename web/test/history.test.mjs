@@ -17,7 +17,6 @@ import {
   reconnect,
   row,
   texts,
-  until,
   write,
 } from "./browser.mjs";
 import {
@@ -38,6 +37,7 @@ import {
 } from "./keys.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, dora, laptop, number, linkCode, recoveryCode, noticesBefore;
 const devices = [];

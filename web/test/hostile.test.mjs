@@ -1,8 +1,9 @@
 // What people write is text and nothing else, however long, and in any script.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, mark, menu, open, row, texts, title, until, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, mark, menu, open, row, texts, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 const markup = `<img src=x onerror="window.hacked=1"><script>window.hacked=1</script>"'\`&lt;`;
 

@@ -1,10 +1,11 @@
 // The messenger follows the browser's language.
 import assert from "node:assert/strict";
 import { violations } from "./axe.mjs";
-import { bubble, launch, open, until } from "./browser.mjs";
+import { bubble, launch, open } from "./browser.mjs";
 import { arabicGroup, arabicTitle, logInWith } from "./languages.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, reader;
 

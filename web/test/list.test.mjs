@@ -1,8 +1,9 @@
 // A list of very many conversations, and what keeps it in order.
 import assert from "node:assert/strict";
-import { launch, logIn, long, row, title, until } from "./browser.mjs";
+import { launch, logIn, long, row, title } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { timeout, until } from "./wait.mjs";
 
 const count = long ? 10_000 : 300;
 
@@ -13,7 +14,7 @@ before(async () => {
   browser = await launch();
   await fill();
   ann = await logIn(browser, server, "ann");
-}, { timeout: 300_000 });
+}, { timeout: timeout(300_000) });
 
 after(async () => {
   await browser?.close();
@@ -46,9 +47,9 @@ async function fill() {
   await page.close();
 }
 
-test("only the rows in sight are in the page, and all can be reached", { timeout: 300_000 }, async () => {
+test("only the rows in sight are in the page, and all can be reached", { timeout: timeout(300_000) }, async () => {
   const { page } = ann;
-  await until("all are listed", () => page.locator("[aria-setsize]").first().getAttribute("aria-setsize").then(Number), (n) => n === count, 240_000);
+  await until("all are listed", () => page.locator("[aria-setsize]").first().getAttribute("aria-setsize").then(Number), (n) => n === count, timeout(240_000));
   const rows = () => page.locator(".conversation").count();
   assert.ok(await rows() < 40, `${await rows()} rows`);
   await page.locator(".conversation").first().focus();

@@ -1,9 +1,10 @@
 // The login of an app, at an address of its own: the page has no other where --login names it.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { Device, launch, online, until } from "./browser.mjs";
+import { Device, launch, online } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, app, at;
 let login = "/login"; // what the app says of its own

@@ -1,9 +1,10 @@
 // What one does with a message that is there: answer it, react, edit, delete, mention.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, long, longOnly, makeGroup, mark, message, online, open, row, texts, until, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, long, longOnly, makeGroup, mark, message, online, open, row, texts, write } from "./browser.mjs";
 import { sendAll } from "./fill.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, bob;
 

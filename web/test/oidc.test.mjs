@@ -2,10 +2,11 @@
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { serious } from "./axe.mjs";
-import { bubble, Device, launch, long, longOnly, mark, menu, online, open, reconnect, title, until, write } from "./browser.mjs";
+import { bubble, Device, launch, long, longOnly, mark, menu, online, open, reconnect, title, write } from "./browser.mjs";
 import { startProvider } from "./provider.mjs";
 import { startConfigured } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 const brand = "Acme <i>$&</i> Chat";
 let server, provider, browser, ann, bob;

@@ -1,9 +1,10 @@
 // The connection goes, the server is killed: everything arrives, once and in order.
 // With LONG=1 the outage lasts a minute and the server is killed five times.
 import assert from "node:assert/strict";
-import { begin, bubble, launch, logIn, long, longOnly, mark, open, photo, reconnect, row, texts, until, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, long, longOnly, mark, open, photo, reconnect, row, texts, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, bob;
 

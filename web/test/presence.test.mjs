@@ -1,8 +1,9 @@
 // Who is here, who writes, and what people show of themselves.
 import assert from "node:assert/strict";
-import { begin, launch, logIn, menu, open, photo, row, title, until, write } from "./browser.mjs";
+import { begin, launch, logIn, menu, open, photo, row, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, bob;
 

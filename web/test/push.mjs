@@ -7,7 +7,8 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import ece from "http_ece";
 import { chromium } from "playwright-core";
-import { Device, flags, late, until } from "./browser.mjs";
+import { Device, flags } from "./browser.mjs";
+import { late, until } from "./wait.mjs";
 
 /** startReceiver starts a push service for one subscription. It decrypts with http_ece, which shares no code with the server. */
 export async function startReceiver() {

@@ -15,12 +15,12 @@ import {
   reconnect,
   row,
   title,
-  until,
   write,
 } from "./browser.mjs";
 import { Installed, startReceiver } from "./push.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, receiver, ann, bob, elsewhere;
 

@@ -5,11 +5,12 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { bubble, Device, encrypt, launch, logIn, mark, menu, message, open, photo, reconnect, row, until, write } from "./browser.mjs";
+import { bubble, Device, encrypt, launch, logIn, mark, menu, message, open, photo, reconnect, row, write } from "./browser.mjs";
 import { openConsole, reportedGroup } from "./console.mjs";
 import { choose, enter, finishLinking, openLinking, showLinkCode } from "./keys.mjs";
 import { arabicGroup } from "./languages.mjs";
 import { startServer } from "./server.mjs";
+import { until } from "./wait.mjs";
 
 const out = fileURLToPath(new URL("../screenshots", import.meta.url));
 const best = fileURLToPath(new URL("../../docs/screenshots", import.meta.url));

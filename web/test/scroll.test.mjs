@@ -1,10 +1,11 @@
 // A long history: 500 messages in the short form, 100,000 with LONG=1. What is on
 // the screen stays where it is, few messages are in the page, and memory stays flat.
 import assert from "node:assert/strict";
-import { begin, bubble, late, launch, logIn, long, open, until, write } from "./browser.mjs";
+import { begin, bubble, launch, logIn, long, open, write } from "./browser.mjs";
 import { sendAll } from "./fill.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { late, timeout, until } from "./wait.mjs";
 
 const count = long ? 100_000 : 500;
 const nodesMost = 300;
@@ -21,7 +22,7 @@ before(async () => {
   ann = await logIn(browser, server, "ann");
   await begin(ann.page, "bob");
   await sendAll(bob, "ann", Array.from({ length: count }, (_, i) => text(i + 1)));
-}, { timeout: 300_000 });
+}, { timeout: timeout(300_000) });
 
 after(async () => {
   await browser?.close();

@@ -1,9 +1,10 @@
 // Search, voice messages and forwarded photos, in a plain and in an encrypted chat.
 import assert from "node:assert/strict";
-import { begin, bubble, encrypt, launch, logIn, makeGroup, mark, message, open, photo, title, until, write } from "./browser.mjs";
+import { begin, bubble, encrypt, launch, logIn, makeGroup, mark, message, open, photo, title, write } from "./browser.mjs";
 import { accessible, attach, choose, details, dialog } from "./keys.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, ann, bob;
 /** The WebSocket frames that Bob has sent, and the number of Ann's uploads. */

@@ -5,6 +5,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { until } from "./wait.mjs";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 export const binary = process.env.PARLEY ?? join(root, "bin", "parley");
@@ -42,11 +43,11 @@ class Server {
     this.process.stdout.resume();
     const ended = new Promise((done) => this.process.once("exit", done));
     this.ended = ended;
-    const late = Date.now() + 120_000;
-    while (!(await fetch(`${this.url}/readyz`).then((r) => r.ok, () => false))) {
-      if (this.process.exitCode !== null || Date.now() > late) throw new Error(`the server did not start: ${said}`);
-      await new Promise((r) => setTimeout(r, 30));
-    }
+    const look = async () => {
+      if (this.process.exitCode !== null) throw new Error(`the server did not start: ${said}`);
+      return { ready: await fetch(`${this.url}/readyz`).then((r) => r.ok, () => false), said };
+    };
+    await until("the server did not start", look, ({ ready }) => ready);
   }
 
   /** kill ends it as a power cut would, as far as a process can tell. */

@@ -1,9 +1,10 @@
 // The offline copy of the app: what it holds, new releases, a path prefix, and --login.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
-import { Device, late, launch, longOnly, online, until } from "./browser.mjs";
+import { Device, launch, longOnly, online } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { late, until } from "./wait.mjs";
 
 const networkWait = 3_000; // as in worker/shell.ts
 

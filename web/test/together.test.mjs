@@ -1,9 +1,10 @@
 // People who write into one group at once, while the server is killed under them: in the
 // end all screens show the same. Two in the short form, four with LONG=1.
 import assert from "node:assert/strict";
-import { launch, logIn, long, mark, menu, open, reconnect, row, texts, title, until, write } from "./browser.mjs";
+import { launch, logIn, long, mark, menu, open, reconnect, row, texts, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 const names = long ? ["ann", "bob", "cem", "dora"] : ["ann", "bob"];
 const rounds = long ? 6 : 3, kills = new Set([1, 3]);

@@ -1,9 +1,10 @@
 // What goes wrong in browsers: wrong clocks, storage that is cleared or full.
 import assert from "node:assert/strict";
 import { cpSync, renameSync, rmSync } from "node:fs";
-import { begin, bubble, Device, launch, logIn, longOnly, mark, online, open, reconnect, texts, until, write } from "./browser.mjs";
+import { begin, bubble, Device, launch, logIn, longOnly, mark, online, open, reconnect, texts, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
+import { until } from "./wait.mjs";
 
 let server, browser, bob;
 

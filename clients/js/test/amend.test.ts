@@ -8,7 +8,8 @@ import { conversationData } from "../src/views.js";
 import { fromHex } from "../src/wire/bytes.js";
 import type { Init } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
-import { message, next, pageOf, record, room, sleep, state, until, withFake, type Fake, type FakeConnection } from "./fake.js";
+import { message, next, pageOf, record, room, sleep, state, withFake, type Fake, type FakeConnection } from "./fake.js";
+import { until } from "./wait.js";
 
 const conversation = fromHex(room());
 const amendment = (seq: number, version: number, more: Init<wire.Amendment> = {}): Init<wire.ServerMessage> => ({ amendment: { conversation, seq, version, by: "bob", ...more } });

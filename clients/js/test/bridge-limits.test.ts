@@ -6,8 +6,9 @@ import { methodsOf } from "../src/embedded/methods.js";
 import type { CallError, SearchResult } from "../src/embedded/native-types.js";
 import { ParleyError } from "../src/errors.js";
 import type { HostClient } from "../src/host/host.js";
-import { room, until } from "./fake.js";
+import { room } from "./fake.js";
 import { openOffline } from "./sqlite.js";
+import { until } from "./wait.js";
 
 /** Returns the bridge's methods on a client that has some of its own replaced. */
 async function bridged(replaced: object): Promise<(method: string, ...args: unknown[]) => Promise<unknown>> {

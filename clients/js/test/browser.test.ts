@@ -8,13 +8,9 @@ import { after, before, test } from "node:test";
 import { chromium, type BrowserContext, type Page } from "playwright-core";
 import type { AnyEvent, Client, Options } from "../src/index.js";
 import { fromHex } from "../src/wire/bytes.js";
+import { launchOptions } from "./chromium.js";
 import { Fake, message, room, sent, sleep, state, textsOf, tokenOf, type FakeConnection } from "./fake.js";
-
-const executablePath = process.env.CHROMIUM ?? "/usr/bin/chromium";
-const args = [
-  "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-  "--disable-component-update", "--disable-sync",
-];
+import { eventually, late } from "./wait.js";
 
 /** What the page keeps between two words of a test. */
 interface Window {
@@ -37,7 +33,8 @@ before(async () => {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   origin = `http://127.0.0.1:${(server.address() as { port: number }).port}`;
   dir = mkdtempSync(tmpdir() + "/parley-js-");
-  context = await chromium.launchPersistentContext(dir, { executablePath, headless: true, args });
+  context = await chromium.launchPersistentContext(dir, launchOptions());
+  context.setDefaultTimeout(late);
 });
 
 after(async () => {
@@ -72,20 +69,6 @@ const told = (page: Page): Promise<(string | undefined)[]> =>
   page.evaluate(() => (window as unknown as Window).events.flatMap((e) => (e.type === "messages" ? e.items.map((i) => (i.type === "message" ? i.text : "")) : [])));
 const count = (page: Page, type: string): Promise<number> => page.evaluate((type) => (window as unknown as Window).events.filter((e) => e.type === type).length, type);
 
-async function eventually<T>(what: string, get: () => Promise<T>, want: T, ms = 30_000): Promise<void> {
-  let got: T | undefined;
-  for (const end = performance.now() + ms; performance.now() < end; await sleep(20)) {
-    got = await get();
-    try {
-      assert.deepEqual(got, want);
-      return;
-    } catch {
-      // Not yet.
-    }
-  }
-  assert.deepEqual(got, want, what);
-}
-
 async function welcome(fake: Fake, w: Parameters<FakeConnection["welcome"]>[0] = {}, states = [state()]): Promise<FakeConnection> {
   const s = await fake.accept();
   s.states = states;
@@ -112,13 +95,13 @@ test("drafts and messages survive the page, and are there before any connection"
   await open(page, fake);
   const s = await welcome(fake);
   s.say({ message: message(1, { text: "<b>hi</b>" }) });
-  await eventually("told", () => told(page), ["<b>hi</b>"]);
+  await eventually(() => told(page), ["<b>hi</b>"], "told");
   await send(page, "one");
   await send(page, "two");
   const [one] = await s.sends(2);
   const device = s.device;
   s.reply(one!, sent(2));
-  await eventually("sent", () => drafts(page), ["two queued"]);
+  await eventually(() => drafts(page), ["two queued"], "sent");
   await page.close();
 
   const again = await tab();
@@ -139,13 +122,13 @@ test("tabs share one session: both show the same, and both send", inTabs(2, asyn
   await open(b, fake);
   assert.deepEqual([await leads(a), await leads(b)], [true, false]);
   s.say({ message: message(1) });
-  for (const page of [a, b]) await eventually("told", () => told(page), ["m1"]);
+  for (const page of [a, b]) await eventually(() => told(page), ["m1"], "told");
   await send(b, "from b");
   const [r] = await s.sends(1);
   for (const page of [a, b]) assert.deepEqual(await drafts(page), ["from b queued"]);
   s.reply(r!, sent(2));
   for (const page of [a, b]) {
-    await eventually("told", () => told(page), ["m1", "from b"]);
+    await eventually(() => told(page), ["m1", "from b"], "told");
     assert.deepEqual(await drafts(page), []);
     assert.equal(await status(page), "online");
   }
@@ -171,12 +154,12 @@ test("messages that are changed are so in all tabs, and in the database", inTabs
   }, room());
   const conversation = fromHex(room());
   s.say(...[1, 2, 3, 4].map((seq) => ({ message: message(seq) })));
-  for (const page of [a, b]) await eventually("told", () => told(page), ["m1", "m2", "m3", "m4"]);
+  for (const page of [a, b]) await eventually(() => told(page), ["m1", "m2", "m3", "m4"], "told");
   s.say({ amendment: { conversation, seq: 1, version: 10, by: "bob", editedAt: 1, body: { text: "new" } } }, { amendment: { conversation, seq: 2, version: 11, by: "bob", deleted: true } });
   s.say({ amendment: { conversation, seq: 1, version: 12, by: "bob", editedAt: 1, reactions: [{ emoji: "👍", count: 1, users: ["bob"] }] } });
   for (const page of [a, b]) {
-    await eventually("changed", () => held(page), ["new 👍", "deleted", "m3", "m4"]);
-    await eventually("told", async () => (await count(page, "amended")) > 0, true);
+    await eventually(() => held(page), ["new 👍", "deleted", "m3", "m4"], "changed");
+    await eventually(async () => (await count(page, "amended")) > 0, true, "told");
   }
   await b.evaluate((id) => (window as unknown as Window).c.markRead(id), room());
   const hidden = b.evaluate((id) => (window as unknown as Window).c.deleteForMe(id, { from: 3, to: 4 }), room());
@@ -193,7 +176,7 @@ test("messages that are changed are so in all tabs, and in the database", inTabs
 test("when the tab that leads is closed, another takes over with all drafts", inTabs(3, async (fake, a, b, c) => {
   for (const page of [a, b, c]) await open(page, fake);
   const s = await welcome(fake);
-  await eventually("online", () => status(c), "online");
+  await eventually(() => status(c), "online", "online");
   await send(a, "one");
   await send(b, "two");
   await s.sends(2);
@@ -211,7 +194,7 @@ test("when the tab that leads is closed, another takes over with all drafts", in
   await leader.evaluate(() => void (window as unknown as Window).c.close());
   const s3 = await welcome(fake);
   assert.deepEqual(textsOf(await s3.sends(3)), ["1 one", "2 two", "3 three"]);
-  await eventually("leads", () => leads(other), true);
+  await eventually(() => leads(other), true, "leads");
 }));
 
 test("tabs that were opened as another device are one, whichever leads", inTabs(2, async (fake, a, b) => {
@@ -263,10 +246,10 @@ test("a tab that is frozen loses the lead, and does no harm when it wakes", inTa
   assert.deepEqual(textsOf(await s2.sends(1)), ["1 one"]);
   s2.say({ message: message(1) });
   await frozen;
-  await eventually("stepped down", () => leads(a), false);
-  await eventually("follows", async () => (await drafts(a)).sort().join(), "from the frozen queued,one queued");
+  await eventually(() => leads(a), false, "stepped down");
+  await eventually(async () => (await drafts(a)).sort().join(), "from the frozen queued,one queued", "follows");
   assert.deepEqual(textsOf(await s2.sends(1)), ["2 from the frozen"]);
-  await eventually("told", () => told(b), ["m1"]);
+  await eventually(() => told(b), ["m1"], "told");
   assert.equal(await status(a), "online");
   assert.equal(fake.connections, 2);
   void s;
@@ -288,7 +271,7 @@ test("what a tab says that does not lead changes nothing, and a value of a frame
   await open(a, fake);
   const s = await welcome(fake);
   await open(b, fake);
-  await eventually("online", () => status(b), "online");
+  await eventually(() => status(b), "online", "online");
   const got = await b.evaluate(async ([name, id]) => {
     const w = window as unknown as Window;
     const channel = new BroadcastChannel(name!);
@@ -377,7 +360,7 @@ test("a full browser refuses to send, and says so", inTabs(1, async (fake, page)
   await cdp.send("Storage.overrideQuotaForOrigin", { origin, quotaSize: 4_000_000 });
   await open(page, fake);
   await welcome(fake, { bodyMax: 1 << 24 });
-  await eventually("online", () => status(page), "online");
+  await eventually(() => status(page), "online", "online");
   const code = await page.evaluate(async (id) => {
     const w = window as unknown as Window;
     for (let i = 0; i < 20; i++) {
@@ -403,7 +386,7 @@ test("erase closes every tab's client, and leaves nothing", inTabs(2, async (fak
   await send(a, "one");
   await s.sends(1);
   await b.evaluate(() => (window as unknown as Window).c.erase());
-  await eventually("stopped", () => count(a, "stopped"), 1);
+  await eventually(() => count(a, "stopped"), 1, "stopped");
   s.say({ message: message(1) });
   await sleep(200); // what the tab that led heard since is not kept either
   const there = await a.evaluate(async () => (await indexedDB.databases()).map((d) => d.name!));
@@ -419,7 +402,7 @@ test("a client that has stopped erases in the other tabs, too", inTabs(2, async 
   await open(a, fake);
   await b.evaluate(() => (window as unknown as Window).c.erase());
   const erased = () => a.evaluate(() => (window as unknown as Window).events.some((e) => e.type === "stopped" && e.error.code === "erased"));
-  await eventually("stopped", erased, true);
+  await eventually(erased, true, "stopped");
 }));
 
 test("a device that can not be opened can be erased", inTabs(1, async (fake, page) => {
@@ -440,7 +423,7 @@ test("a device that can not be opened can be erased", inTabs(1, async (fake, pag
   assert.equal(code, "store_broken");
   await open(page, fake);
   await welcome(fake);
-  await eventually("online", () => status(page), "online");
+  await eventually(() => status(page), "online", "online");
 }));
 
 test("without locks each tab is a device of its own, in memory", inTabs(1, async (fake, page) => {
@@ -459,7 +442,7 @@ test("10,000 conversations open at once", inTabs(1, async (fake, page) => {
     const r = await s.request();
     s.reply(r, s.page(Array.from({ length: 200 }, (_, i) => state({ n: n + i + 1, title: "x".repeat(30), active: (n + i + 1) * 1e6 })), { more: n < 9_800 }));
   }
-  await eventually("online", () => status(page), "online");
+  await eventually(() => status(page), "online", "online");
   await page.close();
   const again = await tab();
   await open(again, fake);
@@ -481,7 +464,7 @@ test("where IndexedDB is forbidden, the device is in memory, and says so", inTab
   });
   await open(page, fake);
   await welcome(fake);
-  await eventually("online", () => status(page), "online");
+  await eventually(() => status(page), "online", "online");
   assert.equal(await page.evaluate(() => (window as unknown as Window).c.durable), false);
 }));
 

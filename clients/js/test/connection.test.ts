@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryStore, ParleyError, StoreError, type Client } from "../src/index.js";
 import { ownerOf, storeName } from "../src/owner.js";
-import { Fake, message, next, record, room, sent, sleep, state, textsOf, tokenOf, until, withFake } from "./fake.js";
+import { Fake, message, next, record, room, sent, sleep, state, textsOf, tokenOf, withFake } from "./fake.js";
+import { until } from "./wait.js";
 
 const statuses = (c: Client): string[] => {
   const all: string[] = [];
@@ -269,7 +270,8 @@ test("a client closes though its app never gives it a token", withFake(async (fa
   await until("online", () => c.connection.status === "online");
   s.cut();
   await until("asked", () => tokens.length === 0);
-  await Promise.race([c.close(), sleep(10_000).then(() => assert.fail("it does not close"))]);
+  let closed = false;
+  await Promise.all([c.close().then(() => (closed = true)), until("closed", () => closed)]);
 }));
 
 test("a server that is silent for two heartbeats is given up", withFake(async (fake) => {

@@ -5,9 +5,10 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import type { Progress } from "../src/index.js";
-import { agree, Device, eventually, messages, shown, until } from "./encrypted.js";
+import { agree, Device, messages, shown } from "./encrypted.js";
 import { sleep } from "./fake.js";
 import { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));

@@ -8,10 +8,10 @@ import type { CallError, Conversation, ConversationChanges, Event, FileProgress,
 import { dateFields } from "../src/embedded/values.js";
 import type { Account } from "../src/encryption-api.js";
 import type { LocalFile, PushNotification } from "../src/host/host.js";
-import { sleep, until } from "./fake.js";
 import { checkOutput, loadModel, type Model } from "./model.js";
 import { Parley } from "./parley.js";
 import { ReferenceHost, type Pending } from "./reference-host.js";
+import { until } from "./wait.js";
 
 let server: Parley;
 let model: Model;
@@ -42,15 +42,6 @@ async function online(t: TestContext, user: string, kind?: Kind, options: object
   return host;
 }
 
-/** Repeats a read until it gives a value. */
-async function eventually<T>(read: () => Promise<T | undefined | false>): Promise<T> {
-  for (const end = performance.now() + 120_000; ; await sleep(10)) {
-    const value = await read();
-    if (value) return value;
-    assert.ok(performance.now() < end, `timed out: ${String(read)}`);
-  }
-}
-
 /** Takes the items of a stream until one is wanted. */
 async function take<T>(stream: Pending<T>, wanted: (item: T) => boolean): Promise<T> {
   for (;;) {
@@ -62,7 +53,7 @@ async function take<T>(stream: Pending<T>, wanted: (item: T) => boolean): Promis
 }
 
 const messagesOf = (host: ReferenceHost, id: string, count: number) =>
-  eventually(async () => {
+  until(`${count} messages`, async () => {
     const page = await host.call<Page>("history", id).catch(() => undefined);
     const messages = page?.items.filter((i): i is Message => i.type === "message" && i.kind !== "system" && !i.unreadable) ?? [];
     return messages.length >= count && messages;
@@ -83,13 +74,13 @@ test("text, bytes, dates and metadata cross unchanged", async (t) => {
 
   const later = Date.now() + 3_600_000;
   await bob.call("mute", id, later);
-  await eventually(async () => +(await bob.call<Conversation>("conversation", id)).mutedUntil! === later);
+  await until("muted", async () => +(await bob.call<Conversation>("conversation", id)).mutedUntil! === later);
   await bob.call("markRead", id, 1);
   const ticks = JSON.stringify([
     { from: 1, to: 1, tick: "read" },
     { from: 2, to: 2, tick: "delivered" },
   ]);
-  await eventually(async () => JSON.stringify((await ann.call<Conversation>("conversation", id)).ticks) === ticks);
+  await until("the ticks", async () => JSON.stringify((await ann.call<Conversation>("conversation", id)).ticks) === ticks);
 });
 
 test("streams merge what a slow consumer has not taken, and end with the client", async (t) => {
@@ -150,14 +141,14 @@ test("search pages by cursor, and a streamed reply can be stopped", async (t) =>
   await eve.call("replyAppend", reply, ".");
   assert.equal(await stopped, true);
   await eve.call("replyFinish", reply);
-  await eventually(async () => (await messagesOf(fay, id, 3))[2]!.text === "so far.");
+  await until("the partial reply", async () => (await messagesOf(fay, id, 3))[2]!.text === "so far.");
   await assert.rejects(eve.call("replyAppend", reply, "more"), { code: "too_late" });
 });
 
 test("encrypted attachments and linking work with both kinds of MLS", async (t) => {
   const [gus, hal] = await Promise.all([online(t, "gus", "wasm"), online(t, "hal", "native")]);
   const { id } = await gus.call<Conversation>("createGroup", "secret", ["hal"], { encrypted: true });
-  await eventually(() =>
+  await until("joined", () =>
     hal.call<{ joined: boolean }>("encryption.status", id).then(
       (s) => s.joined,
       () => false,
@@ -296,7 +287,7 @@ test("the other methods return what the model says", async (t) => {
     ["conversations"],
   ];
   for (const call of calls) await lea.call(...call);
-  await eventually(async () => !(await lea.call<Conversation>("conversation", id)).metadata);
+  await until("the metadata is removed", async () => !(await lea.call<Conversation>("conversation", id)).metadata);
 
   // A client that cannot connect reports when it tries again.
   lea.ops.socketOpen = ({ socket }) => lea.input({ type: "socketClosed", socket, code: 1006, reason: "no route" });

@@ -1,33 +1,14 @@
 // Devices with the encryption layer, for tests against a real server.
-import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { isDeepStrictEqual } from "node:util";
 import WebSocket from "ws";
 import { encryption, MemoryEncryptionStore, type EncryptionStore } from "../src/encryption.js";
 import { MemoryStore, type Client, type Message, type Options, type WebSocketConstructor } from "../src/index.js";
 import { decode, encode, join } from "../src/wire/codec.js";
 import type * as wire from "../src/wire/schema.js";
-import { sleep, until as within } from "./fake.js";
 import type { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
 
 export const wasm = new WebAssembly.Module(readFileSync(process.env.PARLEY_JS + "../../internal/mls/mls.wasm"));
-
-/** How long a test waits. A client can pause for 30 seconds before it tries again. */
-export const late = 120_000;
-
-export const until = (what: string, is: () => boolean): Promise<void> => within(what, is, late);
-
-/** Waits until a value is as expected. */
-export async function eventually<T>(get: () => Promise<T> | T, want: T): Promise<void> {
-  for (const end = performance.now() + late; performance.now() < end; await sleep(10)) {
-    try {
-      if (isDeepStrictEqual(await get(), want)) return; // a failed assertion would format a diff each time
-    } catch {
-      // The last attempt reports it.
-    }
-  }
-  assert.deepEqual(await get(), want);
-}
 
 /** Waits until devices are in the same epoch of a group. */
 export async function agree(id: string, ...all: Device[]): Promise<void> {

@@ -4,18 +4,17 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { chromium, type Page } from "playwright-core";
 import type { Client } from "../src/index.js";
-import { Device, eventually, late, shown } from "./encrypted.js";
+import { launchOptions } from "./chromium.js";
+import { Device, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
+import { eventually, late } from "./wait.js";
 
 declare const c: Client;
 
 test("a follower tab encrypts, takes over from the leader, and erases the keys", async (t) => {
   const parley = await Parley.start();
   t.after(() => parley.stop());
-  const browser = await chromium.launch({
-    executablePath: process.env.CHROMIUM ?? "/usr/bin/chromium",
-    args: ["--no-sandbox", "--disable-gpu", "--disable-background-networking", "--disable-features=LocalNetworkAccessChecks"],
-  });
+  const browser = await chromium.launch(launchOptions("--disable-features=LocalNetworkAccessChecks"));
   t.after(() => browser.close());
   const context = await browser.newContext();
   context.setDefaultTimeout(late);

@@ -7,8 +7,9 @@ import type { Message } from "../src/index.js";
 import { fromHex, randomHex } from "../src/wire/bytes.js";
 import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
-import { agree, Device, eventually, messages, shown, until, wasm } from "./encrypted.js";
+import { agree, Device, messages, shown, wasm } from "./encrypted.js";
 import { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));

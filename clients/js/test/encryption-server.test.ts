@@ -4,8 +4,9 @@ import { after, before, test } from "node:test";
 import { fromHex } from "../src/wire/bytes.js";
 import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
-import { agree, Device, eventually, shown, until } from "./encrypted.js";
+import { agree, Device, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));

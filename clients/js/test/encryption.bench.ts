@@ -19,9 +19,10 @@ import { Client } from "../src/index.js";
 import { randomHex } from "../src/wire/bytes.js";
 import { decodeServer, encodeRequest } from "../src/wire/codec.js";
 import { wasm } from "./encrypted.js";
-import { until, webSocket } from "./fake.js";
+import { webSocket } from "./fake.js";
 import { benchLink } from "./link.bench.js";
 import { Parley } from "./parley.js";
+import { until } from "./wait.js";
 
 const users = Array.from({ length: Number(process.argv[2] ?? 500) }, (_, i) => `u${i}`);
 /** In milliseconds. The server combines pushes to a large group that are less than 20 ms apart. */

@@ -2,16 +2,15 @@
 import assert from "node:assert/strict";
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { test } from "node:test";
 import { chromium, type Page } from "playwright-core";
+import { launchOptions } from "./chromium.js";
 import { build, freePort } from "./parley.js";
+import { late } from "./wait.js";
 
 const root = `${process.env.PARLEY_JS}../../`;
-const shell = "/usr/bin/chromium-headless-shell"; // needs less CPU than full Chromium
-const executablePath = process.env.CHROMIUM ?? (existsSync(shell) ? shell : "/usr/bin/chromium");
-const args = ["--no-sandbox", "--disable-gpu", "--disable-software-rasterizer", "--disable-background-networking"];
 
 /** Returns a directory that looks like the repository after `make build js`. */
 function checkout(): string {
@@ -64,10 +63,10 @@ await test("the order chat example", async (t) => {
   const urls = [...readme.matchAll(/Open <(.*?)>/g)].map((m) => m[1]!);
   assert.deepEqual([children.length, urls.length], [2, 3]);
 
-  const browser = await chromium.launch({ executablePath, args });
+  const browser = await chromium.launch(launchOptions());
   t.after(() => browser.close());
   const context = await browser.newContext();
-  context.setDefaultTimeout(90_000);
+  context.setDefaultTimeout(late);
   const open = async (url: string) => {
     const page = await context.newPage();
     await page.goto(url);

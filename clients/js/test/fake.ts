@@ -6,6 +6,7 @@ import { Client, MemoryStore, type AnyEvent, type EventName, type Events, type O
 import { fromHex } from "../src/wire/bytes.js";
 import { decode, encode, join, type Init, type Subprotocol } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
+import { late, until } from "./wait.js";
 
 export const webSocket = WebSocket as unknown as WebSocketConstructor;
 
@@ -19,16 +20,8 @@ export async function sleep(ms: number): Promise<void> {
   for (let left = ms; left >= 0; left -= 5) await new Promise((resolve) => setTimeout(resolve, Math.min(left, 5)));
 }
 
-/** How long a test waits for what must come. */
-const late = 30_000;
-
 /** The nth conversation of a test. */
 export const room = (n = 1): string => n.toString(16).padStart(32, "0");
-
-/** What something is about to be. */
-export async function until(what: string, is: () => boolean, ms = late): Promise<void> {
-  for (const end = performance.now() + ms; !is(); await sleep(2)) assert.ok(performance.now() < end, `${what}: not within ${ms} ms`);
-}
 
 /** The next event of a name that a test is content with. */
 export function next<N extends EventName>(c: Client, name: N, is: (e: Events[N]) => boolean = () => true, ms = late): Promise<Events[N]> {

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Message } from "../src/index.js";
-import { Device, eventually, messages, until } from "./encrypted.js";
+import { Device, messages } from "./encrypted.js";
 import { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
 
 let parley: Parley;
 let ann: Device, bob: Device;

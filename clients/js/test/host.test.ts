@@ -11,9 +11,10 @@ import { fileUrlOf, pathOf, ServerAddress } from "../src/host/addresses.js";
 import { safeType } from "../src/host/file-types.js";
 import type { Host, HostFiles } from "../src/host/index.js";
 import type { Client, Message } from "../src/index.js";
-import { Device, eventually, messages, shown, until } from "./encrypted.js";
+import { Device, messages, shown } from "./encrypted.js";
 import { bareSdk, host, Phones, type Phone } from "./hosted.js";
 import { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
 
 let parley: Parley;
 let phones: Phones;

@@ -5,9 +5,9 @@ import { DatabaseSync } from "@photostructure/sqlite";
 import { build } from "esbuild";
 import type { Host, HostClient, HostOptions } from "../src/host/index.js";
 import { nodeHost } from "../src/host/node.js";
-import { until } from "./encrypted.js";
 import { webSocket } from "./fake.js";
 import type { Parley } from "./parley.js";
+import { until } from "./wait.js";
 
 const here = process.env.PARLEY_JS!;
 const missing = [

@@ -7,8 +7,9 @@ import { runInNewContext } from "node:vm";
 import { FileEncryptionStore } from "../src/encryption-node.js";
 import { encryption } from "../src/encryption.js";
 import type { Client, Progress } from "../src/index.js";
-import { until, wasm } from "./encrypted.js";
+import { wasm } from "./encrypted.js";
 import { Parley } from "./parley.js";
+import { until } from "./wait.js";
 
 const burst = 100;
 

@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { ParleyError, type AnyEvent } from "../src/index.js";
 import { fromHex, toHex } from "../src/wire/bytes.js";
 import * as wire from "../src/wire/schema.js";
-import { message, next, record, room, sent, sleep, state, until, withFake } from "./fake.js";
+import { message, next, record, room, sent, sleep, state, withFake } from "./fake.js";
+import { until } from "./wait.js";
 
 const typing = (events: readonly AnyEvent[]): string[] => events.flatMap((e) => (e.type === "typing" ? [`${e.user} ${e.active}`] : []));
 

@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryStore, ParleyError, StoreError, type Changes, type Draft, type DraftRecord, type MessageRecord } from "../src/index.js";
 import { fromHex } from "../src/wire/bytes.js";
-import { message, next, record, refuse, room, sent, sleep, state, textsOf, until, withFake } from "./fake.js";
+import { message, next, record, refuse, room, sent, sleep, state, textsOf, withFake } from "./fake.js";
+import { until } from "./wait.js";
 
 const statuses = (all: readonly Draft[]): string[] => all.map((d) => `${d.text} ${d.status}`);
 

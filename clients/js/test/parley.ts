@@ -6,7 +6,8 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
 import { Client, type Options } from "../src/index.js";
-import { sleep, until, webSocket } from "./fake.js";
+import { webSocket } from "./fake.js";
+import { until } from "./wait.js";
 
 const root = process.env.PARLEY_JS + "../../";
 
@@ -74,14 +75,14 @@ export class Parley {
   /** Calls the admin API, and returns the response's body. */
   async admin(method: string, path: string, body?: unknown): Promise<Record<string, unknown>> {
     this.key ??= execFileSync(this.binary, ["key", "create", "test", "--scope", "users,conversations,read", "--data", this.dir + "/data"], { encoding: "utf8", stdio: "pipe" }).trim();
-    for (const end = performance.now() + 30_000; ; await sleep(50)) {
-      const headers = { Authorization: `Bearer ${this.key}`, "Content-Type": "application/json" };
+    const headers = { Authorization: `Bearer ${this.key}`, "Content-Type": "application/json" };
+    const { ok, text } = await until("the new key takes effect", async () => {
       const r = await fetch(`http://${this.address}/v1/admin/${path}`, { method, headers, body: JSON.stringify(body) });
       const text = await r.text();
-      if (r.status === 401 && performance.now() < end) continue; // a new key takes effect within a second
-      assert.ok(r.ok, text);
-      return JSON.parse(text || "{}") as Record<string, unknown>;
-    }
+      return r.status !== 401 && { ok: r.ok, text };
+    });
+    assert.ok(ok, text);
+    return JSON.parse(text || "{}") as Record<string, unknown>;
   }
 
   async open(user: string, o: Partial<Options> = {}): Promise<Client> {

@@ -6,10 +6,11 @@ import WebSocket from "ws";
 import * as sdk from "../src/host/index.js";
 import { ParleyError, toUuid, type Client, type WebSocketConstructor } from "../src/index.js";
 import { decode } from "../src/wire/codec.js";
-import { Device, eventually, late, shown, until } from "./encrypted.js";
+import { Device, shown } from "./encrypted.js";
 import { host, Phones } from "./hosted.js";
 import { Parley, texts } from "./parley.js";
 import { startPushServices, type PushServices } from "./push-services.js";
+import { eventually, late, until } from "./wait.js";
 
 let services: PushServices;
 let parley: Parley;

@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { Parley } from "./parley.js";
+import { timeout } from "./wait.js";
 
 const run = promisify(execFile);
 const sdk = process.env.PARLEY_JS ?? "";
@@ -30,7 +31,7 @@ await test("the quick start's JavaScript example", async () => {
       NODE_OPTIONS: "WebSocket" in globalThis ? "" : "--experimental-websocket",
       npm_config_offline: "true",
     };
-    const { stdout } = await run("sh", ["-euc", blocks("sh")], { cwd: parley.dir, env, timeout: 240_000 });
+    const { stdout } = await run("sh", ["-euc", blocks("sh")], { cwd: parley.dir, env, timeout: timeout(240_000) });
     assert.equal(stdout, blocks("text"));
   } finally {
     await parley.stop();

@@ -5,7 +5,8 @@ import { MemoryStore, ParleyError, type AnyEvent, type Client, type HistoryQuery
 import { fromHex } from "../src/wire/bytes.js";
 import type { Init } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
-import { message, next, pageOf, record, refuse, room, sent, sleep, state, textsOf, until, withFake, type FakeConnection } from "./fake.js";
+import { message, next, pageOf, record, refuse, room, sent, sleep, state, textsOf, withFake, type FakeConnection } from "./fake.js";
+import { until } from "./wait.js";
 
 const seqs = (items: readonly Item[]): (number | string)[] => items.map((i) => (i.type === "message" ? i.seq : `${i.from}-${i.to}`));
 const told = (events: readonly AnyEvent[]): (number | string)[] => events.flatMap((e) => (e.type === "messages" ? seqs(e.items) : []));
@@ -468,7 +469,7 @@ test("10,000 conversations: the list is the same until something changes, and so
     const r = await s.request();
     s.reply(r, s.page(Array.from({ length: 200 }, (_, i) => state({ n: n + i + 1, active: (n + i + 1) * 1_000_000 })), { more: n < 9_800 }));
   }
-  await until("online", () => c.connection.status === "online", 60_000);
+  await until("online", () => c.connection.status === "online");
   const list = c.conversations();
   assert.equal(list.length, 10_000);
   assert.equal(list[0]!.id, room(10_000));

@@ -6,9 +6,10 @@ import { Mls } from "../src/encryption/mls.js";
 import { MemoryStore } from "../src/index.js";
 import { marshal, unmarshal } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
-import { agree, Device, eventually, messages, until, wasm } from "./encrypted.js";
+import { agree, Device, messages, wasm } from "./encrypted.js";
 import { record } from "./fake.js";
 import { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));

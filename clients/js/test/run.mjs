@@ -25,5 +25,6 @@ await build({
   define: { "process.env.PARLEY_JS": JSON.stringify(fileURLToPath(new URL("..", import.meta.url))) },
 });
 const files = names.map((n) => out + n.replace(/\.ts$/, ".mjs"));
-const run = spawnSync(process.execPath, ["--enable-source-maps", "--test", "--test-concurrency=4", "--test-timeout=900000", "--test-reporter=spec", ...flags, ...files], { stdio: "inherit" });
+const limit = Math.ceil(900_000 * Number(process.env.PARLEY_TIMEOUT_FACTOR || 1)); // for each file
+const run = spawnSync(process.execPath, ["--enable-source-maps", "--test", "--test-concurrency=4", `--test-timeout=${limit}`, "--test-reporter=spec", ...flags, ...files], { stdio: "inherit" });
 process.exitCode = run.status ?? 1;

@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { MemoryStore, type SearchCursor, type SearchOptions } from "../src/index.js";
 import { fromHex } from "../src/wire/bytes.js";
-import { Device, eventually, messages, until } from "./encrypted.js";
+import { Device, messages } from "./encrypted.js";
 import { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));

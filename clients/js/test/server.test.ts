@@ -3,8 +3,9 @@ import assert from "node:assert/strict";
 import { createECDH } from "node:crypto";
 import { after, before, test } from "node:test";
 import { MemoryStore, ParleyError } from "../src/index.js";
-import { next, record, sleep, until } from "./fake.js";
+import { next, record, sleep } from "./fake.js";
 import { Parley, texts } from "./parley.js";
+import { eventually, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));
@@ -131,8 +132,7 @@ test("messages are edited, deleted and reacted to, on devices that are there and
     const want = "first 2true,deleted,-,four";
     const back = await parley.online(bob.user, { subprotocol, store });
     for (const c of [bob, back]) {
-      for (const end = Date.now() + 30_000; (await shows(c)).join() !== want && Date.now() < end; ) await sleep(20);
-      assert.equal((await shows(c)).join(), want);
+      await eventually(async () => (await shows(c)).join(), want);
       await until("counted", () => c.conversation(id)!.unread === 1 && c.conversation(id)!.mentions === 1);
     }
     assert.deepEqual((await bob.edits(id, 1)).map((e) => e.text), ["one", "first"]);

@@ -5,9 +5,10 @@ import { after, before, test } from "node:test";
 import { encryption } from "../src/encryption.js";
 import type { Client, Options } from "../src/index.js";
 import { nodeStore } from "../src/sqlite-node.js";
-import { agree, Device, eventually, messages, shown, until, wasm } from "./encrypted.js";
+import { agree, Device, messages, shown, wasm } from "./encrypted.js";
 import { Parley, texts } from "./parley.js";
 import { database, detached, noNetwork } from "./sqlite.js";
+import { eventually, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));

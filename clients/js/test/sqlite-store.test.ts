@@ -10,9 +10,10 @@ import { MemoryStore, StoreError, type AmendmentRecord, type MessageRecord, type
 import { nodeSqlite, nodeStore } from "../src/sqlite-node.js";
 import { SqliteEncryptionStore, SqliteStore, type SqliteOptions } from "../src/sqlite.js";
 import { textOf, utf8 } from "../src/wire/bytes.js";
-import { eventually, wasm } from "./encrypted.js";
+import { wasm } from "./encrypted.js";
 import { room, tokenOf } from "./fake.js";
 import { changes, database, detached, draft, fill, message, meta, onDisk, openOffline, strictDriver, type Hooks } from "./sqlite.js";
+import { eventually } from "./wait.js";
 
 const root = mkdtempSync(tmpdir() + "/parley-js-");
 after(() => rmSync(root, { recursive: true }));

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Client, Message } from "../src/index.js";
-import { Device, eventually, shown, until } from "./encrypted.js";
+import { Device, shown } from "./encrypted.js";
 import { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
 
 let parley: Parley;
 before(async () => (parley = await Parley.start()));

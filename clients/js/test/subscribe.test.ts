@@ -4,7 +4,8 @@ import { test } from "node:test";
 import { normalizeId, sameId, toUuid, type ConversationEvent } from "../src/index.js";
 import { ownerOf } from "../src/owner.js";
 import { fromHex } from "../src/wire/bytes.js";
-import { message, room, state, until, withFake } from "./fake.js";
+import { message, room, state, withFake } from "./fake.js";
+import { until } from "./wait.js";
 
 test("IDs convert and compare in either spelling", () => {
   const [uuid, plain] = ["0b5e7c1a-33f0-4d2e-9a41-7f6c5d4e3b2a", "0b5e7c1a33f04d2e9a417f6c5d4e3b2a"];

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryStore } from "../src/index.js";
 import { Tabs } from "../src/tabs.js";
-import { tokenOf, until, webSocket, withFake } from "./fake.js";
+import { tokenOf, webSocket, withFake } from "./fake.js";
+import { late, until } from "./wait.js";
 
 type Held = () => unknown;
 
@@ -33,10 +34,10 @@ test("a tab that is only looked at does not stay behind a leader that is frozen"
     told: { replace: () => {}, apply: () => {}, events: () => {} },
   });
   try {
-    await until("asked now and then", () => calls === 2, 30_000 * speed);
+    await until("asked now and then", () => calls === 2, late * speed);
     assert.equal(tab.leader, false);
     frozen = true;
-    await until("leads", () => tab.leader, 30_000 * speed);
+    await until("leads", () => tab.leader, late * speed);
   } finally {
     await tab.close();
     leader.close();

@@ -6,7 +6,8 @@ import { noChanges } from "../src/store.js";
 import { fromHex, toHex } from "../src/wire/bytes.js";
 import { decode } from "../src/wire/codec.js";
 import * as wire from "../src/wire/schema.js";
-import { message, next, refuse, room, sent, state, until, withFake } from "./fake.js";
+import { message, next, refuse, room, sent, state, withFake } from "./fake.js";
+import { until } from "./wait.js";
 
 const uuid = "3f2b8c1e-5a47-4d09-9b6e-0123456789ab";
 const plain = uuid.replaceAll("-", "");

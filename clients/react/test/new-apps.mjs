@@ -6,9 +6,10 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import assert from "node:assert/strict";
-import { begin, launch, mark, open, until, write } from "../../../web/test/browser.mjs";
+import { begin, launch, mark, open, write } from "../../../web/test/browser.mjs";
 import { binary, startServer } from "../../../web/test/server.mjs";
 import { at, visit } from "./site.mjs";
+import { until } from "../../../web/test/wait.mjs";
 
 const example = at("../../../examples/react-app");
 const tarballs = readdirSync(at("../../../dist"))

@@ -8,9 +8,10 @@ import postcss from "postcss";
 import { chatToken } from "../../../examples/react-app/token.js";
 import { helpDesk } from "../../../examples/support-inbox/backend.js";
 import { violations } from "../../../web/test/axe.mjs";
-import { begin, bubble, launch, long, mark, message, open, photo, row, texts, until, write } from "../../../web/test/browser.mjs";
+import { begin, bubble, launch, long, mark, message, open, photo, row, texts, write } from "../../../web/test/browser.mjs";
 import { binary } from "../../../web/test/server.mjs";
 import { at, bundle, startSite, visit } from "./site.mjs";
+import { timeout, until } from "../../../web/test/wait.mjs";
 
 let site,
   browser,
@@ -294,7 +295,7 @@ describe("in an app's page", () => {
         assert.ok(messages <= 200 && elements <= 3_000, `${messages} messages in ${elements} elements`);
         return first <= count - (long ? 2_000 : 250);
       },
-      600_000,
+      timeout(600_000),
     );
   });
 

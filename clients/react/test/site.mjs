@@ -74,7 +74,6 @@ export async function visit(browser, url, options = {}) {
     reducedMotion: "reduce",
     ...options,
   });
-  context.setDefaultTimeout(Number(process.env.STEP_TIMEOUT ?? 90_000));
   const device = new Device(context, { url: new URL(url).origin });
   device.page = await device.tab(url.slice(device.server.url.length + 1));
   return device;
