@@ -230,12 +230,14 @@ test("devices are listed, and one that is shut out stops", async () => {
 
 test("a token that ends while connected is replaced; what waits is sent", async () => {
   let asked = 0;
+  const began = performance.now();
   const ann = await parley.online("ann-expires", { token: () => (asked++, parley.token("ann-expires", "3s")) });
   const bob = await parley.online("bob-expires");
   const { id } = await ann.createDirect(bob.user);
   for (let i = 0; i < 40; i++, await sleep(100)) await ann.send(id, String(i));
   await until("all sent", () => ann.drafts(id).length === 0);
-  assert.ok(asked >= 2 && asked <= 20, String(asked));
+  const seconds = (performance.now() - began) / 1_000; // a slow machine uses up more tokens
+  assert.ok(asked >= 2 && asked <= 16 + seconds, `${asked} in ${seconds} s`);
   await until("all there", () => bob.conversation(id)?.last === 40);
   assert.deepEqual(await texts(bob, id), Array.from({ length: 40 }, (_, i) => String(i)));
 });
