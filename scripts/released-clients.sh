@@ -70,11 +70,8 @@ build() {
 encryption() (
 	unset PARLEY_SHARDS PARLEY_NODES
 	echo "Both SDKs of $version with encryption:"
-	if [ "$version" = 0.1.0 ]; then
-		cp internal/test/e2eetest/testdata/released/main.go "$dir/cmd/device.go"
-		go build -C "$dir" -o device cmd/device.go &&
-			RELEASED_CLIENTS_DIR=$dir go test -vet=off -count=1 -run '^TestReleasedClients$' ./internal/test/e2eetest
-	else
+	PARLEY_LONG=1 go test -vet=off -count=1 -run "^TestReleasedClients$/^$version$" ./internal/test/e2eetest || exit
+	if [ "$version" != 0.1.0 ]; then
 		scripts/tools.sh versitygw || exit
 		# The skipped tests have other clients than the released SDKs.
 		PATH=$PWD/bin:$PATH go test -C "$(dirname "$(scenario_package)")/e2eetest" -vet=off -count=1 -timeout 30m \

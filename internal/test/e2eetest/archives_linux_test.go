@@ -20,11 +20,11 @@ const ageHeader = "age-encryption.org/v1\n"
 // the age command finds the markers in the backup, and returns the secrets in the codes as further markers.
 func (d *deployment) leaveArchives(v *device, markers []marker) []marker {
 	var recovery, link string
-	v.do(command{Op: "enableBackup"}, &recovery)
+	v.do(&recovery, "encryption.enableBackup")
 	fresh := d.signIn(v.user + " go")[0]
-	fresh.do(command{Op: "linkCode"}, &link)
+	fresh.do(&link, "encryption.linkCode")
 	fresh.stop()
-	v.do(command{Op: "link", Text: link}, nil)
+	v.do(nil, "encryption.link", link)
 
 	identity, file := recovery[strings.Index(recovery, "AGE-SECRET-KEY-1"):], filepath.Join(d.t.TempDir(), "identity")
 	must(d.t, os.WriteFile(file, []byte(identity+"\n"), 0o600))
@@ -69,9 +69,10 @@ func (d *deployment) resendMarkers(authors []*device) (markers []marker) {
 	dan := d.signIn("dan go")[0]
 	for i, v := range authors {
 		await(d.t, func() error {
-			return unless(slices.ContainsFunc(v.resendRequests(c), func(r resendRequest) bool { return r.User == "dan" }), "%s has no request", v.name)
+			asked := slices.ContainsFunc(v.resendRequests(c), func(r resendRequest) bool { return r.User == "dan" })
+			return unless(asked, "%s has no request", v.name)
 		})
-		v.do(command{Op: "approveResend", Conversation: c, Text: "dan"}, nil)
+		v.do(nil, "encryption.approveResend", c, "dan")
 		dan.awaitText(c, markers[i].text)
 	}
 	dan.stop()

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"github.com/parleychat/parley/internal/test/server"
@@ -20,7 +19,6 @@ type terminal struct {
 func (d *deployment) chat(user string, flags ...string) *terminal {
 	args := append([]string{"chat", "--as", user, "--url", d.newNetwork().url}, flags...)
 	k := &terminal{t: d.t, Process: &server.Process{Name: fmt.Sprint(user, "-chat-", d.devices), Args: args}}
-	k.Env = []string{"XDG_CACHE_HOME=" + filepath.Join(programs, "cache")}
 	k.Prepare = func(cmd *exec.Cmd) {
 		var err error
 		k.input, err = cmd.StdinPipe()

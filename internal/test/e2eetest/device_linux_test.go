@@ -1,11 +1,8 @@
 package e2eetest
 
 import (
-	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,95 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/parleychat/parley/internal/child"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
-// command is a line of a device's input.
-type command struct {
-	ID           int      `json:"id"`
-	Op           string   `json:"op"`
-	URL          string   `json:"url,omitempty"`
-	Token        string   `json:"token,omitempty"`
-	Device       id       `json:"device,omitzero"` // for open, in Go only: claim this ID
-	Conversation id       `json:"conversation,omitzero"`
-	Users        []string `json:"users,omitempty"` // members, or mentions
-	Peer         string   `json:"peer,omitempty"`
-	Forwarded    bool     `json:"forwarded,omitempty"`
-	Encrypted    bool     `json:"encrypted,omitempty"`
-	Seq          uint64   `json:"seq,omitempty"`  // for send: the message that it answers
-	Text         string   `json:"text,omitempty"` // with File, its name
-	Metadata     string   `json:"metadata,omitempty"`
-	File         string   `json:"file,omitempty"`
-	Data         []byte   `json:"data,omitempty"`
-	Tree         []byte   `json:"tree,omitempty"`
-}
-
-// line is a line of a device's output: a reply if it has an ID, and otherwise an event.
-type line struct {
-	ID             int
-	Result         json.RawMessage `json:",omitempty"`
-	Error, Stopped string
-	Received       []message
-	Amended        []message
-}
-
-type message struct {
-	Conversation                           id `json:",omitzero"`
-	Seq, ReplyTo                           uint64
-	From, Text, Metadata, File, Unreadable string
-	Kind, FileError                        string
-	System, Deleted, Waiting               bool
-	Own, Forwarded                         bool
-	Files                                  int
-	Mentions                               []string
-	Reactions                              map[string]string // by user
-	OwnReaction                            string
-}
-
-// readable reports whether the device shows content that a user has sent.
-func (m message) readable() bool { return !m.System && !m.Deleted && m.Unreadable == "" }
-
-type status struct {
-	Member, Encrypted         bool
-	Last, Unread, Read, Epoch uint64
-	Authenticator             string
-	Notices                   []string
-	Unverified                []id // devices
-	Strangers                 int  // devices of users who are not members
-	Queued                    int
-	Failed                    map[string]string // the error code by text
-}
-
-type safety struct {
-	Number   string
-	Verified bool
-}
-
-type account struct {
-	State           string
-	CanLink, Backup bool
-}
-
-// receipt is what a device shows about the readers of one of its user's messages.
-type receipt struct {
-	Text   string
-	Read   bool // by all
-	ReadBy []string
-}
-
-type resendRequest struct {
-	User   string
-	Device id
-	Seqs   []uint64
-}
-
-type record struct {
-	Scope id
-	Key   string
-	Value []byte
-}
-
-// platform is what a device runs on.
+// platform is what a device runs on. With a release's SDK, it is like "go@0.2.0".
 type platform string
 
 const (
@@ -113,17 +25,28 @@ const (
 	tsMLS    platform = "ts-mls"
 )
 
-var errKilled = errors.New("the device has exited")
+func (p platform) of(release string) platform { return p + platform("@"+release) }
 
-// process is one run of a device's program.
-type process struct {
-	cmd   *exec.Cmd
-	input io.WriteCloser
-	ended chan struct{} // closed once its output is read
-
-	mu      sync.Mutex // guards below
-	replies []chan line
+// actor returns the command that runs a device.
+func (p platform) actor() *exec.Cmd {
+	kind, release, _ := strings.Cut(string(p), "@")
+	goActor, modules := filepath.Join(programs, "goactor"), filepath.Join(programs, "sdk")
+	if release != "" {
+		goActor, modules = releasedGoActor(release), filepath.Join(releaseDir(release), "clients/js/dist")
+	}
+	switch platform(kind) {
+	case goSDK:
+		return exec.Command(goActor)
+	case nodeJS:
+		return exec.Command("node", filepath.Join(root, "clients/conformance/package-actor.mjs"), modules)
+	case chromium:
+		return exec.Command("node", filepath.Join(root, "clients/conformance/browser-actor.mjs"), modules)
+	}
+	return exec.Command("node", "js/ts-mls.mjs")
 }
+
+// reconnectAfter replaces the backoff of the JavaScript SDK, which reaches 30 seconds.
+const reconnectAfter = 300 * time.Millisecond
 
 // device controls a device from the test.
 type device struct {
@@ -135,6 +58,8 @@ type device struct {
 	log      *os.File
 	network  *network
 	token    string
+	options  object // for open, besides the usual ones
+	pageSize int    // of the history
 	id       id
 	key      []byte // public; set by observer.awaitKeys
 
@@ -142,12 +67,13 @@ type device struct {
 	process  *process
 	received []message // from events
 	amended  []message // likewise
+	troubles []failure // likewise
 	revoked  bool      // it is expected to stop
 }
 
 // newDevice starts a device's program, but opens no client.
 func (d *deployment) newDevice(user string, p platform) *device {
-	v := &device{t: d.t, user: user, platform: p, dir: d.t.TempDir(), network: d.newNetwork(), token: d.token(user)}
+	v := &device{t: d.t, user: user, platform: p, dir: d.t.TempDir(), network: d.newNetwork(), token: d.token(user), pageSize: 500}
 	v.name = fmt.Sprintf("%s-%s-%d", user, p, d.devices)
 	v.log = openLog(d.t, v.name)
 	v.launch()
@@ -171,10 +97,31 @@ func (d *deployment) signIn(names ...string) (devices []*device) {
 	return devices
 }
 
-// identify waits until the device is connected, and learns its ID.
+// identify waits until the device is connected and has an account, and learns its ID.
 func (v *device) identify() {
 	v.t.Helper()
-	await(v.t, func() error { return v.try(command{Op: "identify"}, &v.id) })
+	await(v.t, func() error {
+		var devices []struct {
+			ID      id
+			Current bool
+		}
+		if err := v.try(&devices, "devices"); err != nil {
+			return err
+		}
+		for _, d := range devices {
+			if d.Current {
+				v.id = d.ID
+			}
+		}
+		if v.id == (id{}) || strings.HasSuffix(string(v.platform), "@0.2.0") { // which has no accounts
+			return unless(v.id != id{}, "%s is not listed", v.name)
+		}
+		var a account
+		if err := v.try(&a, "encryption.account"); err != nil {
+			return err
+		}
+		return unless(a.State != "none", "%s has no account yet", v.name)
+	})
 }
 
 // mayStop allows the client to stop.
@@ -194,58 +141,42 @@ func (v *device) takeEvents() []message {
 }
 
 func (v *device) launch() {
-	cmd := exec.Command("node", filepath.Join(programs, string(v.platform)+".mjs"), root, v.dir)
-	if v.platform == tsMLS {
-		cmd = exec.Command("node", "js/ts-mls.mjs")
-	} else if slices.Contains(releasedPlatforms, v.platform) {
-		cmd = releasedCommand(v.platform)
-	} else if v.platform == oldNode {
-		cmd = exec.Command("node", filepath.Join(programs, string(oldNode)+".mjs"), oldSources(), v.dir)
-	} else if v.platform == goSDK || v.platform == oldGo {
-		cmd = exec.Command(map[platform]string{goSDK: os.Args[0], oldGo: filepath.Join(programs, string(oldGo))}[v.platform])
-		cmd.Env = append(os.Environ(), deviceVariable+"="+v.dir, "XDG_CACHE_HOME="+filepath.Join(programs, "cache"))
-	}
-	input, err := cmd.StdinPipe()
-	must(v.t, err)
-	output, w, err := os.Pipe()
-	must(v.t, err)
-	cmd.Stdout, cmd.Stderr = w, v.log
-	exited, err := child.Start(cmd)
-	must(v.t, errors.Join(err, w.Close()))
-	p := &process{cmd: cmd, input: input, ended: make(chan struct{})}
-	go func() {
-		v.read(p, output)
-		_ = output.Close() // it was only read
-		<-exited
-		close(p.ended)
-	}()
+	cmd := v.platform.actor()
+	cmd.Stderr = v.log
+	p := startProcess(v.t, cmd, v.token, v.take)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.process = p
 }
 
-func (v *device) read(p *process, output io.Reader) {
-	for lines := json.NewDecoder(output); ; {
-		var l line
-		if lines.Decode(&l) != nil {
-			return // a kill can cut a line short
+func (v *device) take(p *process, e *event) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch e.Type {
+	case "messages":
+		v.received = append(v.received, messagesOf(e.Items)...)
+	case "amended":
+		v.amended = append(v.amended, messagesOf(e.Items)...)
+	case "connection":
+		if e.Connection.Status == "offline" {
+			time.AfterFunc(reconnectAfter, func() { p.start("reconnect") })
 		}
-		if l.ID > 0 {
-			p.mu.Lock()
-			p.replies[l.ID-1] <- l
-			p.mu.Unlock()
-			continue
+	case "trouble":
+		v.troubles = append(v.troubles, e.Error)
+		_, _ = fmt.Fprintln(v.log, "trouble:", e.Error) // only a failed test shows it
+	case "stopped":
+		if !v.revoked {
+			v.t.Errorf("%s stopped: %v", v.name, e.Error)
 		}
-		v.mu.Lock()
-		v.received, v.amended = append(v.received, l.Received...), append(v.amended, l.Amended...)
-		if l.Stopped != "" && !v.revoked {
-			v.t.Errorf("%s stopped: %s", v.name, l.Stopped)
-		}
-		v.mu.Unlock()
 	}
 }
 
-func (v *device) open() { v.do(command{Op: "open", URL: v.network.url, Token: v.token}, nil) }
+func (v *device) open() {
+	v.t.Helper()
+	options := object{"url": v.network.url, "directory": v.dir, "encryption": true, "closeWaitMs": 1}
+	maps.Copy(options, v.options)
+	v.do(nil, "open", options)
+}
 
 // stop kills the device with SIGKILL. Chromium is asked to exit, so that it deletes its profile.
 func (v *device) stop() {
@@ -253,7 +184,7 @@ func (v *device) stop() {
 		_ = v.process.input.Close() // it may have exited
 		select {
 		case <-v.process.ended:
-		case <-time.After(patience):
+		case <-time.After(testenv.Patience):
 		}
 	}
 	_ = v.process.cmd.Process.Kill() // likewise
@@ -263,106 +194,33 @@ func (v *device) stop() {
 // crash kills the device or closes its page. The next open finds the same stores.
 func (v *device) crash() {
 	if v.platform == chromium {
-		v.do(command{Op: "close"}, nil)
+		v.do(nil, "closePage")
+		v.process.abandon()
 	} else {
 		v.stop()
 		v.launch()
 	}
 }
 
-// start sends a command, and returns a function that waits for its result.
-func (v *device) start(q command) func(result any) error {
+// start calls a method of the actor, and returns a function that waits for its result.
+func (v *device) start(method string, args ...any) (wait func(result any) error) {
 	v.mu.Lock()
 	p := v.process
 	v.mu.Unlock()
-	reply := make(chan line, 1)
-	p.mu.Lock()
-	p.replies = append(p.replies, reply)
-	q.ID = len(p.replies)
-	p.mu.Unlock()
-	err := json.NewEncoder(p.input).Encode(q)
+	reply := p.start(method, args...)
 	return func(result any) error {
-		if err == nil {
-			select {
-			case l := <-reply:
-				if err = unless(l.Error == "", "%s", l.Error); err == nil && result != nil {
-					err = json.Unmarshal([]byte(cmp.Or(string(l.Result), "null")), result)
-				}
-			case <-p.ended:
-				err = errKilled
-			case <-time.After(patience):
-				v.t.Errorf("%s does not answer %+v", v.name, q)
-				err = os.ErrDeadlineExceeded
-			}
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %s: %w", v.name, q.Op, err)
+		if err := reply(result); err != nil {
+			return fmt.Errorf("%s: %s: %w", v.name, method, err)
 		}
 		return nil
 	}
 }
 
-func (v *device) try(q command, result any) error { return v.start(q)(result) }
-
-func (v *device) do(q command, result any) {
-	v.t.Helper()
-	must(v.t, v.try(q, result))
+func (v *device) try(result any, method string, args ...any) error {
+	return v.start(method, args...)(result)
 }
 
-func (v *device) create(encrypted bool, users ...string) (c id) {
-	v.do(command{Op: "create", Users: users, Encrypted: encrypted}, &c)
-	return c
-}
-
-func (v *device) status(c id) (s status) {
+func (v *device) do(result any, method string, args ...any) {
 	v.t.Helper()
-	v.do(command{Op: "status", Conversation: c}, &s)
-	return s
-}
-
-func (v *device) history(c id) (messages []message) {
-	v.t.Helper()
-	await(v.t, func() error { return v.try(command{Op: "history", Conversation: c}, &messages) })
-	return messages
-}
-
-func (v *device) account() (a account) {
-	v.t.Helper()
-	v.do(command{Op: "account"}, &a)
-	return a
-}
-
-func (v *device) safety(c id, user string) (s safety) {
-	v.t.Helper()
-	v.do(command{Op: "safety", Conversation: c, Text: user}, &s)
-	return s
-}
-
-func (v *device) resendRequests(c id) (requests []resendRequest) {
-	v.t.Helper()
-	v.do(command{Op: "resendRequests", Conversation: c}, &requests)
-	return requests
-}
-
-// awaitText waits until the device has a message with the text, and returns it.
-func (v *device) awaitText(c id, text string) (found message) {
-	v.t.Helper()
-	await(v.t, func() error {
-		var messages []message
-		err := v.try(command{Op: "history", Conversation: c}, &messages)
-		for _, found = range messages {
-			if found.Text == text && found.FileError == "" {
-				return nil
-			}
-		}
-		return errors.Join(err, fmt.Errorf("%s lacks %.60q; it has %.60v and %+v", v.name, text, messages, v.status(c)))
-	})
-	return found
-}
-
-// say sends a text, and returns its sequence.
-func (v *device) say(c id, text string) uint64 {
-	v.t.Helper()
-	v.do(command{Op: "send", Conversation: c, Text: text}, nil)
-	return v.awaitText(c, text).Seq
+	must(v.t, v.try(result, method, args...))
 }

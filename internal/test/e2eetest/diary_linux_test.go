@@ -11,7 +11,7 @@ type texts map[string]bool
 
 // letter is a message as the test had it sent.
 type letter struct {
-	command
+	post
 	from *person
 	to   []*person // the members at the time, with the author
 }
@@ -34,9 +34,9 @@ func newDiary() *diary {
 	return &diary{byText: make(map[string]*letter), shown: make(map[string]texts)}
 }
 
-// write returns the command that sends a new message.
-func (d *diary) write(from *person, c id, to []*person, file bool) command {
-	q := command{Op: "send", Conversation: c, Text: fmt.Sprint("letter", len(d.letters))}
+// write returns a new message to send.
+func (d *diary) write(from *person, c id, to []*person, file bool) post {
+	q := post{Conversation: c, Text: fmt.Sprint("letter", len(d.letters))}
 	if file {
 		q.File = "the attachment of " + q.Text
 	}
@@ -67,7 +67,7 @@ func (l *lives) record(v *belonging, messages []message) texts {
 	for _, m := range messages {
 		switch x := l.byText[m.Text]; {
 		case m.System || m.Unreadable == "history":
-		case x == nil || x.from.name != m.From || x.Conversation != m.Conversation || (x.File != "") != (m.Files == 1):
+		case x == nil || x.from.name != m.From || x.Conversation != m.Conversation || (x.File != "") != (len(m.Media) == 1):
 			l.t.Errorf("%s shows %+v, which nobody has sent", v.name, m)
 		case !slices.Contains(x.to, v.owner):
 			l.t.Errorf("%s shows %+v, which was sent while %s was not a member", v.name, m, v.user)
@@ -83,11 +83,10 @@ func (l *lives) look(v *belonging) {
 	l.t.Helper()
 	for _, c := range l.conversations(v.owner) {
 		await(l.t, func() error {
-			var history []message
 			if err := l.synced(v, c); err != nil {
 				return err
 			}
-			err := v.try(command{Op: "history", Conversation: c}, &history)
+			history, err := v.tryHistory(c)
 			readable := l.record(v, history)
 			for _, m := range history {
 				if readable[m.Text] {
@@ -132,7 +131,7 @@ func (l *lives) audit() {
 	}
 	each(func(v *belonging, c id, last uint64) {
 		await(l.t, func() error { return l.synced(v, c) })
-		v.do(command{Op: "read", Conversation: c, Seq: last}, nil)
+		v.do(nil, "markRead", c, last)
 	})
 	each(func(v *belonging, c id, last uint64) {
 		await(l.t, func() error {
@@ -156,7 +155,10 @@ func (l *lives) audit() {
 }
 
 func (l *lives) receipts(v *belonging, c id) (receipts []receipt) {
-	await(l.t, func() error { return v.try(command{Op: "receipts", Conversation: c}, &receipts) })
+	await(l.t, func() (err error) {
+		receipts, err = v.tryReceipts(c)
+		return err
+	})
 	return receipts
 }
 

@@ -98,7 +98,8 @@ func upgrade(device, node io.Writer, up, down *bufio.Reader) error {
 	q.Header.Del("Sec-WebSocket-Extensions")
 	err = q.Write(node)
 	for line := ""; err == nil && line != "\r\n"; {
-		if line, err = down.ReadString('\n'); err == nil {
+		line, err = down.ReadString('\n')
+		if err == nil {
 			_, err = io.WriteString(device, line)
 		}
 	}
@@ -116,7 +117,8 @@ func (f *filter) relayRequests(device, node io.Writer, frame wire.Frame) error {
 		f.mu.Unlock()
 		if reply == nil {
 			err = errors.Join(err, writeFrame(node, wire.Frame{Opcode: wire.OpBinary, Payload: wire.AppendRequest(nil, wire.Binary, q)}, true))
-		} else if reply.ReplyTo = q.Id; q.Id != 0 {
+		} else if q.Id != 0 {
+			reply.ReplyTo = q.Id
 			err = errors.Join(err, f.deliver(device, reply))
 		}
 	}

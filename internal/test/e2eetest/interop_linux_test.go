@@ -14,9 +14,9 @@ func TestIndependentImplementation(t *testing.T) {
 	d := deploy(t, 1)
 	other, conn := d.newDevice("tim", tsMLS), d.observe("tim")
 	sdks := d.signIn("ann go", "bob node")
-	var packages [][]byte
-	other.do(command{Op: "packages", Data: identity("tim", id(conn.options.DeviceID))}, &packages)
-	conn.call(&wire.Request{PublishKeys: &wire.PublishKeys{Serial: 1, OneTime: packages[:1], LastResort: packages[1]}})
+	var packages []blob
+	other.do(&packages, "packages", blob{identity("tim", id(conn.options.DeviceID))})
+	conn.call(&wire.Request{PublishKeys: &wire.PublishKeys{Serial: 1, OneTime: [][]byte{packages[0].Data}, LastResort: packages[1].Data}})
 	ann := d.observe("ann")
 	c := sdks[0].create(true, "bob")
 	ann.awaitKeys(c, sdks...)
@@ -35,9 +35,9 @@ func TestIndependentImplementation(t *testing.T) {
 				if h := e.Handshake; e.Number <= entry || h == nil {
 					continue
 				} else if h.Welcome != nil {
-					other.do(command{Op: "welcome", Data: h.Welcome.Data, Tree: h.Tree.Data}, nil)
+					other.do(nil, "welcome", blob{h.Welcome.Data}, blob{h.Tree.Data})
 				} else if entry > 0 {
-					other.do(command{Op: "process", Data: h.Commit.Data}, nil)
+					other.do(nil, "process", blob{h.Commit.Data})
 				} else {
 					continue // from before the welcome
 				}
@@ -45,10 +45,10 @@ func TestIndependentImplementation(t *testing.T) {
 			}
 			messages := conn.messages(c)
 			m := messages[slices.IndexFunc(messages, func(m *wire.Message) bool { return m.Seq == seq })]
-			var plaintext []byte
-			other.do(command{Op: "process", Data: m.Data}, &plaintext)
+			var plaintext blob
+			other.do(&plaintext, "process", blob{m.Data})
 			var content wire.Content
-			must(t, content.UnmarshalVT(plaintext))
+			must(t, content.UnmarshalVT(plaintext.Data))
 			must(t, unless(content.Text == text, "ts-mls decrypts %q, want %q", content.Text, text))
 		}
 
@@ -56,11 +56,14 @@ func TestIndependentImplementation(t *testing.T) {
 		plaintext, err := (&wire.Content{Kind: wire.Kind_KIND_TEXT, Text: text}).MarshalVT()
 		must(t, err)
 		number++
-		send := &wire.Send{Conversation: c[:], Stream: stream, Number: number, Kind: wire.Kind_KIND_CIPHERTEXT}
-		other.do(command{Op: "encrypt", Data: plaintext}, &send.Data)
+		var ciphertext blob
+		other.do(&ciphertext, "encrypt", blob{plaintext})
+		send := &wire.Send{Conversation: c[:], Stream: stream, Number: number, Kind: wire.Kind_KIND_CIPHERTEXT, Data: ciphertext.Data}
 		conn.call(&wire.Request{Send: send})
+		var theirs status
+		other.do(&theirs, "status")
 		for _, v := range sdks {
-			from, ours, theirs := v.awaitText(c, text).From, v.status(c), other.status(c)
+			from, ours := v.awaitText(c, text).From, v.status(c)
 			if from != "tim" || ours.Epoch != theirs.Epoch || ours.Authenticator != theirs.Authenticator {
 				t.Fatalf("%s has a message from %s and %+v; ts-mls has %+v", v.name, from, ours, theirs)
 			}
@@ -74,12 +77,12 @@ func TestIndependentImplementation(t *testing.T) {
 	ann.remove(c, "cat")
 	exchange(0, "after a commit in Go")
 
-	var made struct{ Commit, Tree, GroupInfo []byte }
-	other.do(command{Op: "commit"}, &made)
+	var made struct{ Commit, Tree, GroupInfo blob }
+	other.do(&made, "commit")
 	g := conn.group(c)
 	conn.call(&wire.Request{Commit: &wire.Commit{Conversation: c[:], Handshake: &wire.Handshake{
 		Type: wire.HandshakeType_HANDSHAKE_COMMIT, Version: g.Version, Group: g.Latest.Handshake.Group, Epoch: g.Latest.Handshake.Epoch + 1,
-		Commit: &wire.Part{Data: made.Commit}, Tree: &wire.Part{Data: made.Tree}, GroupInfo: made.GroupInfo,
+		Commit: &wire.Part{Data: made.Commit.Data}, Tree: &wire.Part{Data: made.Tree.Data}, GroupInfo: made.GroupInfo.Data,
 	}}})
 	entry = conn.group(c).Latest.Number
 	sdks = append(sdks, d.signIn("ann node")...) // it joins from the GroupInfo of ts-mls

@@ -2,7 +2,6 @@ package e2eetest
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -35,8 +34,8 @@ func TestFormerDevicesDecryptNothing(t *testing.T) {
 		for _, v := range []*device{senders[first], senders[1-first]} {
 			text := fmt.Sprint("secret ", len(sent))
 			seq := v.say(c, text)
-			v.do(command{Op: "edit", Conversation: c, Seq: seq, Text: text + " edit"}, nil)
-			v.do(command{Op: "react", Conversation: c, Seq: seq, Text: text + " reaction"}, nil)
+			v.do(nil, "edit", c, seq, text+" edit")
+			v.do(nil, "react", c, seq, text+" reaction")
 			sent = append(sent, text, text+" edit", text+" reaction")
 		}
 	}
@@ -61,7 +60,8 @@ func TestFormerDevicesDecryptNothing(t *testing.T) {
 	eve.disconnect()
 	eve.options.DeviceID = parley.DeviceID(newcomer.id)
 	entries := slices.Concat(ann.entries(c), eve.entries(c))
-	must(t, unless(slices.ContainsFunc(entries, func(e *wire.Entry) bool { return e.Handshake.GetWelcome() != nil }), "no welcome was collected"))
+	welcomed := slices.ContainsFunc(entries, func(e *wire.Entry) bool { return e.Handshake.GetWelcome() != nil })
+	must(t, unless(welcomed, "no welcome was collected"))
 	var ciphertexts [][]byte
 	for _, m := range ann.messages(c) {
 		if m.Seq > start && m.Event == nil {
@@ -77,12 +77,8 @@ func TestFormerDevicesDecryptNothing(t *testing.T) {
 	must(t, unless(len(ciphertexts) == len(sent), "collected %d of %d ciphertexts", len(ciphertexts), len(sent)))
 
 	for _, v := range victims {
-		thief := d.newDevice(v.user, v.platform)
-		must(t, os.CopyFS(thief.dir, os.DirFS(v.dir)))
-		var records []record
-		thief.do(command{Op: "records"}, &records)
 		var got []string
-		for _, m := range decryptAll(t, records, c, entries, ciphertexts) {
+		for _, m := range decryptAll(t, v.records(), c, entries, ciphertexts) {
 			var content wire.Content
 			must(t, content.UnmarshalVT(m.Plaintext))
 			got = append(got, content.Text)
@@ -95,7 +91,7 @@ func TestFormerDevicesDecryptNothing(t *testing.T) {
 
 // decryptAll tries every ciphertext in every state that some keys can reach with the handshakes.
 func decryptAll(t *testing.T, records []record, c id, entries []*wire.Entry, ciphertexts [][]byte) (messages []mls.Message) {
-	module, err := mls.New("")
+	module, err := mls.New(moduleCache())
 	must(t, err)
 	conversation := parley.ConversationID(c)
 	for _, scope := range []parley.ConversationID{mls.DeviceScope, conversation} {
@@ -138,26 +134,26 @@ func TestSubstitutedKeysAreNoticed(t *testing.T) {
 	server.awaitKeys(c, devices...)
 	contacts[0].say(c, "hello")
 	server.awaitEpoch(c, devices...)
-	number := func(v *device, user string) (s safety) {
-		v.do(command{Op: "safety", Conversation: c, Text: user}, &s)
-		return s
-	}
 	for _, v := range contacts {
-		ours, theirs, notices := number(v, "cat"), number(cat, v.user), v.status(c).Notices
-		must(t, unless(len(ours.Number) == 60 && ours == theirs && len(notices) == 0, "%s has %v and the notices %v; cat has %v", v.name, ours, notices, theirs))
+		ours, theirs, notices := v.safety(c, "cat"), cat.safety(c, v.user), v.status(c).Notices
+		agreed := len(ours.Number) == 60 && ours == theirs && len(notices) == 0
+		must(t, unless(agreed, "%s has %v and the notices %v; cat has %v", v.name, ours, notices, theirs))
 	}
 	cat.stop()
 
 	for i, claimed := range []id{cat.id, {}} {
 		before, notices := make(map[*device]safety), make(map[*device]int)
 		for _, v := range contacts {
-			v.do(command{Op: "verify", Conversation: c, Text: "cat"}, nil)
-			before[v], notices[v] = number(v, "cat"), len(v.status(c).Notices)
+			v.verify(c, "cat")
+			before[v], notices[v] = v.safety(c, "cat"), len(v.status(c).Notices)
 			must(t, unless(before[v].Verified, "%s does not show cat as verified", v.name))
 		}
 		impostor := d.newDevice("cat", goSDK)
-		impostor.do(command{Op: "open", URL: impostor.network.url, Token: impostor.token, Device: claimed}, nil)
-		await(t, func() error { return impostor.try(command{Op: "identify"}, &impostor.id) })
+		if claimed != (id{}) {
+			impostor.claim(claimed)
+		}
+		impostor.open()
+		impostor.identify()
 		must(t, unless((impostor.id == cat.id) == (i == 0), "the impostor has the ID %x", impostor.id))
 		await(t, func() error { return unless(impostor.status(c).Authenticator != "", "the impostor has not joined") })
 		text := fmt.Sprint("intercepted ", i)
@@ -165,7 +161,7 @@ func TestSubstitutedKeysAreNoticed(t *testing.T) {
 		impostor.awaitText(c, text)
 		server.awaitEpoch(c, contacts...)
 		for _, v := range contacts {
-			if now := number(v, "cat"); len(now.Number) != 60 || now.Number == before[v].Number || now.Verified {
+			if now := v.safety(c, "cat"); len(now.Number) != 60 || now.Number == before[v].Number || now.Verified {
 				t.Errorf("%s had %v, and has %v with impostor %d", v.name, before[v], now, i)
 			}
 			await(t, func() error {

@@ -22,15 +22,14 @@ func TestAddedLeaves(t *testing.T) {
 			d := deploy(t, 1)
 			devices := d.signIn("ann go", "vic "+string(p))
 			ann, vic := devices[0], devices[1]
-			var direct id
-			ann.do(command{Op: "create", Peer: "vic", Encrypted: true}, &direct)
+			direct := ann.createDirect("vic")
 			group, other := ann.create(true, "vic"), ann.create(true, "vic")
 			for _, c := range []id{direct, group, other} {
 				ann.say(c, "hello")
 				vic.awaitText(c, "hello")
 				vic.say(c, "hello, ann")
 			}
-			vic.do(command{Op: "verify", Conversation: direct, Text: "ann"}, nil)
+			vic.verify(direct, "ann")
 			must(t, unless(vic.safety(direct, "ann").Verified, "ann is not verified"))
 			ann.stop()
 
@@ -73,8 +72,7 @@ func TestSubstitutedKeyPackage(t *testing.T) {
 		v.network.setFilter(editing(func(k *wire.KeyPackages) { k.Packages[0] = packages[0] }))
 		v.network.setOffline(false)
 		v.identify()
-		var c id
-		v.do(command{Op: "create", Peer: "ann", Encrypted: true}, &c)
+		c := v.createDirect("ann")
 		v.say(c, "secret")
 		h := d.observe(v.user).group(c).Latest.Handshake
 		hash := identity("mallory", id{})[:16]

@@ -54,7 +54,6 @@ type belonging struct {
 // TestLives has people log out, reinstall, lose a device, link one, restore, stay away, leave and join, in
 // a random order, while others write to them and the server is killed. See diary for what must hold.
 func TestLives(t *testing.T) {
-	testenv.LongOnly(t)
 	t.Parallel()
 	for _, seed := range seeds(t, []uint64{1, 2, 3, 4, 5, 6, 7, 8}) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
@@ -62,7 +61,7 @@ func TestLives(t *testing.T) {
 			stories := slices.Repeat([]func(){
 				l.logOut, l.reinstall, l.loseOne, l.goAway, l.leaveOrJoin, l.leaveOrJoin,
 				func() { l.link(true) }, func() { l.link(false) }, func() { l.restore(true) }, func() { l.restore(false) },
-			}, 3)
+			}, testenv.Size(1, 1, 3))
 			for _, i := range l.random.Perm(len(stories)) {
 				stories[i]()
 				l.audit()
@@ -83,7 +82,7 @@ func newLives(t *testing.T, seed uint64) *lives {
 	} else {
 		l.deployment = deploy(t, 1)
 	}
-	for i, p := range []platform{goSDK, chromium, nodeJS, goSDK} {
+	for i, p := range []platform{goSDK, browser(), nodeJS, goSDK} {
 		l.people = append(l.people, &person{name: []string{owner, "bob", "cat", "dan"}[i], inGroup: true})
 		l.start(l.people[i], p)
 	}
@@ -92,13 +91,16 @@ func newLives(t *testing.T, seed uint64) *lives {
 	}
 	l.observer = l.observe(owner)
 	l.group = l.people[0].devices[0].create(true, "bob", "cat", "dan")
-	l.people[1].devices[0].do(command{Op: "create", Peer: owner, Encrypted: true}, &l.direct)
+	l.direct = l.people[1].devices[0].createDirect(owner)
 	l.observer.call(&wire.Request{Describe: &wire.Describe{Conversation: l.group[:], Policy: &wire.Policy{OpenHistory: seed%2 == 1}}})
 	l.invite = l.observer.call(&wire.Request{Invite: &wire.Invite{Conversation: l.group[:]}}).Invites.Invites[0].Code
 	l.speak(l.online())
 	l.audit()
 	return l
 }
+
+// browser is Node.js outside the long form, because the browsers would take a third of the CPU time.
+func browser() platform { return testenv.Size(nodeJS, nodeJS, chromium) }
 
 func choose[T any](l *lives, items []T) T { return items[l.random.IntN(len(items))] }
 
@@ -123,7 +125,7 @@ func (l *lives) start(p *person, on platform) *belonging {
 func (l *lives) buy(p *person, withGo bool) *belonging {
 	on := goSDK
 	if !withGo {
-		on = []platform{nodeJS, chromium, nodeJS}[l.jsDevices%3]
+		on = []platform{nodeJS, browser(), nodeJS}[l.jsDevices%3]
 		l.jsDevices++
 	}
 	v := l.start(p, on)
@@ -158,7 +160,8 @@ func (l *lives) conversations(p *person) []id {
 
 // shake kills and restarts the server, or its leader, during every fifth activity.
 func (l *lives) shake(activity func()) {
-	if l.activities++; l.activities%5 != 2 {
+	l.activities++
+	if l.activities%5 != 2 {
 		activity()
 		return
 	}
@@ -185,18 +188,24 @@ func (l *lives) shake(activity func()) {
 
 var usedCode = regexp.MustCompile("already (been )?used")
 
-// do runs a command, and repeats it as a person would if the server has failed.
-func (l *lives) do(v *belonging, q command, result any) {
+// insist repeats an action as a person would if the server has failed.
+func (l *lives) insist(action func() error) {
 	l.t.Helper()
-	l.t.Logf("%s: %s %.20s", v.name, q.Op, q.Text)
 	if !l.shaking && l.cluster == nil { // a busy machine can cause an election
-		v.do(q, result)
+		must(l.t, action())
 		return
 	}
+	await(l.t, action)
+}
+
+// do insists on a call.
+func (l *lives) do(v *belonging, result any, method string, args ...any) {
+	l.t.Helper()
+	l.t.Logf("%s: %s", v.name, method)
 	repeated := false
-	await(l.t, func() error {
-		err := v.try(q, result)
-		if err != nil && repeated && q.Op == "link" && usedCode.MatchString(err.Error()) {
+	l.insist(func() error {
+		err := v.try(result, method, args...)
+		if err != nil && repeated && method == "encryption.link" && usedCode.MatchString(err.Error()) {
 			return nil
 		}
 		repeated = true
@@ -214,9 +223,11 @@ func (l *lives) speak(devices []*belonging) {
 					continue
 				}
 				await(l.t, func() error { return l.synced(v, c) })
-				l.do(v, l.write(v.owner, c, l.members(c), l.random.IntN(4) == 0), nil)
+				letter := l.write(v.owner, c, l.members(c), l.random.IntN(4) == 0)
+				l.t.Logf("%s: send %s", v.name, letter.Text)
+				l.insist(func() error { return v.trySend(letter) })
 				stored = append(stored, func() error {
-					s := v.status(c)
+					s := v.progress(c)
 					return unless(s.Queued+len(s.Failed) == 0, "%s does not send its draft: %+v", v.name, s)
 				})
 			}
@@ -228,7 +239,7 @@ func (l *lives) speak(devices []*belonging) {
 }
 
 func (l *lives) synced(v *belonging, c id) error {
-	last, s := l.observer.last(c), v.status(c)
+	last, s := l.observer.last(c), v.progress(c)
 	return unless(s.Member && s.Encrypted && s.Last >= last, "%s has %+v, want message %d", v.name, s, last)
 }
 
@@ -275,7 +286,7 @@ func (l *lives) logOut() {
 		v.muted.Store(true)
 		v.mayStop()
 		v.offline = true
-		l.shake(func() { l.do(v, command{Op: "logOut"}, nil) })
+		l.shake(func() { l.do(v, nil, "logOut") })
 		l.discard(v)
 	}
 	l.writeTo(p)
@@ -294,7 +305,7 @@ func (l *lives) reinstall() {
 }
 
 func (l *lives) resetIdentity(v *belonging) {
-	l.do(v, command{Op: "resetIdentity"}, nil)
+	l.do(v, nil, "encryption.resetIdentity")
 	v.owner.staleKey = true
 }
 
@@ -308,7 +319,7 @@ func (l *lives) loseOne() {
 	l.lose(p, lost)
 	v, code := choose(l, p.devices), ""
 	l.look(v)
-	l.do(v, command{Op: "revokeDevice", Device: lost.id}, &code)
+	l.do(v, &code, "encryption.revokeDevice", lost.id)
 	if code != "" {
 		p.code, v.code, p.saved, p.staleKey = code, code, maps.Clone(v.has), false
 	}
@@ -348,11 +359,11 @@ func (l *lives) link(fromGo bool) {
 // linkFrom links a new device of the other SDK.
 func (l *lives) linkFrom(old *belonging) *belonging {
 	v, code := l.buy(old.owner, old.platform != goSDK), ""
-	l.do(v, command{Op: "linkCode"}, &code)
+	l.do(v, &code, "encryption.linkCode")
 	l.look(old)
 	l.shake(func() {
-		l.do(old, command{Op: "link", Text: code}, nil)
-		l.do(v, command{Op: "awaitLink"}, nil)
+		l.do(old, nil, "encryption.link", code)
+		l.do(v, nil, "encryption.awaitLink")
 	})
 	v.code = old.code
 	l.expect(v, old.has, true)
@@ -364,12 +375,12 @@ func (l *lives) restore(fromGo bool) {
 	old := l.holder(fromGo)
 	p := old.owner
 	if old.code == "" || old.code != p.code {
-		l.do(old, command{Op: "enableBackup"}, &p.code)
+		l.do(old, &p.code, "encryption.enableBackup")
 		old.code, p.saved, p.staleKey = p.code, texts{}, false
 	}
 	l.speak([]*belonging{old})
 	l.look(old)
-	l.shake(func() { l.do(old, command{Op: "backUp"}, nil) })
+	l.shake(func() { l.do(old, nil, "encryption.backUp") })
 	maps.Copy(p.saved, old.has)
 	l.lose(p, p.devices...)
 	l.recover(l.buy(p, !fromGo))
@@ -377,7 +388,7 @@ func (l *lives) restore(fromGo bool) {
 
 func (l *lives) recover(v *belonging) {
 	p := v.owner
-	l.shake(func() { l.do(v, command{Op: "restore", Text: p.code}, nil) })
+	l.shake(func() { l.do(v, nil, "encryption.restore", p.code) })
 	v.code = p.code
 	l.expect(v, p.saved, !p.staleKey)
 }
@@ -425,11 +436,11 @@ func (l *lives) leaveOrJoin() {
 	l.t.Logf("%s is in the group: %v", p.name, !p.inGroup)
 	switch themselves := !p.away && l.random.IntN(2) == 0; {
 	case p.inGroup && themselves:
-		l.do(choose(l, p.devices), command{Op: "leave", Conversation: l.group}, nil)
+		l.do(choose(l, p.devices), nil, "leave", l.group)
 	case p.inGroup:
 		l.observer.remove(l.group, p.name)
 	case themselves:
-		l.do(choose(l, p.devices), command{Op: "join", Text: l.invite}, nil)
+		l.do(choose(l, p.devices), nil, "join", l.invite)
 	default:
 		l.observer.add(l.group, p.name)
 	}
@@ -442,7 +453,7 @@ func (l *lives) approve() {
 	for _, v := range l.online() {
 		for _, c := range l.conversations(v.owner) {
 			for _, r := range v.resendRequests(c) {
-				l.do(v, command{Op: "approveResend", Conversation: c, Text: r.User}, nil)
+				l.do(v, nil, "encryption.approveResend", c, r.User)
 			}
 		}
 	}

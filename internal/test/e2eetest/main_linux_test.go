@@ -1,6 +1,7 @@
 package e2eetest
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,34 +13,15 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/mls"
+	"github.com/parleychat/parley/internal/test/server"
 	"github.com/parleychat/parley/internal/test/testenv"
 )
-
-// patience is how long a test waits for something that must happen.
-const patience = 2 * time.Minute
-
-// deviceVariable makes the test binary a Go device. Its value is the device's directory.
-const deviceVariable = "E2EETEST_DEVICE"
 
 // The repository, and the directory of the programs that the tests share.
 var root, programs string
 
 func TestMain(m *testing.M) {
-	run := func() (int, error) {
-		if dir := os.Getenv(deviceVariable); dir != "" {
-			return 0, serveActor(dir)
-		}
-		var err error
-		if root, err = filepath.Abs("../../.."); err != nil {
-			return 1, err
-		}
-		if programs, err = os.MkdirTemp("", "parley-e2eetest"); err != nil {
-			return 1, err
-		}
-		code := m.Run()
-		return code, os.RemoveAll(programs)
-	}
-	code, err := run()
+	code, err := run(m)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
@@ -47,21 +29,50 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// build bundles the JavaScript devices with the SDK's sources.
-var build = sync.OnceValue(func() error {
-	bundle := exec.Command(filepath.Join(root, "clients/js/node_modules/.bin/esbuild"), "js/actor.mjs", "js/node.mjs", "js/chromium.mjs",
-		"--bundle", "--format=esm", "--external:node:*", "--out-extension:.js=.mjs", "--outdir="+programs)
-	if out, err := bundle.CombinedOutput(); err != nil {
-		return fmt.Errorf("bundle the JavaScript SDK (run npm ci in clients/js): %w\n%s", err, out)
+func run(m *testing.M) (code int, err error) {
+	root, err = filepath.Abs("../../..")
+	if err != nil {
+		return 1, err
 	}
-	module, err := mls.New(moduleCache()) // or every Go device would compile it
+	programs, err = os.MkdirTemp("", "parley-e2eetest")
+	if err != nil {
+		return 1, err
+	}
+	code = m.Run()
+	return code, os.RemoveAll(programs)
+}
+
+// build makes the Go actor, and the JavaScript SDK's modules from its sources, since another suite may be rebuilding dist.
+var build = sync.OnceValue(func() error {
+	sdk := filepath.Join(programs, "sdk")
+	bundle := exec.Command("node_modules/.bin/esbuild", "src/index.ts", "src/encryption.ts", "src/encryption-node.ts",
+		"--bundle", "--splitting", "--format=esm", "--external:node:*", "--outdir="+sdk)
+	bundle.Dir = filepath.Join(root, "clients/js")
+	if _, err := server.Output(bundle); err != nil {
+		return fmt.Errorf("bundle the JavaScript SDK (run npm ci in clients/js): %w", err)
+	}
+	_, err := server.Output(exec.Command("go", "build", "-C", root, "-ldflags=-w", "-o", programs, "./internal/test/goactor"))
+	err = errors.Join(err,
+		os.WriteFile(filepath.Join(sdk, "package.json"), []byte(`{"type": "module"}`), 0o600),
+		os.Symlink(filepath.Join(root, "internal/mls/mls.wasm"), filepath.Join(sdk, "mls.wasm")))
+	if err != nil {
+		return err
+	}
+	module, err := mls.New(moduleCache()) // or, with an empty cache, every Go device would compile it
 	if err != nil {
 		return err
 	}
 	return module.Close()
 })
 
-func moduleCache() string { return filepath.Join(programs, "cache", "parley", "wasm") }
+// moduleCache is where the Go SDK keeps the compiled MLS module.
+func moduleCache() string {
+	dir, err := os.UserCacheDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(dir, "parley", "wasm")
+}
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -70,18 +81,22 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// await polls until check returns nil. It gives up early once the test has failed.
+// checkPause is added to the pauses of await, because most checks are several calls to other processes.
+const checkPause = 40 * time.Millisecond
+
+// await is testenv.Await, but gives up early once the test has failed.
 func await(t *testing.T, check func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(40 * time.Millisecond) {
+	testenv.Await(t, func() error {
+		t.Helper()
 		err := check()
-		if err == nil {
-			return
-		}
-		if t.Failed() || time.Now().After(deadline) {
+		if err != nil && t.Failed() {
 			t.Fatalf("gave up waiting: %v", err)
+		} else if err != nil {
+			time.Sleep(checkPause)
 		}
-	}
+		return err
+	})
 }
 
 // seeds returns the first of some seeds, all of them in the long form, or those in PARLEY_SEEDS.

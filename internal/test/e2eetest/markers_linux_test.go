@@ -58,7 +58,9 @@ func TestServerSeesNoPlaintext(t *testing.T) {
 
 	// cat never confirms a delivery, and so is notified of every message.
 	cat, address := d.observe("cat"), web.Subscribe()
-	cat.call(&wire.Request{SetPush: &wire.SetPush{Provider: wire.PushProvider(address.Provider), Address: address.Address, P256Dh: address.P256DH, Auth: address.Auth}})
+	cat.call(&wire.Request{SetPush: &wire.SetPush{
+		Provider: wire.PushProvider(address.Provider), Address: address.Address, P256Dh: address.P256DH, Auth: address.Auth,
+	}})
 	cat.disconnect()
 	devices := d.signIn("ann go", "bob node")
 	var markers []marker
@@ -88,7 +90,8 @@ func TestServerSeesNoPlaintext(t *testing.T) {
 		More   bool
 	}{"oldest", true}); page.More; {
 		var text bytes.Buffer
-		err := server.Request(t.Context(), server.Web, http.MethodGet, node.URL()+"/v1/admin/events?limit=1000&cursor="+page.Cursor, key, "", &text)
+		url := node.URL() + "/v1/admin/events?limit=1000&cursor=" + page.Cursor
+		err := server.Request(t.Context(), server.Web, http.MethodGet, url, key, "", &text)
 		must(t, errors.Join(err, json.Unmarshal(text.Bytes(), &page)))
 		feed.add(text.Bytes())
 	}
@@ -150,22 +153,22 @@ func sendMarkers(sender, reader *device, c id, encrypted bool, awaitPush func(se
 		return markers[len(markers)-1].text
 	}
 	filler := strings.Repeat(" text that compresses", 30)
-	text := command{Op: "send", Conversation: c, Text: mark("text") + filler, Metadata: fmt.Sprintf(`{"m":%q}`, mark("metadata"))}
-	sender.do(text, nil)
+	text := post{Conversation: c, Text: mark("text") + filler, Metadata: fmt.Sprintf(`{"m":%q}`, mark("metadata"))}
+	sender.send(text)
 	got := reader.awaitText(c, text.Text)
 	must(sender.t, unless(got.Metadata == text.Metadata, "%s has the metadata %q", reader.name, got.Metadata))
 	awaitPush(got.Seq)
 
 	seq, edit, reaction := sender.say(c, "to be edited by "+sender.name), mark("edit")+filler, mark("reaction")
-	sender.do(command{Op: "edit", Conversation: c, Seq: seq, Text: edit}, nil)
-	sender.do(command{Op: "react", Conversation: c, Seq: seq, Text: reaction}, nil)
+	sender.do(nil, "edit", c, seq, edit)
+	sender.do(nil, "react", c, seq, reaction)
 	await(sender.t, func() error {
 		got := reader.awaitText(c, edit)
 		return unless(got.Reactions[sender.user] == reaction, "%s has the reactions %v", reader.name, got.Reactions)
 	})
 
-	file := command{Op: "send", Conversation: c, Text: mark("name") + ".pdf", File: mark("attachment") + filler}
-	sender.do(file, nil)
+	file := post{Conversation: c, Text: mark("name") + ".pdf", File: mark("attachment") + filler}
+	sender.send(file)
 	got = reader.awaitText(c, file.Text)
 	must(sender.t, unless(got.File == file.File, "%s has the file %q", reader.name, got.File))
 	awaitPush(got.Seq)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -54,7 +55,8 @@ func (o *observer) disconnect() {
 func (o *observer) call(q *wire.Request) (reply *wire.ServerMessage) {
 	o.t.Helper()
 	await(o.t, func() (err error) {
-		if reply, err = o.exchange(q); err != nil {
+		reply, err = o.exchange(q)
+		if err != nil {
 			o.disconnect()
 			return err
 		}
@@ -66,12 +68,13 @@ func (o *observer) call(q *wire.Request) (reply *wire.ServerMessage) {
 
 func (o *observer) exchange(q *wire.Request) (reply *wire.ServerMessage, err error) {
 	if o.conn == nil {
-		if o.conn, err = client.Dial(o.t.Context(), o.url, o.options); err != nil {
+		o.conn, err = client.Dial(o.t.Context(), o.url, o.options)
+		if err != nil {
 			return nil, err
 		}
 	}
 	conn := o.conn
-	defer time.AfterFunc(patience, func() { _ = conn.Close() }).Stop()
+	defer time.AfterFunc(testenv.Patience, func() { _ = conn.Close() }).Stop()
 	q.Id = 1
 	for err = conn.Write(q); err == nil && reply == nil; {
 		var messages []*wire.ServerMessage
@@ -79,7 +82,8 @@ func (o *observer) exchange(q *wire.Request) (reply *wire.ServerMessage, err err
 		for _, m := range messages {
 			data, failed := m.MarshalVT() // even its strings are valid only until the next Read
 			kept := &wire.ServerMessage{}
-			if err = errors.Join(err, failed, kept.UnmarshalVT(data)); m.ReplyTo == q.Id {
+			err = errors.Join(err, failed, kept.UnmarshalVT(data))
+			if m.ReplyTo == q.Id {
 				reply = kept
 			} else if o.pushed != nil && m.Check == nil {
 				o.pushed(kept)

@@ -184,8 +184,8 @@ func (o *oracle) check() {
 }
 
 func (o *oracle) checkHistory(p *player) error {
-	var history []message
-	if err := p.try(command{Op: "history", Conversation: o.c}, &history); err != nil {
+	history, err := p.tryHistory(o.c)
+	if err != nil {
 		return err
 	}
 	history = slices.DeleteFunc(history, func(m message) bool { return m.System })
@@ -210,7 +210,8 @@ func (o *oracle) checkMessage(p *player, m *wire.Message, got message) error {
 		return fmt.Errorf("want the sender %s, and deleted: %v", m.From, m.Deleted)
 	}
 	if m.Deleted {
-		return unless(got.Text+got.Metadata+got.File == "" && o.changes[change{"delete", m.From, m.Seq}] != nil, "want no content, and a deletion")
+		deleted := o.changes[change{"delete", m.From, m.Seq}] != nil
+		return unless(got.Text+got.Metadata+got.File == "" && deleted, "want no content, and a deletion")
 	}
 	if !o.rosters[m.Seq][p] || m.Seq < o.erased[p] && got.Unreadable != "" {
 		return unless(missing(got) && got.Text+got.Metadata == "", "it is not meant for the device")
@@ -233,7 +234,8 @@ func (o *oracle) checkMessage(p *player, m *wire.Message, got message) error {
 	if edit := (change{"edit", m.From, m.Seq}); o.amended[edit][p] {
 		text = o.changes[edit].Text
 	}
-	return unless(o.stored[m.Seq] == d && d.by.user == m.From && got.Unreadable == "" && got.Text == text && got.File == d.File && maps.Equal(got.Reactions, reactions),
+	same := got.Unreadable == "" && got.Text == text && got.File == d.File && maps.Equal(got.Reactions, reactions)
+	return unless(o.stored[m.Seq] == d && d.by.user == m.From && same,
 		"want %q from %s with the file %q and the reactions %v; others show %q", text, d.by.user, d.File, reactions, o.stored[m.Seq].Text)
 }
 
@@ -260,7 +262,8 @@ func (o *oracle) checkEvents(p *player) {
 		if m.Seq != 0 && m.Seq <= last { // 0 marks the restart of a device without a store
 			o.t.Errorf("%s received message %d after %d", p.name, m.Seq, last)
 		}
-		if last = m.Seq; m.System || m.Deleted {
+		last = m.Seq
+		if m.System || m.Deleted {
 			continue
 		}
 		meant := o.rosters[m.Seq][p]
@@ -291,7 +294,7 @@ func (o *oracle) checkDrafts() {
 	for _, p := range o.active() {
 		failed, last := p.status(o.c).Failed, make(map[int]uint64)
 		for _, d := range o.drafts {
-			switch seq, code := seqs[d], failed[d.Text]; {
+			switch seq, code := seqs[d], failed[d.Text].Code; {
 			case d.by != p:
 			case code != "":
 				if seq != 0 || code != "not_member" || p.user == owner {

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -51,18 +52,18 @@ func newPlay(t *testing.T) *play {
 		truth: make(map[string]*truth),
 	}
 	ann, laptop, cat, server := authors[0], authors[1], authors[2], d.observe("vic")
-	send := func(v *device, c id, q command) *truth {
-		q.Op, q.Conversation, q.Text = "send", c, fmt.Sprint("text", len(p.truth))
+	send := func(v *device, c id, q post) *truth {
+		q.Conversation, q.Text = c, fmt.Sprint("text", len(p.truth))
 		await(t, func() error { return unless(v.status(c).Encrypted, "%s does not know the conversation", v.name) })
-		v.do(q, nil)
+		v.send(q)
 		p.truth[q.Text] = &truth{message: v.awaitText(c, q.Text)}
 		return p.truth[q.Text]
 	}
-	ann.do(command{Op: "create", Peer: "vic", Encrypted: true}, &p.direct)
+	p.direct = ann.createDirect("vic")
 	p.group = ann.create(true, "vic", "cat")
 	for _, c := range []id{p.direct, p.group} {
 		server.awaitKeys(c, p.victims...)
-		first := send(ann, c, command{})
+		first := send(ann, c, post{})
 		for _, v := range p.victims {
 			v.awaitText(c, first.Text)
 		}
@@ -72,7 +73,7 @@ func newPlay(t *testing.T) *play {
 	for _, v := range p.victims {
 		p.stores[v] = t.TempDir()
 		v.mayStop()
-		v.do(command{Op: "shut"}, nil)
+		v.do(nil, "close")
 		must(t, os.CopyFS(p.stores[v], os.DirFS(v.dir)))
 	}
 
@@ -80,28 +81,29 @@ func newPlay(t *testing.T) *play {
 	server.call(&wire.Request{Sync: &wire.Sync{}})
 	d.observe("dan")
 	for c, other := range map[id]*device{p.direct: ann, p.group: cat} {
-		question := send(ann, c, command{Metadata: `{"a":1}`, Users: []string{"vic"}})
-		edited := send(other, c, command{Metadata: `{"b":2}`, Forwarded: true})
+		question := send(ann, c, post{Metadata: `{"a":1}`, Mentions: []string{"vic"}})
+		edited := send(other, c, post{Metadata: `{"b":2}`, Forwarded: true})
 		laptop.awaitText(c, edited.Text)
-		send(laptop, c, command{Seq: question.Seq, Users: []string{"ann"}}).answers = question
+		send(laptop, c, post{ReplyTo: question.Seq, Mentions: []string{"ann"}}).answers = question
 		if c == p.group {
 			d.observe("ann").add(c, "dan") // for a commit
 		}
-		send(other, c, command{File: fmt.Sprint("the file ", len(p.truth))})
-		other.do(command{Op: "edit", Conversation: c, Seq: edited.Seq, Text: edited.Text + " edited"}, nil)
+		send(other, c, post{File: fmt.Sprint("the file ", len(p.truth))})
+		other.do(nil, "edit", c, edited.Seq, edited.Text+" edited")
 		edited.Text += " edited"
 		p.truth[edited.Text] = edited
 		for v, emoji := range map[*device]string{other: "👍", laptop: "👎"} {
-			v.do(command{Op: "react", Conversation: c, Seq: question.Seq, Text: emoji}, nil)
+			v.do(nil, "react", c, question.Seq, emoji)
 			question.Reactions[v.user] = emoji
 		}
 	}
-	hidden := send(ann, p.group, command{})
+	hidden := send(ann, p.group, post{})
 	hidden.hidden = true
-	server.call(&wire.Request{Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{{Conversation: p.group[:], Delivered: hidden.Seq, Read: hidden.Seq}}}})
+	mark := &wire.Mark{Conversation: p.group[:], Delivered: hidden.Seq, Read: hidden.Seq}
+	server.call(&wire.Request{Acknowledge: &wire.Acknowledge{Marks: []*wire.Mark{mark}}})
 	server.call(&wire.Request{Delete: &wire.Delete{Conversation: p.group[:], Ranges: []*wire.SeqRange{{From: hidden.Seq, To: hidden.Seq}}}})
 	third := ann.create(true, "vic")
-	send(ann, third, command{})
+	send(ann, third, post{})
 	for _, v := range authors {
 		v.stop()
 	}
@@ -158,7 +160,8 @@ func (p *play) perform(t *testing.T, v *device, pushed bool, tamper func(*wire.S
 				m.SyncPage.States, all, pushed = p.before, append(all, p.pushes...), false
 			}
 			for i := range all {
-				if all[i] = proto.CloneOf(all[i]); tamper(all[i]) {
+				all[i] = proto.CloneOf(all[i])
+				if tamper(all[i]) {
 					mislead()
 				}
 			}
@@ -175,11 +178,11 @@ func (p *play) perform(t *testing.T, v *device, pushed bool, tamper func(*wire.S
 	case <-misled:
 	}
 	held := p.inspect(v)
-	_ = v.try(command{Op: "shut"}, nil) // it fails if the client has stopped
+	_ = v.try(nil, "close") // it fails if the client has stopped
 	if err := <-done; err != nil {
 		t.Log(err)
 	}
-	must(t, v.try(command{Op: "ping"}, nil)) // it has not crashed
+	must(t, v.try(nil, "memory")) // it has not crashed
 	v.network.setOffline(false)
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -206,32 +209,43 @@ func (p *play) answer(q *wire.Request) *wire.ServerMessage {
 func (p *play) use(s *performance, misled <-chan struct{}) (err error) {
 	v := s.victim
 	poll := func(c id, reached func(status) bool) {
-		for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
-			var now status
-			if v.try(command{Op: "status", Conversation: c}, &now) == nil && reached(now) {
-				return
+		err = errors.Join(err, testenv.Poll(testenv.Patience, func() error {
+			now, err := v.tryStatus(c)
+			if err == nil && reached(now) {
+				return nil
 			}
 			select {
 			case <-misled:
-				return
-			case <-time.After(20 * time.Millisecond):
+				return nil
+			case <-time.After(checkPause):
+				return errors.Join(err, fmt.Errorf("%s stays at %+v", v.name, now))
 			}
-		}
+		}))
 	}
 	for c, st := range p.after {
 		poll(c, func(now status) bool { return now.Last >= st.Last })
-		var history []message
-		err = errors.Join(err, v.try(command{Op: "history", Conversation: c}, &history))
+		history, failed := v.tryHistory(c)
+		err = errors.Join(err, failed)
 		s.views = append(s.views, history)
 		for _, m := range history {
 			if x := p.truth[m.Text]; x != nil && strings.HasSuffix(x.Text, " edited") {
+				var edits []item
 				var texts []string
-				err = errors.Join(err, v.try(command{Op: "edits", Conversation: c, Seq: m.Seq}, &texts))
+				err = errors.Join(err, v.try(&edits, "edits", c, m.Seq))
+				for _, e := range edits {
+					texts = append(texts, e.Text)
+				}
 				s.edits[x] = texts
 			}
 		}
 	}
-	err = errors.Join(err, v.try(command{Op: "previews"}, &s.previews), v.try(command{Op: "send", Conversation: p.direct, Text: draftText}, nil))
+	var page struct{ Conversations []conversation }
+	err = errors.Join(err, v.try(&page, "list"), v.trySend(post{Conversation: p.direct, Text: draftText}))
+	for _, c := range page.Conversations {
+		if c.Preview != nil {
+			s.previews = append(s.previews, messagesOf([]item{*c.Preview})...)
+		}
+	}
 	poll(p.direct, func(now status) bool { return now.Queued == 0 })
 	return err
 }
@@ -239,9 +253,9 @@ func (p *play) use(s *performance, misled <-chan struct{}) (err error) {
 // inspect returns what a victim has stored, without asking the server.
 func (p *play) inspect(v *device) (views [][]message) {
 	for c := range p.after {
-		var held []message
-		if v.try(command{Op: "held", Conversation: c}, &held) == nil {
-			views = append(views, held)
+		var held struct{ Items []item }
+		if v.try(&held, "messages", c) == nil {
+			views = append(views, messagesOf(held.Items))
 		}
 	}
 	return views
@@ -283,7 +297,7 @@ func (p *play) checkMessage(m message, preview bool) (*truth, error) {
 	case m.Seq < p.after[m.Conversation].GetEncryptedSince():
 		return nil, nil
 	case !m.readable():
-		return nil, unless(m.Text+m.Metadata == "" && m.Files == 0, "it should have no content")
+		return nil, unless(m.Text+m.Metadata == "" && len(m.Media) == 0, "it should have no content")
 	case !known && m.Kind == "ciphertext": // a device that is new to it can be told that it is not encrypted
 		return nil, nil
 	case preview && m.Kind == "document": // it has no body
@@ -296,7 +310,7 @@ func (p *play) checkMessage(m message, preview bool) (*truth, error) {
 	ok := m.Conversation == x.Conversation && m.From == x.From && m.Own == (x.From == "vic") && m.Kind == x.Kind &&
 		(m.OwnReaction == "" || m.OwnReaction == x.Reactions["vic"]) && (m.File == "" || m.File == x.File) &&
 		(m.ReplyTo == 0 || x.answers != nil) && (m.Metadata == x.Metadata || preview && m.Metadata == "") &&
-		m.Forwarded == x.Forwarded && slices.Equal(m.Mentions, x.Mentions) && m.Files == x.Files
+		m.Forwarded == x.Forwarded && slices.Equal(m.Mentions, x.Mentions) && len(m.Media) == len(x.Media)
 	for user, emoji := range m.Reactions {
 		ok = ok && x.Reactions[user] == emoji
 	}
@@ -322,5 +336,6 @@ func (p *play) checkComplete(s *performance) (err error) {
 		})
 		err = errors.Join(err, unless(found || x.hidden, "%s does not show %+v in %+v", s.victim.name, x.message, all))
 	}
-	return errors.Join(err, unless(len(s.edits) == 2 && len(s.previews) == 3, "%s has the edits %v and previews %v", s.victim.name, s.edits, s.previews))
+	whole := len(s.edits) == 2 && len(s.previews) == 3
+	return errors.Join(err, unless(whole, "%s has the edits %v and previews %v", s.victim.name, s.edits, s.previews))
 }

@@ -49,9 +49,11 @@ type player struct {
 // span is the time from one message until another.
 type span struct{ from, to uint64 }
 
-// attempt is a command. Unless it is done, it may or may not have had an effect.
+// attempt is something that a player does. Unless it is done, it may or may not have had an effect.
 type attempt struct {
-	command
+	post // the message to send, or only the text of an edit, a reaction or an invitation
+	op   string
+	seq  uint64
 	by   *player
 	done bool
 }
@@ -170,7 +172,7 @@ func (s *scenario) wait() {
 	for _, p := range s.players {
 		p.disturbed = false
 		for i := range p.syncs {
-			if p.syncs[i].to == math.MaxUint64 && p.revokedAt == 0 && p.status(s.c).Member {
+			if p.syncs[i].to == math.MaxUint64 && p.revokedAt == 0 && p.progress(s.c).Member {
 				p.syncs[i].to = s.observer.last(s.c)
 			}
 		}
@@ -193,15 +195,36 @@ func (s *scenario) currentTerm() (term uint64) {
 	return term
 }
 
-// attempt starts a command. It may fail only by a fault, by an election that a busy machine has
+// start begins the attempt, and returns a function that waits for its end.
+func (a *attempt) start() (wait func() error) {
+	var reply func(any) error
+	switch a.op {
+	case "send":
+		return a.by.startSend(a.post)
+	case "edit", "react":
+		reply = a.by.start(a.op, a.Conversation, a.seq, a.Text)
+	case "delete":
+		reply = a.by.start("deleteForEveryone", a.Conversation, []uint64{a.seq})
+	case "read":
+		reply = a.by.start("markRead", a.Conversation, a.seq)
+	case "leave":
+		reply = a.by.start("leave", a.Conversation)
+	case "join":
+		reply = a.by.start("join", a.Text)
+	}
+	return func() error { return reply(nil) }
+}
+
+// attempt starts an attempt. It may fail only by a fault, by an election that a busy machine has
 // caused, or by losing a race with a removal or deletion.
 func (s *scenario) attempt(a *attempt) {
 	a.Conversation = s.c
-	s.t.Logf("%s: %s %d %.20s", a.by.name, a.Op, a.Seq, a.Text)
-	result := a.by.start(a.command)
+	s.t.Logf("%s: %s %d %.20s", a.by.name, a.op, a.seq, a.Text)
+	result := a.start()
 	s.pending = append(s.pending, func() {
-		err := result(nil)
-		if a.done = err == nil; err != nil {
+		err := result()
+		a.done = err == nil
+		if err != nil {
 			if a.by.disturbed || lostRace.MatchString(err.Error()) || s.currentTerm() != s.term {
 				s.t.Logf("failed: %v", err)
 			} else {
@@ -217,9 +240,10 @@ func (s *scenario) changeMembers() {
 	if i := slices.IndexFunc(players[:3], func(p *player) bool { return s.members[p.user] == nil }); i >= 0 {
 		p = players[i] // keep most users in the group
 	}
+	sameUser := func(q *player) bool { return q != p && q.user == p.user }
 	switch n := s.random.IntN(6); {
 	case s.members[p.user] == nil && n < 3 && !p.offline:
-		s.attempt(&attempt{by: p, command: command{Op: "join", Text: s.invite}})
+		s.attempt(&attempt{by: p, op: "join", post: post{Text: s.invite}})
 	case s.members[p.user] == nil:
 		s.t.Log("add", p.user)
 		s.observer.add(s.c, p.user)
@@ -228,7 +252,7 @@ func (s *scenario) changeMembers() {
 		s.t.Log("new device", p.name)
 		s.players = append(s.players, p)
 		s.awaitKeys(p)
-	case n == 1 && p.platform != chromium && p != s.players[0] && slices.ContainsFunc(s.active(), func(q *player) bool { return q != p && q.user == p.user }):
+	case n == 1 && p.platform != chromium && p != s.players[0] && slices.ContainsFunc(s.active(), sameUser):
 		s.t.Log("revoke", p.name)
 		p.mayStop()
 		s.observe(p.user).revoke(p.id)
@@ -236,7 +260,7 @@ func (s *scenario) changeMembers() {
 		p.stop()
 	case p.user == owner:
 	case n < 4 && !p.offline:
-		s.attempt(&attempt{by: p, command: command{Op: "leave"}})
+		s.attempt(&attempt{by: p, op: "leave"})
 	default:
 		s.t.Log("remove", p.user)
 		s.observer.remove(s.c, p.user)
@@ -262,18 +286,18 @@ func (s *scenario) act(p *player) {
 		return
 	}
 	seq := pick(s, recent).Seq
-	a := &attempt{by: p, command: command{Op: op, Seq: seq, Text: fmt.Sprint(op, len(s.changes))}}
+	a := &attempt{by: p, op: op, seq: seq, post: post{Text: fmt.Sprint(op, len(s.changes))}}
 	s.changes[change{op, p.user, seq}] = a
 	s.attempt(a)
 }
 
 func (s *scenario) send(p *player, file bool) {
 	n := len(s.drafts)
-	q := command{Op: "send", Text: fmt.Sprint("text", n), Metadata: fmt.Sprintf(`{"n":%d}`, n)}
+	q := post{Text: fmt.Sprint("text", n), Metadata: fmt.Sprintf(`{"n":%d}`, n)}
 	if file {
 		q.Text, q.File = fmt.Sprint("file", n), fmt.Sprint("the content of file ", n)
 	}
-	d := &draft{attempt{command: q, by: p}, p.run}
+	d := &draft{attempt{post: q, op: "send", by: p}, p.run}
 	s.drafts = append(s.drafts, d)
 	s.attempt(&d.attempt)
 	if !file { // it needs no connection; waiting gives the drafts of a device an order
@@ -316,7 +340,7 @@ func (s *scenario) drain() {
 	}
 	for _, p := range s.active() {
 		await(s.t, func() error {
-			status := p.status(s.c)
+			status := p.progress(s.c)
 			return unless(p.offline || status.Queued == 0, "%s does not send its drafts: %+v", p.name, status)
 		})
 	}

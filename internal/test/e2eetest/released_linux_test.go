@@ -2,50 +2,56 @@ package e2eetest
 
 import (
 	"errors"
-	"os"
-	"os/exec"
-	"path/filepath"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/parleychat/parley/internal/test/testenv"
 	"github.com/parleychat/parley/wire"
 )
 
-// releasedVariable names the directory in which scripts/released-clients.sh has built the SDKs of
-// the first release.
-const releasedVariable = "RELEASED_CLIENTS_DIR"
-
-var releasedPlatforms = []platform{"released-go-proto", "released-go-json", "released-js-proto", "released-js-json"}
-
-func releasedCommand(p platform) *exec.Cmd {
-	dir, parts := os.Getenv(releasedVariable), strings.Split(string(p), "-")
-	if parts[1] == "go" {
-		return exec.Command(filepath.Join(dir, "device"), parts[2])
+// TestReleasedClients has the SDKs of each release, without encryption, as members of a group that becomes encrypted.
+func TestReleasedClients(t *testing.T) {
+	testenv.LongOnly(t)
+	t.Parallel()
+	for _, version := range releases(t) {
+		t.Run(version, func(t *testing.T) { encryptBesideRelease(t, version) })
 	}
-	return exec.Command("node", "js/released.mjs", filepath.Join(dir, "clients/js"), parts[2])
 }
 
-// TestReleasedClients has the SDKs of the first release as members of a group that becomes encrypted.
-func TestReleasedClients(t *testing.T) {
-	if os.Getenv(releasedVariable) == "" {
-		t.Skip("make released-clients runs this test")
+// outline reduces a history to what a device without encryption can know.
+func outline(history []message) (all []message) {
+	for _, m := range history {
+		next := message{Seq: m.Seq, System: m.System, Deleted: m.Deleted, Text: m.Text}
+		if m.Kind == "ciphertext" && !m.Deleted {
+			next.Text = fmt.Sprintf("ciphertext edited=%t reactions=%d", m.Edited, len(m.Reactions))
+		}
+		all = append(all, next)
 	}
+	return all
+}
+
+func encryptBesideRelease(t *testing.T, version string) {
+	buildRelease(t, version)
 	d := deploy(t, 1)
 	current, server := d.signIn("ann go", "bob go"), d.observe("ann")
 	ann, bob, users := current[0], current[1], []string{"bob"}
 	var old []*device
+	oldUsers := []string{"go-proto", "go-json", "node-proto", "node-json"}
 	start := func() {
-		for _, p := range releasedPlatforms {
-			v := d.newDevice(string(p), p)
+		for _, user := range oldUsers {
+			kind, subprotocol, _ := strings.Cut(user, "-")
+			v := d.newDevice(user, platform(kind).of(version))
+			v.options, v.pageSize = object{"encryption": false, "subprotocol": subprotocol}, 3
 			v.open()
 			old = append(old, v)
 		}
 	}
-	for _, p := range releasedPlatforms {
-		d.observe(string(p))
-		users = append(users, string(p))
+	for _, user := range oldUsers {
+		d.observe(user)
+		users = append(users, user)
 	}
 	start()
 	c, plain := ann.create(false, users...), ann.create(false, users...)
@@ -53,12 +59,12 @@ func TestReleasedClients(t *testing.T) {
 		t.Helper()
 		for _, v := range old {
 			await(t, func() error {
-				s := v.status(c)
+				s := v.progress(c)
 				return unless(s.Last == want[len(want)-1].Seq && s.Unread == unread, "%s has %+v, want %d unread", v.name, s, unread)
 			})
 			await(t, func() error {
-				var got []message
-				err := v.try(command{Op: "history", Conversation: c}, &got)
+				messages, err := v.tryMessages(c)
+				got := outline(messages)
 				return errors.Join(err, unless(reflect.DeepEqual(got, want), "%s has %+v, want %+v", v.name, got, want))
 			})
 		}
@@ -69,8 +75,8 @@ func TestReleasedClients(t *testing.T) {
 	server.call(&wire.Request{Describe: &wire.Describe{Conversation: c[:], Encrypt: true}})
 	edited, deleted := ann.say(c, "one"), ann.say(c, "two")
 	server.awaitEpoch(c, current...)
-	ann.do(command{Op: "edit", Conversation: c, Seq: edited, Text: "edited"}, nil)
-	ann.do(command{Op: "react", Conversation: c, Seq: edited, Text: "👍"}, nil)
+	ann.do(nil, "edit", c, edited, "edited")
+	ann.do(nil, "react", c, edited, "👍")
 
 	// An invalid commit from bob's device makes ann reset the group.
 	bob.stop()
@@ -97,19 +103,15 @@ func TestReleasedClients(t *testing.T) {
 	start() // these sync from nothing
 	expect(4, history...)
 
-	ann.do(command{Op: "delete", Conversation: c, Seq: deleted}, nil)
+	ann.do(nil, "deleteForEveryone", c, []uint64{deleted})
 	history[4] = message{Seq: deleted, Deleted: true}
-	for _, v := range old[:len(releasedPlatforms)] {
-		v.do(command{Op: "read", Conversation: c, Seq: deleted}, nil)
+	for _, v := range old[:len(oldUsers)] {
+		v.do(nil, "markRead", c, deleted)
 	}
 	expect(1, history...)
 
 	for _, v := range old {
-		v.do(command{Op: "send", Conversation: c, Text: "refused"}, nil)
-		await(t, func() error {
-			s := v.status(c)
-			return unless(s.Queued == 0 && len(s.Failed) == 1 && strings.Contains(s.Failed["refused"], "encrypted"), "%s has %+v, want one failed draft", v.name, s)
-		})
+		v.checkRefused(c)
 		v.say(plain, v.name)
 		ann.awaitText(plain, v.name)
 	}
@@ -120,6 +122,25 @@ func TestReleasedClients(t *testing.T) {
 		connections := len(v.network.conns) / 2
 		v.network.mu.Unlock()
 		must(t, unless(connections == 1, "%s has connected %d times", v.name, connections))
+		v.mu.Lock()
+		troubles := v.troubles
+		v.mu.Unlock()
+		must(t, unless(len(troubles) == 0, "%s has reported %v", v.name, troubles))
 	}
 	must(t, unless(server.last(c) == last, "the server has stored a plaintext message"))
+}
+
+// checkRefused has a device without encryption write to an encrypted conversation. Either its SDK refuses the call, or
+// the server refuses the draft.
+func (v *device) checkRefused(c id) {
+	if err := v.trySend(post{Conversation: c, Text: "refused"}); err != nil {
+		refusal, _ := errors.AsType[failure](err)
+		must(v.t, unless(refusal.Code == "encrypted", "%w, want the code encrypted", err))
+		return
+	}
+	await(v.t, func() error {
+		s := v.progress(c)
+		refused := s.Queued == 0 && len(s.Failed) == 1 && strings.Contains(s.Failed["refused"].Error(), "encrypted")
+		return unless(refused, "%s has %+v, want one failed draft", v.name, s)
+	})
 }

@@ -29,10 +29,10 @@ func TestStolenToken(t *testing.T) {
 	}
 	read := speak()
 	cat.awaitText(c, read[1].Text)
-	cat.do(command{Op: "read", Conversation: c, Seq: read[1].Seq}, nil)
+	cat.do(nil, "markRead", c, read[1].Seq)
 	for i, v := range authors {
 		await(t, func() error { return unless(v.readBy(c, read[i].Text, "cat"), "%s has no receipt from cat", v.name) })
-		v.do(command{Op: "verify", Conversation: c, Text: "cat"}, nil)
+		v.verify(c, "cat")
 	}
 	cat.stop()
 	unread := speak()
@@ -78,14 +78,14 @@ func TestStolenToken(t *testing.T) {
 	expect(0)
 
 	// A token is enough to publish another account key, which signs the thief's device.
-	thieves[0].do(command{Op: "resetIdentity"}, nil)
+	thieves[0].do(nil, "encryption.resetIdentity")
 	for _, v := range authors {
 		await(t, func() error {
 			verified, s := v.safety(c, "cat").Verified, v.status(c)
 			return unless(!verified && !slices.Contains(s.Unverified, thieves[0].id), "%s has not seen the new key: %+v", v.name, s)
 		})
 	}
-	thieves[0].do(command{Op: "read", Conversation: c, Seq: server.last(c)}, nil)
+	thieves[0].do(nil, "markRead", c, server.last(c))
 	await(t, func() error {
 		return unless(server.members(c)["cat"].Read >= unread[1].Seq, "the thief has sent no read mark")
 	})
@@ -94,8 +94,8 @@ func TestStolenToken(t *testing.T) {
 
 	for i, v := range authors {
 		must(t, unless(!v.readBy(c, unread[i].Text, "cat"), "%s shows a message as read that cat lacks", v.name))
-		v.do(command{Op: "approveResend", Conversation: c, Text: "dan"}, nil)
-		v.do(command{Op: "approveResend", Conversation: c, Text: "cat"}, nil)
+		v.do(nil, "encryption.approveResend", c, "dan")
+		v.do(nil, "encryption.approveResend", c, "cat")
 		await(t, func() error { // the first to get it may confirm it before the other is answered
 			got := thieves[0].states(c, unread[i:i+1])[0] + thieves[1].states(c, unread[i:i+1])[0]
 			return unless(got == "readablereadable" || got == "readablehistory" || got == "historyreadable", "the thieves have %s", got)
@@ -111,9 +111,6 @@ func TestStolenToken(t *testing.T) {
 
 // checkResendsAreOpaque decrypts the notes with the keys of a stopped member.
 func checkResendsAreOpaque(v *device, c id, entries []*wire.Entry, earlier []message) {
-	var records []record
-	v.launch()
-	v.do(command{Op: "records"}, &records)
 	var notes [][]byte
 	for _, e := range entries {
 		if e.Note {
@@ -121,7 +118,7 @@ func checkResendsAreOpaque(v *device, c id, entries []*wire.Entry, earlier []mes
 		}
 	}
 	resent, asked := make(map[string]bool), make(map[string]bool)
-	for _, m := range decryptAll(v.t, records, c, entries, notes) {
+	for _, m := range decryptAll(v.t, v.records(), c, entries, notes) {
 		var content wire.Content
 		must(v.t, content.UnmarshalVT(m.Plaintext))
 		resend := content.Note.GetResend()
@@ -137,18 +134,23 @@ func checkResendsAreOpaque(v *device, c id, entries []*wire.Entry, earlier []mes
 			must(v.t, unless(!h.contains(x.Text), "%s finds message %d in a note", v.name, x.Seq))
 		}
 	}
-	must(v.t, unless(resent["ann"] && resent["bob"] && asked["cat"] && asked["dan"], "%s sees resends by %v and requests by %v", v.name, resent, asked))
+	seen := resent["ann"] && resent["bob"] && asked["cat"] && asked["dan"]
+	must(v.t, unless(seen, "%s sees resends by %v and requests by %v", v.name, resent, asked))
 }
 
 func (v *device) readBy(c id, text, user string) bool {
-	var receipts []receipt
-	v.do(command{Op: "receipts", Conversation: c}, &receipts)
+	receipts, err := v.tryReceipts(c)
+	must(v.t, err)
 	return slices.ContainsFunc(receipts, func(r receipt) bool { return r.Text == text && slices.Contains(r.ReadBy, user) })
 }
 
 // states returns how a device shows each message: readable, waiting, history, invalid or absent.
 func (v *device) states(c id, messages []message) (states []string) {
-	history := v.history(c)
+	var history []message
+	await(v.t, func() (err error) {
+		history, err = v.tryMessages(c)
+		return err
+	})
 	for _, want := range messages {
 		state := "absent"
 		for _, m := range history {

@@ -17,7 +17,8 @@ import (
 // TestAddedLeaves covers KeyPackages.
 var unrelated = []protoreflect.Name{
 	"Badge", "Check", "Device", "Devices", "Error", "Expired", "GoingAway", "InviteCode", "Invited", "Invites", "KeyPackages",
-	"MarksChanged", "Policy", "Presence", "Presences", "Profile", "Profiles", "PushSettings", "TokenExpiring", "Typing", "UserFile", "UserFiles",
+	"MarksChanged", "Policy", "Presence", "Presences", "Profile", "Profiles", "PushSettings", "TokenExpiring", "Typing",
+	"UserFile", "UserFiles",
 	"Appended", "Hit", "SearchPage", "TextPart", // the SDKs ignore them for encrypted messages
 }
 
@@ -182,7 +183,8 @@ func altered(value protoreflect.Value) protoreflect.Value {
 	case string:
 		return protoreflect.ValueOf(v + "cat") // an empty one becomes a user
 	case []byte:
-		if v = slices.Clone(v); len(v) == 0 {
+		v = slices.Clone(v)
+		if len(v) == 0 {
 			v = make([]byte, len(id{}))
 		}
 		v[len(v)-1]++

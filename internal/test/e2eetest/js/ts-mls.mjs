@@ -1,49 +1,41 @@
 // The MLS side of a device that shares no code with the SDKs. The test speaks the protocol for it.
+import { createInterface } from "node:readline";
 import * as mls from "ts-mls";
 import { createGroupInfo } from "ts-mls/createCommit.js";
 import { makeKeyPackageRef } from "ts-mls/keyPackage.js";
 import { decodeRatchetTree, encodeRatchetTree } from "ts-mls/ratchetTree.js";
-import { serve } from "./lines.mjs";
+import { createActor } from "../../../../clients/conformance/js-actor.mjs";
 
 const name = "MLS_128_DHKEMX25519_AES128GCM_SHA256_Ed25519";
 const suite = await mls.getCiphersuiteImpl(mls.getCiphersuiteFromName(name));
-const bytes = (base64) => new Uint8Array(Buffer.from(base64, "base64"));
 const base64 = (data) => Buffer.from(data).toString("base64");
-const decode = (data) => mls.decodeMlsMessage(bytes(data), 0)[0];
-const encode = (wireformat, body) => base64(mls.encodeMlsMessage({ version: "mls10", wireformat, ...body }));
+const decode = (data) => mls.decodeMlsMessage(data, 0)[0];
+const encode = (wireformat, body) => mls.encodeMlsMessage({ version: "mls10", wireformat, ...body });
 let packages, state;
 
-const commands = {
-  async packages({ data }) {
+const statics = {
+  async packages(data) {
     const keys = await suite.signature.keygen();
     const now = BigInt(Math.floor(Date.now() / 1000));
     const lifetime = { notBefore: now - 3600n, notAfter: now + 80n * 86400n };
     const capabilities = { versions: ["mls10"], ciphersuites: [name], extensions: [], proposals: [], credentials: ["basic"] };
-    const make = () =>
-      mls.generateKeyPackageWithKey({ credentialType: "basic", identity: bytes(data) }, capabilities, lifetime, [], keys, suite);
+    const make = () => mls.generateKeyPackageWithKey({ credentialType: "basic", identity: data }, capabilities, lifetime, [], keys, suite);
     packages = [await make(), await make()];
     return packages.map((p) => encode("mls_key_package", { keyPackage: p.publicPackage }));
   },
-  async welcome({ data, tree }) {
+  async welcome(data, tree) {
     const { welcome } = decode(data);
     const refs = await Promise.all(packages.map(async (p) => base64(await makeKeyPackageRef(p.publicPackage, suite.hash))));
     const used = packages.find((_, i) => welcome.secrets.some((s) => base64(s.newMember) === refs[i]));
-    state = await mls.joinGroup(
-      welcome,
-      used.publicPackage,
-      used.privatePackage,
-      mls.emptyPskIndex,
-      suite,
-      decodeRatchetTree(bytes(tree), 0)[0],
-    );
+    state = await mls.joinGroup(welcome, used.publicPackage, used.privatePackage, mls.emptyPskIndex, suite, decodeRatchetTree(tree, 0)[0]);
   },
-  async process({ data }) {
+  async process(data) {
     const result = await mls.processMessage(decode(data), state, mls.emptyPskIndex, mls.acceptAll, suite);
     state = result.newState;
-    return result.message && base64(result.message);
+    return result.message;
   },
-  async encrypt({ data }) {
-    const { newState, privateMessage } = await mls.createApplicationMessage(state, bytes(data), suite);
+  async encrypt(data) {
+    const { newState, privateMessage } = await mls.createApplicationMessage(state, data, suite);
     state = newState;
     return encode("mls_private_message", { privateMessage });
   },
@@ -56,7 +48,7 @@ const commands = {
     const groupInfo = await createGroupInfo(state.groupContext, state.confirmationTag, state, [externalPub], suite);
     return {
       commit: encode(commit.wireformat, commit),
-      tree: base64(encodeRatchetTree(state.ratchetTree)),
+      tree: encodeRatchetTree(state.ratchetTree),
       groupInfo: encode("mls_group_info", { groupInfo }),
     };
   },
@@ -66,4 +58,11 @@ const commands = {
   }),
 };
 
-await serve((q) => commands[q.op](q));
+const receive = createActor({
+  write: (line) => process.stdout.write(`${line}\n`),
+  toBase64: base64,
+  fromBase64: (text) => new Uint8Array(Buffer.from(text, "base64")),
+  ParleyError: Error,
+  statics,
+});
+createInterface(process.stdin).on("line", receive);

@@ -1,5 +1,5 @@
-// A device with the Go SDK of the first release. scripts/released-clients.sh builds it in that
-// commit's module. Its argument is the subprotocol.
+// The actor for the Go SDK of the first release, which lacks much that internal/test/goactor needs. It has one
+// client, and only the methods that TestReleasedClients calls.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"sync"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
@@ -17,70 +18,105 @@ import (
 
 const pageSize = 3
 
-type command struct {
-	ID                                 int
-	Op, URL, Token, Conversation, Text string
-	Seq                                parley.Seq
+type request struct {
+	ID                    int
+	Client, Method, Token string
+	Args                  []json.RawMessage
 }
 
 type object = map[string]any
 
-var c *client.Client
+var (
+	c      *client.Client
+	tokens = make(chan string, 1)
+	output sync.Mutex
+)
 
 func main() {
-	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
-	for q := (command{}); input.Decode(&q) == nil; q = (command{}) {
-		result, err := run(q)
-		reply := object{"id": q.ID, "result": result}
-		if err != nil {
-			reply["error"] = err.Error()
+	input := json.NewDecoder(os.Stdin)
+	for {
+		var q request
+		if input.Decode(&q) != nil {
+			return
 		}
-		if err := output.Encode(reply); err != nil {
-			log.Fatal(err)
+		if q.Token != "" {
+			tokens <- q.Token
+			continue
 		}
+		go func() {
+			if result, err := run(q); err != nil {
+				emit(object{"id": q.ID, "error": object{"code": "untyped", "message": err.Error()}})
+			} else {
+				emit(object{"id": q.ID, "result": result})
+			}
+		}()
 	}
 }
 
-func run(q command) (_ any, err error) {
+func emit(line object) {
+	output.Lock()
+	defer output.Unlock()
+	if err := json.NewEncoder(os.Stdout).Encode(line); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func argument[T any](q request, i int) (value T) {
+	if err := json.Unmarshal(q.Args[i], &value); err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+func run(q request) (any, error) {
+	if q.Method == "open" {
+		return nil, open(q)
+	}
 	var id parley.ConversationID
-	if _, err := hex.Decode(id[:], []byte(q.Conversation)); err != nil {
+	if _, err := hex.Decode(id[:], []byte(argument[string](q, 0))); err != nil {
 		return nil, err
 	}
-	switch q.Op {
-	case "open":
-		options := client.Options{URL: q.URL, Token: func(context.Context) (string, error) { return q.Token, nil }}
-		if os.Args[1] == "json" {
-			options.Subprotocol = wire.JSON
-		}
-		c, err = client.Open(options)
-		return nil, err
+	switch q.Method {
 	case "send":
-		_, err := c.SendText(id, q.Text)
+		_, err := c.SendText(id, argument[string](q, 1))
 		return nil, err
-	case "read":
-		return nil, c.MarkRead(id, q.Seq)
-	case "status":
-		return status(id), nil
-	case "history":
-		return history(id)
-	}
-	return nil, fmt.Errorf("unknown command %q", q.Op)
-}
-
-func status(id parley.ConversationID) object {
-	v, unknown := c.Conversation(id)
-	queued, failed := 0, map[string]string{}
-	for _, d := range c.Drafts(id) {
-		if d.Status == client.Failed {
-			failed[string(d.Body)] += d.Reason
-		} else {
-			queued++
+	case "markRead":
+		return nil, c.MarkRead(id, argument[parley.Seq](q, 1))
+	case "conversation":
+		if v, err := c.Conversation(id); err == nil {
+			return object{"last": v.Last, "unread": v.Unread()}, nil
 		}
+		return nil, nil
+	case "drafts":
+		return drafts(id), nil
+	case "history":
+		items, err := history(id)
+		return object{"items": items}, err
 	}
-	return object{"member": unknown == nil, "last": v.Last, "unread": v.Unread(), "queued": queued, "failed": failed}
+	return nil, fmt.Errorf("unknown method %q", q.Method)
 }
 
-func history(id parley.ConversationID) (all []object, err error) {
+func open(q request) (err error) {
+	given := argument[struct{ URL, Subprotocol string }](q, 0)
+	options := client.Options{URL: given.URL, Token: func(context.Context) (string, error) {
+		emit(object{"client": q.Client, "needToken": true})
+		return <-tokens, nil
+	}}
+	if given.Subprotocol == "json" {
+		options.Subprotocol = wire.JSON
+	}
+	c, err = client.Open(options)
+	return err
+}
+
+func drafts(id parley.ConversationID) (all []object) {
+	for _, d := range c.Drafts(id) {
+		all = append(all, object{"text": string(d.Body), "status": d.Status.String(), "error": object{"message": d.Reason}})
+	}
+	return all
+}
+
+func history(id parley.ConversationID) (items []object, err error) {
 	v, err := c.Conversation(id)
 	if err != nil {
 		return nil, err
@@ -91,14 +127,23 @@ func history(id parley.ConversationID) (all []object, err error) {
 			return nil, err
 		}
 		for _, m := range page {
-			shown := object{"seq": m.Seq, "system": m.Kind == parley.KindSystem, "deleted": m.Deleted}
-			if m.Kind == parley.KindText {
-				shown["text"] = string(m.Body)
-			} else if m.Kind == parley.KindCiphertext && !m.Deleted {
-				shown["text"] = fmt.Sprintf("ciphertext edited=%t reactions=%d", !m.EditedAt.IsZero(), len(m.Reactions))
-			}
-			all = append(all, shown)
+			items = append(items, itemOf(m))
 		}
 	}
-	return all, nil
+	return items, nil
+}
+
+func itemOf(m client.Message) object {
+	var reactions []object
+	for _, r := range m.Reactions {
+		reactions = append(reactions, object{"emoji": r.Emoji, "users": r.Users})
+	}
+	item := object{"type": "message", "seq": m.Seq, "kind": m.Kind.String(), "deleted": m.Deleted, "reactions": reactions}
+	if m.Kind == parley.KindText {
+		item["text"] = string(m.Body)
+	}
+	if !m.EditedAt.IsZero() {
+		item["editedAt"] = m.EditedAt.UnixMilli()
+	}
+	return item
 }
