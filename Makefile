@@ -115,9 +115,9 @@ react-native-actor: $(REACT_NATIVE_DEPS) ## bundle the React Native package for 
 	node clients/react-native/test/hermes/build.mjs
 
 react-native-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
-react-native-test: build js react-native-actor $(if $(LONG),npm-packages) ## the React Native package: types, and tests in Hermes; LONG=1 adds the feature tests and Metro
+react-native-test: build js react-native-actor $(if $(LONG),npm-packages) ## the React Native package: types, and tests in Hermes; LONG=1 for the long forms and Metro
 	cd clients/react-native && npm run --silent check && node --test --test-reporter=spec test/app.test.mjs
-	node clients/conformance/run.mjs scenarios $(if $(LONG),features) faults kills -- clients/react-native/actor.sh
+	node clients/conformance/run.mjs scenarios features faults kills -- clients/react-native/actor.sh
 	$(if $(LONG),node clients/react-native/test/metro.mjs)
 
 .PHONY: kotlin-actor kotlin-test
@@ -125,7 +125,7 @@ kotlin-actor: js $(LINT_DEPS) ## build the Kotlin SDK for the JVM, with its conf
 	clients/kotlin/build.sh
 
 kotlin-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
-kotlin-test: build kotlin-actor ## the Kotlin SDK: ktlint, unit and conformance tests; LONG=1 adds the feature tests, Android's checks and a new project
+kotlin-test: build kotlin-actor ## the Kotlin SDK: ktlint, unit and conformance tests; LONG=1 for the long forms, Android's checks and a new project
 	node tools/js/native-compat.mjs kotlin
 	clients/kotlin/test.sh
 

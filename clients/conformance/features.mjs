@@ -1,16 +1,16 @@
-// What the shared scenarios do not cover, or cover only in their long form.
+// What the shared scenarios do not cover, or cover only in their long form. Here, the long form has larger photos and texts.
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { patience } from "../js/scenario/wait.mjs";
 import { mockFcm } from "./fcm.mjs";
-import { direct, eventually, group, holds, knows, randomPhoto, reaches, rejects, textOf, written } from "./lab.mjs";
+import { direct, eventually, group, holds, knows, long, randomPhoto, reaches, rejects, textOf, written } from "./lab.mjs";
 
 const pair = (lab, encryption = false) => Promise.all(["ann", "bob"].map((user) => lab.online(user, { encryption })));
 
 /** Sends random bytes as a photo, from a file whose name needs quoting. Returns the bytes. */
-async function sendPhoto(lab, client, id, size = 300_000) {
+async function sendPhoto(lab, client, id, size = long ? 300_000 : 20_000) {
   const bytes = randomPhoto(size);
   const path = join(lab.directory, `${randomBytes(4).toString("hex")} it's "100%" #1?.jpg`);
   writeFileSync(path, bytes);
@@ -27,9 +27,8 @@ async function assertPhoto(client, message, bytes) {
   assert.ok(readFileSync(file.path).equals(bytes), "the downloaded file differs from the uploaded one");
 }
 
-async function attachments(lab) {
-  const [ann, bob] = await pair(lab, true);
-  const [plain, secret] = [await direct(ann, bob), await group(ann, bob, true)];
+async function attachments(lab, ann, bob) {
+  const [plain, secret] = [await group(ann, bob), await group(ann, bob, true)];
   const photos = [await sendPhoto(lab, ann, plain), await sendPhoto(lab, ann, secret)];
   const [[first], [second]] = [await holds(bob, plain, ["<image>"]), await holds(bob, secret, ["<image>"])];
   await assertPhoto(bob, first, photos[0]);
@@ -58,7 +57,7 @@ const oddTexts = [
   "\ufeffe\u0301 é",
   '{"$b":[0,1]}',
   "0012",
-  "é🙂x".repeat(7000),
+  "é🙂x".repeat(long ? 7000 : 1500),
 ];
 
 async function text(lab) {
@@ -155,9 +154,8 @@ async function sent(client, id, text) {
   return find();
 }
 
-async function search(lab) {
-  const [ann, bob] = await pair(lab, true);
-  const [plain, secret] = [await direct(ann, bob), await group(ann, bob, true)];
+async function search(ann, bob) {
+  const [plain, secret] = [await group(ann, bob), await group(ann, bob, true)];
   for (const [id, texts] of [
     [plain, ["🙂 Café at noon", "nothing", "café again"]],
     [secret, ["secret CAFÉ"]],
@@ -177,8 +175,7 @@ async function search(lab) {
   );
 }
 
-async function linkAndBackup(lab) {
-  const [ann, bob] = await pair(lab, true);
+async function linkAndBackup(lab, ann, bob) {
   const id = await direct(ann, bob, true);
   await ann.send(id, "before");
   const photo = await sendPhoto(lab, ann, id, 20_000);
@@ -208,10 +205,16 @@ async function linkAndBackup(lab) {
   await assertHistory(phone);
 }
 
+/** These share two devices, because making a device's key packages takes seconds in some SDKs. */
+async function withEncryption(lab) {
+  const [ann, bob] = await pair(lab, true);
+  await attachments(lab, ann, bob);
+  await search(ann, bob);
+  await linkAndBackup(lab, ann, bob);
+}
+
 export const tests = () => ({
-  "link-and-backup": linkAndBackup,
-  attachments,
-  search,
+  "attachments-search-link-and-backup": withEncryption,
   text,
   "streamed-reply": streamedReply,
   "push-while-paused": pushWhilePaused,
