@@ -48,8 +48,8 @@ GO
 	sed -i 's/^const atOnce = 4/const atOnce = process.env.PARLEY_SHARDS ? 2 : 4/' "$dir/clients/js/scenario/run.mjs"
 }
 
-# scenario_package prints the directory of the release's Go scenario runner.
-scenario_package() { dirname "$(find "$dir/internal" -name scenario_test.go)"; }
+# scenario_package prints the directory of the release's stage. Up to 0.3.0, it also has a runner for the Go SDK.
+scenario_package() { dirname "$(find "$dir/internal" -path '*/scenario/control.go')"; }
 
 build() {
 	if [ "$dir/built" -nt scripts/released-clients.sh ] && [ "$(cat "$dir/built")" = "$commit" ]; then
@@ -62,7 +62,7 @@ build() {
 	else
 		git archive "$commit" -- . ':!*.md' | tar -xC "$dir"
 	fi
-	go test -C "$(scenario_package)" -c
+	[ ! -f "$(scenario_package)/scenario_test.go" ] || go test -C "$(scenario_package)" -c
 	(cd "$dir/clients/js" && npm ci --loglevel error >/dev/null && npm run --silent build)
 	echo "$commit" >"$dir/built"
 }
@@ -97,7 +97,11 @@ scenarios() (
 	fi
 	failed=0
 	echo "Go SDK of $version:"
-	(cd "$(scenario_package)" && ./scenario.test -test.timeout 30m "${options[@]}" -test.run "^TestScenarios$/$only") || failed=1
+	if [ -f "$(scenario_package)/scenario_test.go" ]; then
+		(cd "$(scenario_package)" && ./scenario.test -test.timeout 30m "${options[@]}" -test.run "^TestScenarios$/$only") || failed=1
+	else
+		(cd "$dir/clients/js" && node scenario/run.mjs --sdk go --only "$only") || failed=1
+	fi
 	echo "JavaScript SDK of $version:"
 	(cd "$dir/clients/js" && node scenario/run.mjs --only "$only") || failed=1
 	exit $failed
