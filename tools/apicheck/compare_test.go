@@ -9,12 +9,13 @@ import (
 	"testing"
 )
 
-// version parses a module with the public package p, which imports one internal package as q.
-func version(t *testing.T, internal, q, p string) *baseline {
+// version parses a module with one public package, whose source is p. It imports one internal package as q.
+func version(t *testing.T, internal, public, q, p string) *baseline {
 	t.Helper()
 	b := &baseline{fset: token.NewFileSet(), files: map[string][]*ast.File{}, released: map[string]*types.Package{}}
 	internal = module + "/internal/" + internal
-	for path, source := range map[string]string{internal: "package q;" + q, module + "/p": `package p; import q "` + internal + `";` + p} {
+	sources := map[string]string{internal: "package q;" + q, module + "/" + public: `package p; import q "` + internal + `";` + p}
+	for path, source := range sources {
 		file, err := parser.ParseFile(b.fset, path, source, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -41,7 +42,10 @@ func TestCompare(t *testing.T) {
 		{moved, aliased, ""},
 		{edit(moved, "Last int", "Last uint"), aliased, "p.State.Last: changed from int to uint"},
 		{edit(moved, "Empty", "empty"), aliased, "p.State.Empty: removed from the method set"},
-		{moved, edit(p, "Of(State)", "Of(q.State)"), "p.Of: changed from func(p.State) internal/old.Set to func(internal/new.State) internal/new.Set"},
+		{
+			moved, edit(p, "Of(State)", "Of(q.State)"),
+			"p.Of: changed from func(p.State) internal/old.Set to func(internal/new.State) internal/new.Set",
+		},
 		{edit(q, "Has", "Contains"), p, "internal/old.Set.Has: removed from the method set"},
 		{q, edit(p, "func Of", "func of"), "p.Of: removed"},
 		{q, edit(p, "= 3", "= 4"), "p.Max: value changed from 3 to 4"},
@@ -52,8 +56,8 @@ func TestCompare(t *testing.T) {
 		{q, edit(p, "Put(State)", "Put(State); Close()"), "p.Sink: has new methods, which existing implementations lack"},
 		{q, edit(p, "; func (State) event()", ""), "p.State: no longer implements p.Event"},
 	} {
-		released := version(t, "old", q, p)
-		current, err := version(t, "new", c.q, c.p).Import(module + "/p")
+		released := version(t, "old", "p", q, p)
+		current, err := version(t, "new", "p", c.q, c.p).Import(module + "/p")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,7 @@
 // Apicheck compares the Go API of the module in DIR with baselines from apistub. It
 // prints the changes that can break a program in another module, and exits with
-// status 1 if there are any.
+// status 1 if there are any. It does the same for a new export that takes a whole
+// Service or Engine, or that names an internal type.
 //
 //	go run -C tools ./apicheck DIR BASELINE...
 //
@@ -10,6 +11,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"go/types"
 	"log"
@@ -53,24 +55,34 @@ func check(dir string, files []string) error {
 			report = append(append(report, files[i]+":"), breaks...)
 		}
 	}
+	var broken, leaked error
 	if len(report) > 0 {
-		return fmt.Errorf("incompatible with the released Go API\n%s", strings.Join(report, "\n"))
+		broken = fmt.Errorf("incompatible with the released Go API\n%s", strings.Join(report, "\n"))
 	}
-	return nil
+	if problems := checkAdditions(baselines, current); len(problems) > 0 {
+		leaked = fmt.Errorf("new exports expose plumbing; move them under internal/, or narrow their types\n%s", strings.Join(problems, "\n"))
+	}
+	return errors.Join(broken, leaked)
 }
 
 // isInternal reports whether an import path, or a type that is written with import paths, names an internal package.
 func isInternal(name string) bool { return strings.Contains(name, "/internal/") }
 
-// loadCurrent loads the current version of each public package that a baseline contains, and
-// of each package that it imports but does not contain, unless the package no longer exists.
+// loadCurrent loads the module's public packages, and each package that a baseline imports
+// but does not contain, unless it no longer exists.
 func loadCurrent(dir string, baselines []*baseline) (map[string]*types.Package, error) {
 	names := make(map[string]bool)
+	all, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName}, "./...")
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range all {
+		if p.Name != "main" && !isInternal(p.PkgPath+"/") && !strings.Contains(p.PkgPath, "/node_modules/") {
+			names[p.PkgPath] = true
+		}
+	}
 	for _, b := range baselines {
-		for name, files := range b.files {
-			if !isInternal(name) {
-				names[name] = true
-			}
+		for _, files := range b.files {
 			for _, file := range files {
 				for _, spec := range file.Imports {
 					if imported := strings.Trim(spec.Path.Value, `"`); b.files[imported] == nil {

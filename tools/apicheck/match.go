@@ -41,7 +41,9 @@ func (c *comparison) matches(old, now types.Type) bool {
 		if !old.IsMethodSet() && !equal(old.EmbeddedTypes(), now.EmbeddedTypes(), c.matches) {
 			return false
 		}
-		return equal(old.Methods(), now.Methods(), func(a, b *types.Func) bool { return a.Name() == b.Name() && c.matches(a.Type(), b.Type()) })
+		return equal(old.Methods(), now.Methods(), func(a, b *types.Func) bool {
+			return a.Name() == b.Name() && c.matches(a.Type(), b.Type())
+		})
 	case *types.Union:
 		return equal(old.Terms(), now.(*types.Union).Terms(), func(a, b *types.Term) bool {
 			return a.Tilde() == b.Tilde() && c.matches(a.Type(), b.Type())
