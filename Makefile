@@ -24,7 +24,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-21s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 ##@ Build and run
-.PHONY: build run demo cluster dist npm-packages js react web mls screenshots generate docs fmt tools
+.PHONY: build run demo cluster dist release npm-packages js react web mls screenshots generate docs fmt tools
 
 build: ## build bin/parley
 	$(GO) build -o bin/parley ./cmd/parley
@@ -40,6 +40,9 @@ cluster: build ## start three development nodes and the messenger on 127.0.0.1:8
 
 dist: $(REACT_NATIVE_DEPS) ## build release archives, Debian packages and the npm packages into dist/
 	scripts/dist.sh
+
+release: $(REACT_NATIVE_DEPS) $(LINT_DEPS) ## guard COMMIT as the release VERSION: record its baselines, and set the next number
+	scripts/release.sh '$(COMMIT)' '$(VERSION)'
 
 npm-packages: $(REACT_NATIVE_DEPS) ## pack only the npm packages into dist/
 	scripts/npm-pack.sh

@@ -14,6 +14,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 PATH=$PWD/bin/node/node_modules/.bin:$PATH
 . scripts/released.sh
+unset PARLEY_TEST_STAGE # each release's runner builds its own
 only=${1-}
 status=0
 
@@ -75,7 +76,7 @@ encryption() (
 		scripts/tools.sh versitygw || exit
 		# The skipped tests have other clients than the released SDKs.
 		PATH=$PWD/bin:$PATH go test -C "$(dirname "$(scenario_package)")/e2eetest" -vet=off -count=1 -timeout 30m \
-			-skip '^(TestChatCommand|TestIndependentImplementation|TestReleasedClients)$'
+			-skip '^(TestChatCommand|TestDevicesOfAnEarlierRelease|TestIndependentImplementation|TestReleasedClients)$'
 	fi
 )
 

@@ -14,6 +14,9 @@ import (
 // for existing logs. A release that changes apply adds a version, and uses the new
 // behaviour only in partitions where a rules command has enabled it. Version 1 needs no
 // command. docs/internals/format/rules.md lists what each version changes.
+//
+// A version is frozen once a release has it, which TestReleasedRules in internal/test/compat
+// checks. A new command or behaviour then needs the next number.
 const NewestRules = Version5
 
 // The rules versions.

@@ -1,5 +1,5 @@
 // Finds the baselines of the releases, which internal/test/compat/README.md describes.
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -9,7 +9,7 @@ const testdata = fromRoot("internal/test/compat/testdata");
 
 /** Returns the path of a baseline in each release since the first that has it. */
 export function baselinesOf(name) {
-  const releases = readdirSync(testdata).filter((name) => /^\d/.test(name));
+  const releases = readFileSync(join(testdata, "releases"), "utf8").match(/^\S+/gm);
   const all = releases.map((release) => ({ release, path: join(testdata, release, name) }));
   const first = all.findIndex(({ path }) => existsSync(path));
   if (first < 0) throw new Error(`no release has the baseline ${name}`);

@@ -2,7 +2,6 @@ package compat
 
 import (
 	"os/exec"
-	"path/filepath"
 	"testing"
 )
 
@@ -12,10 +11,8 @@ func TestReleasedGoAPI(t *testing.T) {
 	t.Parallel()
 	must(t, dependOnSources())
 	check := []string{"run", "-C", root + "/tools", "./apicheck", ".."}
-	stubs, err := filepath.Glob("testdata/*/go-api.txtar.gz")
-	must(t, err)
-	for _, stub := range stubs {
-		check = append(check, "../internal/test/compat/"+stub)
+	for _, release := range Releases() {
+		check = append(check, "../internal/test/compat/testdata/"+release+"/go-api.txtar.gz")
 	}
 	for _, args := range [][]string{check, {"test", "-C", root + "/tools", "./apicheck"}} {
 		if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client"
-	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // uncopy makes an unpacked data directory look like the original, whose incarnation it returns.
@@ -45,7 +45,7 @@ func connect(t *testing.T, s *api) (*client.Client, parley.ConversationID) {
 	})
 	must(t, err)
 	t.Cleanup(func() { _ = c.Close() })
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Patience)
 	defer cancel()
 	group, err := c.CreateGroup(ctx, "notes")
 	must(t, err)
@@ -101,7 +101,7 @@ func TestReleasedDataBecomesACluster(t *testing.T) {
 	}
 	draft, err := yan.SendText(id, "after the first disk is gone")
 	must(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), server.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Patience)
 	defer cancel()
 	for sent := false; !sent; {
 		event, err := yan.Next(ctx)
@@ -110,7 +110,8 @@ func TestReleasedDataBecomesACluster(t *testing.T) {
 		case client.Restored:
 			t.Errorf("the client saw a restore: %+v", e)
 		case client.DraftChanged:
-			if sent = e.Draft.ID == draft.ID; sent && e.Draft.Seq == 0 {
+			sent = e.Draft.ID == draft.ID
+			if sent && e.Draft.Seq == 0 {
 				t.Errorf("the client's message was not sent: %+v", e.Draft)
 			}
 		}

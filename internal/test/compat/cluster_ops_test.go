@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 func TestClusterCommands(t *testing.T) {
@@ -27,12 +29,12 @@ func TestClusterCommands(t *testing.T) {
 		t.Errorf("add printed %q", out)
 	}
 	var s clusterStatus
-	await(t, "the transfer", func() bool { // a stalled node is refused, and an election may undo it
+	testenv.Eventually(t, "the transfer", func() bool { // a stalled node is refused, and an election may undo it
 		_, err := command(t, dir, c.tool("transfer", c.Peers[3])...).Run(t.Context())
 		s = c.awaitVoters(t, 0, 1, 2, 3)
 		return err == nil && s.Leader == c.Peers[3]
 	})
-	await(t, "equal digests", func() bool {
+	testenv.Eventually(t, "equal digests", func() bool {
 		s = c.status(t)
 		equal := 0
 		for _, n := range s.Nodes {
@@ -58,7 +60,7 @@ func TestClusterCommands(t *testing.T) {
 		t.Errorf("after the leader was removed: %+v", s)
 	}
 	c.Peers = c.Peers[:3]
-	await(t, "another leader", func() bool {
+	testenv.Eventually(t, "another leader", func() bool {
 		before := c.awaitVoters(t, 0, 1, 2).Leader
 		_, err := command(t, dir, c.tool("transfer")...).Run(t.Context())
 		return err == nil && c.awaitVoters(t, 0, 1, 2).Leader != before
@@ -71,7 +73,7 @@ func TestClusterCommands(t *testing.T) {
 	c.awaitVoters(t, up...)
 	refused(t, dir, "would be reachable", c.tool("remove", c.Peers[up[0]])...)
 	c.Nodes[up[0]].Kill()
-	await(t, "the loss of the majority", func() bool { return c.status(t).Reachable == 1 })
+	testenv.Eventually(t, "the loss of the majority", func() bool { return c.status(t).Reachable == 1 })
 	refused(t, dir, "no majority: 1 of 3", c.tool("status")...)
 }
 
@@ -122,7 +124,10 @@ func TestClusterBackupAndRestore(t *testing.T) {
 	// Only a node that leads after the send is sure to have it.
 	seq := c.api(0).send(t, conversation, "the last one")
 	leader := -1
-	await(t, "a leader", func() bool { leader = slices.Index(c.Peers, c.status(t).Leader); return leader >= 0 })
+	testenv.Eventually(t, "a leader", func() bool {
+		leader = slices.Index(c.Peers, c.status(t).Leader)
+		return leader >= 0
+	})
 	c.Nodes.Kill()
 	run(t, dir, "backup", "create", "copies", "--data", nodeDir(leader))
 	run(t, dir, "verify", nodeDir(leader))

@@ -2,7 +2,6 @@ package compat
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // cluster operates a cluster through the parley command. Node i has the data directory nodeDir(i).
@@ -40,16 +40,6 @@ func (c cluster) start(t *testing.T, nodes ...int) {
 	for _, i := range nodes {
 		server.Start(t, c.Nodes[i])
 	}
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	must(t, server.Await(func() error {
-		if !done() {
-			return errors.New("waiting for " + what)
-		}
-		return nil
-	}))
 }
 
 // clusterStatus is the output of parley cluster status --json.
@@ -83,7 +73,7 @@ func (c cluster) status(t *testing.T) (s clusterStatus) {
 // awaitVoters waits until the given nodes are the reachable voters of a cluster, and ready.
 func (c cluster) awaitVoters(t *testing.T, nodes ...int) (s clusterStatus) {
 	t.Helper()
-	await(t, fmt.Sprint("the voters ", nodes), func() bool {
+	testenv.Eventually(t, fmt.Sprint("the voters ", nodes), func() bool {
 		s = c.status(t)
 		return s.Available && s.Reachable == len(nodes)
 	})

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // expected is what the released server answered just before it was killed.
@@ -30,6 +31,7 @@ type expected struct {
 	Conversations []struct{ User, Path string } // each with a user who may send
 	Events        []map[string]any              // the whole outbox
 	Devices       *devices
+	Backups       *backups
 	Peers         []string // of a cluster
 
 	release string
@@ -39,6 +41,7 @@ func TestReleasedData(t *testing.T) {
 	t.Parallel()
 	for _, release := range Releases() {
 		t.Run(release+"/directory", func(t *testing.T) {
+			t.Parallel()
 			dir, want := unpack(t, release, "data")
 			run(t, dir, "verify", "data")
 			uncopy(t, filepath.Join(dir, "data"))
@@ -49,6 +52,7 @@ func TestReleasedData(t *testing.T) {
 			run(t, dir, "verify", "data")
 		})
 		t.Run(release+"/backup", func(t *testing.T) {
+			t.Parallel()
 			dir, want := unpack(t, release, "data")
 			must(t, os.RemoveAll(filepath.Join(dir, "data")))
 			run(t, dir, "backup", "verify", "backup")
@@ -71,9 +75,13 @@ func TestReleasedCluster(t *testing.T) {
 	}
 	for _, release := range Releases()[1:] { // 0.1.0 has no clusters
 		t.Run(release+"/directories", func(t *testing.T) {
+			t.Parallel()
 			dir, want := unpack(t, release, "cluster")
 			reserve(t, want.Peers)
 			c := newCluster(t, dir, 0, want.Peers, "--shards", "2", "--events")
+			for _, n := range c.Nodes {
+				uncopyNode(t, n.Data)
+			}
 			c.start(t, 0, 1, 2)
 			must(t, c.AwaitShards(t.Context(), 2))
 			if release == Releases()[1] { // one cluster is enough for the metrics of all releases
@@ -87,12 +95,17 @@ func TestReleasedCluster(t *testing.T) {
 			stop(t, c)
 		})
 		t.Run(release+"/backup", func(t *testing.T) {
+			t.Parallel()
 			dir, want := unpack(t, release, "cluster")
 			must(t, os.RemoveAll(filepath.Join(dir, nodeDir(0))))
 			run(t, dir, "backup", "verify", "backup")
-			run(t, dir, "backup", "restore", "backup", nodeDir(0))
 			c := newCluster(t, dir, 1, nil, "--shards", "2", "--events")
-			run(t, dir, c.initArgs(0)...)
+			if release == "0.2.0" { // it ships no log
+				run(t, dir, "backup", "restore", "backup", nodeDir(0))
+				run(t, dir, c.initArgs(0)...)
+			} else {
+				run(t, dir, c.tool("restore", "backup", "--data", nodeDir(0), "--cluster-listen", c.Peers[0])...)
+			}
 			c.start(t, 0)
 			must(t, c.AwaitShards(t.Context(), 2))
 			checkData(t, want, c.Nodes)
@@ -101,22 +114,36 @@ func TestReleasedCluster(t *testing.T) {
 	}
 }
 
+// uncopyNode makes a node take its unpacked directory for the original. Since 0.3.0, the node
+// recognises a copy by the creation time that cluster.json records of itself.
+func uncopyNode(t *testing.T, data string) {
+	path := filepath.Join(data, "cluster.json")
+	text, err := os.ReadFile(path)
+	must(t, err)
+	var marker map[string]json.RawMessage
+	must(t, json.Unmarshal(text, &marker))
+	delete(marker, "created")
+	text, err = json.Marshal(marker)
+	must(t, err)
+	must(t, os.WriteFile(path, text, 0o600))
+}
+
 // reserve waits until no other run of this test uses the fixture's addresses, which are stored in
-// its raft logs and cannot change. The lock is a UDP socket with the first address.
+// its raft logs. The lock is a UDP socket with the first address.
 func reserve(t *testing.T, peers []string) {
-	must(t, server.Await(func() error {
+	testenv.Await(t, func() error {
 		lock, err := net.ListenPacket("udp", peers[0])
 		if err == nil {
 			t.Cleanup(func() { _ = lock.Close() })
 		}
 		return err
-	}))
+	})
 }
 
 func (e *expected) flags() []string { return []string{fmt.Sprint("--events=", e.Events != nil)} }
 
 // checkData reads everything twice: from the released files, and after a restart
-// that has flushed the released log. Then it writes to the conversations.
+// that has flushed the released log. Then it writes to the conversations, and restores a device.
 func checkData(t *testing.T, want *expected, servers server.Group) {
 	s := apiOf(servers[0])
 	checkReads(t, s, want)
@@ -135,6 +162,7 @@ func checkData(t *testing.T, want *expected, servers server.Group) {
 			t.Errorf("%s: a new message has sequence %d, want %d", c.Path, sent.Seq, conversation.Last+1)
 		}
 	}
+	checkEncryptedBackup(t, want.Backups, s)
 }
 
 // checkEvents requires the feed to begin with the released events, in the order of each subject.

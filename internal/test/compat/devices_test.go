@@ -31,7 +31,7 @@ type devices struct {
 // encrypted messages with the others.
 func checkDevices(t *testing.T, dir string, want *devices, s *api) {
 	if want == nil {
-		return // 0.1.0
+		return // 0.1.0, and the clusters after 0.2.0
 	}
 	t.Run("devices", func(t *testing.T) {
 		testenv.SkipIfShort(t, "Node.js and Chromium")
@@ -75,19 +75,14 @@ func resumeGoDevice(t *testing.T, dir string, want *devices, s *api, othersFaile
 	t.Cleanup(func() { must(t, c.Close()) })
 
 	plain, secret := conversationID(t, want.Plain), conversationID(t, want.Secret)
-	held := func(id parley.ConversationID) (texts []string) {
+	held := func(id parley.ConversationID) []string {
 		messages, _, err := c.Messages(id, parley.SeqRange{From: 1, To: 100})
 		must(t, err)
-		for _, m := range messages {
-			if m.Kind == parley.KindText {
-				texts = append(texts, m.Text())
-			}
-		}
-		return texts
+		return textsOf(messages)
 	}
 	sees := func(id parley.ConversationID, texts ...string) {
 		must(t, server.Await(func() error {
-			if got := held(id); slices.ContainsFunc(texts, func(text string) bool { return !slices.Contains(got, text) }) {
+			if got := held(id); !containsAll(got, texts) {
 				return cmp.Or(othersFailed(), fmt.Errorf("gus reads %q, want %q", got, texts))
 			}
 			return nil

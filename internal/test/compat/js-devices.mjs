@@ -6,13 +6,27 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 
-const patience = 180_000;
+const patience = 180_000 * Number(process.env.PARLEY_TIMEOUT_FACTOR || 1);
+
+/** A WebSocket class that never connects. */
+class Offline {
+  constructor() {
+    throw new Error("offline");
+  }
+}
 
 /** Polls until `done` returns true. */
 export async function until(what, done) {
   for (const end = performance.now() + patience; !(await done()); await sleep(50)) {
     if (performance.now() > end) throw new Error(`timed out waiting for ${what}`);
   }
+}
+
+/** Waits for a conversation with this title or peer, and returns its ID. */
+export async function idOf(device, name) {
+  const find = () => device.run((c, name) => c.conversations().find((v) => v.title === name || v.peer?.user === name)?.id, name);
+  await until(`the conversation ${name}`, find);
+  return find();
 }
 
 /** Sends a text, and waits for its acknowledgement. */
@@ -37,10 +51,12 @@ export async function sees(device, id, texts) {
 export async function devices(checkout, dir, url) {
   const require = createRequire(join(checkout, "clients/js/package.json"));
   const sdk = join(dir, "sdk");
+  const entries = ["index", "encryption", "encryption-node", "sqlite-node"];
   await require("esbuild").build({
-    entryPoints: ["index", "encryption", "encryption-node"].map((name) => join(checkout, `clients/js/src/${name}.ts`)),
+    entryPoints: entries.map((name) => join(checkout, `clients/js/src/${name}.ts`)),
     outdir: sdk,
-    external: ["./index.js", "node:*"],
+    external: ["node:*"],
+    splitting: true,
     bundle: true,
     format: "esm",
     platform: "neutral",
@@ -56,19 +72,31 @@ export async function devices(checkout, dir, url) {
     return (await (await fetch(`${url}/v1/dev/token`, request)).json()).token;
   }
 
-  async function node(user) {
-    const load = (name) => import(pathToFileURL(join(sdk, name)));
-    const modules = await Promise.all(["index.js", "encryption.js", "encryption-node.js"].map(load));
-    const { Client, encryption, FileEncryptionStore } = Object.assign({}, ...modules);
+  const modules = await Promise.all(entries.map((name) => import(pathToFileURL(join(sdk, `${name}.js`)))));
+  const { Client, encryption, FileEncryptionStore, nodeStore } = Object.assign({}, ...modules);
+
+  async function connect(user, options) {
     const token = await tokenOf(user);
-    const store = new FileEncryptionStore(join(dir, "devices", user));
-    const c = await Client.open({
-      url: `ws://${host}/ws`,
-      token: () => token,
-      webSocket: require("ws"),
-      encryption: encryption({ store }),
-    });
+    return Client.open({ url: `ws://${host}/ws`, token: () => token, webSocket: require("ws"), ...options });
+  }
+
+  async function node(user, directory = "devices") {
+    const c = await connect(user, { encryption: encryption({ store: new FileEncryptionStore(join(dir, directory, user)) }) });
     return { user, run: (f, ...args) => f(c, ...args), close: () => c.close() };
+  }
+
+  /** The stores of Node.js, which are also those of the phone SDKs. The device starts offline. */
+  async function sqlite(user) {
+    let c;
+    async function open(online) {
+      await c?.close();
+      // With another installation, the unpacked store would count as a copy.
+      const options = { database: require("@photostructure/sqlite").DatabaseSync, installation: "fixture" };
+      const store = nodeStore(join(dir, "devices", user), options);
+      c = await connect(user, { store, encryption: encryption(), ...(online ? {} : { webSocket: Offline }) });
+    }
+    await open(false);
+    return { user, open, run: (f, ...args) => f(c, ...args), close: () => c.close() };
   }
 
   /** The browser's IndexedDB is kept as Playwright's dump of it, with HOST for the server's address. It starts offline. */
@@ -92,7 +120,7 @@ export async function devices(checkout, dir, url) {
       page.evaluate(`(async () => {
       const [{ Client }, { encryption }] = [await import("/sdk/index.js"), await import("/sdk/encryption.js")];
       await globalThis.c?.close();
-      const webSocket = ${online} ? WebSocket : class { constructor() { throw new Error("offline"); } };
+      const webSocket = ${online ? "WebSocket" : Offline};
       globalThis.c = await Client.open({ token: () => "${await tokenOf(user)}", webSocket, encryption: encryption() });
     })()`);
     await open(false);
@@ -108,5 +136,8 @@ export async function devices(checkout, dir, url) {
     };
   }
 
-  return { node, browser };
+  const hasKeys = (device) =>
+    until(`the keys of ${device.user}`, () => device.run(async (c) => (await c.encryption.account()).state === "linked"));
+
+  return { node, sqlite, browser, hasKeys };
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 const root = "../../.."
@@ -100,7 +101,7 @@ func request(t *testing.T, bearer, method, url, body string) (status int, respon
 	t.Helper()
 	var page strings.Builder
 	var err error
-	_ = server.Await(func() error { // err has the last answer
+	_ = testenv.Poll(testenv.Patience, func() error { // err has the last answer
 		page.Reset()
 		err = server.Request(t.Context(), server.Web, method, url, bearer, body, &page)
 		if e, ok := errors.AsType[*server.StatusError](err); ok && e.Code == http.StatusServiceUnavailable && method == http.MethodGet {

@@ -210,7 +210,7 @@ func (d *specDiff) acceptsAsMuch(where string, old, now *schema) {
 func TestSpecBreaks(t *testing.T) {
 	const badge = "get /v1/badge"
 	const create = "post /v1/conversations request application/json"
-	one := 1.0
+	one, noDirect := 1.0, []any{"group", "channel"}
 	for want, change := range map[string]func(s *spec, in, out *schema){
 		"": func(s *spec, in, out *schema) {
 			s.Paths["/v1/new"] = s.Paths["/v1/badge"]
@@ -223,7 +223,7 @@ func TestSpecBreaks(t *testing.T) {
 		badge + " response 200 application/json.unread: removed": func(_ *spec, _, out *schema) { delete(out.Properties, "unread") },
 		create + ".title: is now required":                       func(_ *spec, in, _ *schema) { in.Required = append(in.Required, "title") },
 		create + ".title: maximum lowered to 1":                  func(_ *spec, in, _ *schema) { in.Properties["title"].MaxLength = &one },
-		create + ".kind: value direct removed":                   func(_ *spec, in, _ *schema) { in.Properties["kind"].Enum = []any{"group", "channel"} },
+		create + ".kind: value direct removed":                   func(_ *spec, in, _ *schema) { in.Properties["kind"].Enum = noDirect },
 		create + ".peer: type changed from string to integer":    func(_ *spec, in, _ *schema) { in.Properties["peer"].Type = "integer" },
 	} {
 		current := releasedSpec(t, "0.1.0")

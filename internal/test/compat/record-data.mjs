@@ -1,22 +1,24 @@
-// Writes a data fixture with the bin/parley and the JavaScript SDK of a release's checkout. See README.md.
+// Writes a data fixture with the programs and the JavaScript SDK that scripts/release.sh has built in a release's checkout.
 //
-//   node record-data.mjs CHECKOUT DIR/data.tar.gz       a standalone server
-//   node record-data.mjs CHECKOUT DIR/cluster.tar.gz    three nodes with two shards
-import { execFileSync, spawn } from "node:child_process";
+//   node record-data.mjs CHECKOUT FIXTURE.tar.gz         a standalone server
+//   node record-data.mjs CHECKOUT FIXTURE.tar.gz PORT    three nodes with two shards, on the ports from PORT
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { createHash, randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { until } from "./js-devices.mjs";
+import { devices, until } from "./js-devices.mjs";
+import { recordBackups } from "./record-backups.mjs";
 import { recordDevices } from "./record-devices.mjs";
+import { mockFcm, useFeatures } from "./record-features.mjs";
 
-if (process.argv.length !== 4) throw new Error("usage: node record-data.mjs CHECKOUT FIXTURE.tar.gz");
-const [checkout, fixture] = process.argv.slice(2).map((path) => resolve(path));
+if (process.argv.length < 4) throw new Error("usage: node record-data.mjs CHECKOUT FIXTURE.tar.gz [PORT]");
+const [checkout, fixture] = process.argv.slice(2, 4).map((path) => resolve(path));
 const binary = join(checkout, "bin/parley");
-const isCluster = basename(fixture) === "cluster.tar.gz";
+const isCluster = process.argv.length > 4;
 if (existsSync(fixture)) throw new Error(`${fixture} exists; a fixture is never recorded twice`);
 
 const cwd = mkdtempSync(join(tmpdir(), "parley-"));
@@ -24,29 +26,62 @@ const run = (args, input) => execFileSync(binary, args, { cwd, input, encoding: 
 const users = ["ann", "bob", "cat", "dan"];
 const expected = { key: "", reads: [], attachments: [] };
 const tokens = {};
-// A member's address cannot change, so these are below the ports that the system or other tests choose.
-const peers = isCluster ? ["127.0.0.1:7481", "127.0.0.1:7482", "127.0.0.1:7483"] : undefined;
+// The addresses are stored in the raft logs, so the ports are below those that the system or other tests choose.
+const peers = isCluster ? [0, 1, 2].map((i) => `127.0.0.1:${Number(process.argv[4]) + i}`) : undefined;
 const directories = isCluster ? ["node1", "node2", "node3"] : ["data"];
 const data = ["--data", directories[0]];
-let servers = [],
-  url;
+const pushFlags = await mockFcm(cwd);
+let servers = [];
+let runs = 0;
+let url;
 
-async function start() {
-  const args = ["serve", "--dev", "--listen", "127.0.0.1:0", "--partitions", "4", "--head-size", "1MiB", "--events"];
-  const member = (i) =>
-    isCluster ? ["--cluster-listen", peers[i], "--peers", peers.join(), "--shards", "2", "--media-store", "media"] : [];
-  servers = directories.map((dir, i) =>
-    spawn(binary, [...args, "--data", dir, ...member(i)], { cwd, stdio: ["ignore", "pipe", "inherit"] }),
-  );
-  const urls = await Promise.all(servers.map(async (s) => (await once(createInterface(s.stdout), "line"))[0].replace("listening on ", "")));
+async function launch(program, argumentsOf) {
+  servers = directories.map((dir, i) => spawn(program, argumentsOf(dir, i), { cwd, stdio: ["ignore", "pipe", "inherit"] }));
+  const urlOf = async (server) => {
+    for await (const line of createInterface(server.stdout)) return line.replace("listening on ", "");
+    throw new Error(`${server.spawnargs.join(" ")} has ended`);
+  };
+  const urls = await Promise.all(servers.map(urlOf));
+  if (isCluster) await until("two placed shards", hasShards);
   for (const at of urls) await until(at, async () => (await fetch(`${at}/readyz`)).ok);
-  if (isCluster) await sleep(15_000); // the shards are split and placed; the tests check that there are two
   url = urls[0];
 }
 
+function hasShards() {
+  const { status, stdout } = spawnSync(binary, ["cluster", "status", "--json", "--peers", peers.join()], { encoding: "utf8" });
+  const report = status === 0 ? JSON.parse(stdout) : {};
+  return report.shards?.length === 2 && !report.steps?.length;
+}
+
+function start() {
+  const args = ["serve", "--dev", "--listen", "127.0.0.1:0", "--partitions", "4", "--head-size", "1MiB", "--events", ...pushFlags];
+  const shared = ["--shards", "2", "--media-store", "media", "--backup-location", "backup"];
+  const member = (i) => (isCluster ? ["--cluster-listen", peers[i], "--peers", peers.join(), ...shared] : []);
+  return launch(binary, (dir, i) => [...args, "--data", dir, ...member(i)]);
+}
+
+/** A graceful stop flushes and deletes the write-ahead log, so a copy is kept for TestReleasedRules. */
 function stop(signal) {
+  if (!isCluster) cpSync(join(cwd, "data/wal"), join(cwd, `logs/${++runs}`), { recursive: true });
   for (const server of servers) server.kill(signal);
   return Promise.all(servers.map((server) => once(server, "exit")));
+}
+
+async function signIn(...names) {
+  for (const user of names) {
+    tokens[user] = (await call("", "POST /v1/dev/token", { user })).token;
+    await call(user, "GET /v1/profile"); // the first request creates the user
+  }
+}
+
+/** Types lines into `parley chat`, which has the Go SDK, and returns what it printed. */
+async function chat(user, directory, lines, wait = "2m") {
+  writeFileSync(join(cwd, "token"), tokens[user]);
+  const args = ["chat", "--as", user, "--token-file", "token", "--store", join(directory, user), "--wait", wait];
+  const child = spawn(binary, [...args, "--url", `${url.replace("http", "ws")}/ws`], { cwd, stdio: ["pipe", "pipe", "inherit"] });
+  child.stdin.end(`${lines.join("\n")}\n`);
+  const [printed] = await Promise.all([child.stdout.toArray(), once(child, "exit")]);
+  return printed.join("");
 }
 
 /** Sends a request such as "GET /v1/badge" as a user, or with the API key if the user is "". */
@@ -125,10 +160,50 @@ async function outbox(cursor = "oldest") {
   return [...page.events, ...(page.more ? await outbox(page.cursor) : [])];
 }
 
+/** Stores timestamps that are in the future. Returns the conversation that has them. */
+async function writeAhead() {
+  await launch(join(checkout, "bin/ahead"), (dir, i) => (isCluster ? [dir, peers[i], peers.join()] : [dir]));
+  await signIn("ann", "bob");
+  const group = await create("ann", { kind: "group", title: "From the future", members: ["bob"] });
+  await send("bob", group, { text: "sent with a wrong clock" });
+  await stop("SIGTERM");
+  return group;
+}
+
+/** Waits until the backup has the cluster's log up to now. */
+function shipped() {
+  const now = Date.now();
+  const reached = () => /\d{4}-\d\d-\d\dT[\d:]+Z/.exec(run(["backup", "list", "backup"]).split("\n").at(-1))?.[0];
+  return until("the shipped log", () => Date.parse(reached()) > now);
+}
+
+async function recordReads(chats, others, encrypted) {
+  expected.reads = [];
+  for (const user of users) {
+    for (const path of ["profile", "devices", "badge", "conversations", "conversations?archived=true"]) await record(user, `/v1/${path}`);
+    for (const chat of Object.values(chats)) {
+      if (!(await record(user, chat)).id) continue; // no member
+      for (const path of ["/members", "/invitations"]) await record(user, chat + path);
+      await recordMessages(user, chat);
+    }
+  }
+  await record("pat", "/v1/devices");
+  for (const path of ["reports", ...others.map((user) => `users/${user}`)]) await record("", `/v1/admin/${path}`);
+  for (const chat of Object.values(chats)) await recordMessages("", chat.replace("/v1", "/v1/admin"));
+  for (const [user, id] of encrypted) {
+    for (const path of ["", "/members"]) await record(user, `/v1/conversations/${id}${path}`);
+    await recordMessages(user, `/v1/conversations/${id}`);
+  }
+  expected.events = await outbox();
+}
+
 async function write() {
+  const future = await writeAhead();
   await start();
+  if (isCluster) run(["backup", "create", "backup", ...data]); // from here on the cluster ships its log
+  run(["clock", "repair", ...data]);
   expected.key = run(["key", "create", "fixture", "--scope", "tokens,users,conversations,messages,read", ...data]);
-  for (const user of [...users, "eve", "gus"]) tokens[user] = (await call("", "POST /v1/dev/token", { user })).token;
+  await signIn(...users, "eve", "gus", "kim", "pat");
   await stop("SIGTERM");
   await start();
   await call("", "POST /v1/admin/users", { users: [...users, "eve"].map((user) => ({ user, name: user.toUpperCase() })) });
@@ -137,7 +212,14 @@ async function write() {
     group: await create("ann", { kind: "group", title: "Team", members: ["bob", "cat", "dan", "eve"] }),
     channel: await create("ann", { kind: "channel", title: "News" }),
     blocked: await create("cat", { kind: "direct", peer: "dan" }),
+    future,
   };
+  const others = ["ann", "eve", "max"];
+  async function features(name) {
+    const used = await useFeatures(name, { call, create, send, signIn });
+    Object.assign(chats, used.chats);
+    others.push(...used.users);
+  }
   await call("bob", `POST /v1/invitations/${(await call("ann", `POST ${chats.channel}/invitations`, {})).code}/join`);
   run(["chat", "--as", "ann", "--url", `${url.replace("http", "ws")}/ws`, "--to", "bob"], "from a device\n");
   await send("eve", chats.group, { text: "by a user who is erased later" });
@@ -149,13 +231,22 @@ async function write() {
   await call("cat", "PATCH /v1/profile", { hide_reads: true, last_seen_to: "nobody" });
   await send("dan", chats.blocked, { text: "before the block" });
   await call("cat", "PUT /v1/blocks/dan");
+  await features("segment");
   await stop("SIGTERM"); // flushes the log into segments
 
   await start();
   await converse("backup", chats);
-  if (!isCluster) run(["backup", "create", "backup"]);
-  const { devices, queueDraft } = await recordDevices({ checkout, binary, cwd, url, token: tokens.gus });
+  await features("backup");
+  const sdk = await devices(checkout, cwd, url);
+  expected.backups = await recordBackups({ sdk, chat, call });
+  const encrypted = [["kim", expected.backups.conversation]];
+  run(["backup", "create", "backup", ...data]);
+  if (!isCluster) {
+    expected.devices = await recordDevices({ sdk, chat });
+    encrypted.push(["gus", expected.devices.secret], ["gus", expected.devices.direct]);
+  }
   await converse("log", chats);
+  await features("log");
   await call("ann", `PATCH ${oldest}`, { text: "in a segment, edited in the log" });
   await call("dan", `DELETE ${chats.group}/members/dan`);
   await send("dan", chats.blocked, { text: "after the block" });
@@ -164,41 +255,31 @@ async function write() {
   chats.late = await create("bob", { kind: "group", title: "Only in the log", members: ["cat"] });
   await send("cat", chats.late, { text: "last message" });
 
-  await sleep(5000); // the erasure finishes, and last-seen times are stored
-  for (const user of users) {
-    for (const path of ["profile", "devices", "badge", "conversations", "conversations?archived=true"]) await record(user, `/v1/${path}`);
-    for (const chat of Object.values(chats)) {
-      for (const path of ["", "/members", "/invitations"]) await record(user, chat + path);
-      await recordMessages(user, chat);
-    }
-  }
-  for (const path of ["reports", "users/ann", "users/eve"]) await record("", `/v1/admin/${path}`);
-  for (const chat of Object.values(chats)) await recordMessages("", chat.replace("/v1", "/v1/admin"));
-  for (const id of [devices.secret, devices.direct]) {
-    for (const path of ["", "/members"]) await record("gus", `/v1/conversations/${id}${path}`);
-    await recordMessages("gus", `/v1/conversations/${id}`);
-  }
-  Object.assign(expected, { peers, devices, events: await outbox() });
-  expected.conversations = [
-    ["ann", chats.direct],
-    ["ann", chats.group],
-    ["ann", chats.channel],
-    ["bob", chats.late],
-  ].map(([user, path]) => ({ user, path }));
-  if (isCluster) run(["backup", "create", "backup", ...data]); // a cluster ships no log
+  await until("the end of erasures and purges", async () => {
+    const before = JSON.stringify(expected);
+    await sleep(5000);
+    await recordReads(chats, others, encrypted);
+    return JSON.stringify(expected) === before;
+  });
+  expected.peers = peers;
+  expected.conversations = [chats.direct, chats.group, chats.channel, chats.future].map((path) => ({ user: "ann", path }));
+  expected.conversations.push({ user: "bob", path: chats.late });
+  if (isCluster) await shipped();
   await stop("SIGKILL"); // leaves the log unflushed
-  if (!isCluster) run(["backup", "log", "backup", "--once"]);
-  await queueDraft();
+  if (!isCluster) {
+    run(["backup", "log", "backup", "--once"]);
+    await chat("gus", "devices", ["/to plain", "draft of gus"], "1s");
+  }
 }
 
 try {
   await write();
-  writeFileSync(join(cwd, "expected.json"), JSON.stringify(expected, null, 1));
-  const files = [...directories, ...(isCluster ? ["media"] : []), "backup", "devices", "expected.json"];
-  execFileSync("tar", ["--owner=0", "--group=0", "--numeric-owner", "--hard-dereference", "--exclude=oli", "-czf", fixture, ...files], {
+  writeFileSync(join(cwd, "expected.json"), JSON.stringify(expected));
+  const files = [...directories, ...(isCluster ? ["media"] : ["logs", "devices"]), "backup", "expected.json"];
+  execFileSync("tar", ["--owner=0", "--group=0", "--numeric-owner", "--hard-dereference", "--exclude=*.sock", "-czf", fixture, ...files], {
     cwd,
   });
 } finally {
   for (const server of servers) server.kill("SIGKILL");
-  rmSync(cwd, { recursive: true });
+  rmSync(cwd, { recursive: true, maxRetries: 5 });
 }

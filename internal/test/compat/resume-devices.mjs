@@ -8,21 +8,34 @@ import { join, resolve } from "node:path";
 import { devices, say, sees } from "./js-devices.mjs";
 
 const [checkout, dir, url] = process.argv.slice(2);
-const { users, plain, secret, read, unread, browserDevice } = JSON.parse(readFileSync(join(dir, "expected.json"), "utf8")).devices;
-const { node, browser } = await devices(resolve(checkout), dir, url);
-const [nia, ben] = await Promise.all([node("nia"), browser("ben")]);
+const expected = JSON.parse(readFileSync(join(dir, "expected.json"), "utf8"));
+const { users, plain, secret, read, unread, browserDevice, sqliteDevice } = expected.devices;
+const sdk = await devices(resolve(checkout), dir, url);
 
-const held = async (c, id) => (await c.messages(id)).items.flatMap((item) => item.text ?? []);
-assert.deepEqual(await ben.run(held, secret), read, "the messages that the browser shows offline");
-await ben.open(true);
+/** Checks a device that stores its messages and its outbox, before it connects. */
+async function resumed(opening, id) {
+  const device = await opening;
+  const held = async (c, id) => (await c.messages(id)).items.flatMap((item) => item.text ?? []);
+  assert.deepEqual(await device.run(held, secret), read, `the messages that ${device.user} shows offline`);
+  await device.open(true);
+  assert.equal(await device.run((c) => c.device), id, `the device ID of ${device.user}`);
+  return device;
+}
+
+const all = await Promise.all([
+  sdk.node("nia"),
+  resumed(sdk.browser("ben"), browserDevice),
+  ...(sqliteDevice ? [resumed(sdk.sqlite("sam"), sqliteDevice)] : []), // 0.2.0 has no SQLite stores
+]);
+const drafts = users.filter((user) => user !== "nia").map((user) => `draft of ${user}`);
 
 await Promise.all(
-  [nia, ben].map(async (device) => {
+  all.map(async (device) => {
     const old = [...read, ...unread];
     assert.deepEqual((await sees(device, secret, old)).slice(0, old.length), old);
     await say(device, secret, `${device.user} is back`);
     await say(device, plain, `${device.user} is ready`);
-    await sees(device, plain, ["draft of ben", "draft of gus", ...users.map((user) => `${user} is ready`)]);
+    await sees(device, plain, [...drafts, ...users.map((user) => `${user} is ready`)]);
     await say(device, secret, `${device.user} after the upgrade`);
     await sees(
       device,
@@ -31,5 +44,13 @@ await Promise.all(
     );
   }),
 );
-assert.equal(await ben.run((c) => c.device), browserDevice);
-await Promise.all([nia.close(), ben.close()]);
+await Promise.all(all.map((device) => device.close()));
+
+if (expected.backups) {
+  const { conversation, texts, codes } = expected.backups;
+  const kim = await sdk.node("kim", "restored");
+  await kim.run((c) => c.encryption.restore(codes.kim)); // the Go SDK wrote it
+  await sees(kim, conversation, texts);
+  assert.equal((await kim.run((c) => c.encryption.account())).state, "linked");
+  await kim.close();
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/parleychat/parley/internal/test/server"
+	"github.com/parleychat/parley/internal/test/testenv"
 )
 
 // TestReleasedServer checks the HTTP endpoints and metrics of a running server,
@@ -67,7 +68,8 @@ func checkEndpoints(t *testing.T, public, admin string) {
 	} {
 		status, body := request(t, "", e.method, e.url, e.body)
 		if status != e.status || !strings.Contains(string(body), e.contains) {
-			t.Errorf("%s %s: status %d, body %.100q; the release answers %d with %q in the body", e.method, e.url, status, body, e.status, e.contains)
+			t.Errorf("%s %s: status %d, body %.100q; the release answers %d with %q in the body",
+				e.method, e.url, status, body, e.status, e.contains)
 		}
 	}
 }
@@ -79,7 +81,7 @@ func checkMetrics(t *testing.T, baseline string, processes ...*server.Process) {
 	if recording() != "" {
 		time.Sleep(10 * time.Second) // there is no baseline yet to say what to wait for
 	}
-	must(t, server.Await(func() error {
+	testenv.Await(t, func() error {
 		var lines []string
 		for _, p := range processes {
 			admin, err := p.AdminURL()
@@ -88,7 +90,7 @@ func checkMetrics(t *testing.T, baseline string, processes ...*server.Process) {
 			lines = append(lines, metricLines(string(page))...)
 		}
 		return Check(baseline, lines)
-	}))
+	})
 }
 
 var (
