@@ -56,7 +56,8 @@ func TestClusterCommands(t *testing.T) {
 			run(t, dir, c.tool("remove", n.ID)...)
 		}
 	}
-	if s = c.awaitVoters(t, 0, 1, 2); s.Voters != 3 || s.Leader == c.Peers[3] {
+	s = c.awaitVoters(t, 0, 1, 2)
+	if s.Voters != 3 || s.Leader == c.Peers[3] {
 		t.Errorf("after the leader was removed: %+v", s)
 	}
 	c.Peers = c.Peers[:3]
@@ -151,7 +152,8 @@ func TestClusterBackupAndRestore(t *testing.T) {
 	if out := run(t, dir, c.tool("set")...); !strings.Contains(out+"\n", " 15m\n") {
 		t.Errorf("the restored cluster has the settings\n%s", out)
 	}
-	if yan, id = connect(t, restored); incarnationOf(t, yan, id) == before {
+	yan, id = connect(t, restored)
+	if incarnationOf(t, yan, id) == before {
 		t.Error("the restored cluster has the old incarnation")
 	}
 	run(t, dir, "backup", "create", "copies", "--data", nodeDir(1))
