@@ -39,7 +39,8 @@ standard output; logs and errors go to standard error.`,
 		SilenceUsage:  true,
 	}
 	setUpHelp(root)
-	addCommands(root, "Run a server", withShortHelp(serveCommand(), serveHelp), storeCommand(), gatewayCommand(), notifierCommand(), healthCommand())
+	serve := withShortHelp(serveCommand(), serveHelp)
+	addCommands(root, "Run a server", serve, storeCommand(), gatewayCommand(), notifierCommand(), healthCommand())
 	addCommands(root, "Try and measure", demoCommand(), chatCommand(), benchCommand())
 	addCommands(root, "Keys and tokens", keygenCommand(), tokenCommand(), keyCommand())
 	addCommands(root, "Administer", adminCommand(), clusterCommand(), backupCommand(), tierCommand(), clockCommand())
