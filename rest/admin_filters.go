@@ -5,13 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"maps"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/cluster/merge"
@@ -27,41 +23,9 @@ type listAllInput struct {
 	Metadata   []string `query:"metadata,explode" maxItems:"8" doc:"Only conversations whose metadata has all of these values, each written as key:value. Dots join the keys of nested objects, and any element of an array matches." example:"[\"status:open\"]"`
 	NotFrom    []string `query:"last_message_not_from,explode" maxItems:"200" doc:"Omit conversations whose last message, apart from system messages, is from one of these users."`
 	Order      string   `query:"order" enum:"activity" doc:"List the most recently active conversations first. A filter implies this."`
-
-	rawQuery string
 }
 
-// listParameters says of each query parameter of listAllInput whether it is a list.
-var listParameters = map[string]bool{
-	"cursor": false, "limit": false, "external_id": false, "kind": false, "order": false,
-	"member": true, "metadata": true, "last_message_not_from": true,
-}
-
-// Resolve implements huma.Resolver.
-func (in *listAllInput) Resolve(ctx huma.Context) []error {
-	in.rawQuery = ctx.URL().RawQuery
-	return nil
-}
-
-// check rejects what would otherwise be ignored, and so select more than the caller wants.
 func (in *listAllInput) check() error {
-	query, err := url.ParseQuery(in.rawQuery)
-	if err != nil {
-		return fmt.Errorf("%w: cannot read the query string: %w", parley.BadRequest, err)
-	}
-	for _, name := range slices.Sorted(maps.Keys(query)) {
-		switch list, known := listParameters[name]; {
-		case strings.HasPrefix(name, "_"): // a cache buster
-		case !known:
-			return fmt.Errorf("%w: unknown query parameter %.64q; the known ones are %s",
-				parley.BadRequest, name, strings.Join(slices.Sorted(maps.Keys(listParameters)), ", "))
-		case name == "cursor" || name == "limit" || name == "external_id": // 0.2.0 accepts them empty or repeated
-		case slices.Contains(query[name], ""):
-			return fmt.Errorf("%w: %s is empty; give it a value or omit it", parley.BadRequest, name)
-		case !list && len(query[name]) > 1:
-			return fmt.Errorf("%w: %s is given %d times, but takes one value", parley.BadRequest, name, len(query[name]))
-		}
-	}
 	for _, v := range in.Metadata {
 		if !strings.Contains(v, ":") || len(v) > parley.MetadataMax {
 			return fmt.Errorf("%w: invalid metadata filter %.64q; expected key:value of at most %d bytes, such as status:open",

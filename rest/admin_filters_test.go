@@ -36,18 +36,6 @@ func adminRequest(tb testing.TB, a *API, key, method, path, body string) []byte 
 	}
 }
 
-func TestListParametersAreComplete(t *testing.T) {
-	declared := map[string]bool{}
-	for _, f := range reflect.VisibleFields(reflect.TypeFor[listAllInput]()) {
-		if name, _, _ := strings.Cut(f.Tag.Get("query"), ","); name != "" {
-			declared[name] = f.Type.Kind() == reflect.Slice
-		}
-	}
-	if !reflect.DeepEqual(declared, listParameters) {
-		t.Errorf("the input has the parameters %v, but listParameters has %v", declared, listParameters)
-	}
-}
-
 func TestFiltersAcrossShards(t *testing.T) {
 	w := newTwoShards(t)
 	apis := []*API{w.lead(0), w.lead(1)}

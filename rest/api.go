@@ -338,6 +338,7 @@ func forUsers[I, O any](a *API, op huma.Operation, f func(ctx context.Context, w
 func forOperators[I, O any](a *API, op huma.Operation, scope auth.Scope, f func(ctx context.Context, tenant parley.TenantID, in *I) (*O, error)) {
 	op.Security = []map[string][]string{{"admin": {}}}
 	op.Middlewares = huma.Middlewares{func(ctx huma.Context, next func(huma.Context)) { apiOf(ctx.Context()).asOperator(scope)(ctx, next) }}
+	op.Middlewares = append(op.Middlewares, checkingQuery)
 	op.Tags = []string{"admin"}
 	op.Description = "Requires an API key with the scope `" + string(scope) + "`. " + op.Description
 	register(a, op, func(ctx context.Context, in *I) (*O, error) {

@@ -74,6 +74,9 @@ func (f feedRoutes) list(ctx context.Context, tenant parley.TenantID, in *feedIn
 	if err != nil {
 		return nil, err
 	}
+	if len(in.Types) > 0 && strings.Trim(strings.Join(in.Types, ""), ",") == "" {
+		return nil, fmt.Errorf("%w: types is empty; give it a value or omit it", parley.BadRequest)
+	}
 	q := events.Query{Filter: events.Filter{Types: types, Tenants: []parley.TenantID{tenant}}, Limit: in.Limit}
 	q.Cursor, err = hub.Expand(ctx, tenant, in.Cursor)
 	if err != nil {
