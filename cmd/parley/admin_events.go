@@ -66,7 +66,7 @@ func (p *eventPrinter) run(cmd *cobra.Command, _ []string) error {
 	if u, err := url.Parse(p.url); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return usagef("invalid value %q for --url: expected an http or https URL", p.url)
 	}
-	if err := rejectEmptyFlags(cmd, "cursor", "cursor-file"); err != nil {
+	if err := rejectEmptyFlags(cmd, "cursor", "cursor-file", "types"); err != nil {
 		return err
 	}
 	stored, err := p.file.load()
@@ -95,7 +95,7 @@ func (p *eventPrinter) run(cmd *cobra.Command, _ []string) error {
 // rejectEmptyFlags keeps an unset shell variable from selecting a flag's default.
 func rejectEmptyFlags(cmd *cobra.Command, names ...string) error {
 	for _, name := range names {
-		if f := cmd.Flags().Lookup(name); f.Changed && f.Value.String() == "" {
+		if cmd.Flags().Changed(name) && !hasValue(cmd.Flags(), name) {
 			return usagef("--%s is empty", name)
 		}
 	}

@@ -33,6 +33,9 @@ func configurable(cmd *cobra.Command) *cobra.Command {
 		if err := checkConfigured(cmd.Flags(), sources); err != nil {
 			return sources.Explain(err)
 		}
+		if err := checkFilters(cmd.Flags(), sources); err != nil {
+			return sources.Explain(err)
+		}
 		return sources.Explain(run(cmd, args))
 	}
 	return cmd
