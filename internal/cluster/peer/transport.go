@@ -168,7 +168,8 @@ func (s *Server) receive(c *Conn, h *hello) error {
 	var frame []byte
 	for {
 		var err error
-		switch frame, err = readFrame(r, frame, shardSize+replica.MessageMax); {
+		frame, err = readFrame(r, frame, shardSize+replica.MessageMax)
+		switch {
 		case err != nil:
 			return err
 		case len(frame) == 0:

@@ -177,7 +177,8 @@ func (w *Writer) Await(ctx context.Context, e *Entry) bool {
 func (w *Writer) Remove(e *Entry) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch e.sessions--; {
+	e.sessions--
+	switch {
 	case e.sessions > 0:
 	case e.sent:
 		e.bucket.pending[e] = struct{}{}
