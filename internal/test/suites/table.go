@@ -49,7 +49,12 @@ var sharedInputs = []string{"Makefile", "go.mod", "go.sum", "scripts", "tools", 
 var racePackages = []string{"wal", "engine", "cluster", "internal/leader/...", "internal/cluster/route", "gateway", "link"}
 
 // computePackages have no test that a stall can fail: they use a simulated clock or none.
-var computePackages = []string{"internal/test/sim", "internal/test/clustersim", "verify", "tiering/segment", "wire"}
+var computePackages = []string{
+	".", "verify", "wire", "tiering/segment", "internal/rules", "internal/test/sim", "internal/test/clustersim",
+	"internal/cluster/clock", "internal/cluster/directory", "internal/cluster/member", "internal/cluster/merge", "internal/cluster/mux",
+	"internal/cluster/peer", "internal/cluster/placement", "internal/cluster/replica", "internal/cluster/route",
+	"internal/cluster/shard", "internal/cluster/shardlog",
+}
 
 // slowest lists the suites that start first, so that none of them is left running alone at the end.
 var slowest = []string{"web-test", "node", "internal/test/clustertest", "internal/test/e2eetest", "js-test"}
