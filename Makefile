@@ -178,7 +178,7 @@ test-go-long: $(JS_DEPS) $(E2EE_DEPS) ## the Go tests with more seeds
 
 test-race-long: build $(JS_DEPS) $(E2EE_DEPS) ## every Go package, and the Go SDK's scenarios, under the race detector
 	CGO_ENABLED=1 $(GO) test -race -count=1 -timeout 2h ./...
-	CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race' PARLEY_TEST_BINARY=$(CURDIR)/bin/parley node clients/js/scenario/run.mjs --sdk go
+	CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race' PARLEY_TEST_BINARY=$(CURDIR)/bin/parley PARLEY_LONG=1 node clients/js/scenario/run.mjs --sdk go
 
 test-peers-long: ## the comparison harness with SQLite, NATS and PostgreSQL
 	scripts/peers.sh nats-server redis-server postgres

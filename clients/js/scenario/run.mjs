@@ -43,8 +43,10 @@ try {
   await control.close();
 }
 
+// The short form plays each scenario once, rotating through both subprotocols with and without gateways.
 function runsInGo(sdk) {
-  return scenarios.flatMap((scenario, i) => subprotocols.map((subprotocol, j) => {
+  return scenarios.flatMap((scenario, i) => subprotocols.flatMap((subprotocol, j) => {
+    if (!process.env.PARLEY_LONG && j !== Math.floor(i / 2) % 2) return [];
     const gateways = (i + j) % 2 === 1 && !sharded ? ["--gateways", "2"] : [];
     return { scenario: { ...scenario, flags: [...(scenario.flags ?? []), ...gateways] }, subprotocol, sdk, column: `go ${subprotocol}` };
   }));
