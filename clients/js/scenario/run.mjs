@@ -4,7 +4,7 @@
 //
 // The JavaScript SDK, which is the default, plays each scenario over one subprotocol, alternating, and with
 // PARLEY_LONG=1 over both. Its stores alternate too, between memory and SQLite; with both subprotocols, each scenario
-// gets both stores. The Go SDK plays each over both subprotocols, one of them through two gateways.
+// gets both stores. The Go SDK alternates between one process and two gateways in the same way.
 // --only plays those whose file name contains a text.
 import { parseArgs } from "node:util";
 import { load } from "./format.mjs";
