@@ -42,7 +42,7 @@ func prepare(suites []suite) []result {
 		name     string
 		commands []*exec.Cmd
 	}{
-		{"(install)", []*exec.Cmd{makeCommand("--jobs=4", "tools", "npm-dependencies")}},
+		{"(install)", []*exec.Cmd{makeCommand("tools"), makeCommand("--jobs=4", "npm-dependencies")}}, // tools installs npm
 		{"(build)", buildCommands(slices.Compact(needs))},
 		{"(compile tests)", slices.Concat(compileCommands(suites, false), compileCommands(suites, true))},
 	}
@@ -90,7 +90,7 @@ func compileCommands(suites []suite, race bool) []*exec.Cmd {
 		dir := filepath.Dir(s.binary()) + "/"
 		if byDir[dir] == nil {
 			// As `go test` does when it runs a binary itself, the flags leave out the debug information.
-			cmd := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", dir)
+			cmd := exec.Command(goCommand, "test", "-c", "-vet=off", "-ldflags=-s -w", "-o", dir)
 			if race {
 				cmd.Args = append(cmd.Args, "-race")
 				cmd.Env = append(os.Environ(), "CGO_ENABLED=1")

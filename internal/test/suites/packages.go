@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -12,6 +13,9 @@ import (
 )
 
 const module = "github.com/parleychat/parley"
+
+// goCommand follows the Makefile's variable GO.
+var goCommand = cmp.Or(os.Getenv("GO"), "go")
 
 // A goPackage is what `go list` reports of a package.
 type goPackage struct {
@@ -27,7 +31,7 @@ type packages map[string]goPackage
 func listPackages() (packages, error) {
 	// With -e, a file that does not compile is left to the compiler to report.
 	fields := "ImportPath,GoFiles,TestGoFiles,XTestGoFiles,EmbedFiles,SFiles,Imports,TestImports,XTestImports"
-	out, err := output("go", "list", "-e", "-json="+fields, "./...")
+	out, err := output(goCommand, "list", "-e", "-json="+fields, "./...")
 	if err != nil {
 		return nil, err
 	}

@@ -19,11 +19,11 @@ type target struct {
 const everything = ""
 
 var targets = []target{
-	{"web-test", realClock, []string{"build", "js"}, []string{"web", "clients/js", "clients/react"}},
-	{"js-test", realClock, []string{"build", "js"}, []string{"clients/js", "examples", "docs/start", "wire", "internal/test"}},
+	{"web-test", realClock, []string{"build", "js"}, webInputs},
+	{"js-test", realClock, []string{"build", "js"}, slices.Concat(scenarioInputs, []string{"examples", "docs/start", "wire"})},
 	{"js-scenarios", realClock, []string{"build", "js"}, scenarioInputs},
 	{"go-scenarios", realClock, []string{"build"}, scenarioInputs},
-	{"react-test", realClock, []string{"build", "js"}, []string{"clients/js", "clients/react", "web", "docs/start", "docs/sdk"}},
+	{"react-test", realClock, []string{"build", "js"}, slices.Concat(webInputs, []string{"examples", "docs", "internal/test/compat"})},
 	{"react-native-test", realClock, []string{"build", "js", "react-native-actor"}, slices.Concat(scenarioInputs, reactNative)},
 	{"kotlin-test", realClock, []string{"build", "js", "kotlin-actor"}, slices.Concat(scenarioInputs, []string{"clients/kotlin"})},
 	{"rest-check", realClock, []string{"build"}, nil},
@@ -34,12 +34,13 @@ var targets = []target{
 	{"released-exports", compute, nil, []string{"clients", "internal/test/compat"}},
 	{"generate-check", compute, nil, []string{"wire", "clients/js", "internal/requests", "internal/leader/request"}},
 	{"swift-generate-check", compute, nil, []string{"clients/js", "clients/swift"}},
-	{"web-check", compute, []string{"js"}, []string{"web", "clients/js", "clients/react", "internal/mls"}},
+	{"web-check", compute, []string{"js"}, webInputs},
 }
 
 var (
 	scenarioInputs = []string{"clients/js", "clients/scenarios", "clients/conformance", "client", "internal/test"}
-	reactNative    = []string{"clients/react-native", "clients/react"}
+	webInputs      = []string{"web", "clients/js", "clients/react", "internal/mls"}
+	reactNative    = slices.Concat(webInputs, []string{"clients/react-native"})
 )
 
 // sharedInputs are inputs of every suite.
