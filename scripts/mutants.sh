@@ -58,7 +58,7 @@ tests() {
 		replica-seals-alone               engine  TestReplicatedTiersSeals
 		replica-archive-deletes-unlogged  engine  TestReplicatedTiersDeposedLeader
 		replica-flags-override-log        node    TestClusterSettings
-		replica-deletes-unlogged          node    TestSharedMediaDeposedLeader
+		replica-deletes-unlogged          internal/cluster/shared  TestSharedMediaDeposedLeader
 		split-child-recreated             internal/cluster/replica  TestChildIsMadeOnce
 		split-skipped-for-snapshot        internal/cluster/replica  TestSplitPrecedesSnapshot
 		split-foreign-applied             engine  TestCommandAfterSplit
