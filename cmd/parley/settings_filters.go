@@ -9,27 +9,17 @@ import (
 )
 
 // filterSettings select everything when they are absent. An empty value, such as an unset shell variable or a list whose
-// entries are commented out, would do the same by accident, so it is refused while the filter has something to restrict.
-var filterSettings = []struct {
-	name      string
-	restricts []string // one of these settings turns on what it filters
-	unless    string   // this setting takes its place
-}{
-	{name: "webhook-types", restricts: []string{"webhook-url"}},
-	{name: "kafka-types", restricts: []string{"kafka-brokers"}},
-	{name: "audience", restricts: []string{"issuer", "jwks-url"}, unless: "oidc-client-id"},
+// entries are commented out, would do the same by accident, so it is refused while the setting that it restricts is on.
+var filterSettings = []struct{ name, restricts string }{
+	{"webhook-types", "webhook-url"},
+	{"kafka-types", "kafka-brokers"},
 }
 
 func checkFilters(flags *pflag.FlagSet, sources config.Sources) error {
 	for _, filter := range filterSettings {
 		given := flags.Changed(filter.name) || sources[filter.name] != ""
-		if !given || hasValue(flags, filter.name) || hasValue(flags, filter.unless) {
-			continue
-		}
-		for _, name := range filter.restricts {
-			if hasValue(flags, name) {
-				return usagef("--%s is empty; give it a value, or remove it to accept all", filter.name)
-			}
+		if given && !hasValue(flags, filter.name) && hasValue(flags, filter.restricts) {
+			return usagef("--%s is empty; give it a value, or remove it to select all", filter.name)
 		}
 	}
 	return nil

@@ -12,7 +12,6 @@ func TestEmptyFiltersAreRefused(t *testing.T) {
 	for name, needs := range map[string]string{
 		"webhook-types": "webhook-url: http://127.0.0.1:1/\n",
 		"kafka-types":   "kafka-brokers: 127.0.0.1:1\n",
-		"audience":      "issuer: http://127.0.0.1:1/\n",
 	} {
 		for _, args := range [][]string{
 			{"--config", writeConfig(t, needs+name+":\n#  - a\n")},
@@ -34,7 +33,7 @@ func TestEmptyFiltersAreRefused(t *testing.T) {
 func TestHarmlessEmptyFiltersAreAccepted(t *testing.T) {
 	t.Setenv("PARLEY_KAFKA_TYPES", "")
 	cmd := serveCommand()
-	text := "webhook-types: []\nkafka-brokers: 127.0.0.1:1\nissuer: http://127.0.0.1:1/\noidc-client-id: app\naudience:\n"
+	text := "webhook-types: []\nkafka-brokers: 127.0.0.1:1\norigin:\n"
 	if err := cmd.ParseFlags([]string{"--config", writeConfig(t, text)}); err != nil {
 		t.Fatal(err)
 	}
