@@ -39,12 +39,13 @@ func covers(paths []string, file string) bool {
 }
 
 // changedFiles returns the files of the working tree that differ from a commit, with new and deleted ones.
+// If the commit is not in the history of HEAD, such as a branch that has moved on, their common ancestor counts.
 func changedFiles(commit string) ([]string, error) {
 	id, err := output("git", "rev-parse", "--verify", "--quiet", "--end-of-options", commit+"^{commit}")
 	if err != nil {
 		return nil, fmt.Errorf("%q is not a commit of this repository", commit)
 	}
-	tracked, err := output("git", "diff", "--name-only", "--no-renames", "-z", strings.TrimSpace(id), "--")
+	tracked, err := output("git", "diff", "--name-only", "--no-renames", "--merge-base", "-z", strings.TrimSpace(id), "--")
 	if err != nil {
 		return nil, err
 	}

@@ -67,12 +67,13 @@ func TestChangesSelectSuites(t *testing.T) {
 func TestChangedFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	script := `git init -q . && echo a >kept && echo b >edited && echo c >moved && echo ignored >.gitignore && git add . &&
-		git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm first &&
+		git config user.name test && git config user.email test@example.com && git config commit.gpgsign false && git commit -qm first &&
+		git checkout -qb ahead && echo more >>kept && git commit -qam second && git checkout -q - &&
 		echo more >>edited && git mv moved renamed && touch 'new é.go' ignored`
 	if out, err := exec.Command("sh", "-c", script).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	got, err := changedFiles("HEAD")
+	got, err := changedFiles("ahead")
 	if want := []string{"edited", "moved", "renamed", "new é.go"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
