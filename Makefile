@@ -41,7 +41,7 @@ cluster: build ## start three development nodes and the messenger on 127.0.0.1:8
 dist: $(REACT_NATIVE_DEPS) ## build release archives, Debian packages and the npm packages into dist/
 	scripts/dist.sh
 
-release: $(REACT_NATIVE_DEPS) $(LINT_DEPS) ## guard COMMIT as the release VERSION: record its baselines, and set the next number
+release: ## guard COMMIT as the release VERSION: record its baselines, and set the next number
 	scripts/release.sh '$(COMMIT)' '$(VERSION)'
 
 npm-packages: $(REACT_NATIVE_DEPS) ## pack only the npm packages into dist/

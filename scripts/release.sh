@@ -118,6 +118,7 @@ apply() {
 [[ $# -eq 2 && -n $1 && -n $2 ]] || refuse "usage: scripts/release.sh COMMIT VERSION, or make release COMMIT=... VERSION=..."
 version=$2
 check_arguments "$1"
+make --no-print-directory npm-dependencies
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
