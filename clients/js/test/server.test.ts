@@ -142,6 +142,17 @@ test("messages are edited, deleted and reacted to, on devices that are there and
   }
 });
 
+test("govern keeps the settings that it does not name, before a sync and in concurrent calls", async () => {
+  const ann = await parley.online("ann-policy");
+  const { id } = await ann.createGroup("garden", []);
+  await ann.govern(id, { adminsSend: true });
+  const fresh = await parley.open("ann-policy");
+  await Promise.all([fresh.govern(id, { membersAdd: true }), fresh.govern(id, { membersEdit: true })]);
+  await until("governed", () => ann.conversation(id)?.policy.membersEdit === true);
+  const { adminsSend, membersAdd } = ann.conversation(id)!.policy;
+  assert.deepEqual({ adminsSend, membersAdd }, { adminsSend: true, membersAdd: true });
+});
+
 test("groups that govern themselves, codes that lead there, channels, and who is blocked", async () => {
   const [ann, bob, cem] = [await parley.online("ann-governs"), await parley.online("bob-governs"), await parley.online("cem-governs")];
   const g = await ann.createGroup("garden", [bob.user]);
