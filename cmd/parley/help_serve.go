@@ -5,7 +5,7 @@ import "github.com/spf13/cobra"
 const helpAllFlag = "help-all"
 
 // serveHelp is the output of `parley serve --help`. It must fit on one screen.
-const serveHelp = `Run the server: the WebSocket API, the REST API and the web messenger on one port.
+const serveHelp = `Run the server: the WebSocket and REST APIs and the web messenger on one port.
 Choose how tokens are verified, with --issuer, --keys or --dev.
 
 Usage:
