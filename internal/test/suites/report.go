@@ -28,8 +28,35 @@ func failures(results []result) []string {
 	return names
 }
 
-// progressLine matches what a Go test prints only with -v. The log keeps these lines, which have each test's time.
-var progressLine = regexp.MustCompile(`(?m)^ *(=== (RUN|PAUSE|CONT) |--- (PASS|SKIP):).*\n`)
+// With -v, a Go test binary marks whose output follows, and how each test ended.
+var (
+	testMarker = regexp.MustCompile(`^=== (?:RUN|PAUSE|CONT|NAME) +([^/\s]*)`)
+	testEnd    = regexp.MustCompile(`^(--- |panic: |fatal error: |WARNING: DATA RACE)`) // a crash can interrupt any test
+	testPassed = regexp.MustCompile(`(?m)^--- (?:PASS|SKIP): (\S+)`)
+)
+
+// withoutPassedTests removes the output of the Go tests that passed or were skipped, which would hide a failure.
+func withoutPassedTests(log string) string {
+	passed := map[string]bool{}
+	for _, m := range testPassed.FindAllStringSubmatch(log, -1) {
+		passed[m[1]] = true
+	}
+	var kept strings.Builder
+	current := ""
+	for line := range strings.Lines(log) {
+		if m := testMarker.FindStringSubmatch(line); m != nil {
+			current = m[1]
+			continue
+		}
+		if testEnd.MatchString(line) {
+			current = ""
+		}
+		if !passed[current] && !strings.Contains(line, "--- PASS: ") && !strings.Contains(line, "--- SKIP: ") {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String()
+}
 
 // report writes each suite's times, the most expensive last, and then the output of those that failed.
 func report(w io.Writer, results []result, wall time.Duration) {
@@ -46,7 +73,7 @@ func report(w io.Writer, results []result, wall time.Duration) {
 		if r.err != nil {
 			fmt.Fprintf(&text, "\n--- %s: %v; the output is in %s\n", r.name, r.err, r.logFile())
 			log, _ := os.ReadFile(r.logFile()) // r.err has the cause if the file could not be written
-			text.Write(progressLine.ReplaceAll(log, nil))
+			text.WriteString(withoutPassedTests(string(log)))
 		}
 	}
 	failed := len(failures(results))

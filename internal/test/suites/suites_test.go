@@ -122,15 +122,16 @@ func TestFailureIsReported(t *testing.T) {
 	if err := os.MkdirAll(logDir, 0o755); err != nil {
 		t.Fatal(err)
 	}
+	output := "=== RUN   TestA\n=== RUN   TestB/sub\nthe cause\n=== NAME  TestA\nquiet\n--- PASS: TestA (1s)\n--- FAIL: TestB (1s)\n"
 	results := []result{
 		measure("good", exec.Command("echo", "quiet")),
-		measure("a/bad", exec.Command("sh", "-c", "echo '=== RUN   TestX'; echo the cause >&2; exit 3"), exec.Command("touch", "later")),
+		measure("a/bad", exec.Command("sh", "-c", `printf %s "$0" >&2; exit 3`, output), exec.Command("touch", "later")),
 	}
 	var text strings.Builder
 	report(&text, results, time.Minute)
 	got := text.String()
 	log := filepath.Join(logDir, "a-bad.log")
-	for _, want := range []string{"good\n", "a/bad: exit status 3", log, "the cause", "\n1 passed, 1 failed\n"} {
+	for _, want := range []string{"good\n", "a/bad: exit status 3", log, "the cause\n--- FAIL: TestB", "\n1 passed, 1 failed\n"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the report lacks %q:\n%s", want, got)
 		}
