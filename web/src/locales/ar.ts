@@ -95,7 +95,8 @@ export default {
   "This version of Parley is not compatible with the server.": "هذا الإصدار من Parley غير متوافق مع الخادم.",
   "To get notifications, add Parley to your Home Screen from the Share menu and open it from there.":
     "لتلقي الإشعارات، أضف Parley إلى الشاشة الرئيسية من قائمة المشاركة وافتحه من هناك.",
-  "To read them again, you will need your recovery code or a linked device.": "لقراءتها مجددًا، ستحتاج إلى رمز الاسترداد أو إلى جهاز مرتبط.",
+  "To read them again, you will need your recovery code or a linked device.":
+    "لقراءتها مجددًا، " + "ستحتاج إلى رمز الاسترداد أو إلى جهاز مرتبط.",
   Token: "رمز الدخول",
   "Turn on notifications to hear about new messages when you aren’t looking at Parley.":
     "فعّل الإشعارات لتعرف بالرسائل الجديدة عندما لا يكون Parley أمامك.",

@@ -263,7 +263,8 @@ export default {
   Confirm: "تأكيد",
   "Confirm your recovery code": "تأكيد رمز الاسترداد",
   "Connecting…": "جارٍ الاتصال…",
-  "Connection lost. Check whether the change was saved before trying again.": "انقطع الاتصال. تحقّق مما إذا حُفظ التغيير قبل إعادة المحاولة.",
+  "Connection lost. Check whether the change was saved before trying again.":
+    "انقطع الاتصال. " + "تحقّق مما إذا حُفظ التغيير قبل إعادة المحاولة.",
   Contact: "جهة الاتصال",
   "Contact details": "تفاصيل جهة الاتصال",
   Continue: "متابعة",
@@ -762,7 +763,8 @@ export default {
   "This message was deleted": "تم حذف هذه الرسالة",
   "This message will be deleted from all your devices. Others will still see it.": "ستُحذف هذه الرسالة من كل أجهزتك. وسيظل الآخرون يرونها.",
   "This reply has already ended.": "انتهى هذا الرد بالفعل.",
-  "This screen couldn’t be loaded. Check your connection and reload the page.": "تعذّر تحميل هذه الشاشة. تحقّق من اتصالك وأعد تحميل الصفحة.",
+  "This screen couldn’t be loaded. Check your connection and reload the page.":
+    "تعذّر تحميل هذه الشاشة. " + "تحقّق من اتصالك وأعد تحميل الصفحة.",
   "This server doesn’t support that feature.": "لا يدعم هذا الخادم هذه الميزة.",
   Today: "اليوم",
   "today, {time}": "اليوم، {time}",
