@@ -65,7 +65,7 @@ type openOptions struct {
 	URL, Directory, DeviceName, Platform, Subprotocol string
 	Encryption                                        bool
 	CatchUpMax                                        int
-	CloseWaitMs                                       time.Duration
+	CloseWaitMs                                       int
 }
 
 func (d *device) open(o openOptions) error {
@@ -76,7 +76,8 @@ func (d *device) open(o openOptions) error {
 	options := client.Options{
 		URL: o.URL, Token: d.token, Store: store, Device: client.Device{Name: o.DeviceName, Platform: o.Platform},
 		CatchUpMax: o.CatchUpMax, BackoffMin: 20 * time.Millisecond, BackoffMax: time.Second,
-		CloseWait: cmp.Or(o.CloseWaitMs*time.Millisecond, time.Second), Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+		CloseWait: cmp.Or(time.Duration(o.CloseWaitMs)*time.Millisecond, time.Second),
+		Logger:    slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	}
 	if o.Subprotocol == "json" {
 		options.Subprotocol = wire.JSON
