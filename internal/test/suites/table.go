@@ -58,7 +58,13 @@ var computePackages = []string{
 }
 
 // slowest lists the suites that start first, so that none of them is left running alone at the end.
-var slowest = []string{"web-test", "node", "internal/test/clustertest", "internal/test/e2eetest", "js-test"}
+// Suites that keep a CPU busy alternate with suites that mostly wait, so that the CPUs are neither idle nor overloaded.
+var slowest = []string{
+	"js-test", "node", "presence", "react-test", "web-test", "js-scenarios", "internal/test/e2eetest", "rest-check",
+	"internal/test/crashtest", "kotlin-test", "cmd/parley", "react-native-test", "bench", "internal/test/compat",
+	"internal/events/notify", "race:engine", "cluster", "internal/test/clustertest", "bench/sockets", "rest", "race:wal",
+	"internal/test/wsconform", "tiering/object", "internal/test/apitest", "internal/events/kafka",
+}
 
 // A suite is a command that passes or fails as a whole.
 type suite struct {
