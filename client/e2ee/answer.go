@@ -202,7 +202,7 @@ func (c *change) fillWanted(user mls.UserHash, m *wire.ArchiveMessage) bool {
 		return a.Content.Type != wire.ContentType_CONTENT_EDIT || !bytes.Equal(a.Sender, x.Sender)
 	})
 	if x.Edit {
-		c.takeEdit(m)
+		c.takeEdit(m, x)
 		return false
 	}
 	return c.fill(m)

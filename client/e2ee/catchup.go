@@ -334,6 +334,7 @@ func (c *change) readAmendments(entries []*wire.Entry) error {
 			message.Edit = d[:]
 			c.keep(e.Seq, d[:], p)
 			c.keep(e.Seq, nil, message)
+			c.endEditRequest(e.Seq)
 		}
 	}
 	return nil

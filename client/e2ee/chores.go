@@ -73,9 +73,9 @@ func (w *worker) mark(f func(*state)) {
 
 // unfinished reports whether a new session has chores to do.
 func (st *state) unfinished(now time.Time) bool {
-	mayAskAgain := len(st.Lost) > 0 && st.AskedAs == nil && !st.Out
+	mayAskAgain := (len(st.Lost) > 0 || st.EditDeclined) && st.AskedAs == nil && !st.Out
 	return st.Untold || st.Recount || st.Answer || st.remind(now) || mayAskAgain ||
-		st.Asking != nil || len(st.Former) > 0 || st.Imported ||
+		st.Asking != nil || len(st.Former) > 0 || st.Imported && !st.Out ||
 		len(st.Unknown)+len(st.Stale)+len(st.Unswept)+len(st.Arrived) > 0
 }
 

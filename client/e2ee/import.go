@@ -365,7 +365,7 @@ func (w *worker) importStretch(s stretch, backedUp bool) error {
 		c.found(filled)
 		if len(touched) > 0 {
 			c.outdate(touched)
-			st.Imported = st.Imported || current.GetAmended() > 0
+			st.Imported = true
 			st.Unswept, st.Review = st.Unswept.with(touched), st.Review || st.Members == 0
 			st.Lacking, st.Recount = st.Lacking.with(touched.within(1, st.Counted)), true
 			c.removeAll(c.key(tableDirect)) // those requests were answered without these messages

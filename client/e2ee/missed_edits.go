@@ -10,7 +10,8 @@ import (
 // An archive lacks the edits that came after it was written, and a new device cannot decrypt them. It therefore asks for
 // those messages although it has their earlier text, because a resend includes the latest edit.
 
-func (w *worker) editsDue() bool { return w.state.Imported && !w.s.importing.Load() }
+// editsDue waits for the join, because every edit after it can be decrypted.
+func (w *worker) editsDue() bool { return w.state.Imported && w.joined() && !w.s.importing.Load() }
 
 // askForEdits compares the stored messages with the server's edits.
 func (w *worker) askForEdits() error {
@@ -45,12 +46,12 @@ func (c *change) wantEdit(seq uint64, d digest) {
 	if content == nil || edit != nil || bytes.Equal(p.Digest, d[:]) || c.w.s.tooOld(p.At) {
 		return
 	}
-	c.put(c.key(tableWanted, seqField(seq)), wanted{Sender: p.Sender, Digest: p.Digest, At: p.At, Edit: true})
+	c.put(c.key(tableWanted, seqField(seq)), wanted{Sender: p.Sender, Digest: p.Digest, At: p.At, Edit: true, EditDigest: d[:]})
 	c.state.Untold, c.state.Urgent = true, true
 }
 
-// takeEdit ends the request for an edit with its author's checked answer.
-func (c *change) takeEdit(m *wire.ArchiveMessage) {
+// takeEdit stores the edit in its author's checked answer. If that is not the wanted one, another of their devices may have it.
+func (c *change) takeEdit(m *wire.ArchiveMessage, x wanted) {
 	known := slices.ContainsFunc(m.Amendments, func(a *wire.ArchiveAmendment) bool {
 		edit, _ := c.plaintext(m.Seq, a.Digest)
 		return edit != nil
@@ -60,7 +61,16 @@ func (c *change) takeEdit(m *wire.ArchiveMessage) {
 		p.Edit = m.Amendments[len(m.Amendments)-1].Digest
 		c.keep(m.Seq, nil, p)
 	}
-	c.remove(c.key(tableWanted, seqField(m.Seq)))
 	c.outdate(span(m.Seq, m.Seq))
-	c.state.Untold = true
+	if edit, _ := c.plaintext(m.Seq, x.EditDigest); edit != nil {
+		c.endEditRequest(m.Seq)
+	}
+}
+
+// endEditRequest stops asking for a message whose latest edit has arrived.
+func (c *change) endEditRequest(seq uint64) {
+	if x, _ := c.wanted(seq); x.Edit {
+		c.remove(c.key(tableWanted, seqField(seq)))
+		c.state.Untold = true
+	}
 }

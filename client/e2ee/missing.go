@@ -23,7 +23,8 @@ const (
 type wanted struct {
 	Sender, Digest []byte
 	At             int64
-	Edit           bool `json:",omitempty"` // the device has the message, and lacks only its latest edit
+	Edit           bool   `json:",omitempty"` // the device has the message, and lacks only its latest edit
+	EditDigest     []byte `json:",omitempty"`
 }
 
 func (t *txn) wanted(seq uint64) (x wanted, found bool) {
@@ -81,7 +82,9 @@ func (c *change) giveUp(in spans, f func(wanted) bool) {
 		if f(x) {
 			c.remove(c.key(tableWanted, seqField(seq)))
 			c.state.Untold = true
-			if !x.Edit {
+			if x.Edit {
+				c.state.EditDeclined = true
+			} else {
 				lost.push(seq, false)
 			}
 		}
@@ -157,6 +160,8 @@ func (c *change) askAgain() error {
 	if credentials == nil {
 		return nil
 	}
+	st.Imported = st.Imported || st.EditDeclined
+	st.EditDeclined = false
 	lost := st.Lost.within(max(st.Since, st.Forgotten)+1, st.Seq)
 	again := slices.Clone(lost)
 	for i, x := range lost { // up to the next stored message, so that the survey sees whether the user joined later

@@ -104,7 +104,8 @@ type state struct {
 	Stale   spans  `json:",omitempty"` // messages that the client may hold in an older translation
 	Unswept spans  `json:",omitempty"` // imported, and not yet compared with the server's deletions
 
-	Imported bool `json:",omitempty"` // imported messages have yet to be compared with the server's edits
+	Imported     bool `json:",omitempty"` // imported messages have yet to be compared with the server's edits
+	EditDeclined bool `json:",omitempty"` // compare again when the credentials change
 }
 
 // epoch is the handshake that started the current epoch.

@@ -80,8 +80,10 @@ export async function accept(c: Context, room: Room, sender: string, records: re
     }
     const amendments = m.amendments.filter((a) => a.content!.type === wire.CONTENT_EDIT);
     if (p.content) {
-      giveUp(room, m.seq, p);
-      fill(room, { ...p, waiting: false }, { ...m, amendments });
+      const waiting = !amendments.some((a) => toHex(a.digest) === p.wantedEdit); // another of the author's devices may have it
+      if (!waiting) giveUp(room, m.seq, p);
+      fill(room, { ...p, waiting }, { ...m, amendments });
+      if (waiting) continue;
     } else if (own) {
       // Without an audience it counts as a copy, which this device never declines.
       const addressed = m.audience.length > 0 && !!room.vault.mls.addressees(room.id, toHex(m.audience));

@@ -81,7 +81,7 @@ const chores: Record<string, Chore> = {
       room.live(c.server).recounted = true;
     },
   },
-  edits: { due: (_, { r }) => when(!!r.imported), run: askForEdits },
+  edits: { due: (_, { r }) => when(!!r.imported && r.joined), run: askForEdits },
   status: {
     due(c, room) {
       const { r } = room;

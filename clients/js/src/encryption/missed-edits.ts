@@ -6,7 +6,7 @@ import { bodyOf, isYoung, keep, recordOf } from "./plaintext.js";
 import { owe, URGENT } from "./progress.js";
 import type { Room } from "./room.js";
 import { ignorePermanent } from "./server.js";
-import { recount } from "./wants.js";
+import { recount, renewRequestKeys } from "./wants.js";
 
 /** Compares the stored messages with the server's edits. It runs within `Room.run`. */
 export async function askForEdits(c: Context, room: Room): Promise<void> {
@@ -21,12 +21,13 @@ export async function askForEdits(c: Context, room: Room): Promise<void> {
     for (const { seq, body } of edits) {
       const p = await recordOf(room, seq);
       if (!p?.content || bodyOf(room, p, body!.data) || !isYoung(p.at, c.server.now)) continue;
-      keep(room, seq, { ...p, waiting: true });
+      keep(room, seq, { ...p, waiting: true, wantedEdit: room.vault.mls.digest(body!.data) });
       outdated.push([seq, seq]);
     }
     from = page.to + 1;
   }
   if (outdated.length > 0) {
+    await renewRequestKeys(room);
     await recount(c, room, outdated);
     owe(room, URGENT);
   }

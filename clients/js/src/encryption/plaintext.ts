@@ -31,6 +31,8 @@ export interface Plaintext extends Authored {
    * `waiting` is absent if it was never requested. A readable message is requested for an edit that it lacks.
    */
   readonly waiting?: boolean;
+  /** The digest of that edit. */
+  readonly wantedEdit?: string;
   idle?: number;
   edits: { readonly digest: string; readonly text: string; readonly data: Uint8Array }[];
   /** The newest of each user. */

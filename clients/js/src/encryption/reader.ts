@@ -281,6 +281,10 @@ export class Reader {
     if (type === wire.CONTENT_EDIT && sender === p.sender && p.digest !== "") {
       // also if the message itself may be resent later
       p.edits = [...p.edits, { digest, text, data }].slice(-editsMax);
+      if (p.content && p.waiting) {
+        room.r.recount = true; // this edit is newer than the one that was requested
+        return keep(room, entry.seq, { ...p, waiting: false });
+      }
     } else if (type === wire.CONTENT_REACTION && text !== "" && utf8(text).length <= emojiMax) {
       p.reactions = [...p.reactions.filter((x) => x.sender !== sender), { digest, sender, stranger, emoji: text }];
     } else {

@@ -147,6 +147,13 @@ export async function recount(c: Context, room: Room, further: readonly Span[] =
   room.save();
 }
 
+/** Asks with a new recipient, because a decline of the earlier request may be in flight. */
+export async function renewRequestKeys({ r }: Room): Promise<void> {
+  const { identity, recipient } = await newKeys();
+  const earlier = r.requestKeys && { identity: r.requestKeys.identity, recipient: r.requestKeys.recipient };
+  r.requestKeys = { identity, recipient, earlier };
+}
+
 /** Requests again what was declined or given up, because this device's standing has changed. */
 export async function askAgain(c: Context, room: Room): Promise<void> {
   const { r } = room;
@@ -160,15 +167,13 @@ export async function askAgain(c: Context, room: Room): Promise<void> {
     if (p.sender !== room.vault.hash(c.me)) append(ofOthers, seq);
   }
   if (requested.length > 0) {
-    // A new recipient, because a decline of the earlier request may be in flight.
-    const { identity, recipient } = await newKeys();
-    const earlier = r.requestKeys && { identity: r.requestKeys.identity, recipient: r.requestKeys.recipient };
-    r.requestKeys = { identity, recipient, earlier };
+    await renewRequestKeys(room);
     addUnread(c.core, room, ofOthers); // 0.3.0 did not record that
     mark(room, "refresh", ofOthers);
     owe(room, URGENT);
     await recount(c, room, requested);
   }
+  if (r.imported === false) r.imported = true; // an edit may have been declined
   r.askedAs = standing;
   room.save();
 }
