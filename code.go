@@ -20,6 +20,7 @@ const (
 	RetryInOrder  Code = 1005 // a number was skipped; the result says which is expected
 	ResendUnknown Code = 1006 // the stream is forgotten; look for the message first
 	StaleEpoch    Code = 1007 // the MLS group has changed or needs a commit; catch up and encrypt again
+	SlowMode      Code = 1008 // the member must wait before their next message in this conversation
 
 	// Fix the request.
 	NotMember     Code = 2001 // also where there is no such conversation
@@ -40,6 +41,11 @@ const (
 	Encrypted     Code = 2016 // the conversation is end-to-end encrypted and takes no plaintext
 	WrongOffset   Code = 2017 // the server lacks the start of a streamed reply; send it again from offset 0
 
+	UnknownExternalID Code = 2018 // no conversation has it; only the backend gets this code
+	BadCard           Code = 2019 // the card is malformed or too large
+	Frozen            Code = 2020 // the conversation is read-only
+	Silenced          Code = 2021 // the member may not write for a time
+
 	// Log in again.
 	BadToken Code = 3001
 	Revoked  Code = 3002 // the device, or the token, was shut out by its user
@@ -56,6 +62,7 @@ var codeNames = map[Code]string{
 	TooLate: "too_late", BadInvite: "bad_invite", Blocked: "blocked",
 	NoMedia: "no_media", OverQuota: "over_quota", Rejected: "rejected",
 	StaleEpoch: "stale_epoch", Encrypted: "encrypted", WrongOffset: "wrong_offset", Suspended: "suspended",
+	SlowMode: "slow_mode", UnknownExternalID: "unknown_external_id", BadCard: "bad_card", Frozen: "frozen", Silenced: "silenced",
 	BadToken: "bad_token", Revoked: "revoked",
 }
 

@@ -60,6 +60,8 @@ func (r Role) String() string {
 		return "admin"
 	case RoleOwner:
 		return "owner"
+	case RoleNobody:
+		return "nobody"
 	}
 	return fmt.Sprintf("role(%d)", uint8(r))
 }

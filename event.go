@@ -24,6 +24,9 @@ const (
 
 	EventEncrypted       EventType = 11 // From turned on end-to-end encryption
 	EventEncryptionReset EventType = 12 // From replaced the MLS group with a new one
+
+	EventFrozen   EventType = 13 // From made the conversation read-only
+	EventUnfrozen EventType = 14
 )
 
 // Event is what a message of KindSystem tells.

@@ -79,19 +79,32 @@ type Extras struct {
 	Quiet bool
 	// Streaming marks the placeholder of a streamed reply that is not finished.
 	Streaming bool
+
+	// Notice marks a message of the backend, whose author need not be a member. It passes a freeze.
+	Notice bool
+
+	// Silent marks a message that causes no notification. It still counts as unread.
+	Silent bool
+
+	// MentionsEveryone counts as a mention of each member of a group.
+	MentionsEveryone bool
+
+	// Card is a JSON object with a type, of at most CardMax bytes, or empty. An edit can replace it.
+	Card string
 }
 
 // What a message may have of them.
 const (
 	MentionsMax = 50
 	MediaMax    = 10
-	MetadataMax = 2048 // bytes, also of a conversation's metadata
+	MetadataMax = 2048     // bytes, also of a conversation's metadata
+	CardMax     = 12 << 10 // bytes, which count towards the limit of the body
 )
 
 // Empty reports whether there are none.
 func (x *Extras) Empty() bool {
 	return x.ReplyTo == 0 && !x.Forwarded && len(x.Mentions) == 0 && len(x.Media) == 0 && x.Imported.IsZero() &&
-		x.Metadata == "" && !x.Quiet && !x.Streaming
+		x.Metadata == "" && !x.Quiet && !x.Streaming && !x.Notice && !x.Silent && !x.MentionsEveryone && x.Card == ""
 }
 
 // Message is what a user sent, once it has a sequence.

@@ -282,6 +282,8 @@ const (
 	EventType_EVENT_TIMER            EventType = 10 // from has messages disappear after timer; 0 for never
 	EventType_EVENT_ENCRYPTED        EventType = 11 // from turned on end-to-end encryption
 	EventType_EVENT_ENCRYPTION_RESET EventType = 12 // from replaced the MLS group with a new one
+	EventType_EVENT_FROZEN           EventType = 13 // from made the conversation read-only
+	EventType_EVENT_UNFROZEN         EventType = 14
 )
 
 // Enum value maps for EventType.
@@ -300,6 +302,8 @@ var (
 		10: "EVENT_TIMER",
 		11: "EVENT_ENCRYPTED",
 		12: "EVENT_ENCRYPTION_RESET",
+		13: "EVENT_FROZEN",
+		14: "EVENT_UNFROZEN",
 	}
 	EventType_value = map[string]int32{
 		"EVENT_UNSPECIFIED":      0,
@@ -315,6 +319,8 @@ var (
 		"EVENT_TIMER":            10,
 		"EVENT_ENCRYPTED":        11,
 		"EVENT_ENCRYPTION_RESET": 12,
+		"EVENT_FROZEN":           13,
+		"EVENT_UNFROZEN":         14,
 	}
 )
 
@@ -501,6 +507,110 @@ func (ContentType) EnumDescriptor() ([]byte, []int) {
 	return file_wire_parley_proto_rawDescGZIP(), []int{7}
 }
 
+// Permission is something that a member may be allowed to do.
+type Permission int32
+
+const (
+	Permission_PERMISSION_READ             Permission = 0 // every member has it
+	Permission_PERMISSION_SEND             Permission = 1
+	Permission_PERMISSION_ATTACH           Permission = 2
+	Permission_PERMISSION_REACT            Permission = 3
+	Permission_PERMISSION_EDIT             Permission = 4 // one's own messages
+	Permission_PERMISSION_DELETE           Permission = 5 // one's own messages, for everyone
+	Permission_PERMISSION_MENTION_EVERYONE Permission = 6
+	Permission_PERMISSION_ADD_MEMBERS      Permission = 7
+	Permission_PERMISSION_INVITE           Permission = 8
+	Permission_PERMISSION_DESCRIBE         Permission = 9 // change the title, description and picture
+	Permission_PERMISSION_SET_METADATA     Permission = 10
+	Permission_PERMISSION_SET_TIMER        Permission = 11
+	Permission_PERMISSION_LEAVE            Permission = 12 // the last one that a conversation can override
+	Permission_PERMISSION_DELETE_ANY       Permission = 13 // other members' messages
+	Permission_PERMISSION_REMOVE_MEMBERS   Permission = 14 // of a lower role
+	Permission_PERMISSION_SET_ROLES        Permission = 15
+	Permission_PERMISSION_SET_POLICY       Permission = 16 // and turn on a group's encryption
+	Permission_PERMISSION_FREEZE           Permission = 17 // and lift a freeze
+	Permission_PERMISSION_SILENCE          Permission = 18 // members of a lower role
+	Permission_PERMISSION_SET_SLOW_MODE    Permission = 19
+	Permission_PERMISSION_SET_PERMISSIONS  Permission = 20
+)
+
+// Enum value maps for Permission.
+var (
+	Permission_name = map[int32]string{
+		0:  "PERMISSION_READ",
+		1:  "PERMISSION_SEND",
+		2:  "PERMISSION_ATTACH",
+		3:  "PERMISSION_REACT",
+		4:  "PERMISSION_EDIT",
+		5:  "PERMISSION_DELETE",
+		6:  "PERMISSION_MENTION_EVERYONE",
+		7:  "PERMISSION_ADD_MEMBERS",
+		8:  "PERMISSION_INVITE",
+		9:  "PERMISSION_DESCRIBE",
+		10: "PERMISSION_SET_METADATA",
+		11: "PERMISSION_SET_TIMER",
+		12: "PERMISSION_LEAVE",
+		13: "PERMISSION_DELETE_ANY",
+		14: "PERMISSION_REMOVE_MEMBERS",
+		15: "PERMISSION_SET_ROLES",
+		16: "PERMISSION_SET_POLICY",
+		17: "PERMISSION_FREEZE",
+		18: "PERMISSION_SILENCE",
+		19: "PERMISSION_SET_SLOW_MODE",
+		20: "PERMISSION_SET_PERMISSIONS",
+	}
+	Permission_value = map[string]int32{
+		"PERMISSION_READ":             0,
+		"PERMISSION_SEND":             1,
+		"PERMISSION_ATTACH":           2,
+		"PERMISSION_REACT":            3,
+		"PERMISSION_EDIT":             4,
+		"PERMISSION_DELETE":           5,
+		"PERMISSION_MENTION_EVERYONE": 6,
+		"PERMISSION_ADD_MEMBERS":      7,
+		"PERMISSION_INVITE":           8,
+		"PERMISSION_DESCRIBE":         9,
+		"PERMISSION_SET_METADATA":     10,
+		"PERMISSION_SET_TIMER":        11,
+		"PERMISSION_LEAVE":            12,
+		"PERMISSION_DELETE_ANY":       13,
+		"PERMISSION_REMOVE_MEMBERS":   14,
+		"PERMISSION_SET_ROLES":        15,
+		"PERMISSION_SET_POLICY":       16,
+		"PERMISSION_FREEZE":           17,
+		"PERMISSION_SILENCE":          18,
+		"PERMISSION_SET_SLOW_MODE":    19,
+		"PERMISSION_SET_PERMISSIONS":  20,
+	}
+)
+
+func (x Permission) Enum() *Permission {
+	p := new(Permission)
+	*p = x
+	return p
+}
+
+func (x Permission) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Permission) Descriptor() protoreflect.EnumDescriptor {
+	return file_wire_parley_proto_enumTypes[8].Descriptor()
+}
+
+func (Permission) Type() protoreflect.EnumType {
+	return &file_wire_parley_proto_enumTypes[8]
+}
+
+func (x Permission) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Permission.Descriptor instead.
+func (Permission) EnumDescriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{8}
+}
+
 type Withheld_Reason int32
 
 const (
@@ -537,11 +647,11 @@ func (x Withheld_Reason) String() string {
 }
 
 func (Withheld_Reason) Descriptor() protoreflect.EnumDescriptor {
-	return file_wire_parley_proto_enumTypes[8].Descriptor()
+	return file_wire_parley_proto_enumTypes[9].Descriptor()
 }
 
 func (Withheld_Reason) Type() protoreflect.EnumType {
-	return &file_wire_parley_proto_enumTypes[8]
+	return &file_wire_parley_proto_enumTypes[9]
 }
 
 func (x Withheld_Reason) Number() protoreflect.EnumNumber {
@@ -618,6 +728,8 @@ type Request struct {
 	GetText         *GetText               `protobuf:"bytes,59,opt,name=get_text,json=getText,proto3" json:"get_text,omitempty"`
 	SendDirectNote  *SendDirectNote        `protobuf:"bytes,60,opt,name=send_direct_note,json=sendDirectNote,proto3" json:"send_direct_note,omitempty"`
 	DirectNotes     *GetDirectNotes        `protobuf:"bytes,61,opt,name=direct_notes,json=directNotes,proto3" json:"direct_notes,omitempty"`
+	Control         *Control               `protobuf:"bytes,62,opt,name=control,proto3" json:"control,omitempty"`
+	Silence         *Silence               `protobuf:"bytes,63,opt,name=silence,proto3" json:"silence,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1079,27 +1191,43 @@ func (x *Request) GetDirectNotes() *GetDirectNotes {
 	return nil
 }
 
+func (x *Request) GetControl() *Control {
+	if x != nil {
+		return x.Control
+	}
+	return nil
+}
+
+func (x *Request) GetSilence() *Silence {
+	if x != nil {
+		return x.Silence
+	}
+	return nil
+}
+
 // Send sends a message. The reply is Sent.
 //
 // stream is the client's outbox, number its position there and in the
 // conversation: 1, 2, 3. What was not answered is sent again under the same
 // number, with the same body; it is stored once.
 type Send struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	Stream        uint64                 `protobuf:"fixed64,2,opt,name=stream,proto3" json:"stream,omitempty"`
-	Number        uint32                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
-	Kind          Kind                   `protobuf:"varint,4,opt,name=kind,proto3,enum=parley.v1.Kind" json:"kind,omitempty"`
-	Text          string                 `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`                       // of KIND_TEXT
-	Data          []byte                 `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`                       // of every other kind
-	ReplyTo       uint64                 `protobuf:"varint,7,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"` // the sequence of the message that this one answers
-	Forwarded     bool                   `protobuf:"varint,8,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	Mentions      []string               `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`     // up to 50 members, who are told though they muted it
-	Media         [][]byte               `protobuf:"bytes,10,rep,name=media,proto3" json:"media,omitempty"`          // up to 10 files that were uploaded; see Upload
-	Metadata      string                 `protobuf:"bytes,11,opt,name=metadata,proto3" json:"metadata,omitempty"`    // the application's JSON object, up to 2,048 bytes
-	Streaming     bool                   `protobuf:"varint,12,opt,name=streaming,proto3" json:"streaming,omitempty"` // a placeholder of KIND_TEXT without text; see AppendText
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Conversation     []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Stream           uint64                 `protobuf:"fixed64,2,opt,name=stream,proto3" json:"stream,omitempty"`
+	Number           uint32                 `protobuf:"varint,3,opt,name=number,proto3" json:"number,omitempty"`
+	Kind             Kind                   `protobuf:"varint,4,opt,name=kind,proto3,enum=parley.v1.Kind" json:"kind,omitempty"`
+	Text             string                 `protobuf:"bytes,5,opt,name=text,proto3" json:"text,omitempty"`                       // of KIND_TEXT
+	Data             []byte                 `protobuf:"bytes,6,opt,name=data,proto3" json:"data,omitempty"`                       // of every other kind
+	ReplyTo          uint64                 `protobuf:"varint,7,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"` // the sequence of the message that this one answers
+	Forwarded        bool                   `protobuf:"varint,8,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
+	Mentions         []string               `protobuf:"bytes,9,rep,name=mentions,proto3" json:"mentions,omitempty"`                                           // up to 50 members, who are told though they muted it
+	Media            [][]byte               `protobuf:"bytes,10,rep,name=media,proto3" json:"media,omitempty"`                                                // up to 10 files that were uploaded; see Upload
+	Metadata         string                 `protobuf:"bytes,11,opt,name=metadata,proto3" json:"metadata,omitempty"`                                          // the application's JSON object, up to 2,048 bytes
+	Streaming        bool                   `protobuf:"varint,12,opt,name=streaming,proto3" json:"streaming,omitempty"`                                       // a placeholder of KIND_TEXT without text; see AppendText
+	Card             string                 `protobuf:"bytes,13,opt,name=card,proto3" json:"card,omitempty"`                                                  // a JSON object with a type, up to 12 KiB; see docs/features/messages.md
+	MentionsEveryone bool                   `protobuf:"varint,14,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"` // in a group: counts as a mention of each member
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Send) Reset() {
@@ -1216,13 +1344,28 @@ func (x *Send) GetStreaming() bool {
 	return false
 }
 
+func (x *Send) GetCard() string {
+	if x != nil {
+		return x.Card
+	}
+	return ""
+}
+
+func (x *Send) GetMentionsEveryone() bool {
+	if x != nil {
+		return x.MentionsEveryone
+	}
+	return false
+}
+
 // Edit gives one of the user's own messages another body. The reply is Done.
 type Edit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
-	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"` // of a message of KIND_TEXT
-	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"` // of every other kind
+	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`       // of a message of KIND_TEXT
+	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`       // of every other kind
+	Card          *string                `protobuf:"bytes,5,opt,name=card,proto3,oneof" json:"card,omitempty"` // replaces the card; empty removes it, and absent keeps it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1283,6 +1426,13 @@ func (x *Edit) GetData() []byte {
 		return x.Data
 	}
 	return nil
+}
+
+func (x *Edit) GetCard() string {
+	if x != nil && x.Card != nil {
+		return *x.Card
+	}
+	return ""
 }
 
 // Delete takes messages away, up to 100 ranges: for everyone, which is the author's or an
@@ -4506,26 +4656,30 @@ func (*Done) Descriptor() ([]byte, []int) {
 
 // Message is one message of a conversation.
 type Message struct {
-	state        protoimpl.MessageState `protogen:"open.v1"`
-	Conversation []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"` // in pushes; a page names it once
-	Seq          uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
-	Ordinal      uint64                 `protobuf:"varint,3,opt,name=ordinal,proto3" json:"ordinal,omitempty"` // messages up to this one that count as unread
-	Version      uint64                 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"` // in pushes: of the conversation, with this message
-	From         string                 `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`        // empty for a user who was erased
-	Stream       uint64                 `protobuf:"fixed64,6,opt,name=stream,proto3" json:"stream,omitempty"`
-	Number       uint32                 `protobuf:"varint,7,opt,name=number,proto3" json:"number,omitempty"`
-	Kind         Kind                   `protobuf:"varint,8,opt,name=kind,proto3,enum=parley.v1.Kind" json:"kind,omitempty"`
-	At           int64                  `protobuf:"varint,9,opt,name=at,proto3" json:"at,omitempty"`
-	Text         string                 `protobuf:"bytes,10,opt,name=text,proto3" json:"text,omitempty"`
-	Data         []byte                 `protobuf:"bytes,11,opt,name=data,proto3" json:"data,omitempty"`
-	Event        *Event                 `protobuf:"bytes,12,opt,name=event,proto3" json:"event,omitempty"` // of KIND_SYSTEM
-	ReplyTo      uint64                 `protobuf:"varint,13,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
-	Forwarded    bool                   `protobuf:"varint,14,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	Mentions     []string               `protobuf:"bytes,15,rep,name=mentions,proto3" json:"mentions,omitempty"`
-	Media        [][]byte               `protobuf:"bytes,16,rep,name=media,proto3" json:"media,omitempty"`
-	Imported     int64                  `protobuf:"varint,17,opt,name=imported,proto3" json:"imported,omitempty"`   // when it was sent elsewhere, if it was brought here
-	Metadata     string                 `protobuf:"bytes,22,opt,name=metadata,proto3" json:"metadata,omitempty"`    // the application's JSON object, if any
-	Streaming    bool                   `protobuf:"varint,23,opt,name=streaming,proto3" json:"streaming,omitempty"` // a streamed reply that is not finished; its text comes in TextPart
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Conversation     []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"` // in pushes; a page names it once
+	Seq              uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Ordinal          uint64                 `protobuf:"varint,3,opt,name=ordinal,proto3" json:"ordinal,omitempty"` // messages up to this one that count as unread
+	Version          uint64                 `protobuf:"varint,4,opt,name=version,proto3" json:"version,omitempty"` // in pushes: of the conversation, with this message
+	From             string                 `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`        // empty for a user who was erased
+	Stream           uint64                 `protobuf:"fixed64,6,opt,name=stream,proto3" json:"stream,omitempty"`
+	Number           uint32                 `protobuf:"varint,7,opt,name=number,proto3" json:"number,omitempty"`
+	Kind             Kind                   `protobuf:"varint,8,opt,name=kind,proto3,enum=parley.v1.Kind" json:"kind,omitempty"`
+	At               int64                  `protobuf:"varint,9,opt,name=at,proto3" json:"at,omitempty"`
+	Text             string                 `protobuf:"bytes,10,opt,name=text,proto3" json:"text,omitempty"`
+	Data             []byte                 `protobuf:"bytes,11,opt,name=data,proto3" json:"data,omitempty"`
+	Event            *Event                 `protobuf:"bytes,12,opt,name=event,proto3" json:"event,omitempty"` // of KIND_SYSTEM
+	ReplyTo          uint64                 `protobuf:"varint,13,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	Forwarded        bool                   `protobuf:"varint,14,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
+	Mentions         []string               `protobuf:"bytes,15,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	Media            [][]byte               `protobuf:"bytes,16,rep,name=media,proto3" json:"media,omitempty"`
+	Imported         int64                  `protobuf:"varint,17,opt,name=imported,proto3" json:"imported,omitempty"`   // when it was sent elsewhere, if it was brought here
+	Metadata         string                 `protobuf:"bytes,22,opt,name=metadata,proto3" json:"metadata,omitempty"`    // the application's JSON object, if any
+	Streaming        bool                   `protobuf:"varint,23,opt,name=streaming,proto3" json:"streaming,omitempty"` // a streamed reply that is not finished; its text comes in TextPart
+	Card             string                 `protobuf:"bytes,24,opt,name=card,proto3" json:"card,omitempty"`            // a JSON object with a type, if any; not in previews
+	Notice           bool                   `protobuf:"varint,25,opt,name=notice,proto3" json:"notice,omitempty"`       // from the application's backend; its author need not be a member
+	Silent           bool                   `protobuf:"varint,26,opt,name=silent,proto3" json:"silent,omitempty"`       // it causes no notification
+	MentionsEveryone bool                   `protobuf:"varint,27,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
 	// What was changed since it was sent.
 	Amended       uint64      `protobuf:"varint,18,opt,name=amended,proto3" json:"amended,omitempty"` // version with the newest change, 0 for none
 	EditedAt      int64       `protobuf:"varint,19,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
@@ -4698,6 +4852,34 @@ func (x *Message) GetStreaming() bool {
 	return false
 }
 
+func (x *Message) GetCard() string {
+	if x != nil {
+		return x.Card
+	}
+	return ""
+}
+
+func (x *Message) GetNotice() bool {
+	if x != nil {
+		return x.Notice
+	}
+	return false
+}
+
+func (x *Message) GetSilent() bool {
+	if x != nil {
+		return x.Silent
+	}
+	return false
+}
+
+func (x *Message) GetMentionsEveryone() bool {
+	if x != nil {
+		return x.MentionsEveryone
+	}
+	return false
+}
+
 func (x *Message) GetAmended() uint64 {
 	if x != nil {
 		return x.Amended
@@ -4804,7 +4986,7 @@ type Amendment struct {
 	Version       uint64                 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
 	Deleted       bool                   `protobuf:"varint,4,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	EditedAt      int64                  `protobuf:"varint,5,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
-	Body          *Body                  `protobuf:"bytes,6,opt,name=body,proto3" json:"body,omitempty"` // where it was edited: the newest; in pushes only with the edit itself. Without edited_at, it ends a streamed reply
+	Body          *Body                  `protobuf:"bytes,6,opt,name=body,proto3" json:"body,omitempty"` // where it was edited: the newest; in pushes only with the edit itself. Without edited_at, it ends a streamed reply or replaces a card
 	Reactions     []*Reaction            `protobuf:"bytes,7,rep,name=reactions,proto3" json:"reactions,omitempty"`
 	By            string                 `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`       // in pushes: who changed it
 	Emoji         string                 `protobuf:"bytes,9,opt,name=emoji,proto3" json:"emoji,omitempty"` // in pushes of a reaction: what he answers with now, empty for nothing
@@ -4909,7 +5091,8 @@ type Body struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	At            int64                  `protobuf:"varint,3,opt,name=at,proto3" json:"at,omitempty"` // in Edits
+	At            int64                  `protobuf:"varint,3,opt,name=at,proto3" json:"at,omitempty"`    // in Edits
+	Card          string                 `protobuf:"bytes,4,opt,name=card,proto3" json:"card,omitempty"` // in an Amendment: the card that the message has now; empty for none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4963,6 +5146,13 @@ func (x *Body) GetAt() int64 {
 		return x.At
 	}
 	return 0
+}
+
+func (x *Body) GetCard() string {
+	if x != nil {
+		return x.Card
+	}
+	return ""
 }
 
 // Amendments are those of a stretch of a conversation: of every message of from..to that was
@@ -6046,45 +6236,50 @@ func (x *Withheld) GetReason() Withheld_Reason {
 
 // State is what a list shows of a conversation, for one user.
 type State struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Conversation   []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	Kind           ConversationKind       `protobuf:"varint,2,opt,name=kind,proto3,enum=parley.v1.ConversationKind" json:"kind,omitempty"`
-	Title          string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`
-	Last           uint64                 `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"` // its last sequence
-	Version        uint64                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
-	Changed        int64                  `protobuf:"varint,6,opt,name=changed,proto3" json:"changed,omitempty"`
-	Role           Role                   `protobuf:"varint,7,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
-	Delivered      uint64                 `protobuf:"varint,8,opt,name=delivered,proto3" json:"delivered,omitempty"` // the user's own watermarks
-	Read           uint64                 `protobuf:"varint,9,opt,name=read,proto3" json:"read,omitempty"`
-	Unread         uint64                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"` // (ordinal - read_ordinal) - (own - own_at_read) - gone
-	Ordinal        uint64                 `protobuf:"varint,11,opt,name=ordinal,proto3" json:"ordinal,omitempty"`
-	ReadOrdinal    uint64                 `protobuf:"varint,12,opt,name=read_ordinal,json=readOrdinal,proto3" json:"read_ordinal,omitempty"`
-	Own            uint64                 `protobuf:"varint,13,opt,name=own,proto3" json:"own,omitempty"`
-	OwnAtRead      uint64                 `protobuf:"varint,14,opt,name=own_at_read,json=ownAtRead,proto3" json:"own_at_read,omitempty"`
-	MarkedUnread   bool                   `protobuf:"varint,15,opt,name=marked_unread,json=markedUnread,proto3" json:"marked_unread,omitempty"`
-	MutedUntil     int64                  `protobuf:"varint,16,opt,name=muted_until,json=mutedUntil,proto3" json:"muted_until,omitempty"`
-	Peer           *Member                `protobuf:"bytes,17,opt,name=peer,proto3" json:"peer,omitempty"`          // the other one of a direct conversation; user is empty once that user is erased
-	Left           bool                   `protobuf:"varint,18,opt,name=left,proto3" json:"left,omitempty"`         // the user belongs no longer; only conversation, version and changed are set
-	Gone           uint64                 `protobuf:"varint,19,opt,name=gone,proto3" json:"gone,omitempty"`         // others' messages behind the read watermark that were deleted
-	Amended        uint64                 `protobuf:"varint,20,opt,name=amended,proto3" json:"amended,omitempty"`   // version with which a message was changed last; see GetAmendments
-	Active         int64                  `protobuf:"varint,21,opt,name=active,proto3" json:"active,omitempty"`     // when the newest message came
-	Mentions       uint32                 `protobuf:"varint,22,opt,name=mentions,proto3" json:"mentions,omitempty"` // unread messages that mention the user, up to 100
-	Archived       bool                   `protobuf:"varint,23,opt,name=archived,proto3" json:"archived,omitempty"`
-	Pinned         bool                   `protobuf:"varint,24,opt,name=pinned,proto3" json:"pinned,omitempty"`
-	Blocked        bool                   `protobuf:"varint,25,opt,name=blocked,proto3" json:"blocked,omitempty"` // the user takes nothing of the other one
-	Picture        string                 `protobuf:"bytes,26,opt,name=picture,proto3" json:"picture,omitempty"`
-	Policy         *Policy                `protobuf:"bytes,27,opt,name=policy,proto3" json:"policy,omitempty"`
-	Members        uint32                 `protobuf:"varint,28,opt,name=members,proto3" json:"members,omitempty"`
-	Description    string                 `protobuf:"bytes,29,opt,name=description,proto3" json:"description,omitempty"`                              // in the answer to GetState, Create and Join alone
-	Preview        *Message               `protobuf:"bytes,30,opt,name=preview,proto3" json:"preview,omitempty"`                                      // in ListPage: the newest message that the user can see
-	Timer          uint32                 `protobuf:"varint,31,opt,name=timer,proto3" json:"timer,omitempty"`                                         // seconds after which messages disappear that are sent now; 0 for never
-	Metadata       string                 `protobuf:"bytes,32,opt,name=metadata,proto3" json:"metadata,omitempty"`                                    // the application's JSON object, if any
-	ExternalId     string                 `protobuf:"bytes,33,opt,name=external_id,json=externalId,proto3" json:"external_id,omitempty"`              // the ID that the application's backend gave it, if any
-	EncryptedSince uint64                 `protobuf:"varint,34,opt,name=encrypted_since,json=encryptedSince,proto3" json:"encrypted_since,omitempty"` // the sequence of EVENT_ENCRYPTED; 0 if the conversation is not encrypted
-	GroupEntries   uint64                 `protobuf:"varint,35,opt,name=group_entries,json=groupEntries,proto3" json:"group_entries,omitempty"`       // the number of the last entry of its group log
-	Deleted        bool                   `protobuf:"varint,36,opt,name=deleted,proto3" json:"deleted,omitempty"`                                     // with left: the backend has deleted the conversation, so drop its messages
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Conversation    []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Kind            ConversationKind       `protobuf:"varint,2,opt,name=kind,proto3,enum=parley.v1.ConversationKind" json:"kind,omitempty"`
+	Title           string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`
+	Last            uint64                 `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"` // its last sequence
+	Version         uint64                 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
+	Changed         int64                  `protobuf:"varint,6,opt,name=changed,proto3" json:"changed,omitempty"`
+	Role            Role                   `protobuf:"varint,7,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"`
+	Delivered       uint64                 `protobuf:"varint,8,opt,name=delivered,proto3" json:"delivered,omitempty"` // the user's own watermarks
+	Read            uint64                 `protobuf:"varint,9,opt,name=read,proto3" json:"read,omitempty"`
+	Unread          uint64                 `protobuf:"varint,10,opt,name=unread,proto3" json:"unread,omitempty"` // (ordinal - read_ordinal) - (own - own_at_read) - gone
+	Ordinal         uint64                 `protobuf:"varint,11,opt,name=ordinal,proto3" json:"ordinal,omitempty"`
+	ReadOrdinal     uint64                 `protobuf:"varint,12,opt,name=read_ordinal,json=readOrdinal,proto3" json:"read_ordinal,omitempty"`
+	Own             uint64                 `protobuf:"varint,13,opt,name=own,proto3" json:"own,omitempty"`
+	OwnAtRead       uint64                 `protobuf:"varint,14,opt,name=own_at_read,json=ownAtRead,proto3" json:"own_at_read,omitempty"`
+	MarkedUnread    bool                   `protobuf:"varint,15,opt,name=marked_unread,json=markedUnread,proto3" json:"marked_unread,omitempty"`
+	MutedUntil      int64                  `protobuf:"varint,16,opt,name=muted_until,json=mutedUntil,proto3" json:"muted_until,omitempty"`
+	Peer            *Member                `protobuf:"bytes,17,opt,name=peer,proto3" json:"peer,omitempty"`          // the other one of a direct conversation; user is empty once that user is erased
+	Left            bool                   `protobuf:"varint,18,opt,name=left,proto3" json:"left,omitempty"`         // the user belongs no longer; only conversation, version and changed are set
+	Gone            uint64                 `protobuf:"varint,19,opt,name=gone,proto3" json:"gone,omitempty"`         // others' messages behind the read watermark that were deleted
+	Amended         uint64                 `protobuf:"varint,20,opt,name=amended,proto3" json:"amended,omitempty"`   // version with which a message was changed last; see GetAmendments
+	Active          int64                  `protobuf:"varint,21,opt,name=active,proto3" json:"active,omitempty"`     // when the newest message came
+	Mentions        uint32                 `protobuf:"varint,22,opt,name=mentions,proto3" json:"mentions,omitempty"` // unread messages that mention the user, up to 100
+	Archived        bool                   `protobuf:"varint,23,opt,name=archived,proto3" json:"archived,omitempty"`
+	Pinned          bool                   `protobuf:"varint,24,opt,name=pinned,proto3" json:"pinned,omitempty"`
+	Blocked         bool                   `protobuf:"varint,25,opt,name=blocked,proto3" json:"blocked,omitempty"` // the user takes nothing of the other one
+	Picture         string                 `protobuf:"bytes,26,opt,name=picture,proto3" json:"picture,omitempty"`
+	Policy          *Policy                `protobuf:"bytes,27,opt,name=policy,proto3" json:"policy,omitempty"`
+	Members         uint32                 `protobuf:"varint,28,opt,name=members,proto3" json:"members,omitempty"`
+	Description     string                 `protobuf:"bytes,29,opt,name=description,proto3" json:"description,omitempty"`                                   // in the answer to GetState, Create and Join alone
+	Preview         *Message               `protobuf:"bytes,30,opt,name=preview,proto3" json:"preview,omitempty"`                                           // in ListPage: the newest message that the user can see
+	Timer           uint32                 `protobuf:"varint,31,opt,name=timer,proto3" json:"timer,omitempty"`                                              // seconds after which messages disappear that are sent now; 0 for never
+	Metadata        string                 `protobuf:"bytes,32,opt,name=metadata,proto3" json:"metadata,omitempty"`                                         // the application's JSON object, if any
+	ExternalId      string                 `protobuf:"bytes,33,opt,name=external_id,json=externalId,proto3" json:"external_id,omitempty"`                   // the ID that the application's backend gave it, if any
+	EncryptedSince  uint64                 `protobuf:"varint,34,opt,name=encrypted_since,json=encryptedSince,proto3" json:"encrypted_since,omitempty"`      // the sequence of EVENT_ENCRYPTED; 0 if the conversation is not encrypted
+	GroupEntries    uint64                 `protobuf:"varint,35,opt,name=group_entries,json=groupEntries,proto3" json:"group_entries,omitempty"`            // the number of the last entry of its group log
+	Deleted         bool                   `protobuf:"varint,36,opt,name=deleted,proto3" json:"deleted,omitempty"`                                          // with left: the backend has deleted the conversation, so drop its messages
+	BackendOwned    bool                   `protobuf:"varint,37,opt,name=backend_owned,json=backendOwned,proto3" json:"backend_owned,omitempty"`            // the backend created it for itself, and no member needs to own it
+	Controls        *Controls              `protobuf:"bytes,38,opt,name=controls,proto3" json:"controls,omitempty"`                                         // absent if none is set
+	May             uint32                 `protobuf:"varint,39,opt,name=may,proto3" json:"may,omitempty"`                                                  // what the user may do now: bit n is Permission n; 0 from a server that does not say
+	SilencedUntil   int64                  `protobuf:"varint,40,opt,name=silenced_until,json=silencedUntil,proto3" json:"silenced_until,omitempty"`         // when the user's silence ends; 0 without one
+	MayAfterSilence uint32                 `protobuf:"varint,41,opt,name=may_after_silence,json=mayAfterSilence,proto3" json:"may_after_silence,omitempty"` // replaces may at that time
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *State) Reset() {
@@ -6369,6 +6564,41 @@ func (x *State) GetDeleted() bool {
 	return false
 }
 
+func (x *State) GetBackendOwned() bool {
+	if x != nil {
+		return x.BackendOwned
+	}
+	return false
+}
+
+func (x *State) GetControls() *Controls {
+	if x != nil {
+		return x.Controls
+	}
+	return nil
+}
+
+func (x *State) GetMay() uint32 {
+	if x != nil {
+		return x.May
+	}
+	return 0
+}
+
+func (x *State) GetSilencedUntil() int64 {
+	if x != nil {
+		return x.SilencedUntil
+	}
+	return 0
+}
+
+func (x *State) GetMayAfterSilence() uint32 {
+	if x != nil {
+		return x.MayAfterSilence
+	}
+	return 0
+}
+
 // Member is what members see of each other.
 type Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6378,6 +6608,8 @@ type Member struct {
 	Read          uint64                 `protobuf:"varint,4,opt,name=read,proto3" json:"read,omitempty"`
 	Name          string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"` // of his profile
 	Picture       string                 `protobuf:"bytes,6,opt,name=picture,proto3" json:"picture,omitempty"`
+	Service       bool                   `protobuf:"varint,7,opt,name=service,proto3" json:"service,omitempty"`                                  // a service account: not a person, and its watermarks do not count for a group's ticks
+	SilencedUntil int64                  `protobuf:"varint,8,opt,name=silenced_until,json=silencedUntil,proto3" json:"silenced_until,omitempty"` // shown to admins and to the member
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6452,6 +6684,20 @@ func (x *Member) GetPicture() string {
 		return x.Picture
 	}
 	return ""
+}
+
+func (x *Member) GetService() bool {
+	if x != nil {
+		return x.Service
+	}
+	return false
+}
+
+func (x *Member) GetSilencedUntil() int64 {
+	if x != nil {
+		return x.SilencedUntil
+	}
+	return 0
 }
 
 type Members struct {
@@ -6781,6 +7027,7 @@ type Profile struct {
 	LastSeenTo    Audience               `protobuf:"varint,4,opt,name=last_seen_to,json=lastSeenTo,proto3,enum=parley.v1.Audience" json:"last_seen_to,omitempty"` // in one's own
 	HideReads     bool                   `protobuf:"varint,5,opt,name=hide_reads,json=hideReads,proto3" json:"hide_reads,omitempty"`                              // in one's own
 	Metadata      string                 `protobuf:"bytes,6,opt,name=metadata,proto3" json:"metadata,omitempty"`                                                  // in one's own: the JSON object that the application's backend has set
+	Service       bool                   `protobuf:"varint,7,opt,name=service,proto3" json:"service,omitempty"`                                                   // a service account
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6855,6 +7102,13 @@ func (x *Profile) GetMetadata() string {
 		return x.Metadata
 	}
 	return ""
+}
+
+func (x *Profile) GetService() bool {
+	if x != nil {
+		return x.Service
+	}
+	return false
 }
 
 type Profiles struct {
@@ -7003,6 +7257,7 @@ type Welcome struct {
 	TokenExpiresInMs int64                  `protobuf:"varint,9,opt,name=token_expires_in_ms,json=tokenExpiresInMs,proto3" json:"token_expires_in_ms,omitempty"` // 0 is never
 	CannotEncrypt    bool                   `protobuf:"varint,10,opt,name=cannot_encrypt,json=cannotEncrypt,proto3" json:"cannot_encrypt,omitempty"`             // the operator does not let users turn on end-to-end encryption
 	CannotSetName    bool                   `protobuf:"varint,11,opt,name=cannot_set_name,json=cannotSetName,proto3" json:"cannot_set_name,omitempty"`           // only the application's backend sets display names
+	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the enabled rules version offers: "cards" and "controls"
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7112,6 +7367,13 @@ func (x *Welcome) GetCannotSetName() bool {
 		return x.CannotSetName
 	}
 	return false
+}
+
+func (x *Welcome) GetFeatures() []string {
+	if x != nil {
+		return x.Features
+	}
+	return nil
 }
 
 // Check says how many pushes the server has had for this session, sent or not.
@@ -9425,22 +9687,24 @@ func (x *DeviceList) GetVersion() uint64 {
 
 // Content is the plaintext of an MLS private message. The server never sees it.
 type Content struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Type          ContentType            `protobuf:"varint,1,opt,name=type,proto3,enum=parley.v1.ContentType" json:"type,omitempty"`
-	Kind          Kind                   `protobuf:"varint,2,opt,name=kind,proto3,enum=parley.v1.Kind" json:"kind,omitempty"`
-	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"` // of KIND_TEXT, or the emoji of a reaction
-	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
-	Metadata      string                 `protobuf:"bytes,5,opt,name=metadata,proto3" json:"metadata,omitempty"`
-	ReplyTo       uint64                 `protobuf:"varint,6,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
-	Forwarded     bool                   `protobuf:"varint,7,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
-	Mentions      []string               `protobuf:"bytes,8,rep,name=mentions,proto3" json:"mentions,omitempty"`
-	Files         []*FileKey             `protobuf:"bytes,9,rep,name=files,proto3" json:"files,omitempty"`
-	Target        []byte                 `protobuf:"bytes,10,opt,name=target,proto3" json:"target,omitempty"`                              // of an edit or reaction: the digest of the ciphertext of its message
-	ReplyDigest   []byte                 `protobuf:"bytes,11,opt,name=reply_digest,json=replyDigest,proto3" json:"reply_digest,omitempty"` // the digest of the ciphertext of the message that reply_to names
-	Timer         uint32                 `protobuf:"varint,12,opt,name=timer,proto3" json:"timer,omitempty"`                               // seconds after which devices delete the message; 0 for never
-	Note          *Note                  `protobuf:"bytes,13,opt,name=note,proto3" json:"note,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Type             ContentType            `protobuf:"varint,1,opt,name=type,proto3,enum=parley.v1.ContentType" json:"type,omitempty"`
+	Kind             Kind                   `protobuf:"varint,2,opt,name=kind,proto3,enum=parley.v1.Kind" json:"kind,omitempty"`
+	Text             string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"` // of KIND_TEXT, or the emoji of a reaction
+	Data             []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	Metadata         string                 `protobuf:"bytes,5,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	ReplyTo          uint64                 `protobuf:"varint,6,opt,name=reply_to,json=replyTo,proto3" json:"reply_to,omitempty"`
+	Forwarded        bool                   `protobuf:"varint,7,opt,name=forwarded,proto3" json:"forwarded,omitempty"`
+	Mentions         []string               `protobuf:"bytes,8,rep,name=mentions,proto3" json:"mentions,omitempty"`
+	Files            []*FileKey             `protobuf:"bytes,9,rep,name=files,proto3" json:"files,omitempty"`
+	Target           []byte                 `protobuf:"bytes,10,opt,name=target,proto3" json:"target,omitempty"`                              // of an edit or reaction: the digest of the ciphertext of its message
+	ReplyDigest      []byte                 `protobuf:"bytes,11,opt,name=reply_digest,json=replyDigest,proto3" json:"reply_digest,omitempty"` // the digest of the ciphertext of the message that reply_to names
+	Timer            uint32                 `protobuf:"varint,12,opt,name=timer,proto3" json:"timer,omitempty"`                               // seconds after which devices delete the message; 0 for never
+	Note             *Note                  `protobuf:"bytes,13,opt,name=note,proto3" json:"note,omitempty"`
+	Card             string                 `protobuf:"bytes,14,opt,name=card,proto3" json:"card,omitempty"` // of a message or an edit; an edit without one removes it
+	MentionsEveryone bool                   `protobuf:"varint,15,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Content) Reset() {
@@ -9562,6 +9826,20 @@ func (x *Content) GetNote() *Note {
 		return x.Note
 	}
 	return nil
+}
+
+func (x *Content) GetCard() string {
+	if x != nil {
+		return x.Card
+	}
+	return ""
+}
+
+func (x *Content) GetMentionsEveryone() bool {
+	if x != nil {
+		return x.MentionsEveryone
+	}
+	return false
 }
 
 // FileKey decrypts an attachment: AES-256-GCM with a zero nonce and a key that is used once.
@@ -10380,11 +10658,279 @@ func (x *ArchiveAmendment) GetContent() *Content {
 	return nil
 }
 
+// Control changes a conversation's controls. Absent fields stay as they are. The reply is Done.
+type Control struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Frozen        *bool                  `protobuf:"varint,2,opt,name=frozen,proto3,oneof" json:"frozen,omitempty"`
+	SlowMode      *uint32                `protobuf:"varint,3,opt,name=slow_mode,json=slowMode,proto3,oneof" json:"slow_mode,omitempty"` // seconds between two messages of a member, up to 3,600; 0 ends it
+	Permissions   []*Override            `protobuf:"bytes,4,rep,name=permissions,proto3" json:"permissions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Control) Reset() {
+	*x = Control{}
+	mi := &file_wire_parley_proto_msgTypes[131]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Control) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Control) ProtoMessage() {}
+
+func (x *Control) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[131]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Control.ProtoReflect.Descriptor instead.
+func (*Control) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{131}
+}
+
+func (x *Control) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *Control) GetFrozen() bool {
+	if x != nil && x.Frozen != nil {
+		return *x.Frozen
+	}
+	return false
+}
+
+func (x *Control) GetSlowMode() uint32 {
+	if x != nil && x.SlowMode != nil {
+		return *x.SlowMode
+	}
+	return 0
+}
+
+func (x *Control) GetPermissions() []*Override {
+	if x != nil {
+		return x.Permissions
+	}
+	return nil
+}
+
+// Silence stops a member of a lower role from writing until a time. The reply is Done.
+type Silence struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	User          string                 `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
+	Until         int64                  `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"` // 0 ends it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Silence) Reset() {
+	*x = Silence{}
+	mi := &file_wire_parley_proto_msgTypes[132]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Silence) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Silence) ProtoMessage() {}
+
+func (x *Silence) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[132]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Silence.ProtoReflect.Descriptor instead.
+func (*Silence) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{132}
+}
+
+func (x *Silence) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *Silence) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Silence) GetUntil() int64 {
+	if x != nil {
+		return x.Until
+	}
+	return 0
+}
+
+// Controls restrict what the members of a conversation can do.
+type Controls struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Frozen          bool                   `protobuf:"varint,1,opt,name=frozen,proto3" json:"frozen,omitempty"`
+	FrozenByBackend bool                   `protobuf:"varint,2,opt,name=frozen_by_backend,json=frozenByBackend,proto3" json:"frozen_by_backend,omitempty"` // only the backend can lift it
+	SlowMode        uint32                 `protobuf:"varint,3,opt,name=slow_mode,json=slowMode,proto3" json:"slow_mode,omitempty"`                        // seconds
+	Permissions     []*Override            `protobuf:"bytes,4,rep,name=permissions,proto3" json:"permissions,omitempty"`
+	Locked          bool                   `protobuf:"varint,5,opt,name=locked,proto3" json:"locked,omitempty"` // only the backend can change permissions and slow_mode
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Controls) Reset() {
+	*x = Controls{}
+	mi := &file_wire_parley_proto_msgTypes[133]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Controls) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Controls) ProtoMessage() {}
+
+func (x *Controls) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[133]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Controls.ProtoReflect.Descriptor instead.
+func (*Controls) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{133}
+}
+
+func (x *Controls) GetFrozen() bool {
+	if x != nil {
+		return x.Frozen
+	}
+	return false
+}
+
+func (x *Controls) GetFrozenByBackend() bool {
+	if x != nil {
+		return x.FrozenByBackend
+	}
+	return false
+}
+
+func (x *Controls) GetSlowMode() uint32 {
+	if x != nil {
+		return x.SlowMode
+	}
+	return 0
+}
+
+func (x *Controls) GetPermissions() []*Override {
+	if x != nil {
+		return x.Permissions
+	}
+	return nil
+}
+
+func (x *Controls) GetLocked() bool {
+	if x != nil {
+		return x.Locked
+	}
+	return false
+}
+
+// Override sets the least role that has a permission.
+type Override struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Permission    Permission             `protobuf:"varint,1,opt,name=permission,proto3,enum=parley.v1.Permission" json:"permission,omitempty"`
+	Role          Role                   `protobuf:"varint,2,opt,name=role,proto3,enum=parley.v1.Role" json:"role,omitempty"` // in a request, ROLE_NONE without nobody restores the default
+	Nobody        bool                   `protobuf:"varint,3,opt,name=nobody,proto3" json:"nobody,omitempty"`                 // in place of a role
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Override) Reset() {
+	*x = Override{}
+	mi := &file_wire_parley_proto_msgTypes[134]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Override) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Override) ProtoMessage() {}
+
+func (x *Override) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[134]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Override.ProtoReflect.Descriptor instead.
+func (*Override) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{134}
+}
+
+func (x *Override) GetPermission() Permission {
+	if x != nil {
+		return x.Permission
+	}
+	return Permission_PERMISSION_READ
+}
+
+func (x *Override) GetRole() Role {
+	if x != nil {
+		return x.Role
+	}
+	return Role_ROLE_NONE
+}
+
+func (x *Override) GetNobody() bool {
+	if x != nil {
+		return x.Nobody
+	}
+	return false
+}
+
 var File_wire_parley_proto protoreflect.FileDescriptor
 
 const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
-	"\x11wire/parley.proto\x12\tparley.v1\"\xa3\x18\n" +
+	"\x11wire/parley.proto\x12\tparley.v1\"\xff\x18\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12#\n" +
 	"\x04send\x18\x02 \x01(\v2\x0f.parley.v1.SendR\x04send\x128\n" +
@@ -10453,7 +10999,9 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tstop_text\x18: \x01(\v2\x13.parley.v1.StopTextR\bstopText\x12-\n" +
 	"\bget_text\x18; \x01(\v2\x12.parley.v1.GetTextR\agetText\x12C\n" +
 	"\x10send_direct_note\x18< \x01(\v2\x19.parley.v1.SendDirectNoteR\x0esendDirectNote\x12<\n" +
-	"\fdirect_notes\x18= \x01(\v2\x19.parley.v1.GetDirectNotesR\vdirectNotes\"\xcc\x02\n" +
+	"\fdirect_notes\x18= \x01(\v2\x19.parley.v1.GetDirectNotesR\vdirectNotes\x12,\n" +
+	"\acontrol\x18> \x01(\v2\x12.parley.v1.ControlR\acontrol\x12,\n" +
+	"\asilence\x18? \x01(\v2\x12.parley.v1.SilenceR\asilence\"\x8d\x03\n" +
 	"\x04Send\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12\x16\n" +
@@ -10467,12 +11015,16 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x05media\x18\n" +
 	" \x03(\fR\x05media\x12\x1a\n" +
 	"\bmetadata\x18\v \x01(\tR\bmetadata\x12\x1c\n" +
-	"\tstreaming\x18\f \x01(\bR\tstreaming\"d\n" +
+	"\tstreaming\x18\f \x01(\bR\tstreaming\x12\x12\n" +
+	"\x04card\x18\r \x01(\tR\x04card\x12+\n" +
+	"\x11mentions_everyone\x18\x0e \x01(\bR\x10mentionsEveryone\"\x86\x01\n" +
 	"\x04Edit\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x12\n" +
-	"\x04data\x18\x04 \x01(\fR\x04data\"|\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\x12\x17\n" +
+	"\x04card\x18\x05 \x01(\tH\x00R\x04card\x88\x01\x01B\a\n" +
+	"\x05_card\"|\n" +
 	"\x06Delete\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12+\n" +
 	"\x06ranges\x18\x02 \x03(\v2\x13.parley.v1.SeqRangeR\x06ranges\x12!\n" +
@@ -10720,7 +11272,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x0e\n" +
 	"\x02at\x18\x03 \x01(\x03R\x02at\"\x06\n" +
-	"\x04Done\"\x81\x05\n" +
+	"\x04Done\"\xf2\x05\n" +
 	"\aMessage\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -10741,7 +11293,11 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x05media\x18\x10 \x03(\fR\x05media\x12\x1a\n" +
 	"\bimported\x18\x11 \x01(\x03R\bimported\x12\x1a\n" +
 	"\bmetadata\x18\x16 \x01(\tR\bmetadata\x12\x1c\n" +
-	"\tstreaming\x18\x17 \x01(\bR\tstreaming\x12\x18\n" +
+	"\tstreaming\x18\x17 \x01(\bR\tstreaming\x12\x12\n" +
+	"\x04card\x18\x18 \x01(\tR\x04card\x12\x16\n" +
+	"\x06notice\x18\x19 \x01(\bR\x06notice\x12\x16\n" +
+	"\x06silent\x18\x1a \x01(\bR\x06silent\x12+\n" +
+	"\x11mentions_everyone\x18\x1b \x01(\bR\x10mentionsEveryone\x12\x18\n" +
 	"\aamended\x18\x12 \x01(\x04R\aamended\x12\x1b\n" +
 	"\tedited_at\x18\x13 \x01(\x03R\beditedAt\x12\x18\n" +
 	"\adeleted\x18\x14 \x01(\bR\adeleted\x121\n" +
@@ -10760,11 +11316,12 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04body\x18\x06 \x01(\v2\x0f.parley.v1.BodyR\x04body\x121\n" +
 	"\treactions\x18\a \x03(\v2\x13.parley.v1.ReactionR\treactions\x12\x0e\n" +
 	"\x02by\x18\b \x01(\tR\x02by\x12\x14\n" +
-	"\x05emoji\x18\t \x01(\tR\x05emoji\">\n" +
+	"\x05emoji\x18\t \x01(\tR\x05emoji\"R\n" +
 	"\x04Body\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x0e\n" +
-	"\x02at\x18\x03 \x01(\x03R\x02at\"\xd1\x01\n" +
+	"\x02at\x18\x03 \x01(\x03R\x02at\x12\x12\n" +
+	"\x04card\x18\x04 \x01(\tR\x04card\"\xd1\x01\n" +
 	"\n" +
 	"Amendments\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x18\n" +
@@ -10852,7 +11409,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tNOT_YOURS\x10\x01\x12\n" +
 	"\n" +
 	"\x06HIDDEN\x10\x02\x12\v\n" +
-	"\aEXPIRED\x10\x03\"\xb3\b\n" +
+	"\aEXPIRED\x10\x03\"\xee\t\n" +
 	"\x05State\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12/\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1b.parley.v1.ConversationKindR\x04kind\x12\x14\n" +
@@ -10892,14 +11449,21 @@ const file_wire_parley_proto_rawDesc = "" +
 	"externalId\x12'\n" +
 	"\x0fencrypted_since\x18\" \x01(\x04R\x0eencryptedSince\x12#\n" +
 	"\rgroup_entries\x18# \x01(\x04R\fgroupEntries\x12\x18\n" +
-	"\adeleted\x18$ \x01(\bR\adeleted\"\xa1\x01\n" +
+	"\adeleted\x18$ \x01(\bR\adeleted\x12#\n" +
+	"\rbackend_owned\x18% \x01(\bR\fbackendOwned\x12/\n" +
+	"\bcontrols\x18& \x01(\v2\x13.parley.v1.ControlsR\bcontrols\x12\x10\n" +
+	"\x03may\x18' \x01(\rR\x03may\x12%\n" +
+	"\x0esilenced_until\x18( \x01(\x03R\rsilencedUntil\x12*\n" +
+	"\x11may_after_silence\x18) \x01(\rR\x0fmayAfterSilence\"\xe2\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12#\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x1c\n" +
 	"\tdelivered\x18\x03 \x01(\x04R\tdelivered\x12\x12\n" +
 	"\x04read\x18\x04 \x01(\x04R\x04read\x12\x12\n" +
 	"\x04name\x18\x05 \x01(\tR\x04name\x12\x18\n" +
-	"\apicture\x18\x06 \x01(\tR\apicture\"6\n" +
+	"\apicture\x18\x06 \x01(\tR\apicture\x12\x18\n" +
+	"\aservice\x18\a \x01(\bR\aservice\x12%\n" +
+	"\x0esilenced_until\x18\b \x01(\x03R\rsilencedUntil\"6\n" +
 	"\aMembers\x12+\n" +
 	"\amembers\x18\x01 \x03(\v2\x11.parley.v1.MemberR\amembers\"k\n" +
 	"\bPresence\x12\x12\n" +
@@ -10921,7 +11485,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04push\x18\b \x01(\x0e2\x17.parley.v1.PushProviderR\x04push\x12\x10\n" +
 	"\x03key\x18\t \x01(\fR\x03key\"6\n" +
 	"\aDevices\x12+\n" +
-	"\adevices\x18\x01 \x03(\v2\x11.parley.v1.DeviceR\adevices\"\xbd\x01\n" +
+	"\adevices\x18\x01 \x03(\v2\x11.parley.v1.DeviceR\adevices\"\xd7\x01\n" +
 	"\aProfile\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -10930,7 +11494,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"lastSeenTo\x12\x1d\n" +
 	"\n" +
 	"hide_reads\x18\x05 \x01(\bR\thideReads\x12\x1a\n" +
-	"\bmetadata\x18\x06 \x01(\tR\bmetadata\":\n" +
+	"\bmetadata\x18\x06 \x01(\tR\bmetadata\x12\x18\n" +
+	"\aservice\x18\a \x01(\bR\aservice\":\n" +
 	"\bProfiles\x12.\n" +
 	"\bprofiles\x18\x01 \x03(\v2\x12.parley.v1.ProfileR\bprofiles\"\xca\x01\n" +
 	"\bSyncPage\x12(\n" +
@@ -10939,7 +11504,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12$\n" +
 	"\rauthoritative\x18\x04 \x01(\bR\rauthoritative\x12 \n" +
 	"\vunavailable\x18\x05 \x01(\bR\vunavailable\x12 \n" +
-	"\vincarnation\x18\x06 \x01(\x06R\vincarnation\"\xeb\x02\n" +
+	"\vincarnation\x18\x06 \x01(\x06R\vincarnation\"\x87\x03\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12 \n" +
@@ -10952,7 +11517,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x13token_expires_in_ms\x18\t \x01(\x03R\x10tokenExpiresInMs\x12%\n" +
 	"\x0ecannot_encrypt\x18\n" +
 	" \x01(\bR\rcannotEncrypt\x12&\n" +
-	"\x0fcannot_set_name\x18\v \x01(\bR\rcannotSetName\"\x1f\n" +
+	"\x0fcannot_set_name\x18\v \x01(\bR\rcannotSetName\x12\x1a\n" +
+	"\bfeatures\x18\f \x03(\tR\bfeatures\"\x1f\n" +
 	"\x05Check\x12\x16\n" +
 	"\x06pushes\x18\x01 \x01(\x04R\x06pushes\"1\n" +
 	"\tGoingAway\x12$\n" +
@@ -11122,7 +11688,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"DeviceList\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04list\x18\x02 \x01(\fR\x04list\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"\x93\x03\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"\xd4\x03\n" +
 	"\aContent\x12*\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x16.parley.v1.ContentTypeR\x04type\x12#\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x0f.parley.v1.KindR\x04kind\x12\x12\n" +
@@ -11137,7 +11703,9 @@ const file_wire_parley_proto_rawDesc = "" +
 	" \x01(\fR\x06target\x12!\n" +
 	"\freply_digest\x18\v \x01(\fR\vreplyDigest\x12\x14\n" +
 	"\x05timer\x18\f \x01(\rR\x05timer\x12#\n" +
-	"\x04note\x18\r \x01(\v2\x0f.parley.v1.NoteR\x04note\"]\n" +
+	"\x04note\x18\r \x01(\v2\x0f.parley.v1.NoteR\x04note\x12\x12\n" +
+	"\x04card\x18\x0e \x01(\tR\x04card\x12+\n" +
+	"\x11mentions_everyone\x18\x0f \x01(\bR\x10mentionsEveryone\"]\n" +
 	"\aFileKey\x12\x14\n" +
 	"\x05media\x18\x01 \x01(\fR\x05media\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x16\n" +
@@ -11201,7 +11769,31 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x10ArchiveAmendment\x12\x16\n" +
 	"\x06sender\x18\x01 \x01(\fR\x06sender\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12,\n" +
-	"\acontent\x18\x03 \x01(\v2\x12.parley.v1.ContentR\acontent*\x94\x01\n" +
+	"\acontent\x18\x03 \x01(\v2\x12.parley.v1.ContentR\acontent\"\xbc\x01\n" +
+	"\aControl\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x1b\n" +
+	"\x06frozen\x18\x02 \x01(\bH\x00R\x06frozen\x88\x01\x01\x12 \n" +
+	"\tslow_mode\x18\x03 \x01(\rH\x01R\bslowMode\x88\x01\x01\x125\n" +
+	"\vpermissions\x18\x04 \x03(\v2\x13.parley.v1.OverrideR\vpermissionsB\t\n" +
+	"\a_frozenB\f\n" +
+	"\n" +
+	"_slow_mode\"W\n" +
+	"\aSilence\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\x12\x14\n" +
+	"\x05until\x18\x03 \x01(\x03R\x05until\"\xba\x01\n" +
+	"\bControls\x12\x16\n" +
+	"\x06frozen\x18\x01 \x01(\bR\x06frozen\x12*\n" +
+	"\x11frozen_by_backend\x18\x02 \x01(\bR\x0ffrozenByBackend\x12\x1b\n" +
+	"\tslow_mode\x18\x03 \x01(\rR\bslowMode\x125\n" +
+	"\vpermissions\x18\x04 \x03(\v2\x13.parley.v1.OverrideR\vpermissions\x12\x16\n" +
+	"\x06locked\x18\x05 \x01(\bR\x06locked\"~\n" +
+	"\bOverride\x125\n" +
+	"\n" +
+	"permission\x18\x01 \x01(\x0e2\x15.parley.v1.PermissionR\n" +
+	"permission\x12#\n" +
+	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x16\n" +
+	"\x06nobody\x18\x03 \x01(\bR\x06nobody*\x94\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tKIND_TEXT\x10\x01\x12\x0e\n" +
@@ -11231,7 +11823,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bAudience\x12\x13\n" +
 	"\x0fAUDIENCE_SHARED\x10\x00\x12\x16\n" +
 	"\x12AUDIENCE_EVERYBODY\x10\x01\x12\x13\n" +
-	"\x0fAUDIENCE_NOBODY\x10\x02*\x87\x02\n" +
+	"\x0fAUDIENCE_NOBODY\x10\x02*\xad\x02\n" +
 	"\tEventType\x12\x15\n" +
 	"\x11EVENT_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rEVENT_CREATED\x10\x01\x12\x0f\n" +
@@ -11248,7 +11840,9 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\vEVENT_TIMER\x10\n" +
 	"\x12\x13\n" +
 	"\x0fEVENT_ENCRYPTED\x10\v\x12\x1a\n" +
-	"\x16EVENT_ENCRYPTION_RESET\x10\f*{\n" +
+	"\x16EVENT_ENCRYPTION_RESET\x10\f\x12\x10\n" +
+	"\fEVENT_FROZEN\x10\r\x12\x12\n" +
+	"\x0eEVENT_UNFROZEN\x10\x0e*{\n" +
 	"\x10ConversationKind\x12\x1c\n" +
 	"\x18CONVERSATION_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13CONVERSATION_DIRECT\x10\x01\x12\x16\n" +
@@ -11263,7 +11857,31 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x0fCONTENT_MESSAGE\x10\x00\x12\x10\n" +
 	"\fCONTENT_EDIT\x10\x01\x12\x14\n" +
 	"\x10CONTENT_REACTION\x10\x02\x12\x10\n" +
-	"\fCONTENT_NOTE\x10\x03B#Z!github.com/parleychat/parley/wireb\x06proto3"
+	"\fCONTENT_NOTE\x10\x03*\xa5\x04\n" +
+	"\n" +
+	"Permission\x12\x13\n" +
+	"\x0fPERMISSION_READ\x10\x00\x12\x13\n" +
+	"\x0fPERMISSION_SEND\x10\x01\x12\x15\n" +
+	"\x11PERMISSION_ATTACH\x10\x02\x12\x14\n" +
+	"\x10PERMISSION_REACT\x10\x03\x12\x13\n" +
+	"\x0fPERMISSION_EDIT\x10\x04\x12\x15\n" +
+	"\x11PERMISSION_DELETE\x10\x05\x12\x1f\n" +
+	"\x1bPERMISSION_MENTION_EVERYONE\x10\x06\x12\x1a\n" +
+	"\x16PERMISSION_ADD_MEMBERS\x10\a\x12\x15\n" +
+	"\x11PERMISSION_INVITE\x10\b\x12\x17\n" +
+	"\x13PERMISSION_DESCRIBE\x10\t\x12\x1b\n" +
+	"\x17PERMISSION_SET_METADATA\x10\n" +
+	"\x12\x18\n" +
+	"\x14PERMISSION_SET_TIMER\x10\v\x12\x14\n" +
+	"\x10PERMISSION_LEAVE\x10\f\x12\x19\n" +
+	"\x15PERMISSION_DELETE_ANY\x10\r\x12\x1d\n" +
+	"\x19PERMISSION_REMOVE_MEMBERS\x10\x0e\x12\x18\n" +
+	"\x14PERMISSION_SET_ROLES\x10\x0f\x12\x19\n" +
+	"\x15PERMISSION_SET_POLICY\x10\x10\x12\x15\n" +
+	"\x11PERMISSION_FREEZE\x10\x11\x12\x16\n" +
+	"\x12PERMISSION_SILENCE\x10\x12\x12\x1c\n" +
+	"\x18PERMISSION_SET_SLOW_MODE\x10\x13\x12\x1e\n" +
+	"\x1aPERMISSION_SET_PERMISSIONS\x10\x14B#Z!github.com/parleychat/parley/wireb\x06proto3"
 
 var (
 	file_wire_parley_proto_rawDescOnce sync.Once
@@ -11277,8 +11895,8 @@ func file_wire_parley_proto_rawDescGZIP() []byte {
 	return file_wire_parley_proto_rawDescData
 }
 
-var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 131)
+var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
+var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 135)
 var file_wire_parley_proto_goTypes = []any{
 	(Kind)(0),                   // 0: parley.v1.Kind
 	(Role)(0),                   // 1: parley.v1.Role
@@ -11288,316 +11906,328 @@ var file_wire_parley_proto_goTypes = []any{
 	(ConversationKind)(0),       // 5: parley.v1.ConversationKind
 	(HandshakeType)(0),          // 6: parley.v1.HandshakeType
 	(ContentType)(0),            // 7: parley.v1.ContentType
-	(Withheld_Reason)(0),        // 8: parley.v1.Withheld.Reason
-	(*Request)(nil),             // 9: parley.v1.Request
-	(*Send)(nil),                // 10: parley.v1.Send
-	(*Edit)(nil),                // 11: parley.v1.Edit
-	(*Delete)(nil),              // 12: parley.v1.Delete
-	(*SeqRange)(nil),            // 13: parley.v1.SeqRange
-	(*React)(nil),               // 14: parley.v1.React
-	(*GetAmendments)(nil),       // 15: parley.v1.GetAmendments
-	(*GetEdits)(nil),            // 16: parley.v1.GetEdits
-	(*Acknowledge)(nil),         // 17: parley.v1.Acknowledge
-	(*Mark)(nil),                // 18: parley.v1.Mark
-	(*History)(nil),             // 19: parley.v1.History
-	(*Sync)(nil),                // 20: parley.v1.Sync
-	(*Create)(nil),              // 21: parley.v1.Create
-	(*ListMembers)(nil),         // 22: parley.v1.ListMembers
-	(*ChangeMembers)(nil),       // 23: parley.v1.ChangeMembers
-	(*SetRole)(nil),             // 24: parley.v1.SetRole
-	(*Prefer)(nil),              // 25: parley.v1.Prefer
-	(*Describe)(nil),            // 26: parley.v1.Describe
-	(*Policy)(nil),              // 27: parley.v1.Policy
-	(*Invite)(nil),              // 28: parley.v1.Invite
-	(*TakeBackInvite)(nil),      // 29: parley.v1.TakeBackInvite
-	(*ListInvites)(nil),         // 30: parley.v1.ListInvites
-	(*LookAtInvite)(nil),        // 31: parley.v1.LookAtInvite
-	(*Join)(nil),                // 32: parley.v1.Join
-	(*GetList)(nil),             // 33: parley.v1.GetList
-	(*GetBadge)(nil),            // 34: parley.v1.GetBadge
-	(*Block)(nil),               // 35: parley.v1.Block
-	(*Report)(nil),              // 36: parley.v1.Report
-	(*Upload)(nil),              // 37: parley.v1.Upload
-	(*PutUserFile)(nil),         // 38: parley.v1.PutUserFile
-	(*GetUserFile)(nil),         // 39: parley.v1.GetUserFile
-	(*ListUserFiles)(nil),       // 40: parley.v1.ListUserFiles
-	(*DeleteUserFiles)(nil),     // 41: parley.v1.DeleteUserFiles
-	(*Download)(nil),            // 42: parley.v1.Download
-	(*GetState)(nil),            // 43: parley.v1.GetState
-	(*FindSent)(nil),            // 44: parley.v1.FindSent
-	(*Rename)(nil),              // 45: parley.v1.Rename
-	(*GetPresence)(nil),         // 46: parley.v1.GetPresence
-	(*Watch)(nil),               // 47: parley.v1.Watch
-	(*Typing)(nil),              // 48: parley.v1.Typing
-	(*ListDevices)(nil),         // 49: parley.v1.ListDevices
-	(*RevokeDevice)(nil),        // 50: parley.v1.RevokeDevice
-	(*WithdrawDevice)(nil),      // 51: parley.v1.WithdrawDevice
-	(*SetPush)(nil),             // 52: parley.v1.SetPush
-	(*GetPush)(nil),             // 53: parley.v1.GetPush
-	(*PushSettings)(nil),        // 54: parley.v1.PushSettings
-	(*GetProfiles)(nil),         // 55: parley.v1.GetProfiles
-	(*SearchUsers)(nil),         // 56: parley.v1.SearchUsers
-	(*SetProfile)(nil),          // 57: parley.v1.SetProfile
-	(*ServerMessage)(nil),       // 58: parley.v1.ServerMessage
-	(*Error)(nil),               // 59: parley.v1.Error
-	(*Sent)(nil),                // 60: parley.v1.Sent
-	(*Done)(nil),                // 61: parley.v1.Done
-	(*Message)(nil),             // 62: parley.v1.Message
-	(*Reaction)(nil),            // 63: parley.v1.Reaction
-	(*Amendment)(nil),           // 64: parley.v1.Amendment
-	(*Body)(nil),                // 65: parley.v1.Body
-	(*Amendments)(nil),          // 66: parley.v1.Amendments
-	(*Expired)(nil),             // 67: parley.v1.Expired
-	(*Edits)(nil),               // 68: parley.v1.Edits
-	(*InviteCode)(nil),          // 69: parley.v1.InviteCode
-	(*Invites)(nil),             // 70: parley.v1.Invites
-	(*Invited)(nil),             // 71: parley.v1.Invited
-	(*ListPage)(nil),            // 72: parley.v1.ListPage
-	(*Badge)(nil),               // 73: parley.v1.Badge
-	(*Ticket)(nil),              // 74: parley.v1.Ticket
-	(*UserFiles)(nil),           // 75: parley.v1.UserFiles
-	(*UserFile)(nil),            // 76: parley.v1.UserFile
-	(*Event)(nil),               // 77: parley.v1.Event
-	(*MarksChanged)(nil),        // 78: parley.v1.MarksChanged
-	(*Page)(nil),                // 79: parley.v1.Page
-	(*Item)(nil),                // 80: parley.v1.Item
-	(*Withheld)(nil),            // 81: parley.v1.Withheld
-	(*State)(nil),               // 82: parley.v1.State
-	(*Member)(nil),              // 83: parley.v1.Member
-	(*Members)(nil),             // 84: parley.v1.Members
-	(*Presence)(nil),            // 85: parley.v1.Presence
-	(*Presences)(nil),           // 86: parley.v1.Presences
-	(*Device)(nil),              // 87: parley.v1.Device
-	(*Devices)(nil),             // 88: parley.v1.Devices
-	(*Profile)(nil),             // 89: parley.v1.Profile
-	(*Profiles)(nil),            // 90: parley.v1.Profiles
-	(*SyncPage)(nil),            // 91: parley.v1.SyncPage
-	(*Welcome)(nil),             // 92: parley.v1.Welcome
-	(*Check)(nil),               // 93: parley.v1.Check
-	(*GoingAway)(nil),           // 94: parley.v1.GoingAway
-	(*TokenExpiring)(nil),       // 95: parley.v1.TokenExpiring
-	(*SearchMessages)(nil),      // 96: parley.v1.SearchMessages
-	(*SearchPage)(nil),          // 97: parley.v1.SearchPage
-	(*Hit)(nil),                 // 98: parley.v1.Hit
-	(*ForwardFile)(nil),         // 99: parley.v1.ForwardFile
-	(*AppendText)(nil),          // 100: parley.v1.AppendText
-	(*Appended)(nil),            // 101: parley.v1.Appended
-	(*FinishText)(nil),          // 102: parley.v1.FinishText
-	(*StopText)(nil),            // 103: parley.v1.StopText
-	(*GetText)(nil),             // 104: parley.v1.GetText
-	(*TextPart)(nil),            // 105: parley.v1.TextPart
-	(*PublishKeys)(nil),         // 106: parley.v1.PublishKeys
-	(*KeyStatus)(nil),           // 107: parley.v1.KeyStatus
-	(*DeviceKey)(nil),           // 108: parley.v1.DeviceKey
-	(*ClaimKeys)(nil),           // 109: parley.v1.ClaimKeys
-	(*KeyPackages)(nil),         // 110: parley.v1.KeyPackages
-	(*GetGroup)(nil),            // 111: parley.v1.GetGroup
-	(*Group)(nil),               // 112: parley.v1.Group
-	(*Part)(nil),                // 113: parley.v1.Part
-	(*Handshake)(nil),           // 114: parley.v1.Handshake
-	(*Commit)(nil),              // 115: parley.v1.Commit
-	(*GetGroupLog)(nil),         // 116: parley.v1.GetGroupLog
-	(*GroupLog)(nil),            // 117: parley.v1.GroupLog
-	(*Entry)(nil),               // 118: parley.v1.Entry
-	(*SendNote)(nil),            // 119: parley.v1.SendNote
-	(*SendDirectNote)(nil),      // 120: parley.v1.SendDirectNote
-	(*GetDirectNotes)(nil),      // 121: parley.v1.GetDirectNotes
-	(*DirectNotes)(nil),         // 122: parley.v1.DirectNotes
-	(*DirectNote)(nil),          // 123: parley.v1.DirectNote
-	(*SetDeviceList)(nil),       // 124: parley.v1.SetDeviceList
-	(*GetDeviceLists)(nil),      // 125: parley.v1.GetDeviceLists
-	(*DeviceLists)(nil),         // 126: parley.v1.DeviceLists
-	(*DeviceList)(nil),          // 127: parley.v1.DeviceList
-	(*Content)(nil),             // 128: parley.v1.Content
-	(*FileKey)(nil),             // 129: parley.v1.FileKey
-	(*Span)(nil),                // 130: parley.v1.Span
-	(*Note)(nil),                // 131: parley.v1.Note
-	(*Resend)(nil),              // 132: parley.v1.Resend
-	(*ArchiveRecord)(nil),       // 133: parley.v1.ArchiveRecord
-	(*ArchiveHeader)(nil),       // 134: parley.v1.ArchiveHeader
-	(*ArchiveBackup)(nil),       // 135: parley.v1.ArchiveBackup
-	(*ArchivePart)(nil),         // 136: parley.v1.ArchivePart
-	(*ArchiveConversation)(nil), // 137: parley.v1.ArchiveConversation
-	(*ArchiveMessage)(nil),      // 138: parley.v1.ArchiveMessage
-	(*ArchiveAmendment)(nil),    // 139: parley.v1.ArchiveAmendment
+	(Permission)(0),             // 8: parley.v1.Permission
+	(Withheld_Reason)(0),        // 9: parley.v1.Withheld.Reason
+	(*Request)(nil),             // 10: parley.v1.Request
+	(*Send)(nil),                // 11: parley.v1.Send
+	(*Edit)(nil),                // 12: parley.v1.Edit
+	(*Delete)(nil),              // 13: parley.v1.Delete
+	(*SeqRange)(nil),            // 14: parley.v1.SeqRange
+	(*React)(nil),               // 15: parley.v1.React
+	(*GetAmendments)(nil),       // 16: parley.v1.GetAmendments
+	(*GetEdits)(nil),            // 17: parley.v1.GetEdits
+	(*Acknowledge)(nil),         // 18: parley.v1.Acknowledge
+	(*Mark)(nil),                // 19: parley.v1.Mark
+	(*History)(nil),             // 20: parley.v1.History
+	(*Sync)(nil),                // 21: parley.v1.Sync
+	(*Create)(nil),              // 22: parley.v1.Create
+	(*ListMembers)(nil),         // 23: parley.v1.ListMembers
+	(*ChangeMembers)(nil),       // 24: parley.v1.ChangeMembers
+	(*SetRole)(nil),             // 25: parley.v1.SetRole
+	(*Prefer)(nil),              // 26: parley.v1.Prefer
+	(*Describe)(nil),            // 27: parley.v1.Describe
+	(*Policy)(nil),              // 28: parley.v1.Policy
+	(*Invite)(nil),              // 29: parley.v1.Invite
+	(*TakeBackInvite)(nil),      // 30: parley.v1.TakeBackInvite
+	(*ListInvites)(nil),         // 31: parley.v1.ListInvites
+	(*LookAtInvite)(nil),        // 32: parley.v1.LookAtInvite
+	(*Join)(nil),                // 33: parley.v1.Join
+	(*GetList)(nil),             // 34: parley.v1.GetList
+	(*GetBadge)(nil),            // 35: parley.v1.GetBadge
+	(*Block)(nil),               // 36: parley.v1.Block
+	(*Report)(nil),              // 37: parley.v1.Report
+	(*Upload)(nil),              // 38: parley.v1.Upload
+	(*PutUserFile)(nil),         // 39: parley.v1.PutUserFile
+	(*GetUserFile)(nil),         // 40: parley.v1.GetUserFile
+	(*ListUserFiles)(nil),       // 41: parley.v1.ListUserFiles
+	(*DeleteUserFiles)(nil),     // 42: parley.v1.DeleteUserFiles
+	(*Download)(nil),            // 43: parley.v1.Download
+	(*GetState)(nil),            // 44: parley.v1.GetState
+	(*FindSent)(nil),            // 45: parley.v1.FindSent
+	(*Rename)(nil),              // 46: parley.v1.Rename
+	(*GetPresence)(nil),         // 47: parley.v1.GetPresence
+	(*Watch)(nil),               // 48: parley.v1.Watch
+	(*Typing)(nil),              // 49: parley.v1.Typing
+	(*ListDevices)(nil),         // 50: parley.v1.ListDevices
+	(*RevokeDevice)(nil),        // 51: parley.v1.RevokeDevice
+	(*WithdrawDevice)(nil),      // 52: parley.v1.WithdrawDevice
+	(*SetPush)(nil),             // 53: parley.v1.SetPush
+	(*GetPush)(nil),             // 54: parley.v1.GetPush
+	(*PushSettings)(nil),        // 55: parley.v1.PushSettings
+	(*GetProfiles)(nil),         // 56: parley.v1.GetProfiles
+	(*SearchUsers)(nil),         // 57: parley.v1.SearchUsers
+	(*SetProfile)(nil),          // 58: parley.v1.SetProfile
+	(*ServerMessage)(nil),       // 59: parley.v1.ServerMessage
+	(*Error)(nil),               // 60: parley.v1.Error
+	(*Sent)(nil),                // 61: parley.v1.Sent
+	(*Done)(nil),                // 62: parley.v1.Done
+	(*Message)(nil),             // 63: parley.v1.Message
+	(*Reaction)(nil),            // 64: parley.v1.Reaction
+	(*Amendment)(nil),           // 65: parley.v1.Amendment
+	(*Body)(nil),                // 66: parley.v1.Body
+	(*Amendments)(nil),          // 67: parley.v1.Amendments
+	(*Expired)(nil),             // 68: parley.v1.Expired
+	(*Edits)(nil),               // 69: parley.v1.Edits
+	(*InviteCode)(nil),          // 70: parley.v1.InviteCode
+	(*Invites)(nil),             // 71: parley.v1.Invites
+	(*Invited)(nil),             // 72: parley.v1.Invited
+	(*ListPage)(nil),            // 73: parley.v1.ListPage
+	(*Badge)(nil),               // 74: parley.v1.Badge
+	(*Ticket)(nil),              // 75: parley.v1.Ticket
+	(*UserFiles)(nil),           // 76: parley.v1.UserFiles
+	(*UserFile)(nil),            // 77: parley.v1.UserFile
+	(*Event)(nil),               // 78: parley.v1.Event
+	(*MarksChanged)(nil),        // 79: parley.v1.MarksChanged
+	(*Page)(nil),                // 80: parley.v1.Page
+	(*Item)(nil),                // 81: parley.v1.Item
+	(*Withheld)(nil),            // 82: parley.v1.Withheld
+	(*State)(nil),               // 83: parley.v1.State
+	(*Member)(nil),              // 84: parley.v1.Member
+	(*Members)(nil),             // 85: parley.v1.Members
+	(*Presence)(nil),            // 86: parley.v1.Presence
+	(*Presences)(nil),           // 87: parley.v1.Presences
+	(*Device)(nil),              // 88: parley.v1.Device
+	(*Devices)(nil),             // 89: parley.v1.Devices
+	(*Profile)(nil),             // 90: parley.v1.Profile
+	(*Profiles)(nil),            // 91: parley.v1.Profiles
+	(*SyncPage)(nil),            // 92: parley.v1.SyncPage
+	(*Welcome)(nil),             // 93: parley.v1.Welcome
+	(*Check)(nil),               // 94: parley.v1.Check
+	(*GoingAway)(nil),           // 95: parley.v1.GoingAway
+	(*TokenExpiring)(nil),       // 96: parley.v1.TokenExpiring
+	(*SearchMessages)(nil),      // 97: parley.v1.SearchMessages
+	(*SearchPage)(nil),          // 98: parley.v1.SearchPage
+	(*Hit)(nil),                 // 99: parley.v1.Hit
+	(*ForwardFile)(nil),         // 100: parley.v1.ForwardFile
+	(*AppendText)(nil),          // 101: parley.v1.AppendText
+	(*Appended)(nil),            // 102: parley.v1.Appended
+	(*FinishText)(nil),          // 103: parley.v1.FinishText
+	(*StopText)(nil),            // 104: parley.v1.StopText
+	(*GetText)(nil),             // 105: parley.v1.GetText
+	(*TextPart)(nil),            // 106: parley.v1.TextPart
+	(*PublishKeys)(nil),         // 107: parley.v1.PublishKeys
+	(*KeyStatus)(nil),           // 108: parley.v1.KeyStatus
+	(*DeviceKey)(nil),           // 109: parley.v1.DeviceKey
+	(*ClaimKeys)(nil),           // 110: parley.v1.ClaimKeys
+	(*KeyPackages)(nil),         // 111: parley.v1.KeyPackages
+	(*GetGroup)(nil),            // 112: parley.v1.GetGroup
+	(*Group)(nil),               // 113: parley.v1.Group
+	(*Part)(nil),                // 114: parley.v1.Part
+	(*Handshake)(nil),           // 115: parley.v1.Handshake
+	(*Commit)(nil),              // 116: parley.v1.Commit
+	(*GetGroupLog)(nil),         // 117: parley.v1.GetGroupLog
+	(*GroupLog)(nil),            // 118: parley.v1.GroupLog
+	(*Entry)(nil),               // 119: parley.v1.Entry
+	(*SendNote)(nil),            // 120: parley.v1.SendNote
+	(*SendDirectNote)(nil),      // 121: parley.v1.SendDirectNote
+	(*GetDirectNotes)(nil),      // 122: parley.v1.GetDirectNotes
+	(*DirectNotes)(nil),         // 123: parley.v1.DirectNotes
+	(*DirectNote)(nil),          // 124: parley.v1.DirectNote
+	(*SetDeviceList)(nil),       // 125: parley.v1.SetDeviceList
+	(*GetDeviceLists)(nil),      // 126: parley.v1.GetDeviceLists
+	(*DeviceLists)(nil),         // 127: parley.v1.DeviceLists
+	(*DeviceList)(nil),          // 128: parley.v1.DeviceList
+	(*Content)(nil),             // 129: parley.v1.Content
+	(*FileKey)(nil),             // 130: parley.v1.FileKey
+	(*Span)(nil),                // 131: parley.v1.Span
+	(*Note)(nil),                // 132: parley.v1.Note
+	(*Resend)(nil),              // 133: parley.v1.Resend
+	(*ArchiveRecord)(nil),       // 134: parley.v1.ArchiveRecord
+	(*ArchiveHeader)(nil),       // 135: parley.v1.ArchiveHeader
+	(*ArchiveBackup)(nil),       // 136: parley.v1.ArchiveBackup
+	(*ArchivePart)(nil),         // 137: parley.v1.ArchivePart
+	(*ArchiveConversation)(nil), // 138: parley.v1.ArchiveConversation
+	(*ArchiveMessage)(nil),      // 139: parley.v1.ArchiveMessage
+	(*ArchiveAmendment)(nil),    // 140: parley.v1.ArchiveAmendment
+	(*Control)(nil),             // 141: parley.v1.Control
+	(*Silence)(nil),             // 142: parley.v1.Silence
+	(*Controls)(nil),            // 143: parley.v1.Controls
+	(*Override)(nil),            // 144: parley.v1.Override
 }
 var file_wire_parley_proto_depIdxs = []int32{
-	10,  // 0: parley.v1.Request.send:type_name -> parley.v1.Send
-	17,  // 1: parley.v1.Request.acknowledge:type_name -> parley.v1.Acknowledge
-	19,  // 2: parley.v1.Request.history:type_name -> parley.v1.History
-	20,  // 3: parley.v1.Request.sync:type_name -> parley.v1.Sync
-	21,  // 4: parley.v1.Request.create:type_name -> parley.v1.Create
-	22,  // 5: parley.v1.Request.members:type_name -> parley.v1.ListMembers
-	23,  // 6: parley.v1.Request.change_members:type_name -> parley.v1.ChangeMembers
-	24,  // 7: parley.v1.Request.set_role:type_name -> parley.v1.SetRole
-	25,  // 8: parley.v1.Request.prefer:type_name -> parley.v1.Prefer
-	43,  // 9: parley.v1.Request.state:type_name -> parley.v1.GetState
-	44,  // 10: parley.v1.Request.find_sent:type_name -> parley.v1.FindSent
-	45,  // 11: parley.v1.Request.rename:type_name -> parley.v1.Rename
-	46,  // 12: parley.v1.Request.presence:type_name -> parley.v1.GetPresence
-	47,  // 13: parley.v1.Request.watch:type_name -> parley.v1.Watch
-	48,  // 14: parley.v1.Request.typing:type_name -> parley.v1.Typing
-	49,  // 15: parley.v1.Request.devices:type_name -> parley.v1.ListDevices
-	50,  // 16: parley.v1.Request.revoke_device:type_name -> parley.v1.RevokeDevice
-	55,  // 17: parley.v1.Request.profiles:type_name -> parley.v1.GetProfiles
-	57,  // 18: parley.v1.Request.set_profile:type_name -> parley.v1.SetProfile
-	11,  // 19: parley.v1.Request.edit:type_name -> parley.v1.Edit
-	12,  // 20: parley.v1.Request.delete:type_name -> parley.v1.Delete
-	14,  // 21: parley.v1.Request.react:type_name -> parley.v1.React
-	15,  // 22: parley.v1.Request.amendments:type_name -> parley.v1.GetAmendments
-	16,  // 23: parley.v1.Request.edits:type_name -> parley.v1.GetEdits
-	26,  // 24: parley.v1.Request.describe:type_name -> parley.v1.Describe
-	28,  // 25: parley.v1.Request.invite:type_name -> parley.v1.Invite
-	29,  // 26: parley.v1.Request.take_back_invite:type_name -> parley.v1.TakeBackInvite
-	30,  // 27: parley.v1.Request.invites:type_name -> parley.v1.ListInvites
-	31,  // 28: parley.v1.Request.look_at_invite:type_name -> parley.v1.LookAtInvite
-	32,  // 29: parley.v1.Request.join:type_name -> parley.v1.Join
-	33,  // 30: parley.v1.Request.list:type_name -> parley.v1.GetList
-	34,  // 31: parley.v1.Request.badge:type_name -> parley.v1.GetBadge
-	35,  // 32: parley.v1.Request.block:type_name -> parley.v1.Block
-	36,  // 33: parley.v1.Request.report:type_name -> parley.v1.Report
-	37,  // 34: parley.v1.Request.upload:type_name -> parley.v1.Upload
-	42,  // 35: parley.v1.Request.download:type_name -> parley.v1.Download
-	56,  // 36: parley.v1.Request.search_users:type_name -> parley.v1.SearchUsers
-	52,  // 37: parley.v1.Request.set_push:type_name -> parley.v1.SetPush
-	53,  // 38: parley.v1.Request.push:type_name -> parley.v1.GetPush
-	106, // 39: parley.v1.Request.publish_keys:type_name -> parley.v1.PublishKeys
-	109, // 40: parley.v1.Request.claim_keys:type_name -> parley.v1.ClaimKeys
-	111, // 41: parley.v1.Request.group:type_name -> parley.v1.GetGroup
-	115, // 42: parley.v1.Request.commit:type_name -> parley.v1.Commit
-	116, // 43: parley.v1.Request.group_log:type_name -> parley.v1.GetGroupLog
-	38,  // 44: parley.v1.Request.put_user_file:type_name -> parley.v1.PutUserFile
-	39,  // 45: parley.v1.Request.get_user_file:type_name -> parley.v1.GetUserFile
-	40,  // 46: parley.v1.Request.list_user_files:type_name -> parley.v1.ListUserFiles
-	41,  // 47: parley.v1.Request.delete_user_files:type_name -> parley.v1.DeleteUserFiles
-	51,  // 48: parley.v1.Request.withdraw_device:type_name -> parley.v1.WithdrawDevice
-	124, // 49: parley.v1.Request.set_device_list:type_name -> parley.v1.SetDeviceList
-	125, // 50: parley.v1.Request.get_device_lists:type_name -> parley.v1.GetDeviceLists
-	119, // 51: parley.v1.Request.send_note:type_name -> parley.v1.SendNote
-	96,  // 52: parley.v1.Request.search_messages:type_name -> parley.v1.SearchMessages
-	99,  // 53: parley.v1.Request.forward_file:type_name -> parley.v1.ForwardFile
-	100, // 54: parley.v1.Request.append_text:type_name -> parley.v1.AppendText
-	102, // 55: parley.v1.Request.finish_text:type_name -> parley.v1.FinishText
-	103, // 56: parley.v1.Request.stop_text:type_name -> parley.v1.StopText
-	104, // 57: parley.v1.Request.get_text:type_name -> parley.v1.GetText
-	120, // 58: parley.v1.Request.send_direct_note:type_name -> parley.v1.SendDirectNote
-	121, // 59: parley.v1.Request.direct_notes:type_name -> parley.v1.GetDirectNotes
-	0,   // 60: parley.v1.Send.kind:type_name -> parley.v1.Kind
-	13,  // 61: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
-	18,  // 62: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
-	1,   // 63: parley.v1.SetRole.role:type_name -> parley.v1.Role
-	27,  // 64: parley.v1.Describe.policy:type_name -> parley.v1.Policy
-	2,   // 65: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
-	2,   // 66: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
-	3,   // 67: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
-	59,  // 68: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
-	60,  // 69: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
-	61,  // 70: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
-	79,  // 71: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
-	91,  // 72: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
-	82,  // 73: parley.v1.ServerMessage.state:type_name -> parley.v1.State
-	84,  // 74: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
-	86,  // 75: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
-	88,  // 76: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
-	90,  // 77: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
-	66,  // 78: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
-	68,  // 79: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
-	70,  // 80: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
-	71,  // 81: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
-	72,  // 82: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
-	73,  // 83: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
-	74,  // 84: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
-	54,  // 85: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
-	107, // 86: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
-	110, // 87: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
-	112, // 88: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
-	117, // 89: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
-	75,  // 90: parley.v1.ServerMessage.user_files:type_name -> parley.v1.UserFiles
-	126, // 91: parley.v1.ServerMessage.device_lists:type_name -> parley.v1.DeviceLists
-	97,  // 92: parley.v1.ServerMessage.search_page:type_name -> parley.v1.SearchPage
-	101, // 93: parley.v1.ServerMessage.appended:type_name -> parley.v1.Appended
-	105, // 94: parley.v1.ServerMessage.text_part:type_name -> parley.v1.TextPart
-	122, // 95: parley.v1.ServerMessage.direct_notes:type_name -> parley.v1.DirectNotes
-	62,  // 96: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
-	78,  // 97: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
-	64,  // 98: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
-	67,  // 99: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
-	48,  // 100: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
-	92,  // 101: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
-	93,  // 102: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
-	94,  // 103: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
-	95,  // 104: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
-	0,   // 105: parley.v1.Message.kind:type_name -> parley.v1.Kind
-	77,  // 106: parley.v1.Message.event:type_name -> parley.v1.Event
-	63,  // 107: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
-	65,  // 108: parley.v1.Amendment.body:type_name -> parley.v1.Body
-	63,  // 109: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
-	64,  // 110: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
-	13,  // 111: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
-	13,  // 112: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
-	65,  // 113: parley.v1.Edits.bodies:type_name -> parley.v1.Body
-	69,  // 114: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
-	5,   // 115: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
-	82,  // 116: parley.v1.ListPage.pinned:type_name -> parley.v1.State
-	82,  // 117: parley.v1.ListPage.states:type_name -> parley.v1.State
-	76,  // 118: parley.v1.UserFiles.files:type_name -> parley.v1.UserFile
-	4,   // 119: parley.v1.Event.type:type_name -> parley.v1.EventType
-	1,   // 120: parley.v1.Event.role:type_name -> parley.v1.Role
-	27,  // 121: parley.v1.Event.policy:type_name -> parley.v1.Policy
-	80,  // 122: parley.v1.Page.items:type_name -> parley.v1.Item
-	62,  // 123: parley.v1.Item.message:type_name -> parley.v1.Message
-	81,  // 124: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
-	8,   // 125: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
-	5,   // 126: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
-	1,   // 127: parley.v1.State.role:type_name -> parley.v1.Role
-	83,  // 128: parley.v1.State.peer:type_name -> parley.v1.Member
-	27,  // 129: parley.v1.State.policy:type_name -> parley.v1.Policy
-	62,  // 130: parley.v1.State.preview:type_name -> parley.v1.Message
-	1,   // 131: parley.v1.Member.role:type_name -> parley.v1.Role
-	83,  // 132: parley.v1.Members.members:type_name -> parley.v1.Member
-	85,  // 133: parley.v1.Presences.presences:type_name -> parley.v1.Presence
-	2,   // 134: parley.v1.Device.push:type_name -> parley.v1.PushProvider
-	87,  // 135: parley.v1.Devices.devices:type_name -> parley.v1.Device
-	3,   // 136: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
-	89,  // 137: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
-	82,  // 138: parley.v1.SyncPage.states:type_name -> parley.v1.State
-	0,   // 139: parley.v1.SearchMessages.kind:type_name -> parley.v1.Kind
-	98,  // 140: parley.v1.SearchPage.hits:type_name -> parley.v1.Hit
-	62,  // 141: parley.v1.Hit.message:type_name -> parley.v1.Message
-	108, // 142: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
-	118, // 143: parley.v1.Group.latest:type_name -> parley.v1.Entry
-	108, // 144: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
-	6,   // 145: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
-	113, // 146: parley.v1.Handshake.commit:type_name -> parley.v1.Part
-	113, // 147: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
-	113, // 148: parley.v1.Handshake.tree:type_name -> parley.v1.Part
-	114, // 149: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
-	118, // 150: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
-	114, // 151: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
-	123, // 152: parley.v1.DirectNotes.notes:type_name -> parley.v1.DirectNote
-	127, // 153: parley.v1.DeviceLists.lists:type_name -> parley.v1.DeviceList
-	7,   // 154: parley.v1.Content.type:type_name -> parley.v1.ContentType
-	0,   // 155: parley.v1.Content.kind:type_name -> parley.v1.Kind
-	129, // 156: parley.v1.Content.files:type_name -> parley.v1.FileKey
-	131, // 157: parley.v1.Content.note:type_name -> parley.v1.Note
-	130, // 158: parley.v1.Note.have:type_name -> parley.v1.Span
-	130, // 159: parley.v1.Note.want:type_name -> parley.v1.Span
-	132, // 160: parley.v1.Note.resend:type_name -> parley.v1.Resend
-	130, // 161: parley.v1.Note.unseen:type_name -> parley.v1.Span
-	130, // 162: parley.v1.Resend.declined:type_name -> parley.v1.Span
-	134, // 163: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
-	135, // 164: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
-	136, // 165: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
-	137, // 166: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
-	138, // 167: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
-	128, // 168: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
-	139, // 169: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
-	128, // 170: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
-	171, // [171:171] is the sub-list for method output_type
-	171, // [171:171] is the sub-list for method input_type
-	171, // [171:171] is the sub-list for extension type_name
-	171, // [171:171] is the sub-list for extension extendee
-	0,   // [0:171] is the sub-list for field type_name
+	11,  // 0: parley.v1.Request.send:type_name -> parley.v1.Send
+	18,  // 1: parley.v1.Request.acknowledge:type_name -> parley.v1.Acknowledge
+	20,  // 2: parley.v1.Request.history:type_name -> parley.v1.History
+	21,  // 3: parley.v1.Request.sync:type_name -> parley.v1.Sync
+	22,  // 4: parley.v1.Request.create:type_name -> parley.v1.Create
+	23,  // 5: parley.v1.Request.members:type_name -> parley.v1.ListMembers
+	24,  // 6: parley.v1.Request.change_members:type_name -> parley.v1.ChangeMembers
+	25,  // 7: parley.v1.Request.set_role:type_name -> parley.v1.SetRole
+	26,  // 8: parley.v1.Request.prefer:type_name -> parley.v1.Prefer
+	44,  // 9: parley.v1.Request.state:type_name -> parley.v1.GetState
+	45,  // 10: parley.v1.Request.find_sent:type_name -> parley.v1.FindSent
+	46,  // 11: parley.v1.Request.rename:type_name -> parley.v1.Rename
+	47,  // 12: parley.v1.Request.presence:type_name -> parley.v1.GetPresence
+	48,  // 13: parley.v1.Request.watch:type_name -> parley.v1.Watch
+	49,  // 14: parley.v1.Request.typing:type_name -> parley.v1.Typing
+	50,  // 15: parley.v1.Request.devices:type_name -> parley.v1.ListDevices
+	51,  // 16: parley.v1.Request.revoke_device:type_name -> parley.v1.RevokeDevice
+	56,  // 17: parley.v1.Request.profiles:type_name -> parley.v1.GetProfiles
+	58,  // 18: parley.v1.Request.set_profile:type_name -> parley.v1.SetProfile
+	12,  // 19: parley.v1.Request.edit:type_name -> parley.v1.Edit
+	13,  // 20: parley.v1.Request.delete:type_name -> parley.v1.Delete
+	15,  // 21: parley.v1.Request.react:type_name -> parley.v1.React
+	16,  // 22: parley.v1.Request.amendments:type_name -> parley.v1.GetAmendments
+	17,  // 23: parley.v1.Request.edits:type_name -> parley.v1.GetEdits
+	27,  // 24: parley.v1.Request.describe:type_name -> parley.v1.Describe
+	29,  // 25: parley.v1.Request.invite:type_name -> parley.v1.Invite
+	30,  // 26: parley.v1.Request.take_back_invite:type_name -> parley.v1.TakeBackInvite
+	31,  // 27: parley.v1.Request.invites:type_name -> parley.v1.ListInvites
+	32,  // 28: parley.v1.Request.look_at_invite:type_name -> parley.v1.LookAtInvite
+	33,  // 29: parley.v1.Request.join:type_name -> parley.v1.Join
+	34,  // 30: parley.v1.Request.list:type_name -> parley.v1.GetList
+	35,  // 31: parley.v1.Request.badge:type_name -> parley.v1.GetBadge
+	36,  // 32: parley.v1.Request.block:type_name -> parley.v1.Block
+	37,  // 33: parley.v1.Request.report:type_name -> parley.v1.Report
+	38,  // 34: parley.v1.Request.upload:type_name -> parley.v1.Upload
+	43,  // 35: parley.v1.Request.download:type_name -> parley.v1.Download
+	57,  // 36: parley.v1.Request.search_users:type_name -> parley.v1.SearchUsers
+	53,  // 37: parley.v1.Request.set_push:type_name -> parley.v1.SetPush
+	54,  // 38: parley.v1.Request.push:type_name -> parley.v1.GetPush
+	107, // 39: parley.v1.Request.publish_keys:type_name -> parley.v1.PublishKeys
+	110, // 40: parley.v1.Request.claim_keys:type_name -> parley.v1.ClaimKeys
+	112, // 41: parley.v1.Request.group:type_name -> parley.v1.GetGroup
+	116, // 42: parley.v1.Request.commit:type_name -> parley.v1.Commit
+	117, // 43: parley.v1.Request.group_log:type_name -> parley.v1.GetGroupLog
+	39,  // 44: parley.v1.Request.put_user_file:type_name -> parley.v1.PutUserFile
+	40,  // 45: parley.v1.Request.get_user_file:type_name -> parley.v1.GetUserFile
+	41,  // 46: parley.v1.Request.list_user_files:type_name -> parley.v1.ListUserFiles
+	42,  // 47: parley.v1.Request.delete_user_files:type_name -> parley.v1.DeleteUserFiles
+	52,  // 48: parley.v1.Request.withdraw_device:type_name -> parley.v1.WithdrawDevice
+	125, // 49: parley.v1.Request.set_device_list:type_name -> parley.v1.SetDeviceList
+	126, // 50: parley.v1.Request.get_device_lists:type_name -> parley.v1.GetDeviceLists
+	120, // 51: parley.v1.Request.send_note:type_name -> parley.v1.SendNote
+	97,  // 52: parley.v1.Request.search_messages:type_name -> parley.v1.SearchMessages
+	100, // 53: parley.v1.Request.forward_file:type_name -> parley.v1.ForwardFile
+	101, // 54: parley.v1.Request.append_text:type_name -> parley.v1.AppendText
+	103, // 55: parley.v1.Request.finish_text:type_name -> parley.v1.FinishText
+	104, // 56: parley.v1.Request.stop_text:type_name -> parley.v1.StopText
+	105, // 57: parley.v1.Request.get_text:type_name -> parley.v1.GetText
+	121, // 58: parley.v1.Request.send_direct_note:type_name -> parley.v1.SendDirectNote
+	122, // 59: parley.v1.Request.direct_notes:type_name -> parley.v1.GetDirectNotes
+	141, // 60: parley.v1.Request.control:type_name -> parley.v1.Control
+	142, // 61: parley.v1.Request.silence:type_name -> parley.v1.Silence
+	0,   // 62: parley.v1.Send.kind:type_name -> parley.v1.Kind
+	14,  // 63: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
+	19,  // 64: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
+	1,   // 65: parley.v1.SetRole.role:type_name -> parley.v1.Role
+	28,  // 66: parley.v1.Describe.policy:type_name -> parley.v1.Policy
+	2,   // 67: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
+	2,   // 68: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
+	3,   // 69: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
+	60,  // 70: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
+	61,  // 71: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
+	62,  // 72: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
+	80,  // 73: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
+	92,  // 74: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
+	83,  // 75: parley.v1.ServerMessage.state:type_name -> parley.v1.State
+	85,  // 76: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
+	87,  // 77: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
+	89,  // 78: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
+	91,  // 79: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
+	67,  // 80: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
+	69,  // 81: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
+	71,  // 82: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
+	72,  // 83: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
+	73,  // 84: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
+	74,  // 85: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
+	75,  // 86: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
+	55,  // 87: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
+	108, // 88: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
+	111, // 89: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
+	113, // 90: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
+	118, // 91: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
+	76,  // 92: parley.v1.ServerMessage.user_files:type_name -> parley.v1.UserFiles
+	127, // 93: parley.v1.ServerMessage.device_lists:type_name -> parley.v1.DeviceLists
+	98,  // 94: parley.v1.ServerMessage.search_page:type_name -> parley.v1.SearchPage
+	102, // 95: parley.v1.ServerMessage.appended:type_name -> parley.v1.Appended
+	106, // 96: parley.v1.ServerMessage.text_part:type_name -> parley.v1.TextPart
+	123, // 97: parley.v1.ServerMessage.direct_notes:type_name -> parley.v1.DirectNotes
+	63,  // 98: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
+	79,  // 99: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
+	65,  // 100: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
+	68,  // 101: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
+	49,  // 102: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
+	93,  // 103: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
+	94,  // 104: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
+	95,  // 105: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
+	96,  // 106: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
+	0,   // 107: parley.v1.Message.kind:type_name -> parley.v1.Kind
+	78,  // 108: parley.v1.Message.event:type_name -> parley.v1.Event
+	64,  // 109: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
+	66,  // 110: parley.v1.Amendment.body:type_name -> parley.v1.Body
+	64,  // 111: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
+	65,  // 112: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
+	14,  // 113: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
+	14,  // 114: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
+	66,  // 115: parley.v1.Edits.bodies:type_name -> parley.v1.Body
+	70,  // 116: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
+	5,   // 117: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
+	83,  // 118: parley.v1.ListPage.pinned:type_name -> parley.v1.State
+	83,  // 119: parley.v1.ListPage.states:type_name -> parley.v1.State
+	77,  // 120: parley.v1.UserFiles.files:type_name -> parley.v1.UserFile
+	4,   // 121: parley.v1.Event.type:type_name -> parley.v1.EventType
+	1,   // 122: parley.v1.Event.role:type_name -> parley.v1.Role
+	28,  // 123: parley.v1.Event.policy:type_name -> parley.v1.Policy
+	81,  // 124: parley.v1.Page.items:type_name -> parley.v1.Item
+	63,  // 125: parley.v1.Item.message:type_name -> parley.v1.Message
+	82,  // 126: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
+	9,   // 127: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
+	5,   // 128: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
+	1,   // 129: parley.v1.State.role:type_name -> parley.v1.Role
+	84,  // 130: parley.v1.State.peer:type_name -> parley.v1.Member
+	28,  // 131: parley.v1.State.policy:type_name -> parley.v1.Policy
+	63,  // 132: parley.v1.State.preview:type_name -> parley.v1.Message
+	143, // 133: parley.v1.State.controls:type_name -> parley.v1.Controls
+	1,   // 134: parley.v1.Member.role:type_name -> parley.v1.Role
+	84,  // 135: parley.v1.Members.members:type_name -> parley.v1.Member
+	86,  // 136: parley.v1.Presences.presences:type_name -> parley.v1.Presence
+	2,   // 137: parley.v1.Device.push:type_name -> parley.v1.PushProvider
+	88,  // 138: parley.v1.Devices.devices:type_name -> parley.v1.Device
+	3,   // 139: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
+	90,  // 140: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
+	83,  // 141: parley.v1.SyncPage.states:type_name -> parley.v1.State
+	0,   // 142: parley.v1.SearchMessages.kind:type_name -> parley.v1.Kind
+	99,  // 143: parley.v1.SearchPage.hits:type_name -> parley.v1.Hit
+	63,  // 144: parley.v1.Hit.message:type_name -> parley.v1.Message
+	109, // 145: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
+	119, // 146: parley.v1.Group.latest:type_name -> parley.v1.Entry
+	109, // 147: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
+	6,   // 148: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
+	114, // 149: parley.v1.Handshake.commit:type_name -> parley.v1.Part
+	114, // 150: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
+	114, // 151: parley.v1.Handshake.tree:type_name -> parley.v1.Part
+	115, // 152: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
+	119, // 153: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
+	115, // 154: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
+	124, // 155: parley.v1.DirectNotes.notes:type_name -> parley.v1.DirectNote
+	128, // 156: parley.v1.DeviceLists.lists:type_name -> parley.v1.DeviceList
+	7,   // 157: parley.v1.Content.type:type_name -> parley.v1.ContentType
+	0,   // 158: parley.v1.Content.kind:type_name -> parley.v1.Kind
+	130, // 159: parley.v1.Content.files:type_name -> parley.v1.FileKey
+	132, // 160: parley.v1.Content.note:type_name -> parley.v1.Note
+	131, // 161: parley.v1.Note.have:type_name -> parley.v1.Span
+	131, // 162: parley.v1.Note.want:type_name -> parley.v1.Span
+	133, // 163: parley.v1.Note.resend:type_name -> parley.v1.Resend
+	131, // 164: parley.v1.Note.unseen:type_name -> parley.v1.Span
+	131, // 165: parley.v1.Resend.declined:type_name -> parley.v1.Span
+	135, // 166: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
+	136, // 167: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
+	137, // 168: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
+	138, // 169: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
+	139, // 170: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
+	129, // 171: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
+	140, // 172: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
+	129, // 173: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
+	144, // 174: parley.v1.Control.permissions:type_name -> parley.v1.Override
+	144, // 175: parley.v1.Controls.permissions:type_name -> parley.v1.Override
+	8,   // 176: parley.v1.Override.permission:type_name -> parley.v1.Permission
+	1,   // 177: parley.v1.Override.role:type_name -> parley.v1.Role
+	178, // [178:178] is the sub-list for method output_type
+	178, // [178:178] is the sub-list for method input_type
+	178, // [178:178] is the sub-list for extension type_name
+	178, // [178:178] is the sub-list for extension extendee
+	0,   // [0:178] is the sub-list for field type_name
 }
 
 func init() { file_wire_parley_proto_init() }
@@ -11605,16 +12235,18 @@ func file_wire_parley_proto_init() {
 	if File_wire_parley_proto != nil {
 		return
 	}
+	file_wire_parley_proto_msgTypes[2].OneofWrappers = []any{}
 	file_wire_parley_proto_msgTypes[16].OneofWrappers = []any{}
 	file_wire_parley_proto_msgTypes[17].OneofWrappers = []any{}
 	file_wire_parley_proto_msgTypes[48].OneofWrappers = []any{}
+	file_wire_parley_proto_msgTypes[131].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_parley_proto_rawDesc), len(file_wire_parley_proto_rawDesc)),
-			NumEnums:      9,
-			NumMessages:   131,
+			NumEnums:      10,
+			NumMessages:   135,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

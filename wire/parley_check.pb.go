@@ -16,6 +16,11 @@ func (m *Send) check() error {
 			return err
 		}
 	}
+	if m.Card != "" {
+		if err := checkText(m.Card); err != nil {
+			return err
+		}
+	}
 	if err := checkLength(len(m.Mentions)); err != nil {
 		return err
 	}
@@ -245,6 +250,11 @@ func (m *Edit) check() error {
 	}
 	if m.Text != "" {
 		if err := checkText(m.Text); err != nil {
+			return err
+		}
+	}
+	if m.GetCard() != "" {
+		if err := checkText(m.GetCard()); err != nil {
 			return err
 		}
 	}
@@ -635,6 +645,28 @@ func (m *GetDirectNotes) check() error {
 	return nil
 }
 
+func (m *Control) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	if err := checkLength(len(m.Permissions)); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (m *Silence) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	if m.User != "" {
+		if err := checkText(m.User); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // checkBodies counts the bodies of a request, and checks the shape of the last one.
 func (r *Request) checkBodies() (bodies int, err error) {
 	if r.Send != nil {
@@ -869,6 +901,14 @@ func (r *Request) checkBodies() (bodies int, err error) {
 	if r.DirectNotes != nil {
 		bodies++
 		err = r.DirectNotes.check()
+	}
+	if r.Control != nil {
+		bodies++
+		err = r.Control.check()
+	}
+	if r.Silence != nil {
+		bodies++
+		err = r.Silence.check()
 	}
 	return bodies, err
 }

@@ -127,6 +127,10 @@ func Target(q *wire.Request) (to Shard, conversation []byte) {
 		return Conversation, q.SendDirectNote.Conversation
 	case q.DirectNotes != nil:
 		return Home, nil
+	case q.Control != nil:
+		return Conversation, q.Control.Conversation
+	case q.Silence != nil:
+		return Conversation, q.Silence.Conversation
 	}
 	return Unknown, nil
 }

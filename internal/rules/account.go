@@ -42,13 +42,15 @@ type Account struct {
 	Privacy parley.Privacy
 	// HideReads says that in direct conversations nobody sees what he has read.
 	HideReads bool
-	Name      string
-	Picture   string
-	Metadata  string // the backend's JSON object, or empty
-	Devices   []AccountDevice
-	Revoked   []Revoked
-	Gone      int64           // when a device that is forgotten was there last, 0 if none is
-	Blocked   []parley.UserID // in ascending order
+
+	Service  bool // the backend has marked the user as a service account
+	Name     string
+	Picture  string
+	Metadata string // the backend's JSON object, or empty
+	Devices  []AccountDevice
+	Revoked  []Revoked
+	Gone     int64           // when a device that is forgotten was there last, 0 if none is
+	Blocked  []parley.UserID // in ascending order
 }
 
 // hideReadsBit is set in the byte of the privacy.
@@ -56,6 +58,9 @@ const hideReadsBit = 0x80
 
 // hasMetadataBit is set in the same byte of a row, from Version5 on.
 const hasMetadataBit = 0x40
+
+// serviceBit is set in the same byte of a row and of a profile command, from Version6 on.
+const serviceBit = 0x20
 
 func privacyBits(p parley.Privacy, hideReads bool) byte {
 	if hideReads {
@@ -89,7 +94,7 @@ func accountKey(u parley.UserID) engine.Key { return engine.Key{Table: TableAcco
 
 // AppendTo implements engine.Row.
 func (a *Account) AppendTo(b []byte) []byte {
-	b = append(b, rowVersion, privacyBits(a.Privacy, a.HideReads)|flagIf(hasMetadataBit, a.Metadata != ""))
+	b = append(b, rowVersion, privacyBits(a.Privacy, a.HideReads)|flagIf(hasMetadataBit, a.Metadata != "")|flagIf(serviceBit, a.Service))
 	b = AppendText(b, a.Name)
 	b = AppendU16(b, uint16(len(a.Picture)))
 	b = append(b, a.Picture...)
@@ -118,8 +123,8 @@ func decodeAccount(b []byte) (*Account, error) {
 	d := Decoder{Rest: b}
 	v, privacy := d.U8(), d.U8()
 	a := &Account{
-		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit)), HideReads: privacy&hideReadsBit != 0,
-		Name: d.Text(), Picture: d.LongText(),
+		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit | serviceBit)), HideReads: privacy&hideReadsBit != 0,
+		Name: d.Text(), Picture: d.LongText(), Service: privacy&serviceBit != 0,
 	}
 	if privacy&hasMetadataBit != 0 {
 		a.Metadata = d.LongText()
@@ -307,6 +312,7 @@ const (
 	ChangePrivacy
 	ChangeHideReads
 	ChangeMetadata // Version5
+	ChangeService  // Version6
 )
 
 // profile changes what a user shows of himself.
@@ -316,6 +322,9 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	metadata, changes := "", ChangeName|ChangePicture|ChangePrivacy|ChangeHideReads
 	if what&ChangeMetadata != 0 && enabled(tx, Version5) {
 		metadata, changes = d.LongText(), changes|ChangeMetadata
+	}
+	if what&ChangeService != 0 && enabled(tx, Version6) {
+		privacy, changes = privacy&^serviceBit, changes|ChangeService
 	}
 	if !d.Whole() || len(metadata) > parley.MetadataMax || len(name) > textLimit(tx, NameMax) ||
 		len(picture) > PictureMax || privacy > parley.Nobody ||
@@ -327,7 +336,7 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	}
 	a := changeAccount(tx, u)
 	if what&ChangeName != 0 && a.Name != name || what&ChangePicture != 0 && a.Picture != picture ||
-		what&ChangeMetadata != 0 && a.Metadata != metadata {
+		what&ChangeMetadata != 0 && a.Metadata != metadata || what&ChangeService != 0 && a.Service != (bits&serviceBit != 0) {
 		emitUser(tx, UserUpdated, c.Tenant, u)
 	}
 	if what&ChangeName != 0 {
@@ -339,6 +348,10 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	}
 	if what&ChangeMetadata != 0 {
 		a.Metadata = metadata
+	}
+	if what&ChangeService != 0 {
+		a.Service = bits&serviceBit != 0
+		m.renamed.of(c.Partition).Add(1)
 	}
 	if what&ChangePrivacy != 0 {
 		a.Privacy = privacy

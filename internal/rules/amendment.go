@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -355,24 +356,28 @@ func (m *Machine) edit(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 	if d.Bad {
 		return refuse(parley.BadRequest)
 	}
-	if t.Actor.IsZero() && c.Kind == KindEdit && enabled(tx, Version5) {
-		return m.editAny(tx, c, &t, d.Rest)
+	r, ok := RevisionOf(c)
+	if !ok || r.Quiet && !t.Actor.IsZero() {
+		return refuse(parley.BadRequest)
+	}
+	if t.Actor.IsZero() && c.Kind != KindEncryptedEdit && enabled(tx, Version5) {
+		return m.editAny(tx, c, &t, &r)
 	}
 	s := m.obeyed(tx)
 	at, by, x, code := amends(tx, c, &t)
-	switch {
+	switch code := cmp.Or(code, by.Refusal(parley.MayEdit, tx.Time())); {
 	case code != parley.OK:
 		return refuse(code)
-	case t.Author != t.Actor || !by.May(ToSend) || isOpen(tx, c, &t): // or it would be a way to send
+	case t.Author != t.Actor || isOpen(tx, c, &t):
 		return refuse(parley.NotAllowed)
 	case s.RefuseBlocked && by.IsBlocked():
 		return refuse(parley.Blocked)
-	case len(d.Rest) > int(s.BodyMax):
+	case r.size() > int(s.BodyMax):
 		return refuse(parley.TooLarge)
 	case over(tx, t.At, s.EditWindow):
 		return refuse(parley.TooLate)
 	}
-	hash := bodyHash(d.Rest)
+	hash := r.hash()
 	if x.Edit != 0 && x.hash == hash {
 		return engine.Result{Repeat: true, Version: by.Row.Version()}
 	}
@@ -382,12 +387,15 @@ func (m *Machine) edit(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 	if !x.fits(AmendedTogether) {
 		return refuse(parley.TooLarge)
 	}
+	if c.Kind == KindRevise && r.After != x.Edit {
+		return refuse(parley.Unavailable)
+	}
 	x.hash, x.AmendedMessage.at = hash, tx.Time()
 	if c.Kind == KindEncryptedEdit {
 		x.Flags |= flagEncryptedEdits
 		x.addEdit(appendEntry(tx, at))
 	}
-	return m.amended(tx, at, &x, c, &t, c.Kind == KindEdit)
+	return m.amended(tx, at, &x, c, &t, c.Kind != KindEncryptedEdit)
 }
 
 // over reports whether the time for changing a message is over; 0 seconds are for ever.
@@ -406,14 +414,16 @@ func (m *Machine) delete(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 		return m.deleteAny(tx, c, &t)
 	}
 	at, by, x, code := amends(tx, c, &t)
-	switch {
+	switch refusal := by.Refusal(parley.MayDelete, tx.Time()); {
 	case code == parley.TooLate && x.Flags&FlagDeleted != 0:
 		return engine.Result{Repeat: true, Version: by.Row.Version()}
 	case code != parley.OK:
 		return refuse(code)
-	case t.Author != t.Actor && !by.May(toDelete):
+	case t.Author != t.Actor && !by.May(parley.MayDeleteAny):
 		return refuse(parley.NotAllowed)
-	case t.Author == t.Actor && !by.May(toDelete) && over(tx, t.At, m.obeyed(tx).DeleteWindow):
+	case refusal != parley.OK && !by.May(parley.MayDeleteAny):
+		return refuse(refusal)
+	case t.Author == t.Actor && !by.May(parley.MayDeleteAny) && over(tx, t.At, m.obeyed(tx).DeleteWindow):
 		return refuse(parley.TooLate)
 	}
 	return m.deleted(tx, at, &x, c, &t)
@@ -507,11 +517,9 @@ func (m *Machine) react(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resu
 // setReaction is react in a direct conversation or a group.
 func (m *Machine) setReaction(tx *engine.Tx, c *engine.Command, t *Target, emoji string) engine.Result {
 	at, by, x, code := amends(tx, c, t)
-	switch {
+	switch code := cmp.Or(code, by.Refusal(parley.MayReact, tx.Time())); {
 	case code != parley.OK:
 		return refuse(code)
-	case !by.May(toReact):
-		return refuse(parley.NotAllowed)
 	case m.obeyed(tx).RefuseBlocked && by.IsBlocked():
 		return refuse(parley.Blocked)
 	case emoji != "" && !x.fits(AmendedTogether+len(emoji)):
@@ -551,7 +559,8 @@ func (m *Machine) amended(tx *engine.Tx, at *engine.Conversation, x *change, c *
 	x.Version, x.Kind = row.Version(), t.Kind
 	x.store(tx, link)
 	if IsEdit(c.Kind) && x.Streamed() {
-		m.noteReplyText(tx, row, t, c.Body[TargetSize:])
+		r, _ := RevisionOf(c)
+		m.noteReplyText(tx, row, t, r.Body)
 	}
 	if x.Flags&FlagDeleted != 0 {
 		row = showBlockers(tx, at, t.Seq)
@@ -575,7 +584,7 @@ func (a *AmendedMessage) By(u, author parley.UserID) *AmendedMessage {
 
 // IsEdit reports whether a kind of command gives a message a new body.
 func IsEdit(kind uint8) bool {
-	return kind == KindEdit || kind == KindEncryptedEdit || kind == KindFinish
+	return kind == KindEdit || kind == KindEncryptedEdit || kind == KindFinish || kind == KindRevise
 }
 
 // emojiOf returns the reaction that a command with a Target sets, or "" if it sets none.

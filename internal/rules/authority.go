@@ -5,50 +5,46 @@ import (
 	"github.com/parleychat/parley/engine"
 )
 
-// operation is what a member may do to a conversation or to others in it. What he does
-// for himself alone, such as reading or muting, every member may.
-type operation uint8
-
-const (
-	ToSend    operation = iota // a message
-	toReact                    // to a message
-	toDelete                   // a message of another
-	ToAdd                      // members
-	ToInvite                   // strangers, by a code
-	toRemove                   // members of a lower role
-	toPromote                  // give roles
-	toInform                   // title, description and picture
-	toGovern                   // policies
-	toTime                     // how long messages stay
-
-	operations = iota
-)
-
 // nobody is a role that none has.
-const nobody = parley.RoleOwner + 1
+const nobody = parley.RoleNobody
 
 // authority is all that roles decide: the least role for each operation, by the kind
 // of conversation. A policy may set another one for groups.
-var authority = [operations]struct {
+var authority = [...]struct {
 	direct, group, channel parley.Role
 
 	policy parley.Policy
 	under  parley.Role // the least role where the group has the policy
 }{
-	ToSend:    {parley.RoleMember, parley.RoleMember, parley.RoleAdmin, parley.AdminsSend, parley.RoleAdmin},
-	toReact:   {direct: parley.RoleMember, group: parley.RoleMember, channel: parley.RoleMember},
-	toDelete:  {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
-	ToAdd:     {nobody, parley.RoleAdmin, parley.RoleAdmin, parley.MembersAdd, parley.RoleMember},
-	ToInvite:  {nobody, parley.RoleAdmin, parley.RoleAdmin, parley.MembersAdd, parley.RoleMember},
-	toRemove:  {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
-	toPromote: {direct: nobody, group: parley.RoleOwner, channel: parley.RoleOwner},
-	toInform:  {nobody, parley.RoleAdmin, parley.RoleAdmin, parley.MembersEdit, parley.RoleMember},
-	toGovern:  {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
-	toTime:    {parley.RoleMember, parley.RoleAdmin, parley.RoleAdmin, parley.MembersEdit, parley.RoleMember},
+	parley.MaySend:          {parley.RoleMember, parley.RoleMember, parley.RoleAdmin, parley.AdminsSend, parley.RoleAdmin},
+	parley.MayReact:         {direct: parley.RoleMember, group: parley.RoleMember, channel: parley.RoleMember},
+	parley.MayDeleteAny:     {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
+	parley.MayAddMembers:    {nobody, parley.RoleAdmin, parley.RoleAdmin, parley.MembersAdd, parley.RoleMember},
+	parley.MayInvite:        {nobody, parley.RoleAdmin, parley.RoleAdmin, parley.MembersAdd, parley.RoleMember},
+	parley.MayRemoveMembers: {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
+	parley.MaySetRoles:      {direct: nobody, group: parley.RoleOwner, channel: parley.RoleOwner},
+	parley.MayDescribe:      {nobody, parley.RoleAdmin, parley.RoleAdmin, parley.MembersEdit, parley.RoleMember},
+	parley.MaySetPolicy:     {direct: nobody, group: parley.RoleAdmin, channel: nobody},
+	parley.MaySetTimer:      {parley.RoleMember, parley.RoleAdmin, parley.RoleAdmin, parley.MembersEdit, parley.RoleMember},
+
+	parley.MaySetMetadata:     {nobody, parley.RoleAdmin, parley.RoleAdmin, parley.MembersEdit, parley.RoleMember},
+	parley.MayRead:            {direct: parley.RoleMember, group: parley.RoleMember, channel: parley.RoleMember},
+	parley.MayAttach:          {direct: parley.RoleMember, group: parley.RoleMember, channel: parley.RoleAdmin},
+	parley.MayEdit:            {direct: parley.RoleMember, group: parley.RoleMember, channel: parley.RoleAdmin},
+	parley.MayDelete:          {direct: parley.RoleMember, group: parley.RoleMember, channel: parley.RoleAdmin},
+	parley.MayMentionEveryone: {direct: nobody, group: parley.RoleAdmin, channel: nobody},
+	parley.MayLeave:           {direct: nobody, group: parley.RoleMember, channel: parley.RoleMember},
+	parley.MayFreeze:          {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
+	parley.MaySilence:         {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
+	parley.MaySetSlowMode:     {direct: nobody, group: parley.RoleAdmin, channel: parley.RoleAdmin},
+	parley.MaySetPermissions:  {direct: nobody, group: parley.RoleOwner, channel: parley.RoleOwner},
 }
 
 // least is the least role for an operation.
-func (c Conversation) least(o operation) parley.Role {
+func (c Conversation) least(o parley.Permission) parley.Role {
+	if b := c.fields().get(fieldControls); b != nil && b[atOverrides+o] != 0 {
+		return parley.Role(b[atOverrides+o])
+	}
 	rule := &authority[o]
 	switch c.Kind() {
 	case parley.Direct:
@@ -62,8 +58,8 @@ func (c Conversation) least(o operation) parley.Role {
 	return rule.group
 }
 
-// May reports whether a member may do it.
-func (m Member) May(o operation) bool { return m.rank() >= m.Row.least(o) }
+// May reports whether a member's role allows it. Refusal also checks for a freeze and a silence.
+func (m Member) May(o parley.Permission) bool { return m.rank() >= m.Row.least(o) }
 
 // rank is the role of an actor. The backend, which has no place, is above all roles.
 func (m Member) rank() parley.Role {
@@ -85,20 +81,22 @@ func actorIn(tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor p
 }
 
 // Sends reports whether a message of a member would be taken.
-func (m Member) Sends() bool { return m.May(ToSend) && !m.Flag(FlagBlocks) && !m.Row.Closed() }
+func (m Member) Sends() bool { return m.May(parley.MaySend) && !m.Flag(FlagBlocks) && !m.Row.Closed() }
 
 // authorized finds the conversation of a command and its actor, if he may do it and the
 // conversation can count another change. A stranger is told parley.NotMember, also
 // where there is no conversation.
-func authorized(tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID, o operation) (*engine.Conversation, Member, parley.Code) {
+func authorized(
+	tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID, o parley.Permission,
+) (*engine.Conversation, Member, parley.Code) {
 	at, by, ok := actorIn(tx, c, id, actor)
 	switch {
 	case !ok:
 		return nil, Member{}, parley.NotMember
-	case !by.May(o) || by.Row.Full() || by.Row.Kind() == parley.Direct && o != toTime && o != toInform:
+	case by.Row.Full() || by.Row.Kind() == parley.Direct && o != parley.MaySetTimer && o != parley.MayDescribe && o != parley.MaySetMetadata:
 		return nil, Member{}, parley.NotAllowed
 	}
-	return at, by, parley.OK
+	return at, by, by.Refusal(o, tx.Time())
 }
 
 // onlyOwner reports whether a member is an owner and nobody else is.
@@ -108,11 +106,11 @@ func (m Member) onlyOwner() bool {
 			return false
 		}
 	}
-	return m.Role() == parley.RoleOwner
+	return m.Role() == parley.RoleOwner && !m.Row.BackendOwned()
 }
 
 // needs reports whether a channel would be left with followers but no owner without this
 // user. An admin would inherit it, but a follower never does so unasked.
 func (c Conversation) needs(u parley.UserID) bool {
-	return c.Followers() > 0 && c.Present() == 1 && !c.Member(u).None()
+	return c.Followers() > 0 && c.Present() == 1 && !c.Member(u).None() && !c.BackendOwned()
 }

@@ -7,7 +7,7 @@ import (
 
 // editAny is an edit without an actor: the backend's. It can change any plaintext message,
 // whatever its age, and also if its author has left.
-func (m *Machine) editAny(tx *engine.Tx, c *engine.Command, t *Target, body []byte) engine.Result {
+func (m *Machine) editAny(tx *engine.Tx, c *engine.Command, t *Target, r *Revision) engine.Result {
 	at, row := conversationIn(tx, c, t.Conversation)
 	switch {
 	case at == nil:
@@ -15,7 +15,7 @@ func (m *Machine) editAny(tx *engine.Tx, c *engine.Command, t *Target, body []by
 	case t.Seq == 0 || t.Seq > at.Last() || !t.Kind.BySender():
 		return refuse(parley.BadRequest)
 	}
-	x, hash := changeOf(tx, t.Conversation, t.Seq), bodyHash(body)
+	x, hash := changeOf(tx, t.Conversation, t.Seq), r.hash()
 	switch {
 	case x.gone(t.Seq) || t.Seq <= row.Floor():
 		return refuse(parley.TooLate)
@@ -25,9 +25,16 @@ func (m *Machine) editAny(tx *engine.Tx, c *engine.Command, t *Target, body []by
 		return refuse(parley.Encrypted)
 	case x.Edit != 0 && x.hash == hash:
 		return engine.Result{Repeat: true, Version: row.Version()}
-	case len(body) > int(m.obeyed(tx).BodyMax) || !x.fits(AmendedTogether):
+	case r.size() > int(m.obeyed(tx).BodyMax) || !x.fits(AmendedTogether):
 		return refuse(parley.TooLarge)
+	case c.Kind == KindRevise && r.After != x.Edit:
+		return refuse(parley.Unavailable)
 	}
-	x.hash, x.AmendedMessage.at = hash, tx.Time()
+	x.hash = hash
+	if !r.Quiet {
+		x.AmendedMessage.at = tx.Time()
+	} else if x.edits() == 0 { // it may be the time at which a streamed reply was finished
+		x.AmendedMessage.at = 0
+	}
 	return m.amended(tx, at, &x, c, t, true)
 }

@@ -10,6 +10,7 @@ import (
 )
 
 // rowBans starts the companion row that lists a conversation's banned users, in ascending order.
+// Fields follow if a ban has an end.
 const rowBans = 'b'
 
 // BansMax is part of the rules, so it never changes.
@@ -20,39 +21,78 @@ func BansOf(c parley.ConversationID) parley.ConversationID {
 	return CompanionID(rowBans, c, [16]byte{})
 }
 
+// TimedBansMax is how many of the bans can have an end. It is part of the rules.
+const TimedBansMax = 2000
+
+// fieldBanEnds has userValues: when each timed ban ends.
+const fieldBanEnds uint8 = 1
+
+func validBanField(tag uint8, value []byte) bool {
+	return tag == fieldBanEnds && userValues(value).valid(TimedBansMax)
+}
+
 func decodeBans(row []byte) ([]parley.UserID, error) {
 	d := Decoder{Rest: row[1:]}
 	users := d.Users()
+	if len(d.Rest) > 0 {
+		d.fields(validBanField)
+	}
 	if !d.Whole() || len(users) > BansMax || !slices.IsSortedFunc(users, CompareUsers) {
 		return nil, fmt.Errorf("%w: invalid ban row (%d bytes)", engine.ErrCorrupt, len(row))
 	}
 	return users, nil
 }
 
-// BansIn returns the users in a BansOf companion, which may be nil.
-func BansIn(at *engine.Conversation) (users []parley.UserID) {
-	if at != nil {
-		users, _ = decodeBans(at.Row()) // CheckConversation has read it
+// cutBans returns the two parts of a BansOf companion, which may be nil, without copying them.
+func cutBans(at *engine.Conversation) (users []byte, ends userValues) {
+	if at == nil {
+		return nil, nil
+	}
+	d := Decoder{Rest: at.Row()[1:]}
+	users = d.take(16 * int(d.U16()))
+	if len(d.Rest) > 0 {
+		ends = fields(d.Rest[2:]).get(fieldBanEnds)
+	}
+	return users, ends
+}
+
+// BanEnd returns when a user's ban in a BansOf companion ends, or 0 if it does not.
+func BanEnd(at *engine.Conversation, u parley.UserID) int64 {
+	_, ends := cutBans(at)
+	return ends.get(u)
+}
+
+func lapsed(end, now int64) bool { return end != 0 && end <= now }
+
+// BansIn returns the users whom a BansOf companion, which may be nil, bans at a time.
+func BansIn(at *engine.Conversation, now int64) (users []parley.UserID) {
+	banned, ends := cutBans(at)
+	for b := range slices.Chunk(banned, 16) {
+		if u := parley.UserID(b); !lapsed(ends.get(u), now) {
+			users = append(users, u)
+		}
 	}
 	return users
 }
 
 // anyBanned reports whether one of the users is banned from the command's conversation.
 func anyBanned(tx *engine.Tx, c parley.ConversationID, users ...parley.UserID) bool {
-	list := tx.Conversation(BansOf(c))
-	if list == nil {
-		return false
-	}
-	banned := list.Row()[1+2:] // searched in place, because decoding would copy it for every follower
+	banned, ends := cutBans(tx.Conversation(BansOf(c)))
 	return slices.ContainsFunc(users, func(u parley.UserID) bool {
 		_, is := sort.Find(len(banned)/len(u), func(i int) int { return CompareUsers(u, parley.UserID(banned[i*len(u):])) })
-		return is
+		return is && !lapsed(ends.get(u), tx.Time())
 	})
 }
 
-// ban changes the list. A separate command removes the member.
+// ban changes the list, and drops the bans that have lapsed. A separate command removes the member.
+//
+//	conversation (16)  user (16)  on (1)  [until (8)]
 func (*Machine) ban(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
-	id, user, on := d.Conversation(), d.User(), d.U8()
+	id, user, on, until := d.Conversation(), d.User(), d.U8(), int64(0)
+	if on == 1 && len(d.Rest) > 0 && enabled(tx, Version6) {
+		until = int64(d.U64())
+		d.Bad = d.Bad || until <= tx.Time()
+	}
 	if !d.Whole() || on > 1 {
 		return refuse(parley.BadRequest)
 	}
@@ -64,18 +104,23 @@ func (*Machine) ban(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 		return refuse(parley.NotAllowed)
 	}
 	list := tx.Conversation(BansOf(id))
-	banned := BansIn(list)
+	_, before := cutBans(list)
+	banned, ends := BansIn(list, tx.Time()), before.with(user, until, endsAfter(tx.Time()))
 	switch i, is := slices.BinarySearchFunc(banned, user, CompareUsers); {
-	case is == (on == 1):
+	case on == 0 && !is, on == 1 && is && before.get(user) == until:
 		return engine.Result{Repeat: true}
-	case is:
+	case on == 0:
 		banned = slices.Delete(banned, i, i+1)
-	case len(banned) == BansMax:
+	case ends.len() > TimedBansMax, !is && len(banned) == BansMax:
 		return refuse(parley.TooLarge)
-	default:
+	case !is:
 		banned = slices.Insert(banned, i, user)
 	}
-	if b := appendUsers([]byte{rowBans}, banned); list == nil {
+	b := appendUsers([]byte{rowBans}, banned)
+	if ends != nil {
+		b = fields(nil).with(fieldBanEnds, ends).appendTo(b)
+	}
+	if list == nil {
 		tx.Create(BansOf(id), b)
 	} else {
 		copy(tx.Resize(list, len(b)), b)

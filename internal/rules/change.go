@@ -32,6 +32,13 @@ const (
 	UserSuspended       ChangeType = 20
 	UserReinstated      ChangeType = 21
 	ConversationDeleted ChangeType = 22
+
+	ConversationFrozen   ChangeType = 23
+	ConversationUnfrozen ChangeType = 24
+	ControlsChanged      ChangeType = 25 // permissions, their lock or slow mode
+	MemberSilenced       ChangeType = 26
+	MemberUnsilenced     ChangeType = 27
+	ConversationUnread   ChangeType = 28 // User has left messages unread
 )
 
 // Change is an entry of the Outbox. Apart from an emoji it holds no text: a Resolver reads
@@ -58,6 +65,9 @@ type Change struct {
 	opens bool          // the message woke a dormant conversation; User is the peer
 	value uint64        // the edit's sequence in its companion, a bit for each expired message, or see HasSettings
 	heir  parley.UserID // has become the owner, because there would be none
+
+	silent bool       // see parley.Extras.Silent
+	last   parley.Seq // of the conversation, in a ConversationUnread
 }
 
 // Expired returns the messages of a MessagesExpired.
@@ -76,6 +86,19 @@ const (
 	changeHasHeir
 	changeIsBlocked
 )
+
+// A change ends with fields if any bytes follow those that its flags announce.
+const (
+	changeSilent uint8 = 1 // no value
+	changeLast   uint8 = 2 // a sequence (5)
+)
+
+func validChangeField(tag uint8, value []byte) bool {
+	return tag == changeSilent && len(value) == 0 || tag == changeLast && len(value) == 5
+}
+
+// IsSilent reports whether a change is the creation of a message that causes no notification.
+func IsSilent(c *Change) bool { return c.silent }
 
 func flagIf(flag uint8, on bool) uint8 { return flag * uint8(one(on)) }
 
@@ -101,6 +124,16 @@ func (c *Change) appendTo(b []byte) []byte {
 	}
 	if flags&changeHasHeir != 0 {
 		b = append(b, c.heir[:]...)
+	}
+	var f fields
+	if c.silent {
+		f = f.with(changeSilent, present)
+	}
+	if c.last != 0 {
+		f = f.with(changeLast, append40(nil, uint64(c.last)))
+	}
+	if f != nil {
+		b = f.appendTo(b)
 	}
 	return b
 }
@@ -139,5 +172,12 @@ func DecodeChange(c *Change, b []byte) (opens, ok bool) {
 	if flags&changeHasHeir != 0 {
 		c.heir = d.User()
 	}
-	return c.opens, d.Whole() && c.Type != 0 && c.Type <= ConversationDeleted
+	if len(d.Rest) > 0 {
+		f := d.fields(validChangeField)
+		c.silent = f.has(changeSilent)
+		if last := f.get(changeLast); last != nil {
+			c.last = parley.Seq(u40(last))
+		}
+	}
+	return c.opens, d.Whole() && c.Type != 0 && c.Type <= ConversationUnread
 }

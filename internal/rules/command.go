@@ -150,7 +150,7 @@ func AppendDevice(b []byte, u parley.UserID, d parley.DeviceID) []byte {
 
 // AppendProfile appends the body of a profile command, which sets the fields that what selects.
 func AppendProfile(b []byte, u parley.UserID, what uint8, a *Account) []byte {
-	b = AppendText(append(append(b, u[:]...), what, privacyBits(a.Privacy, a.HideReads)), a.Name)
+	b = AppendText(append(append(b, u[:]...), what, privacyBits(a.Privacy, a.HideReads)|flagIf(serviceBit, a.Service)), a.Name)
 	b = append(AppendU16(b, uint16(len(a.Picture))), a.Picture...)
 	if what&ChangeMetadata != 0 {
 		b = AppendLongText(b, a.Metadata)
@@ -176,7 +176,12 @@ func AppendSend(b []byte, from parley.UserID, d *parley.Draft) []byte {
 	if d.Extras.Empty() {
 		return append(append(b, byte(d.Kind)), d.Body...)
 	}
-	return append(appendExtras(append(b, byte(d.Kind)|extrasBit), &d.Extras), d.Body...)
+	kind, x := byte(d.Kind)|flagIf(noticeBit, d.Notice), d.Extras
+	x.Notice = false
+	if x.Empty() {
+		return append(append(b, kind), d.Body...)
+	}
+	return append(appendExtras(append(b, kind|extrasBit), &x), d.Body...)
 }
 
 // AppendMark appends the body of a mark command.
@@ -229,16 +234,18 @@ func SendHash(body []byte) uint32 { return bodyHash(body[SendHeaderSize-1:]) }
 // SendOf reads a send's fixed part.
 func SendOf(body []byte) (from parley.UserID, stream parley.StreamID, number parley.Number, kind parley.Kind) {
 	return parley.UserID(body[16:32]), parley.StreamID(binary.LittleEndian.Uint64(body[32:])),
-		parley.Number(binary.LittleEndian.Uint32(body[40:])), parley.Kind(body[44] &^ extrasBit)
+		parley.Number(binary.LittleEndian.Uint32(body[40:])), parley.Kind(body[44] &^ (extrasBit | noticeBit))
 }
 
 // ContentOf reads what stands behind a send's fixed part.
 func ContentOf(body []byte) (x parley.Extras, content []byte, ok bool) {
 	if body[44]&extrasBit == 0 {
+		x.Notice = IsNotice(body)
 		return x, body[SendHeaderSize:], true
 	}
 	d := Decoder{Rest: body[SendHeaderSize:]}
 	x = d.extras()
+	x.Notice = IsNotice(body)
 	return x, d.Rest, !d.Bad
 }
 

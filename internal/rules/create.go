@@ -14,6 +14,7 @@ const KeyMax = 128
 type CreateExtras struct {
 	Flags                uint8
 	Metadata, ExternalID string
+	controls             string // a ControlChange
 }
 
 // The flags of a create command.
@@ -23,12 +24,18 @@ const (
 
 	// CreateOpenHistory gives a group the policy parley.OpenHistory. It needs Version5.
 	CreateOpenHistory
+
+	// CreateWithControls says that a ControlChange ends the command. It needs CreateByBackend and Version6.
+	CreateWithControls
 )
 
 // CreateExtras reads the end of a create command, which may be empty.
 func (d *Decoder) CreateExtras() (x CreateExtras) {
 	if len(d.Rest) > 0 {
-		x = CreateExtras{d.U8(), d.LongText(), d.Text()}
+		x = CreateExtras{Flags: d.U8(), Metadata: d.LongText(), ExternalID: d.Text()}
+		if x.Flags&CreateWithControls != 0 && x.Flags&CreateByBackend != 0 {
+			x.Flags, x.controls = x.Flags&^CreateWithControls, string(d.fields(validControlChange))
+		}
 		d.Bad = d.Bad || x == CreateExtras{} || x.Flags > CreateDormant && x.Flags&^CreateByBackend != CreateOpenHistory
 	}
 	return x
@@ -46,16 +53,29 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 		x != (CreateExtras{}) && !current || direct && x.ExternalID != "" || !direct && x.Flags == CreateDormant {
 		return refuse(parley.BadRequest)
 	}
+	controls, valid := ControlChange(x.controls).applyTo(parley.Controls{}, kind)
+	owned := actor.IsZero() && enabled(tx, Version6) // by the backend
+	if !valid || x.controls != "" && !enabled(tx, Version6) || owned && (direct || x.Flags&CreateByBackend == 0) {
+		return refuse(parley.BadRequest)
+	}
 	if at := tx.Conversation(id); at != nil {
 		switch {
 		case !direct:
 			return refuse(parley.AlreadyExists)
 		case current:
-			return m.restart(tx, c, at, actor, x)
+			dormant := Conversation(at.Row()).Dormant()
+			r := m.restart(tx, c, at, actor, x)
+			if row := Conversation(at.Row()); dormant && !row.Dormant() && x.controls != "" {
+				replace(tx, at, row.withControls(controls))
+			}
+			return r
 		}
 		return engine.Result{Repeat: true, Version: Conversation(at.Row()).Version()}
 	}
-	if len(users)+1 > int(m.obeyed(tx).GroupMax) {
+	if !owned {
+		users = append(users, actor)
+	}
+	if len(users) > int(m.obeyed(tx).GroupMax) {
 		return refuse(parley.GroupFull)
 	}
 	var seq parley.Seq
@@ -68,9 +88,14 @@ func (m *Machine) create(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if kind == parley.Channel || open {
 		row.setPolicy(parley.OpenHistory)
 	}
-	fresh, _, _ := newcomers(row, append(users, actor))
+	if x.controls != "" {
+		row = row.withControls(controls)
+	}
+	fresh, _, _ := newcomers(row, users)
 	row = row.joined(fresh, seq)
-	if !direct {
+	if owned {
+		row = row.withField(fieldBackendOwned, present)
+	} else if !direct {
 		row.Member(actor).setRole(parley.RoleOwner)
 	}
 	switch {

@@ -28,9 +28,9 @@ const deletionSize = 5 + 5
 // groupAt is the offset of the texts that follow the Deletion, if there is one.
 func (c Conversation) groupAt() int {
 	if c[atRowFlags]&flagDeletion != 0 {
-		return conversationSize + deletionSize
+		return c.deletionAt() + deletionSize
 	}
-	return conversationSize
+	return c.deletionAt()
 }
 
 // Deletion returns the conversation's last deletion.
@@ -38,7 +38,7 @@ func (c Conversation) Deletion() Deletion {
 	if c[atRowFlags]&flagDeletion == 0 {
 		return Deletion{}
 	}
-	return Deletion{parley.Seq(u40(c[conversationSize:])), parley.Seq(u40(c[conversationSize+5:]))}
+	return Deletion{parley.Seq(u40(c[c.deletionAt():])), parley.Seq(u40(c[c.deletionAt()+5:]))}
 }
 
 // Floor returns the last message that was deleted with the conversation, or 0.
@@ -119,6 +119,7 @@ func (c Conversation) emptied(last parley.Seq, now int64) Conversation {
 	}
 	out := append(make(Conversation, 0, len(c)+deletionSize), c[:conversationSize]...)
 	out = append40(append40(out, uint64(last)), entries)
+	out[atKind] &^= extendedBit
 	out[atRowFlags] = out[atRowFlags]&flagClosed | flagDeletion
 	clear(out[atDeletions:atRowFlags])
 	clear(out[atInvites:conversationSize])
@@ -141,6 +142,7 @@ func (c Conversation) emptied(last parley.Seq, now int64) Conversation {
 		out.membersChanged()
 	}
 	binary.LittleEndian.PutUint16(out[atTexts:], uint16(len(out)-conversationSize))
+	out = out.withField(fieldNotices, c.fields().get(fieldNotices)) // for late retries, as with the streams of the places
 	return out.withPairOf(c, last).withTimers(Timers{Terms: []Term{{SeqRange: parley.SeqRange{From: last + 1}}}})
 }
 

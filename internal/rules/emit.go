@@ -59,7 +59,7 @@ func (m *Machine) applyAndEmit(tx *engine.Tx, c *engine.Command) engine.Result {
 	if ok {
 		_, row := conversationIn(tx, c, id)
 		a.wasOpen = row != nil && !row.Dormant()
-		if a.wasOpen && (c.Kind == KindAdd || c.Kind == KindRemove || c.Kind == KindRole) && enabled(tx, Version5) {
+		if a.wasOpen && !row.BackendOwned() && (c.Kind == KindAdd || c.Kind == KindRemove || c.Kind == KindRole) && enabled(tx, Version5) {
 			owner, mayHandOver = row.soleOwner()
 		}
 	}
@@ -110,6 +110,8 @@ func (a *accepted) blocked(x *Change) bool {
 	peer := a.row.Place(0)
 	if peer.User() == x.Actor {
 		peer = a.row.Place(1)
+	} else if a.row.extended() && a.row.Place(1).User() != x.Actor { // the author of a notice has no peer
+		return false
 	}
 	for i := peer.intervals() - 1; i >= 0 && !peer.Flag(FlagBlocks); i-- {
 		if r := peer.interval(i); r.From <= x.Seq && (r.To == 0 || x.Seq <= r.To) { // 0: it has not ended
@@ -129,12 +131,13 @@ func (a *accepted) openDirect(x *Change) {
 
 func sent(x Change, a accepted) Change {
 	x.Type, x.Size, x.opens = MessageCreated, len(a.Body), !a.wasOpen
-	x.Quiet = a.Body[SendHeaderSize-1]&extrasBit != 0 && a.Body[SendHeaderSize]&extraQuiet != 0
+	f, what := peekExtras(a.Body)
+	x.Quiet, x.silent = what&extraQuiet != 0, f.has(extraSilent)
 	x.Blocked = a.blocked(&x)
 	if x.opens {
 		a.openDirect(&x)
 	}
-	if a.Body[SendHeaderSize-1]&extrasBit != 0 && a.Body[SendHeaderSize]&extraStreaming != 0 {
+	if what&extraStreaming != 0 {
 		return started(x)
 	}
 	return x
@@ -176,6 +179,9 @@ func banChanged(x Change, a accepted) Change {
 	if a.rest.U8() == 1 {
 		x.Type = MemberBanned
 	}
+	if len(a.rest.Rest) > 0 {
+		x.value = a.rest.U64()
+	}
 	return x
 }
 
@@ -187,7 +193,7 @@ func edited(x Change, a accepted) Change {
 	}
 	authored := Change{Actor: parley.UserID(a.Body[targetAuthorAt:]), Seq: x.Seq} // the actor may be the backend
 	x.value, x.Blocked = uint64(a.tx.Conversation(edits).Last()), a.blocked(&authored)
-	if x.Actor.IsZero() && a.Kind == KindEdit {
+	if x.Actor.IsZero() && (a.Kind == KindEdit || a.Kind == KindRevise) {
 		x.User = authored.Actor
 	}
 	return x

@@ -164,14 +164,14 @@ func (g GroupState) CheckSend(body []byte) parley.Code {
 	return g.checkCiphertext(parley.ConversationID(body), data)
 }
 
-// skipExtras returns the content of a valid send command, and whether it has metadata. Unlike
+// skipExtras returns the content of a valid send command, and whether it has metadata or a card. Unlike
 // ContentOf, it does not allocate.
 func skipExtras(body []byte) (content []byte, metadata bool) {
 	d := Decoder{Rest: body[SendHeaderSize:]}
 	if body[SendHeaderSize-1]&extrasBit == 0 {
 		return d.Rest, false
 	}
-	what := d.U8()
+	f, what := d.extrasStart()
 	if what&extraReply != 0 {
 		d.Varint()
 	}
@@ -183,7 +183,7 @@ func skipExtras(body []byte) (content []byte, metadata bool) {
 	if what&extraImported != 0 {
 		d.U64()
 	}
-	return d.Rest, what&extraMetadata != 0
+	return d.Rest, what&extraMetadata != 0 || f.has(extraCard)
 }
 
 // ScreenPlaintext answers a send to an encrypted conversation before it reaches the log, unless
@@ -219,7 +219,9 @@ func (m *Machine) encrypt(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		return refuse(parley.NotMember)
 	case by.Row.Closed():
 		return refuse(parley.UnknownUser)
-	case by.Row.Kind() == parley.Channel, by.Row.Kind() == parley.Group && !by.May(toGovern),
+	case !by.None() && by.Row.restriction(actor, parley.MaySetPolicy, tx.Time()) != parley.OK:
+		return refuse(by.Refusal(parley.MaySetPolicy, tx.Time()))
+	case by.Row.Kind() == parley.Channel, by.Row.Kind() == parley.Group && !by.May(parley.MaySetPolicy),
 		by.Row.Dormant(), by.Row.Full(), !by.None() && by.Flag(FlagBlocks):
 		return refuse(parley.NotAllowed)
 	case !by.None() && m.obeyed(tx).RefuseBlocked && by.IsBlocked():
@@ -263,7 +265,7 @@ func lockedEmoji(data []byte) string {
 // checkAmendment returns OK if the conversation accepts a new edit or reaction of this kind of
 // command, with these bytes.
 func (c Conversation) checkAmendment(kind uint8, t *Target, data []byte) parley.Code {
-	switch plaintext := kind == KindEdit || kind == KindReact; {
+	switch plaintext := kind == KindEdit || kind == KindRevise || kind == KindReact; {
 	case !c.Encrypted() && plaintext:
 		return parley.OK
 	case !c.Encrypted():

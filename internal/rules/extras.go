@@ -9,6 +9,7 @@ import "github.com/parleychat/parley"
 //	media: count (1) and ids  imported (8)  metadata (long text)
 //
 // Each is there if its bit of what is set; what is forwarded or quiet has its bit alone.
+// A what of 0 introduces fields. Another what follows them, which may be 0.
 const extrasBit = 0x80
 
 const (
@@ -23,9 +24,60 @@ const (
 )
 
 // ExtrasMax is the most bytes that they take.
-const ExtrasMax = 1 + 10 + 1 + 16*parley.MentionsMax + 1 + 16*parley.MediaMax + 8 + 2 + parley.MetadataMax
+const ExtrasMax = 1 + 10 + 1 + 16*parley.MentionsMax + 1 + 16*parley.MediaMax + 8 + 2 + parley.MetadataMax +
+	1 + 2 + 3*fieldHeaderSize + parley.CardMax
+
+// The fields of a send.
+const (
+	extraSilent   uint8 = 1 // no value
+	extraEveryone uint8 = 2 // no value
+	extraCard     uint8 = 3
+)
+
+func hasFields(x *parley.Extras) bool { return x.Silent || x.MentionsEveryone || x.Card != "" }
+
+func fieldsOf(x *parley.Extras) (f fields) {
+	if x.Silent {
+		f = f.with(extraSilent, present)
+	}
+	if x.MentionsEveryone {
+		f = f.with(extraEveryone, present)
+	}
+	if x.Card != "" {
+		f = f.with(extraCard, []byte(x.Card))
+	}
+	return f
+}
+
+func validExtra(tag uint8, value []byte) bool {
+	if tag == extraCard {
+		return len(value) > 0 && len(value) <= parley.CardMax
+	}
+	return tag < extraCard && len(value) == 0
+}
+
+// extrasStart reads the fields and the flags with which extras begin.
+func (d *Decoder) extrasStart() (f fields, what uint8) {
+	what = d.U8()
+	if what == 0 {
+		f, what = d.fields(validExtra), d.U8()
+	}
+	return f, what
+}
+
+// peekExtras is extrasStart for the body of any send command.
+func peekExtras(body []byte) (f fields, what uint8) {
+	if body[SendHeaderSize-1]&extrasBit == 0 {
+		return nil, 0
+	}
+	d := Decoder{Rest: body[SendHeaderSize:]}
+	return d.extrasStart()
+}
 
 func appendExtras(b []byte, x *parley.Extras) []byte {
+	if hasFields(x) {
+		b = fieldsOf(x).appendTo(append(b, 0))
+	}
 	at := len(b)
 	b = append(b, 0)
 	if x.ReplyTo != 0 {
@@ -68,11 +120,8 @@ func appendExtras(b []byte, x *parley.Extras) []byte {
 
 // extras reads them, and leaves the body.
 func (d *Decoder) extras() (x parley.Extras) {
-	what := d.U8()
-	if what == 0 {
-		d.Bad = true
-		return x
-	}
+	f, what := d.extrasStart()
+	x.Silent, x.MentionsEveryone, x.Card = f.has(extraSilent), f.has(extraEveryone), string(f.get(extraCard))
 	if what&extraReply != 0 {
 		x.ReplyTo = parley.Seq(d.Varint())
 		d.Bad = d.Bad || x.ReplyTo == 0

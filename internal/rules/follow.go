@@ -116,7 +116,7 @@ func (m *Machine) follow(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if !d.Whole() || !id.IsChannel() {
 		return refuse(parley.BadRequest)
 	}
-	at, by, code := authorized(tx, c, id, actor, ToAdd)
+	at, by, code := authorized(tx, c, id, actor, parley.MayAddMembers)
 	if code != parley.OK {
 		return refuse(code)
 	}
@@ -136,8 +136,10 @@ func (m *Machine) joinChannel(tx *engine.Tx, c *engine.Command, at *engine.Conve
 	switch {
 	case f.Follows():
 		return engine.Result{Repeat: true, Version: row.Version() + f.Version}
-	case n < 0, row.Present() == 0 && enabled(tx, Version2): // it has no owner
+	case n < 0, row.Present() == 0 && !row.BackendOwned() && enabled(tx, Version2): // it has no owner
 		return refuse(parley.BadInvite)
+	case row.controlFlag(controlFrozenByBackend):
+		return refuse(parley.Frozen)
 	case row.Full() || anyBanned(tx, at.ID(), who):
 		return refuse(parley.NotAllowed)
 	}
@@ -191,15 +193,19 @@ func (m *Machine) unfollow(
 	}
 	f := followingOf(tx, id, who)
 	if actor != who {
-		switch _, by, ok := actorIn(tx, c, id, actor); {
-		case !ok:
+		_, by, ok := actorIn(tx, c, id, actor)
+		if !ok {
 			return refuse(parley.NotMember), true
-		case !by.May(toRemove):
-			return refuse(parley.NotAllowed), true
+		}
+		if code := by.Refusal(parley.MayRemoveMembers, tx.Time()); code != parley.OK {
+			return refuse(code), true
 		}
 	}
 	if !f.Follows() {
 		return refuse(parley.NotMember), true
+	}
+	if actor == who && row.least(parley.MayLeave) > parley.RoleMember {
+		return refuse(parley.NotAllowed), true
 	}
 	row = tx.Alter(at)
 	row.setFollowers(row.Followers() - 1)
@@ -224,7 +230,7 @@ func (m *Machine) staff(
 		return refuse(parley.NotMember)
 	case target.None() && role == parley.RoleMember, !target.None() && target.Role() == role:
 		return engine.Result{Repeat: true, Version: row.Version()}
-	case role == parley.RoleMember && row.Present() == 1:
+	case role == parley.RoleMember && row.Present() == 1 && !row.BackendOwned():
 		return refuse(parley.NotAllowed)
 	}
 	if target.None() {
@@ -329,6 +335,13 @@ func (m *Machine) reactInChannel(tx *engine.Tx, c *engine.Command, t *Target, em
 		return refuse(parley.BadRequest)
 	case row.Full():
 		return refuse(parley.NotAllowed)
+	}
+	role := parley.RoleMember
+	if !staff.None() {
+		role = staff.Role()
+	}
+	if code := row.refusal(t.Actor, role, parley.MayReact, tx.Time()); code != parley.OK {
+		return refuse(code)
 	}
 	x := changeOf(tx, t.Conversation, t.Seq)
 	i, was := slices.BinarySearchFunc(f.Reacted, t.Seq, func(r Reacted, s parley.Seq) int { return int(r.Seq) - int(s) })

@@ -125,7 +125,7 @@ func (m *Machine) rename(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if !d.Whole() {
 		return refuse(parley.BadRequest)
 	}
-	return m.inform(tx, c, id, actor, func(i *Info) { i.Title = title })
+	return m.inform(tx, c, id, actor, parley.MayDescribe, func(i *Info) { i.Title = title })
 }
 
 // describe gives a group or channel another description, or another picture.
@@ -134,7 +134,11 @@ func (m *Machine) describe(tx *engine.Tx, c *engine.Command, d Decoder) engine.R
 	if !d.Whole() || what != DescribeText && what != DescribePicture && (what != DescribeMetadata || !enabled(tx, Version2)) {
 		return refuse(parley.BadRequest)
 	}
-	return m.inform(tx, c, id, actor, func(i *Info) {
+	needs := parley.MayDescribe
+	if what == DescribeMetadata {
+		needs = parley.MaySetMetadata
+	}
+	return m.inform(tx, c, id, actor, needs, func(i *Info) {
 		switch what {
 		case DescribeText:
 			i.Description = text
@@ -150,9 +154,9 @@ func (m *Machine) describe(tx *engine.Tx, c *engine.Command, d Decoder) engine.R
 
 // inform changes what a group or channel says of itself.
 func (m *Machine) inform(
-	tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID, change func(i *Info),
+	tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID, needs parley.Permission, change func(i *Info),
 ) engine.Result {
-	at, by, code := authorized(tx, c, id, actor, toInform)
+	at, by, code := authorized(tx, c, id, actor, needs)
 	if code != parley.OK {
 		return refuse(code)
 	}
@@ -178,7 +182,7 @@ func (m *Machine) govern(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if !d.Whole() || policy&^parley.Policies != 0 {
 		return refuse(parley.BadRequest)
 	}
-	at, by, code := authorized(tx, c, id, actor, toGovern)
+	at, by, code := authorized(tx, c, id, actor, parley.MaySetPolicy)
 	switch {
 	case code != parley.OK:
 		return refuse(code)

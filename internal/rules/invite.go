@@ -80,7 +80,7 @@ func (m *Machine) letIn(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resu
 	if !d.Whole() || expires < 0 || expires != 0 && expires <= tx.Time() || code == [16]byte{} {
 		return refuse(parley.BadRequest)
 	}
-	at, by, refused := authorized(tx, c, id, actor, ToInvite)
+	at, by, refused := authorized(tx, c, id, actor, parley.MayInvite)
 	if refused != parley.OK {
 		return refuse(refused)
 	}
@@ -95,14 +95,17 @@ func (m *Machine) letIn(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resu
 	return engine.Result{Version: replace(tx, at, row).Version()}
 }
 
+// SeesInvites reports whether an actor may list and revoke invitations.
+func (m Member) SeesInvites() bool { return m.May(parley.MayInvite) || m.rank() >= parley.RoleAdmin }
+
 // shut takes a code back.
 func (m *Machine) shut(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, code := d.Conversation(), d.User(), d.digest()
 	if !d.Whole() {
 		return refuse(parley.BadRequest)
 	}
-	at, by, refused := authorized(tx, c, id, actor, ToInvite)
-	if refused != parley.OK {
+	at, by, refused := authorized(tx, c, id, actor, parley.MayInvite)
+	if at == nil || !by.SeesInvites() { // no control keeps a code in use
 		return refuse(refused)
 	}
 	n := by.Row.FindInvite(code, tx.Time())
@@ -128,8 +131,10 @@ func (m *Machine) join(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 		return engine.Result{Repeat: true, Version: row.Version()}
 	case row.Kind() == parley.Channel:
 		return m.joinChannel(tx, c, at, user, n)
-	case n < 0, row.Present() == 0 && enabled(tx, Version2): // it would have no owner
+	case n < 0, row.Present() == 0 && !row.BackendOwned() && enabled(tx, Version2): // it would have no owner
 		return refuse(parley.BadInvite)
+	case row.controlFlag(controlFrozenByBackend):
+		return refuse(parley.Frozen)
 	case row.Full() || anyBanned(tx, id, user):
 		return refuse(parley.NotAllowed)
 	}

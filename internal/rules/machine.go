@@ -183,6 +183,9 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 	if len(c.Body) < SendHeaderSize {
 		return refuse(parley.BadRequest)
 	}
+	if IsNotice(c.Body) && enabled(tx, Version6) {
+		return m.notice(tx, c)
+	}
 	id := parley.ConversationID(c.Body[:16])
 	from, stream, number, kind := SendOf(c.Body)
 	at, sender := conversationOf(tx, c, id, from)
@@ -197,6 +200,9 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 		(extras.Quiet || extras.Metadata != "") && !enabled(tx, Version2) {
 		return refuse(parley.BadRequest)
 	}
+	if (extras.Notice || hasFields(&extras)) && !enabled(tx, Version6) {
+		return refuse(parley.BadRequest)
+	}
 	if extras.Streaming && (!enabled(tx, Version5) || !IsPlaceholder(kind, &extras, content)) {
 		return refuse(parley.BadRequest)
 	}
@@ -206,14 +212,19 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 		r.Version = sender.Row.Version()
 		return r
 	}
-	obeyed := m.obeyed(tx)
+	obeyed, refusal := m.obeyed(tx), parley.OK
+	if sender.Role() != 0 {
+		refusal = sender.SendRefusal(kind, &extras, tx.Time())
+	}
 	switch {
-	case len(content) > int(obeyed.BodyMax):
+	case len(content)+len(extras.Card) > int(obeyed.BodyMax):
 		return refuse(parley.TooLarge)
 	case sender.Row.Closed():
 		return refuse(parley.UnknownUser)
-	case sender.Row.Full() || sender.Role() != 0 && !sender.Sends():
+	case sender.Row.Full():
 		return refuse(parley.NotAllowed)
+	case refusal != parley.OK:
+		return refuse(refusal)
 	case obeyed.RefuseBlocked && sender.IsBlocked():
 		return refuse(parley.Blocked)
 	case sender.Row.Encrypted():
@@ -252,8 +263,8 @@ func (m *Machine) send(tx *engine.Tx, c *engine.Command, _ Decoder) engine.Resul
 	if extras.Quiet {
 		readQuietly(tx, at, from, seq)
 	}
-	if len(extras.Mentions) > 0 {
-		row = mention(tx, at, from, seq, extras.Mentions)
+	if len(extras.Mentions) > 0 || extras.MentionsEveryone {
+		row = noteMentions(tx, at, from, seq, &extras)
 	}
 	row = schedule(tx, at, row, obeyed.Retention)
 	m.changed(tx, id, row)

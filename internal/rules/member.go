@@ -31,7 +31,7 @@ func (m *Machine) add(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result
 	if !d.Whole() || len(users) == 0 || dated && !enabled(tx, Version5) {
 		return refuse(parley.BadRequest)
 	}
-	at, by, code := authorized(tx, c, id, actor, ToAdd)
+	at, by, code := authorized(tx, c, id, actor, parley.MayAddMembers)
 	if code != parley.OK {
 		return refuse(code)
 	}
@@ -120,7 +120,14 @@ func (m *Machine) remove(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	if gone.None() {
 		return refuse(parley.NotMember)
 	}
-	if actor != who && (!by.May(toRemove) || gone.Role() >= by.rank()) || by.Row.needs(who) && enabled(tx, Version2) {
+	needs := parley.MayRemoveMembers
+	if actor == who {
+		needs = parley.MayLeave
+	}
+	if code := by.Refusal(needs, tx.Time()); code != parley.OK {
+		return refuse(code)
+	}
+	if actor != who && gone.Role() >= by.rank() || by.Row.needs(who) && enabled(tx, Version2) {
 		return refuse(parley.NotAllowed)
 	}
 	seq := tx.Link(at, by.Row.Ordinal())
@@ -154,7 +161,7 @@ func (c Conversation) handOver() {
 			heir = m
 		}
 	}
-	if !heir.None() {
+	if !heir.None() && !c.BackendOwned() {
 		heir.setRole(parley.RoleOwner)
 	}
 }
@@ -174,10 +181,12 @@ func (m *Machine) role(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 		return refuse(parley.NotAllowed)
 	}
 	target := by.Row.Member(who)
-	switch {
+	switch code := by.Refusal(parley.MaySetRoles, tx.Time()); {
 	case target.None() && !id.IsChannel():
 		return refuse(parley.NotMember)
-	case !by.May(toPromote), role != parley.RoleOwner && !target.None() && target.onlyOwner() && enabled(tx, Version2):
+	case code != parley.OK:
+		return refuse(code)
+	case role != parley.RoleOwner && !target.None() && target.onlyOwner() && enabled(tx, Version2):
 		return refuse(parley.NotAllowed)
 	case id.IsChannel():
 		return m.staff(tx, c, at, by.Row, who, role, dated)

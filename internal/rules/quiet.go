@@ -7,8 +7,7 @@ import (
 
 // ImportedAuthor finds the author of an imported message who has left the conversation.
 func ImportedAuthor(row Conversation, body []byte) Member {
-	if body[SendHeaderSize-1]&extrasBit == 0 || len(body) == SendHeaderSize ||
-		body[SendHeaderSize]&extraImported == 0 || row.Kind() == parley.Direct {
+	if _, what := peekExtras(body); what&extraImported == 0 || row.Kind() == parley.Direct {
 		return Member{}
 	}
 	m, _, ok := row.Find(parley.UserID(body[16:]))

@@ -28,7 +28,7 @@ import (
 //	| members | present | flags | texts | invites | followers |
 //	+---------+---------+-------+-------+---------+-----------+
 //
-// Behind that stand the texts, so many bytes: the Deletion, the GroupState and the timers, if there are some,
+// Behind that stand the texts, so many bytes: the fields, the Deletion, the GroupState and the timers, if there are some,
 // then title, description and picture, each a length (2) and bytes; of those a direct
 // conversation has none. Then the invites, 44
 // bytes each (see invite), the members' places, 72 bytes each, and the parts of them
@@ -164,7 +164,9 @@ func (c Conversation) Tenant() parley.TenantID {
 }
 
 // Kind says whether it is a direct conversation, a group or a channel.
-func (c Conversation) Kind() parley.ConversationKind { return parley.ConversationKind(c[atKind]) }
+func (c Conversation) Kind() parley.ConversationKind {
+	return parley.ConversationKind(c[atKind] &^ extendedBit)
+}
 
 // Policy returns the policies of a group or channel.
 func (c Conversation) Policy() parley.Policy { return parley.Policy(c[atPolicy]) }
@@ -442,7 +444,7 @@ const PlacesMax = 10_000
 const growMax = 1 << 20
 
 const _ = uint(engine.RowMax - growMax - PlacesMax*(engine.StreamsMax*engine.StreamSize+4) -
-	groupStateSize - timersMaxLen - infoMax - InvitesMax*inviteSize)
+	rowFieldsMax - groupStateSize - timersMaxLen - infoMax - InvitesMax*inviteSize)
 
 // mayGrow reports whether there is room for newcomers, so many of whom need a place.
 func (c Conversation) mayGrow(newcomers, places int) bool {
@@ -683,7 +685,7 @@ func CheckConversation(c Conversation) error {
 		c[atRowFlags]&^(flagAsks|flagAnswered|flagTimed|flagDormant|flagClosed|flagEncrypted|flagDeletion) != 0,
 		(c.Dormant() || c.Closed()) && c.Kind() != parley.Direct, c.Kind() == parley.Direct && c.Members() != 2:
 		return fmt.Errorf("%w: invalid conversation row (kind %d, policy %x, flags %x)", engine.ErrCorrupt, c[atKind], c[atPolicy], c[atRowFlags])
-	case c.Members() > PlacesMax || c.Invites() > InvitesMax || len(c) < c.parts() ||
+	case c.Members() > PlacesMax || c.Invites() > InvitesMax || len(c) < c.parts() || !c.hasFields() ||
 		c.groupAt() > conversationSize+c.texts() || !c.hasGroupState() || !c.hasTimers() || !c.hasInfo():
 		return fmt.Errorf("%w: invalid conversation row (%d bytes, %d members)", engine.ErrCorrupt, len(c), c.Members())
 	}

@@ -89,7 +89,7 @@ func isOpen(tx *engine.Tx, c *engine.Command, t *Target) bool {
 
 // IsPlaceholder reports whether a send with the streaming flag has nothing that contradicts it.
 func IsPlaceholder(kind parley.Kind, x *parley.Extras, body []byte) bool {
-	return kind == parley.KindText && len(body) == 0 && x.Imported.IsZero()
+	return kind == parley.KindText && len(body) == 0 && x.Imported.IsZero() && x.Card == "" && !x.Silent
 }
 
 // openReply records the placeholder that is about to be stored, or refuses it.
@@ -128,7 +128,7 @@ func (r *OpenReply) Target(actor parley.UserID) Target {
 }
 
 // MayStream returns the refusal for a member who continues or finishes a reply.
-func (m Member) MayStream(r *OpenReply, s *Settings) parley.Code {
+func (m Member) MayStream(r *OpenReply, s *Settings, now int64) parley.Code {
 	switch {
 	case m.None() || m.Role() == 0:
 		return parley.NotMember
@@ -137,7 +137,7 @@ func (m Member) MayStream(r *OpenReply, s *Settings) parley.Code {
 	case s.RefuseBlocked && m.IsBlocked():
 		return parley.Blocked
 	}
-	return parley.OK
+	return m.Refusal(parley.MaySend, now)
 }
 
 // finish gives an open reply its text. No edit window or size of the row can keep it open.
@@ -151,7 +151,7 @@ func (m *Machine) finish(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 		return refuse(parley.TooLate)
 	}
 	at, by := conversationOf(tx, c, t.Conversation, t.Actor)
-	if code := by.MayStream(&r, m.obeyed(tx)); code != parley.OK && !t.Actor.IsZero() {
+	if code := by.MayStream(&r, m.obeyed(tx), tx.Time()); code != parley.OK && !t.Actor.IsZero() {
 		return refuse(code)
 	}
 	seqs := parley.SeqRange{From: t.Seq, To: t.Seq}

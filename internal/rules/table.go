@@ -85,6 +85,12 @@ const (
 	KindPurgeMessages      uint8 = 83 // erases messages of a deleted conversation
 	KindPurgeFollower      uint8 = 84 // removes a follower of a deleted channel
 	KindEndPurge           uint8 = 85 // erases the group log of a deleted conversation, and ends its purge
+
+	KindFreeze  uint8 = 87 // makes a conversation read-only, or lifts that
+	KindControl uint8 = 88 // changes permissions, their lock and slow mode
+	KindSilence uint8 = 89 // stops a member from writing for a time
+	KindRemind  uint8 = 90 // records that a member has left a message unread
+	KindRevise  uint8 = 91 // an edit with a card
 )
 
 // systemHeaderSize is what remains of an erased system message with a text: its conversation and its actor.
@@ -196,6 +202,12 @@ func init() {
 		},
 		KindPurgeFollower: {name: "purge-follower", since: Version5, load: loadRow | loadOwnFollower, apply: (*Machine).purgeFollower},
 		KindEndPurge:      {name: "end-purge", since: Version5, load: loadRow | loadRoster | loadGroupLog, apply: (*Machine).endPurge},
+
+		KindFreeze:  {name: "freeze", since: Version6, load: loadRow, apply: (*Machine).freeze, event: freezeChanged, system: showFreeze},
+		KindControl: {name: "control", since: Version6, load: loadRow, apply: (*Machine).control, event: controlsChanged},
+		KindSilence: {name: "silence", since: Version6, load: loadRow | loadFollower, apply: (*Machine).silence, event: silenceChanged},
+		KindRemind:  {name: "remind", since: Version6, load: loadRow | loadTarget, apply: (*Machine).remind, event: reminded},
+		KindRevise:  {name: "revise", since: Version6, load: loadRow | loadTarget, apply: (*Machine).edit, event: edited, stays: TargetSize},
 	}
 }
 

@@ -135,6 +135,7 @@ type Amendment struct {
 	Kind   parley.Kind
 	Edited bool          // with this: Body is the new one
 	Body   []byte        // else not set
+	Card   string        // that the message has with Body
 	By     parley.UserID // zero where the operator deleted it
 	Emoji  string        // what By answers with now, empty for nothing; else not set
 }
@@ -146,7 +147,8 @@ func (m *Machine) tellAmended(tx *engine.Tx, t *Target, x *change, c *engine.Com
 	}
 	a := &Amendment{Seq: t.Seq, Amended: x.Amended(parley.UserID{}), Kind: t.Kind, By: t.Actor, Emoji: emojiOf(c)}
 	if IsEdit(c.Kind) {
-		a.Edited, a.Body = true, c.Body[TargetSize:]
+		r, _ := RevisionOf(c)
+		a.Edited, a.Body, a.Card = true, r.Body, r.Card
 	}
 	m.tell(tx, Told{Conversation: t.Conversation, Version: row.Version(), command: c, Amendment: a, blockers: a.Deleted}, row)
 }
@@ -154,7 +156,7 @@ func (m *Machine) tellAmended(tx *engine.Tx, t *Target, x *change, c *engine.Com
 // Amended is what a reader sees of it.
 func (a *AmendedMessage) Amended(reader parley.UserID) parley.Amended {
 	out := parley.Amended{Version: a.Version, Deleted: a.Flags&FlagDeleted != 0, Reactions: slices.Clone(a.Counts)}
-	if a.edits() > 0 {
+	if a.edits() > 0 && a.at != 0 {
 		out.EditedAt = TimeOf(a.at)
 	}
 	for _, r := range a.Reactions {

@@ -211,7 +211,7 @@ func (m *Machine) setTimer(tx *engine.Tx, c *engine.Command, d Decoder) engine.R
 	if !d.Whole() || seconds != 0 && (seconds < uint32(TimerMin/time.Second) || seconds > uint32(TimerMax/time.Second)) {
 		return refuse(parley.BadRequest)
 	}
-	at, by, code := authorized(tx, c, id, actor, toTime)
+	at, by, code := authorized(tx, c, id, actor, parley.MaySetTimer)
 	switch {
 	case code != parley.OK:
 		return refuse(code)

@@ -46,6 +46,8 @@ export const EVENT_JOINED = 9;
 export const EVENT_TIMER = 10;
 export const EVENT_ENCRYPTED = 11;
 export const EVENT_ENCRYPTION_RESET = 12;
+export const EVENT_FROZEN = 13;
+export const EVENT_UNFROZEN = 14;
 
 export type ConversationKind = number;
 export const CONVERSATION_UNSPECIFIED = 0;
@@ -64,6 +66,30 @@ export const CONTENT_MESSAGE = 0;
 export const CONTENT_EDIT = 1;
 export const CONTENT_REACTION = 2;
 export const CONTENT_NOTE = 3;
+
+/** Permission is something that a member may be allowed to do. */
+export type Permission = number;
+export const PERMISSION_READ = 0;
+export const PERMISSION_SEND = 1;
+export const PERMISSION_ATTACH = 2;
+export const PERMISSION_REACT = 3;
+export const PERMISSION_EDIT = 4;
+export const PERMISSION_DELETE = 5;
+export const PERMISSION_MENTION_EVERYONE = 6;
+export const PERMISSION_ADD_MEMBERS = 7;
+export const PERMISSION_INVITE = 8;
+export const PERMISSION_DESCRIBE = 9;
+export const PERMISSION_SET_METADATA = 10;
+export const PERMISSION_SET_TIMER = 11;
+export const PERMISSION_LEAVE = 12;
+export const PERMISSION_DELETE_ANY = 13;
+export const PERMISSION_REMOVE_MEMBERS = 14;
+export const PERMISSION_SET_ROLES = 15;
+export const PERMISSION_SET_POLICY = 16;
+export const PERMISSION_FREEZE = 17;
+export const PERMISSION_SILENCE = 18;
+export const PERMISSION_SET_SLOW_MODE = 19;
+export const PERMISSION_SET_PERMISSIONS = 20;
 
 export type WithheldReason = number;
 export const REASON_UNSPECIFIED = 0;
@@ -137,6 +163,8 @@ export interface Request {
   getText?: GetText | undefined;
   sendDirectNote?: SendDirectNote | undefined;
   directNotes?: GetDirectNotes | undefined;
+  control?: Control | undefined;
+  silence?: Silence | undefined;
 }
 
 /**
@@ -166,6 +194,10 @@ export interface Send {
   metadata: string;
   /** a placeholder of KIND_TEXT without text; see AppendText */
   streaming: boolean;
+  /** a JSON object with a type, up to 12 KiB; see docs/features/messages.md */
+  card: string;
+  /** in a group: counts as a mention of each member */
+  mentionsEveryone: boolean;
 }
 
 /** Edit gives one of the user's own messages another body. The reply is Done. */
@@ -176,6 +208,8 @@ export interface Edit {
   text: string;
   /** of every other kind */
   data: Uint8Array;
+  /** replaces the card; empty removes it, and absent keeps it */
+  card?: string | undefined;
 }
 
 /**
@@ -721,6 +755,13 @@ export interface Message {
   metadata: string;
   /** a streamed reply that is not finished; its text comes in TextPart */
   streaming: boolean;
+  /** a JSON object with a type, if any; not in previews */
+  card: string;
+  /** from the application's backend; its author need not be a member */
+  notice: boolean;
+  /** it causes no notification */
+  silent: boolean;
+  mentionsEveryone: boolean;
   /** version with the newest change, 0 for none */
   amended: number;
   editedAt: number;
@@ -750,7 +791,7 @@ export interface Amendment {
   version: number;
   deleted: boolean;
   editedAt: number;
-  /** where it was edited: the newest; in pushes only with the edit itself. Without edited_at, it ends a streamed reply */
+  /** where it was edited: the newest; in pushes only with the edit itself. Without edited_at, it ends a streamed reply or replaces a card */
   body?: Body | undefined;
   reactions: Reaction[];
   /** in pushes: who changed it */
@@ -764,6 +805,8 @@ export interface Body {
   data: Uint8Array;
   /** in Edits */
   at: number;
+  /** in an Amendment: the card that the message has now; empty for none */
+  card: string;
 }
 
 /**
@@ -966,6 +1009,16 @@ export interface State {
   groupEntries: number;
   /** with left: the backend has deleted the conversation, so drop its messages */
   deleted: boolean;
+  /** the backend created it for itself, and no member needs to own it */
+  backendOwned: boolean;
+  /** absent if none is set */
+  controls?: Controls | undefined;
+  /** what the user may do now: bit n is Permission n; 0 from a server that does not say */
+  may: number;
+  /** when the user's silence ends; 0 without one */
+  silencedUntil: number;
+  /** replaces may at that time */
+  mayAfterSilence: number;
 }
 
 /** Member is what members see of each other. */
@@ -977,6 +1030,10 @@ export interface Member {
   /** of his profile */
   name: string;
   picture: string;
+  /** a service account: not a person, and its watermarks do not count for a group's ticks */
+  service: boolean;
+  /** shown to admins and to the member */
+  silencedUntil: number;
 }
 
 export interface Members {
@@ -1031,6 +1088,8 @@ export interface Profile {
   hideReads: boolean;
   /** in one's own: the JSON object that the application's backend has set */
   metadata: string;
+  /** a service account */
+  service: boolean;
 }
 
 export interface Profiles {
@@ -1079,6 +1138,8 @@ export interface Welcome {
   cannotEncrypt: boolean;
   /** only the application's backend sets display names */
   cannotSetName: boolean;
+  /** what the enabled rules version offers: "cards" and "controls" */
+  features: string[];
 }
 
 /**
@@ -1481,6 +1542,9 @@ export interface Content {
   /** seconds after which devices delete the message; 0 for never */
   timer: number;
   note?: Note | undefined;
+  /** of a message or an edit; an edit without one removes it */
+  card: string;
+  mentionsEveryone: boolean;
 }
 
 /** FileKey decrypts an attachment: AES-256-GCM with a zero nonce and a key that is used once. */
@@ -1610,17 +1674,56 @@ export interface ArchiveAmendment {
   content?: Content | undefined;
 }
 
+/** Control changes a conversation's controls. Absent fields stay as they are. The reply is Done. */
+export interface Control {
+  conversation: Uint8Array;
+  frozen?: boolean | undefined;
+  /** seconds between two messages of a member, up to 3,600; 0 ends it */
+  slowMode?: number | undefined;
+  permissions: Override[];
+}
+
+/** Silence stops a member of a lower role from writing until a time. The reply is Done. */
+export interface Silence {
+  conversation: Uint8Array;
+  user: string;
+  /** 0 ends it */
+  until: number;
+}
+
+/** Controls restrict what the members of a conversation can do. */
+export interface Controls {
+  frozen: boolean;
+  /** only the backend can lift it */
+  frozenByBackend: boolean;
+  /** seconds */
+  slowMode: number;
+  permissions: Override[];
+  /** only the backend can change permissions and slow_mode */
+  locked: boolean;
+}
+
+/** Override sets the least role that has a permission. */
+export interface Override {
+  permission: Permission;
+  /** in a request, ROLE_NONE without nobody restores the default */
+  role: Role;
+  /** in place of a role */
+  nobody: boolean;
+}
+
 /** The values of each enum by number, as JSON names them. */
 export const enums: readonly string[] = [
   "KIND_UNSPECIFIED,KIND_TEXT,KIND_IMAGE,KIND_VIDEO,KIND_AUDIO,KIND_DOCUMENT,KIND_CIPHERTEXT,KIND_SYSTEM", // 0 Kind
   "ROLE_NONE,ROLE_MEMBER,ROLE_ADMIN,ROLE_OWNER", // 1 Role
   "PUSH_PROVIDER_NONE,PUSH_PROVIDER_WEB,PUSH_PROVIDER_APNS,PUSH_PROVIDER_APNS_SANDBOX,PUSH_PROVIDER_FCM,PUSH_PROVIDER_FCM_INSTALLATION", // 2 PushProvider
   "AUDIENCE_SHARED,AUDIENCE_EVERYBODY,AUDIENCE_NOBODY", // 3 Audience
-  "EVENT_UNSPECIFIED,EVENT_CREATED,EVENT_ADDED,EVENT_REMOVED,EVENT_LEFT,EVENT_ROLE,EVENT_RENAMED,EVENT_DESCRIBED,EVENT_POLICY,EVENT_JOINED,EVENT_TIMER,EVENT_ENCRYPTED,EVENT_ENCRYPTION_RESET", // 4 EventType
+  "EVENT_UNSPECIFIED,EVENT_CREATED,EVENT_ADDED,EVENT_REMOVED,EVENT_LEFT,EVENT_ROLE,EVENT_RENAMED,EVENT_DESCRIBED,EVENT_POLICY,EVENT_JOINED,EVENT_TIMER,EVENT_ENCRYPTED,EVENT_ENCRYPTION_RESET,EVENT_FROZEN,EVENT_UNFROZEN", // 4 EventType
   "CONVERSATION_UNSPECIFIED,CONVERSATION_DIRECT,CONVERSATION_GROUP,CONVERSATION_CHANNEL", // 5 ConversationKind
   "HANDSHAKE_UNSPECIFIED,HANDSHAKE_CREATE,HANDSHAKE_COMMIT,HANDSHAKE_JOIN", // 6 HandshakeType
   "CONTENT_MESSAGE,CONTENT_EDIT,CONTENT_REACTION,CONTENT_NOTE", // 7 ContentType
-  "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED", // 8 WithheldReason
+  "PERMISSION_READ,PERMISSION_SEND,PERMISSION_ATTACH,PERMISSION_REACT,PERMISSION_EDIT,PERMISSION_DELETE,PERMISSION_MENTION_EVERYONE,PERMISSION_ADD_MEMBERS,PERMISSION_INVITE,PERMISSION_DESCRIBE,PERMISSION_SET_METADATA,PERMISSION_SET_TIMER,PERMISSION_LEAVE,PERMISSION_DELETE_ANY,PERMISSION_REMOVE_MEMBERS,PERMISSION_SET_ROLES,PERMISSION_SET_POLICY,PERMISSION_FREEZE,PERMISSION_SILENCE,PERMISSION_SET_SLOW_MODE,PERMISSION_SET_PERMISSIONS", // 8 Permission
+  "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED", // 9 WithheldReason
 ];
 export const KIND = 0;
 export const ROLE = 1;
@@ -1630,13 +1733,14 @@ export const EVENTTYPE = 4;
 export const CONVERSATIONKIND = 5;
 export const HANDSHAKETYPE = 6;
 export const CONTENTTYPE = 7;
-export const WITHHELDREASON = 8;
+export const PERMISSION = 8;
+export const WITHHELDREASON = 9;
 
 /** The fields of each message; see codec.ts. */
 export const messages: readonly string[] = [
-  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112", // 0 Request
-  "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s,streaming b", // 1 Send
-  "conversation y,seq l,text s,data y", // 2 Edit
+  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112,control ?m131,silence ?m132", // 0 Request
+  "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s,streaming b,card s,mentionsEveryone b", // 1 Send
+  "conversation y,seq l,text s,data y,card ?s", // 2 Edit
   "conversation y,ranges *m4,forEveryone b", // 3 Delete
   "from l,to l", // 4 SeqRange
   "conversation y,seq l,emoji s,data y", // 5 React
@@ -1687,10 +1791,10 @@ export const messages: readonly string[] = [
   "code u,name s,message s,expected u,retryAfterMs u", // 50 Error
   "seq l,version l,at l", // 51 Sent
   "", // 52 Done
-  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,18 amended l,editedAt l,deleted b,reactions *m54", // 53 Message
+  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,card s,notice b,silent b,mentionsEveryone b,18 amended l,editedAt l,deleted b,reactions *m54", // 53 Message
   "emoji s,count u,mine b,users *s", // 54 Reaction
   "conversation y,seq l,version l,deleted b,editedAt l,body ?m56,reactions *m54,by s,emoji s", // 55 Amendment
-  "text s,data y,at l", // 56 Body
+  "text s,data y,at l,card s", // 56 Body
   "conversation y,version l,from l,to l,amendments *m55,hidden *m4", // 57 Amendments
   "conversation y,version l,ranges *m4", // 58 Expired
   "bodies *m56", // 59 Edits
@@ -1706,18 +1810,18 @@ export const messages: readonly string[] = [
   "conversation y,version l,user s,delivered l,read l", // 69 MarksChanged
   "conversation y,last l,version l,from l,to l,items *m71", // 70 Page
   "message ?m53,withheld ?m72", // 71 Item
-  "from l,to l,reason e8", // 72 Withheld
-  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b", // 73 State
-  "user s,role e1,delivered l,read l,name s,picture s", // 74 Member
+  "from l,to l,reason e9", // 72 Withheld
+  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u", // 73 State
+  "user s,role e1,delivered l,read l,name s,picture s,service b,silencedUntil l", // 74 Member
   "members *m74", // 75 Members
   "user s,online b,lastSeen l,hidden b", // 76 Presence
   "presences *m76,degraded b", // 77 Presences
   "device y,name s,platform s,created l,lastSeen l,online b,current b,push e2,key y", // 78 Device
   "devices *m78", // 79 Devices
-  "user s,name s,picture s,lastSeenTo e3,hideReads b,metadata s", // 80 Profile
+  "user s,name s,picture s,lastSeenTo e3,hideReads b,metadata s,service b", // 80 Profile
   "profiles *m80", // 81 Profiles
   "states *m73,cursor y,more b,authoritative b,unavailable b,incarnation f", // 82 SyncPage
-  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l,cannotEncrypt b,cannotSetName b", // 83 Welcome
+  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l,cannotEncrypt b,cannotSetName b,features *s", // 83 Welcome
   "pushes l", // 84 Check
   "retryAfterMs u", // 85 GoingAway
   "expiresInMs u", // 86 TokenExpiring
@@ -1753,7 +1857,7 @@ export const messages: readonly string[] = [
   "conversation y,users *s", // 116 GetDeviceLists
   "lists *m118", // 117 DeviceLists
   "user s,list y,version l", // 118 DeviceList
-  "type e7,kind e0,text s,data y,metadata s,replyTo l,forwarded b,mentions *s,files *m120,target y,replyDigest y,timer u,note ?m122", // 119 Content
+  "type e7,kind e0,text s,data y,metadata s,replyTo l,forwarded b,mentions *s,files *m120,target y,replyDigest y,timer u,note ?m122,card s,mentionsEveryone b", // 119 Content
   "media y,key y,sha256 y,type s", // 120 FileKey
   "from l,to l", // 121 Span
   "have *m121,want *m121,recipient s,resend ?m123,unseen *m121,handovers y,read l", // 122 Note
@@ -1765,6 +1869,10 @@ export const messages: readonly string[] = [
   "conversation y,encryptedSince l,peer y,ledger y", // 128 ArchiveConversation
   "seq l,at l,sender y,digest y,content ?m119,audience y,amendments *m130,confirmed b", // 129 ArchiveMessage
   "sender y,digest y,content ?m119", // 130 ArchiveAmendment
+  "conversation y,frozen ?b,slowMode ?u,permissions *m134", // 131 Control
+  "conversation y,user s,until l", // 132 Silence
+  "frozen b,frozenByBackend b,slowMode u,permissions *m134,locked b", // 133 Controls
+  "permission e8,role e1,nobody b", // 134 Override
 ];
 
 /** The messages that stand in no other, by their place above. */

@@ -1,0 +1,48 @@
+package rules
+
+import (
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// Revision is what a command for which IsEdit holds gives its message. It is the whole content, so
+// only a KindRevise leaves the message a card. After the Target, that command has:
+//
+//	after (5)  quiet (1)  card (long text)  body
+type Revision struct {
+	// After is the newest edit that the proposer has seen, or 0. The proposer copies the text or the card
+	// from it, so apply refuses the command if another edit has come between.
+	After parley.Seq
+	Quiet bool // the message does not show as edited; only for the backend
+	Card  string
+	Body  []byte
+}
+
+// AppendTo completes the body of a revise command.
+func (r *Revision) AppendTo(b []byte) []byte {
+	b = append(append40(b, uint64(r.After)), byte(one(r.Quiet)))
+	return append(AppendLongText(b, r.Card), r.Body...)
+}
+
+// RevisionOf reads an edit of at least TargetSize bytes. The body is the command's own.
+func RevisionOf(c *engine.Command) (r Revision, ok bool) {
+	d := Decoder{Rest: c.Body[TargetSize:]}
+	if c.Kind != KindRevise {
+		return Revision{Body: d.Rest}, true
+	}
+	after, quiet, card := d.u40(), d.U8(), d.LongText()
+	if d.Bad || quiet > 1 || len(card) > parley.CardMax {
+		return r, false
+	}
+	return Revision{parley.Seq(after), quiet == 1, card, d.Rest}, true
+}
+
+func (r *Revision) size() int { return len(r.Body) + len(r.Card) }
+
+// hash tells a repeated edit from a new one.
+func (r *Revision) hash() uint32 {
+	if r.Card == "" {
+		return bodyHash(r.Body)
+	}
+	return bodyHash(append(AppendLongText(nil, r.Card), r.Body...))
+}

@@ -1,0 +1,226 @@
+package rules
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+)
+
+// The value of fieldControls, which is absent while all of it is 0:
+//
+//	flags (1)  slow mode in seconds (2)  the least role for each permission, or 0 (32)
+const (
+	atSlowMode   = 1
+	atOverrides  = 3
+	controlsSize = atOverrides + len(parley.Controls{}.Permissions)
+
+	slowModeMax = uint16(parley.SlowModeMax / time.Second)
+)
+
+const (
+	controlFrozen uint8 = 1 << iota
+	controlFrozenByBackend
+	controlLocked
+)
+
+func validControls(b []byte) bool {
+	return len(b) == controlsSize && slices.Max(b) > 0 && b[0] < 2*controlLocked &&
+		binary.LittleEndian.Uint16(b[atSlowMode:]) <= slowModeMax && slices.Max(b[atOverrides:]) <= byte(nobody)
+}
+
+// Controls returns the conversation's controls.
+func (c Conversation) Controls() (x parley.Controls) {
+	b := c.fields().get(fieldControls)
+	if b == nil {
+		return x
+	}
+	x.Frozen, x.FrozenByBackend, x.Locked = b[0]&controlFrozen != 0, b[0]&controlFrozenByBackend != 0, b[0]&controlLocked != 0
+	x.SlowMode = c.SlowMode()
+	for p, role := range b[atOverrides:] {
+		x.Permissions[p] = parley.Role(role)
+	}
+	return x
+}
+
+// SlowMode returns the time between two messages of a member, or 0. The leader enforces it, not apply.
+func (c Conversation) SlowMode() time.Duration {
+	b := c.fields().get(fieldControls)
+	if b == nil {
+		return 0
+	}
+	return time.Duration(binary.LittleEndian.Uint16(b[atSlowMode:])) * time.Second
+}
+
+func (c Conversation) controlFlag(flag uint8) bool {
+	b := c.fields().get(fieldControls)
+	return b != nil && b[0]&flag != 0
+}
+
+func (c Conversation) withControls(x parley.Controls) Conversation {
+	if x == (parley.Controls{}) {
+		return c.withField(fieldControls, nil)
+	}
+	flags := flagIf(controlFrozen, x.Frozen) | flagIf(controlFrozenByBackend, x.FrozenByBackend) | flagIf(controlLocked, x.Locked)
+	b := AppendU16([]byte{flags}, uint16(x.SlowMode/time.Second))
+	for _, role := range x.Permissions {
+		b = append(b, byte(role))
+	}
+	return c.withField(fieldControls, b)
+}
+
+// ControlChange changes the controls other than the freeze. It is stored as fields.
+type ControlChange []byte
+
+const (
+	changeLocked      uint8 = 1 // 0 or 1
+	changeSlowMode    uint8 = 2 // seconds (2)
+	changePermissions uint8 = 3 // each: permission (1) and role (1), where 0 restores the default
+)
+
+// WithLocked adds the lock to a change.
+func (x ControlChange) WithLocked(on bool) ControlChange {
+	return ControlChange(fields(x).with(changeLocked, []byte{byte(one(on))}))
+}
+
+// WithSlowMode adds an interval of at most parley.SlowModeMax to a change.
+func (x ControlChange) WithSlowMode(d time.Duration) ControlChange {
+	return ControlChange(fields(x).with(changeSlowMode, AppendU16(nil, uint16(d/time.Second))))
+}
+
+// WithPermission adds the least role for a permission to a change.
+func (x ControlChange) WithPermission(p parley.Permission, role parley.Role) ControlChange {
+	return ControlChange(fields(x).with(changePermissions, append(fields(x).get(changePermissions), byte(p), byte(role))))
+}
+
+// AppendTo completes a control command, or a create command that has CreateWithControls.
+func (x ControlChange) AppendTo(b []byte) []byte { return fields(x).appendTo(b) }
+
+func validControlChange(tag uint8, value []byte) bool {
+	switch tag {
+	case changeLocked:
+		return len(value) == 1 && value[0] <= 1
+	case changeSlowMode:
+		return len(value) == 2 && binary.LittleEndian.Uint16(value) <= slowModeMax
+	}
+	return tag == changePermissions && len(value) > 0 && len(value)%2 == 0
+}
+
+// applyTo reports false if the change has an override that the kind of conversation cannot have.
+func (x ControlChange) applyTo(c parley.Controls, kind parley.ConversationKind) (parley.Controls, bool) {
+	if b := fields(x).get(changeLocked); b != nil {
+		c.Locked = b[0] == 1
+	}
+	if b := fields(x).get(changeSlowMode); b != nil {
+		c.SlowMode = time.Duration(binary.LittleEndian.Uint16(b)) * time.Second
+	}
+	for pair := range slices.Chunk(fields(x).get(changePermissions), 2) {
+		p, role := parley.Permission(pair[0]), parley.Role(pair[1])
+		if !CanOverride(kind, p, role) {
+			return c, false
+		}
+		c.Permissions[p] = role
+	}
+	return c, true
+}
+
+// CanOverride reports whether a kind of conversation can have a least role for a permission. The followers
+// of a channel have no place in its row, so they cannot be given more than they have.
+func CanOverride(kind parley.ConversationKind, p parley.Permission, role parley.Role) bool {
+	switch {
+	case p < parley.MaySend || p > parley.MayLeave || role > nobody:
+		return false
+	case role == 0 || kind == parley.Group:
+		return true
+	case kind == parley.Direct:
+		return role >= authority[p].direct
+	}
+	return role >= authority[p].channel
+}
+
+// control applies a ControlChange: conversation (16) actor (16) fields.
+func (m *Machine) control(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
+	id, actor, change := d.Conversation(), d.User(), d.fields(validControlChange)
+	if !d.Whole() {
+		return refuse(parley.BadRequest)
+	}
+	needs := parley.MaySetSlowMode
+	if change.has(changePermissions) {
+		needs = parley.MaySetPermissions
+	}
+	at, by, code := controller(tx, c, id, actor, needs)
+	if code != parley.OK {
+		return refuse(code)
+	}
+	before := by.Row.Controls()
+	now, ok := ControlChange(change).applyTo(before, by.Row.Kind())
+	switch {
+	case change.has(changeLocked) && !by.None():
+		return refuse(parley.NotAllowed)
+	case !ok:
+		return refuse(parley.BadRequest)
+	case now == before:
+		return engine.Result{Repeat: true, Version: by.Row.Version()}
+	}
+	row := replace(tx, at, by.Row.withControls(now))
+	m.changed(tx, id, row)
+	m.tell(tx, Told{Conversation: id, Version: row.Version(), command: c}, row)
+	return engine.Result{Version: row.Version()}
+}
+
+// controller is authorized for the commands that the backend can also give in a direct conversation.
+func controller(
+	tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID, p parley.Permission,
+) (*engine.Conversation, Member, parley.Code) {
+	at, by, ok := actorIn(tx, c, id, actor)
+	switch {
+	case !ok || by.Row.Dormant() && by.None() || HoldsCopies(id):
+		return nil, Member{}, parley.NotMember
+	case by.Row.Full():
+		return nil, Member{}, parley.NotAllowed
+	}
+	return at, by, by.Refusal(p, tx.Time())
+}
+
+// freeze makes a conversation read-only, or lifts that: conversation (16) actor (16) on (1).
+// The backend's freeze replaces an admin's.
+func (m *Machine) freeze(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
+	id, actor, on := d.Conversation(), d.User(), d.U8()
+	if !d.Whole() || on > 1 {
+		return refuse(parley.BadRequest)
+	}
+	at, by, code := controller(tx, c, id, actor, parley.MayFreeze)
+	if code != parley.OK {
+		return refuse(code)
+	}
+	now := by.Row.Controls()
+	now.Frozen, now.FrozenByBackend = on == 1, on == 1 && by.None()
+	if now == by.Row.Controls() {
+		return engine.Result{Repeat: true, Version: by.Row.Version()}
+	}
+	seq := tx.Link(at, by.Row.Ordinal())
+	row := replace(tx, at, Conversation(at.Row()).withControls(now))
+	return m.altered(tx, row, Told{Conversation: id, Seq: seq, command: c})
+}
+
+func showFreeze(d Decoder) (parley.Event, bool) {
+	if d.U8() == 1 {
+		return parley.Event{Type: parley.EventFrozen}, d.Whole()
+	}
+	return parley.Event{Type: parley.EventUnfrozen}, d.Whole()
+}
+
+func freezeChanged(x Change, a accepted) Change {
+	x.Type = ConversationUnfrozen
+	if a.rest.U8() == 1 {
+		x.Type = ConversationFrozen
+	}
+	return x
+}
+
+func controlsChanged(x Change, _ accepted) Change {
+	x.Type = ControlsChanged
+	return x
+}

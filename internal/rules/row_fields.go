@@ -1,0 +1,77 @@
+package rules
+
+import (
+	"encoding/binary"
+
+	"github.com/parleychat/parley/engine"
+)
+
+// extendedBit, in the kind of a conversation's row, says that its texts begin with fields. A row
+// without it needs none of their checks.
+const extendedBit = 0x80
+
+// The fields of a conversation's row.
+const (
+	fieldBackendOwned uint8 = 1 // no value
+	fieldControls     uint8 = 2 // see controls.go
+	fieldNotices      uint8 = 3 // see notice.go
+	fieldSilences     uint8 = 4 // userValues: when each silence ends
+	fieldReminders    uint8 = 5 // userValues: the first unread sequence at each member's last reminder
+
+	rowFieldsMax = 2 + 5*fieldHeaderSize + controlsSize + noticesSizeMax + (SilencesMax+RemindedBelow)*userValueSize
+)
+
+func validRowField(tag uint8, value []byte) bool {
+	switch tag {
+	case fieldBackendOwned:
+		return len(value) == 0
+	case fieldControls:
+		return validControls(value)
+	case fieldNotices:
+		return len(value) > 5 && engine.Streams(value[5:]).Check() == nil
+	case fieldSilences:
+		return userValues(value).valid(SilencesMax)
+	case fieldReminders:
+		return userValues(value).valid(RemindedBelow)
+	}
+	return false
+}
+
+func (c Conversation) extended() bool { return c[atKind]&extendedBit != 0 }
+
+// deletionAt is the offset of the texts that follow the fields, if there are any.
+func (c Conversation) deletionAt() int {
+	if !c.extended() {
+		return conversationSize
+	}
+	return conversationSize + 2 + int(binary.LittleEndian.Uint16(c[conversationSize:]))
+}
+
+func (c Conversation) fields() fields {
+	if !c.extended() {
+		return nil
+	}
+	return fields(c[conversationSize+2 : c.deletionAt()])
+}
+
+// hasFields reports whether the fields are valid, if the row has any.
+func (c Conversation) hasFields() bool {
+	d := Decoder{Rest: c[conversationSize : conversationSize+c.texts()]}
+	return !c.extended() || d.fields(validRowField) != nil
+}
+
+// withField returns a copy of the row in which a field has a value. A nil value removes the field.
+func (c Conversation) withField(tag uint8, value []byte) Conversation {
+	f := c.fields().with(tag, value)
+	out := append(make(Conversation, 0, len(c)+2+fieldHeaderSize+len(value)), c[:conversationSize]...)
+	out[atKind] &^= extendedBit
+	if len(f) > 0 {
+		out[atKind] |= extendedBit
+		out = f.appendTo(out)
+	}
+	binary.LittleEndian.PutUint16(out[atTexts:], uint16(c.texts()+len(out)-c.deletionAt()))
+	return append(out, c[c.deletionAt():]...)
+}
+
+// BackendOwned reports whether the backend created the conversation for itself. Nobody inherits it.
+func (c Conversation) BackendOwned() bool { return c.fields().has(fieldBackendOwned) }
