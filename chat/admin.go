@@ -27,7 +27,9 @@ func (a Admin) Identity() parley.Identity { return parley.Identity{Tenant: a.Ten
 func (a Admin) Add(ctx context.Context, c parley.ConversationID, users ...parley.UserID) error {
 	s, ownerless := a.Service, false
 	added := s.Add(ctx, a.Identity(), c, users...) // a channel may have taken some of them despite an error
-	err := s.lookRow(ctx, a.Tenant, c, func(row rules.Conversation, _ parley.Seq) { ownerless = row.Present() == 0 && row.Followers() > 0 })
+	err := s.lookRow(ctx, a.Tenant, c, func(row rules.Conversation, _ parley.Seq) {
+		ownerless = row.Present() == 0 && row.Followers() > 0 && !row.BackendOwned()
+	})
 	if ownerless { // suspended users are tried last
 		first := max(s.firstActive(ctx, users), 0)
 		users = slices.Concat(users[first:], users[:first])

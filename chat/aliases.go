@@ -62,6 +62,13 @@ const (
 	UserSuspended       = rules.UserSuspended
 	UserReinstated      = rules.UserReinstated
 	ConversationDeleted = rules.ConversationDeleted
+
+	ConversationFrozen   = rules.ConversationFrozen
+	ConversationUnfrozen = rules.ConversationUnfrozen
+	ControlsChanged      = rules.ControlsChanged
+	MemberSilenced       = rules.MemberSilenced
+	MemberUnsilenced     = rules.MemberUnsilenced
+	ConversationUnread   = rules.ConversationUnread
 )
 
 // The types of handshake.

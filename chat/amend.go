@@ -70,20 +70,31 @@ func (s *Service) targetIn(ctx context.Context, by parley.Identity, c parley.Con
 	return f, o.lay(ctx, &f.Message)
 }
 
+func (f *found) target(actor parley.UserID) rules.Target {
+	return rules.Target{Conversation: f.Conversation, Actor: actor, Seq: f.Seq, Author: f.From, At: f.At.UnixMicro(), Kind: f.Kind}
+}
+
 // amendFound changes a message. The facts about it stand, so that they are looked up before.
 func (s *Service) amendFound(ctx context.Context, by parley.Identity, f *found, kind uint8, rest func(b []byte) []byte) error {
 	if f.blocker && kind != rules.KindDelete { // as apply would; but the peer may have turned encryption on
 		return parley.NotAllowed
 	}
-	t := rules.Target{Conversation: f.Conversation, Actor: by.User, Seq: f.Seq, Author: f.From, At: f.At.UnixMicro(), Kind: f.Kind}
+	t := f.target(by.User)
 	return s.appendTo(ctx, by, f.Conversation, kind, rest(rules.AppendTarget(nil, &t)))
 }
 
 // Edit gives one of the user's own messages another body, while the time for that is not
 // over. Those before stay readable by Edits.
 func (s *Service) Edit(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, body []byte) error {
-	if len(body) > s.bodyMax {
-		return fmt.Errorf("%w: message body is %d bytes, the limit is %d", parley.TooLarge, len(body), s.bodyMax)
+	if by.User.IsZero() { // the backend calls EditAny
+		return parley.NotMember
+	}
+	return Revise(ctx, s, by, c, seq, Revision{Body: body})
+}
+
+func (s *Service) editOwn(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision) error {
+	if len(to.Body) > s.bodyMax {
+		return fmt.Errorf("%w: message body is %d bytes, the limit is %d", parley.TooLarge, len(to.Body), s.bodyMax)
 	}
 	f, err := s.targetOf(ctx, by, c, seq)
 	if err != nil {
@@ -92,7 +103,8 @@ func (s *Service) Edit(ctx context.Context, by parley.Identity, c parley.Convers
 	if f.Streaming {
 		return errStillOpen
 	}
-	kind, err := f.editKind(by.User, body)
+	body, card := to.complete(&f)
+	kind, err := f.editKind(by.User, body, card)
 	if kind == 0 {
 		return err
 	}
@@ -102,8 +114,8 @@ func (s *Service) Edit(ctx context.Context, by parley.Identity, c parley.Convers
 	if f.Kind == parley.KindText && !utf8.Valid(body) { // no client could read the page that has it
 		return fmt.Errorf("%w: text is not valid UTF-8", parley.BadRequest)
 	}
-	err = s.amendFound(ctx, by, &f, kind, func(b []byte) []byte { return append(b, body...) })
-	if errors.Is(err, parley.TooLate) && f.repeatsEdit(body) {
+	err = s.storeEdit(ctx, by, &f, kind, body, card)
+	if (errors.Is(err, parley.TooLate) || errors.Is(err, parley.Frozen) || errors.Is(err, parley.Silenced)) && f.repeatsEdit(body) && card == f.Card {
 		return nil
 	}
 	return err

@@ -12,18 +12,22 @@ import (
 // EditAny replaces the body of any plaintext message, for the backend of its tenant. The edit
 // window does not apply, and the author need not be a member any more.
 func EditAny(ctx context.Context, s *Service, tenant parley.TenantID, c parley.ConversationID, seq parley.Seq, body []byte) error {
+	return Revise(ctx, s, parley.Identity{Tenant: tenant}, c, seq, Revision{Body: body})
+}
+
+func (s *Service) editAny(ctx context.Context, backend parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision) error {
 	if err := s.require(rules.Version5, "editing a message as the backend"); err != nil {
 		return err
 	}
-	backend := parley.Identity{Tenant: tenant}
 	f, err := s.targetFor(ctx, backend, c, seq)
 	if err != nil {
 		return err
 	}
+	body, card := to.complete(&f)
 	switch err := s.checkBody(f.Kind, body); {
 	case err != nil:
 		return err
-	case f.repeatsEdit(body):
+	case f.repeatsEdit(body) && card == f.Card:
 		return nil
 	case f.encryptedSince != 0:
 		return fmt.Errorf("%w: the backend cannot edit messages in an encrypted conversation", parley.Encrypted)
@@ -33,7 +37,7 @@ func EditAny(ctx context.Context, s *Service, tenant parley.TenantID, c parley.C
 		return fmt.Errorf("%w: edit limit reached: message %d and the messages stored with it were edited %d times",
 			parley.TooLarge, seq, f.edits)
 	}
-	return s.amendFound(ctx, backend, &f, rules.KindEdit, func(b []byte) []byte { return append(b, body...) })
+	return s.storeEdit(ctx, backend, &f, rules.KindEdit, body, card)
 }
 
 // targetFor is targetOf for a user or the backend. It also finds what the user has hidden.

@@ -3,6 +3,9 @@ package chat
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
+	"time"
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
@@ -16,6 +19,25 @@ func (a Admin) Ban(ctx context.Context, c parley.ConversationID, u parley.UserID
 	if err != nil || !on {
 		return err
 	}
+	return a.expel(ctx, c, u)
+}
+
+// BanUntil is Ban with an end, which replaces that of an earlier ban.
+func (a Admin) BanUntil(ctx context.Context, c parley.ConversationID, u parley.UserID, until time.Time) error {
+	if err := a.setTimedBan(ctx, c, u, until); err != nil {
+		return err
+	}
+	return a.expel(ctx, c, u)
+}
+
+func (a Admin) setTimedBan(ctx context.Context, c parley.ConversationID, u parley.UserID, until time.Time) error {
+	if err := a.Service.require(rules.Version6, "a ban with an end"); err != nil {
+		return err
+	}
+	return a.Service.appendTo(ctx, a.Identity(), c, rules.KindBan, rules.AppendU64(append(rules.AppendActor(nil, c, u), 1), endOf(until)))
+}
+
+func (a Admin) expel(ctx context.Context, c parley.ConversationID, u parley.UserID) error {
 	if err := a.Service.Remove(ctx, a.Identity(), c, u); err != nil && !errors.Is(err, parley.NotMember) {
 		return err
 	}
@@ -43,13 +65,23 @@ func (a Admin) revokeInvitations(ctx context.Context, c parley.ConversationID, b
 
 // Bans lists the users who are banned from a conversation.
 func (a Admin) Bans(ctx context.Context, c parley.ConversationID) (users []parley.UserID, err error) {
+	ends, err := a.BanEnds(ctx, c)
+	return slices.SortedFunc(maps.Keys(ends), rules.CompareUsers), err
+}
+
+// BanEnds returns when each ban of a conversation ends. A permanent one has the zero time.
+func (a Admin) BanEnds(ctx context.Context, c parley.ConversationID) (map[parley.UserID]time.Time, error) {
 	if err := a.Service.lookRow(ctx, a.Tenant, c, func(rules.Conversation, parley.Seq) {}); err != nil {
 		return nil, err
 	}
-	e := a.Service.engine
-	err = e.Look(ctx, e.Partition(a.Tenant, c), rules.BansOf(c), func(_ *engine.View, at *engine.Conversation) { users = rules.BansIn(at) })
-	if err == nil {
-		err = DirectoryOf(a.Service).Load(ctx, users...)
+	e, ends := a.Service.engine, make(map[parley.UserID]time.Time)
+	err := e.Look(ctx, e.Partition(a.Tenant, c), rules.BansOf(c), func(_ *engine.View, at *engine.Conversation) {
+		for _, u := range rules.BansIn(at, a.Service.now().UnixMicro()) {
+			ends[u] = timeOrZero(rules.BanEnd(at, u))
+		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	return users, err
+	return ends, DirectoryOf(a.Service).Load(ctx, slices.Collect(maps.Keys(ends))...)
 }

@@ -27,6 +27,9 @@ type Batch struct {
 	// where it says no. It must not wait. May be nil.
 	Allows func(c parley.ConversationID) bool
 
+	// Backend says that the sends are the backend's, which slow mode does not limit.
+	Backend bool
+
 	service *Service
 	done    func(*Batch)
 	batch   engine.Batch
@@ -63,11 +66,12 @@ type Outcome struct {
 	Code parley.Code // OK, or the refusal
 	// Repeat says that it was applied before. Seq is that of a send where it is
 	// known without reading the conversation, else 0: Service.Repeated reads it.
-	Repeat   bool
-	Seq      parley.Seq
-	Version  parley.Version // of the conversation
-	Expected parley.Number  // with RetryInOrder: the number to go on with
-	At       int64          // microseconds since 1970; of a repeat not the first's
+	Repeat     bool
+	Seq        parley.Seq
+	Version    parley.Version // of the conversation
+	Expected   parley.Number  // with RetryInOrder: the number to go on with
+	RetryAfter time.Duration  // with SlowMode
+	At         int64          // microseconds since 1970; of a repeat not the first's
 	// Facts says that an acknowledgement was not carried out: older messages must
 	// be read for it. Service.Acknowledge does that, and may wait for a disk.
 	Facts bool
@@ -210,6 +214,13 @@ func (b *Batch) prepare(_ *engine.Batch, i int, v *engine.View, at *engine.Conve
 	user := parley.UserID(c.Body[16:32])
 	if c.Kind == rules.KindSend {
 		row, ok := rules.RowOf(at, c.Tenant)
+		if ok && rules.IsNotice(c.Body) {
+			r := screenNotice(row, c.Body)
+			if r.Code == parley.OK && !r.Repeat {
+				b.busy()
+			}
+			return r
+		}
 		if !ok || row.Member(user).None() && rules.ImportedAuthor(row, c.Body).None() {
 			return engine.Result{Code: parley.NotMember}
 		}
@@ -219,6 +230,13 @@ func (b *Batch) prepare(_ *engine.Batch, i int, v *engine.View, at *engine.Conve
 		if row.Encrypted() {
 			if r := rules.ScreenPlaintext(row, c.Body); r.Code != parley.OK || r.Repeat {
 				return r
+			}
+		}
+		if row.SlowMode() != 0 && !b.Backend {
+			if m := row.Member(user); !m.None() && m.Role() < parley.RoleAdmin {
+				if r := b.service.slow.admit(m, c.Body, b.service.now()); r.Code != parley.OK {
+					return r
+				}
 			}
 		}
 		if b.Allows != nil && !b.Allows(parley.ConversationID(c.Body)) {
@@ -265,6 +283,9 @@ func (b *Batch) Outcome(at int) Outcome {
 	r := &b.batch.Results[at]
 	if r.Code == parley.Unavailable && b.batch.Commands[at].Kind == rules.KindMark {
 		return Outcome{Facts: true} // what was found in memory holds no longer
+	}
+	if r.Code == parley.SlowMode {
+		return Outcome{Code: r.Code, RetryAfter: time.Duration(r.Expected) * time.Millisecond}
 	}
 	return Outcome{Code: r.Code, Repeat: r.Repeat, Seq: r.Seq, Version: r.Version, Expected: r.Expected, At: r.Time}
 }

@@ -114,6 +114,10 @@ func appendCopies(ctx context.Context, s *Service, tenant parley.TenantID, messa
 		if m.Kind == parley.KindText {
 			d.Body = bytes.ToValidUTF8(d.Body, nil)
 		}
+		d.Card = ""
+		if len(d.Body)+len(m.Card) <= s.bodyMax && s.has(rules.Version6) {
+			d.Card = m.Card
+		}
 		add(rules.KindSend, rules.AppendSend(nil, keeper, &d))
 	}
 	results, err := s.engine.AppendWait(ctx, cmds...)
@@ -149,8 +153,8 @@ func readCopies(ctx context.Context, s *Service, tenant parley.TenantID, r *Repo
 					Kind:         m.Kind,
 					Body:         m.Body,
 				})
-				r.Copies[len(r.Copies)-1].Forwarded = m.Forwarded
-				size += len(m.Body)
+				r.Copies[len(r.Copies)-1].Extras = parley.Extras{Forwarded: m.Forwarded, Card: m.Card}
+				size += len(m.Body) + len(m.Card)
 			}
 		}
 	}

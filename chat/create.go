@@ -24,6 +24,7 @@ type Creation struct {
 	Key string
 
 	// Backend says that the application's backend asks on behalf of the creator.
+	// Without a creator, the backend itself owns the group or channel.
 	Backend bool
 	// ExternalID is the backend's own ID for a group or channel, unique in the tenant.
 	// It also makes the creation idempotent.
@@ -31,6 +32,9 @@ type Creation struct {
 
 	// OpenHistory starts a group with the policy parley.OpenHistory, which a channel always has.
 	OpenHistory bool
+
+	// Controls are those with which the conversation starts. Only the backend can set them, and not Frozen.
+	Controls *ControlChange
 }
 
 // usersMax bounds the users named in one command.
@@ -61,6 +65,8 @@ func (n *Creation) groupID(by parley.Identity) parley.ConversationID {
 	switch {
 	case n.ExternalID != "":
 		return derivedID('K', by.Tenant, parley.UserID{}, n.ExternalID)
+	case by.User.IsZero(): // a key must not find the conversation that has it as its external ID
+		return derivedID('B', by.Tenant, by.User, n.Key)
 	case n.Backend: // a user must not be able to take the backend's key
 		return derivedID('K', by.Tenant, by.User, n.Key)
 	}
@@ -106,6 +112,14 @@ func (n *Creation) check(s *Service, by parley.Identity) error {
 		return fmt.Errorf("%w: a direct conversation cannot have open_history, because nobody can join it; create a group", parley.BadRequest)
 	case n.OpenHistory && n.Kind == parley.Group && !s.has(rules.Version5):
 		return s.require(rules.Version5, "open_history at creation")
+	case direct && by.User.IsZero():
+		return fmt.Errorf("%w: a direct conversation needs its two users in as and peer", parley.BadRequest)
+	case n.Controls != nil && n.Controls.Frozen != nil:
+		return fmt.Errorf("%w: a new conversation cannot be frozen; create it first", parley.BadRequest)
+	case (by.User.IsZero() || n.Controls != nil) && !n.Backend:
+		return fmt.Errorf("%w: only the application's backend can own a conversation, or create one with controls", parley.NotAllowed)
+	case (by.User.IsZero() || n.Controls != nil) && !s.has(rules.Version6):
+		return s.require(rules.Version6, "a conversation without a creator, or with controls")
 	case n.ExternalID != "" && !n.Backend:
 		return fmt.Errorf("%w: only the application's backend can set external_id", parley.NotAllowed)
 	case n.ExternalID != "" && !s.has(rules.Version2):
@@ -212,12 +226,28 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 		}
 		flags |= rules.CreateOpenHistory
 	}
+	controls, err := cmp.Or(n.Controls, &ControlChange{}).encode(n.Kind)
+	if err != nil {
+		return err
+	}
+	if controls != nil {
+		flags |= rules.CreateWithControls
+	}
+	if (controls != nil || by.User.IsZero()) && !s.has(rules.Version6) { // another shard has checked its own version
+		return s.require(rules.Version6, "a conversation without a creator, or with controls")
+	}
 	body := rules.AppendCreate(nil, id, by.User, n.Kind, n.Title, distinct(n.Users))
 	x := rules.CreateExtras{Flags: flags, Metadata: n.Metadata, ExternalID: n.ExternalID}
 	if x != (rules.CreateExtras{}) && s.has(rules.Version2) {
 		body = rules.AppendText(rules.AppendLongText(append(body, x.Flags), x.Metadata), x.ExternalID)
 	}
+	if controls != nil {
+		body = controls.AppendTo(body)
+	}
 	users, create := append([]parley.UserID{by.User}, n.Users...), func() error { return s.appendTo(ctx, by, id, rules.KindCreate, body) }
+	if by.User.IsZero() {
+		users = n.Users
+	}
 	if s.shards != nil && n.Kind == parley.Direct && s.exists(ctx, by.Tenant, id) == nil { // so a block does not need the peer's home
 		return s.pass(users, create)
 	}

@@ -46,7 +46,7 @@ func (s *Service) readRecord(u parley.UserID) userRecord {
 		r.Name, r.Value.Retired = directory.Name{Tenant: row.Tenant, Subject: row.Subject}, row.Retired
 		r.Value.Suspended = row.Suspended
 		if a := rules.AccountOf(v, u); a != nil {
-			r.Value.Profile, r.Value.Blocked = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata}, slices.Clone(a.Blocked)
+			r.Value.Profile, r.Value.Blocked = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata, a.Service}, slices.Clone(a.Blocked)
 			for _, d := range a.Revoked {
 				r.Value.Revoked = append(r.Value.Revoked, Device{ID: d.ID, Token: d.Token, TokenExpires: rules.TimeOf(d.Expires)})
 			}

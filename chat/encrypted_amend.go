@@ -35,11 +35,13 @@ func ExplainBadSend(d *parley.Draft) error {
 
 // editKind returns the command for an edit, or refuses it so that no plaintext reaches the log
 // of an encrypted conversation. It returns 0 for the retry of an edit from before encryption.
-func (f *found) editKind(by parley.UserID, body []byte) (uint8, error) {
+func (f *found) editKind(by parley.UserID, body []byte, card string) (uint8, error) {
 	switch {
+	case f.Notice:
+		return 0, errNoticeEdit
 	case f.encryptedSince == 0:
 		return rules.KindEdit, nil
-	case f.Seq < f.encryptedSince && f.From == by && f.edit != 0 && bytes.Equal(f.Body, body):
+	case f.Seq < f.encryptedSince && f.From == by && f.edit != 0 && bytes.Equal(f.Body, body) && card == f.Card:
 		return 0, nil
 	case !isCiphertext(body):
 		return 0, fmt.Errorf("%w: an edit must be an MLS private message", parley.Encrypted)

@@ -159,6 +159,15 @@ func (e *Eraser) step(ctx context.Context) (more bool, err error) {
 	return more, nil
 }
 
+// remove has the user leave the current conversation. If its permissions forbid that, the backend removes them.
+func (e *Eraser) remove(ctx context.Context) error {
+	err := e.Service.Leave(ctx, e.User, e.Conversation)
+	if errors.Is(err, parley.NotAllowed) && e.Service.has(rules.Version6) {
+		return e.Service.Remove(ctx, parley.Identity{Tenant: e.User.Tenant}, e.Conversation, e.User.User)
+	}
+	return err
+}
+
 // leave ends the user's membership of the current conversation permanently.
 func (e *Eraser) leave(ctx context.Context) error {
 	s, c := e.Service, e.Conversation
@@ -167,12 +176,12 @@ func (e *Eraser) leave(ctx context.Context) error {
 	}
 	var err error
 	if !c.IsDirect() {
-		err = s.Leave(ctx, e.User, c)
+		err = e.remove(ctx)
 	}
 	for tries := 0; c.IsChannel() && errors.Is(err, parley.NotAllowed) && tries < 3; tries++ {
 		err = e.handOver(ctx)
 		if err == nil {
-			err = s.Leave(ctx, e.User, c)
+			err = e.remove(ctx)
 		}
 	}
 	if err != nil && !errors.Is(err, parley.NotMember) {

@@ -22,11 +22,11 @@ var explanations = map[refused]string{
 	{rules.KindHide, parley.TooLarge}:     fmt.Sprintf("the limit of %d separate deleted ranges is reached", rules.HiddenMax),
 	{rules.KindBlock, parley.TooLarge}:    fmt.Sprintf("the limit of %d blocked users is reached", rules.BlockedMax),
 	{rules.KindTimer, parley.TooLarge}:    fmt.Sprintf("the timer was changed %d times while messages were waiting to expire", rules.TermsMax),
-	{rules.KindBan, parley.TooLarge}:      fmt.Sprintf("the limit of %d bans is reached", rules.BansMax),
+	{rules.KindBan, parley.TooLarge}:      fmt.Sprintf("the limit of %d bans, or of %d with an end, is reached", rules.BansMax, rules.TimedBansMax),
 	{rules.KindBan, parley.NotAllowed}:    "direct conversations have no bans, and a channel's only owner must be replaced first",
 	{rules.KindRole, parley.NotAllowed}:   "only an owner can set roles, and stepping down needs another owner who is not suspended",
 	{rules.KindRemove, parley.NotAllowed}: "nobody can leave a direct conversation or remove an equal or higher role, " +
-		"and a channel's only owner must be replaced first",
+		"the conversation's permissions may forbid leaving, and a channel's only owner must be replaced first",
 	{rules.KindAdd, parley.NotAllowed}:    "the role does not allow adding members, or one of the users is banned or has rejoined too often",
 	{rules.KindFollow, parley.NotAllowed}: "the role does not allow adding followers, or one of the users is banned",
 	{rules.KindGovern, parley.NotAllowed}: "only a group's admins can set its policy, " +
@@ -46,6 +46,14 @@ var explanations = map[refused]string{
 		"or another device of the user has the signature key",
 	{rules.KindPublishKeys, parley.TooLarge}:     fmt.Sprintf("a device can have at most %d one-time key packages", rules.OneTimeMax),
 	{rules.KindSetDeviceList, parley.StaleEpoch}: "the device list has another version; get it again",
+
+	{rules.KindBan, parley.BadRequest}:     "until is in the past",
+	{rules.KindSilence, parley.BadRequest}: "until is in the past",
+	{rules.KindSilence, parley.NotAllowed}: "only an admin can silence, and only a member of a lower role",
+	{rules.KindSilence, parley.TooLarge}:   fmt.Sprintf("the limit of %d silenced members is reached", rules.SilencesMax),
+	{rules.KindFreeze, parley.NotAllowed}:  "only an admin can freeze a conversation",
+	{rules.KindControl, parley.NotAllowed}: "slow mode needs an admin and permissions need an owner; " +
+		"only the backend can lock them, or change them while they are locked",
 }
 
 type refused struct {

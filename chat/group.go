@@ -270,6 +270,8 @@ type Member struct {
 	User parley.UserID
 	Role parley.Role
 	parley.Watermarks
+
+	SilencedUntil time.Time // shown to admins and to the member
 }
 
 // Members lists the members of a conversation to one of them. It may wait for the
@@ -281,7 +283,7 @@ func (s *Service) Members(ctx context.Context, by parley.Identity, c parley.Conv
 	if foreign {
 		list, err = callMembers.Call(ctx, s.peers, p, conversationRequest{By: by, Conversation: c})
 	} else {
-		err = s.lookPlace(ctx, by, c, func(m rules.Member, _ parley.Seq) { list = membersOf(m) })
+		err = s.lookPlace(ctx, by, c, func(m rules.Member, _ parley.Seq) { list = membersOf(m, s.now().UnixMicro()) })
 	}
 	if err == nil && list == nil {
 		err = parley.NotMember
@@ -294,7 +296,7 @@ func (s *Service) Members(ctx context.Context, by parley.Identity, c parley.Conv
 }
 
 // membersOf lists the members to one of them, nil to others.
-func membersOf(m rules.Member) (list []Member) {
+func membersOf(m rules.Member, now int64) (list []Member) {
 	if m.Role() == 0 {
 		return nil
 	}
@@ -309,17 +311,22 @@ func membersOf(m rules.Member) (list []Member) {
 		if m.Flag(rules.FlagBlocks) && o.At != m.At {
 			shown.Watermarks = parley.Watermarks{} // as in his state
 		}
+		if m.Role() >= parley.RoleAdmin || o.At == m.At {
+			shown.SilencedUntil = timeOrZero(m.Row.SilencedUntil(o.User(), now))
+		}
 		list = append(list, shown)
 	}
 	return list
 }
 
-func memberOf(m rules.Member) Member { return Member{m.User(), m.Role(), m.Marks()} }
+func memberOf(m rules.Member) Member {
+	return Member{User: m.User(), Role: m.Role(), Watermarks: m.Marks()}
+}
 
 // shownPeer is the peer of a direct conversation as the member sees them. An erased peer has no ID.
 func shownPeer(m rules.Member) Member {
 	peer := m.Peer()
-	shown := Member{peer.User(), parley.RoleMember, peer.ShownMarks()}
+	shown := Member{User: peer.User(), Role: parley.RoleMember, Watermarks: peer.ShownMarks()}
 	if peer.Flag(rules.FlagErased) {
 		shown.User, shown.Read = parley.UserID{}, 0 // whether reads were hidden is no longer known
 	}

@@ -115,7 +115,7 @@ const opaqueType = "application/octet-stream"
 func (g Groups) MayUpload(ctx context.Context, by parley.Identity, c parley.ConversationID, mediaType string) error {
 	switch err := g.member(ctx, by, c, func(rules.Member) {}); {
 	case errors.Is(err, errNotEncrypted):
-		return g.Service.MaySend(ctx, by, c)
+		return NewScreen(g.Service).Permits(ctx, by, &parley.Draft{Conversation: c, Kind: parley.KindDocument})
 	case err == nil && mediaType != opaqueType:
 		return fmt.Errorf("%w: encrypt the file and upload it as %s", parley.Encrypted, opaqueType)
 	default:

@@ -79,7 +79,7 @@ func (s *Service) Uninvite(ctx context.Context, by parley.Identity, code string)
 func (s *Service) Invitations(ctx context.Context, by parley.Identity, c parley.ConversationID) (list []Invitation, err error) {
 	may, now := false, s.now().UnixMicro()
 	err = s.ask(ctx, by, c, func(m rules.Member) {
-		if may = m.May(rules.ToInvite); !may {
+		if may = m.SeesInvites(); !may {
 			return
 		}
 		for n := range m.Row.Invites() {

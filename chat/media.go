@@ -11,15 +11,25 @@ import (
 // MaySend is nil for who may send messages in a conversation, else the refusal that a
 // message would get.
 func (s *Service) MaySend(ctx context.Context, by parley.Identity, c parley.ConversationID) error {
-	may, closed := false, false
-	if err := s.ask(ctx, by, c, func(m rules.Member) { may, closed = m.Sends(), m.Row.Closed() }); err != nil {
+	return Screen{s}.Permits(ctx, by, &parley.Draft{Conversation: c, Kind: parley.KindText})
+}
+
+// Permits is Service.MaySend for a draft, whose attachments or mentions may need more.
+func (x Screen) Permits(ctx context.Context, by parley.Identity, d *parley.Draft) error {
+	s, code, closed := x.service, parley.OK, false
+	if d.Notice {
+		return s.mayNotice(ctx, by.Tenant, d.Conversation)
+	}
+	if err := s.ask(ctx, by, d.Conversation, func(m rules.Member) {
+		code, closed = m.SendRefusal(d.Kind, &d.Extras, s.now().UnixMicro()), m.Row.Closed()
+	}); err != nil {
 		return err
 	}
 	if closed {
 		return errErased
 	}
-	if !may {
-		return parley.NotAllowed
+	if code != parley.OK {
+		return code
 	}
 	return nil
 }

@@ -26,6 +26,9 @@ type Inspected struct {
 	Members     []Member  // of a channel those who have a role in it
 	Followers   int       // of a channel
 	Encrypted   bool
+
+	BackendOwned bool
+	Controls     parley.Controls
 }
 
 // Inspect shows a conversation of a tenant to its operator. Where there is none it is
@@ -46,8 +49,13 @@ func (s *Service) Inspect(ctx context.Context, tenant parley.TenantID, c parley.
 			if m := row.Place(n); m.Role() != 0 {
 				shown.Members = append(shown.Members, memberOf(m))
 			} else if row.Kind() == parley.Direct {
-				shown.Members = append(shown.Members, Member{m.User(), parley.RoleMember, m.Marks()})
+				shown.Members = append(shown.Members, Member{User: m.User(), Role: parley.RoleMember, Watermarks: m.Marks()})
 			}
+		}
+		shown.BackendOwned, shown.Controls = row.BackendOwned(), row.Controls()
+		now := s.now().UnixMicro()
+		for n, m := range shown.Members {
+			shown.Members[n].SilencedUntil = timeOrZero(row.SilencedUntil(m.User, now))
 		}
 	})
 	if err == nil && shown.Kind == 0 {

@@ -194,8 +194,8 @@ func (o *overlay) lay(ctx context.Context, m *parley.Message) error {
 	case m.Deleted:
 		m.Body, m.Extras = nil, parley.Extras{}
 	case a.Edit != 0:
-		body, _, err := o.edited(ctx, a, m.Seq, a.Edit)
-		m.Body = body
+		r, _, err := o.edited(ctx, a, m.Seq, a.Edit)
+		m.Body, m.Card = r.Body, r.Card
 		return err
 	}
 	return nil
@@ -216,17 +216,19 @@ func (o *overlay) amended(a *rules.AmendedMessage, s parley.Seq) parley.Amended 
 
 // edited is the body of an edit, which is a message of the companion, and when the message was
 // sent that it is about.
-func (o *overlay) edited(ctx context.Context, a *rules.AmendedMessage, s, edit parley.Seq) (body []byte, sent int64, err error) {
+func (o *overlay) edited(ctx context.Context, a *rules.AmendedMessage, s, edit parley.Seq) (r rules.Revision, sent int64, err error) {
 	for m, err := range o.service.engine.Read(ctx, o.p, a.EditsIn(o.c, s), parley.SeqRange{From: edit, To: edit}) {
 		if err != nil {
-			return nil, 0, err
+			return r, 0, err
 		}
 		if d := (rules.Decoder{Rest: m.Body}); rules.IsEdit(m.Kind) && len(m.Body) >= rules.TargetSize {
 			sent = d.Target().At
-			return append([]byte{}, d.Rest...), sent, nil
+			r, _ = rules.RevisionOf(&m.Command) // it is empty if it was erased meanwhile
+			r.Body = append([]byte{}, r.Body...)
+			return r, sent, nil
 		}
 	}
-	return nil, 0, fmt.Errorf("%w: cannot decode edit %d of message %d in conversation %v", engine.ErrCorrupt, edit, s, o.c)
+	return r, 0, fmt.Errorf("%w: cannot decode edit %d of message %d in conversation %v", engine.ErrCorrupt, edit, s, o.c)
 }
 
 // AmendmentsPage is what was changed about the messages of a stretch.
@@ -270,15 +272,16 @@ func (s *Service) Amendments(ctx context.Context, by parley.Identity, c parley.C
 			}
 			out := Amendment{Seq: seq, Amended: o.amended(a, seq), Kind: a.Kind, Edited: a.Edit != 0}
 			if out.Edited {
-				var sent int64
-				if out.Body, sent, err = o.edited(ctx, a, seq, a.Edit); err != nil {
+				r, sent, err := o.edited(ctx, a, seq, a.Edit)
+				if err != nil {
 					return page, err
 				}
+				out.Body, out.Card = r.Body, r.Card
 				if o.timers.Over(seq, sent, o.now, s.retention) {
 					continue
 				}
 			}
-			if room -= bytesOf(out.Body, out.Reactions) + 64; room < 0 && len(page.Amendments) > 0 {
+			if room -= bytesOf(out.Body, out.Reactions) + len(out.Card) + 64; room < 0 && len(page.Amendments) > 0 {
 				page.Range.To = seq - 1
 				return page, loadNamed(ctx, s, page.Amendments, namedInAmendment)
 			}
@@ -357,8 +360,12 @@ func (s *Service) Edits(ctx context.Context, by parley.Identity, c parley.Conver
 		if !rules.IsEdit(m.Kind) || d.Target().Seq != seq || d.Bad {
 			continue
 		}
-		edits = append(edits, Edit{m.Time, append([]byte{}, d.Rest...)})
-		for room -= len(d.Rest); room < 0 && len(edits) > 2; {
+		r, _ := rules.RevisionOf(&m.Command)
+		if r.Quiet {
+			continue
+		}
+		edits = append(edits, Edit{m.Time, append([]byte{}, r.Body...)})
+		for room -= len(r.Body); room < 0 && len(edits) > 2; {
 			room += len(edits[1].Body)
 			edits = slices.Delete(edits, 1, 2)
 		}

@@ -140,8 +140,8 @@ func (s *Service) mayEnrol(ctx context.Context, by parley.Identity, c parley.Con
 		case by.User.IsZero(): // the backend
 		case caller.None():
 			code = parley.NotMember
-		case !caller.May(rules.ToAdd):
-			code = parley.NotAllowed
+		default:
+			code = caller.Refusal(parley.MayAddMembers, s.now().UnixMicro())
 		}
 	})
 	if err != nil {

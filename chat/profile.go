@@ -21,6 +21,8 @@ type Profile struct {
 	HideReads bool
 	// Metadata is the backend's JSON object, or empty. It must not be shown to other users.
 	Metadata string
+
+	Service bool // the backend has marked the user as a service account
 }
 
 // UsersCanSetNames reports whether Options.BackendNames lets users set their own display names.
@@ -33,6 +35,7 @@ type ProfileChange struct {
 	LastSeenTo    *parley.Privacy
 	HideReads     *bool
 	Metadata      *string // only for the backend; an empty text or object removes it
+	Service       *bool   // only for the backend
 }
 
 // Check returns the error with which SetProfile would reject the change.
@@ -49,6 +52,9 @@ func (c ProfileChange) Check(s *Service) error {
 		if err := cmp.Or(s.checkMetadata(*c.Metadata), s.require(rules.Version5, "metadata on a user")); err != nil {
 			return err
 		}
+	}
+	if c.Service != nil && !s.has(rules.Version6) {
+		return s.require(rules.Version6, "marking a service account")
 	}
 	if c.Picture != nil {
 		return checkText("picture", *c.Picture, rules.PictureMax)
@@ -67,7 +73,7 @@ func (s *Service) Profile(u parley.UserID) (p Profile, ok bool) {
 			return
 		}
 		if a := rules.AccountOf(v, u); a != nil {
-			p = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata}
+			p = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata, a.Service}
 		}
 	})
 	return p, ok
@@ -88,7 +94,7 @@ func (s *Service) Person(u parley.UserID) (subject string, p Profile) {
 		}
 		subject = slot.Row().(*rules.User).Subject
 		if a := rules.AccountOf(v, u); a != nil {
-			p = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata}
+			p = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata, a.Service}
 		}
 	})
 	return subject, p
@@ -115,6 +121,9 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 			p.Metadata = *to.Metadata
 		}
 	}
+	if to.Service != nil {
+		what, p.Service = what|rules.ChangeService, *to.Service
+	}
 	if err := to.Check(s); err != nil {
 		return Profile{}, err
 	}
@@ -124,7 +133,7 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 		}
 	}
 	if what != 0 {
-		stored := rules.Account{Privacy: p.LastSeenTo, HideReads: p.HideReads, Name: p.Name, Picture: p.Picture, Metadata: p.Metadata}
+		stored := rules.Account{Privacy: p.LastSeenTo, HideReads: p.HideReads, Name: p.Name, Picture: p.Picture, Metadata: p.Metadata, Service: p.Service}
 		err := s.appendAccount(ctx, by, rules.KindProfile, rules.AppendProfile(nil, by.User, what, &stored))
 		if err != nil {
 			return Profile{}, err

@@ -37,8 +37,9 @@ func (x Screen) FirstReceipt(ctx context.Context, from parley.Identity, d *parle
 	case mutant.On(mutant.RepeatRefusedAsInvalid):
 		return parley.Receipt{}, refusal
 	case code == parley.NumberReused && len(d.Mentions) > 0: // an erased user's name may have a new user
+	case code == parley.Encrypted && d.Notice:
 	case !slices.Contains([]parley.Code{parley.UnknownUser, parley.NoMedia, parley.NotAllowed, parley.Blocked, parley.TooLarge,
-		parley.Unsupported}, code):
+		parley.Unsupported, parley.Frozen, parley.Silenced}, code):
 		return parley.Receipt{}, refusal
 	}
 	s, used := x.service, false
@@ -47,7 +48,9 @@ func (x Screen) FirstReceipt(ctx context.Context, from parley.Identity, d *parle
 		if !ok {
 			return
 		}
-		if m, _, ok := row.Find(from.User); ok { // also a former member, or the refusal would hide that it is stored
+		if last, _ := row.Notices(); d.Notice {
+			used = last != 0
+		} else if m, _, ok := row.Find(from.User); ok { // also a former member, or the refusal would hide that it is stored
 			r := m.Streams().Decide(d.Stream, d.Number, 0)
 			used = r.Repeat || r.Code == parley.NumberReused || r.Code == parley.ResendUnknown
 		}

@@ -327,11 +327,11 @@ func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error
 	if a == nil {
 		return nil
 	}
-	body, sent, err := o.edited(ctx, a, c.Seq, rules.EditOf(c))
+	edit, sent, err := o.edited(ctx, a, c.Seq, rules.EditOf(c))
 	if err == nil {
 		out.Redacted = o.redaction(c.Seq, sent)
 		if out.Redacted == 0 {
-			out.Kind, out.Body = a.Kind, body
+			out.Kind, out.Body, out.Card = a.Kind, edit.Body, edit.Card
 		}
 	}
 	return err

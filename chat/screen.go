@@ -55,12 +55,14 @@ func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft,
 		case numbered:
 			r = sender.Streams().Decide(d.Stream, d.Number, rules.SendHash(body))
 		}
-		switch {
+		switch refused := sender.SendRefusal(d.Kind, &d.Extras, s.now().UnixMicro()); {
 		case r.Code != parley.OK || r.Repeat:
 		case row.Closed():
 			r.Code = parley.UnknownUser
-		case row.Full() || !sender.Sends():
+		case row.Full():
 			r.Code = parley.NotAllowed
+		case refused != parley.OK:
+			r.Code = refused
 		case rules.SettingsIn(v).RefuseBlocked && sender.IsBlocked():
 			r.Code = parley.Blocked
 		case row.Encrypted():
@@ -83,24 +85,37 @@ func (x Screen) send(ctx context.Context, from parley.Identity, d *parley.Draft,
 func (x Screen) Edit(
 	ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, body []byte,
 ) (kind parley.Kind, repeat bool, err error) {
+	m, repeat, err := x.Revise(ctx, by, c, seq, Revision{Body: body})
+	return m.Kind, repeat, err
+}
+
+// Revise is Edit for a revision. It returns the message as it would be afterwards.
+func (x Screen) Revise(
+	ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision,
+) (revised parley.Message, repeat bool, err error) {
 	s := x.service
-	if len(body) > s.bodyMax {
-		return 0, false, fmt.Errorf("%w: message body is %d bytes, the limit is %d", parley.TooLarge, len(body), s.bodyMax)
+	if len(to.Body) > s.bodyMax {
+		return revised, false, fmt.Errorf("%w: message body is %d bytes, the limit is %d", parley.TooLarge, len(to.Body), s.bodyMax)
 	}
 	f, err := s.targetOf(ctx, by, c, seq)
 	if err != nil {
-		return 0, false, err
+		return revised, false, err
 	}
 	if f.Streaming {
-		return 0, false, errStillOpen
+		return revised, false, errStillOpen
 	}
-	command, err := f.editKind(by.User, body)
+	body, card := to.complete(&f)
+	revised, repeat = f.Message, f.repeatsEdit(body) && card == f.Card
+	revised.Body, revised.Card = body, card
+	command, err := f.editKind(by.User, body, card)
 	if command == 0 {
-		return f.Kind, err == nil, err
+		return revised, err == nil, err
 	}
 	var may, blocked bool
+	var refused parley.Code
 	err = s.ask(ctx, by, c, func(m rules.Member) {
-		may, blocked = m.May(rules.ToSend) && !m.Flag(rules.FlagBlocks) && !m.Row.Full(), m.IsBlocked()
+		refused = m.Refusal(parley.MayEdit, s.now().UnixMicro())
+		may, blocked = refused != parley.NotAllowed && !m.Flag(rules.FlagBlocks) && !m.Row.Full(), m.IsBlocked()
 	})
 	obeyed := s.obeyed()
 	window := int64(obeyed.EditWindow) * 1_000_000
@@ -112,14 +127,18 @@ func (x Screen) Edit(
 		err = fmt.Errorf("%w: text is not valid UTF-8", parley.BadRequest)
 	case f.Deleted:
 		err = parley.TooLate
+	case refused != parley.OK && !repeat:
+		err = refused
 	case f.From != by.User || !may:
 		err = parley.NotAllowed
 	case obeyed.RefuseBlocked && blocked:
 		err = parley.Blocked
-	case window != 0 && !f.repeatsEdit(body) && s.now().UnixMicro()-f.At.UnixMicro() > window:
+	case window != 0 && !repeat && s.now().UnixMicro()-f.At.UnixMicro() > window:
 		err = parley.TooLate
+	default:
+		err = s.checkCard(card, f.Kind, body)
 	}
-	return f.Kind, err == nil && f.repeatsEdit(body), err
+	return revised, err == nil && repeat, err
 }
 
 // Created reports whether a user's creation of a conversation repeats an earlier one with the same key.

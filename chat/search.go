@@ -136,7 +136,7 @@ func (x *nameIndex) current(s *Service, p parley.PartitionID) []indexedName {
 	names := make([]indexedName, 0, len(cached.names))
 	s.engine.View(p, func(v *engine.View) {
 		v.Each(rules.TableAccount, func(k engine.Key, slot *engine.Slot) {
-			if a, u := slot.Row().(*rules.Account), v.Find(rules.UserKey(k.A)); a.Name != "" && u != nil {
+			if a, u := slot.Row().(*rules.Account), v.Find(rules.UserKey(k.A)); a.Name != "" && !a.Service && u != nil {
 				names = append(names, indexedName{k.A, u.Row().(*rules.User).Tenant, a.Name})
 			}
 		})

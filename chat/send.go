@@ -36,6 +36,9 @@ func (s *Service) check(d *parley.Draft, now int64) error {
 			return err
 		}
 	}
+	if err := s.checkCard(d.Card, d.Kind, d.Body); err != nil {
+		return err
+	}
 	return s.checkExtras(&d.Extras)
 }
 
@@ -122,6 +125,10 @@ func (s *Service) sent(ctx context.Context, q *search, from parley.Identity, c p
 		if m, _, ok := row.Find(from.User); ok {
 			within.To, q.floor = m.LastOwn(), row.Floor()
 			newest, _ = m.Streams().Known(stream)
+		}
+		if last, streams := row.Notices(); last != 0 && newest.Seq == 0 {
+			within.To, q.floor = max(within.To, last), row.Floor()
+			newest, _ = streams.Known(stream)
 		}
 	})
 	if err != nil {

@@ -132,6 +132,7 @@ type Service struct {
 	reports *ratelimit.PerUser // nil if there is no limit
 
 	listings listings
+	slow     slowMode
 	searches chan struct{} // a place for each repeat that reads much of a conversation
 
 	// Of Expire.
@@ -305,6 +306,8 @@ func refusal(r *engine.Result) error {
 		return nil
 	case parley.RetryInOrder:
 		return &OrderError{Expected: r.Expected}
+	case parley.SlowMode:
+		return &SlowModeError{time.Duration(r.Expected) * time.Millisecond}
 	}
 	return r.Code
 }

@@ -59,7 +59,7 @@ func (x Streamed) Writable(ctx context.Context, by parley.Identity, c parley.Con
 			refusal = fmt.Errorf("%w: only its author can write a streamed reply", parley.NotAllowed)
 		default:
 			r = found
-			if code := row.Member(r.Author).MayStream(&r, rules.SettingsIn(v)); code != parley.OK {
+			if code := row.Member(r.Author).MayStream(&r, rules.SettingsIn(v), s.now().UnixMicro()); code != parley.OK {
 				refusal = code
 			} else if row.Encrypted() {
 				refusal = errEncryptedLate

@@ -30,7 +30,7 @@ func (s *Service) heirsOf(
 	ctx context.Context, tenant parley.TenantID, c parley.ConversationID, owner parley.UserID, least parley.Role,
 ) (heirs []parley.UserID, err error) {
 	err = s.lookRow(ctx, tenant, c, func(row rules.Conversation, _ parley.Seq) {
-		if m := row.Member(owner); m.None() || m.Role() != parley.RoleOwner {
+		if m := row.Member(owner); m.None() || m.Role() != parley.RoleOwner || row.BackendOwned() {
 			return
 		}
 		for _, m := range row.Heirs(owner) {

@@ -48,6 +48,12 @@ type State struct {
 	EncryptedSince parley.Seq // the sequence of parley.EventEncrypted; 0 if it is not encrypted
 	GroupEntries   uint64     // the number of the last entry of its group log
 
+	BackendOwned    bool
+	Controls        parley.Controls
+	May             parley.Permissions // what the user may do now
+	SilencedUntil   time.Time          // zero unless the user is silenced
+	MayAfterSilence parley.Permissions // replaces May at that time
+
 	// Left says that the user belongs no longer. What is older stays readable
 	// by History; of the other fields only Conversation, Version, of the moment
 	// he left, and Changed, by the hour, are set.
@@ -257,7 +263,7 @@ func (s *Service) states(ctx context.Context, by parley.Identity, told []place) 
 	}
 	err := s.lookAll(ctx, by, len(told), func(i int) parley.ConversationID { return told[i].conversation }, func(i int, m rules.Member, last parley.Seq) {
 		if m.Role() != 0 {
-			states[i] = stateOf(told[i].conversation, m, last)
+			states[i] = s.stateOf(told[i].conversation, m, last)
 		} else {
 			states[i].Version = m.Left()
 		}
@@ -464,7 +470,7 @@ func (s *Service) lookAll(ctx context.Context, by parley.Identity, n int, id fun
 	return nil
 }
 
-func stateOf(c parley.ConversationID, m rules.Member, last parley.Seq) State {
+func (s *Service) stateOf(c parley.ConversationID, m rules.Member, last parley.Seq) State {
 	row, info := m.Row, m.Info()
 	st := State{
 		Conversation: c, Kind: row.Kind(), Title: info.Title, Picture: info.Picture, Policy: row.Policy(), Metadata: info.Metadata, ExternalID: info.ExternalID,
@@ -472,8 +478,9 @@ func stateOf(c parley.ConversationID, m rules.Member, last parley.Seq) State {
 		Last: last, Version: row.Version(), Amended: max(row.Amended(), m.Left()),
 		Changed: rules.TimeOf(row.Changed()), Active: rules.TimeOf(row.Active()), Counts: m.Counts(), Mentions: m.Mentions(),
 		MarkedUnread: m.Flag(rules.FlagUnread), Archived: m.Flag(rules.FlagArchived), Pinned: m.Flag(rules.FlagPinned), Blocked: m.Flag(rules.FlagBlocks),
-		Role: m.Role(), Marks: m.Marks(), Sends: m.Sends(), recount: m.Recount(),
+		Role: m.Role(), Marks: m.Marks(), recount: m.Recount(),
 	}
+	st.setControls(m, s.now().UnixMicro())
 	since, end := m.Encryption()
 	st.EncryptedSince, st.GroupEntries = since, end.Entries
 	if until := m.Muted(); until > 0 {
@@ -514,7 +521,7 @@ func (s *Service) State(ctx context.Context, by parley.Identity, c parley.Conver
 	ok := false
 	err = s.lookPlace(ctx, by, c, func(m rules.Member, last parley.Seq) {
 		if ok = m.Role() != 0; ok {
-			st = stateOf(c, m, last)
+			st = s.stateOf(c, m, last)
 		}
 	})
 	if err == nil && !ok {
@@ -538,7 +545,7 @@ var ErrOnDisk = errors.New("chat: conversation is not loaded in memory")
 // it is ErrOnDisk. What was just applied is. So it is for a direct conversation whose users
 // are not current; see Directory.
 func (s *Service) StateNow(by parley.Identity, c parley.ConversationID) (st State, err error) {
-	err = s.placeNow(by, c, func(m rules.Member, last parley.Seq) { st = stateOf(c, m, last) })
+	err = s.placeNow(by, c, func(m rules.Member, last parley.Seq) { st = s.stateOf(c, m, last) })
 	if err == nil && (st.recount.From != 0 || st.Kind == parley.Direct && !DirectoryOf(s).Current(by.User, st.Peer.User)) {
 		return State{}, ErrOnDisk
 	}
@@ -549,7 +556,7 @@ func (s *Service) StateNow(by parley.Identity, c parley.ConversationID) (st Stat
 // MembersNow is Members for callers that must not wait: where the row is not in
 // memory it is ErrOnDisk.
 func (s *Service) MembersNow(by parley.Identity, c parley.ConversationID) (list []Member, err error) {
-	err = s.placeNow(by, c, func(m rules.Member, _ parley.Seq) { list = membersOf(m) })
+	err = s.placeNow(by, c, func(m rules.Member, _ parley.Seq) { list = membersOf(m, s.now().UnixMicro()) })
 	for i := 0; s.shards != nil && i < len(list); i++ {
 		if d, u := DirectoryOf(s), list[i].User; !d.Cached(u) || c.IsDirect() && !d.Current(u) {
 			err = ErrOnDisk

@@ -125,7 +125,12 @@ const (
 )
 
 // Upload lets a file come. Of what it is only By may be another's business.
-func (f *Folder) Upload(file *File) (Ticket, error) {
+func (f *Folder) Upload(file *File) (Ticket, error) { return f.grantUpload(file, true) }
+
+// UploadUnmetered is Upload without the daily quota, for the application's backend.
+func (f *Folder) UploadUnmetered(file *File) (Ticket, error) { return f.grantUpload(file, false) }
+
+func (f *Folder) grantUpload(file *File, metered bool) (Ticket, error) {
 	t, err := cleanType(file.Type)
 	if err == nil && file.IsPicture() {
 		err = checkPicture(t, file.Size)
@@ -138,7 +143,7 @@ func (f *Folder) Upload(file *File) (Ticket, error) {
 	}
 	g := grant{file: *file}
 	g.file.Type = t
-	return f.admit(&g)
+	return f.admit(&g, metered)
 }
 
 func (f *Folder) checkSize(size int64) error {
@@ -153,12 +158,14 @@ func (f *Folder) checkSize(size int64) error {
 }
 
 // admit completes and signs the grant for an upload, if disk space and the daily quota allow it.
-func (f *Folder) admit(g *grant) (Ticket, error) {
+func (f *Folder) admit(g *grant, metered bool) (Ticket, error) {
 	if err := f.room(g.file.Size); err != nil {
 		return Ticket{}, err
 	}
-	if err := f.charge(&g.file); err != nil {
-		return Ticket{}, err
+	if metered {
+		if err := f.charge(&g.file); err != nil {
+			return Ticket{}, err
+		}
 	}
 	g.verb, g.media, g.expires = toPut, f.shards.name(f.newID(), &g.file), f.opts.Now().Add(putTime).Unix()
 	return f.key.ticket(g), nil

@@ -48,7 +48,7 @@ func (f userFiles) Put(who parley.Identity, put userfile.File) (t userfile.Ticke
 		return t, err
 	}
 	g := grant{name: put.Name, file: File{Tenant: who.Tenant, By: who.User, Size: put.Size, Type: userfile.Type, SHA256: put.SHA256}}
-	ticket, err := f.admit(&g)
+	ticket, err := f.admit(&g, true)
 	return userfile.Ticket(ticket), err
 }
 

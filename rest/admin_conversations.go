@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -34,8 +35,8 @@ func (a *API) registerAdminConversations() {
 	ban := toConversation.put(one+"/bans/{user}", "ban", "Ban a user from a group or channel")
 	ban.Description = "Removes the user, who cannot join or be added until the ban is lifted, and revokes their invitations. " +
 		"A user who has not signed in yet is created."
-	asBackend(a, ban, a.ban(true))
-	asBackend(a, toConversation.delete(one+"/bans/{user}", "unban", "Lift a ban"), a.ban(false))
+	asBackend(a, ban, a.ban)
+	asBackend(a, toConversation.delete(one+"/bans/{user}", "unban", "Lift a ban"), a.unban)
 }
 
 // asBackend registers a handler that acts with the backend's identity.
@@ -120,36 +121,52 @@ func (a *API) pageOf(ctx context.Context, tenant parley.TenantID, in *listAllInp
 // Bans lists the users who are banned from a conversation.
 type Bans struct {
 	Users []string `json:"users"`
+
+	Until map[string]time.Time `json:"until,omitempty" doc:"When each ban that has an end lapses, by user."`
 }
 
 func (a *API) listBans(ctx context.Context, backend parley.Identity, in *OfConversation) (*content[Bans], error) {
-	users, err := a.admin(backend.Tenant).Bans(ctx, in.id())
-	names := slices.DeleteFunc(append([]string{}, a.subjects(users)...), func(s string) bool { return s == "" }) // erased since
-	slices.Sort(names)
-	return answer(Bans{names}, err)
+	ends, err := a.admin(backend.Tenant).BanEnds(ctx, in.id())
+	out := Bans{[]string{}, map[string]time.Time{}}
+	for u, end := range ends {
+		name := a.subject(u)
+		if name == "" { // erased since
+			continue
+		}
+		out.Users = append(out.Users, name)
+		if !end.IsZero() {
+			out.Until[name] = end
+		}
+	}
+	slices.Sort(out.Users)
+	return answer(out, err)
 }
 
-func (a *API) ban(on bool) func(context.Context, parley.Identity, *OfMember) (*nothing, error) {
-	return func(ctx context.Context, backend parley.Identity, in *OfMember) (*nothing, error) {
-		u, err := usecase.User(a.service, backend.Tenant, in.User)
-		if on && errors.Is(err, parley.UnknownUser) && !in.id().IsDirect() {
-			u, err = a.createToBan(ctx, backend.Tenant, in)
-		}
-		if err != nil {
-			return nil, err
-		}
-		return done(a.admin(backend.Tenant).Ban(ctx, in.id(), u, on))
+type banInput struct {
+	OfMember
+	Body *struct {
+		Until *time.Time `json:"until,omitempty" doc:"When the ban ends. Omit it for a permanent ban."`
 	}
 }
 
-// createToBan creates a user who has not signed in yet, if the conversation exists.
-func (a *API) createToBan(ctx context.Context, tenant parley.TenantID, in *OfMember) (parley.UserID, error) {
-	if _, err := a.admin(tenant).Bans(ctx, in.id()); err != nil {
-		return parley.UserID{}, err
+func (a *API) ban(ctx context.Context, backend parley.Identity, in *banInput) (*nothing, error) {
+	who, err := a.known(backend.Tenant, in.User)
+	if !in.id().IsDirect() {
+		who, err = a.userFor(ctx, backend.Tenant, in.id(), in.User)
 	}
-	who, err := a.enter(ctx, tenant, in.User)
-	if errors.Is(err, parley.Revoked) { // the user is being erased
-		err = parley.UnknownUser
+	switch {
+	case err != nil:
+		return nil, err
+	case in.Body != nil && in.Body.Until != nil:
+		return done(a.admin(backend.Tenant).BanUntil(ctx, in.id(), who.User, *in.Body.Until))
 	}
-	return who.User, err
+	return done(a.admin(backend.Tenant).Ban(ctx, in.id(), who.User, true))
+}
+
+func (a *API) unban(ctx context.Context, backend parley.Identity, in *OfMember) (*nothing, error) {
+	u, err := usecase.User(a.service, backend.Tenant, in.User)
+	if err != nil {
+		return nil, err
+	}
+	return done(a.admin(backend.Tenant).Ban(ctx, in.id(), u, false))
 }

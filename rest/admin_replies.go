@@ -9,7 +9,6 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/streaming"
-	"github.com/parleychat/parley/internal/leader/usecase"
 )
 
 // replyRoutes are what a backend needs to answer like a user: streamed replies, edits and typing.
@@ -33,7 +32,8 @@ func (r replyRoutes) register() {
 	finish.Description = "Stores the whole text. It is safe to retry."
 	forOperators(r.api, finish, auth.ScopeMessages, r.finish)
 	edit := toConversation.patch(conversation+"/messages/{seq}", "edit-any-message", "Edit a message")
-	edit.Description = "Edits the message regardless of its author or age, unless the conversation is encrypted."
+	edit.Description = "Edits the message regardless of its author or age, unless the conversation is encrypted. " +
+		"If only its card changes, it does not show as edited."
 	forOperators(r.api, edit, auth.ScopeMessages, r.edit)
 	typing := toConversation.post(conversation+"/typing", "show-typing", "Show that a member is typing")
 	typing.Description = "Clients hide the indicator after a few seconds, so repeat the request every 3 seconds."
@@ -67,7 +67,7 @@ func (r replyRoutes) start(ctx context.Context, tenant parley.TenantID, in *star
 	if err != nil {
 		return nil, err
 	}
-	l := letter{from: from}
+	l := letter{from: from, backend: true}
 	l.draft, l.err = a.draft(tenant, c, &Draft{ReplyTo: b.ReplyTo, Mentions: b.Mentions, Metadata: b.Metadata})
 	if l.err != nil && !errors.Is(l.err, parley.UnknownUser) {
 		return nil, l.err
@@ -126,11 +126,11 @@ func (r replyRoutes) finish(ctx context.Context, tenant parley.TenantID, in *fin
 }
 
 func (r replyRoutes) edit(ctx context.Context, tenant parley.TenantID, in *editInput) (*nothing, error) {
-	body, err := usecase.EditedBody(in.Body.Text, in.Body.Data)
+	to, err := in.revision()
 	if err != nil {
 		return nil, err
 	}
-	return done(chat.EditAny(ctx, r.api.service, tenant, in.id(), parley.Seq(in.Seq), body))
+	return done(chat.Revise(ctx, r.api.service, parley.Identity{Tenant: tenant}, in.id(), parley.Seq(in.Seq), to))
 }
 
 type showTypingInput struct {

@@ -47,6 +47,7 @@ type ListedUser struct {
 
 	Metadata  Metadata `json:"metadata,omitempty"`
 	Suspended bool     `json:"suspended,omitempty"`
+	Service   bool     `json:"service,omitempty" doc:"The user is a service account."`
 }
 
 func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging) (*content[UserList], error) {
@@ -67,7 +68,7 @@ func (a *API) listUsers(ctx context.Context, tenant parley.TenantID, in *Paging)
 	}
 	for _, u := range page {
 		out.Users = append(out.Users, ListedUser{
-			u.Subject, u.Profile.Name, u.Profile.Picture, u.Created, Metadata(u.Profile.Metadata), u.Suspended,
+			u.Subject, u.Profile.Name, u.Profile.Picture, u.Created, Metadata(u.Profile.Metadata), u.Suspended, u.Profile.Service,
 		})
 	}
 	return answer(out, nil)
@@ -82,6 +83,7 @@ func (a *API) importUsers(ctx context.Context, tenant parley.TenantID, in *users
 	for i, u := range in.Body.Users {
 		earlier := changes[u.User]
 		change := chat.ProfileChange{Name: cmp.Or(u.Name, earlier.Name), Picture: cmp.Or(u.Picture, earlier.Picture), Metadata: earlier.Metadata}
+		change.Service = cmp.Or(u.Service, earlier.Service)
 		if u.Metadata != "" {
 			change.Metadata = new(string(u.Metadata))
 		}
@@ -100,7 +102,9 @@ func (a *API) importUsers(ctx context.Context, tenant parley.TenantID, in *users
 			q := userImport{Tenant: tenant}
 			for _, subject := range subjects {
 				c := changes[subject]
-				q.Users = append(q.Users, importedUser{subject, optionalOf(c.Name), optionalOf(c.Picture), optionalOf(c.Metadata)})
+				q.Users = append(q.Users, importedUser{
+					subject, optionalOf(c.Name), optionalOf(c.Picture), optionalOf(c.Metadata), c.Service != nil, c.Service != nil && *c.Service,
+				})
 			}
 			return q
 		}, nil))
@@ -114,6 +118,7 @@ type userImport struct {
 type importedUser struct {
 	Subject                 string
 	Name, Picture, Metadata optional
+	SetsService, Service    bool
 }
 
 // optional replaces *string in calls, because gob turns a pointer to "" into nil.
@@ -143,6 +148,9 @@ func (a *API) putHere(ctx context.Context, q userImport) (bool, error) {
 		for i, u := range users {
 			writes.Go(func() {
 				change := chat.ProfileChange{Name: u.Name.pointer(), Picture: u.Picture.pointer(), Metadata: u.Metadata.pointer()}
+				if u.SetsService {
+					change.Service = &u.Service
+				}
 				if err := a.putUser(ctx, q.Tenant, u.Subject, change); err != nil {
 					errs[i] = fmt.Errorf("user %q: %w", u.Subject, err)
 				}
@@ -164,7 +172,7 @@ func (a *API) putUser(ctx context.Context, tenant parley.TenantID, subject strin
 	}
 	now, _ := a.service.Profile(who.User)
 	if change.Name != nil && *change.Name != now.Name || change.Picture != nil && *change.Picture != now.Picture ||
-		change.Metadata != nil && *change.Metadata != cmp.Or(now.Metadata, "{}") {
+		change.Metadata != nil && *change.Metadata != cmp.Or(now.Metadata, "{}") || change.Service != nil && *change.Service != now.Service {
 		_, err = a.sessions.SetProfile(ctx, who, change)
 	}
 	return err

@@ -257,7 +257,8 @@ func shareRefusals(spec *huma.OpenAPI) {
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.counters.requests.Add(1)
 	r = a.bind(r)
-	switch h, pattern := a.mux.Handler(r); pattern {
+	h, pattern := a.mux.Handler(r)
+	switch pattern {
 	case "":
 		h.ServeHTTP(&unrouted{ResponseWriter: w}, r)
 		return
@@ -270,6 +271,10 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		problem(parley.TooLarge, fmt.Sprintf("request body is %d bytes, the limit is %d", r.ContentLength, bodyMax)).answer(w)
 		return
 	}
+	if err := a.resolvePath(r, pattern); err != nil {
+		a.problemOf(err).answer(w)
+		return
+	}
 	if a.peers != nil {
 		a.routing.ServeHTTP(w, r)
 		return
@@ -279,24 +284,32 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // serve carries a request out in this shard.
 func (a *API) serve(w http.ResponseWriter, r *http.Request) {
+	if err := a.run(r.Context(), func(ctx context.Context) error {
+		recovering(w, a.failed, func(w http.ResponseWriter) { a.mux.ServeHTTP(w, r.WithContext(ctx)) })
+		return nil
+	}); err != nil {
+		a.problemOf(err).answer(w)
+	}
+}
+
+// run calls f as one of the concurrent requests, once this node is known to lead.
+func (a *API) run(ctx context.Context, f func(context.Context) error) error {
 	select {
 	case a.places <- struct{}{}:
 		defer func() { <-a.places }()
 	default:
 		a.counters.overloaded.Add(1)
-		problem(parley.Overloaded, "").answer(w)
-		return
+		return parley.Overloaded
 	}
-	ctx, cancel := context.WithCancel(r.Context())
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(a.closing, cancel)()
 	if a.opts.Confirm != nil {
 		if err := a.opts.Confirm(ctx); err != nil {
-			a.problemOf(err).answer(w)
-			return
+			return err
 		}
 	}
-	recovering(w, a.failed, func(w http.ResponseWriter) { a.mux.ServeHTTP(w, r.WithContext(ctx)) })
+	return f(ctx)
 }
 
 // unrouted turns the text that a mux answers with into a problem.
@@ -389,7 +402,7 @@ func (a *API) failed(err error) {
 	}
 }
 
-var errConversation = fmt.Errorf("%w: invalid conversation ID", parley.BadRequest)
+var errConversation = fmt.Errorf("%w: invalid conversation ID; put external: before an external ID", parley.BadRequest)
 
 func conversationOf(id string) (parley.ConversationID, error) {
 	c, err := parley.ParseConversationID(id)

@@ -28,7 +28,7 @@ func (a *API) registerConversations() {
 
 // OfConversation names one in the path.
 type OfConversation struct {
-	Conversation string `path:"conversation" format:"uuid" doc:"Conversation ID, with or without hyphens."`
+	Conversation string `path:"conversation" doc:"Conversation ID, with or without hyphens, or external: followed by its external ID." example:"external:order-1042"`
 }
 
 // check is called by register before the handler of every input that embeds OfConversation.
@@ -187,12 +187,14 @@ func (a *API) describe(ctx context.Context, who parley.Identity, in *describeInp
 
 type preferInput struct {
 	OfConversation
-	Body struct {
-		MutedUntil *time.Time `json:"muted_until,omitempty" doc:"Mute the conversation until this time. A time in the past unmutes it."`
-		Unread     *bool      `json:"marked_unread,omitempty"`
-		Archived   *bool      `json:"archived,omitempty"`
-		Pinned     *bool      `json:"pinned,omitempty"`
-	}
+	Body preferBody
+}
+
+type preferBody = struct {
+	MutedUntil *time.Time `json:"muted_until,omitempty" doc:"Mute the conversation until this time. A time in the past unmutes it."`
+	Unread     *bool      `json:"marked_unread,omitempty"`
+	Archived   *bool      `json:"archived,omitempty"`
+	Pinned     *bool      `json:"pinned,omitempty"`
 }
 
 func (a *API) prefer(ctx context.Context, who parley.Identity, in *preferInput) (*nothing, error) {
@@ -205,10 +207,12 @@ func (a *API) prefer(ctx context.Context, who parley.Identity, in *preferInput) 
 
 type markInput struct {
 	OfConversation
-	Body struct {
-		Delivered uint64 `json:"delivered,omitempty" doc:"The user's devices have received every message up to this sequence number."`
-		Read      uint64 `json:"read,omitempty" doc:"The user has read every message up to this sequence number."`
-	} `doc:"Marks only move forward; lower values are ignored."`
+	Body markBody `doc:"Marks only move forward; lower values are ignored."`
+}
+
+type markBody = struct {
+	Delivered uint64 `json:"delivered,omitempty" doc:"The user's devices have received every message up to this sequence number."`
+	Read      uint64 `json:"read,omitempty" doc:"The user has read every message up to this sequence number."`
 }
 
 func (a *API) mark(ctx context.Context, who parley.Identity, in *markInput) (*nothing, error) {

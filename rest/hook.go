@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/events/hook"
 )
 
@@ -67,6 +68,6 @@ func (m moderated) stored(ctx context.Context, l letter) (parley.Receipt, error)
 	return m.api.service.Repeated(ctx, l.from, &all[0].draft, true, 0)
 }
 
-func (m moderated) edit(ctx context.Context, who parley.Identity, c parley.ConversationID, seq parley.Seq, body []byte) error {
-	return m.api.opts.Hook.Do(ctx, who, c, func(t *hook.Turn) error { return t.Edit(ctx, seq, body) })
+func (m moderated) edit(ctx context.Context, who parley.Identity, c parley.ConversationID, seq parley.Seq, to chat.Revision) error {
+	return m.api.opts.Hook.Do(ctx, who, c, func(t *hook.Turn) error { return t.Revise(ctx, seq, to) })
 }

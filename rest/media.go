@@ -54,7 +54,11 @@ func (a *API) upload(ctx context.Context, who parley.Identity, in *uploadInput) 
 }
 
 func (a *API) uploadTo(ctx context.Context, who parley.Identity, c parley.ConversationID, in *Upload) (*content[Ticket], error) {
-	f := media.File{Tenant: who.Tenant, Conversation: c, By: who.User, Size: in.Size, Type: in.Type}
+	return a.uploadFor(ctx, who, who.User, c, in)
+}
+
+func (a *API) uploadFor(ctx context.Context, who parley.Identity, author parley.UserID, c parley.ConversationID, in *Upload) (*content[Ticket], error) {
+	f := media.File{Tenant: who.Tenant, Conversation: c, By: author, Size: in.Size, Type: in.Type}
 	if n, err := hex.Decode(f.SHA256[:], []byte(in.SHA256)); err != nil || n != len(f.SHA256) {
 		return nil, fmt.Errorf("%w: sha256 must be 64 hexadecimal digits, got %d characters", parley.BadRequest, len(in.SHA256))
 	}

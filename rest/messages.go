@@ -198,20 +198,21 @@ type editInput struct {
 	Body struct {
 		Text string `json:"text,omitempty" doc:"New body of a text message."`
 		Data []byte `json:"data,omitempty" doc:"New body of any other kind of message, in base64."`
+		Card Card   `json:"card,omitempty" doc:"Replaces the card; an empty object removes it. Without text or data, the body stays."`
 	}
 }
 
 func (a *API) edit(ctx context.Context, who parley.Identity, in *editInput) (*nothing, error) {
 	c := in.id()
-	body, err := usecase.EditedBody(in.Body.Text, in.Body.Data)
+	to, err := in.revision()
 	if err != nil {
 		return nil, err
 	}
 	seq := parley.Seq(in.Seq)
 	if a.opts.Hook != nil {
-		return done(moderated{a}.edit(ctx, who, c, seq, body))
+		return done(moderated{a}.edit(ctx, who, c, seq, to))
 	}
-	return done(a.service.Edit(ctx, who, c, seq, body))
+	return done(chat.Revise(ctx, a.service, who, c, seq, to))
 }
 
 type deleteInput struct {
@@ -252,9 +253,11 @@ func (a *API) edits(ctx context.Context, who parley.Identity, in *OfMessage) (*c
 
 type reactInput struct {
 	OfMessage
-	Body struct {
-		Emoji string `json:"emoji" minLength:"1" maxLength:"64" doc:"One emoji, or a short code of up to 40 ASCII letters, digits and _+-:. With --free-text-reactions, any 64 bytes of UTF-8." example:"👍"`
-	}
+	Body reactBody
+}
+
+type reactBody = struct {
+	Emoji string `json:"emoji" minLength:"1" maxLength:"64" doc:"One emoji, or a short code of up to 40 ASCII letters, digits and _+-:. With --free-text-reactions, any 64 bytes of UTF-8." example:"👍"`
 }
 
 func (a *API) react(ctx context.Context, who parley.Identity, in *reactInput) (*nothing, error) {
@@ -292,6 +295,7 @@ type Amendment struct {
 	Deleted   bool       `json:"deleted,omitempty"`
 	Edited    time.Time  `json:"edited,omitzero"`
 	Text      string     `json:"text,omitempty" doc:"Current body of an edited text message."`
+	Card      Card       `json:"card,omitempty" doc:"With text or data: the current card, absent if there is none."`
 	Data      []byte     `json:"data,omitempty"`
 	Reactions []Reaction `json:"reactions,omitempty"`
 }
@@ -315,6 +319,7 @@ func (a *API) amendment(m *chat.Amendment) Amendment {
 	}
 	if m.Edited {
 		out.Text, out.Data = textOrData(m.Kind, m.Body)
+		out.Card = Card(m.Card)
 	}
 	return out
 }

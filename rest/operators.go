@@ -29,7 +29,7 @@ func (a *API) registerOperators() {
 	a.registerDeletion()
 	a.registerAdminUsers()
 	a.registerAdminConversations()
-	create := anyShard.post(conversations, "create-conversation-as", "Create a conversation on behalf of a user")
+	create := anyShard.post(conversations, "create-conversation-as", "Create a conversation for the backend or on behalf of a user")
 	create.Description = "With an `external_id` or an `Idempotency-Key`, a repeated request returns the existing conversation unchanged."
 	forOperators(a, create, auth.ScopeConversations, a.createAs)
 	forOperators(a, toConversation.get(conversations+"/{conversation}", "inspect-conversation",
@@ -94,6 +94,7 @@ type NewUser struct {
 	Picture *string `json:"picture,omitempty" maxLength:"512" doc:"At most 512 bytes."`
 
 	Metadata Metadata `json:"metadata,omitempty" doc:"Replaces the user's metadata, which only the backend and the user can read. An empty object removes it."`
+	Service  *bool    `json:"service,omitempty" doc:"Mark a service account, which does not hold back a group's ticks and is not listed as a person."`
 }
 
 // User is what an operator sees of one.
@@ -137,22 +138,13 @@ func (a *API) inspectList(ctx context.Context, tenant parley.TenantID, in *inspe
 type createAsInput struct {
 	Key  string `header:"Idempotency-Key" maxLength:"128" doc:"Idempotency key, as in create-conversation."`
 	Body struct {
-		As         string `json:"as" minLength:"1" maxLength:"128" doc:"The user who creates and owns the conversation." example:"ann"`
+		As         string `json:"as,omitempty" minLength:"1" maxLength:"128" doc:"The user who creates and owns the conversation. Omit it for a group or channel that the backend owns." example:"ann"`
 		ExternalID string `json:"external_id,omitempty" maxLength:"128" doc:"The application's own ID for a group or channel, at most 128 bytes. It is unique in the tenant and never changes." example:"order-1042"`
 		NewConversation
-	}
-}
 
-func (a *API) createAs(ctx context.Context, tenant parley.TenantID, in *createAsInput) (*content[Inspected], error) {
-	who, err := a.enter(ctx, tenant, in.Body.As)
-	if err != nil {
-		return nil, err
+		Controls *NewControls `json:"controls,omitempty"`
+		Users    []NewUser    `json:"users,omitempty" maxItems:"1000" doc:"Users to create or update first, as in import-users, which needs the scope users. In a group they become members."`
 	}
-	c, err := a.createFor(ctx, who, &in.Body.NewConversation, chat.Creation{Backend: true, Key: in.Key, ExternalID: in.Body.ExternalID})
-	if err != nil {
-		return nil, err
-	}
-	return a.inspectOne(ctx, tenant, c)
 }
 
 // Inspected is what an operator sees of a conversation.
@@ -173,6 +165,9 @@ type Inspected struct {
 	Metadata    Metadata  `json:"metadata,omitempty"`
 	ExternalID  string    `json:"external_id,omitempty"`
 	Encrypted   bool      `json:"encrypted,omitempty" doc:"The conversation is end-to-end encrypted."`
+
+	BackendOwned bool      `json:"backend_owned,omitempty" doc:"The backend created the conversation for itself, and no member needs to own it."`
+	Controls     *Controls `json:"controls,omitempty"`
 }
 
 func (a *API) inspect(ctx context.Context, tenant parley.TenantID, in *OfConversation) (*content[Inspected], error) {
@@ -215,7 +210,7 @@ func (a *API) inspectHere(ctx context.Context, q inspection) (list []Inspected, 
 		list = append(list, Inspected{
 			c.String(), i.Kind.String(), i.Title, i.Description, i.Picture, policyOf(i.Policy),
 			uint64(i.Last), uint64(i.Version), i.Changed, i.Active, a.members(i.Members), i.Followers,
-			int(i.Timer / time.Second), Metadata(i.Metadata), i.ExternalID, i.Encrypted,
+			int(i.Timer / time.Second), Metadata(i.Metadata), i.ExternalID, i.Encrypted, i.BackendOwned, controlsOf(&i.Controls),
 		})
 	}
 	return list, nil
@@ -239,6 +234,7 @@ type Outcome struct {
 func (a *API) sendAll(ctx context.Context, key, what string, all []letter) (*content[Outcomes], error) {
 	before := make(map[place]int64) // of the same author in the same conversation: whatever else is sent beside them
 	for i := range all {
+		all[i].backend = true
 		if l := &all[i]; key != "" {
 			l.key = newKeyID(key, []byte(what), l.from.User[:], l.draft.Conversation[:], strconv.AppendInt(nil, before[l.place()], 10))
 			before[l.place()]++
@@ -262,8 +258,9 @@ type sendAsInput struct {
 	Key  string `header:"Idempotency-Key" maxLength:"128" doc:"Idempotency key, as in send-message."`
 	Body struct {
 		From         string   `json:"from" minLength:"1" maxLength:"128" doc:"The service account. It is created on its first send." example:"news"`
-		Conversation string   `json:"conversation,omitempty" format:"uuid" doc:"The conversation to send to. The service account must be a member."`
+		Conversation string   `json:"conversation,omitempty" doc:"The conversation to send to: its ID, or external: followed by its external ID. The service account must be a member."`
 		Users        []string `json:"users,omitempty" maxItems:"1000" doc:"Users to message directly, instead of a conversation."`
+		Silent       bool     `json:"silent,omitempty" doc:"Send no notification. The message still counts as unread."`
 		Draft
 	}
 }
@@ -273,6 +270,13 @@ func (a *API) sendAs(ctx context.Context, tenant parley.TenantID, in *sendAsInpu
 	if (b.Conversation == "") == (len(b.Users) == 0) {
 		return nil, fmt.Errorf("%w: set exactly one of conversation and users", parley.BadRequest)
 	}
+	if (b.Silent || b.MentionsEveryone || b.Card != "") && chat.Features(a.service) == nil { // a node of 0.3.0 would drop them
+		return nil, fmt.Errorf("%w: silent, mentions_everyone and card need rules version 6", parley.Unsupported)
+	}
+	var err error
+	if b.Conversation, err = a.resolve(ctx, tenant, b.Conversation, true); err != nil {
+		return nil, err
+	}
 	from, err := a.enter(ctx, tenant, b.From)
 	if err != nil {
 		return nil, err
@@ -281,6 +285,7 @@ func (a *API) sendAs(ctx context.Context, tenant parley.TenantID, in *sendAsInpu
 	to, err := a.recipients(ctx, from, in)
 	if err == nil {
 		d, err = a.draft(tenant, parley.ConversationID{}, &b.Draft)
+		d.Silent = b.Silent
 	}
 	if errors.Is(err, parley.UnknownUser) && in.Key != "" {
 		return a.firstOutcomes(ctx, from, in, err)

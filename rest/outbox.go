@@ -35,6 +35,7 @@ type place struct {
 	from         parley.Identity
 	conversation parley.ConversationID
 	imported     bool // imports have their own streams; see importMark
+	notice       bool // so do notices
 }
 
 // outbox is a stream with its next number.
@@ -101,6 +102,7 @@ type letter struct {
 	key   keyID        // of the same message when it is sent again; zero for none
 
 	imported bool // it comes from an import request
+	backend  bool // it comes with an API key
 
 	known   bool           // it has had its stream and number since it was sent first
 	again   bool           // it has to be sent once more, under another number
@@ -108,7 +110,9 @@ type letter struct {
 	err     error          // why it was not
 }
 
-func (l *letter) place() place { return place{l.from, l.draft.Conversation, l.imported} }
+func (l *letter) place() place {
+	return place{l.from, l.draft.Conversation, l.imported, l.draft.Notice}
+}
 
 // send sends one message.
 func (o *outboxes) send(ctx context.Context, l letter) (parley.Receipt, error) {
@@ -214,6 +218,7 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 			l.err = parley.Overloaded // until the next round
 			continue
 		}
+		batch.Backend = l.backend // the same for all letters of a request
 		b := boxes[l.place()]
 		if !l.known {
 			if b.stream == 0 {
@@ -316,6 +321,9 @@ func (o *outboxes) settle(ctx context.Context, l *letter, of chat.Outcome, near 
 		return true
 	}
 	l.err = of.Code
+	if of.Code == parley.SlowMode {
+		l.err = &chat.SlowModeError{RetryAfter: of.RetryAfter}
+	}
 	l.again = of.Code == parley.RetryInOrder || of.Code == parley.ResendUnknown // one before it was refused, or the stream is forgotten
 	return false
 }

@@ -34,12 +34,13 @@ type Profile struct {
 	HideReads  bool   `json:"hide_reads,omitempty" doc:"Turns off read receipts in direct conversations, in both directions. Only in the user's own profile."`
 
 	Metadata Metadata `json:"metadata,omitempty" doc:"Set by the application's backend. Only in the user's own profile."`
+	Service  bool     `json:"service,omitempty" doc:"The user is a service account."`
 }
 
 var audiences = []string{parley.Shared: "shared", parley.Everybody: "everybody", parley.Nobody: "nobody"}
 
 func ownProfile(user string, p chat.Profile) Profile {
-	return Profile{user, p.Name, p.Picture, audiences[p.LastSeenTo], p.HideReads, Metadata(p.Metadata)}
+	return Profile{user, p.Name, p.Picture, audiences[p.LastSeenTo], p.HideReads, Metadata(p.Metadata), p.Service}
 }
 
 func (a *API) ownProfile(_ context.Context, who parley.Identity, _ *struct{}) (*content[Profile], error) {
@@ -97,7 +98,7 @@ func (a *API) profiles(ctx context.Context, who parley.Identity, in *profilesInp
 		out.Profiles[i].User = subject
 		if u := users[i]; !u.IsZero() {
 			p, _ := a.service.Profile(u)
-			out.Profiles[i] = Profile{User: subject, Name: p.Name, Picture: p.Picture}
+			out.Profiles[i] = Profile{User: subject, Name: p.Name, Picture: p.Picture, Service: p.Service}
 		}
 	}
 	return answer(out, nil)
@@ -113,7 +114,7 @@ func (a *API) searchUsers(ctx context.Context, who parley.Identity, in *searchIn
 	out := Profiles{make([]Profile, len(users))}
 	for i, u := range users {
 		subject, p := a.service.Person(u)
-		out.Profiles[i] = Profile{User: subject, Name: p.Name, Picture: p.Picture}
+		out.Profiles[i] = Profile{User: subject, Name: p.Name, Picture: p.Picture, Service: p.Service}
 	}
 	return answer(out, err)
 }

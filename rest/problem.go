@@ -23,6 +23,8 @@ type Problem struct {
 	Name     string `json:"name" doc:"Name of the error code." example:"not_member"`
 	Expected uint32 `json:"expected,omitempty" doc:"For retry_in_order: the next number that the server expects."`
 	Flaws    []Flaw `json:"flaws,omitempty" doc:"Validation errors in the request, at most 20."`
+
+	RetryAfterMs int64 `json:"retry_after_ms,omitempty" doc:"For slow_mode: how long the member must wait."`
 }
 
 // Flaw is something wrong with a request.
@@ -48,11 +50,15 @@ var statuses = map[parley.Code]int{
 	parley.GroupFull: http.StatusConflict, parley.TooLate: http.StatusConflict,
 	parley.Encrypted: http.StatusConflict, parley.StaleEpoch: http.StatusConflict, parley.WrongOffset: http.StatusConflict,
 
+	parley.SlowMode: http.StatusTooManyRequests, parley.UnknownExternalID: http.StatusNotFound, parley.BadCard: http.StatusUnprocessableEntity,
+	parley.Frozen: http.StatusForbidden, parley.Silenced: http.StatusForbidden,
 	parley.BadToken: http.StatusUnauthorized, parley.Revoked: http.StatusUnauthorized, parley.Suspended: http.StatusForbidden,
 }
 
 // explanations are the details of errors that are only a code.
 var explanations = map[parley.Code]string{
+	parley.Frozen:     "the conversation is read-only; the backend can still send a notice",
+	parley.Silenced:   "the member is silenced in this conversation",
 	parley.Suspended:  "the user is suspended; the same token works again once they are reinstated",
 	parley.Encrypted:  "the conversation is end-to-end encrypted and accepts no plaintext or metadata; use an SDK with encryption",
 	parley.StaleEpoch: "the ciphertext is not for the current epoch of the conversation's MLS group, or the group needs a commit; encrypt it again",
@@ -113,6 +119,11 @@ func (a *API) problemOf(err error) *Problem {
 	if p, ok := errors.AsType[*Problem](err); ok {
 		return p
 	}
+	if slow, ok := errors.AsType[*chat.SlowModeError](err); ok {
+		p := problem(parley.SlowMode, err.Error())
+		p.RetryAfterMs = slow.RetryAfter.Milliseconds()
+		return p
+	}
 	if o, ok := errors.AsType[*chat.OrderError](err); ok {
 		p := problem(parley.RetryInOrder, err.Error())
 		p.Expected = uint32(o.Expected)
@@ -147,6 +158,8 @@ func (p *Problem) GetHeaders() http.Header {
 	switch {
 	case p.Status == http.StatusUnauthorized:
 		h.Set("WWW-Authenticate", "Bearer")
+	case p.RetryAfterMs > 0:
+		h.Set("Retry-After", strconv.FormatInt((p.RetryAfterMs+999)/1000, 10))
 	case parley.Code(p.Code).Retry() && p.Status != http.StatusConflict:
 		h.Set("Retry-After", strconv.Itoa(int(retryAfter/time.Second)))
 	}

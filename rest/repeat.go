@@ -35,6 +35,7 @@ func (a *API) firstOutcomes(ctx context.Context, from parley.Identity, in *sendA
 	if err != nil && !errors.Is(err, parley.UnknownUser) {
 		return nil, err
 	}
+	d.Silent = in.Body.Silent
 	users, err := a.directory().Find(ctx, from.Tenant, in.Body.Users...)
 	if err != nil {
 		return nil, err

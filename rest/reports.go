@@ -68,6 +68,7 @@ type Copy struct {
 	Data []byte `json:"data,omitempty" doc:"The first 8 KiB of any other kind of message, in base64."`
 
 	Quoted bool `json:"quoted,omitempty" doc:"The text is the reporter's quote of an encrypted message. The server cannot verify it."`
+	Card   Card `json:"card,omitempty"`
 }
 
 func (a *API) reports(ctx context.Context, tenant parley.TenantID, in *reportsInput) (*content[Reports], error) {
@@ -86,7 +87,9 @@ func (a *API) reports(ctx context.Context, tenant parley.TenantID, in *reportsIn
 		}
 		for _, m := range r.Copies {
 			text, data := textOrData(m.Kind, m.Body)
-			out.Reports[i].Copies = append(out.Reports[i].Copies, Copy{uint64(m.Seq), a.subject(m.From), m.Kind.String(), text, data, m.Forwarded})
+			out.Reports[i].Copies = append(out.Reports[i].Copies, Copy{
+				uint64(m.Seq), a.subject(m.From), m.Kind.String(), text, data, m.Forwarded, Card(m.Card),
+			})
 		}
 	}
 	return answer(out, err)

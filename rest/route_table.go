@@ -44,6 +44,8 @@ func (a *API) registerAll() {
 	a.registerOverview()
 	a.registerSearch()
 	a.registerMedia()
+	a.registerControls()
+	a.registerAdminSending()
 	replyRoutes{a}.register()
 	pushRoutes{a}.register()
 	feedRoutes{a}.register()

@@ -26,7 +26,7 @@ func (a *API) registerSearch() {
 // SearchParameters are the query and the filters of a message search.
 type SearchParameters struct {
 	Query        string    `query:"q" required:"true" maxLength:"256" doc:"Every part must occur in the text, caption or file names, whatever the case and accents. Spaces separate the parts, except within double quotes." example:"lunch"`
-	Conversation string    `query:"conversation" maxLength:"36" doc:"Search only this conversation."`
+	Conversation string    `query:"conversation" maxLength:"137" doc:"Search only this conversation: its ID, or external: followed by its external ID."`
 	Sender       string    `query:"sender" maxLength:"128" doc:"Return only this user's messages."`
 	Kind         string    `query:"kind" enum:"text,image,video,audio,document" doc:"Return only messages of this kind."`
 	Since        time.Time `query:"since" doc:"Return only messages sent at this time or later."`
@@ -83,7 +83,7 @@ func (a *API) search(ctx context.Context, q search.Query, in *SearchParameters) 
 	}
 	q.Cursor, err = cursorOf(in.Cursor)
 	if err == nil && in.Conversation != "" {
-		q.Conversation, err = conversationOf(in.Conversation)
+		q.Conversation, err = a.conversationAt(ctx, q.By, in.Conversation)
 	}
 	if err == nil && in.Sender != "" {
 		q.Sender, err = usecase.User(a.service, q.By.Tenant, in.Sender)

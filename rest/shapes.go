@@ -42,6 +42,11 @@ type Conversation struct {
 	MutedUntil   time.Time `json:"muted_until,omitzero"`
 	Left         bool      `json:"left,omitempty" doc:"The user is no longer a member. Only id, version and changed are meaningful."`
 
+	BackendOwned  bool      `json:"backend_owned,omitempty" doc:"The backend created the conversation for itself, and no member needs to own it."`
+	Controls      *Controls `json:"controls,omitempty"`
+	May           []string  `json:"may,omitempty" doc:"What the user may do now, such as send or add_members."`
+	SilencedUntil time.Time `json:"silenced_until,omitzero" doc:"When the user's silence ends."`
+
 	Preview *Message `json:"preview,omitempty" doc:"The newest message that the user can see. Returned only in lists."`
 }
 
@@ -61,6 +66,9 @@ type Member struct {
 	Read      uint64 `json:"read"`
 	Name      string `json:"name,omitempty"`
 	Picture   string `json:"picture,omitempty"`
+
+	Service       bool      `json:"service,omitempty" doc:"The user is a service account."`
+	SilencedUntil time.Time `json:"silenced_until,omitzero" doc:"Shown to admins, the backend and the member."`
 }
 
 // Message is one of a conversation.
@@ -81,6 +89,11 @@ type Message struct {
 	Imported  time.Time `json:"imported,omitzero" doc:"For an imported message, when it was originally sent."`
 	Event     *Event    `json:"event,omitempty" doc:"The event that a system message describes."`
 
+	Card             Card `json:"card,omitempty"`
+	MentionsEveryone bool `json:"mentions_everyone,omitempty" doc:"Counts as a mention of each member of a group."`
+	Notice           bool `json:"notice,omitempty" doc:"The backend sent it, and its author need not be a member."`
+	Silent           bool `json:"silent,omitempty" doc:"It caused no notification."`
+
 	Streaming bool       `json:"streaming,omitempty" doc:"The message is a streamed reply that is not finished, and has no text yet."`
 	Edited    time.Time  `json:"edited,omitzero"`
 	Deleted   bool       `json:"deleted,omitempty" doc:"The message was deleted for everyone."`
@@ -92,7 +105,7 @@ type Message struct {
 
 // Event is what a system message tells.
 type Event struct {
-	Type   string   `json:"type" enum:"created,added,removed,left,role,renamed,described,policy,joined,timer,encrypted,encryption_reset"`
+	Type   string   `json:"type" enum:"created,added,removed,left,role,renamed,described,policy,joined,timer,encrypted,encryption_reset,frozen,unfrozen"`
 	Users  []string `json:"users,omitempty"`
 	Role   string   `json:"role,omitempty"`
 	Title  string   `json:"title,omitempty"`
@@ -105,7 +118,7 @@ type Event struct {
 var eventNames = map[parley.EventType]string{
 	parley.EventCreated: "created", parley.EventAdded: "added", parley.EventRemoved: "removed", parley.EventLeft: "left", parley.EventRole: "role",
 	parley.EventRenamed: "renamed", parley.EventDescribed: "described", parley.EventPolicy: "policy", parley.EventJoined: "joined", parley.EventTimer: "timer",
-	parley.EventEncrypted: "encrypted", parley.EventEncryptionReset: "encryption_reset",
+	parley.EventEncrypted: "encrypted", parley.EventEncryptionReset: "encryption_reset", parley.EventFrozen: "frozen", parley.EventUnfrozen: "unfrozen",
 }
 
 // Reaction is one emoji, and who answered a message with it.
@@ -167,6 +180,7 @@ func (a *API) conversation(st *chat.State) Conversation {
 	out.MarkedUnread, out.Archived, out.Pinned, out.Blocked, out.MutedUntil = st.MarkedUnread, st.Archived, st.Pinned, st.Blocked, st.MutedUntil
 	out.Timer, out.Metadata, out.ExternalID = int(st.Timer/time.Second), Metadata(st.Metadata), st.ExternalID
 	out.Encrypted = st.EncryptedSince != 0
+	out.BackendOwned, out.Controls, out.May, out.SilencedUntil = st.BackendOwned, controlsOf(&st.Controls), st.May.Names(), st.SilencedUntil
 	if st.Kind == parley.Direct {
 		peer := a.member(&st.Peer)
 		out.Peer = &peer
@@ -184,7 +198,7 @@ func (a *API) conversations(list []chat.State) []Conversation {
 
 func (a *API) member(m *chat.Member) Member {
 	subject, p := a.service.Person(m.User)
-	return Member{subject, roleOf(m.Role), uint64(m.Delivered), uint64(m.Read), p.Name, p.Picture}
+	return Member{subject, roleOf(m.Role), uint64(m.Delivered), uint64(m.Read), p.Name, p.Picture, p.Service, m.SilencedUntil}
 }
 
 func (a *API) members(list []chat.Member) []Member {
@@ -202,6 +216,7 @@ func (a *API) message(m *parley.Message) Message {
 		Edited: m.EditedAt, Deleted: m.Deleted, Metadata: Metadata(m.Metadata), ID: parley.MessageIDOf(m.Conversation, m.Seq).String(),
 	}
 	out.Streaming = m.Streaming
+	out.Card, out.MentionsEveryone, out.Notice, out.Silent = Card(m.Card), m.MentionsEveryone, m.Notice, m.Silent
 	for _, f := range m.Media {
 		out.Media = append(out.Media, f.String())
 	}
@@ -238,6 +253,9 @@ type Draft struct {
 	Mentions  []string `json:"mentions,omitempty" maxItems:"50" doc:"Members to mention. They are notified even if they muted the conversation."`
 	Media     []string `json:"media,omitempty" maxItems:"10" doc:"IDs of uploaded attachments."`
 	Metadata  Metadata `json:"metadata,omitempty"`
+
+	Card             Card `json:"card,omitempty"`
+	MentionsEveryone bool `json:"mentions_everyone,omitempty" doc:"Counts as a mention of each member of a group."`
 }
 
 var kindsByName = map[string]parley.Kind{
@@ -249,6 +267,7 @@ var kindsByName = map[string]parley.Kind{
 func (a *API) draft(tenant parley.TenantID, c parley.ConversationID, in *Draft) (d parley.Draft, err error) {
 	d = parley.Draft{Conversation: c, Kind: kindsByName[in.Kind]}
 	d.ReplyTo, d.Forwarded, d.Metadata = parley.Seq(in.ReplyTo), in.Forwarded, string(in.Metadata)
+	d.Card, d.MentionsEveryone = string(in.Card), in.MentionsEveryone
 	if d.Body, err = bodyOf(d.Kind, in.Text, in.Data); err != nil {
 		return d, err
 	}

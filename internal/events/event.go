@@ -47,6 +47,13 @@ var typeNames = [...]string{
 	chat.UserSuspended:       "user.suspended",
 	chat.UserReinstated:      "user.reinstated",
 	chat.ConversationDeleted: "conversation.deleted",
+
+	chat.ConversationFrozen:   "conversation.frozen",
+	chat.ConversationUnfrozen: "conversation.unfrozen",
+	chat.ControlsChanged:      "conversation.controls_changed",
+	chat.MemberSilenced:       "member.silenced",
+	chat.MemberUnsilenced:     "member.unsilenced",
+	chat.ConversationUnread:   "conversation.unread",
 }
 
 // TypeMax is the highest type.

@@ -45,18 +45,23 @@ func (t *Turn) Unnumbered(ctx context.Context, d *parley.Draft, key string) erro
 
 // Edit checks an edit, and stores it if it is allowed.
 func (t *Turn) Edit(ctx context.Context, seq parley.Seq, body []byte) error {
-	kind, repeat, err := t.gate.screen.Edit(ctx, t.who, t.conversation, seq, body)
+	return t.Revise(ctx, seq, chat.Revision{Body: body})
+}
+
+// Revise is Edit that can also change the card.
+func (t *Turn) Revise(ctx context.Context, seq parley.Seq, to chat.Revision) error {
+	revised, repeat, err := t.gate.screen.Revise(ctx, t.who, t.conversation, seq, to)
 	if err != nil || repeat {
 		return err
 	}
 	if err := t.load(ctx); err != nil {
 		return err
 	}
-	m := t.message(seq, kind, body)
+	m := t.message(seq, revised.Kind, revised.Body)
 	if err := t.ask(ctx, typeEdit, &m, nil); err != nil {
 		return err
 	}
-	return t.gate.service.Edit(ctx, t.who, t.conversation, seq, body)
+	return chat.Revise(ctx, t.gate.service, t.who, t.conversation, seq, to)
 }
 
 const (

@@ -61,6 +61,9 @@ func (f *Files) Upload(ctx context.Context, who parley.Identity, file *media.Fil
 	if f.store == nil {
 		return t, ErrDisabled
 	}
+	if who.User.IsZero() {
+		return f.uploadForBackend(ctx, who, file)
+	}
 	if !file.Conversation.IsZero() { // otherwise it is a profile picture
 		if err := f.groups.MayUpload(ctx, who, file.Conversation, file.Type); err != nil {
 			return t, err
@@ -79,7 +82,7 @@ func (f *Files) Claim(ctx context.Context, who parley.Identity, d *parley.Draft)
 	case len(d.Media) > parley.MediaMax:
 		return fmt.Errorf("%w: message has %d attachments, the limit is %d", parley.BadRequest, len(d.Media), parley.MediaMax)
 	}
-	if err := f.service.MaySend(ctx, who, d.Conversation); err != nil {
+	if err := chat.NewScreen(f.service).Permits(ctx, who, d); err != nil {
 		return err
 	}
 	for _, id := range d.Media {
@@ -112,7 +115,7 @@ func (f *Files) Download(ctx context.Context, who parley.Identity, c parley.Conv
 	if c.IsZero() {
 		return f.picture(ctx, pictureRequest{who.Tenant, id})
 	}
-	if _, err := f.service.History(ctx, who, c, parley.SeqRange{From: 1}, false); err != nil {
+	if _, err := f.history(ctx, who, c, parley.SeqRange{From: 1}); err != nil {
 		return t, err // first, so that a non-member does not learn which files exist
 	}
 	r, err := f.store.Find(id)
@@ -148,7 +151,7 @@ func (f *Files) canRead(ctx context.Context, who parley.Identity, r *media.Recor
 	if seq == 0 || err != nil {
 		return false, err
 	}
-	page, err := f.service.History(ctx, who, r.Conversation, parley.SeqRange{From: seq, To: seq}, false)
+	page, err := f.history(ctx, who, r.Conversation, parley.SeqRange{From: seq, To: seq})
 	return err == nil && len(page.Items) == 1 && slices.Contains(page.Items[0].Message.Media, r.Media), err
 }
 

@@ -32,6 +32,7 @@ func (e *Encoder) Message(w *wire.Message, m *parley.Message) {
 	}
 	w.Amended, w.EditedAt, w.Deleted = uint64(m.Version), Micros(m.EditedAt), m.Deleted
 	w.Reactions, w.Streaming = e.reactions(m.Reactions), m.Streaming
+	w.Card, w.Notice, w.Silent, w.MentionsEveryone = m.Card, m.Notice, m.Silent, m.MentionsEveryone
 	switch v := m.Event; {
 	case v != nil:
 		w.Event = &wire.Event{
@@ -60,6 +61,7 @@ func (e *Encoder) Amendment(a *chat.Amendment) *wire.Amendment {
 	}
 	if a.Edited {
 		w.Body = Body(a.Kind, a.Body)
+		w.Body.Card = a.Card
 	}
 	return w
 }
@@ -70,6 +72,7 @@ func (e *Encoder) Member(w *wire.Member, m *chat.Member) {
 	w.User, w.Role = subject, wire.Role(m.Role)
 	w.Delivered, w.Read = uint64(m.Delivered), uint64(m.Read)
 	w.Name, w.Picture = p.Name, p.Picture
+	w.Service, w.SilencedUntil = p.Service, Micros(m.SilencedUntil)
 }
 
 // State returns a conversation's state. It shares st's memory.
@@ -95,6 +98,8 @@ func (e *Encoder) SetState(w *wire.State, peer *wire.Member, st *chat.State) {
 	w.Timer = uint32(st.Timer / time.Second)
 	w.Metadata, w.ExternalId = st.Metadata, st.ExternalID
 	w.EncryptedSince, w.GroupEntries = uint64(st.EncryptedSince), st.GroupEntries
+	w.BackendOwned, w.Controls = st.BackendOwned, controls(&st.Controls)
+	w.May, w.SilencedUntil, w.MayAfterSilence = uint32(st.May), Micros(st.SilencedUntil), uint32(st.MayAfterSilence)
 	w.Peer, w.Left, w.Deleted = nil, st.Left, st.Deleted
 	if st.Kind == parley.Direct {
 		e.Member(peer, &st.Peer)

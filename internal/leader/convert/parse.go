@@ -52,6 +52,7 @@ func Draft(d *parley.Draft, s *wire.Send) error {
 	d.Conversation, d.Stream, d.Number = c, parley.StreamID(s.Stream), parley.Number(s.Number)
 	d.Kind, d.Body = parley.Kind(s.Kind), body
 	d.Extras = parley.Extras{ReplyTo: parley.Seq(s.ReplyTo), Forwarded: s.Forwarded, Metadata: s.Metadata, Streaming: s.Streaming}
+	d.Card, d.MentionsEveryone = s.Card, s.MentionsEveryone
 	for _, b := range s.Media {
 		id, err := MediaID(b)
 		if err != nil {
@@ -64,17 +65,20 @@ func Draft(d *parley.Draft, s *wire.Send) error {
 
 // Detach replaces the parts of a draft or a message that point into a reused buffer with copies.
 func Detach(body *[]byte, x *parley.Extras) {
-	*body, x.Metadata = bytes.Clone(*body), strings.Clone(x.Metadata)
+	*body, x.Metadata, x.Card = bytes.Clone(*body), strings.Clone(x.Metadata), strings.Clone(x.Card)
 }
 
-// Edit parses an edit. The body is a copy.
-func Edit(q *wire.Edit) (c parley.ConversationID, body []byte, err error) {
+// Edit parses an edit. The revision is a copy.
+func Edit(q *wire.Edit) (c parley.ConversationID, to chat.Revision, err error) {
 	c, err = ConversationID(q.Conversation)
 	if err != nil {
-		return c, nil, err
+		return c, to, err
 	}
-	body, err = usecase.EditedBody(q.Text, q.Data)
-	return c, body, err
+	if q.Card != nil {
+		to.Card = new(strings.Clone(*q.Card))
+	}
+	to.Body, err = usecase.EditedBody(q.Text, q.Data)
+	return c, to, err
 }
 
 // Acknowledgement parses one mark of an acknowledge request.

@@ -37,7 +37,7 @@ func profiles(list ...*wire.Profile) *wire.ServerMessage {
 
 // wireProfile includes the privacy settings and the metadata only for the profile's owner.
 func wireProfile(subject string, p chat.Profile, own bool) *wire.Profile {
-	out := &wire.Profile{User: subject, Name: p.Name, Picture: p.Picture}
+	out := &wire.Profile{User: subject, Name: p.Name, Picture: p.Picture, Service: p.Service}
 	if own {
 		out.LastSeenTo, out.HideReads, out.Metadata = wire.Audience(p.LastSeenTo), p.HideReads, p.Metadata
 	}

@@ -39,6 +39,10 @@ func (t *Typing) Submit(session wire.SessionID, who parley.Identity, q *wire.Req
 		})
 	case err != nil:
 		return err
+	case st.Controls.Frozen:
+		return parley.Frozen
+	case !st.SilencedUntil.IsZero():
+		return parley.Silenced
 	case !st.Sends:
 		return parley.NotAllowed
 	}

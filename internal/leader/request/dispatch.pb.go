@@ -124,6 +124,10 @@ func (h *handlers) call(ctx context.Context, j *work.Job) (*wire.ServerMessage, 
 		return h.HandleSendDirectNote(ctx, j)
 	case q.DirectNotes != nil:
 		return h.HandleDirectNotes(ctx, j)
+	case q.Control != nil:
+		return h.HandleControl(ctx, j)
+	case q.Silence != nil:
+		return h.HandleSilence(ctx, j)
 	}
 	return nil, errUnknown
 }

@@ -91,11 +91,11 @@ func (h messages) HandleFindSent(ctx context.Context, j *work.Job) (*wire.Server
 
 func (h messages) HandleEdit(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.Edit
-	c, body, err := convert.Edit(q)
+	c, to, err := convert.Edit(q)
 	if err != nil {
 		return nil, err
 	}
-	return work.Done(h.service.Edit(ctx, j.Who, c, parley.Seq(q.Seq), body))
+	return work.Done(chat.Revise(ctx, h.service, j.Who, c, parley.Seq(q.Seq), to))
 }
 
 // The limits of one delete request: on ranges, and on messages deleted for everyone. Each is a command.

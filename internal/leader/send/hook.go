@@ -59,13 +59,13 @@ func (m moderated) send(q *wire.Send) error {
 
 // edit queues an edit. An error is its reply.
 func (m moderated) edit(q *wire.Edit) error {
-	c, body, err := convert.Edit(q)
+	c, to, err := convert.Edit(q)
 	if err != nil {
 		return err
 	}
 	seq := parley.Seq(q.Seq)
 	return m.queue(c, func(ctx context.Context, t *hook.Turn) (*wire.ServerMessage, error) {
-		return work.Done(t.Edit(ctx, seq, body))
+		return work.Done(t.Revise(ctx, seq, to))
 	})
 }
 

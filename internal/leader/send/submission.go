@@ -87,8 +87,8 @@ func (s *submission) addSend(q *wire.Request, mentions []parley.UserID) error {
 // addDraft copies s.draft into the batch.
 func (s *submission) addDraft(id uint32) error {
 	at, err := s.batch.Send(s.who, &s.draft)
-	s.bytes += len(s.draft.Body) + len(s.draft.Metadata)
-	s.draft.Body, s.draft.Metadata = nil, ""
+	s.bytes += len(s.draft.Body) + len(s.draft.Metadata) + len(s.draft.Card)
+	s.draft.Body, s.draft.Metadata, s.draft.Card = nil, "", ""
 	if err != nil {
 		return err
 	}
@@ -165,6 +165,8 @@ func (s *submission) replyToSend(e *entry) {
 	switch {
 	case o.Code == parley.RetryInOrder:
 		s.replies.Refuse(s.session, e.id, &chat.OrderError{Expected: o.Expected})
+	case o.Code == parley.SlowMode:
+		s.replies.Refuse(s.session, e.id, &chat.SlowModeError{RetryAfter: o.RetryAfter})
 	case o.Code == parley.BadRequest:
 		d := s.batch.Draft(e.first)
 		s.replies.Refuse(s.session, e.id, chat.ExplainBadSend(&d))

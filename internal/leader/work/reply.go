@@ -147,6 +147,13 @@ func (r *Replier) wireError(err error) *wire.Error {
 		out.Message = m
 	} else if code == parley.Encrypted { // the Go SDK of the first release has no name for it
 		out.Message = "the conversation is end-to-end encrypted and accepts no plaintext; use an SDK with encryption"
+	} else if code == parley.Frozen {
+		out.Message = "the conversation is read-only"
+	} else if code == parley.Silenced {
+		out.Message = "the member is silenced in this conversation"
+	}
+	if slow, ok := errors.AsType[*chat.SlowModeError](err); ok {
+		out.RetryAfterMs = uint32(slow.RetryAfter.Milliseconds())
 	}
 	if o, ok := errors.AsType[*chat.OrderError](err); ok {
 		out.Expected = uint32(o.Expected)

@@ -1,0 +1,117 @@
+package chat
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"unicode/utf8"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// applicationType matches the card types that Parley leaves to applications.
+var applicationType = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)+$`)
+
+const cardTypeMax = 64
+
+// checkCard accepts a card, or nothing, beside a body.
+func (s *Service) checkCard(card string, kind parley.Kind, body []byte) error {
+	var members map[string]any
+	switch {
+	case card == "":
+		return nil
+	case len(card) > parley.CardMax:
+		return fmt.Errorf("%w: the card is %d bytes, the limit is %d", parley.BadCard, len(card), parley.CardMax)
+	case len(card)+len(body) > s.bodyMax:
+		return fmt.Errorf("%w: the body and the card are %d bytes, the limit is %d", parley.TooLarge, len(card)+len(body), s.bodyMax)
+	case kind == parley.KindCiphertext:
+		return fmt.Errorf("%w: the card of an encrypted message must be inside its ciphertext", parley.Encrypted)
+	case len(body) == 0:
+		return fmt.Errorf("%w: a card needs a text for notifications, and for clients that cannot show it", parley.BadCard)
+	case json.Unmarshal([]byte(card), &members) != nil || !utf8.ValidString(card):
+		return fmt.Errorf("%w: the card must be a JSON object in UTF-8", parley.BadCard)
+	case depth(card) > metadataDepthMax:
+		return fmt.Errorf("%w: the card is nested more than %d levels deep", parley.BadCard, metadataDepthMax)
+	}
+	return cmp.Or(checkCardType(members), s.require(rules.Version6, "a card"))
+}
+
+func checkCardType(card map[string]any) error {
+	name, _ := card["type"].(string)
+	if name != "location" {
+		if len(name) > cardTypeMax || !applicationType.MatchString(name) {
+			return fmt.Errorf("%w: the card's type is %.80q; use location, or a name with a dot of up to %d characters, such as shop.offer",
+				parley.BadCard, name, cardTypeMax)
+		}
+		return nil
+	}
+	latitude, hasLatitude := card["latitude"].(float64)
+	longitude, hasLongitude := card["longitude"].(float64)
+	if !hasLatitude || !hasLongitude || math.Abs(latitude) > 90 || math.Abs(longitude) > 180 {
+		return fmt.Errorf("%w: a location needs a latitude from -90 to 90 and a longitude from -180 to 180", parley.BadCard)
+	}
+	return nil
+}
+
+// Revision is the new content of a message.
+type Revision struct {
+	Body []byte  // if it is empty and Card is set, the body stays
+	Card *string // nil keeps the card, and an empty text removes it
+}
+
+// complete fills in what a revision leaves as it is.
+func (to Revision) complete(f *found) (body []byte, card string) {
+	switch {
+	case to.Card == nil:
+		return to.Body, f.Card
+	case len(to.Body) == 0:
+		return f.Body, *to.Card
+	}
+	return to.Body, *to.Card
+}
+
+// Revise is Service.Edit, or for the backend EditAny, that can also change the card. If the backend
+// changes only the card, the message does not show as edited.
+func Revise(ctx context.Context, s *Service, by parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision) (err error) {
+	const tries = 8
+	for range tries {
+		if by.User.IsZero() {
+			err = s.editAny(ctx, by, c, seq, to)
+		} else {
+			err = s.editOwn(ctx, by, c, seq, to)
+		}
+		if !errors.Is(err, errEditedMeanwhile) {
+			break
+		}
+	}
+	return err
+}
+
+var (
+	errEditedMeanwhile = fmt.Errorf("%w: other requests are editing the message; retry", parley.Unavailable)
+	errNoticeEdit      = fmt.Errorf("%w: only the application's backend can edit a notice", parley.NotAllowed)
+)
+
+// storeEdit appends an edit of a kind, or a revise command if the message has or gets a card.
+func (s *Service) storeEdit(ctx context.Context, by parley.Identity, f *found, kind uint8, body []byte, card string) error {
+	if card == "" && f.Card == "" || f.Deleted || f.blocker { // the last two are refused
+		return s.amendFound(ctx, by, f, kind, func(b []byte) []byte { return append(b, body...) })
+	}
+	if err := s.checkCard(card, f.Kind, body); err != nil {
+		return err
+	}
+	t := f.target(by.User)
+	r := rules.Revision{After: f.edit, Quiet: by.User.IsZero() && bytes.Equal(body, f.Body), Card: card, Body: body}
+	code, err := s.apply(ctx, s.engine.Partition(by.Tenant, t.Conversation), by.Tenant, rules.KindRevise,
+		r.AppendTo(rules.AppendTarget(nil, &t)))
+	if code == parley.Unavailable {
+		return errEditedMeanwhile
+	}
+	return cmp.Or(err, explain(ctx, rules.KindEdit, code))
+}

@@ -1,0 +1,110 @@
+package chat
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// Features returns the features of the protocol that depend on the enabled rules version.
+func Features(s *Service) []string {
+	if !s.has(rules.Version6) {
+		return nil
+	}
+	return []string{"cards", "controls"}
+}
+
+// ControlChange changes a conversation's parley.Controls. Nil fields stay as they are.
+type ControlChange struct {
+	Frozen   *bool
+	Locked   *bool // only for the backend
+	SlowMode *time.Duration
+
+	// Permissions has the new least roles. A role of 0 restores the default.
+	Permissions map[parley.Permission]parley.Role
+}
+
+// encode checks and encodes everything but the freeze.
+func (to *ControlChange) encode(kind parley.ConversationKind) (x rules.ControlChange, err error) {
+	if to.Locked != nil {
+		x = x.WithLocked(*to.Locked)
+	}
+	if d := to.SlowMode; d != nil {
+		if *d < 0 || *d > parley.SlowModeMax || *d%time.Second != 0 {
+			return nil, fmt.Errorf("%w: slow_mode is %v, must be whole seconds up to %v", parley.BadRequest, *d, parley.SlowModeMax)
+		}
+		x = x.WithSlowMode(*d)
+	}
+	for _, p := range slices.Sorted(maps.Keys(to.Permissions)) {
+		if !rules.CanOverride(kind, p, to.Permissions[p]) {
+			return nil, fmt.Errorf("%w: a %v conversation cannot give the permission %v to the role %v",
+				parley.BadRequest, kind, p, to.Permissions[p])
+		}
+		x = x.WithPermission(p, to.Permissions[p])
+	}
+	return x, nil
+}
+
+// Control changes a conversation's controls, for a member or the backend. It changes the freeze last.
+func Control(ctx context.Context, s *Service, by parley.Identity, c parley.ConversationID, to ControlChange) error {
+	kind := parley.Group
+	if c.IsDirect() {
+		kind = parley.Direct
+	} else if c.IsChannel() {
+		kind = parley.Channel
+	}
+	change, err := to.encode(kind)
+	switch err := cmp.Or(err, s.require(rules.Version6, "a conversation control")); {
+	case err != nil:
+		return err
+	case change == nil && to.Frozen == nil:
+		return fmt.Errorf("%w: the request sets no control", parley.BadRequest)
+	}
+	if change != nil {
+		err = s.appendTo(ctx, by, c, rules.KindControl, change.AppendTo(rules.AppendActor(nil, c, by.User)))
+	}
+	if err != nil || to.Frozen == nil {
+		return err
+	}
+	return s.appendTo(ctx, by, c, rules.KindFreeze, append(rules.AppendActor(nil, c, by.User), byte(one(*to.Frozen))))
+}
+
+// Silence stops a member of a lower role from writing until a time. The zero time lifts that.
+func Silence(ctx context.Context, s *Service, by parley.Identity, c parley.ConversationID, u parley.UserID, until time.Time) error {
+	if err := s.require(rules.Version6, "silencing a member"); err != nil {
+		return err
+	}
+	body := append(rules.AppendActor(nil, c, by.User), u[:]...)
+	return s.appendTo(ctx, by, c, rules.KindSilence, rules.AppendU64(body, endOf(until)))
+}
+
+// endOf encodes the end of a silence or a ban. Only the zero time becomes 0.
+func endOf(t time.Time) uint64 {
+	if t.IsZero() {
+		return 0
+	}
+	return uint64(max(rules.Micros(t), 1))
+}
+
+// timeOrZero is the reverse of endOf.
+func timeOrZero(micros int64) time.Time {
+	if micros == 0 {
+		return time.Time{}
+	}
+	return rules.TimeOf(micros)
+}
+
+// setControls completes a member's state.
+func (st *State) setControls(m rules.Member, now int64) {
+	st.BackendOwned, st.Controls, st.May = m.Row.BackendOwned(), m.Row.Controls(), m.Permissions(now)
+	st.Sends = st.May.Has(parley.MaySend)
+	if until := m.Row.SilencedUntil(m.User(), now); until != 0 {
+		st.SilencedUntil, st.MayAfterSilence = rules.TimeOf(until), m.Permissions(until)
+	}
+}
