@@ -50,6 +50,11 @@ var bodies = map[string]string{
 	"create-conversation-as": `{"as":"ann","kind":"channel"}`, "import-messages": `{"messages":[{"from":"ann","at":"2024-01-01T00:00:00Z"}]}`,
 	"send-as": `{"from":"bot","users":["ann"],"text":"x"}`,
 
+	"control": `{"frozen":false}`, "set-controls": `{"frozen":false}`, "post-message": `{"from":"ann","text":"x"}`,
+	"silence": `{"until":"2999-01-01T00:00:00Z"}`, "silence-member": `{"until":"2999-01-01T00:00:00Z"}`,
+	"react-as": `{"emoji":"x"}`, "mark-as": `{"read":1}`, "prefer-as": `{"pinned":true}`,
+	"upload-as": `{"from":"ann","size":1,"type":"image/png","sha256":"` + strings.Repeat("0", 64) + `"}`,
+
 	"update-conversation": `{"title":"x"}`, "admin-add-members": `{"users":["ann"]}`, "admin-set-role": `{"role":"admin"}`,
 	"start-reply": `{"from":"ann"}`, "append-reply": `{"offset":0}`, "finish-reply": `{"text":"x"}`, "edit-any-message": `{"text":"x"}`, "show-typing": `{"from":"ann"}`,
 	"set-push-address": `{"provider":"fcm","address":"x"}`, "replay-consumer": `{}`,

@@ -166,7 +166,7 @@ func TestProfilesAndBlocks(t *testing.T) {
 	s.group("ann", "bob")
 	ann, bob := s.as("ann"), s.as("bob")
 	var p Profile
-	if s.ask(ann, "PATCH /profile", `{"name":"Ann","last_seen_to":"nobody"}`).into(&p); p != (Profile{"ann", "Ann", "", "nobody", false, ""}) {
+	if s.ask(ann, "PATCH /profile", `{"name":"Ann","last_seen_to":"nobody"}`).into(&p); p != (Profile{"ann", "Ann", "", "nobody", false, "", false}) {
 		t.Errorf("the profile is %+v", p)
 	}
 	var others Profiles
