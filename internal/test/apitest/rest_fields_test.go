@@ -72,6 +72,8 @@ func (r route) effect() effect {
 		return reads
 	case r.method == "DELETE" || r.OperationID == "ban" || r.OperationID == "suspend-user" || strings.HasSuffix(r.OperationID, "set-role"):
 		return removes
+	case strings.HasSuffix(r.path, "/controls") || strings.HasSuffix(r.path, "/silence"):
+		return removes
 	case r.OperationID == "append-reply" || r.OperationID == "finish-reply":
 		return removes
 	}
@@ -101,14 +103,15 @@ func (r route) request(w *world) restRequest {
 	case "create-conversation":
 		q.body = object{"kind": "group", "title": "Group", "members": list{w.bob.name}}
 	case "create-conversation-as":
-		q.body = object{"as": w.ann.name, "kind": "group", "title": "Group", "members": list{w.bob.name}}
+		q.body = object{"as": w.ann.name, "kind": "group", "title": "Group", "members": list{w.bob.name},
+			"users": list{object{"user": w.bob.name}}}
 	case "delete-message":
 		q.params["everyone"] = true
 	case "describe-conversation", "update-conversation":
 		q.body = object{"title": "Renamed"}
-	case "prefer":
+	case "prefer", "prefer-as":
 		q.body = object{"pinned": false}
-	case "mark", "invite", "set-profile":
+	case "mark", "mark-as", "invite", "set-profile":
 		q.body = object{}
 	case "add-members", "admin-add-members":
 		q.body = object{"users": list{w.cem.name}}
@@ -124,12 +127,22 @@ func (r route) request(w *world) restRequest {
 		q.params["seq"], q.body = w.reply, object{"offset": 0, "text": "part"}
 	case "finish-reply":
 		q.params["seq"], q.body = w.reply, object{"text": "whole"}
-	case "react":
+	case "react", "react-as":
 		q.body = object{"emoji": "👍"}
 	case "report":
 		q.body = object{"messages": list{w.seq + 1}}
 	case "upload-media", "upload-picture":
 		q.body = describeFile(png)
+	case "upload-as":
+		file := describeFile(png)
+		file["from"] = w.ann.name
+		q.body = file
+	case "post-message":
+		q.body = object{"from": w.ann.name, "text": "hello"}
+	case "control", "set-controls":
+		q.body = object{"slow_mode": 0}
+	case "silence", "silence-member":
+		q.body = object{"until": farFuture}
 	case "forward-media":
 		q.body = object{"source": w.group, "media": w.media}
 	case "set-push-address":
@@ -308,7 +321,7 @@ func (p *restProber) valuesOf(name string, s *schema) (values []lazy) {
 		kind = kinds[0]
 	}
 	switch {
-	case name == "metadata":
+	case name == "metadata" || name == "card":
 		for _, text := range metadataValues {
 			values = append(values, constants(rawJSON(text))...)
 		}
@@ -328,7 +341,7 @@ func (p *restProber) valuesOf(name string, s *schema) (values []lazy) {
 		return values
 	case s.ContentEncoding == "base64":
 		return append(constants(byteValues...), constants("not base64")...)
-	case s.Format == "uuid" || name == "media":
+	case s.Format == "uuid" || name == "media" || name == "conversation" || name == "source":
 		values = []lazy{func(w *world) any { return w.media }, func(w *world) any { return w.direct }, func(w *world) any { return w.channel }}
 		return append(values, constants("00000000-0000-0000-0000-000000000000", strings.Repeat("f", 32), strings.Repeat("ก", 36), "x", "")...)
 	case s.Enum != nil:

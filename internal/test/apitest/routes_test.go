@@ -10,6 +10,15 @@ import (
 
 func TestEveryRouteAcceptsIDsWithoutHyphens(t *testing.T) {
 	t.Parallel()
+	everyRouteAccepts(t, func(w *world) string { return strings.ReplaceAll(string(w.group), "-", "") })
+}
+
+func TestEveryRouteAcceptsExternalIDs(t *testing.T) {
+	t.Parallel()
+	everyRouteAccepts(t, func(w *world) string { return "external:" + w.external })
+}
+
+func everyRouteAccepts(t *testing.T, spelling func(*world) string) {
 	b := newBackend(t, sharedServer(t, devFlags...))
 	routes := loadRoutes(b)
 	w := newWorld(b, routes)
@@ -18,7 +27,7 @@ func TestEveryRouteAcceptsIDsWithoutHyphens(t *testing.T) {
 			continue
 		}
 		spelled := *w
-		spelled.group = conversation(strings.ReplaceAll(string(w.group), "-", ""))
+		spelled.group = conversation(spelling(w))
 		if got := r.send(r.request(&spelled), b, w.ann); got.code() != "" || strings.Contains(string(got.body), string(spelled.group)) {
 			t.Errorf("%v; want a success that spells the ID with hyphens", got)
 		}

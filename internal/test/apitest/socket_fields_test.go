@@ -102,6 +102,10 @@ func socketExamples(w *world, s *socket) []socketExample {
 		{removes, &wire.Request{RevokeDevice: &wire.RevokeDevice{Device: w.device[:]}}},
 		{removes, &wire.Request{Delete: &wire.Delete{Conversation: c, Ranges: []*wire.SeqRange{{From: w.seq, To: w.seq}}, ForEveryone: true}}},
 		{removes, &wire.Request{TakeBackInvite: &wire.TakeBackInvite{Code: w.code}}},
+		{removes, &wire.Request{Control: &wire.Control{Conversation: c, Permissions: []*wire.Override{
+			{Permission: wire.Permission_PERMISSION_REACT},
+		}}}},
+		{removes, &wire.Request{Silence: &wire.Silence{Conversation: c, User: bob}}},
 		{removes, &wire.Request{Block: &wire.Block{User: bob}}},
 	}
 }
@@ -250,7 +254,7 @@ func (p *socketProber) valuesOf(f protoreflect.FieldDescriptor) []lazy {
 			func(w *world) any { return w.channel.bytes() },
 		}, constants(byteValues...)...)
 	case protoreflect.StringKind:
-		if name == "metadata" {
+		if name == "metadata" || name == "card" {
 			return constants(metadataValues...)
 		}
 		limit := cmp.Or(humanText[name], map[string]int{"picture": 512, "emoji": 64, "query": 100}[name], 128)

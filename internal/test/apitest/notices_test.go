@@ -1,0 +1,113 @@
+package apitest
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/parleychat/parley/wire"
+)
+
+func TestBackendOwnedConversation(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, sharedServer(t))
+	const external = "订单/1 %"
+	order := object{
+		"kind": "group", "title": "Order", "external_id": external, "controls": object{"permissions": object{"leave": "nobody"}},
+		"users": list{object{"user": "buyer", "name": "Bea"}, object{"user": "seller"}, object{"user": "shop", "service": true}},
+	}
+	c := conversation("external:" + url.PathEscape(external))
+	b.call("GET "+c.admin(), nil).fails("unknown_external_id")
+	stranger := b.user("stranger")
+	absent := stranger.call("GET "+c.path(), nil)
+	created := b.must("POST /admin/conversations", order)
+	equal(t, "for a stranger", stranger.call("GET "+c.path(), nil), absent)
+	equal(t, "service accounts", created.get("members.service"), list{true})
+
+	buyer, seller := b.user("buyer"), b.user("seller")
+	equal(t, "backend_owned", buyer.get(c.path()).get("backend_owned"), true)
+	buyer.call("DELETE "+c.path("members", "buyer"), nil).fails("not_allowed")
+	b.must("PUT "+c.admin("members", "seller", "role"), object{"role": "owner"})
+	b.must("PATCH "+c.admin("controls"), object{"frozen": true})
+	b.erase(seller, true)
+	again := b.must("POST /admin/conversations", order)
+	equal(t, "the repeated creation", again.conversation(), created.conversation())
+	equal(t, "roles after the owner's erasure", again.get("members.role"), list{"member", "member"})
+	b.call("GET /admin/users/seller", nil).fails("unknown_user")
+
+	b.must("DELETE "+c.admin(), nil)
+	b.must("POST /admin/conversations", order)
+	equal(t, "the first message of its successor", buyer.say(c, "hello"), 2)
+}
+
+func TestNotices(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, ownServer(t))
+	ann, bob, cem := b.trio()
+	c, blocked := ann.direct(bob), ann.direct(cem)
+	notice := func(c conversation, key string, media ...string) *response {
+		return b.call("POST "+c.admin("send"), object{"from": "shop", "notice": true, "text": "Shipped", "media": media}, "Idempotency-Key", key)
+	}
+	ann.call("POST "+c.path("messages"), object{"text": "x", "notice": true}).fails("bad_request")
+	b.must("PATCH "+c.admin("controls"), object{"frozen": true})
+	file := describeFile(png)
+	file["from"] = "shop"
+	ticket := b.must("POST "+c.admin("media"), file)
+	fetch(t, "PUT", b.server.URL()+ticket.text("url"), []byte(png)).ok()
+	seq := notice(c, "a", ticket.text("media")).ok().number("seq")
+	b.server.crash(t)
+	equal(t, "a retry after a crash", notice(c, "a", ticket.text("media")).ok().number("seq"), seq)
+	b.get(c.admin("media", ticket.text("media")))
+	for _, u := range []user{ann, bob} {
+		equal(t, "unread", u.get(c.path()).get("unread"), 1)
+		u.get(c.path("media", ticket.text("media")))
+	}
+	b.must("DELETE "+c.admin("messages", seq), nil)
+	equal(t, "unread after the deletion", bob.get(c.path()).get("unread"), 0)
+	b.call("GET "+c.admin("media", ticket.text("media")), nil).fails("no_media")
+
+	cem.must("PUT /blocks/ann", nil)
+	seq = notice(blocked, "b").ok().number("seq")
+	equal(t, "for a user who blocks the peer", cem.get(blocked.path("messages")).get("messages"), list{})
+	b.must("PATCH "+blocked.admin(), object{"encrypted": true})
+	notice(blocked, "c").fails("encrypted")
+	equal(t, "a retry after encryption", notice(blocked, "b").ok().number("seq"), seq)
+
+	group := ann.group(bob)
+	seq = b.must("POST "+group.admin("send"), object{"from": "ann", "notice": true, "text": "x"}).number("seq")
+	equal(t, "unread for its author", ann.get(group.path()).get("unread"), 0)
+	ann.call("PATCH "+group.path("messages", seq), object{"text": "forged"}).fails("not_allowed")
+}
+
+func TestCards(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, sharedServer(t))
+	ann, bob, _ := b.trio()
+	c, live := ann.direct(bob), bob.connect(wire.JSON)
+	for _, card := range []object{
+		{}, {"type": "offer"}, {"type": "poll"}, {"type": 1}, {"type": "location", "latitude": 91, "longitude": 0},
+		{"type": "a.b", "text": strings.Repeat("x", 12<<10)},
+	} {
+		ann.call("POST "+c.path("messages"), object{"text": "x", "card": card}).fails("bad_card")
+	}
+	offer := func(status string) object { return object{"type": "shop.offer", "status": status} }
+	shown := func() list {
+		m := bob.get(c.path("messages"))
+		return list{m.get("messages.0.text"), m.get("messages.0.card.status"), m.get("messages.0.edited") != nil}
+	}
+	equal(t, "the first stored message", ann.must("POST "+c.path("messages"), object{"text": "Offer", "card": offer("open")}).get("seq"), 1)
+	equal(t, "in the preview", bob.get("/conversations").get("conversations.0.preview.card"), nil)
+	b.must("PATCH "+c.admin("messages", 1), object{"card": offer("paid")})
+	live.await("the new card", func(m *wire.ServerMessage) bool {
+		return strings.Contains(m.GetAmendment().GetBody().GetCard(), "paid")
+	})
+	equal(t, "after the backend's change", shown(), list{"Offer", "paid", false})
+	ann.must("PATCH "+c.path("messages", 1), object{"text": "Sold"})
+	equal(t, "after an edit", shown(), list{"Sold", "paid", true})
+	bob.must("POST "+c.path("reports"), object{"messages": list{1}})
+	equal(t, "in the report", b.get("/admin/reports").get("reports.0.copies.0.card.status"), "paid")
+	ann.must("PATCH "+c.path("messages", 1), object{"card": object{}})
+	equal(t, "after its removal", shown(), list{"Sold", nil, true})
+	b.must("PATCH "+c.admin(), object{"encrypted": true})
+	b.call("PATCH "+c.admin("messages", 1), object{"card": offer("late")}).fails("encrypted")
+}
