@@ -1,15 +1,19 @@
 // The actor protocol for a client with the TypeScript API. It imports nothing, so it also runs in Hermes and in a browser.
 
+const edit = (c, id, seq, body, options) => c.edit(id, seq, body, options?.removeCard ? { card: null } : options);
+
 /** Calls whose name or arguments differ between `NativeApi` and `Client`. */
 const adapted = {
   state: (c) => ({ user: c.user, device: c.device, connection: c.connection }),
   sendData: (c, id, kind, data, options) => c.send(id, { kind, data }, options),
-  editData: (c, ...args) => c.edit(...args),
+  edit,
+  editData: edit,
   deleteRangeForMe: (c, ...args) => c.deleteForMe(...args),
   upload: (c, id, path, type) => c.upload(id, { path }, { type }),
   uploadBytes: (c, id, data, type) => c.upload(id, data, { type }),
   download: (c, id, media) => (c.download ? c.download(id, media) : fetchAttachment(c, id, media)),
   mute: (c, id, until) => c.mute(id, until === undefined ? null : new Date(until)),
+  silence: (c, id, user, until) => c.silence(id, user, until === undefined ? undefined : new Date(until)),
 };
 
 /** Downloads for a client that has no files. */
@@ -19,6 +23,7 @@ async function fetchAttachment(client, id, media) {
 }
 
 const dateFields = new Set(["expires", "since", "until"]);
+const jsonFields = new Set(["metadata", "card"]);
 
 /** Returns the ranges of a conversation's sequences that have the same receipt status. */
 function ticksOf(conversation) {
@@ -57,7 +62,7 @@ export function createActor({ open, write, toBase64, fromBase64, ParleyError, st
     if (value instanceof Uint8Array) return { $base64: toBase64(value) };
     if (Array.isArray(value)) return value.map((item) => encode(item));
     if (key === "cursor") return cursors.push(value); // it cannot be serialized
-    if (key === "metadata") return JSON.stringify(value);
+    if (jsonFields.has(key)) return JSON.stringify(value);
     const fields = {};
     for (const name of Object.keys(value)) fields[name] = encode(value[name], name);
     if (typeof value.tick === "function") fields.ticks = ticksOf(value);
@@ -66,7 +71,7 @@ export function createActor({ open, write, toBase64, fromBase64, ParleyError, st
 
   function decode(key, value) {
     if (value === null) return undefined;
-    if (key === "metadata") return JSON.parse(value);
+    if (jsonFields.has(key)) return JSON.parse(value);
     if (key === "cursor") return cursors[value - 1];
     if (dateFields.has(key)) return new Date(value);
     return value.$base64 === undefined ? value : fromBase64(value.$base64);

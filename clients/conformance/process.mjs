@@ -28,16 +28,18 @@ export class SdkError extends Error {
   }
 }
 
+const jsonFields = new Set(["metadata", "card"]);
+
 function encode(key, value) {
   const original = this[key];
   if (original instanceof Uint8Array) return { $base64: Buffer.from(original).toString("base64") };
   if (original instanceof Date) return original.getTime();
-  return key === "metadata" && value ? JSON.stringify(value) : value;
+  return jsonFields.has(key) && value ? JSON.stringify(value) : value;
 }
 
 function decode(key, value) {
   if (value === null) return undefined;
-  if (key === "metadata") return JSON.parse(value);
+  if (jsonFields.has(key)) return JSON.parse(value);
   return value.$base64 === undefined ? value : Buffer.from(value.$base64, "base64");
 }
 

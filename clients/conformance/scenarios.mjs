@@ -8,6 +8,7 @@ import { hour, long } from "./lab.mjs";
 const short = [
   "answer-lost",
   "answers-and-mentions",
+  "cards-and-controls",
   "closed-then-back",
   "encrypted-direct",
   "hidden-everywhere",

@@ -52,7 +52,7 @@ const types = new Map();
 function typeOf(full, path, flow) {
   const type = checker.getNonNullableType(full);
   const own = type.aliasSymbol?.name ?? type.symbol?.name;
-  const builtIn = { Date: "date", Uint8Array: "bytes", Metadata: "json", JsonText: "json" }[own];
+  const builtIn = { Date: "date", Uint8Array: "bytes", Metadata: "json", Card: "json", JsonText: "json" }[own];
   if (builtIn) return { kind: builtIn };
   if (type.flags & ts.TypeFlags.String) return { kind: "string" };
   if (type.flags & ts.TypeFlags.BooleanLike) return { kind: "bool" };

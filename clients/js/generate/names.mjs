@@ -8,6 +8,7 @@ export const names = {
   Held: "HeldMessages",
   "Account.state": "AccountState",
   "CallError.code": "FailureCode",
+  "ControlChange.permissions": "PermissionChange",
   "DeviceNotice.kind": "NoticeKind",
   "Draft.status": "DraftStatus",
   "Message.unreadable": "UnreadableReason",
@@ -53,6 +54,8 @@ export const ints = new Set([
 export const durations = {
   "CallError.retryAfter": "ms",
   "pause.timeout": "ms",
+  "ControlChange.slowMode": "s",
+  "Controls.slowMode": "s",
   "Conversation.timer": "s",
   "SystemEvent.timer": "s",
   "setTimer.seconds": "s",

@@ -99,6 +99,10 @@ async function perform(player, actor, step) {
       return c.pin(id, step.pinned);
     case "describe":
       return describe(c, id, step);
+    case "control":
+      return c.control(id, { frozen: step.frozen, slowMode: step.slowMode, permissions: step.permissions });
+    case "silence":
+      return c.silence(id, step.user, step.ms > 0 ? new Date(Date.now() + step.ms) : undefined);
     case "invite": {
       const expires = step.ms > 0 ? new Date(Date.now() + step.ms) : undefined;
       return name(player.invites, step.as, (await c.invite(id, { expires, uses: step.uses })).code);

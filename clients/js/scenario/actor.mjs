@@ -155,6 +155,10 @@ function showEvent(e) {
       return "joined";
     case "encrypted":
       return "encrypted it";
+    case "frozen":
+      return "froze it";
+    case "unfrozen":
+      return "unfroze it";
   }
   return `${e.type} ${users}`;
 }

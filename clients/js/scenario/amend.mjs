@@ -22,7 +22,7 @@ export async function amend(c, id, step) {
   const { seq } = await awaited(c, id, step.message);
   switch (step.do) {
     case "edit":
-      return c.edit(id, seq, step.text);
+      return step.card ? c.edit(id, seq, step.text, { card: step.card }) : c.edit(id, seq, step.text);
     case "delete":
       return c.deleteForEveryone(id, [seq]);
     case "hide":
@@ -34,8 +34,9 @@ export async function amend(c, id, step) {
 }
 
 /** What a step sends besides a text. */
-export async function extras(c, id, { answers, forwarded, mentions }) {
-  return { forwarded, mentions, ...(answers === undefined ? {} : { replyTo: (await awaited(c, id, answers)).seq }) };
+export async function extras(c, id, { answers, forwarded, mentions, card, mentionsEveryone }) {
+  const reply = answers === undefined ? {} : { replyTo: (await awaited(c, id, answers)).seq };
+  return { forwarded, mentions, card, mentionsEveryone, ...reply };
 }
 
 const policies = ["adminsSend", "membersAdd", "membersEdit", "openHistory"];
@@ -57,6 +58,8 @@ export function showMore(m) {
     m.replyTo === undefined ? "" : ` (answers ${m.replyTo})`,
     m.forwarded ? " (forwarded)" : "",
     m.mentions.length === 0 ? "" : ` (mentions ${m.mentions.join(" ")})`,
+    m.mentionsEveryone ? " (mentions everyone)" : "",
+    m.card === undefined ? "" : ` (card ${Object.entries(m.card).map((field) => field.join("=")).sort().join(" ")})`,
     m.editedAt === undefined ? "" : " (edited)",
     reactions.length === 0 ? "" : ` [${reactions.join(", ")}]`,
   ].join("");

@@ -128,6 +128,8 @@ async function showsConversation(c, actor, v, step) {
       return String(v[step.expect]);
     case "policy":
       return list(showPolicy(v.policy));
+    case "may":
+      return list(v.may ?? []);
     case "memberName":
       return v.members?.find((m) => m.user === step.user)?.name ?? "nobody";
     case "role":

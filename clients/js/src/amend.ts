@@ -23,14 +23,16 @@ export function amend(m: MessageRecord | undefined, all: readonly AmendmentRecor
  * newest body, and what the user himself answers with. */
 function one(m: MessageRecord, a: AmendmentRecord): MessageRecord {
   if (m.deleted || (a.news ? a.version <= m.amended : a.version < m.amended)) return m;
-  const { conversation, seq, from, at, kind, stream, number, mentions } = m;
+  const { conversation, seq, from, at, kind, stream, number, mentions, mentionsEveryone } = m;
   // Whom it mentioned is kept, for the counts.
-  if (a.deleted) return { conversation, seq, from, at, kind, stream, number, ...(mentions && { mentions }), amended: a.version, deleted: true };
+  const kept = { ...(mentions && { mentions }), ...(mentionsEveryone && { mentionsEveryone }) };
+  if (a.deleted) return { conversation, seq, from, at, kind, stream, number, ...kept, amended: a.version, deleted: true };
   const next: MessageRecord = {
     ...m, amended: a.version,
     ...(a.body && m.streaming && { streaming: false }),
     ...(a.editedAt > 0 && { editedAt: a.editedAt }),
     ...(a.body && !m.unreadable && (m.text === undefined ? { data: a.body.data } : { text: a.body.text })),
+    ...(a.body && !m.unreadable && (a.body.card || m.card) && { card: a.body.card }),
     reactions: a.news ? a.reactions.map((r) => ({ ...r, mine: r.emoji === mineOf(m, a.news!) })) : a.reactions,
   };
   return isSame(m, next) ? m : next;
@@ -42,6 +44,6 @@ function mineOf(m: MessageRecord, news: { readonly mine: string | undefined }): 
 }
 
 function isSame(a: MessageRecord, b: MessageRecord): boolean {
-  return a.amended === b.amended && a.editedAt === b.editedAt && a.text === b.text && sameBytes(a.data, b.data) &&
+  return a.amended === b.amended && a.editedAt === b.editedAt && a.text === b.text && a.card === b.card && sameBytes(a.data, b.data) &&
     JSON.stringify(a.reactions ?? []) === JSON.stringify(b.reactions ?? []);
 }

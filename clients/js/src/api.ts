@@ -2,7 +2,7 @@
 // gets, and the events that it hears. docs/sdk/javascript.md says how to use them.
 import type { Encryption, EncryptionApi } from "./encryption-api.js";
 
-/** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case.
+/** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case, or `external:` and its external ID.
  * Compare it with an ID from your backend by `sameId`, not `===`. */
 export type ConversationId = string;
 
@@ -17,6 +17,56 @@ export type MediaId = string;
 
 /** The app's own JSON object on a message or conversation: at most 2,048 bytes when serialized. */
 export type Metadata = { readonly [key: string]: unknown };
+
+/** A JSON object of at most 12 KiB beside a message's body. `type` is `location`, or the app's own name with a dot, such as `shop.offer`.
+ * Any member can send any card: check the sender and the fields before you trust it. */
+export type Card = { readonly type: string; readonly [key: string]: unknown };
+
+/** The fields of a location card. */
+export interface Place {
+  readonly latitude: number;
+  readonly longitude: number;
+  /** In metres. */
+  readonly accuracy?: number;
+  readonly name?: string;
+  readonly address?: string;
+}
+
+/** Something that a member may be allowed to do. A conversation can override those from `send` to `leave`. */
+export type Permission =
+  | "read" | "send" | "attach" | "react" | "edit" | "delete" | "mention_everyone"
+  | "add_members" | "invite" | "describe" | "set_metadata" | "set_timer" | "leave" | "delete_any"
+  | "remove_members" | "set_roles" | "set_policy" | "freeze" | "silence" | "set_slow_mode" | "set_permissions";
+
+/** Restrictions on what the members of a conversation can do. */
+export interface Controls {
+  /** The conversation is read-only. */
+  readonly frozen: boolean;
+  /** Only the backend can lift the freeze. */
+  readonly frozenByBackend: boolean;
+  /** Only the backend can change `permissions` and `slowMode`. */
+  readonly locked: boolean;
+  /** Seconds between two messages of a member; 0 for no limit. Admins are exempt. */
+  readonly slowMode: number;
+  /** The least role for each permission that is overridden. */
+  readonly permissions: Partial<Record<Permission, Role | "nobody">>;
+}
+
+/** A change of a conversation's controls. Absent fields stay as they are. */
+export interface ControlChange {
+  /** Makes the conversation read-only, or lifts that. */
+  readonly frozen?: boolean;
+  /** Seconds between two messages of a member, up to 3,600; 0 ends slow mode. */
+  readonly slowMode?: number;
+  /** The least role for each permission to change. `default` removes the override. */
+  readonly permissions?: Partial<Record<Permission, Role | "nobody" | "default">>;
+}
+
+/** Options of `Client.edit`. */
+export interface EditOptions {
+  /** Replaces the message's card, and `null` removes it. By default the card stays. */
+  readonly card?: Card | null;
+}
 
 /** What a message carries. `unknown` is one that only newer clients know. */
 export type Kind = "text" | "image" | "video" | "audio" | "document" | "ciphertext" | "system" | "unknown";
@@ -64,6 +114,14 @@ export type FailureCode =
   | "wrong_offset"
   /** The conversation's keys kept changing during the call. Try again. */
   | "stale_epoch"
+  /** The member must wait before their next message. The outbox handles it. */
+  | "slow_mode"
+  /** The card is malformed or too large. */
+  | "bad_card"
+  /** The conversation is read-only. */
+  | "frozen"
+  /** The user cannot write until `Conversation.silencedUntil`. */
+  | "silenced"
   /** A refusal whose code this package does not know; the message names it. */
   | "refused"
   // The connection's.
@@ -113,6 +171,10 @@ export interface Member {
   readonly role: Role;
   readonly delivered: number;
   readonly read: number;
+  /** A service account, not a person. Leave it out of lists of people, except in an encrypted conversation. */
+  readonly service?: boolean;
+  /** When the member's silence ends, as of the last `members` call. Only admins and the member see it. */
+  readonly silencedUntil?: Date;
 }
 
 /** What a group allows beyond the roles. */
@@ -184,12 +246,20 @@ export interface Conversation {
   tick(seq: number): Tick | undefined;
   /** The first of the resent messages that count in `unread` although `read` has passed them. Open the conversation there. */
   readonly firstUnseen?: number;
+  /** The app's backend created it for itself, so no member needs to own it. */
+  readonly backendOwned?: boolean;
+  /** Absent if none is set. */
+  readonly controls?: Controls;
+  /** What the user may do now, including the effects of a freeze or a silence. Absent if the server is too old to say. */
+  readonly may?: readonly Permission[];
+  /** Set while the user is silenced. A `conversation` event follows when that ends. */
+  readonly silencedUntil?: Date;
 }
 
 /** What a message of kind `system` tells. */
 export interface SystemEvent {
   readonly type: "created" | "added" | "removed" | "left" | "role" | "renamed" | "described" | "policy" | "joined" | "timer"
-    | "encrypted" | "encryption_reset" | "unknown";
+    | "encrypted" | "encryption_reset" | "unknown" | "frozen" | "unfrozen";
   readonly users: readonly UserId[];
   readonly role: Role;
   readonly title: string;
@@ -256,6 +326,14 @@ export interface Message {
   readonly number: number;
   /** Whether the user himself sent it, from whatever device. */
   readonly own: boolean;
+  /** Structured content with a `type`. Show the text if you do not know the type. The backend can replace it without `editedAt`. */
+  readonly card?: Card;
+  /** It counts as a mention of each member. */
+  readonly mentionsEveryone?: boolean;
+  /** It is from the app's backend. Its author need not be a member, also in a direct conversation. */
+  readonly notice?: boolean;
+  /** Show no notification for it. It still counts as unread. */
+  readonly silent?: boolean;
 }
 
 /** Sequences that are there, and have nothing to show to this user. */
@@ -292,6 +370,10 @@ export interface SendOptions extends Extras {
   /** An idempotency key, for apps with a queue of their own. A send with the same conversation and
    * key returns the first draft, while that is in the outbox or among this device's last 1,000 sent. */
   readonly key?: string;
+  /** Structured content with a `type`. The body must make sense without it, because notifications and older apps show only that. */
+  readonly card?: Card;
+  /** Mentions each member of a group. By default only admins may. */
+  readonly mentionsEveryone?: boolean;
 }
 
 /** Writes a streamed reply: a text message that readers see grow, and that is stored once. */
@@ -339,6 +421,10 @@ export interface Draft extends Extras {
   readonly error?: Failure;
   /** By this device's clock. */
   readonly createdAt: Date;
+  /** Structured content with a `type`. */
+  readonly card?: Card;
+  /** It mentions each member. */
+  readonly mentionsEveryone?: boolean;
 }
 
 /** What to send: a text, or bytes of another kind. */
@@ -461,6 +547,8 @@ export interface Profile {
   readonly hideReads?: boolean;
   /** In the user's own: what the application's backend has set. */
   readonly metadata?: Metadata;
+  /** A service account, not a person. */
+  readonly service?: boolean;
 }
 
 /** One of the user's own devices. */
@@ -687,7 +775,7 @@ export interface ClientApi {
   // `not_allowed` or `too_late`.
 
   /** Gives one of the user's own messages another body: a text, or the data of another kind. */
-  edit(id: ConversationId, seq: number, body: string | Uint8Array): Promise<void>;
+  edit(id: ConversationId, seq: number, body: string | Uint8Array, options?: EditOptions): Promise<void>;
   /** All bodies that a message has had, the first one first. */
   edits(id: ConversationId, seq: number): Promise<readonly Edit[]>;
   /** Deletes messages for everyone: one's own, or as an admin those of others. */

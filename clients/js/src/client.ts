@@ -1,9 +1,12 @@
 import type {
   AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationEvent, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, ReplyWriter,
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
+  ControlChange, EditOptions,
 } from "./api.js";
 import { Blobs } from "./blobs.js";
-import type { Link } from "./core/calls.js";
+import { encodeCard } from "./card.js";
+import { overridesOf } from "./controls.js";
+import type { CallName, Calls, Link } from "./core/calls.js";
 import { fetchToken } from "./core/connect.js";
 import { stoppedPatch, type CoreOptions, type Patch } from "./core/core.js";
 import { providerOf } from "./core/gate.js";
@@ -21,6 +24,7 @@ import { encodeMetadata } from "./metadata.js";
 import { Mirror } from "./mirror.js";
 import { ownerOf, storeName } from "./owner.js";
 import { pushApi } from "./push.js";
+import { References } from "./references.js";
 import { Writer } from "./reply-writer.js";
 import type { SearchOptions, SearchResult } from "./search-api.js";
 import { Alone, Tabs } from "./tabs.js";
@@ -39,6 +43,7 @@ export class Client implements ClientApi {
   readonly #emitter = new Emitter();
   readonly #tickets = new Tickets();
   readonly #blobs = new Blobs();
+  readonly #ids: References = new References(this);
   #link!: Link;
   #encryption: Options["encryption"];
   #store: Options["store"];
@@ -142,24 +147,28 @@ export class Client implements ClientApi {
   }
 
   conversation(id: ConversationId): Conversation | undefined {
-    return this.#mirror.conversation(plainId(id));
+    return this.#mirror.conversation(this.#ids.local(id));
   }
 
   previews(ids: readonly ConversationId[]): void {
-    this.#link.call("previews", [...ids].map(plainId)).catch(() => {});
+    this.#link.call("previews", [...ids].map((id) => this.#ids.local(id))).catch(() => {});
   }
 
   async send(id: ConversationId, body: Body, extras: SendOptions = {}): Promise<Draft> {
-    id = checked(id);
     const { replyTo = 0, forwarded = false, mentions = [], media = [], key } = extras;
-    const draft = key ? id + key : randomHex(16);
+    const [card, mentionsEveryone] = [encodeCard(extras.card), !!extras.mentionsEveryone];
     const also = { replyTo, forwarded, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(extras.metadata) };
-    if (typeof body === "string") return this.#link.call("send", draft, id, wire.KIND_TEXT, wellFormed(body), undefined, also);
-    return this.#link.call("send", draft, id, kindNumber(body.kind), undefined, copyOf(body.data), also);
+    const [kind, text, data] = typeof body === "string"
+      ? [wire.KIND_TEXT, wellFormed(body), undefined]
+      : [kindNumber(body.kind), undefined, copyOf(body.data)];
+    if (card && !(text ?? data)?.length) throw new ParleyError("bad_card", "a card needs a text, for notifications and older apps");
+    const name = card || mentionsEveryone ? "sendExtended" : "send";
+    return this.#ids.use(id, (to) =>
+      this.#link.call(name, key ? to + key : randomHex(16), to, kind, text, data, { ...also, card, mentionsEveryone }));
   }
 
   drafts(id: ConversationId): readonly Draft[] {
-    return this.#mirror.drafts(plainId(id));
+    return this.#mirror.drafts(this.#ids.local(id));
   }
 
   async resend(draft: Draft | string): Promise<Draft> {
@@ -171,11 +180,11 @@ export class Client implements ClientApi {
   }
 
   async messages(id: ConversationId, range: Partial<Range> = {}): Promise<Held> {
-    return this.#link.call("messages", plainId(id), range.from ?? 1, range.to ?? Infinity);
+    return this.#call("messages", id, range.from ?? 1, range.to ?? Infinity);
   }
 
   async history(id: ConversationId, query: HistoryQuery = {}): Promise<Page> {
-    return this.#link.call("history", checked(id), { ...query });
+    return this.#call("history", id, { ...query });
   }
 
   /**
@@ -183,7 +192,7 @@ export class Client implements ClientApi {
    * plain messages. This device searches encrypted ones, and everything that it holds while it is offline.
    */
   async search(query: string, options: SearchOptions = {}): Promise<SearchResult> {
-    const conversation = options.conversation && checked(options.conversation);
+    const conversation = options.conversation && await this.#ids.resolve(options.conversation);
     return (await import("./search.js")).search(this.#link, query, { ...options, conversation });
   }
 
@@ -192,47 +201,48 @@ export class Client implements ClientApi {
    * The server can read what is forwarded from an encrypted conversation to a plain one.
    */
   async forward(from: ConversationId, seq: number, to: ConversationId): Promise<Draft> {
-    return (await import("./forward.js")).forward(this, this.#link, checked(from), seq, checked(to), this.#hooks?.copyFile);
+    [from, to] = [await this.#ids.resolve(from), await this.#ids.resolve(to)];
+    return (await import("./forward.js")).forward(this, this.#link, from, seq, to, this.#hooks?.copyFile);
   }
 
-  async edit(id: ConversationId, seq: number, body: string | Uint8Array): Promise<void> {
-    id = checked(id);
-    if (typeof body === "string") return this.#link.call("edit", id, seq, body, undefined);
-    return this.#link.call("edit", id, seq, undefined, copyOf(body));
+  async edit(id: ConversationId, seq: number, body: string | Uint8Array, { card }: EditOptions = {}): Promise<void> {
+    const [text, data] = typeof body === "string" ? [body, undefined] : [undefined, copyOf(body)];
+    if (card === undefined) return this.#call("edit", id, seq, text, data);
+    return this.#call("editWithCard", id, seq, text, data, encodeCard(card));
   }
 
   /** Starts a streamed reply. In an encrypted conversation, or without a connection, only the final text is sent. */
   streamReply(id: ConversationId, { replyTo = 0, mentions = [], media = [], metadata }: Extras = {}): ReplyWriter {
-    return new Writer(this.#link, checked(id), { replyTo, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(metadata) }, this.bodyMax);
+    return new Writer(this.#link, this.#ids.checked(id), { replyTo, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(metadata) }, this.bodyMax);
   }
 
   /** Asks the writer of a streamed reply to finish it. */
   async stopReply(id: ConversationId, seq: number): Promise<void> {
-    return this.#link.call("stopText", checked(id), seq);
+    return this.#call("stopText", id, seq);
   }
 
   async edits(id: ConversationId, seq: number): Promise<readonly Edit[]> {
-    return this.#link.call("edits", checked(id), seq);
+    return this.#call("edits", id, seq);
   }
 
   async deleteForEveryone(id: ConversationId, seqs: readonly number[]): Promise<void> {
-    return this.#link.call("deleteForEveryone", checked(id), [...seqs]);
+    return this.#call("deleteForEveryone", id, [...seqs]);
   }
 
   async deleteForMe(id: ConversationId, which: readonly number[] | Range): Promise<void> {
-    return this.#link.call("deleteForMe", plainId(id), "from" in which ? { from: which.from, to: which.to } : [...which]);
+    return this.#call("deleteForMe", id, "from" in which ? { from: which.from, to: which.to } : [...which]);
   }
 
   async react(id: ConversationId, seq: number, emoji: string): Promise<void> {
-    return this.#link.call("react", checked(id), seq, emoji);
+    return this.#call("react", id, seq, emoji);
   }
 
   async report(id: ConversationId, seqs: readonly number[], reason: string, quotes: readonly string[] = []): Promise<void> {
-    return this.#link.call("report", checked(id), [...seqs], reason, [...quotes]);
+    return this.#call("report", id, [...seqs], reason, [...quotes]);
   }
 
   async upload(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions = {}): Promise<MediaId> {
-    return this.#upload(checked(id), file, options);
+    return this.#ids.use(id, (to) => this.#upload(to, file, options));
   }
 
   async uploadPicture(file: Blob | Uint8Array, options: UploadOptions = {}): Promise<string> {
@@ -242,8 +252,8 @@ export class Client implements ClientApi {
   /** Uploads the picture of a group or channel, and resolves with the `media:` reference to pass to `describe`.
    * Only members can download it. The server can read it, so an encrypted conversation rejects it with "encrypted". */
   async uploadGroupPicture(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions = {}): Promise<string> {
-    id = checked(id);
     const blob = file instanceof Blob ? file : new Blob([file.slice()]);
+    id = await this.#ids.resolve(id);
     const type = options.type || blob.type || "application/octet-stream";
     const ticket = await this.#link.call("upload", id, blob.size, type, await sha256(blob));
     await put(this.#address(ticket.url), blob, type, options);
@@ -265,7 +275,7 @@ export class Client implements ClientApi {
   }
 
   async url(id: ConversationId, media: MediaId, name?: string): Promise<string> {
-    [id, media] = [checked(id), plainId(media)];
+    [id, media] = [await this.#ids.resolve(id), plainId(media)];
     // The core decides: the server can keep an encrypted conversation out of the mirror.
     const blob = this.#encryption && await this.#blobs.get(id + media, () => this.#layer("openFile", id, media));
     if (blob) return blob;
@@ -284,7 +294,12 @@ export class Client implements ClientApi {
   }
 
   async #layer<N extends keyof LayerCalls>(name: N, ...[id, ...args]: Parameters<LayerCalls[N]>): Promise<Awaited<ReturnType<LayerCalls[N]>>> {
-    return (await this.#link.call("encryption", name, checked(id), ...args)) as Awaited<ReturnType<LayerCalls[N]>>;
+    return (await this.#ids.use(id, (of) => this.#link.call("encryption", name, of, ...args))) as Awaited<ReturnType<LayerCalls[N]>>;
+  }
+
+  /** Makes a call whose first argument is a conversation. */
+  #call<N extends CallName>(name: N, ...[id, ...args]: Parameters<Calls[N]>): Promise<Awaited<ReturnType<Calls[N]>>> {
+    return this.#ids.use(id as string, (of) => this.#link.call(name, ...([of, ...args] as unknown as Parameters<Calls[N]>)));
   }
 
   /** The server may name where a file is without saying who it is itself. */
@@ -293,23 +308,23 @@ export class Client implements ClientApi {
   }
 
   async markRead(id: ConversationId, seq = Infinity): Promise<void> {
-    return this.#link.call("markRead", checked(id), seq);
+    return this.#call("markRead", id, seq);
   }
 
   async mute(id: ConversationId, until: Date | null): Promise<void> {
-    return this.#link.call("prefer", checked(id), { muteUntil: until === null ? 0 : Math.max(until.getTime(), 0) * 1000 });
+    return this.#call("prefer", id, { muteUntil: until === null ? 0 : Math.max(until.getTime(), 0) * 1000 });
   }
 
   async markUnread(id: ConversationId, unread: boolean): Promise<void> {
-    return this.#link.call("markUnread", checked(id), unread);
+    return this.#call("markUnread", id, unread);
   }
 
   async archive(id: ConversationId, archive: boolean): Promise<void> {
-    return this.#link.call("prefer", checked(id), { archive });
+    return this.#call("prefer", id, { archive });
   }
 
   async pin(id: ConversationId, pin: boolean): Promise<void> {
-    return this.#link.call("prefer", checked(id), { pin });
+    return this.#call("prefer", id, { pin });
   }
 
   async block(user: UserId, blocked: boolean): Promise<Conversation> {
@@ -362,54 +377,64 @@ export class Client implements ClientApi {
   }
 
   async rename(id: ConversationId, title: string): Promise<void> {
-    return this.#link.call("rename", checked(id), title);
+    return this.#call("rename", id, title);
   }
 
   async description(id: ConversationId): Promise<string> {
-    return this.#link.call("description", checked(id));
+    return this.#call("description", id);
   }
 
   async describe(id: ConversationId, { encrypted, ...change }: { readonly description?: string; readonly picture?: string; readonly metadata?: Metadata | null; readonly encrypted?: true }): Promise<void> {
     const { metadata } = change;
-    if (encrypted) await this.#link.call("encrypt", checked(id));
+    if (encrypted) await this.#call("encrypt", id);
     if (encrypted && Object.keys(change).length === 0) return;
-    return this.#link.call("describe", checked(id), { ...change, metadata: metadata === undefined ? metadata : encodeMetadata(metadata) });
+    return this.#call("describe", id, { ...change, metadata: metadata === undefined ? metadata : encodeMetadata(metadata) });
   }
 
   async govern(id: ConversationId, policy: Partial<Policy>): Promise<void> {
-    return this.#link.call("govern", checked(id), { ...policy });
+    return this.#call("govern", id, { ...policy });
+  }
+
+  /** Freezes a group or channel, or changes its slow mode or permissions. `Conversation.may` says whether the user can. */
+  async control(id: ConversationId, { frozen, slowMode, permissions }: ControlChange): Promise<void> {
+    return this.#call("control", id, { frozen, slowMode, permissions: overridesOf(permissions) });
+  }
+
+  /** Stops a member of a lower role from writing until a time in the future. `undefined` ends that. */
+  async silence(id: ConversationId, user: UserId, until: Date | undefined): Promise<void> {
+    return this.#call("silence", id, user, until ? Math.max(until.getTime(), 1) * 1000 : 0);
   }
 
   async setTimer(id: ConversationId, seconds: number): Promise<void> {
-    return this.#link.call("setTimer", checked(id), seconds);
+    return this.#call("setTimer", id, seconds);
   }
 
   async addMembers(id: ConversationId, users: readonly UserId[], options: { readonly shareHistory?: boolean } = {}): Promise<void> {
-    return this.#link.call("changeMembers", checked(id), [...users], [], options.shareHistory);
+    return this.#call("changeMembers", id, [...users], [], options.shareHistory);
   }
 
   async removeMembers(id: ConversationId, users: readonly UserId[]): Promise<void> {
-    return this.#link.call("changeMembers", checked(id), [], [...users]);
+    return this.#call("changeMembers", id, [], [...users]);
   }
 
   async leave(id: ConversationId): Promise<void> {
-    return this.#link.call("leave", checked(id));
+    return this.#call("leave", id);
   }
 
   async setRole(id: ConversationId, user: UserId, role: Exclude<Role, "none">): Promise<void> {
-    return this.#link.call("setRole", checked(id), user, role);
+    return this.#call("setRole", id, user, role);
   }
 
   async members(id: ConversationId): Promise<readonly Member[]> {
-    return this.#link.call("members", checked(id));
+    return this.#call("members", id);
   }
 
   async invite(id: ConversationId, limits: { readonly expires?: Date; readonly uses?: number } = {}): Promise<Invitation> {
-    return this.#link.call("invite", checked(id), (limits.expires?.getTime() ?? 0) * 1000, limits.uses ?? 0);
+    return this.#call("invite", id, (limits.expires?.getTime() ?? 0) * 1000, limits.uses ?? 0);
   }
 
   async invitations(id: ConversationId): Promise<readonly Invitation[]> {
-    return this.#link.call("invitations", checked(id));
+    return this.#call("invitations", id);
   }
 
   async takeBackInvitation(code: string): Promise<void> {
@@ -429,11 +454,11 @@ export class Client implements ClientApi {
   }
 
   watch(ids: readonly ConversationId[]): void {
-    this.#link.watch([...ids].map(checked));
+    this.#link.watch([...ids].map((id) => this.#ids.checked(id)));
   }
 
   typing(id: ConversationId, active: boolean): void {
-    this.#link.call("typing", checked(id), active).catch(() => {});
+    this.#call("typing", id, active).catch(() => {});
   }
 
   async devices(): Promise<readonly Device[]> {
@@ -463,9 +488,10 @@ export class Client implements ClientApi {
   /**
    * Calls the listener with every event of one conversation, and returns a function that unsubscribes.
    * The ID may be the SDK's or the backend's UUID, and the conversation need not be loaded yet.
+   * With `external:` it must be: call `findConversation` first.
    */
   subscribe(id: ConversationId, listener: (event: ConversationEvent) => void): () => void {
-    return this.#emitter.subscribe(checked(id), listener);
+    return this.#emitter.subscribe(this.#ids.checked(id), listener);
   }
 
   events(): AsyncIterableIterator<AnyEvent> {
@@ -558,13 +584,6 @@ function atMost(text: string, bytes: number): string {
 function copyOf(data: Uint8Array): Uint8Array {
   if (Object.prototype.toString.call(data) === "[object Uint8Array]") return new Uint8Array(data); // also of another window
   throw new ParleyError("bad_request", "data must be a Uint8Array");
-}
-
-/** Returns a conversation ID as the SDK spells it, or throws if it is not one. */
-function checked(id: ConversationId): ConversationId {
-  const plain = plainId(id);
-  if (/^[0-9a-f]{32}$/.test(plain)) return plain;
-  throw new ParleyError("unknown", `unknown conversation ${id}`);
 }
 
 function idOf(draft: Draft | string): string {

@@ -3,7 +3,7 @@ import type { ClientApi, ConversationId, DataKind, Draft, MediaId } from "./api.
 import type { Link } from "./core/calls.js";
 import { ParleyError, reasonOf } from "./errors.js";
 
-/** Implements `Client.forward`. The copy has the body and the files, and nothing that points to the source. */
+/** Implements `Client.forward`. The copy has the body, the files and a location, and nothing that points to the source. */
 export async function forward(
   c: ClientApi,
   link: Link,
@@ -21,7 +21,8 @@ export async function forward(
     throw new ParleyError("bad_request", `cannot forward a message of kind ${m.kind}`);
   const media: MediaId[] = [];
   for (const file of m.media) media.push(await copy(c, link, from, file, to));
-  return c.send(to, m.text ?? { kind: m.kind as DataKind, data: m.data ?? new Uint8Array() }, { forwarded: true, media });
+  const card = m.card?.type === "location" && { card: m.card };
+  return c.send(to, m.text ?? { kind: m.kind as DataKind, data: m.data ?? new Uint8Array() }, { forwarded: true, media, ...card });
 }
 
 /** The server copies a plain file to a plain conversation. Any other goes through this device. */

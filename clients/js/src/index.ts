@@ -7,6 +7,7 @@ export type {
   Store, TallyRecord,
 } from "./store.js";
 export { amend, byMessage } from "./amend.js";
+export { locationMessage } from "./card.js";
 export { groupCode } from "./code-text.js";
 export { ParleyError, StoreError } from "./errors.js";
 export { messageIdOf, normalizeId, sameId, toUuid } from "./ids.js";

@@ -5,6 +5,12 @@ import { utf8 } from "./wire/bytes.js";
 /** The server's limit, in bytes of JSON. */
 const metadataMax = 2048;
 
+/** Replaces the unpaired surrogates in a result of JSON.stringify. */
+export function wellFormedJson(json: string): string {
+  // JSON.stringify escapes only unpaired surrogates. Escaped backslashes are matched to skip them.
+  return json.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash?: string) => backslash ?? "\ufffd");
+}
+
 /** Returns metadata as it is sent and stored: JSON, or "" for none. */
 export function encodeMetadata(metadata: Metadata | null | undefined): string {
   if (metadata == null) return "";
@@ -15,8 +21,7 @@ export function encodeMetadata(metadata: Metadata | null | undefined): string {
     throw new ParleyError("bad_request", "invalid metadata: " + reasonOf(e));
   }
   if (json?.[0] !== "{") throw new ParleyError("bad_request", "metadata must be a JSON object");
-  // JSON.stringify escapes only unpaired surrogates. Escaped backslashes are matched to skip them.
-  json = json.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash?: string) => backslash ?? "\ufffd");
+  json = wellFormedJson(json);
   const size = utf8(json).length;
   if (size > metadataMax) throw new ParleyError("too_large", `metadata is ${size} bytes; the limit is ${metadataMax}`);
   return json;

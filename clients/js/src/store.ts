@@ -1,5 +1,6 @@
 // What a device must not lose: its outbox, and what it holds of its conversations.
 // Everything here is plain: it can be put into IndexedDB, or posted to another tab.
+import type { Controls } from "./api.js";
 
 /** Sequences from..to, both among them. */
 export type Span = readonly [from: number, to: number];
@@ -14,6 +15,9 @@ export interface ExtrasRecord {
   readonly media?: readonly string[];
   /** A JSON object, as text. */
   metadata?: string | undefined;
+  /** A JSON object with a type, as text. */
+  card?: string | undefined;
+  readonly mentionsEveryone?: boolean;
 }
 
 export interface PolicyRecord {
@@ -46,6 +50,8 @@ export interface MessageRecord extends ExtrasRecord {
   readonly number: number;
   /** When it was sent elsewhere, if it was brought here. */
   readonly imported?: number;
+  readonly notice?: boolean;
+  readonly silent?: boolean;
 
   /** The version with which it was changed last, 0 if it never was; and what it is since. */
   readonly amended: number;
@@ -61,8 +67,8 @@ export interface AmendmentRecord {
   readonly version: number;
   readonly editedAt: number;
   readonly deleted: boolean;
-  /** The newest body, of a message that was edited; in news only with the edit itself. */
-  readonly body?: { readonly text: string; readonly data: Uint8Array } | undefined;
+  /** The newest body, of a message that was edited; in news only with the edit itself. Without a card, it removes the card. */
+  readonly body?: { readonly text: string; readonly data: Uint8Array; readonly card?: string } | undefined;
   readonly reactions: readonly ReactionRecord[];
   /** In news, which are the same for all users: with what this one answers now; undefined
    * where he has not changed that. */
@@ -77,6 +83,8 @@ export interface MemberRecord {
   role: number;
   delivered: number;
   read: number;
+  service?: boolean;
+  silencedUntil?: number;
 }
 
 /** What a device knows of a conversation besides its messages. */
@@ -96,6 +104,12 @@ export interface ConversationRecord {
   groupEntries?: number;
   /** The messages after this sequence came through the encryption layer. */
   screened?: number;
+  backendOwned?: boolean;
+  controls?: Controls | undefined;
+  /** What the user may do, as the wire's bit set. 0 or absent if no server has said. */
+  may?: number;
+  /** When the user's silence ends, and what replaces `may` then. */
+  silence?: { readonly until: number; readonly mayAfter: number } | undefined;
   size: number;
   changed: number;
   active: number;
@@ -224,6 +238,8 @@ export interface MetaRecord {
   encryption?: boolean;
   /** Encrypted conversations whose records were deleted. */
   pins?: readonly string[];
+  /** What the server supported in the last session. Absent before the first. */
+  features?: readonly string[];
 }
 
 export interface Saved {

@@ -1,7 +1,9 @@
 // What an app gets, made of what is stored. All of it is plain, so that it can be
 // posted to another tab; `ConversationView` gets its method back there.
 
-import type { Audience, Conversation, ConversationKind, DataKind, Device, Draft, Edit, Failure, FailureCode, Invitation, Invited, Item, Kind, Member, Message, Metadata, Policy, Presence, Profile, Role, SystemEvent, Tick } from "./api.js";
+import type { Audience, Controls, Conversation, ConversationKind, DataKind, Device, Draft, Edit, Failure, FailureCode, Invitation, Invited, Item, Kind, Member, Message, Metadata, Permission, Policy, Presence, Profile, Role, SystemEvent, Tick } from "./api.js";
+import { cardView } from "./card.js";
+import { permissionsOf } from "./controls.js";
 import type { Conv, ConversationData } from "./core/conversation.js";
 import { ParleyError } from "./errors.js";
 import { messageIdOf } from "./ids.js";
@@ -29,10 +31,13 @@ export const OVERLOADED = 1001;
 export const UNAVAILABLE = 1003;
 export const RETRY_IN_ORDER = 1005;
 export const RESEND_UNKNOWN = 1006;
+export const SLOW_MODE = 1008;
 export const TOO_LARGE = 2003;
 export const BAD_REQUEST = 2004;
 export const NUMBER_REUSED = 2005;
 export const ENCRYPTED = 2016;
+export const FROZEN = 2020;
+export const SILENCED = 2021;
 
 /** Whether the same, asked again later, may be taken. */
 export function isRetry(code: number): boolean {
@@ -41,7 +46,7 @@ export function isRetry(code: number): boolean {
 
 /** Whether what was refused may have been done all the same: the store may have failed after it. */
 export function isUnsure(code: number): boolean {
-  return isRetry(code) && code !== OVERLOADED && code !== RETRY_IN_ORDER && code !== RESEND_UNKNOWN;
+  return isRetry(code) && code !== OVERLOADED && code !== RETRY_IN_ORDER && code !== RESEND_UNKNOWN && code !== SLOW_MODE;
 }
 
 export function kindNumber(kind: DataKind): number {
@@ -80,6 +85,7 @@ export function draftView(d: DraftRecord): Draft {
     ...(d.status === "sent" && { seq: d.seq }), ...(error && { error }),
     ...(d.replyTo && { replyTo: d.replyTo }), ...(d.forwarded && { forwarded: true }),
     ...(d.mentions && { mentions: d.mentions }), ...(d.media && { media: d.media }), ...metadataView(d.metadata),
+    ...cardView(d.card), ...(d.mentionsEveryone && { mentionsEveryone: true }),
   };
 }
 
@@ -94,6 +100,8 @@ export function messageView(m: MessageRecord, user: string): Message {
     ...(m.streaming && { streaming: true }),
     ...(m.unreadable && { unreadable: m.unreadable }), ...(m.waiting && { waiting: true }),
     ...(m.event && { event: eventView(m.event) }), ...metadataView(m.metadata),
+    ...cardView(m.card), ...(m.mentionsEveryone && !m.deleted && !m.unreadable && { mentionsEveryone: true }),
+    ...(m.notice && { notice: true }), ...(m.silent && { silent: true }),
   };
 }
 
@@ -118,7 +126,10 @@ function gap(conversation: string, [from, to]: Span): Item {
 }
 
 export function memberView(m: MemberRecord | wire.Member): Member {
-  return { user: m.user, name: m.name, picture: m.picture, role: roles[m.role] ?? "none", delivered: m.delivered, read: m.read };
+  return {
+    user: m.user, name: m.name, picture: m.picture, role: roles[m.role] ?? "none", delivered: m.delivered, read: m.read,
+    ...(m.service && { service: true }), ...(m.silencedUntil && { silencedUntil: dateOf(m.silencedUntil) }),
+  };
 }
 
 export function presenceView(p: wire.Presence): Presence {
@@ -126,7 +137,10 @@ export function presenceView(p: wire.Presence): Presence {
 }
 
 export function profileView(p: wire.Profile, own: boolean): Profile {
-  return { user: p.user, name: p.name, picture: p.picture, ...(own && { lastSeenTo: audiences[p.lastSeenTo] ?? "shared", hideReads: p.hideReads, ...metadataView(p.metadata) }) };
+  return {
+    user: p.user, name: p.name, picture: p.picture, ...(p.service && { service: true }),
+    ...(own && { lastSeenTo: audiences[p.lastSeenTo] ?? "shared", hideReads: p.hideReads, ...metadataView(p.metadata) }),
+  };
 }
 
 /** The push providers, indexed by their numbers on the wire. */
@@ -164,6 +178,8 @@ export function conversationData(v: Conv, user: string): ConversationData {
       ...((direct || r.membersKnown) && { members: members.filter((m) => m.role !== "none") }),
     };
   }
+  const may = r.left ? 0 : r.may ?? 0;
+  if (v.mayView?.of !== may) v.mayView = { of: may, view: permissionsOf(may) };
   const { preview, waiting } = v;
   const { upTo = Infinity, except, read = Infinity } = r.confirmed ?? {};
   if (preview && v.previewView?.of !== preview) v.previewView = { of: preview, view: messageView(preview, user) };
@@ -176,6 +192,8 @@ export function conversationData(v: Conv, user: string): ConversationData {
     ...(except?.length && { tickExcept: except }), ...(!r.left && r.unseen?.[0] && { firstUnseen: r.unseen[0][0] }),
     told: v.told, amended: r.amended,
     ...v.memberViews, ...(v.metadataView ??= metadataView(r.metadata)), ...(r.externalId && { externalId: r.externalId }),
+    ...(r.backendOwned && { backendOwned: true }), ...(r.controls && { controls: r.controls }), ...(r.may && { may: v.mayView.view }),
+    ...(r.silence && { silencedUntil: dateOf(r.silence.until) }),
     ...(r.mutedUntil > 0 && { mutedUntil: dateOf(r.mutedUntil) }),
     ...(preview && v.previewView && { preview: v.previewView.view }),
   };
@@ -221,6 +239,10 @@ export class ConversationView implements Conversation {
   declare readonly preview?: Message;
   declare readonly members?: readonly Member[];
   declare readonly left: boolean;
+  declare readonly backendOwned?: boolean;
+  declare readonly controls?: Controls;
+  declare readonly may?: readonly Permission[];
+  declare readonly silencedUntil?: Date;
   private declare readonly tickDelivered: number;
   private declare readonly tickRead: number;
   private declare readonly tickExcept?: readonly Span[];

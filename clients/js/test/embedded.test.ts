@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { after, before, test, type TestContext } from "node:test";
 import type { Draft, Message, Page } from "../src/api.js";
 import type { CallError, Conversation, ConversationChanges, Event, FileProgress, SearchResult } from "../src/embedded/native-types.js";
-import { dateFields } from "../src/embedded/values.js";
+import { dateFields, jsonFields } from "../src/embedded/values.js";
 import type { Account } from "../src/encryption-api.js";
 import type { LocalFile, PushNotification } from "../src/host/host.js";
 import { checkOutput, loadModel, type Model } from "./model.js";
@@ -58,6 +58,22 @@ const messagesOf = (host: ReferenceHost, id: string, count: number) =>
     const messages = page?.items.filter((i): i is Message => i.type === "message" && i.kind !== "system" && !i.unreadable) ?? [];
     return messages.length >= count && messages;
   });
+
+test("cards and controls cross", async (t) => {
+  const [host] = await Promise.all([online(t, "seller", undefined, { encryption: false }), server.online("buyer")]);
+  const { id } = await host.call<Conversation>("createGroup", "sale", ["buyer"]);
+  const card = '{"type":"shop.offer","price":1.5,"until":null}';
+  await host.call("send", id, "offer", { card, mentionsEveryone: true });
+  assert.equal((await messagesOf(host, id, 1))[0]!.card, card);
+  await host.call("edit", id, 2, "sold", { removeCard: true });
+  await until("the edit", async () => !(await messagesOf(host, id, 1))[0]!.card);
+  await host.call("control", id, { slowMode: 5, permissions: { add_members: "nobody" } });
+  const controls = await until("the controls", async () => (await host.call<Conversation>("conversation", id)).controls);
+  assert.deepEqual([controls.slowMode, controls.permissions], [5, { add_members: "nobody" }]);
+  const end = Date.now() + 3_600_000;
+  await host.call("silence", id, "buyer", end);
+  assert.ok((await host.call<{ silencedUntil?: number }[]>("members", id)).some((m) => m.silencedUntil === end));
+});
 
 test("text, bytes, dates and metadata cross unchanged", async (t) => {
   const [ann, bob] = await Promise.all([online(t, "ann"), online(t, "bob", "none", { subprotocol: "json" })]);
@@ -316,11 +332,11 @@ test("the model describes what the script converts", () => {
   const inputs = model.types.filter((t) => t.input);
   assert.deepEqual(names(inputs, "date"), dateFields);
   assert.deepEqual(names(inputs, "uint64"), new Set());
-  assert.deepEqual(names(model.types, "json"), new Set(["metadata"]));
+  assert.deepEqual(names(model.types, "json"), jsonFields);
   // Parameters of these kinds are converted by their methods.
   assert.deepEqual(
     model.methods.filter((m) => m.params.some((p) => ["date", "json", "uint64"].includes(p.type.kind))).map((m) => m.wire),
-    ["mute", "notificationOf"],
+    ["mute", "notificationOf", "silence"],
   );
   assert.doesNotMatch(readFileSync(process.env.PARLEY_JS + "dist/parley-core.js", "latin1"), /[\u0080-\u00ff]/);
 });

@@ -8,11 +8,11 @@ import { build } from "esbuild";
 
 const here = process.env.PARLEY_JS!;
 
-test("the bundle is below 47 kB, minified and gzipped", async (t) => {
+test("the bundle is below 50 kB, minified and gzipped", async (t) => {
   const r = await build({ entryPoints: [here + "dist/index.js"], bundle: true, minify: true, format: "esm", write: false });
   const size = gzipSync(r.outputFiles[0]!.contents, { level: 9 }).length;
   t.diagnostic(`${size} bytes`);
-  assert.ok(size < 47_000, `${size} bytes`);
+  assert.ok(size < 50_000, `${size} bytes`);
 });
 
 test("what nobody uses is left out", async () => {

@@ -31,7 +31,7 @@ const isFile = ({ name, type }) => type.kind === "string" && /^(path|directory|\
 /** Adds `id`, the Kotlin name, to a field or a parameter. */
 export function member(source) {
   if (isFile(source)) return { ...source, id: source.name === "path" ? "file" : source.name, type: { kind: "file" } };
-  return { ...source, id: source.name === "seconds" ? "duration" : source.name };
+  return { ...source, id: source.name === "seconds" ? "duration" : source.name.replace(/_(.)/g, (_, c) => c.toUpperCase()) };
 }
 
 export const fieldsOf = (type) => types.get(type.name).fields.map(member);

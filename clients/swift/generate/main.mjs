@@ -18,7 +18,7 @@ const keywords = new Set([
   "public",
   "static",
 ]);
-const spelled = (name) => name.replace(/Id$/, "ID");
+const spelled = (name) => name.replace(/Id$/, "ID").replace(/_(.)/g, (_, c) => c.toUpperCase());
 const identifier = (name) => (keywords.has(name) ? `\`${name}\`` : spelled(name));
 const indent = (lines) => lines.map((line) => line && "  " + line);
 const block = (head, lines) => [head + " {", ...indent(lines), "}"];
@@ -122,6 +122,7 @@ function unionOf({ name, doc, tag, variants }) {
 function structOf(struct) {
   const { name, doc, input, output, internal } = struct;
   const fields = fieldsOf(struct, !output);
+  const writable = input && (output || names.nested.has(name));
   const access = internal ? "" : "public ";
   const properties = fields.flatMap((f) => [...comment(f.doc), `${access}${output ? "let" : "var"} ${identifier(f.name)}: ${f.swift}`]);
   const initializer = output
@@ -141,10 +142,8 @@ function structOf(struct) {
   return spaced([
     [...comment(doc), ...block(`${access}struct ${name}: ${protocols.join(", ")}`, spaced([properties, initializer]))],
     block(`extension ${name}: WireReadable`, block(`${internal ? "" : "package "}init(wire: Wire) throws`, reader)),
-    input && output
-      ? block(`extension ${name}: WireWritable`, block("package var wire: Wire", list(".fields([", entries(fields), "])")))
-      : [],
-    input && !output ? block(`extension ${name}`, block("func fields() throws -> [String: Wire]", list("[", entries(fields), "]"))) : [],
+    writable ? block(`extension ${name}: WireWritable`, block("package var wire: Wire", list(".fields([", entries(fields), "])"))) : [],
+    input && !writable ? block(`extension ${name}`, block("func fields() throws -> [String: Wire]", list("[", entries(fields), "]"))) : [],
   ]);
 }
 

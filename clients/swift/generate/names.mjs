@@ -64,6 +64,7 @@ export const signatures = {
   sendData: "send(_ data, kind, to id)",
   setRole: "setRole(_ role, of user, in id)",
   setTimer: "setTimer(_ seconds, for id)",
+  silence: "silence(_ user, in id, until)",
   stopReply: "stopReply(_ seq, in id)",
   subscribe: "events(in id)",
   takeBackInvitation: "revokeInvitation(code)",
@@ -89,6 +90,9 @@ export const committing = new Set(["send", "sendData", "resend", "forward"]);
 /** Structs that have a counterpart in Swift or in hand-written code. */
 export const replaced = { SeqRange: "ClosedRange<Int>", Failure: "ParleyError" };
 
+/** Input structs that are a field of another. */
+export const nested = new Set(["PermissionChange"]);
+
 /** Parameters and input fields that are file URLs. */
 export const files = new Set(["path", "directory", "markerDirectory"]);
 
@@ -97,6 +101,7 @@ export const results = { url: "URL" };
 
 /** Optional lists and flags for which absent differs from empty and false, besides those of a `…Change`. */
 export const staysOptional = new Set([
+  "Conversation.may",
   "Conversation.members",
   "Profile.hideReads",
   "OpenOptions.encryption",

@@ -6,7 +6,7 @@ import { messageView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
-import { messageOf, type Conv, type Translated } from "./conversation.js";
+import { mentionsUser, messageOf, type Conv, type Translated } from "./conversation.js";
 import type { Core } from "./core.js";
 import type { Session } from "./session.js";
 
@@ -205,13 +205,13 @@ export class Amender {
   #uncount(v: Conv, m: MessageRecord): boolean {
     const { counts, own } = this.#core.inbox.tallyOf(m, 0);
     this.#core.put(v);
-    return v.tally({ seq: m.seq, version: m.amended, gone: counts && !own ? 1 : 0, mentions: m.mentions?.includes(this.#core.meta.user) ? -1 : 0 });
+    return v.tally({ seq: m.seq, version: m.amended, gone: counts && !own ? 1 : 0, mentions: mentionsUser(m, this.#core.meta.user) ? -1 : 0 });
   }
 }
 
 function amendmentOf(conversation: string, w: wire.Amendment): AmendmentRecord {
   return {
     conversation, seq: w.seq, version: w.version, editedAt: w.editedAt, deleted: w.deleted, reactions: w.reactions,
-    ...(w.body && { body: { text: w.body.text, data: w.body.data } }),
+    ...(w.body && { body: { text: w.body.text, data: w.body.data, ...(w.body.card && { card: w.body.card }) } }),
   };
 }

@@ -1,5 +1,6 @@
 import { ParleyError } from "../errors.js";
 import { isRetry, refusal, UNAVAILABLE } from "../views.js";
+import { toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import type * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
@@ -58,6 +59,8 @@ export class Asker {
           continue;
         }
         if (!m.error) return m;
+        const { conversation } = Object.values(request)[0] as { conversation?: Uint8Array };
+        if (conversation) this.core.inbox.refused(toHex(conversation), m.error);
         if (!repeat && m.error.code === UNAVAILABLE) throw new ParleyError("interrupted", "server unavailable; result unknown", { cause: refusal(m.error) });
         const pause = Math.max(backoff(attempt), m.error.retryAfterMs);
         if (!isRetry(m.error.code) || now() + pause > deadline) throw refusal(m.error);

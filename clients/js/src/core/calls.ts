@@ -32,6 +32,11 @@ export class Calls extends ReplyCalls {
     return this.#entered(d);
   }
 
+  /** `send` with a card or a mention of everyone. A leading tab with an older SDK fails at this name, and would drop them from `send`. */
+  async sendExtended(...args: Parameters<Calls["send"]>): Promise<Draft> {
+    return this.send(...args);
+  }
+
   async resend(old: string, id: string): Promise<Draft> {
     return this.#entered(this.core.outbox.again(old, id));
   }
@@ -154,6 +159,11 @@ export class Calls extends ReplyCalls {
 
   async edit(id: string, seq: number, text: string | undefined, data: Uint8Array | undefined): Promise<void> {
     await this.ask({ edit: { conversation: fromHex(id), seq, text, data } }, true);
+  }
+
+  /** `edit` that replaces the card. It has its own name for the same reason as `sendExtended`. */
+  async editWithCard(id: string, seq: number, text: string | undefined, data: Uint8Array | undefined, card: string): Promise<void> {
+    await this.ask({ edit: { conversation: fromHex(id), seq, text, data, card } }, true);
   }
 
   async edits(id: string, seq: number): Promise<Edit[]> {
@@ -379,7 +389,7 @@ export type CallName = keyof Calls;
 
 /** Those that may have been carried out when their answer is lost, and then must not
  * be made again. */
-export const once: ReadonlySet<CallName> = new Set(["changeMembers", "leave", "invite", "report"]);
+export const once: ReadonlySet<CallName> = new Set(["changeMembers", "leave", "invite", "report", "control", "silence"]);
 
 interface Stretch {
   readonly from: number;

@@ -123,6 +123,11 @@ async function attach(core: Core, s: Session, tenant: number): Promise<void> {
     throw new StoreError("other_user", `the store belongs to ${meta.user} (tenant ${meta.tenant}), but the token is for ${w.user} (tenant ${tenant})`);
   }
   meta.bodyMax = w.bodyMax;
+  meta.features = w.features;
+  // An older SDK or server has left conversations without their permissions: sync everything once.
+  if (w.features.includes("controls") && [...core.conversations.values()].some((v) => v.stated && !v.r.left && !v.r.may)) {
+    meta.cursor = new Uint8Array();
+  }
   if (meta.stream === 0n) core.outbox.useStream(w.stream);
   if (meta.incarnation === 0n) meta.incarnation = w.incarnation;
   else if (meta.incarnation !== w.incarnation) core.restorer.begin(s);

@@ -1,4 +1,5 @@
-import type { Conversation, Message } from "../api.js";
+import type { Conversation, Message, Permission } from "../api.js";
+import { controlsOf } from "../controls.js";
 import * as ranges from "../ranges.js";
 import type { ConversationRecord, MemberRecord, MessageRecord, Span, TallyRecord } from "../store.js";
 import { toHex } from "../wire/bytes.js";
@@ -78,6 +79,8 @@ export class Conv {
   stateDue = false;
   /** It was wanted again before the answer came. */
   stateAgain = false;
+  /** The sequence of the newest system message about a freeze. A state from before it is out of date. */
+  freezeSeq = 0;
   /** The version up to which it is known what was changed about all that is held, unless
    * news are missing and nobody has noticed yet; then `r.known` is. */
   sure: number;
@@ -93,6 +96,7 @@ export class Conv {
   shown: ConversationData | undefined;
   memberViews: Pick<ConversationData, "peer" | "members"> | undefined;
   metadataView: Pick<ConversationData, "metadata"> | undefined;
+  mayView: { readonly of: number; readonly view: readonly Permission[] } | undefined;
   previewView: { readonly of: MessageRecord; readonly view: Message } | undefined;
 
   constructor(public r: ConversationRecord) {
@@ -111,7 +115,7 @@ export class Conv {
     this.tellable = Math.min(this.tellable, r.tail);
     this.durable = this.prefix();
     this.foreign = r.last;
-    this.sentDelivered = this.sentRead = 0;
+    this.sentDelivered = this.sentRead = this.freezeSeq = 0;
     this.sure = r.known;
     this.reread = undefined;
     this.membersStale = this.stateDue = false;
@@ -286,6 +290,13 @@ export class Conv {
     if (w.metadata !== r.metadata) this.metadataView = undefined;
     r.metadata = w.metadata;
     r.externalId = w.externalId;
+    r.backendOwned = w.backendOwned;
+    const controls = w.controls && controlsOf(w.controls);
+    if (JSON.stringify(controls) !== JSON.stringify(r.controls)) r.controls = controls;
+    // Members that were stored before the first `may` lack the mark of service accounts.
+    if (w.may && !r.may && r.membersKnown) this.membersStale = true;
+    r.may = w.may;
+    r.silence = w.silencedUntil > 0 ? { until: w.silencedUntil, mayAfter: w.mayAfterSilence } : undefined;
     r.archived = w.archived;
     r.pinned = w.pinned;
     r.blocked = w.blocked;
@@ -317,8 +328,10 @@ export class Conv {
     const r = this.r;
     if (r.kind === wire.CONVERSATION_CHANNEL || r.kind === wire.CONVERSATION_GROUP && !r.membersKnown) return;
     let [delivered, read, others] = [r.last, r.last, false];
+    // Service accounts count only where no other person could read, and in an encrypted conversation.
+    const peopleOnly = !r.encryptedSince && r.members.some((m) => m.role !== wire.ROLE_NONE && !m.service);
     for (const m of r.members) {
-      if (m.role === wire.ROLE_NONE) continue;
+      if (m.role === wire.ROLE_NONE || m.service && peopleOnly) continue;
       others = true;
       // Large groups keep no delivered mark; who has read has it.
       delivered = Math.min(delivered, Math.max(m.delivered, m.read));
@@ -352,7 +365,15 @@ export function blankRecord(id: string, incarnation: bigint): ConversationRecord
 }
 
 export function memberOf(w: wire.Member): MemberRecord {
-  return { user: w.user, name: w.name, picture: w.picture, role: w.role, delivered: w.delivered, read: w.read };
+  return {
+    user: w.user, name: w.name, picture: w.picture, role: w.role, delivered: w.delivered, read: w.read,
+    ...(w.service && { service: true }), ...(w.silencedUntil > 0 && { silencedUntil: w.silencedUntil }),
+  };
+}
+
+/** Whether a message counts as a mention of a user. As on the server, their own never does. */
+export function mentionsUser(m: MessageRecord, user: string): boolean {
+  return m.from !== user && !!(m.mentionsEveryone || m.mentions?.includes(user));
 }
 
 export function messageOf(conversation: string, w: Translated): MessageRecord {
@@ -365,5 +386,7 @@ export function messageOf(conversation: string, w: Translated): MessageRecord {
     ...(w.imported !== 0 && { imported: w.imported }), ...(w.metadata && { metadata: w.metadata }),
     amended: w.amended, ...(w.editedAt > 0 && { editedAt: w.editedAt }), ...(w.deleted && { deleted: true }),
     ...(w.reactions.length > 0 && { reactions: w.reactions }), ...(w.streaming && { streaming: true }),
+    ...(w.card && { card: w.card }), ...(w.mentionsEveryone && { mentionsEveryone: true }),
+    ...(w.notice && { notice: true }), ...(w.silent && { silent: true }),
   };
 }

@@ -23,6 +23,7 @@ import { Puller } from "./pull.js";
 import { Replies } from "./replies.js";
 import { Restorer } from "./restore.js";
 import type { Session } from "./session.js";
+import { Silences } from "./silences.js";
 import { Syncer } from "./sync.js";
 
 /** What changed, for every tab to take over and tell: plain, so that it can be posted. */
@@ -80,6 +81,7 @@ export class Core {
   readonly restorer = new Restorer(this);
   readonly live = new Live(this);
   readonly replies = new Replies(this);
+  readonly silences = new Silences(this);
   readonly calls = new Calls(this);
   readonly gate = new Gate(this);
 
@@ -146,6 +148,7 @@ export class Core {
   start(): void {
     this.o.hooks?.pause.attach(this);
     this.gate.start();
+    for (const v of this.conversations.values()) this.silences.check(v);
     this.#connecting = connect(this);
   }
 
@@ -238,7 +241,7 @@ export class Core {
     c.conversations = [...p.conversations].filter((v) => this.#isHere(v)).map((v) => v.snapshot());
     c.lanes = [...p.lanes].map((l) => ({ ...l }));
     c.drafts = [...p.drafts].filter((d) => this.outbox.drafts.get(d.r.id) === d)
-      .map(({ r }) => (r.status === "sent" ? { ...r, text: undefined, data: undefined, metadata: undefined } : { ...r }));
+      .map(({ r }) => (r.status === "sent" ? { ...r, text: undefined, data: undefined, metadata: undefined, card: undefined } : { ...r }));
     return isEmpty(c) ? undefined : c;
   }
 
@@ -381,7 +384,7 @@ export class Core {
         const d = this.outbox.drafts.get(id);
         if (!d) continue;
         settled.push(draftView(d.r));
-        d.r.text = d.r.data = d.r.metadata = undefined;
+        d.r.text = d.r.data = d.r.metadata = d.r.card = undefined;
       }
     }
     this.emit({
@@ -488,6 +491,7 @@ export class Core {
     this.retryStore();
     this.wakeOnline();
     this.live.close();
+    this.silences.close();
     void this.gate.close();
     clearTimeout(this.#timer);
     if (e.code !== "closed") this.emit(stoppedPatch(e));

@@ -161,6 +161,19 @@ export class GovernCalls extends Asker {
     });
   }
 
+  /** It is not repeated after a lost reply, because that could undo another admin's change. Neither is `silence`. */
+  async control(id: string, change: Init<wire.Control>): Promise<void> {
+    await this.inTurn("control " + id, () => this.ask({ control: { ...change, conversation: fromHex(id) } }, false));
+  }
+
+  async silence(id: string, user: string, until: number): Promise<void> {
+    await this.inTurn("control " + id, () => this.ask({ silence: { conversation: fromHex(id), user, until } }, false));
+    const v = this.core.conversations.get(id);
+    if (!v?.r.membersKnown) return;
+    v.membersStale = true;
+    this.core.pulls.want(v);
+  }
+
   async setTimer(id: string, timer: number): Promise<void> {
     await this.#describe(id, { timer });
   }

@@ -2,10 +2,10 @@ import * as wire from "../wire/schema.js";
 import { isDirect } from "../ids.js";
 import * as ranges from "../ranges.js";
 import type { MessageRecord, Span } from "../store.js";
-import { isRetry } from "../views.js";
+import { FROZEN, isRetry, SILENCED, SLOW_MODE } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import { backoff, now } from "./clock.js";
-import { memberOf, messageOf, type Conv, type Tally } from "./conversation.js";
+import { memberOf, mentionsUser, messageOf, type Conv, type Tally } from "./conversation.js";
 import type { Core } from "./core.js";
 import { Erasure } from "./erasure.js";
 import type { Session } from "./session.js";
@@ -42,7 +42,7 @@ export class Inbox {
     if (!v || this.outdated(s, id) || w.user === this.#core.meta.user) return;
     const known = v.member(w.user);
     v.raise({
-      user: w.user, name: known?.name ?? "", picture: known?.picture ?? "", role: known?.role || wire.ROLE_MEMBER,
+      ...known, user: w.user, name: known?.name ?? "", picture: known?.picture ?? "", role: known?.role || wire.ROLE_MEMBER,
       delivered: w.delivered, read: w.read,
     });
     v.tick();
@@ -68,8 +68,10 @@ export class Inbox {
       const first = v.r.held[0]?.[0] ?? Infinity;
       v.r.tail = v.told = v.tellable = Math.min(Math.max(w.delivered, w.read), w.last, first - 1);
     }
-    const { left, members: [peer] } = v.r;
+    const { left, role, controls, members: [peer] } = v.r;
     v.adopt(w);
+    this.#core.silences.check(v);
+    if (controls?.slowMode && (controls !== v.r.controls || role !== v.r.role)) this.#core.outbox.hurry(id);
     if (w.deleted && v.r.left) {
       this.#core.sync.gone(v);
       return undefined;
@@ -99,6 +101,11 @@ export class Inbox {
     v.r.changed = Math.max(v.r.changed, m.at);
     v.r.active = Math.max(v.r.active, m.at);
     if (!this.#tallied(v, m)) this.askState(v);
+    // A channel's followers get no push of the state.
+    if ((m.event?.type === wire.EVENT_FROZEN || m.event?.type === wire.EVENT_UNFROZEN) && m.seq > v.r.tallied.last) {
+      v.freezeSeq = Math.max(v.freezeSeq, m.seq);
+      this.askState(v);
+    }
     if (v.r.kind === wire.CONVERSATION_GROUP && (m.event || m.from === this.#core.meta.user && !v.r.membersKnown)) v.membersStale = true;
     this.#core.keepMessage(v, m);
   }
@@ -107,7 +114,7 @@ export class Inbox {
    * and the state is older. */
   #tallied(v: Conv, m: MessageRecord): boolean {
     if (m.deleted) return m.seq <= v.r.read || m.amended <= v.r.tallied.amended;
-    return !m.mentions?.includes(this.#core.meta.user) || v.tally({ seq: m.seq, version: 0, gone: 0, mentions: 1 });
+    return !mentionsUser(m, this.#core.meta.user) || v.tally({ seq: m.seq, version: 0, gone: 0, mentions: 1 });
   }
 
   /** Follows up what a conversation holds or has heard of. */
@@ -157,6 +164,12 @@ export class Inbox {
     this.#core.gate.changed(v);
   }
 
+  /** Reads the state after a refusal by a control, which the device may not have heard of. */
+  refused(id: string, { code }: wire.Error): void {
+    const v = this.#core.conversations.get(id);
+    if (v && (code === FROZEN || code === SILENCED || code === SLOW_MODE)) this.askState(v);
+  }
+
   /** Asks for the state of one conversation. */
   askState(v: Conv): void {
     const s = this.#core.session;
@@ -170,7 +183,8 @@ export class Inbox {
       if (!m || this.#core.conversations.get(id) !== v || this.outdated(s, id)) return;
       if (m.state) {
         this.takeState(id, m.state);
-        if (v.stateAgain && m.state.amended < v.r.amended) this.askState(v); // a push has overtaken the answer
+        const outdated = m.state.amended < v.r.amended || m.state.last < v.freezeSeq;
+        if (v.stateAgain && outdated) this.askState(v); // a push has overtaken the answer
       } else if (v.stated) {
         // What it shows may be old; the next push or sync tells.
       } else if (m.error && isRetry(m.error.code)) {

@@ -154,8 +154,9 @@ export class Live {
       if (this.#profiles.size > profilesMax) this.#profiles.delete(this.#profiles.keys().next().value!);
       for (const v of this.#core.conversations.values()) {
         const m = v.member(profile.user);
-        if (!m?.role || m.name === profile.name && m.picture === profile.picture) continue;
-        v.raise({ ...m, name: profile.name, picture: profile.picture });
+        if (!m?.role || m.name === profile.name && m.picture === profile.picture && !m.service === !profile.service) continue;
+        v.raise({ ...m, name: profile.name, picture: profile.picture, service: !!profile.service });
+        v.tick();
         this.#core.put(v);
       }
     }

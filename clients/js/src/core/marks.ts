@@ -4,7 +4,7 @@ import { fromHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
-import type { Conv } from "./conversation.js";
+import { mentionsUser, type Conv } from "./conversation.js";
 import type { Core } from "./core.js";
 import type { Session } from "./session.js";
 
@@ -97,7 +97,7 @@ export class Marks {
           if (t.counts) counting++;
           if (t.counts && t.own) own++;
           if (t.counts && !t.own && m.deleted) gone++;
-          if (!m.deleted && m.mentions?.includes(this.#core.meta.user)) mentions++;
+          if (!m.deleted && mentionsUser(m, this.#core.meta.user)) mentions++;
         }
       }
     }

@@ -1,11 +1,12 @@
 import { ParleyError } from "../errors.js";
 import type { DraftRecord, ExtrasRecord, LaneRecord, MessageRecord } from "../store.js";
-import { isRetry, isUnsure, NUMBER_REUSED, OVERLOADED, refusal, RESEND_UNKNOWN, RETRY_IN_ORDER } from "../views.js";
+import { isRetry, isUnsure, NUMBER_REUSED, OVERLOADED, refusal, RESEND_UNKNOWN, RETRY_IN_ORDER, SLOW_MODE } from "../views.js";
 import { fromHex, sameBytes, utf8 } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
 import * as wire from "../wire/schema.js";
 import { backoff, now } from "./clock.js";
 import type { Core } from "./core.js";
+import { unsupported } from "./features.js";
 import { encryptedRefusal } from "./gate.js";
 import type { Entry } from "./pending.js";
 import type { Session } from "./session.js";
@@ -137,7 +138,7 @@ export class Outbox {
     this.#core.usable();
     const known = this.drafts.get(id);
     if (known) return known;
-    const size = sizeOf({ text, data });
+    const size = sizeOf({ text, data, card: extras.card });
     if (this.#waiting >= draftsMax || this.#waitingBytes + size > bytesMax) throw new ParleyError("outbox_full", `outbox is full (${this.#waiting} drafts)`);
     this.#fits(size, conversation, extras);
     return this.#add(id, conversation, kind, text, data, extras);
@@ -174,7 +175,10 @@ export class Outbox {
     return d;
   }
 
-  #fits(size: number, conversation: string, extras: ExtrasRecord): void {
+  #fits(size: number, conversation: string, { card, ...extras }: ExtrasRecord): void {
+    const { features } = this.#core.meta;
+    const error = features && unsupported({ send: { card, mentionsEveryone: extras.mentionsEveryone } }, features);
+    if (error) throw refusal(error);
     if (this.#core.gate.pins.has(conversation)) {
       if (!this.#core.o.encryption) throw refusal(encryptedRefusal().error!);
       // The ciphertext also holds the other fields, and a key for each file.
@@ -234,6 +238,12 @@ export class Outbox {
     if (l.queued || l.drafts.length === 0 && l.plan === Plan.none) return;
     l.queued = true;
     this.#busy.push(l);
+  }
+
+  /** Ends a conversation's pause, because its slow mode may no longer apply. */
+  hurry(conversation: string): void {
+    const l = this.#lanes.get(conversation);
+    if (l && l.plan !== Plan.find) l.until = 0;
   }
 
   /** Whether a draft could be written now. */
@@ -333,6 +343,7 @@ export class Outbox {
     } else if (m.error) {
       d.written = isUnsure(m.error.code);
       this.#refused(s, l, d, m.error);
+      this.#core.inbox.refused(d.r.conversation, m.error);
     } else {
       l.plan = Math.max(l.plan, Plan.resend);
     }
@@ -382,7 +393,8 @@ export class Outbox {
     if (l.plan === Plan.none) l.attempts++; // the first refusal of this round
     l.plan = Math.max(l.plan, Plan.resend);
     if (e.code === RETRY_IN_ORDER && l.attempts <= roundsAtOnce) return;
-    l.until = Math.max(l.until, now() + Math.max(e.retryAfterMs, backoff(l.attempts)));
+    const wait = e.code === SLOW_MODE && e.retryAfterMs > 0 ? e.retryAfterMs : Math.max(e.retryAfterMs, backoff(l.attempts));
+    l.until = Math.max(l.until, now() + wait);
     this.#core.attend(l.until);
   }
 
@@ -532,7 +544,7 @@ export class Outbox {
   own(m: MessageRecord): void {
     if (m.from !== this.#core.meta.user || !this.isOurs(m.stream)) return;
     const is = (d: Entry) => d.r.stream === m.stream && d.r.number === m.number && d.r.kind === m.kind &&
-      (d.r.text ?? "") === (m.text ?? "") && sameBytes(d.r.data, m.data);
+      (d.r.text ?? "") === (m.text ?? "") && sameBytes(d.r.data, m.data) && d.r.card === m.card && d.r.mentionsEveryone === m.mentionsEveryone;
     const l = this.#lane(m.conversation);
     const queued = l.drafts.find((d) => (d.written || d.earlier) && is(d));
     if (queued) {
@@ -569,7 +581,7 @@ export class Outbox {
       d = { r, generation: 0, written: false, earlier: false, stored: true };
       this.#core.putMeta();
     }
-    Object.assign(d.r, { status: "failed", seq: 0, code: 0, reason: "", text: m.text, data: m.data, metadata: m.metadata });
+    Object.assign(d.r, { status: "failed", seq: 0, code: 0, reason: "", text: m.text, data: m.data, metadata: m.metadata, card: m.card });
     this.drafts.set(d.r.id, d);
     this.#waiting++;
     this.#waitingBytes += sizeOf(d.r);
@@ -581,16 +593,19 @@ function newLane(r: LaneRecord): Lane {
   return { r, drafts: [], sent: 0, inFlight: 0, plan: Plan.none, freed: 0, until: 0, attempts: 0, queued: false };
 }
 
-function sizeOf(d: { text?: string | undefined; data?: Uint8Array | undefined }): number {
-  return d.text === undefined ? d.data?.length ?? 0 : utf8(d.text).length;
+function sizeOf(d: Pick<DraftRecord, "text" | "data" | "card">): number {
+  return (d.text === undefined ? d.data?.length ?? 0 : utf8(d.text).length) + (d.card ? utf8(d.card).length : 0);
 }
 
 /** What a message has besides its body, without the rest. */
-function extrasOf({ replyTo, forwarded, mentions, media, metadata, streaming }: ExtrasRecord): ExtrasRecord {
-  return { ...(replyTo && { replyTo }), ...(forwarded && { forwarded }), ...(mentions?.length && { mentions }), ...(media?.length && { media }), ...(metadata && { metadata }), ...(streaming && { streaming }) };
+function extrasOf({ replyTo, forwarded, mentions, media, metadata, streaming, card, mentionsEveryone }: ExtrasRecord): ExtrasRecord {
+  return {
+    ...(replyTo && { replyTo }), ...(forwarded && { forwarded }), ...(mentions?.length && { mentions }), ...(media?.length && { media }),
+    ...(metadata && { metadata }), ...(streaming && { streaming }), ...(card && { card }), ...(mentionsEveryone && { mentionsEveryone }),
+  };
 }
 
 function sendOf(d: DraftRecord): Init<wire.Request> {
-  const { stream, number, kind, text, data, replyTo, forwarded, mentions, media, metadata, streaming } = d;
-  return { send: { conversation: fromHex(d.conversation), stream, number, kind, text, data, replyTo, forwarded, mentions, media: media?.map(fromHex), metadata, streaming } };
+  const { stream, number, kind, text, data, media } = d;
+  return { send: { conversation: fromHex(d.conversation), stream, number, kind, text, data, ...extrasOf(d), media: media?.map(fromHex) } };
 }

@@ -6,7 +6,7 @@ import type { SearchCursor } from "../search-api.js";
 import { randomHex } from "../wire/bytes.js";
 import type { Method } from "./calls.js";
 import { direct, type AdaptedApi, type Call } from "./native-api.js";
-import type { FileProgress, MatchRange } from "./native-types.js";
+import type { EditOptions, FileProgress, MatchRange } from "./native-types.js";
 import { replyMethods } from "./replies.js";
 import { streamMethods } from "./streams.js";
 
@@ -21,6 +21,7 @@ const fileOptions = ({ signal, progress }: Call<FileProgress>, type?: string) =>
   ...(type && { type }),
 });
 const transferOptions = ({ signal, progress }: Call<Progress>): TransferOptions => ({ signal, onProgress: progress });
+const editOptions = ({ removeCard, ...options }: EditOptions = {}) => ({ ...options, ...(removeCard && { card: null }) });
 
 function searchMethod(client: HostClient): AdaptedApi["search"] {
   const cursors = new Map<string, SearchCursor>();
@@ -53,13 +54,15 @@ function adapted(client: HostClient): AdaptedApi {
     sendData: (id, kind, data, options) => client.send(id, { kind, data }, options),
     resend: (draftId) => client.resend(draftId),
     discard: (draftId) => client.discard(draftId),
-    edit: (id, seq, text) => client.edit(id, seq, text),
-    editData: (id, seq, data) => client.edit(id, seq, data),
+    edit: (id, seq, text, options) => client.edit(id, seq, text, editOptions(options)),
+    editData: (id, seq, data, options) => client.edit(id, seq, data, editOptions(options)),
     deleteForMe: (id, seqs) => client.deleteForMe(id, seqs),
     deleteRangeForMe: (id, range) => client.deleteForMe(id, range),
     mute: (id, until) => client.mute(id, until === undefined ? null : new Date(until)),
     describe: (id, { removeMetadata, encrypted, ...change } = {}) =>
       client.describe(id, { ...change, ...(removeMetadata && { metadata: null }), ...(encrypted && { encrypted }) }),
+    control: (id, change = {}) => client.control(id, change),
+    silence: (id, user, until) => client.silence(id, user, until === undefined ? undefined : new Date(until)),
     upload(id, path, type) {
       return client.upload(id, { path }, fileOptions(this, type));
     },

@@ -4,8 +4,10 @@ import type { Account, DevicesApi, Progress, TransferOptions } from "../encrypti
 import type { DownloadOptions, HostClient, LocalFile, NotificationTexts, PushNotification } from "../host/host.js";
 import type {
   ClientState,
+  ControlChange,
   ConversationChanges,
   DescriptionChange,
+  EditOptions,
   Event,
   FileProgress,
   JsonText,
@@ -112,12 +114,14 @@ export interface AdaptedApi {
   sendData(id: ConversationId, kind: DataKind, data: Uint8Array, options?: SendOptions): Promise<Draft>;
   resend(draftId: string): Promise<Draft>;
   discard(draftId: string): Promise<void>;
-  edit(id: ConversationId, seq: number, text: string): Promise<void>;
-  editData(id: ConversationId, seq: number, data: Uint8Array): Promise<void>;
+  edit(id: ConversationId, seq: number, text: string, options?: EditOptions): Promise<void>;
+  editData(id: ConversationId, seq: number, data: Uint8Array, options?: EditOptions): Promise<void>;
   deleteForMe(id: ConversationId, seqs: readonly number[]): Promise<void>;
   deleteRangeForMe(id: ConversationId, range: Range): Promise<void>;
   mute(id: ConversationId, until: Date | undefined): Promise<void>;
   describe(id: ConversationId, change: DescriptionChange): Promise<void>;
+  control(id: ConversationId, change: ControlChange): Promise<void>;
+  silence(id: ConversationId, user: string, until: Date | undefined): Promise<void>;
   search(this: Call, query: string, options?: SearchOptions): Promise<SearchResult>;
 
   upload(this: Call<FileProgress>, id: ConversationId, path: string, type?: string): Promise<MediaId>;

@@ -1,4 +1,5 @@
 // The values of NativeApi that differ from those of the TypeScript API. Their comments reach Kotlin and Swift.
+import type * as api from "../api.js";
 import type { AnyEvent, Conversation as Source, ConversationId, FailureCode, PushAddress as AnyAddress, Range, Tick } from "../api.js";
 import type { Client } from "../client.js";
 import type { FailureReason } from "../encryption-api.js";
@@ -40,12 +41,58 @@ export interface TickRange extends Range {
 }
 
 /** A snapshot of a conversation, as a list shows it. */
-export interface Conversation extends Omit<Source, "tick" | "firstUnseen"> {
+export interface Conversation extends Omit<Source, "tick" | "firstUnseen" | "backendOwned" | "controls" | "may" | "silencedUntil"> {
   /** How far the user's own messages have come, for every sequence from 1 to `last`, in order. */
   readonly ticks: readonly TickRange[];
   // Kotlin matches a constructor's arguments by position, so fields that are newer than `ticks` must follow it.
   /** The first of the resent messages that count in `unread` although `read` has passed them. Open the conversation there. */
   readonly firstUnseen?: number;
+  /** The app's backend created it for itself, so no member needs to own it. */
+  readonly backendOwned?: boolean;
+  /** Absent if none is set. */
+  readonly controls?: Controls;
+  /** What the user may do now, including the effects of a freeze or a silence. Absent if the server is too old to say. */
+  readonly may?: readonly api.Permission[];
+  /** Set while the user is silenced. */
+  readonly silencedUntil?: Date;
+}
+
+/** The least role that has a permission. In a change, `default` removes the override. */
+export type LeastRole = "member" | "admin" | "owner" | "nobody" | "default";
+
+/** The least role for each permission that a conversation overrides. */
+export interface PermissionOverrides {
+  readonly send?: LeastRole;
+  readonly attach?: LeastRole;
+  readonly react?: LeastRole;
+  readonly edit?: LeastRole;
+  readonly delete?: LeastRole;
+  readonly mention_everyone?: LeastRole;
+  readonly add_members?: LeastRole;
+  readonly invite?: LeastRole;
+  readonly describe?: LeastRole;
+  readonly set_metadata?: LeastRole;
+  readonly set_timer?: LeastRole;
+  readonly leave?: LeastRole;
+}
+
+/** Restrictions on what the members of a conversation can do. */
+export interface Controls extends Omit<api.Controls, "permissions"> {
+  readonly permissions: PermissionOverrides;
+}
+
+/** Changes to a conversation's controls. Absent values stay as they are. */
+export interface ControlChange extends Omit<api.ControlChange, "permissions"> {
+  /** The least role for each permission to change. */
+  readonly permissions?: Partial<PermissionOverrides>;
+}
+
+/** What an edit does with the message's card. By default the card stays. */
+export interface EditOptions extends Omit<api.EditOptions, "card"> {
+  /** Replaces the card. By default the card stays. */
+  readonly card?: api.Card;
+  /** Removes the card. */
+  readonly removeCard?: boolean;
 }
 
 /** The difference between two states of the list of conversations. */

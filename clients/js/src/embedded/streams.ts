@@ -59,7 +59,7 @@ export function streamMethods(
     },
     subscribe(id) {
       client.subscribe(id, () => {})(); // throws for an invalid ID
-      const plain = plainId(id);
+      const plain = client.conversation(id)?.id ?? plainId(id);
       return eventsOf(client, this.signal, (event) => "id" in event && event.id === plain);
     },
     async *conversationChanges() {

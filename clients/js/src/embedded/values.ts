@@ -8,6 +8,8 @@ import type { CallError, TickRange } from "./native-types.js";
 
 /** The fields of arguments that are dates. A test compares this with the model. */
 export const dateFields = new Set(["expires", "since", "until"]);
+/** The fields that cross as JSON text. */
+export const jsonFields = new Set(["metadata", "card"]);
 
 /** Returns a value as it crosses. Its bytes join the next request. */
 export function encode(value: unknown): unknown {
@@ -19,7 +21,7 @@ export function encode(value: unknown): unknown {
   for (const key in copy) {
     const field = copy[key];
     if (typeof field === "object")
-      copy[key] = key === "metadata" ? stringify(field) : key === "error" ? failureOf(field as Failure) : encode(field);
+      copy[key] = jsonFields.has(key) ? stringify(field) : key === "error" ? failureOf(field as Failure) : encode(field);
     else if (typeof field === "bigint") copy[key] = String(field);
     else if (typeof field === "number" && field % 1) copy[key] = Math.round(field); // times and estimates
   }
@@ -53,7 +55,7 @@ export function decode(value: unknown): unknown {
   return Object.fromEntries(
     fields.map(([key, field]) => [
       key,
-      key === "metadata" ? parse(field as string, key) : dateFields.has(key) ? new Date(field as number) : decode(field),
+      jsonFields.has(key) ? parse(field as string, key) : dateFields.has(key) ? new Date(field as number) : decode(field),
     ]),
   );
 }

@@ -115,7 +115,7 @@ export async function push(c: Context, room: Room, { message, amendment, expired
 
 export async function preview(c: Context, room: Room, w: wire.Message): Promise<void> {
   await messages(c, room, [w], true);
-  if (isSecret(room, w.seq)) Object.assign(w, { text: w.text.slice(0, 256).replace(/\p{Cs}$/u, ""), data: NONE, metadata: "" });
+  if (isSecret(room, w.seq)) Object.assign(w, { text: w.text.slice(0, 256).replace(/\p{Cs}$/u, ""), data: NONE, metadata: "", card: "" });
 }
 
 export async function page(c: Context, room: Room, { items }: wire.Page): Promise<void> {
@@ -139,5 +139,5 @@ export async function edits(c: Context, room: Room, seq: number, reply: wire.Edi
   // The order is that in which they were decrypted.
   const times = new Map(reply.bodies.map(({ data, at }) => [bodyOf(room, p, data), at]));
   const bodies = p?.content ? [p.content, ...p.edits] : [];
-  reply.bodies = bodies.flatMap((body) => (times.has(body) ? { text: body.text, data: body.data, at: times.get(body)! } : []));
+  reply.bodies = bodies.flatMap((body) => (times.has(body) ? { text: body.text, data: body.data, at: times.get(body)!, card: "" } : []));
 }

@@ -12,6 +12,13 @@ import type { Room } from "./room.js";
 import { dropUnseen } from "./unseen.js";
 import { endOf, padded } from "./vault.js";
 
+/** What an edit replaces. Records from before 0.4.0 lack `card`, in their `content` too. */
+interface Body {
+  readonly text: string;
+  readonly data: Uint8Array;
+  readonly card?: string;
+}
+
 /** What this device knows of one message. */
 export interface Plaintext extends Authored {
   /** The message's timestamp, which distinguishes it from one that a restore replaced. */
@@ -34,7 +41,7 @@ export interface Plaintext extends Authored {
   /** The digest of that edit. */
   readonly wantedEdit?: string;
   idle?: number;
-  edits: { readonly digest: string; readonly text: string; readonly data: Uint8Array }[];
+  edits: (Body & { readonly digest: string })[];
   /** The newest of each user. */
   reactions: (Authored & { readonly digest: string; readonly emoji: string })[];
 }
@@ -146,7 +153,7 @@ export async function forget(room: Room, from: number, to: number): Promise<void
 export const isSecret = (room: Room, seq: number): boolean => seq >= room.r.since;
 
 /** Returns the body that a ciphertext stands for, if it is the message's own or one of its edits. */
-export function bodyOf(room: Room, p: Plaintext | undefined, ciphertext: Uint8Array): { text: string; data: Uint8Array } | undefined {
+export function bodyOf(room: Room, p: Plaintext | undefined, ciphertext: Uint8Array): Body | undefined {
   if (!p?.content) return undefined;
   const digest = room.vault.mls.digest(ciphertext);
   return digest === p.digest ? p.content : p.edits.find((e) => e.digest === digest);
@@ -202,6 +209,7 @@ export function translateMessage(room: Room, me: string, w: Translated, record: 
   if (!isSecret(room, w.seq)) return;
   const ciphertext = w.data;
   Object.assign(w, { text: "", data: NONE, media: [], metadata: "", forwarded: false, replyTo: 0, imported: 0 });
+  Object.assign(w, { card: "", notice: false, silent: false });
   if (w.deleted || w.kind === wire.KIND_SYSTEM) return;
   const c = p?.content;
   const from = c && w.kind === wire.KIND_CIPHERTEXT ? authorOf(room, me, p, w.from) : undefined;
@@ -220,6 +228,8 @@ export function translateMessage(room: Room, me: string, w: Translated, record: 
     text: body.text,
     data: body.data,
     metadata: c.metadata,
+    card: body.card ?? "",
+    mentionsEveryone: !!c.mentionsEveryone,
     replyTo: c.replyTo,
     forwarded: c.forwarded,
     event: undefined,
@@ -238,7 +248,7 @@ export function translateAmendment(room: Room, me: string, a: wire.Amendment, p:
   const body = a.body && (bodyOf(room, p, a.body.data) ?? edits.at(-1));
   if (edits.length === 0) a.editedAt = 0;
   else if (body && body !== p!.content) a.editedAt ||= p!.at;
-  a.body = body && { text: body.text, data: body.data, at: 0 };
+  a.body = body && { text: body.text, data: body.data, at: 0, card: body.card ?? "" };
   // The core takes the user's own reaction from these two fields of a push.
   a.by = me;
   a.emoji = a.reactions.find((r) => r.mine)?.emoji ?? "";

@@ -276,11 +276,11 @@ export class Reader {
     const {
       sender,
       stranger,
-      content: { type, text, data },
+      content: { type, text, data, card },
     } = opened;
     if (type === wire.CONTENT_EDIT && sender === p.sender && p.digest !== "") {
       // also if the message itself may be resent later
-      p.edits = [...p.edits, { digest, text, data }].slice(-editsMax);
+      p.edits = [...p.edits, { digest, text, data, card }].slice(-editsMax);
       if (p.content && p.waiting) {
         room.r.recount = true; // this edit is newer than the one that was requested
         return keep(room, entry.seq, { ...p, waiting: false });

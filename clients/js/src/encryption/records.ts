@@ -17,10 +17,10 @@ const reactionsMax = 8_192;
 export function encodeMessage(seq: number, p: Plaintext, confirmed = false): Uint8Array {
   const [sender, target] = [fromHex(p.sender), fromHex(p.digest)];
   const amendments: Init<wire.ArchiveAmendment>[] = [
-    ...p.edits.map(({ digest, text, data }) => ({
+    ...p.edits.map(({ digest, text, data, card }) => ({
       sender,
       digest: fromHex(digest),
-      content: { type: wire.CONTENT_EDIT, kind: p.content?.kind, text, data, target },
+      content: { type: wire.CONTENT_EDIT, kind: p.content?.kind, text, data, card, target },
     })),
     ...p.reactions.map((r) => ({
       sender: fromHex(r.sender),
@@ -64,10 +64,10 @@ export function fill(
   const reactions: Plaintext["reactions"] = [];
   const seen = new Set([...(old?.edits ?? []), ...(old?.reactions ?? [])].map((x) => x.digest));
   for (const a of m.amendments) {
-    const { type, text, data, target } = a.content!;
+    const { type, text, data, card, target } = a.content!;
     if (type === wire.CONTENT_EDIT && seen.has(toHex(a.digest))) earlier.push(...edits.splice(0));
     if (seen.has(toHex(a.digest)) || toHex(target) !== digest) continue;
-    if (type === wire.CONTENT_EDIT && toHex(a.sender) === sender) edits.push({ digest: toHex(a.digest), text, data });
+    if (type === wire.CONTENT_EDIT && toHex(a.sender) === sender) edits.push({ digest: toHex(a.digest), text, data, card });
     if (type === wire.CONTENT_REACTION && text !== "" && utf8(text).length <= emojiMax) {
       reactions.push({ digest: toHex(a.digest), sender: toHex(a.sender), emoji: text });
     }

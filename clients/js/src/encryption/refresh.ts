@@ -14,7 +14,7 @@ const pageMax = 200;
 function differs(room: Room, me: string, m: MessageRecord, p: Plaintext | undefined): boolean {
   if (!isSecret(room, m.seq)) return !!p?.reactions.length;
   const edit = m.unreadable || m.deleted ? undefined : p?.edits.at(-1);
-  if (edit && (edit.text !== (m.text ?? "") || !sameBytes(edit.data, m.data ?? NONE))) return true;
+  if (edit && (edit.text !== (m.text ?? "") || (edit.card ?? "") !== (m.card ?? "") || !sameBytes(edit.data, m.data ?? NONE))) return true;
   // A resend has no reactions, and an archive can bring them later.
   if (!m.unreadable) return !m.deleted && (p?.reactions.length ?? 0) > (m.reactions ?? []).reduce((n, r) => n + r.count, 0);
   return !!p?.content || (m.unreadable === "history" && !!m.waiting !== (!!p?.waiting && m.from !== me));

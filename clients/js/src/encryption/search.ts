@@ -24,7 +24,7 @@ export async function decrypted(room: Room, me: string, spans: readonly Span[], 
     const c = p.content;
     const from = authorOf(room, me, p, byHash.get(p.sender) ?? "");
     if (!c || from === undefined || !isSecret(room, seq) || hasExpired(p) || (await contradicts(room, c.files))) continue;
-    const { text, data } = p.edits.at(-1) ?? c;
+    const { text, data, card } = p.edits.at(-1) ?? c;
     all.push({
       conversation: room.id,
       seq,
@@ -40,6 +40,8 @@ export async function decrypted(room: Room, me: string, spans: readonly Span[], 
       forwarded: c.forwarded,
       mentions: c.mentions,
       metadata: c.metadata,
+      card,
+      mentionsEveryone: c.mentionsEveryone,
       media: c.files.map((file) => toHex(file.media)),
     });
   }

@@ -64,7 +64,7 @@ function isPrepared(c: Context, room: Room): boolean {
 
 /** Sends a draft. Drafts are pipelined: the room is free while the reply is awaited. */
 export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<wire.ServerMessage> {
-  const { stream = 0n, number = 0, replyTo, mentions, media = [] } = q;
+  const { stream = 0n, number = 0, replyTo, mentions, mentionsEveryone, media = [] } = q;
   const live = room.live(c.server);
   const started = await room.run(async () => {
     if (live.refusal && now() < live.refusal.until) throw live.refusal.error;
@@ -84,6 +84,8 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
       replyTo,
       forwarded: q.forwarded,
       mentions,
+      mentionsEveryone,
+      card: q.card,
       files,
       replyDigest: fromHex(target?.digest ?? ""),
       timer: c.core.conversations.get(room.id)?.r.timer,
@@ -92,9 +94,8 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
       (x) => x.reusable && x.stream === stream && x.number === number && sameDraft(unmarshal("Content", x.plaintext), plaintext),
     );
     const u = old ?? stage(room, plaintext, stream, number, 0, room.vault.mls.audience(room.id, room.absent(), c.server.now));
-    const request = {
-      send: { conversation: room.conversation, stream, number, kind: wire.KIND_CIPHERTEXT, data: u.ciphertext, replyTo, mentions, media },
-    };
+    const clear = { conversation: room.conversation, stream, number, replyTo, mentions, mentionsEveryone, media };
+    const request = { send: { ...clear, kind: wire.KIND_CIPHERTEXT, data: u.ciphertext } };
     const reply = room.vault.flush().then(() => c.server.write(request));
     room.inFlight = Promise.allSettled([room.inFlight, reply]).then(() => {});
     return { digest: u.digest, plaintext, first: !old, reply };
@@ -150,7 +151,7 @@ async function findEarlier(
   return other ? undefined : { replyTo: 0, sent };
 }
 
-export function edit(c: Context, room: Room, { seq = 0, text, data }: Init<wire.Edit>): Promise<wire.ServerMessage> {
+export function edit(c: Context, room: Room, { seq = 0, text, data, card }: Init<wire.Edit>): Promise<wire.ServerMessage> {
   return amend(
     c,
     room,
@@ -168,10 +169,13 @@ export function edit(c: Context, room: Room, { seq = 0, text, data }: Init<wire.
       const { kind } = p.content;
       if (kind === wire.KIND_TEXT ? data : text)
         throw Refused.as("bad_request", `an edit of message ${seq} needs ${kind === wire.KIND_TEXT ? "text" : "data"}`);
+      // An encrypted edit is the whole content, so this device fills in what stays, as the server does for plaintext.
+      const old = p.edits.at(-1) ?? p.content;
+      const body = card !== undefined && !text && !data?.length ? old : { text: wellFormed(text ?? ""), data };
+      const keepsCard = card === undefined || card === (old.card ?? "");
       // The server cannot detect an edit that is repeated after a lost reply.
-      const body = p.edits.at(-1) ?? p.content;
-      if (body.text === wellFormed(text ?? "") && sameBytes(body.data, data)) return undefined;
-      return { type: wire.CONTENT_EDIT, kind, text, data, target: fromHex(p.digest) };
+      if (old.text === body.text && sameBytes(old.data, body.data) && keepsCard) return undefined;
+      return { type: wire.CONTENT_EDIT, kind, text: body.text, data: body.data, card: card ?? old.card, target: fromHex(p.digest) };
     },
   );
 }

@@ -1,8 +1,9 @@
 // Opens a client on a host.
-import type { ConversationId, MediaId, Options } from "../api.js";
+import type { MediaId, Options } from "../api.js";
 import type { Hooks } from "../core/hooks.js";
 import { useSha256 } from "../encryption/codes.js";
 import { plainId, uuidOf } from "../ids.js";
+import { References } from "../references.js";
 import { Client, ParleyError } from "../index.js";
 import { SqliteStore } from "../sqlite.js";
 import { fileUrlOf, pathOf, ServerAddress } from "./addresses.js";
@@ -56,18 +57,19 @@ export async function openClient(host: Host, options: HostOptions): Promise<Host
   client.on("gone", ({ id }) => attachments.forget(id));
   client.on("stopped", () => void disk.close());
   const base = Client.prototype;
+  const ids = new References(client);
   const methods: Omit<HostClient, keyof Client> &
     Pick<HostClient, "upload" | "uploadPicture" | "uploadGroupPicture" | "url" | "close" | "erase"> = {
     restored: store.restored,
     pause: (timeout) => pauser.pause(timeout),
     resume: () => pauser.resume(),
-    upload: async (id, file, o = {}) => attachments.upload(conversationId(id), file, o),
+    upload: async (id, file, o = {}) => ids.use(id, (to) => attachments.upload(to, file, o)),
     uploadPicture: async (file, o = {}) => "media:" + uuidOf(await attachments.upload("", file, o, true)),
     uploadGroupPicture: async (id, file, o = {}) =>
-      `media:${uuidOf(conversationId(id))}/${uuidOf(await attachments.upload(conversationId(id), file, o, true))}`,
-    download: async (id, media, o = {}) => attachments.download(conversationId(id), mediaId(media), o),
+      ids.use(id, async (to) => `media:${uuidOf(to)}/${uuidOf(await attachments.upload(to, file, o, true))}`),
+    download: async (id, media, o = {}) => ids.use(id, (from) => attachments.download(from, mediaId(media), o)),
     async url(id, media, name) {
-      if (!(await attachments.keys(conversationId(id), mediaId(media)))) return base.url.call(client, id, media, name);
+      if (!(await attachments.keys(await ids.resolve(id), mediaId(media)))) return base.url.call(client, id, media, name);
       return fileUrlOf((await methods.download(id, media)).path);
     },
     close: () => base.close.call(client).finally(() => disk.close()),
@@ -112,11 +114,6 @@ function provideRandom(host: Host): void {
     bytes.set(random);
     return array;
   };
-}
-
-function conversationId(id: ConversationId): ConversationId {
-  if (/^[0-9a-f]{32}$/.test(plainId(id))) return plainId(id);
-  throw new ParleyError("unknown", `unknown conversation ${id}`);
 }
 
 function mediaId(media: MediaId): MediaId {

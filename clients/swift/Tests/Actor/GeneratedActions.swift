@@ -28,6 +28,15 @@ import Parley
     request in
     try await request.client().setBlocked(request.args[1].read(Bool.self), for: request.args[0].read(String.self))
   }
+  actions["control"] = {
+    request in
+    try await request.client().control(
+      request.args[0].read(String.self),
+      frozen: request.args[1]["frozen"].read(Bool?.self),
+      slowMode: request.args[1]["slowMode"].read(TimeInterval?.self),
+      permissions: request.args[1]["permissions"].read(PermissionChange?.self)
+    )
+  }
   actions["conversation"] = {
     request in
     try await request.client().conversation(request.args[0].read(String.self))
@@ -121,7 +130,9 @@ import Parley
     try await request.client().edit(
       request.args[1].read(Int.self),
       in: request.args[0].read(String.self),
-      text: request.args[2].read(String.self)
+      text: request.args[2].read(String.self),
+      card: request.args[3]["card"].metadata(),
+      removeCard: request.args[3]["removeCard"].read(or: false)
     )
   }
   actions["editData"] = {
@@ -129,7 +140,9 @@ import Parley
     try await request.client().edit(
       request.args[1].read(Int.self),
       in: request.args[0].read(String.self),
-      data: request.args[2].read(Data.self)
+      data: request.args[2].read(Data.self),
+      card: request.args[3]["card"].metadata(),
+      removeCard: request.args[3]["removeCard"].read(or: false)
     )
   }
   actions["edits"] = {
@@ -466,7 +479,9 @@ import Parley
       mentions: request.args[2]["mentions"].read(or: []),
       media: request.args[2]["media"].read(or: []),
       metadata: request.args[2]["metadata"].metadata(),
-      key: request.args[2]["key"].read(String?.self)
+      key: request.args[2]["key"].read(String?.self),
+      card: request.args[2]["card"].metadata(),
+      mentionsEveryone: request.args[2]["mentionsEveryone"].read(or: false)
     )
   }
   actions["sendData"] = {
@@ -480,7 +495,9 @@ import Parley
       mentions: request.args[3]["mentions"].read(or: []),
       media: request.args[3]["media"].read(or: []),
       metadata: request.args[3]["metadata"].metadata(),
-      key: request.args[3]["key"].read(String?.self)
+      key: request.args[3]["key"].read(String?.self),
+      card: request.args[3]["card"].metadata(),
+      mentionsEveryone: request.args[3]["mentionsEveryone"].read(or: false)
     )
   }
   actions["setProfile"] = {
@@ -505,6 +522,14 @@ import Parley
     try await request.client().setTimer(
       request.args[1].read(TimeInterval.self),
       for: request.args[0].read(String.self)
+    )
+  }
+  actions["silence"] = {
+    request in
+    try await request.client().silence(
+      request.args[1].read(String.self),
+      in: request.args[0].read(String.self),
+      until: request.args[2].read(Date?.self)
     )
   }
   actions["stopReply"] = {

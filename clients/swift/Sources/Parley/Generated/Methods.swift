@@ -47,6 +47,27 @@ extension ParleyClient {
     return try await engine.call("block", arguments, isolation: isolation, as: Conversation.self)
   }
 
+  /// Freezes a group or channel, or changes its slow mode or permissions. Absent values stay as they are.
+  ///
+  /// - Parameter frozen: Makes the conversation read-only, or lifts that.
+  /// - Parameter slowMode: The time between two messages of a member, up to an hour. Zero ends slow mode.
+  /// - Parameter permissions: The least role for each permission to change.
+  public func control(
+    _ conversation: String,
+    frozen: Bool? = nil,
+    slowMode: TimeInterval? = nil,
+    permissions: PermissionChange? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let changeFields: [String: Wire] = [
+      "frozen": frozen.wire,
+      "slowMode": Wire.seconds(slowMode),
+      "permissions": permissions.wire
+    ]
+    let arguments: [Wire] = [conversation.wire, .fields(changeFields)]
+    _ = try await engine.call("control", arguments, isolation: isolation, as: Wire.self)
+  }
+
   /// Returns a conversation if this device has it.
   public func conversation(
     _ conversation: String,
@@ -236,24 +257,36 @@ extension ParleyClient {
   }
 
   /// Replaces the text of one of the user's own messages.
+  ///
+  /// - Parameter card: Replaces the card. By default the card stays.
+  /// - Parameter removeCard: Removes the card.
   public func edit(
     _ seq: Int,
     in conversation: String,
     text: String,
+    card: Metadata? = nil,
+    removeCard: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    let arguments: [Wire] = [conversation.wire, seq.wire, text.wire]
+    let optionsFields: [String: Wire] = ["card": Wire.metadata(card), "removeCard": removeCard.wire]
+    let arguments: [Wire] = [conversation.wire, seq.wire, text.wire, .fields(optionsFields)]
     _ = try await engine.call("edit", arguments, isolation: isolation, as: Wire.self)
   }
 
   /// Replaces the data of one of the user's own messages.
+  ///
+  /// - Parameter card: Replaces the card. By default the card stays.
+  /// - Parameter removeCard: Removes the card.
   public func edit(
     _ seq: Int,
     in conversation: String,
     data: Data,
+    card: Metadata? = nil,
+    removeCard: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws {
-    let arguments: [Wire] = [conversation.wire, seq.wire, data.wire]
+    let optionsFields: [String: Wire] = ["card": Wire.metadata(card), "removeCard": removeCard.wire]
+    let arguments: [Wire] = [conversation.wire, seq.wire, data.wire, .fields(optionsFields)]
     _ = try await engine.call("editData", arguments, isolation: isolation, as: Wire.self)
   }
 
@@ -680,6 +713,9 @@ extension ParleyClient {
   /// - Parameter metadata: Every member can read it. Edits keep it, and deletion removes it.
   /// - Parameter key: An idempotency key, for apps with a queue of their own. A send with the same conversation and
   /// key returns the first draft, while that is in the outbox or among this device's last 1,000 sent.
+  /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
+  /// and older apps show only that.
+  /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
   @discardableResult
   public func send(
     _ text: String,
@@ -690,6 +726,8 @@ extension ParleyClient {
     media: [String] = [],
     metadata: Metadata? = nil,
     key: String? = nil,
+    card: Metadata? = nil,
+    mentionsEveryone: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Draft {
     try Task.checkCancellation()
@@ -699,7 +737,9 @@ extension ParleyClient {
       "mentions": mentions.wire,
       "media": media.wire,
       "metadata": Wire.metadata(metadata),
-      "key": key.wire
+      "key": key.wire,
+      "card": Wire.metadata(card),
+      "mentionsEveryone": mentionsEveryone.wire
     ]
     let arguments: [Wire] = [conversation.wire, text.wire, .fields(optionsFields)]
     return try await engine.call("send", arguments, cancellable: false, isolation: isolation, as: Draft.self)
@@ -713,6 +753,9 @@ extension ParleyClient {
   /// - Parameter metadata: Every member can read it. Edits keep it, and deletion removes it.
   /// - Parameter key: An idempotency key, for apps with a queue of their own. A send with the same conversation and
   /// key returns the first draft, while that is in the outbox or among this device's last 1,000 sent.
+  /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
+  /// and older apps show only that.
+  /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
   @discardableResult
   public func send(
     _ data: Data,
@@ -724,6 +767,8 @@ extension ParleyClient {
     media: [String] = [],
     metadata: Metadata? = nil,
     key: String? = nil,
+    card: Metadata? = nil,
+    mentionsEveryone: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Draft {
     try Task.checkCancellation()
@@ -733,7 +778,9 @@ extension ParleyClient {
       "mentions": mentions.wire,
       "media": media.wire,
       "metadata": Wire.metadata(metadata),
-      "key": key.wire
+      "key": key.wire,
+      "card": Wire.metadata(card),
+      "mentionsEveryone": mentionsEveryone.wire
     ]
     let arguments: [Wire] = [conversation.wire, kind.wire, data.wire, .fields(optionsFields)]
     return try await engine.call("sendData", arguments, cancellable: false, isolation: isolation, as: Draft.self)
@@ -777,6 +824,17 @@ extension ParleyClient {
   ) async throws {
     let arguments: [Wire] = [conversation.wire, Wire.seconds(seconds)]
     _ = try await engine.call("setTimer", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// Stops a member of a lower role from writing until a time. Without a time, it ends the silence.
+  public func silence(
+    _ user: String,
+    in conversation: String,
+    until: Date? = nil,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, user.wire, until.wire]
+    _ = try await engine.call("silence", arguments, isolation: isolation, as: Wire.self)
   }
 
   /// Asks the writer of a streamed reply to finish it.

@@ -171,6 +171,29 @@ extension ConnectionStatus: WireReadable, WireWritable {
   package var wire: Wire { .string(rawValue) }
 }
 
+/// Restrictions on what the members of a conversation can do.
+public struct Controls: Sendable, Hashable {
+  /// The conversation is read-only.
+  public let frozen: Bool
+  /// Only the backend can lift the freeze.
+  public let frozenByBackend: Bool
+  /// Only the backend can change `permissions` and `slowMode`.
+  public let locked: Bool
+  /// The time between two messages of a member, or zero. Admins are exempt.
+  public let slowMode: TimeInterval
+  public let permissions: PermissionOverrides
+}
+
+extension Controls: WireReadable {
+  package init(wire: Wire) throws {
+    self.frozen = try wire["frozen"].read(Bool.self)
+    self.frozenByBackend = try wire["frozenByBackend"].read(Bool.self)
+    self.locked = try wire["locked"].read(Bool.self)
+    self.slowMode = try wire["slowMode"].read(TimeInterval.self)
+    self.permissions = try wire["permissions"].read(PermissionOverrides.self)
+  }
+}
+
 /// A snapshot of a conversation, as a list shows it.
 public struct Conversation: Sendable, Hashable, Identifiable {
   public let id: String
@@ -226,6 +249,15 @@ public struct Conversation: Sendable, Hashable, Identifiable {
   /// The first of the resent messages that count in `unread` although `read` has passed them. Open the conversation
   /// there.
   public let firstUnseen: Int?
+  /// The app's backend created it for itself, so no member needs to own it.
+  public let backendOwned: Bool
+  /// Absent if none is set.
+  public let controls: Controls?
+  /// What the user may do now, including the effects of a freeze or a silence. Absent if the server is too old to
+  /// say.
+  public let may: [Permission]?
+  /// Set while the user is silenced.
+  public let silencedUntil: Date?
 }
 
 extension Conversation: WireReadable {
@@ -260,6 +292,10 @@ extension Conversation: WireReadable {
     self.left = try wire["left"].read(Bool.self)
     self.ticks = try wire["ticks"].read([TickRange].self)
     self.firstUnseen = try wire["firstUnseen"].read(Int?.self)
+    self.backendOwned = try wire["backendOwned"].read(or: false)
+    self.controls = try wire["controls"].read(Controls?.self)
+    self.may = try wire["may"].read([Permission]?.self)
+    self.silencedUntil = try wire["silencedUntil"].read(Date?.self)
   }
 }
 
@@ -393,6 +429,10 @@ public struct Draft: Sendable, Hashable, Identifiable {
   public let error: ParleyError?
   /// By this device's clock.
   public let createdAt: Date
+  /// Structured content with a `type`.
+  public let card: Metadata?
+  /// It mentions each member.
+  public let mentionsEveryone: Bool
 }
 
 extension Draft: WireReadable {
@@ -411,6 +451,8 @@ extension Draft: WireReadable {
     self.seq = try wire["seq"].read(Int?.self)
     self.error = try wire["error"].read(ParleyError?.self)
     self.createdAt = try wire["createdAt"].read(Date.self)
+    self.card = wire["card"].metadata()
+    self.mentionsEveryone = try wire["mentionsEveryone"].read(or: false)
   }
 }
 
@@ -554,6 +596,7 @@ extension Event: WireReadable {
 /// Why something failed. Most codes are the server's.
 public enum FailureCode: String, Sendable {
   case alreadyExists = "already_exists"
+  case badCard = "bad_card"
   case badInvite = "bad_invite"
   case badRequest = "bad_request"
   case badToken = "bad_token"
@@ -565,6 +608,7 @@ public enum FailureCode: String, Sendable {
   case encrypted
   /// The store was erased.
   case erased
+  case frozen
   case groupFull = "group_full"
   /// A fault in the SDK. The log has the details.
   case `internal`
@@ -595,6 +639,8 @@ public enum FailureCode: String, Sendable {
   case restored
   case retryInOrder = "retry_in_order"
   case revoked
+  case silenced
+  case slowMode = "slow_mode"
   /// The conversation's keys kept changing during the call. Try again.
   case staleEpoch = "stale_epoch"
   case stopping
@@ -747,6 +793,23 @@ extension Item: WireReadable {
   }
 }
 
+/// The least role that has a permission. In a change, `default` removes the override.
+public enum LeastRole: String, Sendable {
+  case admin
+  case `default`
+  case member
+  case nobody
+  case owner
+  case unknown
+}
+
+extension LeastRole: WireReadable, WireWritable {
+  package init(wire: Wire) throws {
+    self = Self(rawValue: try wire.read()) ?? .unknown
+  }
+  package var wire: Wire { .string(rawValue) }
+}
+
 /// A page of the list, by newest message. A `preview` has only the start of a long text, and no data.
 public struct ListPage: Sendable, Hashable {
   /// On the first page.
@@ -805,6 +868,10 @@ public struct Member: Sendable, Hashable {
   public let role: Role
   public let delivered: Int
   public let read: Int
+  /// A service account, not a person. Leave it out of lists of people, except in an encrypted conversation.
+  public let service: Bool
+  /// When the member's silence ends, as of the last `members` call. Only admins and the member see it.
+  public let silencedUntil: Date?
 }
 
 extension Member: WireReadable {
@@ -815,6 +882,8 @@ extension Member: WireReadable {
     self.role = try wire["role"].read(Role.self)
     self.delivered = try wire["delivered"].read(Int.self)
     self.read = try wire["read"].read(Int.self)
+    self.service = try wire["service"].read(or: false)
+    self.silencedUntil = try wire["silencedUntil"].read(Date?.self)
   }
 }
 
@@ -863,6 +932,15 @@ public struct Message: Sendable, Hashable {
   public let number: Int
   /// Whether the user sent it, from any device.
   public let own: Bool
+  /// Structured content with a `type`. Show the text if you do not know the type. The backend can replace it
+  /// without `editedAt`.
+  public let card: Metadata?
+  /// It counts as a mention of each member.
+  public let mentionsEveryone: Bool
+  /// It is from the app's backend. Its author need not be a member, also in a direct conversation.
+  public let notice: Bool
+  /// Show no notification for it. It still counts as unread.
+  public let silent: Bool
 }
 
 extension Message: WireReadable {
@@ -891,6 +969,10 @@ extension Message: WireReadable {
     self.stream = try wire["stream"].read(UInt64.self)
     self.number = try wire["number"].read(Int.self)
     self.own = try wire["own"].read(Bool.self)
+    self.card = wire["card"].metadata()
+    self.mentionsEveryone = try wire["mentionsEveryone"].read(or: false)
+    self.notice = try wire["notice"].read(or: false)
+    self.silent = try wire["silent"].read(or: false)
   }
 }
 
@@ -1059,6 +1141,153 @@ extension Page: WireReadable {
   }
 }
 
+/// Something that a member may be allowed to do. A conversation can override those from `send` to `leave`.
+public enum Permission: String, Sendable {
+  case addMembers = "add_members"
+  case attach
+  case delete
+  case deleteAny = "delete_any"
+  case describe
+  case edit
+  case freeze
+  case invite
+  case leave
+  case mentionEveryone = "mention_everyone"
+  case react
+  case read
+  case removeMembers = "remove_members"
+  case send
+  case setMetadata = "set_metadata"
+  case setPermissions = "set_permissions"
+  case setPolicy = "set_policy"
+  case setRoles = "set_roles"
+  case setSlowMode = "set_slow_mode"
+  case setTimer = "set_timer"
+  case silence
+  case unknown
+}
+
+extension Permission: WireReadable, WireWritable {
+  package init(wire: Wire) throws {
+    self = Self(rawValue: try wire.read()) ?? .unknown
+  }
+  package var wire: Wire { .string(rawValue) }
+}
+
+/// The least role for each permission to change. Absent values stay as they are.
+public struct PermissionChange: Sendable, Hashable {
+  public var send: LeastRole?
+  public var attach: LeastRole?
+  public var react: LeastRole?
+  public var edit: LeastRole?
+  public var delete: LeastRole?
+  public var mentionEveryone: LeastRole?
+  public var addMembers: LeastRole?
+  public var invite: LeastRole?
+  public var describe: LeastRole?
+  public var setMetadata: LeastRole?
+  public var setTimer: LeastRole?
+  public var leave: LeastRole?
+
+  /// Makes a value. What is left out has its default.
+  public init(
+    send: LeastRole? = nil,
+    attach: LeastRole? = nil,
+    react: LeastRole? = nil,
+    edit: LeastRole? = nil,
+    delete: LeastRole? = nil,
+    mentionEveryone: LeastRole? = nil,
+    addMembers: LeastRole? = nil,
+    invite: LeastRole? = nil,
+    describe: LeastRole? = nil,
+    setMetadata: LeastRole? = nil,
+    setTimer: LeastRole? = nil,
+    leave: LeastRole? = nil
+  ) {
+    self.send = send
+    self.attach = attach
+    self.react = react
+    self.edit = edit
+    self.delete = delete
+    self.mentionEveryone = mentionEveryone
+    self.addMembers = addMembers
+    self.invite = invite
+    self.describe = describe
+    self.setMetadata = setMetadata
+    self.setTimer = setTimer
+    self.leave = leave
+  }
+}
+
+extension PermissionChange: WireReadable {
+  package init(wire: Wire) throws {
+    self.send = try wire["send"].read(LeastRole?.self)
+    self.attach = try wire["attach"].read(LeastRole?.self)
+    self.react = try wire["react"].read(LeastRole?.self)
+    self.edit = try wire["edit"].read(LeastRole?.self)
+    self.delete = try wire["delete"].read(LeastRole?.self)
+    self.mentionEveryone = try wire["mention_everyone"].read(LeastRole?.self)
+    self.addMembers = try wire["add_members"].read(LeastRole?.self)
+    self.invite = try wire["invite"].read(LeastRole?.self)
+    self.describe = try wire["describe"].read(LeastRole?.self)
+    self.setMetadata = try wire["set_metadata"].read(LeastRole?.self)
+    self.setTimer = try wire["set_timer"].read(LeastRole?.self)
+    self.leave = try wire["leave"].read(LeastRole?.self)
+  }
+}
+
+extension PermissionChange: WireWritable {
+  package var wire: Wire {
+    .fields([
+      "send": send.wire,
+      "attach": attach.wire,
+      "react": react.wire,
+      "edit": edit.wire,
+      "delete": delete.wire,
+      "mention_everyone": mentionEveryone.wire,
+      "add_members": addMembers.wire,
+      "invite": invite.wire,
+      "describe": describe.wire,
+      "set_metadata": setMetadata.wire,
+      "set_timer": setTimer.wire,
+      "leave": leave.wire
+    ])
+  }
+}
+
+/// The least role for each permission that a conversation overrides.
+public struct PermissionOverrides: Sendable, Hashable {
+  public let send: LeastRole?
+  public let attach: LeastRole?
+  public let react: LeastRole?
+  public let edit: LeastRole?
+  public let delete: LeastRole?
+  public let mentionEveryone: LeastRole?
+  public let addMembers: LeastRole?
+  public let invite: LeastRole?
+  public let describe: LeastRole?
+  public let setMetadata: LeastRole?
+  public let setTimer: LeastRole?
+  public let leave: LeastRole?
+}
+
+extension PermissionOverrides: WireReadable {
+  package init(wire: Wire) throws {
+    self.send = try wire["send"].read(LeastRole?.self)
+    self.attach = try wire["attach"].read(LeastRole?.self)
+    self.react = try wire["react"].read(LeastRole?.self)
+    self.edit = try wire["edit"].read(LeastRole?.self)
+    self.delete = try wire["delete"].read(LeastRole?.self)
+    self.mentionEveryone = try wire["mention_everyone"].read(LeastRole?.self)
+    self.addMembers = try wire["add_members"].read(LeastRole?.self)
+    self.invite = try wire["invite"].read(LeastRole?.self)
+    self.describe = try wire["describe"].read(LeastRole?.self)
+    self.setMetadata = try wire["set_metadata"].read(LeastRole?.self)
+    self.setTimer = try wire["set_timer"].read(LeastRole?.self)
+    self.leave = try wire["leave"].read(LeastRole?.self)
+  }
+}
+
 /// What a group allows beyond the roles.
 public struct Policy: Sendable, Hashable {
   /// Members only read.
@@ -1121,6 +1350,8 @@ public struct Profile: Sendable, Hashable {
   public let hideReads: Bool?
   /// Only in the user's own profile: what the app's backend has set.
   public let metadata: Metadata?
+  /// A service account, not a person.
+  public let service: Bool
 }
 
 extension Profile: WireReadable {
@@ -1131,6 +1362,7 @@ extension Profile: WireReadable {
     self.lastSeenTo = try wire["lastSeenTo"].read(Audience?.self)
     self.hideReads = try wire["hideReads"].read(Bool?.self)
     self.metadata = wire["metadata"].metadata()
+    self.service = try wire["service"].read(or: false)
   }
 }
 
@@ -1410,6 +1642,7 @@ public enum SystemEventType: String, Sendable {
   case described
   case encrypted
   case encryptionReset = "encryption_reset"
+  case frozen
   case joined
   case left
   case policy
@@ -1417,6 +1650,7 @@ public enum SystemEventType: String, Sendable {
   case renamed
   case role
   case timer
+  case unfrozen
   case unknown
 }
 

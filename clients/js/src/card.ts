@@ -1,0 +1,56 @@
+// Cards are sent and stored as JSON text. The SDK checks them itself, because the server cannot check an encrypted one.
+import type { Card, Place } from "./api.js";
+import { ParleyError, reasonOf } from "./errors.js";
+import { wellFormedJson } from "./metadata.js";
+import { utf8 } from "./wire/bytes.js";
+
+const cardMax = 12_288;
+const depthMax = 16;
+const typeMax = 64;
+
+const isDeeper = (value: unknown, levels: number): boolean =>
+  typeof value === "object" && value !== null && (levels === 0 || Object.values(value).some((v) => isDeeper(v, levels - 1)));
+
+const isDegrees = (value: unknown, max: number): boolean => typeof value === "number" && Math.abs(value) <= max;
+
+/** Throws for an invalid card. It accepts any type, because a later version may add some. */
+function parse(json: string): Card {
+  const size = utf8(json).length;
+  if (size > cardMax) throw new Error(`it is ${size} bytes; the limit is ${cardMax}`);
+  const card = JSON.parse(json) as Card | null;
+  if (typeof card?.type !== "string") throw new Error("it must be an object with a type");
+  if (isDeeper(card, depthMax)) throw new Error(`it is nested more than ${depthMax} levels deep`);
+  if (card.type === "location" && !(isDegrees(card.latitude, 90) && isDegrees(card.longitude, 180))) {
+    throw new Error("a location needs a latitude from -90 to 90 and a longitude from -180 to 180");
+  }
+  return card;
+}
+
+/** Returns a card's JSON, or "" for none. */
+export function encodeCard(card: Card | null | undefined): string {
+  if (card === undefined || card === null) return "";
+  try {
+    const json = wellFormedJson(JSON.stringify(card) ?? "null");
+    const { type } = parse(json);
+    if (type.length <= typeMax && /^(location|[\w-]+(\.[\w-]+)+)$/.test(type)) return json;
+    throw new Error(`its type is "${type}"; use location, or a name with a dot of up to ${typeMax} characters, such as shop.offer`);
+  } catch (e) {
+    throw new ParleyError("bad_card", "invalid card: " + reasonOf(e));
+  }
+}
+
+/** Returns the `card` property of a view, if there is a valid one. */
+export function cardView(json: string | undefined): { card: Card } | undefined {
+  try {
+    return json ? { card: parse(json) } : undefined;
+  } catch {
+    return undefined; // the app shows the text
+  }
+}
+
+/** Returns the text and the card for `client.send(id, text, { card })`. The text has a link to a map. Throws `bad_card`. */
+export function locationMessage({ latitude, longitude, accuracy, name, address }: Place): { text: string; card: Card } {
+  const card = parse(encodeCard({ type: "location", latitude, longitude, accuracy, name, address }));
+  const link = `https://www.openstreetmap.org/?mlat=${Number(latitude.toFixed(6))}&mlon=${Number(longitude.toFixed(6))}`;
+  return { text: [name, address, link].filter(Boolean).join("\n"), card };
+}

@@ -1,0 +1,13 @@
+import type { Init } from "../wire/codec.js";
+import type * as wire from "../wire/schema.js";
+
+const UNSUPPORTED = 2009;
+
+/** Returns the refusal of a request that needs a feature which the server lacks. That server would drop the field and report success. */
+export function unsupported(q: Init<wire.Request>, features: readonly string[]): wire.Error | undefined {
+  const needed = [(q.send ?? q.edit)?.card && "cards", (q.send?.mentionsEveryone || q.control || q.silence) && "controls"];
+  const missing = needed.find((feature) => feature && !features.includes(feature));
+  if (!missing) return undefined;
+  const message = `the server does not support ${missing}; upgrade it`;
+  return { code: UNSUPPORTED, name: "unsupported", message, expected: 0, retryAfterMs: 0 };
+}
