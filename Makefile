@@ -14,17 +14,21 @@ REACT_NATIVE_DEPS := clients/react-native/node_modules/.package-lock.json $(WEB_
 LINT_DEPS := tools/js/node_modules/.package-lock.json
 PUSH_DEPS := internal/events/push/node_modules/.package-lock.json
 E2EE_DEPS := internal/test/e2eetest/node_modules/.package-lock.json
+SERVER_JS := clients/server/node/dist/index.js
 
 %/node_modules/.package-lock.json: %/package-lock.json
 	cd $* && npm ci --no-audit --no-fund --loglevel error
 	touch $@
+
+$(SERVER_JS): $(wildcard clients/server/node/src/*.ts clients/server/node/*.json) $(JS_DEPS)
+	cd clients/server/node && npm run --silent build
 
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-21s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 ##@ Build and run
-.PHONY: build run demo cluster dist release npm-packages js react web mls screenshots generate docs fmt tools
+.PHONY: build run demo cluster dist release npm-packages python-package server-sdks js react web mls screenshots generate docs fmt tools
 
 build: ## build bin/parley
 	$(GO) build -o bin/parley ./cmd/parley
@@ -47,7 +51,10 @@ release: ## guard COMMIT as the release VERSION: record its baselines, and set t
 npm-packages: $(REACT_NATIVE_DEPS) ## pack only the npm packages into dist/
 	scripts/npm-pack.sh
 
-js: $(JS_DEPS) ## build the JavaScript SDK
+python-package: ## pack only the Python server SDK into dist/
+	scripts/python-pack.sh
+
+js: $(JS_DEPS) $(SERVER_JS) ## build the JavaScript SDKs for clients and servers
 	cd clients/js && npm run --silent build
 
 react: $(WEB_DEPS) ## build the React package
@@ -65,12 +72,19 @@ screenshots: build $(WEB_DEPS) ## retake docs/screenshots
 generate: ## regenerate the Protobuf code
 	scripts/generate.sh
 
-docs: ## regenerate the CLI, configuration, metrics and OpenAPI references
+docs: ## regenerate the CLI, configuration, metrics and OpenAPI references, and the server SDKs
 	$(GO) test ./cmd/parley ./node ./rest -run 'TestReferenceDocs|TestMetricsPage|Committed' -update
+	$(MAKE) --no-print-directory server-sdks
 
-fmt: $(LINT_DEPS) ## format the Go code, and the TypeScript and JavaScript files added since the first release
+server-sdks: ## regenerate the server SDKs from the OpenAPI file and the event schema
+	scripts/tools.sh python-packages
+	node clients/server/generate/main.mjs
+
+fmt: $(LINT_DEPS) ## format the Go and Python code, and the TypeScript and JavaScript files added since the first release
 	gofmt -w .
 	scripts/lint-js.sh --format
+	scripts/tools.sh python-packages
+	bin/python/bin/ruff format --quiet
 
 tools: ## install the programs that the tests need
 	scripts/tools.sh
@@ -109,9 +123,18 @@ js-scenarios: build js ## clients/scenarios with the JavaScript SDK
 go-scenarios: build ## clients/scenarios with the Go SDK
 	node clients/js/scenario/run.mjs --sdk go
 
-react-test: build $(REACT_DEPS) ## the React package: types, and tests with React 18 and 19; LONG=1 for the long form
+react-test: build $(SERVER_JS) $(REACT_DEPS) ## the React package: types, and tests with React 18 and 19; LONG=1 for the long form
 	cd clients/react && npm test
 	node tools/js/css-compat.mjs
+
+.PHONY: server-sdks-test
+server-sdks-test: build $(SERVER_JS) ## the server SDKs: stale code, Ruff, mypy, and the built packages against a server
+	scripts/tools.sh python-packages
+	node clients/server/generate/main.mjs --check
+	bin/python/bin/ruff check --quiet
+	bin/python/bin/ruff format --quiet --diff
+	PYTHONPATH=bin/python python3 -m mypy --strict --cache-dir bin/mypy-cache clients/server/python/src
+	node --test --test-reporter=spec clients/server/test/sdks.test.mjs
 
 .PHONY: react-native-actor react-native-test
 react-native-actor: $(REACT_NATIVE_DEPS) ## bundle the React Native package for Hermes, with its conformance actor

@@ -80,6 +80,7 @@ func TestEveryDependencyIsListed(t *testing.T) {
 		{"mls/Cargo.toml", `(?s)\[dependencies\].*?\n\n`, `(?m)^([\w-]*[a-z]2?) =`},
 		{"clients/kotlin/*pom.xml", `(?s)<dependencies>.*?</dependencies>`, `<artifactId>([\w-]+?)(?:-jvm)?<`},
 		{"clients/swift/Package.swift", `\.(?:apt|package)\(.*`, `"([^"]+)"`},
+		{"*pyproject.toml", `(?ms)^(?:dependencies|requires) = .*?\]$`, `"([a-z][\w-]*)`},
 		{"*requirements.txt", `(?s).+`, `(?m)^([\w-]+)==`},
 	} {
 		found := 0

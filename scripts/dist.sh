@@ -42,6 +42,7 @@ for platform in ${PLATFORMS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64};
 done
 
 scripts/npm-pack.sh
+scripts/python-pack.sh
 scripts/kotlin-pack.sh
 scripts/swift-pack.sh
 scripts/chart-pack.sh

@@ -15,7 +15,7 @@ if [ "${1-}" = --format ]; then
 	shift
 fi
 
-sources=('*.ts' '*.tsx' '*.js' '*.jsx' '*.mjs' ':!*/dist/*' ':!*/testdata/*')
+sources=('*.ts' '*.tsx' '*.js' '*.jsx' '*.mjs' ':!*/dist/*' ':!*/testdata/*' ':!*.gen.ts')
 
 # added [COMMIT] prints the files of a commit, or else of the working tree, that git cannot trace to the first release.
 added() {

@@ -89,6 +89,8 @@ stage_edits() {
 	current=$(sed -n 's/^const Number = "\(.*\)"$/\1/p' internal/release/version.go)
 	edit $release_list "\$a $version $commit"
 	edit internal/release/version.go "s/^const Number = .*/const Number = \"$next-dev\"/"
+	edit clients/server/node/package.json -E "1,9s/(\"version\": \")[^\"]+/\1$next-dev/"
+	edit clients/server/python/pyproject.toml "s/^version = .*/version = \"$next-dev\"/"
 	edit deploy/helm/Chart.yaml -E "s/^(version|appVersion): .*/\1: $next-dev/"
 	for dir in "${packages[@]}"; do
 		for file in "$dir"/package{,-lock}.json; do

@@ -10,6 +10,7 @@ stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 cp "$binary" "$stage/parley"
 cp --parents {web,clients/{js,react,react-native}}/package-lock.json mls/Cargo.lock clients/kotlin/{,mls/,jvm/,android/}pom.xml "$stage"
+cp scripts/python.txt "$stage/requirements.txt"
 # shellcheck disable=SC2016
 find "$stage" -name pom.xml -exec sed -i 's/${revision}/'"$1/" {} +
 # Bundled npm packages are development dependencies, so the list also has the tools that build and test them.

@@ -5,7 +5,7 @@ set -euo pipefail
 
 declare -A package=([strace]=strace [chromium]=chromium [chromium-headless-shell]=chromium-headless-shell [node]=nodejs [npm]=npm [protoc]=protobuf-compiler [redis-server]=redis-server [redis-cli]=redis-tools [cc]=build-essential [openssl]=openssl [python3]=python3 [pip3]=python3-pip [curl]=curl [jq]=jq [kcat]=kcat [haproxy]=haproxy [nats-server]=nats-server [age]=age [gpg]=gnupg [ip]=iproute2)
 all=
-[ $# -gt 0 ] || { all=yes; set -- strace chromium chromium-headless-shell node npm redis-server redis-cli cc openssl python3 pip3 curl jq versitygw kcat kafka haproxy nats-server age ip helm actionlint; }
+[ $# -gt 0 ] || { all=yes; set -- strace chromium chromium-headless-shell node npm redis-server redis-cli cc openssl python3 pip3 curl jq versitygw kcat kafka haproxy nats-server age ip helm actionlint python-packages; }
 
 # The clients in TypeScript are built and tested with Node 20.19 or later. Where the
 # system's is older, one comes from npm, into bin/node, where the Makefile looks first.
@@ -22,6 +22,15 @@ schemathesis() {
 	[ bin/schemathesis -nt scripts/rest.txt ] && return
 	rm -rf bin/schemathesis
 	pip3 install --quiet --root-user-action ignore --target bin/schemathesis -r scripts/rest.txt && touch bin/schemathesis
+}
+
+# What builds, checks and runs the Python server SDK, into bin/python.
+python_packages() {
+	cmp -s scripts/python.txt bin/python/python.txt && return
+	command -v pip3 >/dev/null || scripts/apt.sh python3-pip
+	rm -rf bin/python
+	pip3 install --quiet --root-user-action ignore --no-compile --target bin/python -r scripts/python.txt
+	cp scripts/python.txt bin/python/
 }
 
 # The libraries whose clients internal/test/wsconform has talk to the server.
@@ -127,6 +136,7 @@ for tool in "$@"; do
 	[ -z "${go_package[$tool]-}" ] || { go_program "$tool"; continue; }
 	[ "$tool" != kubernetes ] || { kubernetes; continue; }
 	[ "$tool" != promtool ] || { prometheus_tool; continue; }
+	[ "$tool" != python-packages ] || { python_packages; continue; }
 	[ "$tool" != jdk ] || { jdk; continue; }
 	command -v "$tool" >/dev/null || missing+=("${package[$tool]}")
 done

@@ -11,6 +11,8 @@ places=(
 	'internal/release/version.go||^const Number = "'
 	'deploy/helm/Chart.yaml||^version: '
 	'deploy/helm/Chart.yaml||^appVersion: '
+	'clients/server/node/package.json|1,9|"version": "'
+	'clients/server/python/pyproject.toml||^version = "'
 )
 for file in clients/{js,react,react-native}/package{,-lock}.json; do
 	places+=("$file|1,9|\"version\": \"")

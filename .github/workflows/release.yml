@@ -77,6 +77,19 @@ jobs:
           NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
           NPM_CONFIG_PROVENANCE: true
 
+  pypi:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    environment: release
+    permissions: {contents: read}
+    steps:
+      - *checkout
+      - *dist
+      - run: scripts/publish/pypi.sh "$TAG"
+        env:
+          PYPI_TOKEN: ${{ secrets.PYPI_TOKEN }}
+
   maven:
     needs: build
     runs-on: ubuntu-24.04
@@ -117,7 +130,7 @@ jobs:
 
   # Last, so that a release is announced only when all its packages exist.
   github:
-    needs: [image, chart, npm, maven, swift, go]
+    needs: [image, chart, npm, pypi, maven, swift, go]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release

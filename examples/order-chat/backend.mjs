@@ -1,6 +1,7 @@
 // A shop's backend, which keeps one Parley conversation for each order. See README.md.
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
+import { Parley } from "../../clients/server/node/dist/index.js"; // in your app: "@parleychat/server"
 
 const { PARLEY_URL, PARLEY_KEY, PORT } = process.env;
 if (!PARLEY_URL || !PARLEY_KEY || !PORT) {
@@ -23,22 +24,11 @@ const orders = new Map([
 /** Returns the signed-in user. Replace this with a lookup of your session. */
 const userOf = (url) => url.searchParams.get("user");
 
-/** Calls Parley's admin API. */
-async function admin(path, body) {
-  const response = await fetch(`${PARLEY_URL}/v1/admin/${path}`, {
-    method: "POST",
-    headers: { Authorization: `Bearer ${PARLEY_KEY}`, "Content-Type": "application/json" },
-    body: JSON.stringify(body),
-    signal: AbortSignal.timeout(30_000),
-  });
-  const text = await response.text();
-  if (!response.ok) throw new Error(`POST /v1/admin/${path}: ${response.status} ${text}`);
-  return text ? JSON.parse(text) : undefined;
-}
+const parley = new Parley({ url: PARLEY_URL, key: PARLEY_KEY });
 
 /** Creates an order's conversation, or returns the existing one. */
 function conversationOf(number, order) {
-  return admin("conversations", {
+  return parley.createConversationAs({
     as: "shop",
     kind: "group",
     title: `Order ${number}`,
@@ -52,7 +42,7 @@ function conversationOf(number, order) {
 async function api(url) {
   const user = userOf(url);
   if (!users.has(user)) return [401, { error: "Unknown user." }];
-  if (url.pathname === "/token") return [200, await admin("tokens", { user, ttl: 3600 })];
+  if (url.pathname === "/token") return [200, await parley.createToken({ user, ttl: 3600 })];
 
   const number = url.searchParams.get("order");
   const order = orders.get(number);
@@ -63,7 +53,7 @@ async function api(url) {
   }
   if (url.pathname === "/courier" && user === "shop") {
     const { id } = await conversationOf(number, order);
-    await admin(`conversations/${id}/members`, { users: ["cem"] });
+    await parley.adminAddMembers(id, { users: ["cem"] });
     order.courier = "cem";
     return [200, {}];
   }
@@ -77,7 +67,7 @@ const files = new Map([
   ["/parley.js", ["text/javascript", read("../../clients/js/dist/index.js")]],
 ]);
 
-await admin("users", { users: [...users].map(([user, name]) => ({ user, name })) });
+await parley.importUsers({ users: [...users].map(([user, name]) => ({ user, name })) });
 
 createServer(async (request, response) => {
   const json = (status, body) => response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(body));

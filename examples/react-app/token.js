@@ -4,19 +4,12 @@
 const userOf = (request) => new URL(request.url, "http://app").searchParams.get("user");
 
 /** Returns a Node.js request handler that responds with a Parley token for the signed-in user. */
-export const chatToken = (parley, key) => async (request, response) => {
+export const chatToken = (parley) => async (request, response) => {
   const json = (status, body) => response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(body));
   const user = userOf(request);
   if (!user) return json(401, { error: "Add ?user=ann to the address." });
   try {
-    const issued = await fetch(`${parley}/v1/admin/tokens`, {
-      method: "POST",
-      headers: { Authorization: `Bearer ${key}`, "Content-Type": "application/json" },
-      body: JSON.stringify({ user, ttl: 3600 }),
-      signal: AbortSignal.timeout(30_000),
-    });
-    if (!issued.ok) throw new Error(`POST /v1/admin/tokens: ${issued.status} ${await issued.text()}`);
-    json(200, { token: (await issued.json()).token });
+    json(200, await parley.createToken({ user, ttl: 3600 }));
   } catch (error) {
     console.error(error);
     json(502, { error: "The chat is unavailable." });

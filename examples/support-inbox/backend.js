@@ -9,52 +9,38 @@ const agents = new Map([
 const userOf = (query) => query.get("user");
 
 /** Creates the agents, and returns a Node.js request handler for the page's calls. */
-export async function helpDesk(parley, key) {
-  async function admin(method, path, body) {
-    const response = await fetch(`${parley}/v1/admin/${path}`, {
-      method,
-      headers: { Authorization: `Bearer ${key}`, "Content-Type": "application/json" },
-      body: JSON.stringify(body),
-      signal: AbortSignal.timeout(30_000),
-    });
-    const text = await response.text();
-    if (!response.ok) throw new Error(`${method} /v1/admin/${path}: ${response.status} ${text}`);
-    return JSON.parse(text || "{}");
-  }
-
+export async function helpDesk(parley) {
   /** Lists the tickets in which no agent has written last, newest first. */
   async function waiting() {
-    const filter = new URLSearchParams([
-      ["metadata", "queue:support"],
-      ...[...agents.keys()].map((agent) => ["last_message_not_from", agent]),
-    ]);
-    const { conversations } = await admin("GET", `conversations?${filter}`);
+    const filter = { metadata: ["queue:support"], last_message_not_from: [...agents.keys()] };
+    const conversations = [];
+    for await (const page of parley.listAllConversationsPages(filter)) conversations.push(...page.conversations);
     return conversations.map(({ id, title }) => ({ id, title }));
   }
 
   /** Returns a call's result, or undefined if the user may not make it. */
   async function call(action, user, query) {
-    if (action === "token") return admin("POST", "tokens", { user, ttl: 3600 });
+    if (action === "token") return parley.createToken({ user, ttl: 3600 });
     if (action === "ticket") {
-      // The service account owns the ticket, so the customer cannot change its metadata or members.
+      // The backend owns the ticket, so the customer cannot change its metadata or members.
       const ticket = {
-        as: "desk",
         kind: "group",
         title: `Help for ${user}`,
         members: [user],
         external_id: `ticket-${user}`,
         metadata: { queue: "support" },
       };
-      return { id: (await admin("POST", "conversations", ticket)).id };
+      return { id: (await parley.createConversationAs(ticket)).id };
     }
     if (!agents.has(user)) return undefined;
     if (action === "waiting") return waiting();
     const ticket = action === "take" && (await waiting()).find(({ id }) => id === query.get("ticket"));
     if (!ticket) return undefined;
-    return admin("POST", `conversations/${ticket.id}/members`, { users: [user], share_history: true });
+    await parley.adminAddMembers(ticket.id, { users: [user], share_history: true });
+    return ticket;
   }
 
-  await admin("POST", "users", { users: [["desk", "Support"], ...agents].map(([user, name]) => ({ user, name })) });
+  await parley.importUsers({ users: [...agents].map(([user, name]) => ({ user, name })) });
   return async (request, response) => {
     const json = (status, body) => response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(body));
     const query = new URL(request.url, "http://app").searchParams;

@@ -1,3 +1,4 @@
+import { Parley } from "@parleychat/server";
 import react from "@vitejs/plugin-react";
 import { helpDesk } from "./backend.js";
 
@@ -5,6 +6,7 @@ const { PARLEY_URL = "http://127.0.0.1:8080", PARLEY_KEY } = process.env;
 process.env.VITE_PARLEY_URL = `${PARLEY_URL.replace(/^http/, "ws")}/ws`;
 
 // Vite's server stands in for your backend.
-const configureServer = async (server) => void server.middlewares.use("/help", await helpDesk(PARLEY_URL, PARLEY_KEY));
+const parley = () => new Parley({ url: PARLEY_URL, key: PARLEY_KEY });
+const configureServer = async (server) => void server.middlewares.use("/help", await helpDesk(parley()));
 
 export default { plugins: [react(), { name: "backend", configureServer }] };

@@ -12,6 +12,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 // paths with spaces between them. A file imports only from its own unit and from lower layers, even if it imports
 // only types. The longest path that matches a file wins, and "./" is the package's own directory without its folders.
 const packages = {
+  "clients/server/node/src": [["./"]],
   "clients/js/src": [
     ["wire/", "core/clock.ts"],
     // The public types, the stores, and helpers.

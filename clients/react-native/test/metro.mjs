@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 const tarballs = readdirSync(at("../../../dist"))
-  .filter((name) => /^parleychat-.*\.tgz$/.test(name))
+  .filter((name) => /^parleychat-(client|react)-.*\.tgz$/.test(name))
   .map((name) => at(`../../../dist/${name}`));
 const outside = mkdtempSync(join(tmpdir(), "parley-metro-"));
 const app = join(outside, "app");

@@ -13,7 +13,7 @@ import { until } from "../../../web/test/wait.mjs";
 
 const example = at("../../../examples/react-app");
 const tarballs = readdirSync(at("../../../dist"))
-  .filter((name) => /^parleychat-(client|react)-\d.*\.tgz$/.test(name))
+  .filter((name) => /^parleychat-(client|react|server)-\d.*\.tgz$/.test(name))
   .map((name) => at(`../../../dist/${name}`));
 const port = await new Promise((found) => {
   const probe = createServer().listen(0, "127.0.0.1", () => {

@@ -41,7 +41,11 @@ func newWorkspace(t *testing.T) *workspace {
 		mkdir -p $module
 		touch $module/parley-mls-99.0.0.{pom,jar}
 		tar -czf dist/parley-kotlin_99.0.0.tar.gz parley-maven
-		cd dist && sha256sum *gz >checksums.txt`)
+		wheel=parleychat_server-99.0.0
+		mkdir $wheel.dist-info
+		printf 'Name: parleychat-server\nRequires-Python: >=3.11\n\nThe text\n' >$wheel.dist-info/METADATA
+		python3 -m zipfile --create dist/$wheel-py3-none-any.whl $wheel.dist-info
+		cd dist && sha256sum *gz *.whl >checksums.txt`)
 	return w
 }
 
@@ -111,6 +115,29 @@ func TestNPMContinuesAfterAFailure(t *testing.T) {
 	w.publish("npm", false, "403")
 	w.publish("npm", true, "@parleychat/client@99.0.0 is already published")
 	w.publish("npm", true, "@parleychat/react@99.0.0 is already published")
+}
+
+func TestPyPI(t *testing.T) {
+	w := newWorkspace(t)
+	published := false
+	url := registry(t, func(w http.ResponseWriter, r *http.Request) {
+		_, token, _ := r.BasicAuth()
+		switch {
+		case r.URL.Path == "/pypi/parleychat-server/99.0.0/json" && published:
+		case r.URL.Path != "/legacy/":
+			http.NotFound(w, r)
+		case token != "right":
+			http.Error(w, "invalid token", http.StatusForbidden)
+		default:
+			published = r.FormValue("requires_python") == ">=3.11" && r.FormValue("description") == "The text" &&
+				len(r.MultipartForm.File["content"]) == 1
+		}
+	})
+	w.env = append(w.env, "PYPI_URL="+url, "PYPI_TOKEN=wrong")
+	w.publish("pypi", false, "invalid token")
+	w.env = append(w.env, "PYPI_TOKEN=right")
+	w.publish("pypi", true, "")
+	w.publish("pypi", true, "already published")
 }
 
 func TestMaven(t *testing.T) {

@@ -20,12 +20,13 @@ const everything = ""
 
 var targets = []target{
 	{"web-test", realClock, []string{"build", "js"}, webInputs},
-	{"js-test", realClock, []string{"build", "js"}, slices.Concat(scenarioInputs, []string{"examples", "docs/start", "wire"})},
+	{"js-test", realClock, []string{"build", "js"}, slices.Concat(scenarioInputs, examples, []string{"docs/start", "wire"})},
 	{"js-scenarios", realClock, []string{"build", "js"}, scenarioInputs},
 	{"go-scenarios", realClock, []string{"build"}, scenarioInputs},
-	{"react-test", realClock, []string{"build", "js"}, slices.Concat(webInputs, []string{"examples", "docs", "internal/test/compat"})},
+	{"react-test", realClock, []string{"build", "js"}, slices.Concat(webInputs, examples, []string{"docs", "internal/test/compat"})},
 	{"react-native-test", realClock, []string{"build", "js", "react-native-actor"}, slices.Concat(scenarioInputs, reactNative)},
 	{"kotlin-test", realClock, []string{"build", "js", "kotlin-actor"}, slices.Concat(scenarioInputs, []string{"clients/kotlin"})},
+	{"server-sdks-test", realClock, []string{"build", "js"}, serverSDKInputs},
 	{"rest-check", realClock, []string{"build"}, nil},
 	{"mutants-short", compute, []string{"build"}, []string{"internal/test/sim", "internal/test/simdisk"}},
 	{"vet", compute, nil, []string{"*.go"}},
@@ -41,6 +42,9 @@ var (
 	scenarioInputs = []string{"clients/js", "clients/scenarios", "clients/conformance", "client", "internal/test"}
 	webInputs      = []string{"web", "clients/js", "clients/react", "internal/mls"}
 	reactNative    = slices.Concat(webInputs, []string{"clients/react-native"})
+	examples       = []string{"examples", "clients/server"}
+
+	serverSDKInputs = slices.Concat(examples, []string{"docs/openapi.json", "docs/events.schema.json", "web/test", "ruff.toml", "*.py"})
 )
 
 // sharedInputs are inputs of every suite.

@@ -1,0 +1,8 @@
+// Package admin is the server SDK for Go: the admin API, tokens and webhooks. It contains no part of the server.
+//
+//	parley := admin.New("https://chat.example.com", key)
+//	sent, err := parley.PostMessage(ctx, "external:order-123", admin.PostMessageRequest{From: "shop", Notice: true, Text: "Shipped"})
+//
+// Every failure is an [*Error], also one that the server reports in a successful response. Only idempotent requests are
+// repeated. See docs/reference/server-sdks.md.
+package admin

@@ -1,0 +1,66 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"maps"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+// TokenOptions are the options of SignToken.
+type TokenOptions struct {
+	TTL    time.Duration // the default is an hour
+	KeyID  string        // chooses a key of the key file, or gives a PEM key its ID
+	Claims Object        // further claims, such as tenant, iss and aud
+}
+
+// SignToken signs a user's token without a request. The keys are the content of a file from `parley keygen`, or a
+// PKCS #8 private key in PEM.
+func SignToken(keys []byte, user string, options TokenOptions) (string, error) {
+	if user == "" || options.TTL < 0 {
+		return "", badRequest("a token needs a user and a positive TTL")
+	}
+	method, key, id := signingKey(bytes.TrimPrefix(keys, []byte("\ufeff")), options.KeyID)
+	if method == nil {
+		return "", badRequest("found no signing key; pass the content of a file from `parley keygen`, or a PEM private key")
+	}
+	claims := jwt.MapClaims{}
+	maps.Copy(claims, options.Claims)
+	claims["sub"], claims["exp"], claims["jti"] = user, time.Now().Add(cmp.Or(options.TTL, time.Hour)).Unix(), rand.Text()
+	token := jwt.NewWithClaims(method, claims)
+	if id != "" {
+		token.Header["kid"] = id
+	}
+	signed, err := token.SignedString(key)
+	if err != nil {
+		return "", wrap("bad_request", err)
+	}
+	return signed, nil
+}
+
+// signingKey returns a key with its method and ID, or no method.
+func signingKey(text []byte, id string) (jwt.SigningMethod, any, string) {
+	var set struct{ Keys []struct{ Kid, K string } }
+	if json.Unmarshal(text, &set) == nil {
+		for _, key := range set.Keys {
+			if secret, err := base64.RawURLEncoding.DecodeString(key.K); err == nil && len(secret) > 0 && (id == "" || id == key.Kid) {
+				return jwt.SigningMethodHS256, secret, key.Kid
+			}
+		}
+	}
+	if key, err := jwt.ParseEdPrivateKeyFromPEM(text); err == nil {
+		return jwt.SigningMethodEdDSA, key, id
+	}
+	if key, err := jwt.ParseECPrivateKeyFromPEM(text); err == nil {
+		return jwt.SigningMethodES256, key, id
+	}
+	if key, err := jwt.ParseRSAPrivateKeyFromPEM(text); err == nil {
+		return jwt.SigningMethodRS256, key, id
+	}
+	return nil, nil, ""
+}

@@ -1,0 +1,82 @@
+import { describe, sha256, type Attachment } from "./attachment.js";
+import { ParleyError } from "./error.js";
+import { Operations } from "./operations.gen.js";
+import { byCursor, iterate } from "./pages.js";
+import type { CallOptions, KeyedOptions } from "./transport.js";
+import type * as t from "./types.gen.js";
+
+export interface FeedPage extends t.EventPage {
+  /** Events are missing. One of the type `parley.gap.v1` takes their place, and has the reason. */
+  gap: boolean;
+}
+
+/** A client of the admin API. */
+export class Parley extends Operations {
+  /** Uploads a file, and sends it as a message or a notice. The message's `text` becomes the caption. */
+  async sendFile(
+    conversation: string,
+    attachment: Attachment,
+    { text, ...message }: Omit<t.PostMessageRequest, "kind" | "data" | "media">,
+    options?: KeyedOptions,
+  ): Promise<t.Sent> {
+    const file = new Blob([attachment.content as BlobPart], { type: attachment.type });
+    const body = describe(attachment, file.size, text);
+    const upload = { from: message.from, size: file.size, type: file.type, sha256: await sha256(file) };
+    const ticket = await this.uploadAs(conversation, upload, options);
+    await this.call({ id: "put-file", method: "PUT", path: ticket.url, repeat: "safe", file }, options);
+    return this.postMessage(conversation, { ...message, ...body, media: [ticket.media] }, options);
+  }
+
+  /** Sends a reply that readers see grow, until `parts` ends or a reader stops it. If `parts` throws, it stores the text so far. */
+  async streamReply(
+    conversation: string,
+    parts: AsyncIterable<string> | Iterable<string>,
+    message: t.StartReplyRequest,
+    options?: KeyedOptions,
+  ): Promise<t.Sent> {
+    const sent = await this.startReply(conversation, message, options);
+    const append = (offset: number, text: string) => this.appendReply(conversation, sent.seq, { offset, text }, options);
+    let text = "";
+    let state: t.Appended | undefined = { size: 0, stop: false }; // undefined once the server cannot take parts
+    try {
+      for await (const part of parts) {
+        text += part;
+        state &&= await append(state.size, part)
+          .catch((error) => (error instanceof ParleyError && error.code === "wrong_offset" ? append(0, text) : Promise.reject(error)))
+          .catch((error) => (error instanceof ParleyError && error.temporary ? undefined : Promise.reject(error)));
+        if (state?.stop) break;
+      }
+    } catch (error) {
+      await this.finishReply(conversation, sent.seq, { text }, options).catch(() => {}); // the first error is the cause
+      throw error;
+    }
+    await this.finishReply(conversation, sent.seq, { text }, options);
+    return sent;
+  }
+
+  /** Yields the event feed. Store each page's cursor after its events. With `wait` it never ends, and otherwise at the newest event. */
+  async *events(query: t.ListEventsQuery = {}, options?: CallOptions): AsyncGenerator<FeedPage, void> {
+    const next = ({ more, cursor }: t.EventPage) => (more || query.wait ? { cursor } : undefined);
+    for await (const page of iterate(query, (at) => this.listEvents(at, options), next)) {
+      yield { ...page, gap: page.events.some((event) => event.type === "parley.gap.v1") };
+    }
+  }
+
+  /** Yields all data that a user can see: the user, and then each conversation followed by its messages. */
+  async *exportUser(user: string, options?: CallOptions): AsyncGenerator<t.Exported, void> {
+    const get = (at: t.ExportUserQuery) => this.exportUserStep(user, at, options);
+    for await (const lines of iterate<t.ExportUserQuery, t.Exported[]>({}, get, (lines) => byCursor(lines.at(-1)!))) {
+      yield* lines.slice(0, -1);
+    }
+  }
+
+  /** Erases a user, with as many requests as that takes. */
+  async eraseUser(user: string, query: t.EraseUserQuery = {}, options?: CallOptions): Promise<t.Erased> {
+    const total = { deleted: 0, kept: 0 };
+    for await (const step of iterate<t.EraseUserQuery, t.Erased>(query, (at) => this.eraseUserStep(user, at, options), byCursor)) {
+      total.deleted += step.deleted;
+      total.kept += step.kept;
+    }
+    return total;
+  }
+}
