@@ -13,11 +13,11 @@ import type { DraftRecord, MemberRecord, MessageRecord, Span } from "./store.js"
 import { toHex } from "./wire/bytes.js";
 import * as wire from "./wire/schema.js";
 
-const kinds = names<Kind>(wire.KIND);
-const roles = names<Role>(wire.ROLE);
-const audiences = names<Audience>(wire.AUDIENCE);
-const conversationKinds = names<ConversationKind>(wire.CONVERSATIONKIND);
-const eventTypes = names<SystemEvent["type"]>(wire.EVENTTYPE);
+const kinds = /* @__PURE__ */ names<Kind>(wire.KIND);
+const roles = /* @__PURE__ */ names<Role>(wire.ROLE);
+const audiences = /* @__PURE__ */ names<Audience>(wire.AUDIENCE);
+const conversationKinds = /* @__PURE__ */ names<ConversationKind>(wire.CONVERSATIONKIND);
+const eventTypes = /* @__PURE__ */ names<SystemEvent["type"]>(wire.EVENTTYPE);
 
 export const noPolicy: Policy = { adminsSend: false, membersAdd: false, membersEdit: false, openHistory: false };
 
