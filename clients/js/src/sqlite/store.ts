@@ -293,7 +293,7 @@ function statementsOf(c: Changes): SqlStatement[] {
 function copyOf(a: AmendmentRecord): AmendmentRecord {
   return {
     ...a,
-    body: a.body && { text: a.body.text, data: new Uint8Array(a.body.data) },
+    body: a.body && { ...a.body, data: new Uint8Array(a.body.data) },
     reactions: a.reactions.map((r) => ({ ...r, users: [...r.users] })),
   };
 }
