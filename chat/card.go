@@ -22,10 +22,11 @@ const cardTypeMax = 64
 
 // checkCard accepts a card, or nothing, beside a body.
 func (s *Service) checkCard(card string, kind parley.Kind, body []byte) error {
+	if card == "" {
+		return nil
+	}
 	var members map[string]any
 	switch {
-	case card == "":
-		return nil
 	case len(card) > parley.CardMax:
 		return fmt.Errorf("%w: the card is %d bytes, the limit is %d", parley.BadCard, len(card), parley.CardMax)
 	case len(card)+len(body) > s.bodyMax:

@@ -56,7 +56,7 @@ func Control(ctx context.Context, s *Service, by parley.Identity, c parley.Conve
 	kind := parley.Group
 	if c.IsDirect() {
 		kind = parley.Direct
-	} else if c.IsChannel() {
+	} else if c.IsChannel() && by.User.IsZero() { // for a user, apply checks the membership first
 		kind = parley.Channel
 	}
 	change, err := to.encode(kind)

@@ -29,11 +29,11 @@ var explanations = map[refused]string{
 		"the conversation's permissions may forbid leaving, and a channel's only owner must be replaced first",
 	{rules.KindAdd, parley.NotAllowed}:    "the role does not allow adding members, or one of the users is banned or has rejoined too often",
 	{rules.KindFollow, parley.NotAllowed}: "the role does not allow adding followers, or one of the users is banned",
-	{rules.KindGovern, parley.NotAllowed}: "only a group's admins can set its policy, " +
+	{rules.KindGovern, parley.NotAllowed}: "only a group's admins can set its policy, unless it is locked, " +
 		"and turning on open_history needs one who can read all earlier messages",
 	{rules.KindJoin, parley.NotAllowed}: "the user is banned from the conversation, or has rejoined too often",
 
-	{rules.KindEncrypt, parley.NotAllowed}: "a channel cannot be encrypted, a group only by an admin, " +
+	{rules.KindEncrypt, parley.NotAllowed}: "a channel cannot be encrypted, a group only by an admin, a locked conversation only by the backend, " +
 		"and a direct conversation not while the user blocks the peer",
 	{rules.KindHandshake, parley.StaleEpoch}:    "the group has changed; get it again and build a new commit",
 	{rules.KindEncryptedEdit, parley.TooLarge}:  "the edits and reactions of this message and its neighbours have reached their size limit",
@@ -51,6 +51,7 @@ var explanations = map[refused]string{
 	{rules.KindSilence, parley.BadRequest}: "until is in the past",
 	{rules.KindSilence, parley.NotAllowed}: "only an admin can silence, and only a member of a lower role",
 	{rules.KindSilence, parley.TooLarge}:   fmt.Sprintf("the limit of %d silenced members is reached", rules.SilencesMax),
+	{rules.KindControl, parley.BadRequest}: "a channel can only raise the default role of a permission",
 	{rules.KindFreeze, parley.NotAllowed}:  "only an admin can freeze a conversation",
 	{rules.KindControl, parley.NotAllowed}: "slow mode needs an admin and permissions need an owner; " +
 		"only the backend can lock them, or change them while they are locked",

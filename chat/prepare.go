@@ -23,7 +23,7 @@ func (s *Service) prepare(ctx context.Context, tenant parley.TenantID, kind uint
 			allowed, err = s.maySetPolicy(ctx, by, c, parley.Policy(d.U8()))
 		}
 	case rules.KindRemove:
-		if who := d.User(); who == by.User || by.User.IsZero() { // nobody else can remove an owner
+		if who := d.User(); by.User.IsZero() || who == by.User && s.mayLeave(ctx, by, c) { // nobody else can remove an owner
 			_, err = s.appointHeir(ctx, tenant, c, who, true)
 		}
 	case rules.KindRole:
@@ -51,6 +51,13 @@ func (s *Service) ownersCheck(ctx context.Context, tenant parley.TenantID, kind 
 	}
 	before, err := s.staffOf(ctx, tenant, c)
 	return func() error { return s.repairOwners(ctx, tenant, c, before, who) }, err
+}
+
+// mayLeave reports false for a member whom the conversation's permissions keep in it.
+func (s *Service) mayLeave(ctx context.Context, by parley.Identity, c parley.ConversationID) bool {
+	may := true // after an error, apply decides
+	_ = s.lookRow(ctx, by.Tenant, c, func(row rules.Conversation, _ parley.Seq) { may = row.Member(by.User).May(parley.MayLeave) })
+	return may
 }
 
 // maySetPolicy reports false for a member who would open history that they cannot read.

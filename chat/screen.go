@@ -152,3 +152,15 @@ func (x Screen) Created(ctx context.Context, by parley.Identity, kind parley.Con
 	}
 	return err == nil, err
 }
+
+// Creation returns the refusal for a creation whose users are not known yet.
+func (x Screen) Creation(by parley.Identity, n Creation) error {
+	if n.Kind == parley.Direct {
+		n.Users = []parley.UserID{{1}} // any peer
+	}
+	if err := n.check(x.service, by); err != nil || n.Controls == nil {
+		return err
+	}
+	_, err := n.Controls.encode(n.Kind)
+	return err
+}

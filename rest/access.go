@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -129,7 +130,8 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 			return
 		}
 		caller := keyCaller(key.ID)
-		if err := a.count(a.admins, caller); err != nil {
+		unresolved, _ := ctx.Context().Value(unresolvedKey{}).(error)
+		if err := cmp.Or(a.count(a.admins, caller), unresolved); err != nil {
 			a.refuse(ctx, err)
 			return
 		}

@@ -45,7 +45,10 @@ func (a *API) createMembers(ctx context.Context, who parley.Identity, n chat.Cre
 	if !key.Allows(auth.ScopeUsers) {
 		return fmt.Errorf("%w: users creates users, so the API key also needs the scope %q", parley.NotAllowed, auth.ScopeUsers)
 	}
-	n.Kind = conversationKinds[in.Body.Kind]
+	n.Kind, n.Title, n.Metadata = conversationKinds[in.Body.Kind], in.Body.Title, string(in.Body.Metadata)
+	if err := chat.NewScreen(a.service).Creation(who, n); err != nil {
+		return err
+	}
 	if n.Kind == parley.Channel {
 		return fmt.Errorf("%w: a channel is created without users; add its followers afterwards", parley.BadRequest)
 	}

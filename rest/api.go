@@ -271,7 +271,10 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		problem(parley.TooLarge, fmt.Sprintf("request body is %d bytes, the limit is %d", r.ContentLength, bodyMax)).answer(w)
 		return
 	}
-	if err := a.resolvePath(r, pattern); err != nil {
+	if err := a.resolvePath(r, pattern); errors.Is(err, parley.UnknownExternalID) {
+		a.serve(w, r.WithContext(context.WithValue(r.Context(), unresolvedKey{}, err)))
+		return
+	} else if err != nil {
 		a.problemOf(err).answer(w)
 		return
 	}

@@ -33,7 +33,7 @@ type Controls struct {
 	FrozenByBackend bool        `json:"frozen_by_backend,omitempty" doc:"Only the backend can lift the freeze."`
 	SlowMode        int         `json:"slow_mode,omitempty" doc:"Seconds between two messages of a member."`
 	Permissions     Permissions `json:"permissions,omitempty"`
-	Locked          bool        `json:"locked,omitempty" doc:"Only the backend can change permissions and slow_mode."`
+	Locked          bool        `json:"locked,omitempty" doc:"Only the backend can change permissions, slow_mode, the policy and encryption."`
 }
 
 // Permissions maps the name of a permission to the least role that has it.
@@ -68,7 +68,7 @@ func controlsOf(c *parley.Controls) *Controls {
 type NewControls struct {
 	SlowMode    *int        `json:"slow_mode,omitempty" minimum:"0" maximum:"3600" doc:"Seconds between two messages of a member, or 0 for no limit. Admins and the backend are exempt."`
 	Permissions Permissions `json:"permissions,omitempty"`
-	Locked      *bool       `json:"locked,omitempty" doc:"Keep members from changing permissions and slow_mode. Only for the backend."`
+	Locked      *bool       `json:"locked,omitempty" doc:"Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend."`
 }
 
 func (n *NewControls) change() (*chat.ControlChange, error) {

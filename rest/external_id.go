@@ -44,6 +44,9 @@ func (a *API) conversationAt(ctx context.Context, by parley.Identity, reference 
 	return conversationOf(id)
 }
 
+// unresolvedKey has the refusal of resolvePath, which a caller gets only if their API key has the route's scope.
+type unresolvedKey struct{}
+
 // resolvePath replaces an external ID in a request's {conversation}, so that routing and handlers see only IDs.
 func (a *API) resolvePath(r *http.Request, pattern string) error {
 	before, _, found := strings.Cut(pattern, "{conversation}")

@@ -282,13 +282,18 @@ func (o *outboxes) round(ctx context.Context, boxes map[place]*outbox, todo []*l
 	return o.keys.forget(refused, now)
 }
 
+// needsOnlySend reports whether no other permission than that to send can refuse the message.
+func (l *letter) needsOnlySend() bool {
+	return l.draft.Kind == parley.KindText && len(l.draft.Media) == 0 && !l.draft.MentionsEveryone
+}
+
 // refuseBehind has what an author sent behind a message that he may not send there refused like
 // it: the log has stored none of it, and would say the same of each in a round of its own.
 func refuseBehind(sent []*letter) {
 	barred := make(map[place]error)
 	for _, l := range sent {
 		switch why := barred[l.place()]; {
-		case errors.Is(l.err, parley.NotAllowed), errors.Is(l.err, parley.Blocked):
+		case errors.Is(l.err, parley.NotAllowed) && l.needsOnlySend(), errors.Is(l.err, parley.Blocked):
 			barred[l.place()] = l.err
 		case why != nil && errors.Is(l.err, parley.RetryInOrder):
 			l.err, l.again = why, false

@@ -10,6 +10,9 @@ const (
 		1<<parley.MayDelete | 1<<parley.MayMentionEveryone
 	exempt parley.Permissions = 1<<parley.MayRead | 1<<parley.MayLeave | 1<<parley.MayDeleteAny
 
+	// locked includes the policy, which sets the defaults, and with it encryption, which ends notices.
+	locked parley.Permissions = 1<<parley.MaySetSlowMode | 1<<parley.MaySetPermissions | 1<<parley.MaySetPolicy
+
 	// needSend are ways to send, so they also need parley.MaySend.
 	needSend parley.Permissions = 1<<parley.MayAttach | 1<<parley.MayEdit | 1<<parley.MayMentionEveryone
 )
@@ -42,7 +45,7 @@ func (c Conversation) restriction(u parley.UserID, p parley.Permission, now int6
 		return parley.Frozen
 	case c.SilencedUntil(u, now) != 0:
 		return parley.Silenced
-	case c.controlFlag(controlLocked) && (p == parley.MaySetSlowMode || p == parley.MaySetPermissions):
+	case c.controlFlag(controlLocked) && locked.Has(p):
 		return parley.NotAllowed
 	}
 	return parley.OK
