@@ -471,6 +471,11 @@ func TestSlowConsumerLosesNothing(t *testing.T) {
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
+	for x := range c.Events(t.Context()) { // the delivered mark may have been sent only now
+		if _, ok := x.(Changed); !ok {
+			t.Fatalf("after Close: %T", x)
+		}
+	}
 	if _, err := c.Next(t.Context()); !errors.Is(err, ErrClosed) {
 		t.Fatalf("after Close: %v", err)
 	}
