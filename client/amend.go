@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/parleychat/parley"
@@ -76,6 +77,11 @@ func (c *Client) amend(ctx context.Context, id parley.ConversationID, q *wire.Re
 		return err
 	}
 	if err := c.done(ctx, q, true); err != nil {
+		if r, ok := errors.AsType[*Refusal](err); ok {
+			c.mu.Lock()
+			c.refusedByControl(id, r.Code)
+			c.mu.Unlock()
+		}
 		return err
 	}
 	ask := func() *wire.Request {

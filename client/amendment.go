@@ -30,6 +30,7 @@ type Amendment struct {
 	Deleted      bool
 	EditedAt     time.Time
 	Body         []byte // nil where it is as before
+	Card         string // with Body: the card that the message has now, or empty
 	Reactions    []Reaction
 
 	// Pushed says that this is one change, told to all alike: of its Reactions Mine is
@@ -60,8 +61,9 @@ func (a *Amendment) Lay(m *Message) bool {
 	switch {
 	case a.Deleted:
 		m.Body, m.Extras, m.EditedAt, m.Unreadable = nil, Extras{}, time.Time{}, ""
+		m.Notice, m.Silent = false, false // as in the server's history
 	case a.Body != nil && m.Unreadable == "":
-		m.Body, m.EditedAt, m.Streaming = a.Body, a.EditedAt, false
+		m.Body, m.Card, m.EditedAt, m.Streaming = a.Body, a.Card, a.EditedAt, false
 	}
 	return true
 }
@@ -82,7 +84,7 @@ func amendmentOf(c parley.ConversationID, w *wire.Amendment) Amendment {
 		Deleted: w.Deleted, EditedAt: timeOf(w.EditedAt), Reactions: reactionsOf(w.Reactions),
 	}
 	if w.Body != nil {
-		a.Body = bodyOf(w.Body)
+		a.Body, a.Card = bodyOf(w.Body), strings.Clone(w.Body.Card)
 	}
 	return a
 }

@@ -59,8 +59,12 @@ func (c *Client) callOnce(ctx context.Context, request func() *wire.Request, tak
 	}
 	answered := make(chan error, 1)
 	abandoned := false // guarded by c.mu
-	s.calls++
 	q := request()
+	if r := c.unsupportedCall(q); r != nil {
+		c.mu.Unlock()
+		return r
+	}
+	s.calls++
 	s.ask(q, func(m *wire.ServerMessage) {
 		s.calls--
 		switch {

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/card"
 )
 
 // checkExtras rejects what must not enter the outbox: the server would refuse it much later,
@@ -16,6 +17,9 @@ func checkExtras(x Extras) error {
 		if !utf8.ValidString(user) {
 			return fmt.Errorf("client: mention %.80q is not valid UTF-8: %w", user, parley.BadRequest)
 		}
+	}
+	if err := card.Check(x.Card); err != nil {
+		return err
 	}
 	return checkMetadata(x.Metadata)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/client/internal/layer"
+	"github.com/parleychat/parley/wire"
 )
 
 // Client is one user's device: an outbox that survives, a copy of the
@@ -47,11 +48,13 @@ type Client struct {
 	storeErr error    // of an Apply: the client has stopped
 
 	session    *session      // nil while there is no connection
+	welcome    *wire.Welcome // of the latest session; nil before the first
 	online     chan struct{} // closed while there is one
 	connection Connection    // as told last
 	attention  time.Time     // when keep has something to do by the clock; zero for never
 	pulls      []*conversation
 	unmarked   map[*conversation]bool // with marks that the server does not know
+	silenced   map[*conversation]bool // in which the user is silenced
 	settling   int                    // calls of settle that wait, so marks are confirmed at once
 	people     people
 	replies    []*openReply // the oldest first
@@ -109,6 +112,7 @@ func Open(o Options) (*Client, error) {
 		lanes:         make(map[parley.ConversationID]*lane),
 		drafts:        make(map[uint64]*draft),
 		unmarked:      make(map[*conversation]bool),
+		silenced:      make(map[*conversation]bool),
 		people:        newPeople(),
 		pending:       newPending(1),
 	}
@@ -146,9 +150,10 @@ func (c *Client) load(saved *Saved) error {
 			return err
 		}
 		c.conversations[v.ID] = v
+		c.followSilence(v, time.Now())
 	}
-	if !c.meta.Amends || !c.meta.Metadata || !c.meta.Encryption { // one sync of all there is tells what was missed
-		c.meta.Amends, c.meta.Metadata, c.meta.Encryption, c.meta.Cursor = true, true, true, nil
+	if !c.meta.Amends || !c.meta.Metadata || !c.meta.Encryption || !c.meta.Controls { // one sync of all there is tells what was missed
+		c.meta.Amends, c.meta.Metadata, c.meta.Encryption, c.meta.Controls, c.meta.Cursor = true, true, true, true, nil
 		c.putMeta()
 	}
 	for _, l := range saved.Lanes {

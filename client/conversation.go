@@ -35,6 +35,7 @@ type conversation struct {
 	membersStale bool              // a change may have been missed
 	membersKnown bool              // the list is complete
 	stateDue     bool              // a GetState is on its way
+	stateAgain   bool              // and another must follow it
 	pullAt       time.Time         // no pull before
 	named        parley.Seq        // the newest renaming that was heard of as a message
 
@@ -131,7 +132,7 @@ const mentionsMax = 100
 func (c *Client) tallyOf(m *Message, ordinal uint64) tally {
 	return tally{
 		ordinal: parley.Ordinal(ordinal), counts: m.Kind.Counts(), own: m.From == c.meta.User && m.From != "",
-		names: slices.Contains(m.Mentions, c.meta.User),
+		names: m.From != c.meta.User && (m.MentionsEveryone || slices.Contains(m.Mentions, c.meta.User)),
 	}
 }
 
@@ -159,6 +160,7 @@ func (v *conversation) adopt(w *wire.State) {
 	if w.Left {
 		if version == 0 || version >= v.Version {
 			v.Left, v.Role = true, 0
+			v.May, v.MayAfterSilence, v.SilencedUntil = v.May&(1<<parley.MayRead), 0, time.Time{}
 			v.Version = max(v.Version, version)
 			v.changed(w.Changed)
 		}
@@ -189,7 +191,7 @@ func (v *conversation) adopt(w *wire.State) {
 	if p := w.Peer; p != nil {
 		m := memberOf(p)
 		if i, found := v.member(m.User); found && version < v.Version {
-			m.Name, m.Picture = v.Members[i].Name, v.Members[i].Picture
+			m.Name, m.Picture, m.Service = v.Members[i].Name, v.Members[i].Picture, v.Members[i].Service
 		}
 		v.raise(m)
 	}
@@ -206,6 +208,8 @@ func (v *conversation) adopt(w *wire.State) {
 	v.Timer = time.Duration(w.Timer) * time.Second
 	v.Metadata, v.ExternalID = strings.Clone(w.Metadata), strings.Clone(w.ExternalId)
 	v.Archived, v.Pinned, v.Blocked = w.Archived, w.Pinned, w.Blocked
+	v.BackendOwned, v.Controls, v.SilencedUntil = w.BackendOwned, controlsOf(w.Controls), timeOf(w.SilencedUntil)
+	v.May, v.MayAfterSilence = parley.Permissions(w.May), parley.Permissions(w.MayAfterSilence)
 	if parley.Seq(w.Last) >= v.named {
 		v.Title = strings.Clone(w.Title)
 	}
@@ -233,6 +237,7 @@ func (v *conversation) raise(m Member) {
 	}
 	o := &v.Members[i]
 	o.Role, o.Name, o.Picture = m.Role, m.Name, m.Picture
+	o.Service, o.SilencedUntil = m.Service, m.SilencedUntil
 	o.Delivered, o.Read = max(o.Delivered, m.Delivered), max(o.Read, m.Read)
 }
 
@@ -247,9 +252,11 @@ func (v *conversation) tick() bool {
 		return false
 	}
 	delivered, read, others := v.Last, v.Last, false
+	// Service accounts count only where no other person could read, and in an encrypted conversation.
+	peopleOnly := v.EncryptedSince == 0 && slices.ContainsFunc(v.Members, func(m Member) bool { return m.Role != 0 && !m.Service })
 	for i := range v.Members {
 		m := &v.Members[i]
-		if m.Role == 0 {
+		if m.Role == 0 || m.Service && peopleOnly {
 			continue
 		}
 		others = true

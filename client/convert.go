@@ -56,6 +56,7 @@ func messageOf(c parley.ConversationID, w *wire.Message) Message {
 		Amended: parley.Version(w.Amended), EditedAt: timeOf(w.EditedAt), Deleted: w.Deleted, Reactions: reactionsOf(w.Reactions),
 	}
 	m.Metadata, m.Streaming = strings.Clone(w.Metadata), w.Streaming
+	m.Card, m.MentionsEveryone, m.Notice, m.Silent = strings.Clone(w.Card), w.MentionsEveryone, w.Notice, w.Silent
 	if m.Kind == parley.KindText {
 		m.Body = []byte(w.Text)
 	} else if len(w.Data) > 0 {
@@ -152,7 +153,7 @@ func wireOf(m *Message) *wire.Message {
 		Kind: wire.Kind(m.Kind), At: microsOf(m.At), Imported: microsOf(m.Imported),
 		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: m.Mentions, Media: wireMedia(m.Media), Metadata: m.Metadata,
 		Amended: uint64(m.Amended), EditedAt: microsOf(m.EditedAt), Deleted: m.Deleted, Reactions: wireReactions(m.Reactions),
-		Streaming: m.Streaming,
+		Streaming: m.Streaming, Card: m.Card, MentionsEveryone: m.MentionsEveryone, Notice: m.Notice, Silent: m.Silent,
 	}
 	if m.Kind == parley.KindText {
 		w.Text = string(m.Body)
@@ -173,6 +174,7 @@ func memberOf(w *wire.Member) Member {
 	return Member{
 		User: strings.Clone(w.User), Role: parley.Role(w.Role), Name: strings.Clone(w.Name), Picture: strings.Clone(w.Picture),
 		Watermarks: parley.Watermarks{Delivered: parley.Seq(w.Delivered), Read: parley.Seq(w.Read)},
+		Service:    w.Service, SilencedUntil: timeOf(w.SilencedUntil),
 	}
 }
 
@@ -190,7 +192,7 @@ func sendOf(d *Draft) *wire.Request {
 	s := &wire.Send{
 		Conversation: bytes.Clone(d.Conversation[:]), Stream: uint64(d.Stream), Number: uint32(d.Number), Kind: wire.Kind(d.Kind),
 		ReplyTo: uint64(d.ReplyTo), Forwarded: d.Forwarded, Mentions: d.Mentions, Media: wireMedia(d.Media), Metadata: d.Metadata,
-		Streaming: d.Streaming,
+		Streaming: d.Streaming, Card: d.Card, MentionsEveryone: d.MentionsEveryone,
 	}
 	if d.Kind == parley.KindText {
 		s.Text = string(d.Body)
@@ -229,7 +231,7 @@ func presencesOf(w *wire.Presences) []Presence {
 func profileOf(w *wire.Profile) Profile {
 	return Profile{
 		User: strings.Clone(w.User), Name: strings.Clone(w.Name), Picture: strings.Clone(w.Picture),
-		LastSeenTo: parley.Privacy(w.LastSeenTo), HideReads: w.HideReads, Metadata: strings.Clone(w.Metadata),
+		LastSeenTo: parley.Privacy(w.LastSeenTo), HideReads: w.HideReads, Metadata: strings.Clone(w.Metadata), Service: w.Service,
 	}
 }
 

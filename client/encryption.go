@@ -331,7 +331,7 @@ func (h host) Resync() {
 
 func (h host) Resume(id parley.ConversationID) {
 	h.with(func(c *Client) {
-		if l := c.lanes[id]; l != nil && l.plan == planResend {
+		if l := c.lanes[id]; l != nil && l.plan == planResend && !l.slow {
 			l.attempts, l.until = 0, time.Time{}
 		}
 		c.pump()

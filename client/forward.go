@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/card"
 	"github.com/parleychat/parley/wire"
 )
 
@@ -16,7 +17,7 @@ import (
 const forwardMax = 1 << 30
 
 // Forward puts a copy of a message, marked as forwarded, into the outbox of another conversation.
-// The copy has the body and the files, and nothing that points to the source. A message that is
+// The copy has the body, the files and a location, but no other card and nothing that points to the source. A message that is
 // deleted or not there is ErrUnknown. One that is still streaming, or is neither text nor an
 // attachment, is parley.BadRequest.
 //
@@ -42,6 +43,9 @@ func (c *Client) Forward(ctx context.Context, from parley.ConversationID, seq pa
 		return Draft{}, fmt.Errorf("client: %w: cannot forward a message of kind %v", parley.BadRequest, m.Kind)
 	}
 	extras := Extras{Forwarded: true}
+	if m.CardType() == card.Location {
+		extras.Card = m.Card
+	}
 	for i := range m.Media {
 		media, err := c.forwardFile(ctx, m, i, to)
 		if err != nil {

@@ -98,13 +98,17 @@ func (c *Client) takeState(id parley.ConversationID, w *wire.State) *conversatio
 	if w.Kind == wire.ConversationKind_CONVERSATION_DIRECT && w.Peer != nil && w.Peer.User == "" {
 		c.forgetPeer(v, timeOf(w.Changed))
 	}
-	left := v.Left
+	left, role, slowMode := v.Left, v.Role, v.Controls.SlowMode
 	v.adopt(w)
 	if w.Deleted && v.Left {
 		c.gone(v)
 		return nil
 	}
 	c.encryptedAt(v, parley.Seq(w.EncryptedSince))
+	c.followSilence(v, time.Now())
+	if v.Role != role || v.Controls.SlowMode < slowMode {
+		c.resumeLane(id)
+	}
 	if left && !v.Left && slices.Contains(c.people.watched, id) {
 		c.watchAgain() // the server's watch has ended with the membership
 	}
@@ -138,6 +142,9 @@ func (c *Client) take(v *conversation, m Message, ordinal uint64) bool {
 	}
 	if m.Event != nil && m.Event.Type == parley.EventEncrypted && v.EncryptedSince == 0 {
 		c.encryptedAt(v, m.Seq)
+	}
+	if e := m.Event; e != nil && (e.Type == parley.EventFrozen || e.Type == parley.EventUnfrozen) && m.Seq > v.Counted {
+		c.refreshControls(v)
 	}
 	if joins(&m, c.meta.User) {
 		v.joined(m.Seq)
@@ -182,7 +189,8 @@ func (c *Client) askState(v *conversation) {
 	v.stateDue = true
 	id := v.ID
 	s.ask(&wire.Request{State: &wire.GetState{Conversation: id[:]}}, func(m *wire.ServerMessage) {
-		v.stateDue = false
+		again := v.stateAgain
+		v.stateDue, v.stateAgain = false, false
 		switch {
 		case m == nil || c.conversations[id] != v || c.outdated(s, id):
 		case m.State != nil:
@@ -193,6 +201,9 @@ func (c *Client) askState(v *conversation) {
 			c.attend(time.Now().Add(c.o.backoff(1)))
 		default:
 			c.gone(v) // it is not the user's any more
+		}
+		if again && m != nil && c.conversations[id] == v {
+			c.askState(v)
 		}
 	})
 }

@@ -42,6 +42,7 @@ type lane struct {
 	until    time.Time     // nothing is done before
 	attempts int           // refusals to retry in a row
 	queued   bool          // in Client.busy
+	slow     bool          // slow mode has refused a draft, so the rest go one at a time
 }
 
 // plan is what a lane does once all that is on its way is answered; of two, the
@@ -104,7 +105,8 @@ func (c *Client) Send(id parley.ConversationID, kind parley.Kind, body []byte) (
 
 // SendWith is Send of a message that answers another, was forwarded, mentions members or
 // shows files, or carries metadata. Metadata above parley.MetadataMax is parley.TooLarge, and
-// metadata that is not a JSON object parley.BadRequest.
+// metadata that is not a JSON object parley.BadRequest. A malformed or oversized card is parley.BadCard.
+// A draft that needs a feature which the server lacks is parley.Unsupported, here or once that is known.
 func (c *Client) SendWith(id parley.ConversationID, kind parley.Kind, body []byte, extras Extras) (Draft, error) {
 	if !kind.BySender() {
 		return Draft{}, fmt.Errorf("client: %w: clients cannot send messages of kind %v", parley.BadRequest, kind)
@@ -114,7 +116,7 @@ func (c *Client) SendWith(id parley.ConversationID, kind parley.Kind, body []byt
 	}
 	c.mu.Lock()
 	err := c.usable()
-	if err == nil && (c.waiting >= c.o.OutboxMax || c.waitingBytes+len(body)+len(extras.Metadata) > c.o.OutboxBytesMax) {
+	if err == nil && (c.waiting >= c.o.OutboxMax || c.waitingBytes+len(body)+len(extras.Metadata)+len(extras.Card) > c.o.OutboxBytesMax) {
 		err = fmt.Errorf("client: outbox is full (%d drafts): %w", c.waiting, parley.Overloaded)
 	}
 	if err == nil {
@@ -160,6 +162,12 @@ func (c *Client) fits(id parley.ConversationID, kind parley.Kind, body []byte, e
 	}
 	if c.meta.BodyMax > 0 && len(body) > c.meta.BodyMax {
 		return fmt.Errorf("client: message body is %d bytes, limit is %d: %w", len(body), c.meta.BodyMax, parley.TooLarge)
+	}
+	if err := c.fitsCard(body, extras); err != nil {
+		return err
+	}
+	if r := c.unsupportedDraft(&extras); r != nil {
+		return r
 	}
 	return c.fitsEncrypted(id, kind, body, extras)
 }
@@ -292,7 +300,7 @@ func (c *Client) pump() {
 		c.busy = c.busy[1:]
 		worked := c.turn(s, l, now)
 		if len(l.drafts) == 0 && l.plan == planNone {
-			l.queued = false
+			l.queued, l.slow = false, false
 			continue
 		}
 		c.busy = append(c.busy, l)
@@ -328,8 +336,16 @@ func (c *Client) turn(s *session, l *lane, now time.Time) bool {
 	if d.generation > c.applied || s.gate(l) != layer.Open {
 		return false
 	}
+	unsupported := c.unsupportedDraft(&d.Extras)
+	if l.inFlight > 0 && (l.slow || unsupported != nil) {
+		return false
+	}
 	d.earlier = d.earlier || d.written
-	d.written = true
+	d.written = unsupported == nil
+	if unsupported != nil {
+		c.refusedSend(s, l, d, unsupported)
+		return true
+	}
 	l.sent++
 	l.inFlight++
 	s.sends++
@@ -397,6 +413,7 @@ func (c *Client) answered(s *session, l *lane, d *draft, m *wire.ServerMessage) 
 
 // refusedSend decides what a refusal asks for.
 func (c *Client) refusedSend(s *session, l *lane, d *draft, r *Refusal) {
+	c.refusedByControl(l.Conversation, r.Code)
 	switch {
 	case r.Code == parley.NumberReused:
 		// Something else is stored under this number. The number is used up, so
@@ -410,6 +427,8 @@ func (c *Client) refusedSend(s *session, l *lane, d *draft, r *Refusal) {
 			l.plan = planFind
 		}
 		c.retry(l, r)
+	case r.Code == parley.SlowMode:
+		c.slowLane(l, r.RetryAfter)
 	case r.Code.Retry():
 		if r.Code == parley.Overloaded {
 			s.slowDown(r.RetryAfter)
@@ -480,7 +499,7 @@ func (c *Client) sentAs(l *lane, d *draft, seq parley.Seq, at time.Time) {
 	c.leave(l, d)
 	c.waitingBytes -= d.size()
 	c.waiting--
-	d.Status, d.Seq, d.At, d.Body, d.Metadata = Sent, seq, at, nil, ""
+	d.Status, d.Seq, d.At, d.Body, d.Metadata, d.Card = Sent, seq, at, nil, "", ""
 	c.storeLane(l, d)
 	c.tell(note{kind: noteDraft, draft: d.ID})
 	c.sent = append(c.sent, d.ID)
@@ -611,7 +630,7 @@ func (c *Client) lost() {
 // lost, or its refusal been given to a repeat while the first was still on its
 // way. c.mu is held.
 func (c *Client) own(m *Message) {
-	if m.From != c.meta.User || !slices.Contains(c.meta.Streams, m.Stream) {
+	if m.From != c.meta.User || m.Notice || !slices.Contains(c.meta.Streams, m.Stream) {
 		return
 	}
 	changed := m.Deleted || !m.EditedAt.IsZero()

@@ -34,6 +34,8 @@ type Profile struct {
 	HideReads bool
 	// Metadata is the JSON object that the application's backend has set. Only the user's own profile has it.
 	Metadata string
+	// Service marks a service account, which is not a person.
+	Service bool
 }
 
 // ProfileChange changes what is not nil.
@@ -422,8 +424,9 @@ func (c *Client) hintProfiles(w *wire.Profiles) {
 		p := profileOf(one)
 		for _, v := range c.conversations {
 			i, found := v.member(p.User)
-			if found && (v.Members[i].Name != p.Name || v.Members[i].Picture != p.Picture) {
-				v.Members[i].Name, v.Members[i].Picture = p.Name, p.Picture
+			if found && (v.Members[i].Name != p.Name || v.Members[i].Picture != p.Picture || v.Members[i].Service != p.Service) {
+				v.Members[i].Name, v.Members[i].Picture, v.Members[i].Service = p.Name, p.Picture, p.Service
+				c.tick(v)
 				c.put(v)
 			}
 		}

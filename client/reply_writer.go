@@ -49,7 +49,7 @@ type ReplyWriter struct {
 // covers only that. The caller must call Finish; if the process ends first, the server finishes the
 // reply with the text that it has.
 //
-// In an encrypted conversation, or if the server cannot stream now, nothing is sent before Finish.
+// In an encrypted conversation, with a card, or if the server cannot stream now, nothing is sent before Finish.
 func (c *Client) StreamReply(ctx context.Context, id parley.ConversationID, extras Extras) (*ReplyWriter, error) {
 	extras.Streaming = false
 	if err := checkExtras(extras); err != nil {
@@ -78,7 +78,7 @@ func (c *Client) sendPlaceholder(ctx context.Context, id parley.ConversationID, 
 	}
 	encrypted := c.encrypted(id)
 	c.mu.Unlock()
-	if encrypted {
+	if encrypted || extras.Card != "" {
 		return 0, nil
 	}
 	extras.Streaming = true

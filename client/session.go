@@ -446,7 +446,7 @@ func (c *Client) attach(s *session) error {
 		c.restore(s, incarnation)
 	}
 	c.putMeta()
-	c.session = s
+	c.session, c.welcome = s, w
 	close(c.online)
 	c.connectionIs(Connection{Online: true})
 	c.startSync(s)

@@ -46,6 +46,8 @@ type Meta struct {
 	Metadata bool
 	// Encryption is false in a file from before conversations could be encrypted.
 	Encryption bool
+	// Controls is false in a file from before conversations had controls.
+	Controls bool
 	// Stream is given to conversations that begin; Streams are all that this
 	// device has used, the newest last.
 	Stream    parley.StreamID

@@ -23,6 +23,10 @@ type Message struct {
 	Imported     time.Time    // when it was sent elsewhere, if it was brought here
 	Extras
 
+	// Notice marks a message from the application's backend. From need not be a member, also in a direct conversation.
+	Notice bool `json:",omitempty"`
+	Silent bool `json:",omitempty"` // it caused no notification
+
 	// Unreadable is set if this device cannot decrypt the message. Its kind is then
 	// parley.KindCiphertext, and it has no body.
 	Unreadable Unreadable
@@ -47,6 +51,13 @@ type Extras struct {
 	// Streaming marks a streamed reply that is not finished; see Client.StreamReply. While the
 	// conversation is watched, its body grows with each Amended event.
 	Streaming bool `json:",omitempty"`
+
+	// Card is a JSON object of at most parley.CardMax bytes, or empty. Its "type" is "location" or a name with a dot, such as
+	// "shop.offer". The body must make sense without it. Any member can send any card, so trust only that of a notice.
+	Card string `json:",omitempty"`
+
+	// MentionsEveryone counts as a mention of every other member of a group. It needs parley.MayMentionEveryone.
+	MentionsEveryone bool `json:",omitempty"`
 }
 
 // ID identifies the message among all conversations. The REST API calls it message_id.
@@ -92,6 +103,11 @@ type Member struct {
 	Name    string      // of his profile; empty if he gave none
 	Picture string      // a reference, such as a URL; empty if he gave none
 	parley.Watermarks
+
+	// Service marks a service account, which does not hold back the ticks of an unencrypted group with other people.
+	Service bool `json:",omitempty"`
+	// SilencedUntil is shown to admins and to the member. It may have passed since the list was fetched.
+	SilencedUntil time.Time `json:",omitzero"`
 }
 
 // Conversation is what a device knows of a conversation besides its messages.
@@ -117,6 +133,15 @@ type Conversation struct {
 
 	Metadata   string // the application's JSON object, or empty
 	ExternalID string // the ID that the application's backend gave it, or empty
+
+	BackendOwned bool            `json:",omitempty"` // the backend created it for itself, and it needs no owner
+	Controls     parley.Controls `json:",omitzero"`
+
+	// May is what the user may do now, or 0 if the server does not say. While they are silenced, SilencedUntil is set.
+	// At that time MayAfterSilence replaces May, and Changed reports it.
+	May             parley.Permissions `json:",omitempty"`
+	MayAfterSilence parley.Permissions `json:",omitempty"`
+	SilencedUntil   time.Time          `json:",omitzero"`
 
 	// EncryptedSince is the sequence of parley.EventEncrypted, after which all messages are
 	// end-to-end encrypted. It is 0 if the conversation is not encrypted. It never rises, and is
@@ -238,7 +263,7 @@ type Draft struct {
 	Stream       parley.StreamID // 0 before the first login
 	Number       parley.Number
 	Kind         parley.Kind
-	Body         []byte // empty once it is sent, and so is Metadata
+	Body         []byte // empty once it is sent, and so are Metadata and Card
 	Extras
 	Status Status
 	Seq    parley.Seq // once it is sent
@@ -250,7 +275,7 @@ type Draft struct {
 }
 
 // size is what a draft counts against Options.OutboxBytesMax.
-func (d Draft) size() int { return len(d.Body) + len(d.Metadata) }
+func (d Draft) size() int { return len(d.Body) + len(d.Metadata) + len(d.Card) }
 
 // Err says why a draft failed: a parley.Code, or ErrRestored. It is nil for
 // every other.

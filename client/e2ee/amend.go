@@ -2,6 +2,7 @@ package e2ee
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 
 	"github.com/parleychat/parley"
@@ -85,9 +86,12 @@ func (w *worker) amendmentOf(q *wire.Request, seq uint64) (*wire.Content, error)
 		}
 	}
 	var message *plaintext
-	var original *wire.Content
+	var original, edit *wire.Content
 	err := w.s.e.vault.view(w.id, func(t *txn) error {
 		message, original = t.plaintext(seq, nil)
+		if q.Edit != nil && original != nil {
+			_, edit = w.reader(t).amended(seq, message.Edit, wire.ContentType_CONTENT_EDIT)
+		}
 		return nil
 	})
 	switch {
@@ -98,13 +102,7 @@ func (w *worker) amendmentOf(q *wire.Request, seq uint64) (*wire.Content, error)
 	case q.Edit != nil && !bytes.Equal(message.Sender, w.s.hash[:]):
 		return nil, refuse(parley.NotAllowed, "only its author can edit message %d", seq)
 	case q.Edit != nil:
-		return &wire.Content{
-			Type:   wire.ContentType_CONTENT_EDIT,
-			Kind:   original.Kind,
-			Text:   q.Edit.Text,
-			Data:   q.Edit.Data,
-			Target: message.Digest,
-		}, nil
+		return editOf(q.Edit, cmp.Or(edit, original), message.Digest)
 	}
 	content := &wire.Content{Type: wire.ContentType_CONTENT_REACTION, Text: q.React.Emoji}
 	if message != nil {

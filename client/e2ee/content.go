@@ -33,8 +33,8 @@ const (
 // contentOf returns the content of a draft, without the keys of its files.
 func contentOf(s *wire.Send) *wire.Content {
 	return &wire.Content{
-		Kind: s.Kind, Text: s.Text, Data: s.Data, Metadata: s.Metadata,
-		ReplyTo: s.ReplyTo, Forwarded: s.Forwarded, Mentions: s.Mentions,
+		Kind: s.Kind, Text: s.Text, Data: s.Data, Metadata: s.Metadata, Card: s.Card,
+		ReplyTo: s.ReplyTo, Forwarded: s.Forwarded, Mentions: s.Mentions, MentionsEveryone: s.MentionsEveryone,
 	}
 }
 
@@ -54,7 +54,7 @@ func (hook) TimerSize(timer time.Duration) int {
 // before it encrypts, and each receiver after it decrypts.
 func checkContent(c *wire.Content) error {
 	switch {
-	case !utf8.ValidString(c.Text) || !utf8.ValidString(c.Metadata) ||
+	case !utf8.ValidString(c.Text) || !utf8.ValidString(c.Metadata) || !utf8.ValidString(c.Card) ||
 		slices.ContainsFunc(c.Mentions, func(user string) bool { return !utf8.ValidString(user) }):
 		return refuse(parley.BadRequest, "text is not valid UTF-8")
 	case c.Type == wire.ContentType_CONTENT_NOTE:

@@ -37,6 +37,7 @@ func (r reader) message(m *wire.Message, preview bool) {
 	kind, d := m.Kind, digestOf(m.Data)
 	m.Text, m.Data, m.Metadata, m.Media = "", nil, "", nil
 	m.ReplyTo, m.Forwarded, m.Mentions, m.Imported = 0, false, nil, 0
+	m.Card, m.MentionsEveryone, m.Notice, m.Silent = "", false, false, false
 	if kind == wire.Kind_KIND_SYSTEM {
 		return
 	}
@@ -64,6 +65,7 @@ func (r reader) message(m *wire.Message, preview bool) {
 	}
 	m.From, m.Kind, m.Text, m.Data, m.Metadata = from, c.Kind, c.Text, c.Data, c.Metadata
 	m.ReplyTo, m.Forwarded, m.Mentions = r.replyTo(m.Seq, c), c.Forwarded, c.Mentions
+	m.Card, m.MentionsEveryone = cardOf(c), c.MentionsEveryone
 	for _, f := range c.Files {
 		m.Media = append(m.Media, f.Media)
 	}
@@ -71,7 +73,7 @@ func (r reader) message(m *wire.Message, preview bool) {
 		return
 	}
 	if edit := r.latestEdit(m.Seq, d); edit != nil {
-		m.Text, m.Data = edit.Text, edit.Data
+		m.Text, m.Data, m.Card = edit.Text, edit.Data, cardOf(edit)
 	} else {
 		m.EditedAt = 0
 	}
@@ -162,7 +164,7 @@ func (r reader) amendment(a *wire.Amendment) {
 	edit := r.latestEdit(a.Seq, digestOf(a.Body.Data))
 	a.Body = nil
 	if edit != nil {
-		a.Body = &wire.Body{Text: edit.Text, Data: edit.Data}
+		a.Body = &wire.Body{Text: edit.Text, Data: edit.Data, Card: cardOf(edit)}
 	}
 }
 
@@ -180,7 +182,7 @@ func (r reader) edits(seq uint64, edits *wire.Edits) {
 		if message == nil || !bytes.Equal(d[:], message.Digest) {
 			_, c = r.amended(seq, d[:], wire.ContentType_CONTENT_EDIT)
 		}
-		b.Text, b.Data = c.GetText(), c.GetData()
+		b.Text, b.Data, b.Card = c.GetText(), c.GetData(), ""
 		return c == nil
 	})
 }

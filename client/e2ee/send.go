@@ -231,7 +231,7 @@ func (c *change) sealDrafts(attempts []*attempt) error {
 		}
 		a.sealed = &wire.Request{Send: &wire.Send{
 			Conversation: s.Conversation, Stream: s.Stream, Number: s.Number, Kind: wire.Kind_KIND_CIPHERTEXT, Data: ciphertext,
-			ReplyTo: s.ReplyTo, Mentions: s.Mentions, Media: s.Media,
+			ReplyTo: s.ReplyTo, Mentions: s.Mentions, MentionsEveryone: s.MentionsEveryone, Media: s.Media,
 		}}
 	}
 	return nil

@@ -121,7 +121,8 @@ func claims(messages []client.Message) (all []string) {
 			continue
 		}
 		all = append(all, "text "+m.Text(),
-			fmt.Sprintln(name(m), m.From, m.Kind, m.Forwarded, m.Mentions, m.Media, m.Metadata, m.Event, m.Imported))
+			fmt.Sprintln(name(m), m.From, m.Kind, m.Forwarded, m.Mentions, m.Media, m.Metadata, m.Event, m.Imported),
+			fmt.Sprintln(name(m), m.Card, m.MentionsEveryone, m.Notice, m.Silent))
 		if target, ok := readable[m.ReplyTo]; ok {
 			all = append(all, name(m)+" answers "+target)
 		}
@@ -144,7 +145,7 @@ func TestTamperedFields(t *testing.T) {
 	media, err := cem.Upload(w.ctx, id, "", strings.NewReader("file"))
 	check(t, err)
 	draft, err := cem.SendWith(id, parley.KindText, []byte("Yes"), client.Extras{
-		ReplyTo: first, Forwarded: true, Mentions: []string{"ann"}, Media: []parley.MediaID{media}, Metadata: `{"a":1}`,
+		ReplyTo: first, Forwarded: true, Mentions: []string{"ann"}, Media: []parley.MediaID{media}, Metadata: `{"a":1}`, Card: offer,
 	})
 	check(t, err)
 	yes := cem.sent(draft)
@@ -178,6 +179,7 @@ func TestTamperedFields(t *testing.T) {
 	}
 	harmless := []string{
 		"from", "text", "event", "reply_to", "forwarded", "mentions", "media", "metadata", "imported", "users", "mine", "count",
+		"card", "notice", "silent", "mentions_everyone",
 	}
 	for _, kind := range []proto.Message{&wire.Message{}, &wire.Reaction{}, &wire.Entry{}, &wire.Body{}} {
 		descriptor := kind.ProtoReflect().Descriptor()

@@ -177,6 +177,7 @@ func (w *worker) translatePreview(m *wire.Message) error {
 	return w.s.e.vault.view(w.id, func(t *txn) error {
 		w.reader(t).message(m, true)
 		m.Text, m.Data = strings.ToValidUTF8(m.Text[:min(len(m.Text), previewMax)], ""), nil
+		m.Card = ""
 		return nil
 	})
 }

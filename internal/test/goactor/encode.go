@@ -39,7 +39,7 @@ func (d *device) encode(value any) any {
 	case client.Edit:
 		return object{"text": v.Text()}
 	case client.Member:
-		return object{"user": v.User, "name": v.Name, "role": d.encode(v.Role), "delivered": v.Delivered, "read": v.Read}
+		return d.withControls(v, object{"user": v.User, "name": v.Name, "role": d.encode(v.Role), "delivered": v.Delivered, "read": v.Read})
 	case client.Invitation:
 		return object{"code": v.Code, "by": v.By, "left": v.Left}
 	case client.Invited:
@@ -88,13 +88,13 @@ func (d *device) encode(value any) any {
 }
 
 func (d *device) encodeConversation(v client.Conversation) object {
-	return object{
+	return d.withControls(v, object{
 		"id": hexID(v.ID), "kind": v.Kind.String(), "title": v.Title, "picture": v.Picture, "policy": d.encode(v.Policy),
 		"encrypted": v.EncryptedSince > 0, "peer": object{"user": v.Peer()}, "members": d.encode(v.Members),
 		"role": d.encode(v.Role), "left": v.Left, "last": v.Last, "read": v.Marks.Read, "ticks": ticksOf(v),
 		"unread": v.Unread(), "mentions": v.Mentions, "markedUnread": v.MarkedUnread,
 		"pinned": v.Pinned, "archived": v.Archived, "blocked": v.Blocked, "mutedUntil": d.encode(v.MutedUntil),
-	}
+	})
 }
 
 // ticksOf returns the ranges of a conversation's sequences that have the same receipt status.
@@ -141,7 +141,7 @@ func (d *device) encodeMessage(m client.Message) object {
 	for _, media := range m.Media {
 		d.attachments[media] = m
 	}
-	return message
+	return d.withControls(m, message)
 }
 
 func encodeDraft(v client.Draft) object {

@@ -126,6 +126,9 @@ type sendOptions struct {
 	Mentions  []string
 	Media     []hexID
 	Metadata  string
+
+	Card             string
+	MentionsEveryone bool
 }
 
 func (d *device) send(id parley.ConversationID, text string, o sendOptions) (client.Draft, error) {
@@ -138,6 +141,7 @@ func (d *device) sendData(id parley.ConversationID, kindName string, body binary
 		return client.Draft{}, err
 	}
 	extras := client.Extras{ReplyTo: o.ReplyTo, Forwarded: o.Forwarded, Mentions: o.Mentions, Metadata: o.Metadata}
+	o.addCard(&extras)
 	for _, media := range o.Media {
 		extras.Media = append(extras.Media, parley.MediaID(media))
 	}

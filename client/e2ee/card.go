@@ -1,0 +1,29 @@
+package e2ee
+
+import (
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/client/internal/card"
+	"github.com/parleychat/parley/wire"
+)
+
+// cardOf omits a malformed card. Its message stays readable, as it is on devices that know no cards.
+func cardOf(c *wire.Content) string {
+	if card.Type(c.Card) == "" {
+		return ""
+	}
+	return c.Card
+}
+
+// editOf returns the content of an edit. That replaces the whole of the current content, so it repeats what the request keeps.
+func editOf(q *wire.Edit, current *wire.Content, target []byte) (*wire.Content, error) {
+	c := &wire.Content{Type: wire.ContentType_CONTENT_EDIT, Kind: current.Kind, Text: q.Text, Data: q.Data, Card: q.GetCard(), Target: target}
+	if q.Card == nil {
+		c.Card = cardOf(current)
+	} else if len(q.Text)+len(q.Data) == 0 {
+		c.Text, c.Data = current.Text, current.Data
+	}
+	if c.Card != "" && len(c.Text)+len(c.Data) == 0 {
+		return nil, refuse(parley.BadCard, "a card needs a text, for clients that cannot show it")
+	}
+	return c, nil
+}
