@@ -66,6 +66,12 @@ func chatMore(m *client.Message) string {
 	if m.Forwarded {
 		more += " (forwarded)"
 	}
+	if m.MentionsEveryone {
+		more += " (mentions everyone)"
+	}
+	if m.Card != "" {
+		more += " (card " + m.CardType() + ")"
+	}
 	if !m.EditedAt.IsZero() {
 		more += " (edited)"
 	}

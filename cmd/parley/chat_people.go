@@ -41,9 +41,14 @@ func (s *chatSession) who(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	v, err := s.c.Conversation(s.open)
+	if err != nil {
+		return err
+	}
+	all := v.Kind == parley.Direct || v.EncryptedSince > 0 // elsewhere, only people
 	var users []string
 	for _, m := range members {
-		if m.User != s.c.User() && m.User != "" {
+		if m.User != s.c.User() && m.User != "" && (all || !m.Service) {
 			users = append(users, m.User)
 		}
 	}

@@ -562,7 +562,7 @@ func (s *chatSession) received(v client.Conversation, e client.Received) {
 // message shows one message.
 func (s *chatSession) message(v client.Conversation, m *client.Message) {
 	tick := ""
-	if m.From == s.c.User() && m.Event == nil {
+	if m.From == s.c.User() && m.Event == nil && !m.Notice {
 		tick = " ✓"
 		if v.Tick(m.Seq) != client.Sent {
 			tick = " ✓✓ " + v.Tick(m.Seq).String()
@@ -640,6 +640,9 @@ func chatFrom(m *client.Message) string {
 	if m.Event != nil && m.Event.ByOperator {
 		return "(operator)"
 	}
+	if m.Notice {
+		return strings.TrimSpace("(notice) " + chatClean(m.From))
+	}
 	return chatClean(cmp.Or(m.From, chatErased))
 }
 
@@ -674,6 +677,10 @@ func chatText(m *client.Message) string {
 			return "turned on end-to-end encryption"
 		case parley.EventEncryptionReset:
 			return "reset the encryption keys"
+		case parley.EventFrozen:
+			return "made the conversation read-only"
+		case parley.EventUnfrozen:
+			return "reopened the conversation"
 		case parley.EventTimer:
 			if e.Timer == 0 {
 				return "turned off disappearing messages"
