@@ -22,6 +22,9 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 		e.Kind, e.Target = [...]revocation.Kind{revocation.Unblock, revocation.Block}[b[32]], [16]byte(b[16:])
 	case rules.KindBan:
 		e.Kind, e.Target = [...]revocation.Kind{revocation.Unban, revocation.Ban}[b[32]], [16]byte(b[16:])
+		if d := (rules.Decoder{Rest: b[33:]}); len(d.Rest) > 0 {
+			e.Value = int64(d.U64())
+		}
 	case rules.KindSuspend:
 		e.Kind = [...]revocation.Kind{revocation.Reinstatement, revocation.Suspension}[b[16]]
 	case rules.KindDeleteConversation:

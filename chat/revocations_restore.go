@@ -53,6 +53,10 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		}
 	}
 	for _, e := range own {
+		if e.Kind == revocation.Ban && e.Value != 0 && e.Value <= s.now().UnixMicro() {
+			// It has lapsed, but may have replaced a longer ban. The removal has its own entry.
+			e = &revocation.Entry{At: e.At, Tenant: e.Tenant, Kind: revocation.Unban, Of: e.Of, Target: e.Target}
+		}
 		switch {
 		case e.OfMembership():
 		case !e.OfSetting():
@@ -129,17 +133,34 @@ func (s *Service) revokeAgain(ctx context.Context, e *revocation.Entry, returned
 		return KeysOf(s).Withdraw(ctx, who, e.Target)
 	case revocation.Block, revocation.Unblock:
 		return s.Block(ctx, who, e.Target, e.Kind == revocation.Block)
-	case revocation.Ban, revocation.Unban:
-		if e.Kind == revocation.Ban && returned { // lowerMembers has decided the membership
-			if err := admin.setBan(ctx, e.Of, e.Target, true); err != nil {
-				return err
-			}
-			return admin.revokeInvitations(ctx, e.Of, e.Target)
-		}
-		return admin.Ban(ctx, e.Of, e.Target, e.Kind == revocation.Ban)
+	case revocation.Ban:
+		return admin.banAgain(ctx, e, returned)
+	case revocation.Unban:
+		return admin.setBan(ctx, e.Of, e.Target, false)
 	default:
 		return s.Uninvite(ctx, admin.Identity(), codeOf(e.Of, e.Target))
 	}
+}
+
+// banAgain is revokeAgain for a ban, which keeps its end.
+func (a Admin) banAgain(ctx context.Context, e *revocation.Entry, returned bool) (err error) {
+	if e.Value == 0 {
+		err = a.setBan(ctx, e.Of, e.Target, true)
+	} else {
+		if err := RaiseRules(ctx, a.Service, rules.Version6); err != nil { // the backup may precede an upgrade
+			return err
+		}
+		err = a.setTimedBan(ctx, e.Of, e.Target, rules.TimeOf(e.Value))
+	}
+	switch {
+	case e.Value != 0 && errors.Is(err, parley.BadRequest): // it has just lapsed
+		return a.setBan(ctx, e.Of, e.Target, false)
+	case err != nil:
+		return err
+	case returned: // lowerMembers has decided the membership
+		return a.revokeInvitations(ctx, e.Of, e.Target)
+	}
+	return a.expel(ctx, e.Of, e.Target)
 }
 
 // revokeDeviceAgain first connects a device that the store does not list with its last token,

@@ -30,7 +30,7 @@ const (
 	Logout     Kind = "logout"     // user, device
 	Block      Kind = "block"      // user, the blocked user
 	Unblock    Kind = "unblock"    // user, the blocked user
-	Ban        Kind = "ban"        // conversation, user
+	Ban        Kind = "ban"        // conversation, user; Value is its end in microseconds since 1970, or 0
 	Unban      Kind = "unban"      // conversation, user
 	Removal    Kind = "removal"    // conversation, user
 	Invitation Kind = "invitation" // conversation, the secret of the code

@@ -1,0 +1,78 @@
+package node
+
+import (
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/access/revocation"
+)
+
+func TestRestoreKeepsTheEndsOfBans(t *testing.T) {
+	t.Parallel()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, now, disk := t.Context(), time.Now().Truncate(time.Second), vfs.NewCrashableMem()
+	open := func(fs vfs.FS, hours time.Duration, rules int) chat.Admin {
+		clock := func() time.Time { return now.Add(hours * time.Hour) }
+		s, err := chat.Open(fs, "data",
+			chat.Options{Rules: rules, Engine: engine.Options{Partitions: 2, HeadSize: 1 << 20, Now: clock, Logger: quiet()}})
+		check(err)
+		return chat.Admin{Service: s}
+	}
+	a := open(disk, 0, 5) // the backup precedes timed bans
+	enter := func(name string) parley.UserID {
+		who, err := a.Service.Enter(ctx, 0, name, [16]byte{})
+		check(err)
+		return who.User
+	}
+	timed, lapsed, shortened, extended := enter("timed"), enter("lapsed"), enter("shortened"), enter("extended")
+	g, err := a.Service.CreateGroup(ctx, parley.Identity{User: enter("ann")}, "G", []parley.UserID{timed, lapsed, extended})
+	check(err)
+	check(a.Ban(ctx, g, shortened, true))
+	check(a.Service.Close())
+	backup := disk.CrashClone(vfs.CrashCloneCfg{})
+
+	a = open(disk, 1, 0)
+	end := now.Add(9 * time.Hour)
+	check(a.BanUntil(ctx, g, timed, end))
+	for _, u := range []parley.UserID{lapsed, shortened, extended, enter("newer than the backup")} {
+		check(a.BanUntil(ctx, g, u, now.Add(2*time.Hour)))
+	}
+	check(a.Ban(ctx, g, extended, true))
+	check(a.Service.Close())
+	f, err := disk.Open("data/" + revocation.File)
+	check(err)
+	defer f.Close()
+	text, err := io.ReadAll(f)
+	check(err)
+	var entries []revocation.Entry
+	for line := range strings.FieldsSeq(string(text)) {
+		if e, ok := revocation.Parse(line); ok {
+			entries = append(entries, e)
+		}
+	}
+
+	a = open(backup, 3, 5)
+	defer func() { check(a.Service.Close()) }()
+	_, lost, err := chat.RevokeAgain(ctx, a.Service, entries, now.Add(time.Minute))
+	check(err)
+	ends, err := a.BanEnds(ctx, g)
+	check(err)
+	if never, banned := ends[extended]; len(lost) > 0 || len(ends) != 2 || !ends[timed].Equal(end) || !banned || !never.IsZero() {
+		t.Errorf("the bans end at %v, and %q is lost; want one until %v and a permanent one", ends, lost, end)
+	}
+	if a.Service.MaySend(ctx, parley.Identity{User: lapsed}, g) == nil {
+		t.Error("the user whose ban has lapsed is a member again")
+	}
+}
