@@ -331,6 +331,26 @@ func TestHookChecksTheFinalTextOfAReply(t *testing.T) {
 	}
 }
 
+func TestFreezeAndSilenceEndOpenReplies(t *testing.T) {
+	t.Parallel()
+	n := start(t, t.TempDir(), func(c *Config) { c.Cluster.StreamTimeout = time.Hour })
+	key, err := auth.CreateAPIKey(n.config.Data, "test", 0, auth.Scopes...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ann, bob := connect(t, n, "ann", wire.Binary), connect(t, n, "bob", wire.Binary)
+	direct, group := ann.direct("bob"), ann.groupOf("bob")
+	frozen, silenced, other := bob.startReply(direct, 1), bob.startReply(group, 1), ann.startReply(group, 1)
+	bob.gets(frozen.add(0, "one"), parley.OK)
+	bob.gets(silenced.add(0, "two"), parley.OK)
+	askHTTP(t, n, key, fmt.Sprintf("PATCH /admin/conversations/%v/controls", parley.ConversationID(direct)), `{"frozen":true}`)
+	askHTTP(t, n, key, fmt.Sprintf("PUT /admin/conversations/%v/members/bob/silence", parley.ConversationID(group)),
+		`{"until":"2100-01-01T00:00:00Z"}`)
+	ann.wantEnded(frozen, "one")
+	ann.wantEnded(silenced, "two")
+	ann.gets(other.add(0, "three"), parley.OK)
+}
+
 func TestEventOfAReplyThatSpansTwoSegments(t *testing.T) {
 	t.Parallel()
 	n := start(t, t.TempDir(), func(c *Config) { c.Events.Feed, c.Cluster.StreamTimeout = true, time.Hour })

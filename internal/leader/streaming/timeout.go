@@ -2,8 +2,10 @@ package streaming
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/work"
 )
@@ -26,6 +28,7 @@ func (x *Replies) Start() {
 		return work.Idle
 	})
 	x.sweep = x.opts.Pool.Follow(every, func() time.Duration {
+		x.markRestricted(ctx)
 		for _, id := range x.due(time.Now()) {
 			x.end(ctx, id)
 		}
@@ -36,6 +39,16 @@ func (x *Replies) Start() {
 		}
 		return work.Idle
 	})
+}
+
+// markRestricted calls endSoon for the replies that a freeze or a silence keeps from being finished.
+func (x *Replies) markRestricted(ctx context.Context) {
+	for _, id := range x.stored.Open() {
+		_, err := x.stored.Writable(ctx, parley.Identity{Tenant: id.Tenant}, id.Conversation, id.Seq)
+		if errors.Is(err, parley.Frozen) || errors.Is(err, parley.Silenced) {
+			x.endSoon(id)
+		}
+	}
 }
 
 // due returns the replies to end, and forgets those that are no longer open.
