@@ -41,6 +41,19 @@ func TestPhoneAfterEachChange(t *testing.T) {
 			s.say(s.ann, other, "earlier")
 			return chat.AddWithHistory(ctx, s.Service, s.ann.Identity, other, s.bob.User)
 		}},
+		"conversation.frozen": {act: func(s scene) error {
+			return chat.Control(ctx, s.Service, s.admin.Identity(), s.c, chat.ControlChange{Frozen: new(true)})
+		}},
+		"member.silenced": {act: func(s scene) error {
+			return chat.Silence(ctx, s.Service, s.ann.Identity, s.c, s.bob.User, s.now().Add(time.Hour))
+		}},
+		"silent message": {
+			act: func(s scene) error {
+				s.send(s.ann, s.c, parley.KindText, "silent", parley.Extras{Silent: true})
+				return nil
+			},
+			want: []string{"bob <- badge 2"},
+		},
 		"member.banned": {act: func(s scene) error { return s.admin.Ban(ctx, s.c, s.bob.User, true) }, want: cleared},
 		"user.erased": {
 			act: func(s scene) error {

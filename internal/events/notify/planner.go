@@ -19,6 +19,7 @@ import (
 	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/events"
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 // The defaults of Options.
@@ -263,7 +264,7 @@ func (p *Planner) collect(l lane, batch []events.Event) {
 		e := &batch[i]
 		j, one := job{tenant: e.Tenant, conversation: e.Conversation}, parley.SeqRange{From: e.Seq, To: e.Seq}
 		j.first[l] = e.Position
-		switch created := e.Type == chat.MessageCreated; {
+		switch created, quiet := e.Type == chat.MessageCreated, e.Quiet || rules.IsSilent(&e.Change); {
 		case e.Type == events.Gap:
 			p.inbox.sweep.Store(true)
 			p.signal()
@@ -273,10 +274,10 @@ func (p *Planner) collect(l lane, batch []events.Event) {
 			p.reviews = append(p.reviews, review{parley.Identity{Tenant: e.Tenant, User: e.User}, e.Conversation, causeEvent})
 		case e.Conversation.IsChannel() != (l == laneChannels):
 		case l == laneUnread:
-			if !e.Quiet && e.Time >= oldest {
+			if !quiet && e.Time >= oldest {
 				j.overdue = one
 			}
-		case created && e.Quiet:
+		case created && quiet:
 			j.recount = true
 		case created && e.Time < oldest:
 			j.recount = true

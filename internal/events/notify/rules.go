@@ -21,6 +21,7 @@ type message struct {
 	at       time.Time
 	author   *chat.UserInfo
 	mentions []parley.UserID
+	everyone bool // is mentioned
 	preview  string
 
 	encrypts  bool // it is the system message that turns encryption on, and is only for users without keys
@@ -147,7 +148,7 @@ func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) (err
 func (g *page) choose(to *recipient, after parley.Seq, muted bool) (newest *message, mentioned bool) {
 	for i := 0; i < len(g.recent) && g.recent[i].seq > after; i++ {
 		m := &g.recent[i]
-		switch mentions := slices.Contains(m.mentions, to.info.ID); {
+		switch mentions := m.everyone || slices.Contains(m.mentions, to.info.ID); {
 		case !mentions && (muted || newest != nil), m.encrypts && !to.Keyless:
 		case !accepts(&to.info, m.author) && !m.byBackend:
 		case mentions:
@@ -195,8 +196,11 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 			case !exists(&read.Items[i]), isFailedReply(m):
 			case m.Event != nil && m.Event.Type == parley.EventEncrypted && m.At.After(oldest):
 				list = append(list, message{seq: m.Seq, at: m.At, author: &authors[i], encrypts: true, byBackend: m.From.IsZero()})
-			case m.Kind.Counts() && !m.Quiet && !m.Streaming && (m.Imported.IsZero() || m.Imported.After(oldest)):
-				list = append(list, message{seq: m.Seq, at: m.At, author: &authors[i], mentions: m.Mentions, preview: preview(m.Kind, m.Body)})
+			case m.Kind.Counts() && !m.Quiet && !m.Silent && !m.Streaming && (m.Imported.IsZero() || m.Imported.After(oldest)):
+				list = append(list, message{
+					seq: m.Seq, at: m.At, author: &authors[i], mentions: m.Mentions, everyone: m.MentionsEveryone,
+					preview: preview(m.Kind, m.Body),
+				})
 			}
 		}
 		want.To = read.Range.From - 1
