@@ -29,17 +29,18 @@ const (
 
 // Content is the text that belongs to a Change, as far as it still exists.
 type Content struct {
-	Redacted Redaction // if set, nothing else is
+	Redacted Redaction // if set, nothing else is but ExternalID and Controls
 
 	// Kind, Body and Extras are those of a MessageCreated, as it was sent. A MessageEdited has
-	// Kind and Body.
+	// Kind, Body and Card.
 	Kind parley.Kind
 	Body []byte
 	parley.Extras
 
 	// Event is set if the change made a system message and has more to say than its type.
 	// Description, Picture and Metadata are set by a parley.EventDescribed, and Field names the
-	// one that changed. Metadata and ExternalID are set by a parley.EventCreated.
+	// one that changed. Metadata is also set by a parley.EventCreated. ExternalID is set for any change
+	// of a conversation that has one, until that is deleted.
 	Event                                   *parley.Event
 	Field, Description, Picture, ExternalID string
 
@@ -53,6 +54,11 @@ type Content struct {
 	Name      string
 	Timer     time.Duration
 	Encrypted bool
+
+	Service  bool             // of a UserUpdated: the user is a service account
+	Controls *parley.Controls // of a ControlsChanged or ConversationCreated: the current ones; nil after a deletion
+
+	rowRead bool // ExternalID and Controls are known
 }
 
 // Resolver reads the content of changes. It reuses its memory, and is not safe for
@@ -109,6 +115,7 @@ func (r *Resolver) Resolve(ctx context.Context, changes []Change) ([]Content, er
 		case c.Type == UserUpdated:
 			p, _ := r.Service.Profile(c.User) // this shard is the user's home
 			r.contents[i].Name, r.contents[i].Picture, r.contents[i].Metadata = p.Name, p.Picture, p.Metadata
+			r.contents[i].Service = p.Service
 		case rules.HasSettings(c):
 			err = r.settings(ctx, c, &r.contents[i])
 		case c.Size > 0 && c.Seq > 0:
@@ -137,10 +144,14 @@ func (r *Resolver) Resolve(ctx context.Context, changes []Change) ([]Content, er
 		}
 		rest = rest[n:]
 	}
-	if err := r.readAhead(ctx); err != nil || len(r.cold) == 0 {
+	err := r.readAhead(ctx)
+	if err == nil && len(r.cold) > 0 {
+		err = r.readCold(ctx)
+	}
+	if err != nil {
 		return r.contents, err
 	}
-	return r.contents, r.readCold(ctx)
+	return r.contents, r.readRows(ctx)
 }
 
 // readCold resolves r.cold.
@@ -164,9 +175,13 @@ func (r *Resolver) readCold(ctx context.Context) error {
 	return cmp.Or(errs[:]...)
 }
 
+func isDamage(err error) bool {
+	return err != nil && (errors.Is(err, engine.ErrCorrupt) || errors.Is(err, segment.ErrCorrupt))
+}
+
 // redactDamaged keeps corrupt data from blocking every later change. It returns other errors.
 func (r *Resolver) redactDamaged(err error, changes ...int32) error {
-	if err == nil || !errors.Is(err, engine.ErrCorrupt) && !errors.Is(err, segment.ErrCorrupt) {
+	if !isDamage(err) {
 		return err
 	}
 	for _, i := range changes {
@@ -218,11 +233,14 @@ func (r *Resolver) recent(run []int32) bool {
 	first, found := &r.changes[run[0]], 0
 	r.Service.engine.View(first.Partition, func(v *engine.View) {
 		at := v.Conversation(first.Conversation)
-		if row, ok := rules.RowOf(at, first.Tenant); !ok || mayRedact(r.Service, row) || at.Last()-first.Seq >= recentMax {
+		row, ok := rules.RowOf(at, first.Tenant)
+		if !ok || mayRedact(r.Service, row) || at.Last()-first.Seq >= recentMax {
 			return
 		}
+		externalID := row.ExternalID()
 		v.Newest(at, func(m engine.Message) bool {
 			if i := int(m.Seq - first.Seq); i < len(run) && m.Kind == rules.KindSend && r.bodies[0].send(m.Body, &r.contents[run[i]]) {
+				r.contents[run[i]].ExternalID, r.contents[run[i]].rowRead = externalID, true
 				found++
 			}
 			return m.Seq > first.Seq

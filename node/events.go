@@ -27,6 +27,9 @@ type EventsConfig struct {
 	Retention time.Duration
 	// BacklogMax limits the outbox in bytes. Consumers that are further behind get a gap event.
 	BacklogMax int64
+	// RemindAfter, if above 0, is how long a message can stay unread before a conversation.unread
+	// event reports that. It turns the outbox on.
+	RemindAfter time.Duration
 }
 
 // consumers are the parts of a node that read the outbox.
@@ -64,6 +67,11 @@ func (l *leader) openConsumers() (err error) {
 	if err := cmp.Or(x.shared.open(ofNode), addConsumers(x.hub, x.shared.webhooks)); err != nil {
 		return err
 	}
+	if c.Events.RemindAfter > 0 {
+		if err := x.hub.Add(events.Reminders(l.service, c.Events.RemindAfter)); err != nil {
+			return err
+		}
+	}
 	x.kafka, err = x.shared.kafka.join(x.hub)
 	if err != nil {
 		return err
@@ -84,7 +92,7 @@ func (l *leader) openConsumers() (err error) {
 }
 
 func (c *Config) wantsEvents() bool {
-	return c.Events.Feed || len(c.Webhooks) > 0 || len(c.Kafka.Brokers) > 0
+	return c.Events.Feed || c.Events.RemindAfter > 0 || len(c.Webhooks) > 0 || len(c.Kafka.Brokers) > 0
 }
 
 // keepsEvents reports whether the outbox is to be on although no flag asks for it. One node's

@@ -280,10 +280,10 @@ func webhookModules(t *testing.T) string {
 	return dir
 }
 
-// causeEveryEvent produces every type and field, apart from a gap and message.expired.
+// causeEveryEvent produces every type and field, apart from a gap, message.expired and conversation.unread.
 func causeEveryEvent(t *testing.T, g *webhookGroup, key string) {
 	admin := func(what, body string) []byte { return askHTTP(t, g.node, key, what, body) }
-	admin("POST /admin/users", `{"users":[{"user":"bob"},{"user":"cem","name":"Cem"}]}`)
+	admin("POST /admin/users", `{"users":[{"user":"bob"},{"user":"cem","name":"Cem"},{"user":"shop","service":true}]}`)
 	ann, cem := connectGroupDevice(t, g.node, "ann", 1), connectGroupDevice(t, g.node, "cem", 1)
 	createRoom(&wire.Create{Peer: "cem"}, ann, cem)
 	ann.seal(cem)
@@ -318,6 +318,12 @@ func causeEveryEvent(t *testing.T, g *webhookGroup, key string) {
 	askHTTP(t, g.node, bob, "PUT "+g.path+"/marks", `{"read":`+seq+`}`)
 	askHTTP(t, g.node, bob, "POST "+g.path+"/reports", `{"messages":[`+seq+`],"reason":"spam"}`)
 	g.do("DELETE", g.send("oops")+"?everyone=true", "")
+	admin("POST /admin"+g.path+"/send",
+		`{"from":"shop","text":"paid","notice":true,"silent":true,"mentions_everyone":true,"card":{"type":"shop.order"}}`)
+	admin("PATCH /admin"+g.path+"/controls", `{"frozen":true,"locked":true,"slow_mode":1,"permissions":{"invite":"nobody"}}`)
+	admin("PATCH /admin"+g.path+"/controls", `{"frozen":false}`)
+	g.do("PUT", "/members/cem/silence", `{"until":"2100-01-01T00:00:00Z"}`)
+	g.do("DELETE", "/members/cem/silence", "")
 	g.do("DELETE", "/members/cem", "")
 	admin("PUT /admin"+g.path+"/bans/cem", "")
 	admin("DELETE /admin"+g.path+"/bans/cem", "")
@@ -339,8 +345,10 @@ func TestWebhooksPassIndependentLibrariesAndTheSchema(t *testing.T) {
 		t.Fatal(err)
 	}
 	endpoint := Webhook{URL: r.url, Secret: webhookSecret + "\n" + webhookSecretNew}
-	n := start(t, dir, withWebhooks(endpoint))
+	n := start(t, dir, func(c *Config) { c.Webhooks, c.Events.RemindAfter = []Webhook{endpoint}, time.Millisecond })
 	causeEveryEvent(t, newWebhookGroup(t, n, 0), key)
+	askHTTP(t, n, key, "POST /admin/messages", `{"from":"shop","users":["ann"],"text":"unread"}`)
+	testenv.Eventually(t, "a reminder", func() bool { return slices.Contains(r.accepted(), "parley.conversation.unread.v1") })
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}

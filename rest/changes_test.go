@@ -170,6 +170,24 @@ var sceneChanges = map[string]struct {
 		},
 		found: []string{ofBob}, lacks: ofAnn, // the copy in the report is for the operator
 	},
+	"conversation.frozen": {
+		act:   func(x scene) { x.do("", "PATCH /adminGROUP/controls", `{"frozen":true}`) },
+		found: []string{ofAnn, ofBob}, has: ofBob,
+	},
+	"conversation.controls_changed": {
+		act: func(x scene) {
+			x.do("bob", "PUT GROUP/messages/2/reaction", `{"emoji":"🦊"}`)
+			x.do("", "PATCH /adminGROUP/controls", `{"permissions":{"leave":"nobody","delete":"nobody","react":"nobody"}}`)
+		},
+		found: []string{ofAnn, ofBob}, has: ofBob,
+	},
+	"member.silenced": {
+		act: func(x scene) {
+			x.do("bob", "PUT GROUP/messages/2/reaction", `{"emoji":"🦊"}`)
+			x.do("ann", "PUT GROUP/members/bob/silence", `{"until":"2100-01-01T00:00:00Z"}`)
+		},
+		found: []string{ofAnn, ofBob}, has: ofBob,
+	},
 	"user.updated": {
 		act:   func(x scene) { x.do("bob", "PATCH /profile", `{"name":"name of bob"}`) },
 		found: []string{ofAnn, ofBob}, has: "name of bob",

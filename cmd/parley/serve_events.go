@@ -14,6 +14,7 @@ type eventFlags struct {
 	feed      bool
 	retention time.Duration
 	backlog   size
+	remind    time.Duration
 
 	webhook webhookFlags
 	kafka   kafkaFlags
@@ -31,6 +32,8 @@ func (s *eventFlags) add(f *pflag.FlagSet) {
 		"how long events stay available to the pull feed and to replays")
 	f.Var(&s.backlog, "events-backlog",
 		"maximum disk space for events, which take about 50 bytes each; a consumer that falls further behind gets a gap event")
+	f.DurationVar(&s.remind, "remind-after", 0,
+		"record a conversation.unread event when a member has left a message unread for this long, from 1m to 24h; 0 never does")
 	s.webhook.add(f)
 	s.hook.add(f)
 	group(f, groupEvents)
@@ -47,7 +50,9 @@ func (s *eventFlags) apply(f *pflag.FlagSet, c *node.Config) error {
 		return usagef("--events-retention (%v) must be at least 1s", s.retention)
 	case s.backlog < eventsBacklogMin:
 		return usagef("--events-backlog (%v) must be at least 64KiB", &s.backlog)
+	case s.remind != 0 && (s.remind < time.Minute || s.remind > 24*time.Hour):
+		return usagef("--remind-after (%v) must be between 1m and 24h, or 0 for no reminders", s.remind)
 	}
-	c.Events = node.EventsConfig{Feed: s.feed, Retention: s.retention, BacklogMax: int64(s.backlog)}
+	c.Events = node.EventsConfig{Feed: s.feed, Retention: s.retention, BacklogMax: int64(s.backlog), RemindAfter: s.remind}
 	return cmp.Or(s.webhook.apply(f, c), s.hook.apply(f, c), s.kafka.apply(f, c), s.notify.apply(f, c), s.push.apply(f, c))
 }

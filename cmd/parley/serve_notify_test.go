@@ -40,3 +40,20 @@ func TestNotifyFlags(t *testing.T) {
 		}
 	}
 }
+
+func TestRemindAfterFlag(t *testing.T) {
+	for after, valid := range map[time.Duration]bool{
+		0: true, time.Minute: true, 24 * time.Hour: true, -time.Hour: false, 59 * time.Second: false, 25 * time.Hour: false,
+	} {
+		var s eventFlags
+		var c node.Config
+		f := pflag.NewFlagSet("serve", pflag.ContinueOnError)
+		s.add(f)
+		if err := f.Set("remind-after", after.String()); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.apply(f, &c); (err == nil) != valid || valid && c.Events.RemindAfter != after {
+			t.Errorf("--remind-after=%v gives %v, %v", after, c.Events.RemindAfter, err)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
+	"github.com/parleychat/parley/internal/rules"
 )
 
 // encoder writes the CloudEvents of one batch into one buffer.
@@ -43,6 +44,7 @@ func (e *encoder) encode(ev *Event, content *chat.Content, state *chat.OutboxSta
 	} else {
 		e.common(&ev.Change)
 		e.specific(&ev.Change, content)
+		e.row(&ev.Change, content)
 	}
 	e.raw("}}")
 	ev.JSON = e.b[start:len(e.b):len(e.b)]
@@ -71,7 +73,7 @@ func (e *encoder) common(c *chat.Change) {
 		e.user(c.User)
 		e.boolean("by_operator", true)
 	}
-	if c.Seq != 0 && c.Type != chat.ReportCreated && c.Type != chat.MessagesExpired {
+	if c.Seq != 0 && c.Type != chat.ReportCreated && c.Type != chat.MessagesExpired && c.Type != chat.ConversationUnread {
 		e.number("seq", uint64(c.Seq))
 		e.uuid("message_id", parley.MessageIDOf(c.Conversation, c.Seq))
 	}
@@ -143,18 +145,67 @@ func (e *encoder) specific(c *chat.Change, content *chat.Content) {
 		e.users("users", c.User)
 		e.text("name", content.Name)
 		e.text("picture", content.Picture)
+		e.flag("service", content.Service)
 		if content.Metadata != "" {
 			e.object("metadata", content.Metadata)
 		}
 	case c.Type == chat.ConversationCreated && !c.User.IsZero():
 		e.users("users", c.User)
 		e.settings(content)
+	case c.Type == chat.ConversationUnread:
+		count, among := rules.UnreadOf(c)
+		e.users("users", c.User)
+		e.number("unread", count)
+		e.number("from", uint64(among.From))
+		e.number("to", uint64(among.To))
+	case (c.Type == chat.MemberSilenced || c.Type == chat.MemberBanned) && rules.UntilOf(c) != 0:
+		e.users("users", c.User)
+		e.time("until", time.UnixMicro(min(rules.UntilOf(c), timeMax)))
 	case !c.User.IsZero():
 		e.users("users", c.User)
 		if c.Role != 0 {
 			e.word("role", c.Role.String())
 		}
 	}
+}
+
+// timeMax is the last microsecond of the year 9999, after which RFC 3339 has no form.
+const timeMax = 253402300799_999_999
+
+// row writes what the conversation's row says now.
+func (e *encoder) row(c *chat.Change, content *chat.Content) {
+	if content.ExternalID != "" {
+		e.text("external_id", content.ExternalID)
+	}
+	switch {
+	case content.Redacted != 0:
+	case content.Controls != nil && *content.Controls != parley.Controls{}:
+		e.controls(content.Controls)
+	case c.Type == chat.ControlsChanged:
+		e.raw(`,"controls":{}`)
+	}
+}
+
+// controls writes them as the REST API does.
+func (e *encoder) controls(c *parley.Controls) {
+	e.raw(`,"controls":{`)
+	e.flag("frozen", c.Frozen)
+	e.flag("frozen_by_backend", c.FrozenByBackend)
+	e.flag("locked", c.Locked)
+	if c.SlowMode != 0 {
+		e.number("slow_mode", uint64(c.SlowMode/time.Second))
+	}
+	if c.Permissions != (parley.Controls{}).Permissions {
+		e.key("permissions")
+		e.raw("{")
+		for p, role := range c.Permissions {
+			if role != 0 {
+				e.word(parley.Permission(p).String(), role.String())
+			}
+		}
+		e.raw("}")
+	}
+	e.raw("}")
 }
 
 // settings writes those with which a direct conversation begins.
@@ -195,6 +246,12 @@ func (e *encoder) message(m *chat.Content) {
 	if len(m.Mentions) > 0 {
 		e.users("mentions", m.Mentions...)
 	}
+	e.flag("mentions_everyone", m.MentionsEveryone)
+	e.flag("notice", m.Notice)
+	e.flag("silent", m.Silent)
+	if m.Card != "" {
+		e.object("card", m.Card)
+	}
 	if len(m.Media) > 0 {
 		e.key("media")
 		e.raw("[")
@@ -230,9 +287,6 @@ func (e *encoder) system(c *chat.Content) {
 		e.users("users", s.Users...)
 		if c.Metadata != "" {
 			e.object("metadata", c.Metadata)
-		}
-		if c.ExternalID != "" {
-			e.text("external_id", c.ExternalID)
 		}
 		if c.OpenHistory {
 			e.policy(parley.OpenHistory)

@@ -19,7 +19,7 @@ var userObject = regexp.MustCompile(`\{"id":"[-0-9a-f]{36}"(?:,"user":"(\w+)")?\
 
 // shown is an event's type and data, with users as @name and without the fields that all have.
 func shown(e cloudEvent) string {
-	for _, key := range []string{"tenant", "conversation", "conversation_kind", "version", "message_id"} {
+	for _, key := range []string{"tenant", "conversation", "conversation_kind", "version", "message_id", "external_id"} {
 		delete(e.Data, key)
 	}
 	data := userObject.ReplaceAllString(string(must(json.Marshal(e.Data))), "@$1")
@@ -40,6 +40,9 @@ func TestEachCommandHasItsEvent(t *testing.T) {
 			if e.Source != "/parley/tenants/7" || e.Subject == "" || e.Time.IsZero() || e.Data["tenant"] != 7.0 {
 				t.Errorf("incomplete event %+v", e)
 			}
+			if (e.Data["external_id"] == "x1") != (e.Data["conversation_kind"] == "group") {
+				t.Errorf("only the group's events must have its external ID: %+v", e)
+			}
 			got = append(got, shown(e))
 		}
 		if !slices.Equal(got, want) {
@@ -59,7 +62,7 @@ func TestEachCommandHasItsEvent(t *testing.T) {
 		Backend:    true,
 		ExternalID: "x1",
 	})
-	expect(err, "conversation.created {actor:@ann,external_id:x1,metadata:{a:1},seq:1,title:G,users:[@bob]}")
+	expect(err, "conversation.created {actor:@ann,metadata:{a:1},seq:1,title:G,users:[@bob]}")
 	s.sendDraft(ann, parley.Draft{
 		Conversation: g,
 		Kind:         parley.KindText,

@@ -37,6 +37,13 @@ func (w *writer) boolean(key string, on bool) {
 	w.b = strconv.AppendBool(w.b, on)
 }
 
+// flag writes true, or nothing.
+func (w *writer) flag(key string, on bool) {
+	if on {
+		w.boolean(key, true)
+	}
+}
+
 // word writes a string that needs no escaping.
 func (w *writer) word(key, word string) {
 	w.key(key)

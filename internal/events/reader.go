@@ -170,7 +170,7 @@ func (r *reader) render(ctx context.Context, d detail) ([]Event, error) {
 		e := &r.events[i]
 		r.encoder.encode(e, &contents[i], &state, r.reason)
 		if d == withoutLarge && isLarge(*e) {
-			r.encoder.encode(e, &chat.Content{Redacted: redactedTooLarge}, &state, r.reason)
+			r.encoder.encode(e, &chat.Content{Redacted: redactedTooLarge, ExternalID: contents[i].ExternalID}, &state, r.reason)
 		}
 	}
 	if users.Failures() != failures { // a user would appear as erased

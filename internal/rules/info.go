@@ -91,6 +91,18 @@ func (c Conversation) Info() (i Info) {
 	return i
 }
 
+// ExternalID returns that field of Info. It allocates nothing if there is none.
+func (c Conversation) ExternalID() string {
+	d := Decoder{Rest: c.said()}
+	for range 4 { // title, description, picture and metadata
+		if len(d.Rest) == 0 {
+			return ""
+		}
+		d.take(int(d.U16()))
+	}
+	return d.LongText()
+}
+
 // Info returns what a member is shown of the conversation's Info.
 func (m Member) Info() Info {
 	i := m.Row.Info()

@@ -33,6 +33,9 @@ var (
 	notBackYet    = none("the user stays outside until they are added again")
 	newUser       = none("a new user has no conversation")
 	needsNoEvents = none("it reads the store, and not the events")
+	asBefore      = none("it ends a limit on writing, and leaves no state")
+	controlUndone = none("it limits writing and not reading; the manual says to set it again after a restore")
+	onlyAnEvent   = none("only the backend sees a reminder")
 	alreadyRead   = none("only a message that the user has read can be hidden")
 )
 
@@ -127,6 +130,42 @@ var table = map[string]row{
 		restore:       test("node", "TestRestoreKeepsDeletionsAndSuspensions"),
 		succession:    none("no member is left"),
 	},
+	"conversation.frozen": {
+		notifications: onPhone("conversation.frozen"),
+		badge:         onPhone("conversation.frozen"),
+		search:        afterChange("conversation.frozen"),
+		erasure:       afterChange("conversation.frozen"),
+		export:        afterChange("conversation.frozen"),
+		restore:       controlUndone,
+		succession:    none("the owner stays, and whoever has frozen the conversation can lift that"),
+	},
+	"conversation.unfrozen": {
+		notifications: asBefore,
+		badge:         asBefore,
+		search:        asBefore,
+		erasure:       asBefore,
+		export:        asBefore,
+		restore:       rolledBack,
+		succession:    asBefore,
+	},
+	"conversation.controls_changed": {
+		notifications: none("it adds no message, and changes nothing that a member can read"),
+		badge:         none("it adds no message, and changes nothing that a member can read"),
+		search:        afterChange("conversation.controls_changed"),
+		erasure:       afterChange("conversation.controls_changed"),
+		export:        afterChange("conversation.controls_changed"),
+		restore:       controlUndone,
+		succession:    none("no override can take the management of roles from an owner"),
+	},
+	"conversation.unread": {
+		notifications: onlyAnEvent,
+		badge:         onlyAnEvent,
+		search:        onlyAnEvent,
+		erasure:       none("the row records only an ID and a sequence, and no name"),
+		export:        onlyAnEvent,
+		restore:       rolledBack,
+		succession:    keepsRoles,
+	},
 	"member.added": {
 		notifications: onPhone("member.added"),
 		badge:         onPhone("member.added"),
@@ -171,6 +210,24 @@ var table = map[string]row{
 		export:        notBackYet,
 		restore:       test("node", "TestRestoreKeepsRevocations"),
 		succession:    notBackYet,
+	},
+	"member.silenced": {
+		notifications: onPhone("member.silenced"),
+		badge:         onPhone("member.silenced"),
+		search:        afterChange("member.silenced"),
+		erasure:       afterChange("member.silenced"),
+		export:        afterChange("member.silenced"),
+		restore:       controlUndone,
+		succession:    none("a silence changes no role, and ends by itself"),
+	},
+	"member.unsilenced": {
+		notifications: asBefore,
+		badge:         asBefore,
+		search:        asBefore,
+		erasure:       asBefore,
+		export:        asBefore,
+		restore:       rolledBack,
+		succession:    asBefore,
 	},
 	"report.created": {
 		notifications: none("only the operator sees a report"),

@@ -1,0 +1,132 @@
+package events
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+)
+
+// remind gives the whole outbox to the sink, as after a crash that has lost its position. It returns all reminders.
+func (s *store) remind() []cloudEvent {
+	s.t.Helper()
+	var b Batch
+	s.check(s.hub.outbox.Read(0, func(c *chat.Change) bool {
+		b.Events = append(b.Events, Event{Change: *c})
+		return true
+	}))
+	s.check(Reminders(s.Service, time.Minute).Sink.Publish(s.t.Context(), &b))
+	all, _ := s.feed(Query{Filter: Filter{Types: TypesOf(chat.ConversationUnread)}})
+	return all
+}
+
+func (s *store) read(by parley.Identity, c parley.ConversationID, seq parley.Seq) {
+	s.t.Helper()
+	s.check(s.Acknowledge(s.t.Context(), by, chat.Acknowledgement{Conversation: c, Watermarks: parley.Watermarks{Read: seq}}))
+}
+
+func wantShown(t *testing.T, events []cloudEvent, want ...string) {
+	t.Helper()
+	var got []string
+	for _, e := range events {
+		got = append(got, shown(e))
+	}
+	if !slices.Equal(got, want) {
+		t.Fatalf("got  %q\nwant %q", got, want)
+	}
+}
+
+func TestOneReminderThroughCrashes(t *testing.T) {
+	disk := vfs.NewCrashableMem()
+	s := openStore(t, disk, "data", true, Options{})
+	crash := func() {
+		disk = disk.CrashClone(vfs.CrashCloneCfg{})
+		s.close()
+		s = openStore(t, disk, "data", true, Options{})
+	}
+	ann, direct := s.pair(0)
+	bob, cem := s.user(0, "bob"), s.user(0, "cem")
+	g := must(s.CreateGroup(t.Context(), ann, "G", []parley.UserID{bob.User, cem.User}))
+	s.check(s.Delete(t.Context(), ann, direct, s.send(ann, direct, "deleted")))
+	s.send(ann, g, "one")
+	s.read(cem, g, s.send(ann, g, "two"))
+	crash()
+	const reminder = "conversation.unread {from:2,to:3,unread:2,users:[@bob]}"
+	first := s.remind()
+	wantShown(t, first, reminder)
+
+	crash()
+	s.read(cem, g, s.send(ann, g, "three"))
+	again := s.remind()
+	if wantShown(t, again, reminder); again[0].ID != first[0].ID {
+		t.Errorf("the reminder had the ID %s, and now has %s", first[0].ID, again[0].ID)
+	}
+
+	s.read(bob, g, 4)
+	s.read(cem, g, s.send(ann, g, "four"))
+	crash()
+	wantShown(t, s.remind(), reminder, "conversation.unread {from:5,to:5,unread:1,users:[@bob]}")
+}
+
+func TestWhoIsReminded(t *testing.T) {
+	s, ctx := openStore(t, vfs.NewMem(), "data", true, Options{}), t.Context()
+	var ann, bob parley.Identity
+	var g parley.ConversationID
+	mute := func() error { return s.Mute(ctx, bob, g, time.Now().Add(1000*time.Hour)) }
+	wait := func(d time.Duration) func() error { return func() error { s.ahead.Add(int64(d)); return nil } }
+	finish := func(text string) func() error {
+		return func() error { return chat.Streamed{Service: s.Service}.Finish(ctx, ann, g, 2, []byte(text)) }
+	}
+	for _, c := range []struct {
+		name   string
+		extras parley.Extras
+		then   func() error
+		want   int
+	}{
+		{name: "unread", want: 1},
+		{name: "notice", extras: parley.Extras{Notice: true}, want: 1},
+		{name: "silent", extras: parley.Extras{Silent: true}},
+		{name: "quiet import", extras: parley.Extras{Imported: time.Now(), Quiet: true}},
+		{name: "old import", extras: parley.Extras{Imported: time.Now().Add(-48 * time.Hour)}},
+		{name: "finished reply", extras: parley.Extras{Streaming: true}, then: finish("answer"), want: 1},
+		{name: "failed reply", extras: parley.Extras{Streaming: true}, then: finish("")},
+		{name: "muted", then: mute},
+		{name: "muted and mentioned", extras: parley.Extras{MentionsEveryone: true}, then: mute, want: 1},
+		{name: "archived", then: func() error { return s.Archive(ctx, bob, g, true) }},
+		{name: "blocked", then: func() error { return s.Block(ctx, bob, ann.User, true) }},
+		{name: "left", then: func() error { return s.Leave(ctx, bob, g) }},
+		{name: "suspended", then: func() error { return chat.Admin{Service: s.Service}.Suspend(ctx, bob.User, true) }},
+		{name: "erased author", then: func() error { return s.Erase(ctx, ann, false) }},
+		{name: "service account", then: func() error {
+			_, err := s.SetProfile(ctx, bob, chat.ProfileChange{Service: new(true)})
+			return err
+		}},
+		{name: "large group", then: func() error {
+			var more []parley.UserID
+			for i := range 48 {
+				more = append(more, s.user(0, fmt.Sprint(i)).User)
+			}
+			return s.Add(ctx, ann, g, more...)
+		}},
+		{name: "late", then: wait(23 * time.Hour), want: 1},
+		{name: "too late", then: wait(25 * time.Hour)},
+	} {
+		ann, bob = s.user(0, "ann, "+c.name), s.user(0, "bob, "+c.name)
+		g = must(s.CreateGroup(ctx, ann, "G", []parley.UserID{bob.User}))
+		d := parley.Draft{Conversation: g, Kind: parley.KindText, Extras: c.extras}
+		if !d.Streaming {
+			d.Body = []byte("hello")
+		}
+		if s.sendDraft(ann, d); c.then != nil {
+			s.check(c.then())
+		}
+		if got := slices.DeleteFunc(s.remind(), func(e cloudEvent) bool { return e.Subject != g.String() }); len(got) != c.want {
+			t.Errorf("%s: got %v, want %d reminders", c.name, got, c.want)
+		}
+	}
+}
