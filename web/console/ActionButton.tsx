@@ -13,7 +13,7 @@ interface Props {
 export function ActionButton({ action, after, primary, children }: Props) {
   const start = useAction();
   return (
-    <button class={primary ? "primary" : action.confirm && "danger"} onClick={() => start(action, after)}>
+    <button class={primary ? "primary" : action.confirm && !action.harmless ? "danger" : undefined} onClick={() => start(action, after)}>
       {action.label}
       {children && <span class="hidden-text"> {children}</span>}
     </button>

@@ -6,10 +6,14 @@ import { ConfirmDialog } from "./ConfirmDialog.tsx";
 /** A change through the admin API. */
 export interface Action {
   label: string;
-  method: "PUT" | "DELETE";
+  method: "PUT" | "PATCH" | "DELETE";
   target: string;
   /** Set for a destructive action, which asks first. */
-  confirm?: { question: ComponentChildren; effect: string };
+  confirm?: { question: ComponentChildren; effect: string; fields?: ComponentChildren };
+  /** Makes the request's body from the values of `confirm.fields`. */
+  body?: (values: FormData) => object | undefined;
+  /** It asks first only to get those values. */
+  harmless?: boolean;
   /** Announced when it has succeeded. */
   done: ComponentChildren;
 }
@@ -37,8 +41,8 @@ export function Actions({ place, children }: { place: string; children: Componen
     return () => clearTimeout(timer);
   }, [result]);
 
-  async function run(action: Action, after: () => void) {
-    await api.change(action.method, action.target);
+  async function run(action: Action, after: () => void, values = new FormData()) {
+    await api.change(action.method, action.target, action.body?.(values));
     setAsking(undefined);
     setResult({ text: action.done });
     after();
@@ -52,7 +56,13 @@ export function Actions({ place, children }: { place: string; children: Componen
   return (
     <Context.Provider value={start}>
       {children}
-      {asking && <ConfirmDialog action={asking.action} run={() => run(asking.action, asking.after)} onClose={() => setAsking(undefined)} />}
+      {asking && (
+        <ConfirmDialog
+          action={asking.action}
+          run={(values) => run(asking.action, asking.after, values)}
+          onClose={() => setAsking(undefined)}
+        />
+      )}
       <div class="toast" role="status">
         {result && <p class={result.failed ? "notice bad" : "notice good"}>{result.text}</p>}
       </div>

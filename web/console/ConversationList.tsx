@@ -1,6 +1,6 @@
 import { query } from "./api.ts";
 import { ConversationFilters } from "./ConversationFilters.tsx";
-import { date, kinds, number, titleOf } from "./format.ts";
+import { date, kindOf, number, titleOf } from "./format.ts";
 import { Heading } from "./Heading.tsx";
 import { Pager } from "./Pager.tsx";
 import { Result } from "./Result.tsx";
@@ -45,10 +45,12 @@ export function ConversationList({ params }: { params: URLSearchParams }) {
                 ),
                 Kind: (c) => (
                   <>
-                    {kinds[c.kind]} {c.encrypted && <span class="tag">Encrypted</span>}
+                    {kindOf(c)} {c.controls?.frozen && <span class="tag warn">Frozen</span>}{" "}
+                    {c.encrypted && <span class="tag">Encrypted</span>}
                   </>
                 ),
-                Members: (c) => number(c.members.length + (c.followers ?? 0)) + (c.members.length === listedMembers ? "+" : ""),
+                Members: (c) =>
+                  number(c.members.filter((m) => !m.service).length + (c.followers ?? 0)) + (c.members.length === listedMembers ? "+" : ""),
                 Messages: (c) => number(c.last),
                 "Last message": (c) => <span class="whole">{date(c.active)}</span>,
               }}

@@ -1,7 +1,7 @@
 import { ActionButton } from "./ActionButton.tsx";
 import { path } from "./api.ts";
 import { deleteConversation } from "./changes.tsx";
-import { kinds, number, titleOf } from "./format.ts";
+import { kindOf, number, titleOf } from "./format.ts";
 import { Heading } from "./Heading.tsx";
 import { History } from "./History.tsx";
 import { Members } from "./Members.tsx";
@@ -9,6 +9,7 @@ import { Result } from "./Result.tsx";
 import { go, link } from "./route.ts";
 import type { Conversation } from "./types.ts";
 import { useLoad } from "./use-load.ts";
+import { ConversationControls } from "./ConversationControls.tsx";
 
 export function ConversationScreen({ id }: { id: string }) {
   const conversation = useLoad<Conversation>(path`/conversations/${id}`);
@@ -27,7 +28,7 @@ export function ConversationScreen({ id }: { id: string }) {
                 <dl class="card">
                   <dt>Kind</dt>
                   <dd>
-                    {kinds[c.kind]} {c.encrypted && <span class="tag">Encrypted</span>}
+                    {kindOf(c)} {c.encrypted && <span class="tag">Encrypted</span>}
                   </dd>
                   {c.description && (
                     <>
@@ -64,6 +65,7 @@ export function ConversationScreen({ id }: { id: string }) {
                     </>
                   )}
                 </dl>
+                <ConversationControls conversation={c} onChanged={conversation.reload} />
                 <Members conversation={c} onChanged={conversation.reload} />
               </>
             )}

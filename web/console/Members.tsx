@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
 import { ActionButton } from "./ActionButton.tsx";
 import { path } from "./api.ts";
-import { ban, liftBan } from "./changes.tsx";
-import { count } from "./format.ts";
+import { ban, liftBan, liftSilence, silence } from "./changes.tsx";
+import { count, date } from "./format.ts";
 import type { Conversation } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
@@ -11,27 +11,41 @@ const shownAtFirst = 20;
 
 /** The members of a conversation, and the users who are banned from it. */
 export function Members({ conversation: { id, kind, members }, onChanged }: { conversation: Conversation; onChanged: () => void }) {
-  const bans = useLoad<{ users: string[] }>(path`/conversations/${id}/bans`);
+  const bans = useLoad<{ users: string[]; until?: Record<string, string> }>(path`/conversations/${id}/bans`);
   const [all, setAll] = useState(false);
+  const ends = new Map(Object.entries(bans.data?.until ?? {}));
+  const services = members.filter((m) => m.service).length;
   const changed = () => {
     bans.reload();
     onChanged();
   };
   return (
     <>
-      <h2>{count(members.length, "member")}</h2>
+      <h2>
+        {count(members.length - services, "member")}
+        {services > 0 && ` and ${count(services, "service account")}`}
+      </h2>
       <ul class="card rows">
-        {members.slice(0, all ? undefined : shownAtFirst).map(({ user, name, role }, i) => (
+        {members.slice(0, all ? undefined : shownAtFirst).map(({ user, name, role, service, silenced_until: until }, i) => (
           <li key={user || i}>
             <p class="byline">
               <UserLink name={user} />
               <bdi class="soft">{name}</bdi>
               {role !== "member" && <span class="tag">{role}</span>}
+              {service && <span class="tag">Service account</span>}
+              {until && <span class="soft">Silenced until {date(until)}</span>}
             </p>
-            {kind !== "direct" && user && (
-              <ActionButton action={ban(id, user)} after={changed}>
-                {user}
-              </ActionButton>
+            {user && (
+              <div class="buttons">
+                <ActionButton action={(until ? liftSilence : silence)(id, user)} after={onChanged}>
+                  {user}
+                </ActionButton>
+                {kind !== "direct" && (
+                  <ActionButton action={ban(id, user)} after={changed}>
+                    {user}
+                  </ActionButton>
+                )}
+              </div>
             )}
           </li>
         ))}
@@ -49,6 +63,7 @@ export function Members({ conversation: { id, kind, members }, onChanged }: { co
               <li key={user}>
                 <p class="byline">
                   <UserLink name={user} />
+                  {ends.has(user) && <span class="soft">until {date(ends.get(user))}</span>}
                 </p>
                 <ActionButton action={liftBan(id, user)} after={changed}>
                   {user}

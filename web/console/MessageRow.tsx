@@ -4,6 +4,7 @@ import { date } from "./format.ts";
 import { MessageText } from "./MessageText.tsx";
 import type { Message } from "./types.ts";
 import { UserLink } from "./UserLink.tsx";
+import { Downloads } from "./Downloads.tsx";
 
 /** What the author of a system message did, for the types of event that do not say it themselves. */
 const verbs: Record<string, string> = {
@@ -12,6 +13,8 @@ const verbs: Record<string, string> = {
   described: "changed the description or picture",
   policy: "changed the permissions",
   timer: "changed the timer for disappearing messages",
+  frozen: "froze the conversation",
+  unfrozen: "unfroze the conversation",
   encrypted: "turned on encryption",
   encryption_reset: "reset the encryption",
 };
@@ -39,10 +42,12 @@ export function MessageRow({ conversation, message, reported, onDeleted }: Props
         <p class="byline">
           <UserLink name={from} />
           <span class="soft">{date(message.imported ?? message.at)}</span>
+          {message.notice && <span class="tag good">Notice</span>}
           {message.edited && <span class="tag">Edited</span>}
           {reported && <span class="tag warn">Reported</span>}
         </p>
         {message.deleted ? <p class="soft">This message was deleted.</p> : <MessageText message={message} />}
+        {!message.deleted && message.kind !== "ciphertext" && <Downloads conversation={conversation} message={message} />}
       </div>
       {!message.deleted && (
         <ActionButton action={deleteMessage(conversation, seq, from)} after={onDeleted}>

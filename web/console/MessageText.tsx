@@ -12,6 +12,11 @@ export function MessageText({ message }: { message: Content }) {
           {text}
         </p>
       )}
+      {message.card && (
+        <p class="text">
+          <span class="tag">Card</span> <code>{JSON.stringify(message.card)}</code>
+        </p>
+      )}
     </>
   );
 }

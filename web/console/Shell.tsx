@@ -1,6 +1,7 @@
 import icon from "../src/icon.svg";
 import { Activity } from "./Activity.tsx";
 import { Actions } from "./Actions.tsx";
+import { AuditList } from "./AuditList.tsx";
 import { ClusterScreen } from "./ClusterScreen.tsx";
 import { ConsumerList } from "./ConsumerList.tsx";
 import { ConversationList } from "./ConversationList.tsx";
@@ -18,6 +19,7 @@ const screens = {
   events: "Events",
   cluster: "Cluster",
   activity: "Activity",
+  audit: "Audit",
 };
 
 function content({ screen, params }: Route) {
@@ -33,6 +35,8 @@ function content({ screen, params }: Route) {
       return <ClusterScreen />;
     case "activity":
       return <Activity />;
+    case "audit":
+      return <AuditList params={params} />;
     default:
       return id ? <ReportScreen seq={Number(id)} /> : <ReportList params={params} />;
   }

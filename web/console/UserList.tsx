@@ -36,7 +36,11 @@ export function UserList({ params }: { params: URLSearchParams }) {
               rows={users}
               empty="No users yet."
               columns={{
-                User: (u) => <UserLink name={u.user} />,
+                User: (u) => (
+                  <>
+                    <UserLink name={u.user} /> {u.service && <span class="tag">Service account</span>}
+                  </>
+                ),
                 Name: (u) => <bdi>{u.name || "–"}</bdi>,
                 Created: (u) => date(u.created),
                 Status: (u) => (u.suspended ? <span class="tag bad">Suspended</span> : "Active"),

@@ -22,7 +22,7 @@ export function UserScreen({ name }: { name: string }) {
             <dl class="card">
               <dt>Name</dt>
               <dd>
-                <bdi>{u.name || "–"}</bdi>
+                <bdi>{u.name || "–"}</bdi> {u.service && <span class="tag">Service account</span>}
               </dd>
               <dt>Status</dt>
               <dd>{u.suspended ? <span class="tag bad">Suspended</span> : "Active"}</dd>

@@ -67,17 +67,18 @@ export class Api {
     return (await (await this.#request("GET", target)).json()) as T;
   }
 
-  async change(method: "PUT" | "DELETE", target: string): Promise<void> {
-    await this.#request(method, target);
+  async change(method: "PUT" | "PATCH" | "DELETE", target: string, body?: object): Promise<void> {
+    await this.#request(method, target, body);
   }
 
-  async #request(method: string, target: string): Promise<Response> {
+  async #request(method: string, target: string, body?: object): Promise<Response> {
     // A browser resolves such a segment even if it is escaped, so the request would reach another route.
     if (/\/\.{1,2}(\/|\?|$)/.test(target))
       throw new ApiError("A browser cannot address a user named “.” or “..”. Use the parley admin command.");
     const response = await fetch(`${root}admin${target}`, {
       method,
-      headers: { Authorization: `Bearer ${this.#key}` },
+      headers: { Authorization: `Bearer ${this.#key}`, ...(body && { "Content-Type": "application/json" }) },
+      body: body && JSON.stringify(body),
       cache: "no-store",
       redirect: "error",
       signal: AbortSignal.timeout(timeout),

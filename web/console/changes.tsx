@@ -1,7 +1,9 @@
 // Every change that the console can make.
 import type { Action } from "./Actions.tsx";
 import { path } from "./api.ts";
-import type { Device } from "./types.ts";
+import type { Conversation, Device } from "./types.ts";
+import { changedControls, ControlFields } from "./ControlFields.tsx";
+import { DurationField, endOf } from "./DurationField.tsx";
 
 export const deleteMessage = (conversation: string, seq: number, from: string): Action => ({
   label: "Delete",
@@ -33,8 +35,10 @@ export const ban = (conversation: string, user: string): Action => ({
         Ban <bdi>{user}</bdi> from this conversation?
       </>
     ),
-    effect: "They are removed, and cannot come back until you lift the ban. Their invitations are revoked.",
+    effect: "They are removed, and cannot come back while the ban lasts. Their invitations are revoked.",
+    fields: <DurationField permanent />,
   },
+  body: endOf,
 });
 
 export const liftBan = (conversation: string, user: string): Action => ({
@@ -42,6 +46,65 @@ export const liftBan = (conversation: string, user: string): Action => ({
   method: "DELETE",
   target: path`/conversations/${conversation}/bans/${user}`,
   done: "The ban was lifted.",
+});
+
+export const silence = (conversation: string, user: string): Action => ({
+  label: "Silence",
+  method: "PUT",
+  target: path`/conversations/${conversation}/members/${user}/silence`,
+  done: (
+    <>
+      <bdi>{user}</bdi> was silenced.
+    </>
+  ),
+  confirm: {
+    question: (
+      <>
+        Silence <bdi>{user}</bdi> in this conversation?
+      </>
+    ),
+    effect: "They can read, but cannot send, edit or react.",
+    fields: <DurationField />,
+  },
+  body: endOf,
+});
+
+export const liftSilence = (conversation: string, user: string): Action => ({
+  label: "Lift silence",
+  method: "DELETE",
+  target: path`/conversations/${conversation}/members/${user}/silence`,
+  done: "The silence was lifted.",
+});
+
+export const freeze = (conversation: string): Action => ({
+  label: "Freeze",
+  method: "PATCH",
+  target: path`/conversations/${conversation}/controls`,
+  done: "The conversation was frozen.",
+  confirm: { question: "Freeze this conversation?", effect: "It becomes read-only, and no member can lift that. Notices still arrive." },
+  body: () => ({ frozen: true }),
+});
+
+export const unfreeze = (conversation: string): Action => ({
+  label: "Unfreeze",
+  method: "PATCH",
+  target: path`/conversations/${conversation}/controls`,
+  done: "The conversation was unfrozen.",
+  body: () => ({ frozen: false }),
+});
+
+export const changeControls = (c: Conversation): Action => ({
+  label: "Change controls",
+  method: "PATCH",
+  target: path`/conversations/${c.id}/controls`,
+  done: "The controls were changed.",
+  confirm: {
+    question: "Slow mode and permissions",
+    effect: "Choose the least role for each permission. A slow mode of 0 is off.",
+    fields: <ControlFields conversation={c} />,
+  },
+  body: (values) => changedControls(values, c.controls),
+  harmless: true,
 });
 
 export const suspend = (user: string): Action => ({

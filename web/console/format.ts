@@ -21,16 +21,20 @@ export function bytes(n: number): string {
 
 export const kinds = { direct: "Direct", group: "Group", channel: "Channel" };
 
+const nounOf = (c: Conversation): string => (c.backend_owned && c.kind === "group" ? "chat" : c.kind);
+
+export const kindOf = (c: Conversation): string => (c.backend_owned ? `Backend’s ${nounOf(c)}` : kinds[c.kind]);
+
 export function titleOf(c: Conversation): string {
   return c.kind === "direct"
     ? c.members.map((m) => m.user || "erased user").join(" and ") || "Direct conversation"
-    : c.title || `Untitled ${c.kind}`;
+    : c.title || `Untitled ${nounOf(c)}`;
 }
 
 const attachments: Partial<Record<Content["kind"], string>> = { image: "Image", video: "Video", audio: "Audio", document: "File" };
 
 /** Returns what a message says, and a note on what the console cannot show. */
-export function contentOf({ kind, text = "", data = "" }: Content): { text: string; note?: string } {
+export function contentOf({ kind, text = "", data = "" }: Content): { text: string; note?: string; names?: unknown[] } {
   if (kind === "text") return { text };
   if (kind === "ciphertext") return { text: "", note: "End-to-end encrypted" };
   const note = attachments[kind] ?? kind;
@@ -41,7 +45,7 @@ export function contentOf({ kind, text = "", data = "" }: Content): { text: stri
       files?: { name?: unknown }[];
     };
     const names = Array.isArray(files) ? files.map((file) => file.name) : [];
-    return { text: [caption, ...names].filter((part) => typeof part === "string" && part).join("\n"), note };
+    return { text: [caption, ...names].filter((part) => typeof part === "string" && part).join("\n"), note, names };
   } catch {
     return { text: "", note };
   }

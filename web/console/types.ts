@@ -8,6 +8,7 @@ export interface Content {
   text?: string;
   /** Base64. */
   data?: string;
+  card?: { type: string };
 }
 
 export interface Message extends Content {
@@ -15,6 +16,8 @@ export interface Message extends Content {
   imported?: string;
   edited?: string;
   deleted?: boolean;
+  notice?: boolean;
+  media?: string[];
   event?: { type: string; users?: string[]; title?: string; by_operator?: boolean };
 }
 
@@ -46,6 +49,7 @@ export interface ListedUser {
   name?: string;
   created: string;
   suspended?: boolean;
+  service?: boolean;
 }
 
 export interface Device {
@@ -62,6 +66,7 @@ export interface User {
   name?: string;
   seen?: string;
   suspended?: boolean;
+  service?: boolean;
   metadata?: object;
   devices: Device[];
 }
@@ -70,6 +75,17 @@ export interface Member {
   user: string;
   name?: string;
   role: string;
+  service?: boolean;
+  silenced_until?: string;
+}
+
+export interface Controls {
+  frozen?: boolean;
+  frozen_by_backend?: boolean;
+  /** Seconds. */
+  slow_mode?: number;
+  permissions?: Record<string, string>;
+  locked?: boolean;
 }
 
 export interface Conversation {
@@ -84,6 +100,22 @@ export interface Conversation {
   metadata?: object;
   external_id?: string;
   encrypted?: boolean;
+  backend_owned?: boolean;
+  controls?: Controls;
+}
+
+export interface AuditRecord {
+  at: string;
+  key_id?: string;
+  key_name?: string;
+  address?: string;
+  operation: string;
+  conversation?: string;
+  users?: string[];
+  /** Another target, such as "report 3". */
+  item?: string;
+  /** The HTTP status. Absent if no outcome was recorded. */
+  status?: number;
 }
 
 export interface Consumer {

@@ -1,8 +1,8 @@
 // The admin console, as a moderator uses it.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { randomBytes } from "node:crypto";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createHash, randomBytes } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -304,4 +304,74 @@ test("the messenger knows nothing of the console, which is not served when off",
   } finally {
     await off.stop();
   }
+});
+
+test("a moderator reads a notice, downloads its file, and sets a conversation's controls", async () => {
+  const users = [{ user: "buyer" }, { user: "shop", service: true }];
+  const { id } = await admin("POST /conversations", { kind: "group", title: "Order 7", users });
+  const chat = `/conversations/${id}`;
+  const pdf = "%PDF-1.4\n%%EOF\n";
+  const sha256 = createHash("sha256").update(pdf).digest("hex");
+  const { url, media } = await admin(`POST ${chat}/media`, { from: "shop", type: "application/pdf", size: pdf.length, sha256 });
+  await fetch(server.url + url, { method: "PUT", body: pdf });
+  const data = btoa(JSON.stringify({ files: [{ name: "invoice.pdf" }] }));
+  await admin(`POST ${chat}/send`, {
+    from: "shop",
+    notice: true,
+    kind: "document",
+    data,
+    media: [media],
+    card: { type: "shop.order", markup },
+  });
+
+  const { page, errors } = await openConsole(browser, server, phone);
+  await page.goto(`${server.url}/console/#conversations?id=${id}`);
+  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Download" }).click()]);
+  assert.deepEqual([download.suggestedFilename(), readFileSync(await download.path(), "utf8")], ["invoice.pdf", pdf]);
+
+  await confirm(page, "Freeze", "Freeze");
+  await confirm(page, "Silence buyer", "Silence");
+  await check(page, "Notice", "shop.order", "1 member and 1 service account", "Frozen by the backend", "Silenced until");
+  await click(page, "button", "Unfreeze");
+  await shows(page, /^Open$/);
+  await click(page, "button", "Change controls");
+  await page.getByLabel("Slow mode, in seconds").fill("30");
+  await page.getByLabel("Attach files").selectOption("nobody");
+  await click(page.getByRole("dialog"), "button", "Change controls");
+  await shows(page, "Attach files: nobody");
+  assert.deepEqual((await admin(`GET ${chat}`)).controls, { slow_mode: 30, permissions: { attach: "nobody" } });
+
+  await click(page, "button", "Ban buyer");
+  await page.getByLabel("Duration").selectOption("7 days");
+  await click(page.getByRole("dialog"), "button", "Ban");
+  await shows(page, /^until /);
+  assert.equal(Math.round((new Date((await admin(`GET ${chat}/bans`)).until.buyer) - Date.now()) / 86_400_000), 7);
+  assert.deepEqual(errors, []);
+  await page.context().close();
+});
+
+test("the audit screen filters records, and says when the log is off", async () => {
+  const { page, errors } = await openConsole(browser, server, { ...phone, timezoneId: "Europe/Berlin" });
+  const record = { at: "2026-01-02T12:00:00Z", key_id: "1f", key_name: markup, operation: "ban", users: [hostile], status: 204 };
+  await page.route("**/v1/admin/audit?*", (route) =>
+    route.fulfill(
+      route.request().url().includes("cursor=next")
+        ? { status: 400, json: { name: "unsupported" } }
+        : { json: { records: [record], cursor: "next" } },
+    ),
+  );
+  await visit(page, "Audit");
+  await check(page, hostile, "13:00:00", "204");
+  await page.getByLabel("User", { exact: true }).fill("sam");
+  await page.getByLabel("Since").fill("2026-01-02T10:00");
+  const [request] = await Promise.all([page.waitForRequest(/user=/), click(page, "button", "Filter")]);
+  assert.deepEqual(Object.fromEntries(new URL(request.url()).searchParams), {
+    user: "sam",
+    since: "2026-01-02T09:00:00.000Z",
+    limit: "50",
+  });
+  await click(page, "link", "Next page");
+  await shows(page, "The audit log is off.");
+  assert.deepEqual(errors, []);
+  await page.context().close();
 });

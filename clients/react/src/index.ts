@@ -1,6 +1,6 @@
 // "@parleychat/react": the components, and everything in hooks.ts. docs/sdk/react.md is the manual.
 export * from "./hooks.ts";
-export type { Components } from "./ui/parts.tsx";
+export type { CardProps, Cards, Components } from "./ui/parts.tsx";
 export { Chat, ConversationList, type ChatProps } from "./public/Chat.tsx";
 export {
   Composer,

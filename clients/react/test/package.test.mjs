@@ -2,6 +2,7 @@
 /* global client, hooks, peer, sdk */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { after, afterEach, before, describe, test } from "node:test";
 import postcss from "postcss";
@@ -9,7 +10,9 @@ import { chatToken } from "../../../examples/react-app/token.js";
 import { helpDesk } from "../../../examples/support-inbox/backend.js";
 import { violations } from "../../../web/test/axe.mjs";
 import { begin, bubble, launch, long, mark, message, open, photo, row, texts, write } from "../../../web/test/browser.mjs";
+import { backendOf } from "../../../web/test/console.mjs";
 import { binary } from "../../../web/test/server.mjs";
+import { Parley } from "../../server/node/dist/index.js";
 import { at, bundle, startSite, visit } from "./site.mjs";
 import { timeout, until } from "../../../web/test/wait.mjs";
 
@@ -82,6 +85,23 @@ async function pair(props) {
   return { page, id, user, other, receive };
 }
 
+async function pageOf(user, props) {
+  const page = await newPage();
+  await show(page, { url: site.socket, token: await tokenOf(user), ...props });
+  return page;
+}
+
+const shows = (page, text) => page.getByText(text).first().waitFor();
+
+/** screenshots saves a page's chat at desktop and phone size, if SHOTS names a directory. */
+async function screenshots(page, name) {
+  if (!process.env.SHOTS) return;
+  for (const [size, width] of Object.entries({ phone: 390, desktop: 1280 })) {
+    await page.setViewportSize({ width, height: 800 });
+    await page.locator("#root").screenshot({ path: `${process.env.SHOTS}/${name}-${size}.png` });
+  }
+}
+
 async function renderOnServer(library, props) {
   const code = (await bundle(at("render.jsx"), library, { platform: "node", format: "cjs" })).get("/app.js");
   const { stdout, stderr } = spawnSync(process.execPath, ["-", JSON.stringify(props)], { input: code, encoding: "utf8" });
@@ -122,6 +142,17 @@ for (const library of ["React 19", "React 18", "Preact"]) {
       await page.getByRole("button", { name: "Block" }).waitFor();
       assert.equal(await page.getByRole("switch", { name: /encryption/ }).count(), 0, "this client has no encryption");
       if (library === "React 19" || long) assert.deepEqual(await violations(page), []);
+    });
+
+    test("a notice in a direct chat names its source, and shows its text while its renderer throws", async () => {
+      const { page, id } = await pair({ scene: "view" });
+      const admin = await backendOf(site.parley);
+      const card = { type: "shop.order", item: "Lamp" };
+      const { seq } = await admin(`POST /conversations/${id}/send`, { from: "courier", notice: true, text: "It has shipped", card });
+      await shows(bubble(page, "It has shipped"), "Notice from courier");
+      await admin(`PATCH /conversations/${id}/messages/${seq}`, { card: { ...card, status: "shipped" } });
+      await shows(page.locator("[data-order]"), "SHIPPED");
+      devices[0].errors = devices[0].errors.filter((e) => !/toUpperCase|error boundary/.test(e)); // React logs what it catches
     });
 
     if (library === "Preact") return;
@@ -198,6 +229,125 @@ describe("in an app's page", () => {
     await mark(page, "hi", "delivered");
     assert.deepEqual(await texts(page), ["hello", "hi"]);
     assert.deepEqual(await violations(page), []);
+  });
+
+  test("a buyer and a seller follow an order's chat until the backend closes it", async () => {
+    const admin = await backendOf(site.parley);
+    const conversation = "external:order-123";
+    const chat = `/conversations/${conversation}`;
+    const buyer = await pageOf("buyer", { scene: "view", conversation });
+    await shows(buyer, "This conversation isn’t available.");
+    await admin("POST /conversations", {
+      kind: "group",
+      title: "Order 123",
+      external_id: "order-123",
+      users: [
+        { user: "buyer", name: "Maya" },
+        { user: "seller", name: "Daniel" },
+        { user: "shop", name: "Harbour Market", service: true },
+      ],
+    });
+    const seller = await pageOf("seller", { scene: "chat", open: conversation });
+    const both = (check) => Promise.all([buyer, seller].map(check));
+    const origins = new Set([site.url, site.parley.url]);
+    await both((page) => page.on("request", (request) => origins.add(new URL(request.url()).origin)));
+
+    const pdf = "%PDF-1.4\n%%EOF\n";
+    const file = { type: "application/pdf", size: pdf.length };
+    const ticket = await admin(`POST ${chat}/media`, { from: "shop", ...file, sha256: createHash("sha256").update(pdf).digest("hex") });
+    assert.ok((await fetch(site.parley.url + ticket.url, { method: "PUT", body: pdf })).ok);
+    const card = { type: "shop.order", item: "Brass desk lamp", status: "paid" };
+    const data = btoa(JSON.stringify({ caption: "Your invoice", files: [{ kind: "document", name: "invoice.pdf", ...file }] }));
+    const { seq } = await admin(`POST ${chat}/send`, { from: "shop", notice: true, kind: "document", data, media: [ticket.media], card });
+    await both((page) => shows(bubble(page, "Notice from Harbour Market"), "PAID"));
+    const href = await buyer.getByRole("link", { name: "Download invoice.pdf" }).getAttribute("href");
+    assert.equal(await (await fetch(href)).text(), pdf);
+
+    await write(buyer, "When will it ship?");
+    await mark(buyer, "When will it ship?", "read");
+    await write(seller, "This afternoon.");
+    await mark(seller, "This afternoon.", "read");
+    await buyer.locator(".chat-bar").getByText("Daniel, you", { exact: true }).waitFor();
+    await screenshots(buyer, "buyer-paid");
+
+    const element = await buyer.locator("[data-order]").elementHandle();
+    await admin(`PATCH ${chat}/messages/${seq}`, { card: { ...card, status: "shipped" } });
+    await both((page) => shows(page, "SHIPPED"));
+    assert.match(await element.textContent(), /SHIPPED/);
+
+    await admin(`PATCH ${chat}/controls`, { frozen: true });
+    await both((page) => shows(page.locator(".composer"), "This conversation is closed."));
+    await screenshots(buyer, "buyer-closed");
+    await seller.locator(".chat-bar .who").click();
+    await shows(seller, "2 members");
+    await screenshots(seller, "seller-closed");
+    await both(async (page) =>
+      assert.doesNotMatch(await page.locator("#root").ariaSnapshot(), /(?<!- )group|created|edited|textbox "Message"/i),
+    );
+
+    await admin(`PATCH ${chat}/controls`, { frozen: false });
+    const markup = `<img src=x onerror=hacked=1><a href="javascript:hacked=1">`;
+    const send = (text, card, notice) => admin(`POST ${chat}/send`, { from: notice ? "shop" : "seller", notice, text, card });
+    await send("Hostile", { ...card, item: markup }, true);
+    await send("Collect it here", { type: "location", latitude: 53.5, longitude: 10, name: markup, address: "\u202ejavascript:hacked=1" });
+    await send("A forged receipt", card);
+    await send("An unknown card", { type: "shop.other", html: markup });
+    for (const text of ["Collect it here", "A forged receipt", "An unknown card"]) await shows(buyer.locator(".messages"), text);
+    assert.equal(await buyer.locator(".message-card").getByText(markup).count(), 2);
+    assert.equal(await buyer.locator(".messages img, a[href^=javascript]").count(), 0);
+    assert.equal(origins.size, 2);
+    assert.deepEqual(await violations(buyer), []);
+    await screenshots(buyer, "buyer-hostile");
+  });
+
+  test("an admin mentions everyone, slows, silences and freezes, and the member's input says so", async () => {
+    const admin = await backendOf(site.parley);
+    await admin("POST /users", { users: [{ user: "guest" }] });
+    const { id } = await admin("POST /conversations", { as: "host", kind: "group", title: "Club", members: ["guest"] });
+    const [host, guest] = await Promise.all(["host", "guest"].map((user) => pageOf(user, { scene: "view", conversation: id })));
+    const click = (role, name) => host.getByRole(role, { name }).click();
+    await write(host, "Write to club@everyone.example");
+    await mark(host, "Write to", "read");
+    await host.getByLabel("Message", { exact: true }).pressSequentially("@ev");
+    await click("option", "everyone");
+    await click("button", "Send");
+    await guest.locator(".mention").waitFor();
+    await holds(guest, () => document.querySelectorAll(".bubble").length === 2);
+    const { messages } = await admin(`GET /conversations/${id}/messages?limit=2`);
+    assert.deepEqual(
+      messages.map((m) => !!m.mentions_everyone),
+      [false, true],
+    );
+
+    await host.locator(".chat-bar .who").click();
+    await click("button", "Slow mode");
+    await screenshots(host, "slow-mode-dialog");
+    await click("button", "1 hour");
+    await shows(guest, "Slow mode: 1 hour between messages");
+    await write(guest, "Hello");
+    await shows(guest, /next message in [1-5]\d:\d\d/);
+    await screenshots(guest, "slow-mode");
+
+    await click("button", "Options for guest");
+    await click("menuitem", "Silence");
+    await click("button", "1 day");
+    await shows(guest, "You are silenced until");
+    await click("button", "Options for guest");
+    await click("menuitem", "Lift silence");
+    await guest.getByRole("button", { name: "Attach files" }).waitFor();
+
+    await click("switch", "Freeze");
+    await shows(guest, "An admin has frozen this conversation.");
+    await guest.evaluate(async (id) => void (await client.send(id, "Too late")), id);
+    await shows(guest, "Not sent: the conversation was read-only.");
+    await host.getByRole("switch", { name: "Freeze", checked: true }).click();
+    await shows(guest, "host unfroze the conversation");
+
+    await admin(`PATCH /conversations/${id}/controls`, { permissions: { send: "nobody" } });
+    await shows(guest, "You don’t have permission to send messages here.");
+    await admin(`PATCH /conversations/${id}/controls`, { permissions: { send: "default", attach: "admin" } });
+    await guest.getByLabel("Message", { exact: true }).waitFor();
+    assert.equal(await guest.getByRole("button", { name: /Attach|Record/ }).count(), 0);
   });
 
   test("the widget opens its conversation, counts unread messages, and returns the focus", async () => {
@@ -356,7 +506,7 @@ test("two users chat in examples/react-app, which has at most 15 lines", async (
     encoding: "utf8",
     stdio: "pipe",
   }).trim();
-  site.routes.set("/chat-token", chatToken(site.parley.url, key));
+  site.routes.set("/chat-token", chatToken(new Parley({ url: site.parley.url, key })));
   const [ann, bob] = [await newPage("/?user=ann"), await newPage("/?user=bob")];
   for (const page of [ann, bob]) await page.getByText("No conversations yet").waitFor();
   await begin(ann, "bob");
@@ -372,7 +522,8 @@ test("an agent takes and answers a customer's ticket in examples/support-inbox",
   });
   const create = ["key", "create", "desk", "--scope", "tokens,users,conversations", "--data", site.parley.data];
   const key = execFileSync(binary, create, { encoding: "utf8", stdio: "pipe" }).trim();
-  site.routes.set("/help", await until("the key works", () => helpDesk(site.parley.url, key).catch(() => null), Boolean));
+  const parley = new Parley({ url: site.parley.url, key });
+  site.routes.set("/help", await until("the key works", () => helpDesk(parley).catch(() => null), Boolean));
   const customer = await newPage("/?user=cleo");
   await customer.getByRole("button", { name: "Support" }).click();
   await write(customer, "Where is my order?");

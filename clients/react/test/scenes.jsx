@@ -45,7 +45,7 @@ const box = { height: 600 };
 const scenes = {
   none: () => null,
   hooks: Hooks,
-  chat: ({ width }) => <Chat style={{ ...box, width }} />,
+  chat: ({ width, open }) => <Chat conversation={open} style={{ ...box, width }} />,
   view: ({ conversation }) => <ConversationView conversation={conversation} style={box} />,
   parts: ({ conversation }) => (
     <div style={{ ...box, display: "grid", gridTemplate: "1fr auto / 320px 1fr" }}>
@@ -79,11 +79,27 @@ const replacements = {
   Header: ({ conversation }) => <h2>Order of {conversation.peer.user}</h2>,
 };
 
+const cards = {
+  "shop.order": ({ card, message, children }) =>
+    message.notice ? (
+      <p data-order style={{ margin: "6px 0 0", padding: 10, borderRadius: 8, background: "var(--parley-bg-sunken)" }}>
+        <b>{card.item}</b>
+        <br />
+        {card.status.toUpperCase()}
+      </p>
+    ) : (
+      children
+    ),
+};
+
 export function App({ scene = "none", replace, url, token, client, encryption, locale, translations, theme, ...props }) {
   const Scene = scenes[scene];
   return (
     <StrictMode>
-      <ParleyProvider {...{ url, token, client, encryption, locale, translations, theme }} components={replace ? replacements : undefined}>
+      <ParleyProvider
+        {...{ url, token, client, encryption, locale, translations, theme, cards }}
+        components={replace ? replacements : undefined}
+      >
         <ExposeClient />
         <Scene {...props} />
       </ParleyProvider>

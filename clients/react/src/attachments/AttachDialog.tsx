@@ -5,8 +5,7 @@ import { sizeOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
-import { mentioned } from "../text/mentions.ts";
-import { membersOf } from "../people/people.ts";
+import { mentionsFor } from "../text/everyone.ts";
 import { prepare, type Prepared } from "../uploads/prepare.ts";
 import { attempt } from "../ui/Toasts.tsx";
 
@@ -44,10 +43,10 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
     if (!ready) return;
     const answers = live.answers(c.id);
     const text = caption.trim();
-    const mentions = c.kind === "direct" ? [] : mentioned(text, membersOf(c, live));
+    const mentions = mentionsFor(text, c, live);
     live.answer(c.id, undefined);
     const prepared = ready.map(({ blob, about }) => ({ blob, about }));
-    void attempt(live.uploads.send(c.id, prepared, text, { mentions, ...(answers && { replyTo: answers.seq }) }));
+    void attempt(live.uploads.send(c.id, prepared, text, { ...mentions, ...(answers && { replyTo: answers.seq }) }));
     close();
     sent();
   }

@@ -11,6 +11,7 @@ import { kindTitle } from "../text/summary.ts";
 import { Text } from "../text/Text.tsx";
 import { useFile } from "./usefile.ts";
 import { VoiceNote } from "./VoiceNote.tsx";
+import { Card } from "../text/Card.tsx";
 
 interface Props {
   message: Message | Draft;
@@ -27,7 +28,8 @@ export function Attachment({ message: m, live, view, mentions, children }: Props
   const all = (m.media ?? []).map((media, i) => ({ media, file: files[i]! }));
   const seen = all.filter(({ file }) => file.kind === "image" || file.kind === "video");
   const others = all.filter((f) => !seen.includes(f));
-  const over = !caption && others.length === 0 && seen.length > 0; // the time stands on the picture
+  const carded = "from" in m && m.card; // a draft shows its text
+  const over = !carded && !caption && others.length === 0 && seen.length > 0; // the time stands on the picture
   return (
     <>
       {seen.length > 0 && (
@@ -36,7 +38,8 @@ export function Attachment({ message: m, live, view, mentions, children }: Props
         </div>
       )}
       {others.map((f) => <File key={f.media} {...f} id={m.conversation} live={live} />)}
-      {caption ? <Text text={caption} mentions={mentions}>{children}</Text> : <div className={over ? "over-picture" : "body"}>{children}</div>}
+      {carded ? <Card message={m} text={caption} mentions={mentions}>{children}</Card>
+        : caption ? <Text text={caption} mentions={mentions}>{children}</Text> : <div className={over ? "over-picture" : "body"}>{children}</div>}
     </>
   );
 }

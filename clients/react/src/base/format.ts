@@ -1,6 +1,6 @@
 // Times and names, as people read them.
 import type { Message } from "@parleychat/client";
-import { formatNumber, perLocale, t } from "./i18n.ts";
+import { formatNumber, language, perLocale, t } from "./i18n.ts";
 
 const dates = (options: Intl.DateTimeFormatOptions) => perLocale((locale) => new Intl.DateTimeFormat(locale, options));
 const clock = dates({ hour: "2-digit", minute: "2-digit" });
@@ -121,4 +121,12 @@ export function durationOf(seconds: number): string {
 export function spanText(seconds: number): string {
   if (seconds % 86_400 === 0) return t("{count} day|{count} days#after", { count: seconds / 86_400 });
   return t("{count} hour|{count} hours#after", { count: Math.round(seconds / 3_600) });
+}
+
+/** intervalText is a number of seconds in the largest unit that divides it. */
+export function intervalText(seconds: number): string {
+  const units = [["day", 86_400], ["hour", 3_600], ["minute", 60]] as const;
+  const [unit, size] = units.find(([, size]) => seconds % size === 0) ?? ["second", 1];
+  const { lang, locale } = language();
+  return (seconds / size).toLocaleString(lang === "en" ? lang : locale, { style: "unit", unit, unitDisplay: "long" });
 }

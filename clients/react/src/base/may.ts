@@ -1,4 +1,4 @@
-import type { Conversation, Message, Role } from "@parleychat/client";
+import type { Conversation, Message, Permission, Role } from "@parleychat/client";
 
 /** rank orders the roles. */
 export const rank: Record<Role, number> = { none: 0, member: 1, admin: 2, owner: 3 };
@@ -7,16 +7,47 @@ export const isAdmin = (c: Conversation): boolean => rank[c.role] >= rank.admin 
 
 export const peerErased = (c: Conversation): boolean => c.peer?.user === "";
 
+/** onlyAdminsSend reports whether the user would have to be an admin to write. */
+export function onlyAdminsSend(c: Conversation): boolean {
+  const least = c.controls?.permissions.send;
+  return c.kind !== "direct" && !isAdmin(c) && (least ? least === "admin" : c.kind === "channel" || c.policy.adminsSend);
+}
+
+/** can reads the server's list of permissions. `otherwise` is the rule of a server that sends none. */
+const can = (c: Conversation, p: Permission, otherwise = false): boolean => !c.left && (c.may?.includes(p) ?? otherwise);
+
+const adminOr = (c: Conversation, policy: boolean): boolean => c.kind !== "direct" && (isAdmin(c) || (c.kind === "group" && policy));
+
 /** may is what the page offers in a conversation. The server decides, by the same rules. */
 export const may = {
-  write: (c: Conversation): boolean => !c.left && !c.blocked && !peerErased(c) && (c.kind === "direct" || isAdmin(c) || (c.kind === "group" && !c.policy.adminsSend)),
-  add: (c: Conversation): boolean => c.kind !== "direct" && !c.left && (isAdmin(c) || (c.kind === "group" && c.policy.membersAdd)),
-  describe: (c: Conversation): boolean => c.kind !== "direct" && !c.left && (isAdmin(c) || (c.kind === "group" && c.policy.membersEdit)),
-  time: (c: Conversation): boolean => (c.kind === "direct" ? may.write(c) : may.describe(c)),
-  govern: (c: Conversation): boolean => c.kind === "group" && isAdmin(c),
+  write: (c: Conversation): boolean =>
+    !c.blocked && !peerErased(c) && can(c, "send", c.kind === "direct" || adminOr(c, !c.policy.adminsSend)),
+  attach: (c: Conversation): boolean => may.write(c) && can(c, "attach", true),
+  mentionEveryone: (c: Conversation): boolean => can(c, "mention_everyone"),
+  add: (c: Conversation): boolean => can(c, "add_members", adminOr(c, c.policy.membersAdd)),
+  invite: (c: Conversation): boolean => can(c, "invite", may.add(c)),
+  remove: (c: Conversation): boolean => can(c, "remove_members", isAdmin(c)),
+  setRoles: (c: Conversation): boolean => can(c, "set_roles", c.role === "owner"),
+  // A channel's only owner may try, because the refusal says what to do first.
+  leave: (c: Conversation): boolean => can(c, "leave", c.kind !== "direct") || (c.kind === "channel" && !c.controls?.permissions.leave),
+  freeze: (c: Conversation): boolean => can(c, "freeze"),
+  silence: (c: Conversation): boolean => can(c, "silence"),
+  setSlowMode: (c: Conversation): boolean => c.kind === "group" && can(c, "set_slow_mode"), // a channel's writers are all exempt
+  describe: (c: Conversation): boolean => can(c, "describe", adminOr(c, c.policy.membersEdit)),
+  time: (c: Conversation): boolean => !peerErased(c) && can(c, "set_timer", c.kind === "direct" ? may.write(c) : may.describe(c)),
+  govern: (c: Conversation): boolean => can(c, "set_policy", c.kind === "group" && isAdmin(c)),
   encrypt: (c: Conversation): boolean => (c.kind === "direct" ? may.write(c) : may.govern(c)),
-  react: (c: Conversation, m: Message): boolean => !c.left && !c.blocked && !m.deleted && !m.unreadable,
-  edit: (c: Conversation, m: Message): boolean => m.own && !c.left && !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
+  react: (c: Conversation, m: Message): boolean => can(c, "react", true) && !c.blocked && !m.deleted && !m.unreadable,
+  edit: (c: Conversation, m: Message): boolean =>
+    m.own &&
+    can(c, "edit", true) &&
+    !m.notice &&
+    !m.card &&
+    !m.deleted &&
+    !m.unreadable &&
+    !m.streaming &&
+    (m.kind === "text" || m.media.length > 0),
   forward: (m: Message): boolean => !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
-  deleteForEveryone: (c: Conversation, m: Message): boolean => !c.left && !m.deleted && (m.own || (c.kind !== "direct" && isAdmin(c))),
+  deleteForEveryone: (c: Conversation, m: Message): boolean =>
+    !m.deleted && ((m.own && !m.notice && can(c, "delete", true)) || can(c, "delete_any", adminOr(c, false))),
 };

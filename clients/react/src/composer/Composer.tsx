@@ -9,9 +9,11 @@ import type { Place } from "../ui/Menu.tsx";
 import { MentionList } from "./MentionList.tsx";
 import { mentionAt } from "../text/mentions.ts";
 import { EmojiPicker } from "../ui/on-demand.tsx";
-import { matching, membersOf } from "../people/people.ts";
+import { matching, membersOf, peopleIn } from "../people/people.ts";
 import { Quote } from "../text/Quote.tsx";
 import { useComposer } from "./use-composer.ts";
+import { may } from "../base/may.ts";
+import { everyone } from "../text/everyone.ts";
 
 const near = 0.8; // of the longest message: from here on the counter shows
 
@@ -40,8 +42,10 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   const max = live.client.bodyMax;
   const size = text.length * 3 > max * near ? bytesOf(text) : 0; // three bytes at most for a unit
   const over = size > max;
-  const people = membersOf(c, live);
   const begun = c.kind === "direct" ? null : mentionAt(text, place);
+  const all = !!begun && !editing && may.mentionEveryone(c) && everyone.name.startsWith(begun.name.toLowerCase());
+  const people = [...membersOf(peopleIn(c), live), ...(all ? [everyone] : [])];
+  const attaches = !editing && may.attach(c);
   const found = begun && begun.from !== put ? matching(people, begun.name, 8) : [];
 
   useEffect(() => { if ((autoFocus && !touch()) || editing || answers) field.current?.focus(); }, [id, answers]);
@@ -54,7 +58,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   }, [text]);
 
   function mention(p: Person) {
-    const alone = people.every((o) => o.user === p.user || o.name.toLocaleLowerCase() !== p.name.toLocaleLowerCase());
+    const alone = p === everyone || people.every((o) => o.user === p.user || o.name.toLocaleLowerCase() !== p.name.toLocaleLowerCase());
     const name = `@${alone ? p.name : p.user} `;
     write(text.slice(0, begun!.from) + name + text.slice(begun!.to).replace(/^ /, ""));
     const caret = begun!.from + name.length;
@@ -100,7 +104,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
     const files = [...(e.clipboardData?.files ?? [])];
     // Cells have a picture of them beside their text. A file's name may be text as well, but is no HTML.
     const cells = ["text/plain", "text/html"].every((type) => e.clipboardData?.types.includes(type));
-    if (files.length === 0 || editing || cells) return;
+    if (files.length === 0 || !attaches || cells) return;
     e.preventDefault();
     attach(files);
   }
@@ -123,7 +127,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
         onClick={(e) => { const r = e.currentTarget.getBoundingClientRect(); setPicker({ x: language().dir === "rtl" ? r.right : r.left, y: r.top - 14 }); }}
       ><Icon name="smile" /></button>
       {picker && <EmojiPicker at={picker} above choose={insert} close={() => setPicker(null)} />}
-      {!editing && <AttachButton attach={attach} />}
+      {attaches && <AttachButton attach={attach} />}
       <textarea
         ref={field} className="field-text" rows={1} dir="auto" placeholder={t("Message")} aria-label={editing ? t("Edit message") : t("Message")} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
         aria-autocomplete={found.length > 0 ? "list" : undefined} aria-controls={found.length > 0 ? listId : undefined} aria-activedescendant={found.length > 0 ? `${listId}-${Math.min(chosen, found.length - 1)}` : undefined}
@@ -132,7 +136,7 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
         onBlur={() => live.client.typing(id, false)}
         onKeyDown={keys} onPaste={paste}
       />
-      {!editing && !text && <button type="button" className="icon-button clip" aria-label={t("Record a voice message")} onClick={record}><Icon name="microphone" /></button>}
+      {attaches && !text && <button type="button" className="icon-button clip" aria-label={t("Record a voice message")} onClick={record}><Icon name="microphone" /></button>}
       <button className="send" aria-label={editing ? t("Save") : t("Send")} disabled={!text.trim()}><Icon name={editing ? "check" : "send"} /></button>
     </form>
   );

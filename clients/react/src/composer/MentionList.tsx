@@ -14,13 +14,13 @@ interface Props {
  * in the field. */
 export function MentionList({ id, people, at, choose }: Props) {
   const box = useRef<HTMLUListElement>(null);
-  useLayoutEffect(() => box.current!.children[at]?.scrollIntoView({ block: "nearest" }), [at]);
+  useLayoutEffect(() => void box.current!.children[at]?.scrollIntoView({ block: "nearest" }), [at]); // newer browsers return a promise
   return (
     <ul className="mention-list" id={id} ref={box} role="listbox" aria-label={t("People to mention")}>
       {people.map((p, i) => (
         <li key={p.user} id={`${id}-${i}`} className="option" role="option" aria-selected={i === at} onPointerDown={(e) => { e.preventDefault(); choose(p); }}>
-          <Avatar id={p.user} name={p.name} picture={p.picture} size="small" />
-          <span className="one-line"><bdi>{p.name}</bdi>{p.name !== p.user && <small><bdi>{p.user}</bdi></small>}</span>
+          <Avatar id={p.user} name={p.user && p.name} group={!p.user} picture={p.picture} size="small" />
+          <span className="one-line"><bdi>{p.name}</bdi>{p.name !== p.user && <small><bdi>{p.user || t("Notify all members")}</bdi></small>}</span>
         </li>
       ))}
     </ul>

@@ -1,13 +1,12 @@
 import { useEffect, useMemo, useState } from "react";
 import type { Failure, Message } from "@parleychat/client";
 import { attachedBytes, attachedOf } from "../uploads/attached.ts";
-import { idOf } from "../base/conversation-id.ts";
+import { useConversationId } from "../state/use-conversation-id.ts";
 import { bytesOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { useProvided } from "../state/live.ts";
 import { may } from "../base/may.ts";
-import { mentioned } from "../text/mentions.ts";
-import { membersOf } from "../people/people.ts";
+import { mentionsFor } from "../text/everyone.ts";
 import { explain } from "../ui/Toasts.tsx";
 
 /** The result of `useComposer`. */
@@ -38,7 +37,7 @@ const textOf = (m: Message): string => m.text ?? attachedOf(m).caption;
 
 /** Returns the state of a conversation's input. Names after an @ become mentions. */
 export function useComposer(conversation: string | null | undefined): ComposerState {
-  const id = idOf(conversation);
+  const { id } = useConversationId(conversation);
   const live = useProvided(id, `text ${id}`);
   const [, render] = useState(0);
   const [edited, setEdited] = useState<{ of: Message; text: string } | null>(null);
@@ -91,10 +90,10 @@ export function useComposer(conversation: string | null | undefined): ComposerSt
         if (live.editing(id) === editing) live.edit(id, null);
         return true;
       }
-      const mentions = c.kind === "direct" ? [] : mentioned(body, membersOf(c, live)).slice(0, 50);
+      const mentions = mentionsFor(body, c, live);
       live.client.typing(id, false);
       live.answer(id, undefined);
-      await live.leave(id, body, { mentions, ...(replyTo && { replyTo: replyTo.seq }) });
+      await live.leave(id, body, { ...mentions, ...(replyTo && { replyTo: replyTo.seq }) });
       return true;
     } catch (e) {
       if (!editing) {

@@ -9,7 +9,7 @@ import { WaitingNotice } from "../encryption/EncryptionNotices.tsx";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive, type Live } from "../state/live.ts";
-import { may, peerErased } from "../base/may.ts";
+import { isAdmin, may, onlyAdminsSend, peerErased } from "../base/may.ts";
 import { MessageDialog } from "../messages/MessageDialog.tsx";
 import { MessageList } from "../messages/MessageList.tsx";
 import { VerifyDialog, VoiceDialog } from "../ui/on-demand.tsx";
@@ -21,6 +21,8 @@ import { attempt } from "../ui/Toasts.tsx";
 import { useTimeline } from "../state/use-conversation.ts";
 import { useEncryptionStatus } from "../state/use-encryption.ts";
 import { useSelection } from "../messages/use-selection.ts";
+import { untilTime } from "../base/format.ts";
+import { SlowMode } from "./SlowMode.tsx";
 
 interface Props {
   id: ConversationId;
@@ -137,6 +139,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
   };
 
   const write = may.write(conversation);
+  const slowMode = write && !isAdmin(conversation) ? (conversation.controls?.slowMode ?? 0) : 0;
   const editLast = () => {
     const m = timeline?.items.findLast((i): i is Message => i.type === "message" && i.own && may.edit(conversation, i));
     if (m && !timeline!.after) edit(m);
@@ -151,7 +154,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
     if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li"))
       on.closest(".chat")!.querySelector("textarea")?.focus();
   };
-  const holdsFiles = (e: DragEvent) => write && !!e.dataTransfer?.types.includes("Files");
+  const holdsFiles = (e: DragEvent) => may.attach(conversation) && !!e.dataTransfer?.types.includes("Files");
   const Pane = wholePage ? "main" : only ? "div" : "section";
   return (
     <Pane
@@ -217,6 +220,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
       {only !== "messages" &&
         (!selecting || editing) && ( // unmounting would discard the edit
           <Part part="Composer" conversation={conversation}>
+            {slowMode > 0 && <SlowMode id={id} seconds={slowMode} items={timeline?.items ?? none} />}
             {write ? (
               <Composer
                 key={editing ? `edit ${editing.seq}` : "new"}
@@ -247,7 +251,11 @@ function Closed({ conversation: c, live }: { conversation: Conversation; live: L
   if (c.left)
     return (
       <div className="composer closed">
-        {c.kind === "channel" ? t("You are no longer a member of this channel.") : t("You are no longer a member of this group.")}
+        {c.kind === "channel"
+          ? t("You are no longer a member of this channel.")
+          : c.backendOwned
+            ? t("You are no longer a member of this chat.")
+            : t("You are no longer a member of this group.")}
       </div>
     );
   if (peerErased(c)) return <div className="composer closed">{t("This account was deleted.")}</div>;
@@ -260,7 +268,18 @@ function Closed({ conversation: c, live }: { conversation: Conversation; live: L
         </button>
       </div>
     );
-  return <div className="composer closed">{t("Only admins can send messages.")}</div>;
+  return (
+    <div className="composer closed" role="status">
+      {restriction(c)}
+    </div>
+  );
+}
+
+function restriction(c: Conversation): string {
+  if (c.controls?.frozenByBackend) return t("This conversation is closed. You can still read it.");
+  if (c.controls?.frozen) return t("An admin has frozen this conversation.");
+  if (c.silencedUntil) return t("You are silenced until {time}.", { time: untilTime(c.silencedUntil.getTime()) });
+  return onlyAdminsSend(c) ? t("Only admins can send messages.") : t("You don’t have permission to send messages here.");
 }
 
 const none: readonly never[] = [];

@@ -9,6 +9,7 @@ import { WithLock } from "../ui/Lock.tsx";
 import { typingText } from "../presence/typing-text.ts";
 import { usePresence } from "../presence/use-presence.ts";
 import { useTyping } from "../presence/use-typing.ts";
+import { peopleIn } from "../people/people.ts";
 
 interface Props {
   conversation: Conversation;
@@ -59,8 +60,11 @@ function statusText(c: Conversation, p: Presence | undefined, live: Live): strin
   if (c.kind === "channel") return c.left || !c.size ? "" : sizeText(c.kind, c.size);
   if (c.kind === "group") {
     if (c.left) return "";
-    if (!c.members) return t("Group");
-    const names = c.members.map((m) => live.name(m.user)).slice(0, 30);
+    if (!c.members) return c.backendOwned ? "" : t("Group");
+    const names = peopleIn(c)!
+      .map((m) => live.name(m.user))
+      .slice(0, 30);
+    if (names.length === 0 && c.backendOwned) return "";
     return formatList([...names, t("you")], true);
   }
   if (!p || p.hidden) return "";

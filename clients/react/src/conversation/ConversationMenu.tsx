@@ -4,6 +4,7 @@ import { useLive } from "../state/live.ts";
 import { Menu, MenuItem } from "../ui/Menu.tsx";
 import { mutedNow, muteFor } from "../base/mute.ts";
 import { attempt, toast } from "../ui/Toasts.tsx";
+import { nounOf } from "../base/noun.ts";
 
 /** ConversationMenu is what one may do with a conversation as a whole. */
 export function ConversationMenu({ conversation: c, details }: { conversation: Conversation; details: () => void }) {
@@ -19,7 +20,7 @@ export function ConversationMenu({ conversation: c, details }: { conversation: C
   );
 }
 
-export const detailsTitle = (c: Conversation): string => ({ direct: t("Contact details"), group: t("Group details"), channel: t("Channel details") })[c.kind];
+export const detailsTitle = (c: Conversation): string => ({ direct: t("Contact details"), group: t("Group details"), channel: t("Channel details"), chat: t("Chat details") })[nounOf(c)];
 
 /** ConversationActions change how the user has a conversation in his list. */
 export function ConversationActions({ conversation: c, close }: { conversation: Conversation; close: () => void }) {

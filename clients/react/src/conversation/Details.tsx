@@ -16,6 +16,9 @@ import { MuteChoice } from "./MuteChoice.tsx";
 import { GalleryDialog, InvitationsDialog, PolicyDialog, ReportDialog } from "../ui/on-demand.tsx";
 import { TimerChoice } from "./TimerChoice.tsx";
 import { attempt, refusals } from "../ui/Toasts.tsx";
+import { nounOf } from "../base/noun.ts";
+import { peopleIn } from "../people/people.ts";
+import { ControlChoices } from "./ControlChoices.tsx";
 
 interface Props {
   id: ConversationId;
@@ -31,7 +34,8 @@ export function Details({ id, close, go, left }: Props) {
   const live = useLive(id, "list", "people", "presence", "connection");
   const c = live.client.conversation(id)!;
   const [asking, ask] = useState<Asking | null>(null);
-  const members = useMembers(c);
+  const [silences, setSilences] = useState(0); // only the silenced member gets a push
+  const members = useMembers(c, silences);
   const many = c.kind !== "direct";
   const done = () => ask(null);
   return (
@@ -40,7 +44,7 @@ export function Details({ id, close, go, left }: Props) {
         <button className="icon-button" aria-label={t("Close details")} onClick={close}>
           <Icon name="close" />
         </button>
-        <h2 className="grow one-line">{{ direct: t("Contact"), group: t("Group"), channel: t("Channel") }[c.kind]}</h2>
+        <h2 className="grow one-line">{{ direct: t("Contact"), group: t("Group"), channel: t("Channel"), chat: t("Chat") }[nounOf(c)]}</h2>
       </div>
       <div className="panel" tabIndex={0} role="region" aria-label={t("Details")}>
         {many ? <AboutGroup conversation={c} size={c.kind === "channel" ? c.size : members.length} /> : <AboutPerson conversation={c} />}
@@ -63,7 +67,7 @@ export function Details({ id, close, go, left }: Props) {
                 <span>{t("Add people")}</span>
               </button>
             )}
-            {may.add(c) && (
+            {may.invite(c) && (
               <button className="option accent" onClick={() => ask("invite")}>
                 <Icon name="link" />
                 <span>{t("Invite via link")}</span>
@@ -77,7 +81,7 @@ export function Details({ id, close, go, left }: Props) {
             )}
             <ul>
               {members.map((m) => (
-                <MemberRow key={m.user} conversation={c} member={m} go={go} />
+                <MemberRow key={m.user} conversation={c} member={m} go={go} silenced={() => setSilences((n) => n + 1)} />
               ))}
             </ul>
           </div>
@@ -85,6 +89,7 @@ export function Details({ id, close, go, left }: Props) {
         {!c.left && (
           <div className="section">
             {may.time(c) && <TimerChoice conversation={c} />}
+            <ControlChoices conversation={c} />
             {!many &&
               !peerErased(c) &&
               (c.blocked ? (
@@ -110,10 +115,10 @@ export function Details({ id, close, go, left }: Props) {
                 <span>{t("Report")}</span>
               </button>
             )}
-            {many && (
+            {may.leave(c) && (
               <button className="option danger" onClick={() => ask("leave")}>
                 <Icon name="leave" />
-                <span>{c.kind === "channel" ? t("Leave channel") : t("Leave group")}</span>
+                <span>{c.kind === "channel" ? t("Leave channel") : c.backendOwned ? t("Leave chat") : t("Leave group")}</span>
               </button>
             )}
           </div>
@@ -178,13 +183,15 @@ function Ask({ what, conversation: c, close, left }: { what: Asking; conversatio
     case "leave":
       return (
         <Confirm
-          title={c.kind === "group" ? t("Leave group?") : t("Leave channel?")}
+          title={c.kind === "channel" ? t("Leave channel?") : c.backendOwned ? t("Leave chat?") : t("Leave group?")}
           action={t("Leave")}
           close={close}
           text={
-            c.kind === "group"
-              ? t("You will no longer receive messages from “{name}”. To rejoin, a member must add you.", { name })
-              : t("You will no longer receive messages from “{name}”. To rejoin, you need an invite link.", { name })
+            c.backendOwned
+              ? t("You will no longer receive messages from “{name}”.", { name })
+              : c.kind === "group"
+                ? t("You will no longer receive messages from “{name}”. To rejoin, a member must add you.", { name })
+                : t("You will no longer receive messages from “{name}”. To rejoin, you need an invite link.", { name })
           }
           act={() =>
             attempt(live.client.leave(c.id), refusals().leave).then((done) => {
@@ -199,7 +206,7 @@ function Ask({ what, conversation: c, close, left }: { what: Asking; conversatio
 const order = { owner: 0, admin: 1, member: 2, none: 3 };
 
 /** useMembers are all who belong, the user himself first, then by role and name. */
-function useMembers(c: Conversation): readonly Member[] {
+function useMembers(c: Conversation, silences: number): readonly Member[] {
   const live = useLive(c.id);
   const [all, setAll] = useState<readonly Member[]>([]);
   const online = live.client.connection.status === "online";
@@ -215,9 +222,9 @@ function useMembers(c: Conversation): readonly Member[] {
     return () => {
       over = true;
     };
-  }, [live, c.id, c.left, c.version, online]);
+  }, [live, c.id, c.left, c.version, online, silences]);
   const me = live.client.user;
-  return [...all].sort(
+  return [...peopleIn(c, all)!].sort(
     (a, b) => Number(b.user === me) - Number(a.user === me) || order[a.role] - order[b.role] || a.user.localeCompare(b.user),
   );
 }

@@ -48,7 +48,7 @@ export function VerifyDialog({ conversation: c, user, close }: Props) {
           <p className="lead padded">{t("You have one safety number with each member. Choose a member to compare it.")}</p>
           <UnverifiedNotice conversation={c} />
           <ul>
-            {membersOf(c, live).map((p) => (
+            {membersOf(c.members, live).map((p) => (
               <li key={p.user}>
                 <button className="option" onClick={() => choose(p.user)}>
                   <Avatar id={p.user} name={p.name} picture={p.picture} size="medium" />

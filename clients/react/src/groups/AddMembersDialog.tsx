@@ -20,7 +20,7 @@ export function AddMembersDialog({ conversation: c, close }: { conversation: Con
       await live.client.addMembers(c.id, chosen);
       close();
     } catch (e) {
-      setError(explain(e as Failure, refusals().add));
+      setError(explain(e as Failure, { ...refusals().add, ...(c.backendOwned && { group_full: t("The chat is full.") }) }));
       setBusy(false);
     }
   }

@@ -52,7 +52,7 @@ export function DescribeDialog({
 
   return (
     <Dialog
-      title={c.kind === "channel" ? t("Edit channel info") : t("Edit group info")}
+      title={c.kind === "channel" ? t("Edit channel info") : c.backendOwned ? t("Edit picture and description") : t("Edit group info")}
       close={close}
       footer={
         <>
@@ -111,7 +111,11 @@ export function DescribeDialog({
                 setError("");
               }}
             />
-            <small>{t("An image URL. Anyone who views the group loads the image from that site.")}</small>
+            <small>
+              {c.backendOwned
+                ? t("An image URL. Anyone who views the chat loads the image from that site.")
+                : t("An image URL. Anyone who views the group loads the image from that site.")}
+            </small>
           </label>
         )}
         {c.encrypted && <p className="lead">{t("The picture and description are not end-to-end encrypted.")}</p>}

@@ -21,7 +21,7 @@ export function GroupTitle({ conversation: c, may }: { conversation: Conversatio
     return (
       <h3 dir="auto">
         {live.face(c).name}
-        {may && <button ref={pencil} className="icon-button rename" aria-label={c.kind === "channel" ? t("Rename channel") : t("Rename group")} onClick={() => setText(c.title)}><Icon name="pencil" /></button>}
+        {may && <button ref={pencil} className="icon-button rename" aria-label={c.kind === "channel" ? t("Rename channel") : c.backendOwned ? t("Rename chat") : t("Rename group")} onClick={() => setText(c.title)}><Icon name="pencil" /></button>}
       </h3>
     );
   }
@@ -34,7 +34,7 @@ export function GroupTitle({ conversation: c, may }: { conversation: Conversatio
   }
   return (
     <form className="rename-form" onSubmit={save} onKeyDown={(e) => { if (e.key === "Escape") { e.preventDefault(); e.stopPropagation(); setText(null); } }}>
-      <input className="input" aria-label={c.kind === "channel" ? t("Channel name") : t("Group name")} dir="auto" autoComplete="off" ref={(i) => { if (i && document.activeElement !== i && !i.dataset.begun) { i.dataset.begun = "yes"; i.focus(); } }} value={text} onChange={(e) => setText(e.currentTarget.value)} />
+      <input className="input" aria-label={c.kind === "channel" ? t("Channel name") : c.backendOwned ? t("Name") : t("Group name")} dir="auto" autoComplete="off" ref={(i) => { if (i && document.activeElement !== i && !i.dataset.begun) { i.dataset.begun = "yes"; i.focus(); } }} value={text} onChange={(e) => setText(e.currentTarget.value)} />
       <button className="icon-button" aria-label={t("Save name")}><Icon name="check" /></button>
     </form>
   );

@@ -4,30 +4,39 @@ import { Avatar } from "../ui/Avatar.tsx";
 import { Confirm } from "../ui/Dialog.tsx";
 import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
-import { rank } from "../base/may.ts";
+import { may, rank } from "../base/may.ts";
 import { Menu, MenuItem } from "../ui/Menu.tsx";
 import { VerifyDialog } from "../ui/on-demand.tsx";
 import { attempt, refusals } from "../ui/Toasts.tsx";
 import { Verified } from "../encryption/Verified.tsx";
+import { untilTime } from "../base/format.ts";
+import { DurationDialog } from "./DurationDialog.tsx";
 
 /** MemberRow is a member of a group, and what the user may do about him. */
 export function MemberRow({
   conversation: c,
   member: m,
   go,
+  silenced,
 }: {
   conversation: Conversation;
   member: Member;
   go: (id: ConversationId) => void;
+  /** Called when a silence was set or lifted. */
+  silenced: () => void;
 }) {
   const live = useLive("people", "presence");
   const [removing, setRemoving] = useState(false);
   const [verifying, verify] = useState(false);
+  const [silencing, setSilencing] = useState(false);
   const me = m.user === live.client.user;
   const p = live.person(m.user);
   const presence = live.presence(m.user);
-  const mayRemove = !me && rank[c.role] >= rank.admin && rank[m.role] < rank[c.role];
-  const mayRole = !me && c.role === "owner";
+  const mayRemove = !me && may.remove(c) && rank[m.role] < rank[c.role];
+  const mayRole = !me && may.setRoles(c);
+  const maySilence = may.silence(c) && rank[m.role] < rank[c.role];
+  const until = m.silencedUntil && m.silencedUntil.getTime() > Date.now() ? m.silencedUntil : undefined;
+  const silence = (end?: Date) => void attempt(live.client.silence(c.id, m.user, end).then(silenced));
   const give = (role: Exclude<Role, "none">) => attempt(live.client.setRole(c.id, m.user, role), refusals().role);
 
   return (
@@ -40,6 +49,7 @@ export function MemberRow({
             {m.user}
           </small>
         )}
+        {until && <small>{t("Silenced until {time}", { time: untilTime(until.getTime()) })}</small>}
       </span>
       {c.encrypted && !me && <Verified conversation={c} user={m.user} />}
       {m.role !== "member" && <span className="role">{m.role === "owner" ? t("owner") : t("admin")}</span>}
@@ -103,6 +113,18 @@ export function MemberRow({
                   {t("Change to member")}
                 </MenuItem>
               )}
+              {maySilence && (
+                <MenuItem
+                  icon="muted"
+                  act={() => {
+                    close();
+                    if (until) silence();
+                    else setSilencing(true);
+                  }}
+                >
+                  {until ? t("Lift silence") : t("Silence")}
+                </MenuItem>
+              )}
               {mayRemove && (
                 <MenuItem
                   icon="trash"
@@ -112,7 +134,7 @@ export function MemberRow({
                     setRemoving(true);
                   }}
                 >
-                  {c.kind === "channel" ? t("Remove from channel") : t("Remove from group")}
+                  {c.kind === "channel" ? t("Remove from channel") : c.backendOwned ? t("Remove") : t("Remove from group")}
                 </MenuItem>
               )}
             </>
@@ -120,6 +142,15 @@ export function MemberRow({
         </Menu>
       )}
       {verifying && <VerifyDialog conversation={c} user={m.user} close={() => verify(false)} />}
+      {silencing && (
+        <DurationDialog
+          title={t("Silence")}
+          text={t("{name} can read, but not write, for this long.", { name: p.name })}
+          choices={[600, 3_600, 86_400, 604_800]}
+          choose={(seconds) => silence(new Date(Date.now() + seconds * 1000))}
+          close={() => setSilencing(false)}
+        />
+      )}
       {removing && (
         <Confirm
           title={t("Remove {name}?", { name: p.name })}
@@ -128,7 +159,9 @@ export function MemberRow({
           text={
             c.kind === "channel"
               ? t("{name} will no longer receive messages from this channel.", { name: p.name })
-              : t("{name} will no longer receive messages from this group.", { name: p.name })
+              : c.backendOwned
+                ? t("{name} will no longer receive messages from this chat.", { name: p.name })
+                : t("{name} will no longer receive messages from this group.", { name: p.name })
           }
           act={() => void attempt(live.client.removeMembers(c.id, [m.user]))}
         />

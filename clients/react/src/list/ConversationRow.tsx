@@ -11,6 +11,7 @@ import { Part } from "../ui/parts.tsx";
 import { summary } from "../text/summary.ts";
 import { Ticks } from "../ui/Ticks.tsx";
 import { useResendRequests } from "../state/use-encryption.ts";
+import { nounOf } from "../base/noun.ts";
 
 interface Props {
   conversation: Conversation;
@@ -77,10 +78,10 @@ function Preview({ c, live, current }: { c: Conversation; live: Live; current: b
   if (!m) return <span className="preview">{c.last === 0 ? t("No messages yet") : "\u00a0"}</span>;
   return (
     <span className="preview">
-      {m.own && m.kind !== "system" && !m.deleted && <Ticks mark={c.tick(m.seq) ?? "sent"} />}
-      {c.kind === "group" && !m.own && m.kind !== "system" && <span className="by one-line"><bdi>{live.name(m.from)}</bdi>:</span>}
+      {m.own && !m.notice && m.kind !== "system" && !m.deleted && <Ticks mark={c.tick(m.seq) ?? "sent"} />}
+      {(c.kind === "group" || m.notice) && !m.own && m.kind !== "system" && <span className="by one-line"><bdi>{live.name(m.from)}</bdi>:</span>}
       {icons[m.kind] && !m.deleted && <Icon name={icons[m.kind]!} />}
-      <bdi className="one-line">{summary(m, live, c.kind)}</bdi>
+      <bdi className="one-line">{summary(m, live, nounOf(c))}</bdi>
     </span>
   );
 }

@@ -32,13 +32,16 @@ export function Announcer({ open, notify }: { open: ConversationId | null; notif
     const last = fresh[fresh.length - 1];
     const c = live.client.conversation(e.id);
     if (!last || !c) return;
-    const line = `${live.name(last.from)}: ${summary(last, live)}`;
+    const lineOf = (m: Message) => `${live.name(m.from)}: ${summary(m, live)}`;
+    const line = lineOf(last);
     if (e.id === open && !document.hidden && live.client.connection.status === "online")
       say(fresh.length > 1 ? `${t("{count} new message.|{count} new messages.", { count: fresh.length })} ${line}` : line);
-    const mentioned = fresh.some((m) => m.mentions.includes(live.client.user));
+    const mentioned = fresh.some((m) => !m.silent && (m.mentionsEveryone || m.mentions.includes(live.client.user)));
+    const loud = fresh.findLast((m) => !m.silent);
+    if (!loud) return;
     // Also while catching up: the server sends no push for a message that this page has received.
-    const due = document.hidden && live.client.leader && last.seq > c.read && !last.deleted && (mentioned || !mutedNow(c));
-    if (due) notify?.(e.id, last.seq, live.face(c).name, line);
+    const due = document.hidden && live.client.leader && loud.seq > c.read && !loud.deleted && (mentioned || !mutedNow(c));
+    if (due) notify?.(e.id, loud.seq, live.face(c).name, lineOf(loud));
   }
 
   return (

@@ -1,4 +1,4 @@
-import type { Draft, Message } from "@parleychat/client";
+import type { Conversation, Draft, Message } from "@parleychat/client";
 import { Attachment } from "../attachments/Attachment.tsx";
 import { fileKinds } from "../uploads/attached.ts";
 import { clockTime, fewEmoji } from "../base/format.ts";
@@ -9,11 +9,18 @@ import { kindTitle } from "../text/summary.ts";
 import { Text } from "../text/Text.tsx";
 import { Ticks } from "../ui/Ticks.tsx";
 import { attempt, rejection } from "../ui/Toasts.tsx";
+import { mentionedIn } from "../text/everyone.ts";
+import { onlyAdminsSend } from "../base/may.ts";
 
-const refusals = (): Record<string, string> => ({
+const refusals = (c: Conversation | undefined): Record<string, string> => ({
   too_large: t("Not sent: the message is too long."),
   not_member: t("Not sent: you are no longer a member."),
-  not_allowed: t("Not sent: only admins can send messages."),
+  not_allowed:
+    c && onlyAdminsSend(c) ? t("Not sent: only admins can send messages.") : t("Not sent: you don’t have permission to send this."),
+  frozen: t("Not sent: the conversation was read-only."),
+  silenced: t("Not sent: you were silenced."),
+  bad_card: t("Not sent: the card is invalid or too large."),
+  unsupported: `${t("Not sent.")} ${t("This server doesn’t support that feature.")}`,
   blocked: t("Not sent: you can’t message this person."),
   unknown_user: t("Not sent: this account was deleted."),
   restored: t("Message lost: the server was restored from a backup, or lost power."),
@@ -39,7 +46,7 @@ export function DraftBubble({ live, draft: d, answered, first, last }: Props) {
     </span>
   );
   const failed = d.status === "failed";
-  const mentions = (d.mentions ?? []).map((u) => live.person(u));
+  const mentions = mentionedIn(d, live);
   return (
     <>
       <div className={`message own ${first ? "first" : ""} ${last ? "last" : ""}`}>
@@ -69,9 +76,9 @@ export function DraftBubble({ live, draft: d, answered, first, last }: Props) {
           <span>
             {d.error?.code === "rejected"
               ? rich("Not sent: {reason}", { reason: <bdi>{rejection(d.error)}</bdi> })
-              : (refusals()[d.error?.code ?? ""] ?? t("Not sent."))}
+              : (refusals(live.client.conversation(d.conversation))[d.error?.code ?? ""] ?? t("Not sent."))}
           </span>
-          {d.error?.code !== "too_large" && (
+          {d.error?.code !== "too_large" && d.error?.code !== "bad_card" && (
             <button className="button plain small" onClick={() => attempt(live.client.resend(d))}>
               {t("Resend")}
             </button>

@@ -9,6 +9,7 @@ import type { Live } from "../state/live.ts";
 import { WithLock } from "../ui/Lock.tsx";
 import { may } from "../base/may.ts";
 import { attempt, toast } from "../ui/Toasts.tsx";
+import { locationOf } from "../text/Location.tsx";
 
 const shown = 50; // conversations
 const most = 5; // to which one sends at once
@@ -25,7 +26,8 @@ export function ForwardDialog({ messages, live, close, done }: Props) {
   const [sought, setSought] = useState("");
   const [chosen, setChosen] = useState<readonly ConversationId[]>([]);
   const words = fold(sought);
-  const all = [...live.list(), ...live.list(true)].filter((c) => may.write(c) && fold(live.face(c).name).includes(words)).slice(0, shown);
+  const allowed = messages.every((m) => m.kind === "text") ? may.write : may.attach;
+  const all = [...live.list(), ...live.list(true)].filter((c) => allowed(c) && fold(live.face(c).name).includes(words)).slice(0, shown);
   const toggle = (id: ConversationId) => setChosen(chosen.includes(id) ? chosen.filter((c) => c !== id) : [...chosen, id].slice(-most));
 
   const encrypted = (id: ConversationId) => live.client.conversation(id)?.encrypted;
@@ -37,7 +39,7 @@ export function ForwardDialog({ messages, live, close, done }: Props) {
     const all = chosen.map(async (id) => {
       for (const m of messages)
         await (m.kind === "text"
-          ? live.uploads.send(id, [], m.text ?? "", { forwarded: true })
+          ? live.uploads.send(id, [], m.text ?? "", { forwarded: true, ...(m.card && locationOf(m.card) && { card: m.card }) })
           : live.client.forward(m.conversation, m.seq, id));
     });
     if (await attempt(Promise.all(all)))

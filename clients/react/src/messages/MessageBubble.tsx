@@ -17,6 +17,8 @@ import { kindTitle, summary } from "../text/summary.ts";
 import { Text } from "../text/Text.tsx";
 import { markText, Ticks } from "../ui/Ticks.tsx";
 import { Writing } from "./Writing.tsx";
+import { Card } from "../text/Card.tsx";
+import { mentionedIn } from "../text/everyone.ts";
 
 /** The read receipts below one of the user's own messages in a group. */
 interface Receipts {
@@ -45,19 +47,27 @@ interface Props {
 export function MessageBubble({ row, conversation: c, answered, receipts, act, live }: Props) {
   const { message: m, first, last } = row;
   // Only groups and channels show who sent a message.
-  const person = c.kind !== "direct" && !m.own ? live.person(m.from) : undefined;
-  const plain = !m.replyTo && !m.forwarded;
+  const person = c.kind !== "direct" && !m.own && !m.notice ? live.person(m.from) : undefined;
+  const plain = !m.replyTo && !m.forwarded && !m.card && !m.notice;
   const emoji = plain && m.kind === "text" && !m.deleted && !m.streaming && fewEmoji(m.text ?? "") > 0;
   const react = may.react(c, m) ? (message: Message, reaction: string) => act("react", message, reaction) : undefined;
   return (
     <>
-      <div className={`message ${m.own ? "own" : ""} ${first ? "first" : ""} ${last ? "last" : ""}`}>
+      <div
+        className={m.notice ? "message first from-backend" : `message ${m.own ? "own" : ""} ${first ? "first" : ""} ${last ? "last" : ""}`}
+      >
         {person &&
           (last ? <Avatar id={person.user} name={person.name} picture={person.picture} size="small" /> : <span className="avatar-space" />)}
         <div className={`bubble ${emoji ? "emoji" : ""}`}>
           {person && first && <bdi className={`from hue-${hueOf(person.user)}`}>{person.name}</bdi>}
-          {!person && !m.own && <span className="hidden-text">{live.name(m.from)}: </span>}
-          {m.own && <span className="hidden-text">{t("You")}: </span>}
+          {m.notice && (
+            <p className="source">
+              <Icon name="info" />
+              {m.from ? t("Notice from {name}", { name: live.person(m.from).name }) : t("Notice")}
+            </p>
+          )}
+          {!person && !m.own && !m.notice && <span className="hidden-text">{live.name(m.from)}: </span>}
+          {m.own && !m.notice && <span className="hidden-text">{t("You")}: </span>}
           {m.forwarded && (
             <p className="forwarded">
               <Icon name="forward" />
@@ -82,7 +92,7 @@ export function MessageBubble({ row, conversation: c, answered, receipts, act, l
 }
 
 function Body({ message: m, live, act, children }: { message: Message; live: Live; act: Act; children: ReactNode }) {
-  const mentions = m.mentions.map((u) => live.person(u));
+  const mentions = mentionedIn(m, live);
   if (m.deleted)
     return (
       <p className="body neutral">
@@ -113,6 +123,12 @@ function Body({ message: m, live, act, children }: { message: Message; live: Liv
         {children}
       </p>
     );
+  if (m.kind === "text" && m.card && !m.streaming)
+    return (
+      <Card message={m} text={m.text ?? ""} mentions={mentions}>
+        {children}
+      </Card>
+    );
   if (m.kind === "text")
     return (
       <Text text={m.text ?? ""} mentions={mentions} unfolded={!!m.streaming}>
@@ -137,7 +153,7 @@ type MetaProps = Pick<Props, "conversation" | "receipts" | "act"> & { message: M
 
 /** Meta shows a message's time, whether it was edited, and its delivery status. */
 function Meta({ message: m, conversation: c, receipts, act }: MetaProps) {
-  const tick = m.own ? (c.tick(m.seq) ?? "sent") : undefined;
+  const tick = m.own && !m.notice ? (c.tick(m.seq) ?? "sent") : undefined;
   const { clock, exact } = timesOf(m);
   const time = (
     <>
@@ -152,10 +168,10 @@ function Meta({ message: m, conversation: c, receipts, act }: MetaProps) {
           {t("edited")}
         </button>
       )}
-      {c.kind === "group" && m.own && !m.deleted ? (
+      {c.kind === "group" && tick && !m.deleted ? (
         <button
           aria-expanded={receipts.opened}
-          aria-label={t("{time}, {status}. View read receipts", { time: clock, status: markText(tick ?? "sent") })}
+          aria-label={t("{time}, {status}. View read receipts", { time: clock, status: markText(tick) })}
           onClick={receipts.toggle}
         >
           {time}

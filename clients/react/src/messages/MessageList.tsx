@@ -22,6 +22,7 @@ import type { Timeline } from "../state/timeline.ts";
 import { TypingLine } from "../presence/TypingLine.tsx";
 import { UploadBubble } from "./UploadBubble.tsx";
 import type { Upload } from "../uploads/uploads.ts";
+import { nounOf } from "../base/noun.ts";
 
 interface Props {
   self: { current: MessageList | null }; // is set to this list: a ref is not, of a component
@@ -330,7 +331,8 @@ export class MessageList extends Component<Props, State> {
   override render() {
     const { live, conversation: c, timeline, items, drafts, uploads, notices, unread, act } = this.props;
     const { away, missed, opened, menu } = this.state;
-    this.rows = rowsOf(items, drafts, unread, notices.filter((n) => timeline.loaded && (n.after >= timeline.from || !timeline.before) && (n.after <= timeline.to || !timeline.after)));
+    const shown = nounOf(c) === "chat" ? items.filter((i) => i.type !== "message" || i.event?.type !== "created") : items;
+    this.rows = rowsOf(shown, drafts, unread, notices.filter((n) => timeline.loaded && (n.after >= timeline.from || !timeline.before) && (n.after <= timeline.to || !timeline.after)));
     const empty = timeline.loaded && this.rows.length === 0 && uploads.length === 0;
     const chosen = menu && timeline.message(menu.seq);
     const lastOwn = c.kind === "group" ? this.lastOwn() : undefined;
@@ -339,7 +341,7 @@ export class MessageList extends Component<Props, State> {
         <div className="messages" ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label={t("Messages")} aria-busy={!timeline.loaded || timeline.busy === "older"}>
           {!timeline.loaded && <Loading />}
           {timeline.before && <div className="loading">{timeline.busy === "older" && <span className="spinner" />}{timeline.partial && t("Older messages will load when you reconnect.")}</div>}
-          {empty && <div className="empty chat-empty"><Icon name="chat" /><h2>{t("No messages yet")}</h2><p>{t("Say hello.")}</p></div>}
+          {empty && <div className="empty chat-empty"><Icon name="chat" /><h2>{t("No messages yet")}</h2>{may.write(c) && <p>{t("Say hello.")}</p>}</div>}
           <ol ref={this.list} role="list" onContextMenu={this.rightButton} {...this.fingers.handlers}>
             {this.rows.map((r) => this.row(r, live, c, opened, lastOwn))}
             {uploads.map((u) => <li key={`u${u.id}`} data-key={`u${u.id}`}><UploadBubble upload={u} timeline={timeline} live={live} /></li>)}
@@ -364,7 +366,7 @@ export class MessageList extends Component<Props, State> {
   /** lastOwn is the last message of the conversation if it is the user's own. */
   private lastOwn(): string | undefined {
     const r = this.rows[this.rows.length - 1];
-    return r?.type === "message" && r.message.own && !this.props.timeline.after ? r.key : undefined;
+    return r?.type === "message" && r.message.own && !r.message.notice && !this.props.timeline.after ? r.key : undefined;
   }
 
   private row(r: Row, live: Live, c: Conversation, opened: string | null, lastOwn: string | undefined) {
@@ -374,7 +376,7 @@ export class MessageList extends Component<Props, State> {
       case "unread":
         return <li className="unread-line" key={r.key}>{t("New messages")}</li>;
       case "system":
-        return <li className="system" key={r.key} data-key={r.key} data-seq={r.message.seq}><span>{eventText(r.message.from, r.message.event, live, c.kind)}</span></li>;
+        return <li className="system" key={r.key} data-key={r.key} data-seq={r.message.seq}><span>{eventText(r.message.from, r.message.event, live, nounOf(c))}</span></li>;
       case "withheld":
         return <li className="system" key={r.key}><span>{t("Messages sent while you were not a member are hidden")}</span></li>;
       case "unavailable":

@@ -4,13 +4,14 @@ import { t } from "../base/i18n.ts";
 import type { Live } from "../state/live.ts";
 import { Ticks } from "../ui/Ticks.tsx";
 import { useExcluded, useLacking } from "../state/use-encryption.ts";
+import { peopleIn } from "../people/people.ts";
 
 /** ReadBy says who has read a message, to whom it came, and who has not got it yet; unless
  * it is opened, only "Read by 3 of 5". A member who cannot decrypt it has not got it, and one who
  * joined after an encrypted message is left out. */
 export function ReadBy({ conversation, seq, opened, live }: { conversation: Conversation; seq: number; opened: boolean; live: Live }) {
   const excluded = useExcluded(conversation, seq);
-  const members = excluded && conversation.members?.filter((m) => !excluded.includes(m.user));
+  const members = excluded && peopleIn(conversation)?.filter((m) => !excluded.includes(m.user));
   const lacking = useLacking(conversation, seq);
   if (!members || !lacking)
     return opened ? (

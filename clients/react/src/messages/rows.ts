@@ -76,7 +76,9 @@ export function rowsOf(items: readonly Item[], drafts: readonly Draft[], unread:
       before = null;
       rows.push({ type: "system", key: `m${i.seq}`, message: i });
     } else {
+      if (i.notice) before = null;
       const first = place(i.own ? "own" : i.from, at);
+      if (i.notice) before = null;
       rows.push({ type: "message", key: `m${i.seq}`, message: i, first, last: true });
     }
   }

@@ -4,10 +4,16 @@ import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
 import { attempt } from "../ui/Toasts.tsx";
 
-const says = (): readonly { readonly name: keyof Policy; readonly title: string; readonly text: string; readonly not?: boolean }[] => [
+const says = (
+  c: Conversation,
+): readonly { readonly name: keyof Policy; readonly title: string; readonly text: string; readonly not?: boolean }[] => [
   { name: "adminsSend", title: t("Send messages"), text: t("When off, only admins can send messages."), not: true },
   { name: "membersAdd", title: t("Add and invite people"), text: t("When off, only admins can add people.") },
-  { name: "membersEdit", title: t("Edit name, picture and description"), text: t("When off, only admins can edit group info.") },
+  {
+    name: "membersEdit",
+    title: t("Edit name, picture and description"),
+    text: c.backendOwned ? t("When off, only admins can edit chat info.") : t("When off, only admins can edit group info."),
+  },
   { name: "openHistory", title: t("See messages sent before they joined"), text: t("Applies to members who join from now on.") },
 ];
 
@@ -15,30 +21,34 @@ const says = (): readonly { readonly name: keyof Policy; readonly title: string;
 export function PolicyDialog({ conversation, close }: { conversation: Conversation; close: () => void }) {
   const live = useLive(conversation.id);
   const c = live.client.conversation(conversation.id) ?? conversation;
+  const { send, add_members, invite, describe } = c.controls?.permissions ?? {};
+  const overridden = { adminsSend: send, membersAdd: add_members && invite, membersEdit: describe, openHistory: false };
   return (
     <Dialog title={t("Member permissions")} close={close} flush>
-      {says().map((p, i) => {
-        const on = c.policy[p.name] !== !!p.not;
-        return (
-          <button
-            key={p.name}
-            className="option"
-            data-first={i === 0 || undefined}
-            role="switch"
-            aria-checked={on}
-            onClick={() => attempt(live.client.govern(c.id, { [p.name]: !c.policy[p.name] }))}
-          >
-            <span>
-              {p.title}
-              <small>
-                {p.text}
-                {p.name === "openHistory" && c.encrypted && ` ${t("They can’t read earlier encrypted messages.")}`}
-              </small>
-            </span>
-            <span className="toggle" />
-          </button>
-        );
-      })}
+      {says(c)
+        .filter((p) => !overridden[p.name])
+        .map((p, i) => {
+          const on = c.policy[p.name] !== !!p.not;
+          return (
+            <button
+              key={p.name}
+              className="option"
+              data-first={i === 0 || undefined}
+              role="switch"
+              aria-checked={on}
+              onClick={() => attempt(live.client.govern(c.id, { [p.name]: !c.policy[p.name] }))}
+            >
+              <span>
+                {p.title}
+                <small>
+                  {p.text}
+                  {p.name === "openHistory" && c.encrypted && ` ${t("They can’t read earlier encrypted messages.")}`}
+                </small>
+              </span>
+              <span className="toggle" />
+            </button>
+          );
+        })}
     </Dialog>
   );
 }

@@ -1,4 +1,4 @@
-import type { Conversation } from "@parleychat/client";
+import type { Conversation, Member } from "@parleychat/client";
 import { fold } from "../base/fold.ts";
 import type { Live, Person } from "../state/live.ts";
 
@@ -10,8 +10,8 @@ export function acquainted(live: Live): Person[] {
     if (user && user !== live.client.user && !found.has(user)) found.set(user, { user, name: name || user, picture });
   };
   const all = live.client.conversations();
-  for (const c of all) if (c.peer) meet(c.peer.user, c.peer.name, c.peer.picture);
-  for (const c of all) if (c.kind === "group") for (const m of c.members ?? []) meet(m.user, m.name, m.picture);
+  for (const c of all) if (c.peer && !c.peer.service) meet(c.peer.user, c.peer.name, c.peer.picture);
+  for (const c of all) if (c.kind === "group") for (const m of c.members ?? []) if (!m.service) meet(m.user, m.name, m.picture);
   return [...found.values()];
 }
 
@@ -23,5 +23,9 @@ export function matching(people: readonly Person[], words: string, most = 50): P
 }
 
 /** membersOf are the others in a conversation, as far as they are known. */
-export const membersOf = (c: Conversation, live: Live): Person[] =>
-  (c.members ?? []).filter((m) => m.user !== live.client.user).map((m) => live.person(m.user));
+export const membersOf = (members: readonly Member[] | undefined, live: Live): Person[] =>
+  (members ?? []).filter((m) => m.user !== live.client.user).map((m) => live.person(m.user));
+
+/** peopleIn leaves out service accounts, except in an encrypted conversation, whose members must see all who can read it. */
+export const peopleIn = (c: Conversation, members = c.members): readonly Member[] | undefined =>
+  c.encrypted ? members : members?.filter((m) => !m.service);

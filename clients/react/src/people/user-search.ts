@@ -13,7 +13,7 @@ export async function searchUsers(client: Client, text: string): Promise<Person[
   if (unsupported.has(client)) return [];
   try {
     const found = await client.searchUsers(text);
-    return found.filter((p) => p.user !== client.user).map((p) => ({ ...p, name: p.name || p.user }));
+    return found.filter((p) => p.user !== client.user && !p.service).map((p) => ({ ...p, name: p.name || p.user }));
   } catch (e) {
     if ((e as Failure).code === "unsupported") unsupported.add(client);
     return [];

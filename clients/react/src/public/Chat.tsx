@@ -1,6 +1,6 @@
 import { useState } from "react";
 import type { ConversationId } from "@parleychat/client";
-import { idOf } from "../base/conversation-id.ts";
+import { useConversationId } from "../state/use-conversation-id.ts";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
@@ -26,7 +26,8 @@ export const ConversationList = (props: ChatProps) => <Routed {...props} listOnl
 function Routed({ conversation, onConversationChange, listOnly, ...style }: ChatProps & { listOnly: boolean }) {
   const [own, setOwn] = useState<ConversationId | null>(null);
   const [detailsOf, setDetailsOf] = useState<ConversationId | null>(null);
-  const open = conversation === undefined ? own : idOf(conversation) || null;
+  const chosen = useConversationId(conversation).id;
+  const open = conversation === undefined ? own : chosen || null;
   const go = (id: ConversationId | null) => {
     if (id === open) return;
     setOwn(id);

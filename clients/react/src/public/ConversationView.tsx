@@ -3,7 +3,7 @@ import type { ConversationId } from "@parleychat/client";
 import { Announcer } from "../messages/Announcer.tsx";
 import { Banner } from "../ui/Banner.tsx";
 import { Chat } from "../conversation/Chat.tsx";
-import { idOf } from "../base/conversation-id.ts";
+import { useConversationId } from "../state/use-conversation-id.ts";
 import { Details } from "../conversation/Details.tsx";
 import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
@@ -12,7 +12,7 @@ import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
 
 /** The props of `MessageList`. */
 export interface MessageListProps extends StyleProps {
-  /** The conversation's ID, as the SDK or the REST API spells it. With null, the component is empty. */
+  /** The conversation's ID, as the SDK or the REST API spells it, or `external:order-123`. With null, the component is empty. */
   conversation: string | null | undefined;
 }
 
@@ -38,13 +38,10 @@ export const MessageList = (props: MessageListProps) => <Framed {...props} only=
 export const Composer = (props: ComposerProps) => <Framed {...props} only="composer" />;
 
 function Framed({ className, style, conversation, ...rest }: ConversationViewProps & Pick<PaneProps, "only">) {
+  const { id, pending } = useConversationId(conversation);
   return (
     <Root kind={rest.only ?? "conversation"} className={className} style={style}>
-      {conversation && (
-        <WhenOpen>
-          <SinglePane key={idOf(conversation)} id={idOf(conversation)} {...rest} />
-        </WhenOpen>
-      )}
+      {conversation && <WhenOpen>{pending ? rest.only !== "composer" && <Waiting /> : <SinglePane key={id} id={id} {...rest} />}</WhenOpen>}
     </Root>
   );
 }

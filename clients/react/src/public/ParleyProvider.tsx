@@ -3,7 +3,7 @@ import { Client, type Connection, type Failure, type Options } from "@parleychat
 import { setLanguage } from "../base/i18n.ts";
 import type { Translations } from "../locales/index.ts";
 import { Live, LiveContext, useProvided } from "../state/live.ts";
-import { ComponentsContext, type Components } from "../ui/parts.tsx";
+import { CardsContext, ComponentsContext, type Cards, type Components } from "../ui/parts.tsx";
 import { UploadStore } from "../uploads/upload-store.ts";
 
 /** `system` follows the device's setting. */
@@ -34,6 +34,8 @@ export interface ParleyProviderProps {
   theme?: Theme | undefined;
   /** Replaces parts of the components. */
   components?: Components | undefined;
+  /** A renderer for each type of card. Without one, or if it throws, the message shows its text. */
+  cards?: Cards | undefined;
   children?: ReactNode;
 }
 
@@ -48,14 +50,16 @@ const OpeningContext = createContext(connecting);
  * If `token` is a function, set `key` to the user's ID, so that another user gets another client.
  */
 export function ParleyProvider(props: ParleyProviderProps) {
-  const { locale, translations, theme = "light", components, children } = props;
+  const { locale, translations, theme = "light", components, cards, children } = props;
   const { live, opening } = useOpened(props);
   useEffect(() => void setLanguage(locale, translations), [locale, JSON.stringify(translations)]);
   return (
     <LiveContext.Provider value={live}>
       <OpeningContext.Provider value={opening}>
         <ThemeContext.Provider value={theme}>
-          <ComponentsContext.Provider value={components}>{children}</ComponentsContext.Provider>
+          <ComponentsContext.Provider value={components}>
+            <CardsContext.Provider value={cards}>{children}</CardsContext.Provider>
+          </ComponentsContext.Provider>
         </ThemeContext.Provider>
       </OpeningContext.Provider>
     </LiveContext.Provider>

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState, type KeyboardEvent } from "react";
 import type { Client, Failure } from "@parleychat/client";
-import { idOf } from "../base/conversation-id.ts";
+import { useConversationId } from "../state/use-conversation-id.ts";
 import { composing } from "../base/device.ts";
 import { formatNumber, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
@@ -29,7 +29,7 @@ export function SupportWidget({ conversation, title = t("Support"), ...style }: 
   const { id, error, retry } = useResolved(conversation, open);
   const live = useProvided(id ?? "");
   const all = useBadge();
-  const unread = id === undefined ? all : (live?.client.conversation(id)?.unread ?? 0);
+  const unread = id === undefined && typeof conversation === "function" ? all : (live?.client.conversation(id ?? "")?.unread ?? 0);
   const launcher = useRef<HTMLButtonElement>(null);
   const panel = useRef<HTMLDivElement>(null);
   useEffect(() => setMounted(true), []);
@@ -102,14 +102,16 @@ function useResolved(conversation: SupportWidgetProps["conversation"], wanted: b
   const [attempt, setAttempt] = useState(0);
   const running = useRef<Client | undefined>(undefined);
   const known = result?.client === client ? result : undefined;
-  const id = typeof conversation === "function" ? known?.id : idOf(conversation);
+  const reference = typeof conversation === "function" ? known?.id : conversation;
+  const { id, pending } = useConversationId(reference);
   useEffect(() => {
-    if (typeof conversation !== "function" || id !== undefined || !wanted || !client || !settled || running.current === client) return;
+    if (typeof conversation !== "function" || reference !== undefined || !wanted || !client || !settled || running.current === client)
+      return;
     running.current = client;
     setResult({ client });
     void Promise.resolve(client)
       .then(conversation)
-      .then((found) => ({ client, id: idOf(typeof found === "string" ? found : found.id) }))
+      .then((found) => ({ client, id: typeof found === "string" ? found : found.id }))
       .catch((error: Failure) => ({ client, error }))
       .then((outcome) => {
         if (running.current !== client) return; // another user's call has started since
@@ -117,5 +119,5 @@ function useResolved(conversation: SupportWidgetProps["conversation"], wanted: b
         setResult(outcome);
       });
   }, [client, wanted, status, attempt]);
-  return { id, error: known?.error, retry: () => setAttempt(attempt + 1) };
+  return { id: reference === undefined || pending ? undefined : id, error: known?.error, retry: () => setAttempt(attempt + 1) };
 }

@@ -1,6 +1,7 @@
 import { useEffect, useState } from "react";
 import type { Failure, SearchHit, SearchResult } from "@parleychat/client";
 import { useProvided } from "../state/live.ts";
+import { useConversationId } from "../state/use-conversation-id.ts";
 
 const debounce = 250; // milliseconds
 const pageSize = 30;
@@ -29,15 +30,18 @@ export interface SearchState {
 const idle: SearchState = { hits: [], loading: false };
 
 /** Searches messages once the user pauses typing. It drops the hits that are later edited, deleted or expired. */
-export function useSearch(text: string, { conversation, deviceOnly, archive }: UseSearchOptions = {}): SearchState {
+export function useSearch(text: string, { conversation: reference, deviceOnly, archive }: UseSearchOptions = {}): SearchState {
   const client = useProvided("connection")?.client;
+  const { id, pending } = useConversationId(reference);
+  const conversation = id || reference;
+  const unresolved = !id && !!reference?.startsWith("external:");
   const query = text.trim();
   const [search, setSearch] = useState(idle);
   const online = client?.connection.status === "online";
 
   useEffect(() => {
-    setSearch({ ...idle, loading: query !== "" });
-    if (!query || !client) return;
+    setSearch({ ...idle, loading: query !== "" && (pending || !unresolved) });
+    if (!query || !client || unresolved) return;
     const stop = new AbortController();
     async function load(cursor?: SearchResult["cursor"]): Promise<void> {
       setSearch(({ hits }) => ({ hits, loading: true }));
@@ -63,7 +67,7 @@ export function useSearch(text: string, { conversation, deviceOnly, archive }: U
       stop.abort();
       clearTimeout(timer);
     };
-  }, [client, query, conversation, deviceOnly, archive, online]);
+  }, [client, query, conversation, pending, deviceOnly, archive, online]);
 
   useEffect(
     () =>

@@ -1,5 +1,5 @@
 import { createContext, useContext, useEffect, useState } from "react";
-import type { Client, Conversation, ConversationId, Extras, Message, Presence, Profile, UserId } from "@parleychat/client";
+import type { Client, Conversation, ConversationId, SendOptions, Message, Presence, Profile, UserId } from "@parleychat/client";
 import { Files } from "../uploads/files.ts";
 import { t, useLanguage } from "../base/i18n.ts";
 import { kept } from "../base/kept.ts";
@@ -202,7 +202,12 @@ export class Live {
       for (const m of c.members) this.learn(m);
     }
     if (c.kind !== "direct")
-      return { id: c.id, name: c.title || (c.kind === "group" ? t("Group") : t("Channel")), picture: c.picture, group: true };
+      return {
+        id: c.id,
+        name: c.title || (c.kind === "channel" ? t("Channel") : c.backendOwned ? t("Chat") : t("Group")),
+        picture: c.picture,
+        group: true,
+      };
     const user = c.peer?.user ?? "";
     const known = this.people.get(user);
     return {
@@ -304,7 +309,7 @@ export class Live {
 
   /** leave sends a text. Until it is safe in the outbox it is kept as one that was
    * begun, in case the page goes before that. */
-  async leave(id: ConversationId, text: string, extras: Extras): Promise<void> {
+  async leave(id: ConversationId, text: string, extras: SendOptions): Promise<void> {
     const { leaving } = this.begunOf(id);
     leaving.push(text);
     this.begin(id, "");

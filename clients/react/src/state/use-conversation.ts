@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useState } from "react";
 import type { Conversation, ConversationId, Draft, Message } from "@parleychat/client";
-import { idOf } from "../base/conversation-id.ts";
+import { useConversationId } from "./use-conversation-id.ts";
 import { useProvided } from "./live.ts";
 import { Timeline } from "./timeline.ts";
 
@@ -29,7 +29,7 @@ const none: readonly never[] = [];
 
 /** Returns a conversation and a range of its messages, which starts at the newest and follows new ones. */
 export function useConversation(conversation: string | null | undefined): ConversationState {
-  const id = idOf(conversation);
+  const { id, pending } = useConversationId(conversation);
   const live = useProvided(id);
   const timeline = useTimeline(id, (opened) => opened.open());
   const items = timeline?.items;
@@ -49,7 +49,7 @@ export function useConversation(conversation: string | null | undefined): Conver
     conversation: live?.client.conversation(id),
     messages,
     drafts: live && timeline && !timeline.after ? live.client.drafts(id) : none,
-    loading: !!id && !timeline?.loaded,
+    loading: pending || (!!id && !timeline?.loaded),
     hasOlder: !!timeline?.before,
     hasNewer: !!timeline?.after,
     ...actions,

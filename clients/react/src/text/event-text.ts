@@ -1,14 +1,15 @@
 // The sentences of system messages. Each is whole, because most languages inflect the verb for
 // "you", and the article for "group" and "channel".
-import type { ConversationKind, SystemEvent, UserId } from "@parleychat/client";
+import type { SystemEvent, UserId } from "@parleychat/client";
 import { spanText } from "../base/format.ts";
 import { formatList, t } from "../base/i18n.ts";
 import type { Live } from "../state/live.ts";
+import type { Noun } from "../base/noun.ts";
 
 const namedMax = 8;
 
 /** eventText describes a system message, with the names that are shown now. */
-export function eventText(from: UserId, e: SystemEvent | undefined, live: Live, of?: ConversationKind): string {
+export function eventText(from: UserId, e: SystemEvent | undefined, live: Live, of?: Noun): string {
   const me = live.client.user;
   const channel = of === "channel";
   const users = e?.users ?? [];
@@ -19,13 +20,21 @@ export function eventText(from: UserId, e: SystemEvent | undefined, live: Live, 
       : formatList(users.map((u) => (u === me ? you : live.name(u))));
   const text =
     e &&
-    ((e.byOperator && byOperator(e, channel, onlyMe, list(users[0] === me ? t("You") : t("you")))) ||
+    ((of === "chat" && inChat(e)) ||
+      (e.byOperator && byOperator(e, channel, onlyMe, list(users[0] === me ? t("You") : t("you")))) ||
       (from === me ? byMe(e, channel, onlyMe, list(t("yourself"))) : byOther(e, channel, onlyMe, list(t("you#object")), live.name(from))));
   return text ?? t("Unsupported update. Reload to update Parley.");
 }
 
 const roleOf = (e: SystemEvent): string =>
   ({ none: t("a non-member"), member: t("a member"), admin: t("an admin"), owner: t("an owner") })[e.role];
+
+/** inChat replaces the sentences that would name a group. */
+function inChat(e: SystemEvent): string | undefined {
+  if (e.type === "created") return t("The conversation was started");
+  if (e.type === "renamed") return t("The chat was renamed to “{title}”", { title: e.title });
+  return e.type === "described" && e.byOperator ? t("The chat info was updated") : undefined;
+}
 
 function byOperator(e: SystemEvent, channel: boolean, onlyMe: boolean, names: string): string | undefined {
   const { title } = e;
@@ -50,6 +59,10 @@ function byOperator(e: SystemEvent, channel: boolean, onlyMe: boolean, names: st
       return t("End-to-end encryption was turned on");
     case "policy":
       return t("Member permissions were changed");
+    case "frozen":
+      return t("The conversation was closed");
+    case "unfrozen":
+      return t("The conversation was reopened");
     case "timer":
       return e.timer ? t("Messages now disappear after {span}", { span: spanText(e.timer) }) : t("Disappearing messages were turned off");
     default:
@@ -77,6 +90,10 @@ function byMe(e: SystemEvent, channel: boolean, onlyMe: boolean, names: string):
       return t("You updated the description or picture");
     case "policy":
       return t("You changed member permissions");
+    case "frozen":
+      return t("You froze the conversation");
+    case "unfrozen":
+      return t("You unfroze the conversation");
     case "joined":
       return t("You joined via invite link");
     case "timer":
@@ -118,6 +135,10 @@ function byOther(e: SystemEvent, channel: boolean, onlyMe: boolean, names: strin
       return t("{name} updated the description or picture", { name });
     case "policy":
       return t("{name} changed member permissions", { name });
+    case "frozen":
+      return t("{name} froze the conversation", { name });
+    case "unfrozen":
+      return t("{name} unfroze the conversation", { name });
     case "joined":
       return t("{name} joined via invite link", { name });
     case "timer":

@@ -1,9 +1,10 @@
-import type { ConversationKind, Kind, Message } from "@parleychat/client";
+import type { Kind, Message } from "@parleychat/client";
 import { attachedOf } from "../uploads/attached.ts";
 import { eventText } from "./event-text.ts";
 import { t } from "../base/i18n.ts";
 import type { Live } from "../state/live.ts";
 import { unformatted } from "./markup.ts";
+import type { Noun } from "../base/noun.ts";
 
 const kinds = (): Record<Kind, string> => ({
   text: "",
@@ -20,7 +21,7 @@ const kinds = (): Record<Kind, string> => ({
 export const kindTitle = (kind: Kind): string => kinds()[kind];
 
 /** summary is a message in a line. */
-export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, live: Live, of?: ConversationKind): string {
+export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, live: Live, of?: Noun): string {
   if (m.kind === "system") return eventText(m.from ?? "", m.event, live, of);
   if (m.deleted) return m.own ? t("You deleted this message") : t("This message was deleted");
   if (m.waiting) return t("Waiting for this message");

@@ -1,4 +1,4 @@
-import type { ConversationId, Extras, Failure } from "@parleychat/client";
+import type { ConversationId, SendOptions, Failure } from "@parleychat/client";
 import type { Prepared } from "./prepare.ts";
 
 /** A message that cannot enter the SDK's outbox yet: its files, or those of an earlier message, are not uploaded. */
@@ -11,7 +11,7 @@ export interface UploadRecord {
   readonly files: readonly Prepared[];
   /** The whole text, if there are no files. */
   readonly caption: string;
-  readonly extras: Extras;
+  readonly extras: SendOptions;
   /** Set after a refusal that a retry would not fix. */
   error: Failure | null;
 }

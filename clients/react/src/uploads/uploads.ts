@@ -1,4 +1,4 @@
-import { ParleyError, type Client, type ConversationId, type Extras, type Failure, type MediaId } from "@parleychat/client";
+import { ParleyError, type Client, type ConversationId, type SendOptions, type Failure, type MediaId } from "@parleychat/client";
 import { attachedBytes } from "./attached.ts";
 import type { Files } from "./files.ts";
 import type { Prepared } from "./prepare.ts";
@@ -72,7 +72,7 @@ export class Uploads {
   }
 
   /** send resolves when the message is in the outbox or in this queue. */
-  async send(id: ConversationId, files: readonly Prepared[], caption: string, extras: Extras): Promise<void> {
+  async send(id: ConversationId, files: readonly Prepared[], caption: string, extras: SendOptions): Promise<void> {
     if (files.length === 0 && !this.next(id)) return void (await this.client.send(id, caption, extras));
     if (this.all.length >= queueMax) throw new ParleyError("outbox_full", `${queueMax} messages are waiting for uploads`);
     const at = Math.max(Date.now(), ...this.all.map((u) => u.at + 1));
