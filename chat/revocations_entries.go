@@ -46,6 +46,11 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 		e.Kind, e.Value = revocation.Timer, int64(d.U32())
 	case rules.KindEncrypt:
 		e.Kind = revocation.Encryption
+	case rules.KindFreeze:
+		if !parley.UserID(b[16:]).IsZero() { // a restore acts as the backend, whose freeze no admin could lift
+			return e, false
+		}
+		e.Kind, e.Value = revocation.Freeze, int64(b[32])
 	default:
 		return e, false
 	}

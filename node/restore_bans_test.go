@@ -14,7 +14,7 @@ import (
 	"github.com/parleychat/parley/internal/access/revocation"
 )
 
-func TestRestoreKeepsTheEndsOfBans(t *testing.T) {
+func TestRestoreRepeatsTimedBansAndFreezes(t *testing.T) {
 	t.Parallel()
 	check := func(err error) {
 		t.Helper()
@@ -50,6 +50,7 @@ func TestRestoreKeepsTheEndsOfBans(t *testing.T) {
 		check(a.BanUntil(ctx, g, u, now.Add(2*time.Hour)))
 	}
 	check(a.Ban(ctx, g, extended, true))
+	check(chat.Control(ctx, a.Service, a.Identity(), g, chat.ControlChange{Frozen: new(true)}))
 	check(a.Service.Close())
 	f, err := disk.Open("data/" + revocation.File)
 	check(err)
@@ -72,7 +73,7 @@ func TestRestoreKeepsTheEndsOfBans(t *testing.T) {
 	if never, banned := ends[extended]; len(lost) > 0 || len(ends) != 2 || !ends[timed].Equal(end) || !banned || !never.IsZero() {
 		t.Errorf("the bans end at %v, and %q is lost; want one until %v and a permanent one", ends, lost, end)
 	}
-	if a.Service.MaySend(ctx, parley.Identity{User: lapsed}, g) == nil {
-		t.Error("the user whose ban has lapsed is a member again")
+	if group, err := a.Service.Inspect(ctx, 0, g); err != nil || len(group.Members) != 1 || !group.Controls.FrozenByBackend {
+		t.Errorf("the group is %+v, %v; want it frozen, and with only its owner", group, err)
 	}
 }

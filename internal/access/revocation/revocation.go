@@ -45,11 +45,12 @@ const (
 	Timer      Kind = "timer"      // conversation, zero; Value is in seconds
 	Encryption Kind = "encryption" // conversation, zero
 	Privacy    Kind = "privacy"    // user, zero; Value is a PrivacyValue
+	Freeze     Kind = "freeze"     // conversation, zero; by the backend; Value is 0 if it was lifted
 )
 
 var kinds = []Kind{
 	Device, Logout, Block, Unblock, Ban, Unban, Removal, Invitation, Suspension, Reinstatement, Deletion,
-	Rejoin, Role, Policy, Timer, Encryption, Privacy,
+	Rejoin, Role, Policy, Timer, Encryption, Privacy, Freeze,
 }
 
 // Left is the Value of a Removal by the member themselves. Release 0.3.0 repeats it like any other.
@@ -93,7 +94,7 @@ func (e *Entry) OfMembership() bool { return e.Kind == Removal || e.Kind == Rejo
 
 // OfSetting reports whether the entry has a setting of Of, and so replaces the earlier ones of its kind.
 func (e *Entry) OfSetting() bool {
-	return e.Kind == Policy || e.Kind == Timer || e.Kind == Encryption || e.Kind == Privacy
+	return e.Kind == Policy || e.Kind == Timer || e.Kind == Encryption || e.Kind == Privacy || e.Kind == Freeze
 }
 
 // Before reports whether the stored form of an entry starts with a time before the given one.
@@ -158,7 +159,7 @@ func (e *Entry) Describe() string {
 		what = fmt.Sprintf("return of user %v to conversation %v as a member", target, conversation)
 	case Role:
 		what = fmt.Sprintf("change of user %v to %v in conversation %v", target, parley.Role(e.Value), conversation)
-	case Policy, Timer, Encryption:
+	case Policy, Timer, Encryption, Freeze:
 		what = fmt.Sprintf("change of the %s of conversation %v", e.Kind, conversation)
 	case Privacy:
 		what = fmt.Sprintf("change of the privacy settings of user %v", user)

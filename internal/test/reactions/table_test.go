@@ -136,7 +136,7 @@ var table = map[string]row{
 		search:        afterChange("conversation.frozen"),
 		erasure:       afterChange("conversation.frozen"),
 		export:        afterChange("conversation.frozen"),
-		restore:       controlUndone,
+		restore:       test("node", "TestRestoreRepeatsTimedBansAndFreezes"),
 		succession:    none("the owner stays, and whoever has frozen the conversation can lift that"),
 	},
 	"conversation.unfrozen": {
