@@ -41,10 +41,11 @@ const (
 	ScopeConversations Scope = "conversations" // make and inspect conversations
 	ScopeMessages      Scope = "messages"      // send and import messages in anybody's name, and delete anybody's
 	ScopeRead          Scope = "read"          // read what users see, all messages, and what was reported
+	ScopeAudit         Scope = "audit"         // read the audit log
 )
 
 // Scopes are all there are.
-var Scopes = []Scope{ScopeTokens, ScopeUsers, ScopeConversations, ScopeMessages, ScopeRead}
+var Scopes = []Scope{ScopeTokens, ScopeUsers, ScopeConversations, ScopeMessages, ScopeRead, ScopeAudit}
 
 // APIKey is what a server or an operator's tool comes with, of one tenant. The key
 // itself is nowhere but with its holder: here is its hash.

@@ -168,6 +168,7 @@ var notInMatrix = map[uint8]string{
 	rules.KindProfile: "one's own profile", rules.KindBeat: "the server's own", rules.KindBlock: "one's own account",
 	rules.KindErase: "the operator's", rules.KindExpire: "the server's own", rules.KindRules: "the server's own",
 	rules.KindRetire: "the operator's", rules.KindEvict: "the operator's", rules.KindUnreact: "the operator's", rules.KindRetract: "the operator's",
+	rules.KindAudit: "the server's own", rules.KindExpireAudit: "the server's own",
 	rules.KindCloseReport: "the operator's", rules.KindBan: "the operator's",
 	rules.KindOutbox: "the server's own", rules.KindEpoch: "the server's own", rules.KindPosition: "the server's own", rules.KindTrim: "the server's own",
 	rules.KindSetPush: "one's own device", rules.KindDropPush: "the server's own",

@@ -15,7 +15,7 @@ import (
 type Report struct {
 	Seq          parley.Seq // of the reports of its tenant: 1, 2, 3
 	At           time.Time
-	By           parley.UserID
+	By           parley.UserID // zero for ReportAutomatically
 	Conversation parley.ConversationID
 	Messages     []parley.Seq
 	Reason       string // empty once the reporter is erased
@@ -52,7 +52,11 @@ func SubmitReport(ctx context.Context, s *Service, by parley.Identity, q Complai
 	if err := s.countReport(by.User); err != nil {
 		return err
 	}
-	r := rules.Report{By: by.User, Conversation: q.Conversation, Messages: q.Messages, Reason: q.Reason}
+	return s.fileReport(ctx, by, rules.Report{By: by.User, Conversation: q.Conversation, Messages: q.Messages, Reason: q.Reason}, reported)
+}
+
+// fileReport stores a report with copies of its messages.
+func (s *Service) fileReport(ctx context.Context, by parley.Identity, r rules.Report, reported []parley.Message) (err error) {
 	if s.has(rules.Version2) {
 		if r.Refs, err = storeCopies(ctx, s, by.Tenant, reported); err != nil {
 			return err
@@ -144,7 +148,7 @@ func readReports(ctx context.Context, s *Service, tenant parley.TenantID, from p
 		return nil, err
 	}
 	for i := range list {
-		if _, known := s.Subject(list[i].By); !known {
+		if _, known := s.Subject(list[i].By); !known && !list[i].By.IsZero() {
 			list[i].Reason = ""
 		}
 	}

@@ -164,3 +164,12 @@ func (x Screen) Creation(by parley.Identity, n Creation) error {
 	_, err := n.Controls.encode(n.Kind)
 	return err
 }
+
+// ExternalID returns the backend's ID for a conversation of this shard, or "".
+func (x Screen) ExternalID(ctx context.Context, tenant parley.TenantID, c parley.ConversationID) (id string, err error) {
+	if c.IsDirect() {
+		return "", nil
+	}
+	err = x.service.lookRow(ctx, tenant, c, func(row rules.Conversation, _ parley.Seq) { id = row.Info().ExternalID })
+	return id, err
+}

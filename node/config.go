@@ -20,6 +20,7 @@ import (
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/gateway"
 	"github.com/parleychat/parley/internal/cluster/unattended"
+	"github.com/parleychat/parley/internal/text/wordlist"
 	"github.com/parleychat/parley/link"
 	"github.com/parleychat/parley/media"
 	"github.com/parleychat/parley/presence"
@@ -146,6 +147,9 @@ type Config struct {
 	// Hook is asked before each send and edit.
 	Hook HookConfig
 
+	// Audit records what API keys read and change.
+	Audit rest.AuditOptions
+
 	// Backup has the server make backups and ship its log, and Prepare restore it.
 	Backup BackupConfig
 
@@ -153,6 +157,8 @@ type Config struct {
 	Logger *slog.Logger
 
 	logo logo // of Brand
+
+	words *wordlist.File // of Hook; the leaders of a node share it
 
 	clockInjected bool                              // the caller has set Chat.Engine.Now
 	readClock     func() (time.Time, time.Duration) // for tests; see clock.Options

@@ -8,6 +8,7 @@ import (
 	"github.com/parleychat/parley/cluster"
 	"github.com/parleychat/parley/internal/events/hook"
 	"github.com/parleychat/parley/internal/events/webhook"
+	"github.com/parleychat/parley/internal/text/wordlist"
 )
 
 // The default and the range of HookConfig.Timeout.
@@ -19,7 +20,7 @@ const (
 
 // HookConfig names the endpoint that allows or rejects sends and edits. See docs/backend/moderation.md.
 type HookConfig struct {
-	// URL is the endpoint. If it is empty, there is no hook.
+	// URL is the endpoint. It may be empty if BlockedWords is set.
 	URL string
 
 	// Secret signs the requests: "whsec_" and at least 24 random bytes in base64. During a
@@ -39,6 +40,13 @@ type HookConfig struct {
 
 	// LiveText shows users' streamed replies as they grow. The endpoint still checks only the final text.
 	LiveText bool
+
+	// BlockedWords names a file with a word or phrase on each line, which is reloaded when it changes.
+	// A text that contains one is rejected before the endpoint is asked.
+	BlockedWords string
+
+	// ReportBlockedWords stores and reports such a message instead.
+	ReportBlockedWords bool
 }
 
 type sendHook struct {
@@ -52,6 +60,26 @@ func (h *sendHook) build(config *Config) error {
 	if c == (HookConfig{}) {
 		return nil
 	}
+	o := hook.Options{AllText: c.AllText, LiveText: c.LiveText, ReportWords: c.ReportBlockedWords, Logger: config.Logger}
+	if c.URL != "" || c.BlockedWords == "" {
+		if err := c.setEndpoint(&o); err != nil {
+			return err
+		}
+	}
+	if c.BlockedWords != "" && config.words == nil {
+		words, err := wordlist.Open(c.BlockedWords, config.Logger)
+		if err != nil {
+			return fmt.Errorf("blocked words: %w", err)
+		}
+		config.words = words
+	}
+	o.Words = config.words
+	h.endpoint = hook.NewEndpoint(o)
+	h.gate = hook.NewGate(h.endpoint)
+	return nil
+}
+
+func (c HookConfig) setEndpoint(o *hook.Options) error {
 	if err := webhook.CheckURL(c.URL); err != nil {
 		return fmt.Errorf("hook URL: %w", err)
 	}
@@ -63,10 +91,7 @@ func (h *sendHook) build(config *Config) error {
 	if err != nil {
 		return fmt.Errorf("hook secret: %w", err)
 	}
-	h.endpoint = hook.NewEndpoint(hook.Options{
-		URL: c.URL, Signer: signer, Timeout: timeout, FailOpen: c.FailOpen, AllText: c.AllText, LiveText: c.LiveText, Logger: config.Logger,
-	})
-	h.gate = hook.NewGate(h.endpoint)
+	o.URL, o.Signer, o.Timeout, o.FailOpen = c.URL, signer, timeout, c.FailOpen
 	return nil
 }
 

@@ -111,6 +111,6 @@ func (a *API) developmentKey(text string) (auth.APIKey, bool) {
 	}
 	return auth.APIKey{
 		ID:     "development",
-		Scopes: []auth.Scope{auth.ScopeUsers, auth.ScopeConversations, auth.ScopeMessages, auth.ScopeRead},
+		Scopes: []auth.Scope{auth.ScopeUsers, auth.ScopeConversations, auth.ScopeMessages, auth.ScopeRead, auth.ScopeAudit},
 	}, true
 }

@@ -51,6 +51,12 @@ type Options struct {
 	Push   chat.PushRegistry
 	Hook   Hook
 
+	// Audit records what API keys read and change.
+	Audit AuditOptions
+
+	// BehindGateway says that all requests come from gateways, which put the client's address in X-Forwarded-For.
+	BehindGateway bool
+
 	// Confirm is set in a cluster. It is called before each request, and returns nil once a
 	// majority has confirmed that this node leads.
 	Confirm func(context.Context) error
@@ -129,6 +135,7 @@ type API struct {
 	users   *rates
 	admins  *rates
 	polls   *longPolls
+	audit   auditor
 
 	// Nil unless there are other shards.
 	peers    *shard.Peers
@@ -178,6 +185,7 @@ func Open(s *chat.Service, sessions Sessions, o Options) (*API, error) {
 	a.users = newRates(o.Rate, o.Burst, max(o.RequestsMax/8, 1))
 	a.admins = newRates(10*o.Rate, 10*o.Burst, max(o.RequestsMax/2, 1))
 	a.polls = newLongPolls(a.closing, o.RequestsMax)
+	a.startAudit()
 	if err := a.joinShards(); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
@@ -196,6 +204,7 @@ func (a *API) Close() error {
 		a.places <- struct{}{}
 	}
 	a.leaveShards()
+	a.audit.running.Wait()
 	a.activity.Close()
 	return a.outboxes.keys.close()
 }
@@ -354,11 +363,12 @@ func forUsers[I, O any](a *API, op huma.Operation, f func(ctx context.Context, w
 func forOperators[I, O any](a *API, op huma.Operation, scope auth.Scope, f func(ctx context.Context, tenant parley.TenantID, in *I) (*O, error)) {
 	op.Security = []map[string][]string{{"admin": {}}}
 	op.Middlewares = huma.Middlewares{func(ctx huma.Context, next func(huma.Context)) { apiOf(ctx.Context()).asOperator(scope)(ctx, next) }}
-	op.Middlewares = append(op.Middlewares, checkingQuery)
+	op.Middlewares = append(op.Middlewares, checkingQuery, selectingAudited)
 	op.Tags = []string{"admin"}
 	op.Description = "Requires an API key with the scope `" + string(scope) + "`. " + op.Description
 	register(a, op, func(ctx context.Context, in *I) (*O, error) {
-		return f(ctx, ctx.Value(tenantKey{}).(parley.TenantID), in)
+		tenant := ctx.Value(tenantKey{}).(parley.TenantID)
+		return audited(ctx, a, tenant, in, func() (*O, error) { return f(ctx, tenant, in) })
 	})
 }
 

@@ -61,6 +61,7 @@ func (a *API) joinShards() (err error) {
 		callFilter,
 		callSent,
 		callTraffic,
+		callAudit,
 	} {
 		c.serve(a)
 	}

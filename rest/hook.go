@@ -31,8 +31,10 @@ func (m moderated) send(ctx context.Context, who parley.Identity, d parley.Draft
 		if err := a.sessions.Claim(ctx, who, &d); err != nil {
 			return err
 		}
-		r, err = a.service.Send(ctx, who, d)
-		return err
+		return t.Store(ctx, func(ctx context.Context) (parley.Seq, error) {
+			r, err = a.service.Send(ctx, who, d)
+			return r.Seq, err
+		})
 	})
 	return r, err
 }
@@ -48,8 +50,10 @@ func (m moderated) sendLetter(ctx context.Context, l letter, key string) (r parl
 		if err := t.Unnumbered(ctx, &l.draft, key); err != nil {
 			return err
 		}
-		r, err = a.outboxes.send(ctx, l)
-		return err
+		return t.Store(ctx, func(ctx context.Context) (parley.Seq, error) {
+			r, err = a.outboxes.send(ctx, l)
+			return r.Seq, err
+		})
 	})
 	return r, err
 }

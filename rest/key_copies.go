@@ -166,6 +166,7 @@ func (k *keyCopies) fetch(ctx context.Context) error {
 // KeysChanged must follow each change of a cluster's API keys. It returns when every shard that
 // answers has the change, and lists the others. They have it within a second of reaching shard 0 again.
 func (a *API) KeysChanged(ctx context.Context) (unconfirmed []parley.PartitionID) {
+	defer func(ctx context.Context) { _ = a.auditKeys(ctx) }(ctx) // startAudit retries after a failure
 	k := a.copies
 	if k == nil {
 		return nil

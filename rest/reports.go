@@ -51,7 +51,7 @@ type Reports struct {
 type Report struct {
 	Seq          uint64    `json:"seq"`
 	At           time.Time `json:"at"`
-	By           string    `json:"by"`
+	By           string    `json:"by" doc:"Empty if the word list made the report, or the reporter is erased."`
 	Conversation string    `json:"conversation" format:"uuid"`
 	Messages     []uint64  `json:"messages" doc:"Sequence numbers of the reported messages."`
 	Reason       string    `json:"reason,omitempty" doc:"Absent once the reporter is erased."`

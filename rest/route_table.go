@@ -41,6 +41,7 @@ func (a *API) registerAll() {
 	a.registerPeople()
 	a.registerOperators()
 	a.registerReports()
+	a.registerAudit()
 	a.registerOverview()
 	a.registerSearch()
 	a.registerMedia()

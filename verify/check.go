@@ -23,7 +23,7 @@ func (f *folder) checkImage(n int, e *segment.RowEntry) bool {
 	at.row = n
 	f.at[id] = at
 	i, err := decodeImage(e.Image)
-	if err == nil && slices.Contains([]byte{isAmendments, isFollower, isHidden, isReports, isBans, isKeyLog, isGroupLog, isRoster, isDeviceLists}, i.row[0]) {
+	if err == nil && slices.Contains([]byte{isAmendments, isFollower, isHidden, isReports, isBans, isKeyLog, isGroupLog, isRoster, isDeviceLists, isAudit}, i.row[0]) {
 		f.keepCompanion(e, i)
 		return at.run == n
 	}

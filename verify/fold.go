@@ -156,6 +156,8 @@ func (f *folder) foldStored(n int, m *segment.Placed) {
 		f.foldEdit(n, m, c, b)
 	case *Reported:
 		f.foldReport(n, m, c)
+	case *auditEntry:
+		f.foldAudit(n, m, b)
 	case *publishKeys:
 		f.foldKeys(n, m, b)
 	case *setDeviceList:

@@ -238,6 +238,7 @@ func (f *folder) run() error {
 		f.checkLists()
 		f.checkKeys()
 		f.checkDeviceLists()
+		f.checkAudit()
 	}
 	if err := f.checkEvents(); err != nil {
 		return err

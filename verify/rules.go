@@ -47,6 +47,8 @@ func (f *fields) rulesBody(kind uint8) any {
 		return b
 	case 43, 44, 45, 46:
 		return f.keysBody(kind)
+	case 92, 93:
+		return f.auditBody(kind)
 	case 50, 51, 52, 53, 54, 55:
 		return f.encryptionBody(kind)
 	case 56, 60: // withdraw and erase-device-lists

@@ -9,7 +9,7 @@ import (
 	"github.com/parleychat/parley/node"
 )
 
-// eventFlags are those of the outbox, its consumers and the hook.
+// eventFlags are those of the outbox, its consumers, the hook and the audit log.
 type eventFlags struct {
 	feed      bool
 	retention time.Duration
@@ -21,6 +21,7 @@ type eventFlags struct {
 	notify  notifyFlags
 	push    pushFlags
 	hook    hookFlags
+	audit   auditFlags
 }
 
 const eventsBacklogMin = 64 << 10
@@ -36,6 +37,7 @@ func (s *eventFlags) add(f *pflag.FlagSet) {
 		"record a conversation.unread event when a member has left a message unread for this long, from 1m to 24h; 0 never does")
 	s.webhook.add(f)
 	s.hook.add(f)
+	s.audit.add(f)
 	group(f, groupEvents)
 	s.kafka.add(f)
 	group(f, groupKafka)
@@ -45,6 +47,9 @@ func (s *eventFlags) add(f *pflag.FlagSet) {
 }
 
 func (s *eventFlags) apply(f *pflag.FlagSet, c *node.Config) error {
+	if err := s.audit.apply(f, c); err != nil {
+		return err
+	}
 	switch {
 	case s.retention < time.Second:
 		return usagef("--events-retention (%v) must be at least 1s", s.retention)

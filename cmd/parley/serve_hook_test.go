@@ -39,6 +39,9 @@ func TestHookFlags(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{
+		"--blocked-words-action report":        "requires --blocked-words",
+		"--blocked-words-action mask":          "reject or report",
+		"--blocked-words x --hook-fail-open":   "require --hook-url",
 		"--hook-fail-open":                     "require --hook-url",
 		url:                                    "requires --hook-secret-file",
 		url + " --hook-secret-file whsec_c2U=": "not the secret itself",

@@ -81,6 +81,8 @@ func (*Machine) CheckConversation(row []byte) error {
 		_, err = DecodeFollower(row)
 	case rowReports:
 		err = checkReports(row)
+	case rowAudit:
+		err = checkAudit(row)
 	case rowKeyLog:
 		err = checkKeyLog(row)
 	case rowDeviceLists:

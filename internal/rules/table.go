@@ -91,6 +91,9 @@ const (
 	KindSilence uint8 = 89 // stops a member from writing for a time
 	KindRemind  uint8 = 90 // records that a member has left a message unread
 	KindRevise  uint8 = 91 // an edit with a card
+
+	KindAudit       uint8 = 92 // adds an entry to the audit log
+	KindExpireAudit uint8 = 93 // erases its oldest entries
 )
 
 // systemHeaderSize is what remains of an erased system message with a text: its conversation and its actor.
@@ -208,6 +211,9 @@ func init() {
 		KindSilence: {name: "silence", since: Version6, load: loadRow | loadFollower, apply: (*Machine).silence, event: silenceChanged},
 		KindRemind:  {name: "remind", since: Version6, load: loadRow | loadTarget, apply: (*Machine).remind, event: reminded},
 		KindRevise:  {name: "revise", since: Version6, load: loadRow | loadTarget, apply: (*Machine).edit, event: edited, stays: TargetSize},
+
+		KindAudit:       {name: "audit", since: Version6, load: loadInternal, apply: (*Machine).audit, stays: auditHeaderSize},
+		KindExpireAudit: {name: "expire-audit", since: Version6, load: loadInternal, apply: (*Machine).expireAudit},
 	}
 }
 
@@ -217,7 +223,7 @@ type rows uint16
 
 const (
 	loadRow         rows = 1 << iota // a conversation
-	loadInternal                     // a row without members: a key log, device lists, or a tenant's reports
+	loadInternal                     // a row without members: a key log, device lists, audit entries, or a tenant's reports
 	loadTarget                       // the amendments of the Target
 	loadExpired                      // the amendments of an Expiry's messages
 	loadRoster                       // the MLS roster

@@ -13,6 +13,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/events/webhook"
+	"github.com/parleychat/parley/internal/text/wordlist"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 	logEvery = 10 * time.Second
 )
 
-// Options describe an endpoint. All but FailOpen, AllText and LiveText are required.
+// Options describe an endpoint. A URL needs Signer and Timeout. Without one, only Words are checked.
 type Options struct {
 	URL      string
 	Signer   webhook.Signer
@@ -32,6 +33,9 @@ type Options struct {
 	AllText  bool          // also ask about each Action
 	LiveText bool          // see Gate.ShowsUnchecked
 	Logger   *slog.Logger
+
+	Words       *wordlist.File // may be nil
+	ReportWords bool           // store and report a message with one of Words, instead of rejecting it
 }
 
 // Endpoint is the operator's HTTP endpoint.
@@ -163,8 +167,12 @@ func outcome(status int, text []byte, unread error) (refusal, err error) {
 // fail counts a failure, and logs at most one every logEvery.
 func (e *Endpoint) fail(err error, open bool) {
 	failures := e.failed.Add(1)
-	now, last := time.Now().UnixNano(), e.logged.Load()
-	if now-last >= int64(logEvery) && e.logged.CompareAndSwap(last, now) {
+	if e.mayLog() {
 		e.opts.Logger.Warn("moderation hook failed", "err", webhook.WithoutURL(err), "allowed_unchecked", open, "failures", failures)
 	}
+}
+
+func (e *Endpoint) mayLog() bool {
+	now, last := time.Now().UnixNano(), e.logged.Load()
+	return now-last >= int64(logEvery) && e.logged.CompareAndSwap(last, now)
 }

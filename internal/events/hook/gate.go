@@ -1,4 +1,5 @@
 // Package hook asks an operator's HTTP endpoint whether a send, an edit or other text may be stored.
+// It checks the list of blocked words first, and works with only that list too.
 //
 // The sends and edits of one user in one conversation take turns, whichever session or request
 // they come from. A turn lasts until its message is applied or refused, so the next one is
@@ -60,6 +61,7 @@ type Turn struct {
 	blocking     bool
 	start        func() // must not wait
 	running      bool
+	flagged      bool // its message has a blocked word, and must be reported
 }
 
 // NewGate returns a gate in front of an endpoint. Call Start before it is used.
@@ -173,7 +175,7 @@ func (g *Gate) Drain() {
 // Stats counts sends and edits. Repeats and invalid ones are in none of the counters.
 type Stats struct {
 	Allowed    uint64 // by the endpoint
-	Rejected   uint64 // by the endpoint
+	Rejected   uint64 // by the endpoint or the word list
 	Failed     uint64 // calls without a valid response in time, whether they failed open or closed
 	Overloaded uint64 // refused at a limit, after waiting too long, or for status 429
 

@@ -9,8 +9,10 @@ import (
 )
 
 // ShowsUnchecked reports whether readers may see a user's streamed reply before the endpoint has.
-// It is true for a nil gate.
-func (g *Gate) ShowsUnchecked() bool { return g == nil || g.endpoint.opts.LiveText }
+// It is true for a nil gate, and for one that rejects nothing.
+func (g *Gate) ShowsUnchecked() bool {
+	return g == nil || g.endpoint.opts.LiveText || g.endpoint.opts.URL == "" && g.endpoint.opts.ReportWords
+}
 
 // Finish checks a streamed reply as a new message with its final text, and stores it if it is allowed.
 func (t *Turn) Finish(ctx context.Context, seq parley.Seq, text []byte) error {
@@ -24,5 +26,7 @@ func (t *Turn) Finish(ctx context.Context, seq parley.Seq, text []byte) error {
 	if err := t.askSend(ctx, &d, fmt.Appendf(nil, "finish %d", seq)); err != nil {
 		return err
 	}
-	return replies.Finish(ctx, t.who, t.conversation, seq, text)
+	return t.Store(ctx, func(ctx context.Context) (parley.Seq, error) {
+		return seq, replies.Finish(ctx, t.who, t.conversation, seq, text)
+	})
 }

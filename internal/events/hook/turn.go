@@ -54,14 +54,16 @@ func (t *Turn) Revise(ctx context.Context, seq parley.Seq, to chat.Revision) err
 	if err != nil || repeat {
 		return err
 	}
-	if err := t.load(ctx); err != nil {
+	m, err := t.message(ctx, seq, &parley.Draft{Kind: revised.Kind, Body: revised.Body, Extras: parley.Extras{Card: revised.Card}})
+	if err != nil {
 		return err
 	}
-	m := t.message(seq, revised.Kind, revised.Body)
 	if err := t.ask(ctx, typeEdit, &m, nil); err != nil {
 		return err
 	}
-	return chat.Revise(ctx, t.gate.service, t.who, t.conversation, seq, to)
+	return t.Store(ctx, func(ctx context.Context) (parley.Seq, error) {
+		return seq, chat.Revise(ctx, t.gate.service, t.who, t.conversation, seq, to)
+	})
 }
 
 const (
@@ -85,6 +87,7 @@ type message struct {
 	Tenant           parley.TenantID `json:"tenant"`
 	Conversation     string          `json:"conversation,omitempty"`
 	ConversationKind string          `json:"conversation_kind,omitempty"`
+	ExternalID       string          `json:"external_id,omitempty"`
 	Actor            user            `json:"actor"`
 	Seq              parley.Seq      `json:"seq,omitempty"`
 	MessageID        string          `json:"message_id,omitempty"`
@@ -94,8 +97,10 @@ type message struct {
 	ReplyTo          parley.Seq      `json:"reply_to,omitempty"`
 	Forwarded        bool            `json:"forwarded,omitempty"`
 	Mentions         []user          `json:"mentions,omitempty"`
+	MentionsEveryone bool            `json:"mentions_everyone,omitempty"`
 	Media            []string        `json:"media,omitempty"`
 	Metadata         json.RawMessage `json:"metadata,omitempty"`
+	Card             json.RawMessage `json:"card,omitempty"`
 	Shown
 }
 
@@ -128,25 +133,32 @@ func (t *Turn) user(id parley.UserID) user {
 	return user{id.String(), name}
 }
 
-func (t *Turn) message(seq parley.Seq, kind parley.Kind, body []byte) message {
-	m := message{Tenant: t.who.Tenant, Actor: t.user(t.who.User), Kind: kind.String()}
+// message returns the fields that a send and an edit share.
+func (t *Turn) message(ctx context.Context, seq parley.Seq, d *parley.Draft) (m message, err error) {
+	if err := t.load(ctx, d.Mentions...); err != nil {
+		return m, err
+	}
+	m = message{Tenant: t.who.Tenant, Actor: t.user(t.who.User), Kind: d.Kind.String()}
 	m.in(t.conversation, seq)
-	if kind == parley.KindText {
-		m.Text = new(string(body))
-		return m
+	if d.Kind == parley.KindText {
+		m.Text = new(string(d.Body))
+	} else {
+		m.Data = append([]byte{}, d.Body...) // not nil, so that an empty body is written too
+		if text := attachmentText(d.Body); text != "" {
+			m.Text = &text
+		}
 	}
-	m.Data = append([]byte{}, body...) // not nil, so that an empty body is written too
-	if text := attachmentText(body); text != "" {
-		m.Text = &text
-	}
-	return m
+	m.setCard(d.Card)
+	m.ExternalID, err = t.gate.screen.ExternalID(ctx, t.who.Tenant, t.conversation)
+	return m, err
 }
 
 func (t *Turn) askSend(ctx context.Context, d *parley.Draft, identity []byte) error {
-	if err := t.load(ctx, d.Mentions...); err != nil {
+	m, err := t.message(ctx, 0, d)
+	if err != nil {
 		return err
 	}
-	m := t.message(0, d.Kind, d.Body)
+	m.MentionsEveryone = d.MentionsEveryone
 	m.ReplyTo, m.Forwarded, m.Metadata = d.ReplyTo, d.Forwarded, json.RawMessage(d.Metadata)
 	for _, u := range d.Mentions {
 		m.Mentions = append(m.Mentions, t.user(u))
@@ -173,10 +185,13 @@ func (t *Turn) checkAttachment(id parley.MediaID) error {
 	return err
 }
 
-// ask sends a message to the endpoint. The request's id covers the content as well as the
+// ask checks the words of a message, and sends it to the endpoint. The request's id covers the content as well as the
 // identity of the send: the number of a rejected send is reused by the next message, which must
 // not get a verdict that the endpoint has cached.
 func (t *Turn) ask(ctx context.Context, typ string, m *message, identity []byte) error {
+	if err := t.checkWords(m); err != nil || t.gate.endpoint.opts.URL == "" {
+		return err
+	}
 	data, err := json.Marshal(m)
 	if err != nil {
 		return fmt.Errorf("encode hook request: %w", err)

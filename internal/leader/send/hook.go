@@ -51,6 +51,7 @@ func (m moderated) send(q *wire.Send) error {
 		}
 		select { // the turn lasts until the message is applied
 		case <-done:
+			t.Applied(ctx, &d)
 		case <-ctx.Done():
 		}
 		return nil, nil

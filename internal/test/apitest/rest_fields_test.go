@@ -241,8 +241,8 @@ func TestEveryRESTField(t *testing.T) {
 	inParallel(t, len(routes), func(i int) string { return routes[i].OperationID }, func(t *testing.T, i int) {
 		r := routes[i]
 		p := &restProber{newProber(t, first, r.effect()), r}
-		// The tenant has no consumer of its own to replay, and may not see the state of the server.
-		succeeds := !slices.Contains([]string{"replay-consumer", "inspect-cluster", "get-stats"}, r.OperationID)
+		// The tenant has no consumer of its own to replay, and may not see the state of the server or the audit log.
+		succeeds := !slices.Contains([]string{"replay-consumer", "inspect-cluster", "get-stats", "list-audit"}, r.OperationID)
 		p.try("the example", "", nil, succeeds, func(*restRequest) {})
 		for _, param := range r.Parameters {
 			p.probe(param.In+"."+param.Name, param.Name, param.Schema, func(q *restRequest, change func(any) any) {

@@ -1,0 +1,71 @@
+package hook
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
+)
+
+const (
+	errBlockedWord = rejection("The text contains a word that is not allowed.")
+
+	// reportReason does not name the word, because a reason outlives the erasure of its message.
+	reportReason  = "Contains a blocked word"
+	reportTimeout = 10 * time.Second
+)
+
+// checkWords rejects a message with a blocked word, or flags the turn for a report.
+func (t *Turn) checkWords(m *message) error {
+	e := t.gate.endpoint
+	if e.opts.Words == nil || m.Kind == parley.KindCiphertext.String() {
+		return nil
+	}
+	if list := e.opts.Words.List(); !list.Matches(Value(m.Text)) && !slices.ContainsFunc(stringValues(m.Card), list.Matches) {
+		return nil
+	}
+	if e.opts.ReportWords {
+		t.flagged = true
+		return nil
+	}
+	e.rejected.Add(1)
+	return errBlockedWord
+}
+
+// Store calls a function that stores the allowed message, and then reports the message if it has a blocked word.
+func (t *Turn) Store(ctx context.Context, store func(context.Context) (parley.Seq, error)) error {
+	if !t.flagged {
+		_, err := store(ctx)
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout) // or a sender could disconnect to avoid the report
+	defer cancel()
+	seq, err := store(ctx)
+	if err == nil {
+		t.logUnreported(chat.ReportAutomatically(ctx, t.gate.service, t.who, t.conversation, seq, reportReason))
+	}
+	return err
+}
+
+// Applied replaces Store for a numbered send whose result the caller does not learn.
+func (t *Turn) Applied(ctx context.Context, d *parley.Draft) {
+	if !t.flagged {
+		return
+	}
+	err := t.Store(ctx, func(ctx context.Context) (parley.Seq, error) {
+		r, err := t.gate.service.Repeated(ctx, t.who, d, true, 0)
+		return r.Seq, err
+	})
+	if !errors.Is(err, parley.ResendUnknown) { // apply has refused it
+		t.logUnreported(err)
+	}
+}
+
+func (t *Turn) logUnreported(err error) {
+	if e := t.gate.endpoint; err != nil && e.mayLog() {
+		e.opts.Logger.Warn("cannot report a message with a blocked word", "conversation", t.conversation, "err", err)
+	}
+}

@@ -1,0 +1,73 @@
+package audit
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/engine"
+	"github.com/parleychat/parley/internal/rules"
+)
+
+// Record describes one request, or one change of an API key.
+type Record struct {
+	Seq parley.Seq // in its row; set by a read
+	At  time.Time  // likewise
+
+	KeyID, KeyName string
+	Address        string
+	Operation      string
+	Conversation   parley.ConversationID
+	Users          []parley.UserID
+	Item           string // another target, such as "report 3"
+	Status         uint16 // 0 if it is unknown
+}
+
+// The types of entry. The first two are in a tenant's row, and the others in an index.
+const (
+	typeRecord     = 1
+	typeOutcome    = 2
+	typeTenant     = 3
+	typeKeyCreated = 4
+	typeKeyRevoked = 5
+)
+
+// entry is a message of an audit row:
+//
+//	type (1)  of (varint)  status (2)  key ID, key name, address, operation, item (text each)  conversation (16)  users
+type entry struct {
+	Record
+	typ    uint8
+	of     parley.Seq      // the record of an outcome
+	tenant parley.TenantID // in the command's header
+}
+
+// command returns the body of the command that adds the entry to a row.
+func (e *entry) command(row parley.ConversationID) []byte {
+	b := rules.AppendU16(rules.AppendVarint(append(row[:], e.typ), uint64(e.of)), e.Status)
+	for _, text := range []string{e.KeyID, e.KeyName, e.Address, e.Operation, e.Item} {
+		b = rules.AppendText(b, text)
+	}
+	b = rules.AppendU16(append(b, e.Conversation[:]...), uint16(len(e.Users)))
+	for _, u := range e.Users {
+		b = append(b, u[:]...)
+	}
+	return b
+}
+
+// decode reads an entry. An erased one has the type 0.
+func decode(m *engine.Message) (entry, error) {
+	e := entry{Record: Record{Seq: m.Seq, At: rules.TimeOf(m.Time)}, tenant: m.Tenant}
+	if m.Erased {
+		return e, nil
+	}
+	d := rules.Decoder{Rest: m.Body}
+	d.Conversation()
+	e.typ, e.of, e.Status = d.U8(), parley.Seq(d.Varint()), d.U16()
+	e.KeyID, e.KeyName, e.Address, e.Operation, e.Item = d.Text(), d.Text(), d.Text(), d.Text(), d.Text()
+	e.Conversation, e.Users = d.Conversation(), d.Users()
+	if d.Bad {
+		return e, fmt.Errorf("%w: cannot decode audit entry %d", engine.ErrCorrupt, m.Seq)
+	}
+	return e, nil
+}

@@ -1,0 +1,119 @@
+package wordlist
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/text/encoding/unicode"
+)
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestMatches(t *testing.T) {
+	l, err := Parse("thorp\nCasino\nfree  money\nvery free lunch\nscheiße\n赌场\nカジノ\nพนัน\nकम\n🖕\n")
+	check(t, err)
+	for _, text := range []string{
+		"casino", "a CASINO!", "_casino_", "cásíno", "ｃａｓｉｎｏ", "ca\u200bsi\u00adno", "ca\U000e0100sino", "very free\n money", "SCHEISSE",
+		"去赌场吧", "去casino吧", "スーパーcasino", "ｶｼﾞﾉへ", "เล่นพนันกัน", "कम है", "a🖕b",
+	} {
+		if !l.Matches(text) {
+			t.Errorf("%q passes", text)
+		}
+	}
+	for _, text := range []string{"", " ", "Scunthorpe", "casinos", "occasino", "casino7", "free", "carefree money", "赌", "कमी"} {
+		if l.Matches(text) {
+			t.Errorf("%q matches", text)
+		}
+	}
+}
+
+func FuzzMatchesLikeASubstringSearch(f *testing.F) {
+	f.Add("a b c d\nb c", "a b c e")
+	f.Add("一一二\n一二三四\n三", "一二三五")
+	f.Add("一一二", "一一一二")
+	f.Add("a b\n\n", "a a c b")
+	f.Fuzz(func(t *testing.T, list, text string) {
+		l, err := Parse(list)
+		if err != nil {
+			return
+		}
+		want, all := false, symbols(text)
+		for line := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == '\r' || r == '\n' }) {
+			entry := symbols(line)
+			for i := 0; len(entry) > 0 && i+len(entry) <= len(all); i++ {
+				want = want || slices.Equal(all[i:i+len(entry)], entry)
+			}
+		}
+		if l.Matches(text) != want {
+			t.Errorf("%q in %q: want %v", list, text, want)
+		}
+	})
+}
+
+func TestFilesAsPeopleSaveThem(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "words.txt")
+	open := func(text string) (*File, error) {
+		check(t, os.WriteFile(path, []byte(text), 0o600))
+		return Open(path, slog.New(slog.DiscardHandler))
+	}
+	utf16 := func(order unicode.Endianness, mark unicode.BOMPolicy) string {
+		text, err := unicode.UTF16(order, mark).NewEncoder().String("spam\r\ncafé\r\n")
+		check(t, err)
+		return text
+	}
+	for _, text := range []string{
+		"spam\ncafé", "\ufeffspam\r\ncafé\r\n", "spam\rcafé\r", "\n \n spam\t\n\u200b\n\ncafe\u0301\u00a0\n\n", "spam\n\ufeffcafé\x1a",
+		utf16(unicode.LittleEndian, unicode.UseBOM), utf16(unicode.BigEndian, unicode.UseBOM),
+	} {
+		f, err := open(text)
+		check(t, err)
+		if l := f.List(); !l.Matches("spam") || !l.Matches("café") || l.Matches("other text") {
+			t.Errorf("%q is misread", text)
+		}
+	}
+	for text, cause := range map[string]string{
+		"spam\r\ncaf\xe9": "line 2", utf16(unicode.LittleEndian, unicode.IgnoreBOM): "byte order mark", strings.Repeat("a\n", sizeMax): "limit",
+	} {
+		if _, err := open(text); err == nil || !strings.Contains(err.Error(), cause) {
+			t.Errorf("%.20q: got %v, want an error with %q", text, err, cause)
+		}
+	}
+}
+
+func TestReloadKeepsTheLastValidList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "words.txt")
+		write := func(text string) error { return os.WriteFile(path, []byte(text), 0o600) }
+		check(t, write("one"))
+		var log strings.Builder
+		f, err := Open(path, slog.New(slog.NewTextHandler(&log, nil)))
+		check(t, err)
+		after := func(change error, want string) {
+			t.Helper()
+			check(t, change)
+			time.Sleep(checkEvery)
+			if l := f.List(); !l.Matches(want) || l.Matches("one") {
+				t.Errorf("the list is not %q", want)
+			}
+		}
+		after(write("three"), "three")
+		after(write("\xff"), "three")
+		after(os.Remove(path), "three")
+		after(nil, "three")
+		after(write("four"), "four")
+		if strings.Count(log.String(), "WARN") != 2 {
+			t.Errorf("want two warnings:\n%s", &log)
+		}
+	})
+}

@@ -1,0 +1,112 @@
+package rest
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/internal/cluster/shard"
+	"github.com/parleychat/parley/internal/leader/audit"
+)
+
+var callAudit = newCall("audit", false, func(a *API, ctx context.Context, q audit.Query) ([]audit.Part, error) {
+	return a.audit.Read(ctx, q)
+})
+
+func (a *API) registerAudit() {
+	op := anyShard.get("/admin/audit", "list-audit", "Read the audit log, newest first")
+	op.Description = "A page can be short or empty before the end. " +
+		"Fails with `unsupported` if the log is off and the tenant has no records. See docs/reference/audit.md."
+	forOperators(a, op, auth.ScopeAudit, a.listAudit)
+}
+
+type auditInput struct {
+	Key          string    `query:"key" maxLength:"100" doc:"Return only the records of the API keys with this ID or name."`
+	User         string    `query:"user" maxLength:"128" doc:"Return only the records that name this user."`
+	Conversation string    `query:"conversation" maxLength:"137" doc:"Return only the records that name this conversation."`
+	Since        time.Time `query:"since" doc:"Return only the records from this time on."`
+	Until        time.Time `query:"until" doc:"Return only the records before this time."`
+	Cursor       string    `query:"cursor" doc:"Cursor from the previous page. Repeat the filters with it."`
+	Limit        int       `query:"limit" minimum:"1" maximum:"200" default:"100"`
+}
+
+// AuditPage is a page of the audit log.
+type AuditPage struct {
+	Records []AuditRecord `json:"records" nullable:"false"`
+	Cursor  string        `json:"cursor,omitempty" doc:"Cursor for the next page. Absent on the last one."`
+}
+
+// AuditRecord is a request with an API key, or a change of a key.
+type AuditRecord struct {
+	At           time.Time `json:"at"`
+	KeyID        string    `json:"key_id"`
+	KeyName      string    `json:"key_name"`
+	Address      string    `json:"address" doc:"The client's IP address. Empty for a change of a key."`
+	Operation    string    `json:"operation" doc:"An operation ID of this API, create-key or revoke-key." example:"ban"`
+	Conversation string    `json:"conversation,omitempty" format:"uuid"`
+	Users        []string  `json:"users,omitempty" doc:"The users whom the request names. An erased user is an empty string."`
+	Item         string    `json:"item,omitempty" doc:"Another target: seq, report, device, media or consumer, and its ID." example:"report 3"`
+	Status       int       `json:"status,omitempty" doc:"The HTTP status. Absent if it is unknown; the request may then have taken effect."`
+}
+
+func (a *API) listAudit(ctx context.Context, tenant parley.TenantID, in *auditInput) (*content[AuditPage], error) {
+	q, err := a.auditQuery(ctx, tenant, in)
+	if err != nil {
+		return nil, err
+	}
+	var parts []audit.Part
+	if a.peers == nil {
+		parts, err = a.audit.Read(ctx, q)
+	} else {
+		err = callAudit.Each(ctx, a.peers, a.peers.All(), func(shard.Range) audit.Query { return q },
+			func(_ shard.Range, some []audit.Part) { parts = append(parts, some...) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(parts) == 0 && !a.opts.Audit.Enabled {
+		return nil, fmt.Errorf("%w: the audit log is off; start the server with --audit", parley.Unsupported)
+	}
+	records, next := audit.Merge(parts, q.Limit)
+	var users []parley.UserID
+	for i := range records {
+		users = append(users, records[i].Users...)
+	}
+	if err := a.directory().Load(ctx, users...); err != nil {
+		return nil, err
+	}
+	page := AuditPage{make([]AuditRecord, len(records)), next.String()}
+	for i := range records {
+		page.Records[i] = a.auditRecord(&records[i])
+	}
+	return answer(page, nil)
+}
+
+func (a *API) auditQuery(ctx context.Context, tenant parley.TenantID, in *auditInput) (q audit.Query, err error) {
+	q = audit.Query{Tenant: tenant, Key: in.Key, Since: in.Since.UTC(), Until: in.Until.UTC(), Limit: in.Limit}
+	q.Cursor, err = audit.ParseCursor(in.Cursor, a.service.Engine().Partitions())
+	if err == nil && in.Conversation != "" {
+		q.Conversation, err = a.conversationAt(ctx, parley.Identity{Tenant: tenant}, in.Conversation)
+	}
+	if err != nil || in.User == "" {
+		return q, err
+	}
+	who, err := a.known(tenant, in.User)
+	q.User = who.User
+	return q, err
+}
+
+func (a *API) auditRecord(r *audit.Record) AuditRecord {
+	out := AuditRecord{
+		At: r.At, KeyID: r.KeyID, KeyName: r.KeyName, Address: r.Address, Operation: r.Operation, Item: r.Item, Status: int(r.Status),
+	}
+	if !r.Conversation.IsZero() {
+		out.Conversation = r.Conversation.String()
+	}
+	for _, u := range r.Users {
+		out.Users = append(out.Users, a.subject(u))
+	}
+	return out
+}

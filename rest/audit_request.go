@@ -1,0 +1,100 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/internal/leader/audit"
+)
+
+// Every admin operation is recorded unless it is listed here, so a new one is recorded by default.
+var (
+	unauditedOperations = []string{"inspect-cluster", "get-stats", "list-consumers", "list-audit"}
+	sendingOperations   = []string{
+		"send-as", "post-message", "upload-as", "import-messages", "start-reply", "append-reply", "finish-reply", "show-typing",
+	}
+)
+
+const (
+	feedOperation       = "list-events"
+	auditFeedEvery      = time.Minute
+	auditOutcomeTimeout = 5 * time.Second
+)
+
+// auditKey has the huma.Context of a request that must be recorded.
+type auditKey struct{}
+
+// selectingAudited is a middleware that marks the requests to record.
+func selectingAudited(ctx huma.Context, next func(huma.Context)) {
+	o, id := apiOf(ctx.Context()).opts.Audit, ctx.Operation().OperationID
+	if o.Enabled && !slices.Contains(unauditedOperations, id) && (o.Sends || !slices.Contains(sendingOperations, id)) {
+		ctx = huma.WithValue(ctx, auditKey{}, ctx)
+	}
+	next(ctx)
+}
+
+// audited runs an admin operation. If the request is marked, it does so only once its record is durable.
+func audited[O any](ctx context.Context, a *API, tenant parley.TenantID, in any, run func() (*O, error)) (*O, error) {
+	request, marked := ctx.Value(auditKey{}).(huma.Context)
+	if !marked {
+		return run()
+	}
+	key, err := a.keyOf(ctx)
+	if err != nil {
+		return nil, err
+	}
+	op := request.Operation()
+	if last, ok := a.audit.feedRead.Load(key.ID); ok && op.OperationID == feedOperation && time.Since(last.(time.Time)) < auditFeedEvery {
+		return run()
+	}
+	r := audit.Record{KeyID: key.ID, KeyName: key.Name, Address: a.clientAddress(request), Operation: op.OperationID, Item: itemOf(request)}
+	unknown, err := a.findTargets(ctx, tenant, targetsOf(request, in), &r)
+	if err != nil {
+		return nil, err
+	}
+	seq, err := a.audit.Begin(ctx, tenant, r)
+	if err != nil {
+		return nil, err
+	}
+	if op.OperationID == feedOperation {
+		a.audit.feedRead.Store(key.ID, time.Now())
+	}
+
+	out, err := run()
+
+	outcome, created := audit.Record{Status: uint16(cmp.Or(op.DefaultStatus, http.StatusOK))}, targets{users: unknown}
+	if err != nil {
+		p := a.problemOf(err)
+		err, outcome.Status = p, uint16(p.Status)
+	} else if c, ok := any(out).(*content[Inspected]); ok {
+		created.conversation = c.Body.ID
+	}
+	a.endAudit(tenant, seq, outcome, created)
+	return out, err
+}
+
+// endAudit stores an outcome, also if the client has gone. The request has run, so a failure is only logged.
+func (a *API) endAudit(tenant parley.TenantID, seq parley.Seq, outcome audit.Record, created targets) {
+	ctx, cancel := context.WithTimeout(a.closing, auditOutcomeTimeout)
+	defer cancel()
+	_, err := a.findTargets(ctx, tenant, created, &outcome)
+	if err := errors.Join(err, a.audit.End(ctx, tenant, seq, outcome)); err != nil && a.closing.Err() == nil {
+		a.opts.Logger.Warn("cannot record the outcome of a request in the audit log", "err", err)
+	}
+}
+
+func (a *API) clientAddress(request huma.Context) string {
+	host, _, _ := net.SplitHostPort(request.RemoteAddr()) // empty for a Unix socket
+	if a.opts.BehindGateway {
+		return request.Header("X-Forwarded-For")
+	}
+	return host
+}
