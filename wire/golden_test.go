@@ -285,6 +285,7 @@ func TestGoldenHoldsEveryField(t *testing.T) {
 		note(held, m.ProtoReflect())
 	}
 	note(held, contentSample().ProtoReflect())
+	note(held, cardContentSample().ProtoReflect())
 	note(held, archiveSample().ProtoReflect())
 	note(held, resentSample().ProtoReflect())
 	var want func(messages protoreflect.MessageDescriptors)

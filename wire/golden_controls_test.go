@@ -1,0 +1,64 @@
+package wire
+
+import (
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/parleychat/parley"
+)
+
+const sampleCard = `{"type":"shop.offer"}`
+
+var sampleOverrides = []*Override{
+	{Permission: Permission_PERMISSION_ATTACH, Role: Role_ROLE_ADMIN}, {Permission: Permission_PERMISSION_LEAVE, Nobody: true},
+}
+
+func withControlRequests(all map[string]*Request) map[string]*Request {
+	maps.Copy(all, map[string]*Request{
+		"control": {Id: 93, Control: &Control{
+			Conversation: conversation, Frozen: new(true), SlowMode: new(uint32(30)), Permissions: sampleOverrides,
+		}},
+		"silence":   {Id: 94, Silence: &Silence{Conversation: conversation, User: "bob", Until: at}},
+		"edit_card": {Id: 95, Edit: &Edit{Conversation: conversation, Seq: 41, Card: new(sampleCard)}},
+		"send_card": {Id: 96, Send: &Send{
+			Conversation: conversation, Stream: 1, Number: 1, Kind: Kind_KIND_TEXT, Text: "Offer", Card: sampleCard, MentionsEveryone: true,
+		}},
+	})
+	return all
+}
+
+func withControlMessages(all map[string]*ServerMessage) map[string]*ServerMessage {
+	maps.Copy(all, map[string]*ServerMessage{
+		"welcome_features": {Welcome: &Welcome{User: "ann", Features: []string{"cards", "controls"}}},
+		"notice":           {Message: &Message{Seq: 41, Text: "Offer", Card: sampleCard, Notice: true, Silent: true, MentionsEveryone: true}},
+		"amendment_card":   {Amendment: &Amendment{Seq: 41, Body: &Body{Text: "Offer", Card: sampleCard}}},
+		"members_service":  {ReplyTo: 1, Members: &Members{Members: []*Member{{User: "shop", Service: true, SilencedUntil: at}}}},
+		"profiles_service": {ReplyTo: 1, Profiles: &Profiles{Profiles: []*Profile{{User: "shop", Service: true}}}},
+		"state_controls": {State: &State{
+			Conversation: conversation, BackendOwned: true, May: 1, SilencedUntil: at, MayAfterSilence: 3,
+			Controls: &Controls{Frozen: true, FrozenByBackend: true, SlowMode: 30, Permissions: sampleOverrides, Locked: true},
+		}},
+	})
+	return all
+}
+
+func cardContentSample() *Content {
+	return &Content{Text: "Offer", Card: sampleCard, MentionsEveryone: true}
+}
+
+func TestCardContentGolden(t *testing.T) {
+	b, err := cardContentSample().MarshalVT()
+	if err != nil {
+		t.Fatal(err)
+	}
+	golden(t, "content_card", Binary, b)
+}
+
+func TestPermissionsHaveTheStoredNumbers(t *testing.T) {
+	for n, name := range Permission_name {
+		if want := "PERMISSION_" + strings.ToUpper(parley.Permission(n).String()); name != want {
+			t.Errorf("permission %d is %s, want %s", n, name, want)
+		}
+	}
+}
