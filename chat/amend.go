@@ -115,7 +115,8 @@ func (s *Service) editOwn(ctx context.Context, by parley.Identity, c parley.Conv
 		return fmt.Errorf("%w: text is not valid UTF-8", parley.BadRequest)
 	}
 	err = s.storeEdit(ctx, by, &f, kind, body, card)
-	if (errors.Is(err, parley.TooLate) || errors.Is(err, parley.Frozen) || errors.Is(err, parley.Silenced)) && f.repeatsEdit(body) && card == f.Card {
+	if (errors.Is(err, parley.TooLate) || errors.Is(err, parley.Frozen) || errors.Is(err, parley.Silenced)) && f.From == by.User &&
+		f.repeatsEdit(body) && card == f.Card {
 		return nil
 	}
 	return err

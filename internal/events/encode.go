@@ -65,7 +65,7 @@ func (e *encoder) common(c *chat.Change) {
 	if c.Version != 0 {
 		e.number("version", uint64(c.Version))
 	}
-	if !c.Actor.IsZero() {
+	if !c.Actor.IsZero() || c.Type == chat.ReportCreated { // its schema promises an actor, also for the word list's reports
 		e.key("actor")
 		e.user(c.Actor)
 	} else if c.Type == chat.MessageEdited { // its schema promises an actor
