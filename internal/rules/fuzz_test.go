@@ -164,6 +164,7 @@ func rowsOf(t *testing.T, e *engine.Engine, id parley.ConversationID) (sum [sha2
 func FuzzCheckConversation(f *testing.F) {
 	row := goldenConversation()
 	f.Add([]byte(row), goldenAnn[:], uint64(7))
+	f.Add([]byte(goldenExtendedRow()), goldenBob[:], uint64(21))
 	f.Add([]byte(newConversation(0, parley.Direct, Info{}, 1)), goldenBob[:], uint64(0))
 	f.Add([]byte(row.joined([]parley.UserID{{1}, {2}, {3}, {4}, {5}, {6}, {7}, {8}, {9}}, 9)), []byte{5}, uint64(1)<<40)
 	f.Fuzz(func(t *testing.T, b, name []byte, n uint64) {
