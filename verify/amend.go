@@ -118,18 +118,24 @@ func (t *Target) late(now int64, seconds uint32) bool {
 }
 
 func (b *Edit) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
+	if b.revision != nil && !m.allows(c, rules6) {
+		return 0, parley.Unsupported
+	}
 	if b.finishes {
 		return 0, m.finish(c, b)
 	} else if b.Actor.IsZero() && !b.encrypted && m.allows(c, rules5) {
 		return 0, m.editAny(c, b)
 	}
-	conv, by, code := m.amends(c, &b.Target)
+	conv, _, code := m.amends(c, &b.Target)
+	if code == parley.OK {
+		code = m.refusal(c, conv, b.Actor, parley.MayEdit)
+	}
 	switch {
 	case b.encrypted && !m.allows(c, rules4):
 		return 0, parley.Unsupported
 	case code != parley.OK:
 		return 0, code
-	case b.Author != b.Actor || !conv.may(by, toSend) || m.findReply(c, b.Conversation, b.Seq) >= 0:
+	case b.Author != b.Actor || m.findReply(c, b.Conversation, b.Seq) >= 0:
 		return 0, parley.NotAllowed
 	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked():
 		return 0, parley.Blocked
@@ -146,6 +152,9 @@ func (b *Edit) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	}
 	if !conv.fits(b.Seq, amendedTogether) {
 		return 0, parley.TooLarge
+	}
+	if conv.outdates(b) {
+		return 0, parley.Unavailable
 	}
 	a := conv.amendment(b.Seq)
 	if a.Edit != 0 {
@@ -171,9 +180,12 @@ func (b *Delete) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.OK
 	case code != parley.OK:
 		return 0, code
-	case b.Author != b.Actor && !conv.may(by, toDelete):
+	case by.Role >= m.least(c, conv, parley.MayDeleteAny):
+	case b.Author != b.Actor:
 		return 0, parley.NotAllowed
-	case !conv.may(by, toDelete) && b.late(c.Time, m.obeyed(c.Partition).DeleteWindow):
+	case m.refusal(c, conv, b.Actor, parley.MayDelete) != parley.OK:
+		return 0, m.refusal(c, conv, b.Actor, parley.MayDelete)
+	case b.late(c.Time, m.obeyed(c.Partition).DeleteWindow):
 		return 0, parley.TooLate
 	}
 	conv.delete(b.Seq)
@@ -217,6 +229,9 @@ func (b *React) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, m.reactInChannel(c, b)
 	}
 	conv, _, code := m.amends(c, &b.Target)
+	if code == parley.OK {
+		code = m.refusal(c, conv, b.Actor, parley.MayReact)
+	}
 	if code != parley.OK {
 		return 0, code
 	}

@@ -12,25 +12,49 @@ type Ban struct {
 	Conversation parley.ConversationID
 	User         parley.UserID
 	On           bool
+	Until        int64 // from rules version 6 on; 0 for a ban without an end
 }
 
-const bansMax = 10_000
+const (
+	bansMax      = 10_000
+	timedBansMax = 2000
+)
 
 func (b *Ban) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	conv, code := m.ofRules2(c, b.Conversation)
 	switch {
+	case code != parley.Unsupported && b.Until != 0 && (b.Until <= c.Time || !m.allows(c, rules6)):
+		return 0, parley.BadRequest
 	case code != parley.OK:
 		return 0, code
 	case conv.Kind == parley.Direct, b.On && conv.needs(b.User):
 		return 0, parley.NotAllowed
-	case !b.On:
-		delete(conv.Banned, b.User)
-	case len(conv.Banned) == bansMax && !conv.Banned[b.User]:
+	case b.On == conv.isBanned(b.User, c.Time) && (!b.On || conv.banEnds[b.User] == b.Until):
+		return 0, parley.OK
+	}
+	var lapsed []parley.UserID
+	for u := range conv.banEnds {
+		if !conv.isBanned(u, c.Time) {
+			lapsed = append(lapsed, u)
+		}
+	}
+	ends := withEnd(conv.banEnds, b.User, b.Until, c.Time)
+	if len(ends) > timedBansMax || len(conv.Banned)-len(lapsed) == bansMax && !conv.isBanned(b.User, c.Time) {
 		return 0, parley.TooLarge
-	default:
+	}
+	for _, u := range append(lapsed, b.User) {
+		delete(conv.Banned, u)
+	}
+	conv.banEnds = ends
+	if b.On {
 		conv.ban(b.User)
 	}
 	return 0, parley.OK
+}
+
+func (conv *Conversation) isBanned(u parley.UserID, now int64) bool {
+	end, timed := conv.banEnds[u]
+	return conv.Banned[u] && (!timed || end > now)
 }
 
 func (conv *Conversation) ban(u parley.UserID) {
@@ -40,7 +64,13 @@ func (conv *Conversation) ban(u parley.UserID) {
 	conv.Banned[u] = true
 }
 
-func decodeBans(b []byte) ([]parley.UserID, error) {
+// bansRow is the banned users, and the ends of the bans that have one.
+type bansRow struct {
+	users []parley.UserID
+	ends  map[parley.UserID]int64
+}
+
+func decodeBans(b []byte) (*bansRow, error) {
 	f := &fields{b: b[1:]}
 	users := f.users()
 	if len(users) > bansMax {
@@ -51,7 +81,11 @@ func decodeBans(b []byte) ([]parley.UserID, error) {
 			return nil, fmt.Errorf("user %v is out of order", users[i])
 		}
 	}
-	return users, f.left(b)
+	r := &bansRow{users: users}
+	if len(f.b) > 0 {
+		r.ends = f.userValues(f.tagged(1)[1], timedBansMax)
+	}
+	return r, f.left(b)
 }
 
 // bans checks the conversation's list of bans and adds it to the model.
@@ -63,12 +97,18 @@ func (j *judge) bans() {
 	if version := j.f.report.Model.RulesVersion(x.partition); j.conv.Kind == parley.Direct || version < rules2 {
 		j.flaw("a %v conversation cannot have bans under rules version %d", j.conv.Kind, version)
 	}
-	users, err := decodeBans(x.row)
+	r, err := decodeBans(x.row)
 	if err != nil {
 		j.flaw("invalid list of bans: %v", err)
 		return
 	}
-	for _, u := range users {
+	for _, u := range r.users {
 		j.conv.ban(u)
+	}
+	j.conv.banEnds = r.ends
+	for u := range r.ends {
+		if version := j.f.report.Model.RulesVersion(x.partition); !j.conv.Banned[u] || version < rules6 {
+			j.flaw("invalid end of the ban of %v (banned=%v, rules version %d)", u, j.conv.Banned[u], version)
+		}
 	}
 }

@@ -44,13 +44,13 @@ func (conv *Conversation) follow(u parley.UserID) {
 }
 
 func (b *Follow) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.actor(c, b.Conversation, b.Actor)
+	conv, _, code := m.authorized(c, b.Conversation, b.Actor, parley.MayAddMembers)
 	switch {
 	case !b.Conversation.IsChannel():
 		return 0, parley.BadRequest
-	case conv == nil:
-		return 0, parley.NotMember
-	case !conv.may(by, toAdd), conv.Banned[b.User] && conv.member(b.User) == nil:
+	case code != parley.OK:
+		return 0, code
+	case conv.isBanned(b.User, c.Time) && conv.member(b.User) == nil:
 		return 0, parley.NotAllowed
 	}
 	if conv.member(b.User) == nil && !conv.follows(b.User) {
@@ -61,16 +61,15 @@ func (b *Follow) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 
 func (m *Model) unfollow(c *Command, conv *Conversation, b *Remove) parley.Code {
 	if b.Actor != b.Member {
-		_, by := m.actor(c, b.Conversation, b.Actor)
-		switch {
-		case by == nil:
-			return parley.NotMember
-		case !conv.may(by, toRemove):
-			return parley.NotAllowed
+		if _, _, code := m.authorized(c, b.Conversation, b.Actor, parley.MayRemoveMembers); code != parley.OK {
+			return code
 		}
 	}
 	if !conv.follows(b.Member) {
 		return parley.NotMember
+	}
+	if b.Actor == b.Member && m.least(c, conv, parley.MayLeave) > parley.RoleMember {
+		return parley.NotAllowed
 	}
 	conv.Followers[b.Member].flags = 0
 	return parley.OK
@@ -84,7 +83,7 @@ func (m *Model) staff(c *Command, conv *Conversation, b *Role) (parley.Seq, parl
 		return 0, parley.NotMember
 	case target == nil && b.Role == parley.RoleMember, target != nil && target.Role == b.Role:
 		return 0, parley.OK
-	case b.Role == parley.RoleMember && conv.size() == 1:
+	case b.Role == parley.RoleMember && conv.size() == 1 && !conv.BackendOwned:
 		return 0, parley.NotAllowed
 	case target == nil:
 		if _, code := m.room(c, conv, []parley.UserID{b.Member}); code != parley.OK {
@@ -169,6 +168,9 @@ func (m *Model) reactInChannel(c *Command, b *React) parley.Code {
 	}
 	if b.Seq == 0 || b.Seq > conv.last() || !b.Kind.BySender() {
 		return parley.BadRequest
+	}
+	if code := m.refusal(c, conv, b.Actor, parley.MayReact); code != parley.OK {
+		return code
 	}
 	had, counts := "", map[string]int(nil)
 	if w := conv.Followers[b.Actor]; w != nil {

@@ -192,6 +192,7 @@ func (f *folder) checkRow(id parley.ConversationID, r *row, conv *Conversation, 
 		who.take(m, conv.Kind)
 		f.checkMember(id, same, conv, r, m, who)
 	}
+	f.checkTagged(id, same, r, conv)
 }
 
 // take takes over what no message tells, and so stands in the row alone. What follows
@@ -262,9 +263,14 @@ func (f *folder) checkIntervals(id parley.ConversationID, conv *Conversation, m 
 			r.To = conv.last()
 		}
 		for _, s := range conv.own[m.user] {
-			if r.Contains(s) {
+			if r.Contains(s) && !conv.Messages[s-1].notice {
 				own++
 			}
+		}
+	}
+	for _, s := range conv.own[m.user] {
+		if s > conv.floor() && conv.Messages[s-1].notice { // its author may have blocked the peer
+			own++
 		}
 	}
 	if !sound || own != len(conv.own[m.user]) {
@@ -386,6 +392,8 @@ func (f *folder) checkFacts(lsn wal.LSN, c *Command) {
 	case *Delete:
 		f.checkTarget(lsn, c, &b.Target)
 	case *React:
+		f.checkTarget(lsn, c, &b.Target)
+	case *remind:
 		f.checkTarget(lsn, c, &b.Target)
 	case *Expire:
 		f.checkExpire(lsn, c, b)

@@ -27,6 +27,7 @@ type edit struct {
 	number parley.Seq // in its companion
 
 	finishes bool
+	revision *revision
 }
 
 func (f *folder) companion(id parley.ConversationID, p parley.PartitionID) *companion {
@@ -48,7 +49,7 @@ func (f *folder) foldEdit(n int, m *segment.Placed, c *Command, e *Edit) {
 	if int(m.Seq) != len(x.edits)+1 || m.Ordinal != 0 {
 		f.report.flaw("%v: edit with sequence %d in %s should have sequence %d and ordinal 0 (its ordinal is %d)", m.Conversation, m.Seq, f.name(n), len(x.edits)+1, m.Ordinal)
 	}
-	x.edits = append(x.edits, edit{e.Target, e.Hash, c.Time, m.Erased, parley.Seq(len(x.edits) + 1), e.finishes})
+	x.edits = append(x.edits, edit{e.Target, e.Hash, c.Time, m.Erased, parley.Seq(len(x.edits) + 1), e.finishes, e.revision})
 }
 
 // keepCompanion keeps a companion's row until all segments are folded.
@@ -212,7 +213,15 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 		if want.edit != 0 {
 			want.flags, want.earlier = want.flags|flagEarlier, append(want.earlier, want.edit)
 		}
-		want.edit, want.hash, want.at = e.number, e.hash, e.time
+		if e.revision != nil && e.revision.after != want.edit {
+			j.flaw("message %d has edit %d after edit %d, but it names edit %d", s, e.number, want.edit, e.revision.after)
+		}
+		want.edit, want.hash = e.number, e.hash
+		if e.revision == nil || !e.revision.quiet {
+			want.at = e.time
+		} else if want.flags&flagStreamed != 0 && len(want.earlier) == 1 { // it is the time of the finish
+			want.at = 0
+		}
 		if e.erased {
 			j.flaw("message %d is missing edit %d but was not deleted", s, e.number)
 		}

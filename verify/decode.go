@@ -54,6 +54,8 @@ type (
 		Metadata, ExternalID string
 
 		OpenHistory bool // from rules version 5 on
+
+		controls controlChange
 	}
 	// Add makes users members.
 	Add struct {
@@ -90,6 +92,8 @@ type (
 		streaming bool
 		erased    bool
 		data      ciphertext // if that is its kind
+		media     bool
+		tagged    sendFields
 	}
 	// Mark raises watermarks.
 	Mark struct {
@@ -166,6 +170,7 @@ type (
 		finishes  bool // a streamed reply
 		encrypted bool
 		data      ciphertext
+		revision  *revision // nil unless the command is revise
 	}
 	// Delete takes a message away for everyone.
 	Delete struct{ Target }
@@ -281,6 +286,10 @@ func decodeStored(m *segment.Placed) *Command {
 		Index: m.Index, Time: m.Time,
 	}
 	f := &fields{b: m.Body}
+	if m.Erased && m.Kind == 91 && c.Version == 1 && len(m.Body) == targetSize {
+		c.Body = &Edit{Target: f.target()}
+		return c
+	}
 	if m.Erased && m.Kind == 7 && c.Version == 1 {
 		c.Body = f.erasedSend()
 		return c
@@ -387,6 +396,8 @@ func (f *fields) amendment(kind uint8) any {
 		return &Timer{f.conv(), f.user(), uint32(f.num(4))}
 	case 30:
 		return f.expire()
+	case 87, 88, 89, 90, 91:
+		return f.rules6Body(kind)
 	}
 	return f.rulesBody(kind)
 }
@@ -396,6 +407,9 @@ func (f *fields) create() *Create {
 	if len(f.b) > 0 {
 		flags := f.num(1)
 		c.Backend, c.Dormant, c.Metadata, c.ExternalID = flags&1 != 0, flags == 2, f.longText(), f.text()
+		if flags&9 == 9 {
+			flags, c.controls = flags&^8, f.controlChange()
+		}
 		c.OpenHistory = flags == 4 || flags == 5
 		f.short = f.short || !c.OpenHistory && (flags > 2 || !c.extended())
 	}
@@ -423,7 +437,7 @@ func (f *fields) send() *Send {
 	}
 	s.Hash = crc32.Checksum(f.b, castagnoli)
 	kind := f.num(1)
-	s.Kind = parley.Kind(kind & 0x7f)
+	s.Kind, s.tagged.notice = parley.Kind(kind&0x3f), kind&0x40 != 0
 	if kind&0x80 != 0 {
 		f.extras(s)
 	}
@@ -439,7 +453,8 @@ func (f *fields) erasedSend() any {
 	s := &Send{Conversation: f.conv(), From: f.user(), Stream: parley.StreamID(f.num(8)), Number: parley.Number(f.num(4))}
 	s.erased = true
 	kind := f.num(1)
-	if s.Kind, s.Imported = parley.Kind(kind&0x7f), kind&0x80 != 0; f.short || len(f.b) > 0 {
+	s.tagged.notice = kind&0x40 != 0
+	if s.Kind, s.Imported = parley.Kind(kind&0x3f), kind&0x80 != 0; f.short || len(f.b) > 0 {
 		return nil
 	}
 	return s
@@ -448,6 +463,11 @@ func (f *fields) erasedSend() any {
 // extras are what a message has besides its body.
 func (f *fields) extras(s *Send) {
 	what := f.num(1)
+	if what == 0 {
+		f.sendFields(&s.tagged)
+		what = f.num(1)
+	}
+	s.media = what&8 != 0
 	if what&1 != 0 {
 		s.ReplyTo = parley.Seq(f.varint())
 	}
@@ -471,7 +491,7 @@ func (f *fields) extras(s *Send) {
 		f.short = f.short || s.Metadata == "" || len(s.Metadata) > metadataMax
 	}
 	s.streaming = what&128 != 0
-	f.short = f.short || what < 1 || s.Quiet && !s.Imported || what&1 != 0 && s.ReplyTo == 0
+	f.short = f.short || s.Quiet && !s.Imported || what&1 != 0 && s.ReplyTo == 0
 }
 
 func (f *fields) mark() *Mark {

@@ -15,9 +15,11 @@ import (
 )
 
 // golden is what the rules write, by kind and name.
-func golden(t testing.TB) map[string][]byte {
+func golden(t testing.TB) map[string][]byte { return goldenFile(t, "v3.golden") }
+
+func goldenFile(t testing.TB, name string) map[string][]byte {
 	t.Helper()
-	f, err := os.Open("../internal/rules/testdata/v3.golden")
+	f, err := os.Open("../internal/rules/testdata/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,12 +58,12 @@ func TestGoldenCommands(t *testing.T) {
 		{1, "settings", &Settings{1 << 16, 300, 20, 900, 172800, true, 0, 0}},
 		{1, "settings-with-retention", &Settings{1 << 16, 300, 20, 900, 172800, true, 31536000, 7776000}},
 		{2, "user", &User{ann, "ann"}},
-		{3, "create", &Create{room, ann, parley.Group, "títle", []parley.UserID{bob}, false, false, "", "", false}},
+		{3, "create", &Create{room, ann, parley.Group, "títle", []parley.UserID{bob}, false, false, "", "", false, nil}},
 		{4, "add", &Add{room, ann, []parley.UserID{bob, {15: 3}}}},
 		{5, "remove", &Remove{room, ann, bob}},
 		{6, "role", &Role{room, ann, bob, parley.RoleAdmin}},
-		{7, "send", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum([]byte("\x02body")), 4, 0, nil, false, false, "", false, false, ciphertext{}}},
-		{7, "send-with-extras", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum(g["command send-with-extras"][44:]), 4, 300, []parley.UserID{bob}, true, false, "", false, false, ciphertext{}}},
+		{7, "send", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum([]byte("\x02body")), 4, 0, nil, false, false, "", false, false, ciphertext{}, false, sendFields{}}},
+		{7, "send-with-extras", &Send{room, ann, 0x0102030405060708, 9, parley.KindImage, sum(g["command send-with-extras"][44:]), 4, 300, []parley.UserID{bob}, true, false, "", false, false, ciphertext{}, true, sendFields{}}},
 		{8, "mark", &Mark{room, bob, 12, 11, 10, 4, 0, 0}},
 		{8, "mark-with-deleted", &Mark{room, bob, 12, 11, 10, 4, 2, 3}},
 		{9, "prefer", &Prefer{room, bob, 1, 1767225600000000}},
@@ -71,7 +73,7 @@ func TestGoldenCommands(t *testing.T) {
 		{18, "invite", &Invite{room, ann, Invitation{Code: code, Expires: 1767229200000000, Left: 5}}},
 		{19, "uninvite", &Uninvite{room, ann, code}},
 		{20, "join", &Join{room, bob, code}},
-		{21, "edit", &Edit{target, sum([]byte("another")), 7, false, false, ciphertext{}}},
+		{21, "edit", &Edit{target, sum([]byte("another")), 7, false, false, ciphertext{}, nil}},
 		{22, "delete", &Delete{target}},
 		{23, "react", &React{target, "👍", false, ciphertext{}}},
 		{24, "hide", &Hide{room, ann, parley.SeqRange{From: 7, To: 9}}},
@@ -203,6 +205,12 @@ func TestGoldenCompanions(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	for name, b := range golden(f) {
 		f.Add(record(uint8(len(name)%37), b))
+		f.Add(append(make([]byte, 16), b...))
+	}
+	for _, b := range goldenFile(f, "fields.golden") {
+		for _, kind := range []uint8{3, 7, 88, 91} {
+			f.Add(record(kind, b))
+		}
 		f.Add(append(make([]byte, 16), b...))
 	}
 	f.Fuzz(func(_ *testing.T, b []byte) {

@@ -109,7 +109,7 @@ func (f *folder) checkDeletedRow(id parley.ConversationID, r *row, at placement)
 		return false
 	}
 	if len(r.members)+len(r.invites) > 0 || r.present > 0 || r.followers > 0 ||
-		r.title+r.description+r.picture != "" || r.hasTail() || r.due != 0 {
+		r.title+r.description+r.picture != "" || r.hasTail() || r.due != 0 || r.tagged.present {
 		f.report.flaw("%v: the row of a deleted conversation is not empty", id)
 	}
 	if r.last != d.stored || r.last != r.deletion.floor || !f.holds(at.run, r.newest) {

@@ -32,6 +32,7 @@
 //   - an encrypted conversation has one handshake for each epoch, its roster is what they
 //     declare, and its messages, edits and reactions have the epoch that was current, with no
 //     change of members since its handshake;
+//   - a frozen conversation has no new message of a user, other than an import or a notice;
 //   - no companion is without its conversation;
 //   - every member and follower has the conversation in his list, with the right notes, and
 //     a channel has its followers in its own.

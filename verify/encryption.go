@@ -67,7 +67,9 @@ func (b *Encrypt) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.NotMember
 	case conv.Closed:
 		return 0, parley.UnknownUser
-	case conv.Kind == parley.Channel, conv.Kind == parley.Group && !conv.may(by, toGovern), (conv.Dormant || by.Blocked) && !m.past:
+	case m.restriction(c, conv, b.Actor, parley.MaySetPolicy) != parley.OK:
+		return 0, m.restriction(c, conv, b.Actor, parley.MaySetPolicy)
+	case conv.Kind == parley.Channel, conv.Kind == parley.Group && by.Role < parley.RoleAdmin, (conv.Dormant || by.Blocked) && !m.past:
 		return 0, parley.NotAllowed
 	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked() && !by.isBackend():
 		return 0, parley.Blocked
@@ -258,7 +260,7 @@ func (m *Model) acceptSend(conv *Conversation, b *Send) parley.Code {
 	switch {
 	case e == nil:
 		return parley.OK
-	case b.Kind != parley.KindCiphertext || b.Metadata != "":
+	case b.Kind != parley.KindCiphertext || b.Metadata != "" || b.tagged.card > 0:
 		return parley.Encrypted
 	case !m.past:
 		return e.checkEpoch(b.Conversation, b.data)

@@ -35,6 +35,8 @@ type event struct {
 	seq, size, detail uint64
 	role              parley.Role
 	emoji             string
+	silent            bool
+	last              uint64
 }
 
 // change decodes the body of an event.
@@ -57,7 +59,10 @@ func (e *event) change(b []byte) error {
 	if e.flags&64 != 0 {
 		e.heir = f.user()
 	}
-	if e.kind < 1 || e.kind > 22 || (e.tenant|e.size)>>32 != 0 {
+	if len(f.b) > 0 {
+		f.changeFields(e)
+	}
+	if e.kind < 1 || e.kind > 28 || (e.tenant|e.size)>>32 != 0 {
 		return fmt.Errorf("invalid change (type %d, flags %#x, tenant %d, size %d)", e.kind, e.flags, e.tenant, e.size)
 	}
 	return f.left(b)

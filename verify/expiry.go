@@ -46,13 +46,13 @@ func (f *fields) expire() *Expire {
 }
 
 func (b *Timer) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.actor(c, b.Conversation, b.Actor)
+	conv, by, code := m.authorized(c, b.Conversation, b.Actor, parley.MaySetTimer)
 	switch {
 	case b.Seconds != 0 && (b.Seconds < 3600 || b.Seconds > 366*24*3600):
 		return 0, parley.BadRequest
-	case conv == nil:
-		return 0, parley.NotMember
-	case conv.Kind != parley.Direct && !conv.may(by, toInform), by.Blocked && !m.past:
+	case code != parley.OK:
+		return 0, code
+	case by.Blocked && !m.past:
 		return 0, parley.NotAllowed
 	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked() && !by.isBackend():
 		return 0, parley.Blocked

@@ -6,35 +6,6 @@ import (
 	"github.com/parleychat/parley"
 )
 
-// operation is what not every member may do.
-type operation uint8
-
-const (
-	toSend operation = iota
-	toAdd            // and to invite
-	toInform
-	toDelete // what others wrote
-	toRemove
-	toGovern
-	toPromote
-)
-
-// may reports whether somebody with a role may do it.
-func (conv *Conversation) may(who *Member, o operation) bool {
-	least := parley.RoleAdmin
-	switch group := conv.Kind == parley.Group; {
-	case conv.Kind == parley.Direct:
-		return o == toSend || o == toInform && who.isBackend()
-	case o == toPromote:
-		least = parley.RoleOwner
-	case o == toSend && group && conv.Policy&parley.AdminsSend == 0,
-		o == toAdd && group && conv.Policy&parley.MembersAdd != 0,
-		o == toInform && group && conv.Policy&parley.MembersEdit != 0:
-		least = parley.RoleMember
-	}
-	return who.Role >= least
-}
-
 // intervalsMax bounds how often a user may come back.
 const intervalsMax = 200
 
@@ -65,8 +36,12 @@ func (conv *Conversation) date(c *Command, u parley.UserID, seq parley.Seq) {
 }
 
 func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
+	controls, valid := b.controls.applyTo(parley.Controls{}, b.Kind)
+	owned := b.Actor.IsZero() && b.Backend && m.allows(c, rules6)
 	switch channel := b.Conversation.IsChannel(); {
 	case slices.Contains(b.Users, b.Actor),
+		!valid, b.controls != nil && !m.allows(c, rules6),
+		b.Actor.IsZero() && m.enforces(c, rules6) && (!b.Backend || b.Kind == parley.Direct),
 		b.Kind < parley.Direct || b.Kind > parley.Channel,
 		b.Kind == parley.Direct && (len(b.Users) != 1 || b.Conversation != parley.DirectConversation(c.Tenant, b.Actor, b.Users[0])),
 		b.Kind == parley.Group && channel,
@@ -85,15 +60,18 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 			return 0, parley.AlreadyExists
 		}
 		if m.allows(c, rules2) {
-			m.restart(c, conv, b)
+			dormant := conv.Dormant
+			if m.restart(c, conv, b); dormant && !conv.Dormant {
+				conv.Controls = controls
+			}
 		}
 		return 0, parley.OK
 	}
-	if len(b.Users)+1 > int(m.obeyed(c.Partition).GroupMax) {
+	if most := int(m.obeyed(c.Partition).GroupMax); len(b.Users) > most || len(b.Users) == most && !owned {
 		return 0, parley.GroupFull
 	}
 	conv := &Conversation{
-		Tenant: c.Tenant, Kind: b.Kind, Metadata: b.Metadata, ExternalID: b.ExternalID, created: c.Time,
+		Tenant: c.Tenant, Kind: b.Kind, Metadata: b.Metadata, ExternalID: b.ExternalID, created: c.Time, Controls: controls, BackendOwned: owned,
 		Members: make(map[parley.UserID]*Member), own: make(map[parley.UserID][]parley.Seq), mentions: make(map[parley.UserID][]parley.Seq), erased: make(map[parley.Seq]bool),
 		Amendments: make(map[parley.Seq]*Amendment), edits: make(map[parley.Seq]parley.Seq),
 	}
@@ -112,7 +90,9 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	}
 	conv.Title = b.Title
 	seq := conv.system(c, b.Actor)
-	conv.join(b.Actor, parley.RoleOwner, seq)
+	if !owned {
+		conv.join(b.Actor, parley.RoleOwner, seq)
+	}
 	for _, u := range b.Users {
 		if conv.Members[u] == nil {
 			conv.join(u, parley.RoleMember, seq)
@@ -123,14 +103,12 @@ func (b *Create) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 }
 
 func (b *Add) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.actor(c, b.Conversation, b.Actor)
+	conv, by, code := m.authorized(c, b.Conversation, b.Actor, parley.MayAddMembers)
 	switch {
 	case len(b.Users) == 0, c.dated && !m.allows(c, rules5):
 		return 0, parley.BadRequest
-	case conv == nil:
-		return 0, parley.NotMember
-	case !conv.may(by, toAdd):
-		return 0, parley.NotAllowed
+	case code != parley.OK:
+		return 0, code
 	case conv.Kind == parley.Channel:
 		return 0, parley.BadRequest
 	case c.shared && !conv.mayShare(by):
@@ -141,7 +119,7 @@ func (b *Add) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, code
 	}
 	for u := range fresh {
-		if conv.Banned[u] {
+		if conv.isBanned(u, c.Time) {
 			return 0, parley.NotAllowed
 		}
 	}
@@ -226,7 +204,14 @@ func (b *Remove) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if gone == nil {
 		return 0, parley.NotMember
 	}
-	if b.Actor != b.Member && (!conv.may(by, toRemove) || gone.Role >= by.Role) || m.enforces(c, rules2) && conv.needs(b.Member) {
+	needed := parley.MayRemoveMembers
+	if b.Actor == b.Member {
+		needed = parley.MayLeave
+	}
+	if code := m.refusal(c, conv, b.Actor, needed); code != parley.OK {
+		return 0, code
+	}
+	if b.Actor != b.Member && gone.Role >= by.Role || m.enforces(c, rules2) && conv.needs(b.Member) {
 		return 0, parley.NotAllowed
 	}
 	seq := conv.system(c, b.Actor)
@@ -257,7 +242,7 @@ func (conv *Conversation) handOver() {
 			users = append(users, u)
 		}
 	}
-	if len(users) == 0 {
+	if len(users) == 0 || conv.BackendOwned {
 		return
 	}
 	slices.SortFunc(users, func(a, b parley.UserID) int {
@@ -277,18 +262,17 @@ func (b *Role) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if b.Role < parley.RoleMember || b.Role > parley.RoleOwner || c.dated && !m.allows(c, rules5) {
 		return 0, parley.BadRequest
 	}
-	conv, by := m.actor(c, b.Conversation, b.Actor)
+	conv, _, code := m.authorized(c, b.Conversation, b.Actor, parley.MaySetRoles)
 	if conv == nil {
-		return 0, parley.NotMember
-	}
-	if conv.Kind == parley.Direct {
-		return 0, parley.NotAllowed
+		return 0, code
 	}
 	target := conv.member(b.Member)
 	switch {
 	case target == nil && conv.Kind != parley.Channel:
 		return 0, parley.NotMember
-	case !conv.may(by, toPromote), m.enforces(c, rules2) && b.Role != parley.RoleOwner && conv.onlyOwner(target):
+	case code != parley.OK:
+		return 0, code
+	case m.enforces(c, rules2) && b.Role != parley.RoleOwner && conv.onlyOwner(target):
 		return 0, parley.NotAllowed
 	case conv.Kind == parley.Channel:
 		return m.staff(c, conv, b)
@@ -320,12 +304,14 @@ func (b *Describe) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 
 // inform changes one of the texts of a group or channel.
 func (m *Model) inform(c *Command, id parley.ConversationID, actor parley.UserID, which func(*Conversation) *string, text string, most int) (parley.Seq, parley.Code) {
-	conv, by := m.actor(c, id, actor)
+	needed := parley.MayDescribe
+	if b, ok := c.Body.(*Describe); ok && b.What == 3 {
+		needed = parley.MaySetMetadata
+	}
+	conv, _, code := m.authorized(c, id, actor, needed)
 	switch {
-	case conv == nil:
-		return 0, parley.NotMember
-	case !conv.may(by, toInform):
-		return 0, parley.NotAllowed
+	case code != parley.OK:
+		return 0, code
 	case len(text) > most:
 		return 0, parley.BadRequest
 	case conv.Kind == parley.Direct && which(conv) != &conv.Metadata && text != "":
@@ -338,13 +324,13 @@ func (m *Model) inform(c *Command, id parley.ConversationID, actor parley.UserID
 }
 
 func (b *Govern) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.actor(c, b.Conversation, b.Actor)
+	conv, by, code := m.authorized(c, b.Conversation, b.Actor, parley.MaySetPolicy)
 	switch {
 	case b.Policy > 15:
 		return 0, parley.BadRequest
-	case conv == nil:
-		return 0, parley.NotMember
-	case !conv.may(by, toGovern) || conv.Kind != parley.Group,
+	case code != parley.OK:
+		return 0, code
+	case conv.Kind != parley.Group,
 		m.enforces(c, rules6) && b.Policy&parley.OpenHistory != 0 && !conv.mayShare(by):
 		return 0, parley.NotAllowed
 	case conv.Policy == b.Policy:
@@ -370,14 +356,12 @@ func (conv *Conversation) invitation(code [16]byte, now int64) int {
 }
 
 func (b *Invite) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.actor(c, b.Conversation, b.Actor)
+	conv, _, code := m.authorized(c, b.Conversation, b.Actor, parley.MayInvite)
 	switch {
 	case b.Expires < 0 || b.over(c.Time) || b.Code == [16]byte{}:
 		return 0, parley.BadRequest
-	case conv == nil:
-		return 0, parley.NotMember
-	case !conv.may(by, toAdd):
-		return 0, parley.NotAllowed
+	case code != parley.OK:
+		return 0, code
 	case conv.invitation(b.Code, c.Time) >= 0:
 		return 0, parley.OK
 	}
@@ -392,12 +376,9 @@ func (b *Invite) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 }
 
 func (b *Uninvite) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
-	conv, by := m.actor(c, b.Conversation, b.Actor)
-	switch {
-	case conv == nil:
-		return 0, parley.NotMember
-	case !conv.may(by, toAdd):
-		return 0, parley.NotAllowed
+	conv, by, code := m.authorized(c, b.Conversation, b.Actor, parley.MayInvite)
+	if conv == nil || by.Role < min(parley.RoleAdmin, m.least(c, conv, parley.MayInvite)) {
+		return 0, code
 	}
 	if i := conv.invitation(b.Code, c.Time); i >= 0 {
 		conv.Invitations = slices.Delete(conv.Invitations, i, i+1)
@@ -417,9 +398,11 @@ func (b *Join) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	switch {
 	case conv.member(b.User) != nil, conv.Kind == parley.Channel && conv.follows(b.User):
 		return 0, parley.OK
-	case at < 0 && !m.past, m.enforces(c, rules2) && conv.size() == 0:
+	case at < 0 && !m.past, m.enforces(c, rules2) && conv.size() == 0 && !conv.BackendOwned:
 		return 0, parley.BadInvite
-	case conv.Banned[b.User]:
+	case conv.Controls.FrozenByBackend:
+		return 0, parley.Frozen
+	case conv.isBanned(b.User, c.Time):
 		return 0, parley.NotAllowed
 	case conv.Kind == parley.Channel:
 		conv.use(at)

@@ -263,7 +263,7 @@ func (r *groupReplay) compareRoster(e *Encryption, entries []entry) {
 func encryptedEdits(entries []entry) (list []edit) {
 	for _, x := range entries {
 		if b, ok := x.Body.(*Edit); ok {
-			list = append(list, edit{b.Target, b.Hash, x.Time, x.erased, x.number, false})
+			list = append(list, edit{b.Target, b.Hash, x.Time, x.erased, x.number, false, nil})
 		}
 	}
 	return list

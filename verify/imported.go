@@ -5,6 +5,9 @@ import "github.com/parleychat/parley"
 // sender finds the conversation and the author of a send. From rules version 2 on, the
 // author of an imported message can be a former member.
 func (m *Model) sender(c *Command, b *Send) (*Conversation, *Member) {
+	if b.tagged.notice && m.allows(c, rules6) {
+		return m.noticeSender(c, b)
+	}
 	if conv := m.of(c, b.Conversation); conv != nil && conv.Kind != parley.Direct && b.Imported && m.allows(c, rules2) {
 		if who := conv.Members[b.From]; who != nil && !who.Erased {
 			return conv, who

@@ -55,6 +55,14 @@ type Conversation struct {
 	Banned      map[parley.UserID]bool
 	Encryption  *Encryption // nil unless it is end-to-end encrypted
 
+	BackendOwned bool
+	Controls     parley.Controls
+	Silenced     map[parley.UserID]int64 // when each silence ends; some may have lapsed
+
+	banEnds    map[parley.UserID]int64 // of those in Banned whose ban has one; it may have passed
+	notices    Member                  // has only the streams, which all notices share
+	lastNotice parley.Seq
+
 	own      map[parley.UserID][]parley.Seq // who sent which of those that count
 	mentions map[parley.UserID][]parley.Seq // which mention him
 	edits    map[parley.Seq]parley.Seq      // how many there were, by block of messages
@@ -86,6 +94,7 @@ type Message struct {
 	timer   uint32         // under which it came
 
 	placeholder bool // of a streamed reply
+	notice      bool
 }
 
 // Member is a user's place.
@@ -241,6 +250,8 @@ func (conv *Conversation) append(m Message) parley.Seq {
 	}
 	if m.Counts {
 		m.ordinal++
+	}
+	if m.Counts && (!m.notice || conv.member(m.From) != nil) {
 		conv.own[m.From] = append(conv.own[m.From], conv.last()+1)
 	}
 	m.timer = conv.Timer
@@ -263,6 +274,10 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if b.streaming && (!m.allows(c, rules5) || b.Kind != parley.KindText || b.Size > 0 || b.Imported) {
 		return 0, parley.BadRequest
 	}
+	if !m.allowsTagged(c, b) {
+		return 0, parley.BadRequest
+	}
+	refusal := m.sendRefusal(c, conv, from, b)
 	at := slices.IndexFunc(from.streams, func(s stream) bool { return s.id == b.Stream })
 	switch {
 	case at < 0 && from.forgotten != 0 && b.Stream.Birth() <= from.forgotten:
@@ -275,14 +290,10 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 		return 0, parley.NumberReused
 	case at >= 0 && b.Number <= from.streams[at].last:
 		return 0, parley.OK
-	case b.Size > int(m.obeyed(c.Partition).BodyMax):
+	case b.Size+b.tagged.card > int(m.obeyed(c.Partition).BodyMax):
 		return 0, parley.TooLarge
-	case conv.Closed:
-		return 0, parley.UnknownUser
-	case from.Role != 0 && !conv.may(from, toSend) || from.Blocked && !m.past:
-		return 0, parley.NotAllowed
-	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked():
-		return 0, parley.Blocked
+	case refusal != parley.OK:
+		return 0, refusal
 	}
 	if code := m.acceptSend(conv, b); code != parley.OK {
 		return 0, code
@@ -290,7 +301,10 @@ func (b *Send) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if code := m.openReply(c, conv, b); code != parley.OK {
 		return 0, code
 	}
-	conv.append(Message{Index: c.Index, From: b.From, Stream: b.Stream, Number: b.Number, Hash: b.Hash, Kind: b.Kind, At: c.Time, Counts: true, placeholder: b.streaming})
+	conv.append(Message{Index: c.Index, From: b.From, Stream: b.Stream, Number: b.Number, Hash: b.Hash, Kind: b.Kind, At: c.Time, Counts: true, placeholder: b.streaming, notice: b.tagged.notice})
+	if b.tagged.notice {
+		conv.lastNotice = conv.last()
+	}
 	if at >= 0 {
 		from.streams = slices.Delete(from.streams, at, at+1)
 	} else if len(from.streams) == streamsMax {
@@ -319,6 +333,10 @@ func (conv *Conversation) isBlocked() bool {
 
 // mention notes whom the newest message mentions.
 func (conv *Conversation) mention(b *Send) {
+	if b.tagged.everyone {
+		conv.mentionEveryone(b.From)
+		return
+	}
 	for i, u := range b.Mentions {
 		if who := conv.member(u); who != nil && u != b.From && !slices.Contains(b.Mentions[:i], u) {
 			conv.mentions[u] = append(conv.mentions[u], conv.last())

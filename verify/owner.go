@@ -22,12 +22,12 @@ func (conv *Conversation) onlyOwner(who *Member) bool {
 			return false
 		}
 	}
-	return who != nil && who.Role == parley.RoleOwner
+	return who != nil && who.Role == parley.RoleOwner && !conv.BackendOwned
 }
 
 // needs reports whether u is the only user with a role in a channel that has followers.
 func (conv *Conversation) needs(u parley.UserID) bool {
-	if conv.member(u) == nil || conv.size() > 1 {
+	if conv.member(u) == nil || conv.size() > 1 || conv.BackendOwned {
 		return false
 	}
 	for _, w := range conv.Followers {

@@ -51,6 +51,7 @@ type row struct {
 	members                     []rowMember
 	group                       *GroupState // nil unless it is encrypted
 	deletion                    *deletion   // nil unless it was ever deleted
+	tagged                      rowFields
 }
 
 type rowMember struct {
@@ -100,6 +101,7 @@ func decodeConversationRow(i image) (*row, error) {
 		return nil, fmt.Errorf("unknown version %d", v)
 	}
 	r.tenant, r.kind, r.policy = parley.TenantID(f.num(4)), parley.ConversationKind(f.num(1)), parley.Policy(f.num(1))
+	r.kind, r.tagged.present = r.kind&0x7f, r.kind&0x80 != 0
 	r.created, r.changed, r.active, r.hour = int64(f.num(8)), int64(f.num(8)), int64(f.num(8)), uint32(f.num(4))
 	r.ordinal, r.version, r.amended = parley.Ordinal(f.num(5)), f.num(5), f.num(5)
 	r.deletions, r.newestDeleted = uint32(f.num(4)), parley.Seq(f.num(5))
@@ -113,6 +115,11 @@ func decodeConversationRow(i image) (*row, error) {
 		return nil, fmt.Errorf("invalid flags %d or policy %d", flags, r.policy)
 	}
 	t := &fields{b: f.next(int(texts))}
+	if r.tagged.present {
+		if t.rowFields(&r.tagged, r.kind); t.short {
+			return nil, errors.New("invalid tagged fields")
+		}
+	}
 	if flags&64 != 0 {
 		if r.deletion = (&deletion{parley.Seq(t.num(5)), parley.Seq(t.num(5))}); t.short {
 			return nil, errors.New("text fields: too short for a deletion")

@@ -81,7 +81,7 @@ func (r *row) withheldFrom() parley.UserID {
 
 // checkRules6 checks that a row has the fields of rules version 6 only where they can be.
 func (f *folder) checkRules6(id parley.ConversationID, r *row) {
-	used := r.withheld != 0
+	used := r.withheld != 0 || r.tagged.present
 	for _, m := range r.members {
 		used = used || m.replyFailed
 		if m.replyFailed && m.lastOwn == 0 {

@@ -54,6 +54,7 @@ type accountRow struct {
 	pushes    int // devices with a push address
 	devices   map[[16]byte]bool
 	metadata  bool
+	service   bool
 }
 
 // decodeAccountRow holds an account to its bounds.
@@ -61,8 +62,8 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	f := &fields{b: b}
 	v, privacy, name := f.num(1), f.num(1)&^0x80, f.text() // the top bit hides what he has read
 	picture := f.next(int(f.num(2)))
-	metadata := privacy&0x40 != 0
-	if privacy &^= 0x40; metadata {
+	metadata, service := privacy&0x40 != 0, privacy&0x20 != 0
+	if privacy &^= 0x60; metadata {
 		if n := len(f.longText()); n == 0 || n > metadataMax {
 			return accountRow{}, fmt.Errorf("invalid metadata length %d", n)
 		}
@@ -100,7 +101,7 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	if err != nil {
 		return accountRow{}, err
 	}
-	return accountRow{pushes: pushes, devices: ids, metadata: metadata}, f.end(b, v)
+	return accountRow{pushes: pushes, devices: ids, metadata: metadata, service: service}, f.end(b, v)
 }
 
 // decodeBeatsRow holds the epochs of server processes to their order.

@@ -78,10 +78,12 @@ func (m *Model) finish(c *Command, b *Edit) parley.Code {
 	case b.Actor.IsZero():
 	case by == nil:
 		return parley.NotMember
-	case b.Actor != b.Author || !conv.may(by, toSend) || by.Blocked || conv.Closed:
+	case b.Actor != b.Author || by.Role < m.least(c, conv, parley.MaySend) || by.Blocked || conv.Closed:
 		return parley.NotAllowed
 	case m.obeyed(c.Partition).RefuseBlocked && conv.isBlocked():
 		return parley.Blocked
+	case m.restriction(c, conv, b.Actor, parley.MaySend) != parley.OK:
+		return m.restriction(c, conv, b.Actor, parley.MaySend)
 	}
 	switch {
 	case conv == nil:
@@ -116,6 +118,9 @@ func (m *Model) editAny(c *Command, b *Edit) parley.Code {
 	}
 	if b.Size > int(m.obeyed(c.Partition).BodyMax) || !conv.fits(b.Seq, amendedTogether) {
 		return parley.TooLarge
+	}
+	if conv.outdates(b) {
+		return parley.Unavailable
 	}
 	conv.addEdit(b)
 	return parley.OK

@@ -1,0 +1,187 @@
+package verify
+
+import (
+	"bytes"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"github.com/parleychat/parley"
+)
+
+// This file decodes the bytes of docs/internals/format/fields.md.
+
+// Limits of rules version 6.
+const (
+	cardMax       = 12 << 10
+	slowModeMax   = time.Hour
+	silencesMax   = 500
+	remindedBelow = 50
+)
+
+const targetSize = 65
+
+// require marks the input as invalid unless ok holds.
+func (f *fields) require(ok bool) { f.short = f.short || !ok }
+
+// tagged reads a list of fields with the tags 1 to last. The result is indexed by tag, and nil for an absent field.
+func (f *fields) tagged(last uint64) [][]byte {
+	values, list := make([][]byte, last+1), &fields{b: f.next(int(f.num(2)))}
+	f.require(len(list.b) > 0)
+	for before := uint64(0); len(list.b) > 0; {
+		tag := list.num(1)
+		value := list.next(int(list.num(2)))
+		if f.require(!list.short && tag > before && tag <= last); f.short {
+			break
+		}
+		values[tag], before = append([]byte{}, value...), tag
+	}
+	return values
+}
+
+// marker reports whether a field that must have no value is present.
+func (f *fields) marker(value []byte) bool {
+	f.require(len(value) == 0)
+	return value != nil
+}
+
+// userValues decodes a field, which may be absent, that gives users a number.
+func (f *fields) userValues(value []byte, limit int) map[parley.UserID]int64 {
+	if value == nil {
+		return nil
+	}
+	out, list := make(map[parley.UserID]int64), &fields{b: value}
+	for before := []byte(nil); len(list.b) > 0; {
+		u, n := list.next(16), int64(list.num(8))
+		f.require(!list.short && n > 0 && bytes.Compare(before, u) < 0)
+		out[parley.UserID(u)], before = n, u
+	}
+	f.require(len(out) > 0 && len(out) <= limit)
+	return out
+}
+
+// sendFields is what rules version 6 adds to a send. An erased one keeps only notice.
+type sendFields struct {
+	notice, silent, everyone bool
+	card                     int // its size
+}
+
+func (f *fields) sendFields(x *sendFields) {
+	v := f.tagged(3)
+	x.silent, x.everyone, x.card = f.marker(v[1]), f.marker(v[2]), len(v[3])
+	f.require(v[3] == nil || x.card > 0 && x.card <= cardMax)
+}
+
+func (f *fields) changeFields(e *event) {
+	v := f.tagged(2)
+	e.silent, e.last = f.marker(v[1]), (&fields{b: v[2]}).num(5)
+	f.require(v[2] == nil || len(v[2]) == 5)
+}
+
+// rowFields are those of a conversation's row.
+type rowFields struct {
+	present            bool
+	backendOwned       bool
+	controls           parley.Controls
+	notices            rowMember // lastOwn and the streams
+	silences, reminded map[parley.UserID]int64
+}
+
+func (f *fields) rowFields(x *rowFields, kind parley.ConversationKind) {
+	v := f.tagged(5)
+	x.backendOwned, x.silences, x.reminded = f.marker(v[1]), f.userValues(v[4], silencesMax), f.userValues(v[5], remindedBelow)
+	if v[2] != nil {
+		x.controls = f.controls(v[2], kind)
+	}
+	if v[3] != nil {
+		const streamSize = 8 + 4 + 5 + 4
+		r := &fields{b: v[3]}
+		x.notices.lastOwn = parley.Seq(r.num(5))
+		x.notices.streams = make([]stream, min(len(r.b)/streamSize, streamsMax))
+		r.part(&x.notices)
+		f.require(len(x.notices.streams) > 0 && r.left(v[3]) == nil)
+	}
+}
+
+func (f *fields) controls(value []byte, kind parley.ConversationKind) parley.Controls {
+	r := &fields{b: value}
+	flags := r.num(1)
+	x := parley.Controls{Frozen: flags&1 != 0, FrozenByBackend: flags&2 != 0, Locked: flags&4 != 0, SlowMode: seconds(r.next(2))}
+	for p, role := range r.next(32) {
+		x.Permissions[p] = parley.Role(role)
+		f.require(role == 0 || canOverride(kind, parley.Permission(p), parley.Role(role)))
+	}
+	f.require(r.left(value) == nil && flags < 8 && x.SlowMode <= slowModeMax && x != parley.Controls{})
+	return x
+}
+
+func seconds(b []byte) time.Duration { return time.Duration((&fields{b: b}).num(2)) * time.Second }
+
+// controlChange has the values of a control command's fields, by tag.
+type controlChange [][]byte
+
+const (
+	tagLocked = 1 + iota
+	tagSlowMode
+	tagPermissions
+)
+
+func (f *fields) controlChange() controlChange {
+	v := f.tagged(tagPermissions)
+	f.require(v[tagLocked] == nil || len(v[tagLocked]) == 1 && v[tagLocked][0] <= 1)
+	f.require(v[tagSlowMode] == nil || len(v[tagSlowMode]) == 2 && seconds(v[tagSlowMode]) <= slowModeMax)
+	f.require(v[tagPermissions] == nil || len(v[tagPermissions]) > 0 && len(v[tagPermissions])%2 == 0)
+	return v
+}
+
+// applyTo returns the changed controls, and whether a conversation of the kind can have them. A nil change keeps them.
+func (v controlChange) applyTo(x parley.Controls, kind parley.ConversationKind) (parley.Controls, bool) {
+	if v == nil {
+		return x, true
+	}
+	if v[tagLocked] != nil {
+		x.Locked = v[tagLocked][0] == 1
+	}
+	if v[tagSlowMode] != nil {
+		x.SlowMode = seconds(v[tagSlowMode])
+	}
+	for pair := range slices.Chunk(v[tagPermissions], 2) {
+		if !canOverride(kind, parley.Permission(pair[0]), parley.Role(pair[1])) {
+			return x, false
+		}
+		x.Permissions[pair[0]] = parley.Role(pair[1])
+	}
+	return x, true
+}
+
+func (f *fields) rules6Body(kind uint8) any {
+	switch kind {
+	case 87:
+		return &freeze{f.conv(), f.user(), f.flag()}
+	case 88:
+		return &control{f.conv(), f.user(), f.controlChange()}
+	case 89:
+		return &silence{f.conv(), f.user(), f.user(), int64(f.num(8))}
+	case 90:
+		return &remind{f.target()}
+	}
+	return f.revise()
+}
+
+// revision is what a revise command has beyond an edit and its card.
+type revision struct {
+	after parley.Seq
+	quiet bool
+}
+
+func (f *fields) revise() *Edit {
+	e := &Edit{Target: f.target(), revision: &revision{parley.Seq(f.num(5)), f.flag()}}
+	hashed := f.b
+	card := f.longText()
+	if card == "" {
+		hashed = f.b
+	}
+	e.Hash, e.Size, f.b = crc32.Checksum(hashed, castagnoli), len(card)+len(f.b), nil
+	f.require(len(card) <= cardMax && (!e.revision.quiet || e.Actor.IsZero()))
+	return e
+}
