@@ -71,7 +71,13 @@ func (p *play) backendActs() error {
 	d := newDevice(backend, 0)
 	c := p.somewhere(d)
 	var q *wire.Request
-	switch p.rng.IntN(12) {
+	switch p.rng.IntN(18) {
+	case 12, 13, 14:
+		return p.backendNotifies(c)
+	case 15:
+		return p.backendLocks(c, !c.locked)
+	case 16, 17:
+		q = p.controlling(c, p.somebody())
 	case 0, 1:
 		if len(c.bans) > 0 && p.oneIn(2) {
 			return p.backendBans(c, c.bans[p.rng.IntN(len(c.bans))], false)
@@ -90,6 +96,7 @@ func (p *play) backendActs() error {
 		q = &wire.Request{Delete: &wire.Delete{Conversation: c.id, ForEveryone: true, Ranges: []*wire.SeqRange{{From: seq, To: seq}}}}
 		if p.oneIn(2) {
 			q = &wire.Request{Edit: &wire.Edit{Conversation: c.id, Seq: seq, Text: "corrected " + p.word()}}
+			p.changeCard(q.Edit)
 		}
 	default:
 		q = []func(*device) *wire.Request{p.aTitle, p.aDescription, p.aMetadata}[p.rng.IntN(3)](d)
@@ -127,13 +134,22 @@ func (p *play) backendBans(c *conversation, name string, on bool) error {
 func (p *play) backendCreates() error {
 	d := p.devices[p.rng.IntN(len(p.devices))]
 	q := []func(*device) *wire.Request{p.aGroup, p.aDirect, p.aChannel}[p.rng.IntN(3)](d)
-	body := newConversation(q.Create)
-	body["as"] = d.user
+	if q.Create.Peer == "" && p.oneIn(2) {
+		return p.backendCreatesAs(backend, q.Create)
+	}
+	return p.backendCreatesAs(d.user, q.Create)
+}
+
+func (p *play) backendCreatesAs(name string, q *wire.Create) error {
+	body := newConversation(q)
+	if name != backend {
+		body["as"] = name
+	}
 	got, err := p.server.administer(&call{method: "POST", path: "/conversations", body: body})
 	if err != nil {
 		return err
 	}
-	return p.backendGot("creates "+p.names.request(q)+" as "+d.user, got, p.world.createAs(d.user, q.Create, got))
+	return p.backendGot(fmt.Sprintf("creates %s as %q", clip(text(q)), name), got, p.world.createAs(name, q, got))
 }
 
 // administer calls an admin route, and returns its error or the ID in its response.
@@ -181,12 +197,12 @@ func (v *inspected) owner() string {
 }
 
 // inspect returns the backend's view of a conversation, which must have an owner unless it
-// is direct or empty.
+// is direct, empty or the backend's.
 func (p *play) inspect(c *conversation) (v inspected, err error) {
 	if err := p.server.decode(backend, &call{method: "GET", path: in(c.id, "")}, &v); err != nil {
 		return v, err
 	}
-	if v.Kind != "direct" && len(v.Members)+v.Followers > 0 && v.owner() == "" {
+	if v.Kind != "direct" && len(v.Members)+v.Followers > 0 && v.owner() == "" && !c.backendOwned {
 		return v, fmt.Errorf("%s has the members %v and %d followers, but no owner", c.name, v.Members, v.Followers)
 	}
 	return v, nil

@@ -490,6 +490,7 @@ func (d *device) sent(q *wire.Send, s *wire.Sent) error {
 	}
 	m := &wire.Message{Conversation: q.Conversation, Seq: s.Seq, Version: s.Version, From: d.user, Kind: q.Kind, At: s.At, Text: q.Text, Data: q.Data,
 		ReplyTo: q.ReplyTo, Forwarded: q.Forwarded, Mentions: q.Mentions, Media: q.Media, Metadata: q.Metadata}
+	m.Card, m.MentionsEveryone = q.Card, q.MentionsEveryone
 	return d.message(m)
 }
 
@@ -519,7 +520,7 @@ func (h *held) next(i *wire.Item, self string) {
 		s.Own++
 	case m.Deleted: // before it came
 		s.Gone++
-	case slices.Contains(m.Mentions, self):
+	case mentions(m, self):
 		s.Mentions++
 	}
 }
@@ -564,13 +565,13 @@ func (h *held) amend(a *wire.Amendment, self string) {
 	s := h.state
 	if a.Deleted && !m.Deleted && a.Version > s.Amended && m.From != self && a.Seq > s.Read && !s.Blocked {
 		s.Gone++
-		if slices.Contains(m.Mentions, self) {
+		if mentions(m, self) {
 			s.Mentions--
 		}
 	}
 	m.Amended, m.Deleted, m.EditedAt = a.Version, a.Deleted, a.EditedAt
 	if a.Body != nil {
-		m.Text, m.Data = a.Body.Text, a.Body.Data
+		m.Text, m.Data, m.Card = a.Body.Text, a.Body.Data, a.Body.Card
 	}
 	if a.Deleted {
 		*m = wire.Message{Seq: m.Seq, Ordinal: m.Ordinal, From: m.From, Kind: m.Kind, Amended: a.Version, Deleted: true}
@@ -609,7 +610,7 @@ func (h *held) acknowledged(read uint64, self string) {
 			s.OwnAtRead--
 		case m.Deleted:
 			s.Gone++
-		case slices.Contains(m.Mentions, self):
+		case mentions(m, self):
 			s.Mentions++
 		}
 	}

@@ -11,6 +11,8 @@
 // is quiet, what each device has come to show by its pushes (device_test.go), and what a new
 // device is told, must be what the model shows.
 //
+// controls_test.go has freezes, silences and permissions, and cards_test.go cards and notices.
+//
 // At the end the backend deletes groups and channels (deletion_test.go).
 //
 // Each search must equal a plain filter over the user's history (search_test.go).
@@ -20,7 +22,7 @@
 // episodes_test.go steers users into rare states. Three checks do not depend on the model's
 // rules, so they also find a mistake that both sides share:
 //
-//   - A group or channel with members has an owner (backend_test.go).
+//   - A group or channel with members has an owner, unless the backend owns it (backend_test.go).
 //   - Nobody receives an erased user's name or deleted texts, and a blocker receives nothing that
 //     the peer wrote during the block (secrets_test.go).
 //   - A block or a hidden read changes nothing that the other user receives (observer_test.go).

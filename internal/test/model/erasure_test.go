@@ -29,8 +29,8 @@ func (w *world) erase(name string, messages bool, owners map[*conversation]strin
 		}
 		if c.isDirect() && c.has(name) {
 			c.members[name].role = wire.Role_ROLE_NONE
-		} else if c.has(name) {
-			w.remove(name, c, c.members[name], []string{name})
+		} else if c.has(name) && len(w.remove(name, c, c.members[name], []string{name})) > 0 { // leaving is forbidden
+			w.remove(backend, c, &member{role: roleNobody}, []string{name})
 		}
 		if messages {
 			c.deleteAllBy(name)
@@ -70,6 +70,7 @@ func (c *conversation) deleteAllBy(name string) {
 func (c *conversation) renameUser(from, to string) {
 	rename := renamer(from, to)
 	renameKey(c.members, from, to)
+	delete(c.silences, from)
 	c.bans = slices.DeleteFunc(c.bans, func(u string) bool { return u == from })
 	for _, i := range c.invites {
 		i.By = rename(i.By)

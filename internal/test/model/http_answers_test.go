@@ -25,11 +25,14 @@ type conversationJSON struct {
 	Peer                          *memberJSON
 	Policy                        *wire.Policy
 	Metadata                      json.RawMessage
+
+	controlsJSON
 }
 
 type memberJSON struct {
 	User, Role, Name, Picture string
 	Delivered, Read           uint64
+	SilencedUntil             time.Time `json:"silenced_until"`
 }
 
 type messageJSON struct {
@@ -52,6 +55,10 @@ type messageJSON struct {
 	Edited    time.Time
 	Deleted   bool
 	Reactions []*wire.Reaction
+
+	Card             json.RawMessage
+	Notice, Silent   bool
+	MentionsEveryone bool `json:"mentions_everyone"`
 }
 
 type pageJSON struct {
@@ -159,6 +166,7 @@ func (c *conversationJSON) wire() *wire.State {
 		Description: c.Description, Role: roleOf(c.Role), Last: c.Last, Delivered: c.Delivered, Read: c.Read, Unread: c.Unread,
 		Mentions: c.Mentions, Members: c.Members, Archived: c.Archived, Pinned: c.Pinned, Blocked: c.Blocked,
 		MarkedUnread: c.MarkedUnread, Policy: c.Policy, Timer: c.Timer, Metadata: string(c.Metadata)}
+	c.complete(s)
 	if !c.MutedUntil.IsZero() {
 		s.MutedUntil = c.MutedUntil.UnixMicro()
 	}
@@ -179,15 +187,18 @@ func roleOf(name string) wire.Role {
 }
 
 func (m *memberJSON) wire() *wire.Member {
-	return &wire.Member{User: m.User, Role: roleOf(m.Role), Name: m.Name, Picture: m.Picture, Delivered: m.Delivered, Read: m.Read}
+	return &wire.Member{User: m.User, Role: roleOf(m.Role), Name: m.Name, Picture: m.Picture, Delivered: m.Delivered, Read: m.Read,
+		SilencedUntil: max(0, m.SilencedUntil.UnixMicro())}
 }
 
 // events are the names of system messages.
-var events = []string{"", "created", "added", "removed", "left", "role", "renamed", "described", "policy", "joined", "timer"}
+var events = []string{"", "created", "added", "removed", "left", "role", "renamed", "described", "policy", "joined", "timer",
+	"encrypted", "encryption_reset", "frozen", "unfrozen"}
 
 func (m *messageJSON) wire() *wire.Message {
 	w := &wire.Message{Seq: m.Seq, From: m.From, Kind: wire.Kind(slices.Index(kinds, cmp.Or(m.Kind, "text"))), Text: m.Text, Data: m.Data,
 		ReplyTo: m.ReplyTo, Forwarded: m.Forwarded, Mentions: m.Mentions, Deleted: m.Deleted, Reactions: m.Reactions, Metadata: string(m.Metadata)}
+	w.Card, w.Notice, w.Silent, w.MentionsEveryone = string(m.Card), m.Notice, m.Silent, m.MentionsEveryone
 	for _, f := range m.Media {
 		w.Media = append(w.Media, idOf(f))
 	}

@@ -157,6 +157,10 @@ func callOf(q *wire.Request) *call {
 		return &call{method: "GET", path: in(q.State.Conversation, "")}
 	case q.Members != nil:
 		return &call{method: "GET", path: in(q.Members.Conversation, "/members")}
+	case q.Control != nil:
+		return controlCall(q.Control)
+	case q.Silence != nil:
+		return silenceCall(q.Silence)
 	case q.Badge != nil:
 		return &call{method: "GET", path: "/badge"}
 	case q.Prefer != nil:
@@ -184,7 +188,7 @@ func callForMessages(q *wire.Request) *call {
 		if len(q.Edit.Data) > 0 {
 			body = object{"data": q.Edit.Data}
 		}
-		return &call{method: "PATCH", path: in(q.Edit.Conversation, "/messages/%d", q.Edit.Seq), body: body}
+		return &call{method: "PATCH", path: in(q.Edit.Conversation, "/messages/%d", q.Edit.Seq), body: body.withCard(q.Edit.Card)}
 	case q.Delete != nil && len(q.Delete.Ranges) == 1 && q.Delete.Ranges[0].From == q.Delete.Ranges[0].To:
 		return &call{method: "DELETE", path: in(q.Delete.Conversation, "/messages/%d?everyone=%v", q.Delete.Ranges[0].From, q.Delete.ForEveryone)}
 	case q.React != nil && q.React.Emoji == "":
@@ -249,7 +253,10 @@ func sendCall(q *wire.Send) *call {
 	for _, m := range q.Media {
 		media = append(media, id(m))
 	}
-	body["media"] = media
+	body["media"], body["mentions_everyone"] = media, q.MentionsEveryone
+	if q.Card != "" {
+		body.withCard(&q.Card)
+	}
 	c := &call{method: "POST", path: in(q.Conversation, "/messages"), body: body.withMetadata(q.Metadata)}
 	if q.Stream == 0 {
 		c.key = fmt.Sprint("key ", q.Number)
@@ -328,7 +335,7 @@ func profile(q *wire.SetProfile) object {
 func fromHTTP(want *wire.ServerMessage) *wire.ServerMessage {
 	m := proto.Clone(want).(*wire.ServerMessage)
 	if s := m.State; s != nil {
-		s.Ordinal, s.ReadOrdinal, s.Own, s.OwnAtRead, s.Gone = 0, 0, 0, 0, 0
+		s.Ordinal, s.ReadOrdinal, s.Own, s.OwnAtRead, s.Gone, s.MayAfterSilence = 0, 0, 0, 0, 0, 0
 	}
 	for _, i := range m.GetPage().GetItems() {
 		if i.Message != nil {

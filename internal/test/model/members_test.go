@@ -53,9 +53,9 @@ func (c *conversation) isChannel() bool {
 	return c.kind == wire.ConversationKind_CONVERSATION_CHANNEL
 }
 
-// mayAdd reports whether a member adds others, and invites.
-func (c *conversation) mayAdd(m *member) bool {
-	return m.role > wire.Role_ROLE_MEMBER || c.policy.GetMembersAdd()
+// seesInvites reports whether a member can list and revoke invitations.
+func (c *conversation) seesInvites(m *member) bool {
+	return m.role > wire.Role_ROLE_MEMBER || c.allows(m, "invite")
 }
 
 // mayShare reports whether a member can give new members the earlier messages.
@@ -65,11 +65,6 @@ func (c *conversation) mayShare(m *member) bool {
 		all = all && m.maySee(seq)
 	}
 	return all || c.policy.GetOpenHistory()
-}
-
-// mayEdit reports whether a member changes title, description and picture.
-func (c *conversation) mayEdit(m *member) bool {
-	return m.role > wire.Role_ROLE_MEMBER || c.policy.GetMembersEdit()
 }
 
 func (w *world) changeMembers(by string, q *wire.ChangeMembers) reasons {
@@ -92,8 +87,8 @@ func (w *world) changeMembers(by string, q *wire.ChangeMembers) reasons {
 
 func (w *world) add(by string, c *conversation, m *member, names []string, shareHistory bool) reasons {
 	others := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), c.has)
-	var no reasons
-	no.when(!c.mayAdd(m) || shareHistory && by != backend && !c.mayShare(m), parley.NotAllowed)
+	no := c.against(by, "add_members")
+	no.when(shareHistory && by != backend && !c.mayShare(m), parley.NotAllowed)
 	no.when(c.isFollower(by), parley.NotMember)
 	no.when(!c.isChannel() && c.count()+len(others) > w.limits.GroupMax, parley.GroupFull)
 	no.when(w.anyBlocks(others, by) || c.isChannel() && w.anyBlocks(names, by), parley.Blocked)
@@ -127,7 +122,7 @@ func (w *world) follow(c *conversation, names []string) reasons {
 			c.enter(u, wire.Role_ROLE_MEMBER)
 		}
 	}
-	if i := slices.IndexFunc(names, c.has); i >= 0 && c.staff() == 0 {
+	if i := slices.IndexFunc(names, c.has); i >= 0 && c.staff() == 0 && !c.backendOwned {
 		w.setRole(backend, &wire.SetRole{Conversation: c.id, User: names[i], Role: wire.Role_ROLE_OWNER})
 	}
 	return no
@@ -140,6 +135,11 @@ func (w *world) remove(by string, c *conversation, m *member, names []string) re
 		no.when(by != backend && !c.has(by) || !c.has(u) || c.isFollower(by) && u != by, parley.NotMember)
 		no.when(u != by && (m.role < wire.Role_ROLE_ADMIN || c.has(u) && c.members[u].role >= m.role), parley.NotAllowed)
 		no.when(c.needs(u), parley.NotAllowed)
+		if u == by {
+			no = append(no, c.against(by, "leave")...)
+		} else {
+			no = append(no, c.against(by, "remove_members")...)
+		}
 		if len(no) > 0 {
 			return no
 		}
@@ -170,7 +170,7 @@ func (c *conversation) staff() int {
 
 // needs reports whether a user is the only staff member of a channel with followers.
 func (c *conversation) needs(name string) bool {
-	return c.isChannel() && c.has(name) && !c.isFollower(name) && c.staff() == 1 && c.count() > 1
+	return c.isChannel() && c.has(name) && !c.isFollower(name) && c.staff() == 1 && c.count() > 1 && !c.backendOwned
 }
 
 // isOnlyOwner reports whether a user is an owner, and nobody else is.
@@ -180,7 +180,7 @@ func (c *conversation) isOnlyOwner(name string) bool {
 			return false
 		}
 	}
-	return c.has(name)
+	return c.has(name) && !c.backendOwned
 }
 
 // isFollower reports whether a member only follows, in a channel.
@@ -195,7 +195,7 @@ func (w *world) regroup(c *conversation, change func()) {
 	var heirs []string
 	for name, m := range c.members {
 		switch {
-		case m.role == wire.Role_ROLE_OWNER:
+		case m.role == wire.Role_ROLE_OWNER || c.backendOwned:
 			return
 		case m.role == wire.Role_ROLE_NONE || c.isFollower(name):
 			continue
@@ -225,7 +225,7 @@ func (w *world) setRole(by string, q *wire.SetRole) reasons {
 		return append(no, parley.NotMember)
 	}
 	no.when(c.isDirect(), parley.NotAllowed)
-	no.when(m.role < wire.Role_ROLE_OWNER, parley.NotAllowed)
+	no = append(no, c.against(by, "set_roles")...)
 	no.when(c.isFollower(by), parley.NotMember)
 	no.when(!c.has(q.User), parley.NotMember)
 	no.when(q.Role != wire.Role_ROLE_OWNER && c.isOnlyOwner(q.User), parley.NotAllowed)
@@ -253,7 +253,7 @@ func (w *world) rename(by string, q *wire.Rename) reasons {
 		return append(no, parley.NotMember)
 	}
 	no.when(c.isDirect(), parley.NotAllowed)
-	no.when(!c.mayEdit(m), parley.NotAllowed)
+	no = append(no, c.against(by, "describe")...)
 	no.when(c.isFollower(by), parley.NotMember)
 	if len(no) > 0 || c.title == q.Title {
 		return no
@@ -271,7 +271,8 @@ func (w *world) setTimer(by string, q *wire.Describe) reasons {
 	if m == nil {
 		return append(no, parley.NotMember)
 	}
-	no.when(!c.isDirect() && !c.mayEdit(m) || w.blocks(by, c), parley.NotAllowed)
+	no = append(no, c.against(by, "set_timer")...)
+	no.when(w.blocks(by, c), parley.NotAllowed)
 	no.when(c.isFollower(by), parley.NotMember)
 	no.when(w.refused(by, c), parley.Blocked)
 	if len(no) == 0 && *q.Timer != c.timer {
@@ -299,7 +300,9 @@ func (w *world) describe(by string, q *wire.Describe) reasons {
 		return append(no, parley.NotMember)
 	}
 	no.when(c.isDirect() && (by != backend || q.GetDescription()+q.GetPicture() != "" || q.Policy != nil), parley.NotAllowed)
-	no.when((q.Description != nil || q.Picture != nil) && !c.mayEdit(m), parley.NotAllowed)
+	if q.Description != nil || q.Picture != nil {
+		no = append(no, c.against(by, "describe")...)
+	}
 	no.when(c.isFollower(by), parley.NotMember)
 	if len(no) > 0 {
 		return no
@@ -316,7 +319,7 @@ func (w *world) describe(by string, q *wire.Describe) reasons {
 		return nil
 	}
 	no.when(c.isChannel(), parley.NotAllowed)
-	no.when(m.role == wire.Role_ROLE_MEMBER, parley.NotAllowed)
+	no = append(no, c.against(by, "set_policy")...)
 	no.when(q.Policy.OpenHistory && by != backend && !c.mayShare(m), parley.NotAllowed)
 	if len(no) > 0 || proto.Equal(q.Policy, c.policy) {
 		return no
@@ -337,7 +340,7 @@ func (w *world) invite(by string, q *wire.Invite, got *wire.ServerMessage) *wire
 	}
 	var no reasons
 	no.when(c.isDirect(), parley.NotAllowed)
-	no.when(!c.mayAdd(m), parley.NotAllowed)
+	no = append(no, c.against(by, "invite")...)
 	no.when(c.isFollower(by), parley.NotMember)
 	no.when(len(c.invites) == 16, parley.GroupFull)
 	if len(no) > 0 {
@@ -356,7 +359,7 @@ func (w *world) invite(by string, q *wire.Invite, got *wire.ServerMessage) *wire
 func (w *world) invited(code string) (*conversation, *wire.InviteCode) {
 	for _, c := range w.conversations {
 		for _, i := range c.invites {
-			if i.Code == code && c.count() > 0 {
+			if i.Code == code && (c.count() > 0 || c.backendOwned) {
 				return c, i
 			}
 		}
@@ -372,7 +375,7 @@ func (w *world) takeBack(by string, q *wire.TakeBackInvite) reasons {
 	}
 	var no reasons
 	no.when(!c.has(by) || c.isFollower(by), parley.NotMember)
-	no.when(c.has(by) && !c.mayAdd(c.members[by]), parley.NotAllowed)
+	no.when(c.has(by) && !c.seesInvites(c.members[by]), parley.NotAllowed)
 	if len(no) == 0 {
 		c.invites = slices.DeleteFunc(c.invites, func(i *wire.InviteCode) bool { return i.Code == q.Code })
 	}
@@ -393,6 +396,7 @@ func (w *world) join(by string, q *wire.Join) *wire.ServerMessage {
 		return w.answer(reasons{parley.BadInvite})
 	}
 	var no reasons
+	no.when(c.frozenByBackend, parley.Frozen)
 	no.when(c.isBanned(by), parley.NotAllowed)
 	no.when(!c.isChannel() && c.count() == w.limits.GroupMax, parley.GroupFull)
 	if len(no) > 0 {

@@ -24,6 +24,10 @@ type message struct {
 	changes   int
 	ends      int  // the hour of the world after which it disappears, 0 for never
 	expired   bool // and it has
+
+	card, firstCard          string
+	revised                  bool // it was edited, if only in its card
+	notice, silent, everyone bool
 }
 
 // sent is what became of a number of an outbox.
@@ -53,6 +57,12 @@ func (w *world) send(by string, q *wire.Send) *wire.ServerMessage {
 	no.when(q.ReplyTo > c.last(), parley.BadRequest)
 	no.when(slices.ContainsFunc(q.Media, func(f []byte) bool { return w.files[string(f)] != c }), parley.NoMedia)
 	no = append(no, w.obstacles(by, c, m)...)
+	if len(q.Media) > 0 || q.Kind != wire.Kind_KIND_TEXT && q.Kind != wire.Kind_KIND_CIPHERTEXT {
+		no = append(no, c.against(by, "attach")...)
+	}
+	if q.MentionsEveryone {
+		no = append(no, c.against(by, "mention_everyone")...)
+	}
 	what := describeSend(q)
 	if q.Stream == 0 {
 		if s, there := m.keys[q.Number]; there {
@@ -69,6 +79,7 @@ func (w *world) send(by string, q *wire.Send) *wire.ServerMessage {
 	}
 	x := &message{streamed: q.Streaming, from: by, kind: q.Kind, bodies: []string{bodyOf(q)}, replyTo: q.ReplyTo,
 		forwarded: q.Forwarded, mentions: q.Mentions, media: q.Media, metadata: q.Metadata, reactions: map[string]string{}}
+	x.card, x.firstCard, x.everyone = q.Card, q.Card, q.MentionsEveryone
 	if c.timer > 0 {
 		x.ends = w.hour + int(c.timer)/3600
 	}
@@ -94,24 +105,19 @@ func (w *world) receipt(s sent, what string, no reasons) *wire.ServerMessage {
 // describeSend is all that belongs to a message.
 func describeSend(q *wire.Send) string {
 	own := &wire.Send{Kind: q.Kind, Text: q.Text, Data: q.Data, ReplyTo: q.ReplyTo, Forwarded: q.Forwarded, Mentions: q.Mentions, Media: q.Media, Metadata: q.Metadata}
-	own.Streaming = q.Streaming
+	own.Streaming, own.Card, own.MentionsEveryone = q.Streaming, q.Card, q.MentionsEveryone
 	return own.String()
 }
 
 // flaws are what speaks against a message whoever sends it, and wherever.
 func (w *world) flaws(q *wire.Send) reasons {
-	no := metadataFaults(q.Metadata)
+	no := append(metadataFaults(q.Metadata), w.cardFaults(q.Card, q.Kind, bodyOf(q))...)
 	no.when(q.Kind == wire.Kind_KIND_SYSTEM || q.Kind == wire.Kind_KIND_UNSPECIFIED, parley.BadRequest)
 	no.when(q.Kind == wire.Kind_KIND_TEXT && len(q.Data) > 0 || q.Kind != wire.Kind_KIND_TEXT && q.Text != "", parley.BadRequest)
 	no.when(len(bodyOf(q)) > w.limits.BodyMax, parley.TooLarge)
 	no.when(q.Streaming && bodyOf(q) != "", parley.BadRequest)
 	no.when(!w.allKnown(q.Mentions), parley.UnknownUser)
 	return no
-}
-
-// maySend reports whether a member sends.
-func (c *conversation) maySend(m *member) bool {
-	return m.role > wire.Role_ROLE_MEMBER || !c.isChannel() && !c.policy.GetAdminsSend()
 }
 
 // blocks reports whether a user has blocked the other one of a direct conversation. Until he
@@ -136,8 +142,8 @@ func (w *world) obstacles(by string, c *conversation, m *member) reasons {
 	if isErased(c.peer(by)) {
 		return reasons{parley.UnknownUser}
 	}
-	var no reasons
-	no.when(!c.maySend(m) || w.blocks(by, c), parley.NotAllowed)
+	no := c.against(by, "send")
+	no.when(w.blocks(by, c), parley.NotAllowed)
 	no.when(m.role == wire.Role_ROLE_MEMBER && c.isChannel(), parley.NotMember) // a follower is told either
 	no.when(w.refused(by, c), parley.Blocked)
 	return no
@@ -147,6 +153,7 @@ func (w *world) obstacles(by string, c *conversation, m *member) reasons {
 func (w *world) pass() {
 	w.hour++
 	for _, c := range w.conversations {
+		w.endSilences(c)
 		for _, x := range c.messages {
 			x.expired = x.expired || x.ends != 0 && x.ends <= w.hour
 		}
@@ -185,15 +192,17 @@ func (w *world) edit(by string, q *wire.Edit) reasons {
 	no.when(!x.counts(), parley.BadRequest)
 	no.when(x.from != by || x.isOpen(), parley.NotAllowed)
 	no.when(c.isFollower(by), parley.NotMember)
-	no.when(!c.maySend(m) || w.blocks(by, c), parley.NotAllowed) // or it would be a way to send
-	no.when(w.refused(by, c), parley.Blocked)
+	no.when(w.blocks(by, c), parley.NotAllowed)
 	no.when(x.deleted, parley.TooLate)
 	no.when(q.Text != "" && len(q.Data) > 0, parley.BadRequest)
-	if len(no) == 0 && (len(x.bodies) == 1 || x.bodies[len(x.bodies)-1] != bodyOf(q)) {
-		x.bodies = append(x.bodies, bodyOf(q))
-		x.changes++
+	if !x.counts() {
+		return no
 	}
-	return no
+	if _, _, repeat := x.edited(q); repeat && len(no) == 0 && (c.frozen || c.silences[by] != 0) {
+		return nil // a retry
+	}
+	no.when(w.refused(by, c), parley.Blocked)
+	return w.revise(by, x, q, append(no, c.against(by, "edit")...))
 }
 
 // sound reports whether ranges name messages.
@@ -230,6 +239,7 @@ func (w *world) deleteForEveryone(by string, q *wire.Delete) reasons {
 			no.when(x.from != by && !admin, parley.NotAllowed)
 			no.when(c.isFollower(by), parley.NotMember)
 			no.when(w.blocks(by, c), parley.NotAllowed)
+			no = append(no, c.against(by, "delete")...)
 			x.deleted = x.deleted || len(no) == 0
 		}
 	}
@@ -274,6 +284,7 @@ func (w *world) react(by string, q *wire.React) reasons {
 	no.when(w.blocks(by, c), parley.NotAllowed)
 	no.when(w.refused(by, c), parley.Blocked)
 	no.when(x.deleted, parley.TooLate)
+	no = append(no, c.against(by, "react")...)
 	if len(no) > 0 || x.reactions[by] == q.Emoji {
 		return no
 	}
@@ -308,8 +319,11 @@ func (w *world) upload(by string, q *wire.Upload, got *wire.ServerMessage) *wire
 	if isErased(c.peer(by)) {
 		return w.answer(reasons{parley.UnknownUser})
 	}
-	if !c.maySend(m) || w.blocks(by, c) {
-		return w.answer(reasons{parley.NotAllowed, parley.NotMember})
+	no := c.against(by, "attach")
+	no.when(w.blocks(by, c), parley.NotAllowed)
+	no.when(c.isFollower(by), parley.NotMember)
+	if len(no) > 0 {
+		return w.answer(no)
 	}
 	w.files[string(got.GetTicket().GetMedia())] = c
 	return ticketOf(got)

@@ -18,14 +18,14 @@ func metadataFaults(text string) reasons {
 	return no
 }
 
-// setMetadata needs the right to rename. In a direct conversation only the backend has it.
+// setMetadata needs its own permission. In a direct conversation only the backend has it.
 func (w *world) setMetadata(by string, q *wire.Describe) reasons {
 	no := metadataFaults(*q.Metadata)
 	c, m := w.place(by, q.Conversation)
 	if m == nil {
 		return append(no, parley.NotMember)
 	}
-	no.when(!c.mayEdit(m), parley.NotAllowed)
+	no = append(no, c.against(by, "set_metadata")...)
 	no.when(c.isFollower(by), parley.NotMember)
 	if len(no) == 0 && *q.Metadata != c.metadata {
 		c.metadata, c.withheldFrom = *q.Metadata, ""

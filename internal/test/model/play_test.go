@@ -33,6 +33,8 @@ type play struct {
 	sum   *figures
 
 	splits bool // the world ends with a split of every shard
+
+	focus *conversation // if set, the one that requests are about
 }
 
 func newPlay(s *instance, seed uint64) *play {
@@ -138,7 +140,7 @@ func (p *play) step() error {
 		return p.erase(p.devices[p.rng.IntN(len(p.devices))])
 	case n < 195:
 		return p.actUnobserved()
-	case n < 230:
+	case n < 245:
 		return p.playEpisode()
 	}
 	here := p.present()

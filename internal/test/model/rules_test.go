@@ -30,6 +30,7 @@ type world struct {
 	moment        int                      // rises with everything that moves a conversation to the front
 	hour          int                      // how many have passed
 	against       reasons                  // of the last request
+	lapsed        int64                    // the latest end of a silence that has passed
 }
 
 // reasons are all that speaks against a request. Which of them is told is the server's choice.
@@ -75,6 +76,9 @@ type conversation struct {
 
 	// heirs are those of whom one has become the owner. Who it is is asked for.
 	heirs []string
+
+	backendOwned bool
+	controls
 }
 
 // member is a user's place in a conversation. Who has left keeps it, with ROLE_NONE.
@@ -170,6 +174,10 @@ func (w *world) change(by string, q *wire.Request, got *wire.ServerMessage) *wir
 		return w.block(by, q.Block, got)
 	case q.Upload != nil:
 		return w.upload(by, q.Upload, got)
+	case q.Control != nil:
+		return w.answer(w.control(by, q.Control))
+	case q.Silence != nil:
+		return w.answer(w.silence(by, q.Silence))
 	case q.Report != nil:
 		return w.answer(w.report(by, q.Report))
 	}
@@ -259,7 +267,7 @@ func (w *world) create(by string, q *wire.Create, got *wire.ServerMessage) *wire
 	no.when(w.anyBlocks(q.Members, by), parley.Blocked)
 	no.when(slices.Contains(q.Members, by), parley.BadRequest)
 	others := slices.Compact(slices.Sorted(slices.Values(q.Members)))
-	no.when(len(others)+1 > w.limits.GroupMax, parley.GroupFull)
+	no.when(len(others) > w.limits.GroupMax || len(others) == w.limits.GroupMax && by != backend, parley.GroupFull)
 	if len(no) > 0 {
 		return w.answer(no)
 	}
@@ -269,12 +277,15 @@ func (w *world) create(by string, q *wire.Create, got *wire.ServerMessage) *wire
 	}
 	w.conversations = append(w.conversations, c)
 	w.tell(c, by, &wire.Event{Type: wire.EventType_EVENT_CREATED, Users: others, Title: q.Title})
-	c.enter(by, wire.Role_ROLE_OWNER)
-	c.members[by].tookPart = true
 	for _, u := range others {
 		c.enter(u, wire.Role_ROLE_MEMBER)
 	}
-	c.id = got.GetState().GetConversation()
+	c.id, c.backendOwned = got.GetState().GetConversation(), by == backend
+	if c.backendOwned {
+		return &wire.ServerMessage{State: &wire.State{Conversation: c.id}}
+	}
+	c.enter(by, wire.Role_ROLE_OWNER)
+	c.members[by].tookPart = true
 	return w.described(c, by)
 }
 

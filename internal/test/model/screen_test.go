@@ -65,6 +65,7 @@ func (w *world) lasting(user string, s screen) {
 		if c.State.Blocked {
 			c.State.Metadata = "" // the system message that announces it is not pushed to a blocker
 		}
+		w.lastingControls(c.State)
 		peer := c.State.Peer
 		quiet := c.State.Blocked || int(c.State.Members) >= w.limits.FanoutMax ||
 			slices.ContainsFunc(w.conversations, func(x *conversation) bool { return x.untold && x.name == string(c.State.Conversation) })
@@ -72,7 +73,7 @@ func (w *world) lasting(user string, s screen) {
 			if m == nil {
 				continue
 			}
-			m.Name, m.Picture = "", ""
+			m.Name, m.Picture, m.SilencedUntil = "", "", 0
 			if quiet || m.User == user { // of the user himself the state tells
 				m.Delivered, m.Read = 0, 0
 			}
@@ -133,7 +134,7 @@ func (p *play) plainFor(user string, m *wire.ServerMessage) *wire.ServerMessage 
 			return c.name == string(name) && p.world.blocks(user, c)
 		})
 		if blocked && x != nil {
-			x.Text, x.Data, x.EditedAt, x.Reactions = "", nil, 0, nil
+			x.Text, x.Data, x.EditedAt, x.Reactions, x.Card = "", nil, 0, nil, ""
 		}
 	}
 	for _, i := range m.GetPage().GetItems() {

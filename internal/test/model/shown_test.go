@@ -69,6 +69,7 @@ func (w *world) state(c *conversation, by string) *wire.State {
 	s := &wire.State{Conversation: c.id, Kind: c.kind, Title: c.title, Last: w.last(c, by), Role: m.role,
 		Delivered: m.delivered, Read: m.read, MarkedUnread: m.markedUnread, MutedUntil: m.mutedUntil,
 		Archived: m.archived, Pinned: m.pinned, Picture: c.picture, Policy: c.policy, Members: uint32(c.count()), Timer: c.timer, Metadata: c.metadata}
+	w.showControls(s, c, by)
 	if c.withheldFrom == by {
 		s.Metadata = ""
 	}
@@ -106,7 +107,7 @@ func count(s *wire.State, x *message, seq uint64, by string, follows bool) {
 		return
 	}
 	s.Ordinal++
-	own := x.from == by
+	own := x.from == by && !follows // a former admin of a channel has read them all
 	if own {
 		s.Own++
 	}
@@ -119,7 +120,7 @@ func count(s *wire.State, x *message, seq uint64, by string, follows bool) {
 	case own:
 	case x.deleted || x.expired:
 		s.Gone++
-	case slices.Contains(x.mentions, by) && !follows:
+	case (x.everyone || slices.Contains(x.mentions, by)) && !follows:
 		s.Mentions++
 	}
 }
@@ -135,6 +136,9 @@ func (w *world) described(c *conversation, by string) *wire.ServerMessage {
 func (w *world) member(c *conversation, name, by string) *wire.Member {
 	m, p := c.members[name], w.users[name].profile
 	s := &wire.Member{User: name, Role: m.role, Delivered: m.delivered, Read: m.read, Name: p.Name, Picture: p.Picture}
+	if name == by || c.members[by].role > wire.Role_ROLE_MEMBER {
+		s.SilencedUntil = c.silences[name]
+	}
 	if name != by && w.users[by].blocks[name] && c.isDirect() {
 		s.Delivered, s.Read = 0, 0
 	}
@@ -227,6 +231,7 @@ func (c *conversation) shown(by string, seq uint64) *wire.Message {
 		return s
 	}
 	s.ReplyTo, s.Forwarded, s.Mentions, s.Media, s.Metadata = x.replyTo, x.forwarded, x.mentions, x.media, x.metadata
+	s.Card, s.Notice, s.Silent, s.MentionsEveryone = x.firstCard, x.notice, x.silent, x.everyone
 	bodies := x.bodiesFor(c.members[by], seq)
 	if body := bodies[len(bodies)-1]; x.kind == wire.Kind_KIND_TEXT {
 		s.Text = body
@@ -237,7 +242,7 @@ func (c *conversation) shown(by string, seq uint64) *wire.Message {
 		s.EditedAt = 1 // whenever it was
 	}
 	if !x.changedSince(c.members[by], seq) {
-		s.Reactions = x.reactionsFor(by, c.isChannel())
+		s.Card, s.Reactions = x.card, x.reactionsFor(by, c.isChannel())
 	}
 	return s
 }
@@ -303,7 +308,7 @@ func (w *world) preview(c *conversation, by string) *wire.Message {
 	items := w.items(c, by, 1, w.last(c, by))
 	for _, i := range slices.Backward(items) {
 		if i.Message != nil {
-			i.Message.Data, i.Message.Metadata = nil, ""
+			i.Message.Data, i.Message.Metadata, i.Message.Card = nil, "", ""
 			i.Message.Text = i.Message.Text[:min(len(i.Message.Text), 400)]
 			return i.Message
 		}
@@ -385,7 +390,7 @@ func (w *world) invites(by string, q *wire.ListInvites) *wire.ServerMessage {
 		return w.answer(reasons{parley.NotMember})
 	case c.isDirect():
 		return w.answer(reasons{parley.NotAllowed})
-	case !c.mayAdd(m):
+	case !c.seesInvites(m):
 		return w.answer(reasons{parley.NotAllowed})
 	}
 	return &wire.ServerMessage{Invites: &wire.Invites{Invites: c.invites}}

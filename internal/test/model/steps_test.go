@@ -43,6 +43,7 @@ var acts = []act{
 	{25, (*play).aPresence},
 	{5, (*play).aReport},
 	{15, (*play).anUpload},
+	{25, (*play).aControl},
 	{70, (*play).aLook},
 }
 
@@ -85,6 +86,9 @@ func (p *play) some(n int) []string {
 
 // somewhere is a conversation of the user's, most of the time.
 func (p *play) somewhere(d *device) *conversation {
+	if p.focus != nil {
+		return p.focus
+	}
 	// A stranger has no way to learn the ID of a dormant conversation.
 	all := slices.DeleteFunc(slices.Clone(p.world.conversations), func(c *conversation) bool {
 		return c.dormant && c.members[d.user] != nil && !c.has(d.user)
@@ -129,6 +133,7 @@ func (p *play) aSend(d *device) *wire.Request {
 		q.Mentions = p.some(1 + p.rng.IntN(3))
 	}
 	q.Forwarded, q.Metadata = p.oneIn(10), p.metadata(8, p.signature(d.user))
+	q.Card, q.MentionsEveryone = p.card(6), p.oneIn(12)
 	if file := p.aFile(c); file != nil {
 		q.Media = [][]byte{file}
 	}
@@ -184,6 +189,9 @@ func (p *play) anEdit(d *device) *wire.Request {
 	q := &wire.Edit{Conversation: c.id, Seq: seq, Text: p.words(d)}
 	if seq > 0 && seq <= c.last() && c.messages[seq-1].kind != wire.Kind_KIND_TEXT && !p.oneIn(5) {
 		q.Text, q.Data = "", p.data(d)
+	}
+	if c.has(d.user) && seq > 0 && seq <= c.last() && c.messages[seq-1].from == d.user {
+		p.changeCard(q)
 	}
 	return &wire.Request{Edit: q}
 }

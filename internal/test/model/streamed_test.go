@@ -58,12 +58,11 @@ func (w *world) editAny(q *wire.Edit) reasons {
 	x := c.messages[q.Seq-1]
 	no.when(len(q.Text) > w.limits.BodyMax, parley.TooLarge)
 	no.when(x.deleted || x.expired, parley.TooLate)
-	no.when(x.isOpen(), parley.NotAllowed)
-	if len(no) == 0 && (len(x.bodies) == 1 || x.bodies[len(x.bodies)-1] != q.Text) {
-		x.bodies = append(x.bodies, q.Text)
-		x.changes++
+	if len(no) == 0 && q.Text == "" && q.Card != nil && *q.Card == x.card {
+		return nil
 	}
-	return no
+	no.when(x.isOpen(), parley.NotAllowed)
+	return w.revise(backend, x, q, no)
 }
 
 // aReply starts a streamed reply or finishes one, which is not always open or the user's own.
@@ -81,6 +80,6 @@ func (p *play) aReply(d *device) *wire.Request {
 		}
 	}
 	q := p.aSend(d)
-	q.Send.Kind, q.Send.Text, q.Send.Data, q.Send.Streaming = wire.Kind_KIND_TEXT, "", nil, true
+	q.Send.Kind, q.Send.Text, q.Send.Data, q.Send.Card, q.Send.Streaming = wire.Kind_KIND_TEXT, "", nil, "", true
 	return q
 }
