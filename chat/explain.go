@@ -22,7 +22,7 @@ var explanations = map[refused]string{
 	{rules.KindHide, parley.TooLarge}:     fmt.Sprintf("the limit of %d separate deleted ranges is reached", rules.HiddenMax),
 	{rules.KindBlock, parley.TooLarge}:    fmt.Sprintf("the limit of %d blocked users is reached", rules.BlockedMax),
 	{rules.KindTimer, parley.TooLarge}:    fmt.Sprintf("the timer was changed %d times while messages were waiting to expire", rules.TermsMax),
-	{rules.KindBan, parley.TooLarge}:      fmt.Sprintf("the limit of %d bans, or of %d with an end, is reached", rules.BansMax, rules.TimedBansMax),
+	{rules.KindBan, parley.TooLarge}:      fmt.Sprintf("the limit is %d bans, and %d with an end", rules.BansMax, rules.TimedBansMax),
 	{rules.KindBan, parley.NotAllowed}:    "direct conversations have no bans, and a channel's only owner must be replaced first",
 	{rules.KindRole, parley.NotAllowed}:   "only an owner can set roles, and stepping down needs another owner who is not suspended",
 	{rules.KindRemove, parley.NotAllowed}: "nobody can leave a direct conversation or remove an equal or higher role, " +
@@ -33,7 +33,7 @@ var explanations = map[refused]string{
 		"and turning on open_history needs one who can read all earlier messages",
 	{rules.KindJoin, parley.NotAllowed}: "the user is banned from the conversation, or has rejoined too often",
 
-	{rules.KindEncrypt, parley.NotAllowed}: "a channel cannot be encrypted, a group only by an admin, a locked conversation only by the backend, " +
+	{rules.KindEncrypt, parley.NotAllowed}: "a channel cannot be encrypted, a group only by an admin, a locked one only by the backend, " +
 		"and a direct conversation not while the user blocks the peer",
 	{rules.KindHandshake, parley.StaleEpoch}:    "the group has changed; get it again and build a new commit",
 	{rules.KindEncryptedEdit, parley.TooLarge}:  "the edits and reactions of this message and its neighbours have reached their size limit",

@@ -56,7 +56,10 @@ func (s *Service) ownersCheck(ctx context.Context, tenant parley.TenantID, kind 
 // mayLeave reports false for a member whom the conversation's permissions keep in it.
 func (s *Service) mayLeave(ctx context.Context, by parley.Identity, c parley.ConversationID) bool {
 	may := true // after an error, apply decides
-	_ = s.lookRow(ctx, by.Tenant, c, func(row rules.Conversation, _ parley.Seq) { may = row.Member(by.User).May(parley.MayLeave) })
+	_ = s.lookRow(ctx, by.Tenant, c, func(row rules.Conversation, _ parley.Seq) {
+		m := row.Member(by.User)
+		may = m.None() || m.May(parley.MayLeave)
+	})
 	return may
 }
 

@@ -55,7 +55,7 @@ func FuzzReadConversation(f *testing.F) {
 	f.Fuzz(func(_ *testing.T, b []byte) {
 		if row := rules.Conversation(b); rules.CheckConversation(row) == nil {
 			for i := range row.Members() {
-				_, _ = stateOf(goldenRoom, row.Place(i), 3), membersOf(row.Place(i))
+				_, _ = new(Service).stateOf(goldenRoom, row.Place(i), 3), membersOf(row.Place(i), 0)
 			}
 		}
 	})

@@ -71,7 +71,9 @@ func (m Member) rank() parley.Role {
 
 // actorIn finds the conversation of a command and its actor. The zero actor is the backend,
 // for which it returns the row without a place.
-func actorIn(tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID) (at *engine.Conversation, by Member, ok bool) {
+func actorIn(
+	tx *engine.Tx, c *engine.Command, id parley.ConversationID, actor parley.UserID,
+) (at *engine.Conversation, by Member, ok bool) {
 	if actor.IsZero() && enabled(tx, Version2) {
 		at, by.Row = conversationIn(tx, c, id)
 		return at, by, at != nil
@@ -93,7 +95,8 @@ func authorized(
 	switch {
 	case !ok:
 		return nil, Member{}, parley.NotMember
-	case by.Row.Full() || by.Row.Kind() == parley.Direct && o != parley.MaySetTimer && o != parley.MayDescribe && o != parley.MaySetMetadata:
+	case by.Row.Full(),
+		by.Row.Kind() == parley.Direct && o != parley.MaySetTimer && o != parley.MayDescribe && o != parley.MaySetMetadata:
 		return nil, Member{}, parley.NotAllowed
 	}
 	return at, by, by.Refusal(o, tx.Time())
