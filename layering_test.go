@@ -29,7 +29,7 @@ var layers = [][]string{
 	// File formats, and adapters for other systems.
 	{
 		"auth", "presence", "spans", "tiering/*", "wal", "client/internal/*",
-		"internal/events/push", "internal/importer", "internal/requests", "internal/shed",
+		"internal/events/push", "internal/importer", "internal/requests", "internal/shed", "internal/text/wordlist",
 		"internal/cluster/bus", "internal/cluster/directory", "internal/cluster/merge", "internal/cluster/registry",
 	},
 	// Components that need no storage engine.

@@ -9,9 +9,9 @@ import (
 )
 
 // ShowsUnchecked reports whether readers may see a user's streamed reply before the endpoint has.
-// It is true for a nil gate, and for one that rejects nothing.
+// It is true for a nil gate.
 func (g *Gate) ShowsUnchecked() bool {
-	return g == nil || g.endpoint.opts.LiveText || g.endpoint.opts.URL == "" && g.endpoint.opts.ReportWords
+	return g == nil || g.endpoint.opts.LiveText
 }
 
 // Finish checks a streamed reply as a new message with its final text, and stores it if it is allowed.

@@ -15,7 +15,7 @@ const (
 
 	// reportReason does not name the word, because a reason outlives the erasure of its message.
 	reportReason  = "Contains a blocked word"
-	reportTimeout = 10 * time.Second
+	reportTimeout = time.Minute
 )
 
 // checkWords rejects a message with a blocked word, or flags the turn for a report.

@@ -39,6 +39,9 @@ func Parse(text string) (*List, error) {
 		if strings.ContainsRune(line, utf8.RuneError) || strings.ContainsRune(line, 0) {
 			return nil, fmt.Errorf("line %d is not valid text; save the file as UTF-8, or as UTF-16 with a byte order mark", i+1)
 		}
+		if word := strings.TrimSpace(line); strings.HasPrefix(word, "*") || strings.HasSuffix(word, "*") {
+			return nil, fmt.Errorf("line %d starts or ends with *, but there are no wildcards; list each form of the word", i+1)
+		}
 		if entry := symbols(line); len(entry) > 0 {
 			entries = append(entries, entry)
 		}
@@ -107,9 +110,12 @@ const (
 	wordEnd   rune = -2
 )
 
+// separators are formatting marks, and the signs that would fold to letters of the word before them.
+var separators = strings.NewReplacer("*", " ", "_", " ", "~", " ", "™", " ", "℠", " ")
+
 // symbols folds a text, and marks its words.
 func symbols(text string) []rune {
-	text = strings.TrimSpace(match.Fold(strings.Map(dropInvisible, text)))
+	text = strings.TrimSpace(match.Fold(separators.Replace(strings.Map(dropInvisible, text))))
 	out, inWord := make([]rune, 0, len(text)+2), false
 	for _, r := range text {
 		switch letter := formsWords(r); {

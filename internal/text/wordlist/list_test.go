@@ -25,7 +25,7 @@ func TestMatches(t *testing.T) {
 	check(t, err)
 	for _, text := range []string{
 		"casino", "a CASINO!", "_casino_", "cásíno", "ｃａｓｉｎｏ", "ca\u200bsi\u00adno", "ca\U000e0100sino", "very free\n money", "SCHEISSE",
-		"去赌场吧", "去casino吧", "スーパーcasino", "ｶｼﾞﾉへ", "เล่นพนันกัน", "कम है", "a🖕b",
+		"去赌场吧", "去casino吧", "スーパーcasino", "ｶｼﾞﾉへ", "เล่นพนันกัน", "कम है", "a🖕b", "free **money**", "casino™",
 	} {
 		if !l.Matches(text) {
 			t.Errorf("%q passes", text)
