@@ -622,6 +622,9 @@ func (c *Client) lost() {
 		} else if l.plan != planFind {
 			l.plan = planNone
 		}
+		if l.slow { // the server says again how long to wait
+			l.until = time.Time{}
+		}
 		c.enqueue(l)
 	}
 }
@@ -635,8 +638,10 @@ func (c *Client) own(m *Message) {
 	}
 	changed := m.Deleted || !m.EditedAt.IsZero()
 	is := func(d *draft) bool {
+		// The number of a refused draft is used again, perhaps for the same text alone.
+		extras := d.Code == parley.OK || d.Card == m.Card && d.MentionsEveryone == m.MentionsEveryone
 		return d.Stream == m.Stream && d.Number == m.Number && d.Kind == m.Kind &&
-			(bytes.Equal(d.Body, m.Body) || changed && d.Code != parley.NumberReused)
+			(bytes.Equal(d.Body, m.Body) && extras || changed && d.Code != parley.NumberReused)
 	}
 	l := c.lane(m.Conversation)
 	for _, d := range l.drafts {

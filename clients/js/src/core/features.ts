@@ -5,7 +5,8 @@ const UNSUPPORTED = 2009;
 
 /** Returns the refusal of a request that needs a feature which the server lacks. That server would drop the field and report success. */
 export function unsupported(q: Init<wire.Request>, features: readonly string[]): wire.Error | undefined {
-  const needed = [(q.send ?? q.edit)?.card && "cards", (q.send?.mentionsEveryone || q.control || q.silence) && "controls"];
+  const cards = q.send?.card || q.edit?.card !== undefined;
+  const needed = [cards && "cards", (q.send?.mentionsEveryone || q.control || q.silence) && "controls"];
   const missing = needed.find((feature) => feature && !features.includes(feature));
   if (!missing) return undefined;
   const message = `the server does not support ${missing}; upgrade it`;

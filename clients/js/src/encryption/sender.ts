@@ -172,6 +172,7 @@ export function edit(c: Context, room: Room, { seq = 0, text, data, card }: Init
       // An encrypted edit is the whole content, so this device fills in what stays, as the server does for plaintext.
       const old = p.edits.at(-1) ?? p.content;
       const body = card !== undefined && !text && !data?.length ? old : { text: wellFormed(text ?? ""), data };
+      if ((card ?? old.card) && !body.text && !body.data?.length) throw Refused.as("bad_card", "a card needs a text, for older apps");
       const keepsCard = card === undefined || card === (old.card ?? "");
       // The server cannot detect an edit that is repeated after a lost reply.
       if (old.text === body.text && sameBytes(old.data, body.data) && keepsCard) return undefined;

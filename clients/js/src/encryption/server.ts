@@ -30,6 +30,7 @@ const codes = {
   too_large: 2003,
   bad_request: 2004,
   too_late: 2010,
+  bad_card: 2019,
   no_media: 2013,
   encrypted: 2016,
 };
