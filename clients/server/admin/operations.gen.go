@@ -7,6 +7,22 @@ import (
 	"iter"
 )
 
+// ListAudit calls GET /v1/admin/audit.
+// Read the audit log, newest first. Requires an API key with the scope `audit`. A page can be short or empty before the
+// end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/reference/audit.md.
+func (c *Client) ListAudit(ctx context.Context, query ListAuditQuery) (AuditPage, error) {
+	return fetch[AuditPage](ctx, c, call{method: "GET", path: "/v1/admin/audit", repeat: repeatSafe, query: query})
+}
+
+// ListAuditPages yields every page of [Client.ListAudit]. An error ends it.
+func (c *Client) ListAuditPages(ctx context.Context, query ListAuditQuery) iter.Seq2[AuditPage, error] {
+	get := func(at ListAuditQuery) (AuditPage, error) { return c.ListAudit(ctx, at) }
+	return pages(query, get, func(at *ListAuditQuery, page AuditPage) bool {
+		at.Cursor = page.Cursor
+		return page.Cursor != ""
+	})
+}
+
 // InspectCluster calls GET /v1/admin/cluster.
 // Get the nodes and shards of the cluster. Requires an API key with the scope `read`. It covers all tenants, so the key
 // must belong to the default tenant.

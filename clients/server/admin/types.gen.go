@@ -9,34 +9,40 @@ import (
 
 // The types of a [CloudEvent] that this version knows.
 const (
-	TypeMessageCreated      = "parley.message.created.v1"
-	TypeMessageEdited       = "parley.message.edited.v1"
-	TypeMessageDeleted      = "parley.message.deleted.v1"
-	TypeMessageExpired      = "parley.message.expired.v1"
-	TypeReactionAdded       = "parley.reaction.added.v1"
-	TypeReactionRemoved     = "parley.reaction.removed.v1"
-	TypeConversationCreated = "parley.conversation.created.v1"
-	TypeConversationUpdated = "parley.conversation.updated.v1"
-	TypeConversationDeleted = "parley.conversation.deleted.v1"
-	TypeConversationRead    = "parley.conversation.read.v1"
-	TypeMemberAdded         = "parley.member.added.v1"
-	TypeMemberRemoved       = "parley.member.removed.v1"
-	TypeMemberRoleChanged   = "parley.member.role_changed.v1"
-	TypeMemberBanned        = "parley.member.banned.v1"
-	TypeMemberUnbanned      = "parley.member.unbanned.v1"
-	TypeReportCreated       = "parley.report.created.v1"
-	TypeUserCreated         = "parley.user.created.v1"
-	TypeUserUpdated         = "parley.user.updated.v1"
-	TypeUserSuspended       = "parley.user.suspended.v1"
-	TypeUserReinstated      = "parley.user.reinstated.v1"
-	TypeUserErased          = "parley.user.erased.v1"
-	TypeGap                 = "parley.gap.v1"
-	TypeHookSend            = "parley.hook.send.v1"
-	TypeHookEdit            = "parley.hook.edit.v1"
-	TypeHookReact           = "parley.hook.react.v1"
-	TypeHookCreate          = "parley.hook.create.v1"
-	TypeHookDescribe        = "parley.hook.describe.v1"
-	TypeHookProfile         = "parley.hook.profile.v1"
+	TypeMessageCreated              = "parley.message.created.v1"
+	TypeMessageEdited               = "parley.message.edited.v1"
+	TypeMessageDeleted              = "parley.message.deleted.v1"
+	TypeMessageExpired              = "parley.message.expired.v1"
+	TypeReactionAdded               = "parley.reaction.added.v1"
+	TypeReactionRemoved             = "parley.reaction.removed.v1"
+	TypeConversationCreated         = "parley.conversation.created.v1"
+	TypeConversationUpdated         = "parley.conversation.updated.v1"
+	TypeConversationDeleted         = "parley.conversation.deleted.v1"
+	TypeConversationRead            = "parley.conversation.read.v1"
+	TypeConversationUnread          = "parley.conversation.unread.v1"
+	TypeConversationFrozen          = "parley.conversation.frozen.v1"
+	TypeConversationUnfrozen        = "parley.conversation.unfrozen.v1"
+	TypeConversationControlsChanged = "parley.conversation.controls_changed.v1"
+	TypeMemberAdded                 = "parley.member.added.v1"
+	TypeMemberRemoved               = "parley.member.removed.v1"
+	TypeMemberRoleChanged           = "parley.member.role_changed.v1"
+	TypeMemberBanned                = "parley.member.banned.v1"
+	TypeMemberUnbanned              = "parley.member.unbanned.v1"
+	TypeMemberSilenced              = "parley.member.silenced.v1"
+	TypeMemberUnsilenced            = "parley.member.unsilenced.v1"
+	TypeReportCreated               = "parley.report.created.v1"
+	TypeUserCreated                 = "parley.user.created.v1"
+	TypeUserUpdated                 = "parley.user.updated.v1"
+	TypeUserSuspended               = "parley.user.suspended.v1"
+	TypeUserReinstated              = "parley.user.reinstated.v1"
+	TypeUserErased                  = "parley.user.erased.v1"
+	TypeGap                         = "parley.gap.v1"
+	TypeHookSend                    = "parley.hook.send.v1"
+	TypeHookEdit                    = "parley.hook.edit.v1"
+	TypeHookReact                   = "parley.hook.react.v1"
+	TypeHookCreate                  = "parley.hook.create.v1"
+	TypeHookDescribe                = "parley.hook.describe.v1"
+	TypeHookProfile                 = "parley.hook.profile.v1"
 )
 
 var eventTypes = []string{
@@ -50,11 +56,17 @@ var eventTypes = []string{
 	TypeConversationUpdated,
 	TypeConversationDeleted,
 	TypeConversationRead,
+	TypeConversationUnread,
+	TypeConversationFrozen,
+	TypeConversationUnfrozen,
+	TypeConversationControlsChanged,
 	TypeMemberAdded,
 	TypeMemberRemoved,
 	TypeMemberRoleChanged,
 	TypeMemberBanned,
 	TypeMemberUnbanned,
+	TypeMemberSilenced,
+	TypeMemberUnsilenced,
 	TypeReportCreated,
 	TypeUserCreated,
 	TypeUserUpdated,
@@ -68,6 +80,48 @@ var eventTypes = []string{
 	TypeHookCreate,
 	TypeHookDescribe,
 	TypeHookProfile,
+}
+
+// AuditRecord is an object of the REST API or of its events.
+type AuditRecord struct {
+	// The client's IP address. Empty for a change of a key.
+	Address      string    `json:"address"`
+	At           time.Time `json:"at"`
+	Conversation string    `json:"conversation,omitzero"`
+	// Another target: seq, report, device, media or consumer, and its ID.
+	Item    string `json:"item,omitzero"`
+	KeyID   string `json:"key_id"`
+	KeyName string `json:"key_name"`
+	// An operation ID of this API, create-key or revoke-key.
+	Operation string `json:"operation"`
+	// The HTTP status. Absent if it is unknown; the request may then have taken effect.
+	Status int64 `json:"status,omitzero"`
+	// The users whom the request names. An erased user is an empty string.
+	Users []string `json:"users,omitzero"`
+}
+
+// AuditPage is an object of the REST API or of its events.
+type AuditPage struct {
+	// Cursor for the next page. Absent on the last one.
+	Cursor  string        `json:"cursor,omitzero"`
+	Records []AuditRecord `json:"records"`
+}
+
+// ListAuditQuery holds arguments of [Client.ListAudit].
+type ListAuditQuery struct {
+	// Return only the records of the API keys with this ID or name.
+	Key string `json:"key,omitzero"`
+	// Return only the records that name this user.
+	User string `json:"user,omitzero"`
+	// Return only the records that name this conversation.
+	Conversation string `json:"conversation,omitzero"`
+	// Return only the records from this time on.
+	Since time.Time `json:"since,omitzero"`
+	// Return only the records before this time.
+	Until time.Time `json:"until,omitzero"`
+	// Cursor from the previous page. Repeat the filters with it.
+	Cursor string `json:"cursor,omitzero"`
+	Limit  int64  `json:"limit,omitzero"`
 }
 
 // NodeStatus is an object of the REST API or of its events.
@@ -154,7 +208,7 @@ type Controls struct {
 	Frozen bool `json:"frozen,omitzero"`
 	// Only the backend can lift the freeze.
 	FrozenByBackend bool `json:"frozen_by_backend,omitzero"`
-	// Only the backend can change permissions and slow_mode.
+	// Only the backend can change permissions, slow_mode, the policy and encryption.
 	Locked bool `json:"locked,omitzero"`
 	// The least role for each permission that differs from the default. In a request, `default` removes an override.
 	Permissions *ControlsPermissions `json:"permissions,omitzero"`
@@ -277,7 +331,7 @@ type NewControlsPermissions struct {
 
 // NewControls is an object of the REST API or of its events.
 type NewControls struct {
-	// Keep members from changing permissions and slow_mode. Only for the backend.
+	// Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
 	Locked *bool `json:"locked,omitzero"`
 	// The least role for each permission that differs from the default. In a request, `default` removes an override.
 	Permissions *NewControlsPermissions `json:"permissions,omitzero"`
@@ -384,7 +438,7 @@ type SetControlsRequestPermissions struct {
 type SetControlsRequest struct {
 	// Make the conversation read-only, or lift that.
 	Frozen *bool `json:"frozen,omitzero"`
-	// Keep members from changing permissions and slow_mode. Only for the backend.
+	// Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
 	Locked *bool `json:"locked,omitzero"`
 	// The least role for each permission that differs from the default. In a request, `default` removes an override.
 	Permissions *SetControlsRequestPermissions `json:"permissions,omitzero"`
@@ -829,6 +883,17 @@ type EventPolicy struct {
 	OpenHistory bool `json:"open_history"`
 }
 
+// EventControls is an object of the REST API or of its events.
+type EventControls struct {
+	Frozen          bool `json:"frozen,omitzero"`
+	FrozenByBackend bool `json:"frozen_by_backend,omitzero"`
+	Locked          bool `json:"locked,omitzero"`
+	// Seconds between two messages of a member.
+	SlowMode int64 `json:"slow_mode,omitzero"`
+	// The least role for each permission that the conversation overrides.
+	Permissions map[string]string `json:"permissions,omitzero"`
+}
+
 // EventData is an object of the REST API or of its events.
 type EventData struct {
 	// The tenant's ID.
@@ -860,6 +925,14 @@ type EventData struct {
 	ReplyTo   int64       `json:"reply_to,omitzero"`
 	Forwarded bool        `json:"forwarded,omitzero"`
 	Mentions  []EventUser `json:"mentions,omitzero"`
+	// The message mentions every member.
+	MentionsEveryone bool `json:"mentions_everyone,omitzero"`
+	// The message is a notice of the backend. The actor need not be a member.
+	Notice bool `json:"notice,omitzero"`
+	// The message causes no notification.
+	Silent bool `json:"silent,omitzero"`
+	// The message's card, which has a type. An edit without it leaves the message no card.
+	Card Object `json:"card,omitzero"`
 	// The IDs of the attachments.
 	Media []string `json:"media,omitzero"`
 	// The application's object on a message, conversation or user; null if it was removed.
@@ -878,9 +951,20 @@ type EventData struct {
 	ShareHistory bool `json:"share_history,omitzero"`
 	// One of: member, admin, owner.
 	Role string `json:"role,omitzero"`
+	// When the silence or ban ends. A permanent ban has none.
+	Until time.Time `json:"until,omitzero"`
+	// How many messages the user has not read.
+	Unread int64 `json:"unread,omitzero"`
+	// In conversation.unread, the first message after the user's read watermark.
+	From int64 `json:"from,omitzero"`
+	// In conversation.unread, the conversation's last message.
+	To int64 `json:"to,omitzero"`
+	// The user is a service account.
+	Service bool `json:"service,omitzero"`
 	// The user's display name.
-	Name       string `json:"name,omitzero"`
-	Title      string `json:"title,omitzero"`
+	Name  string `json:"name,omitzero"`
+	Title string `json:"title,omitzero"`
+	// The backend's own ID of the conversation. Absent once the conversation is deleted.
 	ExternalID string `json:"external_id,omitzero"`
 	// The name of the field that has the new value. One of: title, description, picture, metadata, policy, timer, encrypted,
 	// encryption_reset.
@@ -888,6 +972,8 @@ type EventData struct {
 	Description string       `json:"description,omitzero"`
 	Picture     string       `json:"picture,omitzero"`
 	Policy      *EventPolicy `json:"policy,omitzero"`
+	// The conversation's controls at the time of delivery.
+	Controls *EventControls `json:"controls,omitzero"`
 	// Seconds after which new messages disappear; 0 is off.
 	Timer int64 `json:"timer,omitzero"`
 	// In conversation.created and conversation.updated, end-to-end encryption is on. In reaction.added, the reaction is
@@ -1027,7 +1113,8 @@ type Copy struct {
 // Report is an object of the REST API or of its events.
 type Report struct {
 	At time.Time `json:"at"`
-	By string    `json:"by"`
+	// Empty if the word list made the report, or the reporter is erased.
+	By string `json:"by"`
 	// A moderator has closed the report.
 	Closed       bool   `json:"closed,omitzero"`
 	Conversation string `json:"conversation"`

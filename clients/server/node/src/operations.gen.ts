@@ -5,6 +5,16 @@ import type * as t from "./types.gen.js";
 
 /** One method for each admin operation. */
 export class Operations extends Transport {
+  /** Read the audit log, newest first. Requires an API key with the scope `audit`. A page can be short or empty before the end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/reference/audit.md. */
+  async listAudit(query: t.ListAuditQuery = {}, options?: CallOptions): Promise<t.AuditPage> {
+    return this.call({ id: "list-audit", method: "GET", path: `/v1/admin/audit`, repeat: "safe", query }, options);
+  }
+
+  /** Yields every page of listAudit. */
+  listAuditPages(query: t.ListAuditQuery = {}, options?: CallOptions): AsyncGenerator<t.AuditPage, void> {
+    return pages.iterate<t.ListAuditQuery, t.AuditPage>(query, (at) => this.listAudit(at, options), pages.byCursor);
+  }
+
   /** Get the nodes and shards of the cluster. Requires an API key with the scope `read`. It covers all tenants, so the key must belong to the default tenant. */
   async inspectCluster(options?: CallOptions): Promise<t.ClusterStatus> {
     return this.call({ id: "inspect-cluster", method: "GET", path: `/v1/admin/cluster`, repeat: "safe" }, options);

@@ -46,6 +46,14 @@ export function segment(value: string | number): string {
   return encodeURIComponent(value);
 }
 
+function encode(body: unknown): string {
+  try {
+    return JSON.stringify(body);
+  } catch (error) {
+    throw new ParleyError("bad_request", `the request cannot be written as JSON: ${String(error)}`);
+  }
+}
+
 /** Sends requests, and repeats those that are idempotent. */
 export class Transport {
   /** The server's address. A ticket's `url` is relative to it. */
@@ -70,7 +78,7 @@ export class Transport {
       ...(call.body && { "Content-Type": "application/json" }),
       ...(key && { "Idempotency-Key": key }),
     };
-    const request = { method: call.method, headers, body: call.file ?? JSON.stringify(call.body), signal };
+    const request = { method: call.method, headers, body: call.file ?? encode(call.body), signal };
     for (let attempt = 1; ; attempt++) {
       try {
         return resultOf(call.id, ...(await this.#send(call, request))) as Result;

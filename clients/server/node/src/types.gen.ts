@@ -12,11 +12,17 @@ export type EventType =
   | "parley.conversation.updated.v1"
   | "parley.conversation.deleted.v1"
   | "parley.conversation.read.v1"
+  | "parley.conversation.unread.v1"
+  | "parley.conversation.frozen.v1"
+  | "parley.conversation.unfrozen.v1"
+  | "parley.conversation.controls_changed.v1"
   | "parley.member.added.v1"
   | "parley.member.removed.v1"
   | "parley.member.role_changed.v1"
   | "parley.member.banned.v1"
   | "parley.member.unbanned.v1"
+  | "parley.member.silenced.v1"
+  | "parley.member.unsilenced.v1"
   | "parley.report.created.v1"
   | "parley.user.created.v1"
   | "parley.user.updated.v1"
@@ -30,6 +36,45 @@ export type EventType =
   | "parley.hook.create.v1"
   | "parley.hook.describe.v1"
   | "parley.hook.profile.v1";
+
+export interface AuditRecord {
+  /** The client's IP address. Empty for a change of a key. */
+  address: string;
+  at: string;
+  conversation?: string;
+  /** Another target: seq, report, device, media or consumer, and its ID. */
+  item?: string;
+  key_id: string;
+  key_name: string;
+  /** An operation ID of this API, create-key or revoke-key. */
+  operation: string;
+  /** The HTTP status. Absent if it is unknown; the request may then have taken effect. */
+  status?: number;
+  /** The users whom the request names. An erased user is an empty string. */
+  users?: Array<string>;
+}
+
+export interface AuditPage {
+  /** Cursor for the next page. Absent on the last one. */
+  cursor?: string;
+  records: Array<AuditRecord>;
+}
+
+export interface ListAuditQuery {
+  /** Return only the records of the API keys with this ID or name. */
+  key?: string;
+  /** Return only the records that name this user. */
+  user?: string;
+  /** Return only the records that name this conversation. */
+  conversation?: string;
+  /** Return only the records from this time on. */
+  since?: string;
+  /** Return only the records before this time. */
+  until?: string;
+  /** Cursor from the previous page. Repeat the filters with it. */
+  cursor?: string;
+  limit?: number;
+}
 
 export interface NodeStatus {
   /** Its cluster address. */
@@ -97,7 +142,7 @@ export interface Controls {
   frozen?: boolean;
   /** Only the backend can lift the freeze. */
   frozen_by_backend?: boolean;
-  /** Only the backend can change permissions and slow_mode. */
+  /** Only the backend can change permissions, slow_mode, the policy and encryption. */
   locked?: boolean;
   /** The least role for each permission that differs from the default. In a request, `default` removes an override. */
   permissions?: ControlsPermissions;
@@ -198,7 +243,7 @@ export interface NewControlsPermissions {
 }
 
 export interface NewControls {
-  /** Keep members from changing permissions and slow_mode. Only for the backend. */
+  /** Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend. */
   locked?: boolean;
   /** The least role for each permission that differs from the default. In a request, `default` removes an override. */
   permissions?: NewControlsPermissions;
@@ -283,7 +328,7 @@ export interface SetControlsRequestPermissions {
 export interface SetControlsRequest {
   /** Make the conversation read-only, or lift that. */
   frozen?: boolean;
-  /** Keep members from changing permissions and slow_mode. Only for the backend. */
+  /** Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend. */
   locked?: boolean;
   /** The least role for each permission that differs from the default. In a request, `default` removes an override. */
   permissions?: SetControlsRequestPermissions;
@@ -670,6 +715,16 @@ export interface EventPolicy {
   open_history: boolean;
 }
 
+export interface EventControls {
+  frozen?: boolean;
+  frozen_by_backend?: boolean;
+  locked?: boolean;
+  /** Seconds between two messages of a member. */
+  slow_mode?: number;
+  /** The least role for each permission that the conversation overrides. */
+  permissions?: Record<string, "member" | "admin" | "owner" | "nobody">;
+}
+
 export interface EventData {
   /** The tenant's ID. */
   tenant?: number;
@@ -698,6 +753,14 @@ export interface EventData {
   reply_to?: number;
   forwarded?: boolean;
   mentions?: Array<EventUser>;
+  /** The message mentions every member. */
+  mentions_everyone?: boolean;
+  /** The message is a notice of the backend. The actor need not be a member. */
+  notice?: boolean;
+  /** The message causes no notification. */
+  silent?: boolean;
+  /** The message's card, which has a type. An edit without it leaves the message no card. */
+  card?: Record<string, unknown>;
   /** The IDs of the attachments. */
   media?: Array<string>;
   /** The application's object on a message, conversation or user; null if it was removed. */
@@ -715,15 +778,28 @@ export interface EventData {
   /** In member.added, the users were given the earlier messages. */
   share_history?: boolean;
   role?: "member" | "admin" | "owner";
+  /** When the silence or ban ends. A permanent ban has none. */
+  until?: string;
+  /** How many messages the user has not read. */
+  unread?: number;
+  /** In conversation.unread, the first message after the user's read watermark. */
+  from?: number;
+  /** In conversation.unread, the conversation's last message. */
+  to?: number;
+  /** The user is a service account. */
+  service?: boolean;
   /** The user's display name. */
   name?: string;
   title?: string;
+  /** The backend's own ID of the conversation. Absent once the conversation is deleted. */
   external_id?: string;
   /** The name of the field that has the new value. */
   changed?: "title" | "description" | "picture" | "metadata" | "policy" | "timer" | "encrypted" | "encryption_reset";
   description?: string;
   picture?: string;
   policy?: EventPolicy;
+  /** The conversation's controls at the time of delivery. */
+  controls?: EventControls;
   /** Seconds after which new messages disappear; 0 is off. */
   timer?: number;
   /** In conversation.created and conversation.updated, end-to-end encryption is on. In reaction.added, the reaction is encrypted. */
@@ -846,6 +922,7 @@ export interface Copy {
 
 export interface Report {
   at: string;
+  /** Empty if the word list made the report, or the reporter is erased. */
   by: string;
   /** A moderator has closed the report. */
   closed?: boolean;

@@ -4,6 +4,29 @@
 from typing import Any, Literal, NotRequired, TypedDict
 
 
+class AuditRecord(TypedDict):
+    # The client's IP address. Empty for a change of a key.
+    address: str
+    at: str
+    conversation: NotRequired[str]
+    # Another target: seq, report, device, media or consumer, and its ID.
+    item: NotRequired[str]
+    key_id: str
+    key_name: str
+    # An operation ID of this API, create-key or revoke-key.
+    operation: str
+    # The HTTP status. Absent if it is unknown; the request may then have taken effect.
+    status: NotRequired[int]
+    # The users whom the request names. An erased user is an empty string.
+    users: NotRequired[list[str]]
+
+
+class AuditPage(TypedDict):
+    # Cursor for the next page. Absent on the last one.
+    cursor: NotRequired[str]
+    records: list[AuditRecord]
+
+
 class NodeStatus(TypedDict):
     # Its cluster address.
     address: str
@@ -70,7 +93,7 @@ class Controls(TypedDict):
     frozen: NotRequired[bool]
     # Only the backend can lift the freeze.
     frozen_by_backend: NotRequired[bool]
-    # Only the backend can change permissions and slow_mode.
+    # Only the backend can change permissions, slow_mode, the policy and encryption.
     locked: NotRequired[bool]
     # The least role for each permission that differs from the default. In a request, `default` removes an override.
     permissions: NotRequired[ControlsPermissions]
@@ -153,7 +176,7 @@ class NewControlsPermissions(TypedDict):
 
 
 class NewControls(TypedDict):
-    # Keep members from changing permissions and slow_mode. Only for the backend.
+    # Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
     locked: NotRequired[bool]
     # The least role for each permission that differs from the default. In a request, `default` removes an override.
     permissions: NotRequired[NewControlsPermissions]
@@ -475,71 +498,106 @@ class EventPolicy(TypedDict):
     open_history: bool
 
 
-class EventData(TypedDict):
-    # The tenant's ID.
-    tenant: NotRequired[int]
-    # The conversation's ID, as in the REST API.
-    conversation: NotRequired[str]
-    conversation_kind: NotRequired[Literal["direct", "group", "channel"]]
-    # The conversation's version after the change. Several events can have the same one.
-    version: NotRequired[int]
-    # Who made the change. Absent if the backend or the server made it in nobody's name.
-    actor: NotRequired[EventUser]
-    # The message that the event concerns, or the system message that records it. In conversation.read, the last message read.
-    seq: NotRequired[int]
-    # The globally unique ID of the message at seq.
-    message_id: NotRequired[str]
-    # Why the event has no content.
-    redacted: NotRequired[Literal["deleted", "expired", "damaged", "too_large"]]
-    # The message was edited with an API key. The actor is its author.
-    by_operator: NotRequired[bool]
-    # The other user of a direct conversation is not shown this message, edit or reaction, because of a block.
-    blocked: NotRequired[bool]
-    kind: NotRequired[Literal["text", "image", "video", "audio", "document", "ciphertext"]]
-    # The body of a text message.
-    text: NotRequired[str]
-    # The body of any other kind of message.
-    data: NotRequired[str]
-    reply_to: NotRequired[int]
-    forwarded: NotRequired[bool]
-    mentions: NotRequired[list[EventUser]]
-    # The IDs of the attachments.
-    media: NotRequired[list[str]]
-    # The application's object on a message, conversation or user; null if it was removed.
-    metadata: NotRequired[dict[str, Any] | None]
-    # The original time of an imported message.
-    imported: NotRequired[str]
-    # Who sent the deleted message.
-    author: NotRequired[EventUser]
-    # The messages that expired or were reported.
-    seqs: NotRequired[list[int]]
-    # A lock if the reaction is encrypted.
-    emoji: NotRequired[str]
-    # The users whom the event concerns.
-    users: NotRequired[list[EventUser]]
-    # In member.added, the users were given the earlier messages.
-    share_history: NotRequired[bool]
-    role: NotRequired[Literal["member", "admin", "owner"]]
-    # The user's display name.
-    name: NotRequired[str]
-    title: NotRequired[str]
-    external_id: NotRequired[str]
-    # The name of the field that has the new value.
-    changed: NotRequired[Literal["title", "description", "picture", "metadata", "policy", "timer", "encrypted", "encryption_reset"]]
-    description: NotRequired[str]
-    picture: NotRequired[str]
-    policy: NotRequired[EventPolicy]
-    # Seconds after which new messages disappear; 0 is off.
-    timer: NotRequired[int]
-    # In conversation.created and conversation.updated, end-to-end encryption is on. In reaction.added, the reaction is
-    # encrypted.
-    encrypted: NotRequired[bool]
-    # A device replaced the conversation's MLS group with a new one.
-    encryption_reset: NotRequired[bool]
-    # The report's seq in GET /v1/admin/reports.
-    report: NotRequired[int]
-    # The reporter's words. In a gap: trimmed, disabled, damaged or restored.
-    reason: NotRequired[str]
+class EventControls(TypedDict):
+    frozen: NotRequired[bool]
+    frozen_by_backend: NotRequired[bool]
+    locked: NotRequired[bool]
+    # Seconds between two messages of a member.
+    slow_mode: NotRequired[int]
+    # The least role for each permission that the conversation overrides.
+    permissions: NotRequired[dict[str, Literal["member", "admin", "owner", "nobody"]]]
+
+
+EventData = TypedDict(
+    "EventData",
+    {
+        # The tenant's ID.
+        "tenant": NotRequired[int],
+        # The conversation's ID, as in the REST API.
+        "conversation": NotRequired[str],
+        "conversation_kind": NotRequired[Literal["direct", "group", "channel"]],
+        # The conversation's version after the change. Several events can have the same one.
+        "version": NotRequired[int],
+        # Who made the change. Absent if the backend or the server made it in nobody's name.
+        "actor": NotRequired[EventUser],
+        # The message that the event concerns, or the system message that records it. In conversation.read, the last message read.
+        "seq": NotRequired[int],
+        # The globally unique ID of the message at seq.
+        "message_id": NotRequired[str],
+        # Why the event has no content.
+        "redacted": NotRequired[Literal["deleted", "expired", "damaged", "too_large"]],
+        # The message was edited with an API key. The actor is its author.
+        "by_operator": NotRequired[bool],
+        # The other user of a direct conversation is not shown this message, edit or reaction, because of a block.
+        "blocked": NotRequired[bool],
+        "kind": NotRequired[Literal["text", "image", "video", "audio", "document", "ciphertext"]],
+        # The body of a text message.
+        "text": NotRequired[str],
+        # The body of any other kind of message.
+        "data": NotRequired[str],
+        "reply_to": NotRequired[int],
+        "forwarded": NotRequired[bool],
+        "mentions": NotRequired[list[EventUser]],
+        # The message mentions every member.
+        "mentions_everyone": NotRequired[bool],
+        # The message is a notice of the backend. The actor need not be a member.
+        "notice": NotRequired[bool],
+        # The message causes no notification.
+        "silent": NotRequired[bool],
+        # The message's card, which has a type. An edit without it leaves the message no card.
+        "card": NotRequired[dict[str, Any]],
+        # The IDs of the attachments.
+        "media": NotRequired[list[str]],
+        # The application's object on a message, conversation or user; null if it was removed.
+        "metadata": NotRequired[dict[str, Any] | None],
+        # The original time of an imported message.
+        "imported": NotRequired[str],
+        # Who sent the deleted message.
+        "author": NotRequired[EventUser],
+        # The messages that expired or were reported.
+        "seqs": NotRequired[list[int]],
+        # A lock if the reaction is encrypted.
+        "emoji": NotRequired[str],
+        # The users whom the event concerns.
+        "users": NotRequired[list[EventUser]],
+        # In member.added, the users were given the earlier messages.
+        "share_history": NotRequired[bool],
+        "role": NotRequired[Literal["member", "admin", "owner"]],
+        # When the silence or ban ends. A permanent ban has none.
+        "until": NotRequired[str],
+        # How many messages the user has not read.
+        "unread": NotRequired[int],
+        # In conversation.unread, the first message after the user's read watermark.
+        "from": NotRequired[int],
+        # In conversation.unread, the conversation's last message.
+        "to": NotRequired[int],
+        # The user is a service account.
+        "service": NotRequired[bool],
+        # The user's display name.
+        "name": NotRequired[str],
+        "title": NotRequired[str],
+        # The backend's own ID of the conversation. Absent once the conversation is deleted.
+        "external_id": NotRequired[str],
+        # The name of the field that has the new value.
+        "changed": NotRequired[Literal["title", "description", "picture", "metadata", "policy", "timer", "encrypted", "encryption_reset"]],
+        "description": NotRequired[str],
+        "picture": NotRequired[str],
+        "policy": NotRequired[EventPolicy],
+        # The conversation's controls at the time of delivery.
+        "controls": NotRequired[EventControls],
+        # Seconds after which new messages disappear; 0 is off.
+        "timer": NotRequired[int],
+        # In conversation.created and conversation.updated, end-to-end encryption is on. In reaction.added, the reaction is
+        # encrypted.
+        "encrypted": NotRequired[bool],
+        # A device replaced the conversation's MLS group with a new one.
+        "encryption_reset": NotRequired[bool],
+        # The report's seq in GET /v1/admin/reports.
+        "report": NotRequired[int],
+        # The reporter's words. In a gap: trimmed, disabled, damaged or restored.
+        "reason": NotRequired[str],
+    },
+)
 
 
 class CloudEvent(TypedDict):
@@ -609,6 +667,7 @@ Copy = TypedDict(
 
 class Report(TypedDict):
     at: str
+    # Empty if the word list made the report, or the reporter is erased.
     by: str
     # A moderator has closed the report.
     closed: NotRequired[bool]

@@ -12,6 +12,79 @@ from .transport import AsyncTransport
 class AsyncOperations(AsyncTransport):
     """One method for each admin operation."""
 
+    async def list_audit(
+        self,
+        *,
+        key: str | None = None,
+        user: str | None = None,
+        conversation: str | None = None,
+        since: datetime | str | None = None,
+        until: datetime | str | None = None,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> t.AuditPage:
+        """Read the audit log, newest first. Requires an API key with the scope `audit`. A page can be short or empty before the
+        end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/reference/audit.md.
+
+        :param key: Return only the records of the API keys with this ID or name.
+        :param user: Return only the records that name this user.
+        :param conversation: Return only the records that name this conversation.
+        :param since: Return only the records from this time on.
+        :param until: Return only the records before this time.
+        :param cursor: Cursor from the previous page. Repeat the filters with it.
+        """
+        return cast(
+            t.AuditPage,
+            await self._call(
+                Call(
+                    "list-audit",
+                    "GET",
+                    "/v1/admin/audit",
+                    "safe",
+                    query={
+                        "key": key,
+                        "user": user,
+                        "conversation": conversation,
+                        "since": since,
+                        "until": until,
+                        "cursor": cursor,
+                        "limit": limit,
+                    },
+                )
+            ),
+        )
+
+    def list_audit_pages(
+        self,
+        *,
+        key: str | None = None,
+        user: str | None = None,
+        conversation: str | None = None,
+        since: datetime | str | None = None,
+        until: datetime | str | None = None,
+        cursor: str | None = None,
+        limit: int | None = None,
+    ) -> AsyncIterator[t.AuditPage]:
+        """Yield every page of list_audit."""
+        return self._pages(
+            Call(
+                "list-audit",
+                "GET",
+                "/v1/admin/audit",
+                "safe",
+                query={
+                    "key": key,
+                    "user": user,
+                    "conversation": conversation,
+                    "since": since,
+                    "until": until,
+                    "cursor": cursor,
+                    "limit": limit,
+                },
+            ),
+            _pages.by_cursor,
+        )
+
     async def inspect_cluster(self) -> t.ClusterStatus:
         """Get the nodes and shards of the cluster. Requires an API key with the scope `read`. It covers all tenants, so the key
         must belong to the default tenant."""
@@ -236,7 +309,7 @@ class AsyncOperations(AsyncTransport):
         the backend can lift its own freeze.
 
         :param frozen: Make the conversation read-only, or lift that.
-        :param locked: Keep members from changing permissions and slow_mode. Only for the backend.
+        :param locked: Keep members from changing permissions, slow_mode, the policy and encryption. Only for the backend.
         :param permissions: The least role for each permission that differs from the default. In a request, `default` removes an
         override.
         :param slow_mode: Seconds between two messages of a member, or 0 for no limit. Admins and the backend are exempt.
