@@ -14,7 +14,7 @@ export function pack(): Plugin {
     configResolved: (config) => { out = config.build.outDir; },
     closeBundle() {
       for (const e of readdirSync(out, { recursive: true, withFileTypes: true })) {
-        if (!e.isFile() || !/\.(js|css|html|svg)$/.test(e.name)) continue;
+        if (!e.isFile() || !/\.(js|css|svg)$/.test(e.name)) continue; // no HTML, to which the server adds settings
         const name = join(e.parentPath, e.name);
         const plain = readFileSync(name);
         const packed = gzipSync(plain, { level: 9 });

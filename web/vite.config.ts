@@ -44,6 +44,7 @@ export default defineConfig({
     emptyOutDir: true,
     assetsInlineLimit: 0, // the server's Content-Security-Policy knows files only
     modulePreload: { polyfill: false },
+    rolldownOptions: { output: { codeSplitting: { groups: [{ name: "index", tags: ["$initial"] }] } } }, // one script for the first load
     reportCompressedSize: false,
     chunkSizeWarningLimit: 900, // the emoji data
   },
