@@ -52,7 +52,9 @@ func TestCardContentGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	golden(t, "content_card", Binary, b)
+	if want := "\x1a\x05Offer\x72\x15" + sampleCard + "\x78\x01"; string(b) != want {
+		t.Errorf("got %q, want %q", b, want)
+	}
 }
 
 func TestPermissionsHaveTheStoredNumbers(t *testing.T) {

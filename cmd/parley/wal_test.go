@@ -75,7 +75,7 @@ func TestWALDump(t *testing.T) {
 // Every command in the format pages has its name in a dump.
 func TestWALDumpNamesCommands(t *testing.T) {
 	var pages []byte
-	for _, name := range []string{"chat.md", "rules.md", "keys.md", "encryption.md", "streaming.md", "deletion.md"} {
+	for _, name := range []string{"chat.md", "rules.md", "keys.md", "encryption.md", "streaming.md", "deletion.md", "fields.md", "audit.md"} {
 		b, err := os.ReadFile("../../docs/internals/format/" + name)
 		if err != nil {
 			t.Fatal(err)

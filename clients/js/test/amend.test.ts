@@ -250,7 +250,7 @@ class Truth {
     return state({
       last, version: this.version, read: this.read, delivered: this.delivered, ordinal: last, readOrdinal: this.read, own: own(last), ownAtRead: own(this.read),
       gone: this.facts.filter((f) => counts(f) && (f.deleted || f.expired)).length,
-      mentions: this.facts.filter((f) => f.seq > this.read && !f.deleted && !f.expired && f.mentions.includes("ann")).length,
+      mentions: this.facts.filter((f) => f.seq > this.read && !f.deleted && !f.expired && f.from !== "ann" && f.mentions.includes("ann")).length,
       amended: Math.max(this.hid, ...this.facts.map((f) => f.amended)),
     });
   }

@@ -18,7 +18,7 @@ import (
 var unrelated = []protoreflect.Name{
 	"Badge", "Check", "Device", "Devices", "Error", "Expired", "GoingAway", "InviteCode", "Invited", "Invites", "KeyPackages",
 	"MarksChanged", "Policy", "Presence", "Presences", "Profile", "Profiles", "PushSettings", "TokenExpiring", "Typing",
-	"UserFile", "UserFiles",
+	"UserFile", "UserFiles", "Controls", "Override",
 	"Appended", "Hit", "SearchPage", "TextPart", // the SDKs ignore them for encrypted messages
 	"DirectNote", "DirectNotes", // only for a former member, and signed: see TestAnswerOfAnUnlistedDeviceIsIgnored in client/e2ee
 }
