@@ -89,7 +89,7 @@ func (s *Service) Edit(ctx context.Context, by parley.Identity, c parley.Convers
 	if by.User.IsZero() { // the backend calls EditAny
 		return parley.NotMember
 	}
-	return Revise(ctx, s, by, c, seq, Revision{Body: body})
+	return s.Revise(ctx, by, c, seq, Revision{Body: body})
 }
 
 func (s *Service) editOwn(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision) error {

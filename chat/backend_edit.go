@@ -12,7 +12,7 @@ import (
 // EditAny replaces the body of any plaintext message, for the backend of its tenant. The edit
 // window does not apply, and the author need not be a member any more.
 func EditAny(ctx context.Context, s *Service, tenant parley.TenantID, c parley.ConversationID, seq parley.Seq, body []byte) error {
-	return Revise(ctx, s, parley.Identity{Tenant: tenant}, c, seq, Revision{Body: body})
+	return s.Revise(ctx, parley.Identity{Tenant: tenant}, c, seq, Revision{Body: body})
 }
 
 func (s *Service) editAny(ctx context.Context, backend parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision) error {

@@ -79,7 +79,7 @@ func (to Revision) complete(f *found) (body []byte, card string) {
 
 // Revise is Service.Edit, or for the backend EditAny, that can also change the card. If the backend
 // changes only the card, the message does not show as edited.
-func Revise(ctx context.Context, s *Service, by parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision) (err error) {
+func (s *Service) Revise(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, to Revision) (err error) {
 	const tries = 8
 	for range tries {
 		if by.User.IsZero() {

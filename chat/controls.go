@@ -13,7 +13,7 @@ import (
 )
 
 // Features returns the features of the protocol that depend on the enabled rules version.
-func Features(s *Service) []string {
+func (s *Service) Features() []string {
 	if !s.has(rules.Version6) {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (to *ControlChange) encode(kind parley.ConversationKind) (x rules.ControlCh
 }
 
 // Control changes a conversation's controls, for a member or the backend. It changes the freeze last.
-func Control(ctx context.Context, s *Service, by parley.Identity, c parley.ConversationID, to ControlChange) error {
+func (s *Service) Control(ctx context.Context, by parley.Identity, c parley.ConversationID, to ControlChange) error {
 	kind := parley.Group
 	if c.IsDirect() {
 		kind = parley.Direct
@@ -76,7 +76,7 @@ func Control(ctx context.Context, s *Service, by parley.Identity, c parley.Conve
 }
 
 // Silence stops a member of a lower role from writing until a time. The zero time lifts that.
-func Silence(ctx context.Context, s *Service, by parley.Identity, c parley.ConversationID, u parley.UserID, until time.Time) error {
+func (s *Service) Silence(ctx context.Context, by parley.Identity, c parley.ConversationID, u parley.UserID, until time.Time) error {
 	if err := s.require(rules.Version6, "silencing a member"); err != nil {
 		return err
 	}

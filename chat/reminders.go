@@ -21,7 +21,7 @@ const (
 // Remind adds a ConversationUnread to the Outbox for each member who has left one of some messages unread. The
 // caller passes this shard's changes in order, once they are as old as after. Remind is idempotent, and does
 // nothing below rules version 6.
-func Remind(ctx context.Context, s *Service, changes []*Change, after time.Duration) (err error) {
+func (s *Service) Remind(ctx context.Context, changes []*Change, after time.Duration) (err error) {
 	oldest := s.now().Add(-after - reminderOverdueMax)
 	for len(changes) > 0 && err == nil && s.has(rules.Version6) {
 		changes, err = s.remindRound(ctx, changes, oldest)

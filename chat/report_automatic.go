@@ -9,8 +9,8 @@ import (
 
 // ReportAutomatically files a report without a reporter, about a message that its author has just stored.
 // Options.ReportRate applies to each author, separately from the reports that they make themselves.
-func ReportAutomatically(
-	ctx context.Context, s *Service, author parley.Identity, c parley.ConversationID, seq parley.Seq, reason string,
+func (s *Service) ReportAutomatically(
+	ctx context.Context, author parley.Identity, c parley.ConversationID, seq parley.Seq, reason string,
 ) error {
 	q := Complaint{Conversation: c, Messages: []parley.Seq{seq}, Reason: reason}
 	reported, err := q.reportedMessages(ctx, s, author)

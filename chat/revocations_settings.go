@@ -32,7 +32,7 @@ func (s *Service) tighten(ctx context.Context, e *revocation.Entry) error {
 		if err := RaiseRules(ctx, s, rules.Version6); err != nil {
 			return err
 		}
-		return Control(ctx, s, backend, e.Of, ControlChange{Frozen: new(true)})
+		return s.Control(ctx, backend, e.Of, ControlChange{Frozen: new(true)})
 	case e.Kind == revocation.Encryption: // Options.Encrypt has allowed it once
 		if err := RaiseRules(ctx, s, rules.Version4); err != nil {
 			return err

@@ -50,7 +50,7 @@ func TestRestoreRepeatsTimedBansAndFreezes(t *testing.T) {
 		check(a.BanUntil(ctx, g, u, now.Add(2*time.Hour)))
 	}
 	check(a.Ban(ctx, g, extended, true))
-	check(chat.Control(ctx, a.Service, a.Identity(), g, chat.ControlChange{Frozen: new(true)}))
+	check(a.Service.Control(ctx, a.Identity(), g, chat.ControlChange{Frozen: new(true)}))
 	check(a.Service.Close())
 	f, err := disk.Open("data/" + revocation.File)
 	check(err)

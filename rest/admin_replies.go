@@ -7,7 +7,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/streaming"
 )
 
@@ -130,7 +129,7 @@ func (r replyRoutes) edit(ctx context.Context, tenant parley.TenantID, in *editI
 	if err != nil {
 		return nil, err
 	}
-	return done(chat.Revise(ctx, r.api.service, parley.Identity{Tenant: tenant}, in.id(), parley.Seq(in.Seq), to))
+	return done(r.api.service.Revise(ctx, parley.Identity{Tenant: tenant}, in.id(), parley.Seq(in.Seq), to))
 }
 
 type showTypingInput struct {

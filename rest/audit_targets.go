@@ -42,7 +42,7 @@ func targetsOf(request huma.Context, input any) targets {
 		t.conversation = in.Conversation
 		add(in.User, in.Sender)
 	case *sendAsInput:
-		t.conversation = in.Body.Conversation
+		t.conversation = string(in.Body.Conversation)
 		add(in.Body.From)
 		add(in.Body.Users...)
 	case *postMessageInput:

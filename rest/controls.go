@@ -103,7 +103,7 @@ func (a *API) control(ctx context.Context, who parley.Identity, in *controlInput
 		return nil, err
 	}
 	to.Frozen = in.Body.Frozen
-	return done(chat.Control(ctx, a.service, who, in.id(), *to))
+	return done(a.service.Control(ctx, who, in.id(), *to))
 }
 
 type silenceInput struct {
@@ -129,5 +129,5 @@ func (a *API) setSilence(ctx context.Context, who parley.Identity, in *OfMember,
 	if err != nil {
 		return nil, err
 	}
-	return done(chat.Silence(ctx, a.service, who, in.id(), u, until))
+	return done(a.service.Silence(ctx, who, in.id(), u, until))
 }

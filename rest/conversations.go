@@ -28,7 +28,7 @@ func (a *API) registerConversations() {
 
 // OfConversation names one in the path.
 type OfConversation struct {
-	Conversation string `path:"conversation" doc:"Conversation ID, with or without hyphens, or external: followed by its external ID." example:"external:order-1042"`
+	Conversation string `path:"conversation" format:"uuid" doc:"Conversation ID, with or without hyphens. The server also accepts external: followed by an external ID."`
 }
 
 // check is called by register before the handler of every input that embeds OfConversation.

@@ -9,12 +9,23 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/danielgtaylor/huma/v2"
+
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/chat"
 )
 
 // externalPrefix starts a reference to a conversation by its external ID.
 const externalPrefix = "external:"
+
+// conversationRef is a conversation in a request's body. Its format stays uuid in the specification, so that generated
+// clients keep their types, but the handler checks it, because it may have externalPrefix.
+type conversationRef string
+
+// Schema implements huma.SchemaProvider.
+func (conversationRef) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{Type: huma.TypeString, Extensions: map[string]any{"format": "uuid"}}
+}
 
 // resolve returns the ID for a reference with externalPrefix, and any other text as it is. Only the backend
 // learns that an external ID is unknown: a user gets the same refusal as for another user's conversation.

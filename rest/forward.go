@@ -16,8 +16,8 @@ type fileForwarder interface {
 type forwardFileInput struct {
 	OfConversation
 	Body struct {
-		Source string `json:"source" doc:"The conversation that has the file."`
-		Media  string `json:"media" format:"uuid" doc:"The file's ID there."`
+		Source conversationRef `json:"source" doc:"The conversation that has the file."`
+		Media  string          `json:"media" format:"uuid" doc:"The file's ID there."`
 	}
 }
 
@@ -36,7 +36,7 @@ func (a *API) forwardFile(ctx context.Context, who parley.Identity, in *forwardF
 	if !ok {
 		return nil, fmt.Errorf("%w: this server cannot forward attachments", parley.Unsupported)
 	}
-	source, err := a.conversationAt(ctx, who, in.Body.Source)
+	source, err := a.conversationAt(ctx, who, string(in.Body.Source))
 	if err != nil {
 		return nil, err
 	}

@@ -212,7 +212,7 @@ func (a *API) edit(ctx context.Context, who parley.Identity, in *editInput) (*no
 	if a.opts.Hook != nil {
 		return done(moderated{a}.edit(ctx, who, c, seq, to))
 	}
-	return done(chat.Revise(ctx, a.service, who, c, seq, to))
+	return done(a.service.Revise(ctx, who, c, seq, to))
 }
 
 type deleteInput struct {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/leader/usecase"
 )
@@ -257,10 +256,10 @@ func (a *API) sendAll(ctx context.Context, key, what string, all []letter) (*con
 type sendAsInput struct {
 	Key  string `header:"Idempotency-Key" maxLength:"128" doc:"Idempotency key, as in send-message."`
 	Body struct {
-		From         string   `json:"from" minLength:"1" maxLength:"128" doc:"The service account. It is created on its first send." example:"news"`
-		Conversation string   `json:"conversation,omitempty" doc:"The conversation to send to: its ID, or external: followed by its external ID. The service account must be a member."`
-		Users        []string `json:"users,omitempty" maxItems:"1000" doc:"Users to message directly, instead of a conversation."`
-		Silent       bool     `json:"silent,omitempty" doc:"Send no notification. The message still counts as unread."`
+		From         string          `json:"from" minLength:"1" maxLength:"128" doc:"The service account. It is created on its first send." example:"news"`
+		Conversation conversationRef `json:"conversation,omitempty" doc:"The conversation to send to: its ID, or external: followed by its external ID. The service account must be a member."`
+		Users        []string        `json:"users,omitempty" maxItems:"1000" doc:"Users to message directly, instead of a conversation."`
+		Silent       bool            `json:"silent,omitempty" doc:"Send no notification. The message still counts as unread."`
 		Draft
 	}
 }
@@ -270,13 +269,14 @@ func (a *API) sendAs(ctx context.Context, tenant parley.TenantID, in *sendAsInpu
 	if (b.Conversation == "") == (len(b.Users) == 0) {
 		return nil, fmt.Errorf("%w: set exactly one of conversation and users", parley.BadRequest)
 	}
-	if (b.Silent || b.MentionsEveryone || b.Card != "") && chat.Features(a.service) == nil { // a node of 0.3.0 would drop them
+	if (b.Silent || b.MentionsEveryone || b.Card != "") && a.service.Features() == nil { // a node of 0.3.0 would drop them
 		return nil, fmt.Errorf("%w: silent, mentions_everyone and card need rules version 6", parley.Unsupported)
 	}
-	var err error
-	if b.Conversation, err = a.resolve(ctx, tenant, b.Conversation, true); err != nil {
+	id, err := a.resolve(ctx, tenant, string(b.Conversation), true)
+	if err != nil {
 		return nil, err
 	}
+	b.Conversation = conversationRef(id)
 	from, err := a.enter(ctx, tenant, b.From)
 	if err != nil {
 		return nil, err

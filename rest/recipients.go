@@ -24,7 +24,7 @@ type addressee struct {
 // of some users, which is created if it is missing.
 func (a *API) recipients(ctx context.Context, from parley.Identity, in *sendAsInput) ([]parley.ConversationID, error) {
 	if in.Body.Conversation != "" {
-		c, err := conversationOf(in.Body.Conversation)
+		c, err := conversationOf(string(in.Body.Conversation))
 		return []parley.ConversationID{c}, err
 	}
 	users, err := a.service.Users(from.Tenant, in.Body.Users)

@@ -49,7 +49,7 @@ func (a *API) firstOutcomes(ctx context.Context, from parley.Identity, in *sendA
 			to[i] = parley.DirectConversation(from.Tenant, from.User, u)
 		}
 	}
-	if c, err := conversationOf(in.Body.Conversation); err == nil {
+	if c, err := conversationOf(string(in.Body.Conversation)); err == nil {
 		to = append(to, c)
 	}
 	var distinct []parley.ConversationID

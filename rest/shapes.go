@@ -44,7 +44,7 @@ type Conversation struct {
 
 	BackendOwned  bool      `json:"backend_owned,omitempty" doc:"The backend created the conversation for itself, and no member needs to own it."`
 	Controls      *Controls `json:"controls,omitempty"`
-	May           []string  `json:"may,omitempty" doc:"What the user may do now, such as send or add_members."`
+	May           *[]string `json:"may,omitempty" doc:"What the user may do now, such as send or add_members."`
 	SilencedUntil time.Time `json:"silenced_until,omitzero" doc:"When the user's silence ends."`
 
 	Preview *Message `json:"preview,omitempty" doc:"The newest message that the user can see. Returned only in lists."`
@@ -180,7 +180,7 @@ func (a *API) conversation(st *chat.State) Conversation {
 	out.MarkedUnread, out.Archived, out.Pinned, out.Blocked, out.MutedUntil = st.MarkedUnread, st.Archived, st.Pinned, st.Blocked, st.MutedUntil
 	out.Timer, out.Metadata, out.ExternalID = int(st.Timer/time.Second), Metadata(st.Metadata), st.ExternalID
 	out.Encrypted = st.EncryptedSince != 0
-	out.BackendOwned, out.Controls, out.May, out.SilencedUntil = st.BackendOwned, controlsOf(&st.Controls), st.May.Names(), st.SilencedUntil
+	out.BackendOwned, out.Controls, out.May, out.SilencedUntil = st.BackendOwned, controlsOf(&st.Controls), new(st.May.Names()), st.SilencedUntil
 	if st.Kind == parley.Direct {
 		peer := a.member(&st.Peer)
 		out.Peer = &peer

@@ -241,10 +241,10 @@ func TestDamageToFieldsIsNamed(t *testing.T) {
 	group, err := chat.Create(ctx, s, backend, chat.Creation{Kind: parley.Group, Backend: true, Users: []parley.UserID{ann.User, bob.User}})
 	notice := parley.Draft{Conversation: group, Stream: 1, Number: 1, Kind: parley.KindText, Body: []byte("shipped")}
 	notice.Notice, notice.Card = true, `{"type":"shop.first"}`
-	must(t, err, chat.Control(ctx, s, backend, group, chat.ControlChange{Frozen: new(true)}))
+	must(t, err, s.Control(ctx, backend, group, chat.ControlChange{Frozen: new(true)}))
 	receipt, err := s.Send(ctx, ann, notice)
-	must(t, err, chat.Revise(ctx, s, backend, group, 3, chat.Revision{Card: new(`{"type":"shop.second"}`)}),
-		chat.Silence(ctx, s, backend, group, bob.User, end), chat.Admin{Service: s}.BanUntil(ctx, group, v.user("cid").User, end))
+	must(t, err, s.Revise(ctx, backend, group, 3, chat.Revision{Card: new(`{"type":"shop.second"}`)}),
+		s.Silence(ctx, backend, group, bob.User, end), chat.Admin{Service: s}.BanUntil(ctx, group, v.user("cid").User, end))
 	unread := rules.Target{Conversation: group, Actor: bob.User, Seq: 3, Author: ann.User, At: receipt.At.UnixMicro(), Kind: notice.Kind}
 	must(t, errorOf(s.Engine().AppendWait(ctx, engine.Command{Kind: rules.KindRemind, Version: 1, Body: rules.AppendTarget(nil, &unread)})))
 	v.verify()

@@ -33,12 +33,12 @@ func TestEventsOfABackendsConversation(t *testing.T) {
 		Extras: parley.Extras{Notice: true, Silent: true, MentionsEveryone: true, Card: "{\n\"type\": \"a.b\"}"},
 	})
 	expect(err, "message.created {actor:@shop,card:{type:a.b},kind:text,mentions_everyone:true,notice:true,seq:2,silent:true,text:hi}")
-	s.check(chat.Revise(ctx, s.Service, backend, g, 2, chat.Revision{Card: new(`{"type":"a.c"}`)}))
-	expect(chat.Revise(ctx, s.Service, backend, g, 2, chat.Revision{Card: new("")}),
+	s.check(s.Revise(ctx, backend, g, 2, chat.Revision{Card: new(`{"type":"a.c"}`)}))
+	expect(s.Revise(ctx, backend, g, 2, chat.Revision{Card: new("")}),
 		"message.edited {actor:@shop,by_operator:true,card:{type:a.c},kind:text,seq:2,text:hi}",
 		"message.edited {actor:@shop,by_operator:true,kind:text,seq:2,text:hi}")
 
-	control := func(to chat.ControlChange) error { return chat.Control(ctx, s.Service, backend, g, to) }
+	control := func(to chat.ControlChange) error { return s.Control(ctx, backend, g, to) }
 	expect(control(chat.ControlChange{Locked: new(false)}), "conversation.controls_changed {controls:{}}")
 	expect(control(chat.ControlChange{Frozen: new(true), SlowMode: new(time.Minute)}),
 		"conversation.controls_changed {controls:{frozen:true,frozen_by_backend:true,slow_mode:60}}", "conversation.frozen {seq:3}")
@@ -48,8 +48,8 @@ func TestEventsOfABackendsConversation(t *testing.T) {
 		"conversation.controls_changed {controls:{permissions:{leave:nobody,react:admin},slow_mode:60}}")
 
 	until := time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC)
-	expect(chat.Silence(ctx, s.Service, backend, g, bob.User, until), "member.silenced {until:2100-01-01T00:00:00Z,users:[@bob]}")
-	expect(chat.Silence(ctx, s.Service, backend, g, bob.User, time.Time{}), "member.unsilenced {users:[@bob]}")
+	expect(s.Silence(ctx, backend, g, bob.User, until), "member.silenced {until:2100-01-01T00:00:00Z,users:[@bob]}")
+	expect(s.Silence(ctx, backend, g, bob.User, time.Time{}), "member.unsilenced {users:[@bob]}")
 	expect(chat.Admin{Service: s.Service}.BanUntil(ctx, g, bob.User, until),
 		"member.banned {until:2100-01-01T00:00:00Z,users:[@bob]}", "member.removed {seq:5,users:[@bob]}")
 }

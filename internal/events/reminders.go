@@ -27,5 +27,5 @@ func (s reminderSink) Publish(ctx context.Context, b *Batch) error {
 	for i := range b.Events {
 		changes[i] = &b.Events[i].Change
 	}
-	return chat.Remind(ctx, s.service, changes, s.after)
+	return s.service.Remind(ctx, changes, s.after)
 }

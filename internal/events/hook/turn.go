@@ -62,7 +62,7 @@ func (t *Turn) Revise(ctx context.Context, seq parley.Seq, to chat.Revision) err
 		return err
 	}
 	return t.Store(ctx, func(ctx context.Context) (parley.Seq, error) {
-		return seq, chat.Revise(ctx, t.gate.service, t.who, t.conversation, seq, to)
+		return seq, t.gate.service.Revise(ctx, t.who, t.conversation, seq, to)
 	})
 }
 

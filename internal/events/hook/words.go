@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/parleychat/parley"
-	"github.com/parleychat/parley/chat"
 )
 
 const (
@@ -45,7 +44,7 @@ func (t *Turn) Store(ctx context.Context, store func(context.Context) (parley.Se
 	defer cancel()
 	seq, err := store(ctx)
 	if err == nil {
-		t.logUnreported(chat.ReportAutomatically(ctx, t.gate.service, t.who, t.conversation, seq, reportReason))
+		t.logUnreported(t.gate.service.ReportAutomatically(ctx, t.who, t.conversation, seq, reportReason))
 	}
 	return err
 }

@@ -42,10 +42,10 @@ func TestPhoneAfterEachChange(t *testing.T) {
 			return chat.AddWithHistory(ctx, s.Service, s.ann.Identity, other, s.bob.User)
 		}},
 		"conversation.frozen": {act: func(s scene) error {
-			return chat.Control(ctx, s.Service, s.admin.Identity(), s.c, chat.ControlChange{Frozen: new(true)})
+			return s.Control(ctx, s.admin.Identity(), s.c, chat.ControlChange{Frozen: new(true)})
 		}},
 		"member.silenced": {act: func(s scene) error {
-			return chat.Silence(ctx, s.Service, s.ann.Identity, s.c, s.bob.User, s.now().Add(time.Hour))
+			return s.Silence(ctx, s.ann.Identity, s.c, s.bob.User, s.now().Add(time.Hour))
 		}},
 		"silent message": {
 			act: func(s scene) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/usecase"
 	"github.com/parleychat/parley/internal/leader/work"
@@ -16,7 +15,7 @@ func (h conversations) HandleControl(ctx context.Context, j *work.Job) (*wire.Se
 	if err != nil {
 		return nil, err
 	}
-	return work.Done(chat.Control(ctx, h.service, j.Who, j.Conversation, to))
+	return work.Done(h.service.Control(ctx, j.Who, j.Conversation, to))
 }
 
 func (h conversations) HandleSilence(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
@@ -29,5 +28,5 @@ func (h conversations) HandleSilence(ctx context.Context, j *work.Job) (*wire.Se
 	if q.Until != 0 {
 		until = time.UnixMicro(q.Until)
 	}
-	return work.Done(chat.Silence(ctx, h.service, j.Who, j.Conversation, u, until))
+	return work.Done(h.service.Silence(ctx, j.Who, j.Conversation, u, until))
 }

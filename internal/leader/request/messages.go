@@ -95,7 +95,7 @@ func (h messages) HandleEdit(ctx context.Context, j *work.Job) (*wire.ServerMess
 	if err != nil {
 		return nil, err
 	}
-	return work.Done(chat.Revise(ctx, h.service, j.Who, c, parley.Seq(q.Seq), to))
+	return work.Done(h.service.Revise(ctx, j.Who, c, parley.Seq(q.Seq), to))
 }
 
 // The limits of one delete request: on ranges, and on messages deleted for everyone. Each is a command.
