@@ -179,7 +179,12 @@ func (g *guests) create(ctx context.Context, s *chat.Service) error {
 			n.Key = key
 		}
 	}
-	c, err := chat.Create(ctx, s, g.draw(), n)
+	by := g.draw()
+	if n.Kind == parley.Direct && n.Metadata != "" {
+		// The creation sets the metadata if the conversation is dormant, which is not known here.
+		delete(g.metadata, parley.DirectConversation(by.Tenant, by.User, n.Users[0]))
+	}
+	c, err := chat.Create(ctx, s, by, n)
 	if !g.heard(err) {
 		return err
 	}
