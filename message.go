@@ -91,6 +91,9 @@ type Extras struct {
 
 	// Card is a JSON object with a type, of at most CardMax bytes, or empty. An edit can replace it.
 	Card string
+
+	// Markdown says that the body of a text message is Markdown. Edits keep it.
+	Markdown bool
 }
 
 // What a message may have of them.
@@ -104,7 +107,7 @@ const (
 // Empty reports whether there are none.
 func (x *Extras) Empty() bool {
 	return x.ReplyTo == 0 && !x.Forwarded && len(x.Mentions) == 0 && len(x.Media) == 0 && x.Imported.IsZero() &&
-		x.Metadata == "" && !x.Quiet && !x.Streaming && !x.Notice && !x.Silent && !x.MentionsEveryone && x.Card == ""
+		x.Metadata == "" && !x.Quiet && !x.Streaming && !x.Notice && !x.Silent && !x.MentionsEveryone && x.Card == "" && !x.Markdown
 }
 
 // Message is what a user sent, once it has a sequence.
@@ -132,6 +135,9 @@ type Amended struct {
 	EditedAt  time.Time // zero if it was not: Body is the newest
 	Deleted   bool      // for everyone: Body and Extras are empty
 	Reactions []Reaction
+
+	// Failed marks a streamed reply that ended incomplete or empty. An edit clears it.
+	Failed bool
 }
 
 // Reaction is one emoji, and how many members answered a message with it.

@@ -253,3 +253,6 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 	}
 	return s.admitTo(ctx, by.Tenant, id, users, create)
 }
+
+// UsersCanCreate reports whether Options.BackendCreates lets users create conversations.
+func UsersCanCreate(s *Service) bool { return !s.opts.BackendCreates }

@@ -236,6 +236,7 @@ func (c *Conn) readWelcome() error {
 		BodyMax: w.BodyMax, FrameMax: w.FrameMax, RequestsMax: w.RequestsMax,
 		Device: bytes.Clone(w.Device), TokenExpiresInMs: w.TokenExpiresInMs, CannotEncrypt: w.CannotEncrypt,
 		CannotSetName: w.CannotSetName,
+		CannotCreate:  w.CannotCreate,
 		Features:      textsOf(w.Features),
 	}
 	c.first = messages[1:]

@@ -1226,6 +1226,7 @@ type Send struct {
 	Streaming        bool                   `protobuf:"varint,12,opt,name=streaming,proto3" json:"streaming,omitempty"`                                       // a placeholder of KIND_TEXT without text; see AppendText
 	Card             string                 `protobuf:"bytes,13,opt,name=card,proto3" json:"card,omitempty"`                                                  // a JSON object with a type, up to 12 KiB; see docs/features/messages.md
 	MentionsEveryone bool                   `protobuf:"varint,14,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"` // in a group: counts as a mention of each member
+	Markdown         bool                   `protobuf:"varint,15,opt,name=markdown,proto3" json:"markdown,omitempty"`                                         // text is Markdown; a server below rules version 6 stores it as plain text
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1354,6 +1355,13 @@ func (x *Send) GetCard() string {
 func (x *Send) GetMentionsEveryone() bool {
 	if x != nil {
 		return x.MentionsEveryone
+	}
+	return false
+}
+
+func (x *Send) GetMarkdown() bool {
+	if x != nil {
+		return x.Markdown
 	}
 	return false
 }
@@ -4680,11 +4688,13 @@ type Message struct {
 	Notice           bool                   `protobuf:"varint,25,opt,name=notice,proto3" json:"notice,omitempty"`       // from the application's backend; its author need not be a member
 	Silent           bool                   `protobuf:"varint,26,opt,name=silent,proto3" json:"silent,omitempty"`       // it causes no notification
 	MentionsEveryone bool                   `protobuf:"varint,27,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
+	Markdown         bool                   `protobuf:"varint,28,opt,name=markdown,proto3" json:"markdown,omitempty"` // text is Markdown, also while it streams and after an edit
 	// What was changed since it was sent.
 	Amended       uint64      `protobuf:"varint,18,opt,name=amended,proto3" json:"amended,omitempty"` // version with the newest change, 0 for none
 	EditedAt      int64       `protobuf:"varint,19,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
 	Deleted       bool        `protobuf:"varint,20,opt,name=deleted,proto3" json:"deleted,omitempty"` // for everyone: text and data are empty
 	Reactions     []*Reaction `protobuf:"bytes,21,rep,name=reactions,proto3" json:"reactions,omitempty"`
+	Failed        bool        `protobuf:"varint,29,opt,name=failed,proto3" json:"failed,omitempty"` // a streamed reply that ended incomplete or empty, and was not edited since
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4880,6 +4890,13 @@ func (x *Message) GetMentionsEveryone() bool {
 	return false
 }
 
+func (x *Message) GetMarkdown() bool {
+	if x != nil {
+		return x.Markdown
+	}
+	return false
+}
+
 func (x *Message) GetAmended() uint64 {
 	if x != nil {
 		return x.Amended
@@ -4906,6 +4923,13 @@ func (x *Message) GetReactions() []*Reaction {
 		return x.Reactions
 	}
 	return nil
+}
+
+func (x *Message) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
 }
 
 // Reaction is one emoji, and who answered a message with it.
@@ -5091,8 +5115,9 @@ type Body struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	At            int64                  `protobuf:"varint,3,opt,name=at,proto3" json:"at,omitempty"`    // in Edits
-	Card          string                 `protobuf:"bytes,4,opt,name=card,proto3" json:"card,omitempty"` // in an Amendment: the card that the message has now; empty for none
+	At            int64                  `protobuf:"varint,3,opt,name=at,proto3" json:"at,omitempty"`         // in Edits
+	Card          string                 `protobuf:"bytes,4,opt,name=card,proto3" json:"card,omitempty"`      // in an Amendment: the card that the message has now; empty for none
+	Failed        bool                   `protobuf:"varint,5,opt,name=failed,proto3" json:"failed,omitempty"` // in an Amendment: the value that Message.failed has now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5153,6 +5178,13 @@ func (x *Body) GetCard() string {
 		return x.Card
 	}
 	return ""
+}
+
+func (x *Body) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
 }
 
 // Amendments are those of a stretch of a conversation: of every message of from..to that was
@@ -7258,6 +7290,7 @@ type Welcome struct {
 	CannotEncrypt    bool                   `protobuf:"varint,10,opt,name=cannot_encrypt,json=cannotEncrypt,proto3" json:"cannot_encrypt,omitempty"`             // the operator does not let users turn on end-to-end encryption
 	CannotSetName    bool                   `protobuf:"varint,11,opt,name=cannot_set_name,json=cannotSetName,proto3" json:"cannot_set_name,omitempty"`           // only the application's backend sets display names
 	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the enabled rules version offers: "cards" and "controls"
+	CannotCreate     bool                   `protobuf:"varint,13,opt,name=cannot_create,json=cannotCreate,proto3" json:"cannot_create,omitempty"`                // only the application's backend creates conversations
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7374,6 +7407,13 @@ func (x *Welcome) GetFeatures() []string {
 		return x.Features
 	}
 	return nil
+}
+
+func (x *Welcome) GetCannotCreate() bool {
+	if x != nil {
+		return x.CannotCreate
+	}
+	return false
 }
 
 // Check says how many pushes the server has had for this session, sent or not.
@@ -7953,6 +7993,7 @@ type FinishText struct {
 	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
 	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
 	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
+	Failed        bool                   `protobuf:"varint,4,opt,name=failed,proto3" json:"failed,omitempty"` // the text is incomplete; see Message.failed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8006,6 +8047,13 @@ func (x *FinishText) GetText() string {
 		return x.Text
 	}
 	return ""
+}
+
+func (x *FinishText) GetFailed() bool {
+	if x != nil {
+		return x.Failed
+	}
+	return false
 }
 
 // StopText asks the writer of a streamed reply to finish. The reply is Done.
@@ -9703,6 +9751,7 @@ type Content struct {
 	Note             *Note                  `protobuf:"bytes,13,opt,name=note,proto3" json:"note,omitempty"`
 	Card             string                 `protobuf:"bytes,14,opt,name=card,proto3" json:"card,omitempty"` // of a message or an edit; an edit without one removes it
 	MentionsEveryone bool                   `protobuf:"varint,15,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
+	Markdown         bool                   `protobuf:"varint,16,opt,name=markdown,proto3" json:"markdown,omitempty"` // of a message of KIND_TEXT; edits keep it
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -9838,6 +9887,13 @@ func (x *Content) GetCard() string {
 func (x *Content) GetMentionsEveryone() bool {
 	if x != nil {
 		return x.MentionsEveryone
+	}
+	return false
+}
+
+func (x *Content) GetMarkdown() bool {
+	if x != nil {
+		return x.Markdown
 	}
 	return false
 }
@@ -11001,7 +11057,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x10send_direct_note\x18< \x01(\v2\x19.parley.v1.SendDirectNoteR\x0esendDirectNote\x12<\n" +
 	"\fdirect_notes\x18= \x01(\v2\x19.parley.v1.GetDirectNotesR\vdirectNotes\x12,\n" +
 	"\acontrol\x18> \x01(\v2\x12.parley.v1.ControlR\acontrol\x12,\n" +
-	"\asilence\x18? \x01(\v2\x12.parley.v1.SilenceR\asilence\"\x8d\x03\n" +
+	"\asilence\x18? \x01(\v2\x12.parley.v1.SilenceR\asilence\"\xa9\x03\n" +
 	"\x04Send\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12\x16\n" +
@@ -11017,7 +11073,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bmetadata\x18\v \x01(\tR\bmetadata\x12\x1c\n" +
 	"\tstreaming\x18\f \x01(\bR\tstreaming\x12\x12\n" +
 	"\x04card\x18\r \x01(\tR\x04card\x12+\n" +
-	"\x11mentions_everyone\x18\x0e \x01(\bR\x10mentionsEveryone\"\x86\x01\n" +
+	"\x11mentions_everyone\x18\x0e \x01(\bR\x10mentionsEveryone\x12\x1a\n" +
+	"\bmarkdown\x18\x0f \x01(\bR\bmarkdown\"\x86\x01\n" +
 	"\x04Edit\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -11272,7 +11329,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x0e\n" +
 	"\x02at\x18\x03 \x01(\x03R\x02at\"\x06\n" +
-	"\x04Done\"\xf2\x05\n" +
+	"\x04Done\"\xa6\x06\n" +
 	"\aMessage\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -11297,11 +11354,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04card\x18\x18 \x01(\tR\x04card\x12\x16\n" +
 	"\x06notice\x18\x19 \x01(\bR\x06notice\x12\x16\n" +
 	"\x06silent\x18\x1a \x01(\bR\x06silent\x12+\n" +
-	"\x11mentions_everyone\x18\x1b \x01(\bR\x10mentionsEveryone\x12\x18\n" +
+	"\x11mentions_everyone\x18\x1b \x01(\bR\x10mentionsEveryone\x12\x1a\n" +
+	"\bmarkdown\x18\x1c \x01(\bR\bmarkdown\x12\x18\n" +
 	"\aamended\x18\x12 \x01(\x04R\aamended\x12\x1b\n" +
 	"\tedited_at\x18\x13 \x01(\x03R\beditedAt\x12\x18\n" +
 	"\adeleted\x18\x14 \x01(\bR\adeleted\x121\n" +
-	"\treactions\x18\x15 \x03(\v2\x13.parley.v1.ReactionR\treactions\"`\n" +
+	"\treactions\x18\x15 \x03(\v2\x13.parley.v1.ReactionR\treactions\x12\x16\n" +
+	"\x06failed\x18\x1d \x01(\bR\x06failed\"`\n" +
 	"\bReaction\x12\x14\n" +
 	"\x05emoji\x18\x01 \x01(\tR\x05emoji\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x12\n" +
@@ -11316,12 +11375,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04body\x18\x06 \x01(\v2\x0f.parley.v1.BodyR\x04body\x121\n" +
 	"\treactions\x18\a \x03(\v2\x13.parley.v1.ReactionR\treactions\x12\x0e\n" +
 	"\x02by\x18\b \x01(\tR\x02by\x12\x14\n" +
-	"\x05emoji\x18\t \x01(\tR\x05emoji\"R\n" +
+	"\x05emoji\x18\t \x01(\tR\x05emoji\"j\n" +
 	"\x04Body\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x0e\n" +
 	"\x02at\x18\x03 \x01(\x03R\x02at\x12\x12\n" +
-	"\x04card\x18\x04 \x01(\tR\x04card\"\xd1\x01\n" +
+	"\x04card\x18\x04 \x01(\tR\x04card\x12\x16\n" +
+	"\x06failed\x18\x05 \x01(\bR\x06failed\"\xd1\x01\n" +
 	"\n" +
 	"Amendments\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x18\n" +
@@ -11504,7 +11564,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12$\n" +
 	"\rauthoritative\x18\x04 \x01(\bR\rauthoritative\x12 \n" +
 	"\vunavailable\x18\x05 \x01(\bR\vunavailable\x12 \n" +
-	"\vincarnation\x18\x06 \x01(\x06R\vincarnation\"\x87\x03\n" +
+	"\vincarnation\x18\x06 \x01(\x06R\vincarnation\"\xac\x03\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12 \n" +
@@ -11518,7 +11578,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x0ecannot_encrypt\x18\n" +
 	" \x01(\bR\rcannotEncrypt\x12&\n" +
 	"\x0fcannot_set_name\x18\v \x01(\bR\rcannotSetName\x12\x1a\n" +
-	"\bfeatures\x18\f \x03(\tR\bfeatures\"\x1f\n" +
+	"\bfeatures\x18\f \x03(\tR\bfeatures\x12#\n" +
+	"\rcannot_create\x18\r \x01(\bR\fcannotCreate\"\x1f\n" +
 	"\x05Check\x12\x16\n" +
 	"\x06pushes\x18\x01 \x01(\x04R\x06pushes\"1\n" +
 	"\tGoingAway\x12$\n" +
@@ -11558,12 +11619,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04text\x18\x04 \x01(\tR\x04text\"2\n" +
 	"\bAppended\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\rR\x04size\x12\x12\n" +
-	"\x04stop\x18\x02 \x01(\bR\x04stop\"V\n" +
+	"\x04stop\x18\x02 \x01(\bR\x04stop\"n\n" +
 	"\n" +
 	"FinishText\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
-	"\x04text\x18\x03 \x01(\tR\x04text\"@\n" +
+	"\x04text\x18\x03 \x01(\tR\x04text\x12\x16\n" +
+	"\x06failed\x18\x04 \x01(\bR\x06failed\"@\n" +
 	"\bStopText\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"?\n" +
@@ -11688,7 +11750,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"DeviceList\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04list\x18\x02 \x01(\fR\x04list\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"\xd4\x03\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"\xf0\x03\n" +
 	"\aContent\x12*\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x16.parley.v1.ContentTypeR\x04type\x12#\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x0f.parley.v1.KindR\x04kind\x12\x12\n" +
@@ -11705,7 +11767,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x05timer\x18\f \x01(\rR\x05timer\x12#\n" +
 	"\x04note\x18\r \x01(\v2\x0f.parley.v1.NoteR\x04note\x12\x12\n" +
 	"\x04card\x18\x0e \x01(\tR\x04card\x12+\n" +
-	"\x11mentions_everyone\x18\x0f \x01(\bR\x10mentionsEveryone\"]\n" +
+	"\x11mentions_everyone\x18\x0f \x01(\bR\x10mentionsEveryone\x12\x1a\n" +
+	"\bmarkdown\x18\x10 \x01(\bR\bmarkdown\"]\n" +
 	"\aFileKey\x12\x14\n" +
 	"\x05media\x18\x01 \x01(\fR\x05media\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x16\n" +

@@ -58,6 +58,8 @@ const methods = {
   replyFinish: "Stores the reply, by default with all that was appended. After a failure it can be called again.",
   replyStopped:
     "Waits, and returns true when a reader stops the reply, or false when it is finished. It fails if the server refuses the reply.",
+  replyFail: "Ends the reply as failed, with all that was appended.",
+  retryReply: "Sends the user's question to a failed reply again, as a new message.",
   stopReply: "Asks the writer of a streamed reply to finish it.",
 
   edit: "Replaces the text of one of the user's own messages.",

@@ -81,5 +81,6 @@ export const manual = new Set([
   "replySeq",
   "replyAppend",
   "replyFinish",
+  "replyFail",
   "replyStopped",
 ]);

@@ -30,6 +30,7 @@ function one(m: MessageRecord, a: AmendmentRecord): MessageRecord {
   const next: MessageRecord = {
     ...m, amended: a.version,
     ...(a.body && m.streaming && { streaming: false }),
+    ...(a.body && (a.body.failed || m.failed) && { failed: !!a.body.failed }),
     ...(a.editedAt > 0 && { editedAt: a.editedAt }),
     ...(a.body && !m.unreadable && (m.text === undefined ? { data: a.body.data } : { text: a.body.text })),
     ...(a.body && !m.unreadable && (a.body.card || m.card) && { card: a.body.card }),
@@ -45,5 +46,5 @@ function mineOf(m: MessageRecord, news: { readonly mine: string | undefined }): 
 
 function isSame(a: MessageRecord, b: MessageRecord): boolean {
   return a.amended === b.amended && a.editedAt === b.editedAt && a.text === b.text && a.card === b.card && sameBytes(a.data, b.data) &&
-    JSON.stringify(a.reactions ?? []) === JSON.stringify(b.reactions ?? []);
+    a.failed === b.failed && JSON.stringify(a.reactions ?? []) === JSON.stringify(b.reactions ?? []);
 }

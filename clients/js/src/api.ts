@@ -94,6 +94,8 @@ export interface Connection {
   readonly cannotEncrypt?: true;
   /** While online: only the application's backend sets display names. */
   readonly cannotSetName?: true;
+  /** With `online`: only the app's backend creates conversations. */
+  readonly cannotCreate?: true;
 }
 
 /**
@@ -334,6 +336,10 @@ export interface Message {
   readonly notice?: boolean;
   /** Show no notification for it. It still counts as unread. */
   readonly silent?: boolean;
+  /** Its text is Markdown, also while it streams and after an edit. */
+  readonly markdown?: boolean;
+  /** A streamed reply that ended incomplete or empty. `text` is what was written until then. See `Client.retryReply`. */
+  readonly failed?: boolean;
 }
 
 /** Sequences that are there, and have nothing to show to this user. */
@@ -374,6 +380,8 @@ export interface SendOptions extends Extras {
   readonly card?: Card;
   /** Mentions each member of a group. By default only admins may. */
   readonly mentionsEveryone?: boolean;
+  /** The text is Markdown. Older apps and servers treat it as ordinary text. */
+  readonly markdown?: boolean;
 }
 
 /** Writes a streamed reply: a text message that readers see grow, and that is stored once. */
@@ -388,6 +396,12 @@ export interface ReplyWriter {
   append(text: string): void;
   /** Stores the reply, by default with all that was appended. After a failure it can be called again. */
   finish(text?: string): Promise<void>;
+}
+
+/** The writer that `Client.streamReply` returns. */
+export interface StreamedReply extends ReplyWriter {
+  /** Ends the reply as failed, with all that was appended. If `seq` is 0, readers have seen nothing, and nothing is sent. */
+  fail(): Promise<void>;
 }
 
 /** Options for creating a conversation. */
@@ -425,6 +439,8 @@ export interface Draft extends Extras {
   readonly card?: Card;
   /** It mentions each member. */
   readonly mentionsEveryone?: boolean;
+  /** Its text is Markdown. */
+  readonly markdown?: boolean;
 }
 
 /** What to send: a text, or bytes of another kind. */

@@ -1,5 +1,5 @@
 import type {
-  AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationEvent, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, ReplyWriter,
+  AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationEvent, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, StreamedReply,
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
   ControlChange, EditOptions,
 } from "./api.js";
@@ -155,16 +155,17 @@ export class Client implements ClientApi {
   }
 
   async send(id: ConversationId, body: Body, extras: SendOptions = {}): Promise<Draft> {
-    const { replyTo = 0, forwarded = false, mentions = [], media = [], key } = extras;
+    const { replyTo = 0, forwarded = false, mentions = [], media = [], key, markdown = false } = extras;
     const [card, mentionsEveryone] = [encodeCard(extras.card), !!extras.mentionsEveryone];
     const also = { replyTo, forwarded, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(extras.metadata) };
     const [kind, text, data] = typeof body === "string"
       ? [wire.KIND_TEXT, wellFormed(body), undefined]
       : [kindNumber(body.kind), undefined, copyOf(body.data)];
     if (card && !(text ?? data)?.length) throw new ParleyError("bad_card", "a card needs a text, for notifications and older apps");
+    if (markdown && data) throw new ParleyError("bad_request", "only a text message can be Markdown");
     const name = card || mentionsEveryone ? "sendExtended" : "send";
     return this.#ids.use(id, (to) =>
-      this.#link.call(name, key ? to + key : randomHex(16), to, kind, text, data, { ...also, card, mentionsEveryone }));
+      this.#link.call(name, key ? to + key : randomHex(16), to, kind, text, data, { ...also, card, mentionsEveryone, markdown }));
   }
 
   drafts(id: ConversationId): readonly Draft[] {
@@ -212,13 +213,21 @@ export class Client implements ClientApi {
   }
 
   /** Starts a streamed reply. In an encrypted conversation, or without a connection, only the final text is sent. */
-  streamReply(id: ConversationId, { replyTo = 0, mentions = [], media = [], metadata }: Extras = {}): ReplyWriter {
-    return new Writer(this.#link, this.#ids.checked(id), { replyTo, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(metadata) }, this.bodyMax);
+  streamReply(id: ConversationId, { replyTo = 0, mentions = [], media = [], metadata, markdown = false }: Extras & Pick<SendOptions, "markdown"> = {}): StreamedReply {
+    return new Writer(this.#link, this.#ids.checked(id), { replyTo, mentions: [...mentions], media: media.map(plainId), metadata: encodeMetadata(metadata), markdown }, this.bodyMax);
   }
 
   /** Asks the writer of a streamed reply to finish it. */
   async stopReply(id: ConversationId, seq: number): Promise<void> {
     return this.#call("stopText", id, seq);
+  }
+
+  /**
+   * Sends the user's question to a failed reply again, as a new message. The question is the reply's `replyTo`, or else
+   * the user's last message before it. Calling it twice for one reply sends one message.
+   */
+  async retryReply(id: ConversationId, seq: number): Promise<Draft> {
+    return (await import("./forward.js")).retryReply(this, this.#link, await this.#ids.resolve(id), seq, this.#hooks?.copyFile);
   }
 
   async edits(id: ConversationId, seq: number): Promise<readonly Edit[]> {

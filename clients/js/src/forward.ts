@@ -1,5 +1,5 @@
-// Sends a copy of a message to another conversation.
-import type { ClientApi, ConversationId, DataKind, Draft, MediaId } from "./api.js";
+// Sends a copy of a message: to another conversation, or as the retry of a failed reply.
+import type { Body, ClientApi, ConversationId, DataKind, Draft, MediaId, Message } from "./api.js";
 import type { Link } from "./core/calls.js";
 import { ParleyError, reasonOf } from "./errors.js";
 
@@ -12,17 +12,51 @@ export async function forward(
   to: ConversationId,
   copy = copyFile,
 ): Promise<Draft> {
-  const { items, partial } = await c.history(from, { after: seq - 1, limit: 1 });
-  const [m] = items;
-  if (!m && partial) throw new ParleyError("network", `not connected, and this device does not hold message ${seq}`);
-  if (m?.type !== "message" || m.seq !== seq || m.deleted) throw new ParleyError("unknown", `there is no message ${seq}`);
-  if (m.streaming) throw new ParleyError("bad_request", `message ${seq} is still being written`);
-  if (!["text", "image", "video", "audio", "document"].includes(m.kind))
-    throw new ParleyError("bad_request", `cannot forward a message of kind ${m.kind}`);
+  const m = await messageAt(c, from, seq);
+  const body = bodyOf(m);
   const media: MediaId[] = [];
   for (const file of m.media) media.push(await copy(c, link, from, file, to));
   const card = m.card?.type === "location" && { card: m.card };
-  return c.send(to, m.text ?? { kind: m.kind as DataKind, data: m.data ?? new Uint8Array() }, { forwarded: true, media, ...card });
+  return c.send(to, body, { forwarded: true, media, markdown: !!m.markdown, ...card });
+}
+
+/** How many messages before a reply without `replyTo` are searched for its question. */
+const questionDistanceMax = 50;
+
+/** Implements `Client.retryReply`. The copy has all that an assistant may have reacted to. */
+export async function retryReply(c: ClientApi, link: Link, id: ConversationId, seq: number, copy = copyFile): Promise<Draft> {
+  const reply = await messageAt(c, id, seq);
+  if (!reply.failed) throw new ParleyError("bad_request", `message ${seq} is not a failed reply`);
+  const question = reply.replyTo ? await messageAt(c, id, reply.replyTo) : await lastOwnBefore(c, id, seq);
+  if (!question?.own) throw new ParleyError("not_allowed", "only the user who asked can retry a reply");
+  const body = bodyOf(question);
+  const media: MediaId[] = [];
+  for (const file of question.media) media.push(await copy(c, link, id, file, id));
+  const { replyTo = 0, markdown = false, forwarded, metadata, card } = question;
+  const mentions = question.mentions.filter((user) => user !== ""); // an erased user has no name
+  const key = `retry-reply:${seq}:${reply.at.getTime()}`; // a restored server uses sequences again
+  return c.send(id, body, { key, replyTo, markdown, forwarded, mentions, media, ...(metadata && { metadata }), ...(card && { card }) });
+}
+
+async function lastOwnBefore(c: ClientApi, id: ConversationId, seq: number): Promise<Message | undefined> {
+  const { items } = await c.history(id, { before: seq, limit: questionDistanceMax });
+  return items.filter((m): m is Message => m.type === "message" && m.own && m.kind !== "system").at(-1);
+}
+
+async function messageAt(c: ClientApi, id: ConversationId, seq: number): Promise<Message> {
+  const { items, partial } = await c.history(id, { after: seq - 1, limit: 1 });
+  const [m] = items;
+  if (!m && partial) throw new ParleyError("network", `not connected, and this device does not hold message ${seq}`);
+  if (m?.type !== "message" || m.seq !== seq) throw new ParleyError("unknown", `there is no message ${seq}`);
+  return m;
+}
+
+function bodyOf(m: Message): Body {
+  if (m.deleted) throw new ParleyError("unknown", `there is no message ${m.seq}`);
+  if (m.streaming) throw new ParleyError("bad_request", `message ${m.seq} is still being written`);
+  if (!["text", "image", "video", "audio", "document"].includes(m.kind))
+    throw new ParleyError("bad_request", `cannot copy a message of kind ${m.kind}`);
+  return m.text ?? { kind: m.kind as DataKind, data: m.data ?? new Uint8Array() };
 }
 
 /** The server copies a plain file to a plain conversation. Any other goes through this device. */

@@ -1,4 +1,4 @@
-import type { ReplyWriter } from "./api.js";
+import type { StreamedReply } from "./api.js";
 import type { Link } from "./core/calls.js";
 import { pause } from "./core/clock.js";
 import { ParleyError } from "./errors.js";
@@ -12,7 +12,7 @@ const appendEvery = 50;
 const keepAlive = 2_000;
 
 /** Writes one streamed reply. It holds the whole text, because a new leader of the server needs it again. */
-export class Writer implements ReplyWriter {
+export class Writer implements StreamedReply {
   readonly #abort = new AbortController();
   readonly signal = this.#abort.signal;
   readonly seq: Promise<number>;
@@ -20,6 +20,7 @@ export class Writer implements ReplyWriter {
 
   #size = 0;
   #finishing = false;
+  #failed = false;
   #wake = () => {};
   /** Of the ordinary message that is sent if the reply cannot be streamed. */
   readonly #draft = randomHex(16);
@@ -64,7 +65,20 @@ export class Writer implements ReplyWriter {
     }
   }
 
+  async fail(): Promise<void> {
+    this.#failed = true;
+    this.#finishing = true;
+    this.#wake();
+    const seq = await this.seq;
+    try {
+      if (seq) await this.#link.call("finishText", this.#id, seq, wellFormed(this.text), true);
+    } catch (e) {
+      if (!["too_late", "encrypted"].includes((e as ParleyError).code)) throw e; // in both cases the server ends the reply
+    }
+  }
+
   async finish(text = this.text): Promise<void> {
+    if (this.#failed) return this.fail(); // as in a finally block
     this.#finishing = true;
     this.#wake();
     text = wellFormed(text);

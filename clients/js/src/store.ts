@@ -18,6 +18,7 @@ export interface ExtrasRecord {
   /** A JSON object with a type, as text. */
   card?: string | undefined;
   readonly mentionsEveryone?: boolean;
+  readonly markdown?: boolean;
 }
 
 export interface PolicyRecord {
@@ -58,6 +59,7 @@ export interface MessageRecord extends ExtrasRecord {
   readonly editedAt?: number;
   readonly deleted?: boolean;
   readonly reactions?: readonly ReactionRecord[];
+  readonly failed?: boolean;
 }
 
 /** What was changed about a message, as it is since. */
@@ -68,7 +70,7 @@ export interface AmendmentRecord {
   readonly editedAt: number;
   readonly deleted: boolean;
   /** The newest body, of a message that was edited; in news only with the edit itself. Without a card, it removes the card. */
-  readonly body?: { readonly text: string; readonly data: Uint8Array; readonly card?: string } | undefined;
+  readonly body?: { readonly text: string; readonly data: Uint8Array; readonly card?: string; readonly failed?: boolean } | undefined;
   readonly reactions: readonly ReactionRecord[];
   /** In news, which are the same for all users: with what this one answers now; undefined
    * where he has not changed that. */

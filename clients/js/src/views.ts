@@ -85,7 +85,7 @@ export function draftView(d: DraftRecord): Draft {
     ...(d.status === "sent" && { seq: d.seq }), ...(error && { error }),
     ...(d.replyTo && { replyTo: d.replyTo }), ...(d.forwarded && { forwarded: true }),
     ...(d.mentions && { mentions: d.mentions }), ...(d.media && { media: d.media }), ...metadataView(d.metadata),
-    ...cardView(d.card), ...(d.mentionsEveryone && { mentionsEveryone: true }),
+    ...cardView(d.card), ...(d.mentionsEveryone && { mentionsEveryone: true }), ...(d.markdown && { markdown: true }),
   };
 }
 
@@ -102,6 +102,7 @@ export function messageView(m: MessageRecord, user: string): Message {
     ...(m.event && { event: eventView(m.event) }), ...metadataView(m.metadata),
     ...cardView(m.card), ...(m.mentionsEveryone && !m.deleted && !m.unreadable && { mentionsEveryone: true }),
     ...(m.notice && { notice: true }), ...(m.silent && { silent: true }),
+    ...(m.markdown && { markdown: true }), ...(m.failed && { failed: true }),
   };
 }
 

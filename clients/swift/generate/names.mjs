@@ -65,6 +65,7 @@ export const signatures = {
   setRole: "setRole(_ role, of user, in id)",
   setTimer: "setTimer(_ seconds, for id)",
   silence: "silence(_ user, in id, until)",
+  retryReply: "retryReply(_ seq, in id)",
   stopReply: "stopReply(_ seq, in id)",
   subscribe: "events(in id)",
   takeBackInvitation: "revokeInvitation(code)",

@@ -81,7 +81,7 @@ func (s *Sessions) Authenticate(
 	return login.Identity, &wire.Welcome{
 		User: subject, Stream: uint64(login.Stream), Incarnation: uint64(login.Incarnation), BodyMax: uint32(s.BodyMax),
 		CannotEncrypt: !chat.Groups{Service: s.Service}.UsersCanEncrypt(), CannotSetName: !chat.UsersCanSetNames(s.Service),
-		Features: s.Service.Features(),
+		Features: s.Service.Features(), CannotCreate: !chat.UsersCanCreate(s.Service),
 	}, expires, nil
 }
 

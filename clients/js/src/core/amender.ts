@@ -212,6 +212,6 @@ export class Amender {
 function amendmentOf(conversation: string, w: wire.Amendment): AmendmentRecord {
   return {
     conversation, seq: w.seq, version: w.version, editedAt: w.editedAt, deleted: w.deleted, reactions: w.reactions,
-    ...(w.body && { body: { text: w.body.text, data: w.body.data, ...(w.body.card && { card: w.body.card }) } }),
+    ...(w.body && { body: { text: w.body.text, data: w.body.data, ...(w.body.card && { card: w.body.card }), ...(w.body.failed && { failed: true }) } }),
   };
 }

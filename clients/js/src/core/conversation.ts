@@ -388,5 +388,6 @@ export function messageOf(conversation: string, w: Translated): MessageRecord {
     ...(w.reactions.length > 0 && { reactions: w.reactions }), ...(w.streaming && { streaming: true }),
     ...(w.card && { card: w.card }), ...(w.mentionsEveryone && { mentionsEveryone: true }),
     ...(w.notice && { notice: true }), ...(w.silent && { silent: true }),
+    ...(w.markdown && { markdown: true }), ...(w.failed && { failed: true }),
   };
 }

@@ -598,10 +598,11 @@ function sizeOf(d: Pick<DraftRecord, "text" | "data" | "card">): number {
 }
 
 /** What a message has besides its body, without the rest. */
-function extrasOf({ replyTo, forwarded, mentions, media, metadata, streaming, card, mentionsEveryone }: ExtrasRecord): ExtrasRecord {
+function extrasOf({ replyTo, forwarded, mentions, media, metadata, streaming, card, mentionsEveryone, markdown }: ExtrasRecord): ExtrasRecord {
   return {
     ...(replyTo && { replyTo }), ...(forwarded && { forwarded }), ...(mentions?.length && { mentions }), ...(media?.length && { media }),
     ...(metadata && { metadata }), ...(streaming && { streaming }), ...(card && { card }), ...(mentionsEveryone && { mentionsEveryone }),
+    ...(markdown && { markdown }),
   };
 }
 

@@ -32,8 +32,8 @@ export class ReplyCalls extends GovernCalls {
     return !!(await this.ask({ appendText: { conversation: fromHex(id), seq, offset, text } }, true)).appended?.stop;
   }
 
-  async finishText(id: string, seq: number, text: string): Promise<void> {
-    await this.ask({ finishText: { conversation: fromHex(id), seq, text } }, true);
+  async finishText(id: string, seq: number, text: string, failed = false): Promise<void> {
+    await this.ask({ finishText: { conversation: fromHex(id), seq, text, failed } }, true);
   }
 
   async stopText(id: string, seq: number): Promise<void> {

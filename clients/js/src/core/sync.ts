@@ -106,7 +106,7 @@ export class Syncer {
     // Told once what the sync brought is durable.
     core.committed().then(() => {
       if (core.session === s && s.synced && s.open) {
-        core.connectionIs({ status: "online", ...(s.welcome.cannotEncrypt && { cannotEncrypt: true }), ...(s.welcome.cannotSetName && { cannotSetName: true }) });
+        core.connectionIs({ status: "online", ...(s.welcome.cannotEncrypt && { cannotEncrypt: true }), ...(s.welcome.cannotSetName && { cannotSetName: true }), ...(s.welcome.cannotCreate && { cannotCreate: true }) });
       }
     }, () => {});
     for (const v of core.conversations.values()) {

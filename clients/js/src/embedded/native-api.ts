@@ -1,5 +1,5 @@
 // The whole SDK as flat methods on plain data. generate/model.mjs reads NativeApi, and generate/docs.mjs documents it.
-import type { ConversationId, DataKind, Draft, Extras, MediaId, PushApi, Range, ReplyWriter, SendOptions, UploadOptions } from "../api.js";
+import type { ConversationId, DataKind, Draft, MediaId, PushApi, Range, SendOptions, StreamedReply, UploadOptions } from "../api.js";
 import type { Account, DevicesApi, Progress, TransferOptions } from "../encryption-api.js";
 import type { DownloadOptions, HostClient, LocalFile, NotificationTexts, PushNotification } from "../host/host.js";
 import type {
@@ -36,6 +36,7 @@ export const direct = {
     "drafts",
     "forward",
     "stopReply",
+    "retryReply",
     "messages",
     "history",
     "edits",
@@ -135,10 +136,11 @@ export interface AdaptedApi {
   conversationChanges(this: Call): AsyncIterable<ConversationChanges>;
   draftLists(this: Call, id: ConversationId): AsyncIterable<readonly Draft[]>;
 
-  streamReply(id: ConversationId, extras?: Omit<Extras, "forwarded">): number;
+  streamReply(id: ConversationId, extras?: Omit<SendOptions, "forwarded" | "key" | "card" | "mentionsEveryone">): number;
   replySeq(reply: number): Promise<number>;
   replyAppend(reply: number, text: string): void;
   replyFinish(reply: number, text?: string): Promise<void>;
+  replyFail(reply: number): Promise<void>;
   replyStopped(reply: number): Promise<boolean>;
 
   "push.set"(address: PushAddress): Promise<void>;
@@ -169,7 +171,7 @@ type Members = keyof HostClient | `encryption.${keyof DevicesApi}` | `push.${key
 /** A new member of the TypeScript API must be bridged, or listed above. So must a new option of the calls that are adapted by hand. */
 export type Unbridged = [
   None<Exclude<Members, keyof NativeApi | BrowserOnly | Reshaped>>,
-  None<Exclude<keyof ReplyWriter, "seq" | "text" | "signal" | "append" | "finish">>,
+  None<Exclude<keyof StreamedReply, "seq" | "text" | "signal" | "append" | "finish" | "fail">>,
   None<Exclude<keyof UploadOptions | keyof DownloadOptions, "type" | "progress" | "signal">>,
   None<Exclude<keyof TransferOptions, "onProgress" | "signal">>,
 ];

@@ -1,5 +1,5 @@
 // Writers of streamed replies, which the native side knows by number.
-import type { ReplyWriter } from "../api.js";
+import type { StreamedReply } from "../api.js";
 import type { Client } from "../client.js";
 import { ParleyError } from "../errors.js";
 import type { AdaptedApi } from "./native-api.js";
@@ -8,13 +8,13 @@ import type { AdaptedApi } from "./native-api.js";
 const writersMax = 256;
 
 interface Entry {
-  readonly writer: ReplyWriter;
+  readonly writer: StreamedReply;
   readonly finished: AbortController;
 }
 
 export function replyMethods(
   client: Client,
-): Pick<AdaptedApi, "streamReply" | "replySeq" | "replyAppend" | "replyFinish" | "replyStopped"> {
+): Pick<AdaptedApi, "streamReply" | "replySeq" | "replyAppend" | "replyFinish" | "replyFail" | "replyStopped"> {
   const entries = new Map<number, Entry>();
   let last = 0;
   const entryOf = (reply: number): Entry => {
@@ -22,7 +22,7 @@ export function replyMethods(
     if (!entry) throw new ParleyError("too_late", "the reply is finished");
     return entry;
   };
-  const refused = ({ signal }: ReplyWriter) => signal.reason instanceof ParleyError;
+  const refused = ({ signal }: StreamedReply) => signal.reason instanceof ParleyError;
 
   return {
     streamReply(id, extras) {
@@ -39,6 +39,11 @@ export function replyMethods(
     async replyFinish(reply, text) {
       const { writer, finished } = entryOf(reply);
       await writer.finish(text);
+      finished.abort();
+    },
+    async replyFail(reply) {
+      const { writer, finished } = entryOf(reply);
+      await writer.fail();
       finished.abort();
     },
     async replyStopped(reply) {

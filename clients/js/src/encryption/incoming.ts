@@ -139,5 +139,7 @@ export async function edits(c: Context, room: Room, seq: number, reply: wire.Edi
   // The order is that in which they were decrypted.
   const times = new Map(reply.bodies.map(({ data, at }) => [bodyOf(room, p, data), at]));
   const bodies = p?.content ? [p.content, ...p.edits] : [];
-  reply.bodies = bodies.flatMap((body) => (times.has(body) ? { text: body.text, data: body.data, at: times.get(body)!, card: "" } : []));
+  reply.bodies = bodies.flatMap((body) =>
+    times.has(body) ? { text: body.text, data: body.data, at: times.get(body)!, card: "", failed: false } : [],
+  );
 }

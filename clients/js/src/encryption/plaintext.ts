@@ -209,7 +209,7 @@ export function translateMessage(room: Room, me: string, w: Translated, record: 
   if (!isSecret(room, w.seq)) return;
   const ciphertext = w.data;
   Object.assign(w, { text: "", data: NONE, media: [], metadata: "", forwarded: false, replyTo: 0, imported: 0 });
-  Object.assign(w, { card: "", notice: false, silent: false });
+  Object.assign(w, { card: "", notice: false, silent: false, markdown: false, failed: false });
   if (w.deleted || w.kind === wire.KIND_SYSTEM) return;
   const c = p?.content;
   const from = c && w.kind === wire.KIND_CIPHERTEXT ? authorOf(room, me, p, w.from) : undefined;
@@ -230,6 +230,7 @@ export function translateMessage(room: Room, me: string, w: Translated, record: 
     metadata: c.metadata,
     card: body.card ?? "",
     mentionsEveryone: !!c.mentionsEveryone,
+    markdown: !!c.markdown && c.kind === wire.KIND_TEXT,
     replyTo: c.replyTo,
     forwarded: c.forwarded,
     event: undefined,
@@ -248,7 +249,7 @@ export function translateAmendment(room: Room, me: string, a: wire.Amendment, p:
   const body = a.body && (bodyOf(room, p, a.body.data) ?? edits.at(-1));
   if (edits.length === 0) a.editedAt = 0;
   else if (body && body !== p!.content) a.editedAt ||= p!.at;
-  a.body = body && { text: body.text, data: body.data, at: 0, card: body.card ?? "" };
+  a.body = body && { text: body.text, data: body.data, at: 0, card: body.card ?? "", failed: false };
   // The core takes the user's own reaction from these two fields of a push.
   a.by = me;
   a.emoji = a.reactions.find((r) => r.mine)?.emoji ?? "";

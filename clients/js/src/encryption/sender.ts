@@ -86,6 +86,7 @@ export async function send(c: Context, room: Room, q: Init<wire.Send>): Promise<
       mentions,
       mentionsEveryone,
       card: q.card,
+      markdown: q.markdown,
       files,
       replyDigest: fromHex(target?.digest ?? ""),
       timer: c.core.conversations.get(room.id)?.r.timer,

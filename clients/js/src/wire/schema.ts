@@ -198,6 +198,8 @@ export interface Send {
   card: string;
   /** in a group: counts as a mention of each member */
   mentionsEveryone: boolean;
+  /** text is Markdown; a server below rules version 6 stores it as plain text */
+  markdown: boolean;
 }
 
 /** Edit gives one of the user's own messages another body. The reply is Done. */
@@ -762,12 +764,16 @@ export interface Message {
   /** it causes no notification */
   silent: boolean;
   mentionsEveryone: boolean;
+  /** text is Markdown, also while it streams and after an edit */
+  markdown: boolean;
   /** version with the newest change, 0 for none */
   amended: number;
   editedAt: number;
   /** for everyone: text and data are empty */
   deleted: boolean;
   reactions: Reaction[];
+  /** a streamed reply that ended incomplete or empty, and was not edited since */
+  failed: boolean;
 }
 
 /** Reaction is one emoji, and who answered a message with it. */
@@ -807,6 +813,8 @@ export interface Body {
   at: number;
   /** in an Amendment: the card that the message has now; empty for none */
   card: string;
+  /** in an Amendment: the value that Message.failed has now */
+  failed: boolean;
 }
 
 /**
@@ -1140,6 +1148,8 @@ export interface Welcome {
   cannotSetName: boolean;
   /** what the enabled rules version offers: "cards" and "controls" */
   features: string[];
+  /** only the application's backend creates conversations */
+  cannotCreate: boolean;
 }
 
 /**
@@ -1247,6 +1257,8 @@ export interface FinishText {
   conversation: Uint8Array;
   seq: number;
   text: string;
+  /** the text is incomplete; see Message.failed */
+  failed: boolean;
 }
 
 /** StopText asks the writer of a streamed reply to finish. The reply is Done. */
@@ -1545,6 +1557,8 @@ export interface Content {
   /** of a message or an edit; an edit without one removes it */
   card: string;
   mentionsEveryone: boolean;
+  /** of a message of KIND_TEXT; edits keep it */
+  markdown: boolean;
 }
 
 /** FileKey decrypts an attachment: AES-256-GCM with a zero nonce and a key that is used once. */
@@ -1739,7 +1753,7 @@ export const WITHHELDREASON = 9;
 /** The fields of each message; see codec.ts. */
 export const messages: readonly string[] = [
   "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112,control ?m131,silence ?m132", // 0 Request
-  "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s,streaming b,card s,mentionsEveryone b", // 1 Send
+  "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s,streaming b,card s,mentionsEveryone b,markdown b", // 1 Send
   "conversation y,seq l,text s,data y,card ?s", // 2 Edit
   "conversation y,ranges *m4,forEveryone b", // 3 Delete
   "from l,to l", // 4 SeqRange
@@ -1791,10 +1805,10 @@ export const messages: readonly string[] = [
   "code u,name s,message s,expected u,retryAfterMs u", // 50 Error
   "seq l,version l,at l", // 51 Sent
   "", // 52 Done
-  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,card s,notice b,silent b,mentionsEveryone b,18 amended l,editedAt l,deleted b,reactions *m54", // 53 Message
+  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,card s,notice b,silent b,mentionsEveryone b,markdown b,18 amended l,editedAt l,deleted b,reactions *m54,29 failed b", // 53 Message
   "emoji s,count u,mine b,users *s", // 54 Reaction
   "conversation y,seq l,version l,deleted b,editedAt l,body ?m56,reactions *m54,by s,emoji s", // 55 Amendment
-  "text s,data y,at l,card s", // 56 Body
+  "text s,data y,at l,card s,failed b", // 56 Body
   "conversation y,version l,from l,to l,amendments *m55,hidden *m4", // 57 Amendments
   "conversation y,version l,ranges *m4", // 58 Expired
   "bodies *m56", // 59 Edits
@@ -1821,7 +1835,7 @@ export const messages: readonly string[] = [
   "user s,name s,picture s,lastSeenTo e3,hideReads b,metadata s,service b", // 80 Profile
   "profiles *m80", // 81 Profiles
   "states *m73,cursor y,more b,authoritative b,unavailable b,incarnation f", // 82 SyncPage
-  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l,cannotEncrypt b,cannotSetName b,features *s", // 83 Welcome
+  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l,cannotEncrypt b,cannotSetName b,features *s,cannotCreate b", // 83 Welcome
   "pushes l", // 84 Check
   "retryAfterMs u", // 85 GoingAway
   "expiresInMs u", // 86 TokenExpiring
@@ -1831,7 +1845,7 @@ export const messages: readonly string[] = [
   "conversation y,source y,media y", // 90 ForwardFile
   "conversation y,seq l,offset u,text s", // 91 AppendText
   "size u,stop b", // 92 Appended
-  "conversation y,seq l,text s", // 93 FinishText
+  "conversation y,seq l,text s,failed b", // 93 FinishText
   "conversation y,seq l", // 94 StopText
   "conversation y,seq l", // 95 GetText
   "conversation y,seq l,offset u,text s", // 96 TextPart
@@ -1857,7 +1871,7 @@ export const messages: readonly string[] = [
   "conversation y,users *s", // 116 GetDeviceLists
   "lists *m118", // 117 DeviceLists
   "user s,list y,version l", // 118 DeviceList
-  "type e7,kind e0,text s,data y,metadata s,replyTo l,forwarded b,mentions *s,files *m120,target y,replyDigest y,timer u,note ?m122,card s,mentionsEveryone b", // 119 Content
+  "type e7,kind e0,text s,data y,metadata s,replyTo l,forwarded b,mentions *s,files *m120,target y,replyDigest y,timer u,note ?m122,card s,mentionsEveryone b,markdown b", // 119 Content
   "media y,key y,sha256 y,type s", // 120 FileKey
   "from l,to l", // 121 Span
   "have *m121,want *m121,recipient s,resend ?m123,unseen *m121,handovers y,read l", // 122 Note

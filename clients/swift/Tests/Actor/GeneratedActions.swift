@@ -443,6 +443,10 @@ import Parley
     request in
     try await request.client().resume()
   }
+  actions["retryReply"] = {
+    request in
+    try await request.client().retryReply(request.args[1].read(Int.self), in: request.args[0].read(String.self))
+  }
   actions["revoke"] = {
     request in
     try await request.client().revoke(device: request.args[0].read(String.self))
@@ -481,7 +485,8 @@ import Parley
       metadata: request.args[2]["metadata"].metadata(),
       key: request.args[2]["key"].read(String?.self),
       card: request.args[2]["card"].metadata(),
-      mentionsEveryone: request.args[2]["mentionsEveryone"].read(or: false)
+      mentionsEveryone: request.args[2]["mentionsEveryone"].read(or: false),
+      markdown: request.args[2]["markdown"].read(or: false)
     )
   }
   actions["sendData"] = {
@@ -497,7 +502,8 @@ import Parley
       metadata: request.args[3]["metadata"].metadata(),
       key: request.args[3]["key"].read(String?.self),
       card: request.args[3]["card"].metadata(),
-      mentionsEveryone: request.args[3]["mentionsEveryone"].read(or: false)
+      mentionsEveryone: request.args[3]["mentionsEveryone"].read(or: false),
+      markdown: request.args[3]["markdown"].read(or: false)
     )
   }
   actions["setProfile"] = {

@@ -648,6 +648,16 @@ extension ParleyClient {
     _ = try await engine.call("resume", arguments, isolation: isolation, as: Wire.self)
   }
 
+  /// Sends the user's question to a failed reply again, as a new message.
+  public func retryReply(
+    _ seq: Int,
+    in conversation: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> Draft {
+    let arguments: [Wire] = [conversation.wire, seq.wire]
+    return try await engine.call("retryReply", arguments, isolation: isolation, as: Draft.self)
+  }
+
   /// Signs one of the user's devices out permanently.
   public func revoke(device: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [device.wire]
@@ -716,6 +726,7 @@ extension ParleyClient {
   /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
   /// and older apps show only that.
   /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
+  /// - Parameter markdown: The text is Markdown. Older apps and servers treat it as ordinary text.
   @discardableResult
   public func send(
     _ text: String,
@@ -728,6 +739,7 @@ extension ParleyClient {
     key: String? = nil,
     card: Metadata? = nil,
     mentionsEveryone: Bool = false,
+    markdown: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Draft {
     try Task.checkCancellation()
@@ -739,7 +751,8 @@ extension ParleyClient {
       "metadata": Wire.metadata(metadata),
       "key": key.wire,
       "card": Wire.metadata(card),
-      "mentionsEveryone": mentionsEveryone.wire
+      "mentionsEveryone": mentionsEveryone.wire,
+      "markdown": markdown.wire
     ]
     let arguments: [Wire] = [conversation.wire, text.wire, .fields(optionsFields)]
     return try await engine.call("send", arguments, cancellable: false, isolation: isolation, as: Draft.self)
@@ -756,6 +769,7 @@ extension ParleyClient {
   /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
   /// and older apps show only that.
   /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
+  /// - Parameter markdown: The text is Markdown. Older apps and servers treat it as ordinary text.
   @discardableResult
   public func send(
     _ data: Data,
@@ -769,6 +783,7 @@ extension ParleyClient {
     key: String? = nil,
     card: Metadata? = nil,
     mentionsEveryone: Bool = false,
+    markdown: Bool = false,
     isolation: isolated (any Actor)? = #isolation
   ) async throws -> Draft {
     try Task.checkCancellation()
@@ -780,7 +795,8 @@ extension ParleyClient {
       "metadata": Wire.metadata(metadata),
       "key": key.wire,
       "card": Wire.metadata(card),
-      "mentionsEveryone": mentionsEveryone.wire
+      "mentionsEveryone": mentionsEveryone.wire,
+      "markdown": markdown.wire
     ]
     let arguments: [Wire] = [conversation.wire, kind.wire, data.wire, .fields(optionsFields)]
     return try await engine.call("sendData", arguments, cancellable: false, isolation: isolation, as: Draft.self)

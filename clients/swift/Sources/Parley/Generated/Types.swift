@@ -130,6 +130,8 @@ public struct Connection: Sendable, Hashable {
   public let cannotEncrypt: Bool
   /// While online: only the application's backend sets display names.
   public let cannotSetName: Bool
+  /// With `online`: only the app's backend creates conversations.
+  public let cannotCreate: Bool
 }
 
 extension Connection: WireReadable {
@@ -140,6 +142,7 @@ extension Connection: WireReadable {
     self.paused = try wire["paused"].read(or: false)
     self.cannotEncrypt = try wire["cannotEncrypt"].read(or: false)
     self.cannotSetName = try wire["cannotSetName"].read(or: false)
+    self.cannotCreate = try wire["cannotCreate"].read(or: false)
   }
 }
 
@@ -433,6 +436,8 @@ public struct Draft: Sendable, Hashable, Identifiable {
   public let card: Metadata?
   /// It mentions each member.
   public let mentionsEveryone: Bool
+  /// Its text is Markdown.
+  public let markdown: Bool
 }
 
 extension Draft: WireReadable {
@@ -453,6 +458,7 @@ extension Draft: WireReadable {
     self.createdAt = try wire["createdAt"].read(Date.self)
     self.card = wire["card"].metadata()
     self.mentionsEveryone = try wire["mentionsEveryone"].read(or: false)
+    self.markdown = try wire["markdown"].read(or: false)
   }
 }
 
@@ -941,6 +947,10 @@ public struct Message: Sendable, Hashable {
   public let notice: Bool
   /// Show no notification for it. It still counts as unread.
   public let silent: Bool
+  /// Its text is Markdown, also while it streams and after an edit.
+  public let markdown: Bool
+  /// A streamed reply that ended incomplete or empty. `text` is what was written until then. See `retryReply`.
+  public let failed: Bool
 }
 
 extension Message: WireReadable {
@@ -973,6 +983,8 @@ extension Message: WireReadable {
     self.mentionsEveryone = try wire["mentionsEveryone"].read(or: false)
     self.notice = try wire["notice"].read(or: false)
     self.silent = try wire["silent"].read(or: false)
+    self.markdown = try wire["markdown"].read(or: false)
+    self.failed = try wire["failed"].read(or: false)
   }
 }
 
