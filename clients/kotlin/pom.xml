@@ -44,7 +44,8 @@
     <kotlin.version>2.4.21</kotlin.version>
     <chicory.version>1.7.5</chicory.version>
     <coroutines.version>1.11.0</coroutines.version>
-    <okhttp.version>5.5.1</okhttp.version>
+    <!-- OkHttp 5.5 demands compileSdk 37 of every app. android/metadata.mjs checks each AAR. -->
+    <okhttp.version>5.4.0</okhttp.version>
     <quickjs.version>1.0.14</quickjs.version>
     <serialization.version>1.11.0</serialization.version>
   </properties>
