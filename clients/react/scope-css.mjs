@@ -4,8 +4,11 @@
 /** The class is doubled so that the rules win over the page's rules for names such as `.badge`. */
 const root = ".parley.parley";
 
-/** Excludes the elements of a part that the app has replaced, but not the built-in part inside it; see src/parts.tsx. */
-const builtIn = ":where(:not(.parley-part *), .parley-default :not(.parley-default .parley-part *), .parley-default .parley-default *)";
+/** Slots nest at most four deep: Message, MessageContent, a card or Attachment, and Avatar. */
+const depths = [1, 2, 3, 4];
+
+/** Excludes the elements of a part that the app has replaced, but not the built-in parts inside it; see src/ui/parts.tsx. */
+const builtIn = `:where(:not(${depths.map((n) => `.parley-part${n} :not(.parley-default${n} *)`).join(", ")}))`;
 
 function scoped(selector, embedded) {
   // The root's own rules have no specificity, so that any rule of the app overrides its variables.

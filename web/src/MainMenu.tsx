@@ -4,19 +4,21 @@ import type { Login } from "./login.ts";
 import { Menu, MenuItem } from "@parleychat/react/src/ui/Menu.tsx";
 import type { DialogName } from "./Messenger.tsx";
 import { setTheme, theme } from "./theme.ts";
+import { useMayCreate } from "@parleychat/react/src/state/use-may-create.ts";
 
 /** MainMenu is what concerns the user and not one conversation. */
 export function MainMenu({ show, login }: { show: (dialog: DialogName) => void; login: Login }) {
   const [, redraw] = useState(0);
+  const mayCreate = useMayCreate();
   const look = theme();
   const next = look === "system" ? "dark" : look === "dark" ? "light" : "system";
   return (
     <Menu label={t("Menu")}>
       {(close) => (
         <>
-          <MenuItem icon="people" act={() => { close(); show("group"); }}>{t("New group")}</MenuItem>
-          <MenuItem icon="channel" act={() => { close(); show("channel"); }}>{t("New channel")}</MenuItem>
-          <hr />
+          {mayCreate && <MenuItem icon="people" act={() => { close(); show("group"); }}>{t("New group")}</MenuItem>}
+          {mayCreate && <MenuItem icon="channel" act={() => { close(); show("channel"); }}>{t("New channel")}</MenuItem>}
+          {mayCreate && <hr />}
           <MenuItem icon="person" act={() => { close(); show("profile"); }}>{t("Your profile")}</MenuItem>
           <MenuItem icon="devices" act={() => { close(); show("devices"); }}>{t("Your devices")}</MenuItem>
           <MenuItem icon="key" act={() => { close(); show("backup"); }}>{t("Encrypted backup")}</MenuItem>

@@ -1,5 +1,5 @@
 import { kept } from "@parleychat/react/src/base/kept.ts";
-import { applyBrandColor } from "./brand.ts";
+import { settings } from "./settings.ts";
 
 export type Theme = "system" | "light" | "dark";
 
@@ -13,7 +13,7 @@ export function theme(): Theme {
 function apply(): void {
   const t = theme();
   document.documentElement.dataset.theme = t === "system" ? (dark.matches ? "dark" : "light") : t;
-  applyBrandColor();
+  if (settings.color) document.documentElement.style.setProperty("--parley-brand", settings.color);
 }
 
 export function setTheme(t: Theme): void {

@@ -4,7 +4,7 @@ export { ParleyProvider, useClient, useConnection, type ParleyProviderProps } fr
 export { useBadge } from "./list/use-badge.ts";
 export { useComposer, type ComposerState } from "./composer/use-composer.ts";
 export { useConversation, type ConversationState } from "./state/use-conversation.ts";
-export { useConversations, type ConversationsState } from "./list/use-conversations.ts";
+export { useConversations, type ConversationsState, type UseConversationsOptions } from "./list/use-conversations.ts";
 export { usePresence } from "./presence/use-presence.ts";
 export { useSearch, type SearchState, type UseSearchOptions } from "./search/use-search.ts";
 export { useTyping } from "./presence/use-typing.ts";

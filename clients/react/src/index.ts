@@ -1,6 +1,22 @@
 // "@parleychat/react": the components, and everything in hooks.ts. docs/sdk/react.md is the manual.
 export * from "./hooks.ts";
-export type { CardProps, Cards, Components } from "./ui/parts.tsx";
+export type { CardProps, Cards } from "./ui/parts.tsx";
+export type { Components, MessageActions } from "./ui/slots.ts";
+export type { Features } from "./state/features.ts";
+export {
+  Avatar,
+  BackButton,
+  ConversationMenuButton,
+  FormattedText,
+  IconButton,
+  MenuItem,
+  MessageContent,
+  MessageFooter,
+  MessageTime,
+  type AvatarProps,
+  type IconButtonProps,
+  type MenuItemProps,
+} from "./public/inner-parts.tsx";
 export { Chat, ConversationList, type ChatProps } from "./public/Chat.tsx";
 export {
   Composer,

@@ -43,6 +43,6 @@ function Inbox() {
 
 createRoot(document.getElementById("root")).render(
   <ParleyProvider url={import.meta.env.VITE_PARLEY_URL} token={async () => (await help("token")).token}>
-    {page.has("inbox") ? <Inbox /> : <SupportWidget conversation={() => help("ticket")} />}
+    {page.has("inbox") ? <Inbox /> : <SupportWidget conversation={`external:ticket-${page.get("user")}`} create={() => help("ticket")} />}
   </ParleyProvider>,
 );

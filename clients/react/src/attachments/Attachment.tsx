@@ -12,6 +12,7 @@ import { Text } from "../text/Text.tsx";
 import { useFile } from "./usefile.ts";
 import { VoiceNote } from "./VoiceNote.tsx";
 import { Card } from "../text/Card.tsx";
+import { Part } from "../ui/parts.tsx";
 
 interface Props {
   message: Message | Draft;
@@ -30,14 +31,19 @@ export function Attachment({ message: m, live, view, mentions, children }: Props
   const others = all.filter((f) => !seen.includes(f));
   const carded = "from" in m && m.card; // a draft shows its text
   const over = !carded && !caption && others.length === 0 && seen.length > 0; // the time stands on the picture
+  const slot = ({ media, file }: (typeof all)[number], open: Props["view"], builtIn: ReactNode) => (
+    <Part key={media} part="Attachment" message={m} file={file} getUrl={() => live.files.url(m.conversation, media)} view={open && (() => open(media))}>
+      {builtIn}
+    </Part>
+  );
   return (
     <>
       {seen.length > 0 && (
         <div className={`pictures ${seen.length > 1 ? "many" : ""}`} style={seen.length > 1 ? {} : room(seen[0]!.file)}>
-          {seen.map((f) => <Picture key={f.media} {...f} id={m.conversation} live={live} view={view} />)}
+          {seen.map((f) => <div key={f.media}>{slot(f, view, <Picture {...f} id={m.conversation} live={live} view={view} />)}</div>)}
         </div>
       )}
-      {others.map((f) => <File key={f.media} {...f} id={m.conversation} live={live} />)}
+      {others.map((f) => slot(f, undefined, <File {...f} id={m.conversation} live={live} />))}
       {carded ? <Card message={m} text={caption} mentions={mentions}>{children}</Card>
         : caption ? <Text text={caption} mentions={mentions}>{children}</Text> : <div className={over ? "over-picture" : "body"}>{children}</div>}
     </>

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from "react";
 import type { ConversationId } from "@parleychat/client";
-import { Dialog } from "../ui/Dialog.tsx";
+import { Confirm, Dialog } from "../ui/Dialog.tsx";
 import { durationOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
@@ -23,6 +23,7 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
   const [progress, setProgress] = useState<{ seconds: number; levels: number[] } | null>(null);
   const [note, setNote] = useState<{ file: Prepared; url: string } | null>(null);
   const [error, setError] = useState("");
+  const [asking, setAsking] = useState(false);
   const sendWhenStopped = useRef(false);
 
   async function send(file: Prepared) {
@@ -58,6 +59,22 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
   );
 
   const recording = !!progress && !note && !error;
+  const dismiss = () => {
+    if (!recording && !note) return close();
+    stop.current!.abort();
+    setAsking(true);
+  };
+  // A browser lets a page cancel only one Esc in a row by the dialog's own event, so the key is handled here.
+  useEffect(() => {
+    const pressed = (e: KeyboardEvent) => {
+      if (e.key !== "Escape") return;
+      e.preventDefault();
+      if (asking) setAsking(false);
+      else dismiss();
+    };
+    addEventListener("keydown", pressed, true);
+    return () => removeEventListener("keydown", pressed, true);
+  });
   const submit = () => {
     if (sendWhenStopped.current && !note) return;
     sendWhenStopped.current = true;
@@ -67,7 +84,7 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
   return (
     <Dialog
       title={t("Voice message")}
-      close={recording ? () => stop.current!.abort() : close}
+      close={dismiss}
       footer={
         <>
           <button className="button plain" onClick={close}>
@@ -95,6 +112,15 @@ export function VoiceDialog({ conversation: id, close, sent }: { conversation: C
       <p className="error-text" role="alert">
         {error}
       </p>
+      {asking && (
+        <Confirm
+          title={t("Discard the recording?")}
+          text={t("It has not been sent.")}
+          action={t("Discard")}
+          close={() => setAsking(false)}
+          act={close}
+        />
+      )}
     </Dialog>
   );
 }

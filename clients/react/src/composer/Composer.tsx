@@ -14,6 +14,8 @@ import { Quote } from "../text/Quote.tsx";
 import { useComposer } from "./use-composer.ts";
 import { may } from "../base/may.ts";
 import { everyone } from "../text/everyone.ts";
+import { useFeatures } from "../state/features.ts";
+import { Part } from "../ui/parts.tsx";
 
 const near = 0.8; // of the longest message: from here on the counter shows
 
@@ -45,7 +47,9 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
   const begun = c.kind === "direct" ? null : mentionAt(text, place);
   const all = !!begun && !editing && may.mentionEveryone(c) && everyone.name.startsWith(begun.name.toLowerCase());
   const people = [...membersOf(peopleIn(c), live), ...(all ? [everyone] : [])];
-  const attaches = !editing && may.attach(c);
+  const offers = useFeatures();
+  const attaches = offers("attachments") && !editing && may.attach(c);
+  const records = offers("voiceMessages") && !editing && may.attach(c);
   const found = begun && begun.from !== put ? matching(people, begun.name, 8) : [];
 
   useEffect(() => { if ((autoFocus && !touch()) || editing || answers) field.current?.focus(); }, [id, answers]);
@@ -122,12 +126,6 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
           <button type="button" className="icon-button" aria-label={editing ? t("Cancel editing") : t("Cancel reply")} onClick={() => (editing ? done() : live.answer(id, undefined))}><Icon name="close" /></button>
         </div>
       )}
-      <button
-        type="button" className="icon-button clip" aria-label={t("Insert emoji")} aria-haspopup="dialog"
-        onClick={(e) => { const r = e.currentTarget.getBoundingClientRect(); setPicker({ x: language().dir === "rtl" ? r.right : r.left, y: r.top - 14 }); }}
-      ><Icon name="smile" /></button>
-      {picker && <EmojiPicker at={picker} above choose={insert} close={() => setPicker(null)} />}
-      {attaches && <AttachButton attach={attach} />}
       <textarea
         ref={field} className="field-text" rows={1} dir="auto" placeholder={t("Message")} aria-label={editing ? t("Edit message") : t("Message")} aria-invalid={over || undefined} enterKeyHint={touch() ? "enter" : "send"} value={text}
         aria-autocomplete={found.length > 0 ? "list" : undefined} aria-controls={found.length > 0 ? listId : undefined} aria-activedescendant={found.length > 0 ? `${listId}-${Math.min(chosen, found.length - 1)}` : undefined}
@@ -136,7 +134,20 @@ export function Composer({ live, conversation: c, autoFocus, editLast, attach, r
         onBlur={() => live.client.typing(id, false)}
         onKeyDown={keys} onPaste={paste}
       />
-      {attaches && !text && <button type="button" className="icon-button clip" aria-label={t("Record a voice message")} onClick={record}><Icon name="microphone" /></button>}
+      {/* These are shown before the input but follow it, so that Shift+Tab leads from it straight to the messages. */}
+      <div className="composer-buttons">
+        <Part part="ComposerButtons" conversation={c} insert={insert} attach={attaches ? attach : undefined}>
+          {offers("emojiPicker") && (
+            <button
+              type="button" className="icon-button" aria-label={t("Insert emoji")} aria-haspopup="dialog"
+              onClick={(e) => { const r = e.currentTarget.getBoundingClientRect(); setPicker({ x: language().dir === "rtl" ? r.right : r.left, y: r.top - 14 }); }}
+            ><Icon name="smile" /></button>
+          )}
+          {attaches && <AttachButton attach={attach} />}
+        </Part>
+      </div>
+      {picker && <EmojiPicker at={picker} above choose={insert} close={() => setPicker(null)} />}
+      {records && !text && <button type="button" className="icon-button clip" aria-label={t("Record a voice message")} onClick={record}><Icon name="microphone" /></button>}
       <button className="send" aria-label={editing ? t("Save") : t("Send")} disabled={!text.trim()}><Icon name={editing ? "check" : "send"} /></button>
     </form>
   );
@@ -146,7 +157,7 @@ function AttachButton({ attach }: { attach: (files: File[]) => void }) {
   const input = useRef<HTMLInputElement>(null);
   return (
     <>
-      <button type="button" className="icon-button clip" aria-label={t("Attach files")} onClick={() => input.current!.click()}><Icon name="clip" /></button>
+      <button type="button" className="icon-button" aria-label={t("Attach files")} onClick={() => input.current!.click()}><Icon name="clip" /></button>
       <input
         ref={input} type="file" multiple hidden aria-label={t("Files")}
         onChange={(e) => { const files = [...(e.currentTarget.files ?? [])]; e.currentTarget.value = ""; if (files.length > 0) attach(files); }}

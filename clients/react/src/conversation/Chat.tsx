@@ -23,13 +23,14 @@ import { useEncryptionStatus } from "../state/use-encryption.ts";
 import { useSelection } from "../messages/use-selection.ts";
 import { untilTime } from "../base/format.ts";
 import { SlowMode } from "./SlowMode.tsx";
+import { useFeatures } from "../state/features.ts";
 
 interface Props {
   id: ConversationId;
   back?: (() => void) | undefined;
   details: boolean;
   setDetails: (on: boolean) => void;
-  search?: () => void;
+  search?: (() => void) | undefined;
   hit?: SearchHit | undefined; // the search result to show
   wholePage?: boolean;
   only?: "messages" | "composer" | undefined; // renders just this part
@@ -41,6 +42,7 @@ interface Props {
 export function Chat({ id, back, details, setDetails, search, hit, wholePage, only, header, autoFocus = true }: Props) {
   const live = useLive(id, "connection", "people", "outbox", "minute");
   const conversation = live.client.conversation(id)!;
+  const offers = useFeatures();
   const [unread, setUnread] = useState<number | undefined>(undefined);
   const editing = live.editing(id);
   const edit = (m: Message | null) => live.edit(id, m);
@@ -121,6 +123,8 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
       case "reply":
         edit(null);
         return live.answer(id, m);
+      case "retry":
+        return void attempt(live.client.retryReply(id, m.seq).then(sent));
       case "copy":
         return copyMessages([m], live);
       case "select":
@@ -142,7 +146,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
   const slowMode = write && !isAdmin(conversation) ? (conversation.controls?.slowMode ?? 0) : 0;
   const editLast = () => {
     const m = timeline?.items.findLast((i): i is Message => i.type === "message" && i.own && may.edit(conversation, i));
-    if (m && !timeline!.after) edit(m);
+    if (m && offers("editing") && !timeline!.after) edit(m);
   };
   // Who begins to write while the messages have the focus writes in the field.
   const keys = (e: KeyboardEvent) => {
@@ -154,7 +158,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
     if (e.key.length === 1 && e.key !== " " && !e.ctrlKey && !e.metaKey && !e.altKey && on.matches(".messages, .messages li"))
       on.closest(".chat")!.querySelector("textarea")?.focus();
   };
-  const holdsFiles = (e: DragEvent) => may.attach(conversation) && !!e.dataTransfer?.types.includes("Files");
+  const holdsFiles = (e: DragEvent) => offers("attachments") && may.attach(conversation) && !!e.dataTransfer?.types.includes("Files");
   const Pane = wholePage ? "main" : only ? "div" : "section";
   return (
     <Pane
@@ -180,7 +184,14 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
       }}
     >
       {!only && (
-        <Part part="Header" conversation={conversation}>
+        <Part
+          part="Header"
+          conversation={conversation}
+          title={live.face(conversation).name}
+          back={back}
+          search={search}
+          openDetails={offers("details") ? () => setDetails(true) : undefined}
+        >
           {header ?? <ChatBar conversation={conversation} back={back} details={details} setDetails={setDetails} search={search} />}
         </Part>
       )}
@@ -197,6 +208,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
             unread={unread}
             seen={seen}
             act={act}
+            offers={offers}
             notices={encryption?.notices ?? none}
             unverified={encryption?.unverified ?? none}
             verify={verify}

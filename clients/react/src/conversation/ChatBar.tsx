@@ -10,6 +10,7 @@ import { typingText } from "../presence/typing-text.ts";
 import { usePresence } from "../presence/use-presence.ts";
 import { useTyping } from "../presence/use-typing.ts";
 import { peopleIn } from "../people/people.ts";
+import { useFeatures } from "../state/features.ts";
 
 interface Props {
   conversation: Conversation;
@@ -25,7 +26,23 @@ export function ChatBar({ conversation: c, back, details, setDetails, search }: 
   const face = live.face(c);
   const typing = useTyping(c.id);
   const presence = usePresence(c.peer?.user);
+  const hasDetails = useFeatures()("details");
   const now = typing.length > 0;
+  const who = (
+    <>
+      <Avatar {...face} size="medium" />
+      <span>
+        <WithLock conversation={c}>
+          <span className="title one-line" dir="auto" role="heading" aria-level={2}>
+            {face.name}
+          </span>
+        </WithLock>
+        <span className={`status one-line ${now ? "now" : ""}`} aria-live="polite">
+          {now ? typingText(c, typing, live) : statusText(c, presence, live)}
+        </span>
+      </span>
+    </>
+  );
   return (
     <header className="bar chat-bar">
       {back && (
@@ -33,25 +50,19 @@ export function ChatBar({ conversation: c, back, details, setDetails, search }: 
           <Icon name="back" />
         </button>
       )}
-      <button className="who" aria-expanded={details} onClick={() => setDetails(!details)}>
-        <Avatar {...face} size="medium" />
-        <span>
-          <WithLock conversation={c}>
-            <span className="title one-line" dir="auto" role="heading" aria-level={2}>
-              {face.name}
-            </span>
-          </WithLock>
-          <span className={`status one-line ${now ? "now" : ""}`} aria-live="polite">
-            {now ? typingText(c, typing, live) : statusText(c, presence, live)}
-          </span>
-        </span>
-      </button>
+      {hasDetails ? (
+        <button className="who" aria-expanded={details} onClick={() => setDetails(!details)}>
+          {who}
+        </button>
+      ) : (
+        <div className="who">{who}</div>
+      )}
       {search && (
         <button className="icon-button" aria-label={t("Search this chat")} onClick={search}>
           <Icon name="search" />
         </button>
       )}
-      <ConversationMenu conversation={c} details={() => setDetails(true)} />
+      <ConversationMenu conversation={c} details={hasDetails ? () => setDetails(true) : undefined} />
     </header>
   );
 }

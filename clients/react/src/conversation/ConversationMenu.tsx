@@ -5,16 +5,17 @@ import { Menu, MenuItem } from "../ui/Menu.tsx";
 import { mutedNow, muteFor } from "../base/mute.ts";
 import { attempt, toast } from "../ui/Toasts.tsx";
 import { nounOf } from "../base/noun.ts";
+import { Part } from "../ui/parts.tsx";
 
 /** ConversationMenu is what one may do with a conversation as a whole. */
-export function ConversationMenu({ conversation: c, details }: { conversation: Conversation; details: () => void }) {
+export function ConversationMenu({ conversation: c, details }: { conversation: Conversation; details: (() => void) | undefined }) {
   return (
     <Menu label={t("Conversation menu")}>
       {(close) => (
-        <>
-          <MenuItem icon={c.kind === "direct" ? "person" : c.kind === "group" ? "people" : "channel"} act={() => { close(); details(); }}>{detailsTitle(c)}</MenuItem>
+        <Part part="ConversationMenu" conversation={c}>
+          {details && <MenuItem icon={c.kind === "direct" ? "person" : c.kind === "group" ? "people" : "channel"} act={() => { close(); details(); }}>{detailsTitle(c)}</MenuItem>}
           <ConversationActions conversation={c} close={close} />
-        </>
+        </Part>
       )}
     </Menu>
   );

@@ -1,4 +1,4 @@
-import { useEffect, useState } from "react";
+import { useEffect, useRef, useState } from "react";
 import type { Conversation, ConversationId, Member } from "@parleychat/client";
 import { AboutPerson } from "../people/AboutPerson.tsx";
 import { AboutGroup } from "../groups/AboutGroup.tsx";
@@ -19,6 +19,7 @@ import { attempt, refusals } from "../ui/Toasts.tsx";
 import { nounOf } from "../base/noun.ts";
 import { peopleIn } from "../people/people.ts";
 import { ControlChoices } from "./ControlChoices.tsx";
+import { useFeatures } from "../state/features.ts";
 
 interface Props {
   id: ConversationId;
@@ -38,10 +39,22 @@ export function Details({ id, close, go, left }: Props) {
   const members = useMembers(c, silences);
   const many = c.kind !== "direct";
   const done = () => ask(null);
+  const offers = useFeatures();
+
+  // The pane can cover the conversation, so it takes the focus, and returns it when it closes.
+  const closer = useRef<HTMLButtonElement>(null);
+  const opener = useRef(document.activeElement as HTMLElement | null);
+  useEffect(() => {
+    closer.current?.focus({ preventScroll: true });
+    return () =>
+      queueMicrotask(() => {
+        if (document.activeElement === document.body) opener.current?.focus({ preventScroll: true });
+      });
+  }, []);
   return (
     <aside className="pane details" aria-label={detailsTitle(c)}>
       <div className="bar">
-        <button className="icon-button" aria-label={t("Close details")} onClick={close}>
+        <button ref={closer} className="icon-button" aria-label={t("Close details")} onClick={close}>
           <Icon name="close" />
         </button>
         <h2 className="grow one-line">{{ direct: t("Contact"), group: t("Group"), channel: t("Channel"), chat: t("Chat") }[nounOf(c)]}</h2>
@@ -103,13 +116,13 @@ export function Details({ id, close, go, left }: Props) {
                   <span>{t("Block")}</span>
                 </button>
               ))}
-            {c.last > 0 && (
+            {c.last > 0 && offers("deleting") && (
               <button className="option danger" onClick={() => ask("clear")}>
                 <Icon name="trash" />
                 <span>{t("Clear chat")}</span>
               </button>
             )}
-            {c.last > 0 && (
+            {c.last > 0 && offers("reporting") && (
               <button className="option danger" onClick={() => ask("report")}>
                 <Icon name="flag" />
                 <span>{t("Report")}</span>

@@ -12,9 +12,9 @@ import { Verified } from "./Verified.tsx";
 
 /** Turns encryption on from the details, and afterwards leads to the safety numbers. */
 export function EncryptionChoice({ conversation: c }: { conversation: Conversation }) {
-  const { client, canEncrypt } = useLive("connection");
+  const { client, canEncrypt, lastOnline } = useLive("connection");
   const [verifying, verify] = useState(false);
-  if (!c.encrypted && (!may.encrypt(c) || !canEncrypt || client.connection.cannotEncrypt)) return null;
+  if (!c.encrypted && (!may.encrypt(c) || !canEncrypt || lastOnline?.cannotEncrypt)) return null;
   return (
     <div className="section">
       {c.encrypted ? (
@@ -37,9 +37,9 @@ export function EncryptionChoice({ conversation: c }: { conversation: Conversati
 
 /** A switch that asks for confirmation before it turns on. Keep it outside forms, which its dialog would submit. */
 export function EncryptionSwitch({ on, set }: { on: boolean; set: (on: boolean) => void }) {
-  const { client, canEncrypt } = useLive("connection");
+  const { canEncrypt, lastOnline } = useLive("connection");
   const [asking, ask] = useState(false);
-  if ((!canEncrypt || client.connection.cannotEncrypt) && !on) return null;
+  if ((!canEncrypt || lastOnline?.cannotEncrypt) && !on) return null;
   return (
     <>
       <button className="option" role="switch" aria-checked={on} disabled={!isSecureContext} onClick={() => (on ? set(false) : ask(true))}>

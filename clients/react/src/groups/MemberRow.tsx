@@ -11,6 +11,8 @@ import { attempt, refusals } from "../ui/Toasts.tsx";
 import { Verified } from "../encryption/Verified.tsx";
 import { untilTime } from "../base/format.ts";
 import { DurationDialog } from "./DurationDialog.tsx";
+import { useMayCreate } from "../state/use-may-create.ts";
+import { directWith } from "../people/people.ts";
 
 /** MemberRow is a member of a group, and what the user may do about him. */
 export function MemberRow({
@@ -35,6 +37,9 @@ export function MemberRow({
   const mayRemove = !me && may.remove(c) && rank[m.role] < rank[c.role];
   const mayRole = !me && may.setRoles(c);
   const maySilence = may.silence(c) && rank[m.role] < rank[c.role];
+  const mayCreate = useMayCreate();
+  const direct = mayCreate ? undefined : directWith(live, m.user);
+  const mayMessage = mayCreate || !!direct;
   const until = m.silencedUntil && m.silencedUntil.getTime() > Date.now() ? m.silencedUntil : undefined;
   const silence = (end?: Date) => void attempt(live.client.silence(c.id, m.user, end).then(silenced));
   const give = (role: Exclude<Role, "none">) => attempt(live.client.setRole(c.id, m.user, role), refusals().role);
@@ -53,22 +58,25 @@ export function MemberRow({
       </span>
       {c.encrypted && !me && <Verified conversation={c} user={m.user} />}
       {m.role !== "member" && <span className="role">{m.role === "owner" ? t("owner") : t("admin")}</span>}
-      {!me && (
+      {!me && (mayMessage || c.encrypted || mayRole || maySilence || mayRemove) && (
         <Menu label={t("Options for {name}", { name: p.name })}>
           {(close) => (
             <>
-              <MenuItem
-                icon="chat"
-                act={() => {
-                  close();
-                  void attempt(
-                    live.client.createDirect(m.user).then((d) => go(d.id)),
-                    refusals().create,
-                  );
-                }}
-              >
-                {t("Message {name}", { name: p.name })}
-              </MenuItem>
+              {mayMessage && (
+                <MenuItem
+                  icon="chat"
+                  act={() => {
+                    close();
+                    if (direct) return go(direct.id);
+                    void attempt(
+                      live.client.createDirect(m.user).then((d) => go(d.id)),
+                      refusals().create,
+                    );
+                  }}
+                >
+                  {t("Message {name}", { name: p.name })}
+                </MenuItem>
+              )}
               {c.encrypted && (
                 <MenuItem
                   icon="lock"

@@ -1,4 +1,4 @@
-import { useEffect, useMemo, useState, type ReactNode, type RefObject } from "react";
+import { useEffect, useMemo, useState, type KeyboardEvent, type ReactNode, type RefObject } from "react";
 import type { Conversation, ConversationId, SearchHit } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
 import { ConversationRows } from "./ConversationRows.tsx";
@@ -7,122 +7,155 @@ import { fold } from "../base/fold.ts";
 import { formatNumber, rich, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive, type Live } from "../state/live.ts";
-import { MessageSearch } from "../ui/on-demand.tsx";
+import { SearchResults } from "../ui/on-demand.tsx";
 import { RowMenus } from "./RowMenus.tsx";
 import { SetUpLine } from "../devices/SetUpLine.tsx";
-import { useConversations } from "./use-conversations.ts";
+import { useConversations, type UseConversationsOptions } from "./use-conversations.ts";
+import { useFeatures } from "../state/features.ts";
+import { useMayCreate } from "../state/use-may-create.ts";
+import { Part } from "../ui/parts.tsx";
 
 /** The dialogs that the list and its menu can open. */
 export type DialogName = "chat" | "group" | "encrypted group" | "channel" | "profile" | "devices" | "backup";
-
-/** SearchScope is what the search field looks in: the names of the chats, all messages, or those of one conversation. */
-export type SearchScope = "chats" | "messages" | { readonly conversation: ConversationId };
 
 interface Props {
   open: ConversationId | null;
   go: (id: ConversationId | null) => void;
   search: RefObject<HTMLInputElement | null>;
-  scope: SearchScope;
-  setScope: (scope: SearchScope) => void;
-  jump: (hit: SearchHit) => void;
+  /** The conversation to which the search is confined. */
+  scope: { readonly conversation: ConversationId } | null;
+  clearScope: () => void;
+  /** Shows a message that was found, or with undefined stops highlighting it. */
+  jump: (hit: SearchHit | undefined) => void;
+  filter: UseConversationsOptions["filter"];
+  rowHeight: number | undefined;
   show: (dialog: DialogName) => void;
   menu: ReactNode;
 }
 
+/** How many matching chats are listed at first, and how many each "Show more" adds. */
+const [chatsFirst, chatsMore] = [5, 50];
+
 /** ConversationList is the pane of all conversations: the pinned ones, then the newest; or
  * of those in the archive. */
-export function ConversationList({ open, go, search, scope, setScope, jump, show, menu }: Props) {
+export function ConversationList({ open, go, search, scope, clearScope, jump, filter, rowHeight = 72, show, menu }: Props) {
   const live = useLive("people");
   const [sought, setSought] = useState("");
   const [inArchive, enterArchive] = useState(false);
-  const archive = useConversations({ archived: true }).conversations;
+  const archive = useConversations({ archived: true, filter }).conversations;
   const archived = inArchive && archive.length > 0;
-  const { conversations: all, loading } = useConversations({ archived });
-  const rows = useMemo(() => filter(sought && !archived ? [...all, ...archive] : all, sought, live), [all, archive, sought, live]);
+  const { conversations: all, loading } = useConversations({ archived, filter });
+  const rows = useMemo(() => named(sought && !archived ? [...all, ...archive] : all, sought, live), [all, archive, sought, live]);
   const me = live.person(live.client.user);
   const waiting = archive.filter((c) => c.unread > 0 || c.markedUnread).length;
-  const within = typeof scope === "object" ? live.client.conversation(scope.conversation) : undefined;
-  const searching = !!sought || scope !== "chats";
+  const within = scope ? live.client.conversation(scope.conversation) : undefined;
+  const searching = !!sought || !!within;
+  const [chatsMax, setChatsMax] = useState(chatsFirst);
+  const chats = within ? [] : rows.slice(0, chatsMax);
+  const offers = useFeatures();
+  const mayCreate = useMayCreate();
+  const opens = (dialog: DialogName, allowed: boolean) => (allowed ? () => show(dialog) : undefined);
+  const newConversation = opens("chat", mayCreate);
+  const openProfile = opens("profile", offers("profile"));
+  const seek = (text: string) => {
+    setSought(text);
+    setChatsMax(chatsFirst);
+    if (!text) jump(undefined);
+  };
   const clear = () => {
-    setSought("");
-    setScope("chats");
+    seek("");
+    clearScope();
   };
   useEffect(() => {
     if (within) search.current?.focus();
   }, [scope, !open]); // a phone shows this pane once the chat is closed
-  return (
-    <nav className="pane list" aria-label={t("Conversations")}>
-      <div className="bar">
-        {archived ? (
-          <button className="icon-button" aria-label={t("Back to all chats")} onClick={() => enterArchive(false)}>
-            <Icon name="back" />
-          </button>
-        ) : (
-          <button className="own-profile" aria-label={t("Your profile")} onClick={() => show("profile")}>
-            <Avatar id={me.user} name={me.name} picture={me.picture} size="medium" />
-          </button>
-        )}
-        <h1 className="grow one-line">{archived ? t("Archive#noun") : t("Chats")}</h1>
-        <div className="actions">
-          <button className="icon-button" aria-label={t("New conversation")} onClick={() => show("chat")}>
+
+  const searchKeys = (e: KeyboardEvent<HTMLInputElement>) => {
+    if (composing(e)) return;
+    if (e.key === "Escape" && searching) {
+      e.preventDefault();
+      clear();
+    } else if (e.key === "Enter" && chats[0]) {
+      go(chats[0].id);
+      seek("");
+    } else if (e.key === "Enter" || e.key === "ArrowDown") {
+      e.preventDefault();
+      e.currentTarget.closest("nav")!.querySelector<HTMLElement>(".conversation, .hit")?.focus();
+    }
+  };
+  const listed = (conversations: readonly Conversation[]) => (
+    <RowMenus>
+      <ConversationRows key={String(archived)} rows={conversations} open={open} go={go} live={live} height={rowHeight} />
+    </RowMenus>
+  );
+  const bar = (
+    <div className="bar">
+      {archived && (
+        <button className="icon-button" aria-label={t("Back to all chats")} onClick={() => enterArchive(false)}>
+          <Icon name="back" />
+        </button>
+      )}
+      {!archived && openProfile && (
+        <button className="own-profile" aria-label={t("Your profile")} onClick={openProfile}>
+          <Avatar id={me.user} name={me.name} picture={me.picture} size="medium" />
+        </button>
+      )}
+      <h1 className="grow one-line">{archived ? t("Archive#noun") : t("Chats")}</h1>
+      <div className="actions">
+        {newConversation && (
+          <button className="icon-button" aria-label={t("New conversation")} onClick={newConversation}>
             <Icon name="pencil" />
           </button>
-          {menu}
-        </div>
-      </div>
-      <div className="search" role="search">
-        <Icon name="search" />
-        <input
-          ref={search}
-          type="search"
-          placeholder={t("Search")}
-          aria-label={t("Search conversations")}
-          autoComplete="off"
-          dir="auto"
-          value={sought}
-          onChange={(e) => setSought(e.currentTarget.value)}
-          onKeyDown={(e) => {
-            if (composing(e)) return;
-            if (e.key === "Escape" && searching) {
-              e.preventDefault();
-              clear();
-            }
-            if (e.key === "Enter" && scope === "chats" && rows[0]) {
-              go(rows[0].id);
-              setSought("");
-            } else if (e.key === "Enter" && scope === "chats" && sought) setScope("messages");
-            if (e.key === "ArrowDown") {
-              e.preventDefault();
-              e.currentTarget.closest("nav")!.querySelector<HTMLElement>(".conversation, .hit")?.focus();
-            }
-          }}
-        />
-        {searching && (
-          <button
-            className="icon-button"
-            aria-label={t("Clear search")}
-            onClick={() => {
-              clear();
-              search.current?.focus();
-            }}
-          >
-            <Icon name="close" />
-          </button>
         )}
+        {menu}
       </div>
-      {searching && (
-        <div className="search-scope" role="group" aria-label={t("Search in")}>
-          <button aria-pressed={scope === "chats"} onClick={() => setScope("chats")}>
-            {t("Chats")}
-          </button>
-          <button aria-pressed={scope === "messages"} onClick={() => setScope("messages")}>
-            {t("Messages")}
-          </button>
-          {within && (
-            <button className="one-line" aria-pressed>
-              {rich("In {name}", { name: <bdi>{live.face(within).name}</bdi> })}
+    </div>
+  );
+  return (
+    <nav className="pane list" aria-label={t("Conversations")}>
+      {archived ? (
+        bar
+      ) : (
+        <Part part="ListHeader" newConversation={newConversation} newGroup={opens("group", mayCreate)} openProfile={openProfile}>
+          {bar}
+        </Part>
+      )}
+      {offers("search") && (
+        <div className="search" role="search">
+          <Icon name="search" />
+          <input
+            ref={search}
+            type="search"
+            placeholder={t("Search")}
+            aria-label={t("Search conversations")}
+            autoComplete="off"
+            dir="auto"
+            value={sought}
+            onChange={(e) => seek(e.currentTarget.value)}
+            onKeyDown={searchKeys}
+          />
+          {searching && (
+            <button
+              className="icon-button"
+              aria-label={t("Clear search")}
+              onClick={() => {
+                clear();
+                search.current?.focus();
+              }}
+            >
+              <Icon name="close" />
             </button>
           )}
+        </div>
+      )}
+      {within && (
+        <div className="search-scope" role="group" aria-label={t("Search in")}>
+          <button aria-pressed={false} onClick={clearScope}>
+            {t("All chats")}
+          </button>
+          <button className="one-line" aria-pressed>
+            {rich("In {name}", { name: <bdi>{live.face(within).name}</bdi> })}
+          </button>
         </div>
       )}
       <SetUpLine />
@@ -138,27 +171,57 @@ export function ConversationList({ open, go, search, scope, setScope, jump, show
           )}
         </button>
       )}
-      {scope !== "chats" ? (
-        <MessageSearch query={sought} conversation={typeof scope === "object" ? scope.conversation : undefined} jump={jump} close={clear} />
+      {searching ? (
+        <section className="hits" aria-label={t("Search results")} onKeyDownCapture={moveInResults}>
+          {chats.length > 0 && (
+            <>
+              <h2>{t("Conversations")}</h2>
+              {listed(chats)}
+              {rows.length > chats.length && (
+                <button className="button plain small" onClick={() => setChatsMax(chatsMax + chatsMore)}>
+                  {t("Show more")}
+                </button>
+              )}
+            </>
+          )}
+          <SearchResults
+            query={sought}
+            conversation={within?.id}
+            filter={filter}
+            foundChats={chats.length > 0}
+            go={go}
+            jump={jump}
+            close={clearScope}
+          />
+        </section>
       ) : loading ? (
         <Skeleton />
       ) : rows.length === 0 ? (
-        <Nothing sought={sought} show={show} />
+        <Nothing newConversation={newConversation} />
       ) : (
-        <RowMenus>
-          <ConversationRows key={String(archived)} rows={rows} open={open} go={go} live={live} />
-        </RowMenus>
+        listed(rows)
       )}
     </nav>
   );
 }
 
-function filter(all: readonly Conversation[], sought: string, live: Live): readonly Conversation[] {
+/** The arrow keys move through chats, people and messages as one list. */
+function moveInResults(e: KeyboardEvent<HTMLElement>): void {
+  const step = { ArrowDown: 1, ArrowUp: -1 }[e.key];
+  const results = [...e.currentTarget.closest("nav")!.querySelectorAll<HTMLElement>(".search input, .conversation, .hit")];
+  const at = results.indexOf(e.target as HTMLElement);
+  if (!step || e.altKey || at < 0) return;
+  e.preventDefault();
+  e.stopPropagation();
+  results[at + step]?.focus();
+}
+
+function named(all: readonly Conversation[], sought: string, live: Live): readonly Conversation[] {
   const words = fold(sought);
   if (!words) return all;
   return all.filter((c) => {
     const face = live.face(c);
-    return fold(face.name).includes(words) || fold(face.id).includes(words);
+    return fold(face.name).includes(words) || (!face.group && fold(face.id).includes(words));
   });
 }
 
@@ -178,23 +241,21 @@ function Skeleton() {
   );
 }
 
-function Nothing({ sought, show }: { sought: string; show: (d: DialogName) => void }) {
-  if (sought)
-    return (
-      <div className="empty">
-        <Icon name="search" />
-        <h2>{t("No results")}</h2>
-        <p>{rich("No conversations match “{query}”.", { query: <bdi>{sought}</bdi> })}</p>
-      </div>
-    );
+function Nothing({ newConversation }: { newConversation: (() => void) | undefined }) {
   return (
-    <div className="empty">
-      <Icon name="chat" />
-      <h2>{t("No conversations yet")}</h2>
-      <p>{t("Message someone or create a group.")}</p>
-      <button className="button primary" onClick={() => show("chat")}>
-        {t("New conversation")}
-      </button>
-    </div>
+    <Part part="Empty" kind="conversations" newConversation={newConversation}>
+      <div className="empty">
+        <Icon name="chat" />
+        <h2>{t("No conversations yet")}</h2>
+        {newConversation && (
+          <>
+            <p>{t("Message someone or create a group.")}</p>
+            <button className="button primary" onClick={newConversation}>
+              {t("New conversation")}
+            </button>
+          </>
+        )}
+      </div>
+    </Part>
   );
 }

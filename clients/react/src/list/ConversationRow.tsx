@@ -56,7 +56,7 @@ export function ConversationRow({ conversation: c, current, stop, go, focused }:
       className={`conversation ${unread ? "unread" : ""} ${muted ? "muted" : ""}`} data-id={c.id} tabIndex={stop ? 0 : -1}
       aria-current={current ? "true" : undefined} onClick={() => go(c.id)} onFocus={() => focused(c.id)}
     >
-      <Part part="ConversationRow" conversation={c}>{content}</Part>
+      <Part part="ConversationRow" conversation={c} title={face.name} selected={current}>{content}</Part>
     </button>
   );
 }

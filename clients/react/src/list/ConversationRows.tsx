@@ -4,7 +4,6 @@ import { ConversationRow } from "./ConversationRow.tsx";
 import type { Live } from "../state/live.ts";
 import { usePresencePolling } from "../presence/use-presence.ts";
 
-const height = 72; // of a row; the style sheet has the same
 const beyond = 6; // rows drawn above and below what is in sight
 
 interface Props {
@@ -12,10 +11,11 @@ interface Props {
   open: ConversationId | null;
   go: (id: ConversationId) => void;
   live: Live;
+  height: number; // of a row
 }
 
 /** ConversationRows draws those in sight. Arrow keys move the focus, Enter opens. */
-export function ConversationRows({ rows, open, go, live }: Props) {
+export function ConversationRows({ rows, open, go, live, height }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const [top, setTop] = useState(0);
   const [room, setRoom] = useState(900);
@@ -82,7 +82,7 @@ export function ConversationRows({ rows, open, go, live }: Props) {
     <div className="rows" ref={box} onScroll={(e) => setTop(e.currentTarget.scrollTop)} onKeyDown={move}>
       <ul className="space" style={{ height: `${rows.length * height}px` }} role="list">
         {visible.map((c, i) => (
-          <li className="row-place" key={c.id} style={{ transform: `translateY(${(from + i) * height}px)` }} aria-setsize={rows.length} aria-posinset={from + i + 1}>
+          <li className="row-place" key={c.id} style={{ height: `${height}px`, transform: `translateY(${(from + i) * height}px)` }} aria-setsize={rows.length} aria-posinset={from + i + 1}>
             <ConversationRow conversation={c} current={c.id === open} stop={c.id === stop} go={go} focused={setHeld} />
           </li>
         ))}

@@ -4,6 +4,7 @@ import { ConversationActions } from "../conversation/ConversationMenu.tsx";
 import { Fingers } from "../ui/fingers.ts";
 import { useLive } from "../state/live.ts";
 import { FloatingMenu, type Place } from "../ui/Menu.tsx";
+import { Part } from "../ui/parts.tsx";
 
 /** RowMenus gives the conversations in it a menu: for the right button, a finger that rests,
  * and the key for menus. */
@@ -20,7 +21,7 @@ export function RowMenus({ children }: { children: ReactNode }) {
   return (
     <>
       <div className="row-menus" onContextMenu={(e) => { e.preventDefault(); open(e.target as Element, placeOf(e)); }} {...fingers.handlers}>{children}</div>
-      {c && !c.left && <FloatingMenu key={c.id} label={live.face(c).name} at={menu.at} close={close}><ConversationActions conversation={c} close={close} /></FloatingMenu>}
+      {c && !c.left && <FloatingMenu key={c.id} label={live.face(c).name} at={menu.at} close={close}><Part part="ConversationMenu" conversation={c}><ConversationActions conversation={c} close={close} /></Part></FloatingMenu>}
     </>
   );
 }

@@ -1,3 +1,4 @@
+import { useMemo } from "react";
 import type { Conversation } from "@parleychat/client";
 import { useProvided } from "../state/live.ts";
 
@@ -9,11 +10,19 @@ export interface ConversationsState {
   readonly loading: boolean;
 }
 
+/** The options of `useConversations`. */
+export interface UseConversationsOptions {
+  readonly archived?: boolean;
+  /** Keeps only the conversations for which it returns true. */
+  readonly filter?: ((conversation: Conversation) => boolean) | undefined;
+}
+
 const none: readonly Conversation[] = [];
 
 /** Returns the user's conversations, or with `archived` the archived ones. */
-export function useConversations({ archived = false }: { readonly archived?: boolean } = {}): ConversationsState {
+export function useConversations({ archived = false, filter }: UseConversationsOptions = {}): ConversationsState {
   const live = useProvided("list", "connection");
-  const conversations = live?.list(archived) ?? none;
-  return { conversations, loading: conversations.length === 0 && live?.client.connection.status !== "online" };
+  const all = live?.list(archived) ?? none;
+  const conversations = useMemo(() => (filter ? all.filter((c) => filter(c)) : all), [all, filter]);
+  return { conversations, loading: all.length === 0 && live?.client.connection.status !== "online" };
 }

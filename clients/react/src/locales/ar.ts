@@ -200,6 +200,7 @@ export default {
   Admins: "المشرفون",
   "after {span}": "بعد {span}",
   "After {span}": "بعد {span}",
+  "All chats": "كل الدردشات",
   "All its messages will be deleted from all your devices. Others will still see them. This can’t be undone.":
     "ستُحذف كل رسائلها من كل أجهزتك. وسيظل الآخرون يرونها. لا يمكن التراجع عن ذلك.",
   "Allow this page to use the microphone in your browser’s settings, then try again.":
@@ -327,6 +328,7 @@ export default {
   "Disappearing messages": "الرسائل ذاتية الاختفاء",
   "Disappearing messages were turned off": "تم إيقاف الرسائل ذاتية الاختفاء",
   Discard: "تجاهل",
+  "Discard the recording?": "هل تريد تجاهل التسجيل؟",
   Dismiss: "إخفاء",
   Document: "مستند",
   Documents: "المستندات",
@@ -419,6 +421,7 @@ export default {
   "Continue only if the code is from a device in front of you. Never use a code that someone sent you."]:
     "سيحصل على كل رسائلك المشفّرة، وستثق به جهات اتصالك على أنه أنت. " +
     "لا تتابع إلا إذا كان الرمز من جهاز أمامك. لا تستخدم أبدًا رمزًا أرسله إليك أحد.",
+  "It has not been sent.": "لم يتم إرساله.",
   "Join group": "الانضمام إلى المجموعة",
   "Jump to latest message": "الانتقال إلى أحدث رسالة",
   "Jump to latest message, {count} unread": "الانتقال إلى أحدث رسالة، غير المقروءة: {count}",
@@ -522,12 +525,10 @@ export default {
   "No connection. Try again when you are back online; what was transferred is kept.":
     "لا يوجد اتصال. حاول مجددًا عند عودة الاتصال؛ يُحتفظ بما تم نقله.",
   "No connection. Try again when you are back online.": "لا يوجد اتصال. حاول مجددًا عند عودة الاتصال.",
-  "No conversations match “{query}”.": "لا توجد محادثات تطابق «{query}».",
   "No conversations yet": "لا توجد محادثات بعد",
   "No emoji found": "لم يُعثر على رموز تعبيرية",
   "No files of this kind": "لا توجد ملفات من هذا النوع",
   "No files of this kind in the messages checked so far": "لا توجد ملفات من هذا النوع في الرسائل التي فُحصت حتى الآن",
-  "No messages found": "لم يُعثر على رسائل",
   "No messages yet": "لا توجد رسائل بعد",
   "No microphone was found.": "لم يُعثر على ميكروفون.",
   "No results": "لا توجد نتائج",
@@ -553,6 +554,7 @@ export default {
   "Not sent: you were silenced.": "لم تُرسل: كنت ممنوعًا من الكتابة.",
   "Not yet delivered to {count}": "لم تُسلّم بعد إلى {count}",
   "Not yet readable by {count}": "لا يستطيع {count} قراءتها بعد",
+  "Nothing matches “{query}”.": "لا شيء يطابق «{query}».",
   "Nothing was imported. Try again with a new code, and let nobody else see it.":
     "لم يُستورد شيء. حاول مجددًا برمز جديد، ولا تدع أحدًا غيرك يراه.",
   Notice: "تنبيه",
@@ -663,6 +665,7 @@ export default {
   "See messages sent before they joined": "رؤية الرسائل المرسلة قبل انضمامهم",
   Select: "تحديد",
   "Select a conversation or start a new one.": "اختر محادثة أو ابدأ محادثة جديدة.",
+  "Select a conversation.": "اختر محادثة.",
   "Selected messages": "الرسائل المحددة",
   Send: "إرسال",
   "Send and see read receipts in direct chats": "إرسال مؤشرات القراءة ورؤيتها في الدردشات الفردية",

@@ -102,6 +102,7 @@ export default {
   Admins: "Admins",
   "after {span}": "nach {span}",
   "After {span}": "Nach {span}",
+  "All chats": "Alle Chats",
   "All its messages will be deleted from all your devices. Others will still see them. This can’t be undone.":
     "Alle seine Nachrichten werden von allen deinen Geräten gelöscht. Andere sehen sie weiterhin. Das lässt sich nicht rückgängig machen.",
   "Allow this page to use the microphone in your browser’s settings, then try again.":
@@ -221,6 +222,7 @@ export default {
   "Disappearing messages": "Selbstlöschende Nachrichten",
   "Disappearing messages were turned off": "Selbstlöschende Nachrichten wurden ausgeschaltet",
   Discard: "Verwerfen",
+  "Discard the recording?": "Aufnahme verwerfen?",
   Dismiss: "Ausblenden",
   Document: "Dokument",
   Documents: "Dokumente",
@@ -316,6 +318,7 @@ export default {
   "Continue only if the code is from a device in front of you. Never use a code that someone sent you."]:
     "Es erhält alle deine verschlüsselten Nachrichten, und deine Kontakte vertrauen ihm wie dir. " +
     "Fahre nur fort, wenn der Code von einem Gerät stammt, das vor dir liegt. Verwende nie einen Code, den dir jemand geschickt hat.",
+  "It has not been sent.": "Sie wurde nicht gesendet.",
   "Join group": "Gruppe beitreten",
   "Jump to latest message": "Zur neuesten Nachricht",
   "Jump to latest message, {count} unread": "Zur neuesten Nachricht, {count} ungelesen",
@@ -419,12 +422,10 @@ export default {
   "No connection. Try again when you are back online; what was transferred is kept.":
     "Keine Verbindung. Versuche es erneut, wenn du wieder online bist. Was übertragen wurde, bleibt erhalten.",
   "No connection. Try again when you are back online.": "Keine Verbindung. Versuche es erneut, wenn du wieder online bist.",
-  "No conversations match “{query}”.": "Keine Unterhaltung passt zu „{query}“.",
   "No conversations yet": "Noch keine Unterhaltungen",
   "No emoji found": "Keine Emojis gefunden",
   "No files of this kind": "Keine Dateien dieser Art",
   "No files of this kind in the messages checked so far": "Keine Dateien dieser Art in den bisher geprüften Nachrichten",
-  "No messages found": "Keine Nachrichten gefunden",
   "No messages yet": "Noch keine Nachrichten",
   "No microphone was found.": "Es wurde kein Mikrofon gefunden.",
   "No results": "Keine Ergebnisse",
@@ -450,6 +451,7 @@ export default {
   "Not sent: you were silenced.": "Nicht gesendet: Du hattest eine Schreibsperre.",
   "Not yet delivered to {count}": "An {count} noch nicht zugestellt",
   "Not yet readable by {count}": "Für {count} noch nicht lesbar",
+  "Nothing matches “{query}”.": "Keine Treffer für „{query}“.",
   "Nothing was imported. Try again with a new code, and let nobody else see it.":
     "Es wurde nichts importiert. Versuche es mit einem neuen Code, und lass ihn niemanden sonst sehen.",
   Notice: "Mitteilung",
@@ -562,6 +564,7 @@ export default {
   "See messages sent before they joined": "Nachrichten von vor dem Beitritt sehen",
   Select: "Auswählen",
   "Select a conversation or start a new one.": "Wähle eine Unterhaltung oder beginne eine neue.",
+  "Select a conversation.": "Wähle eine Unterhaltung aus.",
   "Selected messages": "Ausgewählte Nachrichten",
   Send: "Senden",
   "Send and see read receipts in direct chats": "Lesebestätigungen in Einzelchats senden und sehen",

@@ -108,6 +108,7 @@ export default {
   Admins: "Administradores",
   "after {span}": "después de {span}",
   "After {span}": "Después de {span}",
+  "All chats": "Todos los chats",
   "All its messages will be deleted from all your devices. Others will still see them. This can’t be undone.":
     "Todos sus mensajes se eliminarán de todos tus dispositivos. Los demás seguirán viéndolos. No se puede deshacer.",
   "Allow this page to use the microphone in your browser’s settings, then try again.":
@@ -227,6 +228,7 @@ export default {
   "Disappearing messages": "Mensajes temporales",
   "Disappearing messages were turned off": "Se desactivaron los mensajes temporales",
   Discard: "Descartar",
+  "Discard the recording?": "¿Descartar la grabación?",
   Dismiss: "Descartar",
   Document: "Documento",
   Documents: "Documentos",
@@ -318,6 +320,7 @@ export default {
   "Continue only if the code is from a device in front of you. Never use a code that someone sent you."]:
     "Recibirá todos tus mensajes cifrados, y tus contactos confiarán en él como en ti. " +
     "Continúa solo si el código es de un dispositivo que tienes delante. Nunca uses un código que alguien te haya enviado.",
+  "It has not been sent.": "No se ha enviado.",
   "Join group": "Unirse al grupo",
   "Jump to latest message": "Ir al último mensaje",
   "Jump to latest message, {count} unread": "Ir al último mensaje, {count} sin leer",
@@ -420,12 +423,10 @@ export default {
   "No connection. Try again when you are back online; what was transferred is kept.":
     "Sin conexión. Inténtalo cuando vuelvas a estar en línea; lo transferido se conserva.",
   "No connection. Try again when you are back online.": "Sin conexión. Inténtalo cuando vuelvas a estar en línea.",
-  "No conversations match “{query}”.": "Ninguna conversación coincide con «{query}».",
   "No conversations yet": "Aún no hay conversaciones",
   "No emoji found": "No se encontraron emojis",
   "No files of this kind": "No hay archivos de este tipo",
   "No files of this kind in the messages checked so far": "No hay archivos de este tipo en los mensajes revisados hasta ahora",
-  "No messages found": "No se encontraron mensajes",
   "No messages yet": "Aún no hay mensajes",
   "No microphone was found.": "No se encontró ningún micrófono.",
   "No results": "Sin resultados",
@@ -451,6 +452,7 @@ export default {
   "Not sent: you were silenced.": "No enviado: tenías restringida la escritura.",
   "Not yet delivered to {count}": "Aún no entregado a {count}",
   "Not yet readable by {count}": "Aún no legible para {count}",
+  "Nothing matches “{query}”.": "Nada coincide con «{query}».",
   "Nothing was imported. Try again with a new code, and let nobody else see it.":
     "No se importó nada. Inténtalo con un código nuevo y no dejes que nadie más lo vea.",
   Notice: "Aviso",
@@ -563,6 +565,7 @@ export default {
   "See messages sent before they joined": "Ver los mensajes anteriores a su entrada",
   Select: "Seleccionar",
   "Select a conversation or start a new one.": "Elige una conversación o empieza una nueva.",
+  "Select a conversation.": "Selecciona una conversación.",
   "Selected messages": "Mensajes seleccionados",
   Send: "Enviar",
   "Send and see read receipts in direct chats": "Enviar y ver confirmaciones de lectura en chats individuales",

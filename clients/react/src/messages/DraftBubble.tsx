@@ -1,22 +1,17 @@
 import type { Conversation, Draft, Message } from "@parleychat/client";
-import { Attachment } from "../attachments/Attachment.tsx";
-import { fileKinds } from "../uploads/attached.ts";
-import { clockTime, fewEmoji } from "../base/format.ts";
+import { fewEmoji } from "../base/format.ts";
 import { rich, t } from "../base/i18n.ts";
 import type { Live } from "../state/live.ts";
 import { Quote } from "../text/Quote.tsx";
-import { kindTitle } from "../text/summary.ts";
-import { Text } from "../text/Text.tsx";
-import { Ticks } from "../ui/Ticks.tsx";
 import { attempt, rejection } from "../ui/Toasts.tsx";
-import { mentionedIn } from "../text/everyone.ts";
 import { onlyAdminsSend } from "../base/may.ts";
+import { Body } from "./Body.tsx";
+import { PendingRow } from "./PendingRow.tsx";
 
-const refusals = (c: Conversation | undefined): Record<string, string> => ({
+const refusals = (c: Conversation): Record<string, string> => ({
   too_large: t("Not sent: the message is too long."),
   not_member: t("Not sent: you are no longer a member."),
-  not_allowed:
-    c && onlyAdminsSend(c) ? t("Not sent: only admins can send messages.") : t("Not sent: you don’t have permission to send this."),
+  not_allowed: onlyAdminsSend(c) ? t("Not sent: only admins can send messages.") : t("Not sent: you don’t have permission to send this."),
   frozen: t("Not sent: the conversation was read-only."),
   silenced: t("Not sent: you were silenced."),
   bad_card: t("Not sent: the card is invalid or too large."),
@@ -30,6 +25,7 @@ const refusals = (c: Conversation | undefined): Record<string, string> => ({
 
 interface Props {
   live: Live;
+  conversation: Conversation;
   draft: Draft;
   answered: Message | null | undefined; // what it answers
   first: boolean;
@@ -37,57 +33,34 @@ interface Props {
 }
 
 /** DraftBubble is a message on its way: a clock while it waits, and what to do when it was refused. */
-export function DraftBubble({ live, draft: d, answered, first, last }: Props) {
-  const emoji = d.kind === "text" && !d.replyTo && !d.forwarded && fewEmoji(d.text ?? "") > 0;
-  const meta = (
-    <span className="meta" dir="ltr">
-      <time>{clockTime(d.createdAt.getTime())}</time>
-      <Ticks mark={d.status} />
-    </span>
-  );
+export function DraftBubble({ live, conversation, draft: d, answered, first, last }: Props) {
+  const emoji = d.kind === "text" && !d.replyTo && !d.forwarded && !d.markdown && fewEmoji(d.text ?? "") > 0;
   const failed = d.status === "failed";
-  const mentions = mentionedIn(d, live);
+  const hopeless = d.error?.code === "too_large" || d.error?.code === "bad_card";
+  const actions = {
+    retry: failed && !hopeless ? () => void attempt(live.client.resend(d)) : undefined,
+    discard: failed ? () => void attempt(live.client.discard(d)) : undefined,
+  };
   return (
-    <>
-      <div className={`message own ${first ? "first" : ""} ${last ? "last" : ""}`}>
-        <div className={`bubble ${emoji ? "emoji" : ""}`}>
-          <span className="hidden-text">{t("You")}: </span>
+    <PendingRow
+      draft={d}
+      conversation={conversation}
+      actions={actions}
+      first={first}
+      last={last}
+      className={emoji ? "emoji" : ""}
+      failure={failed && failureOf(d, conversation)}
+      content={(time) => (
+        <>
           {d.replyTo && <Quote message={answered} live={live} />}
-          {d.kind === "text" && (
-            <Text text={d.text ?? ""} mentions={mentions}>
-              {meta}
-            </Text>
-          )}
-          {fileKinds.has(d.kind) && (
-            <Attachment message={d} live={live} mentions={mentions} view={undefined}>
-              {meta}
-            </Attachment>
-          )}
-          {d.kind !== "text" && !fileKinds.has(d.kind) && (
-            <p className="body neutral">
-              {kindTitle(d.kind)}
-              {meta}
-            </p>
-          )}
-        </div>
-      </div>
-      {failed && (
-        <div className="failed-line" role="alert">
-          <span>
-            {d.error?.code === "rejected"
-              ? rich("Not sent: {reason}", { reason: <bdi>{rejection(d.error)}</bdi> })
-              : (refusals(live.client.conversation(d.conversation))[d.error?.code ?? ""] ?? t("Not sent."))}
-          </span>
-          {d.error?.code !== "too_large" && d.error?.code !== "bad_card" && (
-            <button className="button plain small" onClick={() => attempt(live.client.resend(d))}>
-              {t("Resend")}
-            </button>
-          )}
-          <button className="button danger small" onClick={() => attempt(live.client.discard(d))}>
-            {t("Discard")}
-          </button>
-        </div>
+          <Body message={d} conversation={conversation} actions={actions} live={live} time={time} />
+        </>
       )}
-    </>
+    />
   );
+}
+
+function failureOf({ error }: Draft, c: Conversation) {
+  if (error?.code === "rejected") return rich("Not sent: {reason}", { reason: <bdi>{rejection(error)}</bdi> });
+  return refusals(c)[error?.code ?? ""] ?? t("Not sent.");
 }

@@ -39,7 +39,11 @@ export function ForwardDialog({ messages, live, close, done }: Props) {
     const all = chosen.map(async (id) => {
       for (const m of messages)
         await (m.kind === "text"
-          ? live.uploads.send(id, [], m.text ?? "", { forwarded: true, ...(m.card && locationOf(m.card) && { card: m.card }) })
+          ? live.uploads.send(id, [], m.text ?? "", {
+              forwarded: true,
+              ...(m.markdown && { markdown: true }),
+              ...(m.card && locationOf(m.card) && { card: m.card }),
+            })
           : live.client.forward(m.conversation, m.seq, id));
     });
     if (await attempt(Promise.all(all)))

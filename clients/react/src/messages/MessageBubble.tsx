@@ -1,24 +1,21 @@
 import type { ReactNode } from "react";
 import type { Conversation, Message } from "@parleychat/client";
-import { Attachment } from "../attachments/Attachment.tsx";
-import { fileKinds } from "../uploads/attached.ts";
 import { Avatar } from "../ui/Avatar.tsx";
 import type { Act } from "../state/actions.ts";
 import { clockTime, exactTime, fewEmoji, hueOf, sentAt } from "../base/format.ts";
 import { perLocale, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
-import { may } from "../base/may.ts";
 import type { Live } from "../state/live.ts";
 import { Quote } from "../text/Quote.tsx";
 import { Reactions } from "../reactions/Reactions.tsx";
 import { ReadBy } from "./ReadBy.tsx";
 import type { Row } from "./rows.ts";
-import { kindTitle, summary } from "../text/summary.ts";
-import { Text } from "../text/Text.tsx";
 import { markText, Ticks } from "../ui/Ticks.tsx";
 import { Writing } from "./Writing.tsx";
-import { Card } from "../text/Card.tsx";
-import { mentionedIn } from "../text/everyone.ts";
+import { Part } from "../ui/parts.tsx";
+import type { MessageActions } from "../ui/slots.ts";
+import { Body } from "./Body.tsx";
+import { RowPartsContext } from "./row-parts.ts";
 
 /** The read receipts below one of the user's own messages in a group. */
 interface Receipts {
@@ -34,6 +31,7 @@ interface Props {
   /** The message that this one replies to: undefined while it loads, and null if it is unavailable. */
   answered: Message | null | undefined;
   receipts: Receipts;
+  actions: MessageActions;
   act: Act;
   live: Live;
 }
@@ -44,107 +42,93 @@ interface Props {
  * Do not memoize it, as that leaks memory under Preact. A component that skips a render links its old elements
  * to the current tree, so any old tree that Preact retains keeps all later ones alive.
  */
-export function MessageBubble({ row, conversation: c, answered, receipts, act, live }: Props) {
+export function MessageBubble({ row, conversation: c, answered, receipts, actions, act, live }: Props) {
   const { message: m, first, last } = row;
   // Only groups and channels show who sent a message.
   const person = c.kind !== "direct" && !m.own && !m.notice ? live.person(m.from) : undefined;
-  const plain = !m.replyTo && !m.forwarded && !m.card && !m.notice;
+  const streaming = m.streaming && !m.deleted;
+  const failed = m.failed && !m.deleted;
+  const plain = !m.replyTo && !m.forwarded && !m.card && !m.notice && !m.markdown && !m.failed;
   const emoji = plain && m.kind === "text" && !m.deleted && !m.streaming && fewEmoji(m.text ?? "") > 0;
-  const react = may.react(c, m) ? (message: Message, reaction: string) => act("react", message, reaction) : undefined;
-  return (
+  const meta = <Meta message={m} conversation={c} receipts={receipts} act={act} />;
+  const content = (time: ReactNode) => (
     <>
-      <div
-        className={m.notice ? "message first from-backend" : `message ${m.own ? "own" : ""} ${first ? "first" : ""} ${last ? "last" : ""}`}
-      >
-        {person &&
-          (last ? <Avatar id={person.user} name={person.name} picture={person.picture} size="small" /> : <span className="avatar-space" />)}
-        <div className={`bubble ${emoji ? "emoji" : ""}`}>
-          {person && first && <bdi className={`from hue-${hueOf(person.user)}`}>{person.name}</bdi>}
-          {m.notice && (
-            <p className="source">
-              <Icon name="info" />
-              {m.from ? t("Notice from {name}", { name: live.person(m.from).name }) : t("Notice")}
-            </p>
-          )}
-          {!person && !m.own && !m.notice && <span className="hidden-text">{live.name(m.from)}: </span>}
-          {m.own && !m.notice && <span className="hidden-text">{t("You")}: </span>}
-          {m.forwarded && (
-            <p className="forwarded">
-              <Icon name="forward" />
-              {t("Forwarded")}
-            </p>
-          )}
-          {m.replyTo && !m.deleted && (
-            <button className="quote-button" onClick={() => act("show", m)}>
-              <span className="hidden-text">{t("Replying to")} </span>
-              <Quote message={answered} live={live} />
-            </button>
-          )}
-          <Body message={m} live={live} act={act}>
-            <Meta message={m} conversation={c} receipts={receipts} act={act} />
-          </Body>
-        </div>
-      </div>
-      {m.reactions.length > 0 && <Reactions message={m} live={live} react={react} />}
+      {m.notice && (
+        <p className="source">
+          <Icon name="info" />
+          {m.from ? t("Notice from {name}", { name: live.person(m.from).name }) : t("Notice")}
+        </p>
+      )}
+      {m.forwarded && (
+        <p className="forwarded">
+          <Icon name="forward" />
+          {t("Forwarded")}
+        </p>
+      )}
+      {m.replyTo && !m.deleted && (
+        <button className="quote-button" onClick={() => act("show", m)}>
+          <span className="hidden-text">{t("Replying to")} </span>
+          <Quote message={answered} live={live} />
+        </button>
+      )}
+      {(!failed || m.text) && (
+        <Body
+          message={m}
+          conversation={c}
+          actions={actions}
+          live={live}
+          view={(media) => act("view", m, media)}
+          time={!streaming && !failed && time}
+        />
+      )}
+      {streaming && <Writing message={m} live={live} />}
+      {failed && <FailedReply retry={actions.retry} time={time} />}
+    </>
+  );
+  const footer = (
+    <>
+      {m.reactions.length > 0 && <Reactions message={m} live={live} react={actions.react} />}
       {receipts.shown && <ReadBy conversation={c} seq={m.seq} opened={receipts.opened} live={live} />}
     </>
   );
+  return (
+    <RowPartsContext.Provider value={{ content: content(null), time: meta, footer }}>
+      <Part part="Message" message={m} conversation={c} actions={actions} first={first} last={last}>
+        <div
+          className={
+            m.notice ? "message first from-backend" : `message ${m.own ? "own" : ""} ${first ? "first" : ""} ${last ? "last" : ""}`
+          }
+        >
+          {person &&
+            (last ? (
+              <Avatar id={person.user} name={person.name} picture={person.picture} size="small" />
+            ) : (
+              <span className="avatar-space" />
+            ))}
+          <div className={`bubble ${emoji ? "emoji" : ""}`}>
+            {person && first && <bdi className={`from hue-${hueOf(person.user)}`}>{person.name}</bdi>}
+            {!person && !m.notice && <span className="hidden-text">{live.name(m.from)}: </span>}
+            {content(meta)}
+          </div>
+        </div>
+        {footer}
+      </Part>
+    </RowPartsContext.Provider>
+  );
 }
 
-function Body({ message: m, live, act, children }: { message: Message; live: Live; act: Act; children: ReactNode }) {
-  const mentions = mentionedIn(m, live);
-  if (m.deleted)
-    return (
-      <p className="body neutral">
-        {summary(m, live)}
-        {children}
-      </p>
-    );
-  if (m.waiting)
-    return (
-      <p className="body neutral waiting">
-        <Icon name="timer" />
-        {summary(m, live)}
-        {children}
-      </p>
-    );
-  if (m.unreadable)
-    return (
-      <p className="body neutral">
-        <Icon name="alert" />
-        {summary(m, live)}
-        {children}
-      </p>
-    );
-  if (m.text === "" && !m.streaming)
-    return (
-      <p className="body neutral">
-        {summary(m, live)}
-        {children}
-      </p>
-    );
-  if (m.kind === "text" && m.card && !m.streaming)
-    return (
-      <Card message={m} text={m.text ?? ""} mentions={mentions}>
-        {children}
-      </Card>
-    );
-  if (m.kind === "text")
-    return (
-      <Text text={m.text ?? ""} mentions={mentions} unfolded={!!m.streaming}>
-        {m.streaming ? <Writing message={m} live={live} /> : children}
-      </Text>
-    );
-  if (fileKinds.has(m.kind))
-    return (
-      <Attachment message={m} live={live} mentions={mentions} view={(media) => act("view", m, media)}>
-        {children}
-      </Attachment>
-    );
+/** FailedReply follows whatever text a streamed reply had when it failed. */
+function FailedReply({ retry, time }: { retry: (() => void) | undefined; time: ReactNode }) {
   return (
-    <p className="body neutral">
-      {kindTitle(m.kind)}
-      {children}
+    <p className="failed-reply">
+      <Icon name="alert" />
+      <span>{t("The reply failed")}</span>
+      {retry && (
+        <button className="button plain small" onClick={retry}>
+          {t("Try again")}
+        </button>
+      )}
+      {time}
     </p>
   );
 }
@@ -157,7 +141,9 @@ function Meta({ message: m, conversation: c, receipts, act }: MetaProps) {
   const { clock, exact } = timesOf(m);
   const time = (
     <>
-      <time title={exact}>{clock}</time>
+      <time dir="auto" title={exact}>
+        {clock}
+      </time>
       {tick && !m.deleted && <Ticks mark={tick} />}
     </>
   );

@@ -23,6 +23,9 @@ import { TypingLine } from "../presence/TypingLine.tsx";
 import { UploadBubble } from "./UploadBubble.tsx";
 import type { Upload } from "../uploads/uploads.ts";
 import { nounOf } from "../base/noun.ts";
+import type { Offers } from "../state/features.ts";
+import { actionsOf } from "./message-actions.ts";
+import { focusableRows, skipOtherRows } from "./tab-order.ts";
 
 interface Props {
   self: { current: MessageList | null }; // is set to this list: a ref is not, of a component
@@ -40,6 +43,7 @@ interface Props {
   /** Reports the last message in sight, and whether the reader has come by the first unseen one on the way there. */
   seen: (seq: number, withUnseen: boolean) => void;
   act: Act;
+  offers: Offers;
 }
 
 interface State {
@@ -63,6 +67,7 @@ export class MessageList extends Component<Props, State> {
   override state: State = { away: false, missed: false, opened: null, menu: null };
   private readonly box = createRef<HTMLDivElement>();
   private readonly list = createRef<HTMLOListElement>();
+  private readonly exit = createRef<HTMLSpanElement>();
   private following = true;
   private placed = false;
   private top = 0; // where it was scrolled to last
@@ -158,12 +163,15 @@ export class MessageList extends Component<Props, State> {
     const target = e.target as HTMLElement;
     const row = target.matches(".select") ? target.parentElement! : target;
     const step = e.key === "ArrowDown" ? 1 : e.key === "ArrowUp" ? -1 : 0;
-    if (e.key === "End" && this.props.timeline.after) {
+    const inList = row.parentElement === this.list.current;
+    if (e.key === "Tab") {
+      skipOtherRows(e, this.box.current!, this.list.current!, this.exit.current!);
+    } else if (e.key === "End" && this.props.timeline.after) {
       e.preventDefault();
       this.toNewest();
-    } else if (step && !e.altKey && (row === this.box.current || row.dataset.seq)) {
+    } else if (step && !e.altKey && (row === this.box.current || inList)) {
       e.preventDefault();
-      this.go(row.dataset.seq ? row : null, step);
+      this.go(inList ? row : null, step);
     } else if (e.key === "Enter" && target.dataset.seq) {
       e.preventDefault();
       const r = (row.querySelector(".bubble") ?? row).getBoundingClientRect();
@@ -171,9 +179,14 @@ export class MessageList extends Component<Props, State> {
     }
   };
 
+  /** Shift+Tab from below goes to the messages as a whole, not to the last control in them. */
+  private enter = (e: { relatedTarget: EventTarget | null }): void => {
+    if (!this.box.current!.contains(e.relatedTarget as Node | null)) this.box.current!.focus({ preventScroll: true });
+  };
+
   /** go moves the focus to the next message, or at first to the last one in sight. */
   private go(from: HTMLElement | null, step: 1 | -1): void {
-    const all = [...this.list.current!.querySelectorAll<HTMLElement>("li[data-seq]")];
+    const all = focusableRows(this.list.current!);
     const b = this.box.current!;
     const inSight = all.findLastIndex((e) => e.offsetTop < b.scrollTop + b.clientHeight - 8);
     const next = all[from ? all.indexOf(from) + step : inSight];
@@ -192,8 +205,8 @@ export class MessageList extends Component<Props, State> {
   }
 
   private reply(swiped: Element): void {
-    const m = this.props.timeline.message(Number(swiped.closest<HTMLElement>("li")?.dataset.seq));
-    if (m && !m.deleted && this.props.selected.length === 0 && may.write(this.props.conversation)) this.props.act("reply", m);
+    const m = this.props.timeline.message(Number(swiped.closest<HTMLElement>("li[data-seq]")?.dataset.seq));
+    if (m && this.props.selected.length === 0) this.actionsOf(m).reply?.();
   }
 
   /** rightButton leaves the browser's menu to links, and to text that was chosen. */
@@ -204,6 +217,7 @@ export class MessageList extends Component<Props, State> {
   };
 
   private menu = (seq: number, at: Place, emoji: boolean): void => this.setState({ menu: { seq, at, emoji } });
+  private actionsOf = (m: Message) => actionsOf(m, this.props);
   private find = (seq: number) => this.props.timeline.message(seq);
 
   private distance(): number {
@@ -341,15 +355,20 @@ export class MessageList extends Component<Props, State> {
         <div className="messages" ref={this.box} onScroll={this.scrolled} onKeyDown={this.keys} tabIndex={0} role="region" aria-label={t("Messages")} aria-busy={!timeline.loaded || timeline.busy === "older"}>
           {!timeline.loaded && <Loading />}
           {timeline.before && <div className="loading">{timeline.busy === "older" && <span className="spinner" />}{timeline.partial && t("Older messages will load when you reconnect.")}</div>}
-          {empty && <div className="empty chat-empty"><Icon name="chat" /><h2>{t("No messages yet")}</h2>{may.write(c) && <p>{t("Say hello.")}</p>}</div>}
+          {empty && (
+            <Part part="Empty" kind="messages" conversation={c}>
+              <div className="empty chat-empty"><Icon name="chat" /><h2>{t("No messages yet")}</h2>{may.write(c) && <p>{t("Say hello.")}</p>}</div>
+            </Part>
+          )}
           <ol ref={this.list} role="list" onContextMenu={this.rightButton} {...this.fingers.handlers}>
             {this.rows.map((r) => this.row(r, live, c, opened, lastOwn))}
-            {uploads.map((u) => <li key={`u${u.id}`} data-key={`u${u.id}`}><UploadBubble upload={u} timeline={timeline} live={live} /></li>)}
+            {uploads.map((u) => <li key={`u${u.id}`} data-key={`u${u.id}`}><UploadBubble upload={u} conversation={c} timeline={timeline} live={live} /></li>)}
           </ol>
           {!timeline.after && <TypingLine conversation={c} grown={() => { if (this.following) this.follow(); }} />}
         </div>
-        {!menu && this.props.selected.length === 0 && <MessageTools box={this.box} find={this.find} mayReact={(m) => may.react(c, m)} mayReply={may.write(c)} act={act} menu={this.menu} />}
-        {menu && chosen && <MessageMenu key={menu.seq} conversation={c} message={chosen} at={menu.at} emoji={menu.emoji} act={act} close={() => this.setState({ menu: null })} />}
+        <span ref={this.exit} tabIndex={0} onFocus={this.enter} />
+        {!menu && this.props.selected.length === 0 && <MessageTools box={this.box} find={this.find} actionsOf={this.actionsOf} act={act} menu={this.menu} />}
+        {menu && chosen && <MessageMenu key={menu.seq} conversation={c} message={chosen} at={menu.at} emoji={menu.emoji} actions={this.actionsOf(chosen)} act={act} close={() => this.setState({ menu: null })} />}
         {missed && c.firstUnseen && (
           <button className="to-newest to-unseen" aria-label={t("Show earlier unread messages")} onClick={() => this.up(c.firstUnseen!)}>
             <Icon name="down" />
@@ -375,8 +394,16 @@ export class MessageList extends Component<Props, State> {
         return <li className="day" key={r.key}><span>{dayTitle(r.at)}</span></li>;
       case "unread":
         return <li className="unread-line" key={r.key}>{t("New messages")}</li>;
-      case "system":
-        return <li className="system" key={r.key} data-key={r.key} data-seq={r.message.seq}><span>{eventText(r.message.from, r.message.event, live, nounOf(c))}</span></li>;
+      case "system": {
+        const text = eventText(r.message.from, r.message.event, live, nounOf(c));
+        return (
+          <li key={r.key} data-key={r.key} data-seq={r.message.seq}>
+            <Part part="SystemMessage" message={r.message} conversation={c} text={text}>
+              <div className="system"><span>{text}</span></div>
+            </Part>
+          </li>
+        );
+      }
       case "withheld":
         return <li className="system" key={r.key}><span>{t("Messages sent while you were not a member are hidden")}</span></li>;
       case "unavailable":
@@ -386,7 +413,7 @@ export class MessageList extends Component<Props, State> {
       case "waiting":
         return <li className="system" key={r.key}><span>{t("{count} more waiting to be sent|{count} more waiting to be sent", { count: r.count })}</span></li>;
       case "draft":
-        return <li key={r.key} data-key={r.key}><DraftBubble live={live} draft={r.draft} answered={r.draft.replyTo ? this.props.timeline.message(r.draft.replyTo) : undefined} first={r.first} last={r.last} /></li>;
+        return <li key={r.key} data-key={r.key}><DraftBubble live={live} conversation={c} draft={r.draft} answered={r.draft.replyTo ? this.props.timeline.message(r.draft.replyTo) : undefined} first={r.first} last={r.last} /></li>;
       case "message": {
         const m = r.message;
         const answered = m.replyTo ? this.props.timeline.message(m.replyTo) : undefined;
@@ -400,9 +427,7 @@ export class MessageList extends Component<Props, State> {
                 <span className="box"><Icon name="check" /></span>
               </button>
             )}
-            <Part part="Message" message={m} conversation={c}>
-              <MessageBubble row={r} conversation={c} answered={answered} receipts={receipts} act={act} live={live} />
-            </Part>
+            <MessageBubble row={r} conversation={c} answered={answered} receipts={receipts} actions={this.actionsOf(m)} act={act} live={live} />
           </li>
         );
       }

@@ -1,10 +1,10 @@
 import { useState } from "react";
 import type { Conversation, Message } from "@parleychat/client";
-import type { Act, Action } from "../state/actions.ts";
-import { attachedOf } from "../uploads/attached.ts";
+import type { Act } from "../state/actions.ts";
 import { t } from "../base/i18n.ts";
 import type { IconName } from "../ui/Icon.tsx";
-import { may } from "../base/may.ts";
+import { Part } from "../ui/parts.tsx";
+import type { MessageActions } from "../ui/slots.ts";
 import { FloatingMenu, MenuItem, type Place } from "../ui/Menu.tsx";
 import { EmojiPicker } from "../ui/on-demand.tsx";
 import { QuickReactions } from "../reactions/QuickReactions.tsx";
@@ -14,35 +14,46 @@ interface Props {
   message: Message;
   at: Place;
   emoji: boolean; // begin with all emoji
+  actions: MessageActions;
   act: Act;
   close: () => void;
 }
 
 /** MessageMenu is what one may do with a message. */
-export function MessageMenu({ conversation: c, message: m, at, emoji, act, close }: Props) {
+export function MessageMenu({ conversation: c, message: m, at, emoji, actions, act, close }: Props) {
   const [picking, setPicking] = useState(emoji);
   const doing: Act = (what, m, e) => {
     close();
     act(what, m, e);
   };
-  const item = (what: Action, icon: IconName, text: string, danger = false) => (
-    <MenuItem icon={icon} danger={danger} act={() => doing(what, m)}>
-      {text}
-    </MenuItem>
-  );
+  const item = (action: (() => void) | undefined, icon: IconName, text: string, danger = false) =>
+    action && (
+      <MenuItem
+        icon={icon}
+        danger={danger}
+        act={() => {
+          close();
+          action();
+        }}
+      >
+        {text}
+      </MenuItem>
+    );
   const mine = m.reactions.find((r) => r.mine)?.emoji;
   if (picking) return <EmojiPicker at={at} mine={mine} choose={(e) => act("react", m, e === mine ? "" : e)} close={close} />;
   return (
     <FloatingMenu label={t("Message options")} at={at} close={close}>
-      {may.react(c, m) && <QuickReactions item message={m} act={doing} more={() => setPicking(true)} />}
-      {!m.deleted && may.write(c) && item("reply", "reply", t("Reply"))}
-      {!m.deleted && (m.text || attachedOf(m).caption) && item("copy", "copy", t("Copy text"))}
-      {may.forward(m) && item("forward", "forward", t("Forward"))}
-      {may.edit(c, m) && may.write(c) && item("edit", "pencil", t("Edit"))}
-      {item("select", "check", t("Select"))}
-      {m.reactions.length > 0 && item("who", "smile", t("View reactions"))}
-      {!m.own && !m.deleted && item("report", "flag", t("Report"))}
-      {item("delete", "trash", t("Delete"), true)}
+      <Part part="MessageMenu" message={m} conversation={c} actions={actions}>
+        {actions.react && <QuickReactions item message={m} act={doing} more={() => setPicking(true)} />}
+        {item(actions.reply, "reply", t("Reply"))}
+        {item(actions.copy, "copy", t("Copy text"))}
+        {item(actions.forward, "forward", t("Forward"))}
+        {item(actions.edit, "pencil", t("Edit"))}
+        {item(actions.select, "check", t("Select"))}
+        {m.reactions.length > 0 && item(() => act("who", m), "smile", t("View reactions"))}
+        {item(actions.report, "flag", t("Report"))}
+        {item(actions.delete, "trash", t("Delete"), true)}
+      </Part>
     </FloatingMenu>
   );
 }

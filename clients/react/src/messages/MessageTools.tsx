@@ -5,12 +5,12 @@ import { language, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Place } from "../ui/Menu.tsx";
 import { QuickReactions } from "../reactions/QuickReactions.tsx";
+import type { MessageActions } from "../ui/slots.ts";
 
 interface Props {
   box: RefObject<HTMLElement | null>; // in which the messages scroll
   find: (seq: number) => Message | null | undefined;
-  mayReact: (m: Message) => boolean;
-  mayReply: boolean;
+  actionsOf: (m: Message) => MessageActions;
   act: Act;
   menu: (seq: number, at: Place, emoji: boolean) => void;
 }
@@ -30,7 +30,7 @@ const room = { tools: 116, quick: 276 }; // pixels that they need
  * MessageTools stand beside the message under the mouse. There is one set for all messages;
  * fingers and keys have the message's menu.
  */
-export function MessageTools({ box, find, mayReact, mayReply, act, menu }: Props) {
+export function MessageTools({ box, find, actionsOf, act, menu }: Props) {
   const [at, setAt] = useState<Beside | null>(null);
   const [quick, setQuick] = useState(false);
   const self = useRef<HTMLDivElement>(null);
@@ -90,8 +90,8 @@ export function MessageTools({ box, find, mayReact, mayReply, act, menu }: Props
         ? <QuickReactions message={m} act={done} more={() => open(true)} />
         : (
           <>
-            {mayReact(m) && <button tabIndex={-1} aria-label={t("React")} onPointerEnter={() => setQuick(true)} onClick={() => setQuick(true)}><Icon name="smile" /></button>}
-            {mayReply && !m.deleted && <button tabIndex={-1} aria-label={t("Reply")} onClick={() => done("reply", m)}><Icon name="reply" /></button>}
+            {actionsOf(m).react && <button tabIndex={-1} aria-label={t("React")} onPointerEnter={() => setQuick(true)} onClick={() => setQuick(true)}><Icon name="smile" /></button>}
+            {actionsOf(m).reply && <button tabIndex={-1} aria-label={t("Reply")} onClick={() => done("reply", m)}><Icon name="reply" /></button>}
             <button tabIndex={-1} aria-label={t("Message options")} onClick={() => open(false)}><Icon name="dots" /></button>
           </>
         )}

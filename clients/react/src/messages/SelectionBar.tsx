@@ -10,6 +10,7 @@ import { may } from "../base/may.ts";
 import { ForwardDialog } from "../ui/on-demand.tsx";
 import { summary } from "../text/summary.ts";
 import { toast } from "../ui/Toasts.tsx";
+import { useFeatures } from "../state/features.ts";
 
 interface Props {
   messages: readonly Message[];
@@ -21,6 +22,7 @@ interface Props {
 /** SelectionBar copies, forwards or deletes the selected messages. */
 export function SelectionBar({ messages, conversation, live, done }: Props) {
   const [asking, ask] = useState<"forward" | "delete" | null>(null);
+  const offers = useFeatures();
   const close = () => ask(null);
   return (
     <div className="composer selection-bar" role="group" aria-label={t("Selected messages")}>
@@ -38,12 +40,16 @@ export function SelectionBar({ messages, conversation, live, done }: Props) {
       >
         <Icon name="copy" />
       </button>
-      <button className="icon-button" aria-label={t("Forward")} disabled={!messages.every(may.forward)} onClick={() => ask("forward")}>
-        <Icon name="forward" />
-      </button>
-      <button className="icon-button" aria-label={t("Delete")} onClick={() => ask("delete")}>
-        <Icon name="trash" />
-      </button>
+      {offers("forwarding") && (
+        <button className="icon-button" aria-label={t("Forward")} disabled={!messages.every(may.forward)} onClick={() => ask("forward")}>
+          <Icon name="forward" />
+        </button>
+      )}
+      {offers("deleting") && (
+        <button className="icon-button" aria-label={t("Delete")} onClick={() => ask("delete")}>
+          <Icon name="trash" />
+        </button>
+      )}
       {asking === "forward" && <ForwardDialog {...{ messages, live, close, done }} />}
       {asking === "delete" && <DeleteDialog {...{ messages, conversation, live, close, done }} />}
     </div>

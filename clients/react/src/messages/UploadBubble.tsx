@@ -1,4 +1,7 @@
-import { DraftBubble } from "./DraftBubble.tsx";
+import type { Conversation, Draft } from "@parleychat/client";
+import { Body } from "./Body.tsx";
+import { PendingRow } from "./PendingRow.tsx";
+import { Quote } from "../text/Quote.tsx";
 import { sizeOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
@@ -8,44 +11,49 @@ import { explain } from "../ui/Toasts.tsx";
 import { topic, type Upload } from "../uploads/uploads.ts";
 
 /** UploadBubble is a message in the upload queue: its progress, and what to do if it was refused. */
-export function UploadBubble({ upload: u, timeline, live }: { upload: Upload; timeline: Timeline; live: Live }) {
+export function UploadBubble({
+  upload: u,
+  conversation,
+  timeline,
+  live,
+}: {
+  upload: Upload;
+  conversation: Conversation;
+  timeline: Timeline;
+  live: Live;
+}) {
   useLive(topic(u), "connection");
   const { replyTo } = u.extras;
+  const draft: Draft = {
+    ...u.extras,
+    id: u.id,
+    conversation: u.conversation,
+    kind: u.files[0]?.about.kind ?? "text",
+    text: u.caption,
+    status: u.error ? "failed" : "queued",
+    createdAt: new Date(u.at),
+  };
+  const actions = { retry: u.error ? () => void live.uploads.again(u) : undefined, discard: () => void live.uploads.discard(u) };
   return (
-    <>
-      {u.files.length > 0 ? (
-        <Files upload={u} live={live} />
-      ) : (
-        <DraftBubble
-          live={live}
-          answered={replyTo ? timeline.message(replyTo) : undefined}
-          first
-          last
-          draft={{
-            ...u.extras,
-            id: u.id,
-            conversation: u.conversation,
-            kind: "text",
-            text: u.caption,
-            status: "queued",
-            createdAt: new Date(u.at),
-          }}
-        />
+    <PendingRow
+      draft={draft}
+      conversation={conversation}
+      actions={actions}
+      first
+      last
+      className=""
+      failure={u.error && `${t("Not sent.")} ${explain(u.error)}`}
+      content={(time) => (
+        <>
+          {replyTo && <Quote message={timeline.message(replyTo)} live={live} />}
+          {u.files.length > 0 ? (
+            <Files upload={u} live={live} />
+          ) : (
+            <Body message={draft} conversation={conversation} actions={actions} live={live} time={time} />
+          )}
+        </>
       )}
-      {u.error && (
-        <div className="failed-line" role="alert">
-          <span>
-            {t("Not sent.")} {explain(u.error)}
-          </span>
-          <button className="button plain small" onClick={() => live.uploads.again(u)}>
-            {t("Resend")}
-          </button>
-          <button className="button danger small" onClick={() => live.uploads.discard(u)}>
-            {t("Discard")}
-          </button>
-        </div>
-      )}
-    </>
+    />
   );
 }
 
@@ -59,19 +67,17 @@ function Files({ upload: u, live }: { upload: Upload; live: Live }) {
         ? t("Upload failed. Retrying…")
         : t("{sent} of {total}", { sent: sizeOf(u.sent) || t("{size} kB", { size: 0 }), total: sizeOf(u.size) });
   return (
-    <div className="message own first last">
-      <div className="bubble upload">
-        {u.picture ? <img src={u.picture} alt={name} /> : <bdi className="one-line">{name}</bdi>}
-        {!u.error && (
-          <div className="progress">
-            <progress max={u.size || 1} value={u.sent} aria-label={t("Sending {name}", { name })} />
-            <small>{state}</small>
-            <button className="icon-button" aria-label={t("Cancel upload")} onClick={() => live.uploads.discard(u)}>
-              <Icon name="close" />
-            </button>
-          </div>
-        )}
-      </div>
+    <div className="upload">
+      {u.picture ? <img src={u.picture} alt={name} /> : <bdi className="one-line">{name}</bdi>}
+      {!u.error && (
+        <div className="progress">
+          <progress max={u.size || 1} value={u.sent} aria-label={t("Sending {name}", { name })} />
+          <small>{state}</small>
+          <button className="icon-button" aria-label={t("Cancel upload")} onClick={() => live.uploads.discard(u)}>
+            <Icon name="close" />
+          </button>
+        </div>
+      )}
     </div>
   );
 }

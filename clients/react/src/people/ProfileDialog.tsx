@@ -19,7 +19,7 @@ const audiences = (): Record<Audience, string> => ({
 export function ProfileDialog({ close }: { close: () => void }) {
   const live = useLive();
   const me = live.client.user;
-  const { cannotSetName } = live.client.connection;
+  const cannotSetName = live.lastOnline?.cannotSetName;
   const [own, setOwn] = useState<Profile | null>(null);
   const [photo, setPhoto] = useState<Blob | null>(null); // uploaded on save; own.picture is its preview
   const [error, setError] = useState("");

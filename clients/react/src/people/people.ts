@@ -29,3 +29,7 @@ export const membersOf = (members: readonly Member[] | undefined, live: Live): P
 /** peopleIn leaves out service accounts, except in an encrypted conversation, whose members must see all who can read it. */
 export const peopleIn = (c: Conversation, members = c.members): readonly Member[] | undefined =>
   c.encrypted ? members : members?.filter((m) => !m.service);
+
+/** Returns the user's direct conversation with another, if there is one. */
+export const directWith = (live: Live, user: string): Conversation | undefined =>
+  live.client.conversations().find((c) => c.peer?.user === user);

@@ -1,13 +1,15 @@
 import { useState } from "react";
-import type { ConversationId } from "@parleychat/client";
+import type { Conversation, ConversationId } from "@parleychat/client";
 import { useConversationId } from "../state/use-conversation-id.ts";
 import { t } from "../base/i18n.ts";
-import { Icon } from "../ui/Icon.tsx";
+import { Icon, type IconName } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
 import { Menu, MenuItem } from "../ui/Menu.tsx";
 import type { DialogName } from "../list/ConversationList.tsx";
 import { Panes } from "../shell/Panes.tsx";
 import { Root, WhenOpen, type StyleProps } from "./Root.tsx";
+import { useFeatures } from "../state/features.ts";
+import { useMayCreate } from "../state/use-may-create.ts";
 
 /** The props of `Chat` and `ConversationList`. */
 export interface ChatProps extends StyleProps {
@@ -15,6 +17,10 @@ export interface ChatProps extends StyleProps {
   conversation?: string | null | undefined;
   /** Called when the user opens or closes a conversation. */
   onConversationChange?: ((conversation: ConversationId | null) => void) | undefined;
+  /** Lists and searches only the conversations for which it returns true. */
+  filter?: ((conversation: Conversation) => boolean) | undefined;
+  /** The height of the list's rows in pixels, for a `ConversationRow` slot. Default: 72. */
+  rowHeight?: number | undefined;
 }
 
 /** A whole chat: the list, the open conversation and its details. Below 760 pixels it shows one at a time. */
@@ -23,7 +29,9 @@ export const Chat = (props: ChatProps) => <Routed {...props} listOnly={false} />
 /** The user's conversations, with search and the buttons that start new ones. */
 export const ConversationList = (props: ChatProps) => <Routed {...props} listOnly />;
 
-function Routed({ conversation, onConversationChange, listOnly, ...style }: ChatProps & { listOnly: boolean }) {
+function Routed({ conversation, onConversationChange, listOnly, filter, rowHeight, ...style }: ChatProps & { listOnly: boolean }) {
+  if (rowHeight !== undefined && !(Number.isFinite(rowHeight) && rowHeight >= 16))
+    throw new RangeError(`rowHeight must be a number of at least 16 pixels, not ${JSON.stringify(rowHeight)}.`);
   const [own, setOwn] = useState<ConversationId | null>(null);
   const [detailsOf, setDetailsOf] = useState<ConversationId | null>(null);
   const chosen = useConversationId(conversation).id;
@@ -38,7 +46,14 @@ function Routed({ conversation, onConversationChange, listOnly, ...style }: Chat
   return (
     <Root kind={listOnly ? "list" : "chat"} {...style}>
       <WhenOpen>
-        <Panes route={route} listOnly={listOnly} logo={<Icon name="chat" />} menu={(show) => <ListMenu show={show} />} />
+        <Panes
+          route={route}
+          listOnly={listOnly}
+          filter={filter}
+          rowHeight={rowHeight}
+          logo={<Icon name="chat" />}
+          menu={(show) => <ListMenu show={show} />}
+        />
       </WhenOpen>
     </Root>
   );
@@ -46,52 +61,32 @@ function Routed({ conversation, onConversationChange, listOnly, ...style }: Chat
 
 function ListMenu({ show }: { show: (dialog: DialogName) => void }) {
   const { canEncrypt } = useLive("connection");
+  const offers = useFeatures();
+  const mayCreate = useMayCreate();
+  if (!mayCreate && !offers("profile") && !canEncrypt) return null;
   return (
     <Menu label={t("Menu")}>
-      {(close) => (
-        <>
+      {(close) => {
+        const item = (dialog: DialogName, icon: IconName, text: string) => (
           <MenuItem
-            icon="people"
+            icon={icon}
             act={() => {
               close();
-              show("group");
+              show(dialog);
             }}
           >
-            {t("New group")}
+            {text}
           </MenuItem>
-          <MenuItem
-            icon="person"
-            act={() => {
-              close();
-              show("profile");
-            }}
-          >
-            {t("Your profile")}
-          </MenuItem>
-          {canEncrypt && (
-            <MenuItem
-              icon="devices"
-              act={() => {
-                close();
-                show("devices");
-              }}
-            >
-              {t("Your devices")}
-            </MenuItem>
-          )}
-          {canEncrypt && (
-            <MenuItem
-              icon="key"
-              act={() => {
-                close();
-                show("backup");
-              }}
-            >
-              {t("Encrypted backup")}
-            </MenuItem>
-          )}
-        </>
-      )}
+        );
+        return (
+          <>
+            {mayCreate && item("group", "people", t("New group"))}
+            {offers("profile") && item("profile", "person", t("Your profile"))}
+            {canEncrypt && item("devices", "devices", t("Your devices"))}
+            {canEncrypt && item("backup", "key", t("Encrypted backup"))}
+          </>
+        );
+      }}
     </Menu>
   );
 }

@@ -26,6 +26,8 @@ export interface ComposerProps extends MessageListProps {
 export interface ConversationViewProps extends ComposerProps {
   /** Called when the user chooses another conversation in the details, or leaves this one. */
   onConversationChange?: ((conversation: ConversationId | null) => void) | undefined;
+  /** Adds a back button to the header, for an app that shows its list on another screen. */
+  onBack?: (() => void) | undefined;
 }
 
 /** One conversation, with its header, messages, input and details. */
@@ -46,14 +48,14 @@ function Framed({ className, style, conversation, ...rest }: ConversationViewPro
   );
 }
 
-interface PaneProps extends Pick<ConversationViewProps, "autoFocus" | "onConversationChange"> {
+interface PaneProps extends Pick<ConversationViewProps, "autoFocus" | "onBack" | "onConversationChange"> {
   id: ConversationId;
   only?: "messages" | "composer";
   header?: false; // omits the bar
 }
 
 /** SinglePane shows a conversation without the list, and fetches it if the device does not have it yet. */
-export function SinglePane({ id, only, header, autoFocus = false, onConversationChange }: PaneProps) {
+export function SinglePane({ id, only, header, autoFocus = false, onBack, onConversationChange }: PaneProps) {
   const { client } = useLive(id, "connection");
   const [details, setDetails] = useState(false);
   const [missing, setMissing] = useState(!id);
@@ -77,7 +79,7 @@ export function SinglePane({ id, only, header, autoFocus = false, onConversation
       {only === "composer" ? <div /> : <Banner />}
       <div className={`panes single ${details ? "with-details" : ""}`}>
         {known ? (
-          <Chat id={id} only={only} header={header} autoFocus={autoFocus} details={details} setDetails={setDetails} />
+          <Chat id={id} back={onBack} only={only} header={header} autoFocus={autoFocus} details={details} setDetails={setDetails} />
         ) : (
           only !== "composer" && absent
         )}

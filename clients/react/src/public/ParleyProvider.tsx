@@ -3,8 +3,11 @@ import { Client, type Connection, type Failure, type Options } from "@parleychat
 import { setLanguage } from "../base/i18n.ts";
 import type { Translations } from "../locales/index.ts";
 import { Live, LiveContext, useProvided } from "../state/live.ts";
-import { CardsContext, ComponentsContext, type Cards, type Components } from "../ui/parts.tsx";
+import { CardsContext, ComponentsContext, type Cards } from "../ui/parts.tsx";
 import { UploadStore } from "../uploads/upload-store.ts";
+import { FeaturesContext, type Features } from "../state/features.ts";
+import type { Components } from "../ui/slots.ts";
+import { checkNames } from "./check-names.ts";
 
 /** `system` follows the device's setting. */
 export type Theme = "light" | "dark" | "system";
@@ -36,6 +39,8 @@ export interface ParleyProviderProps {
   components?: Components | undefined;
   /** A renderer for each type of card. Without one, or if it throws, the message shows its text. */
   cards?: Cards | undefined;
+  /** Hides controls, as in `{ voiceMessages: false }`. */
+  features?: Features | undefined;
   children?: ReactNode;
 }
 
@@ -50,15 +55,19 @@ const OpeningContext = createContext(connecting);
  * If `token` is a function, set `key` to the user's ID, so that another user gets another client.
  */
 export function ParleyProvider(props: ParleyProviderProps) {
-  const { locale, translations, theme = "light", components, cards, children } = props;
+  const { locale, translations, theme = "light", components, cards, features, children } = props;
   const { live, opening } = useOpened(props);
   useEffect(() => void setLanguage(locale, translations), [locale, JSON.stringify(translations)]);
+  useEffect(() => checkNames("components", components), [components]);
+  useEffect(() => checkNames("features", features), [features]);
   return (
     <LiveContext.Provider value={live}>
       <OpeningContext.Provider value={opening}>
         <ThemeContext.Provider value={theme}>
           <ComponentsContext.Provider value={components}>
-            <CardsContext.Provider value={cards}>{children}</CardsContext.Provider>
+            <CardsContext.Provider value={cards}>
+              <FeaturesContext.Provider value={features}>{children}</FeaturesContext.Provider>
+            </CardsContext.Provider>
           </ComponentsContext.Provider>
         </ThemeContext.Provider>
       </OpeningContext.Provider>

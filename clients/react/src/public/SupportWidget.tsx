@@ -10,6 +10,7 @@ import { useBadge } from "../list/use-badge.ts";
 import { SinglePane } from "./ConversationView.tsx";
 import { useConnection } from "./ParleyProvider.tsx";
 import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
+import { FirstMessage, useFirstMessage } from "./FirstMessage.tsx";
 
 /** The props of `SupportWidget`. */
 export interface SupportWidgetProps extends StyleProps {
@@ -18,15 +19,22 @@ export interface SupportWidgetProps extends StyleProps {
    * opens the widget, such as `(client) => client.createDirect("support")`.
    */
   conversation: string | ((client: Client) => Promise<string | { readonly id: string }>);
+  /**
+   * Creates the conversation when the user sends their first message, so that opening the widget files no empty ticket.
+   * It is used while `conversation`, such as `external:ticket-ann`, names none.
+   */
+  create?: ((client: Client) => Promise<string | { readonly id: string }>) | undefined;
   /** Default: "Support". */
   title?: string | undefined;
 }
 
 /** A button in the corner of the window that counts unread messages and opens one conversation. */
-export function SupportWidget({ conversation, title = t("Support"), ...style }: SupportWidgetProps) {
+export function SupportWidget({ conversation, create, title = t("Support"), ...style }: SupportWidgetProps) {
   const [mounted, setMounted] = useState(false); // its texts depend on the language, which a server does not know
   const [open, setOpen] = useState(false);
-  const { id, error, retry } = useResolved(conversation, open);
+  const { id: found, error, retry } = useResolved(conversation, open);
+  const first = useFirstMessage(create, typeof conversation === "string" ? conversation : "");
+  const id = found || first.created || found;
   const live = useProvided(id ?? "");
   const all = useBadge();
   const unread = id === undefined && typeof conversation === "function" ? all : (live?.client.conversation(id ?? "")?.unread ?? 0);
@@ -58,7 +66,9 @@ export function SupportWidget({ conversation, title = t("Support"), ...style }: 
             </button>
           </div>
           <WhenOpen>
-            {id !== undefined ? (
+            {create && (id === "" || first.text) ? (
+              <FirstMessage {...first} />
+            ) : id !== undefined ? (
               <SinglePane key={id} id={id} header={false} autoFocus />
             ) : error ? (
               <Notice>

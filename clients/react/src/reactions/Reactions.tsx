@@ -5,7 +5,7 @@ import type { Live } from "../state/live.ts";
 interface Props {
   message: Message;
   live: Live;
-  react: ((m: Message, emoji: string) => void) | undefined;
+  react: ((emoji: string) => void) | undefined;
 }
 
 const shown = 6; // different ones; the others are counted
@@ -18,7 +18,7 @@ export function Reactions({ message: m, live, react }: Props) {
       {m.reactions.slice(0, shown).map((r) => {
         const who = whoReacted(r, live);
         return (
-          <button key={r.emoji} className="reaction" aria-pressed={r.mine} title={who} aria-label={`${r.emoji} ${r.count}${who && `: ${who}`}`} disabled={!react} onClick={() => react?.(m, r.mine ? "" : r.emoji)}>
+          <button key={r.emoji} className="reaction" aria-pressed={r.mine} title={who} aria-label={`${r.emoji} ${r.count}${who && `: ${who}`}`} disabled={!react} onClick={() => react?.(r.mine ? "" : r.emoji)}>
             <span>{r.emoji}</span>{r.count > 1 && <span className="count">{formatNumber(r.count)}</span>}
           </button>
         );

@@ -74,11 +74,19 @@ function newestDrawn(entries: readonly Entry[]): number {
   );
 }
 
-/** Returns the emoji with a word that starts with each word of the query. Exact names come first, and then whole words. */
+/**
+ * Returns the emoji with a word that starts with each word of the query. Exact names come first, and then whole words.
+ * Among equals, a name that starts with the query comes first.
+ */
 export function searchEmoji(all: readonly Emoji[], query: string): Emoji[] {
   const sought = fold(query);
   const words = sought.split(" ");
-  const rank = (e: Emoji) => (fold(e.name) === sought ? 0 : `${e.words} `.includes(` ${sought} `) ? 1 : 2);
+  const rank = (e: Emoji) => {
+    if (fold(e.name) === sought) return 0;
+    const wholeWord = `${e.words} `.includes(` ${sought} `);
+    const startsName = e.words.startsWith(` ${sought}`);
+    return (wholeWord ? 1 : 3) + (startsName ? 0 : 1);
+  };
   return all
     .filter((e) => words.every((w) => e.words.includes(` ${w}`)))
     .map((e) => ({ e, rank: rank(e) }))

@@ -1,9 +1,9 @@
-import { useEffect, useMemo, useRef, useState, type ReactNode } from "react";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState, type ReactNode } from "react";
 import type { ConversationId, SearchHit } from "@parleychat/client";
 import { Announcer, type Notify } from "../messages/Announcer.tsx";
 import { Banner } from "../ui/Banner.tsx";
 import { Chat } from "../conversation/Chat.tsx";
-import { ConversationList, type DialogName, type SearchScope } from "../list/ConversationList.tsx";
+import { ConversationList, type DialogName } from "../list/ConversationList.tsx";
 import { Details } from "../conversation/Details.tsx";
 import { composing, phone } from "../base/device.ts";
 import { Matches } from "../text/highlight.tsx";
@@ -15,6 +15,10 @@ import { NewChatDialog } from "../list/NewChatDialog.tsx";
 import { NewGroupDialog } from "../groups/NewGroupDialog.tsx";
 import { BackupDialog, DevicesDialog, ProfileDialog } from "../ui/on-demand.tsx";
 import { Toasts } from "../ui/Toasts.tsx";
+import { useFeatures } from "../state/features.ts";
+import { useMayCreate } from "../state/use-may-create.ts";
+import { Part } from "../ui/parts.tsx";
+import type { UseConversationsOptions } from "../list/use-conversations.ts";
 
 /** Route is the open conversation, and whether its details are shown. */
 export interface Route {
@@ -35,24 +39,44 @@ interface Props {
   notify?: Notify;
   /** Renders just the list, for an app that shows the open conversation itself. */
   listOnly?: boolean;
+  filter?: UseConversationsOptions["filter"];
+  rowHeight?: number | undefined;
 }
 
 /** Panes is the list, the open conversation, and its details. */
-export function Panes({ route: { open, go, details, setDetails }, wholePage = false, menu, logo, notify, listOnly = false }: Props) {
+export function Panes({
+  route: { open, go, details, setDetails },
+  wholePage = false,
+  menu,
+  logo,
+  notify,
+  listOnly = false,
+  filter,
+  rowHeight,
+}: Props) {
   const live = useLive("list", "connection");
   const box = useRef<HTMLDivElement>(null);
   const [code, putAway] = useInvitation();
   const [dialog, setDialog] = useState<DialogName | null>(null);
   const search = useRef<HTMLInputElement>(null);
-  const [scope, setScope] = useState<SearchScope>("chats");
+  const [scope, setScope] = useState<{ conversation: ConversationId } | null>(null);
+  const offers = useFeatures();
+  const mayCreate = useMayCreate();
   const [found, setFound] = useState<SearchHit | undefined>(undefined);
   const hit = found?.conversation === open ? found : undefined;
   const matches = useMemo(() => hit?.ranges.map(([from, to]) => hit.text.slice(from, to)) ?? [], [hit]);
   const conversation = open ? live.client.conversation(open) : undefined;
 
   useEffect(() => {
-    if (!hit || scope === "chats") setFound(undefined);
-  }, [open, scope]);
+    if (!hit) setFound(undefined);
+  }, [open]);
+
+  const [narrow, setNarrow] = useState(false);
+  useLayoutEffect(() => {
+    const watch = new ResizeObserver(() => setNarrow(phone(box.current)));
+    watch.observe(box.current!);
+    return () => watch.disconnect();
+  }, []);
 
   // A conversation that is gone is closed, once the list is known. One that a backend has just created is fetched first.
   const shown = useRef<ConversationId | null>(null);
@@ -73,14 +97,17 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
   const close = () => go(null);
   const keys = (e: KeyboardEvent) => {
     if (composing(e) || document.querySelector("dialog[open]")) return; // the keys are its own
-    if ((e.ctrlKey || e.metaKey) && !e.shiftKey && e.key.toLowerCase() === "k") {
+    if ((e.ctrlKey || e.metaKey) && !e.shiftKey && e.key.toLowerCase() === "k" && search.current) {
       e.preventDefault();
-      search.current?.focus();
-      search.current?.select();
+      search.current.focus();
+      search.current.select();
     } else if (e.altKey && (e.key === "ArrowDown" || e.key === "ArrowUp")) {
       e.preventDefault();
       const next = neighbour(
-        live.list().map((c) => c.id),
+        live
+          .list()
+          .filter((c) => !filter || filter(c))
+          .map((c) => c.id),
         open,
         e.key === "ArrowDown" ? 1 : -1,
       );
@@ -108,13 +135,14 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
     return () => removeEventListener("beforeunload", ask);
   }, [live]);
 
-  const jump = (to: SearchHit) => {
+  const jump = (to: SearchHit | undefined) => {
+    if (!to) return setFound(undefined);
     setFound({ ...to });
     go(to.conversation);
   }; // a copy, so that a second click jumps again
   const searchOpen = () => {
     setScope({ conversation: open! });
-    if (phone(box.current)) close();
+    if (narrow) close();
   };
   const begin = (id: ConversationId) => {
     setDialog(null);
@@ -130,7 +158,9 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
           go={go}
           search={search}
           scope={scope}
-          setScope={setScope}
+          clearScope={() => setScope(null)}
+          filter={filter}
+          rowHeight={rowHeight}
           jump={jump}
           show={setDialog}
           menu={menu(setDialog)}
@@ -140,17 +170,21 @@ export function Panes({ route: { open, go, details, setDetails }, wholePage = fa
             <Chat
               key={open}
               id={open}
-              back={close}
+              back={narrow ? close : undefined}
               details={details}
               setDetails={setDetails}
-              search={searchOpen}
+              search={offers("search") ? searchOpen : undefined}
               hit={hit}
               wholePage={wholePage}
             />
           </Matches.Provider>
         ) : (
           <div className="pane chat" role={wholePage ? "main" : undefined}>
-            {!open && <NothingOpen logo={logo} />}
+            {!open && (
+              <Part part="Empty" kind="selection" newConversation={mayCreate ? () => setDialog("chat") : undefined}>
+                <NothingOpen logo={logo} />
+              </Part>
+            )}
           </div>
         )}
         {open && conversation && details && (
@@ -178,12 +212,14 @@ function neighbour(ids: ConversationId[], open: ConversationId | null, step: 1 |
 }
 
 function NothingOpen({ logo }: { logo: ReactNode }) {
+  const offers = useFeatures();
+  const mayCreate = useMayCreate();
   return (
     <div className="empty nothing-open">
       {logo}
       <h2>{t("Your conversations")}</h2>
-      <p>{t("Select a conversation or start a new one.")}</p>
-      <p className="hint">
+      <p>{mayCreate ? t("Select a conversation or start a new one.") : t("Select a conversation.")}</p>
+      <p className="hint" hidden={!offers("search")}>
         {rich("{search} to search · {next} for the next conversation", {
           search: (
             <bdi>

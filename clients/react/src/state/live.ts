@@ -1,5 +1,5 @@
 import { createContext, useContext, useEffect, useState } from "react";
-import type { Client, Conversation, ConversationId, SendOptions, Message, Presence, Profile, UserId } from "@parleychat/client";
+import type { Client, Connection, Conversation, ConversationId, SendOptions, Message, Presence, Profile, UserId } from "@parleychat/client";
 import { Files } from "../uploads/files.ts";
 import { t, useLanguage } from "../base/i18n.ts";
 import { kept } from "../base/kept.ts";
@@ -40,6 +40,8 @@ export class Live {
   readonly news: News[] = [];
   /** Whether the client has the encryption layer. */
   canEncrypt = true;
+  /** The connection when it was last online. Only then does it say what the operator allows. */
+  lastOnline: Connection | undefined;
   /** Rises with every render that `changed` causes. */
   version = 0;
   /** What the banner says while no token can be fetched, if tokens do not come from the server. */
@@ -71,7 +73,12 @@ export class Live {
       this.changed(...topics);
     });
     const { on } = { on: client.on.bind(client) };
+    const noteConnection = () => {
+      if (client.connection.status === "online") this.lastOnline = client.connection;
+    };
+    noteConnection();
     this.ends.push(
+      on("connection", noteConnection),
       on("connection", () => this.changed("connection")),
       on("stopped", () => this.changed("connection")),
       on("conversation", (e) => this.changed("list", e.id)),

@@ -1,4 +1,4 @@
-import { Component, useContext, type ReactNode } from "react";
+import { useContext, type ReactNode } from "react";
 import type { Message } from "@parleychat/client";
 import type { Person } from "../state/live.ts";
 import { CardsContext, Replaced } from "../ui/parts.tsx";
@@ -33,7 +33,7 @@ export function Card({ message, text, mentions, children }: Props) {
     </>
   );
   return (
-    <Boundary message={message} fallback={plain}>
+    <>
       <div className="message-card">
         {renderer ? (
           <Replaced by={renderer} props={{ card, message }}>
@@ -44,28 +44,6 @@ export function Card({ message, text, mentions, children }: Props) {
         )}
       </div>
       <div className="body">{children}</div>
-    </Boundary>
+    </>
   );
 }
-
-interface BoundaryProps {
-  message: Message;
-  fallback: ReactNode;
-  children: ReactNode;
-}
-
-/** Any member can send any card, so one that makes a renderer throw must not break the page. A changed message is tried again. */
-class Boundary extends Component<BoundaryProps, { failed: boolean }> {
-  override state = { failed: false };
-
-  override componentDidUpdate(before: BoundaryProps, { failed }: { failed: boolean }): void {
-    if (failed && before.message !== this.props.message) this.setState({ failed: false });
-  }
-
-  override render() {
-    return this.state.failed ? this.props.fallback : this.props.children;
-  }
-}
-
-// As a static method, it would need `override` with Preact's types and must not have it with React's.
-Object.assign(Boundary, { getDerivedStateFromError: () => ({ failed: true }) });

@@ -1,4 +1,4 @@
-import { useLayoutEffect, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
+import { createContext, useLayoutEffect, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
 import { language, mirror } from "../base/i18n.ts";
 import { Icon, type IconName } from "./Icon.tsx";
 
@@ -72,6 +72,9 @@ interface ActionsProps {
   children: ReactNode;
 }
 
+/** Closes the enclosing menu. */
+export const CloseMenu = createContext<(() => void) | undefined>(undefined);
+
 /** Actions is an open list. Arrow keys move in it; Esc, Tab and a press elsewhere close it. */
 function Actions({ label, close, lose, inside, children }: ActionsProps) {
   const box = useRef<HTMLDivElement>(null);
@@ -96,7 +99,7 @@ function Actions({ label, close, lose, inside, children }: ActionsProps) {
     else if (step) { e.preventDefault(); all[(at + step + all.length) % all.length]?.focus(); }
   }
 
-  return <div className="menu" ref={box} role="menu" aria-label={label} onKeyDown={keys}>{children}</div>;
+  return <div className="menu" ref={box} role="menu" aria-label={label} onKeyDown={keys}><CloseMenu.Provider value={close}>{children}</CloseMenu.Provider></div>;
 }
 
 interface ItemProps {

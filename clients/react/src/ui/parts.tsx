@@ -1,19 +1,7 @@
 import { createContext, useContext, type ComponentProps, type ComponentType, type ReactNode } from "react";
-import type { Card, Conversation, Message } from "@parleychat/client";
-
-/** The parts that an app can replace. Each gets the built-in part as `children`, to render or omit. */
-export interface Components {
-  /** The picture of a user or a group. `id` is the user's or the conversation's, and `picture` a URL or "". */
-  Avatar?: ComponentType<{ id: string; name: string; picture: string; children: ReactNode }>;
-  /** The input below the messages, or the notice that the user cannot write. */
-  Composer?: ComponentType<{ conversation: Conversation; children: ReactNode }>;
-  /** The content of a row's button in the conversation list. Rows are 72 pixels high. */
-  ConversationRow?: ComponentType<{ conversation: Conversation; children: ReactNode }>;
-  /** The bar above the messages. */
-  Header?: ComponentType<{ conversation: Conversation; children: ReactNode }>;
-  /** A message that the server has stored, other than a system message. */
-  Message?: ComponentType<{ message: Message; conversation: Conversation; children: ReactNode }>;
-}
+import type { Card, Message } from "@parleychat/client";
+import type { Components } from "./slots.ts";
+import { Boundary } from "./Boundary.ts";
 
 export const ComponentsContext = createContext<Components | undefined>(undefined);
 
@@ -34,11 +22,14 @@ type Props = { [Name in keyof Components]-?: { part: Name } & ComponentProps<Non
 
 const contents = { display: "contents" };
 
+/** The names of the filled slots around an element, outermost first. */
+export const EnclosingSlots = createContext<readonly string[]>([]);
+
 /** Part renders the app's replacement, or else its children. */
 export function Part({ part, children, ...props }: Props) {
   const Replacement = useContext(ComponentsContext)?.[part] as ComponentType<{ children: ReactNode }> | undefined;
   return Replacement ? (
-    <Replaced by={Replacement} props={props}>
+    <Replaced by={Replacement} slot={part} props={props}>
       {children}
     </Replaced>
   ) : (
@@ -46,16 +37,37 @@ export function Part({ part, children, ...props }: Props) {
   );
 }
 
-/** Replaced renders an app's component around built-in children. The two classes tell the style sheet whose elements these are. */
-export function Replaced<P>({ by, props, children }: { by: ComponentType<P>; props: Omit<P, "children">; children: ReactNode }) {
+interface ReplacedProps<P> {
+  by: ComponentType<P>;
+  slot?: string;
+  props: Omit<P, "children">;
+  children: ReactNode;
+}
+
+/** Replaced renders an app's component around built-in children, and only the children if it throws. */
+export function Replaced<P>({ by, slot = "card", props, children }: ReplacedProps<P>) {
+  const enclosing = useContext(EnclosingSlots);
+  if (enclosing.includes(slot)) return <>{children}</>; // the slot renders the exported part that it replaces
   const Replacement = by as ComponentType<{ children: ReactNode }>;
+  const { message, conversation, name } = props as Record<string, unknown>;
   return (
-    <span className="parley-part" style={contents}>
-      <Replacement {...props}>
-        <span className="parley-default" style={contents}>
-          {children}
+    <Boundary subject={message ?? conversation ?? name} fallback={children}>
+      <EnclosingSlots.Provider value={[...enclosing, slot]}>
+        <span className={`parley-part${enclosing.length + 1}`} style={contents}>
+          <Replacement {...props}>
+            <BuiltIn>{children}</BuiltIn>
+          </Replacement>
         </span>
-      </Replacement>
+      </EnclosingSlots.Provider>
+    </Boundary>
+  );
+}
+
+/** BuiltIn makes the style sheet apply again inside a slot. scope-css.mjs pairs its class with the slot's by their depth. */
+export function BuiltIn({ children }: { children: ReactNode }) {
+  return (
+    <span className={`parley-default${useContext(EnclosingSlots).length}`} style={contents}>
+      {children}
     </span>
   );
 }

@@ -2,13 +2,16 @@ import { useState, type ReactNode } from "react";
 import type { ConversationId, SearchHit, SearchResult } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
 import { listTime, sentAt } from "../base/format.ts";
-import { t } from "../base/i18n.ts";
+import { rich, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { kept } from "../base/kept.ts";
 import { useLive, type Live } from "../state/live.ts";
 import { WithLock } from "../ui/Lock.tsx";
 import { explain } from "../ui/Toasts.tsx";
-import { useSearch } from "./use-search.ts";
+import { useSearch } from "../search/use-search.ts";
+import { Part } from "../ui/parts.tsx";
+import { PersonHit, useFoundPeople } from "./PersonHit.tsx";
+import type { UseConversationsOptions } from "./use-conversations.ts";
 
 /** How much of a text is shown before its first match, and in all, in UTF-16 code units. */
 const [lead, shownMax] = [24, 240];
@@ -17,42 +20,62 @@ const deviceOnlyKey = "search.device-only";
 interface Props {
   query: string;
   conversation: ConversationId | undefined;
+  filter: UseConversationsOptions["filter"];
+  /** Whether matching chats are listed above. */
+  foundChats: boolean;
+  go: (id: ConversationId) => void;
   jump: (hit: SearchHit) => void;
   close: () => void;
 }
 
-/** MessageSearch lists the messages that match a query, in all conversations or in one. */
-export function MessageSearch({ query, conversation, jump }: Props) {
+/** SearchResults lists the people and messages that match a query, in all conversations or in one. */
+export function SearchResults({ query, conversation, filter, foundChats, go, jump }: Props) {
   const live = useLive("people", "list", "connection");
   const [deviceOnly, setDeviceOnly] = useState(kept.get(deviceOnlyKey) === "1");
   const [archive, setArchive] = useState(false);
-  const { hits, skipped, loading: busy, error, loadMore: more } = useSearch(query, { conversation, deviceOnly, archive });
+  const { hits: all, skipped, loading: busy, error, loadMore: more } = useSearch(query, { conversation, deviceOnly, archive });
+  const hits = all.filter((hit) => {
+    const c = live.client.conversation(hit.conversation);
+    return c && !c.left && (!filter || !!conversation || filter(c));
+  });
+  const people = useFoundPeople(conversation ? "" : query, filter);
+  const foundOthers = foundChats || people.length > 0;
+  // A chat or person can have a name, such as an emoji, that is not a valid query for messages.
+  const showError = error && !(foundOthers && error.code === "bad_request");
   const keepOnDevice = (on: boolean) => {
     kept.set(deviceOnlyKey, on ? "1" : "");
     setDeviceOnly(on);
   };
   return (
-    <section className="hits" aria-label={t("Search results")} aria-busy={busy}>
-      <label className="device-only">
-        <input type="checkbox" checked={deviceOnly} onChange={() => keepOnDevice(!deviceOnly)} />
-        {t("Search only on this device")}
-      </label>
-      <ul>
+    <>
+      {people.length > 0 && (
+        <>
+          <h2>{t("People")}</h2>
+          <ul>
+            {people.map((found) => (
+              <PersonHit key={found.person.user} {...found} go={go} />
+            ))}
+          </ul>
+        </>
+      )}
+      {hits.length > 0 && <h2>{t("Messages")}</h2>}
+      <ul aria-busy={busy}>
         {hits.map((hit) => (
           <Hit key={`${hit.conversation} ${hit.message.seq}`} hit={hit} live={live} jump={jump} />
         ))}
       </ul>
       <div className="empty" role="status">
         {busy && <span className="spinner" role="img" aria-label={t("Searching")} />}
-        {error && <p className="error-text">{explain(error, refusals())}</p>}
-        {skipped && !busy && hits.length === 0 && (
-          <>
+        {showError && <p className="error-text">{explain(error, refusals())}</p>}
+        {skipped && !busy && !more && hits.length === 0 && !foundOthers && (
+          <Part part="Empty" kind="results">
             <Icon name="search" />
-            <h2>{t("No messages found")}</h2>
-          </>
+            <h2>{t("No results")}</h2>
+            <p>{rich("Nothing matches “{query}”.", { query: <bdi>{query}</bdi> })}</p>
+          </Part>
         )}
         {skipped && !deviceOnly && gaps(skipped).map((text) => <p key={text}>{text}</p>)}
-        {more && !busy && (
+        {more && !busy && (!error || showError) && (
           <button className="button plain" onClick={more}>
             {error ? t("Try again") : t("Show more")}
           </button>
@@ -63,7 +86,11 @@ export function MessageSearch({ query, conversation, jump }: Props) {
           </button>
         )}
       </div>
-    </section>
+      <label className="device-only">
+        <input type="checkbox" checked={deviceOnly} onChange={() => keepOnDevice(!deviceOnly)} />
+        {t("Search only on this device")}
+      </label>
+    </>
   );
 }
 
@@ -83,7 +110,7 @@ function gaps({ offline, unavailable, encrypted }: SearchResult["skipped"]): str
 
 function Hit({ hit, live, jump }: { hit: SearchHit; live: Live; jump: Props["jump"] }) {
   const c = live.client.conversation(hit.conversation);
-  if (!c || c.left) return null;
+  if (!c) return null;
   const face = live.face(c);
   return (
     <li>

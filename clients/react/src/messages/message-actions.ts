@@ -1,0 +1,41 @@
+import type { Conversation, Item, Message } from "@parleychat/client";
+import { may } from "../base/may.ts";
+import type { Act, Action } from "../state/actions.ts";
+import type { Offers } from "../state/features.ts";
+import type { Live } from "../state/live.ts";
+import type { MessageActions } from "../ui/slots.ts";
+import { attachedOf } from "../uploads/attached.ts";
+
+interface Context {
+  conversation: Conversation;
+  /** The loaded part of the conversation. */
+  items: readonly Item[];
+  live: Live;
+  offers: Offers;
+  act: Act;
+}
+
+/** Returns what the user can do with a message. The menu, the hover tools, gestures and slots all offer just these. */
+export function actionsOf(m: Message, context: Context): MessageActions {
+  const { conversation: c, offers, act } = context;
+  const action = (what: Action, allowed: boolean) => (allowed ? () => act(what, m) : undefined);
+  return {
+    copy: action("copy", !m.deleted && !!(m.text || attachedOf(m).caption)),
+    delete: action("delete", offers("deleting")),
+    edit: action("edit", offers("editing") && may.edit(c, m) && may.write(c)),
+    forward: action("forward", offers("forwarding") && may.forward(m)),
+    react: offers("reactions") && may.react(c, m) ? (emoji) => act("react", m, emoji) : undefined,
+    reply: action("reply", offers("replies") && !m.deleted && may.write(c)),
+    report: action("report", offers("reporting") && !m.own && !m.deleted),
+    retry: action("retry", mayRetry(m, context)),
+    select: action("select", true),
+  };
+}
+
+/** A failed reply can be retried by the user who asked, until they write something else. */
+function mayRetry(reply: Message, { conversation: c, items, live }: Context): boolean {
+  if (!reply.failed || reply.own || reply.deleted || !may.write(c) || live.client.drafts(c.id).length > 0) return false;
+  const own = items.filter((i): i is Message => i.type === "message" && i.own && i.kind !== "system");
+  const question = reply.replyTo ? own.find((m) => m.seq === reply.replyTo) : own.at(-1);
+  return !!question && !question.deleted && own.every((m) => m.seq < reply.seq);
+}

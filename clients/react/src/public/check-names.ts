@@ -1,0 +1,44 @@
+import type { Features } from "../state/features.ts";
+import type { Components } from "../ui/slots.ts";
+
+const known = {
+  components: {
+    Attachment: true,
+    Avatar: true,
+    Composer: true,
+    ComposerButtons: true,
+    ConversationMenu: true,
+    ConversationRow: true,
+    Empty: true,
+    Header: true,
+    ListHeader: true,
+    Message: true,
+    MessageContent: true,
+    MessageMenu: true,
+    PendingMessage: true,
+    SystemMessage: true,
+  } satisfies Record<keyof Components, true>,
+  features: {
+    attachments: true,
+    deleting: true,
+    details: true,
+    editing: true,
+    emojiPicker: true,
+    forwarding: true,
+    newConversations: true,
+    profile: true,
+    reactions: true,
+    replies: true,
+    reporting: true,
+    search: true,
+    voiceMessages: true,
+  } satisfies Record<keyof Features, true>,
+};
+
+/** Logs the misspelt names in one of the provider's props, which would otherwise be ignored without a trace. */
+export function checkNames(prop: keyof typeof known, given: object | undefined): void {
+  const names = Object.keys(known[prop]);
+  for (const name of Object.keys(given ?? {})) {
+    if (!names.includes(name)) console.error(`<ParleyProvider>: unknown name "${name}" in ${prop}. Use one of ${names.join(", ")}.`);
+  }
+}

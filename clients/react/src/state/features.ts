@@ -1,0 +1,35 @@
+import { createContext, useContext } from "react";
+
+/** Switches for the components' controls. All are on by default. They hide controls, and do not restrict what the server accepts. */
+export interface Features {
+  /** Attaching, pasting and dropping files. */
+  attachments?: boolean | undefined;
+  /** Deleting messages and clearing a chat. */
+  deleting?: boolean | undefined;
+  /** The pane with a conversation's members and settings. */
+  details?: boolean | undefined;
+  editing?: boolean | undefined;
+  /** The input's emoji button. */
+  emojiPicker?: boolean | undefined;
+  forwarding?: boolean | undefined;
+  /** Starting direct conversations and groups. */
+  newConversations?: boolean | undefined;
+  /** The dialog in which users change their own profile. */
+  profile?: boolean | undefined;
+  /** Adding reactions. Existing ones are still shown. */
+  reactions?: boolean | undefined;
+  replies?: boolean | undefined;
+  reporting?: boolean | undefined;
+  search?: boolean | undefined;
+  voiceMessages?: boolean | undefined;
+}
+
+/** Reports whether a feature is on. */
+export type Offers = (feature: keyof Features) => boolean;
+
+export const FeaturesContext = createContext<Features | undefined>(undefined);
+
+export function useFeatures(): Offers {
+  const features = useContext(FeaturesContext);
+  return (feature) => features?.[feature] ?? true;
+}

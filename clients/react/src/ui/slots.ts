@@ -1,0 +1,73 @@
+// The slots that an app can fill, and their props. docs/reference/react-design.md is the manual.
+import type { ComponentType, ReactNode } from "react";
+import type { Conversation, DataKind, Draft, Message } from "@parleychat/client";
+
+type Slot<Props> = ComponentType<Props & { children: ReactNode }>;
+
+/** An action is undefined while the user cannot take it. */
+type Action = (() => void) | undefined;
+
+/** What the user can do with a message. An action is undefined if it is switched off, or if the server would refuse it. */
+export interface MessageActions {
+  readonly copy?: Action;
+  /** Asks whether to delete it for the user or for everyone. */
+  readonly delete?: Action;
+  readonly edit?: Action;
+  readonly forward?: Action;
+  /** Sets the user's reaction, or removes it with "". */
+  readonly react?: ((emoji: string) => void) | undefined;
+  readonly reply?: Action;
+  readonly report?: Action;
+  /** Sends a failed draft again, or repeats the question of a failed streamed reply. */
+  readonly retry?: Action;
+  /** Drops a failed draft, or cancels its upload. */
+  readonly discard?: Action;
+  readonly select?: Action;
+}
+
+/** A message's place in a run of messages from one sender. */
+interface InRun {
+  first: boolean;
+  last: boolean;
+}
+
+/** The parts that an app can replace. Each gets the built-in part as `children`, to render or omit. */
+export interface Components {
+  /** One file of a message. The sender chose the fields of `file`. `view` shows a photo or video at full size. */
+  Attachment?: Slot<{
+    message: Message | Draft;
+    file: { readonly kind: DataKind; readonly name: string; readonly type: string; readonly size: number };
+    getUrl: () => Promise<string>;
+    view?: Action;
+  }>;
+  /** The picture of a user or a group. `id` is the user's or the conversation's, and `picture` a URL or "". */
+  Avatar?: Slot<{ id: string; name: string; picture: string }>;
+  /** The input below the messages, or the notice that the user cannot write. */
+  Composer?: Slot<{ conversation: Conversation }>;
+  /** The buttons before the input. `insert` puts text at the caret, and `attach` opens the dialog that sends files. */
+  ComposerButtons?: Slot<{ conversation: Conversation; insert: (text: string) => void; attach?: ((files: File[]) => void) | undefined }>;
+  /** The items of a conversation's menu, in its header and in the list. */
+  ConversationMenu?: Slot<{ conversation: Conversation }>;
+  /** The content of a row's button in the conversation list. */
+  ConversationRow?: Slot<{ conversation: Conversation; title: string; selected: boolean }>;
+  /** What is shown when there are no conversations, no messages, no search results, or no conversation is selected. */
+  Empty?: Slot<{
+    kind: "conversations" | "messages" | "results" | "selection";
+    conversation?: Conversation | undefined;
+    newConversation?: Action;
+  }>;
+  /** The bar above the messages. `back` is set while the list is hidden, and the header must then offer it. */
+  Header?: Slot<{ conversation: Conversation; title: string; back?: Action; openDetails?: Action; search?: Action }>;
+  /** The bar above the conversation list. The archive keeps its own, which leads back. */
+  ListHeader?: Slot<{ newConversation?: Action; newGroup?: Action; openProfile?: Action }>;
+  /** The row of a message that the server has stored, other than a system message. */
+  Message?: Slot<InRun & { message: Message; conversation: Conversation; actions: MessageActions }>;
+  /** The text, card and files of a stored or pending message. Its sender, time, reactions and menu stay. */
+  MessageContent?: Slot<{ message: Message | Draft; conversation: Conversation; actions: MessageActions }>;
+  /** The items of a message's menu. */
+  MessageMenu?: Slot<{ message: Message; conversation: Conversation; actions: MessageActions }>;
+  /** The row of one of the user's messages that is uploading, queued or failed. */
+  PendingMessage?: Slot<InRun & { message: Draft; conversation: Conversation; actions: MessageActions }>;
+  /** A line such as "Ann added Bob". `text` is in the user's language. */
+  SystemMessage?: Slot<{ message: Message; conversation: Conversation; text: string }>;
+}
