@@ -28,6 +28,8 @@ export default defineConfig({
     alias: {
       "@parleychat/client/encryption": here("../clients/js/src/encryption.ts"),
       "@parleychat/client/web-push": here("../clients/js/src/web-push.ts"),
+      "@parleychat/client/text": here("../clients/js/src/text.ts"),
+      "@parleychat/client/markdown": here("../clients/js/src/markdown.ts"),
       "@parleychat/client": here("../clients/js/src/index.ts"),
       "@parleychat/react/src": here("../clients/react/src"),
       react: "preact/compat",

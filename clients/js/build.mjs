@@ -24,7 +24,7 @@ const inline = {
 // Entry points share these, so that they have the same classes.
 const shared = {
   name: "shared",
-  setup: (b) => b.onResolve({ filter: /^\.\.?\/(index|sqlite|sqlite-node)\.js$/ }, ({ path }) => ({ path: path.replace("..", "."), external: true })),
+  setup: (b) => b.onResolve({ filter: /^\.\.?\/(index|markdown|sqlite|sqlite-node)\.js$/ }, ({ path }) => ({ path: path.replace("..", "."), external: true })),
 };
 
 const here = fileURLToPath(new URL(".", import.meta.url));
@@ -32,7 +32,7 @@ rmSync(here + "dist", { recursive: true, force: true });
 execFileSync(process.execPath, [here + "node_modules/typescript/bin/tsc", "-p", here + "tsconfig.json"], { stdio: "inherit" });
 await build({
   absWorkingDir: here,
-  entryPoints: ["src/index.ts", "src/web-push.ts", "src/encryption.ts", "src/encryption-node.ts", "src/age.ts", "src/sqlite.ts", "src/sqlite-node.ts"],
+  entryPoints: ["src/index.ts", "src/text.ts", "src/markdown.ts", "src/web-push.ts", "src/encryption.ts", "src/encryption-node.ts", "src/age.ts", "src/sqlite.ts", "src/sqlite-node.ts"],
   outdir: "dist",
   external: ["./index.js", "node:*"], // so that entry points have the same error classes
   plugins: [inline, shared, { name: "age", setup: (b) => b.onResolve({ filter: /^\.\.\/age\.js$/ }, () => ({ path: "./age.js", external: true })) }], // loaded on demand

@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 const packages = {
   "clients/server/node/src": [["./"]],
   "clients/js/src": [
-    ["wire/", "core/clock.ts"],
+    ["wire/", "text/", "core/clock.ts"],
     // The public types, the stores, and helpers.
     ["./"],
     // The device.

@@ -127,13 +127,13 @@ export function matchRanges(query: string, text: string): MatchRange[] {
 }
 
 /** Returns the caption and the file names in attachment metadata, one on each line. */
-export function attachedText(data: Uint8Array): string {
+export function attachedText(data: Uint8Array, captionForm = (caption: string) => caption): string {
   try {
     const { caption, files } = JSON.parse(new TextDecoder("utf-8", { ignoreBOM: true }).decode(data)) as {
       caption?: unknown;
       files?: ({ name?: unknown } | null)[];
     };
-    return [caption, ...(Array.isArray(files) ? files.slice(0, 10).map((f) => f?.name) : [])]
+    return [typeof caption === "string" && captionForm(caption), ...(Array.isArray(files) ? files.slice(0, 10).map((f) => f?.name) : [])]
       .filter((s) => typeof s === "string" && s)
       .join("\n");
   } catch {

@@ -9,7 +9,7 @@ import { build } from "esbuild";
 const here = process.env.PARLEY_JS!;
 
 test("the bundle is below 50 kB, minified and gzipped", async (t) => {
-  const r = await build({ entryPoints: [here + "dist/index.js"], bundle: true, minify: true, format: "esm", write: false });
+  const r = await build({ entryPoints: [here + "dist/index.js"], external: ["./markdown.js"], bundle: true, minify: true, format: "esm", write: false });
   const size = gzipSync(r.outputFiles[0]!.contents, { level: 9 }).length;
   t.diagnostic(`${size} bytes`);
   assert.ok(size < 50_000, `${size} bytes`);
@@ -26,7 +26,7 @@ test("the package holds what it should", () => {
   const parsed = JSON.parse(out) as { files: { path: string }[] }[] | Record<string, { files: { path: string }[] }>;
   const files = Object.values(parsed)[0]!.files.map((f) => f.path).sort();
   for (const name of ["LICENSE", "README.md", "package.json", "dist/index.js", "dist/index.js.map", "dist/index.d.ts", "dist/api.d.ts", "dist/web-push.js", "dist/web-push.d.ts",
-    "dist/encryption.js", "dist/encryption.d.ts", "dist/encryption-node.js", "dist/age.js", "dist/host.js", "dist/host-node.js", "dist/mls.wasm", "dist/THIRD_PARTY_NOTICES"]) {
+    "dist/encryption.js", "dist/encryption.d.ts", "dist/encryption-node.js", "dist/age.js", "dist/text.js", "dist/markdown.js", "dist/host.js", "dist/host-node.js", "dist/mls.wasm", "dist/THIRD_PARTY_NOTICES"]) {
     assert.ok(files.includes(name), `${name} is missing`);
   }
   assert.deepEqual(files.filter((f) => !/^(LICENSE|README\.md|package\.json|dist\/mls\.wasm|dist\/THIRD_PARTY_NOTICES|dist\/.*\.(js|js\.map|d\.ts))$/.test(f)), []);

@@ -5,6 +5,7 @@ import { attachedText, partsOf, rangesOf } from "../match.js";
 import * as ranges from "../ranges.js";
 import type { MatchRange, SearchHit } from "../search-api.js";
 import type { MessageRecord, Span } from "../store.js";
+import { plainText } from "../text/formatting.js";
 import { messageView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
@@ -142,13 +143,14 @@ async function ask(
 
 const sentAt = (m: MessageRecord): number => m.imported ?? m.at;
 
-function searchedText(m: MessageRecord, f: Filter): string {
+/** Returns what a search looks at, with the text or the caption in the given form. */
+function searchedText(m: MessageRecord, f: Filter, form = (text: string) => text): string {
   if (m.deleted || m.streaming || (f.sender && m.from !== f.sender) || (f.kind && m.kind !== f.kind)) return "";
   if ((f.since && sentAt(m) < f.since) || (f.until && sentAt(m) >= f.until)) return "";
   return m.kind === wire.KIND_TEXT
-    ? (m.text ?? "")
+    ? form(m.text ?? "")
     : m.kind >= wire.KIND_IMAGE && m.kind <= wire.KIND_DOCUMENT && m.data
-      ? attachedText(m.data)
+      ? attachedText(m.data, form)
       : "";
 }
 
@@ -170,14 +172,18 @@ async function scan(
   if (rest.length > 0) all.push(...((await layerCall(core, "decrypted", s.id, rest, [f.sender, ...r.members.map((m) => m.user)])) ?? []));
   all.sort((a, b) => b.seq - a.seq);
 
+  // If the parser cannot be loaded, Markdown is still searched as it was written.
+  const parser = all.some((m) => m.markdown) ? await import("../markdown.js").catch(() => undefined) : undefined;
   const parts = partsOf(f.query);
   const out = { to: from - 1, newest: s.newest, hits: [] as SearchHit[], unreadable: [] as number[] };
   for (const m of all) {
     if (ranges.run(r.hidden, m.seq)) continue;
     if (m.unreadable === "history") out.unreadable.push(m.seq);
     out.newest = sentAt(m) / 1000;
-    const text = searchedText(m, f);
-    const found = text ? rangesOf(parts, text) : [];
+    const shown = searchedText(m, f, m.markdown ? parser?.plainMarkdown : plainText);
+    let found = rangesOf(parts, shown);
+    const text = found.length > 0 ? shown : searchedText(m, f);
+    if (text !== shown) found = rangesOf(parts, text);
     if (found.length > 0 && out.hits.push(hitOf(core, m, text, found)) === f.limit) return { ...out, to: m.seq - 1 };
   }
   return out;

@@ -1,0 +1,5 @@
+// The entry point @parleychat/client/text: what a message's text means. It needs no DOM. docs/reference/text.md has the rules.
+export type { Alignment, Block, Inline, Link, Mentionable, TextOptions } from "./text/tree.js";
+export { isBlank } from "./text/characters.js";
+export { plainText } from "./text/formatting.js";
+export { mentionedUsers, parseText } from "./text/parse.js";
