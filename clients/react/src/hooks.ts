@@ -9,3 +9,4 @@ export { usePresence } from "./presence/use-presence.ts";
 export { useSearch, type SearchState, type UseSearchOptions } from "./search/use-search.ts";
 export { useTyping } from "./presence/use-typing.ts";
 export { useUser, type User } from "./people/use-user.ts";
+export type { CardProps, Cards } from "./ui/parts.tsx";

@@ -1,6 +1,5 @@
 // "@parleychat/react": the components, and everything in hooks.ts. docs/sdk/react.md is the manual.
 export * from "./hooks.ts";
-export type { CardProps, Cards } from "./ui/parts.tsx";
 export type { Components, MessageActions } from "./ui/slots.ts";
 export type { Features } from "./state/features.ts";
 export {

@@ -84,7 +84,11 @@ export const formatNumber = (n: number): string => numbers().format(n);
 export const formatBadge = (n: number): string => (n > 999 ? `${formatNumber(999)}+` : formatNumber(n));
 
 /** Joins names as a sentence does: "ann, bob and cem". A short list has no "and" in English. */
-export const formatList = (names: readonly string[], short = false): string => (short ? shortLists : lists)().format(names.map(isolate));
+export function formatList(names: readonly string[], short = false): string {
+  const isolated = names.map(isolate);
+  if (!Intl.ListFormat) return isolated.join(current.lang === "ar" ? "، " : ", "); // Hermes has none
+  return (short ? shortLists : lists)().format(isolated);
+}
 
 /** Converts a horizontal step or distance between "to the right" and "in reading direction". */
 export const mirror = (x: number): number => (current.dir === "rtl" ? -x : x);

@@ -9,21 +9,20 @@ import { WaitingNotice } from "../encryption/EncryptionNotices.tsx";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive, type Live } from "../state/live.ts";
-import { isAdmin, may, onlyAdminsSend, peerErased } from "../base/may.ts";
+import { isAdmin, may } from "../base/may.ts";
 import { MessageDialog } from "../messages/MessageDialog.tsx";
 import { MessageList } from "../messages/MessageList.tsx";
 import { VerifyDialog, VoiceDialog } from "../ui/on-demand.tsx";
 import { Part } from "../ui/parts.tsx";
 import { ResendNotice } from "../encryption/ResendNotice.tsx";
 import { copyMessages, SelectionBar } from "../messages/SelectionBar.tsx";
-import { firstUnread } from "../state/timeline.ts";
 import { attempt } from "../ui/Toasts.tsx";
-import { useTimeline } from "../state/use-conversation.ts";
 import { useEncryptionStatus } from "../state/use-encryption.ts";
 import { useSelection } from "../messages/use-selection.ts";
-import { untilTime } from "../base/format.ts";
 import { SlowMode } from "./SlowMode.tsx";
 import { useFeatures } from "../state/features.ts";
+import { closedText } from "./status-texts.ts";
+import { useChatTimeline } from "./use-chat-timeline.ts";
 
 interface Props {
   id: ConversationId;
@@ -43,7 +42,6 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
   const live = useLive(id, "connection", "people", "outbox", "minute");
   const conversation = live.client.conversation(id)!;
   const offers = useFeatures();
-  const [unread, setUnread] = useState<number | undefined>(undefined);
   const editing = live.editing(id);
   const edit = (m: Message | null) => live.edit(id, m);
   const edited = useRef(false); // the input gets the focus back after an edit
@@ -59,23 +57,10 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
   const pane = useRef<HTMLDivElement>(null);
   const list = useRef<MessageList>(null);
 
-  const timeline = useTimeline(id, (opened) => {
-    const c = live.client.conversation(id);
-    const start = firstUnread(c);
-    setUnread(start);
-    if (!hit) void opened.open(start !== undefined && (c!.unread > 15 || c!.firstUnseen) ? start : undefined);
-  });
-  useEffect(() => () => edit(null), [live, id]);
+  const { timeline, unread, setUnread } = useChatTimeline(conversation, !hit);
   useEffect(() => {
     if (hit) list.current?.show(hit.message.seq);
   }, [hit, timeline]);
-
-  // Who belongs, and how far each has read: for names, mentions and ticks in a group.
-  const group = conversation.kind === "group" && !conversation.left;
-  const online = live.client.connection.status === "online";
-  useEffect(() => {
-    if (group && online) live.client.members(id).catch(() => undefined);
-  }, [live, id, group, online]);
 
   // What comes while nobody looks is marked as new, once.
   useEffect(
@@ -96,18 +81,6 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
     },
     [live, id, details],
   );
-
-  // To open it takes the mark away that it is unread; one made while it is open stays.
-  const marked = useRef(conversation.markedUnread);
-  useEffect(() => {
-    if (!marked.current || !online) return;
-    live.client.markUnread(id, false).then(
-      () => {
-        marked.current = false;
-      },
-      () => undefined,
-    );
-  }, [live, id, online]);
 
   const sent = useCallback(() => {
     setUnread(undefined);
@@ -259,39 +232,17 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
 
 /** Closed stands in the place of the field where the user can not write. */
 function Closed({ conversation: c, live }: { conversation: Conversation; live: Live }) {
-  const { peer } = c;
-  if (c.left)
-    return (
-      <div className="composer closed">
-        {c.kind === "channel"
-          ? t("You are no longer a member of this channel.")
-          : c.backendOwned
-            ? t("You are no longer a member of this chat.")
-            : t("You are no longer a member of this group.")}
-      </div>
-    );
-  if (peerErased(c)) return <div className="composer closed">{t("This account was deleted.")}</div>;
-  if (c.blocked && peer)
-    return (
-      <div className="composer closed">
-        {t("You have blocked {name}.", { name: live.name(peer.user) })}
-        <button className="button plain small" onClick={() => attempt(live.client.block(peer.user, false))}>
-          {t("Unblock")}
-        </button>
-      </div>
-    );
+  const blocked = c.blocked && !c.left && c.peer?.user;
   return (
     <div className="composer closed" role="status">
-      {restriction(c)}
+      {closedText(c, live)}
+      {blocked && (
+        <button className="button plain small" onClick={() => attempt(live.client.block(blocked, false))}>
+          {t("Unblock")}
+        </button>
+      )}
     </div>
   );
-}
-
-function restriction(c: Conversation): string {
-  if (c.controls?.frozenByBackend) return t("This conversation is closed. You can still read it.");
-  if (c.controls?.frozen) return t("An admin has frozen this conversation.");
-  if (c.silencedUntil) return t("You are silenced until {time}.", { time: untilTime(c.silencedUntil.getTime()) });
-  return onlyAdminsSend(c) ? t("Only admins can send messages.") : t("You don’t have permission to send messages here.");
 }
 
 const none: readonly never[] = [];

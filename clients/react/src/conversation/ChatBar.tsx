@@ -1,16 +1,15 @@
-import type { Conversation, Presence } from "@parleychat/client";
+import type { Conversation } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
 import { ConversationMenu } from "./ConversationMenu.tsx";
-import { seenTime, sizeText } from "../base/format.ts";
-import { formatList, t } from "../base/i18n.ts";
+import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
-import { useLive, type Live } from "../state/live.ts";
+import { useLive } from "../state/live.ts";
 import { WithLock } from "../ui/Lock.tsx";
 import { typingText } from "../presence/typing-text.ts";
 import { usePresence } from "../presence/use-presence.ts";
 import { useTyping } from "../presence/use-typing.ts";
-import { peopleIn } from "../people/people.ts";
 import { useFeatures } from "../state/features.ts";
+import { statusText } from "./status-texts.ts";
 
 interface Props {
   conversation: Conversation;
@@ -65,20 +64,4 @@ export function ChatBar({ conversation: c, back, details, setDetails, search }: 
       <ConversationMenu conversation={c} details={hasDetails ? () => setDetails(true) : undefined} />
     </header>
   );
-}
-
-function statusText(c: Conversation, p: Presence | undefined, live: Live): string {
-  if (c.kind === "channel") return c.left || !c.size ? "" : sizeText(c.kind, c.size);
-  if (c.kind === "group") {
-    if (c.left) return "";
-    if (!c.members) return c.backendOwned ? "" : t("Group");
-    const names = peopleIn(c)!
-      .map((m) => live.name(m.user))
-      .slice(0, 30);
-    if (names.length === 0 && c.backendOwned) return "";
-    return formatList([...names, t("you")], true);
-  }
-  if (!p || p.hidden) return "";
-  if (p.online) return t("online");
-  return p.lastSeen ? seenTime(p.lastSeen.getTime()) : "";
 }

@@ -6,6 +6,7 @@ import { Icon } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
 import { attempt } from "../ui/Toasts.tsx";
 import { useResendRequests } from "../state/use-encryption.ts";
+import { resendText } from "./notice-texts.ts";
 
 const shownMost = 3; // the next members appear as these are answered
 
@@ -29,17 +30,12 @@ export function ResendNotice({ conversation: c, unverified, verify }: Props) {
   return (
     <div className="encryption-status resend-requests" role="status">
       {users.map((user) => {
-        const name = <bdi>{live.name(user)}</bdi>;
         const asking = requests.filter((r) => r.user === user);
         return (
           <div key={user}>
             <p>
               <Icon name="alert" />
-              <span>
-                {asking.length > 1
-                  ? rich("Not delivered: several new devices are logged in as {name}. Ask which is theirs, outside this chat.", { name })
-                  : rich("Not delivered: {name} has a new device.", { name })}
-              </span>
+              <span>{resendText(user, requests, live)}</span>
               {!unverified.some((d) => d.user === user) && (
                 <button className="button small" aria-haspopup="dialog" onClick={() => verify(user)}>
                   {t("Verify")}

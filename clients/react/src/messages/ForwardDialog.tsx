@@ -9,7 +9,7 @@ import type { Live } from "../state/live.ts";
 import { WithLock } from "../ui/Lock.tsx";
 import { may } from "../base/may.ts";
 import { attempt, toast } from "../ui/Toasts.tsx";
-import { locationOf } from "../text/Location.tsx";
+import { locationOf } from "../text/place.ts";
 
 const shown = 50; // conversations
 const most = 5; // to which one sends at once

@@ -4,8 +4,6 @@ import type { Act } from "../state/actions.ts";
 import { still, touch } from "../base/device.ts";
 import { DraftBubble } from "./DraftBubble.tsx";
 import { DevicesNotice, HistoryNotice } from "../encryption/EncryptionNotices.tsx";
-import { eventText } from "../text/event-text.ts";
-import { dayTitle } from "../base/format.ts";
 import { Fingers } from "../ui/fingers.ts";
 import { formatBadge, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
@@ -16,16 +14,16 @@ import { MessageBubble } from "./MessageBubble.tsx";
 import { MessageMenu } from "./MessageMenu.tsx";
 import { MessageTools } from "./MessageTools.tsx";
 import { Part } from "../ui/parts.tsx";
-import { rowsOf, type Row } from "./rows.ts";
+import type { Row } from "./rows.ts";
 import { summary } from "../text/summary.ts";
 import type { Timeline } from "../state/timeline.ts";
 import { TypingLine } from "../presence/TypingLine.tsx";
 import { UploadBubble } from "./UploadBubble.tsx";
 import type { Upload } from "../uploads/uploads.ts";
-import { nounOf } from "../base/noun.ts";
 import type { Offers } from "../state/features.ts";
 import { actionsOf } from "./message-actions.ts";
 import { focusableRows, skipOtherRows } from "./tab-order.ts";
+import { noteText, timelineRows } from "./timeline-rows.ts";
 
 interface Props {
   self: { current: MessageList | null }; // is set to this list: a ref is not, of a component
@@ -345,8 +343,7 @@ export class MessageList extends Component<Props, State> {
   override render() {
     const { live, conversation: c, timeline, items, drafts, uploads, notices, unread, act } = this.props;
     const { away, missed, opened, menu } = this.state;
-    const shown = nounOf(c) === "chat" ? items.filter((i) => i.type !== "message" || i.event?.type !== "created") : items;
-    this.rows = rowsOf(shown, drafts, unread, notices.filter((n) => timeline.loaded && (n.after >= timeline.from || !timeline.before) && (n.after <= timeline.to || !timeline.after)));
+    this.rows = timelineRows(c, timeline, items, drafts, unread, notices);
     const empty = timeline.loaded && this.rows.length === 0 && uploads.length === 0;
     const chosen = menu && timeline.message(menu.seq);
     const lastOwn = c.kind === "group" ? this.lastOwn() : undefined;
@@ -391,11 +388,11 @@ export class MessageList extends Component<Props, State> {
   private row(r: Row, live: Live, c: Conversation, opened: string | null, lastOwn: string | undefined) {
     switch (r.type) {
       case "day":
-        return <li className="day" key={r.key}><span>{dayTitle(r.at)}</span></li>;
+        return <li className="day" key={r.key}><span>{noteText(r, c, live)}</span></li>;
       case "unread":
-        return <li className="unread-line" key={r.key}>{t("New messages")}</li>;
+        return <li className="unread-line" key={r.key}>{noteText(r, c, live)}</li>;
       case "system": {
-        const text = eventText(r.message.from, r.message.event, live, nounOf(c));
+        const text = noteText(r, c, live);
         return (
           <li key={r.key} data-key={r.key} data-seq={r.message.seq}>
             <Part part="SystemMessage" message={r.message} conversation={c} text={text}>
@@ -405,13 +402,13 @@ export class MessageList extends Component<Props, State> {
         );
       }
       case "withheld":
-        return <li className="system" key={r.key}><span>{t("Messages sent while you were not a member are hidden")}</span></li>;
+        return <li className="system" key={r.key}><span>{noteText(r, c, live)}</span></li>;
       case "unavailable":
         return <li className="system" key={r.key}><HistoryNotice /></li>;
       case "devices":
         return <li className="system" key={r.key}><DevicesNotice notice={r.notice} unverified={this.props.unverified} live={live} verify={this.props.verify} /></li>;
       case "waiting":
-        return <li className="system" key={r.key}><span>{t("{count} more waiting to be sent|{count} more waiting to be sent", { count: r.count })}</span></li>;
+        return <li className="system" key={r.key}><span>{noteText(r, c, live)}</span></li>;
       case "draft":
         return <li key={r.key} data-key={r.key}><DraftBubble live={live} conversation={c} draft={r.draft} answered={r.draft.replyTo ? this.props.timeline.message(r.draft.replyTo) : undefined} first={r.first} last={r.last} /></li>;
       case "message": {

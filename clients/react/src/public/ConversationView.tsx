@@ -1,4 +1,4 @@
-import { useEffect, useState } from "react";
+import { useState } from "react";
 import type { ConversationId } from "@parleychat/client";
 import { Announcer } from "../messages/Announcer.tsx";
 import { Banner } from "../ui/Banner.tsx";
@@ -6,9 +6,9 @@ import { Chat } from "../conversation/Chat.tsx";
 import { useConversationId } from "../state/use-conversation-id.ts";
 import { Details } from "../conversation/Details.tsx";
 import { t } from "../base/i18n.ts";
-import { useLive } from "../state/live.ts";
 import { Toasts } from "../ui/Toasts.tsx";
 import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";
+import { useKnown } from "../state/use-known.ts";
 
 /** The props of `MessageList`. */
 export interface MessageListProps extends StyleProps {
@@ -56,18 +56,8 @@ interface PaneProps extends Pick<ConversationViewProps, "autoFocus" | "onBack" |
 
 /** SinglePane shows a conversation without the list, and fetches it if the device does not have it yet. */
 export function SinglePane({ id, only, header, autoFocus = false, onBack, onConversationChange }: PaneProps) {
-  const { client } = useLive(id, "connection");
+  const { conversation: known, missing } = useKnown(id);
   const [details, setDetails] = useState(false);
-  const [missing, setMissing] = useState(!id);
-  const known = !!client.conversation(id);
-  const online = client.connection.status === "online";
-  useEffect(() => {
-    if (id && !known && online)
-      void client
-        .history(id, { limit: 1 })
-        .catch(() => undefined)
-        .then(() => setMissing(!client.conversation(id)));
-  }, [client, id, known, online]);
 
   const go = (to: ConversationId | null) => {
     setDetails(false);

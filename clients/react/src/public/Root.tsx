@@ -2,6 +2,7 @@ import { useContext, type CSSProperties, type ReactNode } from "react";
 import { t, useLanguage } from "../base/i18n.ts";
 import { useProvided } from "../state/live.ts";
 import { ThemeContext, useConnection } from "./ParleyProvider.tsx";
+import { isSignedOut } from "../ui/offline.ts";
 
 /** The props that every component passes to its outermost element. */
 export interface StyleProps {
@@ -33,7 +34,7 @@ export function WhenOpen({ children }: { children: ReactNode }) {
   const live = useProvided();
   const { status, error } = useConnection();
   if (status === "stopped") {
-    const signedOut = error?.code === "revoked" || error?.code === "erased" || error?.code === "closed";
+    const signedOut = isSignedOut(error);
     return <Notice>{signedOut ? t("You are logged out of the chat.") : t("The chat has stopped. Reload the page to try again.")}</Notice>;
   }
   if (live) return <>{children}</>;

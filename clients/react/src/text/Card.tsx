@@ -1,9 +1,10 @@
-import { useContext, type ReactNode } from "react";
+import { type ReactNode } from "react";
 import type { Message } from "@parleychat/client";
 import type { Person } from "../state/live.ts";
-import { CardsContext, Replaced } from "../ui/parts.tsx";
-import { Location, locationOf } from "./Location.tsx";
+import { Replaced, useCardRenderer } from "../ui/parts.tsx";
+import { Location } from "./Location.tsx";
 import { Text } from "./Text.tsx";
+import { locationOf } from "./place.ts";
 
 interface Props {
   message: Message;
@@ -16,9 +17,8 @@ interface Props {
 
 /** Card shows a message's card, or its text if the card is unknown or invalid. */
 export function Card({ message, text, mentions, children }: Props) {
-  const cards = useContext(CardsContext) ?? {};
   const card = message.card!;
-  const renderer = Object.hasOwn(cards, card.type) ? cards[card.type] : undefined;
+  const renderer = useCardRenderer(card);
   const place = locationOf(card);
   const plain = (
     <Text text={text} mentions={mentions}>

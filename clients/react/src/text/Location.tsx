@@ -1,46 +1,21 @@
-import { locationMessage, type Card } from "@parleychat/client";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
-
-interface Place {
-  readonly latitude: number;
-  readonly longitude: number;
-  readonly name: string;
-  readonly address: string;
-  /** The text that the SDK sends with this location, which says no more than the card. */
-  readonly text: string;
-}
-
-const within = (value: unknown, limit: number): value is number => typeof value === "number" && Math.abs(value) <= limit;
-
-/** Returns the place of a valid location card. The server cannot check the card of an encrypted message. */
-export function locationOf({ type, latitude, longitude, name = "", address = "" }: Card): Place | undefined {
-  if (type !== "location" || !within(latitude, 90) || !within(longitude, 180)) return undefined;
-  if (typeof name !== "string" || typeof address !== "string") return undefined;
-  const place = { latitude, longitude, name, address };
-  try {
-    return { ...place, text: locationMessage(place).text };
-  } catch {
-    return undefined; // it is too large
-  }
-}
-
-const line = (text: string): string => text.slice(0, 300).replace(/\p{Bidi_Control}/gu, "");
+import { describePlace, type Place } from "./place.ts";
 
 /** Location links to a map, and loads none: a tile server would learn the place and the reader's address. */
 export function Location({ place }: { place: Place }) {
-  const [latitude, longitude] = [place.latitude.toFixed(5), place.longitude.toFixed(5)];
+  const { title, detail, url } = describePlace(place);
   return (
     <div className="file location">
       <span className="file-icon">
         <Icon name="place" />
       </span>
       <span className="file-text">
-        <bdi>{line(place.name) || t("Location")}</bdi>
+        <bdi>{title}</bdi>
         <small>
-          <bdi>{line(place.address) || `${latitude}, ${longitude}`}</bdi>
+          <bdi>{detail}</bdi>
         </small>
-        <a href={`https://www.openstreetmap.org/?mlat=${latitude}&mlon=${longitude}&zoom=16`} target="_blank" rel="noopener noreferrer">
+        <a href={url} target="_blank" rel="noopener noreferrer">
           {t("Open in OpenStreetMap")}
         </a>
       </span>

@@ -1,9 +1,8 @@
-import { useEffect, useState } from "react";
+import { useState } from "react";
 import { hueOf, initials } from "../base/format.ts";
 import { Icon } from "./Icon.tsx";
-import { picture as pictureOf } from "../base/links.ts";
-import { useLive } from "../state/live.ts";
 import { Part } from "./parts.tsx";
+import { usePicture } from "./use-picture.ts";
 
 interface Props {
   /** What the colour is made of: it stays when the name changes. */
@@ -29,19 +28,4 @@ export function Avatar({ id, name, picture, group, online, size }: Props) {
       </span>
     </Part>
   );
-}
-
-/** usePicture is the URL of a picture. That of an uploaded one comes from the server. */
-function usePicture(picture = ""): string | null {
-  const uploaded = picture.startsWith("media:");
-  const live = useLive(...(uploaded ? ["connection"] : [])); // the login screen has none, and no pictures
-  const online = uploaded && live.client.connection.status === "online";
-  const [found, setFound] = useState({ picture: "", url: "" });
-  useEffect(() => {
-    if (!uploaded) return;
-    let stale = false;
-    live.client.pictureUrl(picture).then((url) => { if (!stale) setFound({ picture, url }); }, () => undefined); // the initials remain
-    return () => { stale = true; };
-  }, [picture, online]);
-  return uploaded && found.picture === picture ? found.url : pictureOf(picture);
 }

@@ -2,13 +2,13 @@ import { useEffect, useState } from "react";
 import { t } from "../base/i18n.ts";
 import { Icon } from "./Icon.tsx";
 import { useLive } from "../state/live.ts";
+import { offlineText, useDisconnected } from "./offline.ts";
 
 /** Banner says above everything when there is no connection, and other news. */
 export function Banner() {
   const live = useLive("connection", "news", "outbox");
   const { status, retryAt, error } = live.client.connection;
-  const away = status === "offline" || status === "connecting";
-  const shown = useAfter(away, 800);
+  const shown = useDisconnected(status);
   const seconds = useSeconds(status === "offline" ? retryAt : undefined);
   return (
     <div className="banners">
@@ -17,7 +17,7 @@ export function Banner() {
           <div className="banner">
             {status === "connecting" && <span className="spinner" />}
             <span>
-              {status === "connecting" ? t("Connecting…") : (error?.code === "token" && navigator.onLine && live.tokenFailureText) || offline(error?.code)}
+              {status === "connecting" ? t("Connecting…") : (error?.code === "token" && navigator.onLine && live.tokenFailureText) || offlineText(error?.code)}
               {status === "offline" && seconds > 0 && <span aria-hidden="true"> {t("Retrying in {seconds}s.", { seconds })}</span>}
             </span>
             {status === "offline" && <button className="button small" onClick={() => live.client.reconnect()}>{t("Retry now")}</button>}
@@ -32,24 +32,6 @@ export function Banner() {
       ))}
     </div>
   );
-}
-
-function offline(code: string | undefined): string {
-  if (!navigator.onLine) return t("You are offline. Your messages will be sent when you reconnect.");
-  if (code === "suspended") return t("Your account is suspended. Your messages are kept until it is reinstated.");
-  if (code === "overloaded" || code === "stopping" || code === "unavailable") return t("The server is busy. Your messages will be sent when you reconnect.");
-  return t("No connection to the server. Your messages will be sent when you reconnect.");
-}
-
-/** useAfter is true once something has been so for a while: short losses need no banner. */
-function useAfter(is: boolean, ms: number): boolean {
-  const [after, set] = useState(false);
-  useEffect(() => {
-    if (!is) return set(false);
-    const timer = setTimeout(() => set(true), ms);
-    return () => clearTimeout(timer);
-  }, [is, ms]);
-  return is && after;
 }
 
 /** useSeconds counts down to a time. */

@@ -83,15 +83,21 @@ export function attempt(work: Promise<unknown>, texts?: Texts): Promise<boolean>
   );
 }
 
-export function Toasts() {
+/** Returns the toasts to show. Unless `always` is set, only the first of several callers gets them. */
+export function useToasts(always = false): Toast[] {
   const [shown, show] = useState<Toast[]>([]);
   useEffect(() => {
-    const d = () => show([...drawn][0] === d ? toasts : []); // once, if the page has several chats
+    const d = () => show(always || [...drawn][0] === d ? toasts : []);
     drawn.add(d);
     return () => {
       drawn.delete(d);
     };
   }, []);
+  return shown;
+}
+
+export function Toasts() {
+  const shown = useToasts();
   return (
     <div className="toasts" role="status" aria-live="polite">
       {shown.map(({ id, text }) => (

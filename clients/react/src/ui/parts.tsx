@@ -18,6 +18,12 @@ export type Cards = Readonly<Record<string, ComponentType<CardProps>>>;
 
 export const CardsContext = createContext<Cards | undefined>(undefined);
 
+/** Returns the app's renderer for a card, if it has one. */
+export function useCardRenderer({ type }: Card): ComponentType<CardProps> | undefined {
+  const cards = useContext(CardsContext) ?? {};
+  return Object.hasOwn(cards, type) ? cards[type] : undefined;
+}
+
 type Props = { [Name in keyof Components]-?: { part: Name } & ComponentProps<NonNullable<Components[Name]>> }[keyof Components];
 
 const contents = { display: "contents" };

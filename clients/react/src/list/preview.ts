@@ -1,0 +1,39 @@
+import type { Conversation, Kind } from "@parleychat/client";
+import { sentAt } from "../base/format.ts";
+import { t } from "../base/i18n.ts";
+import { nounOf } from "../base/noun.ts";
+import { typingText } from "../presence/typing-text.ts";
+import type { Live } from "../state/live.ts";
+import { summary } from "../text/summary.ts";
+import type { Mark } from "../ui/Ticks.tsx";
+
+/** What a row of the list shows of a conversation's latest activity. */
+export interface Preview {
+  at: number;
+  text: string;
+  /** Set if the text says who is typing, or is in the user's input. */
+  state?: "typing" | "unsent";
+  mark?: Mark;
+  sender?: string;
+  kind?: Kind;
+}
+
+/** Returns a conversation's preview. That of the open conversation leaves out what is in its input. */
+export function previewOf(c: Conversation, live: Live, open: boolean): Preview {
+  const drafts = live.client.drafts(c.id);
+  const draft = drafts.at(-1);
+  const m = c.preview;
+  const at = draft ? draft.createdAt.getTime() : m ? sentAt(m) : c.active.getTime();
+  const typing = live.typing(c.id);
+  if (typing.length > 0) return { at, text: typingText(c, typing.slice(0, 1), live), state: "typing" };
+  const unsent = open ? "" : live.begun(c.id);
+  if (unsent) return { at, text: unsent.slice(0, 120), state: "unsent" };
+  if (draft) return { at, text: summary(draft, live), mark: drafts.some((d) => d.status === "failed") ? "failed" : draft.status };
+  if (!m) return { at, text: c.last === 0 ? t("No messages yet") : "\u00a0" };
+  const preview: Preview = { at, text: summary(m, live, nounOf(c)) };
+  if (m.kind === "system") return preview;
+  if (m.own && !m.notice && !m.deleted) preview.mark = c.tick(m.seq) ?? "sent";
+  if ((c.kind === "group" || m.notice) && !m.own) preview.sender = live.name(m.from);
+  if (!m.deleted) preview.kind = m.kind;
+  return preview;
+}

@@ -1,0 +1,41 @@
+import type { Conversation, DeviceNotice, Draft, Item } from "@parleychat/client";
+import { dayTitle } from "../base/format.ts";
+import { t } from "../base/i18n.ts";
+import { nounOf } from "../base/noun.ts";
+import { historyText } from "../encryption/notice-texts.ts";
+import type { Live } from "../state/live.ts";
+import type { Timeline } from "../state/timeline.ts";
+import { eventText } from "../text/event-text.ts";
+import { rowsOf, type Row } from "./rows.ts";
+
+/** Returns the rows of a timeline's items, with the notices that fall into its range. */
+export function timelineRows(
+  c: Conversation,
+  { loaded, from, to, before, after }: Timeline,
+  items: readonly Item[],
+  drafts: readonly Draft[],
+  unread: number | undefined,
+  notices: readonly DeviceNotice[],
+): Row[] {
+  const shown = nounOf(c) === "chat" ? items.filter((i) => i.type !== "message" || i.event?.type !== "created") : items;
+  const inRange = notices.filter((n) => loaded && (n.after >= from || !before) && (n.after <= to || !after));
+  return rowsOf(shown, drafts, unread, inRange);
+}
+
+/** Returns the text of a row that has nothing else. */
+export function noteText(row: Exclude<Row, { type: "message" | "draft" | "devices" }>, c: Conversation, live: Live): string {
+  switch (row.type) {
+    case "day":
+      return dayTitle(row.at);
+    case "unread":
+      return t("New messages");
+    case "system":
+      return eventText(row.message.from, row.message.event, live, nounOf(c));
+    case "withheld":
+      return t("Messages sent while you were not a member are hidden");
+    case "unavailable":
+      return historyText();
+    case "waiting":
+      return t("{count} more waiting to be sent|{count} more waiting to be sent", { count: row.count });
+  }
+}
