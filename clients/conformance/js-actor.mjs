@@ -12,6 +12,7 @@ const adapted = {
   upload: (c, id, path, type) => c.upload(id, { path }, { type }),
   uploadBytes: (c, id, data, type) => c.upload(id, data, { type }),
   download: (c, id, media) => (c.download ? c.download(id, media) : fetchAttachment(c, id, media)),
+  readNotification: (c, payload, texts) => c.readNotification(JSON.parse(payload), texts),
   mute: (c, id, until) => c.mute(id, until === undefined ? null : new Date(until)),
   silence: (c, id, user, until) => c.silence(id, user, until === undefined ? undefined : new Date(until)),
 };

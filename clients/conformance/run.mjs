@@ -4,7 +4,7 @@ import { Control } from "../js/scenario/stage.mjs";
 import { Lab, nodeActor } from "./lab.mjs";
 import { ActorProcess } from "./process.mjs";
 
-const suites = ["scenarios", "features", "faults", "kills", "together", "bench"];
+const suites = ["scenarios", "features", "faults", "kills", "background", "together", "bench"];
 const usage = `usage: run.mjs SUITE... [--only TEXT] [--jobs N] [--host NAME=PROGRAM]... [-- ACTOR COMMAND]\nsuites: ${suites.join(", ")}`;
 
 const split = process.argv.includes("--") ? process.argv.indexOf("--") : process.argv.length;

@@ -16,6 +16,7 @@ const methods = {
     "Call it when the app leaves the foreground. It stops confirming deliveries so that notifications arrive, " +
     "sends the outbox for up to `timeout` (5 seconds by default), and disconnects.",
   resume: "Reconnects and syncs after `pause`.",
+  readNotification: "Like `notificationOf`, but fetches and decrypts the text of an encrypted message.",
   notificationOf: "Returns what to display for a push payload, or nothing if the payload is not Parley's.",
   matchRanges: "Returns the parts of a text that match a search query.",
 

@@ -16,7 +16,7 @@ types.set("ClientOptions", {
 
 /** Kotlin overloads what the bridge must name apart. */
 const overloads = { sendData: "send", editData: "edit", deleteRangeForMe: "deleteForMe", uploadBytes: "upload" };
-const wrapped = new Set(["notificationOf", "eraseDirectory", "repairDirectory"]);
+const wrapped = new Set(["notificationOf", "readNotification", "eraseDirectory", "repairDirectory"]);
 
 /** A method that is wrapped by hand gets an internal function. `open` gets none. */
 export const methods = model.methods

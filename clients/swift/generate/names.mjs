@@ -76,8 +76,8 @@ export const signatures = {
   url: "url(of media, in id, name)",
 };
 
-/** ParleyNotifications has this method, without the engine. */
-export const omittedMethods = new Set(["notificationOf"]);
+/** ParleyNotifications reads payloads without the engine, because an iOS extension must not open a client. */
+export const omittedMethods = new Set(["notificationOf", "readNotification"]);
 
 /** `open` takes the first two as parameters, and Swift speaks only the binary subprotocol. */
 export const omittedFields = new Set(["OpenOptions.url", "OpenOptions.directory", "OpenOptions.subprotocol"]);

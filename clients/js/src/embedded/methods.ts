@@ -9,6 +9,7 @@ import { direct, type AdaptedApi, type Call } from "./native-api.js";
 import type { EditOptions, FileProgress, MatchRange } from "./native-types.js";
 import { replyMethods } from "./replies.js";
 import { streamMethods } from "./streams.js";
+import { parse } from "./values.js";
 
 /** How many search cursors are kept. Each holds the hits that were found and not returned. */
 const cursorsMax = 64;
@@ -50,6 +51,7 @@ function adapted(client: HostClient): AdaptedApi {
     ...streamMethods(client),
     ...replyMethods(client),
     search: searchMethod(client),
+    readNotification: (payload, texts) => client.readNotification(parse(payload, "the payload"), texts),
     send: (id, text, options) => client.send(id, text, options),
     sendData: (id, kind, data, options) => client.send(id, { kind, data }, options),
     resend: (draftId) => client.resend(draftId),

@@ -124,6 +124,7 @@ export interface AdaptedApi {
   control(id: ConversationId, change: ControlChange): Promise<void>;
   silence(id: ConversationId, user: string, until: Date | undefined): Promise<void>;
   search(this: Call, query: string, options?: SearchOptions): Promise<SearchResult>;
+  readNotification(payload: JsonText, texts?: NotificationTexts): Promise<PushNotification | undefined>;
 
   upload(this: Call<FileProgress>, id: ConversationId, path: string, type?: string): Promise<MediaId>;
   uploadBytes(this: Call<FileProgress>, id: ConversationId, data: Uint8Array, type?: string): Promise<MediaId>;

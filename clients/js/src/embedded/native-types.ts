@@ -10,7 +10,7 @@ import type { SearchHit as Hit, SearchOptions as Options, SearchResult as Result
 export type JsonText = string & { readonly json: true };
 
 /** The options for opening a client. */
-export interface OpenOptions extends Omit<HostOptions, "token" | "device" | "encryption"> {
+export interface OpenOptions extends Omit<HostOptions, "token" | "device" | "encryption" | "paused"> {
   /** The name in the user's list of devices. */
   readonly deviceName?: string;
   /** The platform in the user's list of devices, such as android or ios. */
@@ -19,6 +19,8 @@ export interface OpenOptions extends Omit<HostOptions, "token" | "device" | "enc
   readonly encryption?: boolean;
   /** Resends encrypted messages to a member's unverified device without asking the user. */
   readonly resendToUnverified?: boolean;
+  /** Opens the client as after `pause`, without a connection until `resume`. Default: only on Android, in the background. */
+  readonly paused?: boolean;
 }
 
 /** The properties of a client. */

@@ -78,6 +78,8 @@ export interface HostOptions
   encryption?: boolean | { readonly resendToUnverified?: boolean };
   /** How many bytes of downloaded files are kept. The newest file is kept whatever its size. Default 256 MiB. */
   fileBytesMax?: number;
+  /** Opens the client as after `pause`, without a connection until `resume`. For a process that starts in the background. */
+  paused?: boolean;
 }
 
 /** A file to upload: its bytes, or its absolute path or `file:` URL. The file must not change during the upload. */
@@ -115,6 +117,11 @@ export interface HostClient extends Client {
   pause(timeout?: number): Promise<void>;
   /** Ends a pause: connects at once, and syncs. */
   resume(): void;
+  /**
+   * Like `notificationOf`, but with the text of an encrypted message. A paused client connects to fetch it, and confirms no delivery.
+   * The wording stays generic after 7 seconds or a failure, and if this device's push address has `hidePreview`.
+   */
+  readNotification(payload: unknown, texts?: NotificationTexts): Promise<PushNotification | undefined>;
 }
 
 /** What `notificationOf(payload: unknown, texts?: NotificationTexts): PushNotification | undefined` returns. */

@@ -12,6 +12,7 @@ import { Disk, removeFiles } from "./disk.js";
 import { hostEncryption } from "./encryption.js";
 import type { Host, HostClient, HostOptions } from "./host.js";
 import { Pauser } from "./pauser.js";
+import { readNotification } from "./read-notification.js";
 
 const fileBytesMax = 256 * 1024 * 1024;
 const randomMax = 65_536;
@@ -31,7 +32,7 @@ export async function openClient(host: Host, options: HostOptions): Promise<Host
   const encryption =
     wanted && host.mls ? hostEncryption(() => host.mls!(), store.encryptionStore, { resendToUnverified, http: disk.http }) : undefined;
   let attachments!: Attachments;
-  const pauser = new Pauser();
+  const pauser = new Pauser(!!options.paused);
   const hooks: Hooks = {
     pause: pauser,
     socketUrl: (query) => address.socketUrl(query),
@@ -63,6 +64,7 @@ export async function openClient(host: Host, options: HostOptions): Promise<Host
     restored: store.restored,
     pause: (timeout) => pauser.pause(timeout),
     resume: () => pauser.resume(),
+    readNotification: (payload, texts) => readNotification(client, pauser, payload, texts),
     upload: async (id, file, o = {}) => ids.use(id, (to) => attachments.upload(to, file, o)),
     uploadPicture: async (file, o = {}) => "media:" + uuidOf(await attachments.upload("", file, o, true)),
     uploadGroupPicture: async (id, file, o = {}) =>

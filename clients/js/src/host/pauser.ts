@@ -12,11 +12,38 @@ export class Pauser implements Pause {
   read: Map<ConversationRecord, number> | undefined;
   asleep = false;
   readonly #waiting = new Set<() => void>();
+  readonly #startsPaused: boolean;
   #core!: Core;
+  /** How many calls of `whileConnected` are running. */
+  #working = 0;
+
+  constructor(startsPaused: boolean) {
+    this.#startsPaused = startsPaused;
+  }
 
   attach(core: Core): void {
     this.#core = core;
     core.stopping.signal.addEventListener("abort", () => this.wake());
+    if (this.#startsPaused) void this.pause(0);
+  }
+
+  /** Runs `work`. A paused client connects for it, still confirms no delivery, and then disconnects again. */
+  async whileConnected<T>(work: () => Promise<T>): Promise<T> {
+    const { asleep, read } = this;
+    this.#core.usable();
+    this.#working++;
+    if (asleep) {
+      this.asleep = false;
+      this.#core.nudge();
+      this.#core.connectionIs({ status: "connecting" });
+    }
+    try {
+      return await work();
+    } finally {
+      this.#working--;
+      this.wake();
+      if (asleep && this.read === read) void this.pause();
+    }
   }
 
   /** Has `pause` check again. React Native runs no timers in the background on Android, so polling is not enough. */
@@ -49,6 +76,7 @@ export class Pauser implements Pause {
   #busy(): boolean {
     const { session, marks, outbox, gate } = this.#core;
     if (session?.open) marks.send(session);
+    if (this.#working > 0) return true;
     return (
       [...outbox.drafts.values()].some((d) => d.r.status === "queued") || marks.waiting || !!session?.asking || !!gate.layer?.reporting
     );

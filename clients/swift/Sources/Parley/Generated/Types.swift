@@ -1065,6 +1065,9 @@ public struct OpenOptions: Sendable, Hashable {
   public var encryption: Bool?
   /// Resends encrypted messages to a member's unverified device without asking the user.
   public var resendToUnverified: Bool
+  /// Opens the client as after `pause`, without a connection until `resume`. Default: only on Android, in the
+  /// background.
+  public var paused: Bool
 
   /// Makes a value. What is left out has its default.
   public init(
@@ -1078,7 +1081,8 @@ public struct OpenOptions: Sendable, Hashable {
     deviceName: String? = nil,
     platform: String? = nil,
     encryption: Bool? = nil,
-    resendToUnverified: Bool = false
+    resendToUnverified: Bool = false,
+    paused: Bool = false
   ) {
     self.fileBytesMax = fileBytesMax
     self.subjectClaim = subjectClaim
@@ -1091,6 +1095,7 @@ public struct OpenOptions: Sendable, Hashable {
     self.platform = platform
     self.encryption = encryption
     self.resendToUnverified = resendToUnverified
+    self.paused = paused
   }
 }
 
@@ -1107,6 +1112,7 @@ extension OpenOptions: WireReadable {
     self.platform = try wire["platform"].read(String?.self)
     self.encryption = try wire["encryption"].read(Bool?.self)
     self.resendToUnverified = try wire["resendToUnverified"].read(or: false)
+    self.paused = try wire["paused"].read(or: false)
   }
 }
 
@@ -1123,7 +1129,8 @@ extension OpenOptions {
       "deviceName": deviceName.wire,
       "platform": platform.wire,
       "encryption": encryption.wire,
-      "resendToUnverified": resendToUnverified.wire
+      "resendToUnverified": resendToUnverified.wire,
+      "paused": paused.wire
     ]
   }
 }
