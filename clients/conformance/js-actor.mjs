@@ -2,10 +2,16 @@
 
 const edit = (c, id, seq, body, options) => c.edit(id, seq, body, options?.removeCard ? { card: null } : options);
 
+const outgoingFile = ({ path, ...details }) => ({ ...details, file: { path } });
+
 /** Calls whose name or arguments differ between `NativeApi` and `Client`. */
 const adapted = {
   state: (c) => ({ user: c.user, device: c.device, connection: c.connection }),
   sendData: (c, id, kind, data, options) => c.send(id, { kind, data }, options),
+  sendFile: (c, id, path, caption, details, options) => c.sendFile(id, { path }, { caption, ...details, ...options }),
+  sendFileBytes: (c, id, data, caption, details, options) => c.sendFile(id, data, { caption, ...details, ...options }),
+  sendFiles: (c, id, files, caption, options) => c.sendFiles(id, files.map(outgoingFile), { caption, ...options }),
+  firstTimeline,
   edit,
   editData: edit,
   deleteRangeForMe: (c, ...args) => c.deleteForMe(...args),
@@ -16,6 +22,13 @@ const adapted = {
   mute: (c, id, until) => c.mute(id, until === undefined ? null : new Date(until)),
   silence: (c, id, user, until) => c.silence(id, user, until === undefined ? undefined : new Date(until)),
 };
+
+async function firstTimeline(client, id) {
+  const timeline = client.timeline(id);
+  const state = await new Promise((resolve) => timeline.subscribe(() => timeline.state.loading || resolve(timeline.state)));
+  timeline.close();
+  return state;
+}
 
 /** Downloads for a client that has no files. */
 async function fetchAttachment(client, id, media) {
@@ -57,6 +70,7 @@ export function createActor({ open, write, toBase64, fromBase64, ParleyError, st
   const cursors = [];
 
   function encode(value, key) {
+    if (key === "duration") return Math.round(value * 1000);
     if (typeof value === "bigint") return String(value);
     if (typeof value !== "object" || value === null) return value;
     if (value instanceof Date) return Math.floor(value.getTime());
@@ -74,6 +88,7 @@ export function createActor({ open, write, toBase64, fromBase64, ParleyError, st
     if (value === null) return undefined;
     if (jsonFields.has(key)) return JSON.parse(value);
     if (key === "cursor") return cursors[value - 1];
+    if (key === "duration") return value / 1000;
     if (dateFields.has(key)) return new Date(value);
     return value.$base64 === undefined ? value : fromBase64(value.$base64);
   }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { direct, eventually, group, long, nodeActor, reaches, textOf, written } from "./lab.mjs";
+import { offlinePhoto } from "./offline-photo.mjs";
 
 const kills = Number(process.env.KILLS ?? (long ? 200 : 3));
 
@@ -119,4 +120,4 @@ async function killSender(lab) {
   }
 }
 
-export const tests = () => ({ sender: killSender });
+export const tests = () => ({ sender: killSender, "offline-photo": offlinePhoto });

@@ -17,8 +17,10 @@ const packages = {
     ["wire/", "text/", "core/clock.ts"],
     // The public types, the stores, and helpers.
     ["./"],
+    ["media.ts"],
     // The device.
-    ["core/ views.ts", "media.ts"],
+    ["core/ views.ts"],
+    ["timeline/"],
     // The client of a tab.
     ["client.ts tabs.ts mirror.ts devices-api.ts forward.ts push.ts reply-writer.ts search.ts", "encryption/"],
     ["index.ts"],

@@ -36,12 +36,24 @@ const methods = {
     "Adds a text message to the outbox, and returns when it is stored on this device, also while offline. " +
     "After `outbox_full`, `too_large` or `store_full`, nothing was stored.",
   sendData: "Adds a message of another kind than text to the outbox, as `send` does.",
+  sendFile:
+    "Copies a file into the outbox, and returns when it is stored on this device, also while offline. It is sent in order with " +
+    "the conversation's other messages. After `no_media`, `too_large`, `store_full` or `outbox_full`, nothing was stored.",
+  sendFileBytes: "Adds bytes to the outbox as a file. Give it a `name` or a `type`.",
+  sendFiles: "Adds one message with up to 10 files to the outbox, as `sendFile` does.",
+  timeline:
+    "The rows of a chat screen, now and after each change: up to 200 consecutive messages, and the drafts. " +
+    "It opens at the sequence `around`, or at the newest message.",
+  loadOlder: "Adds a page of older messages to the conversation's open timelines.",
+  loadNewer: "Adds a page of newer messages to the conversation's open timelines.",
+  jumpTo: "Moves the conversation's open timelines to a sequence, or to the newest message.",
+  editCaption: "Replaces the caption of one of the user's own messages with files.",
   forward:
     "Adds a copy of a message to the outbox of another conversation. Attachments need a connection. " +
     "The server can read what is forwarded from an encrypted conversation to a plain one.",
   drafts: "Returns the drafts of a conversation that are queued, failed, or sent and not yet among its messages, oldest first.",
   resend: "Queues a failed draft again, and returns the draft that replaces it.",
-  discard: "Deletes a failed draft.",
+  discard: "Deletes a failed draft, or cancels one whose files are not uploaded yet.",
   messages:
     "Returns what this device holds of a range, without asking the server. " +
     "By default the range is the whole conversation. It covers at most the last 1,000 sequences of the range.",
@@ -63,13 +75,13 @@ const methods = {
   retryReply: "Sends the user's question to a failed reply again, as a new message.",
   stopReply: "Asks the writer of a streamed reply to finish it.",
 
-  edit: "Replaces the text of one of the user's own messages.",
+  edit: "Replaces the text of one of the user's own messages. Without a connection, the edit is queued.",
   editData: "Replaces the data of one of the user's own messages.",
   edits: "Returns all versions of a message, oldest first.",
   deleteForEveryone: "Deletes messages for all members: the user's own, or as an admin those of others.",
   deleteForMe: "Deletes messages on all of the user's devices. The user must have read them.",
   deleteRangeForMe: "Deletes a range of messages on all of the user's devices. The user must have read them.",
-  react: "Sets the user's reaction to a message. An empty `emoji` removes it.",
+  react: "Sets the user's reaction to a message. An empty `emoji` removes it. Without a connection, the reaction is queued.",
   report:
     "Reports up to 20 messages to the operator. `quotes` discloses the text of encrypted ones: one for each sequence, empty for none.",
 
@@ -287,7 +299,10 @@ const types = {
   SeqRange: "The sequences `from` to `to`, both included.",
   StoppedEvent: "The client has stopped permanently.",
   SystemEvent: "The change that a message of kind `system` reports.",
-  TroubleEvent: "The store is full or was cleared. The client continues.",
+  "Attachment.duration": "The length of a video or a recording.",
+  "FileDetails.duration": "The length of a video or a recording.",
+  "OutgoingFile.duration": "The length of a video or a recording.",
+  TroubleEvent: "The store is full or was cleared, or a queued edit or reaction was refused. The client continues.",
   TypingEvent: "A user is typing, or has stopped. It ends by itself after 6 seconds.",
   Withheld: "Sequences that have nothing to show to this user.",
 };

@@ -26,7 +26,9 @@ const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 // The product builds with TypeScript 7, which has no compiler API.
 const ts = createRequire(at("../../../tools/js/package.json"))("typescript");
 
-const files = ["embedded/native-api.ts", "embedded/native-types.ts", "api.ts", "encryption-api.ts"].map((name) => at("../src/" + name));
+const files = ["embedded/native-api.ts", "embedded/native-types.ts", "api.ts", "attachment-api.ts", "encryption-api.ts"].map((name) =>
+  at("../src/" + name),
+);
 const program = ts.createProgram(files, {
   target: ts.ScriptTarget.ES2022,
   module: ts.ModuleKind.NodeNext,

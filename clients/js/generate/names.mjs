@@ -46,6 +46,10 @@ export const ints = new Set([
   "catchUpMax",
   "start",
   "end",
+  "width",
+  "height",
+  "waveform",
+  "failures",
   "Conversation.size",
   "Invited.size",
 ]);
@@ -54,6 +58,9 @@ export const ints = new Set([
 export const durations = {
   "CallError.retryAfter": "ms",
   "pause.timeout": "ms",
+  "Attachment.duration": "ms",
+  "FileDetails.duration": "ms",
+  "OutgoingFile.duration": "ms",
   "ControlChange.slowMode": "s",
   "Controls.slowMode": "s",
   "Conversation.timer": "s",
@@ -62,7 +69,7 @@ export const durations = {
 };
 
 /** The value that stands for unknown ones, where it is not `unknown`. */
-export const fallbacks = { FailureCode: "refused" };
+export const fallbacks = { FailureCode: "refused", AttachmentKind: "document" };
 
 /** Structs that stay one parameter. */
 export const unspread = new Set(["SeqRange", "OpenOptions", "NotificationTexts"]);

@@ -1,5 +1,6 @@
 // What an app sees of this package: the options that it gives, the values that it
 // gets, and the events that it hears. docs/sdk/javascript.md says how to use them.
+import type { Attachment, UploadProgress } from "./attachment-api.js";
 import type { Encryption, EncryptionApi } from "./encryption-api.js";
 
 /** A conversation's 16 bytes as 32 hexadecimal digits. Methods also accept its UUID, in either case, or `external:` and its external ID.
@@ -340,6 +341,12 @@ export interface Message {
   readonly markdown?: boolean;
   /** A streamed reply that ended incomplete or empty. `text` is what was written until then. See `Client.retryReply`. */
   readonly failed?: boolean;
+  /** The text below its files. */
+  readonly caption?: string;
+  /** Its files, if it has any. */
+  readonly attachments?: readonly Attachment[];
+  /** It shows an edit or a reaction of the user that is still queued on this device. */
+  readonly pending?: boolean;
 }
 
 /** Sequences that are there, and have nothing to show to this user. */
@@ -348,6 +355,8 @@ export interface Withheld {
   readonly conversation: ConversationId;
   readonly from: number;
   readonly to: number;
+  /** In a timeline: these are encrypted messages from before this device joined. */
+  readonly unavailable?: boolean;
 }
 
 export type Item = Message | Withheld;
@@ -441,6 +450,12 @@ export interface Draft extends Extras {
   readonly mentionsEveryone?: boolean;
   /** Its text is Markdown. */
   readonly markdown?: boolean;
+  /** The text below its files. */
+  readonly caption?: string;
+  /** Its files, if it has any. */
+  readonly attachments?: readonly Attachment[];
+  /** Set until its files are uploaded. Meanwhile `discard` cancels it. */
+  readonly upload?: UploadProgress;
 }
 
 /** What to send: a text, or bytes of another kind. */
@@ -672,7 +687,7 @@ export interface Events {
   restored: { readonly type: "restored"; readonly id: ConversationId; readonly from: number };
   /** Something that the user should know, and the client goes on: the store was
    * cleared by somebody and is written anew (`store_broken`), or is full
-   * (`store_full`), so that what was to be sent was not taken. */
+   * (`store_full`), so that what was to be sent was not taken; or a queued edit or reaction was refused. */
   trouble: { readonly type: "trouble"; readonly error: Failure };
   /** This tab leads, or another does now. */
   leader: { readonly type: "leader"; readonly leader: boolean };
@@ -776,7 +791,7 @@ export interface ClientApi {
   drafts(id: ConversationId): readonly Draft[];
   /** Puts a failed draft into the outbox anew, and resolves with what took its place. */
   resend(draft: Draft | string): Promise<Draft>;
-  /** Forgets a failed draft. */
+  /** Forgets a failed draft, or cancels one whose files are not uploaded yet. */
   discard(draft: Draft | string): Promise<void>;
 
   /** What the device holds of a range, without asking the server. `to` is by default the
@@ -789,6 +804,7 @@ export interface ClientApi {
   // What changes messages resolves when the server has stored it; `amended` follows, here
   // and on all devices. Who may do it, and how long, is the server's to say: it refuses with
   // `not_allowed` or `too_late`.
+  // With IndexedDB or SQLite and no connection, `edit` and `react` resolve once they are queued on the device.
 
   /** Gives one of the user's own messages another body: a text, or the data of another kind. */
   edit(id: ConversationId, seq: number, body: string | Uint8Array, options?: EditOptions): Promise<void>;

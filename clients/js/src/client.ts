@@ -3,6 +3,8 @@ import type {
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
   ControlChange, EditOptions,
 } from "./api.js";
+import type { FileContent, FileDetails, OutgoingFile, SendFileOptions } from "./attachment-api.js";
+import { attachmentKinds, withCaption } from "./attachment.js";
 import { Blobs } from "./blobs.js";
 import { encodeCard } from "./card.js";
 import { overridesOf } from "./controls.js";
@@ -18,7 +20,7 @@ import type { DevicesApi } from "./encryption-api.js";
 import { closedError, erasedError, noEncryption, ParleyError } from "./errors.js";
 import { plainId, uuidOf } from "./ids.js";
 import { IndexedDBStore } from "./indexeddb-store.js";
-import { put, sha256, Tickets } from "./media.js";
+import { put, sha256, Tickets, uploadBlob } from "./media.js";
 import { MemoryStore } from "./memory-store.js";
 import { encodeMetadata } from "./metadata.js";
 import { Mirror } from "./mirror.js";
@@ -28,6 +30,8 @@ import { References } from "./references.js";
 import { Writer } from "./reply-writer.js";
 import type { SearchOptions, SearchResult } from "./search-api.js";
 import { Alone, Tabs } from "./tabs.js";
+import type { Timeline, TimelineOptions } from "./timeline-api.js";
+import { LiveTimeline } from "./timeline/timeline.js";
 import { ConversationView, kindNumber } from "./views.js";
 import { randomHex, utf8, wellFormed } from "./wire/bytes.js";
 import * as wire from "./wire/schema.js";
@@ -168,6 +172,29 @@ export class Client implements ClientApi {
       this.#link.call(name, key ? to + key : randomHex(16), to, kind, text, data, { ...also, card, mentionsEveryone, markdown }));
   }
 
+  /**
+   * Copies a file into the outbox, and resolves when it is durable there, connected or not. It is uploaded and sent in order with
+   * the conversation's other messages. After `no_media`, `too_large`, `store_full` or `outbox_full`, nothing was stored.
+   */
+  async sendFile(id: ConversationId, file: FileContent, options: FileDetails & SendFileOptions = {}): Promise<Draft> {
+    return this.sendFiles(id, [{ ...options, file }], options);
+  }
+
+  /** Like `sendFile`, for up to 10 files in one message. */
+  async sendFiles(id: ConversationId, files: readonly OutgoingFile[], options: SendFileOptions = {}): Promise<Draft> {
+    const { replyTo = 0, forwarded = false, mentions = [], mentionsEveryone = false, caption = "", key } = options;
+    const [card, metadata] = [encodeCard(options.card), encodeMetadata(options.metadata)];
+    const extras = { replyTo, forwarded, mentions: [...mentions], mentionsEveryone, card, metadata };
+    files = files.map((given) => ({ ...given, file: ArrayBuffer.isView(given.file) ? copyOf(given.file) : given.file }));
+    return this.#ids.use(id, (conversation) =>
+      this.#link.call("sendFiles", { id: key ? conversation + key : randomHex(16), conversation, files, caption, extras }));
+  }
+
+  /** Opens the rows of a chat screen. Close it with the screen. With `external:`, call `findConversation` first. */
+  timeline(id: ConversationId, options: TimelineOptions = {}): Timeline {
+    return new LiveTimeline(this, this.#link, this.#ids.checked(id), options);
+  }
+
   drafts(id: ConversationId): readonly Draft[] {
     return this.#mirror.drafts(this.#ids.local(id));
   }
@@ -210,6 +237,14 @@ export class Client implements ClientApi {
     const [text, data] = typeof body === "string" ? [body, undefined] : [undefined, copyOf(body)];
     if (card === undefined) return this.#call("edit", id, seq, text, data);
     return this.#call("editWithCard", id, seq, text, data, encodeCard(card));
+  }
+
+  /** Replaces the caption of one of the user's own messages with files, as `edit` replaces a text. */
+  async editCaption(id: ConversationId, seq: number, caption: string): Promise<void> {
+    const { items: [m], partial } = await this.history(id, { after: seq - 1, limit: 1 });
+    if (partial) throw new ParleyError("network", `not connected, and this device does not hold message ${seq}`);
+    if (m?.type !== "message" || m.seq !== seq || !attachmentKinds.includes(m.kind)) throw new ParleyError("bad_request", `message ${seq} has no caption`);
+    return this.edit(id, seq, withCaption(m.data, caption));
   }
 
   /** Starts a streamed reply. In an encrypted conversation, or without a connection, only the final text is sent. */
@@ -270,21 +305,17 @@ export class Client implements ClientApi {
   }
 
   async #upload(id: ConversationId, file: Blob | Uint8Array, options: UploadOptions): Promise<MediaId> {
-    let blob = file instanceof Blob ? file : new Blob([file.slice()]);
-    let type = options.type || blob.type || "application/octet-stream";
-    const ticket = await this.#link.call("upload", id, blob.size, type, await sha256(blob)).catch(async (e: ParleyError) => {
-      if (e.code !== "encrypted" || !this.#encryption) throw e;
-      const sealed = await this.#layer("sealFile", id, blob, type);
-      [blob, type] = [sealed.blob, sealed.blob.type];
-      return sealed;
+    return uploadBlob(file instanceof Blob ? file : new Blob([file.slice()]), options, {
+      ticket: (...args) => this.#link.call("upload", id, ...args),
+      seal: this.#encryption && ((...args) => this.#layer("sealFile", id, ...args)),
+      resolve: (url) => this.#address(url),
     });
-    options.signal?.throwIfAborted();
-    await put(this.#address(ticket.url), blob, type, options);
-    return ticket.media;
   }
 
   async url(id: ConversationId, media: MediaId, name?: string): Promise<string> {
     [id, media] = [await this.#ids.resolve(id), plainId(media)];
+    const copy = this.drafts(id).some((d) => d.attachments?.some((a) => a.media === media) && !d.media?.includes(media));
+    if (copy) return (await this.#blobs.get(id + media, () => this.#link.call("draftFile", media)))!;
     // The core decides: the server can keep an encrypted conversation out of the mirror.
     const blob = this.#encryption && await this.#blobs.get(id + media, () => this.#layer("openFile", id, media));
     if (blob) return blob;

@@ -1,12 +1,15 @@
 // The client of Parley, for browsers and Node. docs/sdk/javascript.md is its manual.
 export type * from "./api.js";
+export type * from "./attachment-api.js";
 export type * from "./encryption-api.js";
 export type * from "./search-api.js";
+export type * from "./timeline-api.js";
 export type {
   AmendmentRecord, Changes, ConversationRecord, DraftRecord, ExtrasRecord, LaneRecord, MemberRecord, MessageRecord, MetaRecord, PolicyRecord, ReactionRecord, Saved, Span,
-  Store, TallyRecord,
+  Store, TallyRecord, ChangeRecord, FileRecord, SideRecords,
 } from "./store.js";
 export { amend, byMessage } from "./amend.js";
+export { attachmentKindOf, readAttachments } from "./attachment.js";
 export { locationMessage } from "./card.js";
 export { groupCode } from "./code-text.js";
 export { ParleyError, StoreError } from "./errors.js";

@@ -1,10 +1,10 @@
 import { amend, byMessage } from "./amend.js";
 import { reasonOf, StoreError } from "./errors.js";
-import type { Changes, ConversationRecord, DraftRecord, LaneRecord, MessageRecord, MetaRecord, Saved, Store } from "./store.js";
+import type { Changes, ConversationRecord, DraftRecord, LaneRecord, MessageRecord, MetaRecord, Saved, SideRecords, Store } from "./store.js";
 
 // The database, version 2. One of an earlier version is emptied. Keys:
 //
-//   meta           "meta" → MetaRecord, "epoch" → number
+//   meta           "meta" → MetaRecord, "epoch" → number, and the side records, whose keys have a slash
 //   conversations  id
 //   lanes          conversation
 //   drafts         id
@@ -55,6 +55,31 @@ export class IndexedDBStore implements Store {
 
   apply(c: Changes): Promise<MessageRecord[]> {
     return this.#persist(() => this.#apply(c));
+  }
+
+  readonly sideRecords: SideRecords = {
+    keys: (prefix) => this.#readSide("getAllKeys", prefix),
+    values: (prefix) => this.#readSide("getAll", prefix),
+    write: (changes) => this.#side("readwrite", (meta) => changes.forEach((value, key) => (value ? meta.put(value, key) : meta.delete(key)))),
+  };
+
+  async #readSide<T>(method: "getAll" | "getAllKeys", prefix: string): Promise<T[]> {
+    return (await this.#side("readonly", (meta) => meta[method](IDBKeyRange.bound(prefix, prefix + "\x7f")))).result as T[];
+  }
+
+  #side<T>(mode: IDBTransactionMode, run: (meta: IDBObjectStore) => T): Promise<T> {
+    return this.#persist(async () => {
+      const tx = await this.#begin(mode);
+      let result: T;
+      try {
+        result = run(tx.objectStore("meta"));
+      } catch (e) {
+        tx.abort();
+        throw failed(e);
+      }
+      await committed(tx);
+      return result;
+    });
   }
 
   async #apply(c: Changes): Promise<MessageRecord[]> {

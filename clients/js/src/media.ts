@@ -33,6 +33,27 @@ export async function sha256(file: Blob): Promise<Uint8Array> {
   return new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer()));
 }
 
+/** How an upload gets its ticket. `seal` encrypts the file, and is absent without the encryption option. */
+interface Destination {
+  ticket(size: number, type: string, sha256: Uint8Array): Promise<{ readonly media: string; readonly url: string }>;
+  readonly seal: ((file: Blob, type: string) => Promise<{ readonly media: string; readonly url: string; readonly blob: Blob }>) | undefined;
+  resolve(url: string): string;
+}
+
+/** Uploads a file, encrypted if its conversation is, and returns its media ID. */
+export async function uploadBlob(blob: Blob, options: UploadOptions, to: Destination): Promise<string> {
+  let type = options.type || blob.type || "application/octet-stream";
+  const ticket = await to.ticket(blob.size, type, await sha256(blob)).catch(async (e: ParleyError) => {
+    if (e.code !== "encrypted" || !to.seal) throw e;
+    const sealed = await to.seal(blob, type);
+    [blob, type] = [sealed.blob, sealed.blob.type];
+    return sealed;
+  });
+  options.signal?.throwIfAborted();
+  await put(to.resolve(ticket.url), blob, type, options);
+  return ticket.media;
+}
+
 /** Puts a file to an address. */
 export async function put(url: string, file: Blob, type: string, o: UploadOptions): Promise<void> {
   let status: number;

@@ -98,7 +98,7 @@ export class Mirror {
       const was = lane.get(draft.id)?.draft;
       lane.set(draft.id, { order, draft });
       this.#draftLists.delete(draft.conversation);
-      if (!was || was.status !== draft.status || draft.status === "failed") {
+      if (!was || was.status !== draft.status || draft.status === "failed" || was.upload || draft.upload) {
         events.push({ type: "draft", id: draft.conversation, draft, discarded: false });
       }
     }

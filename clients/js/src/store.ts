@@ -218,6 +218,41 @@ export interface DraftRecord extends ExtrasRecord {
   reason: string;
   /** Milliseconds since 1970, by this device's clock: for showing only. */
   readonly createdAt: number;
+  /** The outbox's copies of its files, until it is sent. */
+  files?: readonly FileRecord[] | undefined;
+  /** It has no number yet, because its files or an earlier draft's are not uploaded. It is queued, whatever `status` says. */
+  waiting?: true | undefined;
+}
+
+/** The outbox's copy of a file. */
+export interface FileRecord {
+  /** 32 hexadecimal digits. */
+  readonly id: string;
+  readonly type: string;
+  readonly size: number;
+}
+
+/** A reaction if it has `emoji`, and otherwise an edit. */
+export interface ChangeRecord {
+  readonly conversation: string;
+  readonly seq: number;
+  /** The device and the server's incarnation when it was made. */
+  readonly origin: string;
+  readonly emoji?: string;
+  readonly text?: string | undefined;
+  /** In hexadecimal digits. */
+  readonly data?: string | undefined;
+  readonly card?: string;
+}
+
+/** Durable bytes under ASCII keys, which a store does not load at the start: queued files, names, and the index of downloads. */
+export interface SideRecords {
+  /** Returns the keys with a prefix, in any order. */
+  keys(prefix: string): Promise<string[]>;
+  /** Returns the values of those keys, in any order. */
+  values(prefix: string): Promise<Uint8Array[]>;
+  /** Makes all changes or none. `undefined` deletes a key. */
+  write(changes: ReadonlyMap<string, Uint8Array | undefined>): Promise<void>;
 }
 
 export interface MetaRecord {
@@ -242,6 +277,8 @@ export interface MetaRecord {
   pins?: readonly string[];
   /** What the server supported in the last session. Absent before the first. */
   features?: readonly string[];
+  /** Edits and reactions that were made without a connection, oldest first. */
+  changes?: readonly ChangeRecord[];
 }
 
 export interface Saved {
@@ -287,6 +324,8 @@ export interface Store {
   close(): Promise<void>;
   /** Deletes everything, and closes. */
   erase(): Promise<void>;
+  /** Without it, queued files and names are kept only in memory, and edits and reactions need a connection. */
+  readonly sideRecords?: SideRecords;
 }
 
 /** Whether there is nothing to apply. */

@@ -2,6 +2,7 @@
 // posted to another tab; `ConversationView` gets its method back there.
 
 import type { Audience, Controls, Conversation, ConversationKind, DataKind, Device, Draft, Edit, Failure, FailureCode, Invitation, Invited, Item, Kind, Member, Message, Metadata, Permission, Policy, Presence, Profile, Role, SystemEvent, Tick } from "./api.js";
+import { readAttachments } from "./attachment.js";
 import { cardView } from "./card.js";
 import { permissionsOf } from "./controls.js";
 import type { Conv, ConversationData } from "./core/conversation.js";
@@ -77,7 +78,7 @@ export function failureOf(d: DraftRecord): Failure | undefined {
   return { code: (d.name || "refused") as FailureCode, message: d.reason };
 }
 
-export function draftView(d: DraftRecord): Draft {
+export function draftView(d: DraftRecord, progress = { sent: 0, failures: 0 }): Draft {
   const error = failureOf(d);
   return {
     id: d.id, conversation: d.conversation, kind: kinds[d.kind] ?? "unknown", status: d.status, createdAt: new Date(d.createdAt),
@@ -86,6 +87,8 @@ export function draftView(d: DraftRecord): Draft {
     ...(d.replyTo && { replyTo: d.replyTo }), ...(d.forwarded && { forwarded: true }),
     ...(d.mentions && { mentions: d.mentions }), ...(d.media && { media: d.media }), ...metadataView(d.metadata),
     ...cardView(d.card), ...(d.mentionsEveryone && { mentionsEveryone: true }), ...(d.markdown && { markdown: true }),
+    ...readAttachments(d.data, d.files?.map((file) => file.id) ?? d.media),
+    ...(d.waiting && d.files && { upload: { ...progress, size: d.files.reduce((sum, file) => sum + file.size, 0) } }),
   };
 }
 
@@ -103,6 +106,7 @@ export function messageView(m: MessageRecord, user: string): Message {
     ...cardView(m.card), ...(m.mentionsEveryone && !m.deleted && !m.unreadable && { mentionsEveryone: true }),
     ...(m.notice && { notice: true }), ...(m.silent && { silent: true }),
     ...(m.markdown && { markdown: true }), ...(m.failed && { failed: true }),
+    ...(m.media && m.kind !== wire.KIND_CIPHERTEXT && readAttachments(m.data, m.media)),
   };
 }
 

@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { fileUrlOf, pathOf, ServerAddress } from "../src/host/addresses.js";
-import { safeType } from "../src/host/file-types.js";
+import { safeType } from "../src/file-types.js";
 import type { Host, HostFiles } from "../src/host/index.js";
 import type { Client, Message } from "../src/index.js";
 import { Device, messages, shown } from "./encrypted.js";
@@ -44,8 +44,7 @@ function photo(size = 200_000): { path: string; bytes: Buffer } {
 }
 
 function filesOf({ directory }: Phone): string[] {
-  if (!existsSync(directory + "/parley-files")) return [];
-  return readdirSync(directory + "/parley-files", { recursive: true, encoding: "utf8" }).filter((name) => name.includes("/"));
+  return readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((name) => /^parley-.*\./.test(name));
 }
 
 async function post(c: Client, id: string, media: string): Promise<Message> {
@@ -139,7 +138,7 @@ describe("a client on a host", { concurrency: true }, () => {
       [file.type, file.size, same, sent.at(-1), received.at(-1)],
       ["image/png", bytes.length, file, bytes.length, bytes.length],
     );
-    assert.match(file.path, /\/parley-files\/\w+\/\w+\.png$/);
+    assert.match(file.path, /\/parley-cache\/\w+\.png$/);
     assert.ok(readFileSync(file.path).equals(bytes));
     const fetched = async (url: string) => Buffer.from(await (await fetch(url)).arrayBuffer());
     assert.ok((await fetched(await bob.url(id, media))).equals(bytes));
@@ -156,7 +155,7 @@ describe("a client on a host", { concurrency: true }, () => {
     await assert.rejects(bob.download(id, other.media[0]!), code("no_media"));
     assert.ok(existsSync(file.path));
     await bob.close();
-    assert.deepEqual(filesOf(bob), []);
+    assert.equal(filesOf(bob).length, 1);
     await assert.rejects(bob.download(id, media), code("closed"));
   });
 

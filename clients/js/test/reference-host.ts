@@ -164,6 +164,7 @@ export class ReferenceHost {
       mlsClose: ({ mls }) => void this.instances.delete(mls),
 
       token: task(token),
+      copy: task((r) => files.copy!(r.from, r.to)),
       digest: task((r) => files.digest(r.path)),
       encrypt: task((r) => files.encrypt(r.from, r.to, r.key)),
       decrypt: task((r) => files.decrypt(r.from, r.to, r.key)),

@@ -15,8 +15,8 @@ types.set("ClientOptions", {
 });
 
 /** Kotlin overloads what the bridge must name apart. */
-const overloads = { sendData: "send", editData: "edit", deleteRangeForMe: "deleteForMe", uploadBytes: "upload" };
 const wrapped = new Set(["notificationOf", "readNotification", "eraseDirectory", "repairDirectory"]);
+const overloads = { sendData: "send", sendFileBytes: "sendFile", editData: "edit", deleteRangeForMe: "deleteForMe", uploadBytes: "upload" };
 
 /** A method that is wrapped by hand gets an internal function. `open` gets none. */
 export const methods = model.methods

@@ -81,6 +81,7 @@ function read(s, wire) {
 
 /** The expression that makes a `Wire` of a slot's value. */
 function write(s, value) {
+  if (s.type.of?.kind === "struct") return `Wire.array(try ${value}.map { Wire.fields(try $0.fields()) })`;
   const helper = { json: "metadata", file: "path", duration: s.type.unit === "ms" ? "milliseconds" : "seconds" }[s.type.kind];
   return helper ? `${helper === "path" ? "try " : ""}Wire.${helper}(${value})` : `${value}.wire`;
 }

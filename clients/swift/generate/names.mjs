@@ -21,6 +21,7 @@ export const signatures = {
   drafts: "drafts(in id)",
   edit: "edit(_ seq, in id, text)",
   editData: "edit(_ seq, in id, data)",
+  editCaption: "edit(_ seq, in id, caption)",
   edits: "edits(of seq, in id)",
   "encryption.approveResend": "approveResend(to user, in id, device)",
   "encryption.describeLink": "describeLink(code)",
@@ -41,6 +42,9 @@ export const signatures = {
   invitations: "invitations(to id)",
   invite: "invite(to id)",
   join: "join(code)",
+  jumpTo: "jump(to seq, in id)",
+  loadNewer: "loadNewer(in id)",
+  loadOlder: "loadOlder(in id)",
   lookAtInvitation: "lookAtInvitation(code)",
   markRead: "markRead(_ id, upTo seq)",
   markUnread: "setMarkedUnread(_ unread, for id)",
@@ -62,6 +66,9 @@ export const signatures = {
   revoke: "revoke(device)",
   send: "send(_ text, to id)",
   sendData: "send(_ data, kind, to id)",
+  sendFile: "sendFile(_ path, to id, caption)",
+  sendFileBytes: "sendFile(_ data, to id, caption)",
+  sendFiles: "sendFiles(_ files, to id, caption)",
   setRole: "setRole(_ role, of user, in id)",
   setTimer: "setTimer(_ seconds, for id)",
   silence: "silence(_ user, in id, until)",
@@ -69,6 +76,7 @@ export const signatures = {
   stopReply: "stopReply(_ seq, in id)",
   subscribe: "events(in id)",
   takeBackInvitation: "revokeInvitation(code)",
+  timeline: "timeline(of id, around)",
   typing: "setTyping(_ active, in id)",
   upload: "upload(_ path, to id, type)",
   uploadBytes: "upload(_ data, to id, type)",
@@ -86,7 +94,7 @@ export const omittedFields = new Set(["OpenOptions.url", "OpenOptions.directory"
 export const onClient = new Set(["matchRanges"]);
 
 /** Methods that add to the outbox. They ignore a late cancellation, because an app that saw it would send a duplicate. */
-export const committing = new Set(["send", "sendData", "resend", "forward"]);
+export const committing = new Set(["send", "sendData", "sendFile", "sendFileBytes", "sendFiles", "resend", "forward"]);
 
 /** Structs that have a counterpart in Swift or in hand-written code. */
 export const replaced = { SeqRange: "ClosedRange<Int>", Failure: "ParleyError" };

@@ -39,6 +39,13 @@ export class Asker {
     }
   }
 
+  /** Waits for the attempt to connect that is in progress, and returns whether a call should use stored data instead. */
+  protected async unreachable(): Promise<boolean> {
+    const session = await this.core.online(onlineWait, false).catch(() => undefined);
+    this.core.usable();
+    return !session;
+  }
+
   /**
    * Asks the server and waits for the answer, for a while also for a connection. What
    * is refused for now is asked again. `repeat` says that asking twice does no harm:

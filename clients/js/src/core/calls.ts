@@ -1,13 +1,17 @@
 import type { Audience, Badge, Device, Draft, Edit, Held, HistoryQuery, Item, ListQuery, Page, Presence, Profile, Range } from "../api.js";
+import { attachmentKindOf } from "../attachment.js";
 import { ParleyError, StoreError } from "../errors.js";
+import { OPAQUE } from "../file-types.js";
 import * as ranges from "../ranges.js";
-import type { ExtrasRecord, Span } from "../store.js";
+import type { ExtrasRecord, FileRecord, Span } from "../store.js";
 import { audienceNumber, conversationData, deviceView, draftView, editView, itemsOf, messageView, presenceView, profileView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
-import * as wire from "../wire/schema.js";
+import type * as wire from "../wire/schema.js";
 import { onlineWait } from "./ask.js";
 import { messageOf, type Conv, type ConversationData } from "./conversation.js";
+import type { FileMessage } from "./draft-files.js";
+import { StoredCopies } from "./file-copies.js";
 import type { Ticket } from "./layer.js";
 import type { Entry } from "./pending.js";
 import { pageMax } from "./pull.js";
@@ -27,9 +31,28 @@ export class Calls extends ReplyCalls {
   // The outbox
 
   async send(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord): Promise<Draft> {
-    const d = this.core.outbox.enter(id, conversation, kind, text, data, extras);
-    this.core.live.sent(conversation);
-    return this.#entered(d);
+    return this.core.files.inOrder(conversation, () => {
+      const d = this.core.outbox.enter(id, conversation, kind, text, data, extras);
+      this.core.live.sent(conversation);
+      return this.#entered(d);
+    });
+  }
+
+  sendFiles(message: FileMessage): Promise<Draft> {
+    this.core.live.sent(message.conversation);
+    return new Promise((resolve, reject) => {
+      this.core.files.enter(message, (d) => resolve(this.#entered(d))).catch(reject);
+    });
+  }
+
+  /** Returns the outbox's copy of a file. A blob URL has the page's origin, so a document gets a type that runs no script. */
+  async draftFile(id: string): Promise<Blob> {
+    const type = this.draftFileRecord(id)?.type ?? OPAQUE;
+    return new StoredCopies(this.core).read(id, attachmentKindOf(type) === "document" ? OPAQUE : type);
+  }
+
+  draftFileRecord(id: string): FileRecord | undefined {
+    return this.core.files.all().find((file) => file.id === id);
   }
 
   /** `send` with a card or a mention of everyone. A leading tab with an older SDK fails at this name, and would drop them from `send`. */
@@ -104,7 +127,7 @@ export class Calls extends ReplyCalls {
   }
 
   async #items(id: string, span: Span): Promise<Item[]> {
-    return this.core.replies.items(itemsOf(id, span, await this.core.store.messages(id, span[0], span[1], messagesMax), this.core.meta.user));
+    return this.core.shown(itemsOf(id, span, await this.core.store.messages(id, span[0], span[1], messagesMax), this.core.meta.user));
   }
 
   async history(id: string, q: HistoryQuery): Promise<Page> {
@@ -158,12 +181,12 @@ export class Calls extends ReplyCalls {
   // Changing messages
 
   async edit(id: string, seq: number, text: string | undefined, data: Uint8Array | undefined): Promise<void> {
-    await this.ask({ edit: { conversation: fromHex(id), seq, text, data } }, true);
+    await this.core.changes.submit({ conversation: id, seq, text, data: data && toHex(data) });
   }
 
   /** `edit` that replaces the card. It has its own name for the same reason as `sendExtended`. */
   async editWithCard(id: string, seq: number, text: string | undefined, data: Uint8Array | undefined, card: string): Promise<void> {
-    await this.ask({ edit: { conversation: fromHex(id), seq, text, data, card } }, true);
+    await this.core.changes.submit({ conversation: id, seq, text, data: data && toHex(data), card });
   }
 
   async edits(id: string, seq: number): Promise<Edit[]> {
@@ -191,14 +214,7 @@ export class Calls extends ReplyCalls {
   }
 
   async react(id: string, seq: number, emoji: string): Promise<void> {
-    const conversation = fromHex(id);
-    await this.ask({ react: { conversation, seq, emoji } }, true);
-    const v = this.core.conversations.get(id);
-    if (v?.r.kind !== wire.CONVERSATION_CHANNEL) return;
-    // There nobody is told of it, not even who did it.
-    const m = await this.ask({ amendments: { conversation, from: seq, to: seq } }, true);
-    if (m.amendments && this.core.conversations.get(id) === v) this.core.amender.takeOver(v, m.amendments);
-    await this.core.committed();
+    await this.core.changes.submit({ conversation: id, seq, emoji: emoji ?? "" });
   }
 
   async report(id: string, seqs: readonly number[], reason: string, quotes?: readonly string[]): Promise<void> {
@@ -314,6 +330,10 @@ export class Calls extends ReplyCalls {
     this.core.live.watch(tab, ids);
   }
 
+  show(timeline: string, id: string, spans: readonly Span[]): void {
+    this.core.live.show(timeline, id, spans);
+  }
+
   typing(id: string, active: boolean): void {
     this.core.live.typing(id, active);
   }
@@ -325,11 +345,22 @@ export class Calls extends ReplyCalls {
       const p = live.profile(user);
       if (p) found.set(user, p);
     }
+    if (!this.core.session && this.core.store.sideRecords && found.size < users.length) {
+      const stored = await this.core.names.known(users);
+      if (stored.length > 0 && (await this.unreachable())) return this.knownProfiles(users);
+    }
     for (const part of parts(users.filter((u) => !found.has(u)), usersMax)) {
       const m = await this.ask({ profiles: { users: part } }, true);
       for (const p of live.profiled(m.profiles ?? { profiles: [] })) found.set(p.user, p);
     }
     return users.flatMap((u) => found.get(u) ?? []);
+  }
+
+  /** Answers from the device. Profiles that are missing or old are fetched, and follow as events. */
+  knownProfiles(users: readonly string[]): Promise<Profile[]> {
+    const { live, names } = this.core;
+    for (const user of users) if (!live.profile(user)) names.want(user, true);
+    return names.known(users);
   }
 
   /** The results are not cached: they lack the user's own privacy settings. */

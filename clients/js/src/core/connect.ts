@@ -26,6 +26,7 @@ export async function connect(core: Core): Promise<void> {
   const { signal } = core.stopping;
   while (!signal.aborted) {
     if (core.o.hooks?.pause.asleep) {
+      core.changes.defer();
       attempts = 0;
       delete next.token; // it may expire meanwhile
       await pauseFor(core, waitMax);

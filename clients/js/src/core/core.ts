@@ -1,4 +1,4 @@
-import type { AnyEvent, Connection, Draft, Options } from "../api.js";
+import type { AnyEvent, Connection, Draft, Item, Options } from "../api.js";
 import type { Progress } from "../encryption-api.js";
 import { closedError, ParleyError, reasonOf, StoreError } from "../errors.js";
 import type { Owner } from "../owner.js";
@@ -12,19 +12,23 @@ import { Calls } from "./calls.js";
 import { backoff, now, pause, waitMax } from "./clock.js";
 import { connect } from "./connect.js";
 import { blankRecord, Conv, type ConversationData } from "./conversation.js";
+import { DraftFiles } from "./draft-files.js";
 import { Gate, providerOf } from "./gate.js";
 import type { Hooks } from "./hooks.js";
 import { Inbox } from "./inbox.js";
 import { Live } from "./live.js";
 import { Marks } from "./marks.js";
+import { Names } from "./names.js";
 import { Outbox } from "./outbox.js";
 import { Pending } from "./pending.js";
 import { Puller } from "./pull.js";
+import { QueuedChanges } from "./queued-changes.js";
 import { Replies } from "./replies.js";
 import { Restorer } from "./restore.js";
 import type { Session } from "./session.js";
 import { Silences } from "./silences.js";
 import { Syncer } from "./sync.js";
+import { storedDraft, Uploads } from "./uploads.js";
 
 /** What changed, for every tab to take over and tell: plain, so that it can be posted. */
 export interface Patch {
@@ -73,6 +77,10 @@ export class Core {
   meta: MetaRecord;
   readonly conversations = new Map<string, Conv>();
   readonly outbox = new Outbox(this);
+  readonly files = new DraftFiles(this);
+  readonly uploads = new Uploads(this);
+  readonly changes = new QueuedChanges(this);
+  readonly names = new Names(this);
   readonly inbox = new Inbox(this);
   readonly amender = new Amender(this);
   readonly sync = new Syncer(this);
@@ -104,6 +112,7 @@ export class Core {
   #clock = 0;
   readonly #onlineWaiters = new Set<() => void>();
   #fullTries = 0;
+  #lastAttemptFailed = false;
   /** Wakes the pause before a full store is tried again. */
   retryStore: () => void = () => {};
   /** Wakes the pause before the next attempt to connect. */
@@ -143,11 +152,13 @@ export class Core {
       v.fold();
     }
     this.outbox.load(saved.lanes, saved.drafts);
+    this.changes.load();
   }
 
   start(): void {
     this.o.hooks?.pause.attach(this);
     this.gate.start();
+    this.files.start();
     for (const v of this.conversations.values()) this.silences.check(v);
     this.#connecting = connect(this);
   }
@@ -158,7 +169,7 @@ export class Core {
     return {
       user: this.meta.user, device: this.meta.device, bodyMax: this.meta.bodyMax, connection: this.connection,
       conversations: [...this.conversations.values()].filter((v) => v.stated).map((v) => (v.shown ??= conversationData(v, this.meta.user))),
-      drafts: all.map((d) => ({ order: d.r.order, draft: draftView(d.r) })),
+      drafts: all.map((d) => ({ order: d.r.order, draft: draftView(d.r, d.progress) })),
     };
   }
 
@@ -223,6 +234,7 @@ export class Core {
     }
     const different = this.amender.changed(amended);
     const told = await this.#tellMessages(ready.map((r) => r.v));
+    this.files.applied(p);
     this.#tell(p, [...different, ...told]);
     p.settle();
     for (const { v } of ready) this.marks.due(v);
@@ -240,8 +252,7 @@ export class Core {
     if (p.meta) c.meta = { ...this.meta };
     c.conversations = [...p.conversations].filter((v) => this.#isHere(v)).map((v) => v.snapshot());
     c.lanes = [...p.lanes].map((l) => ({ ...l }));
-    c.drafts = [...p.drafts].filter((d) => this.outbox.drafts.get(d.r.id) === d)
-      .map(({ r }) => (r.status === "sent" ? { ...r, text: undefined, data: undefined, metadata: undefined, card: undefined } : { ...r }));
+    c.drafts = [...p.drafts].filter((d) => this.outbox.drafts.get(d.r.id) === d).map(({ r }) => storedDraft(r));
     return isEmpty(c) ? undefined : c;
   }
 
@@ -336,6 +347,25 @@ export class Core {
     if (this.o.hooks?.pause.asleep) return;
     this.connection = c;
     this.emit({ connection: c });
+    if (c.status !== "connecting") this.#lastAttemptFailed = c.status === "offline";
+    if (c.status === "offline") {
+      this.changes.defer();
+      this.wakeOnline();
+    } else if (c.status === "online") {
+      this.changes.pump();
+      void this.names.fetch();
+    }
+  }
+
+  /** Whether a call should not wait for a connection: the client is paused, or its last connection or attempt has failed. */
+  get offline(): boolean {
+    return !this.session && (this.#lastAttemptFailed || this.connection.status === "offline");
+  }
+
+  /** Returns stored items as the app gets them: with streamed text, and with the user's queued changes. */
+  shown(items: readonly Item[]): Item[] {
+    this.o.hooks?.shown(items);
+    return this.replies.items(this.changes.overlay(items));
   }
 
   /** Something that the user should know. */
@@ -369,7 +399,7 @@ export class Core {
   /** Tells what a change of the store was about. */
   #tell(p: Pending, messages: readonly AnyEvent[]): void {
     const { user, device, bodyMax } = this.meta;
-    const drafts = [...p.drafts].filter((d) => this.outbox.drafts.get(d.r.id) === d).map(({ r }) => ({ order: r.order, draft: draftView(r) }));
+    const drafts = [...p.drafts].filter((d) => this.outbox.drafts.get(d.r.id) === d).map(({ r, progress }) => ({ order: r.order, draft: draftView(r, progress) }));
     const conversations: ConversationData[] = [];
     const settled: Draft[] = [];
     for (const v of p.conversations) {
@@ -391,7 +421,7 @@ export class Core {
       user, device, bodyMax, conversations, drafts, settled,
       gone: p.changes.gone.filter((id) => !this.conversations.has(id)),
       discarded: p.dropped.map((d) => draftView(d.r)),
-      events: this.replies.events([...p.events, ...messages]),
+      events: [...p.events, ...messages].map((e) => ("items" in e ? { ...e, items: this.shown(e.items) } : e)),
     });
   }
 
@@ -434,10 +464,11 @@ export class Core {
       if (this.#held <= target) return;
       // What is to be told or acknowledged stays.
       const to = Math.min(v.r.last - keepMin, v.r.tail, v.told, v.r.confirmedDelivered, v.r.counted, v.r.read);
-      const dropped = ranges.size(ranges.within(v.r.held, 1, to));
+      const unused = ranges.missing(this.live.onScreen(v.r.id), 1, to);
+      const dropped = ranges.size(unused.flatMap((span) => ranges.within(v.r.held, ...span)));
       if (dropped === 0 || v.reading > 0 || v.r.doubt.length > 0) continue;
-      v.r.held = ranges.within(v.r.held, to + 1, v.r.last);
-      this.change().cut(v.r.id, 1, to);
+      v.r.held = v.r.held.flatMap((span) => ranges.missing(unused, ...span));
+      for (const span of unused) this.change().cut(v.r.id, ...span);
       this.dropped(dropped);
       this.put(v);
     }
@@ -472,6 +503,7 @@ export class Core {
       if (s.syncAgain && !s.syncing) this.sync.start(s);
       this.marks.send(s);
       this.pulls.more(s);
+      this.changes.pump();
     }
     this.outbox.pump();
   }
@@ -491,6 +523,7 @@ export class Core {
     this.retryStore();
     this.wakeOnline();
     this.live.close();
+    this.uploads.close();
     this.silences.close();
     void this.gate.close();
     clearTimeout(this.#timer);
@@ -515,17 +548,17 @@ export class Core {
 
   #busy(s: Session): boolean {
     if (s.open) this.marks.send(s, true);
-    return s.sends > 0 || this.outbox.sendable || this.marks.waiting || !!this.gate.layer?.reporting;
+    return s.sends > 0 || this.outbox.sendable || this.uploads.busy || this.changes.size > 0 || this.marks.waiting || !!this.gate.layer?.reporting;
   }
 
-  /** Resolves when there is a session, or rejects. */
-  async online(within: number): Promise<Session> {
+  /** Resolves when there is a session, or rejects. Unless it is `patient`, it rejects as soon as the client is `offline`. */
+  async online(within: number, patient = true): Promise<Session> {
     const deadline = now() + within;
     for (;;) {
       this.usable();
       if (this.session && this.session.open) return this.session;
       const left = deadline - now();
-      if (left <= 0) throw new ParleyError("network", "not connected");
+      if (left <= 0 || (!patient && this.offline)) throw new ParleyError("network", "not connected");
       let wake = () => {};
       await pause(left, (over) => this.#onlineWaiters.add((wake = over)));
       this.#onlineWaiters.delete(wake);

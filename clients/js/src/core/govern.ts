@@ -3,7 +3,7 @@ import { noEncryption, ParleyError, reasonOf } from "../errors.js";
 import { invitationView, invitedView, memberView, noPolicy, roleNumber } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
-import type * as wire from "../wire/schema.js";
+import * as wire from "../wire/schema.js";
 import { Asker, onlineWait } from "./ask.js";
 import { now, pause } from "./clock.js";
 import type { DeviceCalls, Layer, LayerCalls } from "./layer.js";
@@ -109,7 +109,8 @@ export class GovernCalls extends Asker {
   /** Does everything of a logout that needs the server. */
   async logOut(force: boolean): Promise<void> {
     const { core } = this;
-    const unsent = (...statuses: string[]) => [...core.outbox.drafts.values()].filter((d) => statuses.includes(d.r.status)).length;
+    const unsent = (...statuses: string[]) => [...core.outbox.drafts.values()].filter((d) => statuses.includes(d.r.status)).length +
+      core.changes.size + Number(core.files.busy);
     if (force && !core.session) return;
     for (const end = now() + onlineWait; now() < end && (unsent("queued") > 0 || core.gate.layer?.reporting); ) {
       core.usable();
@@ -195,6 +196,14 @@ export class GovernCalls extends Asker {
   }
 
   async members(id: string): Promise<Member[]> {
+    const { session, store, conversations, meta: { user } } = this.core;
+    const r = conversations.get(id)?.r;
+    const stored = store.sideRecords && r && !r.left && (r.membersKnown || r.kind === wire.CONVERSATION_DIRECT);
+    if (!session && stored && (await this.unreachable())) {
+      const [profile] = await this.core.names.known([user]);
+      const own = { user, name: "", picture: "", ...profile, role: r.role, delivered: r.delivered, read: r.read };
+      return [own, ...r.members].filter((member) => member.role).map(memberView);
+    }
     const m = await this.ask({ members: { conversation: fromHex(id) } }, true);
     if (!m.members) return [];
     const v = this.core.conversations.get(id);

@@ -1,7 +1,8 @@
-import type { ClientApi, ConversationId, MediaId } from "../api.js";
+import type { ClientApi, ConversationId, Item, MediaId } from "../api.js";
 import type { ConversationRecord } from "../store.js";
 import type { Link } from "./calls.js";
 import type { Core } from "./core.js";
+import type { FileCopies } from "./file-copies.js";
 
 /** What a host replaces in the core. `openClient` passes it to `Client.open` as the private option `parleyHooks`. */
 export interface Hooks {
@@ -11,6 +12,9 @@ export interface Hooks {
   resolve(url: string): string;
   /** Copies an attachment of a forwarded message. */
   readonly copyFile: (c: ClientApi, link: Link, from: ConversationId, media: MediaId, to: ConversationId) => Promise<MediaId>;
+  readonly fileCopies: FileCopies;
+  /** Hears of the messages that the app gets. */
+  shown(items: readonly Item[]): void;
   opened(link: Link): void;
   readonly pause: Pause;
 }

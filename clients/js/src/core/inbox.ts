@@ -107,6 +107,7 @@ export class Inbox {
       this.askState(v);
     }
     if (v.r.kind === wire.CONVERSATION_GROUP && (m.event || m.from === this.#core.meta.user && !v.r.membersKnown)) v.membersStale = true;
+    if (this.#core.store.sideRecords) this.#core.names.want(m.from, false);
     this.#core.keepMessage(v, m);
   }
 
@@ -154,6 +155,10 @@ export class Inbox {
 
   /** Takes over who belongs to a conversation. */
   takeMembers(v: Conv, w: wire.Members): void {
+    const staying = new Set(w.members.map((m) => m.user));
+    for (const m of v.r.members) {
+      if (m.role && !staying.has(m.user) && this.#core.store.sideRecords) this.#core.names.want(m.user, true); // to notice an erasure
+    }
     v.membersStale = false;
     v.r.membersKnown = true;
     v.memberViews = undefined;

@@ -1,4 +1,6 @@
 import type { AnyEvent, Presence, Profile } from "../api.js";
+import * as ranges from "../ranges.js";
+import type { Span } from "../store.js";
 import { isRetry, presenceView, profileView } from "../views.js";
 import { fromHex, toHex } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
@@ -8,6 +10,8 @@ import type { Session } from "./session.js";
 
 /** How many conversations may be watched. */
 const watchMax = 8;
+/** For how many timelines the messages are kept. A tab can end without closing its own. */
+const timelinesMax = 64;
 /** While the user writes, it is said so often; and believed so long. */
 const typingEvery = 4_000;
 const typingLasts = 6_000;
@@ -22,6 +26,7 @@ export class Live {
   /** What each tab watches, the latest last. */
   readonly #watching = new Map<string, readonly string[]>();
   #watched = "";
+  readonly #timelines = new Map<string, { readonly id: string; readonly spans: readonly Span[] }>();
   readonly #typists = new Map<string, { readonly timer: ReturnType<typeof setTimeout>; readonly stop: () => void }>();
   /** When it was last said that the user writes, by conversation. */
   readonly #writing = new Map<string, number>();
@@ -70,6 +75,18 @@ export class Live {
       if (!m?.error || !isRetry(m.error.code) || this.#watched !== key) return;
       setTimeout(() => this.watchAgain(s), Math.max(backoff(1), m.error.retryAfterMs));
     });
+  }
+
+  /** Replaces the ranges that a timeline shows. The device keeps those messages, because it hears of changes only to those that it holds. */
+  show(timeline: string, id: string, spans: readonly Span[]): void {
+    this.#timelines.delete(timeline);
+    if (spans.length > 0) this.#timelines.set(timeline, { id, spans });
+    if (this.#timelines.size > timelinesMax) this.#timelines.delete(this.#timelines.keys().next().value!);
+  }
+
+  onScreen(id: string): Span[] {
+    const spans = [...this.#timelines.values()].flatMap((timeline) => (timeline.id === id ? timeline.spans : []));
+    return spans.reduce<Span[]>((all, span) => ranges.add(all, ...span), []);
   }
 
   watches(id: string): boolean {
@@ -142,12 +159,14 @@ export class Live {
   /** Drops the profile of an erased user, and has the app drop it. */
   erased(user: string): void {
     this.#profiles.delete(user);
+    void this.#core.names.update([], [user]);
     this.#core.note({ type: "profile", profile: { user, name: "", picture: "" } });
   }
 
   /** Takes over profiles, and shows them wherever their users are members. */
   profiled(w: wire.Profiles): Profile[] {
     const all = w.profiles.map((p) => profileView(p, p.user === this.#core.meta.user));
+    void this.#core.names.update(all);
     for (const profile of all) {
       this.#profiles.delete(profile.user);
       this.#profiles.set(profile.user, { profile, at: now() });

@@ -1,5 +1,5 @@
 import { ParleyError } from "../errors.js";
-import type { DraftRecord, ExtrasRecord, LaneRecord, MessageRecord } from "../store.js";
+import type { DraftRecord, ExtrasRecord, FileRecord, LaneRecord, MessageRecord } from "../store.js";
 import { isRetry, isUnsure, NUMBER_REUSED, OVERLOADED, refusal, RESEND_UNKNOWN, RETRY_IN_ORDER, SLOW_MODE } from "../views.js";
 import { fromHex, sameBytes, utf8 } from "../wire/bytes.js";
 import type { Init } from "../wire/codec.js";
@@ -98,7 +98,10 @@ export class Outbox {
       }
       this.#waiting++;
       this.#waitingBytes += sizeOf(r);
+      if (r.waiting) Object.assign(r, { status: "queued", code: 0, name: "" }); // see storedDraft
       if (r.status !== "queued") continue;
+      if (r.waiting || r.files) this.#core.uploads.add(d);
+      if (r.waiting) continue;
       d.written = true; // whether the last tab had written it, nobody knows
       this.#lane(r.conversation).drafts.push(d);
     }
@@ -134,32 +137,45 @@ export class Outbox {
   }
 
   /** Gives a draft the next number of its lane. A draft whose id is known is that one. */
-  enter(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord): Entry {
+  enter(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord, files?: readonly FileRecord[]): Entry {
     this.#core.usable();
     const known = this.drafts.get(id);
     if (known) return known;
     const size = sizeOf({ text, data, card: extras.card });
     if (this.#waiting >= draftsMax || this.#waitingBytes + size > bytesMax) throw new ParleyError("outbox_full", `outbox is full (${this.#waiting} drafts)`);
-    this.#fits(size, conversation, extras);
-    return this.#add(id, conversation, kind, text, data, extras);
+    this.#fits(size, conversation, files ? { ...extras, media: files.map((file) => file.id) } : extras);
+    return this.#add(id, conversation, kind, text, data, extras, files);
   }
 
-  #add(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord): Entry {
-    const l = this.#lane(conversation);
+  #add(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord, files?: readonly FileRecord[]): Entry {
     const r: DraftRecord = {
-      id, conversation, stream: l.r.stream, number: l.r.next++, order: this.#core.meta.nextOrder++, kind, text, data,
+      id, conversation, stream: 0n, number: 0, order: this.#core.meta.nextOrder++, kind, text, data,
       status: "queued", seq: 0, code: 0, name: "", reason: "", createdAt: Date.now(),
-      ...extrasOf(extras),
+      ...extrasOf(files ? { ...extras, media: [] } : extras), ...(files && { files }),
     };
     this.#core.putMeta();
     const d: Entry = { r, generation: 0, written: false, earlier: false, stored: false };
-    l.drafts.push(d);
     this.drafts.set(id, d);
     this.#waiting++;
     this.#waitingBytes += sizeOf(r);
+    if (files || this.#core.uploads.holds(conversation)) {
+      r.waiting = true;
+      this.#core.uploads.add(d);
+      this.#core.change().drafts.add(d);
+    } else {
+      this.number(d);
+    }
+    return d;
+  }
+
+  /** Puts a draft at the end of its lane. From now on its body must not change. */
+  number(d: Entry): void {
+    const l = this.#lane(d.r.conversation);
+    d.r.stream = l.r.stream;
+    d.r.number = l.r.next++;
+    l.drafts.push(d);
     this.#store(l, d);
     this.#enqueue(l);
-    return d;
   }
 
   /** Puts a failed draft into the outbox anew, behind what is there. It takes the room that it
@@ -170,7 +186,7 @@ export class Outbox {
     const old = this.#failed(oldId);
     this.#fits(sizeOf(old.r), old.r.conversation, old.r);
     this.#drop(old);
-    const d = this.#add(id, old.r.conversation, old.r.kind, old.r.text, old.r.data, old.r);
+    const d = this.#add(id, old.r.conversation, old.r.kind, old.r.text, old.r.data, old.r, old.r.files);
     d.instead = old;
     return d;
   }
@@ -187,9 +203,10 @@ export class Outbox {
     if (this.#core.meta.bodyMax > 0 && size > this.#core.meta.bodyMax) throw new ParleyError("too_large", `message too large (${size} bytes)`);
   }
 
-  /** Forgets a failed draft; one that is not there is forgotten already. */
+  /** Forgets a failed or waiting draft; one that is not there is forgotten already. */
   discard(id: string): void {
-    if (this.drafts.has(id)) this.#drop(this.#failed(id));
+    const d = this.drafts.get(id);
+    if (d) this.#drop(d.r.waiting ? d : this.#failed(id));
   }
 
   #failed(id: string): Entry {
@@ -201,6 +218,7 @@ export class Outbox {
   }
 
   #drop(d: Entry): void {
+    if (d.r.waiting) this.#core.uploads.remove(d);
     this.drafts.delete(d.r.id);
     this.#waiting--;
     this.#waitingBytes -= sizeOf(d.r);
@@ -212,16 +230,18 @@ export class Outbox {
    * there is no room for them. It returns them; they are the last of their lanes.
    */
   takeBack(): Entry[] {
-    const back: Entry[] = [];
+    const back = [...this.drafts.values()].filter((d) => d.r.waiting && !d.stored);
     for (const l of this.#lanes.values()) {
       for (let d = l.drafts.at(-1); d && !d.stored && !d.written && !d.earlier; d = l.drafts.at(-1)) {
         l.drafts.pop();
         l.r.next--;
-        this.#drop(d);
-        if (d.instead) this.#putBack(d.instead);
         back.push(d);
-        d.takenBack?.();
       }
+    }
+    for (const d of back) {
+      this.#drop(d);
+      if (d.instead) this.#putBack(d.instead);
+      d.takenBack?.();
     }
     return back;
   }
@@ -254,6 +274,7 @@ export class Outbox {
   /** Writes drafts while the window has room, one of each lane in turn. Only what is
    * durable is written: after a crash the same number must have the same body. */
   pump(): void {
+    this.#core.uploads.pump();
     const s = this.#core.session;
     if (!s || this.#core.meta.restoring) return;
     if (now() < s.sendAt) {
@@ -440,6 +461,7 @@ export class Outbox {
   /** Takes a draft out of its lane with the server's reason. */
   #fail(l: Lane, d: Entry, e: wire.Error): void {
     this.#leave(l, d);
+    if (e.name === "no_media" && this.#core.uploads.repeat(d)) return this.#store(l, d);
     d.r.status = "failed";
     d.r.code = e.code;
     d.r.name = e.name;

@@ -19,6 +19,8 @@ export interface Entry {
   takenBack?: () => void;
   /** The failed draft whose place it takes, as long as it may be taken back. */
   instead?: Entry;
+  /** How far its files are uploaded. */
+  progress?: { readonly sent: number; readonly failures: number };
 }
 
 /** What happened since the last change of the store, so that all of it costs one

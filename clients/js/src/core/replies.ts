@@ -1,4 +1,4 @@
-import type { AnyEvent, Item, Message } from "../api.js";
+import type { Item, Message } from "../api.js";
 import { fromHex, toHex, utf8 } from "../wire/bytes.js";
 import type * as wire from "../wire/schema.js";
 import type { Core } from "./core.js";
@@ -53,10 +53,6 @@ export class Replies {
       r.view = m;
       return r.size ? { ...m, text: r.text } : m;
     });
-  }
-
-  events(events: readonly AnyEvent[]): AnyEvent[] {
-    return events.map((e) => ("items" in e ? { ...e, items: this.items(e.items) } : e));
   }
 
   /** Requests what was missed before the server knew what is watched. */

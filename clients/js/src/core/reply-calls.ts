@@ -13,7 +13,11 @@ export class ReplyCalls extends GovernCalls {
     const { core } = this;
     const { outbox } = core;
     // A placeholder that waited in the outbox could outlive its writer.
-    if (!outbox.drafts.has(draft) && (core.gate.pins.has(id) || !(await core.online(onlineWait).catch(() => undefined)))) return 0;
+    if (
+      !outbox.drafts.has(draft) &&
+      (core.gate.pins.has(id) || core.uploads.holds(id) || !(await core.online(onlineWait).catch(() => undefined)))
+    )
+      return 0;
     const d = outbox.enter(draft, id, wire.KIND_TEXT, "", undefined, { ...extras, streaming: true });
     core.live.sent(id);
     while (d.r.status === "queued" && outbox.drafts.has(draft)) {

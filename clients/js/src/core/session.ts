@@ -317,6 +317,7 @@ export class Session {
 
   /** Gives the connection up, without waiting for anybody to agree. */
   #fail(why: string, code = 1000): void {
+    this.#ws.onopen = () => this.#ws.close(code); // React Native on Android ignores a close during the handshake
     try {
       this.#ws.close(code);
     } catch {

@@ -10,6 +10,7 @@ import type { EditOptions, FileProgress, MatchRange } from "./native-types.js";
 import { replyMethods } from "./replies.js";
 import { streamMethods } from "./streams.js";
 import { parse } from "./values.js";
+import { timelineMethods } from "./timelines.js";
 
 /** How many search cursors are kept. Each holds the hits that were found and not returned. */
 const cursorsMax = 64;
@@ -50,10 +51,17 @@ function adapted(client: HostClient): AdaptedApi {
   return {
     ...streamMethods(client),
     ...replyMethods(client),
+    ...timelineMethods(client),
     search: searchMethod(client),
     readNotification: (payload, texts) => client.readNotification(parse(payload, "the payload"), texts),
     send: (id, text, options) => client.send(id, text, options),
     sendData: (id, kind, data, options) => client.send(id, { kind, data }, options),
+    sendFile: (id, path, caption = "", details, options) => client.sendFile(id, { path }, { ...details, ...options, caption }),
+    sendFileBytes: (id, data, caption = "", details, options) => client.sendFile(id, data, { ...details, ...options, caption }),
+    sendFiles(id, files, caption = "", options) {
+      const outgoing = files.map(({ path, ...details }) => ({ ...details, file: { path } }));
+      return client.sendFiles(id, outgoing, { ...options, caption });
+    },
     resend: (draftId) => client.resend(draftId),
     discard: (draftId) => client.discard(draftId),
     edit: (id, seq, text, options) => client.edit(id, seq, text, editOptions(options)),

@@ -1,7 +1,9 @@
 // The whole SDK as flat methods on plain data. generate/model.mjs reads NativeApi, and generate/docs.mjs documents it.
 import type { ConversationId, DataKind, Draft, MediaId, PushApi, Range, SendOptions, StreamedReply, UploadOptions } from "../api.js";
+import type { FileDetails, SendFileOptions } from "../attachment-api.js";
 import type { Account, DevicesApi, Progress, TransferOptions } from "../encryption-api.js";
 import type { DownloadOptions, HostClient, LocalFile, NotificationTexts, PushNotification } from "../host/host.js";
+import type { TimelineState } from "../timeline-api.js";
 import type {
   ClientState,
   ControlChange,
@@ -13,6 +15,7 @@ import type {
   JsonText,
   MatchRange,
   OpenOptions,
+  OutgoingFile,
   PushAddress,
   SearchOptions,
   SearchResult,
@@ -40,6 +43,7 @@ export const direct = {
     "messages",
     "history",
     "edits",
+    "editCaption",
     "deleteForEveryone",
     "react",
     "report",
@@ -109,10 +113,21 @@ export interface StaticApi {
   matchRanges(query: string, text: string): MatchRange[];
 }
 
+type FileMessageOptions = Omit<SendFileOptions, "caption">;
+
 /** The methods whose TypeScript form has unions, callbacks, signals or objects with methods. */
 export interface AdaptedApi {
   send(id: ConversationId, text: string, options?: SendOptions): Promise<Draft>;
   sendData(id: ConversationId, kind: DataKind, data: Uint8Array, options?: SendOptions): Promise<Draft>;
+  sendFile(id: ConversationId, path: string, caption?: string, details?: FileDetails, options?: FileMessageOptions): Promise<Draft>;
+  sendFileBytes(
+    id: ConversationId,
+    data: Uint8Array,
+    caption?: string,
+    details?: FileDetails,
+    options?: FileMessageOptions,
+  ): Promise<Draft>;
+  sendFiles(id: ConversationId, files: readonly OutgoingFile[], caption?: string, options?: FileMessageOptions): Promise<Draft>;
   resend(draftId: string): Promise<Draft>;
   discard(draftId: string): Promise<void>;
   edit(id: ConversationId, seq: number, text: string, options?: EditOptions): Promise<void>;
@@ -136,6 +151,11 @@ export interface AdaptedApi {
   subscribe(this: Call, id: ConversationId): AsyncIterable<Event>;
   conversationChanges(this: Call): AsyncIterable<ConversationChanges>;
   draftLists(this: Call, id: ConversationId): AsyncIterable<readonly Draft[]>;
+
+  timeline(this: Call, id: ConversationId, around?: number): AsyncIterable<TimelineState>;
+  loadOlder(id: ConversationId): Promise<void>;
+  loadNewer(id: ConversationId): Promise<void>;
+  jumpTo(id: ConversationId, seq?: number): Promise<void>;
 
   streamReply(id: ConversationId, extras?: Omit<SendOptions, "forwarded" | "key" | "card" | "mentionsEveryone">): number;
   replySeq(reply: number): Promise<number>;

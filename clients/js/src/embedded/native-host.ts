@@ -91,6 +91,7 @@ const files: HostFiles = {
   rename: async (from, to) => ask({ op: "rename", from, to }),
   read: async (path) => ask({ op: "read", path }),
   write: async (path, bytes) => ask({ op: "write", path, data: side(bytes) }),
+  copy: (from, to) => runTask({ op: "copy", from, to }),
   digest: (path) => runTask({ op: "digest", path }),
   encrypt: (from, to, key) => runTask({ op: "encrypt", from, to, key: side(key) }),
   decrypt: (from, to, key) => runTask({ op: "decrypt", from, to, key: side(key) }),

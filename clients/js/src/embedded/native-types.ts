@@ -1,6 +1,7 @@
 // The values of NativeApi that differ from those of the TypeScript API. Their comments reach Kotlin and Swift.
 import type * as api from "../api.js";
 import type { AnyEvent, Conversation as Source, ConversationId, FailureCode, PushAddress as AnyAddress, Range, Tick } from "../api.js";
+import type { FileDetails } from "../attachment-api.js";
 import type { Client } from "../client.js";
 import type { FailureReason } from "../encryption-api.js";
 import type { HostClient, HostOptions } from "../host/host.js";
@@ -10,7 +11,7 @@ import type { SearchHit as Hit, SearchOptions as Options, SearchResult as Result
 export type JsonText = string & { readonly json: true };
 
 /** The options for opening a client. */
-export interface OpenOptions extends Omit<HostOptions, "token" | "device" | "encryption" | "paused"> {
+export interface OpenOptions extends Omit<HostOptions, "token" | "device" | "encryption" | "paused" | "cacheDirectory"> {
   /** The name in the user's list of devices. */
   readonly deviceName?: string;
   /** The platform in the user's list of devices, such as android or ios. */
@@ -113,6 +114,11 @@ export interface FileProgress {
   readonly done: number;
   /** 0 if it is unknown. */
   readonly size: number;
+}
+
+/** One of the files of a message. */
+export interface OutgoingFile extends FileDetails {
+  readonly path: string;
 }
 
 /** Changes to a conversation. Absent values stay as they are. */

@@ -18,7 +18,7 @@ function eventsOf(client: Client, signal: AbortSignal, wanted: (event: AnyEvent)
  * Yields what `read` returns, at once and again if it is another object after `listen` has reported a change.
  * It ends when the client stops.
  */
-async function* snapshots<T>(
+export async function* snapshots<T>(
   client: Client,
   signal: AbortSignal,
   listen: (changed: () => void) => (() => void)[],

@@ -23,6 +23,7 @@ export function encode(value: unknown): unknown {
     if (typeof field === "object")
       copy[key] = jsonFields.has(key) ? stringify(field) : key === "error" ? failureOf(field as Failure) : encode(field);
     else if (typeof field === "bigint") copy[key] = String(field);
+    else if (typeof field === "number" && key === "duration") copy[key] = Math.round(field * 1000);
     else if (typeof field === "number" && field % 1) copy[key] = Math.round(field); // times and estimates
   }
   if (value instanceof ConversationView) {
@@ -52,12 +53,13 @@ export function decode(value: unknown): unknown {
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value ?? undefined;
   if (Array.isArray(value)) return value.map(decode);
   const fields = Object.entries(value).filter(([, field]) => field !== null);
-  return Object.fromEntries(
-    fields.map(([key, field]) => [
-      key,
-      jsonFields.has(key) ? parse(field as string, key) : dateFields.has(key) ? new Date(field as number) : decode(field),
-    ]),
-  );
+  return Object.fromEntries(fields.map(([key, field]) => [key, decodeField(key, field)]));
+}
+
+function decodeField(key: string, field: unknown): unknown {
+  if (jsonFields.has(key)) return parse(field as string, key);
+  if (dateFields.has(key)) return new Date(field as number);
+  return key === "duration" ? (field as number) / 1000 : decode(field); // an attachment's seconds cross as milliseconds
 }
 
 export function parse(json: string, name: string): unknown {

@@ -1,35 +1,38 @@
 // Uploads, downloads and forwards files by path. Their contents never enter the script's memory.
-import type { ConversationId, MediaId, UploadOptions } from "../api.js";
+import type { ConversationId, Item, MediaId, UploadOptions } from "../api.js";
 import type { Link } from "../core/calls.js";
 import type { Ticket } from "../core/layer.js";
 import { ParleyError } from "../index.js";
+import type { FileRecord } from "../store.js";
 import { sameBytes } from "../wire/bytes.js";
 import type { FileKey } from "../wire/schema.js";
-import { pathOf } from "./addresses.js";
 import { throwIfAborted, type Control, type Disk } from "./disk.js";
-import { Downloads } from "./downloads.js";
-import { OPAQUE, safeType, typeOfPath } from "./file-types.js";
+import type { Downloads } from "./downloads.js";
+import type { Source } from "./file-cache.js";
+import { OPAQUE, safeType } from "../file-types.js";
 import type { FileSource, LocalFile } from "./host.js";
 
 /** The largest download. */
 const sizeMax = 2 ** 31;
 const tagSize = 16;
+/** For how many files the message is remembered. */
+const seqsMax = 10_000;
 
 const opens = (file: FileKey): boolean => file.key.length === 32;
 
 export class Attachments {
   readonly #link: Link;
   readonly #disk: Disk;
-  readonly #downloads: Downloads;
+  readonly downloads: Downloads;
   readonly #encrypts: boolean;
-  /** The conversations under review, and whether each needs another. */
-  readonly #reviews = new Map<ConversationId, boolean>();
+  /** The messages of the files that the app has seen. The cache stores them, to notice a deletion without the server. */
+  readonly #seqs = new Map<string, number>();
 
-  constructor(link: Link, disk: Disk, encrypts: boolean, bytesMax: number) {
+  constructor(link: Link, disk: Disk, encrypts: boolean, downloads: Downloads) {
     this.#link = link;
     this.#disk = disk;
     this.#encrypts = encrypts;
-    this.#downloads = new Downloads(disk, bytesMax);
+    this.downloads = downloads;
   }
 
   /** Uploads a file to a conversation, or a profile picture if `id` is empty. A picture is never encrypted. */
@@ -37,16 +40,16 @@ export class Attachments {
     const disk = this.#disk;
     throwIfAborted(options.signal);
     return disk.scratch(async (temporary) => {
-      const source = await this.#onDisk(file, temporary);
+      const source = await disk.place(file, temporary);
       let [path, type] = [source.path, options.type || source.type];
       if (!/^[ -~]*$/.test(type)) throw new ParleyError("bad_request", "a file's type must be printable ASCII");
-      let { size, sha256 } = await this.#digest(path);
+      let { size, sha256 } = await disk.digest(path);
       const ticket = await this.#link.call("upload", id, size, type, sha256).catch(async (e: ParleyError) => {
         if (e.code !== "encrypted" || !this.#encrypts || picture) throw e;
         const key = crypto.getRandomValues(new Uint8Array(32));
         path = temporary();
         await disk.call("encrypting a file", (files) => files.encrypt(source.path, path, key));
-        ({ size, sha256 } = await this.#digest(path));
+        ({ size, sha256 } = await disk.digest(path));
         const sealed = (await this.#link.call("encryption", "keepFile", id, { key, sha256, type }, size)) as Ticket;
         type = OPAQUE;
         return sealed;
@@ -55,22 +58,6 @@ export class Attachments {
       options.progress?.(size, size);
       return ticket.media;
     });
-  }
-
-  async #onDisk(file: FileSource | Blob, temporary: () => string): Promise<{ readonly path: string; readonly type: string }> {
-    const blob = Object(file) as Partial<Blob>;
-    const bytes = ArrayBuffer.isView(file) ? file : blob.arrayBuffer && new Uint8Array(await blob.arrayBuffer());
-    if (!bytes) {
-      const path = pathOf((blob as { path?: unknown }).path, "a file's path");
-      return { path, type: typeOfPath(path) };
-    }
-    const path = temporary();
-    await this.#disk.call("writing a file", (files) => files.write(path, bytes));
-    return { path, type: blob.type || OPAQUE };
-  }
-
-  #digest(path: string): Promise<{ readonly size: number; readonly sha256: Uint8Array }> {
-    return this.#disk.call("reading a file", (files) => files.digest(path));
   }
 
   /** Returns the keys that may open a file, or undefined if it is not encrypted. */
@@ -83,29 +70,35 @@ export class Attachments {
 
   async download(id: ConversationId, media: MediaId, control: Control): Promise<LocalFile> {
     const keys = await this.keys(id, media);
-    return this.#downloads.get(id, media, control, (shared) => this.#fetch(id, media, keys, shared));
+    const source = { conversation: id, media, seq: this.#seqs.get(id + media) ?? 0 };
+    return this.downloads.get(source, control, (shared) => this.#fetch(id, media, keys, shared));
   }
 
-  /** Deletes the files of messages that were deleted or have expired. Calls during a review share one more. */
-  async review(id: ConversationId): Promise<void> {
-    const running = this.#reviews.has(id);
-    this.#reviews.set(id, true);
-    if (running) return;
-    while (this.#reviews.get(id)) {
-      this.#reviews.set(id, false);
-      for (const media of this.#downloads.of(id)) {
-        // Only the server knows whether a plain file still has a message.
-        await this.keys(id, media, true)
-          .then<unknown>((keys) => keys ?? this.#link.call("download", id, media))
-          .catch((e: ParleyError) => e.code === "no_media" && this.#downloads.delete(id, media));
+  /** Returns the outbox's copy, if the ID names one. */
+  async draftFile(media: MediaId): Promise<FileRecord | undefined> {
+    this.#disk.check();
+    return this.#link.call("draftFileRecord", media);
+  }
+
+  shown(items: readonly Item[]): void {
+    for (const item of items) {
+      if (item.type !== "message") continue;
+      for (const media of item.media) {
+        this.#seqs.set(item.conversation + media, item.seq);
+        if (this.#seqs.size > seqsMax) this.#seqs.delete(this.#seqs.keys().next().value!);
       }
     }
-    this.#reviews.delete(id);
   }
 
-  /** Deletes all files of a conversation. */
-  forget(id: ConversationId): void {
-    for (const media of this.#downloads.of(id)) this.#downloads.delete(id, media);
+  /** Asks the key store and the server whether a file has lost its message. */
+  async isDeleted({ conversation, media }: Source): Promise<boolean> {
+    try {
+      await this.keys(conversation, media, true);
+      await this.#link.call("download", conversation, media);
+      return false;
+    } catch (e) {
+      return (e as ParleyError).code === "no_media";
+    }
   }
 
   /** The server copies a plain file to a plain conversation. Any other goes through this device. */
@@ -131,15 +124,18 @@ export class Attachments {
     const { url } = await this.#link.call("download", id, media);
     return disk.scratch(async (temporary, keep) => {
       const fetched = temporary();
-      const { status, type: served } = await disk.download(url, fetched, sizeMax, control);
+      let expected = 0;
+      const progress = (done: number, size: number): void => {
+        expected = Math.max(done, size);
+        control.progress?.(done, size);
+      };
+      const { status, type: served } = await disk.download(url, fetched, sizeMax, { ...control, progress });
       if (status !== 200) throw new ParleyError(status === 404 ? "no_media" : "unavailable", `download failed: HTTP ${status}`);
-      const { size, sha256 } = await this.#digest(fetched);
+      const { size, sha256 } = await disk.digest(fetched);
+      if (size < expected) throw new ParleyError("network", `download failed: got ${size} of ${expected} bytes`);
       if (!keys) {
-        const { type, extension } = safeType(served);
-        const path = temporary(extension);
-        await disk.call("renaming a file", (files) => files.rename(fetched, path));
-        keep(path);
-        return { path, type, size };
+        keep(fetched);
+        return { path: fetched, type: safeType(served).type, size };
       }
       for (const file of keys.filter((f) => sameBytes(f.sha256, sha256))) {
         const { type, extension } = safeType(file.type);

@@ -3,9 +3,9 @@ import type { Http } from "../encryption/server.js";
 import { reasonOf } from "../errors.js";
 import { ParleyError, StoreError } from "../index.js";
 import { randomHex } from "../wire/bytes.js";
-import type { ServerAddress } from "./addresses.js";
-import { OPAQUE } from "./file-types.js";
-import type { HostFiles, Transfer } from "./host.js";
+import { pathOf, type ServerAddress } from "./addresses.js";
+import { OPAQUE, typeOfPath } from "../file-types.js";
+import type { FileSource, HostFiles, Transfer } from "./host.js";
 
 /** How long a transfer may make no progress. */
 const stallMax = 120_000;
@@ -32,15 +32,28 @@ function typed(e: unknown, what: string, otherwise: "network" | "unavailable"): 
   return new ParleyError(code === "ENOENT" || code === "EISDIR" || code === "EACCES" ? "bad_request" : otherwise, message, { cause: e });
 }
 
-/** The SDK deletes this directory whole, so it has a name that an app would not choose for its own files. */
+/** The SDK deletes these directories whole, so they have names that an app would not choose for its own files. */
 const FILES = "parley-files";
+const OUTBOX = "parley-outbox";
+const CACHE = "parley-cache";
+
+export interface Directories {
+  readonly directory: string;
+  readonly cacheDirectory: string;
+}
 
 /** Deletes the files of all clients that have used a directory. */
-export const removeFiles = (files: HostFiles, directory: string): Promise<void> =>
-  files.remove(`${directory}/${FILES}`).catch((e: unknown) => Promise.reject(typed(e, "deleting downloaded files", "unavailable")));
+export async function removeFiles(files: HostFiles, { directory, cacheDirectory }: Directories): Promise<void> {
+  const paths = [directory, cacheDirectory].flatMap((parent) => [FILES, OUTBOX, CACHE].map((name) => `${parent}/${name}`));
+  await Promise.all([...new Set(paths)].map((path) => files.remove(path))).catch((e: unknown) => {
+    throw typed(e, "deleting files", "unavailable");
+  });
+}
 
-/** One client's files. They are stored in `parley-files/RANDOM`, so a client that was replaced cannot delete those of its successor. */
+/** One client's files. Temporary ones are in `parley-files/RANDOM`, so a client that was replaced cannot delete its successor's. */
 export class Disk {
+  readonly outboxDirectory: string;
+  readonly cacheDirectory: string;
   readonly #files: HostFiles;
   readonly #address: ServerAddress;
   readonly #directory: string;
@@ -50,19 +63,21 @@ export class Disk {
   #swept: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
 
-  constructor(files: HostFiles, address: ServerAddress, directory: string) {
+  constructor(files: HostFiles, address: ServerAddress, { directory, cacheDirectory }: Directories) {
     this.#files = files;
     this.#address = address;
-    this.#directory = directory;
-    this.#own = `${directory}/${FILES}/${randomHex(8)}`;
+    this.#directory = cacheDirectory;
+    this.outboxDirectory = `${directory}/${OUTBOX}`;
+    this.cacheDirectory = `${cacheDirectory}/${CACHE}`;
+    this.#own = `${cacheDirectory}/${FILES}/${randomHex(8)}`;
   }
 
   /** Deletes, once, what a killed process has left. */
   sweep(): Promise<void> {
-    return (this.#swept ??= removeFiles(this.#files, this.#directory).catch(() => {}));
+    return (this.#swept ??= this.remove(`${this.#directory}/${FILES}`));
   }
 
-  /** Stops the transfers, waits for the host's calls, and deletes this client's files. */
+  /** Stops the transfers, waits for the host's calls, and deletes this client's temporary files. */
   close(): Promise<void> {
     for (const stop of this.#transfers) stop(closedError());
     return (this.#closed ??= Promise.allSettled([this.#swept, ...this.#running]).then(() => this.remove(this.#own)));
@@ -90,6 +105,27 @@ export class Disk {
   /** If this fails, the file goes with the directory. */
   async remove(path: string): Promise<void> {
     await this.#files.remove(path).catch(() => {});
+  }
+
+  digest(path: string): Promise<{ readonly size: number; readonly sha256: Uint8Array }> {
+    return this.call("reading a file", (files) => files.digest(path));
+  }
+
+  size(path: string): Promise<number> {
+    return this.call("reading a file", async (files) => (files.size ? files.size(path) : (await files.digest(path)).size));
+  }
+
+  /** Returns the path and the type of the app's file. Bytes are written to a temporary path. */
+  async place(file: FileSource | Blob, temporary: () => string): Promise<{ readonly path: string; readonly type: string }> {
+    const blob = Object(file) as Partial<Blob>;
+    const bytes = ArrayBuffer.isView(file) ? file : blob.arrayBuffer && new Uint8Array(await blob.arrayBuffer());
+    if (!bytes) {
+      const path = pathOf((blob as { path?: unknown }).path, "a file's path");
+      return { path, type: typeOfPath(path) };
+    }
+    const path = temporary();
+    await this.call("writing a file", (files) => files.write(path, bytes));
+    return { path, type: blob.type || OPAQUE };
   }
 
   /** Runs a task that can ask for temporary paths. They are deleted when it ends, unless it keeps them. */

@@ -1,44 +1,41 @@
-// The cache of downloaded files.
+// The downloads in flight, in front of the cache.
 import { ParleyError } from "../index.js";
-import { abortReason, throwIfAborted, type Control, type Disk } from "./disk.js";
+import { abortReason, throwIfAborted, type Control } from "./disk.js";
+import type { FileCache, Source } from "./file-cache.js";
 import type { LocalFile } from "./host.js";
 
-const filesMax = 1_000;
 /** How many downloads run at once, and how many calls may wait for one. */
 const runningMax = 4;
 const callersMax = 1_000;
 
+type Load = (control: Control) => Promise<LocalFile>;
+
 interface Entry {
-  readonly id: string;
-  readonly media: string;
+  readonly source: Source;
   readonly done: Promise<LocalFile>;
   readonly callers: Set<Control>;
   readonly controller: AbortController;
-  file?: LocalFile;
 }
 
-/** Shares a download between its callers, and deletes the files that were used least recently. */
+const keyOf = ({ conversation, media }: Source): string => conversation + media;
+
+/** Shares a download between its callers, and puts the file into the cache. */
 export class Downloads {
-  readonly #disk: Disk;
-  readonly #bytesMax: number;
   readonly #entries = new Map<string, Entry>();
   readonly #queue: (() => void)[] = [];
   #running = 0;
   #callers = 0;
 
-  constructor(disk: Disk, bytesMax: number) {
-    this.#disk = disk;
-    this.#bytesMax = bytesMax;
-  }
+  constructor(readonly cache: FileCache) {}
 
-  /** Returns a file, which `load` fetches if necessary. The download stops when all its callers have aborted. */
-  async get(id: string, media: string, { progress, signal }: Control, load: (control: Control) => Promise<LocalFile>): Promise<LocalFile> {
+  /**
+   * Returns a file, which `load` fetches if necessary. The download stops when all its callers have aborted.
+   * A `local` load does not wait for other downloads.
+   */
+  async get(source: Source, { progress, signal }: Control, load: Load, local = false): Promise<LocalFile> {
     throwIfAborted(signal);
-    this.#disk.check();
     if (this.#callers >= callersMax) throw new ParleyError("overloaded", `more than ${callersMax} downloads are pending`);
-    const entry = this.#entries.get(id + media) ?? this.#start(id, media, load);
-    this.#entries.delete(id + media);
-    this.#entries.set(id + media, entry);
+    const entry = this.#entries.get(keyOf(source)) ?? this.#start(source, local ? load : (control) => this.#inTurn(() => load(control)));
     let leave!: (why: unknown) => void;
     const left = new Promise<never>((_, reject) => (leave = reject));
     const abort = () => leave(abortReason(signal!));
@@ -60,42 +57,45 @@ export class Downloads {
       signal?.removeEventListener("abort", abort);
       entry.callers.delete(caller);
       this.#callers--;
-      if (!entry.file && entry.callers.size === 0) this.#drop(entry);
+      if (entry.callers.size === 0) this.#end(entry);
     }
   }
 
-  /** Returns the media IDs of a conversation's files. */
-  of(id: string): string[] {
-    return [...this.#entries.values()].filter((entry) => entry.id === id).map((entry) => entry.media);
+  /** Returns the files that are in flight or cached. */
+  async sources(): Promise<Source[]> {
+    const inFlight = [...this.#entries.values()].map(({ source }) => source);
+    return [...inFlight, ...(await this.cache.sources())];
   }
 
-  delete(id: string, media: string): void {
-    const entry = this.#entries.get(id + media);
-    if (entry) this.#drop(entry);
+  async delete(source: Source): Promise<void> {
+    const entry = this.#entries.get(keyOf(source));
+    if (entry) this.#end(entry);
+    await this.cache.delete(source.conversation, source.media);
   }
 
-  #drop(entry: Entry): void {
-    if (this.#entries.get(entry.id + entry.media) === entry) this.#entries.delete(entry.id + entry.media);
+  #end(entry: Entry): void {
+    if (this.#entries.get(keyOf(entry.source)) === entry) this.#entries.delete(keyOf(entry.source));
     entry.controller.abort();
-    if (entry.file) void this.#disk.remove(entry.file.path);
   }
 
-  #start(id: string, media: string, load: (control: Control) => Promise<LocalFile>): Entry {
+  #start(source: Source, load: Load): Entry {
     const [callers, controller] = [new Set<Control>(), new AbortController()];
     const progress = (done: number, size: number) => callers.forEach((caller) => caller.progress!(done, size));
-    const done = this.#inTurn(() => load({ progress, signal: controller.signal }))
-      .then((file) => {
-        entry.file = file;
-        if (controller.signal.aborted) this.#drop(entry);
-        else this.#trim(entry);
-        throwIfAborted(controller.signal);
-        return file;
-      })
-      .catch((e: unknown) => {
-        throw controller.signal.aborted ? new ParleyError("no_media", `file ${media} was deleted`) : e;
-      });
-    const entry: Entry = { id, media, done, callers, controller };
+    const done = this.#obtain(source, load, { progress, signal: controller.signal }).catch((e: unknown) => {
+      throw controller.signal.aborted ? new ParleyError("no_media", `file ${source.media} was deleted`) : e;
+    });
+    const entry = { source, done, callers, controller };
+    this.#entries.set(keyOf(source), entry);
     return entry;
+  }
+
+  async #obtain(source: Source, load: Load, control: Control): Promise<LocalFile> {
+    const cached = await this.cache.get(source.conversation, source.media);
+    if (cached) return cached;
+    const file = await this.cache.add(source, await load(control));
+    if (control.signal?.aborted) await this.cache.delete(source.conversation, source.media);
+    throwIfAborted(control.signal);
+    return file;
   }
 
   async #inTurn<T>(task: () => Promise<T>): Promise<T> {
@@ -107,18 +107,6 @@ export class Downloads {
       const next = this.#queue.shift();
       if (next) next();
       else this.#running--;
-    }
-  }
-
-  #trim(newest: Entry): void {
-    const stored = [...this.#entries.values()].filter((entry) => entry.file);
-    let [count, bytes] = [stored.length, stored.reduce((sum, entry) => sum + entry.file!.size, 0)];
-    for (const entry of stored) {
-      if (count <= filesMax && bytes <= this.#bytesMax) return;
-      if (entry === newest) continue;
-      count--;
-      bytes -= entry.file!.size;
-      this.#drop(entry);
     }
   }
 }

@@ -36,8 +36,12 @@ export interface HostFiles {
   makeDirectory(path: string): Promise<void>;
   /** Deletes a file, or a directory with its contents. A missing path is not an error. */
   remove(path: string): Promise<void>;
-  /** Both paths are in the same directory. */
+  /** Moves a file within the client's directories. Where the platform can, it syncs the file first and its new directory afterwards. */
   rename(from: string, to: string): Promise<void>;
+  /** Without it, `sendFile` copies through memory. */
+  copy?(from: string, to: string): Promise<void>;
+  /** Returns a file's size. Without it, the SDK calls `digest`. */
+  size?(path: string): Promise<number>;
   read(path: string): Promise<Uint8Array>;
   write(path: string, bytes: Uint8Array): Promise<void>;
   digest(path: string): Promise<{ readonly size: number; readonly sha256: Uint8Array }>;
@@ -70,7 +74,7 @@ export interface HostOptions
   /** The server: ws://host:port/ws or wss://…. */
   url: string;
   /**
-   * An absolute path or `file:` URL for one user's databases and `parley-files/`.
+   * An absolute path or `file:` URL for one user's databases and files.
    * It is created if it is missing. Exclude it from device backups.
    */
   directory: string;
@@ -80,12 +84,14 @@ export interface HostOptions
   fileBytesMax?: number;
   /** Opens the client as after `pause`, without a connection until `resume`. For a process that starts in the background. */
   paused?: boolean;
+  /** Where one user's downloads and temporary files go, on the same volume. The system may clear it. Default: `directory`. */
+  cacheDirectory?: string;
 }
 
 /** A file to upload: its bytes, or its absolute path or `file:` URL. The file must not change during the upload. */
 export type FileSource = Uint8Array | { readonly path: string };
 
-/** A downloaded file. It is deleted when newer ones need the space, and when the client closes: copy it to keep it. */
+/** A downloaded file. It is deleted when newer ones need the space, with its message, and at logout. Do not change it. */
 export interface LocalFile {
   readonly path: string;
   /** Such as image/jpeg. */
@@ -107,7 +113,7 @@ export interface HostClient extends Client {
   upload(id: ConversationId, file: FileSource | Blob, options?: UploadOptions): Promise<MediaId>;
   uploadPicture(file: FileSource | Blob, options?: UploadOptions): Promise<string>;
   uploadGroupPicture(id: ConversationId, file: FileSource | Blob, options?: UploadOptions): Promise<string>;
-  /** Saves an attachment to a file, and decrypts it if it is encrypted. */
+  /** Returns an attachment of a message or a draft as a decrypted file. One that is cached needs no connection. */
   download(id: ConversationId, media: MediaId, options?: DownloadOptions): Promise<LocalFile>;
   /**
    * For an app that goes to the background. The client stops confirming deliveries at once, so that notifications are sent.

@@ -5,6 +5,7 @@ import { createReadStream, createWriteStream } from "node:fs";
 import { mkdir, open, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { request as httpRequest, type IncomingMessage, type RequestOptions } from "node:http";
 import { request as httpsRequest } from "node:https";
+import { dirname } from "node:path";
 import { pipeline } from "node:stream/promises";
 import type { WebSocketConstructor } from "../api.js";
 import { ParleyError } from "../index.js";
@@ -61,7 +62,13 @@ async function instanceOf(module: WebAssembly.Module): Promise<MlsInstance> {
 const files: HostFiles = {
   makeDirectory: async (path) => void (await mkdir(path, { recursive: true, mode: 0o700 })),
   remove: (path) => rm(path, { recursive: true, force: true }),
-  rename,
+  async rename(from, to) {
+    await sync(from, "r+");
+    await rename(from, to);
+    if (process.platform !== "win32") await sync(dirname(to), "r");
+  },
+  copy: (from, to) => pipeline(createReadStream(from), createWriteStream(to, privately)),
+  size: async (path) => (await stat(path)).size,
   read: async (path) => new Uint8Array(await readFile(path)),
   write: (path, bytes) => writeFile(path, bytes, privately),
 
@@ -139,6 +146,11 @@ const files: HostFiles = {
     }
   },
 };
+
+async function sync(path: string, flags: string): Promise<void> {
+  const file = await open(path, flags);
+  await file.sync().finally(() => file.close());
+}
 
 function send(url: string, options: RequestOptions): { request: ReturnType<typeof httpRequest>; response: Promise<IncomingMessage> } {
   const request = (/^https:/i.test(url) ? httpsRequest : httpRequest)(url, options);

@@ -8,37 +8,45 @@ import { Client, ParleyError } from "../index.js";
 import { SqliteStore } from "../sqlite.js";
 import { fileUrlOf, pathOf, ServerAddress } from "./addresses.js";
 import { Attachments } from "./attachments.js";
-import { Disk, removeFiles } from "./disk.js";
+import { CacheReview } from "./cache-review.js";
+import { Disk, removeFiles, type Directories } from "./disk.js";
+import { Downloads } from "./downloads.js";
 import { hostEncryption } from "./encryption.js";
+import { FileCache } from "./file-cache.js";
 import type { Host, HostClient, HostOptions } from "./host.js";
+import { OutboxFiles } from "./outbox-files.js";
 import { Pauser } from "./pauser.js";
 import { readNotification } from "./read-notification.js";
 
 const fileBytesMax = 256 * 1024 * 1024;
 const randomMax = 65_536;
 
-type Place = Pick<HostOptions, "directory" | "markerDirectory" | "installation">;
+type Place = Pick<HostOptions, "directory" | "cacheDirectory" | "markerDirectory" | "installation">;
 
 /** Opens the stores in `options.directory`, and starts. It does not wait for a connection. */
 export async function openClient(host: Host, options: HostOptions): Promise<HostClient> {
   const address = new ServerAddress(options.url);
-  const { directory, store } = storeAt(host, options);
+  const { directories, store } = storeAt(host, options);
   const bytesMax = options.fileBytesMax ?? fileBytesMax;
   if (!(bytesMax >= 0)) throw new ParleyError("bad_request", `fileBytesMax must be 0 or more, not ${bytesMax}`);
   useSha256(async (bytes) => host.sha256(bytes));
-  const disk = new Disk(host.files, address, directory);
+  const disk = new Disk(host.files, address, directories);
   const { encryption: wanted = true, ...rest } = options;
   const resendToUnverified = typeof wanted === "object" && !!wanted.resendToUnverified;
   const encryption =
     wanted && host.mls ? hostEncryption(() => host.mls!(), store.encryptionStore, { resendToUnverified, http: disk.http }) : undefined;
   let attachments!: Attachments;
   const pauser = new Pauser(!!options.paused);
+  const cache = new FileCache(disk, store.sideRecords, bytesMax);
+  const outboxFiles = new OutboxFiles(disk, () => attachments);
   const hooks: Hooks = {
     pause: pauser,
+    fileCopies: outboxFiles,
+    shown: (items) => attachments.shown(items),
     socketUrl: (query) => address.socketUrl(query),
     resolve: (url) => address.resolve(url),
     copyFile: (_client, _link, from, media, to) => attachments.copy(from, media, to),
-    opened: (link) => (attachments = new Attachments(link, disk, !!encryption, bytesMax)),
+    opened: (link) => (attachments = new Attachments(link, disk, !!encryption, new Downloads(cache))),
   };
   const all: Options & { parleyHooks: Hooks } = {
     ...rest,
@@ -52,10 +60,7 @@ export async function openClient(host: Host, options: HostOptions): Promise<Host
     throw e;
   });
   void disk.sweep();
-  client.on("amended", ({ id, items, again }) => {
-    if (again || items.some((item) => item.type === "withheld" || item.deleted)) void attachments.review(id);
-  });
-  client.on("gone", ({ id }) => attachments.forget(id));
+  new CacheReview(client, attachments).start();
   client.on("stopped", () => void disk.close());
   const base = Client.prototype;
   const ids = new References(client);
@@ -69,21 +74,29 @@ export async function openClient(host: Host, options: HostOptions): Promise<Host
     uploadPicture: async (file, o = {}) => "media:" + uuidOf(await attachments.upload("", file, o, true)),
     uploadGroupPicture: async (id, file, o = {}) =>
       ids.use(id, async (to) => `media:${uuidOf(to)}/${uuidOf(await attachments.upload(to, file, o, true))}`),
-    download: async (id, media, o = {}) => ids.use(id, (from) => attachments.download(from, mediaId(media), o)),
+    download: async (id, media, o = {}) =>
+      ids.use(id, async (from) => {
+        const copy = await attachments.draftFile(mediaId(media));
+        return copy ? outboxFiles.fileOf(copy) : attachments.download(from, mediaId(media), o);
+      }),
     async url(id, media, name) {
-      if (!(await attachments.keys(await ids.resolve(id), mediaId(media)))) return base.url.call(client, id, media, name);
-      return fileUrlOf((await methods.download(id, media)).path);
+      const [from, file] = [await ids.resolve(id), mediaId(media)];
+      const local =
+        (await attachments.draftFile(file)) ||
+        (await attachments.keys(from, file)) ||
+        (client.connection.status !== "online" && (await cache.get(from, file)));
+      return local ? fileUrlOf((await methods.download(id, media)).path) : base.url.call(client, id, media, name);
     },
     close: () => base.close.call(client).finally(() => disk.close()),
-    erase: () => base.erase.call(client).finally(() => disk.close().then(() => removeFiles(host.files, directory))),
+    erase: () => base.erase.call(client).finally(() => disk.close().then(() => removeFiles(host.files, directories))),
   };
   return Object.assign(client, methods);
 }
 
 /** Deletes the stores and files in a directory that no client has open: for logging out when `openClient` rejects. */
 export async function eraseClient(host: Host, place: Place): Promise<void> {
-  const { directory, store } = storeAt(host, place);
-  await store.erase().finally(() => removeFiles(host.files, directory));
+  const { directories, store } = storeAt(host, place);
+  await store.erase().finally(() => removeFiles(host.files, directories));
 }
 
 /**
@@ -94,8 +107,10 @@ export async function repairClient(host: Host, place: Place): Promise<string[]> 
   return storeAt(host, place).store.repair();
 }
 
-function storeAt(host: Host, { directory: given, markerDirectory, installation }: Place): { directory: string; store: SqliteStore } {
+function storeAt(host: Host, place: Place): { directories: Directories; store: SqliteStore } {
+  const { directory: given, markerDirectory, installation } = place;
   const directory = pathOf(given, "the directory option").replace(/(.)\/+$/, "$1");
+  const directories = { directory, cacheDirectory: pathOf(place.cacheDirectory ?? directory, "the cacheDirectory option") };
   provideRandom(host);
   const store = new SqliteStore({
     driver: host,
@@ -103,7 +118,7 @@ function storeAt(host: Host, { directory: given, markerDirectory, installation }
     ...(markerDirectory !== undefined && { markerDirectory: pathOf(markerDirectory, "the markerDirectory option") }),
     ...(installation !== undefined && { installation }),
   });
-  return { directory, store };
+  return { directories, store };
 }
 
 /** The SDK and its age library take random bytes from the global `crypto`. */

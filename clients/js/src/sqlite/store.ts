@@ -1,7 +1,16 @@
 import { amend, byMessage } from "../amend.js";
 import { StoreError } from "../index.js";
 import type { Owner } from "../owner.js";
-import { noChanges, type AmendmentRecord, type Changes, type DraftRecord, type MessageRecord, type Saved, type Store } from "../store.js";
+import {
+  noChanges,
+  type AmendmentRecord,
+  type Changes,
+  type DraftRecord,
+  type MessageRecord,
+  type Saved,
+  type SideRecords,
+  type Store,
+} from "../store.js";
 import { randomHex, textOf } from "../wire/bytes.js";
 import { Database, type Schema } from "./database.js";
 import type { SqliteOptions, SqlStatement, SqlValue } from "./driver.js";
@@ -21,6 +30,7 @@ import {
 import { keysSchema, removeRecords, SqliteEncryptionStore } from "./encryption-store.js";
 import { Damaged, failureOf } from "./failure.js";
 import { SALVAGE, salvagedOutbox, salvageRecords, type Outbox } from "./salvage.js";
+import { sideRecordsOf } from "./side-records.js";
 import { put, remove, select, statement, type Selection } from "./statements.js";
 
 const schema: Schema = {
@@ -43,6 +53,7 @@ const messageRow = (m: MessageRecord): SqlValue[] => [toJson(m.conversation), cl
 export class SqliteStore implements Store {
   /** The key store in the same directory. `encryption()` uses it by default. */
   readonly encryptionStore: SqliteEncryptionStore;
+  readonly sideRecords: SideRecords;
   readonly #database: Database;
   /** Read here too, because restored keys also make this a new device, and for an unfinished repair. */
   readonly #keys: Database;
@@ -51,6 +62,7 @@ export class SqliteStore implements Store {
   constructor(options: SqliteOptions) {
     this.encryptionStore = new SqliteEncryptionStore(options);
     this.#database = new Database(options, schema);
+    this.sideRecords = sideRecordsOf(this.#database);
     this.#keys = new Database(options, keysSchema);
   }
 
@@ -316,6 +328,7 @@ function asNewDevice({ meta, drafts }: Outbox): Changes {
   const failed = (d: DraftRecord): DraftRecord => ({
     ...d,
     status: "failed",
+    waiting: undefined,
     code: -1,
     name: "interrupted",
     reason: "the store was restored from a backup or copied, and this message may already have been sent",
@@ -323,6 +336,6 @@ function asNewDevice({ meta, drafts }: Outbox): Changes {
   return {
     ...noChanges(),
     meta: meta && { ...meta, device: randomHex(16), stream: 0n, cursor: new Uint8Array() },
-    drafts: drafts.map((d) => (d.status === "queued" ? failed(d) : d)),
+    drafts: drafts.map((d) => (d.status === "queued" || d.waiting ? failed(d) : d)),
   };
 }

@@ -135,6 +135,14 @@ import Parley
       removeCard: request.args[3]["removeCard"].read(or: false)
     )
   }
+  actions["editCaption"] = {
+    request in
+    try await request.client().edit(
+      request.args[1].read(Int.self),
+      in: request.args[0].read(String.self),
+      caption: request.args[2].read(String.self)
+    )
+  }
   actions["editData"] = {
     request in
     try await request.client().edit(
@@ -304,6 +312,10 @@ import Parley
     request in
     try await request.client().join(code: request.args[0].read(String.self))
   }
+  actions["jumpTo"] = {
+    request in
+    try await request.client().jump(to: request.args[1].read(Int?.self), in: request.args[0].read(String.self))
+  }
   actions["leave"] = {
     request in
     try await request.client().leave(request.args[0].read(String.self))
@@ -315,6 +327,14 @@ import Parley
       after: request.args[0]["after"].read(String?.self),
       limit: request.args[0]["limit"].read(Int?.self)
     )
+  }
+  actions["loadNewer"] = {
+    request in
+    try await request.client().loadNewer(in: request.args[0].read(String.self))
+  }
+  actions["loadOlder"] = {
+    request in
+    try await request.client().loadOlder(in: request.args[0].read(String.self))
   }
   actions["lookAtInvitation"] = {
     request in
@@ -504,6 +524,67 @@ import Parley
       card: request.args[3]["card"].metadata(),
       mentionsEveryone: request.args[3]["mentionsEveryone"].read(or: false),
       markdown: request.args[3]["markdown"].read(or: false)
+    )
+  }
+  actions["sendFile"] = {
+    request in
+    try await request.client().sendFile(
+      request.args[1].file(),
+      to: request.args[0].read(String.self),
+      caption: request.args[2].read(String?.self),
+      name: request.args[3]["name"].read(String?.self),
+      type: request.args[3]["type"].read(String?.self),
+      kind: request.args[3]["kind"].read(AttachmentKind?.self),
+      width: request.args[3]["width"].read(Int?.self),
+      height: request.args[3]["height"].read(Int?.self),
+      duration: request.args[3]["duration"].read(Double?.self).map { $0 / 1000 },
+      waveform: request.args[3]["waveform"].read(or: []),
+      thumbnail: request.args[3]["thumbnail"].read(String?.self),
+      replyTo: request.args[4]["replyTo"].read(Int?.self),
+      forwarded: request.args[4]["forwarded"].read(or: false),
+      mentions: request.args[4]["mentions"].read(or: []),
+      metadata: request.args[4]["metadata"].metadata(),
+      key: request.args[4]["key"].read(String?.self),
+      card: request.args[4]["card"].metadata(),
+      mentionsEveryone: request.args[4]["mentionsEveryone"].read(or: false)
+    )
+  }
+  actions["sendFileBytes"] = {
+    request in
+    try await request.client().sendFile(
+      request.args[1].read(Data.self),
+      to: request.args[0].read(String.self),
+      caption: request.args[2].read(String?.self),
+      name: request.args[3]["name"].read(String?.self),
+      type: request.args[3]["type"].read(String?.self),
+      kind: request.args[3]["kind"].read(AttachmentKind?.self),
+      width: request.args[3]["width"].read(Int?.self),
+      height: request.args[3]["height"].read(Int?.self),
+      duration: request.args[3]["duration"].read(Double?.self).map { $0 / 1000 },
+      waveform: request.args[3]["waveform"].read(or: []),
+      thumbnail: request.args[3]["thumbnail"].read(String?.self),
+      replyTo: request.args[4]["replyTo"].read(Int?.self),
+      forwarded: request.args[4]["forwarded"].read(or: false),
+      mentions: request.args[4]["mentions"].read(or: []),
+      metadata: request.args[4]["metadata"].metadata(),
+      key: request.args[4]["key"].read(String?.self),
+      card: request.args[4]["card"].metadata(),
+      mentionsEveryone: request.args[4]["mentionsEveryone"].read(or: false)
+    )
+  }
+  actions["sendFiles"] = {
+    request in
+    try await request.client().sendFiles(
+      request.args[1].read([OutgoingFile].self),
+      to: request.args[0].read(String.self),
+      caption: request.args[2].read(String?.self),
+      replyTo: request.args[3]["replyTo"].read(Int?.self),
+      forwarded: request.args[3]["forwarded"].read(or: false),
+      mentions: request.args[3]["mentions"].read(or: []),
+      metadata: request.args[3]["metadata"].metadata(),
+      key: request.args[3]["key"].read(String?.self),
+      card: request.args[3]["card"].metadata(),
+      mentionsEveryone: request.args[3]["mentionsEveryone"].read(or: false)
     )
   }
   actions["setProfile"] = {

@@ -218,7 +218,7 @@ extension ParleyClient {
     return try await engine.call("devices", arguments, isolation: isolation, as: [Device].self)
   }
 
-  /// Deletes a failed draft.
+  /// Deletes a failed draft, or cancels one whose files are not uploaded yet.
   public func discard(draftID: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [draftID.wire]
     _ = try await engine.call("discard", arguments, isolation: isolation, as: Wire.self)
@@ -256,7 +256,7 @@ extension ParleyClient {
     return try await engine.call("drafts", arguments, isolation: isolation, as: [Draft].self)
   }
 
-  /// Replaces the text of one of the user's own messages.
+  /// Replaces the text of one of the user's own messages. Without a connection, the edit is queued.
   ///
   /// - Parameter card: Replaces the card. By default the card stays.
   /// - Parameter removeCard: Removes the card.
@@ -271,6 +271,17 @@ extension ParleyClient {
     let optionsFields: [String: Wire] = ["card": Wire.metadata(card), "removeCard": removeCard.wire]
     let arguments: [Wire] = [conversation.wire, seq.wire, text.wire, .fields(optionsFields)]
     _ = try await engine.call("edit", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// Replaces the caption of one of the user's own messages with files.
+  public func edit(
+    _ seq: Int,
+    in conversation: String,
+    caption: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, seq.wire, caption.wire]
+    _ = try await engine.call("editCaption", arguments, isolation: isolation, as: Wire.self)
   }
 
   /// Replaces the data of one of the user's own messages.
@@ -417,6 +428,16 @@ extension ParleyClient {
     return try await engine.call("join", arguments, isolation: isolation, as: Conversation.self)
   }
 
+  /// Moves the conversation's open timelines to a sequence, or to the newest message.
+  public func jump(
+    to seq: Int? = nil,
+    in conversation: String,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws {
+    let arguments: [Wire] = [conversation.wire, seq.wire]
+    _ = try await engine.call("jumpTo", arguments, isolation: isolation, as: Wire.self)
+  }
+
   /// Leaves a group or channel.
   public func leave(_ conversation: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [conversation.wire]
@@ -437,6 +458,18 @@ extension ParleyClient {
     let queryFields: [String: Wire] = ["archived": archived.wire, "after": after.wire, "limit": limit.wire]
     let arguments: [Wire] = [.fields(queryFields)]
     return try await engine.call("list", arguments, isolation: isolation, as: ListPage.self)
+  }
+
+  /// Adds a page of newer messages to the conversation's open timelines.
+  public func loadNewer(in conversation: String, isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = [conversation.wire]
+    _ = try await engine.call("loadNewer", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// Adds a page of older messages to the conversation's open timelines.
+  public func loadOlder(in conversation: String, isolation: isolated (any Actor)? = #isolation) async throws {
+    let arguments: [Wire] = [conversation.wire]
+    _ = try await engine.call("loadOlder", arguments, isolation: isolation, as: Wire.self)
   }
 
   /// Returns the conversation that a code leads to, without joining it.
@@ -564,7 +597,8 @@ extension ParleyClient {
     return try await engine.call("profiles", arguments, isolation: isolation, as: [Profile].self)
   }
 
-  /// Sets the user's reaction to a message. An empty `emoji` removes it.
+  /// Sets the user's reaction to a message. An empty `emoji` removes it. Without a connection, the reaction is
+  /// queued.
   public func react(
     _ emoji: String,
     to seq: Int,
@@ -802,6 +836,197 @@ extension ParleyClient {
     return try await engine.call("sendData", arguments, cancellable: false, isolation: isolation, as: Draft.self)
   }
 
+  /// Copies a file into the outbox, and returns when it is stored on this device, also while offline. It is sent in
+  /// order with the conversation's other messages. After `noMedia`, `tooLarge`, `storeFull` or `outboxFull`,
+  /// nothing was stored.
+  ///
+  /// - Parameter name: The file name. Default: the file's own.
+  /// - Parameter type: Such as image/jpeg. Default: the file's own, or that of its name's extension.
+  /// - Parameter kind: Default: by the type. What browsers cannot show is a document.
+  /// - Parameter width: The display width of an image or a video, in pixels.
+  /// - Parameter height: The display height of an image or a video, in pixels.
+  /// - Parameter duration: The length of a video or a recording.
+  /// - Parameter waveform: Up to 64 levels of loudness, each from 0 to 255.
+  /// - Parameter thumbnail: A JPEG or WebP image of up to 4 KiB, in base64.
+  /// - Parameter replyTo: The sequence of the message that it answers.
+  /// - Parameter mentions: Up to 50 members, who are notified even if they muted the conversation.
+  /// - Parameter metadata: Every member can read it. Edits keep it, and deletion removes it.
+  /// - Parameter key: An idempotency key, for apps with a queue of their own. A send with the same conversation and
+  /// key returns the first draft, while that is in the outbox or among this device's last 1,000 sent.
+  /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
+  /// and older apps show only that.
+  /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
+  @discardableResult
+  public func sendFile(
+    _ file: URL,
+    to conversation: String,
+    caption: String? = nil,
+    name: String? = nil,
+    type: String? = nil,
+    kind: AttachmentKind? = nil,
+    width: Int? = nil,
+    height: Int? = nil,
+    duration: TimeInterval? = nil,
+    waveform: [Int] = [],
+    thumbnail: String? = nil,
+    replyTo: Int? = nil,
+    forwarded: Bool = false,
+    mentions: [String] = [],
+    metadata: Metadata? = nil,
+    key: String? = nil,
+    card: Metadata? = nil,
+    mentionsEveryone: Bool = false,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> Draft {
+    try Task.checkCancellation()
+    let detailsFields: [String: Wire] = [
+      "name": name.wire,
+      "type": type.wire,
+      "kind": kind.wire,
+      "width": width.wire,
+      "height": height.wire,
+      "duration": Wire.milliseconds(duration),
+      "waveform": waveform.wire,
+      "thumbnail": thumbnail.wire
+    ]
+    let optionsFields: [String: Wire] = [
+      "replyTo": replyTo.wire,
+      "forwarded": forwarded.wire,
+      "mentions": mentions.wire,
+      "metadata": Wire.metadata(metadata),
+      "key": key.wire,
+      "card": Wire.metadata(card),
+      "mentionsEveryone": mentionsEveryone.wire
+    ]
+    let arguments: [Wire] = [
+      conversation.wire,
+      try Wire.path(file),
+      caption.wire,
+      .fields(detailsFields),
+      .fields(optionsFields)
+    ]
+    return try await engine.call("sendFile", arguments, cancellable: false, isolation: isolation, as: Draft.self)
+  }
+
+  /// Adds bytes to the outbox as a file. Give it a `name` or a `type`.
+  ///
+  /// - Parameter name: The file name. Default: the file's own.
+  /// - Parameter type: Such as image/jpeg. Default: the file's own, or that of its name's extension.
+  /// - Parameter kind: Default: by the type. What browsers cannot show is a document.
+  /// - Parameter width: The display width of an image or a video, in pixels.
+  /// - Parameter height: The display height of an image or a video, in pixels.
+  /// - Parameter duration: The length of a video or a recording.
+  /// - Parameter waveform: Up to 64 levels of loudness, each from 0 to 255.
+  /// - Parameter thumbnail: A JPEG or WebP image of up to 4 KiB, in base64.
+  /// - Parameter replyTo: The sequence of the message that it answers.
+  /// - Parameter mentions: Up to 50 members, who are notified even if they muted the conversation.
+  /// - Parameter metadata: Every member can read it. Edits keep it, and deletion removes it.
+  /// - Parameter key: An idempotency key, for apps with a queue of their own. A send with the same conversation and
+  /// key returns the first draft, while that is in the outbox or among this device's last 1,000 sent.
+  /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
+  /// and older apps show only that.
+  /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
+  @discardableResult
+  public func sendFile(
+    _ data: Data,
+    to conversation: String,
+    caption: String? = nil,
+    name: String? = nil,
+    type: String? = nil,
+    kind: AttachmentKind? = nil,
+    width: Int? = nil,
+    height: Int? = nil,
+    duration: TimeInterval? = nil,
+    waveform: [Int] = [],
+    thumbnail: String? = nil,
+    replyTo: Int? = nil,
+    forwarded: Bool = false,
+    mentions: [String] = [],
+    metadata: Metadata? = nil,
+    key: String? = nil,
+    card: Metadata? = nil,
+    mentionsEveryone: Bool = false,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> Draft {
+    try Task.checkCancellation()
+    let detailsFields: [String: Wire] = [
+      "name": name.wire,
+      "type": type.wire,
+      "kind": kind.wire,
+      "width": width.wire,
+      "height": height.wire,
+      "duration": Wire.milliseconds(duration),
+      "waveform": waveform.wire,
+      "thumbnail": thumbnail.wire
+    ]
+    let optionsFields: [String: Wire] = [
+      "replyTo": replyTo.wire,
+      "forwarded": forwarded.wire,
+      "mentions": mentions.wire,
+      "metadata": Wire.metadata(metadata),
+      "key": key.wire,
+      "card": Wire.metadata(card),
+      "mentionsEveryone": mentionsEveryone.wire
+    ]
+    let arguments: [Wire] = [
+      conversation.wire,
+      data.wire,
+      caption.wire,
+      .fields(detailsFields),
+      .fields(optionsFields)
+    ]
+    return try await engine.call(
+      "sendFileBytes",
+      arguments,
+      cancellable: false,
+      isolation: isolation,
+      as: Draft.self
+    )
+  }
+
+  /// Adds one message with up to 10 files to the outbox, as `sendFile` does.
+  ///
+  /// - Parameter replyTo: The sequence of the message that it answers.
+  /// - Parameter mentions: Up to 50 members, who are notified even if they muted the conversation.
+  /// - Parameter metadata: Every member can read it. Edits keep it, and deletion removes it.
+  /// - Parameter key: An idempotency key, for apps with a queue of their own. A send with the same conversation and
+  /// key returns the first draft, while that is in the outbox or among this device's last 1,000 sent.
+  /// - Parameter card: Structured content with a `type`. The body must make sense without it, because notifications
+  /// and older apps show only that.
+  /// - Parameter mentionsEveryone: Mentions each member of a group. By default only admins may.
+  @discardableResult
+  public func sendFiles(
+    _ files: [OutgoingFile],
+    to conversation: String,
+    caption: String? = nil,
+    replyTo: Int? = nil,
+    forwarded: Bool = false,
+    mentions: [String] = [],
+    metadata: Metadata? = nil,
+    key: String? = nil,
+    card: Metadata? = nil,
+    mentionsEveryone: Bool = false,
+    isolation: isolated (any Actor)? = #isolation
+  ) async throws -> Draft {
+    try Task.checkCancellation()
+    let optionsFields: [String: Wire] = [
+      "replyTo": replyTo.wire,
+      "forwarded": forwarded.wire,
+      "mentions": mentions.wire,
+      "metadata": Wire.metadata(metadata),
+      "key": key.wire,
+      "card": Wire.metadata(card),
+      "mentionsEveryone": mentionsEveryone.wire
+    ]
+    let arguments: [Wire] = [
+      conversation.wire,
+      Wire.array(try files.map { Wire.fields(try $0.fields()) }),
+      caption.wire,
+      .fields(optionsFields)
+    ]
+    return try await engine.call("sendFiles", arguments, cancellable: false, isolation: isolation, as: Draft.self)
+  }
+
   /// Changes the user's profile. Absent values stay as they are.
   @discardableResult
   public func setProfile(
@@ -872,6 +1097,12 @@ extension ParleyClient {
   public func revokeInvitation(code: String, isolation: isolated (any Actor)? = #isolation) async throws {
     let arguments: [Wire] = [code.wire]
     _ = try await engine.call("takeBackInvitation", arguments, isolation: isolation, as: Wire.self)
+  }
+
+  /// The rows of a chat screen, now and after each change: up to 200 consecutive messages, and the drafts. It opens
+  /// at the sequence `around`, or at the newest message.
+  public func timeline(of conversation: String, around: Int? = nil) -> AsyncThrowingStream<TimelineState, any Error> {
+    engine.stream("timeline", [conversation.wire, around.wire])
   }
 
   /// Reports that the user is typing, or has stopped. Call it at each key.

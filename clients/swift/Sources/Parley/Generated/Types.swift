@@ -61,6 +61,60 @@ extension AmendedEvent: WireReadable {
   }
 }
 
+/// A file of a message or a draft, as its sender describes it. The values are within limits, but need not be
+/// true.
+public struct Attachment: Sendable, Hashable {
+  /// Pass it to `download` or `url`. In a draft, it can name this device's copy of the file.
+  public let media: String
+  public let kind: AttachmentKind
+  /// The file name, without a path or control characters. It can be empty.
+  public let name: String
+  /// Such as image/jpeg. It can be empty.
+  public let type: String
+  /// In bytes, or 0 if it is unknown.
+  public let size: Int
+  /// The display width of an image or a video, in pixels.
+  public let width: Int?
+  /// The display height of an image or a video, in pixels.
+  public let height: Int?
+  /// The length of a video or a recording.
+  public let duration: TimeInterval?
+  /// Up to 64 levels of loudness, each from 0 to 255.
+  public let waveform: [Int]
+  /// A JPEG or WebP image of up to 4 KiB, in base64.
+  public let thumbnail: String?
+}
+
+extension Attachment: WireReadable {
+  package init(wire: Wire) throws {
+    self.media = try wire["media"].read(String.self)
+    self.kind = try wire["kind"].read(AttachmentKind.self)
+    self.name = try wire["name"].read(String.self)
+    self.type = try wire["type"].read(String.self)
+    self.size = try wire["size"].read(Int.self)
+    self.width = try wire["width"].read(Int?.self)
+    self.height = try wire["height"].read(Int?.self)
+    self.duration = try wire["duration"].read(Double?.self).map { $0 / 1000 }
+    self.waveform = try wire["waveform"].read(or: [])
+    self.thumbnail = try wire["thumbnail"].read(String?.self)
+  }
+}
+
+/// How a file is shown.
+public enum AttachmentKind: String, Sendable {
+  case audio
+  case document
+  case image
+  case video
+}
+
+extension AttachmentKind: WireReadable, WireWritable {
+  package init(wire: Wire) throws {
+    self = Self(rawValue: try wire.read()) ?? .document
+  }
+  package var wire: Wire { .string(rawValue) }
+}
+
 /// Who may see whether a user is online. `shared` means users who share a conversation with them.
 public enum Audience: String, Sendable {
   case everybody
@@ -438,6 +492,12 @@ public struct Draft: Sendable, Hashable, Identifiable {
   public let mentionsEveryone: Bool
   /// Its text is Markdown.
   public let markdown: Bool
+  /// The text below its files.
+  public let caption: String?
+  /// Its files, if it has any.
+  public let attachments: [Attachment]
+  /// Set until its files are uploaded. Meanwhile `discard` cancels it.
+  public let upload: UploadProgress?
 }
 
 extension Draft: WireReadable {
@@ -459,6 +519,9 @@ extension Draft: WireReadable {
     self.card = wire["card"].metadata()
     self.mentionsEveryone = try wire["mentionsEveryone"].read(or: false)
     self.markdown = try wire["markdown"].read(or: false)
+    self.caption = try wire["caption"].read(String?.self)
+    self.attachments = try wire["attachments"].read(or: [])
+    self.upload = try wire["upload"].read(UploadProgress?.self)
   }
 }
 
@@ -572,7 +635,7 @@ public enum Event: Sendable, Hashable {
   case restored(RestoredEvent)
   /// The client has stopped permanently.
   case stopped(StoppedEvent)
-  /// The store is full or was cleared. The client continues.
+  /// The store is full or was cleared, or a queued edit or reaction was refused. The client continues.
   case trouble(TroubleEvent)
   /// A user is typing, or has stopped. It ends by itself after 6 seconds.
   case typing(TypingEvent)
@@ -833,8 +896,8 @@ extension ListPage: WireReadable {
   }
 }
 
-/// A downloaded file. It is deleted when newer ones need the space, and when the client closes: copy it to keep
-/// it.
+/// A downloaded file. It is deleted when newer ones need the space, with its message, and at logout. Do not
+/// change it.
 public struct LocalFile: Sendable, Hashable {
   public let path: String
   /// Such as image/jpeg.
@@ -951,6 +1014,12 @@ public struct Message: Sendable, Hashable {
   public let markdown: Bool
   /// A streamed reply that ended incomplete or empty. `text` is what was written until then. See `retryReply`.
   public let failed: Bool
+  /// The text below its files.
+  public let caption: String?
+  /// Its files, if it has any.
+  public let attachments: [Attachment]
+  /// It shows an edit or a reaction of the user that is still queued on this device.
+  public let pending: Bool
 }
 
 extension Message: WireReadable {
@@ -985,6 +1054,9 @@ extension Message: WireReadable {
     self.silent = try wire["silent"].read(or: false)
     self.markdown = try wire["markdown"].read(or: false)
     self.failed = try wire["failed"].read(or: false)
+    self.caption = try wire["caption"].read(String?.self)
+    self.attachments = try wire["attachments"].read(or: [])
+    self.pending = try wire["pending"].read(or: false)
   }
 }
 
@@ -1131,6 +1203,80 @@ extension OpenOptions {
       "encryption": encryption.wire,
       "resendToUnverified": resendToUnverified.wire,
       "paused": paused.wire
+    ]
+  }
+}
+
+/// One of the files of a message.
+public struct OutgoingFile: Sendable, Hashable {
+  public var path: URL
+  /// The file name. Default: the file's own.
+  public var name: String?
+  /// Such as image/jpeg. Default: the file's own, or that of its name's extension.
+  public var type: String?
+  /// Default: by the type. What browsers cannot show is a document.
+  public var kind: AttachmentKind?
+  /// The display width of an image or a video, in pixels.
+  public var width: Int?
+  /// The display height of an image or a video, in pixels.
+  public var height: Int?
+  /// The length of a video or a recording.
+  public var duration: TimeInterval?
+  /// Up to 64 levels of loudness, each from 0 to 255.
+  public var waveform: [Int]
+  /// A JPEG or WebP image of up to 4 KiB, in base64.
+  public var thumbnail: String?
+
+  /// Makes a value. What is left out has its default.
+  public init(
+    path: URL,
+    name: String? = nil,
+    type: String? = nil,
+    kind: AttachmentKind? = nil,
+    width: Int? = nil,
+    height: Int? = nil,
+    duration: TimeInterval? = nil,
+    waveform: [Int] = [],
+    thumbnail: String? = nil
+  ) {
+    self.path = path
+    self.name = name
+    self.type = type
+    self.kind = kind
+    self.width = width
+    self.height = height
+    self.duration = duration
+    self.waveform = waveform
+    self.thumbnail = thumbnail
+  }
+}
+
+extension OutgoingFile: WireReadable {
+  package init(wire: Wire) throws {
+    self.path = try wire["path"].file()
+    self.name = try wire["name"].read(String?.self)
+    self.type = try wire["type"].read(String?.self)
+    self.kind = try wire["kind"].read(AttachmentKind?.self)
+    self.width = try wire["width"].read(Int?.self)
+    self.height = try wire["height"].read(Int?.self)
+    self.duration = try wire["duration"].read(Double?.self).map { $0 / 1000 }
+    self.waveform = try wire["waveform"].read(or: [])
+    self.thumbnail = try wire["thumbnail"].read(String?.self)
+  }
+}
+
+extension OutgoingFile {
+  func fields() throws -> [String: Wire] {
+    [
+      "path": try Wire.path(path),
+      "name": name.wire,
+      "type": type.wire,
+      "kind": kind.wire,
+      "width": width.wire,
+      "height": height.wire,
+      "duration": Wire.milliseconds(duration),
+      "waveform": waveform.wire,
+      "thumbnail": thumbnail.wire
     ]
   }
 }
@@ -1710,6 +1856,72 @@ extension TickRange: WireReadable {
   }
 }
 
+/// One row of a chat screen. Exactly one of `message`, `draft` and `withheld` is set.
+public struct TimelineRow: Sendable, Hashable {
+  /// Unique in the timeline. It stays the same when a draft becomes a message.
+  public let key: String
+  /// Whether the user wrote it.
+  public let own: Bool
+  /// The sender's display name, or else their user ID. Empty if there is no sender, or they were erased.
+  public let senderName: String
+  /// A reference to the sender's picture, or empty.
+  public let senderPicture: String
+  /// The text or the caption, or empty.
+  public let text: String
+  public let attachments: [Attachment]
+  public let message: Message?
+  public let draft: Draft?
+  public let withheld: Withheld?
+  /// Set for the user's own messages.
+  public let tick: Tick?
+  /// The message that it replies to, once that is loaded and if the user can see it.
+  public let repliedTo: Message?
+}
+
+extension TimelineRow: WireReadable {
+  package init(wire: Wire) throws {
+    self.key = try wire["key"].read(String.self)
+    self.own = try wire["own"].read(Bool.self)
+    self.senderName = try wire["senderName"].read(String.self)
+    self.senderPicture = try wire["senderPicture"].read(String.self)
+    self.text = try wire["text"].read(String.self)
+    self.attachments = try wire["attachments"].read([Attachment].self)
+    self.message = try wire["message"].read(Message?.self)
+    self.draft = try wire["draft"].read(Draft?.self)
+    self.withheld = try wire["withheld"].read(Withheld?.self)
+    self.tick = try wire["tick"].read(Tick?.self)
+    self.repliedTo = try wire["repliedTo"].read(Message?.self)
+  }
+}
+
+/// A snapshot of a timeline.
+public struct TimelineState: Sendable, Hashable {
+  /// Every sequence from `from` to `to` once, oldest first. At the newest end, the drafts follow.
+  public let rows: [TimelineRow]
+  public let from: Int
+  /// Below `from` if no message is loaded. Pass it to `markRead`.
+  public let to: Int
+  public let hasOlder: Bool
+  /// While this is true, new messages are not appended.
+  public let hasNewer: Bool
+  /// True until the first page has been read.
+  public let loading: Bool
+  /// A load could not reach the server. It is repeated when the client is online again.
+  public let partial: Bool
+}
+
+extension TimelineState: WireReadable {
+  package init(wire: Wire) throws {
+    self.rows = try wire["rows"].read([TimelineRow].self)
+    self.from = try wire["from"].read(Int.self)
+    self.to = try wire["to"].read(Int.self)
+    self.hasOlder = try wire["hasOlder"].read(Bool.self)
+    self.hasNewer = try wire["hasNewer"].read(Bool.self)
+    self.loading = try wire["loading"].read(Bool.self)
+    self.partial = try wire["partial"].read(Bool.self)
+  }
+}
+
 public enum TransferPhase: String, Sendable {
   case check
   case `import`
@@ -1739,7 +1951,7 @@ extension TransferProgress: WireReadable {
   }
 }
 
-/// The store is full or was cleared. The client continues.
+/// The store is full or was cleared, or a queued edit or reaction was refused. The client continues.
 public struct TroubleEvent: Sendable, Hashable {
   public let error: ParleyError
 }
@@ -1792,11 +2004,31 @@ extension UnverifiedDevice: WireReadable {
   }
 }
 
+/// How far the files of a draft are uploaded.
+public struct UploadProgress: Sendable, Hashable {
+  /// In bytes.
+  public let sent: Int
+  /// Of all its files, in bytes.
+  public let size: Int
+  /// How many attempts have failed. Another one follows.
+  public let failures: Int
+}
+
+extension UploadProgress: WireReadable {
+  package init(wire: Wire) throws {
+    self.sent = try wire["sent"].read(Int.self)
+    self.size = try wire["size"].read(Int.self)
+    self.failures = try wire["failures"].read(Int.self)
+  }
+}
+
 /// Sequences that have nothing to show to this user.
 public struct Withheld: Sendable, Hashable {
   public let conversation: String
   public let from: Int
   public let to: Int
+  /// In a timeline: these are encrypted messages from before this device joined.
+  public let unavailable: Bool
 }
 
 extension Withheld: WireReadable {
@@ -1804,5 +2036,6 @@ extension Withheld: WireReadable {
     self.conversation = try wire["conversation"].read(String.self)
     self.from = try wire["from"].read(Int.self)
     self.to = try wire["to"].read(Int.self)
+    self.unavailable = try wire["unavailable"].read(or: false)
   }
 }

@@ -1,0 +1,89 @@
+// The outbox's own copies of the files that it sends.
+import type { MediaId, UploadOptions } from "../api.js";
+import type { FileContent } from "../attachment-api.js";
+import { ParleyError, reasonOf } from "../errors.js";
+import { uploadBlob } from "../media.js";
+import type { FileRecord, SideRecords, Store } from "../store.js";
+import type { Core } from "./core.js";
+import type { LayerCalls } from "./layer.js";
+
+/** Where the copies are kept: in the store, or in a host's directory. */
+export interface FileCopies {
+  /** Deletes copies that a killed process has left. It runs before any `add`. */
+  sweep(needed: readonly FileRecord[]): Promise<void>;
+  /** Makes a durable copy, and resolves with its size. `admit` throws for a size that is not allowed. */
+  add(file: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void): Promise<number>;
+  upload(conversation: string, file: FileRecord, options: UploadOptions): Promise<MediaId>;
+  /** Gives up a copy. With `sent`, a host moves it to its download cache. */
+  release(file: FileRecord, sent?: SentFile): Promise<void>;
+}
+
+export interface SentFile {
+  readonly conversation: string;
+  readonly seq: number;
+  readonly media: MediaId;
+}
+
+const PREFIX = "file/";
+const inMemory = /* @__PURE__ */ new WeakMap<Store, Map<string, Uint8Array>>();
+
+/** Keeps the copies for a store without side records, for as long as that object lives. */
+function memoryRecords(store: Store): SideRecords {
+  const records = inMemory.get(store) ?? new Map<string, Uint8Array>();
+  inMemory.set(store, records);
+  return {
+    keys: async (prefix) => [...records.keys()].filter((key) => key.startsWith(prefix)),
+    values: async (prefix) => [...records].filter(([key]) => key.startsWith(prefix)).map(([, value]) => value),
+    write: async (changes) => changes.forEach((value, key) => (value ? records.set(key, value) : records.delete(key))),
+  };
+}
+
+/** The copies of a client that has no host. They are bytes, because a `File` only refers to a file that can change. */
+export class StoredCopies implements FileCopies {
+  readonly #core: Core;
+
+  constructor(core: Core) {
+    this.#core = core;
+  }
+
+  /** Throws once the client has stopped, because IndexedDB would create an erased database again. */
+  get #records(): SideRecords {
+    this.#core.usable();
+    return this.#core.store.sideRecords ?? memoryRecords(this.#core.store);
+  }
+
+  async sweep(needed: readonly FileRecord[]): Promise<void> {
+    const orphans = (await this.#records.keys(PREFIX)).filter((key) => !needed.some(({ id }) => key === PREFIX + id));
+    if (orphans.length > 0) await this.#records.write(new Map(orphans.map((key) => [key, undefined])));
+  }
+
+  async add({ id }: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void): Promise<number> {
+    const blob = ArrayBuffer.isView(content) ? new Blob([content as Uint8Array<ArrayBuffer>]) : content;
+    if (!("arrayBuffer" in blob)) throw new ParleyError("bad_request", "a file must be a Blob or a Uint8Array; a path needs openClient");
+    admit(blob.size);
+    const buffer = await blob.arrayBuffer().catch((cause: unknown) => {
+      throw new ParleyError("no_media", "reading a file failed: " + reasonOf(cause), { cause });
+    });
+    await this.#records.write(new Map([[PREFIX + id, new Uint8Array(buffer)]]));
+    return buffer.byteLength;
+  }
+
+  async read(id: string, type: string): Promise<Blob> {
+    const [bytes] = await this.#records.values(PREFIX + id);
+    if (!bytes) throw new ParleyError("no_media", "the outbox's copy of the file is missing");
+    return new Blob([bytes as Uint8Array<ArrayBuffer>], { type });
+  }
+
+  async upload(conversation: string, { id, type }: FileRecord, options: UploadOptions): Promise<MediaId> {
+    const { calls, o } = this.#core;
+    return uploadBlob(await this.read(id, type), options, {
+      ticket: (...args) => calls.upload(conversation, ...args),
+      seal: o.encryption && ((...args) => calls.encryption("sealFile", conversation, ...args) as ReturnType<LayerCalls["sealFile"]>),
+      resolve: (url) => new URL(url, o.url.replace(/^ws/, "http")).href,
+    });
+  }
+
+  async release({ id }: FileRecord): Promise<void> {
+    await this.#records.write(new Map([[PREFIX + id, undefined]]));
+  }
+}

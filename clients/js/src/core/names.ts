@@ -1,0 +1,96 @@
+import type { Profile } from "../api.js";
+import { sameBytes, textOf, toHex, utf8 } from "../wire/bytes.js";
+import { Asker } from "./ask.js";
+
+const PREFIX = "profile/";
+/** How many profiles are stored, and how many one request names. */
+const profilesMax = 2_000;
+const requestMax = 200;
+
+const keyOf = (user: string): string => PREFIX + toHex(utf8(user));
+const encode = ({ user, name, picture, service }: Profile): Uint8Array => utf8(JSON.stringify({ user, name, picture, service }));
+
+/** Keeps users' names and pictures for use without a connection. It is a cache, so a failure of the store is not reported. */
+export class Names extends Asker {
+  #loading: Promise<Map<string, Profile>> | undefined;
+  /** The users to fetch, and whether to do so even if they are stored. */
+  readonly #wanted = new Map<string, boolean>();
+  #fetching = false;
+
+  /** The stored profiles, the one fetched longest ago first. */
+  #stored(): Promise<Map<string, Profile>> {
+    return (this.#loading ??= this.#load().catch(() => new Map<string, Profile>()));
+  }
+
+  async #load(): Promise<Map<string, Profile>> {
+    this.core.usable();
+    const values = (await this.core.store.sideRecords?.values(PREFIX)) ?? [];
+    return new Map(values.map((value) => JSON.parse(textOf(value)) as Profile).map((profile) => [profile.user, profile]));
+  }
+
+  /** Returns the profiles that the device has, however old. */
+  async known(users: readonly string[]): Promise<Profile[]> {
+    const stored = await this.#stored();
+    return users.flatMap((user) => this.core.live.profile(user) ?? stored.get(user) ?? this.#member(user) ?? []);
+  }
+
+  #member(user: string): Profile | undefined {
+    for (const v of this.core.conversations.values()) {
+      const m = v.member(user);
+      if (m?.name) return { user, name: m.name, picture: m.picture, ...(m.service && { service: true }) };
+    }
+    return undefined;
+  }
+
+  /** Stores profiles from the server, and deletes those of erased users. */
+  async update(profiles: readonly Profile[], erased: readonly string[] = []): Promise<void> {
+    const stored = await this.#stored();
+    const changes = new Map<string, Uint8Array | undefined>();
+    for (const profile of profiles) {
+      const old = stored.get(profile.user);
+      if (!old || !sameBytes(encode(old), encode(profile))) changes.set(keyOf(profile.user), encode(profile));
+      stored.delete(profile.user);
+      stored.set(profile.user, profile);
+    }
+    const oldest = [...stored.keys()].slice(0, -profilesMax);
+    for (const user of [...erased, ...oldest]) {
+      if (stored.delete(user)) changes.set(keyOf(user), undefined);
+    }
+    if (changes.size > 0 && !this.core.stopped) await this.core.store.sideRecords?.write(changes).catch(() => {});
+  }
+
+  /** Has a profile fetched once the client is online: if it is not stored, or in any case with `refresh`. A `profile` event follows. */
+  want(user: string, refresh: boolean): void {
+    if (!user || this.#wanted.get(user) || this.#wanted.size >= profilesMax) return;
+    this.#wanted.set(user, refresh);
+    void this.fetch();
+  }
+
+  async fetch(): Promise<void> {
+    if (this.#fetching) return;
+    this.#fetching = true;
+    try {
+      while (this.#wanted.size > 0 && this.core.connection.status === "online") await this.#fetchSome();
+    } catch {
+      // They stay wanted until the next message or sync.
+    } finally {
+      this.#fetching = false;
+    }
+  }
+
+  async #fetchSome(): Promise<void> {
+    const { live } = this.core;
+    const stored = await this.#stored();
+    for (const [user, refresh] of this.#wanted) {
+      if (!refresh && stored.has(user)) this.#wanted.delete(user);
+    }
+    const users = [...this.#wanted.keys()].slice(0, requestMax);
+    if (users.length === 0) return;
+    const { profiles = { profiles: [] } } = await this.ask({ profiles: { users } }, true);
+    const found = live.profiled(profiles).map(({ user }) => user);
+    for (const user of users) {
+      this.#wanted.delete(user);
+      if (!found.includes(user) && stored.has(user)) live.erased(user);
+    }
+  }
+}

@@ -1,0 +1,185 @@
+import type { Item, Message, Reaction } from "../api.js";
+import { readAttachments } from "../attachment.js";
+import { cardView } from "../card.js";
+import { ParleyError } from "../errors.js";
+import type { ChangeRecord } from "../store.js";
+import { fromHex } from "../wire/bytes.js";
+import * as wire from "../wire/schema.js";
+import { Asker } from "./ask.js";
+import { backoff, now } from "./clock.js";
+
+/** How many changes can wait, and the characters of those that are stored. */
+const changesMax = 1_000;
+const charactersMax = 1024 * 1024;
+const temporary = ["network", "overloaded", "stopping", "unavailable", "disk_full", "stale_epoch"];
+
+type Change = Omit<ChangeRecord, "origin">;
+
+interface Queued {
+  readonly r: ChangeRecord;
+  /** Set while the call waits for the server. Without it, the change is deferred: stored, and shown as if it was made. */
+  caller?: { resolve(stored?: Promise<void>): void; reject(e: unknown): void };
+  running?: boolean;
+  retryAt?: number;
+}
+
+const keyOf = ({ conversation, seq }: Pick<Change, "conversation" | "seq">): string => conversation + seq;
+
+/**
+ * Sends edits and reactions, in order for each message. With a connection, a call ends with the server's answer. Without one, the
+ * change is deferred. Both kinds can be repeated without harm, so they need no number.
+ */
+export class QueuedChanges extends Asker {
+  #queue: Queued[] = [];
+
+  /** How many changes the server has not confirmed. */
+  get size(): number {
+    return this.#queue.length;
+  }
+
+  load(): void {
+    this.#queue = (this.core.meta.changes ?? []).map((r) => ({ r }));
+  }
+
+  /** After a restore of the server, a sequence can be another message's. After one of this store, a change can be outdated. */
+  get #origin(): string {
+    return `${this.core.meta.device} ${this.core.meta.incarnation}`;
+  }
+
+  async submit(change: Change): Promise<void> {
+    const { core } = this;
+    core.usable();
+    const last = core.conversations.get(change.conversation)?.r.last ?? 0;
+    const exists = Number.isInteger(change.seq) && change.seq >= 1 && change.seq <= last;
+    // Only a store with side records is known to outlive the process.
+    if (!core.store.sideRecords || !exists) return this.#send(change, false);
+    if (JSON.stringify(change).length > charactersMax) throw new ParleyError("too_large", "request too large");
+    if (this.size >= changesMax || JSON.stringify([core.meta.changes, change]).length > charactersMax) {
+      throw new ParleyError("outbox_full", `outbox is full (${this.size} edits and reactions)`);
+    }
+    return new Promise((resolve, reject) => {
+      this.#queue.push({ r: { ...change, origin: this.#origin }, caller: { resolve, reject } });
+      const same = this.#queue.filter(({ r }) => keyOf(r) === keyOf(change));
+      if (core.offline || !same[0]!.caller) this.defer(same);
+      this.pump();
+    });
+  }
+
+  /** Stores changes, and lets their calls return. */
+  defer(changes = this.#queue): void {
+    for (const queued of changes) {
+      const { caller } = queued;
+      if (!caller) continue;
+      delete queued.caller;
+      this.#store(queued.r);
+      caller.resolve(this.core.committed());
+    }
+  }
+
+  /** Stores the deferred changes, and has the app read a message again. */
+  #store({ conversation, seq }: Change): void {
+    const { core } = this;
+    core.meta.changes = this.#queue.filter(({ caller }) => !caller).map(({ r }) => r);
+    core.putMeta();
+    core.note({ type: "amended", id: conversation, items: [], again: { from: seq, to: seq } });
+  }
+
+  /** Sends the first change of each message, if it is due. */
+  pump(): void {
+    const { core } = this;
+    const seen = new Set<string>();
+    for (const queued of this.#queue) {
+      const { r, caller, running, retryAt = 0 } = queued;
+      if (seen.has(keyOf(r))) continue;
+      seen.add(keyOf(r));
+      if (running || (!caller && !(core.session?.open && core.session.synced))) continue;
+      if (now() < retryAt) core.attend(retryAt);
+      else void this.#run(queued);
+    }
+  }
+
+  async #run(queued: Queued): Promise<void> {
+    const { core } = this;
+    const { r } = queued;
+    queued.running = true;
+    const error = await this.#attempt(queued).catch((e: ParleyError) => e);
+    queued.running = false;
+    const { caller } = queued;
+    if (!caller && core.stopped) return;
+    if (error && (caller ? error.code === "network" : temporary.includes(error.code))) {
+      queued.retryAt = now() + Math.max(backoff(1), error.retryAfter);
+      this.defer(this.#queue.filter((other) => keyOf(other.r) === keyOf(r)));
+    } else {
+      this.#queue = this.#queue.filter((other) => other !== queued);
+      if (!caller) this.#ended(r, error);
+      else if (error) caller.reject(error);
+      else caller.resolve();
+    }
+    this.pump();
+  }
+
+  async #attempt({ r, caller }: Queued): Promise<undefined> {
+    if (r.origin !== this.#origin) throw new ParleyError("restored", "the server or this device was restored");
+    await this.#send(r, !caller);
+    return undefined;
+  }
+
+  #ended(r: Change, error: ParleyError | undefined): void {
+    this.#store(r);
+    if (!error) return;
+    const what = r.emoji === undefined ? "edit of" : "reaction to";
+    const message = `the ${what} message ${r.seq} in ${r.conversation} was not sent: ${error.message}`;
+    this.core.note({ type: "trouble", error: { code: error.code, message } });
+  }
+
+  /** `shown` says that the app already sees the change. The result is then read at once, or it would vanish until its push arrives. */
+  async #send({ conversation: id, seq, emoji, text, data, card }: Change, shown: boolean): Promise<void> {
+    const { core } = this;
+    const conversation = fromHex(id);
+    if (emoji !== undefined) await this.ask({ react: { conversation, seq, emoji } }, true);
+    else await this.ask({ edit: { conversation, seq, text, data: data === undefined ? undefined : fromHex(data), card } }, true);
+    const v = core.conversations.get(id);
+    // A channel pushes reactions to nobody.
+    if (!v || !(shown || (emoji !== undefined && v.r.kind === wire.CONVERSATION_CHANNEL))) return;
+    const m = await this.ask({ amendments: { conversation, from: seq, to: seq } }, true);
+    if (m.amendments && core.conversations.get(id) === v) core.amender.takeOver(v, m.amendments);
+    await core.committed();
+  }
+
+  /** Returns items as they will be after the deferred changes. */
+  overlay(items: readonly Item[]): readonly Item[] {
+    const { changes, user } = this.core.meta;
+    if (!changes?.length) return items;
+    return items.map((item) => {
+      if (item.type !== "message" || item.deleted) return item;
+      const own = changes.filter((r) => r.seq === item.seq && r.conversation === item.conversation);
+      return own.reduce((message, r) => changed(message, r, user), item);
+    });
+  }
+}
+
+function changed(message: Message, { emoji, text, data, card }: Change, user: string): Message {
+  if (emoji !== undefined) return { ...message, pending: true, reactions: withReaction(message.reactions, emoji, user) };
+  if (!message.own) return message;
+  const next = { ...message, pending: true };
+  if (text && message.kind === "text") next.text = text;
+  if (data && message.kind !== "text") {
+    delete next.caption;
+    next.data = fromHex(data);
+    Object.assign(next, readAttachments(next.data, next.media));
+  }
+  if (card !== undefined) delete next.card;
+  return { ...next, ...cardView(card) };
+}
+
+function withReaction(reactions: readonly Reaction[], emoji: string, user: string): Reaction[] {
+  const isNew = emoji && !reactions.some((r) => r.emoji === emoji);
+  const all = isNew ? [...reactions, { emoji, count: 0, mine: false, users: [] }] : reactions;
+  return all
+    .map((r) => {
+      const mine = r.emoji === emoji;
+      if (mine === r.mine) return r;
+      return { ...r, mine, count: r.count + (mine ? 1 : -1), users: mine ? [...r.users, user] : r.users.filter((u) => u !== user) };
+    })
+    .filter((r) => r.count > 0);
+}

@@ -1,0 +1,76 @@
+// The outbox's copies of files, in a host's directory.
+import type { MediaId, UploadOptions } from "../api.js";
+import type { FileContent } from "../attachment-api.js";
+import type { FileCopies, SentFile } from "../core/file-copies.js";
+import { safeType } from "../file-types.js";
+import { ParleyError } from "../index.js";
+import type { FileRecord } from "../store.js";
+import type { Attachments } from "./attachments.js";
+import type { Disk } from "./disk.js";
+import type { LocalFile } from "./host.js";
+
+/** Rethrows an error, with the code `no_media` if a file is missing. */
+function vanished(e: ParleyError): never {
+  const { code } = Object(e.cause) as { code?: unknown };
+  throw code === "ENOENT" ? new ParleyError("no_media", e.message, { cause: e.cause }) : e;
+}
+
+export class OutboxFiles implements FileCopies {
+  readonly #disk: Disk;
+  readonly #attachments: () => Attachments;
+
+  constructor(disk: Disk, attachments: () => Attachments) {
+    this.#disk = disk;
+    this.#attachments = attachments;
+  }
+
+  fileOf({ id, type: claimed, size }: FileRecord): LocalFile {
+    const { type, extension } = safeType(claimed);
+    return { path: `${this.#disk.outboxDirectory}/${id}.${extension}`, type, size };
+  }
+
+  /** A host cannot list a directory, so a copy without a draft stays until a start at which no draft has files. */
+  async sweep(needed: readonly FileRecord[]): Promise<void> {
+    if (needed.length === 0) await this.#disk.call("deleting files", (files) => files.remove(this.#disk.outboxDirectory));
+  }
+
+  add(file: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void): Promise<number> {
+    const disk = this.#disk;
+    const copying = disk.scratch(async (temporary) => {
+      const copy = temporary();
+      const { path } = await disk.place(content, () => copy);
+      const size = await disk.size(path);
+      admit(size);
+      if (path !== copy) {
+        await disk.call("copying a file", async (files) =>
+          files.copy ? files.copy(path, copy) : files.write(copy, await files.read(path)),
+        );
+        await this.#checkSize(copy, size);
+      }
+      await disk.call("creating a directory", (files) => files.makeDirectory(disk.outboxDirectory));
+      await disk.call("renaming a file", (files) => files.rename(copy, this.fileOf({ ...file, size }).path));
+      return size;
+    });
+    return copying.catch(vanished);
+  }
+
+  async #checkSize(path: string, expected: number): Promise<void> {
+    const size = await this.#disk.size(path);
+    if (size !== expected) throw new ParleyError("no_media", `the outbox's copy of the file has ${size} bytes instead of ${expected}`);
+  }
+
+  async upload(conversation: string, file: FileRecord, options: UploadOptions): Promise<MediaId> {
+    const { path } = this.fileOf(file);
+    await this.#checkSize(path, file.size).catch(vanished);
+    return this.#attachments().upload(conversation, { path }, options).catch(vanished);
+  }
+
+  async release(file: FileRecord, sent?: SentFile): Promise<void> {
+    const local = this.fileOf(file);
+    try {
+      if (sent) await this.#attachments().downloads.get(sent, {}, async () => local, true);
+    } finally {
+      await this.#disk.remove(local.path);
+    }
+  }
+}

@@ -1,0 +1,205 @@
+import type { ClientApi, ConversationEvent, ConversationId, Draft, Item, Message, Profile } from "../api.js";
+import type { Link } from "../core/calls.js";
+import { ParleyError } from "../errors.js";
+import type { Span } from "../store.js";
+import type { Timeline, TimelineOptions, TimelineRow, TimelineState } from "../timeline-api.js";
+import { randomHex } from "../wire/bytes.js";
+import { within } from "./items.js";
+import { MessageWindow } from "./window.js";
+
+/** How many senders, quoted messages and keys of sent drafts are remembered, each. */
+const rememberedMax = 1_000;
+/** How many sequences a load can add beside the window, or around the target of a jump. */
+const margin = 200;
+const none: readonly never[] = [];
+
+type Source = ClientApi & { subscribe(id: ConversationId, listener: (event: ConversationEvent) => void): () => void };
+
+function remember<K, V>(map: Map<K, V>, key: K, value: V): void {
+  map.set(key, value);
+  if (map.size > rememberedMax) map.delete(map.keys().next().value!);
+}
+
+/** Returns `old` if it has the same fields, so that a UI can skip it. */
+function reused<T extends object>(old: T | undefined, next: T): T {
+  const keys = Object.keys(next) as (keyof T)[];
+  return old && keys.length === Object.keys(old).length && keys.every((key) => old[key] === next[key]) ? old : next;
+}
+
+function checked(name: string, value: number, min: number, max: number): number {
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  throw new ParleyError("bad_request", `${name} must be an integer from ${min} to ${max}, not ${value}`);
+}
+
+/** Implements `Client.timeline`: it makes rows of a window's messages, the drafts, names, ticks and quoted messages. */
+export class LiveTimeline implements Timeline {
+  state: TimelineState = { rows: none, from: 1, to: 0, hasOlder: false, hasNewer: false, loading: true, partial: false };
+
+  readonly #window: MessageWindow;
+  readonly #listeners = new Set<() => void>();
+  readonly #stops: (() => void)[];
+  readonly #senders = new Map<string, Profile | undefined>();
+  /** Messages outside the window, as `message` returns them. */
+  readonly #quoted = new Map<number, Message | null | undefined>();
+  /** The drafts that became messages, by sequence. */
+  readonly #draftIds = new Map<number, string>();
+  readonly #name = randomHex(8);
+  /** The target of the last jump. */
+  #target = 0;
+  #publishing: Promise<void> | undefined;
+  #closed = false;
+
+  constructor(
+    private readonly client: Source,
+    private readonly link: Link,
+    private readonly id: ConversationId,
+    { around, pageSize = 25, rowsMax = Math.max(200, 4 * pageSize) }: TimelineOptions,
+  ) {
+    const limits = { pageSize: checked("pageSize", pageSize, 1, 100), rowsMax: checked("rowsMax", rowsMax, 4 * pageSize, 500) };
+    this.#window = new MessageWindow(client, id, limits, () => this.#changed());
+    this.#stops = [
+      client.subscribe(id, (event) => this.#heard(event)),
+      client.on("connection", ({ connection }) => connection.status === "online" && this.#retry()),
+      client.on("profile", ({ profile }) => {
+        if (!this.#senders.has(profile.user)) return;
+        this.#senders.set(profile.user, profile);
+        this.#changed();
+      }),
+    ];
+    void this.jumpTo(around);
+  }
+
+  readonly subscribe = (listener: () => void): (() => void) => {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  };
+
+  readonly loadOlder = (): Promise<void> => this.#window.older().then(() => this.#publishing);
+  readonly loadNewer = (): Promise<void> => this.#window.newer().then(() => this.#publishing);
+  readonly jumpTo = (seq?: number): Promise<void> => {
+    const around = Number.isInteger(seq) ? seq : undefined;
+    this.#target = around ?? this.client.conversation(this.id)?.last ?? 0;
+    this.#keepMessages();
+    return this.#window.jump(around).then(() => this.#publishing);
+  };
+
+  readonly close = (): void => {
+    this.#closed = true;
+    this.#window.close();
+    this.#keepMessages();
+    for (const stop of this.#stops) stop();
+  };
+
+  message(seq: number): Message | null | undefined {
+    const [item] = within(this.#window.items, seq, seq);
+    if (item) return item.type === "message" ? item : null;
+    if (!Number.isInteger(seq) || seq < 1) return null;
+    if (!this.#quoted.has(seq)) void this.#fetchQuoted(seq);
+    return this.#quoted.get(seq);
+  }
+
+  async #fetchQuoted(seq: number): Promise<void> {
+    remember(this.#quoted, seq, undefined);
+    const page = await this.client.history(this.id, { after: seq - 1, limit: 1 }).catch(() => undefined);
+    if (!page || page.partial || !this.#quoted.has(seq) || this.#quoted.get(seq) !== undefined) return;
+    this.#quoted.set(seq, page.items[0]?.type === "message" ? page.items[0] : null);
+    this.#changed();
+  }
+
+  #keepMessages(): void {
+    const beside = (from: number, to: number): Span => [Math.max(from - margin, 1), to + margin];
+    const quoted = [...this.#quoted.keys()].map((seq): Span => [seq, seq]);
+    const spans = this.#closed ? [] : [beside(this.#window.from, this.#window.to), beside(this.#target, this.#target), ...quoted];
+    this.link.call("show", this.#name, this.id, spans).catch(() => {});
+  }
+
+  #retry(): void {
+    for (const [seq, message] of this.#quoted) {
+      if (message === undefined) this.#quoted.delete(seq);
+    }
+    const retries = [...this.#window.retries.values()];
+    this.#window.retries.clear();
+    for (const retry of retries) void retry();
+    this.#changed();
+  }
+
+  #heard(event: ConversationEvent): void {
+    switch (event.type) {
+      case "messages":
+        return this.#window.apply(event);
+      case "amended":
+        for (const seq of this.#quoted.keys()) {
+          const [item] = within(event.items, seq, seq);
+          if (item) this.#quoted.set(seq, item.type === "message" ? item : null);
+          else if (event.again && seq >= event.again.from && seq <= event.again.to) this.#quoted.delete(seq);
+        }
+        return this.#window.apply(event);
+      case "gone":
+      case "restored":
+        this.#quoted.clear();
+        this.#draftIds.clear();
+        return this.#window.reset();
+      case "draft":
+        if (event.draft.seq) remember(this.#draftIds, event.draft.seq, event.draft.id);
+        return this.#changed();
+      case "conversation":
+        return this.#changed();
+    }
+  }
+
+  /** Publishes once for all the events of a patch, so that a draft and its message swap in one step. */
+  #changed(): void {
+    this.#publishing ??= Promise.resolve().then(async () => {
+      for (let users = this.#newSenders(); users.length > 0; users = this.#newSenders()) {
+        for (const user of users) remember(this.#senders, user, undefined);
+        for (const profile of await this.link.call("knownProfiles", users).catch(() => none)) this.#senders.set(profile.user, profile);
+      }
+      this.#publishing = undefined;
+      if (this.#closed) return;
+      this.state = reused(this.state, this.#snapshot());
+      this.#keepMessages();
+      // Each listener has its own task, so that its exception reaches neither the others nor a load.
+      for (const listener of this.#listeners) queueMicrotask(listener);
+    });
+  }
+
+  #newSenders(): string[] {
+    const users = new Set([this.client.user, ...this.#window.items.map((item) => (item.type === "message" ? item.from : ""))]);
+    return [...users].filter((user) => user && !this.#senders.has(user));
+  }
+
+  #snapshot(): TimelineState {
+    const { items, from, to, hasNewer, loaded, retries } = this.#window;
+    const partial = retries.size > 0;
+    const drafts = hasNewer && !partial ? none : this.client.drafts(this.id).filter(({ seq = Infinity }) => seq > to);
+    const old = new Map(this.state.rows.map((row) => [row.key, row]));
+    const rows = [...items.map((item) => this.#itemRow(item)), ...drafts.map((draft) => this.#draftRow(draft))];
+    const kept = rows.map((row) => reused(old.get(row.key), row));
+    return { rows: reused(this.state.rows, kept), from, to, hasOlder: from > 1, hasNewer, loading: !loaded, partial };
+  }
+
+  #itemRow(item: Item): TimelineRow {
+    if (item.type === "withheld") return { ...this.#content("", {}), key: `withheld ${item.to}`, withheld: item };
+    const draftId = this.#draftIds.get(item.seq);
+    const tick = item.own && this.client.conversation(this.id)?.tick(item.seq);
+    const key = draftId ? `draft ${draftId}` : `message ${item.seq}`;
+    return { ...this.#content(item.from, item), key, message: item, ...(tick && { tick }) };
+  }
+
+  #draftRow(draft: Draft): TimelineRow {
+    return { ...this.#content(this.client.user, draft), key: `draft ${draft.id}`, draft };
+  }
+
+  #content(sender: string, { text, caption, attachments = none, replyTo }: Pick<Draft, "text" | "caption" | "attachments" | "replyTo">) {
+    const profile = this.#senders.get(sender);
+    const repliedTo = replyTo ? this.message(replyTo) : undefined;
+    return {
+      own: sender === this.client.user,
+      senderName: profile?.name || sender,
+      senderPicture: profile?.picture ?? "",
+      text: text ?? caption ?? "",
+      attachments,
+      ...(repliedTo && { repliedTo }),
+    };
+  }
+}

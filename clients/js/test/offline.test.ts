@@ -1,0 +1,312 @@
+// What works without a connection and across restarts: files in the outbox, the download cache, names, edits and reactions.
+import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { after, before, describe, test } from "node:test";
+import { withCaption } from "../src/attachment.js";
+import * as hostSdk from "../src/host/index.js";
+import type { Host, HostFiles } from "../src/host/index.js";
+import { ParleyError, readAttachments, type Client, type Message } from "../src/index.js";
+import { utf8 } from "../src/wire/bytes.js";
+import { host, Phones, type Phone } from "./hosted.js";
+import { Parley } from "./parley.js";
+import { eventually, until } from "./wait.js";
+
+let parley: Parley;
+let phones: Phones;
+let count = 0;
+
+before(async () => {
+  parley = await Parley.start();
+  phones = new Phones({ ...hostSdk, ParleyError }, parley);
+});
+
+after(async () => {
+  await phones?.close();
+  await parley.stop();
+});
+
+const plain = (files: Partial<HostFiles> = {}): Host => ({ ...host, mls: undefined, files: { ...host.files, ...files } });
+const noSpace = () => Promise.reject(Object.assign(new Error("no space"), { code: "ENOSPC" }));
+const filesOf = ({ directory }: Phone, name = ""): string[] =>
+  readdirSync(directory, { recursive: true, encoding: "utf8" }).filter((path) => path.startsWith("parley-" + name) && path.includes("."));
+
+function photo(): { path: string; bytes: Buffer } {
+  const path = `${parley.dir}/湖 ${count++}.png`;
+  const bytes = Buffer.concat([Buffer.from("89504e470d0a1a0a", "hex"), randomBytes(1_000)]);
+  writeFileSync(path, bytes);
+  return { path, bytes };
+}
+
+async function written(c: Client, id: string): Promise<Message[]> {
+  return (await c.history(id)).items.filter((item): item is Message => item.type === "message" && item.kind !== "system");
+}
+
+async function shows(c: Client, id: string, lines: string[]): Promise<Message[]> {
+  await eventually(async () => (await written(c, id)).map((m) => m.text ?? m.caption), lines);
+  return written(c, id);
+}
+
+async function pair(on = plain()): Promise<{ ann: Phone; bob: Phone; id: string }> {
+  const ann = await phones.online(`ann${count++}`, {}, on);
+  const bob = await phones.online(`bob${count++}`, {}, on);
+  const { id } = await ann.createGroup("Lake", [bob.user]);
+  await until("Bob has the group", () => bob.conversation(id));
+  return { ann, bob, id };
+}
+
+/** Starts a client again. It connects when it is resumed. */
+async function restarted(c: Phone, on = plain()): Promise<Phone> {
+  await c.close();
+  const next = await phones.open(c.user, { directory: c.directory }, on);
+  await next.pause(0);
+  return next;
+}
+
+test("any body gives attachments within limits", () => {
+  const unnamed = { media: "m", kind: "document", name: "", type: "", size: 0 };
+  for (const body of ["", "null", "[", '{"files":7,"caption":{}}', '{"files":[{"kind":"x","name":"..","size":-1,"thumbnail":"<a>"}]}']) {
+    assert.deepEqual(readAttachments(utf8(body), ["m"]), { attachments: [unnamed] });
+  }
+  const body = utf8('{"files":[{"name":"a/b\\u202e","width":1e999,"waveform":[300,"x",1.2]},{}],"later":1}');
+  assert.deepEqual(readAttachments(body, ["m"]).attachments, [{ ...unnamed, name: "a b", width: 20_000, waveform: [255, 0, 1] }]);
+  assert.match(Buffer.from(withCaption(body, "new")).toString(), /"later":1,"caption":"new"/);
+});
+
+describe("files in the outbox", { concurrency: true }, () => {
+  test("calls that are not awaited keep their order, and a key sends once, on a host and without one", async () => {
+    const { ann, bob, id } = await pair(plain({ copy: undefined as never, size: undefined as never }));
+    const { path, bytes } = photo();
+    const lines: string[] = [];
+    for (const c of [ann, await parley.online(ann.user)]) {
+      const file = c === ann ? { path } : new Blob([new Uint8Array(bytes)], { type: "image/png" });
+      const send = () => c.sendFiles(id, [{ file }, { file: bytes, name: "notes.txt" }], { caption: "files", key: "k" });
+      await Promise.all([c.send(id, "before"), send(), c.send(id, "after"), send()]);
+      lines.push("before", "files", "after");
+      const { attachments = [] } = (await shows(bob, id, lines)).at(-2)!;
+      assert.equal(attachments.map((a) => `${a.kind} ${a.type}`).join(), "image image/png,document text/plain");
+      for (const { media } of attachments) assert.ok(readFileSync((await bob.download(id, media)).path).equals(bytes));
+    }
+    await eventually(() => [filesOf(ann, "outbox").length, filesOf(ann, "cache").length], [0, 2]);
+  });
+
+  test("a file that cannot be queued fails its call, and leaves nothing", async () => {
+    const on = plain();
+    const { ann, bob, id } = await pair(on);
+    const huge = photo();
+    truncateSync(huge.path, 2 ** 31 + 1); // sparse
+    await assert.rejects(ann.sendFile(id, huge), { code: "too_large" });
+    await assert.rejects(ann.sendFiles(id, [{ file: photo() }, { file: { path: parley.dir + "/missing" } }]), { code: "no_media" });
+    await assert.rejects(ann.sendFile(id, photo(), { caption: "x".repeat(4_001) }), { code: "too_large" });
+    await assert.rejects(ann.sendFiles(id, []), { code: "bad_request" });
+    for (const file of [{ path: "relative" }, { path: parley.dir }, {}, null, "text"]) {
+      await assert.rejects(ann.sendFile(id, file as never), { code: "bad_request" });
+    }
+    for (const details of [{ type: "a\r\nb" }, { kind: "text" as never }, { thumbnail: "data:image/png" }]) {
+      await assert.rejects(ann.sendFile(id, photo(), details), { code: "bad_request" });
+    }
+    on.files.copy = (_, to) => host.files.write(to, utf8("half")).then(noSpace);
+    await Promise.all([assert.rejects(ann.sendFile(id, photo()), { code: "store_full" }), ann.send(id, "later")]);
+    await shows(bob, id, ["later"]);
+    assert.deepEqual(filesOf(ann), []);
+  });
+
+  test("a queued file that is lost, refused or cancelled does not hold up later messages", async () => {
+    const on = plain();
+    const { ann, bob, id } = await pair(on);
+    await ann.pause(0);
+    const large = photo();
+    truncateSync(large.path, 5_000);
+    const queue = async (file: { path: string }, caption: string) => {
+      const draft = await ann.sendFile(id, file, { caption });
+      return { draft, path: (await ann.download(id, draft.attachments![0]!.media)).path };
+    };
+    rmSync((await queue(photo(), "vanished")).path);
+    truncateSync((await queue(photo(), "short")).path, 10);
+    const refused = await queue(large, "refused");
+    const cancelled = await queue(photo(), "cancelled");
+    await ann.send(id, "later");
+    on.files.upload = async (_url, path, _type, { signal }) => {
+      if (path === refused.path) return 413;
+      await Promise.all([new Promise((resolve) => signal.addEventListener("abort", resolve)), ann.discard(cancelled.draft)]);
+      throw new Error("aborted");
+    };
+    ann.resume();
+    await shows(bob, id, ["later"]);
+    await eventually(() => ann.drafts(id).map((d) => d.error?.code), ["no_media", "no_media", "too_large"]);
+    on.files.upload = async () => {
+      on.files.upload = host.files.upload;
+      return 503;
+    };
+    await ann.resend(refused.draft);
+    await ann.send(id, "last");
+    await shows(bob, id, ["later", "refused", "last"]);
+    for (const draft of ann.drafts(id).filter((d) => d.error)) await ann.discard(draft);
+    await eventually(() => filesOf(ann, "outbox"), []);
+  });
+
+  test("a file is uploaded again, in its place, if encryption began during its upload", async () => {
+    const on = { ...plain(), mls: host.mls };
+    const { ann, bob, id } = await pair(on);
+    await ann.setRole(id, bob.user, "admin");
+    await eventually(async () => (await bob.encryption.account()).state !== "none", true);
+    on.files.upload = async (...args) => {
+      on.files.upload = host.files.upload;
+      const status = await host.files.upload(...args);
+      await bob.describe(id, { encrypted: true });
+      return status;
+    };
+    const file = photo();
+    await Promise.all([ann.sendFile(id, file, { caption: "photo" }), ann.send(id, "after")]);
+    const [message] = await shows(bob, id, ["photo", "after"]);
+    assert.ok(readFileSync((await bob.download(id, message!.media[0]!)).path).equals(file.bytes));
+    assert.ok(ann.conversation(id)!.encrypted);
+    on.files.encrypt = noSpace;
+    await Promise.all([ann.sendFile(id, file), ann.send(id, "last")]);
+    await shows(bob, id, ["photo", "after", "last"]);
+    assert.equal(ann.drafts(id)[0]!.error!.code, "store_full");
+  });
+
+  test("a process that ends at any file operation loses no queued photo, and caches no short file", async () => {
+    // Each copy of the directory is what a kill before or after an operation would leave.
+    const copies: { directory: string; queued: boolean }[] = [];
+    let queued = false;
+    const directory = mkdtempSync(parley.dir + "/running-");
+    const on = plain();
+    const ann = await phones.online("killed", { directory }, on);
+    const { id } = await ann.createGroup("Alone", []);
+    function keep(): void {
+      copies.push({ directory: mkdtempSync(parley.dir + "/killed-"), queued });
+      cpSync(directory, copies.at(-1)!.directory, { recursive: true });
+    }
+    for (const name of ["copy", "rename", "upload", "download"] as const) {
+      const operation = host.files[name] as (...args: unknown[]) => Promise<never>;
+      on.files[name] = (...args: unknown[]) => {
+        keep();
+        return operation(...args).finally(keep);
+      };
+    }
+    const file = photo();
+    await ann.sendFile(id, file, { caption: "photo" });
+    queued = true;
+    const [message] = await shows(ann, id, ["photo"]);
+    rmSync((await ann.download(id, message!.media[0]!)).path);
+    await ann.download(id, message!.media[0]!);
+    await ann.close();
+    assert.equal(copies.length, 12);
+    for (const copy of copies) {
+      const next = await phones.open("killed", { directory: copy.directory }, plain());
+      await next.pause(0);
+      const found = [...next.drafts(id), ...(await written(next, id))];
+      assert.equal(found.length, Number(copy.queued));
+      for (const path of filesOf(next, "cache")) assert.ok(readFileSync(`${next.directory}/${path}`).equals(file.bytes));
+      if (next.drafts(id).length === 0) next.resume();
+      if (found[0]) assert.ok(readFileSync((await next.download(id, found[0].attachments![0]!.media)).path).equals(file.bytes));
+      await eventually(() => filesOf(next).length, found.length);
+      await next.close();
+    }
+  });
+});
+
+describe("the download cache", { concurrency: true }, () => {
+  test("a short download is refused, and a damaged file is fetched again", async () => {
+    const on = plain({ download: (url, path, transfer) => host.files.download(url, path, transfer).finally(() => truncateSync(path, 0)) });
+    const { ann, bob, id } = await pair(on);
+    const file = photo();
+    await ann.sendFile(id, file, { caption: "photo" });
+    const media = (await shows(bob, id, ["photo"]))[0]!.media[0]!;
+    await assert.rejects(bob.download(id, media), { code: "network" });
+    assert.deepEqual(filesOf(bob), []);
+    on.files.download = host.files.download;
+    writeFileSync((await bob.download(id, media)).path, randomBytes(file.bytes.length));
+    const next = await restarted(bob);
+    next.resume();
+    assert.ok(readFileSync((await next.download(id, media)).path).equals(file.bytes));
+    assert.equal(filesOf(next).length, 1);
+  });
+
+  test("files go with their message, their author and the logout, also if the process ended in between", async () => {
+    const on = plain();
+    const { ann, bob, id } = await pair(on);
+    const captions = ["hidden", "deleted", "erased", "own"];
+    for (const [i, caption] of captions.entries()) {
+      await (caption === "own" ? bob : ann).sendFile(id, photo(), { caption });
+      await shows(bob, id, captions.slice(0, i + 1));
+    }
+    const messages = await written(bob, id);
+    const files = await Promise.all(messages.map((m) => bob.download(id, m.media[0]!)));
+    const left = () => captions.filter((_, i) => existsSync(files[i]!.path));
+    on.files.remove = () => Promise.reject(new Error("the process has ended"));
+    await bob.markRead(id);
+    await bob.deleteForMe(id, [messages[0]!.seq]); // the same event as an expiry
+    const next = await restarted(bob);
+    await eventually(left, ["deleted", "erased", "own"]);
+    await ann.deleteForEveryone(id, [messages[1]!.seq]);
+    next.resume();
+    await eventually(left, ["erased", "own"]);
+    await parley.admin("DELETE", `users/${ann.user}?messages=true`);
+    await eventually(left, ["own"]);
+    await next.pause(0);
+    await next.sendFile(id, photo());
+    await next.logOut({ force: true });
+    assert.deepEqual(readdirSync(next.directory), []);
+  });
+});
+
+test("edits and reactions are shown at once, survive a restart, and are undone if the server refuses them", async () => {
+  const { ann, bob, id } = await pair();
+  await Promise.all([ann.send(id, "first"), ann.sendFile(id, photo(), { caption: "photo" })]);
+  const [text, file] = await shows(ann, id, ["first", "photo"]);
+  await shows(bob, id, ["first", "photo"]);
+  await assert.rejects(bob.edit(id, text!.seq, "not Bob's"), { code: "not_allowed" });
+  await bob.react(id, text!.seq, "👍");
+  const summary = async (c: Client) =>
+    (await written(c, id)).map((m) => [m.text ?? m.caption, m.reactions.map((r) => r.emoji + r.count).join(), !!m.pending].join());
+  await eventually(() => summary(ann), ["first,👍1,false", "photo,,false"]);
+  await ann.pause(0);
+  await Promise.all([ann.edit(id, text!.seq, "second"), ann.edit(id, text!.seq, "third"), ann.editCaption(id, file!.seq, "lake")]);
+  await Promise.all([ann.react(id, text!.seq, "🎉"), ann.react(id, text!.seq, "👍"), ann.react(id, file!.seq, "x".repeat(100))]);
+  const next = await restarted(ann);
+  assert.deepEqual(await summary(next), ["third,👍2,true", `lake,${"x".repeat(100)}1,true`]);
+  const troubles: string[] = [];
+  next.on("trouble", ({ error }) => troubles.push(error.message));
+  next.resume();
+  for (const c of [next, bob]) await eventually(() => summary(c), ["third,👍2,false", "lake,,false"]);
+  await eventually(() => troubles.map((message) => message.startsWith(`the reaction to message ${file!.seq}`)), [true]);
+});
+
+test("a former member's name is kept until they are erased", async () => {
+  const { ann, bob, id } = await pair();
+  await bob.setProfile({ name: "Bob Marsh" });
+  await bob.send(id, "bye");
+  await shows(ann, id, ["bye"]);
+  await bob.leave(id);
+  await eventually(() => ann.conversation(id)!.members, []);
+  await eventually(async () => (await ann.profiles([bob.user]))[0]?.name, "Bob Marsh");
+  const next = await restarted(ann);
+  const timeline = next.timeline(id);
+  const sender = () => timeline.state.rows.find((row) => row.text === "bye")?.senderName;
+  await eventually(sender, "Bob Marsh");
+  await parley.admin("DELETE", `users/${bob.user}`);
+  next.resume();
+  await until("the name is gone", () => sender() !== "Bob Marsh");
+  await next.close();
+  assert.ok(!readFileSync(next.directory + "/messages.db").includes("Bob Marsh"));
+});
+
+test("a socket that ignores a close during its handshake is closed once it opens", async () => {
+  const sockets: Stubborn[] = [];
+  class Stubborn extends host.webSocket {
+    constructor(url: string, protocols: string[]) {
+      super(url, protocols);
+      sockets.push(this);
+      void opening.then((c) => c.pause(0));
+    }
+
+    override close(code?: number): void {
+      if (this.readyState !== 0) super.close(code);
+    }
+  }
+  const opening = phones.open("paused", {}, { ...plain(), webSocket: Stubborn });
+  await eventually(() => sockets.map((socket) => socket.readyState), [3]);
+});
