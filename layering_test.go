@@ -29,11 +29,11 @@ var layers = [][]string{
 	// File formats, and adapters for other systems.
 	{
 		"auth", "presence", "spans", "tiering/*", "wal", "client/internal/*",
-		"internal/events/push", "internal/importer", "internal/requests", "internal/shed", "internal/text/wordlist",
+		"internal/events/push", "internal/importer", "internal/requests", "internal/shed", "internal/text/match",
 		"internal/cluster/bus", "internal/cluster/directory", "internal/cluster/merge", "internal/cluster/registry",
 	},
 	// Components that need no storage engine.
-	{"client", "gateway", "link", "media", "verify", "internal/budget"},
+	{"client", "gateway", "link", "media", "verify", "internal/budget", "internal/text/wordlist"},
 
 	// Storage, replication and the chat rules.
 	{"engine", "client/*", "internal/cluster/route"},

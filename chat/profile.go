@@ -8,6 +8,7 @@ import (
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/engine"
 	"github.com/parleychat/parley/internal/rules"
+	"github.com/parleychat/parley/internal/text/plain"
 )
 
 // Profile is what a user shows of himself.
@@ -73,7 +74,7 @@ func (s *Service) Profile(u parley.UserID) (p Profile, ok bool) {
 			return
 		}
 		if a := rules.AccountOf(v, u); a != nil {
-			p = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata, a.Service}
+			p = Profile{plain.Name(a.Name), a.Picture, a.Privacy, a.HideReads, a.Metadata, a.Service}
 		}
 	})
 	return p, ok
@@ -94,7 +95,7 @@ func (s *Service) Person(u parley.UserID) (subject string, p Profile) {
 		}
 		subject = slot.Row().(*rules.User).Subject
 		if a := rules.AccountOf(v, u); a != nil {
-			p = Profile{a.Name, a.Picture, a.Privacy, a.HideReads, a.Metadata, a.Service}
+			p = Profile{plain.Name(a.Name), a.Picture, a.Privacy, a.HideReads, a.Metadata, a.Service}
 		}
 	})
 	return subject, p
@@ -105,7 +106,7 @@ func (s *Service) SetProfile(ctx context.Context, by parley.Identity, to Profile
 	var p Profile
 	what := uint8(0)
 	if to.Name != nil {
-		what, p.Name = what|rules.ChangeName, *to.Name
+		what, p.Name = what|rules.ChangeName, plain.Name(*to.Name)
 	}
 	if to.Picture != nil {
 		what, p.Picture = what|rules.ChangePicture, *to.Picture

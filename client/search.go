@@ -165,11 +165,11 @@ func (s *search) take(m *Message) bool {
 		return false
 	case sentAt(m).Before(o.Since), !o.Until.IsZero() && !sentAt(m).Before(o.Until):
 		return false
-	case !s.matcher.Message(m.Kind, m.Body), s.seen[m.ID()]:
+	case !s.matcher.Finds(m), s.seen[m.ID()]:
 		return false
 	}
 	s.seen[m.ID()] = true
-	hit := SearchHit{Message: *m, Text: match.Text(m.Kind, m.Body)}
+	hit := SearchHit{Message: *m, Text: s.matcher.Found(m)}
 	for _, r := range s.matcher.Ranges(hit.Text) {
 		hit.Ranges = append(hit.Ranges, TextRange(r))
 	}

@@ -471,7 +471,7 @@ func TestPreview(t *testing.T) {
 		{parley.KindImage, `{"caption":"secret"}`, "Photo"},
 		{parley.KindDocument, `{}`, "File"},
 	} {
-		if got := preview(c.kind, []byte(c.body)); got != c.want || !utf8.ValidString(got) {
+		if got := preview(c.kind, []byte(c.body), false); got != c.want || !utf8.ValidString(got) {
 			t.Errorf("preview(%v, %.20q) = %q, want %q", c.kind, c.body, got, c.want)
 		}
 	}
@@ -490,7 +490,7 @@ func TestLargestPayloadFitsWebPush(t *testing.T) {
 		Mention:      true,
 	}
 	c.FromName = shorten(escaped, authorMax)
-	c.Title, c.Body = titleAndBody(parley.ConversationID{}, escaped, escaped, preview(parley.KindText, []byte(escaped)))
+	c.Title, c.Body = titleAndBody(parley.ConversationID{}, escaped, escaped, preview(parley.KindText, []byte(escaped), false))
 	if b, err := json.Marshal(c); err != nil || len(b) > 3993 {
 		t.Errorf("the payload has %d bytes (%v)", len(b), err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/internal/events/push"
+	"github.com/parleychat/parley/internal/text/plain"
 	"github.com/parleychat/parley/internal/text/textcut"
 )
 
@@ -29,12 +30,12 @@ var attachmentBodies = map[parley.Kind]string{
 }
 
 // preview describes a message in one short line.
-func preview(kind parley.Kind, body []byte) string {
+func preview(kind parley.Kind, body []byte, markdown bool) string {
 	line := attachmentBodies[kind]
 	if kind == parley.KindText {
-		line = shorten(string(body[:min(len(body), 16*textMax)]), textMax)
+		line = shorten(plain.Text(string(body[:min(len(body), 16*textMax)]), markdown), textMax)
 	}
-	if line == "" {
+	if plain.Blank(line) {
 		return push.GenericBody
 	}
 	return line
@@ -43,7 +44,7 @@ func preview(kind parley.Kind, body []byte) string {
 // titleAndBody names the conversation in the title, or else the author. In a group, the body
 // names the author.
 func titleAndBody(c parley.ConversationID, title, author, preview string) (string, string) {
-	title = shorten(title, titleMax)
+	title = shorten(plain.Name(title), titleMax)
 	switch {
 	case title == "":
 		return shorten(author, titleMax), preview

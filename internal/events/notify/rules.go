@@ -199,7 +199,7 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 			case m.Kind.Counts() && !m.Quiet && !m.Silent && !m.Streaming && (m.Imported.IsZero() || m.Imported.After(oldest)):
 				list = append(list, message{
 					seq: m.Seq, at: m.At, author: &authors[i], mentions: m.Mentions, everyone: m.MentionsEveryone,
-					preview: preview(m.Kind, m.Body),
+					preview: preview(m.Kind, m.Body, m.Markdown),
 				})
 			}
 		}
@@ -208,10 +208,10 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 	return list, nil
 }
 
-// isFailedReply reports whether a message is a streamed reply that was finished without text. Its
+// isFailedReply reports whether a streamed reply has failed, or was finished without text. Its
 // amendment tells it from a message that was sent empty, such as one that has only metadata.
 func isFailedReply(m *parley.Message) bool {
-	return m.Kind == parley.KindText && len(m.Body) == 0 && len(m.Media) == 0 && m.Amended.Version != 0
+	return m.Failed || m.Kind == parley.KindText && len(m.Body) == 0 && len(m.Media) == 0 && m.Amended.Version != 0
 }
 
 func exists(it *chat.Item) bool { return it.Withheld == 0 && !it.Message.Deleted }

@@ -24,6 +24,7 @@ const (
 	messageWork      = 48       // besides the body
 	conversationWork = 1 << 10
 	hitWork          = 8 // for each byte
+	markdownWork     = 8 // for each byte
 )
 
 const (

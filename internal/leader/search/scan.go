@@ -163,6 +163,9 @@ func (x *scanner) chunk(ctx context.Context, history *chat.Scan, want parley.Seq
 	x.found = x.found[:0]
 	err = history.Read(ctx, parley.SeqRange{From: from, To: want.To}, func(m *parley.Message) {
 		x.pace.worked(ctx, messageWork+len(m.Body))
+		if m.Markdown {
+			x.pace.worked(ctx, markdownWork*len(m.Body))
+		}
 		if m.At.Before(q.Since) {
 			last = true // an older message has a later time only if the clock was wrong
 		} else if x.wants(m) {
@@ -195,13 +198,13 @@ func (x *scanner) wants(m *parley.Message) bool {
 		sent = m.Imported
 	}
 	return (q.Kind == 0 || m.Kind == q.Kind) && (q.Sender.IsZero() || m.From == q.Sender) &&
-		!sent.Before(q.Since) && (q.Until.IsZero() || sent.Before(q.Until)) && x.matcher.Message(m.Kind, m.Body)
+		!sent.Before(q.Since) && (q.Until.IsZero() || sent.Before(q.Until)) && x.matcher.Finds(m)
 }
 
 // add puts a hit on the page, or marks the page as full.
 func (x *scanner) add(ctx context.Context, m *parley.Message) bool {
 	const fixed, name = 256, 32 // about the bytes of the other fields, and of a user
-	text, item, first := match.Text(m.Kind, m.Body), chat.Item{Message: *m}, x.Bytes == pageBytesMax
+	text, item, first := x.matcher.Found(m), chat.Item{Message: *m}, x.Bytes == pageBytesMax
 	x.Bytes -= fixed + item.Bytes() + len(text) + name*len(m.Mentions)
 	if x.Bytes < 0 && !first {
 		return false

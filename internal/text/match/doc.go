@@ -2,8 +2,8 @@
 // Go SDK share it, and wire/testdata/search-vectors.json holds the JavaScript SDK to the same results.
 //
 //	m, err := match.New(`cafe "next week"`)
-//	if m.Message(kind, body) {
-//		text := match.Text(kind, body)
+//	if m.Finds(message) {
+//		text := m.Found(message)
 //		ranges := match.UTF16(text, m.Ranges(text))
 //	}
 //

@@ -209,15 +209,18 @@ func appendShort(dst, text []byte) (_, rest []byte) {
 	for i < len(text) {
 		c := uint32(text[i])
 		if c < utf8.RuneSelf {
-			folded, last := ascii[c], byte(0)
+			last := byte(0)
 			if n > 0 {
 				last = dst[n-1]
 			}
-			dst[n] = folded
-			if (folded^' ')|(last^' ') != 0 {
-				n++
+			for ; i < len(text) && text[i] < utf8.RuneSelf; i++ {
+				folded := ascii[text[i]]
+				dst[n] = folded
+				if (folded^' ')|(last^' ') != 0 {
+					n++
+				}
+				last = folded
 			}
-			i++
 			continue
 		}
 		var r uint32

@@ -25,6 +25,7 @@ const (
 type Matcher struct {
 	parts        [][]byte
 	text, folded []byte
+	captionSize  int // of the caption that text starts with
 }
 
 // New parses a query. Spaces separate its parts, except within double quotes; a quote that is not
@@ -64,7 +65,7 @@ func (m *Matcher) Message(kind parley.Kind, body []byte) bool {
 	case kind == parley.KindText:
 		return m.Match(body)
 	case hasFiles(kind):
-		m.text = appendAttached(m.text[:0], body)
+		m.text, m.captionSize = appendAttached(m.text[:0], body)
 		return m.Match(m.text) && json.Valid(body) // last, because it reads every byte of a thumbnail
 	}
 	return false

@@ -14,7 +14,7 @@ func Text(kind parley.Kind, body []byte) string {
 	switch {
 	case kind == parley.KindText:
 	case hasFiles(kind) && json.Valid(body):
-		body = appendAttached(nil, body)
+		body, _ = appendAttached(nil, body)
 	default:
 		return ""
 	}
@@ -26,7 +26,7 @@ func hasFiles(k parley.Kind) bool { return k >= parley.KindImage && k <= parley.
 // appendAttached appends the caption and the file names in attachment metadata (docs/features/attachments.md).
 // The result is meaningful only if data is valid JSON. Unlike encoding/json it skips a thumbnail
 // with one IndexByte, and allocates only for a string with escapes.
-func appendAttached(dst, data []byte) []byte {
+func appendAttached(dst, data []byte) (_ []byte, captionEnd int) {
 	var caption []byte
 	var names [parley.MediaMax][]byte
 	for key, value := range members(data, '{') {
@@ -38,6 +38,7 @@ func appendAttached(dst, data []byte) []byte {
 		}
 	}
 	dst = append(dst, unquote(caption)...)
+	captionEnd = len(dst)
 	for _, name := range names {
 		name = unquote(name)
 		if len(name) > 0 && len(dst) > 0 {
@@ -45,7 +46,7 @@ func appendAttached(dst, data []byte) []byte {
 		}
 		dst = append(dst, name...)
 	}
-	return dst
+	return dst, captionEnd
 }
 
 func fileNames(files []byte) (names [parley.MediaMax][]byte) {

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/parleychat/parley/internal/text/match"
+	"github.com/parleychat/parley/internal/text/plain"
 )
 
 // sizeMax limits a list, in bytes of UTF-8.
@@ -92,8 +93,16 @@ func (l *List) step(from int32, by rune) int32 {
 	}
 }
 
-// Matches reports whether a text contains an entry.
+// Matches reports whether a text contains an entry, as it was written or as it would be shown.
+// It tries both kinds of formatting, because an edit does not say which its message has.
 func (l *List) Matches(text string) bool {
+	if l.contains(text) {
+		return true
+	}
+	return strings.ContainsAny(text, "*_~`[<&|\\") && (l.contains(plain.Text(text, false)) || l.contains(plain.Text(text, true)))
+}
+
+func (l *List) contains(text string) bool {
 	var at int32
 	for _, symbol := range symbols(text) {
 		at = l.step(at, symbol)

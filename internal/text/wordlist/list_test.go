@@ -26,6 +26,7 @@ func TestMatches(t *testing.T) {
 	for _, text := range []string{
 		"casino", "a CASINO!", "_casino_", "cásíno", "ｃａｓｉｎｏ", "ca\u200bsi\u00adno", "ca\U000e0100sino", "very free\n money", "SCHEISSE",
 		"去赌场吧", "去casino吧", "スーパーcasino", "ｶｼﾞﾉへ", "เล่นพนันกัน", "कम है", "a🖕b", "free **money**", "casino™",
+		"ca`si`no", "ca**si**no", "c&#97;sino", "[cas](https://example.com)ino", "free `money`",
 	} {
 		if !l.Matches(text) {
 			t.Errorf("%q passes", text)
@@ -55,7 +56,7 @@ func FuzzMatchesLikeASubstringSearch(f *testing.F) {
 				want = want || slices.Equal(all[i:i+len(entry)], entry)
 			}
 		}
-		if l.Matches(text) != want {
+		if l.contains(text) != want {
 			t.Errorf("%q in %q: want %v", list, text, want)
 		}
 	})

@@ -1,66 +1,81 @@
-// Finds web addresses with linkify-it. The rules here add scripts without spaces, and tell file names from domains.
-import { LinkifyIt, REBuilder, type Match } from "linkify-it";
-import { unspaced } from "./characters.js";
+// Finds web addresses. linkify-it's patterns decide where a host and a path end. The rules here decide where an address
+// can start, tell file names from domains, and add the scripts that have no spaces.
+import { REBuilder } from "linkify-it";
+import { lengthAt, unspaced } from "./characters.js";
 import type { Link } from "./tree.js";
 
 /** A longer word has no link, which limits the work for each character. */
 export const addressMax = 4096;
 
 class Patterns extends REBuilder {
+  /** Browsers also open hosts that have underscores. */
+  override get_domain(): RegExp {
+    return new RegExp(`${this.get_pseudo_letter().source}(?:[-_]{0,4}${this.get_pseudo_letter().source}){0,62}`);
+  }
+
   /** Punctuation that the titles of articles have between two words. */
   override get_path_extra(): RegExp {
     return new RegExp(`[\u2013\u2019\u00b7\u30fb](?=${this.get_pseudo_letter().source})|`);
   }
 }
 
-const finder = new LinkifyIt({ fuzzyLink: true, fuzzyEmail: false, rebuilder: new Patterns() })
-  .tlds("mil app dev xyz online store tech blog cloud news wiki social travel".split(" "), true)
-  .add("www.", { validate: (text, at, self) => Math.max(self.testSchemaAt(`//${text.slice(at)}`, "http:", 0) - 2, 0) });
+/** Matches from the `//` to the end of an address. */
+const address = new Patterns().get_http_validator();
 
-/** Top-level domains that are more often a file extension or a word. They need a path to be a link. */
-const ambiguous = /\.(a[cimst]|by|c[cls]|do|gs|i[dns]|la|m[dklmosy]|no|p[lmsy]|rs|s[chotv]|t[fo]|name|pro|web)(:\d+)?$/;
-/** A capital after the last dot is a sentence that lacks its space. */
-const bareDomain = /^[\w.-]+\.[a-z]+(?:[:/?#]|$)/;
+/** An invisible character ends an address. The exceptions are the joiners, which Persian and Indic words contain. */
+const words = /(?:[^\s<>`\p{Cf}\u115f\u1160\u3164\uffa0]|\u200c|\u200d)+/gu;
+/** A scheme, or the place before a host that is not part of a word, a path or an e-mail address. */
+const start = new RegExp(
+  `(?<![a-z\\d])(https?://)|(?<!(?![${unspaced}])[\\p{L}\\p{N}\\p{M}@./\\\\-]|[\\p{L}\\p{N}]_)[a-z\\d][a-z\\d-]{0,62}\\.`,
+  "giu",
+);
+/** A host in ASCII that a sentence, an emoji or a marker follows without a space. */
+const touchedHost = new RegExp(`^[\\w.-]{1,253}\\.[a-z]{2,12}(?::\\d+)?(?=[${unspaced}\\p{So}]|[_~](?![_~]?[a-z\\d]))`, "u");
 /** Symbols could imitate the slash that ends a host. */
-const readableHost = /^https?:\/\/[\p{L}\p{M}\p{N}.:[\]-]+(?:[/?#]|$)/iu;
+const readableHost = /^[\p{L}\p{M}\p{N}_.:[\]-]+(?:[/?#]|$)/u;
+const passwordAndAt = /(?::[^/@]{0,100})?@/y;
 
-/** An invisible character ends an address. The exception is the non-joiner, which Persian words contain. */
-const words = /(?:[^\s<>`\p{Cf}\u115f\u1160\u3164\uffa0]|\u200c)+/gu;
-const touchesStart = new RegExp(`[^!-}](?=https?://)|[_${unspaced}](?=https?://|www\\.)`, "gi");
-const touchesEnd = new RegExp(`(\\.[a-z]{2,12}|:\\d{2,5})(?:[${unspaced}\\u2600-\\u27bf\\ud83c-\\ud83e]|[_~](?![_~]?[a-z\\d]))`, "gi");
+const generic = /^(com|org|net|edu|gov|mil|info|biz|app|dev|xyz|online|shop|store|tech|blog|cloud|news|wiki|social|travel|museum)$/;
+const country = new RegExp(
+  "^(a[c-gilmoq-uwxz]|b[abd-jm-or-twyz]|c[acdf-ik-oru-z]|d[ejkmoz]|e[cegr-u]|f[i-kmor]|g[ad-il-np-uwy]|h[kmnrtu]|i[del-oq-t]|j[emop]|" +
+    "k[eg-imnprwyz]|l[a-cikr-vy]|m[ac-eghk-z]|n[ace-gilopruz]|om|p[ae-hk-nr-twy]|qa|r[eosuw]|s[a-eg-ik-or-vx-z]|t[cdf-hj-ortvwz]|" +
+    "u[agksyz]|v[aceginu]|w[fs]|y[et]|z[amw])$",
+);
+/** Country codes that are more often a file extension or a word. They need a path to be a link. */
+const ambiguous = /^(a[cimst]|by|c[cl]|do|gs|i[dns]|la|m[dklmosy]|no|p[lmsy]|rs|s[chotv]|t[fo])$/;
 
 /** Splits a string at its links. */
 export function withLinks(text: string): (string | Link)[] {
   const pieces: (string | Link)[] = [];
   let done = 0;
   for (const { 0: word, index } of text.matchAll(words)) {
-    if (word.length > addressMax || !/\.[^.]{2}|:\/\//.test(word)) continue;
-    // The library needs a separator on both sides of an address. These replacements keep all indexes.
-    const spaced = word.replace(touchesStart, " ").replace(touchesEnd, "$1 ");
-    for (const match of finder.match(spaced) ?? []) {
-      const address = trimmed(match.raw, word[match.index - 1]);
-      const href = match.schema.startsWith("http") ? address : `https://${address}`;
-      if (!isWebAddress(match, word) || !readableHost.test(href)) continue;
-      pieces.push(text.slice(done, index + match.index), { type: "link", href, children: [address] });
-      done = index + match.index + address.length;
+    if (word.length > addressMax || !/[.:]./.test(word)) continue;
+    start.lastIndex = 0;
+    for (let match = start.exec(word); match; match = start.exec(word)) {
+      const scheme = match[1] ?? "";
+      const from = match.index + scheme.length;
+      const rest = hostAndPath(word.slice(from), word[match.index - 1]);
+      const isUserName = lengthAt(passwordAndAt, word, from + rest.length) > 0;
+      const isCall = word[from + rest.length] === "(";
+      start.lastIndex = Math.max(start.lastIndex, from + rest.length);
+      if (!readableHost.test(rest) || isUserName || (!scheme && (isCall || !hasDomain(rest)))) continue;
+      pieces.push(text.slice(done, index + match.index), { type: "link", href: (scheme || "https://") + rest, children: [scheme + rest] });
+      done = index + from + rest.length;
     }
   }
   return [...pieces, text.slice(done)];
 }
 
-function isWebAddress({ schema, raw, index, lastIndex }: Match, word: string): boolean {
-  const before = word[index - 1] ?? "";
-  const after = word[lastIndex] ?? "";
-  if (after === "@") return false; // a user name, not a host
-  if (schema.startsWith("http")) return true;
-  if (/[@./\\-]/.test(before) || /[(+]/.test(after)) return false; // part of an e-mail address, a path or a function call
-  return schema === "www." || (bareDomain.test(raw) && (raw.includes("/") || !ambiguous.test(raw)));
+/** Returns the address that a text starts with. Punctuation and stars at its end are left out, as is the marker that preceded it. */
+function hostAndPath(text: string, before: string | undefined): string {
+  const trailing = before === "_" || before === "~" ? `.,;:!?*${before}` : ".,;:!?*";
+  let end = Math.max(lengthAt(address, `//${touchedHost.exec(text)?.[0] ?? text}`, 0) - 2, 0);
+  while (end > 0 && trailing.includes(text[end - 1]!)) end--;
+  return text.slice(0, end);
 }
 
-/** Removes punctuation and stars from the end of an address, and also the marker that stands before it. */
-function trimmed(address: string, before: string | undefined): string {
-  const trailing = before === "_" || before === "~" ? `.,;:!?*${before}` : ".,;:!?*";
-  let end = address.length;
-  while (trailing.includes(address[end - 1]!)) end--;
-  return address.slice(0, end);
+/** Reports whether an address needs no scheme. A capital after the last dot is a sentence that lacks its space. */
+function hasDomain(text: string): boolean {
+  const [, ending = "", path] = /^[\w.-]+\.([a-z]+)(?::\d+)?(?:(\/)|[?#]|$)/.exec(text) ?? [];
+  return /^www\./i.test(text) || generic.test(ending) || (country.test(ending) && (path !== undefined || !ambiguous.test(ending)));
 }

@@ -96,7 +96,7 @@ function link(href: string, label: Inline[]): Inline | Inline[] {
   const match = href.length <= addressMax ? destination.exec(href) : null;
   if (!match) return label;
   const host = (match[1] ?? match[2]!).toLowerCase();
-  const shown = textOf(label);
-  // Only a whole address needs no host: after the text "my", the label "bank.example" would read as another one.
-  return { type: "link", href, children: label, ...(shown !== href && { host }) };
+  // An address with a path shows its host. Any other label could seem to continue in the text around it.
+  const evident = textOf(label) === href && match[0].endsWith("/");
+  return { type: "link", href, children: label, ...(!evident && { host }) };
 }

@@ -17,7 +17,7 @@ export interface MarkdownOptions extends TextOptions {
 
 /** The quotes, lists and list items that can enclose a block. */
 const depthMax = 20;
-/** The punctuation that starts or ends inline elements, between two empty lines. */
+/** The lines, and the characters that start or end inline elements, between two empty lines. */
 const markersMax = 4000;
 
 const parser = new MarkdownIt({ html: false, maxNesting: depthMax + 4 });
@@ -59,7 +59,7 @@ function tooDense(text: string): boolean {
     }
     if (/^[-|:> \t]*$/.test(line)) columns = Math.max(columns, line.split("|").length - 1);
     cells += columns;
-    markers += line.replace(/[^*_~`[\]<]+/g, "").length;
+    markers += 1 + line.replace(/[^*_~`[\]<]+/g, "").length;
     if (markers > markersMax) return true;
   }
   return cells > text.length;

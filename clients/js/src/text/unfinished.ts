@@ -25,12 +25,12 @@ export function completeLastBlock({ tokens, env }: StateCore): void {
 /** Reduces an unfinished link to its label. If `whole` is set, the text starts its block, and its open code and styles are closed. */
 function closed(text: string, whole: boolean): string {
   const open: string[] = [];
-  for (const { 0: marker, index } of whole ? text.matchAll(/\\.|`+|\*{1,3}|_{1,3}|~~/g) : []) {
+  for (const { 0: marker, index } of whole ? text.matchAll(/\\.|`+|\*{1,3}|_{1,3}|~~?/g) : []) {
     const innermost = open[open.length - 1] ?? "";
     const end = index + marker.length;
     if (marker === innermost) open.pop();
     else if (end === text.length && innermost.startsWith(marker)) open[open.length - 1] = innermost.slice(marker.length);
-    else if (innermost.startsWith("`") || marker.startsWith("\\")) continue;
+    else if (innermost.startsWith("`") || marker === "~" || marker.startsWith("\\")) continue;
     else if (/\S/.test(text[end] ?? "") && !/\w/.test(text[index - 1] ?? "")) open.push(marker);
   }
   const closing = open.reverse().join("");
