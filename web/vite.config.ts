@@ -10,7 +10,8 @@ const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const outDir = process.env.WEB_OUT ?? here("dist");
 
 const license = (name: string, path: string) => `\n${"=".repeat(80)}\n${name} (npm)\n\n${readFileSync(here(path), "utf8").trim()}\n`;
-const ownLicenses = () => license("oauth4webapi", "node_modules/oauth4webapi/LICENSE.md") + license("emojibase-data", "../clients/react/node_modules/emojibase-data/LICENSE");
+// sugar-high has no license file. Its manifest names the license and the source.
+const ownLicenses = () => license("sugar-high", "../clients/react/node_modules/sugar-high/package.json") + license("oauth4webapi", "node_modules/oauth4webapi/LICENSE.md") + license("emojibase-data", "../clients/react/node_modules/emojibase-data/LICENSE");
 
 // The license notices of the MLS module, age, oauth4webapi and Emojibase. They are written last, so that the service worker does not cache them.
 const notices: Plugin = {

@@ -9,6 +9,7 @@ import { bubble, Device, encrypt, launch, logIn, mark, menu, message, open, phot
 import { openConsole, reportedGroup } from "./console.mjs";
 import { choose, enter, finishLinking, openLinking, showLinkCode } from "./keys.mjs";
 import { arabicGroup } from "./languages.mjs";
+import { answer, ask } from "./markdown.mjs";
 import { startServer } from "./server.mjs";
 import { until } from "./wait.mjs";
 
@@ -34,6 +35,7 @@ const chosen = [
   "channel desktop light", "policy phone light", "invite desktop dark", "archive phone light",
   "offline desktop light", "offline desktop dark", "offline phone light", "unread desktop dark", "revoked phone light",
   "safety-number desktop light", "console desktop light", "arabic desktop light", "arabic phone dark",
+  "markdown desktop light", "markdown phone dark",
 ];
 
 // What the page looks like depends on the system's font. Here it is Inter, if it is
@@ -240,6 +242,7 @@ async function main() {
         const options = { ...size, colorScheme, bypassCSP: true };
         if (wanted(shape, colorScheme)) await one(server, browser, shape, options);
         if (wanted(shape, colorScheme, "arabic")) await arabic(browser, shape, options);
+        if (wanted(shape, colorScheme, "markdown")) await markdown(browser, shape, options);
         if (wanted(shape, colorScheme, "console")) await consoleReport(browser, shape, options);
       }
     }
@@ -304,6 +307,22 @@ async function arabic(browser, shape, options) {
     await dress(reader.page);
     await reader.page.screenshot({ path: join(out, `arabic-${shape}-${options.colorScheme}.png`) });
     await Promise.all([reader.close(), writer.close()]);
+  } finally {
+    await server.stop();
+  }
+}
+
+/** markdown shows an assistant's answer while it streams, on a server of its own. */
+async function markdown(browser, shape, options) {
+  const server = await startServer();
+  try {
+    const maya = await logIn(browser, server, "maya", options);
+    await dress(maya.page);
+    const reply = await ask(server, maya);
+    await reply.upTo(answer.indexOf(" attempts**"));
+    await maya.page.locator(".markdown strong", { hasText: "five" }).waitFor();
+    await maya.page.screenshot({ path: join(out, `markdown-${shape}-${options.colorScheme}.png`), animations: "disabled" });
+    await maya.close();
   } finally {
     await server.stop();
   }

@@ -6,7 +6,7 @@ import { exactTime, sentAt } from "../base/format.ts";
 import { mirror, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
-import { unformatted } from "../text/markup.ts";
+import { plainText } from "@parleychat/client/text";
 import { useFile } from "./usefile.ts";
 
 interface Props {
@@ -48,7 +48,7 @@ export function Viewer({ message, media, items, live, close }: Props) {
       {now && <Large key={now.media} {...now} live={live} close={close} />}
       {at > 0 && <button className="icon-button viewer-step before" aria-label={t("Previous")} onClick={() => go(-1)}><Icon name="back" /></button>}
       {at < all.length - 1 && <button className="icon-button viewer-step after" aria-label={t("Next")} onClick={() => go(1)}><Icon name="next" /></button>}
-      {caption && <p className="viewer-caption" dir="auto">{unformatted(caption)}</p>}
+      {caption && <p className="viewer-caption" dir="auto">{plainText(caption)}</p>}
     </dialog>
   );
 }

@@ -714,6 +714,7 @@ export default {
   "That exceeds the size limit.": "هذا يتجاوز الحد الأقصى للحجم.",
   "The backup is deleted from the server. If you then lose or log out of all your devices, your encrypted messages are lost.":
     "ستُحذف النسخة الاحتياطية من الخادم. إذا فقدت بعد ذلك كل أجهزتك أو سجّلت الخروج منها، فستفقد رسائلك المشفّرة.",
+  Table: "جدول",
   "The camera couldn’t be used. Paste the code instead.": "تعذّر استخدام الكاميرا. الصق الرمز بدلًا من ذلك.",
   "The channel “{title}” was created": "تم إنشاء القناة «{title}»",
   "The channel info was updated": "تم تحديث معلومات القناة",

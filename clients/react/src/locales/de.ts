@@ -608,6 +608,7 @@ export default {
   "The backup is deleted from the server. If you then lose or log out of all your devices, your encrypted messages are lost.":
     "Das Backup wird vom Server gelöscht. " +
     "Wenn du dann alle deine Geräte verlierst oder abmeldest, sind deine verschlüsselten Nachrichten verloren.",
+  Table: "Tabelle",
   "The camera couldn’t be used. Paste the code instead.": "Die Kamera konnte nicht verwendet werden. Füge den Code stattdessen ein.",
   "The channel “{title}” was created": "Der Kanal „{title}“ wurde erstellt",
   "The channel info was updated": "Die Kanalinfo wurde aktualisiert",

@@ -608,6 +608,7 @@ export default {
   "The backup is deleted from the server. If you then lose or log out of all your devices, your encrypted messages are lost.":
     "La copia se elimina del servidor. " +
     "Si después pierdes todos tus dispositivos o cierras sesión en ellos, perderás tus mensajes cifrados.",
+  Table: "Tabla",
   "The camera couldn’t be used. Paste the code instead.": "No se pudo usar la cámara. Pega el código en su lugar.",
   "The channel “{title}” was created": "Se creó el canal «{title}»",
   "The channel info was updated": "Se actualizó la información del canal",

@@ -2,6 +2,7 @@ import { useEffect, useState } from "react";
 import type { ConversationId, Events, Message } from "@parleychat/client";
 import { t } from "../base/i18n.ts";
 import { mutedNow } from "../base/mute.ts";
+import { loadPlainMarkdown } from "../text/plain.ts";
 import { summary } from "../text/summary.ts";
 import { useLive } from "../state/live.ts";
 
@@ -29,6 +30,12 @@ export function Announcer({ open, notify }: { open: ConversationId | null; notif
     const fresh = e.items.filter(
       (i): i is Message => i.type === "message" && !i.own && i.kind !== "system" && i.unreadable !== "history" && !i.streaming,
     );
+    // A notification cannot be drawn again, so it waits for the parser.
+    if (fresh.some((m) => m.markdown)) void loadPlainMarkdown().then(() => announceFresh(e, fresh));
+    else announceFresh(e, fresh);
+  }
+
+  function announceFresh(e: { id: ConversationId }, fresh: Message[]): void {
     const last = fresh[fresh.length - 1];
     const c = live.client.conversation(e.id);
     if (!last || !c) return;
@@ -37,7 +44,7 @@ export function Announcer({ open, notify }: { open: ConversationId | null; notif
     if (e.id === open && !document.hidden && live.client.connection.status === "online")
       say(fresh.length > 1 ? `${t("{count} new message.|{count} new messages.", { count: fresh.length })} ${line}` : line);
     const mentioned = fresh.some((m) => !m.silent && (m.mentionsEveryone || m.mentions.includes(live.client.user)));
-    const loud = fresh.findLast((m) => !m.silent);
+    const loud = fresh.findLast((m) => !m.silent && !m.failed);
     if (!loud) return;
     // Also while catching up: the server sends no push for a message that this page has received.
     const due = document.hidden && live.client.leader && loud.seq > c.read && !loud.deleted && (mentioned || !mutedNow(c));

@@ -21,7 +21,7 @@ export function EditsDialog({ message: m, live, close }: { message: Message; liv
         {edits?.toReversed().map((e, i) => (
           <li key={i}>
             <small>{i === edits.length - 1 ? t("Original") : exactTime(e.at.getTime())}</small>
-            <Text text={e.text ?? attachedOf({ kind: m.kind, data: e.data, media: m.media }).caption} />
+            <Text markdown={m.markdown} text={e.text ?? attachedOf({ kind: m.kind, data: e.data, media: m.media }).caption} />
           </li>
         ))}
       </ol>

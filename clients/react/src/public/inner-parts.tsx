@@ -52,11 +52,11 @@ export function MessageFooter() {
 }
 
 /** Any text, with the formatting and links that it would have in a message. */
-export function FormattedText({ text }: { text: string; markdown?: boolean | undefined }) {
+export function FormattedText({ text, markdown }: { text: string; markdown?: boolean | undefined }) {
   return (
     <Styled>
       <div className="bubble flat">
-        <Text text={text} />
+        <Text text={text} markdown={markdown} />
       </div>
     </Styled>
   );

@@ -1,5 +1,6 @@
 import { createContext, useContext, useEffect, useState } from "react";
 import type { Client, Connection, Conversation, ConversationId, SendOptions, Message, Presence, Profile, UserId } from "@parleychat/client";
+import { isBlank } from "@parleychat/client/text";
 import { Files } from "../uploads/files.ts";
 import { t, useLanguage } from "../base/i18n.ts";
 import { kept } from "../base/kept.ts";
@@ -211,7 +212,7 @@ export class Live {
     if (c.kind !== "direct")
       return {
         id: c.id,
-        name: c.title || (c.kind === "channel" ? t("Channel") : c.backendOwned ? t("Chat") : t("Group")),
+        name: (!isBlank(c.title) && c.title) || (c.kind === "channel" ? t("Channel") : c.backendOwned ? t("Chat") : t("Group")),
         picture: c.picture,
         group: true,
       };

@@ -21,7 +21,7 @@ export function Card({ message, text, mentions, children }: Props) {
   const renderer = useCardRenderer(card);
   const place = locationOf(card);
   const plain = (
-    <Text text={text} mentions={mentions}>
+    <Text text={text} mentions={mentions} markdown={message.markdown}>
       {children}
     </Text>
   );
@@ -29,7 +29,7 @@ export function Card({ message, text, mentions, children }: Props) {
   const builtIn = (
     <>
       {place && <Location place={place} />}
-      {text !== place?.text && <Text text={text} mentions={mentions} />}
+      {text !== place?.text && <Text text={text} mentions={mentions} markdown={message.markdown} />}
     </>
   );
   return (

@@ -2,12 +2,13 @@ import type { Message } from "@parleychat/client";
 import { attachedOf, thumbnailOf } from "../uploads/attached.ts";
 import { hueOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
-import type { Live } from "../state/live.ts";
+import { useLive, type Live } from "../state/live.ts";
 import { summary } from "./summary.ts";
 
 /** Quote is the message that another one answers, in two lines: undefined while it is being
  * read, null when it can not be shown. */
 export function Quote({ message: m, live }: { message: Message | null | undefined; live: Live }) {
+  useLive("people"); // also changes when the Markdown parser has loaded
   if (!m) return <span className="quote"><span className="quote-text"><span className="one-line">{m === null ? t("Original message unavailable") : "\u00a0"}</span></span></span>;
   const preview = thumbnailOf(attachedOf(m).files[0]);
   return (

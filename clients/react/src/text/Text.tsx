@@ -1,28 +1,37 @@
-import { Fragment, useContext, useState, type ReactNode } from "react";
-import { highlighted, Matches } from "./highlight.tsx";
+import { useContext, useEffect, useMemo, useState, type ReactNode } from "react";
+import { parseText } from "@parleychat/client/text";
+import { Matches } from "./highlight.tsx";
 import { t } from "../base/i18n.ts";
 import type { Person } from "../state/live.ts";
-import { parse, type Span } from "./markup.ts";
-
-const long = 1600; // characters; what is longer is folded, so that it costs nothing to scroll by
+import { renderBlocks, renderInlines } from "./blocks.tsx";
+import { folded } from "./fold.ts";
+import type * as Markdown from "./markdown.tsx";
 
 interface Props {
   text: string;
   mentions?: readonly Person[];
+  markdown?: boolean | undefined;
+  streaming?: boolean | undefined;
   unfolded?: boolean; // also after it is no longer set
   children?: ReactNode;
 }
 
 /** Text shows what somebody wrote, as text: with formatting, links and
  * mentions; nothing else does anything. Its children, the time, stand at the end of the last line. */
-export function Text({ text, mentions = [], unfolded = false, children }: Props) {
+export function Text({ text, mentions = [], markdown = false, streaming = false, unfolded = streaming, children }: Props) {
   const [whole, setWhole] = useState(unfolded);
   const matches = useContext(Matches);
-  const folded = !whole && text.length > long + 400 && !matches.some((match) => text.includes(match));
-  return (
-    <p className="body" dir="auto">
-      {rendered(parse(folded ? cut(text) : text, mentions), matches)}
-      {folded && (
+  const renderer = useMarkdown(markdown);
+  const matched = matches.some((match) => match.split(/\s+/).every((word) => text.includes(word))); // markers can separate its words
+  const head = whole || matched ? undefined : folded(text, markdown);
+  const unfinished = streaming || head !== undefined;
+  const blocks = useMemo(
+    () => (renderer?.parseMarkdown ?? parseText)(head ?? text, { people: mentions, streaming: unfinished }),
+    [head ?? text, renderer, unfinished, mentions.map((p) => p.user + p.name).join()],
+  );
+  const end = (
+    <>
+      {head !== undefined && (
         <>
           …{" "}
           <button className="more" onClick={() => setWhole(true)}>
@@ -31,42 +40,40 @@ export function Text({ text, mentions = [], unfolded = false, children }: Props)
         </>
       )}
       {children}
-    </p>
+    </>
+  );
+  const last = blocks.at(-1);
+  const lastLine = last?.type === "paragraph" ? last.children : undefined;
+  const before = lastLine ? blocks.slice(0, -1) : blocks;
+  if (!markdown && before.length === 0)
+    return (
+      <p className="body" dir="auto">
+        {renderInlines(lastLine ?? [], matches)}
+        {end}
+      </p>
+    );
+  // One array, so that a paragraph keeps its element, and the reader's selection, when another block follows it.
+  return (
+    <div className={markdown ? "body text-blocks markdown" : "body text-blocks"} dir="auto">
+      {renderBlocks(lastLine ? blocks : [...blocks, { type: "paragraph", children: [] }], { matches, special: renderer?.renderBlock }, end)}
+    </div>
   );
 }
 
-function rendered(spans: readonly Span[], matches: readonly string[]): ReactNode {
-  return spans.map((span, i) => {
-    if (typeof span === "string") return <Fragment key={i}>{highlighted(span, matches)}</Fragment>;
-    switch (span.type) {
-      case "link":
-        return (
-          <a key={i} href={span.href} target="_blank" rel="noopener noreferrer nofollow">
-            {highlighted(span.text, matches)}
-          </a>
-        );
-      case "mention":
-        return (
-          <b key={i} className="mention">
-            {span.text}
-          </b>
-        );
-      case "code":
-      case "block":
-        return (
-          <code key={i} className={`code-${span.type === "block" ? "block" : "inline"}`} dir="auto">
-            {highlighted(span.text, matches)}
-          </code>
-        );
-      default:
-        return <span.type key={i}>{rendered(span.children, matches)}</span.type>;
-    }
-  });
-}
+let loaded: typeof Markdown | undefined;
 
-/** cut ends a text near the limit, between two words and never inside a character. */
-function cut(text: string): string {
-  const head = text.slice(0, long);
-  const space = head.lastIndexOf(" ");
-  return (space > long - 200 ? head.slice(0, space) : head).replace(/[\ud800-\udbff]$/, "");
+/** Loads the Markdown renderer. Until it has arrived, or if it cannot be loaded, the text is shown as a person's. */
+function useMarkdown(wanted: boolean): typeof Markdown | undefined {
+  const [renderer, setRenderer] = useState(loaded);
+  useEffect(() => {
+    if (!wanted || renderer) return;
+    import("./markdown.tsx").then(
+      (module) => {
+        loaded = module;
+        setRenderer(module);
+      },
+      () => undefined,
+    );
+  }, [wanted]);
+  return wanted ? renderer : undefined;
 }

@@ -1,9 +1,9 @@
 // Mentions of members and of everyone. "@everyone" is the same in all languages, so that each reader finds it in the text.
 import type { Conversation, SendOptions } from "@parleychat/client";
+import { mentionedUsers } from "@parleychat/client/text";
 import { may } from "../base/may.ts";
 import { membersOf } from "../people/people.ts";
 import type { Live, Person } from "../state/live.ts";
-import { mentioned } from "./mentions.ts";
 
 type Mentions = Pick<SendOptions, "mentions" | "mentionsEveryone">;
 
@@ -15,8 +15,8 @@ export const everyone: Person = { user: "", name: "everyone", picture: "" };
 /** Returns the mentions to send with a text. */
 export function mentionsFor(text: string, c: Conversation, live: Live): Mentions {
   if (c.kind === "direct") return { mentions: [] };
-  const all = may.mentionEveryone(c) && /(^|[\s(*_~])@everyone/i.test(text); // not in an e-mail address or a link
-  const users = mentioned(text, [...(all ? [everyone] : []), ...membersOf(c.members, live)]);
+  const all = may.mentionEveryone(c);
+  const users = mentionedUsers(text, [...(all ? [everyone] : []), ...membersOf(c.members, live)]);
   return { mentions: users.filter(Boolean).slice(0, mentionsMax), ...(all && users.includes(everyone.user) && { mentionsEveryone: true }) };
 }
 

@@ -3,7 +3,7 @@ import { attachedOf } from "../uploads/attached.ts";
 import { eventText } from "./event-text.ts";
 import { t } from "../base/i18n.ts";
 import type { Live } from "../state/live.ts";
-import { unformatted } from "./markup.ts";
+import { plain } from "./plain.ts";
 import type { Noun } from "../base/noun.ts";
 
 const kinds = (): Record<Kind, string> => ({
@@ -28,14 +28,13 @@ export function summary(m: Pick<Message, "kind" | "text"> & Partial<Message>, li
   if (m.unreadable) return m.unreadable === "history" ? t("Message not available on this device") : t("This message couldn’t be decrypted");
   if (m.kind === "audio" && !attachedOf(m).caption && attachedOf(m).files[0]?.waveform) return t("Voice message");
   if (m.kind !== "text")
-    return inLine(plain(attachedOf(m).caption) || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds()[m.kind]);
-  if (isFailedReply(m)) return t("The reply failed");
-  return inLine(plain(m.text ?? "")) || (m.streaming ? t("Writing…") : t("Empty message"));
+    return inLine(plain(attachedOf(m).caption, false, live) || (m.kind === "document" && attachedOf(m).files[0]?.name) || kinds()[m.kind]);
+  if (m.failed || isFailedReply(m)) return t("The reply failed");
+  return inLine(plain(m.text ?? "", m.markdown, live)) || (m.streaming ? t("Writing…") : t("Empty message"));
 }
 
 /** A streamed reply that has ended without text. A message that was sent empty has metadata or files to show. */
 const isFailedReply = (m: Partial<Message>): boolean =>
   m.type === "message" && m.text === "" && !m.streaming && !m.editedAt && !m.metadata && !m.media?.length;
 
-const plain = (text: string): string => unformatted(text.slice(0, 2000));
 const inLine = (text: string): string => text.slice(0, 200).replace(/\s+/gu, " ").trim();

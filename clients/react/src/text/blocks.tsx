@@ -1,0 +1,83 @@
+// Renders a parsed text. markdown.tsx adds the blocks that only Markdown has.
+import { Fragment, type ReactNode } from "react";
+import type { Block, Inline, Link } from "@parleychat/client/text";
+import { highlighted } from "./highlight.tsx";
+
+interface Options {
+  matches: readonly string[];
+  /** Renders a block in another way, or returns undefined. */
+  special?: ((block: Block, matches: readonly string[]) => ReactNode) | undefined;
+}
+
+/** `end` goes into the last block, which must then be a paragraph. */
+export function renderBlocks(blocks: readonly Block[], options: Options, end?: ReactNode): ReactNode {
+  return blocks.map((block, i) => (
+    <Fragment key={i}>{options.special?.(block, options.matches) ?? renderBlock(block, options, i === blocks.length - 1 && end)}</Fragment>
+  ));
+}
+
+function renderBlock(block: Block, options: Options, end: ReactNode): ReactNode {
+  switch (block.type) {
+    case "paragraph":
+      return (
+        <p className={block.children.length === 0 ? "text-end" : undefined}>
+          {renderInlines(block.children, options.matches)}
+          {end}
+        </p>
+      );
+    case "quote":
+      return <blockquote>{renderBlocks(block.blocks, options)}</blockquote>;
+    case "list": {
+      const items = block.items.map((item, i) => <li key={i}>{renderBlocks(item, options)}</li>);
+      return block.start === undefined ? <ul>{items}</ul> : <ol start={block.start}>{items}</ol>;
+    }
+    case "pre":
+      return (
+        <code className="code-block" dir="auto">
+          {highlighted(block.text, options.matches)}
+        </code>
+      );
+    default:
+      return null;
+  }
+}
+
+export function renderInlines(inlines: readonly Inline[], matches: readonly string[]): ReactNode {
+  return inlines.map((inline, i) => <Fragment key={i}>{renderInline(inline, matches)}</Fragment>);
+}
+
+function renderInline(inline: Inline, matches: readonly string[]): ReactNode {
+  if (typeof inline === "string") return highlighted(inline, matches);
+  switch (inline.type) {
+    case "link":
+      return renderLink(inline, matches);
+    case "mention":
+      return <b className="mention">{inline.text}</b>;
+    case "code":
+      return (
+        <code className="code-inline" dir="auto">
+          {highlighted(inline.text, matches)}
+        </code>
+      );
+    default:
+      return <inline.type>{renderInlines(inline.children, matches)}</inline.type>;
+  }
+}
+
+/** The browser decides which host an address has. It is shown also if the address spells it otherwise, as with look-alike letters. */
+function renderLink({ href, host, children }: Link, matches: readonly string[]): ReactNode {
+  const label = renderInlines(children, matches);
+  let url: URL;
+  try {
+    url = new URL(href);
+  } catch {
+    return label;
+  }
+  const evident = !host && href.toLowerCase().startsWith(`${url.protocol}//${url.hostname}`);
+  return (
+    <a href={url.href} dir={host ? "auto" : "ltr"} target="_blank" rel="noopener noreferrer nofollow">
+      {label}
+      {!evident && <bdi className="link-host" dir="ltr">{`(${url.hostname || host})`}</bdi>}
+    </a>
+  );
+}
