@@ -47,7 +47,10 @@ export default defineConfig({
     emptyOutDir: true,
     assetsInlineLimit: 0, // the server's Content-Security-Policy knows files only
     modulePreload: { polyfill: false },
-    rolldownOptions: { output: { codeSplitting: { groups: [{ name: "index", tags: ["$initial"] }] } } }, // one script for the first load
+    rolldownOptions: {
+      output: { codeSplitting: { groups: [{ name: "index", tags: ["$initial"] }] } }, // one script for the first load
+      treeshake: { manualPureFunctions: ["unpackTlds"] }, // linkify-it's list of domains, which is not used
+    },
     reportCompressedSize: false,
     chunkSizeWarningLimit: 900, // the emoji data
   },

@@ -23,8 +23,8 @@ const (
 	sliceWork        = 32 << 10 // between two rests: about 0.2 ms
 	messageWork      = 48       // besides the body
 	conversationWork = 1 << 10
-	hitWork          = 8 // for each byte
-	markdownWork     = 8 // for each byte
+	hitWork          = 8  // for each byte
+	markdownWork     = 32 // for each byte
 )
 
 const (

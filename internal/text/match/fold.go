@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/parleychat/parley/internal/text/plain"
 )
 
 // letters maps the lower-case characters that Unicode does not decompose to what people type instead.
@@ -181,10 +183,24 @@ var ascii = func() (folds [utf8.RuneSelf]byte) {
 
 // appendFold appends the fold of text to dst, which has the fold of the text before it.
 func appendFold(dst, text []byte) []byte {
+	dst, _ = foldAndCount(dst, text)
+	return dst
+}
+
+// isMarker is 1 for the characters of plain.Markers.
+var isMarker = func() (table [utf8.RuneSelf]byte) {
+	for _, c := range plain.Markers {
+		table[c] = 1
+	}
+	return table
+}()
+
+// foldAndCount is appendFold, and also counts formatting markers, which saves a search a second pass.
+func foldAndCount(dst, text []byte) (_ []byte, markers int) {
 	for {
-		dst, text = appendShort(dst, text)
+		dst, text, markers = appendShort(dst, text, markers)
 		if len(text) == 0 {
-			return dst
+			return dst, markers
 		}
 		r, size := utf8.DecodeRune(text)
 		b := blocks[r>>8].Load()
@@ -202,7 +218,7 @@ func appendFold(dst, text []byte) []byte {
 
 // appendShort is the fast path of appendFold, where a search spends most of its time. It stops at
 // a character that short does not have. It decodes UTF-8 itself to save a call for each.
-func appendShort(dst, text []byte) (_, rest []byte) {
+func appendShort(dst, text []byte, markers int) (_, rest []byte, _ int) {
 	n, i := len(dst), 0
 	dst = slices.Grow(dst, len(text)*3/2+4) // 2 bytes fold to at most 3, and each store writes 4
 	dst = dst[:cap(dst)]
@@ -215,6 +231,7 @@ func appendShort(dst, text []byte) (_, rest []byte) {
 			}
 			for ; i < len(text) && text[i] < utf8.RuneSelf; i++ {
 				folded := ascii[text[i]]
+				markers += int(isMarker[text[i]])
 				dst[n] = folded
 				if (folded^' ')|(last^' ') != 0 {
 					n++
@@ -239,10 +256,10 @@ func appendShort(dst, text []byte) (_, rest []byte) {
 		if entry == 0 {
 			break
 		}
-		binary.LittleEndian.PutUint32(dst[n:], entry)
+		binary.LittleEndian.PutUint32(dst[n:n+4], entry)
 		n, i = n+int(entry>>24&3), i+size
 	}
-	return dst[:n], text[i:]
+	return dst[:n], text[i:], markers
 }
 
 // Fold removes case, accents, character width and invisible characters, and reduces each run of

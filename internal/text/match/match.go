@@ -26,6 +26,7 @@ type Matcher struct {
 	parts        [][]byte
 	text, folded []byte
 	captionSize  int // of the caption that text starts with
+	markers      int // in the text that was matched last
 }
 
 // New parses a query. Spaces separate its parts, except within double quotes; a quote that is not
@@ -73,7 +74,7 @@ func (m *Matcher) Message(kind parley.Kind, body []byte) bool {
 
 // Match reports whether text contains every part of the query.
 func (m *Matcher) Match(text []byte) bool {
-	m.folded = appendFold(m.folded[:0], text)
+	m.folded, m.markers = foldAndCount(m.folded[:0], text)
 	for _, part := range m.parts {
 		if !bytes.Contains(m.folded, part) {
 			return false

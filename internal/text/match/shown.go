@@ -14,6 +14,8 @@ func (m *Matcher) Finds(message *parley.Message) bool {
 		return true
 	}
 	switch {
+	case m.markers < 2 && !message.Markdown:
+		return false
 	case message.Kind == parley.KindText:
 		return (message.Markdown || plain.HasMarkers(message.Body)) && m.Match(shown(message))
 	case hasFiles(message.Kind):

@@ -22,9 +22,12 @@ func Text(text string, markdown bool) string {
 	return fromFormatting(text)
 }
 
+// Markers are the characters that format a text that is not Markdown.
+const Markers = "*_~`"
+
 // HasMarkers reports whether a text that is not Markdown can have formatting. It does not allocate.
 func HasMarkers(text []byte) bool {
-	for _, marker := range [...]byte{'*', '_', '~', '`'} {
+	for _, marker := range []byte(Markers) {
 		if i := bytes.IndexByte(text, marker); i >= 0 && bytes.IndexByte(text[i+1:], marker) >= 0 {
 			return true
 		}

@@ -6,8 +6,10 @@ import { Icon } from "../ui/Icon.tsx";
 import { toast } from "../ui/Toasts.tsx";
 import { highlighted } from "./highlight.tsx";
 
-/** The characters of a block that get colours. This limits the work, because some lexers look ahead. */
+/** The characters of a block that get colours. */
 const colouredMax = 6000;
+/** Colours also end after 300 of the signs at which a lexer can look ahead to the end of the block. */
+const affordable = /^[^</]*(?:[</][^</]*){0,300}/;
 const colouredTypes = new Set(["keyword", "string", "class", "property", "entity", "comment"]);
 
 interface Props {
@@ -46,7 +48,7 @@ export function CodeBlock({ code, language, matches }: Props) {
 function coloured(code: string, language: string): ReactNode {
   const id = lang(language);
   if (!id || id === "plaintext") return code;
-  const head = code.slice(0, colouredMax);
+  const head = affordable.exec(code.slice(0, colouredMax))![0];
   const tokens = tokenize(head, languages.find((known) => known.id === id)?.config);
   if (tokens.map(([, text]) => text).join("") !== head) return code; // what is shown must be what is copied
   const nodes: ReactNode[] = [];
@@ -66,5 +68,5 @@ function coloured(code: string, language: string): ReactNode {
     );
     uncoloured = "";
   }
-  return [...nodes, uncoloured + code.slice(colouredMax)];
+  return [...nodes, uncoloured + code.slice(head.length)];
 }
