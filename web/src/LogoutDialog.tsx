@@ -16,14 +16,13 @@ export function LogoutDialog({ close, logOut }: { close: () => void; logOut: (fo
   const encrypted = live.client.conversations().some((c) => c.encrypted);
   const offline = live.client.connection.status !== "online";
   const unsent = unsentOf(live);
-  // The SDK waits for its outbox, but uploads have not reached that yet.
-  const force = offline || !!transfer.error || live.uploads.count > 0;
+  const force = offline || !!transfer.error;
   const leave = (forced: boolean) => transfer.run(() => logOut(forced));
   return (
     <Dialog title={t("Log out?")} close={close} footer={
       <>
         <button class="button plain" data-first onClick={close}>{t("Cancel")}</button>
-        {transfer.error && !offline && live.uploads.count === 0 && <button class="button plain" onClick={() => leave(false)}>{t("Try again")}</button>}
+        {transfer.error && !offline && <button class="button plain" onClick={() => leave(false)}>{t("Try again")}</button>}
         <button class="button danger" disabled={transfer.busy} onClick={() => leave(force)}>{force ? t("Log out anyway") : t("Log out")}</button>
       </>
     }>
@@ -58,7 +57,7 @@ export function LogoutDialog({ close, logOut }: { close: () => void; logOut: (fo
 /** Says how many messages are unsent and where, if any are. */
 function unsentOf(live: Live) {
   const places = live.client.conversations()
-    .map((c) => ({ c, count: live.client.drafts(c.id).filter((d) => d.status !== "sent").length + live.uploads.of(c.id).length }))
+    .map((c) => ({ c, count: live.client.drafts(c.id).filter((d) => d.status !== "sent").length }))
     .filter(({ count }) => count > 0);
   const count = places.reduce((sum, place) => sum + place.count, 0);
   if (count === 0) return undefined;

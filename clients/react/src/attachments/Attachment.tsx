@@ -26,7 +26,7 @@ interface Props {
  * fetch; and the caption. */
 export function Attachment({ message: m, live, view, mentions, children }: Props) {
   const { caption, files } = attachedOf(m);
-  const all = (m.media ?? []).map((media, i) => ({ media, file: files[i]! }));
+  const all = files.map((file) => ({ media: file.media, file }));
   const seen = all.filter(({ file }) => file.kind === "image" || file.kind === "video");
   const others = all.filter((f) => !seen.includes(f));
   const carded = "from" in m && m.card; // a draft shows its text

@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useState } from "react";
 import type { Failure, Message } from "@parleychat/client";
-import { attachedBytes, attachedOf } from "../uploads/attached.ts";
+import { attachedOf } from "../uploads/attached.ts";
 import { useConversationId } from "../state/use-conversation-id.ts";
 import { bytesOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
@@ -82,11 +82,7 @@ export function useComposer(conversation: string | null | undefined): ComposerSt
     try {
       if (editing) {
         if (body !== textOf(editing))
-          await live.client.edit(
-            id,
-            editing.seq,
-            editing.kind === "text" ? body : attachedBytes({ ...attachedOf(editing), caption: body }),
-          );
+          await (editing.kind === "text" ? live.client.edit(id, editing.seq, body) : live.client.editCaption(id, editing.seq, body));
         if (live.editing(id) === editing) live.edit(id, null);
         return true;
       }

@@ -177,7 +177,6 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
             timeline={timeline}
             items={timeline.items}
             drafts={timeline.after ? none : live.client.drafts(id)}
-            uploads={timeline.after ? none : live.uploads.of(id)}
             unread={unread}
             seen={seen}
             act={act}

@@ -48,7 +48,7 @@ function Content({ message: m, live, view, time }: Props) {
   const stored = "from" in m ? m : undefined;
   const streaming = !!stored?.streaming;
   const mentions = mentionedIn(m, live);
-  if (fileKinds.has(m.kind))
+  if (fileKinds.has(m.kind) || (m.attachments && !streaming))
     return (
       <Attachment message={m} live={live} mentions={mentions} view={view}>
         {time}

@@ -5,6 +5,7 @@ import { Quote } from "../text/Quote.tsx";
 import { attempt } from "../ui/Toasts.tsx";
 import { Body } from "./Body.tsx";
 import { PendingRow } from "./PendingRow.tsx";
+import { UploadProgress } from "./UploadProgress.tsx";
 import { mayResend, refusalText } from "./draft-status.ts";
 
 interface Props {
@@ -20,9 +21,10 @@ interface Props {
 export function DraftBubble({ live, conversation, draft: d, answered, first, last }: Props) {
   const emoji = d.kind === "text" && !d.replyTo && !d.forwarded && !d.markdown && fewEmoji(d.text ?? "") > 0;
   const failed = d.status === "failed";
+  const discard = () => void attempt(live.client.discard(d));
   const actions = {
     retry: failed && mayResend(d) ? () => void attempt(live.client.resend(d)) : undefined,
-    discard: failed ? () => void attempt(live.client.discard(d)) : undefined,
+    discard: failed || d.upload ? discard : undefined,
   };
   return (
     <PendingRow
@@ -36,7 +38,11 @@ export function DraftBubble({ live, conversation, draft: d, answered, first, las
       content={(time) => (
         <>
           {d.replyTo && <Quote message={answered} live={live} />}
-          <Body message={d} conversation={conversation} actions={actions} live={live} time={time} />
+          {d.upload ? (
+            <UploadProgress draft={d} upload={d.upload} cancel={discard} />
+          ) : (
+            <Body message={d} conversation={conversation} actions={actions} live={live} time={time} />
+          )}
         </>
       )}
     />

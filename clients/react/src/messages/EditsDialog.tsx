@@ -1,6 +1,5 @@
 import { useEffect, useState } from "react";
-import type { Edit, Failure, Message } from "@parleychat/client";
-import { attachedOf } from "../uploads/attached.ts";
+import { readAttachments, type Edit, type Failure, type Message } from "@parleychat/client";
 import { Dialog } from "../ui/Dialog.tsx";
 import { exactTime } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
@@ -21,7 +20,7 @@ export function EditsDialog({ message: m, live, close }: { message: Message; liv
         {edits?.toReversed().map((e, i) => (
           <li key={i}>
             <small>{i === edits.length - 1 ? t("Original") : exactTime(e.at.getTime())}</small>
-            <Text markdown={m.markdown} text={e.text ?? attachedOf({ kind: m.kind, data: e.data, media: m.media }).caption} />
+            <Text markdown={m.markdown} text={e.text ?? readAttachments(e.data, m.media).caption ?? ""} />
           </li>
         ))}
       </ol>

@@ -18,8 +18,6 @@ import type { Row } from "./rows.ts";
 import { summary } from "../text/summary.ts";
 import type { Timeline } from "../state/timeline.ts";
 import { TypingLine } from "../presence/TypingLine.tsx";
-import { UploadBubble } from "./UploadBubble.tsx";
-import type { Upload } from "../uploads/uploads.ts";
 import type { Offers } from "../state/features.ts";
 import { actionsOf } from "./message-actions.ts";
 import { focusableRows, skipOtherRows } from "./tab-order.ts";
@@ -32,7 +30,6 @@ interface Props {
   timeline: Timeline;
   items: readonly Item[];
   drafts: readonly Draft[];
-  uploads: readonly Upload[];
   notices: readonly DeviceNotice[];
   unverified: readonly UnverifiedDevice[];
   verify: (user: UserId) => void;
@@ -109,7 +106,7 @@ export class MessageList extends Component<Props, State> {
     if (first && before.selected.length === 0) this.list.current!.querySelector<HTMLElement>(`[data-seq="${first.seq}"] .select`)?.focus({ preventScroll: true });
     if (this.isHere(this.sought)) this.reveal(this.sought);
     else if (this.following) this.follow();
-    else if (anchor && (before.items !== this.props.items || before.drafts !== this.props.drafts || before.uploads !== this.props.uploads || before.notices !== this.props.notices || before.unread !== this.props.unread)) this.hold(anchor);
+    else if (anchor && (before.items !== this.props.items || before.drafts !== this.props.drafts || before.notices !== this.props.notices || before.unread !== this.props.unread)) this.hold(anchor);
     this.look();
     this.reach();
   }
@@ -341,10 +338,10 @@ export class MessageList extends Component<Props, State> {
   private readers = (key: string): void => this.setState({ opened: this.state.opened === key ? null : key });
 
   override render() {
-    const { live, conversation: c, timeline, items, drafts, uploads, notices, unread, act } = this.props;
+    const { live, conversation: c, timeline, items, drafts, notices, unread, act } = this.props;
     const { away, missed, opened, menu } = this.state;
     this.rows = timelineRows(c, timeline, items, drafts, unread, notices);
-    const empty = timeline.loaded && this.rows.length === 0 && uploads.length === 0;
+    const empty = timeline.loaded && this.rows.length === 0;
     const chosen = menu && timeline.message(menu.seq);
     const lastOwn = c.kind === "group" ? this.lastOwn() : undefined;
     return (
@@ -359,7 +356,6 @@ export class MessageList extends Component<Props, State> {
           )}
           <ol ref={this.list} role="list" onContextMenu={this.rightButton} {...this.fingers.handlers}>
             {this.rows.map((r) => this.row(r, live, c, opened, lastOwn))}
-            {uploads.map((u) => <li key={`u${u.id}`} data-key={`u${u.id}`}><UploadBubble upload={u} conversation={c} timeline={timeline} live={live} /></li>)}
           </ol>
           {!timeline.after && <TypingLine conversation={c} grown={() => { if (this.following) this.follow(); }} />}
         </div>

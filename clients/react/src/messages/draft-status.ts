@@ -3,7 +3,7 @@ import { sizeOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { onlyAdminsSend } from "../base/may.ts";
 import type { Live } from "../state/live.ts";
-import { rejection } from "../ui/Toasts.tsx";
+import { explain, rejection } from "../ui/Toasts.tsx";
 
 const refusals = (c: Conversation): Record<string, string> => ({
   too_large: t("Not sent: the message is too long."),
@@ -20,14 +20,19 @@ const refusals = (c: Conversation): Record<string, string> => ({
   number_reused: t("Not sent."),
 });
 
+/** Whether a failed draft's files were never uploaded. */
+const uploadFailed = ({ attachments, media }: Draft): boolean => !!attachments && !media;
+
 /** Says why a draft has failed. */
-export function refusalText({ error }: Draft, c: Conversation): string {
+export function refusalText(draft: Draft, c: Conversation): string {
+  const { error } = draft;
+  if (error && uploadFailed(draft) && error.code !== "no_media") return `${t("Not sent.")} ${explain(error)}`;
   if (error?.code === "rejected") return t("Not sent: {reason}", { reason: rejection(error) });
   return refusals(c)[error?.code ?? ""] ?? t("Not sent.");
 }
 
 /** Reports whether sending a failed draft again can succeed. */
-export const mayResend = ({ error }: Draft): boolean => error?.code !== "too_large" && error?.code !== "bad_card";
+export const mayResend = (draft: Draft): boolean => uploadFailed(draft) || !["too_large", "bad_card"].includes(draft.error?.code ?? "");
 
 /** Describes the progress of an upload. */
 export function uploadText({ sent, size, failures }: { sent: number; size: number; failures: number }, live: Live): string {

@@ -1,6 +1,5 @@
 import type { DeviceNotice, Draft, Item, Message } from "@parleychat/client";
 import { dayOf, sentAt } from "../base/format.ts";
-import { isUnavailable } from "../base/unavailable.ts";
 
 /** Row is one line of the conversation as it is drawn. */
 export type Row =
@@ -54,7 +53,7 @@ export function rowsOf(items: readonly Item[], drafts: readonly Draft[], unread:
 
   for (const [n, i] of items.entries()) {
     noticesBefore(i.type === "message" ? i.seq : i.from);
-    if (isUnavailable(i)) {
+    if (i.type === "withheld" && i.unavailable) {
       if (rows.at(-1)?.type !== "unavailable") rows.push({ type: "unavailable", key: `unavailable ${i.to}` });
       before = null;
       continue;

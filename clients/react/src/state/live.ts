@@ -69,10 +69,7 @@ export class Live {
   ) {
     this.unfinished = new Unfinished(account, () => this.changed("unfinished"));
     this.files = new Files(client);
-    this.uploads = new Uploads(client, this.files, store, (...topics) => {
-      if (topics.includes("list")) this.listed = null;
-      this.changed(...topics);
-    });
+    this.uploads = new Uploads(client, store);
     const { on } = { on: client.on.bind(client) };
     const noteConnection = () => {
       if (client.connection.status === "online") this.lastOnline = client.connection;
@@ -85,6 +82,7 @@ export class Live {
       on("conversation", (e) => this.changed("list", e.id)),
       on("gone", (e) => this.changed("list", e.id)),
       on("draft", (e) => {
+        this.files.own(e.draft);
         this.listed = null;
         this.changed("list", "outbox", e.id);
       }),
@@ -127,7 +125,6 @@ export class Live {
 
   close(): void {
     for (const end of this.ends) end();
-    this.uploads.close();
     this.listeners.clear();
   }
 
@@ -163,7 +160,7 @@ export class Live {
   list(archived = false): readonly Conversation[] {
     const all = this.client.conversations();
     if (this.listed?.of !== all) {
-      const shown = all.filter((c) => !c.left || this.client.drafts(c.id).length > 0 || this.uploads.of(c.id).length > 0);
+      const shown = all.filter((c) => !c.left || this.client.drafts(c.id).length > 0);
       this.listed = { of: all, chats: shown.filter((c) => !c.archived), archive: shown.filter((c) => c.archived) };
     }
     return archived ? this.listed.archive : this.listed.chats;
@@ -345,7 +342,6 @@ export class Live {
   /** forget takes away what was begun, when the user logs out. */
   forget(): void {
     const own = this.begunKey("");
-    this.uploads.close();
     this.unfinished.end();
     for (const key of kept.keys()) if (key.startsWith(own) && key.length === own.length + 32) kept.remove(key);
   }

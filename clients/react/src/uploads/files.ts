@@ -1,4 +1,4 @@
-import type { Client, ConversationId, MediaId } from "@parleychat/client";
+import type { Client, ConversationId, Draft, MediaId } from "@parleychat/client";
 
 const most = 1_000; // addresses that are remembered
 const good = 50 * 60_000; // milliseconds for which an address can be followed: an hour at least
@@ -36,8 +36,14 @@ export class Files {
     this.known.delete(media);
   }
 
-  /** own is a file that this page has uploaded: it need not come back. */
-  own(media: MediaId, blob: Blob): void {
-    this.known.set(media, { url: Promise.resolve(URL.createObjectURL(blob)), since: Infinity });
+  /** own gives a draft's uploads the addresses of its local copies, if those are shown: they need not come back. */
+  own({ media = [], attachments = [] }: Draft): void {
+    media.forEach((uploaded, i) => {
+      const copy = attachments[i]?.media ?? uploaded;
+      const local = this.known.get(copy);
+      if (!local) return;
+      this.known.delete(copy);
+      this.known.set(uploaded, local);
+    });
   }
 }

@@ -1,4 +1,5 @@
-import { kindOf, type AttachedFile } from "./attached.ts";
+import { attachmentKindOf } from "@parleychat/client";
+import type { AttachedFile } from "./attached.ts";
 
 /** Prepared is a file as it will be sent. */
 export interface Prepared {
@@ -24,7 +25,7 @@ const heads: readonly (readonly [type: string, head: RegExp])[] = [
 /** prepare makes a file ready. Photos are made smaller, and lose what the camera wrote into
  * them, such as where they were taken. What is not what its type says becomes a document. */
 export async function prepare(file: File): Promise<Prepared> {
-  const kind = kindOf(file.type);
+  const kind = attachmentKindOf(file.type);
   const about: AttachedFile = { kind, name: short(file.name), type: file.type, size: file.size };
   try {
     if (kind === "image") return await picture(file, about);

@@ -1,7 +1,7 @@
-import type { ConversationId, SendOptions, Failure } from "@parleychat/client";
+import type { ConversationId, SendOptions } from "@parleychat/client";
 import type { Prepared } from "./prepare.ts";
 
-/** A message that cannot enter the SDK's outbox yet: its files, or those of an earlier message, are not uploaded. */
+/** A message that was waiting for its files, or for those of an earlier message. */
 export interface UploadRecord {
   /** Also the idempotency key of the send. */
   readonly id: string;
@@ -12,11 +12,9 @@ export interface UploadRecord {
   /** The whole text, if there are no files. */
   readonly caption: string;
   readonly extras: SendOptions;
-  /** Set after a refusal that a retry would not fix. */
-  error: Failure | null;
 }
 
-/** UploadStore keeps one user's queued uploads in IndexedDB, for all tabs. */
+/** UploadStore reads the queue in which versions up to 0.3.0 kept one user's uploads. */
 export class UploadStore {
   readonly name: string;
 
@@ -27,21 +25,6 @@ export class UploadStore {
 
   all(): Promise<UploadRecord[]> {
     return this.transact("readonly", (s) => s.getAll());
-  }
-
-  async add(record: UploadRecord): Promise<void> {
-    await this.transact("readwrite", (s) => s.put(record));
-  }
-
-  /** Sets or clears the error, unless another tab has removed the record. */
-  async setError(id: string, error: Failure | null): Promise<void> {
-    await this.transact("readwrite", (s) => {
-      const found = s.get(id);
-      found.onsuccess = () => {
-        if (found.result) s.put({ ...found.result, error });
-      };
-      return found;
-    });
   }
 
   async remove(id: string): Promise<void> {
