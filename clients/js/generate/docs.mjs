@@ -91,7 +91,7 @@ const methods = {
   uploadBytes: "Uploads bytes as `upload` uploads a file.",
   uploadPicture: "Uploads a profile picture, and returns the reference to pass to `setProfile`.",
   uploadGroupPicture: "Uploads the picture of a group or channel that is not encrypted, and returns the reference to pass to `describe`.",
-  download: "Saves an attachment to a file, and decrypts it if it is encrypted.",
+  download: "Returns an attachment of a message or a draft as a decrypted file. One that is cached needs no connection.",
   url:
     "Returns a temporary URL of an attachment. An encrypted one is downloaded, and gets a file URL. " +
     "With `name`, a browser saves the download under that name.",

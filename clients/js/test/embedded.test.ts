@@ -336,7 +336,7 @@ test("the model describes what the script converts", () => {
   // Parameters of these kinds are converted by their methods.
   assert.deepEqual(
     model.methods.filter((m) => m.params.some((p) => ["date", "json", "uint64"].includes(p.type.kind))).map((m) => m.wire),
-    ["mute", "notificationOf", "silence"],
+    ["mute", "notificationOf", "readNotification", "silence"],
   );
   assert.doesNotMatch(readFileSync(process.env.PARLEY_JS + "dist/parley-core.js", "latin1"), /[\u0080-\u00ff]/);
 });

@@ -45,7 +45,7 @@ export function Attachment({ message: m, live, view, mentions, children }: Props
       )}
       {others.map((f) => slot(f, undefined, <File {...f} id={m.conversation} live={live} />))}
       {carded ? <Card message={m} text={caption} mentions={mentions}>{children}</Card>
-        : caption ? <Text text={caption} mentions={mentions}>{children}</Text> : <div className={over ? "over-picture" : "body"}>{children}</div>}
+        : caption ? <Text text={caption} mentions={mentions} markdown={m.markdown}>{children}</Text> : <div className={over ? "over-picture" : "body"}>{children}</div>}
     </>
   );
 }

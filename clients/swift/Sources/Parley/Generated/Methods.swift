@@ -224,7 +224,7 @@ extension ParleyClient {
     _ = try await engine.call("discard", arguments, isolation: isolation, as: Wire.self)
   }
 
-  /// Saves an attachment to a file, and decrypts it if it is encrypted.
+  /// Returns an attachment of a message or a draft as a decrypted file. One that is cached needs no connection.
   public func download(
     _ media: String,
     in conversation: String,
