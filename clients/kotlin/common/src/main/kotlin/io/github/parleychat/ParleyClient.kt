@@ -2,6 +2,7 @@ package io.github.parleychat
 
 import io.github.parleychat.internal.Bridge
 import io.github.parleychat.internal.Platform
+import io.github.parleychat.internal.describePush
 import io.github.parleychat.internal.json
 import io.github.parleychat.internal.writeClientOptions
 import kotlinx.coroutines.CoroutineStart
@@ -68,7 +69,7 @@ public class ParleyClient private constructor(
 
     /**
      * The newest page of a conversation's [history], now and after each change. A slow collector gets the latest one.
-     * The page is empty and partial while the device does not hold the conversation.
+     * The page is empty and partial while the device does not hold the conversation. For a chat screen, use [timeline].
      */
     public fun pages(
         id: String,
@@ -111,10 +112,23 @@ public class ParleyClient private constructor(
         mentions: List<String>? = null,
         media: List<String>? = null,
         metadata: JsonObject? = null,
+        markdown: Boolean? = null,
     ): ReplyWriter {
         // A cancelled call would lose the only handle that can finish the reply.
         currentCoroutineContext().ensureActive()
-        return ReplyWriter(this, withContext(NonCancellable) { streamReplyCall(id, replyTo, mentions, media, metadata) })
+        return ReplyWriter(this, withContext(NonCancellable) { streamReplyCall(id, replyTo, mentions, media, metadata, markdown = markdown) })
+    }
+
+    /**
+     * Like [Parley.notificationOf], but with the text of an encrypted message. A paused client connects to fetch it, and confirms no
+     * delivery. The wording stays generic after 7 seconds or a failure, and if this device's push address has `hidePreview`.
+     */
+    public suspend fun readNotification(
+        data: Map<String, String>,
+        texts: NotificationTexts? = null,
+    ): PushNotification? {
+        bridge.unlessClosed { return readNotificationCall(JsonObject(data.mapValues { json(it.value) }), texts) }
+        return describePush(data, texts)
     }
 
     /**

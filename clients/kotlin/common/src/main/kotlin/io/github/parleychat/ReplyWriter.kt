@@ -1,6 +1,6 @@
 package io.github.parleychat
 
-/** Writes a streamed reply: a text message that readers see grow, and that is stored once. Always end it with [finish]. */
+/** Writes a streamed reply: a text message that readers see grow, and that is stored once. Always end it with [finish] or [fail]. */
 public class ReplyWriter internal constructor(
     private val client: ParleyClient,
     private val handle: Long,
@@ -21,6 +21,9 @@ public class ReplyWriter internal constructor(
 
     /** Stores the reply, by default with all that was appended. After a failure it can be called again. */
     public suspend fun finish(text: String? = null): Unit = client.replyFinishCall(handle, text)
+
+    /** Ends the reply as failed, with all that was appended. */
+    public suspend fun fail(): Unit = client.replyFailCall(handle)
 
     /** Returns true when a reader stops the reply, or false when it is finished. It throws if the server refuses the reply. */
     public suspend fun awaitStop(): Boolean = client.replyStoppedCall(handle)

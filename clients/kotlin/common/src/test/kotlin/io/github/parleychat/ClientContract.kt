@@ -106,6 +106,12 @@ abstract class ClientContract {
             reply.finish()
             bob.pages(id).first { page -> page.items.messages().any { it.text == reply.text && !it.streaming } }
 
+            val broken = ann.streamReply(id, markdown = true)
+            broken.append("**half")
+            broken.seq()
+            broken.fail()
+            bob.pages(id).first { page -> page.items.messages().any { it.text == "**half" && it.failed && it.markdown } }
+
             assertEquals(FailureCode.TOO_LARGE, codeOf { ann.send(id, "x".repeat(ann.bodyMax + 1)) })
             val thread = async(Dispatchers.Unconfined) { ann.conversations().let { Thread.currentThread().name } }
             assertFalse(thread.await().startsWith("parley-engine"))

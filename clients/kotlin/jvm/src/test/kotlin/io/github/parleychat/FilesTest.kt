@@ -1,10 +1,12 @@
 package io.github.parleychat
 
+import io.github.parleychat.internal.copy
 import io.github.parleychat.internal.decrypt
 import io.github.parleychat.internal.digest
 import io.github.parleychat.internal.encrypt
 import io.github.parleychat.internal.fileErrorCode
 import io.github.parleychat.internal.remove
+import io.github.parleychat.internal.rename
 import kotlinx.coroutines.runBlocking
 import okio.ByteString.Companion.toByteString
 import org.junit.Assert.assertArrayEquals
@@ -16,6 +18,7 @@ import org.junit.Test
 import org.junit.rules.TemporaryFolder
 import java.io.IOException
 import java.nio.file.Files
+import java.nio.file.Path
 import kotlin.io.path.exists
 import kotlin.io.path.readBytes
 import kotlin.io.path.writeBytes
@@ -55,6 +58,18 @@ class FilesTest {
         assertEquals("ENOSPC", fileErrorCode(IOException("No space left on device")))
         assertEquals("ENOSPC", fileErrorCode(IOException("write failed: ENOSPC (No space left on device)")))
     }
+
+    @Test fun aCopyMovesIntoAnotherDirectory() =
+        runBlocking {
+            val bytes = Random(1).nextBytes(200_001)
+            val target = Files.createDirectory(path("outbox")).resolve("photo").apply { writeBytes(ByteArray(1)) }
+            copy(path("photo").apply { writeBytes(bytes) }, path("part"))
+            rename(path("part"), target)
+            assertEquals("ENOENT", runCatching { rename(path("part"), target) }.exceptionOrNull()?.let(::fileErrorCode))
+            assertArrayEquals(bytes, target.readBytes())
+            assertEquals("ENOENT", runCatching { copy(path("missing"), path("part")) }.exceptionOrNull()?.let(::fileErrorCode))
+            assertEquals("ENOSPC", runCatching { copy(target, Path.of("/dev/full")) }.exceptionOrNull()?.let(::fileErrorCode))
+        }
 
     @Test fun removeDoesNotFollowLinks() {
         val kept = Files.createFile(Files.createDirectory(path("outside")).resolve("kept"))

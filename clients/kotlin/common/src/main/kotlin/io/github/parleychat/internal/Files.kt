@@ -7,10 +7,13 @@ import kotlinx.coroutines.sync.withLock
 import okio.ByteString
 import okio.ByteString.Companion.toByteString
 import java.io.IOException
+import java.nio.channels.FileChannel
 import java.nio.file.Files
 import java.nio.file.LinkOption
 import java.nio.file.NoSuchFileException
 import java.nio.file.Path
+import java.nio.file.StandardCopyOption
+import java.nio.file.StandardOpenOption
 import java.security.MessageDigest
 import javax.crypto.BadPaddingException
 import javax.crypto.Cipher
@@ -40,6 +43,32 @@ internal fun remove(path: Path) {
     Files.deleteIfExists(path)
 }
 
+/** Replaces [to] atomically. After a power failure, it is either the whole new file or what it was before. */
+internal fun rename(
+    from: Path,
+    to: Path,
+) {
+    sync(from)
+    Files.move(from, to, StandardCopyOption.ATOMIC_MOVE)
+    sync(to.parent)
+}
+
+/** Copies a file's contents, without its permissions, and returns once they are on the disk. */
+internal suspend fun copy(
+    from: Path,
+    to: Path,
+) {
+    Files.newOutputStream(to).use { out -> forEachChunk(from) { chunk, length -> out.write(chunk, 0, length) } }
+    sync(to)
+}
+
+/** Flushes a file or a directory to the disk. Tasks do so for what they write, so that [rename] does not hold up the engine's thread. */
+internal fun sync(path: Path) {
+    val isDirectory = Files.isDirectory(path)
+    if (isDirectory && "posix" !in path.fileSystem.supportedFileAttributeViews()) return // Windows cannot open one
+    FileChannel.open(path, if (isDirectory) StandardOpenOption.READ else StandardOpenOption.WRITE).use { it.force(true) }
+}
+
 /** Returns a file's size and its SHA-256. */
 internal suspend fun digest(path: Path): Pair<Long, ByteString> {
     val digest = MessageDigest.getInstance("SHA-256")
@@ -67,6 +96,7 @@ internal suspend fun decrypt(
     if (Files.size(from) < TAG_SIZE) return false
     return try {
         transform(Cipher.DECRYPT_MODE, from, to, key)
+        sync(to)
         true
     } catch (_: BadPaddingException) {
         false

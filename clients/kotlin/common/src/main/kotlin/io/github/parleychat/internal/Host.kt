@@ -16,7 +16,6 @@ import java.io.Closeable
 import java.nio.file.Files
 import java.nio.file.Path
 import java.nio.file.Paths
-import java.nio.file.StandardCopyOption
 import java.nio.file.attribute.PosixFilePermissions
 import java.security.SecureRandom
 import java.util.concurrent.ConcurrentHashMap
@@ -63,7 +62,8 @@ internal class Host(
             "sqlClose" -> databases.remove(request["db"].long)?.close()
             "makeDirectory" -> makePrivateDirectory(request.path())
             "remove" -> remove(request.path())
-            "rename" -> Files.move(request.path("from"), request.path("to"), StandardCopyOption.ATOMIC_MOVE)
+            "rename" -> rename(request.path("from"), request.path("to"))
+            "size" -> return json(Files.size(request.path()))
             "read" -> return out.json(Files.readAllBytes(request.path()).toByteString())
             "write" -> Files.write(request.path(), request.bytes("data").toByteArray())
             "socketOpen" -> openSocket(request)
@@ -76,6 +76,7 @@ internal class Host(
             "mlsClose" -> modules.remove(request["mls"].long)
             "token" -> task(request, tokenTasks) { token().let { { json(it) } } }
             "digest" -> task(request) { digest(request.path()).let { (size, hash) -> { fields("size" to json(size), "sha256" to json(hash)) } } }
+            "copy" -> task(request) { copy(request.path("from"), request.path("to")).let { { null } } }
             "encrypt" -> task(request) { encrypt(request.path("from"), request.path("to"), request.bytes("key")).let { { null } } }
             "decrypt" -> task(request) { decrypt(request.path("from"), request.path("to"), request.bytes("key")).let { { json(it) } } }
             "upload" -> upload(request)

@@ -81,7 +81,10 @@ internal fun Call.saveTo(
 ): Pair<Int, String> =
     execute().use { response ->
         val body = response.body
-        if (response.code == 200) Files.newOutputStream(path).use { copy(body.byteStream(), it, maxOf(body.contentLength(), 0), progress) }
+        if (response.code == 200) {
+            Files.newOutputStream(path).use { copy(body.byteStream(), it, maxOf(body.contentLength(), 0), progress) }
+            sync(path)
+        }
         response.code to response.header("Content-Type").orEmpty()
     }
 

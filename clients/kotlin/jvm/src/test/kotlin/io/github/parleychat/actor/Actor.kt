@@ -1,9 +1,11 @@
 package io.github.parleychat.actor
 
 import io.github.parleychat.ClientOptions
+import io.github.parleychat.NotificationTexts
 import io.github.parleychat.Parley
 import io.github.parleychat.ParleyClient
 import io.github.parleychat.ParleyException
+import io.github.parleychat.PushNotification
 import io.github.parleychat.ReplyWriter
 import io.github.parleychat.internal.Decoder
 import io.github.parleychat.internal.Encoder
@@ -20,6 +22,7 @@ import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.SupervisorJob
+import kotlinx.coroutines.flow.first
 import kotlinx.coroutines.launch
 import kotlinx.serialization.json.Json
 import kotlinx.serialization.json.JsonArray
@@ -92,8 +95,10 @@ private suspend fun Base64Codec.perform(
         "logOut" -> clients.getValue(name).logOut(args.options(0)["force"].present?.bool ?: false)
         "eraseDirectory" -> Parley.erase(File(first.string), storeOptions(args))
         "repairDirectory" -> return array(Parley.repair(File(first.string), storeOptions(args)).map { json(it.path) })
-        "notificationOf" -> return notification(args)
+        "notificationOf" -> return notification(args, Parley::notificationOf)
+        "readNotification" -> return notification(args, clients.getValue(name)::readNotification)
         "state" -> return state(clients.getValue(name))
+        "firstTimeline" -> return writeTimelineState(clients.getValue(name).timeline(first.string).first { !it.loading })
         "replyStart" -> return json(startReply(name, first.string))
         "replyAppend" -> writers.getValue(name).append(first.string)
         "replyFinish" -> writers.getValue(name).finish()
@@ -138,8 +143,11 @@ private suspend fun startReply(
     return writer.seq()
 }
 
-private suspend fun Base64Codec.notification(args: JsonElement): JsonElement? {
+private suspend fun Base64Codec.notification(
+    args: JsonElement,
+    read: suspend (Map<String, String>, NotificationTexts?) -> PushNotification?,
+): JsonElement? {
     val payload = args.at(0).metadata.orEmpty()
     val data = payload.mapValues { (_, value) -> (value as? JsonPrimitive)?.content ?: value.toString() }
-    return Parley.notificationOf(data, args.at(1).present?.let { readNotificationTexts(it) })?.let { writePushNotification(it) }
+    return read(data, args.at(1).present?.let { readNotificationTexts(it) })?.let { writePushNotification(it) }
 }
