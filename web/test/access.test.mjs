@@ -1,6 +1,6 @@
 // Keyboard navigation, and axe on the main screens; with LONG=1, on every screen in both themes.
 import assert from "node:assert/strict";
-import { serious } from "./axe.mjs";
+import { violations } from "./axe.mjs";
 import { begin, bubble, Device, launch, logIn, long, longOnly, menu, message, open, row, title, write } from "./browser.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -114,25 +114,25 @@ async function dialog(page, show, look) {
 }
 
 for (const theme of long ? ["light", "dark"] : ["light"]) {
-  test(`axe finds nothing serious, ${theme}`, async (t) => {
+  test(`axe finds nothing, ${theme}`, async (t) => {
     await ann.page.emulateMedia({ colorScheme: theme });
     for (const [name, show] of Object.entries(screens)) {
-      await t.test(name, inShortForm.has(name) ? {} : longOnly, () => show(ann.page, async () => assert.deepEqual(await serious(ann.page), [])));
+      await t.test(name, inShortForm.has(name) ? {} : longOnly, () => show(ann.page, async () => assert.deepEqual(await violations(ann.page), [])));
     }
     await t.test("the login", longOnly, async () => {
       const nobody = await Device.open(browser, server, { colorScheme: theme });
       await nobody.page.getByLabel("Name", { exact: true }).waitFor();
-      assert.deepEqual(await serious(nobody.page), []);
+      assert.deepEqual(await violations(nobody.page), []);
       await nobody.page.getByRole("button", { name: "Log in with a token" }).click();
-      assert.deepEqual(await serious(nobody.page), []);
+      assert.deepEqual(await violations(nobody.page), []);
       await nobody.close();
     });
     await t.test("a phone", longOnly, async () => {
       const phone = await logIn(browser, server, "bob", { viewport: { width: 390, height: 844 }, colorScheme: theme, hasTouch: true, isMobile: true });
-      assert.deepEqual(await serious(phone.page), []);
+      assert.deepEqual(await violations(phone.page), []);
       await open(phone.page, "Walkers");
       await bubble(phone.page, "I do").waitFor();
-      assert.deepEqual(await serious(phone.page), []);
+      assert.deepEqual(await violations(phone.page), []);
       await phone.close();
     });
   });

@@ -143,15 +143,16 @@ test("the page asks for persistent storage", longOnly, async () => {
   await ann.page.waitForFunction(() => globalThis.persisted);
 });
 
-test("a server on which only the backend creates conversations says so", longOnly, async (t) => {
+test("a server on which only the backend creates conversations offers none", longOnly, async (t) => {
   const strict = await startServer(["serve", "--dev", "--create-conversations", "backend"]);
   t.after(() => strict.stop());
   const { page } = await Device.open(browser, strict);
   await page.getByRole("button", { name: "ann" }).click();
   await page.getByRole("heading", { name: "Chats" }).waitFor();
   await online(page);
-  await recipient(page, "bob");
-  await shows(page, "You can’t start conversations on this server.");
+  await page.getByRole("button", { name: "Menu", exact: true }).click();
+  await page.getByRole("menuitem", { name: "Your profile" }).waitFor();
+  assert.doesNotMatch(await page.locator("body").ariaSnapshot(), /New (conversation|group|channel)/);
 });
 
 test("the page reported no errors", () => {

@@ -41,7 +41,7 @@ test("markup in a message, a name, a group's title, a search and a login is text
   await ann.page.getByLabel("Search conversations").fill(markup);
   await until("the group is found", () => row(ann.page, "<img").count(), (n) => n === 1);
   await ann.page.getByLabel("Search conversations").fill(`${markup}?`);
-  await ann.page.getByText("No conversations match “").waitFor();
+  await ann.page.getByText("Nothing matches “").waitFor();
   await ann.page.getByLabel("Search conversations").fill("");
 
   const eve = await logIn(browser, server, "<script>window.hacked=1</script>");

@@ -142,7 +142,6 @@ for (const { kind, annSees, bobSees } of chats) {
 
 test("all chats are searched, the encrypted one on the device", async () => {
   await field(bob.page).fill("cafe");
-  await field(bob.page).press("Enter");
   await found(bob.page, ["Café", "Café"]);
   await accessible(bob.page);
   await hits(bob.page).filter({ hasText: "Open" }).click();
@@ -157,6 +156,6 @@ test("all chats are searched, the encrypted one on the device", async () => {
   await open(ann.page, "bob");
   await message(ann.page, "Meet at", "Delete");
   await ann.page.getByRole("button", { name: "Delete for everyone" }).click();
-  await bob.page.getByText("No messages found").waitFor();
+  await bob.page.getByText("No results").waitFor();
   assert.deepEqual([...ann.errors, ...bob.errors], []);
 });

@@ -1,7 +1,7 @@
 // Follows the manual outside the checkout, with the tarballs in dist/: a new Vite app and a new Next.js app must
 // build, and two users must be able to chat in each. It downloads both frameworks. Run: make react-apps
 import { execFileSync, spawn } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -10,6 +10,7 @@ import { begin, launch, mark, open, write } from "../../../web/test/browser.mjs"
 import { binary, startServer } from "../../../web/test/server.mjs";
 import { at, visit } from "./site.mjs";
 import { until } from "../../../web/test/wait.mjs";
+import { useTeamChatOnPhone } from "./team-chat.mjs";
 
 const example = at("../../../examples/react-app");
 const tarballs = readdirSync(at("../../../dist"))
@@ -34,8 +35,15 @@ const browser = await launch();
 const npm = (cwd, ...args) => execFileSync("npm", args, { cwd, env, stdio: ["ignore", "inherit", "inherit"] });
 const install = (cwd, ...packages) => npm(cwd, "install", "--no-audit", "--no-fund", "--loglevel=error", ...tarballs, ...packages);
 
+async function greet(ann, bob, name) {
+  await begin(ann, `bob-${name}`);
+  await write(ann, "Hello, Bob");
+  await open(bob, `ann-${name}`);
+  await mark(ann, "Hello, Bob", "read");
+}
+
 /** chat starts the app's server and has two new users exchange a message. */
-async function chat(cwd, name, command) {
+async function chat(cwd, name, command, talk = greet) {
   const server = spawn(process.execPath, command, { cwd, env, stdio: ["ignore", "ignore", "inherit"] });
   const exited = new Promise((resolve) => server.once("exit", resolve));
   try {
@@ -50,10 +58,7 @@ async function chat(cwd, name, command) {
     );
     const [ann, bob] = [await visit(browser, `${origin}/?user=ann-${name}`), await visit(browser, `${origin}/?user=bob-${name}`)];
     for (const { page } of [ann, bob]) await page.getByText("No conversations yet").waitFor();
-    await begin(ann.page, `bob-${name}`);
-    await write(ann.page, "Hello, Bob");
-    await open(bob.page, `ann-${name}`);
-    await mark(ann.page, "Hello, Bob", "read");
+    await talk(ann.page, bob.page, name);
     assert.deepEqual([...ann.errors, ...bob.errors], []);
     await Promise.all([ann.close(), bob.close()]);
     console.log(`ok: ${name}`);
@@ -72,6 +77,32 @@ async function vite() {
   const serve = (mode) => ["node_modules/vite/bin/vite.js", mode, "--host", "127.0.0.1", "--port", port, "--strictPort"];
   await chat(app, "vite-dev", serve("dev"));
   await chat(app, "vite-build", serve("preview"));
+
+  redesign(app);
+  npm(app, "run", "build");
+  await chat(app, "team", serve("preview"), async (ann, bob) => {
+    await ann.getByRole("button", { name: "New conversation" }).first().click();
+    await ann.getByLabel("Recipient").fill("bob-team");
+    await ann.keyboard.press("Enter");
+    await write(ann, "Hello, Bob");
+    await useTeamChatOnPhone(bob, "ann-team");
+  });
+}
+
+/** Gives the app the gallery's team-chat design. All its source must fit in 100 lines, and style only its own classes. */
+function redesign(app) {
+  const read = (name) => readFileSync(at(`../../../examples/${name}`), "utf8");
+  const files = {
+    "team-chat.jsx": read("gallery/src/team-chat.jsx"),
+    "team-chat.css": read("gallery/src/team-chat.css"),
+    "main.jsx": read("react-app/src/main.jsx")
+      .replace(/import \{ Chat.*/, 'import { TeamChat } from "./team-chat.jsx";')
+      .replace(/<ParleyProvider (.*)>[^]*<\/ParleyProvider>/, "<TeamChat $1 />"),
+  };
+  const lines = Object.values(files).join("").trimEnd().split("\n").length;
+  assert.ok(lines <= 100, `the team chat has ${lines} lines`);
+  for (const name of files["team-chat.css"].match(/\.[a-z][\w-]*/g)) assert.match(name, /^\.team\b/);
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(app, "src", name), text);
 }
 
 // In TypeScript, so that the build also checks the package's declarations. The page is a server component.

@@ -136,7 +136,6 @@ for (const library of ["React 19", "React 18", "Preact"]) {
       await page.locator("li[data-seq] .voice").waitFor();
 
       await page.getByLabel("Search conversations").fill("today");
-      await page.getByRole("button", { name: "Messages", exact: true }).click();
       await page.locator(".hit mark", { hasText: "today" }).waitFor();
       await page.locator(".chat-bar .who").click();
       await page.getByRole("button", { name: "Block" }).waitFor();
@@ -526,6 +525,8 @@ test("an agent takes and answers a customer's ticket in examples/support-inbox",
   site.routes.set("/help", await until("the key works", () => helpDesk(parley).catch(() => null), Boolean));
   const customer = await newPage("/?user=cleo");
   await customer.getByRole("button", { name: "Support" }).click();
+  await shows(customer, "No messages yet");
+  assert.deepEqual(await (await fetch(`${site.url}/help?user=maya&action=waiting`, { method: "POST" })).json(), []);
   await write(customer, "Where is my order?");
   await customer.locator("li[data-seq] .bubble", { hasText: "Where is my order?" }).waitFor();
   assert.equal((await fetch(`${site.url}/help?user=cleo&action=waiting`, { method: "POST" })).status, 403);

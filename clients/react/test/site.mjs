@@ -43,7 +43,7 @@ export async function bundle(entry, library, options = {}) {
 const types = { js: "text/javascript", css: "text/css", wasm: "application/wasm" };
 
 /** startSite starts Parley and the site. `routes` maps a path to its content or its handler. */
-export async function startSite() {
+export async function startSite(...flags) {
   const routes = new Map([["/mls.wasm", readFileSync(at("../../../internal/mls/mls.wasm"))]]);
   const http = createServer((request, response) => {
     const [path] = request.url.split("?");
@@ -53,7 +53,7 @@ export async function startSite() {
   });
   await new Promise((listening) => http.listen(0, "127.0.0.1", listening));
   const url = `http://127.0.0.1:${http.address().port}`;
-  const parley = await startServer(["serve", "--dev", "--origin", url]);
+  const parley = await startServer(["serve", "--dev", "--origin", url, ...flags]);
   return {
     url,
     routes,

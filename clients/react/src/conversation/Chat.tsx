@@ -31,14 +31,13 @@ interface Props {
   setDetails: (on: boolean) => void;
   search?: (() => void) | undefined;
   hit?: SearchHit | undefined; // the search result to show
-  wholePage?: boolean;
   only?: "messages" | "composer" | undefined; // renders just this part
   header?: ReactNode; // in place of the bar
   autoFocus?: boolean;
 }
 
 /** Chat is the open conversation: its head, its messages, and where to write. */
-export function Chat({ id, back, details, setDetails, search, hit, wholePage, only, header, autoFocus = true }: Props) {
+export function Chat({ id, back, details, setDetails, search, hit, only, header, autoFocus = true }: Props) {
   const live = useLive(id, "connection", "people", "outbox", "minute");
   const conversation = live.client.conversation(id)!;
   const offers = useFeatures();
@@ -132,7 +131,7 @@ export function Chat({ id, back, details, setDetails, search, hit, wholePage, on
       on.closest(".chat")!.querySelector("textarea")?.focus();
   };
   const holdsFiles = (e: DragEvent) => offers("attachments") && may.attach(conversation) && !!e.dataTransfer?.types.includes("Files");
-  const Pane = wholePage ? "main" : only ? "div" : "section";
+  const Pane = only ? "div" : "section";
   return (
     <Pane
       ref={pane}

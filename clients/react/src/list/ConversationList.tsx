@@ -96,7 +96,8 @@ export function ConversationList({ open, go, search, scope, clearScope, jump, fi
         </button>
       )}
       {!archived && openProfile && (
-        <button className="own-profile" aria-label={t("Your profile")} onClick={openProfile}>
+        <button className="own-profile" onClick={openProfile}>
+          <span className="hidden-text">{t("Your profile")}</span>
           <Avatar id={me.user} name={me.name} picture={me.picture} size="medium" />
         </button>
       )}
@@ -116,7 +117,14 @@ export function ConversationList({ open, go, search, scope, clearScope, jump, fi
       {archived ? (
         bar
       ) : (
-        <Part part="ListHeader" newConversation={newConversation} newGroup={opens("group", mayCreate)} openProfile={openProfile}>
+        <Part
+          part="ListHeader"
+          newConversation={newConversation}
+          newGroup={opens("group", mayCreate)}
+          openProfile={openProfile}
+          openDevices={opens("devices", live.canEncrypt)}
+          openBackup={opens("backup", live.canEncrypt)}
+        >
           {bar}
         </Part>
       )}

@@ -150,7 +150,8 @@ export function Panes({
     go(id);
   };
   return (
-    <div className="app" ref={box}>
+    <div className="app" ref={box} role={wholePage ? "main" : undefined}>
+      {wholePage && narrow && open && <h1 className="hidden-text">{t("Conversations")}</h1>}
       <Banner />
       <div className={listOnly ? "panes single" : `panes ${open ? "reading" : ""} ${open && details ? "with-details" : ""}`}>
         <ConversationList
@@ -175,11 +176,10 @@ export function Panes({
               setDetails={setDetails}
               search={offers("search") ? searchOpen : undefined}
               hit={hit}
-              wholePage={wholePage}
             />
           </Matches.Provider>
         ) : (
-          <div className="pane chat" role={wholePage ? "main" : undefined}>
+          <div className="pane chat">
             {!open && (
               <Part part="Empty" kind="selection" newConversation={mayCreate ? () => setDialog("chat") : undefined}>
                 <NothingOpen logo={logo} />

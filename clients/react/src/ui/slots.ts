@@ -59,7 +59,7 @@ export interface Components {
   /** The bar above the messages. `back` is set while the list is hidden, and the header must then offer it. */
   Header?: Slot<{ conversation: Conversation; title: string; back?: Action; openDetails?: Action; search?: Action }>;
   /** The bar above the conversation list. The archive keeps its own, which leads back. */
-  ListHeader?: Slot<{ newConversation?: Action; newGroup?: Action; openProfile?: Action }>;
+  ListHeader?: Slot<{ newConversation?: Action; newGroup?: Action; openProfile?: Action; openDevices?: Action; openBackup?: Action }>;
   /** The row of a message that the server has stored, other than a system message. */
   Message?: Slot<InRun & { message: Message; conversation: Conversation; actions: MessageActions }>;
   /** The text, card and files of a stored or pending message. Its sender, time, reactions and menu stay. */

@@ -1,0 +1,61 @@
+// The page of design.test.mjs. `show` changes the props.
+import { StrictMode } from "react";
+import { createRoot } from "react-dom/client";
+import { Client, MemoryStore } from "@parleychat/client";
+import * as parley from "@parleychat/react";
+import "@parleychat/react/styles.css";
+
+const designs = {
+  shop: {
+    Header: ({ title, back }) => (
+      <h2>
+        {back && <button onClick={back}>Leave</button>}Order of {title}
+      </h2>
+    ),
+    MessageContent: ({ message, children }) => (message.text?.startsWith("parcel") ? <i>Shipment {message.status}</i> : children),
+  },
+  nested: {
+    Message: () => <parley.MessageContent />,
+    PendingMessage: ({ actions }) => actions.discard && <button onClick={actions.discard}>Drop</button>,
+    MessageContent: ({ children }) => children,
+    Attachment: ({ file, getUrl }) => (
+      <button className="badge" onClick={async () => (document.title = await (await fetch(await getUrl())).text())}>
+        <parley.Avatar user="nobody" />
+        Read {file.name}
+      </button>
+    ),
+    Avatar: ({ id }) => <parley.Avatar user={id} size="small" />,
+    ComposerButtons: ({ insert, attach }) => (
+      <>
+        <parley.IconButton label="Thank" onClick={() => insert("Thanks!")} />
+        <parley.IconButton label="Add log" onClick={() => attach([new File(["line 1"], "log.txt")])} />
+      </>
+    ),
+  },
+  throwing: {
+    Message: ({ message, children }) => {
+      if (message.text === "bad") throw new Error("broken slot");
+      return <div data-custom>{children}</div>;
+    },
+  },
+};
+
+const root = createRoot(document.getElementById("root"));
+let props = {};
+
+globalThis.connect = (url, token) => Client.open({ url, token: () => token, store: new MemoryStore() });
+globalThis.show = (change) => {
+  props = { ...props, ...change };
+  const { design, kind, ticket, style, ...provider } = props;
+  root.render(
+    <StrictMode>
+      <parley.ParleyProvider {...provider} client={globalThis.client} components={designs[design]}>
+        {ticket ? (
+          <parley.SupportWidget conversation={ticket} create={() => globalThis.create()} />
+        ) : (
+          <parley.Chat filter={kind && ((c) => c.kind === kind)} style={style} />
+        )}
+      </parley.ParleyProvider>
+    </StrictMode>,
+  );
+};

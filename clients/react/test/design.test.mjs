@@ -1,0 +1,289 @@
+// Slots, switches, colours, search and the keyboard, on a server where only the backend creates conversations.
+/* global client, peer */
+import assert from "node:assert/strict";
+import { after, afterEach, before, test } from "node:test";
+import { violations } from "../../../web/test/axe.mjs";
+import { bubble, launch, longOnly, message, open, row, title, write } from "../../../web/test/browser.mjs";
+import { backendOf, tokenOf } from "../../../web/test/console.mjs";
+import { at, bundle, startSite, visit } from "./site.mjs";
+
+let site, browser, admin, device, page;
+let users = 0;
+
+before(async () => {
+  [site, browser] = await Promise.all([
+    startSite("--create-conversations", "backend", "--edit-window", "1h", "--delete-window", "1h"),
+    launch(),
+  ]);
+  admin = await backendOf(site.parley);
+  for (const [path, text] of await bundle(at("design-page.jsx"), "React 19")) site.routes.set(path, text);
+  site.routes.set(
+    "/",
+    `<!doctype html><html lang="en"><title>App</title><link rel="stylesheet" href="/app.css">
+    <script type="module" src="/app.js"></script><main id="root"></main>`,
+  );
+});
+
+afterEach(async () => {
+  const errors = device?.errors.splice(0) ?? [];
+  await device?.close();
+  assert.deepEqual(errors, []);
+});
+
+after(async () => {
+  await browser?.close();
+  await site?.stop();
+});
+
+const show = (props) => page.evaluate((props) => globalThis.show(props), props);
+const button = (name) => page.getByRole("button", { name });
+const input = () => page.getByLabel("Message", { exact: true });
+const focused = (locator) => locator.and(page.locator(":focus")).waitFor();
+const stored = (text) => page.locator("li[data-seq]", { hasText: text }).last();
+const style = (locator, name) => locator.evaluate((e, name) => getComputedStyle(e)[name], name);
+
+/** Shows the list of a new user, who shares the group "Marsh walk" with Ben Marsh. `peer` is Ben's client. */
+async function start(props, ...texts) {
+  const [user, other] = [`u${++users}`, `v${users}`];
+  const members = [
+    { user, name: "Ann" },
+    { user: other, name: "Ben Marsh" },
+  ];
+  const { id } = await admin("POST /conversations", { kind: "group", title: "Marsh walk", users: members });
+  for (const text of texts) await admin(`POST /conversations/${id}/send`, { from: other, text });
+  device = await visit(browser, `${site.url}/`);
+  page = device.page;
+  await page.evaluate(
+    async ([url, ...tokens]) => {
+      [globalThis.client, globalThis.peer] = await Promise.all(tokens.map((token) => globalThis.connect(url, token)));
+    },
+    [site.socket, await tokenOf(site.parley, user), await tokenOf(site.parley, other)],
+  );
+  await page.waitForFunction(() => client.connection.status === "online" && peer.connection.status === "online");
+  await show(props);
+  return { id, user, other };
+}
+
+async function startInGroup(props, ...texts) {
+  const started = await start(props, ...texts);
+  await row(page, "Marsh walk").click();
+  return started;
+}
+
+async function menuOf(text) {
+  await stored(text).locator(".bubble").click({ button: "right" });
+  await page.getByRole("menu").waitFor();
+  return page.getByRole("menuitem").allTextContents();
+}
+
+test("the content slot keeps the sender, one time and the menu, and shows pending messages too", async () => {
+  const { id } = await startInGroup({ design: "shop" }, "parcel 1", "plain");
+  await bubble(page, "Shipment").getByText("Ben Marsh").waitFor();
+  for (const text of ["Shipment", "plain"]) assert.equal(await bubble(page, text).locator("time:visible").count(), 1);
+  await message(page, "Shipment", "Reply");
+  await admin(`PATCH /conversations/${id}/controls`, { frozen: true });
+  await page.evaluate(async (id) => void (await client.send(id, "parcel 2")), id);
+  await bubble(page, "Shipment failed").waitFor();
+});
+
+test("a custom header gets a way back while the list is hidden", longOnly, async () => {
+  await startInGroup({ design: "shop" });
+  await page.setViewportSize({ width: 390, height: 800 });
+  await button("Leave").click();
+  await row(page, "Marsh walk").click();
+  await page.setViewportSize({ width: 1280, height: 800 });
+  await button("Leave").waitFor({ state: "detached" });
+});
+
+test("a slot that throws falls back to the built-in row, and the other rows keep it", async () => {
+  await startInGroup({ design: "throwing" }, "good", "bad", "fine");
+  await bubble(page, "bad").waitFor();
+  assert.equal(await page.locator("[data-custom]").count(), 2);
+  assert.match(device.errors.splice(0).join(), /broken slot/);
+});
+
+test("nested slots get their actions, and the styles apply only to the built-in parts", longOnly, async () => {
+  const { id } = await startInGroup({ design: "nested" });
+  await button("Thank").click();
+  await focused(input());
+  assert.equal(await input().inputValue(), "Thanks!");
+  await button("Add log").click();
+  await page.getByRole("dialog").getByRole("button", { name: "Send" }).click();
+  await button("Read log.txt").click();
+  await page.waitForFunction(() => document.title === "line 1");
+  assert.equal(await style(button("Read log.txt"), "borderRadius"), "0px");
+  assert.equal(await style(button("Read log.txt").locator(".avatar"), "width"), "32px");
+  await admin(`PATCH /conversations/${id}/controls`, { frozen: true });
+  await page.evaluate(async (id) => void (await client.send(id, "late")), id);
+  await button("Drop").click();
+  await button("Drop").waitFor({ state: "detached" });
+});
+
+test("one colour sets the bubbles and the selected row, and any colour stays readable", longOnly, async () => {
+  await startInGroup({}, "see https://example.com");
+  await write(page, "mine");
+  await stored("mine").waitFor();
+  for (const variable of ["--parley-accent", "--parley-brand"]) {
+    await show({ style: { [variable]: "#5b3fd6" } });
+    await page.locator(`[style*="${variable}"]`).waitFor();
+    for (const part of [bubble(page, "mine"), row(page, "Marsh walk")])
+      assert.match(await style(part, "backgroundColor"), /^oklch\(.* 28\d\./);
+  }
+  for (const theme of ["light", "dark"]) {
+    for (const colour of ["yellow", "lime", "red", "blue", "black", "white"]) {
+      await show({ theme, style: { "--parley-brand": colour } });
+      await page.locator(`[style*="${colour}"]`).waitFor();
+      assert.deepEqual(await violations(page), [], `${colour}, ${theme}`);
+    }
+  }
+});
+
+test("nothing offers to start a conversation that the server would refuse", longOnly, async () => {
+  await startInGroup({});
+  await page.locator(".who").click();
+  await page.getByText("2 members").waitFor();
+  assert.equal(await button(/New conversation|Options for/).count(), 0);
+  await button(/^Menu$/).click();
+  assert.deepEqual(await page.getByRole("menuitem").allTextContents(), ["Your profile"]);
+});
+
+test("a message is no longer offered for editing or deleting after the server's windows", longOnly, async () => {
+  await startInGroup({});
+  await write(page, "mine");
+  assert.ok((await menuOf("mine")).includes("Edit"));
+  await page.keyboard.press("Escape");
+  await page.clock.setFixedTime(Date.now() + 2 * 3_600_000);
+  assert.ok(!(await menuOf("mine")).includes("Edit"));
+  await page.getByRole("menuitem", { name: "Delete" }).click();
+  await button("Delete for me").waitFor();
+  assert.equal(await button("Delete for everyone").count(), 0);
+});
+
+test("switches hide their controls, and a misspelt one is reported", longOnly, async () => {
+  const names =
+    "attachments deleting details editing emojiPicker forwarding profile reactions replies reporting search voiceMessages voice";
+  await startInGroup({ features: Object.fromEntries(names.split(" ").map((name) => [name, false])) }, "theirs");
+  await write(page, "mine");
+  for (const text of ["theirs", "mine"]) {
+    assert.deepEqual(await menuOf(text), ["Copy text", "Select"]);
+    await page.keyboard.press("Escape");
+  }
+  assert.equal(
+    await button(/Attach|Record|emoji|Search|profile|^Menu/)
+      .or(page.locator("button.who, [type=search]"))
+      .count(),
+    0,
+  );
+  assert.match(device.errors.splice(0).join(), /unknown name "voice" in features/);
+});
+
+test("one search lists chats, people and messages, within the list's filter", async () => {
+  await start({}, "The marsh is flooded");
+  await page.getByLabel("Search conversations").fill("marsh");
+  const results = [row(page, "Marsh walk"), button(/^Ben Marsh In/), page.locator(".hit", { hasText: "flooded" })];
+  for (const result of results) {
+    await result.waitFor();
+    await page.keyboard.press("ArrowDown");
+    await focused(result);
+  }
+  await results[1].click();
+  await title(page, "Marsh walk");
+  await show({ kind: "direct" });
+  await page.getByText("No results").waitFor();
+  await button("Clear search").click();
+  await page.getByText("No conversations yet").waitFor();
+});
+
+test("the messages are one tab stop, with arrow keys between them", async () => {
+  await startInGroup({ style: { height: 780 } }, ...Array.from({ length: 12 }, (_, i) => `https://example.com/${i + 1}`));
+  await stored("/12").waitFor();
+  await input().focus();
+  const messages = page.getByRole("region", { name: "Messages" });
+  const steps = [
+    ["Shift+Tab", messages],
+    ["Tab", input()],
+    ["Shift+Tab", messages],
+    ["ArrowUp", stored("/12")],
+    ["ArrowUp", stored("/11")],
+    ["Tab", stored("/11").getByRole("link")],
+    ["Shift+Tab", stored("/11")],
+    ["Tab", stored("/11").getByRole("link")],
+    ["Tab", input()],
+    ["Shift+Tab", messages],
+    ["ArrowUp", stored("/12")],
+    ["Shift+Tab", button("Conversation menu")],
+    ["Enter", page.getByRole("menuitem").first()],
+    ["Enter", button("Close details")],
+    ["Escape", button("Conversation menu")],
+  ];
+  for (const [key, target] of steps) {
+    await page.keyboard.press(key);
+    await focused(target);
+  }
+});
+
+test("Esc asks before it discards a recording, however often it is pressed", longOnly, async () => {
+  await startInGroup({});
+  await button("Record a voice message").click();
+  await page
+    .getByRole("timer")
+    .filter({ hasNotText: /0:0[01]/ })
+    .waitFor();
+  const question = page.getByRole("dialog", { name: "Discard the recording?" });
+  for (const state of ["visible", "hidden", "visible", "hidden", "visible"]) {
+    await page.keyboard.press("Escape");
+    await question.waitFor({ state });
+  }
+  await question.getByRole("button", { name: "Discard" }).click();
+  await focused(button("Record a voice message"));
+});
+
+test("the first emoji for “thumb” is a thumbs up", longOnly, async () => {
+  await startInGroup({});
+  await button("Insert emoji").click();
+  await button(/^grinning face$/).waitFor();
+  await page.keyboard.type("thumb\n");
+  await focused(input());
+  assert.equal(await input().inputValue(), "👍");
+});
+
+test("an Arabic time runs from right to left, as in the list", longOnly, async () => {
+  await startInGroup({ locale: "ar-EG" }, "hello");
+  assert.equal(await style(bubble(page, "hello").locator("time", { hasText: /[صم]/ }), "direction"), "rtl");
+});
+
+test("a failed reply keeps its Markdown, says that it failed, and can be retried once", longOnly, async () => {
+  const { id } = await start({});
+  await open(page, "Marsh walk");
+  await write(page, "How far?");
+  await stored("How far?").waitFor();
+  await page.evaluate((id) => {
+    globalThis.reply = peer.streamReply(id, { markdown: true });
+    globalThis.reply.append("About **ten** miles");
+  }, id);
+  await stored("About").locator("strong").waitFor();
+  await page.evaluate(async () => void (await globalThis.reply.fail()));
+  await stored("About ten miles").getByText("The reply failed").waitFor();
+  assert.deepEqual(await violations(page), []);
+  await button("Try again").click();
+  await page.locator("li[data-seq]", { hasText: "How far?" }).nth(1).waitFor();
+  assert.equal(await button("Try again").count(), 0);
+});
+
+test("the widget creates its ticket with the first message, and keeps the text if that fails", longOnly, async () => {
+  const { user } = await start({ ticket: "external:ticket" });
+  let calls = 0;
+  await page.exposeFunction("create", () => {
+    if (++calls === 1) throw new Error("backend down");
+    return admin("POST /conversations", { kind: "group", title: "Help", external_id: "ticket", members: [user] });
+  });
+  await button("Support").click();
+  await focused(input());
+  assert.equal(calls, 0);
+  await write(page, "Help me");
+  await page.getByRole("alert").getByText("backend down").waitFor();
+  await input().press("Enter");
+  await stored("Help me").waitFor();
+  assert.equal(await page.locator(".bubble").count(), 1);
+  assert.equal(await input().inputValue(), "");
+});
