@@ -1,4 +1,4 @@
-// Builds dist/: the two entry points with their shared and lazy chunks, the declarations, and styles.css.
+// Builds dist/: the entry points with their shared and lazy chunks, the declarations, and styles.css.
 import { execFileSync } from "node:child_process";
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -24,7 +24,7 @@ const emoji = {
 writeFileSync("dist/THIRD_PARTY_NOTICES.txt", `emojibase-data (npm)\n\n${readFileSync("node_modules/emojibase-data/LICENSE", "utf8")}`);
 
 const { metafile } = await build({
-  entryPoints: ["src/index.ts", "src/hooks.ts"],
+  entryPoints: ["src/index.ts", "src/hooks.ts", "src/internal.ts"],
   absWorkingDir: process.cwd(),
   outdir: "dist",
   bundle: true,

@@ -27,7 +27,7 @@ function textsIn(directory) {
 /** Returns the texts by source directory. The messenger's catalogs have only what the package's lack. */
 export function usedTexts() {
   const [components, messenger] = [here("src"), here("../../web/src")];
-  const shared = textsIn(components);
+  const shared = new Set([...textsIn(components), ...textsIn(here("../react-native/src"))]);
   return new Map([
     [components, [...shared]],
     [messenger, [...textsIn(messenger)].filter((text) => !shared.has(text))],

@@ -1,0 +1,37 @@
+// What the components of @parleychat/react-native share with those of this package. Nothing here may need a DOM.
+// It is not for apps: the package declares no types for it, and it can change in any minor release.
+export { deviceLabel } from "./base/device-label.ts";
+export { clockTime, durationOf, fewEmoji, hueOf, initials, intervalText, listTime, sentAt, sizeOf } from "./base/format.ts";
+export { formatBadge, formatNumber, t, useLanguage } from "./base/i18n.ts";
+export { isAdmin, may } from "./base/may.ts";
+export { mutedNow } from "./base/mute.ts";
+export { closedText, statusText } from "./conversation/status-texts.ts";
+export { useChatTimeline } from "./conversation/use-chat-timeline.ts";
+export { deviceChangeText, resendText, waitingText } from "./encryption/notice-texts.ts";
+export { previewOf } from "./list/preview.ts";
+export { mayResend, refusalText, uploadText } from "./messages/draft-status.ts";
+export { actionsOf } from "./messages/message-actions.ts";
+export type { Row } from "./messages/rows.ts";
+export { noteText, timelineRows } from "./messages/timeline-rows.ts";
+export { useArrivals } from "./messages/use-arrivals.ts";
+export { typingText } from "./presence/typing-text.ts";
+export { quickReactions, reactionLabel, shownReactions } from "./reactions/labels.ts";
+export type { Act } from "./state/actions.ts";
+export { useFeatures } from "./state/features.ts";
+export { useLive, useProvided, type Person } from "./state/live.ts";
+export type { Timeline } from "./state/timeline.ts";
+export { useConversationId } from "./state/use-conversation-id.ts";
+export { useEncryptionStatus, useResendRequests } from "./state/use-encryption.ts";
+export { useKnown } from "./state/use-known.ts";
+export { mentionedIn, mentionsFor } from "./text/everyone.ts";
+export { folded } from "./text/fold.ts";
+export { describePlace, locationOf } from "./text/place.ts";
+export { kindTitle, summary } from "./text/summary.ts";
+export { Boundary } from "./ui/Boundary.ts";
+export { markText, type Mark } from "./ui/Ticks.tsx";
+export { attempt, explain, useToasts } from "./ui/Toasts.tsx";
+export { isSignedOut, offlineText, useDisconnected } from "./ui/offline.ts";
+export { useCardRenderer } from "./ui/parts.tsx";
+export type { MessageActions } from "./ui/slots.ts";
+export { usePicture } from "./ui/use-picture.ts";
+export { thumbnailOf } from "./uploads/attached.ts";
