@@ -49,7 +49,7 @@ const packages = {
     ["public/"],
     ["./"],
   ],
-  "clients/react-native/src": [["./"]],
+  "clients/react-native/src": [["ui/"], ["./"], ["messages/"], ["screens/"], ["components.ts"]],
   "web/src": [["locales/"], ["./ oidc/"]],
   "web/worker": [["./"]],
   "web/console": [["./"]],
@@ -66,7 +66,7 @@ const aliases = [
   [/^@parleychat\/client$/, "clients/js/src/index.ts"],
   [/^@parleychat\/client\/host$/, "clients/js/src/host/index.ts"],
   [/^@parleychat\/client\/([\w-]+)$/, "clients/js/src/$1.ts"],
-  [/^@parleychat\/react\/hooks$/, "clients/react/src/hooks.ts"],
+  [/^@parleychat\/react\/(hooks|internal)$/, "clients/react/src/$1.ts"],
   [/^@parleychat\/react\/src\//, "clients/react/src/"],
 ];
 

@@ -13,11 +13,10 @@ import { completeAbortSignal } from "./abort.ts";
 import { files, sha256 } from "./files.ts";
 import { followAppState, followNetwork } from "./lifecycle.ts";
 import { locations } from "./locations.ts";
-import { nameOf } from "./paths.ts";
 import { deleteDatabase, openDatabase } from "./sqlite.ts";
 
 /** Options of `openClient`. `url` and `token` must be set. */
-export interface ClientOptions extends Omit<HostOptions, "directory" | "markerDirectory"> {
+export interface ClientOptions extends Omit<HostOptions, "directory" | "cacheDirectory" | "markerDirectory"> {
   /** Names the stores on this phone, such as the user's ID. Each user needs their own, unless the previous one has logged out. */
   account?: string | undefined;
   /** Returns a new instance of the MLS module, which the app runs natively. Without it, encryption reports `unsupported`. */
@@ -25,6 +24,8 @@ export interface ClientOptions extends Omit<HostOptions, "directory" | "markerDi
   /** With false, the app calls `pause` and `resume` itself. Default true. */
   pauseInBackground?: boolean;
 }
+
+type Place = Pick<HostOptions, "directory" | "cacheDirectory">;
 
 /** The latest open, erase or repair of each account. */
 const latest = new Map<string, Promise<unknown>>();
@@ -36,11 +37,11 @@ const giveUp = new Map<string, () => void>();
 export async function openClient({ account = "", mls, pauseInBackground = true, ...options }: ClientOptions): Promise<HostClient> {
   let superseded: Promise<never> | undefined;
   const token = () => (superseded ? Promise.race([options.token(), superseded]) : options.token());
-  const opening = withAccount(account, async (host, directory) => {
+  const opening = withAccount(account, async (host, place) => {
     const platform = Platform.OS === "ios" ? "iOS" : "Android";
     const client = await openOnHost(
       { ...host, mls },
-      { ...options, token, directory, device: { name: `${platform} app`, platform, ...options.device } },
+      { ...options, ...place, token, device: { name: `${platform} app`, platform, ...options.device } },
     );
     superseded = undefined;
     if (pauseInBackground) followAppState(client);
@@ -54,7 +55,7 @@ export async function openClient({ account = "", mls, pauseInBackground = true, 
 
 /** Deletes an account's stores and files without reading them. It first closes the account's client. */
 export async function eraseClient(account?: string): Promise<void> {
-  await withAccount(account, (host, directory) => eraseOnHost(host, { directory }));
+  await withAccount(account, (host, place) => eraseOnHost(host, place));
 }
 
 /**
@@ -62,13 +63,11 @@ export async function eraseClient(account?: string): Promise<void> {
  * It first closes the account's client, and resolves with the paths that it has replaced.
  */
 export async function repairClient(account?: string, { installation }: Pick<ClientOptions, "installation"> = {}): Promise<string[]> {
-  return withAccount(account, async (host, directory, relocate) =>
-    (await repairOnHost(host, { directory, ...(installation !== undefined && { installation }) })).map(relocate),
-  );
+  return withAccount(account, (host, place) => repairOnHost(host, { ...place, ...(installation !== undefined && { installation }) }));
 }
 
 /** Runs `work` once nothing else uses the account's stores. */
-function withAccount<T>(account = "", work: (host: Host, directory: string, relocate: (path: string) => string) => Promise<T>): Promise<T> {
+function withAccount<T>(account = "", work: (host: Host, place: Place) => Promise<T>): Promise<T> {
   if (Platform.OS !== "ios" && Platform.OS !== "android")
     throw new ParleyError("unsupported", `this package does not run on ${Platform.OS}; use @parleychat/react`);
   if (typeof account !== "string") throw new ParleyError("bad_request", `account must be a string, not ${typeof account}`);
@@ -79,19 +78,16 @@ function withAccount<T>(account = "", work: (host: Host, directory: string, relo
   const result = (async () => {
     await previous?.then((last) => (last instanceof Client ? last.close() : undefined)).catch(() => undefined);
     const name = await directoryName(account);
-    // The core keeps everything in one directory. Only its downloads belong in the cache.
-    const relocate = (path: string) => `${databases}/${name}/${nameOf(path)}`;
     return work(
       {
         webSocket: WebSocket,
         random: (size) => getRandomValues(new Uint8Array(size)), // getRandomBytes can fall back to Math.random
         sha256,
         files,
-        openDatabase: (path) => openDatabase(relocate(path)),
-        deleteDatabase: (path) => deleteDatabase(relocate(path)),
+        openDatabase,
+        deleteDatabase,
       },
-      `${cache}/${name}`,
-      relocate,
+      { directory: `${databases}/${name}`, cacheDirectory: `${cache}/${name}` },
     );
   })();
   latest.set(account, result);

@@ -3,7 +3,7 @@ import type { HostFiles } from "@parleychat/client/host";
 import { aesDecryptAsync, aesEncryptAsync, AESEncryptionKey, AESSealedData, CryptoDigestAlgorithm, digest } from "expo-crypto";
 import { Directory, File, FileMode } from "expo-file-system";
 import { fetch } from "expo/fetch";
-import { parentOf, urlOf } from "./paths.ts";
+import { nameOf, parentOf, urlOf } from "./paths.ts";
 
 const nonce = new Uint8Array(12); // each key encrypts one file
 const tagSize = 16;
@@ -12,18 +12,27 @@ export const sha256 = async (bytes: Uint8Array): Promise<Uint8Array> =>
   new Uint8Array(await digest(CryptoDigestAlgorithm.SHA256, bytes as Uint8Array<ArrayBuffer>));
 
 export const files: HostFiles = {
-  makeDirectory: (path) => coded(() => makeDirectory(path)),
+  makeDirectory: (path) => coded(() => void makeDirectory(path)),
 
   remove: (path) =>
     coded(() => {
       for (const entry of [new File(urlOf(path)), new Directory(urlOf(path))]) if (entry.exists) entry.delete();
     }),
 
-  rename: (from, to) => coded(() => existing(from).move(new File(urlOf(to)), { overwrite: true })),
+  rename: (from, to) => coded(() => existing(from).move(writable(to), { overwrite: true })),
+
+  copy: (from, to) => coded(() => existing(from).copy(writable(to), { overwrite: true })),
+
+  size: (path) => coded(() => existing(path).size),
 
   read: (path) => coded(() => existing(path).bytes()),
 
-  write: (path, bytes) => coded(() => created(path).write(bytes)),
+  write: (path, bytes) =>
+    coded(async () => {
+      const file = created(path);
+      await file.write(bytes);
+      checkSize(file, bytes.length);
+    }),
 
   async digest(path) {
     const bytes = await files.read(path);
@@ -53,7 +62,7 @@ export const files: HostFiles = {
       httpMethod: "PUT",
       headers: { "Content-Type": type },
       sessionType: "foreground", // a background session of iOS would wait for a network instead of failing
-      onProgress: ({ bytesSent, totalBytes }) => progress(bytesSent, totalBytes),
+      onProgress: ({ bytesSent, totalBytes }) => progress(Number(bytesSent), Number(totalBytes)), // bigints in Expo 58 on iOS
       signal,
     });
     return status;
@@ -66,7 +75,11 @@ export const files: HostFiles = {
       const size = Number(headers.get("Content-Length")) || 0;
       const reader = body?.getReader();
       try {
-        if (status === 200) await save(reader, created(path), (received) => progress(received, size));
+        if (status === 200) {
+          const file = created(path);
+          const received = await save(reader, file, (received) => progress(received, size));
+          checkSize(file, size > 0 && !headers.get("Content-Encoding") ? size : received);
+        }
       } finally {
         reader?.cancel().catch(() => undefined);
       }
@@ -74,26 +87,42 @@ export const files: HostFiles = {
     }),
 };
 
+/** Returns the number of bytes that it has received. */
 async function save(
   reader: ReadableStreamDefaultReader<Uint8Array> | undefined,
   file: File,
   progress: (received: number) => void,
-): Promise<void> {
+): Promise<number> {
   const handle = file.open(FileMode.WriteOnly);
   try {
     let received = 0;
     for (let part = await reader?.read(); part && !part.done; part = await reader?.read()) {
-      handle.writeBytes(part.value);
+      await handle.writeBytes(part.value); // asynchronous from Expo 58
       progress((received += part.value.length));
     }
+    return received;
   } finally {
     handle.close();
   }
 }
 
-function makeDirectory(path: string): void {
-  const directory = new Directory(urlOf(path));
-  if (!directory.exists) directory.create({ intermediates: true });
+function checkSize({ size }: File, expected: number): void {
+  if (size !== expected) throw new Error(`the file has ${size} bytes instead of ${expected}`);
+}
+
+/** In Android's `no_backup`, Expo can write only to paths that exist. So each directory is created through its parent. */
+function makeDirectory(path: string): Directory {
+  const directory = new Directory(urlOf(path || "/"));
+  if (path && !directory.exists) makeDirectory(parentOf(path)).createDirectory(nameOf(path));
+  return directory;
+}
+
+/** Returns a file that Expo can overwrite. The system may have cleared its directory since the client opened. */
+function writable(path: string): File {
+  const directory = makeDirectory(parentOf(path));
+  const file = new File(urlOf(path));
+  if (path.includes("/no_backup/") && !file.exists) directory.createFile(nameOf(path), null);
+  return file;
 }
 
 function existing(path: string): File {
@@ -102,10 +131,9 @@ function existing(path: string): File {
   return file;
 }
 
-/** Returns a new, empty file. The system may have cleared its directory since the client opened. */
+/** Returns a new, empty file. */
 function created(path: string): File {
-  makeDirectory(parentOf(path));
-  const file = new File(urlOf(path));
+  const file = writable(path);
   file.create({ overwrite: true });
   return file;
 }

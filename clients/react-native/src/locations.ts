@@ -5,6 +5,7 @@ import { parentOf, pathOf } from "./paths.ts";
 
 /** The directories that hold all accounts. Device backups include neither. */
 export interface Locations {
+  /** Also for the outbox's files. */
   readonly databases: string;
   /** For downloads and temporary files. The system may clear it. */
   readonly cache: string;
@@ -12,7 +13,7 @@ export interface Locations {
 
 export function locations(): Locations {
   const cache = `${pathOf(Paths.cache.uri)}/parley`;
-  // This is Context.getNoBackupFilesDir(). expo-sqlite can create files there, and expo-file-system cannot.
+  // This is Context.getNoBackupFilesDir().
   if (Platform.OS === "android") return { cache, databases: `${parentOf(pathOf(Paths.document.uri))}/no_backup/parley` };
   const storage = requireOptionalNativeModule<{ directory(): string }>("ParleyStorage");
   if (storage) return { cache, databases: storage.directory() };

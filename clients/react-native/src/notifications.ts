@@ -1,5 +1,5 @@
 import { normalizeId, type ConversationId } from "@parleychat/client";
-import { notificationOf as fromPayload, type NotificationTexts, type PushNotification } from "@parleychat/client/host";
+import { notificationOf as fromPayload, type HostClient, type NotificationTexts, type PushNotification } from "@parleychat/client/host";
 import {
   dismissNotificationAsync,
   getPresentedNotificationsAsync,
@@ -33,20 +33,23 @@ export interface PresentOptions {
   readonly texts?: NotificationTexts;
   /** The Android channel, which the app has created. */
   readonly channelId?: string;
+  /** Android: the user's client, which fetches and decrypts the text of an encrypted message. */
+  readonly client?: HostClient | null;
 }
 
 /**
  * Applies the data of a background task: shows a data-only message, removes what was read elsewhere, and sets the badge.
  * It opens no store. Resolves with false if the push is not Parley's.
  */
-export async function presentNotification(push: unknown, { texts, channelId }: PresentOptions = {}): Promise<boolean> {
+export async function presentNotification(push: unknown, { texts, channelId, client }: PresentOptions = {}): Promise<boolean> {
   const notification = notificationOf(push, texts);
   if (!notification) return false;
   if ("actionIdentifier" in Object(push)) return true; // Android also runs the task for a tap
-  const { action, conversation, tag, seq, title, body, badge } = notification;
+  const { action, conversation, tag, seq, badge } = notification;
   if (action === "remove") await dismiss((shown) => shown.conversation === conversation && shown.seq <= seq);
   // The system shows every alert on iOS, and on Android those that have a notification block.
   if (action === "show" && Platform.OS === "android" && !(push as Wrapped).notification) {
+    const { title, body } = (await client?.readNotification(payloadOf(push), texts)) ?? notification;
     if ((await presented()).some((shown) => shown.conversation === conversation && shown.seq > seq)) return true; // it was overtaken
     const { parley } = payloadOf(push) as { parley: unknown };
     await scheduleNotificationAsync({

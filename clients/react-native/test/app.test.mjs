@@ -3,12 +3,13 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { once } from "node:events";
-import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { binary, startServer } from "../../../web/test/server.mjs";
+import { tokens } from "../generate.mjs";
 import { startHermes } from "./hermes/vm.mjs";
 
 const homes = realpathSync(mkdtempSync(join(tmpdir(), "parley rn #")));
@@ -86,3 +87,8 @@ for (const [i, name] of names.entries()) {
     }),
   );
 }
+
+test("the colours are those of the web components", () => {
+  const stored = JSON.parse(readFileSync(new URL("../src/ui/tokens.json", import.meta.url), "utf8"));
+  assert.deepEqual(stored, tokens(), "run node clients/react-native/generate.mjs");
+});

@@ -1,11 +1,13 @@
+// With the oldest Expo that the package supports. newest.mjs checks the types against the newest.
 // Follows example/README.md outside the checkout, with the tarballs in dist/: the app must type-check, Metro must bundle
 // it to Hermes bytecode for Android and iOS, and Expo must find the Swift module. It downloads Expo and React Native.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { firstApp } from "./first-app.mjs";
 
 const at = (path) => fileURLToPath(new URL(path, import.meta.url));
 const tarballs = readdirSync(at("../../../dist"))
@@ -23,6 +25,7 @@ try {
 
   // The package's source is checked too, here against the real declarations of React Native and Expo.
   cpSync(at("../src"), join(app, "package-source"), { recursive: true });
+  writeFileSync(join(app, "FirstApp.tsx"), firstApp);
   tool("tsc");
   rmSync(join(app, "package-source"), { recursive: true });
   console.log("ok: types");
@@ -33,11 +36,11 @@ try {
     const bundle = join(app, "dist", fileMetadata[platform].bundle);
     assert.match(bundle, /\.hbc$/);
     const { sources } = JSON.parse(readFileSync(`${bundle}.map`, "utf8"));
-    for (const file of ["react-native/dist/client.js", "react/dist/hooks.js", "client/dist/host.js"]) {
+    for (const file of ["react-native/dist/client.js", "react-native/dist/components.js", "react/dist/hooks.js", "client/dist/host.js"]) {
       assert.equal(sources.filter((source) => source.endsWith(`@parleychat/${file}`)).length, 1, file);
     }
     assert.deepEqual(
-      sources.filter((source) => /react-dom|@parleychat\/react\/dist\/index/.test(source)),
+      sources.filter((source) => /react-dom|lazy-dialogs|@parleychat\/react\/dist\/index/.test(source)),
       [],
     );
     console.log(`ok: ${platform}, ${statSync(bundle).size} bytes`);

@@ -1,12 +1,10 @@
 import { ParleyProvider } from "@parleychat/react-native";
+import { Chat, useColors } from "@parleychat/react-native/components";
+import { pickPhotos } from "@parleychat/react-native/photos";
 import { notificationOf, usePush } from "@parleychat/react-native/push";
 import { requestPermissionsAsync, useLastNotificationResponse } from "expo-notifications";
 import { useEffect, useState } from "react";
-import { BackHandler, KeyboardAvoidingView } from "react-native";
-import { SafeAreaProvider, SafeAreaView } from "react-native-safe-area-context";
-import { ChatScreen } from "./ChatScreen";
-import { ListScreen } from "./ListScreen";
-import { styles } from "./styles";
+import { SafeAreaView } from "react-native-safe-area-context";
 
 // A real app passes a function that fetches the token from its own backend.
 const url = process.env.EXPO_PUBLIC_PARLEY_URL;
@@ -14,20 +12,15 @@ const token = process.env.EXPO_PUBLIC_PARLEY_TOKEN;
 
 export function App() {
   return (
-    <SafeAreaProvider>
-      <SafeAreaView style={styles.screen}>
-        <KeyboardAvoidingView style={styles.screen} behavior="padding">
-          <ParleyProvider url={url} token={token}>
-            <Screens />
-          </ParleyProvider>
-        </KeyboardAvoidingView>
-      </SafeAreaView>
-    </SafeAreaProvider>
+    <ParleyProvider url={url} token={token} theme="system" locale={Intl.DateTimeFormat().resolvedOptions().locale}>
+      <Screens />
+    </ParleyProvider>
   );
 }
 
 function Screens() {
-  const [open, setOpen] = useState<string>();
+  const { bg } = useColors();
+  const [open, setOpen] = useState<string | null>(null);
 
   const [granted, setGranted] = useState(false);
   useEffect(() => void requestPermissionsAsync().then((permission) => setGranted(permission.granted)), []);
@@ -39,14 +32,9 @@ function Screens() {
     if (conversation) setOpen(conversation);
   }, [tap]);
 
-  useEffect(() => {
-    if (!open) return;
-    const back = BackHandler.addEventListener("hardwareBackPress", () => {
-      setOpen(undefined);
-      return true;
-    });
-    return () => back.remove();
-  }, [open]);
-
-  return open ? <ChatScreen key={open} id={open} onBack={() => setOpen(undefined)} /> : <ListScreen onOpen={setOpen} />;
+  return (
+    <SafeAreaView style={{ flex: 1, backgroundColor: bg }}>
+      <Chat conversation={open} onConversationChange={setOpen} pickFiles={pickPhotos} />
+    </SafeAreaView>
+  );
 }

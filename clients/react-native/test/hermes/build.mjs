@@ -16,6 +16,10 @@ const expo = "test/hermes/phone/expo.js";
 const modules = {
   "@parleychat/client": "../js/src/index.ts",
   "@parleychat/client/host": "../js/src/host/index.ts",
+  "@parleychat/client/markdown": "../js/src/markdown.ts",
+  "@parleychat/client/text": "../js/src/text.ts",
+  "@parleychat/react/internal": "../react/src/internal.ts",
+  "@parleychat/react-native/components": "src/components.ts",
   "@parleychat/react/hooks": "../react/src/hooks.ts",
   "@parleychat/react-native": "src/index.ts",
   "@parleychat/react-native/push": "src/push.ts",
@@ -24,7 +28,6 @@ const modules = {
   "react-native": "test/hermes/phone/react-native.js",
   expo: expo,
   "expo/fetch": expo,
-  "expo-image-picker": expo,
   "expo-modules-core": expo,
 };
 const unused = /^(expo\/devtools|expo-(application|asset|constants)|abort-controller\/polyfill)$/;
@@ -57,10 +60,12 @@ const {
   logLevel: "error",
 });
 
-// Expands Unicode properties, such as \p{L}, and the classes that contain them.
-const expanded = text.replace(/\[[^[\]\n]*\\[pP]\{[^[\]\n]*\]|\\[pP]\{\w+\}/g, (set) =>
-  rewritePattern(set, "u", { unicodePropertyEscapes: "transform" }),
-);
+// Expands Unicode properties, such as \p{L}, in regular expressions, and in strings, where each backslash is doubled.
+const expanded = text.replace(/(\\{1,2})([pP]\{[\w=]+\})/g, (_, backslash, property, at) => {
+  const set = rewritePattern(`\\${property}`, "u", { unicodePropertyEscapes: "transform" }).replaceAll("\\", backslash);
+  const insideClass = /\[[^\]]*$/.test(text.slice(text.lastIndexOf("\n", at), at));
+  return insideClass ? set.slice(1, -1) : set;
+});
 const include = ["classes", "block-scoping", "class-properties", "private-methods", "async-to-generator"].map(
   (name) => `transform-${name}`,
 );

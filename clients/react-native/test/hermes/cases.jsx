@@ -1,11 +1,13 @@
 // What the conformance suites do not cover: the parts that only this package has. ../app.test.mjs runs each case.
 import { cleanUp } from "./check.jsx";
+import { componentCases } from "./component-cases.jsx";
 import { hookCases } from "./hook-cases.jsx";
 import { phone, resetPhone } from "./phone/state.js";
+import { platformCases } from "./platform-cases.js";
 import { pushCases } from "./push-cases.js";
 import { storageCases } from "./storage-cases.js";
 
-export const cases = { ...storageCases, ...hookCases, ...pushCases };
+export const cases = { ...storageCases, ...platformCases, ...hookCases, ...componentCases, ...pushCases };
 
 export async function runCase(name, setup) {
   resetPhone();

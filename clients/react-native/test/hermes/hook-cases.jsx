@@ -1,15 +1,6 @@
 import { useBadge, useComposer, useConversation, useConversations, usePresence, useSearch, useTyping } from "@parleychat/react-native";
-import { useState } from "react";
-import { ChatScreen } from "../../example/src/ChatScreen.tsx";
-import { ListScreen } from "../../example/src/ListScreen.tsx";
-import { files } from "../../src/files.ts";
-import { equal, mount, online, open, pair, png, textsOf, until } from "./check.jsx";
-import { fileUrl, phone, setNetwork } from "./phone/state.js";
-
-function Screens() {
-  const [id, setId] = useState();
-  return id ? <ChatScreen id={id} onBack={() => setId(undefined)} /> : <ListScreen onOpen={setId} />;
-}
+import { equal, mount, pair, textsOf, until } from "./check.jsx";
+import { phone, setNetwork } from "./phone/state.js";
 
 export const hookCases = {
   async "the hooks follow a conversation"(setup) {
@@ -65,42 +56,5 @@ export const hookCases = {
     await until(() => seen.chat.drafts[0]?.status === "queued");
     setNetwork("CELLULAR");
     await until(() => seen.chat.messages.at(-1)?.text === "From the tunnel");
-  },
-
-  async "the example's screens list, read, write and show a photo"(setup) {
-    const bob = await online(await open(setup, "bob"));
-    const { renderer } = mount(setup, { children: <Screens /> });
-    const find = (type, matches) =>
-      until(() => renderer.toJSON() && renderer.root.findAll((node) => node.type === type && matches(node.props))[0]);
-    const shows = (text) => find("Text", ({ children }) => children === text);
-    const press = async (title) => (await find("Button", (props) => props.title === title && !props.disabled)).props.onPress();
-    const type = async (placeholder, text) =>
-      (await find("TextInput", (props) => props.placeholder === placeholder)).props.onChangeText(text);
-
-    await shows("No conversations yet");
-    await type("User name", bob.user);
-    await press("New chat");
-    await type("Message", "Hello, Bob");
-    await press("Send");
-    await shows("delivered");
-    const [{ id }] = bob.conversations();
-    equal(await textsOf(bob, id), ["Hello, Bob"]);
-
-    await press("Back");
-    await shows("Chats");
-    await bob.send(id, "Hello, Ann");
-    await shows(1);
-    (await find("Pressable", () => true)).props.onPress();
-    await until(() => bob.conversation(id).tick(bob.conversation(id).last) === "read");
-
-    const path = `${phone.home}/cache/lake.png`;
-    await files.write(path, png);
-    phone.photo = { uri: fileUrl(path), width: 4, height: 3, mimeType: "image/png", fileSize: png.length };
-    await press("Photo");
-    const { props } = await find("Image", ({ source }) => source);
-    equal(await files.download(props.source.uri, `${path}.copy`, { progress() {}, signal: new AbortController().signal }), {
-      status: 200,
-      type: "image/png",
-    });
   },
 };

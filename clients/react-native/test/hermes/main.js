@@ -15,10 +15,18 @@ function accountOf(directory) {
   return directory;
 }
 
+async function open({ directory, ...options }) {
+  const client = await openClient({ ...options, account: accountOf(directory), mls });
+  const { download } = client;
+  // The driver reads the file, so it needs the path on this machine.
+  client.download = (...args) => download(...args).then((file) => ({ ...file, path: localPath(fileUrl(file.path)) }));
+  return client;
+}
+
 listen(
   "line",
   createActor({
-    open: ({ directory, ...options }) => openClient({ ...options, account: accountOf(directory), mls }),
+    open,
     write: (line) => send("output", line),
     toBase64: (bytes) => btoa(textOf(bytes)),
     fromBase64: (text) => bytesOf(atob(text)),

@@ -57,6 +57,7 @@ export function createNatives(post) {
     mkdir: (path) => void fs.mkdirSync(path, { recursive: true }),
     remove: (path) => fs.rmSync(path, { recursive: true }),
     rename: (from, to) => fs.renameSync(from, to),
+    copy: (from, to) => fs.copyFileSync(from, to),
     read: (path) => fs.readFileSync(path),
     write: (path, bytes) => fs.writeFileSync(path, bytes),
     append: (path, bytes) => fs.appendFileSync(path, bytes),

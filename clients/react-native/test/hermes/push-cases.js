@@ -57,6 +57,17 @@ export const pushCases = {
     equal(shown(), ["the app's own"]);
   },
 
+  async "with the app's client, Android shows the text of an encrypted message"(setup) {
+    const { ann, bob, id } = await pair(setup, { encrypted: true });
+    await bob.send(id, "Secret");
+    const { seq } = await until(async () => (await ann.messages(id)).items.find(({ text }) => text === "Secret"));
+    const parley = JSON.stringify(content({ conversation: toUuid(id), seq, user: ann.user, body: "New message", kind: "ciphertext" }));
+    await until(async () => {
+      await presentNotification({ data: { parley } }, { client: ann }); // on a slow machine, it may give up
+      return phone.notifications[0].request.content.body === "Secret";
+    });
+  },
+
   async "a push is recognized in each of Expo's shapes, and shown and removed in order"() {
     const data = (fields) => ({ parley: JSON.stringify(content(fields)) });
     const task = (fields) => ({ notification: null, data: data(fields) });

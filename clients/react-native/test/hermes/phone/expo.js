@@ -71,9 +71,6 @@ export class NativeModule {}
 export class UnavailabilityError extends Error {}
 export class LegacyEventEmitter {}
 
-/** `expo-image-picker` */
-export const launchImageLibraryAsync = async () => ({ canceled: false, assets: [phone.photo] });
-
 /** `expo/fetch` */
 export async function fetch(url, { signal, ...init }) {
   const id = newId();

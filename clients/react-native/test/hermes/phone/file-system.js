@@ -14,15 +14,29 @@ class Entry {
     callSync("remove", this.path);
   }
 
-  checkCreation() {
-    if (phone.os === "android" && !/\/(files|cache)(\/|$)/.test(this.path))
+  /** Outside `files` and `cache`, Android's module can write only to a path that exists. */
+  checkWritable() {
+    if (phone.os === "android" && !/\/(files|cache)(\/|$)/.test(this.uri) && !this.exists)
       throw new Error("Missing 'WRITE' permission for accessing the file.");
   }
 }
 
-function write(op, path, bytes) {
+function checkSpace() {
   if (phone.diskFull) throw new Error("java.io.IOException: write failed: ENOSPC (No space left on device)");
-  callSync(op, path, bytes);
+}
+
+/** Writes are asynchronous from Expo 58, and one fails if its handle is closed before it runs. */
+function write(op, path, bytes, handle) {
+  function now() {
+    if (handle?.closed) throw new Error("file handle is closed");
+    checkSpace();
+    callSync(op, path, phone.shortWrites ? bytes.subarray(1) : bytes);
+  }
+  return phone.expo >= 58
+    ? call("kind", path)
+        .then(() => call("kind", path))
+        .then(now)
+    : now();
 }
 
 class FileSystemFile extends Entry {
@@ -35,25 +49,43 @@ class FileSystemFile extends Entry {
   }
 
   create({ overwrite }) {
-    this.checkCreation();
+    this.checkWritable();
     if (!overwrite && this.exists) throw new Error("it already exists");
     callSync("write", this.path, "");
   }
 
   write(bytes) {
-    write("write", this.path, bytes);
+    return write("write", this.path, bytes);
+  }
+
+  get preview() {
+    return phone.expo >= 58 ? async () => phone.opened.push(["preview", this.uri]) : undefined;
   }
 
   bytes() {
     return call("read", this.path);
   }
 
-  move(to) {
+  async copy(to) {
+    to.checkWritable();
+    checkSpace();
+    await call("copy", this.path, to.path);
+  }
+
+  async move(to) {
+    to.checkWritable();
     return call("rename", this.path, to.path);
   }
 
   open() {
-    return { writeBytes: (bytes) => write("append", this.path, bytes), close() {} };
+    const handle = {
+      closed: false,
+      writeBytes: (bytes) => write("append", this.path, bytes, handle),
+      close() {
+        handle.closed = true;
+      },
+    };
+    return handle;
   }
 }
 
@@ -63,18 +95,38 @@ class FileSystemDirectory extends Entry {
   }
 
   create() {
-    this.checkCreation();
+    this.checkWritable();
     if (this.exists) throw new Error("it already exists");
     callSync("mkdir", this.path);
+  }
+
+  createDirectory(name) {
+    return this.createChild("mkdir", name);
+  }
+
+  createFile(name) {
+    return this.createChild("append", name);
+  }
+
+  createChild(op, name) {
+    if (!this.exists) throw new Error("the directory does not exist");
+    const uri = `${this.uri.replace(/\/$/, "")}/${encodeURIComponent(name)}`;
+    callSync(op, localPath(uri), "");
+    return { uri };
   }
 }
 
 class FileSystemUploadTask {
   id = newId();
-  addListener = emitter().addListener;
+  events = emitter();
+  addListener = this.events.addListener;
   cancel = () => send("requestEnd", this.id);
-  start = (url, file, { httpMethod, headers }) =>
-    call("request", this.id, url, { method: httpMethod, headers }, file.path).finally(this.cancel);
+
+  start(url, file, { httpMethod, headers }) {
+    const count = phone.os === "ios" ? BigInt : Number; // as some releases of Expo 58 do
+    this.events.emit({ bytesSent: count(0), totalBytes: count(file.size) });
+    return call("request", this.id, url, { method: httpMethod, headers }, file.path).finally(this.cancel);
+  }
 }
 
 const directory = (android, ios) => `${fileUrl(phone.home)}/${phone.os === "android" ? android : ios}/`;

@@ -1,4 +1,4 @@
-// The globals of an Expo app. Notably absent: crypto, Intl.PluralRules, document, WebAssembly.
+// The globals of an Expo app. Notably absent: crypto, document, WebAssembly, and most of Intl.
 import "./engine.js";
 import { AbortController, AbortSignal } from "abort-controller/dist/abort-controller.js";
 import { URL } from "whatwg-url-minimum";
@@ -13,6 +13,7 @@ class WebSocket {
 
   constructor(url, protocols) {
     phone.sockets++;
+    queueMicrotask(() => phone.onSocket?.(this));
     listen(this.#id, (event) => {
       if (this.#network !== phone.network.type) return;
       if (event.type === "open") Object.assign(this, { readyState: 1, protocol: event.protocol });
@@ -33,8 +34,9 @@ class WebSocket {
 
   close(code = 1000, reason = "") {
     if (this.readyState >= 2) return;
+    const ignored = this.readyState === 0 && phone.os === "android"; // its module knows a socket only once that is open
     this.readyState = 2;
-    send("socketClose", this.#id, code, reason);
+    if (!ignored) send("socketClose", this.#id, code, reason);
   }
 }
 
@@ -55,6 +57,9 @@ AbortSignal.any = (signals) => {
 
 const Intl = {
   getCanonicalLocales: (locale) => (locale ? [locale] : []),
+  DateTimeFormat: class {
+    format = (time) => new Date(time).toISOString();
+  },
   NumberFormat: class {
     format = String;
   },

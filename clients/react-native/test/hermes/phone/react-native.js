@@ -1,5 +1,5 @@
 // Stands in for `react-native`. Components are plain elements for the test renderer.
-import { createElement, Fragment } from "react";
+import { createElement, Fragment, useEffect } from "react";
 import { phone } from "./state.js";
 
 export const Platform = {
@@ -14,14 +14,18 @@ export const AppState = {
   },
   addEventListener: phone.appStates.addListener,
 };
+export const useColorScheme = () => "light";
 export const StyleSheet = { create: (styles) => styles };
-export const Alert = { alert: (title, text) => console.error(title, text) };
-export const BackHandler = { addEventListener: () => ({ remove() {} }) };
-export const [Button, Image, Pressable, Text, TextInput, View] = ["Button", "Image", "Pressable", "Text", "TextInput", "View"];
+export const AccessibilityInfo = { announceForAccessibility: (text) => phone.announced.push(text) };
+export const BackHandler = { addEventListener: phone.backButton.addListener };
+export const Linking = { openURL: async (url) => phone.opened.push(["browser", url]) };
+export const Share = { share: async ({ url }) => phone.opened.push(["share", url]) };
+export const [Image, Modal, Pressable, Text, TextInput, View] = ["Image", "Modal", "Pressable", "Text", "TextInput", "View"];
+export const [ActivityIndicator, KeyboardAvoidingView, ScrollView] = [View, View, View];
 
-export const FlatList = ({ data, renderItem, keyExtractor, ListEmptyComponent }) =>
-  createElement(
-    View,
-    null,
-    data.length === 0 ? ListEmptyComponent : data.map((item) => createElement(Fragment, { key: keyExtractor(item) }, renderItem({ item }))),
-  );
+/** Every row is in view. */
+export function FlatList({ data, renderItem, keyExtractor = ({ key }) => key, ListEmptyComponent, onViewableItemsChanged }) {
+  useEffect(() => onViewableItemsChanged?.({ viewableItems: data.map((item) => ({ item })) }), [data.map(keyExtractor).join()]);
+  const rows = data.map((item) => createElement(Fragment, { key: keyExtractor(item) }, renderItem({ item })));
+  return createElement(View, null, data.length === 0 ? ListEmptyComponent : rows);
+}

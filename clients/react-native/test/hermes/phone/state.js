@@ -13,6 +13,10 @@ export function emitter() {
 
 const initial = () => ({
   os: "android",
+  /** The Expo SDK whose native behaviour the stand-ins have. */
+  expo: 59,
+  /** Makes each write lose a byte without an error. */
+  shortWrites: false,
   /** The app's data directory. */
   home: "",
   /** Puts the databases directly into `home`, where the conformance drivers expect them. */
@@ -22,16 +26,20 @@ const initial = () => ({
   appState: "active",
   network: { type: "WIFI", isConnected: true },
   sockets: 0,
+  /** Called with each new socket, during its handshake. */
+  onSocket: undefined,
   pushToken: "",
   notifications: [],
   badge: -1,
-  /** What the photo picker returns. */
-  photo: undefined,
+  /** What was read out to the user of a screen reader. */
+  announced: [],
+  /** How files were shown, each with its URL. */
+  opened: [],
   warnings: [],
 });
 
 /** The simulated phone. Tests change it. */
-export const phone = { ...initial(), appStates: emitter(), networks: emitter(), pushTokens: emitter() };
+export const phone = { ...initial(), appStates: emitter(), networks: emitter(), pushTokens: emitter(), backButton: emitter() };
 
 export const resetPhone = () => void Object.assign(phone, initial());
 

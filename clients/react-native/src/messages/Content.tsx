@@ -1,0 +1,102 @@
+import type { Draft, Message } from "@parleychat/client";
+import { parseMarkdown } from "@parleychat/client/markdown";
+import { parseText } from "@parleychat/client/text";
+import {
+  attempt,
+  Boundary,
+  describePlace,
+  fewEmoji,
+  folded,
+  locationOf,
+  mentionedIn,
+  summary,
+  t,
+  useCardRenderer,
+  useLive,
+} from "@parleychat/react/internal";
+import { useMemo, useState } from "react";
+import { Linking } from "react-native";
+import { TextButton } from "../ui/buttons.tsx";
+import { Label } from "../ui/Label.tsx";
+import { Attachments } from "./Attachments.tsx";
+import { Blocks } from "./Blocks.tsx";
+import { Tile } from "./Tile.tsx";
+
+interface Props<M = Message | Draft> {
+  message: M;
+  onLongPress: (() => void) | undefined;
+}
+
+/** What a message or a draft says, or why it cannot be shown. */
+export function Content({ message, onLongPress, softColor }: Props & { softColor: string }) {
+  const live = useLive();
+  const stored = "from" in message ? message : undefined;
+  const { attachments = [] } = message;
+  const empty = !textOf(message) && attachments.length === 0 && !stored?.card;
+  if (empty || stored?.deleted || stored?.waiting || stored?.unreadable)
+    return (
+      <Label size={15} color={softColor} style={{ fontStyle: "italic" }}>
+        {summary(message, live)}
+      </Label>
+    );
+  return (
+    <>
+      <Attachments conversation={message.conversation} attachments={attachments} onLongPress={onLongPress} />
+      {stored?.card && !stored.streaming ? <Card message={stored} onLongPress={onLongPress} /> : <Words message={message} />}
+    </>
+  );
+}
+
+const textOf = (message: Message | Draft): string => message.text || message.caption || "";
+
+function Words({ message }: { message: Message | Draft }) {
+  const live = useLive();
+  const streaming = "from" in message && !!message.streaming;
+  const [unfolded, setUnfolded] = useState(streaming);
+  const whole = textOf(message);
+  const text = unfolded ? whole : (folded(whole, message.markdown) ?? whole);
+  const people = mentionedIn(message, live);
+  const blocks = useMemo(
+    () => (message.markdown ? parseMarkdown(text, { people, streaming: streaming || text !== whole }) : parseText(text, { people })),
+    [text, message.markdown, streaming, JSON.stringify(people)],
+  );
+  if (!text) return null;
+  if (!streaming && fewEmoji(text) > 0) return <Label size={36}>{text}</Label>;
+  return (
+    <>
+      <Blocks blocks={blocks} />
+      {text !== whole && <TextButton label={t("Read more")} onPress={() => setUnfolded(true)} />}
+    </>
+  );
+}
+
+/** Shows the app's renderer of a card. Without one, or if it throws, it shows a location's tile and the text. */
+function Card({ message, onLongPress }: Props<Message>) {
+  const card = message.card!;
+  const Renderer = useCardRenderer(card);
+  const place = locationOf(card);
+  const shown = place && describePlace(place);
+  const builtIn = (
+    <>
+      {shown && (
+        <Tile
+          icon="place"
+          title={shown.title}
+          detail={shown.detail}
+          accessibilityHint={t("Open in OpenStreetMap")}
+          onPress={() => void attempt(Linking.openURL(shown.url))}
+          onLongPress={onLongPress}
+        />
+      )}
+      {textOf(message) !== place?.text && <Words message={message} />}
+    </>
+  );
+  if (!Renderer) return builtIn;
+  return (
+    <Boundary subject={message} fallback={builtIn}>
+      <Renderer card={card} message={message}>
+        {builtIn}
+      </Renderer>
+    </Boundary>
+  );
+}

@@ -1,0 +1,137 @@
+import type { Conversation, EncryptionStatus } from "@parleychat/client";
+import {
+  actionsOf,
+  attempt,
+  deviceChangeText,
+  noteText,
+  t,
+  timelineRows,
+  useFeatures,
+  useLive,
+  type Act,
+  type Row,
+  type Timeline,
+} from "@parleychat/react/internal";
+import { useContext, useEffect, useState } from "react";
+import { FlatList, StyleSheet, View } from "react-native";
+import { IconButton, TextButton } from "../ui/buttons.tsx";
+import { Empty, Waiting } from "../ui/Frame.tsx";
+import { layout } from "../ui/layout.ts";
+import { useColors } from "../ui/theme.ts";
+import { MessageMenu } from "./MessageMenu.tsx";
+import { OptionsContext } from "./options.ts";
+import { DraftRow, MessageRow, Note } from "./rows.tsx";
+import { useScrolling } from "./use-scrolling.ts";
+
+interface Props {
+  conversation: Conversation;
+  timeline: Timeline;
+  encryption: EncryptionStatus | undefined;
+  /** The first message that was unread when the conversation opened. */
+  firstUnread: number | undefined;
+  /** Whether the user can see the screen. */
+  watched: boolean;
+}
+
+/** A loaded timeline. It starts at the first unread message, and marks what the user sees as read. */
+export function Messages({ conversation, timeline, encryption, firstUnread, watched }: Props) {
+  const { id, read, firstUnseen = Infinity } = conversation;
+  const live = useLive();
+  const colors = useColors();
+  const offers = useFeatures();
+  const { onVerify } = useContext(OptionsContext);
+  const [unread, setUnread] = useState(firstUnread);
+  const [menu, setMenu] = useState(0);
+  const drafts = timeline.after ? [] : live.client.drafts(id);
+  const rows = timelineRows(conversation, timeline, timeline.items, drafts, unread, encryption?.notices ?? []).reverse();
+  const { list, props, away, seen, show, showNewest } = useScrolling(timeline, rows, firstUnread);
+
+  useEffect(() => {
+    if (watched && (seen > read || seen >= firstUnseen)) live.client.markRead(id, seen).catch(() => undefined);
+  }, [live, id, watched, seen, firstUnseen]);
+
+  useEffect(
+    () =>
+      live.subscribe(`sent ${id}`, () => {
+        setUnread(undefined);
+        void showNewest();
+      }),
+    [live, id, timeline],
+  );
+
+  const act: Act = (what, message, emoji = "") => {
+    if (what === "react") void attempt(live.client.react(id, message.seq, emoji));
+    if (what === "retry") void attempt(live.client.retryReply(id, message.seq));
+    if (what === "edit") live.edit(id, message);
+    if (what === "reply") {
+      live.edit(id, null);
+      live.answer(id, message);
+    }
+  };
+  const context = { conversation, items: timeline.items, live, offers, act };
+  const find = (seq: number | undefined) => (seq ? timeline.message(seq) : undefined);
+  const chosen = find(menu);
+
+  function renderRow({ item: row }: { item: Row }) {
+    if (row.type === "draft")
+      return <DraftRow conversation={conversation} draft={row.draft} first={row.first} repliedTo={find(row.draft.replyTo)} />;
+    if (row.type === "message")
+      return (
+        <MessageRow
+          conversation={conversation}
+          message={row.message}
+          first={row.first}
+          repliedTo={find(row.message.replyTo)}
+          actions={actionsOf(row.message, context)}
+          show={(seq) => void show(seq)}
+          openMenu={() => setMenu(row.message.seq)}
+        />
+      );
+    if (row.type === "devices")
+      return (
+        <Note text={deviceChangeText(row.notice, encryption?.unverified ?? [], live)} tone="warn">
+          {onVerify && <TextButton label={t("Verify")} color={colors.warn} onPress={() => onVerify(row.notice.user)} />}
+        </Note>
+      );
+    return <Note text={noteText(row, conversation, live)} tone={row.type === "unread" ? "accent" : "plain"} />;
+  }
+
+  const older = timeline.partial ? <Note text={t("Older messages will load when you reconnect.")} /> : <Waiting />;
+  const count = conversation.unread;
+  if (rows.length === 0 && !timeline.before) return <Empty text={t("No messages yet")} />;
+  return (
+    <View style={layout.fill}>
+      <FlatList
+        ref={list}
+        {...props}
+        inverted
+        role="region"
+        aria-label={t("Messages")}
+        data={rows}
+        renderItem={renderRow}
+        initialNumToRender={16}
+        windowSize={7}
+        keyboardShouldPersistTaps="handled"
+        contentContainerStyle={styles.content}
+        ListFooterComponent={timeline.before ? older : undefined}
+      />
+      {away && (
+        <View style={[styles.toNewest, { borderColor: colors.line }]}>
+          <IconButton
+            icon="down"
+            label={count ? t("Jump to latest message, {count} unread", { count }) : t("Jump to latest message")}
+            color={count ? colors.onAccent : colors.inkSoft}
+            backgroundColor={count ? colors.accent : colors.bgRaised}
+            onPress={() => void showNewest()}
+          />
+        </View>
+      )}
+      {chosen && <MessageMenu conversation={conversation} message={chosen} actions={actionsOf(chosen, context)} close={() => setMenu(0)} />}
+    </View>
+  );
+}
+
+const styles = StyleSheet.create({
+  content: { paddingVertical: 8 },
+  toNewest: { position: "absolute", end: 12, bottom: 12, borderRadius: 23, borderWidth: 1 },
+});

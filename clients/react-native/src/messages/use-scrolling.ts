@@ -1,0 +1,72 @@
+import type { Row, Timeline } from "@parleychat/react/internal";
+import { useCallback, useEffect, useRef, useState } from "react";
+import type { FlatList, FlatListProps } from "react-native";
+
+const followWithin = 40; // points from the end, within which the list follows new messages
+const awayBeyond = 300; // points
+const seeksMax = 50;
+const viewabilityConfig = { viewAreaCoveragePercentThreshold: 10 };
+
+/** Returns the sequence number of a row's message, or 0. */
+export const seqOf = (row: Row): number => ("message" in row ? row.message.seq : 0);
+
+/** Drives an inverted list of `rows`, newest first: it loads at both ends, goes to a message, and reports which are in view. */
+export function useScrolling(timeline: Timeline, rows: readonly Row[], start: number | undefined) {
+  const list = useRef<FlatList<Row>>(null);
+  const [target, setTarget] = useState(start === undefined ? null : { seq: start, seeks: 0 });
+  const [visible, setVisible] = useState<readonly Row[]>([]);
+  const [away, setAway] = useState(false);
+  const inView = (some: readonly Row[]) => some.some(({ key }) => visible.some((row) => row.key === key));
+
+  // A list cannot go to a row that it has not measured. It then goes as far as it can, which renders more rows.
+  const index = target ? rows.findLastIndex((row) => seqOf(row) >= target.seq) : -1;
+  useEffect(() => {
+    if (!target) return;
+    const arrived = target.seeks > 1 && inView(rows.slice(index, index + 1));
+    if (index < 0 || arrived || target.seeks === seeksMax) return setTarget(null);
+    list.current?.scrollToIndex({ index, viewPosition: 0.7, animated: false });
+    const timer = setTimeout(() => setTarget({ ...target, seeks: target.seeks + 1 }), 100);
+    return () => clearTimeout(timer);
+  }, [target]);
+
+  // This is not left to onEndReached, which fires once, even if the timeline is busy or offline at that moment.
+  const nearOldest = rows.length === 0 || inView(rows.slice(-10));
+  const nearNewest = inView(rows.slice(0, 10));
+  useEffect(() => {
+    if (target) return;
+    if (nearNewest && timeline.after) void timeline.newer();
+    else if (nearOldest) void timeline.older();
+  }, [target, nearOldest, nearNewest, timeline.from, timeline.to, timeline.after, timeline.busy, timeline.partial]);
+
+  const props = {
+    viewabilityConfig,
+    maintainVisibleContentPosition: { minIndexForVisible: 0, autoscrollToTopThreshold: timeline.after ? undefined : followWithin },
+    onViewableItemsChanged: useCallback(
+      ({ viewableItems }: { viewableItems: { item: Row }[] }) => setVisible(viewableItems.map(({ item }) => item)),
+      [],
+    ),
+    scrollEventThrottle: 50,
+    onScroll: ({ nativeEvent }) => setAway(nativeEvent.contentOffset.y > awayBeyond),
+    onScrollToIndexFailed({ index, averageItemLength }) {
+      list.current?.scrollToOffset({ offset: index * averageItemLength, animated: false });
+    },
+  } satisfies Partial<FlatListProps<Row>>;
+
+  return {
+    list,
+    props,
+    /** Whether the newest message is out of view. */
+    away: away || timeline.after,
+    /** The newest sequence number that the user can see, or 0. */
+    seen: target ? 0 : inView(rows.slice(0, 1)) ? timeline.to : Math.max(0, ...visible.map(seqOf)),
+    async show(seq: number) {
+      if (seq < timeline.from || seq > timeline.to) await timeline.open(seq);
+      setTarget({ seq, seeks: 0 });
+    },
+    async showNewest() {
+      if (timeline.after) await timeline.newest();
+      setTarget(null);
+      list.current?.scrollToOffset({ offset: 0, animated: false });
+    },
+  };
+}

@@ -1,0 +1,58 @@
+import type { Conversation } from "@parleychat/client";
+import { t, useArrivals, useChatTimeline, useConversationId, useEncryptionStatus, useKnown, useLive } from "@parleychat/react/internal";
+import { useSyncExternalStore, type ReactElement } from "react";
+import { AccessibilityInfo, AppState, type ViewProps } from "react-native";
+import { Messages } from "../messages/Messages.tsx";
+import { OptionsContext, type MessageOptions } from "../messages/options.ts";
+import { Banners } from "../ui/Banner.tsx";
+import { Empty, Frame, Waiting } from "../ui/Frame.tsx";
+import { useColors } from "../ui/theme.ts";
+import { EncryptionBanners } from "./EncryptionBanners.tsx";
+
+/** The props of `MessageList`. */
+export interface MessageListProps extends MessageOptions, Pick<ViewProps, "style"> {
+  /** The conversation's ID, or `external:` and its external ID. */
+  conversation: string;
+  /** Set it to false while a navigator keeps the screen mounted but hidden, so that nothing is marked as read. Default true. */
+  focused?: boolean | undefined;
+}
+
+/** The messages of a conversation, with their menus. It loads more on scrolling, and marks what the user sees as read. */
+export function MessageList({ conversation, focused = true, style, ...options }: MessageListProps): ReactElement {
+  const { bgChat } = useColors();
+  const { id, pending } = useConversationId(conversation);
+  const active = useSyncExternalStore(onAppState, () => AppState.currentState === "active");
+  return (
+    <Frame style={[{ backgroundColor: bgChat }, style]}>
+      <Banners />
+      <OptionsContext value={options}>{pending ? <Waiting /> : <Fetched key={id} id={id} watched={focused && active} />}</OptionsContext>
+    </Frame>
+  );
+}
+
+function onAppState(changed: () => void): () => void {
+  const subscription = AppState.addEventListener("change", changed);
+  return () => subscription.remove();
+}
+
+function Fetched({ id, watched }: { id: string; watched: boolean }) {
+  const { conversation, missing } = useKnown(id);
+  if (conversation) return <Opened conversation={conversation} watched={watched} />;
+  return missing ? <Empty text={t("This conversation isn’t available.")} /> : <Waiting />;
+}
+
+function Opened({ conversation, watched }: { conversation: Conversation; watched: boolean }) {
+  const { client } = useLive("people", "outbox", "minute");
+  const { timeline, unread } = useChatTimeline(conversation);
+  const encryption = useEncryptionStatus(conversation);
+  useArrivals((id, _, text) => {
+    if (id === conversation.id && watched && client.connection.status === "online") AccessibilityInfo.announceForAccessibility(text);
+  });
+  if (!timeline?.loaded) return <Waiting />;
+  return (
+    <>
+      <Messages conversation={conversation} timeline={timeline} encryption={encryption} firstUnread={unread} watched={watched} />
+      {conversation.encrypted && <EncryptionBanners conversation={conversation} status={encryption} />}
+    </>
+  );
+}

@@ -1,0 +1,51 @@
+import type { Conversation } from "@parleychat/client";
+import type { ComposerState } from "@parleychat/react/hooks";
+import type { HostClient } from "@parleychat/client/host";
+import { explain, mentionsFor, t, useLive } from "@parleychat/react/internal";
+import { useRef, useState } from "react";
+import { filesMax, type PickedFile } from "../picked-file.ts";
+
+/** The files that wait in the composer. They are sent as one message, with its text as the caption. */
+export function usePickedFiles(conversation: Conversation, composer: ComposerState) {
+  const live = useLive();
+  const [files, setFiles] = useState<readonly PickedFile[]>([]);
+  const [{ busy, error }, setState] = useState({ busy: false, error: "" });
+  const running = useRef(false); // a second tap can come before the next render
+
+  async function run(work: () => Promise<void>): Promise<void> {
+    if (running.current) return;
+    running.current = true;
+    setState({ busy: true, error: "" });
+    const failure = await work().then(() => "", explain);
+    running.current = false;
+    setState({ busy: false, error: failure });
+  }
+
+  const add = (pick: () => Promise<readonly PickedFile[]>) =>
+    run(async () => {
+      const picked = await pick();
+      setFiles((before) => [...before, ...picked]);
+    });
+
+  const send = () =>
+    run(async () => {
+      const { text, replyTo } = composer;
+      const caption = text.trim();
+      const options = { caption, ...mentionsFor(caption, conversation, live), ...(replyTo && { replyTo: replyTo.seq }) };
+      await (live.client as HostClient).sendFiles(conversation.id, files.slice(0, filesMax), options);
+      setFiles(files.slice(filesMax));
+      composer.setReplyTo(null);
+      const typed = live.begun(conversation.id); // the user may have gone on typing
+      if (typed.startsWith(text)) composer.setText(typed.slice(text.length));
+    });
+
+  const tooMany = files.length > filesMax;
+  return {
+    files,
+    busy,
+    error: error || (tooMany ? t("Only the first {count} files will be sent.", { count: filesMax }) : ""),
+    add,
+    send,
+    remove: (index: number) => void run(async () => setFiles(files.filter((_, i) => i !== index))),
+  };
+}

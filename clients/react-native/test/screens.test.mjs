@@ -1,0 +1,294 @@
+// The components in Chromium, through react-native-web, against a real server. SCREENSHOTS names a directory for pictures.
+/* global bob, cem, client, id, locationMessage, openPeer, reply */
+import assert from "node:assert/strict";
+import { after, afterEach, before, test } from "node:test";
+import { serious } from "../../../web/test/axe.mjs";
+import { Device, launch, photo } from "../../../web/test/browser.mjs";
+import { tokenOf } from "../../../web/test/console.mjs";
+import { until } from "../../../web/test/wait.mjs";
+import { startSite } from "../../react/test/site.mjs";
+import { firstApp } from "./first-app.mjs";
+import { bundle } from "./web/bundle.mjs";
+
+let site, browser, device, page;
+let users = 0;
+
+before(async () => {
+  const script = await bundle();
+  [site, browser] = await Promise.all([startSite(), launch()]);
+  site.routes.set("/app.js", script);
+  site.routes.set("/lake.jpg", (await photo(await browser.newPage(), 2400, 1500)).buffer);
+});
+
+afterEach(async () => {
+  await screenshot(`end-of-${users}`);
+  await device.close();
+  assert.deepEqual(device.errors, []);
+});
+
+after(async () => {
+  await browser?.close();
+  await site?.stop();
+});
+
+const run = (script, argument) => page.evaluate(script, argument);
+const holds = (condition) => page.waitForFunction(condition, null, { polling: 100 });
+const show = (props = {}) => run((props) => globalThis.show(props), props);
+const button = (name) => page.getByRole("button", { name, exact: true }).first();
+const messages = () => page.getByRole("region").last();
+const shown = (text) => messages().getByText(text, { exact: true }).last();
+const input = () => page.getByRole("textbox");
+const screenshot = (name) => process.env.SCREENSHOTS && page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}.png` });
+
+/** Opens a new user's app. `id` is their group with `bob` and `cem`. */
+async function start(render = show) {
+  users++;
+  const [token, ...peers] = await Promise.all(["ann", "bob", "cem"].map((name) => tokenOf(site.parley, name + users)));
+  const env = { EXPO_PUBLIC_PARLEY_URL: site.socket, EXPO_PUBLIC_PARLEY_TOKEN: token };
+  site.routes.set(
+    "/",
+    `<!doctype html><html lang="en"><title>App</title><body style="margin: 0"><main id="root" style="display: flex; height: 100vh"></main>
+    <script>process = ${JSON.stringify({ env })}</script><script type="module" src="/app.js"></script>`,
+  );
+  device = await Device.open(browser, site, { viewport: { width: 390, height: 780 } });
+  page = device.page;
+  await render();
+  await page.getByText("No conversations yet").waitFor();
+  await run(async (peers) => {
+    [globalThis.bob, globalThis.cem] = await Promise.all(peers.map(openPeer));
+  }, peers);
+  await holds(() => [bob, cem].every((peer) => peer.connection.status === "online"));
+  await run(async () => {
+    await bob.setProfile({ name: "Bob Marsh" });
+    await cem.setProfile({ name: "Cem Aydın" });
+    globalThis.id = (await bob.createGroup("Lake trip", [client.user, cem.user])).id;
+  });
+  await holds(() => cem.conversation(id) && client.conversation(id));
+}
+
+async function write(text) {
+  await input().fill(text);
+  await button("Send").click();
+}
+
+/** Opens a message's menu with a long press, and chooses items. */
+async function choose(text, ...items) {
+  await holds(() => client.drafts(id).length === 0);
+  await messages().locator('[role="button"][aria-disabled]').waitFor({ state: "detached" }); // the time of a draft
+  await shown(text).hover();
+  await page.mouse.down();
+  await page.getByRole("dialog").waitFor();
+  await page.mouse.up();
+  for (const item of items) await button(item).click();
+}
+
+async function sendPhoto(caption) {
+  await button("Attach files").click();
+  await button("Remove photo.jpeg").waitFor();
+  await write(caption);
+  await holds(() => bob.conversation(id).preview?.attachments && client.drafts(id).length === 0);
+  await holds(() => [...document.querySelectorAll('[aria-label="View photo"] img')].some((image) => image.naturalWidth === 2048));
+}
+
+async function review(name) {
+  await screenshot(name);
+  assert.deepEqual(await serious(page), [], name);
+}
+
+async function inView(text) {
+  await until(
+    `${text} is not in view`,
+    () => shown(text).boundingBox(),
+    (box) => box?.y > 60 && box.y < 720,
+  );
+}
+
+test("the manual's app of at most 20 lines sends, replies, reacts, edits and deletes", async () => {
+  assert.ok(firstApp.split("\n").length <= 20);
+  await start(() => run(() => globalThis.showFirstApp()));
+  await run(() => bob.send(id, "Who brings the tent?"));
+  await button(/Lake trip.*Who brings.*unread/).click();
+  await holds(() => client.conversation(id).unread === 0);
+
+  await choose("Who brings the tent?", "Reply");
+  await button("Cancel reply").waitFor();
+  await write("I do");
+  await holds(() => [bob, cem].every((peer) => peer.conversation(id).preview?.replyTo));
+  await button(/^You, .*, delivered/).waitFor();
+  await run(() => Promise.all([bob, cem].map((peer) => peer.markRead(id, peer.conversation(id).last))));
+  await button(/^You, .*, read/).waitFor();
+
+  await choose("I do", "React with 👍");
+  await page.getByRole("checkbox", { name: "👍 1: You", checked: true }).click();
+  await page.getByRole("checkbox").waitFor({ state: "detached" });
+
+  await choose("I do", "Edit");
+  await page.getByRole("textbox", { name: "Edit message" }).fill("I will");
+  await button("Save").click();
+  await holds(() => bob.conversation(id).preview.text === "I will");
+  await choose("I will", "Delete", "Delete for everyone");
+  await shown("You deleted this message").waitFor();
+
+  await sendPhoto("The lake");
+  const {
+    caption,
+    attachments: [sent],
+  } = await run(() => bob.conversation(id).preview);
+  assert.deepEqual([caption, sent.width, sent.height, !!sent.thumbnail, await input().inputValue()], ["The lake", 2048, 1280, true, ""]);
+  await button("View photo").click();
+  await button("Close").click();
+  await input().fill("See you");
+  await button("Back to chats").click();
+  await button(/Draft: See you/).waitFor();
+});
+
+test("the screens are accessible in light, dark, a brand's colour and Arabic", async () => {
+  await start();
+  await run(async () => {
+    await cem.send((await cem.createDirect(client.user)).id, "Could you pick me up at the station on Saturday morning?");
+    await client.send((await client.createDirect(bob.user)).id, "Thanks!");
+    await cem.send((await cem.createGroup("نادي القراءة", [client.user])).id, "نلتقي يوم الخميس");
+    await bob.send(id, "Where shall we *camp*? See example.com/lake");
+  });
+  await button(/Lake trip.*camp/).click();
+  await sendPhoto("The north shore, last June");
+  await holds(() => cem.conversation(id).preview?.attachments);
+  await run(async () => {
+    const { last } = bob.conversation(id);
+    for (const peer of [bob, cem]) await Promise.all([peer.react(id, last, "❤️"), peer.markRead(id, last)]);
+    await cem.send(id, "مكان رائع!", { replyTo: last });
+  });
+  await shown("مكان رائع!").waitFor();
+  await write("Saturday at nine, then");
+  await choose("Saturday at nine, then");
+  await review("menu");
+  await button("Report").click();
+  await holds(() => globalThis.reported === "Saturday at nine, then");
+
+  const conversation = await run(() => id);
+  const looks = { light: {}, dark: { theme: "dark" }, brand: { brandColor: "#5b3fd6" }, arabic: { locale: "ar" } };
+  const bubbles = new Set();
+  for (const [name, look] of Object.entries(looks)) {
+    await show({ ...look, chat: { conversation: null } });
+    await input().waitFor({ state: "detached" });
+    await page
+      .locator(`main [lang=${look.locale ?? "en"}]`)
+      .first()
+      .waitFor();
+    await review(`list-${name}`);
+    await show({ ...look, chat: { conversation } });
+    await messages().locator('[aria-busy="false"] img').waitFor();
+    await review(`chat-${name}`);
+    const own = shown("Saturday at nine, then").locator("../..");
+    assert.equal((await own.boundingBox()).x < 30, name === "arabic");
+    bubbles.add(await own.evaluate((bubble) => getComputedStyle(bubble).backgroundColor));
+  }
+  assert.equal(bubbles.size, 3);
+});
+
+test("a reply streams, stops, fails and is retried", async () => {
+  await start();
+  await button(/Lake trip/).click();
+  await write("What do we need?");
+  await holds(() => bob.conversation(id).preview?.text);
+  const stream = (text) =>
+    run((text) => {
+      globalThis.reply = bob.streamReply(id, { markdown: true });
+      reply.append(text);
+    }, text);
+  await stream(
+    "## Packing\n\n1. A **tent**, with all of its poles and pegs\n2. Water\n\n| Item | kg |\n|---|--:|\n| Stove | 2 |\n\n```\npack --all\n```\n",
+  );
+  await shown("Stove").waitFor();
+  await button("Stop").click();
+  await holds(() => reply.signal.aborted);
+  await stream("Also bring");
+  await shown("Also bring").waitFor();
+  await run(() => reply.fail());
+  await shown("The reply failed").waitFor();
+  await review("replies");
+  await button("Try again").click();
+  await holds(() => bob.conversation(id).preview.text === "What do we need?");
+});
+
+test("cards and files are shown, and a refused message can be resent or discarded", async () => {
+  await start();
+  await button(/Lake trip/).click();
+  await run(async () => {
+    await bob.send(id, "The tent ships today", { card: { type: "order", number: "a-17" } });
+    await bob.send(id, "Its renderer throws", { card: { type: "order" } });
+    const { text, card } = locationMessage({ latitude: 47.6, longitude: 11.3, name: "North shore" });
+    await bob.send(id, text, { card });
+    await bob.sendFile(id, new TextEncoder().encode("tent"), { name: "list.txt", type: "text/plain" });
+  });
+  for (const text of ["Order A-17", "Its renderer throws", "North shore"]) await shown(text).waitFor();
+  await button(/^list.txt/).click();
+  await holds(() => globalThis.opened === "list.txt");
+
+  await run(() => bob.control(id, { frozen: true }));
+  await page.getByText("An admin has frozen this conversation.").waitFor();
+  await run(() => Promise.all(["One", "Two"].map((text) => client.send(id, text))));
+  await page.getByText("Not sent: the conversation was read-only.").nth(1).waitFor();
+  await review("cards");
+  await run(() => bob.control(id, { frozen: false }));
+  await button("Discard").click();
+  await shown("Two").waitFor({ state: "detached" });
+  await button("Resend").click();
+  await holds(() => bob.conversation(id).preview.text === "One");
+
+  await show({ chat: { conversation: "external:no-such-order" } });
+  await page.getByText("This conversation isn’t available.").waitFor();
+});
+
+test("a long chat opens at the first unread message, marks only what is seen, and loads in both directions", async () => {
+  await start();
+  await run(async () => {
+    for (let i = 1; i <= 200; i++) await bob.send(id, `Message ${i}`, i === 200 ? { replyTo: 6 } : {});
+  });
+  await holds(() => client.conversation(id).last === 201);
+  await run(() => client.markRead(id, 101));
+  await holds(() => client.conversation(id).unread === 100);
+  await show({ chat: { focused: false } });
+  await button(/Lake trip/).click();
+  await inView("New messages");
+  assert.equal(await run(() => client.conversation(id).unread), 100);
+  await show();
+  await holds(() => client.conversation(id).unread < 100);
+  assert.ok((await run(() => client.conversation(id).unread)) > 80);
+
+  async function scrollTo(text, step) {
+    const scroll = () => messages().evaluate((list, step) => void (list.scrollTop += step), step);
+    await until(`${text} does not load`, () => scroll().then(() => shown(text).count()), Boolean);
+  }
+  await scrollTo("Message 135", -200);
+  await button(/^Jump to latest/).click();
+  await inView("Message 200");
+  await holds(() => client.conversation(id).unread === 0);
+  await scrollTo("Message 140", 300);
+  await button(/^Jump to latest/).click();
+  await button("Bob Marsh Message 5").click();
+  await inView("Message 6");
+  await write("Back at the end");
+  await inView("Back at the end");
+});
+
+test("an encrypted chat has a lock and photos, and queues while the server is down", async () => {
+  await start();
+  await run(async () => {
+    globalThis.id = (await bob.createDirect(client.user, { encrypted: true })).id;
+    await bob.send(id, "Only for you");
+  });
+  await button(/end-to-end encrypted.*Only for you/).click();
+  await sendPhoto("");
+  await site.parley.kill();
+  await page.getByText(/No connection to the server/).waitFor();
+  await button("Attach files").click();
+  await button("Remove photo.jpeg").waitFor();
+  await screenshot("picked");
+  await write("From the tunnel");
+  await shown("Waiting for connection").waitFor();
+  await review("offline");
+  await site.parley.start();
+  await run(() => [client, bob].forEach((each) => each.reconnect()));
+  await holds(() => bob.conversation(id).preview.caption === "From the tunnel");
+});
