@@ -18,7 +18,7 @@ export function hostEncryption(newInstance: NonNullable<Host["mls"]>, store: Enc
 }
 
 /** Presents an instance as a module whose memory holds only the request, and then only the response. */
-function exportsOf(instance: MlsInstance): Exports {
+export function exportsOf(instance: MlsInstance): Exports {
   const memory = { buffer: new ArrayBuffer(0) };
   let closed = false;
   return {
