@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the Kotlin SDK as a Maven repository in an archive, parley-kotlin_VERSION.tar.gz, into the given directory or dist/.
-# The version is $VERSION, else the number in internal/release.
+# The version is $VERSION, else the number in internal/release. The Android library needs the NDK in $ANDROID_NDK_HOME.
 set -euo pipefail
 out=$(realpath -m "${1:-$(dirname "$0")/../dist}")
 cd "$(dirname "$0")/.."
@@ -14,18 +14,30 @@ make --no-print-directory --silent js tools/js/node_modules/.package-lock.json
 cd clients/kotlin
 node generate/main.mjs
 rm -rf {jvm,android}/target/{classes,sources,*.jar} mls/target/*.jar
-./maven.sh -Drevision="$version" -Dmaven.test.skip package
+modules=(mls jvm)
+if [ -n "${ANDROID_NDK_HOME-}" ]; then
+	modules+=(android)
+	for abi in arm64-v8a armeabi-v7a x86_64 x86; do jni/build.sh "$stage/jni/$abi" $abi; done
+else
+	echo "leaving out parley-android, whose MLS module needs the Android NDK; set ANDROID_NDK_HOME to include it" >&2
+fi
+./maven.sh -Drevision="$version" -Dmaven.test.skip --projects "$(IFS=, && echo "${modules[*]}")" --also-make package
 
-for module in parent mls jvm android; do
+for module in parent "${modules[@]}"; do
 	name=parley-$module-$version
 	directory=$stage/parley-maven/io/github/parleychat/parley-$module/$version
 	mkdir -p "$directory"
 	# shellcheck disable=SC2016
 	sed 's/${revision}/'"$version/" "${module/parent/.}/pom.xml" >"$directory/$name.pom"
-	[ $module = parent ] || cp "$module/target/$name.jar" "$directory"
-	if [ -d $module/src ]; then
+	if [ "$module" = android ]; then
+		sed -i 's#<packaging>jar<#<packaging>aar<#' "$directory/$name.pom"
+		android/aar.sh "android/target/$name.jar" "$stage/jni" "$directory/$name.aar"
+	elif [ "$module" != parent ]; then
+		cp "$module/target/$name.jar" "$directory"
+	fi
+	if [ -d "$module/src" ]; then
 		mkdir "$stage/$module"
-		cp -r {common,$module}/src/main/kotlin/. generated/main/kotlin/. "$stage/$module"
+		cp -r {common,"$module"}/src/main/kotlin/. generated/main/kotlin/. "$stage/$module"
 		jar --create --no-manifest --date="$(date -u -d "@$time" +%FT%TZ)" --file "$directory/$name-sources.jar" -C "$stage/$module" .
 	fi
 	for file in "$directory"/*; do sha1sum <"$file" | cut -d' ' -f1 >"$file.sha1"; done

@@ -39,4 +39,5 @@ if ! { restore mls "$mls" && restore jvm "$jvm" && link_libraries; }; then
 	save jvm "$jvm"
 fi
 rm -rf jvm/target/tmp
+jni/build.sh jvm/target/jni
 cp -r generated/main/resources/. jvm/target/classes

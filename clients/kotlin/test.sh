@@ -6,10 +6,16 @@ cd "$(dirname "$0")"
 linted=$cache/ktlint-$(hash_of lint.sh .editorconfig ./*/src)
 [ -f "$linted" ] || ./lint.sh
 touch "$linted"
+../mls/test.sh
 mapfile -t tests < <(cd jvm/src/test/kotlin && find io -name '*Test.kt' | sed 's/\.kt$//; s#/#.#g' | sort)
 ./java.sh org.junit.runner.JUnitCore "${tests[@]}"
 (cd ../.. && node clients/conformance/run.mjs scenarios features faults kills -- clients/kotlin/actor.sh)
 if [ -n "${LONG-}" ]; then
+	# Encryption through JNI with no JIT compiler, the worst case on Android, and through the JVM's fallback.
+	for option in -Xint -Djava.library.path=/nonexistent; do
+		(cd ../.. && PARLEY_JAVA_OPTIONS=$option node clients/conformance/run.mjs scenarios --only encrypted -- clients/kotlin/actor.sh)
+	done
 	android/check.sh
+	sample/desktop/render.sh
 	node new-project.mjs
 fi

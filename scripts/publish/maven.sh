@@ -24,12 +24,14 @@ gpg --batch --quiet --import <<<"$MAVEN_GPG_KEY"
 tar --extract --file "$dist/parley-kotlin_$version.tar.gz" --directory "$work"
 echo "The sources and the documentation are at https://github.com/parleychat/parley/tree/$tag." >"$work/README.md"
 cd "$work/parley-maven"
-for library in io/github/parleychat/*/"$version"/*-"$version".jar; do
-	for companion in "${library%.jar}"-{sources,javadoc}.jar; do
+[ -e "io/github/parleychat/parley-android/$version/parley-android-$version.aar" ] ||
+	fail "the archive lacks parley-android; run make dist with ANDROID_NDK_HOME set"
+for library in io/github/parleychat/*/"$version"/*-"$version".{jar,aar}; do
+	for companion in "${library%.*}"-{sources,javadoc}.jar; do
 		[ -e "$companion" ] || jar --create --no-manifest --file "$companion" -C "$work" README.md
 	done
 done
-for file in io/github/parleychat/*/"$version"/*.{pom,jar}; do
+for file in io/github/parleychat/*/"$version"/*.{pom,jar,aar}; do
 	gpg --batch --quiet --pinentry-mode loopback --passphrase-fd 0 --armor --detach-sign "$file" <<<"${MAVEN_GPG_PASSPHRASE-}"
 	for sum in md5 sha1; do "${sum}sum" <"$file" | cut -d' ' -f1 >"$file.$sum"; done
 done

@@ -7,14 +7,11 @@
     <version>${revision}</version>
   </parent>
   <artifactId>parley-android</artifactId>
+  <!-- Maven builds only the classes. The release is an AAR that also has libparley_mls. -->
+  <packaging>jar</packaging>
   <name>Parley SDK for Android</name>
 
   <dependencies>
-    <dependency>
-      <groupId>io.github.parleychat</groupId>
-      <artifactId>parley-mls</artifactId>
-      <version>${project.version}</version>
-    </dependency>
     <dependency>
       <groupId>org.jetbrains.kotlin</groupId>
       <artifactId>kotlin-stdlib</artifactId>
@@ -76,6 +73,11 @@
     <resources>
       <resource><directory>../common/src/main/resources</directory></resource>
       <resource><directory>../generated/main/resources</directory></resource>
+      <resource>
+        <directory>../../../mls</directory>
+        <includes><include>THIRD_PARTY_NOTICES</include></includes>
+        <targetPath>META-INF/parley-mls</targetPath>
+      </resource>
     </resources>
     <plugins>
       <plugin>
@@ -146,8 +148,6 @@
                     <artifactItem><groupId>androidx.test.espresso</groupId><artifactId>espresso-idling-resource</artifactId><version>3.7.0</version><type>aar</type></artifactItem>
                     <artifactItem><groupId>com.squareup.okhttp3</groupId><artifactId>okhttp-android</artifactId><version>${okhttp.version}</version><type>aar</type></artifactItem>
                     <artifactItem><groupId>io.github.dokar3</groupId><artifactId>quickjs-kt-android</artifactId><version>${quickjs.version}</version><type>aar</type></artifactItem>
-                    <artifactItem><groupId>com.dylibso.chicory</groupId><artifactId>runtime</artifactId><version>${chicory.version}</version></artifactItem>
-                    <artifactItem><groupId>com.dylibso.chicory</groupId><artifactId>wasm</artifactId><version>${chicory.version}</version></artifactItem>
                     <artifactItem><groupId>com.android.tools</groupId><artifactId>r8</artifactId><version>9.5.29</version></artifactItem>
                     <artifactItem><groupId>org.robolectric</groupId><artifactId>android-all</artifactId><version>${android.version}</version></artifactItem>
                   </artifactItems>
@@ -168,7 +168,7 @@
           <plugin>
             <artifactId>maven-surefire-plugin</artifactId>
             <configuration>
-              <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/jdk.internal.access=ALL-UNNAMED</argLine>
+              <argLine>-Djava.library.path=target/jni/x86_64 -XX:TieredStopAtLevel=1 -XX:+UseSerialGC --add-opens=java.base/java.io=ALL-UNNAMED --add-opens=java.base/jdk.internal.access=ALL-UNNAMED</argLine>
               <additionalClasspathElements>
                 <element>${project.build.directory}/monitor/classes.jar</element>
                 <element>${project.build.directory}/espresso/classes.jar</element>
@@ -200,24 +200,6 @@
                 <id>library</id>
                 <phase>process-classes</phase>
                 <goals><goal>check</goal></goals>
-              </execution>
-              <execution>
-                <id>mls</id>
-                <phase>process-classes</phase>
-                <goals><goal>check</goal></goals>
-                <configuration>
-                  <outputDirectory>${project.basedir}/../mls/target/classes</outputDirectory>
-                </configuration>
-              </execution>
-              <execution>
-                <id>chicory</id>
-                <phase>process-classes</phase>
-                <goals><goal>check</goal></goals>
-                <configuration>
-                  <outputDirectory>${project.build.directory}/chicory</outputDirectory>
-                  <!-- Why encryption needs API 28: see Platform.hasMls. -->
-                  <ignores><ignore>java.lang.invoke.VarHandle</ignore></ignores>
-                </configuration>
               </execution>
             </executions>
           </plugin>

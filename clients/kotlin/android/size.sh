@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Fails if the Android library adds more than 5 MB to an arm64 app. check.sh runs it with the JDK's directory.
+# That leaves out libparley_mls, which only the NDK can build for arm64.
 # R8 shrinks the library and all its dependencies, Kotlin's included, to DEX for API 26, and keeps the whole public API.
 # The sum is what an APK with minSdk 26 holds: the native library uncompressed, and the rest compressed.
 # From minSdk 28, the Android Gradle Plugin leaves DEX uncompressed. That sum is printed too.
@@ -23,8 +24,9 @@ java -XX:+UseSerialGC -cp tools/r8-*.jar com.android.tools.r8.R8 --release --min
 	--pg-conf app.pro --pg-conf libraries.pro --output shrunk.zip "${inputs[@]}"
 
 (cd apk && jar --extract --file ../shrunk.zip)
-for resource in parley-core.js mls/MlsModule.meta; do
-	[ -s apk/io/github/parleychat/$resource ] || { echo "R8 has lost $resource" >&2; exit 1; }
+[ -s apk/io/github/parleychat/parley-core.js ] || { echo "R8 has lost parley-core.js" >&2; exit 1; }
+for name in internal/NativeMls nativeCall; do
+	grep -q $name apk/*.dex || { echo "R8 has renamed $name, which libparley_mls needs" >&2; exit 1; }
 done
 dex=$(cat apk/*.dex | gzip | wc -c)
 plain_dex=$(cat apk/*.dex | wc -c)
@@ -35,6 +37,6 @@ jar --create --no-manifest --file resources.zip -C apk .
 resources=$(wc -c <resources.zip)
 native=$(wc -c <quickjs/jni/arm64-v8a/libquickjs.so)
 total=$((dex + resources + native))
-echo "Android library for arm64: $total bytes (DEX $dex, native $native, resources $resources)"
+echo "Android library for arm64, without libparley_mls: $total bytes (DEX $dex, native $native, resources $resources)"
 echo "With uncompressed DEX: $((total - dex + plain_dex)) bytes"
 [ $total -le $limit ] || { echo "that is above the limit of $limit" >&2; exit 1; }

@@ -37,9 +37,9 @@ func newWorkspace(t *testing.T) *workspace {
 		done
 		touch parley-swift/Package.swift
 		tar -czf dist/parley-swift_99.0.0.tar.gz parley-swift
-		module=parley-maven/io/github/parleychat/parley-mls/99.0.0
-		mkdir -p $module
-		touch $module/parley-mls-99.0.0.{pom,jar}
+		group=parley-maven/io/github/parleychat
+		mkdir -p $group/parley-{mls,android}/99.0.0
+		touch $group/parley-mls/99.0.0/parley-mls-99.0.0.{pom,jar} $group/parley-android/99.0.0/parley-android-99.0.0.{pom,aar}
 		tar -czf dist/parley-kotlin_99.0.0.tar.gz parley-maven
 		wheel=parleychat_server-99.0.0
 		mkdir $wheel.dist-info
@@ -191,9 +191,13 @@ func checkBundle(r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	for _, artifact := range []string{".pom", ".jar", "-sources.jar", "-javadoc.jar"} {
+	const mls, android = "parley-mls/99.0.0/parley-mls-99.0.0", "parley-android/99.0.0/parley-android-99.0.0"
+	for _, artifact := range []string{
+		mls + ".pom", mls + ".jar", mls + "-sources.jar", mls + "-javadoc.jar",
+		android + ".pom", android + ".aar", android + "-sources.jar", android + "-javadoc.jar",
+	} {
 		for _, suffix := range []string{"", ".asc", ".md5", ".sha1"} {
-			name := "io/github/parleychat/parley-mls/99.0.0/parley-mls-99.0.0" + artifact + suffix
+			name := "io/github/parleychat/" + artifact + suffix
 			if !slices.ContainsFunc(bundle.File, func(f *zip.File) bool { return f.Name == name }) {
 				return fmt.Errorf("the bundle lacks %s", name)
 			}

@@ -1,6 +1,9 @@
 # R8 reads these rules from the jar.
 
-# It loads MlsModule.meta from its own package.
+# libparley_mls exports these methods by name.
+-keep class io.github.parleychat.internal.NativeMls { native <methods>; }
+
+# Only parley-jvm has this class. It loads MlsModule.meta from its own package.
 -keepnames class io.github.parleychat.mls.MlsModule
 
 # These methods are compiled from optimized WebAssembly. R8 takes longer if it inlines them.

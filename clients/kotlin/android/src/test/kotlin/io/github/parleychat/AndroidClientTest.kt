@@ -1,6 +1,7 @@
 package io.github.parleychat
 
 import android.os.Build
+import kotlinx.coroutines.flow.first
 import org.junit.Assert.assertEquals
 import org.junit.Assert.assertNotEquals
 import org.junit.Assert.assertTrue
@@ -41,13 +42,14 @@ class AndroidClientTest : ClientContract() {
         token: suspend () -> String,
     ) = Parley.open(context, url, "../$store", options, token = token)
 
-    @Test fun android8HasNoEncryption() =
+    @Test fun android8HasEncryption() =
         test {
             ReflectionHelpers.setStaticField(Build.VERSION::class.java, "SDK_INT", Build.VERSION_CODES.O_MR1)
             try {
                 val ann = online("ann", encryption = null)
-                assertEquals(FailureCode.UNSUPPORTED, codeOf { ann.createGroup("secret", emptyList(), encrypted = true) })
-                assertEquals("plain", ann.createGroup("plain", emptyList()).title)
+                val group = ann.createGroup("secret", emptyList(), encrypted = true)
+                ann.send(group.id, "hello")
+                ann.conversationLists().first { it.singleOrNull()?.preview?.text == "hello" }
             } finally {
                 ReflectionHelpers.setStaticField(Build.VERSION::class.java, "SDK_INT", Build.VERSION_CODES.VANILLA_ICE_CREAM)
             }

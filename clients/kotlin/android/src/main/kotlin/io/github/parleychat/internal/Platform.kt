@@ -17,9 +17,6 @@ internal object Platform {
     const val NAME = "android"
     val deviceName: String get() = Build.MODEL
 
-    /** Chicory's classes fail to initialise without the class VarHandle, which Android 8 lacks. */
-    val hasMls: Boolean get() = Build.VERSION.SDK_INT >= Build.VERSION_CODES.P
-
     fun now(): Long = SystemClock.elapsedRealtime()
 
     fun log(
@@ -28,6 +25,8 @@ internal object Platform {
     ) {
         Log.w("Parley", message, cause)
     }
+
+    fun openMls(): Mls = NativeMls()
 
     fun openDatabase(path: Path): SqlDatabase = AndroidDatabase(path)
 

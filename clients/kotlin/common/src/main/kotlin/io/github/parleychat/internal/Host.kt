@@ -70,10 +70,10 @@ internal class Host(
             "socketSend" -> sockets[request["socket"].long]?.send(request)
             "socketClose" -> sockets.remove(request["socket"].long)?.close(request["code"].int)
             "abort" -> transfers[request["task"].long]?.cancel()
-            "mlsKind" -> return json(if (Platform.hasMls) "native" else "none")
-            "mlsOpen" -> modules[request["mls"].long] = Mls()
+            "mlsKind" -> return json("native")
+            "mlsOpen" -> modules[request["mls"].long] = Platform.openMls()
             "mlsCall" -> return out.json(modules.getValue(request["mls"].long).call(request.bytes("data")))
-            "mlsClose" -> modules.remove(request["mls"].long)
+            "mlsClose" -> modules.remove(request["mls"].long)?.close()
             "token" -> task(request, tokenTasks) { token().let { { json(it) } } }
             "digest" -> task(request) { digest(request.path()).let { (size, hash) -> { fields("size" to json(size), "sha256" to json(hash)) } } }
             "copy" -> task(request) { copy(request.path("from"), request.path("to")).let { { null } } }
@@ -137,6 +137,7 @@ internal class Host(
         sockets.values.forEach(Socket::cancel)
         transfers.values.forEach(Call::cancel)
         runBlocking { fileTasks.coroutineContext.job.cancelAndJoin() }
+        modules.values.forEach(Mls::close)
         modules.clear()
         for (database in databases.values) runCatching(database::close).onFailure { Platform.log("cannot close a database", it) }
         databases.clear()

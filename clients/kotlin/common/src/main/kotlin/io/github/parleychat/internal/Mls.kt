@@ -1,36 +1,46 @@
 package io.github.parleychat.internal
 
-import com.dylibso.chicory.runtime.ByteBufferMemory
-import com.dylibso.chicory.runtime.HostFunction
-import com.dylibso.chicory.runtime.ImportValues
-import com.dylibso.chicory.runtime.Instance
-import com.dylibso.chicory.wasm.types.FunctionType
-import com.dylibso.chicory.wasm.types.ValType
-import io.github.parleychat.mls.MlsModule
 import okio.ByteString
 import okio.ByteString.Companion.toByteString
+import java.io.Closeable
 
-/** An instance of the MLS module, which the build compiles from WebAssembly to classes. */
-internal class Mls {
-    private val random =
-        HostFunction("host", "random", FunctionType.of(listOf(ValType.I32, ValType.I32), emptyList())) { instance, args ->
-            instance.memory().write(args[0].toInt(), ByteArray(args[1].toInt()).also(secureRandom::nextBytes))
-            null
-        }
-
-    private val instance =
-        Instance
-            .builder(MlsModule.load())
-            .withMachineFactory(MlsModule::create)
-            .withMemoryFactory(::ByteBufferMemory) // ByteArrayMemory needs VarHandle, which Android has only from API 33.
-            .withImportValues(ImportValues.builder().addFunction(random).build())
-            .build()
-
+/** An instance of the MLS module. */
+internal interface Mls : Closeable {
     /** Throws if the module traps. */
-    fun call(request: ByteString): ByteString {
-        val memory = instance.memory()
-        memory.write(instance.export("reserve").apply(request.size.toLong())[0].toInt(), request.toByteArray())
-        val address = instance.export("run").apply()[0].toInt()
-        return memory.readBytes(address + Int.SIZE_BYTES, memory.readInt(address)).toByteString()
+    fun call(request: ByteString): ByteString
+}
+
+/** The module compiled to C, in libparley_mls. The native methods are in jni/mls.c. */
+internal class NativeMls : Mls {
+    private var handle: Long
+
+    init {
+        loadError?.let { throw IllegalStateException("cannot load the MLS module: ${it.message}", it) }
+        handle = nativeOpen()
+        check(handle != 0L) { "there is not enough memory for the MLS module" }
+    }
+
+    @Synchronized override fun call(request: ByteString): ByteString {
+        check(handle != 0L) { "the MLS instance is closed" }
+        return nativeCall(handle, request.toByteArray()).toByteString()
+    }
+
+    @Synchronized override fun close() {
+        nativeClose(handle)
+        handle = 0
+    }
+
+    private external fun nativeOpen(): Long
+
+    private external fun nativeCall(
+        handle: Long,
+        request: ByteArray,
+    ): ByteArray
+
+    private external fun nativeClose(handle: Long)
+
+    companion object {
+        /** Null if the library is loaded. */
+        val loadError: Throwable? = runCatching { System.loadLibrary("parley_mls") }.exceptionOrNull()
     }
 }

@@ -10,7 +10,6 @@ import java.util.logging.Logger
 internal object Platform {
     const val NAME = "jvm"
     val deviceName: String get() = "Kotlin on ${System.getProperty("os.name")}"
-    val hasMls: Boolean get() = true
     private val start = System.nanoTime()
 
     fun now(): Long = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start)
@@ -19,6 +18,8 @@ internal object Platform {
         message: String,
         cause: Throwable?,
     ) = Logger.getLogger("io.github.parleychat").log(Level.WARNING, message, cause)
+
+    fun openMls(): Mls = if (NativeMls.loadError == null) NativeMls() else ChicoryMls()
 
     fun openDatabase(path: Path): SqlDatabase = JdbcDatabase(path)
 
