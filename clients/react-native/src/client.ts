@@ -13,13 +13,14 @@ import { completeAbortSignal } from "./abort.ts";
 import { files, sha256 } from "./files.ts";
 import { followAppState, followNetwork } from "./lifecycle.ts";
 import { locations } from "./locations.ts";
+import { nativeMls } from "./mls.ts";
 import { deleteDatabase, openDatabase } from "./sqlite.ts";
 
 /** Options of `openClient`. `url` and `token` must be set. */
 export interface ClientOptions extends Omit<HostOptions, "directory" | "cacheDirectory" | "markerDirectory"> {
   /** Names the stores on this phone, such as the user's ID. Each user needs their own, unless the previous one has logged out. */
   account?: string | undefined;
-  /** Returns a new instance of the MLS module, which the app runs natively. Without it, encryption reports `unsupported`. */
+  /** Returns a new instance of the MLS module. Default: the package's Turbo Module. */
   mls?: Host["mls"];
   /** With false, the app calls `pause` and `resume` itself. Default true. */
   pauseInBackground?: boolean;
@@ -40,7 +41,7 @@ export async function openClient({ account = "", mls, pauseInBackground = true, 
   const opening = withAccount(account, async (host, place) => {
     const platform = Platform.OS === "ios" ? "iOS" : "Android";
     const client = await openOnHost(
-      { ...host, mls },
+      { ...host, mls: options.encryption === false ? undefined : (mls ?? nativeMls()) },
       { ...options, ...place, token, device: { name: `${platform} app`, platform, ...options.device } },
     );
     superseded = undefined;

@@ -53,6 +53,12 @@ try {
     ["ParleyStorage"],
   );
   assert.match(JSON.stringify(linked.modules), /ParleyStorageModule/);
+  const turboModule = (platform) => {
+    const { dependencies } = JSON.parse(tool("expo-modules-autolinking", "react-native-config", "--platform", platform, "--json"));
+    return dependencies["@parleychat/react-native"].platforms[platform];
+  };
+  assert.match(turboModule("ios").podspecPath, /ParleyMls\.podspec$/);
+  assert.ok(statSync(join(turboModule("android").cxxModuleCMakeListsPath, "../../cpp/mls/parley_module_0.c")).size > 0);
   console.log("ok: autolinking");
 } catch (error) {
   console.error(error.stdout ?? "");

@@ -8,6 +8,7 @@ import { build } from "esbuild";
 import rewritePattern from "regexpu-core";
 import { portableAge } from "../../../js/portable.mjs";
 import { patience } from "../../../js/scenario/wait.mjs";
+import { buildPipe } from "../../../mls/test/pipe.mjs";
 import { bundle } from "./vm.mjs";
 
 process.chdir(fileURLToPath(new URL("../..", import.meta.url)));
@@ -73,3 +74,5 @@ const { code } = await transform(expanded, { swcrc: false, isModule: false, env:
 mkdirSync(dirname(bundle), { recursive: true });
 writeFileSync(`${bundle}.${process.pid}`, code);
 renameSync(`${bundle}.${process.pid}`, bundle);
+
+buildPipe(); // so that no test waits for the C compiler

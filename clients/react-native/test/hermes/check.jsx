@@ -41,8 +41,9 @@ export async function cleanUp() {
   for (const end of ends.splice(0).reverse()) await end();
 }
 
+/** Making keys is slow over the debugger's pipe, so encryption is off unless a case sets it. `undefined` gives the default. */
 export async function open({ url, tokens }, user, options) {
-  const client = await openClient({ url, token: () => tokens[user], account: user, ...options });
+  const client = await openClient({ url, token: () => tokens[user], account: user, encryption: false, ...options });
   ends.push(() => client.close());
   return client;
 }
@@ -51,7 +52,7 @@ export async function open({ url, tokens }, user, options) {
 export async function pair(setup, options) {
   const ann = await online(await open(setup, "ann", options));
   const bob = await online(await open(setup, "bob", { ...options, pauseInBackground: false }));
-  const { id } = await bob.createDirect(ann.user, { encrypted: !!options?.mls });
+  const { id } = await bob.createDirect(ann.user, { encrypted: !!options?.encryption });
   await until(() => ann.conversation(id));
   return { ann, bob, id };
 }
@@ -66,7 +67,7 @@ export function mount({ url, tokens }, { useMore = () => ({}), children, ...firs
     return children ?? null;
   }
   const tree = (props) => (
-    <ParleyProvider url={url} token={tokens.ann} account="ann" {...first} {...props}>
+    <ParleyProvider url={url} token={tokens.ann} account="ann" options={{ encryption: false }} {...first} {...props}>
       <Probe />
     </ParleyProvider>
   );

@@ -4,7 +4,6 @@ import "./phone/globals.js";
 import { eraseClient, openClient, ParleyError, repairClient } from "@parleychat/react-native";
 import { notificationOf } from "@parleychat/react-native/push";
 import { createActor } from "../../../conformance/js-actor.mjs";
-import { mls } from "./phone/expo.js";
 import { listen, run, send } from "./phone/loop.js";
 import { fileUrl, localPath, phone } from "./phone/state.js";
 import { bytesOf, textOf } from "./wire.mjs";
@@ -16,7 +15,7 @@ function accountOf(directory) {
 }
 
 async function open({ directory, ...options }) {
-  const client = await openClient({ ...options, account: accountOf(directory), mls });
+  const client = await openClient({ ...options, account: accountOf(directory) });
   const { download } = client;
   // The driver reads the file, so it needs the path on this machine.
   client.download = (...args) => download(...args).then((file) => ({ ...file, path: localPath(fileUrl(file.path)) }));

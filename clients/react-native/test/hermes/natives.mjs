@@ -1,9 +1,9 @@
 // What a phone's native code does, done by Node for the Hermes VM.
-import { createCipheriv, createDecipheriv, createHash, randomBytes, randomFillSync } from "node:crypto";
+import { createCipheriv, createDecipheriv, createHash, randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
-import { fileURLToPath } from "node:url";
+import { buildPipe, openPipe } from "../../../mls/test/pipe.mjs";
 
 const require = createRequire(new URL("../../../js/", import.meta.url));
 const { DatabaseSync } = require("@photostructure/sqlite");
@@ -12,7 +12,7 @@ const { WebSocket } = require("ws");
 /** `post(target, value)` queues an event for the listener that the VM has under that number. */
 export function createNatives(post) {
   const held = new Map();
-  let wasm;
+  let mlsProgram;
   const take = (id) => {
     const value = held.get(id);
     held.delete(id);
@@ -87,19 +87,11 @@ export function createNatives(post) {
       return Buffer.concat([cipher.update(bytes.subarray(0, -16)), cipher.final()]);
     },
     mlsOpen(id) {
-      wasm ??= new WebAssembly.Module(fs.readFileSync(fileURLToPath(new URL("../../../../internal/mls/mls.wasm", import.meta.url))));
-      const random = (at, size) => randomFillSync(new Uint8Array(exports.memory.buffer, at >>> 0, size));
-      const { exports } = new WebAssembly.Instance(wasm, { host: { random } });
-      held.set(id, exports);
+      mlsProgram ??= buildPipe();
+      held.set(id, openPipe(mlsProgram));
     },
-    mlsCall(id, request) {
-      const { memory, reserve, run } = held.get(id);
-      const to = reserve(request.length) >>> 0;
-      new Uint8Array(memory.buffer).set(request, to);
-      const at = run() >>> 0;
-      return new Uint8Array(memory.buffer).slice(at + 4, at + 4 + new DataView(memory.buffer).getUint32(at, true));
-    },
-    mlsClose: (id) => void take(id),
+    mlsCall: (id, request) => held.get(id).call(request),
+    mlsClose: (id) => take(id).close(),
   };
 
   return { ...sockets, ...sql, ...files, ...transfers, ...cryptography };

@@ -1,8 +1,8 @@
 import { eraseClient } from "@parleychat/react-native";
 import { files } from "../../src/files.ts";
+import { nativeMls } from "../../src/mls.ts";
 import { openDatabase } from "../../src/sqlite.ts";
 import { codeOf, equal, online, open, pair, png, textsOf, until } from "./check.jsx";
-import { mls } from "./phone/expo.js";
 import { callSync } from "./phone/loop.js";
 import { phone, setAppState, setNetwork } from "./phone/state.js";
 
@@ -72,7 +72,7 @@ export const storageCases = {
   },
 
   async "an encrypted file goes by path, and its faults have codes"(setup) {
-    const { ann, bob, id } = await pair(setup, { mls });
+    const { ann, bob, id } = await pair(setup, { encryption: true });
     const path = `${phone.home}/cache/100% #1?.jpg`;
     await files.write(path, bytesOf(3000));
     const media = await ann.upload(id, { path });
@@ -91,9 +91,24 @@ export const storageCases = {
     equal(await codeOf(ann.upload(id, { path }, { signal: stop.signal })), "cancelled");
   },
 
-  async "without an MLS module, encryption is unsupported"(setup) {
-    const { ann, bob } = await pair(setup);
-    equal(await codeOf(ann.createGroup("Secret", [bob.user], { encrypted: true })), "unsupported");
+  async "with the default options, a chat goes on after the peer turns encryption on"(setup) {
+    const { ann, bob, id } = await pair(setup, { encryption: undefined });
+    await bob.describe(id, { encrypted: true });
+    await bob.send(id, "secret");
+    await until(async () => (await textsOf(ann, id)).includes("secret"));
+    await ann.send(id, "answer");
+    await until(async () => (await textsOf(bob, id)).includes("answer"));
+  },
+
+  async "without the Turbo Module, as in Expo Go, the app is warned and can pass its own"(setup) {
+    const mls = nativeMls();
+    phone.hasMlsModule = false;
+    const ann = await online(await open(setup, "ann", { encryption: undefined }));
+    equal(await codeOf(ann.createGroup("Secret", [], { encrypted: true })), "unsupported");
+    await open(setup, "ann", { encryption: false });
+    const bob = await online(await open(setup, "bob", { mls, encryption: true }));
+    equal(await codeOf(bob.encryption.account()), "no error");
+    equal(phone.warnings.splice(0).filter((text) => /MLS module is missing/.test(text)).length, 1);
   },
 
   async "in the background, where Android fires no timers, the app sends its outbox and confirms nothing"(setup) {

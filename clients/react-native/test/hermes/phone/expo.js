@@ -81,10 +81,3 @@ export async function fetch(url, { signal, ...init }) {
   const read = () => call("responsePart", id).then((value) => (value ? { done: false, value } : { done: true }));
   return { status, headers: { get: (name) => headers[name.toLowerCase()] ?? null }, body: { getReader: () => ({ read, cancel: end }) } };
 }
-
-/** What an app's native MLS module provides. */
-export function mls() {
-  const id = newId();
-  callSync("mlsOpen", id);
-  return { call: (request) => callSync("mlsCall", id, request), close: () => send("mlsClose", id) };
-}

@@ -2,6 +2,8 @@
 import { createElement, Fragment, useEffect } from "react";
 import { phone } from "./state.js";
 
+export { TurboModuleRegistry } from "./turbo-modules.js";
+
 export const Platform = {
   get OS() {
     return phone.os;

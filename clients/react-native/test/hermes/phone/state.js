@@ -22,6 +22,7 @@ const initial = () => ({
   /** Puts the databases directly into `home`, where the conformance drivers expect them. */
   flat: true,
   hasStorageModule: true,
+  hasMlsModule: true,
   diskFull: false,
   appState: "active",
   network: { type: "WIFI", isConnected: true },

@@ -1,0 +1,12 @@
+// Autolinking of the Turbo Module. On Android it is C++ alone, without a Gradle project. iOS uses ParleyMls.podspec.
+export default {
+  dependency: {
+    platforms: {
+      android: {
+        cxxModuleCMakeListsModuleName: "parley_mls",
+        cxxModuleCMakeListsPath: "CMakeLists.txt",
+        cxxModuleHeaderName: "ParleyMls",
+      },
+    },
+  },
+};
