@@ -23,8 +23,10 @@ let package = Package(
   targets: systemLibraries + [
     .target(
       name: "Parley",
-      dependencies: systemLibraries.map { .target(name: $0.name) },
-      resources: [.copy("Resources/parley-core.js"), .copy("Resources/mls.wasm")]),
+      dependencies: systemLibraries.map { .target(name: $0.name) } + [.target(name: "CParleyMLS")],
+      resources: [.copy("Resources/parley-core.js")]),
+    // The MLS module, which packaging translates from WebAssembly to C.
+    .target(name: "CParleyMLS"),
     .target(name: "ParleyNotifications"),
     // Tests
     .executableTarget(name: "ConformanceActor", dependencies: ["Parley", "ParleyNotifications"], path: "Tests/Actor"),

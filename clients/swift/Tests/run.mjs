@@ -1,9 +1,9 @@
 // Runs the Swift tests that need a server: `unit` for the built XCTest suite, and `package` for a new package
-// outside the checkout that uses the release archive and the manual's example.
+// outside the checkout that resolves the released package by URL and runs the manual's example.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -13,11 +13,11 @@ import { Control } from "../../js/scenario/stage.mjs";
 const at = (path) => fileURLToPath(new URL("../../../" + path, import.meta.url));
 const day = 86_400_000;
 
-/** Runs a command with the toolchain, and returns its output if `quiet`. Like an iOS app, it gets no JIT compiler. */
+/** Runs a command with the toolchain, and returns its output if `quiet`. As on iOS 16, there is no JIT compiler and no WebAssembly. */
 async function swift(command, { env, cwd, quiet } = {}) {
   const child = spawn(at("scripts/swift.sh"), command, {
     cwd,
-    env: { ...process.env, JSC_useJIT: "0", ...env },
+    env: { ...process.env, JSC_useJIT: "0", JSC_useWasm: "0", ...env },
     stdio: ["ignore", quiet ? "pipe" : "inherit", "inherit"],
     timeout: 3_600_000,
   });
@@ -27,14 +27,23 @@ async function swift(command, { env, cwd, quiet } = {}) {
 }
 
 async function unit(stage, url) {
-  const test = async (prefix, filter, env) => {
-    const users = await Promise.all(Array.from({ length: 60 }, (_, i) => stage.token(prefix + i, day)));
-    await swift(["swift", "test", "--skip-build", "--disable-swift-testing", "--package-path", at("clients/swift"), ...filter], {
-      env: { PARLEY_URL: url, PARLEY_TOKENS: users.join(" "), ...env },
-    });
-  };
-  await test("user", ["--skip", "WithoutWebAssembly"]);
-  await test("plain", ["--filter", "WithoutWebAssembly"], { JSC_useWasm: "0" });
+  const users = await Promise.all(Array.from({ length: 80 }, (_, i) => stage.token(`user${i}`, day)));
+  await swift(["swift", "test", "--skip-build", "--disable-swift-testing", "--package-path", at("clients/swift")], {
+    env: { PARLEY_URL: url, PARLEY_TOKENS: users.join(" ") },
+  });
+}
+
+/** Releases the package as the workflow does, into a Git repository in the directory, and returns that repository's URL. */
+function publish(directory, version) {
+  const repository = join(directory, "parley-swift.git");
+  const env = { ...process.env, VERSION: version, DIST: directory, SWIFT_REPOSITORY: `file://${repository}` };
+  const run = (command, ...args) => execFileSync(command, args, { cwd: directory, env });
+  run(at("scripts/swift-pack.sh"), directory);
+  writeFileSync(join(directory, "checksums.txt"), run("sha256sum", `parley-swift_${version}.tar.gz`));
+  run("git", "init", "--quiet", "--bare", "--initial-branch=main", repository);
+  run(at("scripts/publish/swift.sh"), `v${version}`);
+  for (const file of ["LICENSE", "THIRD_PARTY_NOTICES"]) run("git", "--git-dir", repository, "cat-file", "-e", `${version}:${file}`);
+  return env.SWIFT_REPOSITORY;
 }
 
 async function newPackage(stage, url) {
@@ -42,12 +51,11 @@ async function newPackage(stage, url) {
   const example = (word) => examples.find((code) => code.includes(word)) ?? assert.fail(`the manual has no example with ${word}`);
   const directory = mkdtempSync(join(tmpdir(), "parley-swift-"));
   try {
-    execFileSync(at("scripts/swift-pack.sh"), [directory]);
-    execFileSync("tar", ["--extract", "--file", readdirSync(directory)[0]], { cwd: directory });
-    for (const file of ["LICENSE", "THIRD_PARTY_NOTICES"]) assert.ok(readFileSync(join(directory, "parley-swift", file)).length > 0);
+    const manifest = example("PackageDescription");
+    const [, address, version] = /url: "(.*?)", from: "(.*?)"/.exec(manifest) ?? assert.fail("the manual does not add the package by URL");
     const cwd = join(directory, "hello");
     mkdirSync(join(cwd, "Sources"), { recursive: true });
-    writeFileSync(join(cwd, "Package.swift"), example("PackageDescription"));
+    writeFileSync(join(cwd, "Package.swift"), manifest.replace(address, publish(directory, version)));
     writeFileSync(join(cwd, "Sources/main.swift"), example("PARLEY_TOKEN"));
     await swift(["swift", "build"], { cwd });
     const env = { PARLEY_TOKEN: await stage.token("ann", day) };

@@ -180,15 +180,3 @@ final class ClientTests: ParleyTestCase {
     }
   #endif
 }
-
-/// Tests/run.mjs runs these in a JavaScriptCore that has no WebAssembly.
-final class WithoutWebAssemblyTests: ParleyTestCase {
-  func testOnlyEncryptionIsUnsupported() async throws {
-    let (ann, bob) = try await (online("ann", options: OpenOptions()), online("bob", options: OpenOptions()))
-    await assertFails(.unsupported) { try await ann.encryption.account() }
-    await assertFails(.unsupported) { try await ann.createGroup(title: "Secret", with: [bob.user], encrypted: true) }
-    let id = try await ann.createDirect(with: bob.user).id
-    try await ann.send("plain", to: id)
-    try await eventually { try await bob.conversation(id)?.preview?.text == "plain" }
-  }
-}

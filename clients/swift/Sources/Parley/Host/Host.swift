@@ -9,6 +9,7 @@ final class Host {
   private let token: Engine.TokenProvider?
   private let started = ContinuousClock.now
   private var databases: [Int: Database] = [:]
+  private var modules: [Int: MLS] = [:]
   private var sockets: [Int: Socket] = [:]
   private var tasks: [Int: Task<Void, Never>] = [:]
 
@@ -20,7 +21,7 @@ final class Host {
   func close() {
     for task in tasks.values { task.cancel() }
     for socket in sockets.values { socket.close(code: 1001) }
-    (tasks, sockets, databases) = ([:], [:], [:])
+    (tasks, sockets, databases, modules) = ([:], [:], [:], [:])
   }
 
   func answer(_ request: Wire) -> Wire {
@@ -40,8 +41,11 @@ final class Host {
     case "random": return try Crypto.random(count: request["size"].read()).wire
     case "sha256": return try Crypto.sha256(of: request["data"].read(Data.self)).wire
     case "log": logFault(try request["message"].read())
-    case "mlsKind": return .string("wasm")
-    case "mlsModule": return try Files.resource("mls", "wasm").wire
+
+    case "mlsKind": return .string("native")
+    case "mlsOpen": modules[try request["mls"].read()] = try MLS()
+    case "mlsCall": return try module(request).call(request["data"].read()).wire
+    case "mlsClose": modules[try request["mls"].read()] = nil
 
     case "sqlOpen": databases[try request["db"].read()] = try Database(path: request["path"].read())
     case "sqlRun": try database(request).run(request["statements"].read())
@@ -84,6 +88,13 @@ final class Host {
   private func database(_ request: Wire) throws -> Database {
     guard let database = databases[try request["db"].read()] else { throw HostError(message: "the database is closed") }
     return database
+  }
+
+  private func module(_ request: Wire) throws -> MLS {
+    guard let module = modules[try request["mls"].read()] else {
+      throw HostError(message: "the MLS instance is closed")
+    }
+    return module
   }
 
   private func startTask(_ operation: String, _ request: Wire) throws {
