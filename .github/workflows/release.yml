@@ -14,7 +14,8 @@ env:
   TAG: ${{ github.ref_name }}
 
 jobs:
-  # The only job that runs the code of dependencies on the runner. It has no secrets and can write nothing.
+  # Only this job and the samples run the code of dependencies. They have no secrets and can write nothing.
+  # The runner's image sets ANDROID_NDK_HOME, with which `make dist` compiles the MLS module for Android.
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -27,11 +28,69 @@ jobs:
       - &go
         uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
         with: {go-version: "1.26", check-latest: true, cache: false}
-      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+      - &node
+        uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with: {node-version: 24, package-manager-cache: false}
       - run: make dist VERSION="$TAG" SBOM=1
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with: {name: dist, path: dist, if-no-files-found: error, overwrite: true}
+
+  # These three jobs build the samples from the release files, with the Gradle and Xcode of the runners' images.
+  # They have never run, and neither have their commands: try them with a release candidate first.
+  android-sample:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions: {contents: read}
+    steps:
+      - *checkout
+      - &dist
+        uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with: {name: dist, path: dist}
+      - run: tar -xzf "dist/parley-kotlin_${TAG#v}.tar.gz" -C clients/kotlin/sample
+      - run: gradle -p clients/kotlin/sample "-PparleyVersion=${TAG#v}" assembleDebug
+      - run: unzip -l clients/kotlin/sample/build/outputs/apk/debug/*.apk lib/arm64-v8a/libparley_mls.so
+
+  ios-sample:
+    needs: build
+    runs-on: macos-26
+    timeout-minutes: 30
+    permissions: {contents: read}
+    steps:
+      - *checkout
+      - *dist
+      - run: tar -xzf "dist/parley-swift_${TAG#v}.tar.gz" -C clients/swift/Sample
+      - run: brew install xcodegen
+      - working-directory: clients/swift/Sample
+        run: |
+          xcodegen
+          xcodebuild -scheme ParleySample -destination 'generic/platform=iOS Simulator' CODE_SIGNING_ALLOWED=NO build
+
+  # No job waits for it, because the npm job also publishes the packages for the web and for servers.
+  expo-sample:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        include: [{platform: android, runner: ubuntu-24.04}, {platform: ios, runner: macos-26}]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    permissions: {contents: read}
+    defaults:
+      run: {working-directory: clients/react-native/example}
+    steps:
+      - *checkout
+      - *dist
+      - *node
+      - run: npm install "$GITHUB_WORKSPACE"/dist/parleychat-{client,react}-*.tgz
+      - run: npx expo prebuild --platform ${{ matrix.platform }}
+      - if: matrix.platform == 'android'
+        run: cd android && ./gradlew assembleDebug -PreactNativeArchitectures=arm64-v8a
+      - if: matrix.platform == 'ios'
+        run: |
+          name=$(basename ios/*.xcworkspace .xcworkspace)
+          xcodebuild -workspace "ios/$name.xcworkspace" -scheme "$name" \
+            -destination 'generic/platform=iOS Simulator' CODE_SIGNING_ALLOWED=NO build
 
   image:
     needs: build
@@ -41,9 +100,7 @@ jobs:
     permissions: {contents: read, packages: write}
     steps:
       - *checkout
-      - &dist
-        uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
-        with: {name: dist, path: dist}
+      - *dist
       - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env: {TOKEN: "${{ github.token }}"}
       - run: scripts/publish/image.sh "$TAG"
@@ -91,7 +148,7 @@ jobs:
           PYPI_TOKEN: ${{ secrets.PYPI_TOKEN }}
 
   maven:
-    needs: build
+    needs: android-sample
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     environment: release
@@ -107,7 +164,7 @@ jobs:
           MAVEN_GPG_PASSPHRASE: ${{ secrets.MAVEN_GPG_PASSPHRASE }}
 
   swift:
-    needs: build
+    needs: ios-sample
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
