@@ -145,6 +145,7 @@ react-native-test: build js react-native-actor $(if $(LONG),npm-packages) ## the
 	cd clients/react-native && npm run --silent check && node --test --test-reporter=spec test/app.test.mjs
 	node clients/conformance/run.mjs scenarios features faults kills -- clients/react-native/actor.sh
 	$(if $(LONG),node clients/react-native/test/metro.mjs)
+	$(if $(LONG),clients/react-native/test/turbo-module/run.sh)
 
 .PHONY: kotlin-actor kotlin-test
 kotlin-actor: js $(LINT_DEPS) ## build the Kotlin SDK for the JVM, with its conformance actor
@@ -381,6 +382,10 @@ bench-phones: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 bench-phones: export PARLEY_JAVA_OPTIONS :=
 bench-phones: build js react-native-actor kotlin-actor swift-actor ## the phone SDKs beside Node: opening a store, syncing and memory
 	node clients/conformance/run.mjs bench --host Hermes=clients/react-native/actor.sh --host Kotlin=clients/kotlin/actor.sh --host Swift=clients/swift/actor.sh
+
+.PHONY: bench-mls
+bench-mls: kotlin-actor ## the MLS module in C and through JNI, beside Node
+	node clients/mls/test/bench.mjs
 
 bench-engine: build-peers ## the storage engine alone
 	scripts/bench-engine.sh

@@ -25,7 +25,7 @@ var targets = []target{
 	{"go-scenarios", realClock, []string{"build"}, scenarioInputs},
 	{"react-test", realClock, []string{"build", "js"}, slices.Concat(webInputs, examples, []string{"docs", "internal/test/compat"})},
 	{"react-native-test", realClock, []string{"build", "js", "react-native-actor"}, slices.Concat(scenarioInputs, reactNative)},
-	{"kotlin-test", realClock, []string{"build", "js", "kotlin-actor"}, slices.Concat(scenarioInputs, []string{"clients/kotlin"})},
+	{"kotlin-test", realClock, []string{"build", "js", "kotlin-actor"}, slices.Concat(scenarioInputs, kotlin)},
 	{"server-sdks-test", realClock, []string{"build", "js"}, serverSDKInputs},
 	{"rest-check", realClock, []string{"build"}, nil},
 	{"mutants-short", compute, []string{"build"}, []string{"internal/test/sim", "internal/test/simdisk"}},
@@ -41,7 +41,8 @@ var targets = []target{
 var (
 	scenarioInputs = []string{"clients/js", "clients/scenarios", "clients/conformance", "client", "internal/test"}
 	webInputs      = []string{"web", "clients/js", "clients/react", "internal/mls"}
-	reactNative    = slices.Concat(webInputs, []string{"clients/react-native"})
+	reactNative    = slices.Concat(webInputs, []string{"clients/react-native", "clients/mls"})
+	kotlin         = []string{"clients/kotlin", "clients/mls"}
 	examples       = []string{"examples", "clients/server"}
 
 	serverSDKInputs = slices.Concat(examples, []string{"docs/openapi.json", "docs/events.schema.json", "web/test", "ruff.toml", "*.py"})
