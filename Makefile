@@ -134,7 +134,7 @@ server-sdks-test: build $(SERVER_JS) ## the server SDKs: stale code, Ruff, mypy,
 	bin/python/bin/ruff check --quiet
 	bin/python/bin/ruff format --quiet --diff
 	PYTHONPATH=bin/python python3 -m mypy --strict --cache-dir bin/mypy-cache clients/server/python/src
-	node --test --test-reporter=spec clients/server/test/sdks.test.mjs
+	node --test --test-reporter=spec clients/server/test/sdks.test.mjs clients/server/test/assistant.test.mjs
 
 .PHONY: react-native-actor react-native-test
 react-native-actor: $(REACT_NATIVE_DEPS) ## bundle the React Native package for Hermes, with its conformance actor
@@ -143,8 +143,11 @@ react-native-actor: $(REACT_NATIVE_DEPS) ## bundle the React Native package for 
 react-native-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 react-native-test: build js react-native-actor $(if $(LONG),npm-packages) ## the React Native package: types, and tests in Hermes; LONG=1 for the long forms and Metro
 	cd clients/react-native && npm run --silent check && node --test --test-reporter=spec test/app.test.mjs
-	node clients/conformance/run.mjs scenarios features faults kills -- clients/react-native/actor.sh
+	node clients/conformance/run.mjs scenarios features faults kills $(if $(LONG),background) -- clients/react-native/actor.sh
 	$(if $(LONG),node clients/react-native/test/metro.mjs)
+	$(if $(LONG),node clients/react-native/test/newest.mjs)
+	$(if $(LONG),scripts/tools.sh chromium chromium-headless-shell)
+	$(if $(LONG),node --test --test-reporter=spec clients/react-native/test/screens.test.mjs)
 	$(if $(LONG),clients/react-native/test/turbo-module/run.sh)
 
 .PHONY: kotlin-actor kotlin-test
@@ -179,8 +182,8 @@ released-exports: $(REACT_NATIVE_DEPS) $(LINT_DEPS) ## fail if the TypeScript pa
 	node tools/js/sdk-compat.mjs
 	node tools/js/native-compat.mjs swift
 
-js-layering: ## fail if a TypeScript import goes up a layer or closes a circle
-	node --test --test-reporter=spec tools/js/layering.test.mjs
+js-layering: ## fail if a TypeScript import goes up a layer or closes a circle, or a phone manual differs from its sample
+	node --test --test-reporter=spec tools/js/layering.test.mjs tools/js/samples.test.mjs
 
 generate-check: ## fail if the Protobuf code is stale
 	scripts/generate.sh --check
@@ -348,7 +351,7 @@ swift-actor: js ## build the conformance actor, and install Swift if needed
 	$(SWIFT) build --package-path clients/swift --configuration $(SWIFT_CONFIGURATION) --product ConformanceActor
 
 swift-lint: ## swift-format
-	$(SWIFT) format lint --strict --recursive $(addprefix clients/swift/,Package.swift Sources Tests)
+	$(SWIFT) format lint --strict --recursive $(addprefix clients/swift/,Package.swift Sources Tests Sample/Sources)
 
 swift-test: export PARLEY_TEST_BINARY := $(CURDIR)/bin/parley
 swift-test: build swift-generate-check swift-lint swift-actor ## unit and conformance tests, and a new package that uses the archive; LONG=1 for the long form

@@ -23,7 +23,7 @@ var targets = []target{
 	{"js-test", realClock, []string{"build", "js"}, slices.Concat(scenarioInputs, examples, []string{"docs/start", "wire"})},
 	{"js-scenarios", realClock, []string{"build", "js"}, scenarioInputs},
 	{"go-scenarios", realClock, []string{"build"}, scenarioInputs},
-	{"react-test", realClock, []string{"build", "js"}, slices.Concat(webInputs, examples, []string{"docs", "internal/test/compat"})},
+	{"react-test", realClock, []string{"build", "js"}, reactInputs},
 	{"react-native-test", realClock, []string{"build", "js", "react-native-actor"}, slices.Concat(scenarioInputs, reactNative)},
 	{"kotlin-test", realClock, []string{"build", "js", "kotlin-actor"}, slices.Concat(scenarioInputs, kotlin)},
 	{"server-sdks-test", realClock, []string{"build", "js"}, serverSDKInputs},
@@ -31,7 +31,7 @@ var targets = []target{
 	{"mutants-short", compute, []string{"build"}, []string{"internal/test/sim", "internal/test/simdisk"}},
 	{"vet", compute, nil, []string{"*.go"}},
 	{"lint", compute, nil, []string{"*.go", "*.ts", "*.tsx", "*.js", "*.jsx", "*.mjs", ".golangci.yml"}},
-	{"js-layering", compute, nil, []string{"*.ts", "*.tsx"}},
+	{"js-layering", compute, nil, []string{"*.ts", "*.tsx", "docs/sdk", "clients/kotlin/sample", "clients/swift/Sample"}},
 	{"released-exports", compute, nil, []string{"clients", "internal/test/compat"}},
 	{"generate-check", compute, nil, []string{"wire", "clients/js", "internal/requests", "internal/leader/request"}},
 	{"swift-generate-check", compute, nil, []string{"clients/js", "clients/swift"}},
@@ -41,10 +41,11 @@ var targets = []target{
 var (
 	scenarioInputs = []string{"clients/js", "clients/scenarios", "clients/conformance", "client", "internal/test"}
 	webInputs      = []string{"web", "clients/js", "clients/react", "internal/mls"}
-	reactNative    = slices.Concat(webInputs, []string{"clients/react-native", "clients/mls"})
+	reactNative    = slices.Concat(webInputs, []string{"clients/react-native", "clients/mls", "docs/sdk/react-native.md"})
 	kotlin         = []string{"clients/kotlin", "clients/mls"}
 	examples       = []string{"examples", "clients/server"}
 
+	reactInputs     = slices.Concat(webInputs, examples, []string{"docs", "internal/test/compat", "clients/react-native/src"})
 	serverSDKInputs = slices.Concat(examples, []string{"docs/openapi.json", "docs/events.schema.json", "web/test", "ruff.toml", "*.py"})
 )
 
