@@ -178,7 +178,7 @@ var notInMatrix = map[uint8]string{
 	rules.KindNote: "any member's; see TestNoteAuthority", rules.KindEraseNotes: "the server's own",
 	rules.KindWithdraw: "one's own device", rules.KindSetDeviceList: "one's own account", rules.KindEraseDeviceLists: "the operator's",
 	rules.KindFreeze: "see TestStateSaysWhatIsAccepted in apitest", rules.KindControl: "as freeze", rules.KindSilence: "as freeze",
-	rules.KindRemind: "the server's own", rules.KindRevise: "as edit",
+	rules.KindRemind: "the server's own", rules.KindRevise: "as edit", rules.KindFail: "as finish",
 	rules.KindRetime: "the operator's",
 	rules.KindFinish: "the author's or the server's; see the streaming tests of package node",
 

@@ -116,6 +116,11 @@ func (b *Batch) Send(from parley.Identity, d *parley.Draft) (at int, err error) 
 	if len(b.bodies) > 0 && len(b.bodies)+rules.SendHeaderSize+rules.ExtrasMax+len(d.Body) > batchBytesMax {
 		return 0, parley.Overloaded
 	}
+	if d.Markdown && !b.service.has(rules.Version6) { // the text makes sense alone, and older nodes drop the mark too
+		plain := *d
+		plain.Markdown = false
+		d = &plain
+	}
 	start := len(b.bodies)
 	b.bodies = rules.AppendSend(b.bodies, from.User, d)
 	return b.add(rules.KindSend, from.Tenant, &d.Conversation, start, parley.Watermarks{}), nil

@@ -195,7 +195,7 @@ func (o *overlay) lay(ctx context.Context, m *parley.Message) error {
 		m.Body, m.Extras = nil, parley.Extras{}
 	case a.Edit != 0:
 		r, _, err := o.edited(ctx, a, m.Seq, a.Edit)
-		m.Body, m.Card = r.Body, r.Card
+		m.Body, m.Card, m.Failed = r.Body, r.Card, r.Failed
 		return err
 	}
 	return nil
@@ -276,7 +276,7 @@ func (s *Service) Amendments(ctx context.Context, by parley.Identity, c parley.C
 				if err != nil {
 					return page, err
 				}
-				out.Body, out.Card = r.Body, r.Card
+				out.Body, out.Card, out.Failed = r.Body, r.Card, r.Failed
 				if o.timers.Over(seq, sent, o.now, s.retention) {
 					continue
 				}

@@ -75,7 +75,7 @@ func (s *Service) remindersOf(ctx context.Context, c *Change, oldest time.Time) 
 		return nil, err
 	}
 	m := &page.Items[0].Message
-	failedReply := rules.IsStreamed(c) && len(m.Body) == 0 && len(m.Media) == 0
+	failedReply := m.Failed || rules.IsStreamed(c) && len(m.Body) == 0 && len(m.Media) == 0
 	if m.Deleted || failedReply || !m.Imported.IsZero() && m.Imported.Before(oldest) {
 		return nil, nil
 	}

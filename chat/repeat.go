@@ -100,7 +100,7 @@ func (x Screen) FirstCreation(ctx context.Context, by parley.Identity, n Creatio
 	return parley.ConversationID{}, refusal
 }
 
-// repeatsEdit reports whether a body is that of the message's latest edit.
+// repeatsEdit reports whether a body is that of the message's latest edit. An edit that confirms the text of a failed reply is new.
 func (f *found) repeatsEdit(body []byte) bool {
-	return f.edit != 0 && !f.Deleted && bytes.Equal(f.Body, body)
+	return f.edit != 0 && !f.Deleted && bytes.Equal(f.Body, body) && (!f.Failed || len(body) == 0)
 }

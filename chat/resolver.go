@@ -36,6 +36,7 @@ type Content struct {
 	Kind parley.Kind
 	Body []byte
 	parley.Extras
+	Failed bool // see parley.Amended
 
 	// Event is set if the change made a system message and has more to say than its type.
 	// Description, Picture and Metadata are set by a parley.EventDescribed, and Field names the
@@ -349,7 +350,7 @@ func (r *Resolver) amendment(ctx context.Context, c *Change, out *Content) error
 	if err == nil {
 		out.Redacted = o.redaction(c.Seq, sent)
 		if out.Redacted == 0 {
-			out.Kind, out.Body, out.Card = a.Kind, edit.Body, edit.Card
+			out.Kind, out.Body, out.Card, out.Failed = a.Kind, edit.Body, edit.Card, edit.Failed
 		}
 	}
 	return err

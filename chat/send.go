@@ -31,6 +31,9 @@ func (s *Service) check(d *parley.Draft, now int64) error {
 	if d.Extras.Empty() {
 		return nil
 	}
+	if d.Markdown && d.Kind != parley.KindText {
+		return fmt.Errorf("%w: only a text message can be Markdown, and this one is of kind %v", parley.BadRequest, d.Kind)
+	}
 	if d.Streaming {
 		if err := s.checkPlaceholder(d); err != nil {
 			return err
@@ -93,6 +96,7 @@ func (s *Service) Repeated(ctx context.Context, from parley.Identity, d *parley.
 	}
 	was := parley.Draft{Kind: first.Kind, Body: first.Body, Extras: first.Extras}
 	now := parley.Draft{Kind: d.Kind, Body: d.Body, Extras: d.Extras}
+	now.Markdown = was.Markdown // as in rules.SendHash
 	if !first.Deleted && string(rules.AppendSend(nil, from.User, &was)) != string(rules.AppendSend(nil, from.User, &now)) {
 		return parley.Receipt{}, parley.NumberReused
 	}

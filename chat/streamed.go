@@ -1,6 +1,7 @@
 package chat
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -105,7 +106,7 @@ func (x Streamed) Screen(
 	_, refusal := x.Writable(ctx, by, c, seq)
 	f, err := x.Service.targetFor(ctx, by, c, seq)
 	switch {
-	case err == nil && f.streamed && (by.User.IsZero() || by.User == f.From) && f.repeatsEdit(text):
+	case err == nil && f.streamed && (by.User.IsZero() || by.User == f.From) && bytes.Equal(f.Body, text):
 		return f.Message, true, nil
 	case refusal != nil:
 		return m, false, refusal
@@ -116,24 +117,35 @@ func (x Streamed) Screen(
 
 // Finish stores the text of an open reply. Repeating it succeeds.
 func (x Streamed) Finish(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte) error {
-	if err := x.Service.checkBody(parley.KindText, text); err != nil {
+	return x.End(ctx, by, c, seq, Ending{Text: text})
+}
+
+// Ending is how a streamed reply ends.
+type Ending struct {
+	Text   []byte
+	Failed bool // the text is incomplete; below rules version 6 it is stored without that mark
+}
+
+// End is Finish for a reply that may have failed.
+func (x Streamed) End(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, end Ending) error {
+	if err := x.Service.checkBody(parley.KindText, end.Text); err != nil {
 		return err
 	}
 	r, err := x.Writable(ctx, by, c, seq)
 	if err == nil {
-		err = x.finish(ctx, &r, r.Author, text)
+		err = x.finish(ctx, &r, r.Author, end)
 	}
 	if code, ok := errors.AsType[parley.Code](err); !ok || code.Retry() {
 		return err
 	}
-	_, repeat, again := x.Screen(ctx, by, c, seq, text)
+	_, repeat, again := x.Screen(ctx, by, c, seq, end.Text)
 	if repeat || again != nil {
 		return again
 	}
 	return err
 }
 
-// Abandon finishes a reply in place of its author, with the text so far. It leaves the text out if
+// Abandon ends a reply as failed in place of its author, with the text so far. It leaves the text out if
 // that can no longer be stored.
 func (x Streamed) Abandon(ctx context.Context, r OpenReply, text []byte) error {
 	sees, err := x.Service.sightOfAll(ctx, r.Tenant, r.Conversation)
@@ -143,9 +155,9 @@ func (x Streamed) Abandon(ctx context.Context, r OpenReply, text []byte) error {
 	if err != nil || sees.encryptedSince != 0 {
 		text = nil // so that it does not reach the log
 	}
-	err = x.finish(ctx, &r, parley.UserID{}, text)
+	err = x.finish(ctx, &r, parley.UserID{}, Ending{Text: text, Failed: true})
 	if errors.Is(err, parley.Encrypted) || errors.Is(err, parley.TooLarge) {
-		err = x.finish(ctx, &r, parley.UserID{}, nil)
+		err = x.finish(ctx, &r, parley.UserID{}, Ending{})
 	}
 	if errors.Is(err, parley.TooLate) {
 		return nil
@@ -153,10 +165,14 @@ func (x Streamed) Abandon(ctx context.Context, r OpenReply, text []byte) error {
 	return err
 }
 
-func (x Streamed) finish(ctx context.Context, r *OpenReply, actor parley.UserID, text []byte) error {
+func (x Streamed) finish(ctx context.Context, r *OpenReply, actor parley.UserID, end Ending) error {
+	kind := rules.KindFinish
+	if end.Failed && len(end.Text) > 0 && x.Service.has(rules.Version6) { // an empty reply has failed in any case
+		kind = rules.KindFail
+	}
 	t := r.Target(actor)
-	body := append(rules.AppendTarget(nil, &t), text...)
-	return x.Service.appendTo(ctx, parley.Identity{Tenant: r.Tenant, User: actor}, r.Conversation, rules.KindFinish, body)
+	body := append(rules.AppendTarget(nil, &t), end.Text...)
+	return x.Service.appendTo(ctx, parley.Identity{Tenant: r.Tenant, User: actor}, r.Conversation, kind, body)
 }
 
 func (s *Service) checkBody(kind parley.Kind, body []byte) error {

@@ -31,6 +31,7 @@ type Amendment struct {
 	EditedAt     time.Time
 	Body         []byte // nil where it is as before
 	Card         string // with Body: the card that the message has now, or empty
+	Failed       bool   // with Body: the value that Message.Failed has now
 	Reactions    []Reaction
 
 	// Pushed says that this is one change, told to all alike: of its Reactions Mine is
@@ -61,9 +62,9 @@ func (a *Amendment) Lay(m *Message) bool {
 	switch {
 	case a.Deleted:
 		m.Body, m.Extras, m.EditedAt, m.Unreadable = nil, Extras{}, time.Time{}, ""
-		m.Notice, m.Silent = false, false // as in the server's history
+		m.Notice, m.Silent, m.Failed = false, false, false // as in the server's history
 	case a.Body != nil && m.Unreadable == "":
-		m.Body, m.Card, m.EditedAt, m.Streaming = a.Body, a.Card, a.EditedAt, false
+		m.Body, m.Card, m.EditedAt, m.Streaming, m.Failed = a.Body, a.Card, a.EditedAt, false, a.Failed
 	}
 	return true
 }
@@ -84,7 +85,7 @@ func amendmentOf(c parley.ConversationID, w *wire.Amendment) Amendment {
 		Deleted: w.Deleted, EditedAt: timeOf(w.EditedAt), Reactions: reactionsOf(w.Reactions),
 	}
 	if w.Body != nil {
-		a.Body, a.Card = bodyOf(w.Body), strings.Clone(w.Body.Card)
+		a.Body, a.Card, a.Failed = bodyOf(w.Body), strings.Clone(w.Body.Card), w.Body.Failed
 	}
 	return a
 }

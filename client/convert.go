@@ -57,6 +57,7 @@ func messageOf(c parley.ConversationID, w *wire.Message) Message {
 	}
 	m.Metadata, m.Streaming = strings.Clone(w.Metadata), w.Streaming
 	m.Card, m.MentionsEveryone, m.Notice, m.Silent = strings.Clone(w.Card), w.MentionsEveryone, w.Notice, w.Silent
+	m.Markdown, m.Failed = w.Markdown, w.Failed
 	if m.Kind == parley.KindText {
 		m.Body = []byte(w.Text)
 	} else if len(w.Data) > 0 {
@@ -154,6 +155,7 @@ func wireOf(m *Message) *wire.Message {
 		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: m.Mentions, Media: wireMedia(m.Media), Metadata: m.Metadata,
 		Amended: uint64(m.Amended), EditedAt: microsOf(m.EditedAt), Deleted: m.Deleted, Reactions: wireReactions(m.Reactions),
 		Streaming: m.Streaming, Card: m.Card, MentionsEveryone: m.MentionsEveryone, Notice: m.Notice, Silent: m.Silent,
+		Markdown: m.Markdown, Failed: m.Failed,
 	}
 	if m.Kind == parley.KindText {
 		w.Text = string(m.Body)
@@ -192,7 +194,7 @@ func sendOf(d *Draft) *wire.Request {
 	s := &wire.Send{
 		Conversation: bytes.Clone(d.Conversation[:]), Stream: uint64(d.Stream), Number: uint32(d.Number), Kind: wire.Kind(d.Kind),
 		ReplyTo: uint64(d.ReplyTo), Forwarded: d.Forwarded, Mentions: d.Mentions, Media: wireMedia(d.Media), Metadata: d.Metadata,
-		Streaming: d.Streaming, Card: d.Card, MentionsEveryone: d.MentionsEveryone,
+		Streaming: d.Streaming, Card: d.Card, MentionsEveryone: d.MentionsEveryone, Markdown: d.Markdown,
 	}
 	if d.Kind == parley.KindText {
 		s.Text = string(d.Body)

@@ -237,7 +237,8 @@ func (c *Conn) readWelcome() error {
 		Device: bytes.Clone(w.Device), TokenExpiresInMs: w.TokenExpiresInMs, CannotEncrypt: w.CannotEncrypt,
 		CannotSetName: w.CannotSetName,
 		CannotCreate:  w.CannotCreate,
-		Features:      textsOf(w.Features),
+		EditWindowMs:  w.EditWindowMs, DeleteWindowMs: w.DeleteWindowMs,
+		Features: textsOf(w.Features),
 	}
 	c.first = messages[1:]
 	c.patience = silenceMax

@@ -24,27 +24,40 @@ const forwardMax = 1 << 30
 // The server copies files between plain conversations. If either is encrypted, this device
 // downloads and uploads them. The server can read what is forwarded to a plain conversation.
 func (c *Client) Forward(ctx context.Context, from parley.ConversationID, seq parley.Seq, to parley.ConversationID) (Draft, error) {
+	m, err := c.messageAt(ctx, from, seq)
+	if err != nil {
+		return Draft{}, err
+	}
+	extras := Extras{Forwarded: true, Markdown: m.Markdown}
+	if m.CardType() == card.Location {
+		extras.Card = m.Card
+	}
+	return c.sendCopy(ctx, m, to, extras)
+}
+
+// messageAt returns ErrUnknown for a message that is deleted or not there.
+func (c *Client) messageAt(ctx context.Context, id parley.ConversationID, seq parley.Seq) (*Message, error) {
 	var messages []Message
 	if seq > 0 { // History takes 0 for the last
 		var err error
-		messages, err = c.History(ctx, from, parley.SeqRange{From: seq, To: seq})
+		messages, err = c.History(ctx, id, parley.SeqRange{From: seq, To: seq})
 		if err != nil {
-			return Draft{}, err
+			return nil, err
 		}
 	}
 	if len(messages) == 0 || messages[0].Deleted {
-		return Draft{}, fmt.Errorf("%w: message %d", ErrUnknown, seq)
+		return nil, fmt.Errorf("%w: message %d", ErrUnknown, seq)
 	}
-	m := &messages[0]
+	return &messages[0], nil
+}
+
+// sendCopy sends the body of a message with copies of its files.
+func (c *Client) sendCopy(ctx context.Context, m *Message, to parley.ConversationID, extras Extras) (Draft, error) {
 	if m.Streaming {
-		return Draft{}, fmt.Errorf("client: %w: message %d is still being written", parley.BadRequest, seq)
+		return Draft{}, fmt.Errorf("client: %w: message %d is still being written", parley.BadRequest, m.Seq)
 	}
 	if m.Kind < parley.KindText || m.Kind > parley.KindDocument {
-		return Draft{}, fmt.Errorf("client: %w: cannot forward a message of kind %v", parley.BadRequest, m.Kind)
-	}
-	extras := Extras{Forwarded: true}
-	if m.CardType() == card.Location {
-		extras.Card = m.Card
+		return Draft{}, fmt.Errorf("client: %w: cannot copy a message of kind %v", parley.BadRequest, m.Kind)
 	}
 	for i := range m.Media {
 		media, err := c.forwardFile(ctx, m, i, to)

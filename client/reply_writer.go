@@ -37,8 +37,9 @@ type ReplyWriter struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	finishing sync.Mutex // held by FinishWith; guards queued
+	finishing sync.Mutex // held by FinishWith and Fail; guards below
 	queued    bool       // the text is in the outbox as an ordinary message
+	failed    bool       // Fail was called
 
 	mu   sync.Mutex // guards below
 	text []byte
@@ -46,8 +47,8 @@ type ReplyWriter struct {
 }
 
 // StreamReply starts a streamed reply, and waits until its placeholder is stored. The context
-// covers only that. The caller must call Finish; if the process ends first, the server finishes the
-// reply with the text that it has.
+// covers only that. The caller must call Finish or Fail; if the process ends first, the server ends the
+// reply as failed, with the text that it has.
 //
 // In an encrypted conversation, with a card, or if the server cannot stream now, nothing is sent before Finish.
 func (c *Client) StreamReply(ctx context.Context, id parley.ConversationID, extras Extras) (*ReplyWriter, error) {
@@ -231,7 +232,7 @@ func (w *ReplyWriter) FinishWith(ctx context.Context, text string) error {
 	defer w.finishing.Unlock()
 	c, id := w.client, w.conversation
 	switch err := w.plaintext(ctx); {
-	case w.queued:
+	case w.queued, w.failed:
 		return nil
 	case !utf8.ValidString(text):
 		return fmt.Errorf("client: text is not valid UTF-8: %w", parley.BadRequest)
@@ -247,5 +248,25 @@ func (w *ReplyWriter) FinishWith(ctx context.Context, text string) error {
 	}
 	_, err := c.SendWith(id, parley.KindText, []byte(text), w.extras)
 	w.queued = err == nil
+	return err
+}
+
+// Fail ends the reply as failed, with what was written. If Seq is 0, readers have seen nothing, and nothing is sent.
+// A later Finish, such as a deferred one, has no effect.
+func (w *ReplyWriter) Fail(ctx context.Context) error {
+	w.end(errReplyFinished)
+	w.cancel()
+	w.running.Wait()
+	w.finishing.Lock()
+	defer w.finishing.Unlock()
+	w.failed = true
+	err := w.plaintext(ctx)
+	if err == nil && w.seq != 0 {
+		q := &wire.FinishText{Conversation: w.conversation[:], Seq: uint64(w.seq), Text: w.Text(), Failed: true}
+		err = w.client.done(ctx, &wire.Request{FinishText: q}, true)
+	}
+	if errors.Is(err, parley.TooLate) || errors.Is(err, parley.Encrypted) { // in both cases the server ends the reply
+		return nil
+	}
 	return err
 }

@@ -36,6 +36,9 @@ type Message struct {
 	EditedAt  time.Time      // zero if it was not
 	Deleted   bool           // for everyone: nothing is left of what it said
 	Reactions []Reaction
+
+	// Failed marks a streamed reply that ended incomplete or empty; see Client.RetryReply. An edit clears it.
+	Failed bool `json:",omitempty"`
 }
 
 // Extras are what a message may bring besides its body.
@@ -58,6 +61,9 @@ type Extras struct {
 
 	// MentionsEveryone counts as a mention of every other member of a group. It needs parley.MayMentionEveryone.
 	MentionsEveryone bool `json:",omitempty"`
+
+	// Markdown says that the body of a text message is Markdown. Edits keep it. Older apps and servers ignore it.
+	Markdown bool `json:",omitempty"`
 }
 
 // ID identifies the message among all conversations. The REST API calls it message_id.

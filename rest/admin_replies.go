@@ -7,6 +7,7 @@ import (
 
 	"github.com/parleychat/parley"
 	"github.com/parleychat/parley/auth"
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/leader/streaming"
 )
 
@@ -54,6 +55,7 @@ type startReplyInput struct {
 		ReplyTo  uint64   `json:"reply_to,omitempty" doc:"Sequence number of the message that this one replies to."`
 		Mentions []string `json:"mentions,omitempty" maxItems:"50" doc:"Members to mention."`
 		Metadata Metadata `json:"metadata,omitempty"`
+		Markdown bool     `json:"markdown,omitempty" doc:"The text is Markdown. Edits keep this."`
 	}
 }
 
@@ -67,7 +69,7 @@ func (r replyRoutes) start(ctx context.Context, tenant parley.TenantID, in *star
 		return nil, err
 	}
 	l := letter{from: from, backend: true}
-	l.draft, l.err = a.draft(tenant, c, &Draft{ReplyTo: b.ReplyTo, Mentions: b.Mentions, Metadata: b.Metadata})
+	l.draft, l.err = a.draft(tenant, c, &Draft{ReplyTo: b.ReplyTo, Mentions: b.Mentions, Metadata: b.Metadata, Markdown: b.Markdown})
 	if l.err != nil && !errors.Is(l.err, parley.UnknownUser) {
 		return nil, l.err
 	}
@@ -112,7 +114,8 @@ func (r replyRoutes) append(ctx context.Context, tenant parley.TenantID, in *app
 type finishReplyInput struct {
 	OfMessage
 	Body struct {
-		Text string `json:"text" doc:"The whole text. It may differ from what was appended."`
+		Text   string `json:"text" doc:"The whole text. It may differ from what was appended."`
+		Failed bool   `json:"failed,omitempty" doc:"The text is incomplete. Readers see that the reply has failed, and can retry."`
 	}
 }
 
@@ -121,7 +124,8 @@ func (r replyRoutes) finish(ctx context.Context, tenant parley.TenantID, in *fin
 	if err != nil {
 		return nil, err
 	}
-	return done(live.Streaming().Finish(ctx, parley.Identity{Tenant: tenant}, in.id(), parley.Seq(in.Seq), []byte(in.Body.Text)))
+	end := chat.Ending{Text: []byte(in.Body.Text), Failed: in.Body.Failed}
+	return done(live.Streaming().Finish(ctx, parley.Identity{Tenant: tenant}, in.id(), parley.Seq(in.Seq), end))
 }
 
 func (r replyRoutes) edit(ctx context.Context, tenant parley.TenantID, in *editInput) (*nothing, error) {

@@ -296,6 +296,7 @@ type Amendment struct {
 	Edited    time.Time  `json:"edited,omitzero"`
 	Text      string     `json:"text,omitempty" doc:"Current body of an edited text message."`
 	Card      Card       `json:"card,omitempty" doc:"With text or data: the current card, absent if there is none."`
+	Failed    bool       `json:"failed,omitempty" doc:"The message is a streamed reply that ended incomplete or empty."`
 	Data      []byte     `json:"data,omitempty"`
 	Reactions []Reaction `json:"reactions,omitempty"`
 }
@@ -319,7 +320,7 @@ func (a *API) amendment(m *chat.Amendment) Amendment {
 	}
 	if m.Edited {
 		out.Text, out.Data = textOrData(m.Kind, m.Body)
-		out.Card = Card(m.Card)
+		out.Card, out.Failed = Card(m.Card), m.Failed
 	}
 	return out
 }

@@ -93,6 +93,8 @@ type Message struct {
 	MentionsEveryone bool `json:"mentions_everyone,omitempty" doc:"Counts as a mention of each member of a group."`
 	Notice           bool `json:"notice,omitempty" doc:"The backend sent it, and its author need not be a member."`
 	Silent           bool `json:"silent,omitempty" doc:"It caused no notification."`
+	Markdown         bool `json:"markdown,omitempty" doc:"The text is Markdown. Edits keep this."`
+	Failed           bool `json:"failed,omitempty" doc:"The message is a streamed reply that ended incomplete or empty."`
 
 	Streaming bool       `json:"streaming,omitempty" doc:"The message is a streamed reply that is not finished, and has no text yet."`
 	Edited    time.Time  `json:"edited,omitzero"`
@@ -215,7 +217,7 @@ func (a *API) message(m *parley.Message) Message {
 		ReplyTo: uint64(m.ReplyTo), Forwarded: m.Forwarded, Mentions: a.subjects(m.Mentions), Imported: m.Imported,
 		Edited: m.EditedAt, Deleted: m.Deleted, Metadata: Metadata(m.Metadata), ID: parley.MessageIDOf(m.Conversation, m.Seq).String(),
 	}
-	out.Streaming = m.Streaming
+	out.Streaming, out.Markdown, out.Failed = m.Streaming, m.Markdown, m.Failed
 	out.Card, out.MentionsEveryone, out.Notice, out.Silent = Card(m.Card), m.MentionsEveryone, m.Notice, m.Silent
 	for _, f := range m.Media {
 		out.Media = append(out.Media, f.String())
@@ -256,6 +258,7 @@ type Draft struct {
 
 	Card             Card `json:"card,omitempty"`
 	MentionsEveryone bool `json:"mentions_everyone,omitempty" doc:"Counts as a mention of each member of a group."`
+	Markdown         bool `json:"markdown,omitempty" doc:"The text is Markdown. Edits keep this."`
 }
 
 var kindsByName = map[string]parley.Kind{
@@ -267,7 +270,7 @@ var kindsByName = map[string]parley.Kind{
 func (a *API) draft(tenant parley.TenantID, c parley.ConversationID, in *Draft) (d parley.Draft, err error) {
 	d = parley.Draft{Conversation: c, Kind: kindsByName[in.Kind]}
 	d.ReplyTo, d.Forwarded, d.Metadata = parley.Seq(in.ReplyTo), in.Forwarded, string(in.Metadata)
-	d.Card, d.MentionsEveryone = string(in.Card), in.MentionsEveryone
+	d.Card, d.MentionsEveryone, d.Markdown = string(in.Card), in.MentionsEveryone, in.Markdown
 	if d.Body, err = bodyOf(d.Kind, in.Text, in.Data); err != nil {
 		return d, err
 	}

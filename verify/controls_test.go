@@ -74,6 +74,7 @@ func (x *lockstep) create(id parley.ConversationID, actor parley.UserID, kind pa
 func (x *lockstep) send(id parley.ConversationID, from parley.UserID) {
 	d := parley.Draft{Conversation: id, Stream: x.stream, Kind: pick(x, parley.KindText, parley.KindText, parley.KindImage)}
 	d.Notice, d.Silent, d.MentionsEveryone, d.Card = x.IntN(3) == 0, x.IntN(5) == 0, x.IntN(5) == 0, pick(x, "", "", "card")
+	d.Markdown = x.IntN(3) == 0
 	switch x.IntN(8) {
 	case 0:
 		d.Imported = time.Unix(1, 0)
@@ -118,7 +119,7 @@ func (x *lockstep) amend(id parley.ConversationID, actor parley.UserID) {
 	case 3:
 		x.apply(rules.KindEdit, target, revision.Body)
 	case 4:
-		x.apply(rules.KindFinish, target, revision.Body)
+		x.apply(pick(x, rules.KindFinish, rules.KindFail), target, revision.Body)
 	default:
 		x.apply(rules.KindRevise, revision.AppendTo(target))
 	}

@@ -168,6 +168,7 @@ type (
 		Size int
 
 		finishes  bool // a streamed reply
+		fails     bool // with finishes
 		encrypted bool
 		data      ciphertext
 		revision  *revision // nil unless the command is revise
@@ -435,11 +436,15 @@ func (f *fields) send() *Send {
 		f.short = true
 		return s
 	}
+	hashed := f.b
 	s.Hash = crc32.Checksum(f.b, castagnoli)
 	kind := f.num(1)
 	s.Kind, s.tagged.notice = parley.Kind(kind&0x3f), kind&0x40 != 0
 	if kind&0x80 != 0 {
 		f.extras(s)
+	}
+	if s.tagged.markdown && !f.short {
+		s.Hash = hashWithoutMarkdown(hashed)
 	}
 	if s.Size = len(f.b); s.Kind == parley.KindCiphertext {
 		s.data = readCiphertext(f.b)

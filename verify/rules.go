@@ -64,6 +64,8 @@ func (f *fields) rulesBody(kind uint8) any {
 		return &retime{f.conv()}
 	case 71:
 		return f.finish()
+	case 94:
+		return f.fail()
 	case 57:
 		return f.note()
 	case 86:

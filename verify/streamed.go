@@ -29,6 +29,13 @@ func (f *fields) finish() *Edit {
 	return e
 }
 
+// fail decodes command 94.
+func (f *fields) fail() *Edit {
+	e := f.finish()
+	e.fails, e.Hash = true, ^e.Hash
+	return e
+}
+
 func (m *Model) findReply(c *Command, id parley.ConversationID, s parley.Seq) int {
 	return slices.IndexFunc(m.replies[c.Partition], func(r openReply) bool {
 		return r.tenant == c.Tenant && r.conversation == id && r.seq == s
@@ -65,7 +72,7 @@ func (m *Model) openReply(c *Command, conv *Conversation, b *Send) parley.Code {
 func (m *Model) finish(c *Command, b *Edit) parley.Code {
 	i := m.findReply(c, b.Conversation, b.Seq)
 	switch {
-	case !m.allows(c, rules5):
+	case !m.allows(c, rules5), b.fails && !m.allows(c, rules6):
 		return parley.Unsupported
 	case i < 0:
 		return parley.TooLate

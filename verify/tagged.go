@@ -62,14 +62,31 @@ func (f *fields) userValues(value []byte, limit int) map[parley.UserID]int64 {
 
 // sendFields is what rules version 6 adds to a send. An erased one keeps only notice.
 type sendFields struct {
-	notice, silent, everyone bool
-	card                     int // its size
+	notice, silent, everyone, markdown bool
+	card                               int // its size
 }
 
 func (f *fields) sendFields(x *sendFields) {
-	v := f.tagged(3)
+	v := f.tagged(4)
+	x.markdown = f.marker(v[4])
 	x.silent, x.everyone, x.card = f.marker(v[1]), f.marker(v[2]), len(v[3])
 	f.require(v[3] == nil || x.card > 0 && x.card <= cardMax)
+}
+
+// hashWithoutMarkdown hashes a valid send, from its kind on, as it would be without tag 4, which is its last field.
+func hashWithoutMarkdown(send []byte) uint32 {
+	f := &fields{b: send[2:]}
+	list := f.next(int(f.num(2)))
+	kind, others := send[0], list[:len(list)-3]
+	switch {
+	case len(others) > 0:
+		send = slices.Concat([]byte{kind, 0, byte(len(others)), byte(len(others) >> 8)}, others, f.b)
+	case f.b[0] != 0:
+		send = slices.Concat([]byte{kind}, f.b)
+	default: // no extras remain
+		send = slices.Concat([]byte{kind &^ 0x80}, f.b[1:])
+	}
+	return crc32.Checksum(send, castagnoli)
 }
 
 func (f *fields) changeFields(e *event) {

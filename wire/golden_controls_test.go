@@ -19,8 +19,10 @@ func withControlRequests(all map[string]*Request) map[string]*Request {
 		"control": {Id: 93, Control: &Control{
 			Conversation: conversation, Frozen: new(true), SlowMode: new(uint32(30)), Permissions: sampleOverrides,
 		}},
-		"silence":   {Id: 94, Silence: &Silence{Conversation: conversation, User: "bob", Until: at}},
-		"edit_card": {Id: 95, Edit: &Edit{Conversation: conversation, Seq: 41, Card: new(sampleCard)}},
+		"silence":       {Id: 94, Silence: &Silence{Conversation: conversation, User: "bob", Until: at}},
+		"edit_card":     {Id: 95, Edit: &Edit{Conversation: conversation, Seq: 41, Card: new(sampleCard)}},
+		"send_markdown": {Id: 97, Send: &Send{Conversation: conversation, Kind: Kind_KIND_TEXT, Text: "# Hi", Markdown: true}},
+		"finish_failed": {Id: 98, FinishText: &FinishText{Conversation: conversation, Seq: 41, Text: "# Hi", Failed: true}},
 		"send_card": {Id: 96, Send: &Send{
 			Conversation: conversation, Stream: 1, Number: 1, Kind: Kind_KIND_TEXT, Text: "Offer", Card: sampleCard, MentionsEveryone: true,
 		}},
@@ -31,6 +33,9 @@ func withControlRequests(all map[string]*Request) map[string]*Request {
 func withControlMessages(all map[string]*ServerMessage) map[string]*ServerMessage {
 	maps.Copy(all, map[string]*ServerMessage{
 		"welcome_features": {Welcome: &Welcome{User: "ann", Features: []string{"cards", "controls"}}},
+		"welcome_limits":   {Welcome: &Welcome{User: "ann", CannotCreate: true, EditWindowMs: 60_000, DeleteWindowMs: 120_000}},
+		"message_failed":   {Message: &Message{Seq: 41, Text: "# Hi", Markdown: true, Failed: true}},
+		"amendment_failed": {Amendment: &Amendment{Seq: 41, Body: &Body{Text: "# Hi", Failed: true}}},
 		"notice":           {Message: &Message{Seq: 41, Text: "Offer", Card: sampleCard, Notice: true, Silent: true, MentionsEveryone: true}},
 		"amendment_card":   {Amendment: &Amendment{Seq: 41, Body: &Body{Text: "Offer", Card: sampleCard}}},
 		"members_service":  {ReplyTo: 1, Members: &Members{Members: []*Member{{User: "shop", Service: true, SilencedUntil: at}}}},
@@ -44,7 +49,7 @@ func withControlMessages(all map[string]*ServerMessage) map[string]*ServerMessag
 }
 
 func cardContentSample() *Content {
-	return &Content{Text: "Offer", Card: sampleCard, MentionsEveryone: true}
+	return &Content{Text: "Offer", Card: sampleCard, MentionsEveryone: true, Markdown: true}
 }
 
 func TestCardContentGolden(t *testing.T) {
@@ -52,7 +57,7 @@ func TestCardContentGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "\x1a\x05Offer\x72\x15" + sampleCard + "\x78\x01"; string(b) != want {
+	if want := "\x1a\x05Offer\x72\x15" + sampleCard + "\x78\x01\x80\x01\x01"; string(b) != want {
 		t.Errorf("got %q, want %q", b, want)
 	}
 }

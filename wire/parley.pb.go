@@ -7291,6 +7291,8 @@ type Welcome struct {
 	CannotSetName    bool                   `protobuf:"varint,11,opt,name=cannot_set_name,json=cannotSetName,proto3" json:"cannot_set_name,omitempty"`           // only the application's backend sets display names
 	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the enabled rules version offers: "cards" and "controls"
 	CannotCreate     bool                   `protobuf:"varint,13,opt,name=cannot_create,json=cannotCreate,proto3" json:"cannot_create,omitempty"`                // only the application's backend creates conversations
+	EditWindowMs     uint64                 `protobuf:"varint,14,opt,name=edit_window_ms,json=editWindowMs,proto3" json:"edit_window_ms,omitempty"`              // how long after sending an author can edit a message; 0 is no limit
+	DeleteWindowMs   uint64                 `protobuf:"varint,15,opt,name=delete_window_ms,json=deleteWindowMs,proto3" json:"delete_window_ms,omitempty"`        // the same for deleting it for everyone
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -7414,6 +7416,20 @@ func (x *Welcome) GetCannotCreate() bool {
 		return x.CannotCreate
 	}
 	return false
+}
+
+func (x *Welcome) GetEditWindowMs() uint64 {
+	if x != nil {
+		return x.EditWindowMs
+	}
+	return 0
+}
+
+func (x *Welcome) GetDeleteWindowMs() uint64 {
+	if x != nil {
+		return x.DeleteWindowMs
+	}
+	return 0
 }
 
 // Check says how many pushes the server has had for this session, sent or not.
@@ -11564,7 +11580,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12$\n" +
 	"\rauthoritative\x18\x04 \x01(\bR\rauthoritative\x12 \n" +
 	"\vunavailable\x18\x05 \x01(\bR\vunavailable\x12 \n" +
-	"\vincarnation\x18\x06 \x01(\x06R\vincarnation\"\xac\x03\n" +
+	"\vincarnation\x18\x06 \x01(\x06R\vincarnation\"\xfc\x03\n" +
 	"\aWelcome\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12 \n" +
@@ -11579,7 +11595,9 @@ const file_wire_parley_proto_rawDesc = "" +
 	" \x01(\bR\rcannotEncrypt\x12&\n" +
 	"\x0fcannot_set_name\x18\v \x01(\bR\rcannotSetName\x12\x1a\n" +
 	"\bfeatures\x18\f \x03(\tR\bfeatures\x12#\n" +
-	"\rcannot_create\x18\r \x01(\bR\fcannotCreate\"\x1f\n" +
+	"\rcannot_create\x18\r \x01(\bR\fcannotCreate\x12$\n" +
+	"\x0eedit_window_ms\x18\x0e \x01(\x04R\feditWindowMs\x12(\n" +
+	"\x10delete_window_ms\x18\x0f \x01(\x04R\x0edeleteWindowMs\"\x1f\n" +
 	"\x05Check\x12\x16\n" +
 	"\x06pushes\x18\x01 \x01(\x04R\x06pushes\"1\n" +
 	"\tGoingAway\x12$\n" +

@@ -6470,6 +6470,16 @@ func (m *Welcome) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
+	if m.DeleteWindowMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.DeleteWindowMs))
+		i--
+		dAtA[i] = 0x78
+	}
+	if m.EditWindowMs != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EditWindowMs))
+		i--
+		dAtA[i] = 0x70
+	}
 	if m.CannotCreate {
 		i--
 		if m.CannotCreate {
@@ -12543,6 +12553,12 @@ func (m *Welcome) SizeVT() (n int) {
 	}
 	if m.CannotCreate {
 		n += 2
+	}
+	if m.EditWindowMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.EditWindowMs))
+	}
+	if m.DeleteWindowMs != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.DeleteWindowMs))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -30642,6 +30658,44 @@ func (m *Welcome) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.CannotCreate = bool(v != 0)
+		case 14:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EditWindowMs", wireType)
+			}
+			m.EditWindowMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.EditWindowMs |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 15:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DeleteWindowMs", wireType)
+			}
+			m.DeleteWindowMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.DeleteWindowMs |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])
@@ -56020,6 +56074,44 @@ func (m *Welcome) UnmarshalVTUnsafe(dAtA []byte) error {
 				}
 			}
 			m.CannotCreate = bool(v != 0)
+		case 14:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field EditWindowMs", wireType)
+			}
+			m.EditWindowMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.EditWindowMs |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+		case 15:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field DeleteWindowMs", wireType)
+			}
+			m.DeleteWindowMs = 0
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				m.DeleteWindowMs |= uint64(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
 		default:
 			iNdEx = preIndex
 			skippy, err := protohelpers.Skip(dAtA[iNdEx:])

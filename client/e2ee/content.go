@@ -33,7 +33,7 @@ const (
 // contentOf returns the content of a draft, without the keys of its files.
 func contentOf(s *wire.Send) *wire.Content {
 	return &wire.Content{
-		Kind: s.Kind, Text: s.Text, Data: s.Data, Metadata: s.Metadata, Card: s.Card,
+		Kind: s.Kind, Text: s.Text, Data: s.Data, Metadata: s.Metadata, Card: s.Card, Markdown: s.Markdown,
 		ReplyTo: s.ReplyTo, Forwarded: s.Forwarded, Mentions: s.Mentions, MentionsEveryone: s.MentionsEveryone,
 	}
 }

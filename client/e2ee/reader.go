@@ -38,6 +38,7 @@ func (r reader) message(m *wire.Message, preview bool) {
 	m.Text, m.Data, m.Metadata, m.Media = "", nil, "", nil
 	m.ReplyTo, m.Forwarded, m.Mentions, m.Imported = 0, false, nil, 0
 	m.Card, m.MentionsEveryone, m.Notice, m.Silent = "", false, false, false
+	m.Markdown, m.Failed = false, false
 	if kind == wire.Kind_KIND_SYSTEM {
 		return
 	}
@@ -65,7 +66,7 @@ func (r reader) message(m *wire.Message, preview bool) {
 	}
 	m.From, m.Kind, m.Text, m.Data, m.Metadata = from, c.Kind, c.Text, c.Data, c.Metadata
 	m.ReplyTo, m.Forwarded, m.Mentions = r.replyTo(m.Seq, c), c.Forwarded, c.Mentions
-	m.Card, m.MentionsEveryone = cardOf(c), c.MentionsEveryone
+	m.Card, m.MentionsEveryone, m.Markdown = cardOf(c), c.MentionsEveryone, c.Markdown && c.Kind == wire.Kind_KIND_TEXT
 	for _, f := range c.Files {
 		m.Media = append(m.Media, f.Media)
 	}

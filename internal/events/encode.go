@@ -249,6 +249,8 @@ func (e *encoder) message(m *chat.Content) {
 	e.flag("mentions_everyone", m.MentionsEveryone)
 	e.flag("notice", m.Notice)
 	e.flag("silent", m.Silent)
+	e.flag("markdown", m.Markdown)
+	e.flag("failed", m.Failed)
 	if m.Card != "" {
 		e.object("card", m.Card)
 	}

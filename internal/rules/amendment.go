@@ -560,7 +560,7 @@ func (m *Machine) amended(tx *engine.Tx, at *engine.Conversation, x *change, c *
 	x.store(tx, link)
 	if IsEdit(c.Kind) && x.Streamed() {
 		r, _ := RevisionOf(c)
-		m.noteReplyText(tx, row, t, r.Body)
+		m.noteReplyText(tx, row, t, r.Failed || len(r.Body) == 0)
 	}
 	if x.Flags&FlagDeleted != 0 {
 		row = showBlockers(tx, at, t.Seq)
@@ -584,7 +584,7 @@ func (a *AmendedMessage) By(u, author parley.UserID) *AmendedMessage {
 
 // IsEdit reports whether a kind of command gives a message a new body.
 func IsEdit(kind uint8) bool {
-	return kind == KindEdit || kind == KindEncryptedEdit || kind == KindFinish || kind == KindRevise
+	return kind == KindEdit || kind == KindEncryptedEdit || kind == KindFinish || kind == KindFail || kind == KindRevise
 }
 
 // emojiOf returns the reaction that a command with a Target sets, or "" if it sets none.

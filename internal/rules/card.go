@@ -16,6 +16,8 @@ type Revision struct {
 	Quiet bool // the message does not show as edited; only for the backend
 	Card  string
 	Body  []byte
+
+	Failed bool // it ends a streamed reply that is incomplete or empty; the kind of command says so
 }
 
 // AppendTo completes the body of a revise command.
@@ -28,13 +30,13 @@ func (r *Revision) AppendTo(b []byte) []byte {
 func RevisionOf(c *engine.Command) (r Revision, ok bool) {
 	d := Decoder{Rest: c.Body[TargetSize:]}
 	if c.Kind != KindRevise {
-		return Revision{Body: d.Rest}, true
+		return Revision{Body: d.Rest, Failed: c.Kind == KindFail || c.Kind == KindFinish && len(d.Rest) == 0}, true
 	}
 	after, quiet, card := d.u40(), d.U8(), d.LongText()
 	if d.Bad || quiet > 1 || len(card) > parley.CardMax {
 		return r, false
 	}
-	return Revision{parley.Seq(after), quiet == 1, card, d.Rest}, true
+	return Revision{After: parley.Seq(after), Quiet: quiet == 1, Card: card, Body: d.Rest}, true
 }
 
 func (r *Revision) size() int { return len(r.Body) + len(r.Card) }

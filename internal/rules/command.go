@@ -229,7 +229,7 @@ func bodyHash(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
 // SendHash is what is kept of a body, to tell a repeat from another message
 // under the same number: CRC-32C of kind, extras and body.
-func SendHash(body []byte) uint32 { return bodyHash(body[SendHeaderSize-1:]) }
+func SendHash(body []byte) uint32 { return bodyHash(withoutMarkdown(body)[SendHeaderSize-1:]) }
 
 // SendOf reads a send's fixed part.
 func SendOf(body []byte) (from parley.UserID, stream parley.StreamID, number parley.Number, kind parley.Kind) {

@@ -25,16 +25,19 @@ const (
 
 // ExtrasMax is the most bytes that they take.
 const ExtrasMax = 1 + 10 + 1 + 16*parley.MentionsMax + 1 + 16*parley.MediaMax + 8 + 2 + parley.MetadataMax +
-	1 + 2 + 3*fieldHeaderSize + parley.CardMax
+	1 + 2 + 4*fieldHeaderSize + parley.CardMax
 
 // The fields of a send.
 const (
 	extraSilent   uint8 = 1 // no value
 	extraEveryone uint8 = 2 // no value
 	extraCard     uint8 = 3
+	extraMarkdown uint8 = 4 // no value
 )
 
-func hasFields(x *parley.Extras) bool { return x.Silent || x.MentionsEveryone || x.Card != "" }
+func hasFields(x *parley.Extras) bool {
+	return x.Silent || x.MentionsEveryone || x.Card != "" || x.Markdown
+}
 
 func fieldsOf(x *parley.Extras) (f fields) {
 	if x.Silent {
@@ -46,6 +49,9 @@ func fieldsOf(x *parley.Extras) (f fields) {
 	if x.Card != "" {
 		f = f.with(extraCard, []byte(x.Card))
 	}
+	if x.Markdown {
+		f = f.with(extraMarkdown, present)
+	}
 	return f
 }
 
@@ -53,7 +59,7 @@ func validExtra(tag uint8, value []byte) bool {
 	if tag == extraCard {
 		return len(value) > 0 && len(value) <= parley.CardMax
 	}
-	return tag < extraCard && len(value) == 0
+	return tag <= extraMarkdown && len(value) == 0
 }
 
 // extrasStart reads the fields and the flags with which extras begin.
@@ -122,6 +128,7 @@ func appendExtras(b []byte, x *parley.Extras) []byte {
 func (d *Decoder) extras() (x parley.Extras) {
 	f, what := d.extrasStart()
 	x.Silent, x.MentionsEveryone, x.Card = f.has(extraSilent), f.has(extraEveryone), string(f.get(extraCard))
+	x.Markdown = f.has(extraMarkdown)
 	if what&extraReply != 0 {
 		x.ReplyTo = parley.Seq(d.Varint())
 		d.Bad = d.Bad || x.ReplyTo == 0
@@ -157,4 +164,17 @@ func (d *Decoder) count(most int) int {
 		return 0
 	}
 	return n
+}
+
+// withoutMarkdown returns a send with the same kind, extras and text, but not that field. A server below
+// Version6 drops the field, and a retry after the upgrade must still count as a repeat.
+func withoutMarkdown(body []byte) []byte {
+	if f, _ := peekExtras(body); !f.has(extraMarkdown) {
+		return body
+	}
+	var d parley.Draft
+	_, _, _, d.Kind = SendOf(body)
+	d.Extras, d.Body, _ = ContentOf(body)
+	d.Markdown = false
+	return AppendSend(nil, parley.UserID{}, &d)
 }

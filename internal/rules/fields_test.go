@@ -48,21 +48,23 @@ func goldenFields() map[string][]byte {
 	unread := Change{Type: ConversationUnread, Conversation: goldenRoom, User: goldenAnn, Version: 33, Seq: 18, value: 2, last: 20}
 	banned := appendUsers([]byte{rowBans}, []parley.UserID{goldenAnn, goldenBob})
 	return map[string][]byte{
-		"command notice":  send(parley.Extras{Notice: true}),
-		"command send":    send(parley.Extras{Silent: true, MentionsEveryone: true, Card: card, ReplyTo: 7}),
-		"command create":  change.AppendTo(AppendText(AppendLongText(append(create, CreateByBackend|CreateWithControls), ""), "order-1")),
-		"command ban":     AppendU64(append(AppendActor(nil, goldenRoom, goldenBob), 1), goldenEnd),
-		"command profile": AppendProfile(nil, goldenAnn, ChangeService, &Account{Service: true}),
-		"command freeze":  append(AppendActor(nil, goldenRoom, goldenAnn), 1),
-		"command control": change.AppendTo(AppendActor(nil, goldenRoom, parley.UserID{})),
-		"command silence": AppendU64(append(AppendActor(nil, goldenRoom, goldenAnn), goldenBob[:]...), goldenEnd),
-		"command remind":  AppendTarget(nil, &Target{goldenRoom, goldenBob, 7, goldenAnn, goldenTarget.At, parley.KindText}),
-		"command revise":  revision.AppendTo(AppendTarget(nil, &target)),
-		"change silent":   silent.appendTo(nil),
-		"change unread":   unread.appendTo(nil),
-		"companion bans":  fields(nil).with(fieldBanEnds, goldenValues(goldenBob, goldenEnd)).appendTo(banned),
-		"row extended":    goldenExtendedRow(),
-		"row account":     (&Account{Name: "Shop", Service: true}).AppendTo(nil),
+		"command notice":   send(parley.Extras{Notice: true}),
+		"command send":     send(parley.Extras{Silent: true, MentionsEveryone: true, Card: card, ReplyTo: 7}),
+		"command markdown": send(parley.Extras{Markdown: true}),
+		"command fail":     append(AppendTarget(nil, &target), "half"...),
+		"command create":   change.AppendTo(AppendText(AppendLongText(append(create, CreateByBackend|CreateWithControls), ""), "order-1")),
+		"command ban":      AppendU64(append(AppendActor(nil, goldenRoom, goldenBob), 1), goldenEnd),
+		"command profile":  AppendProfile(nil, goldenAnn, ChangeService, &Account{Service: true}),
+		"command freeze":   append(AppendActor(nil, goldenRoom, goldenAnn), 1),
+		"command control":  change.AppendTo(AppendActor(nil, goldenRoom, parley.UserID{})),
+		"command silence":  AppendU64(append(AppendActor(nil, goldenRoom, goldenAnn), goldenBob[:]...), goldenEnd),
+		"command remind":   AppendTarget(nil, &Target{goldenRoom, goldenBob, 7, goldenAnn, goldenTarget.At, parley.KindText}),
+		"command revise":   revision.AppendTo(AppendTarget(nil, &target)),
+		"change silent":    silent.appendTo(nil),
+		"change unread":    unread.appendTo(nil),
+		"companion bans":   fields(nil).with(fieldBanEnds, goldenValues(goldenBob, goldenEnd)).appendTo(banned),
+		"row extended":     goldenExtendedRow(),
+		"row account":      (&Account{Name: "Shop", Service: true}).AppendTo(nil),
 	}
 }
 

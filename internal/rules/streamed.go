@@ -168,11 +168,14 @@ func (m *Machine) finish(tx *engine.Tx, c *engine.Command, d Decoder) engine.Res
 	x := changeOf(tx, t.Conversation, t.Seq)
 	x.Flags |= flagStreamed
 	x.hash, x.AmendedMessage.at = bodyHash(d.Rest), tx.Time()
+	if c.Kind == KindFail {
+		x.hash = ^x.hash // an edit with the same text is no repeat: it clears the failure
+	}
 	return m.amended(tx, at, &x, c, &t, true)
 }
 
 // replyFailed is set in the role byte of a member whose last message is a failed reply: a streamed
-// one that has no text. It needs Version6.
+// one whose text is incomplete or empty. It needs Version6.
 const replyFailed = 1 << 7
 
 func (m Member) replyFailed() bool { return m.Row[m.At+atRole]&replyFailed != 0 }
@@ -182,9 +185,9 @@ func (m Member) setReplyFailed(on bool) {
 }
 
 // noteReplyText records whether a streamed reply has failed, after a finish or an edit has set its text.
-func (m *Machine) noteReplyText(tx *engine.Tx, row Conversation, t *Target, text []byte) {
+func (m *Machine) noteReplyText(tx *engine.Tx, row Conversation, t *Target, failed bool) {
 	author, _, ok := row.Find(t.Author)
-	if failed := len(text) == 0; ok && author.LastOwn() == t.Seq && author.replyFailed() != failed && enabled(tx, Version6) {
+	if ok && author.LastOwn() == t.Seq && author.replyFailed() != failed && enabled(tx, Version6) {
 		author.setReplyFailed(failed)
 		if note := m.activity.Load(); note != nil {
 			(*note)(row.Tenant(), t.Conversation)

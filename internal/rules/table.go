@@ -94,6 +94,8 @@ const (
 
 	KindAudit       uint8 = 92 // adds an entry to the audit log
 	KindExpireAudit uint8 = 93 // erases its oldest entries
+
+	KindFail uint8 = 94 // a finish whose text is incomplete
 )
 
 // systemHeaderSize is what remains of an erased system message with a text: its conversation and its actor.
@@ -214,6 +216,8 @@ func init() {
 
 		KindAudit:       {name: "audit", since: Version6, load: loadInternal, apply: (*Machine).audit, stays: auditHeaderSize},
 		KindExpireAudit: {name: "expire-audit", since: Version6, load: loadInternal, apply: (*Machine).expireAudit},
+
+		KindFail: {name: "fail", since: Version6, load: loadRow | loadTarget, apply: (*Machine).finish, event: finished, stays: TargetSize},
 	}
 }
 

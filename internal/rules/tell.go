@@ -148,7 +148,7 @@ func (m *Machine) tellAmended(tx *engine.Tx, t *Target, x *change, c *engine.Com
 	a := &Amendment{Seq: t.Seq, Amended: x.Amended(parley.UserID{}), Kind: t.Kind, By: t.Actor, Emoji: emojiOf(c)}
 	if IsEdit(c.Kind) {
 		r, _ := RevisionOf(c)
-		a.Edited, a.Body, a.Card = true, r.Body, r.Card
+		a.Edited, a.Body, a.Card, a.Failed = true, r.Body, r.Card, r.Failed
 	}
 	m.tell(tx, Told{Conversation: t.Conversation, Version: row.Version(), command: c, Amendment: a, blockers: a.Deleted}, row)
 }

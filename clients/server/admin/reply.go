@@ -11,14 +11,14 @@ import (
 )
 
 // StreamReply sends a reply that readers see grow, until text ends or a reader stops it. If reading the text fails, it
-// stores the text so far and returns that error.
+// ends the reply as failed, with the text so far, and returns that error.
 func (c *Client) StreamReply(ctx context.Context, conversation string, text io.Reader, message StartReplyRequest) (Sent, error) {
 	sent, err := c.StartReply(ctx, conversation, message)
 	if err != nil {
 		return sent, err
 	}
 	whole, err := c.appendAll(ctx, conversation, sent.Seq, text)
-	return sent, cmp.Or(err, c.FinishReply(ctx, conversation, sent.Seq, FinishReplyRequest{Text: whole}))
+	return sent, cmp.Or(err, c.FinishReply(ctx, conversation, sent.Seq, FinishReplyRequest{Text: whole, Failed: err != nil}))
 }
 
 // appendAll returns the text that it has read, also with an error.
@@ -43,7 +43,7 @@ func (c *Client) appendAll(ctx context.Context, conversation string, seq int64, 
 		if e, ok := errors.AsType[*Error](err); ok && e.Temporary() {
 			paused = true
 		} else if err != nil {
-			return whole.String(), err
+			return strings.TrimSuffix(whole.String(), parts.Text()), err // without the refused part
 		}
 	}
 	return whole.String(), parts.Err()

@@ -15,9 +15,9 @@ func (g *Gate) ShowsUnchecked() bool {
 }
 
 // Finish checks a streamed reply as a new message with its final text, and stores it if it is allowed.
-func (t *Turn) Finish(ctx context.Context, seq parley.Seq, text []byte) error {
+func (t *Turn) Finish(ctx context.Context, seq parley.Seq, end chat.Ending) error {
 	replies := chat.Streamed{Service: t.gate.service}
-	m, repeat, err := replies.Screen(ctx, t.who, t.conversation, seq, text)
+	m, repeat, err := replies.Screen(ctx, t.who, t.conversation, seq, end.Text)
 	if err != nil || repeat {
 		return err
 	}
@@ -27,6 +27,6 @@ func (t *Turn) Finish(ctx context.Context, seq parley.Seq, text []byte) error {
 		return err
 	}
 	return t.Store(ctx, func(ctx context.Context) (parley.Seq, error) {
-		return seq, replies.Finish(ctx, t.who, t.conversation, seq, text)
+		return seq, replies.End(ctx, t.who, t.conversation, seq, end)
 	})
 }

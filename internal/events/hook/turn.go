@@ -54,7 +54,8 @@ func (t *Turn) Revise(ctx context.Context, seq parley.Seq, to chat.Revision) err
 	if err != nil || repeat {
 		return err
 	}
-	m, err := t.message(ctx, seq, &parley.Draft{Kind: revised.Kind, Body: revised.Body, Extras: parley.Extras{Card: revised.Card}})
+	extras := parley.Extras{Card: revised.Card, Markdown: revised.Markdown}
+	m, err := t.message(ctx, seq, &parley.Draft{Kind: revised.Kind, Body: revised.Body, Extras: extras})
 	if err != nil {
 		return err
 	}
@@ -93,6 +94,7 @@ type message struct {
 	MessageID        string          `json:"message_id,omitempty"`
 	Kind             string          `json:"kind,omitempty"`
 	Text             *string         `json:"text,omitempty"`
+	Markdown         bool            `json:"markdown,omitempty"`
 	Data             []byte          `json:"data,omitzero"`
 	ReplyTo          parley.Seq      `json:"reply_to,omitempty"`
 	Forwarded        bool            `json:"forwarded,omitempty"`
@@ -138,7 +140,7 @@ func (t *Turn) message(ctx context.Context, seq parley.Seq, d *parley.Draft) (m 
 	if err := t.load(ctx, d.Mentions...); err != nil {
 		return m, err
 	}
-	m = message{Tenant: t.who.Tenant, Actor: t.user(t.who.User), Kind: d.Kind.String()}
+	m = message{Tenant: t.who.Tenant, Actor: t.user(t.who.User), Kind: d.Kind.String(), Markdown: d.Markdown}
 	m.in(t.conversation, seq)
 	if d.Kind == parley.KindText {
 		m.Text = new(string(d.Body))

@@ -33,6 +33,7 @@ func (e *Encoder) Message(w *wire.Message, m *parley.Message) {
 	w.Amended, w.EditedAt, w.Deleted = uint64(m.Version), Micros(m.EditedAt), m.Deleted
 	w.Reactions, w.Streaming = e.reactions(m.Reactions), m.Streaming
 	w.Card, w.Notice, w.Silent, w.MentionsEveryone = m.Card, m.Notice, m.Silent, m.MentionsEveryone
+	w.Markdown, w.Failed = m.Markdown, m.Failed
 	switch v := m.Event; {
 	case v != nil:
 		w.Event = &wire.Event{
@@ -61,7 +62,7 @@ func (e *Encoder) Amendment(a *chat.Amendment) *wire.Amendment {
 	}
 	if a.Edited {
 		w.Body = Body(a.Kind, a.Body)
-		w.Body.Card = a.Card
+		w.Body.Card, w.Body.Failed = a.Card, a.Failed
 	}
 	return w
 }

@@ -52,7 +52,7 @@ func Draft(d *parley.Draft, s *wire.Send) error {
 	d.Conversation, d.Stream, d.Number = c, parley.StreamID(s.Stream), parley.Number(s.Number)
 	d.Kind, d.Body = parley.Kind(s.Kind), body
 	d.Extras = parley.Extras{ReplyTo: parley.Seq(s.ReplyTo), Forwarded: s.Forwarded, Metadata: s.Metadata, Streaming: s.Streaming}
-	d.Card, d.MentionsEveryone = s.Card, s.MentionsEveryone
+	d.Card, d.MentionsEveryone, d.Markdown = s.Card, s.MentionsEveryone, s.Markdown
 	for _, b := range s.Media {
 		id, err := MediaID(b)
 		if err != nil {

@@ -78,10 +78,12 @@ func (s *Sessions) Authenticate(
 	}
 	s.adoptProfile(ctx, login.Identity, token)
 	s.connect(login.User, device.ID)
+	settings := chat.SettingsOf(s.Service)
 	return login.Identity, &wire.Welcome{
 		User: subject, Stream: uint64(login.Stream), Incarnation: uint64(login.Incarnation), BodyMax: uint32(s.BodyMax),
 		CannotEncrypt: !chat.Groups{Service: s.Service}.UsersCanEncrypt(), CannotSetName: !chat.UsersCanSetNames(s.Service),
 		Features: s.Service.Features(), CannotCreate: !chat.UsersCanCreate(s.Service),
+		EditWindowMs: uint64(settings.EditWindow.Milliseconds()), DeleteWindowMs: uint64(settings.DeleteWindow.Milliseconds()),
 	}, expires, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/parleychat/parley"
+	"github.com/parleychat/parley/chat"
 	"github.com/parleychat/parley/internal/events/hook"
 	"github.com/parleychat/parley/internal/leader/convert"
 	"github.com/parleychat/parley/internal/leader/work"
@@ -76,9 +77,9 @@ func (m moderated) finish(q *wire.FinishText) error {
 	if err != nil {
 		return err
 	}
-	seq, text := parley.Seq(q.Seq), []byte(q.Text)
+	seq, end := parley.Seq(q.Seq), chat.Ending{Text: []byte(q.Text), Failed: q.Failed}
 	return m.queue(c, func(ctx context.Context, t *hook.Turn) (*wire.ServerMessage, error) {
-		return work.Done(m.path.opts.Finish(ctx, t, m.who, c, seq, text))
+		return work.Done(m.path.opts.Finish(ctx, t, m.who, c, seq, end))
 	})
 }
 

@@ -31,7 +31,7 @@ type Options struct {
 	// Claim durably keeps a draft's attachments from being deleted.
 	Claim func(ctx context.Context, who parley.Identity, d *parley.Draft) error
 	// Finish has the hook check a streamed reply, and stores it.
-	Finish func(ctx context.Context, t *hook.Turn, who parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte) error
+	Finish func(ctx context.Context, t *hook.Turn, who parley.Identity, c parley.ConversationID, seq parley.Seq, end chat.Ending) error
 	// Other dispatches every other request without waiting. An error is the reply.
 	Other func(session wire.SessionID, who parley.Identity, q *wire.Request) error
 

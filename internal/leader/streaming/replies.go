@@ -195,15 +195,15 @@ func (x *Replies) add(author parley.UserID, r *reply, backend bool, offset int, 
 }
 
 // Finish stores the whole text. It does not ask the moderation hook.
-func (x *Replies) Finish(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte) error {
-	return x.finish(ctx, by, c, seq, func() error { return x.stored.Finish(ctx, by, c, seq, text) })
+func (x *Replies) Finish(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, end chat.Ending) error {
+	return x.finish(ctx, by, c, seq, func() error { return x.stored.End(ctx, by, c, seq, end) })
 }
 
 // FinishInTurn is Finish through the moderation hook. A rejected reply ends without text.
 func (x *Replies) FinishInTurn(
-	ctx context.Context, t *hook.Turn, by parley.Identity, c parley.ConversationID, seq parley.Seq, text []byte,
+	ctx context.Context, t *hook.Turn, by parley.Identity, c parley.ConversationID, seq parley.Seq, end chat.Ending,
 ) error {
-	return x.finish(ctx, by, c, seq, func() error { return t.Finish(ctx, seq, text) })
+	return x.finish(ctx, by, c, seq, func() error { return t.Finish(ctx, seq, end) })
 }
 
 func (x *Replies) finish(ctx context.Context, by parley.Identity, c parley.ConversationID, seq parley.Seq, store func() error) error {

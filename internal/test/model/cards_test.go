@@ -59,7 +59,7 @@ func (x *message) edited(q *wire.Edit) (body, card string, repeat bool) {
 	if q.Card != nil {
 		body, card = cmp.Or(body, now), *q.Card
 	}
-	return body, card, (len(x.bodies) > 1 || x.revised) && body == now && card == x.card
+	return body, card, (len(x.bodies) > 1 || x.revised) && body == now && card == x.card && (!x.failed || body == "")
 }
 
 // revise applies an edit, unless there is a reason against it. The backend's change of only the card adds no version.
@@ -72,7 +72,7 @@ func (w *world) revise(by string, x *message, q *wire.Edit, no reasons) reasons 
 	if by != backend || body != x.bodies[len(x.bodies)-1] || card+x.card == "" {
 		x.bodies = append(x.bodies, body)
 	}
-	x.card, x.revised = card, true
+	x.card, x.revised, x.failed = card, true, false
 	x.changes++
 	return nil
 }

@@ -490,7 +490,7 @@ func (d *device) sent(q *wire.Send, s *wire.Sent) error {
 	}
 	m := &wire.Message{Conversation: q.Conversation, Seq: s.Seq, Version: s.Version, From: d.user, Kind: q.Kind, At: s.At, Text: q.Text, Data: q.Data,
 		ReplyTo: q.ReplyTo, Forwarded: q.Forwarded, Mentions: q.Mentions, Media: q.Media, Metadata: q.Metadata}
-	m.Card, m.MentionsEveryone = q.Card, q.MentionsEveryone
+	m.Card, m.MentionsEveryone, m.Markdown = q.Card, q.MentionsEveryone, q.Markdown
 	return d.message(m)
 }
 
@@ -571,7 +571,7 @@ func (h *held) amend(a *wire.Amendment, self string) {
 	}
 	m.Amended, m.Deleted, m.EditedAt = a.Version, a.Deleted, a.EditedAt
 	if a.Body != nil {
-		m.Text, m.Data, m.Card = a.Body.Text, a.Body.Data, a.Body.Card
+		m.Text, m.Data, m.Card, m.Failed = a.Body.Text, a.Body.Data, a.Body.Card, a.Body.Failed
 	}
 	if a.Deleted {
 		*m = wire.Message{Seq: m.Seq, Ordinal: m.Ordinal, From: m.From, Kind: m.Kind, Amended: a.Version, Deleted: true}

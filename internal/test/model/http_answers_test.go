@@ -58,6 +58,7 @@ type messageJSON struct {
 
 	Card             json.RawMessage
 	Notice, Silent   bool
+	Markdown, Failed bool
 	MentionsEveryone bool `json:"mentions_everyone"`
 }
 
@@ -199,6 +200,7 @@ func (m *messageJSON) wire() *wire.Message {
 	w := &wire.Message{Seq: m.Seq, From: m.From, Kind: wire.Kind(slices.Index(kinds, cmp.Or(m.Kind, "text"))), Text: m.Text, Data: m.Data,
 		ReplyTo: m.ReplyTo, Forwarded: m.Forwarded, Mentions: m.Mentions, Deleted: m.Deleted, Reactions: m.Reactions, Metadata: string(m.Metadata)}
 	w.Card, w.Notice, w.Silent, w.MentionsEveryone = string(m.Card), m.Notice, m.Silent, m.MentionsEveryone
+	w.Markdown, w.Failed = m.Markdown, m.Failed
 	for _, f := range m.Media {
 		w.Media = append(w.Media, idOf(f))
 	}

@@ -253,7 +253,7 @@ func sendCall(q *wire.Send) *call {
 	for _, m := range q.Media {
 		media = append(media, id(m))
 	}
-	body["media"], body["mentions_everyone"] = media, q.MentionsEveryone
+	body["media"], body["mentions_everyone"], body["markdown"] = media, q.MentionsEveryone, q.Markdown
 	if q.Card != "" {
 		body.withCard(&q.Card)
 	}

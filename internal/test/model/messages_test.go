@@ -28,6 +28,7 @@ type message struct {
 	card, firstCard          string
 	revised                  bool // it was edited, if only in its card
 	notice, silent, everyone bool
+	markdown, failed         bool
 }
 
 // sent is what became of a number of an outbox.
@@ -79,7 +80,7 @@ func (w *world) send(by string, q *wire.Send) *wire.ServerMessage {
 	}
 	x := &message{streamed: q.Streaming, from: by, kind: q.Kind, bodies: []string{bodyOf(q)}, replyTo: q.ReplyTo,
 		forwarded: q.Forwarded, mentions: q.Mentions, media: q.Media, metadata: q.Metadata, reactions: map[string]string{}}
-	x.card, x.firstCard, x.everyone = q.Card, q.Card, q.MentionsEveryone
+	x.card, x.firstCard, x.everyone, x.markdown = q.Card, q.Card, q.MentionsEveryone, q.Markdown
 	if c.timer > 0 {
 		x.ends = w.hour + int(c.timer)/3600
 	}
@@ -115,6 +116,7 @@ func (w *world) flaws(q *wire.Send) reasons {
 	no.when(q.Kind == wire.Kind_KIND_SYSTEM || q.Kind == wire.Kind_KIND_UNSPECIFIED, parley.BadRequest)
 	no.when(q.Kind == wire.Kind_KIND_TEXT && len(q.Data) > 0 || q.Kind != wire.Kind_KIND_TEXT && q.Text != "", parley.BadRequest)
 	no.when(len(bodyOf(q)) > w.limits.BodyMax, parley.TooLarge)
+	no.when(q.Markdown && q.Kind != wire.Kind_KIND_TEXT, parley.BadRequest)
 	no.when(q.Streaming && bodyOf(q) != "", parley.BadRequest)
 	no.when(!w.allKnown(q.Mentions), parley.UnknownUser)
 	return no

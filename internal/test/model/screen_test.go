@@ -134,7 +134,7 @@ func (p *play) plainFor(user string, m *wire.ServerMessage) *wire.ServerMessage 
 			return c.name == string(name) && p.world.blocks(user, c)
 		})
 		if blocked && x != nil {
-			x.Text, x.Data, x.EditedAt, x.Reactions, x.Card = "", nil, 0, nil, ""
+			x.Text, x.Data, x.EditedAt, x.Reactions, x.Card, x.Failed = "", nil, 0, nil, "", false
 		}
 	}
 	for _, i := range m.GetPage().GetItems() {

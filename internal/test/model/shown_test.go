@@ -232,6 +232,7 @@ func (c *conversation) shown(by string, seq uint64) *wire.Message {
 	}
 	s.ReplyTo, s.Forwarded, s.Mentions, s.Media, s.Metadata = x.replyTo, x.forwarded, x.mentions, x.media, x.metadata
 	s.Card, s.Notice, s.Silent, s.MentionsEveryone = x.firstCard, x.notice, x.silent, x.everyone
+	s.Markdown = x.markdown
 	bodies := x.bodiesFor(c.members[by], seq)
 	if body := bodies[len(bodies)-1]; x.kind == wire.Kind_KIND_TEXT {
 		s.Text = body
@@ -242,7 +243,7 @@ func (c *conversation) shown(by string, seq uint64) *wire.Message {
 		s.EditedAt = 1 // whenever it was
 	}
 	if !x.changedSince(c.members[by], seq) {
-		s.Card, s.Reactions = x.card, x.reactionsFor(by, c.isChannel())
+		s.Card, s.Failed, s.Reactions = x.card, x.failed, x.reactionsFor(by, c.isChannel())
 	}
 	return s
 }

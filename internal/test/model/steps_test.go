@@ -133,7 +133,7 @@ func (p *play) aSend(d *device) *wire.Request {
 		q.Mentions = p.some(1 + p.rng.IntN(3))
 	}
 	q.Forwarded, q.Metadata = p.oneIn(10), p.metadata(8, p.signature(d.user))
-	q.Card, q.MentionsEveryone = p.card(6), p.oneIn(12)
+	q.Card, q.MentionsEveryone, q.Markdown = p.card(6), p.oneIn(12), p.oneIn(6)
 	if file := p.aFile(c); file != nil {
 		q.Media = [][]byte{file}
 	}

@@ -40,7 +40,7 @@ func (w *world) finish(by string, q *wire.FinishText) reasons {
 	case x.isOpen() && x.from != by:
 		return reasons{parley.NotAllowed}
 	case x.isOpen():
-		x.bodies = append(x.bodies, q.Text)
+		x.bodies, x.failed = append(x.bodies, q.Text), q.Failed || q.Text == ""
 		x.changes++
 	case !x.streamed || x.from != by || x.deleted || x.expired || !m.maySee(q.Seq) || known[len(known)-1] != q.Text:
 		return reasons{parley.TooLate}
@@ -73,7 +73,8 @@ func (p *play) aReply(d *device) *wire.Request {
 			continue
 		}
 		if open := c.openReplies(d.user); len(open) > 0 && !p.oneIn(3) {
-			return &wire.Request{FinishText: &wire.FinishText{Conversation: c.id, Seq: open[p.rng.IntN(len(open))], Text: p.words(d)}}
+			seq := open[p.rng.IntN(len(open))]
+			return &wire.Request{FinishText: &wire.FinishText{Conversation: c.id, Seq: seq, Text: p.words(d), Failed: p.oneIn(3)}}
 		}
 		if p.oneIn(20) {
 			return &wire.Request{FinishText: &wire.FinishText{Conversation: c.id, Seq: 1 + p.rng.Uint64N(c.last()), Text: p.words(d)}}

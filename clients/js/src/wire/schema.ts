@@ -1150,6 +1150,10 @@ export interface Welcome {
   features: string[];
   /** only the application's backend creates conversations */
   cannotCreate: boolean;
+  /** how long after sending an author can edit a message; 0 is no limit */
+  editWindowMs: number;
+  /** the same for deleting it for everyone */
+  deleteWindowMs: number;
 }
 
 /**
@@ -1835,7 +1839,7 @@ export const messages: readonly string[] = [
   "user s,name s,picture s,lastSeenTo e3,hideReads b,metadata s,service b", // 80 Profile
   "profiles *m80", // 81 Profiles
   "states *m73,cursor y,more b,authoritative b,unavailable b,incarnation f", // 82 SyncPage
-  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l,cannotEncrypt b,cannotSetName b,features *s,cannotCreate b", // 83 Welcome
+  "user s,stream f,incarnation f,heartbeatMs u,bodyMax u,frameMax u,requestsMax u,device y,tokenExpiresInMs l,cannotEncrypt b,cannotSetName b,features *s,cannotCreate b,editWindowMs l,deleteWindowMs l", // 83 Welcome
   "pushes l", // 84 Check
   "retryAfterMs u", // 85 GoingAway
   "expiresInMs u", // 86 TokenExpiring

@@ -27,7 +27,7 @@ export class Parley extends Operations {
     return this.postMessage(conversation, { ...message, ...body, media: [ticket.media] }, options);
   }
 
-  /** Sends a reply that readers see grow, until `parts` ends or a reader stops it. If `parts` throws, it stores the text so far. */
+  /** Sends a reply that readers see grow, until `parts` ends or a reader stops it. If `parts` throws, the reply ends as failed. */
   async streamReply(
     conversation: string,
     parts: AsyncIterable<string> | Iterable<string>,
@@ -40,14 +40,16 @@ export class Parley extends Operations {
     let state: t.Appended | undefined = { size: 0, stop: false }; // undefined once the server cannot take parts
     try {
       for await (const part of parts) {
-        text += part;
+        const whole = text + part;
         state &&= await append(state.size, part)
-          .catch((error) => (error instanceof ParleyError && error.code === "wrong_offset" ? append(0, text) : Promise.reject(error)))
+          .catch((error) => (error instanceof ParleyError && error.code === "wrong_offset" ? append(0, whole) : Promise.reject(error)))
           .catch((error) => (error instanceof ParleyError && error.temporary ? undefined : Promise.reject(error)));
+        text = whole; // not with a part that the server has refused
         if (state?.stop) break;
       }
     } catch (error) {
-      await this.finishReply(conversation, sent.seq, { text }, options).catch(() => {}); // the first error is the cause
+      // The first error is the cause. It may be the signal, so this request has none.
+      await this.finishReply(conversation, sent.seq, { text, failed: true }).catch(() => {});
       throw error;
     }
     await this.finishReply(conversation, sent.seq, { text }, options);
