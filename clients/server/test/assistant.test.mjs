@@ -1,0 +1,133 @@
+// Runs examples/assistant against a real server and a stand-in for the model. Every webhook is delivered twice at once.
+import assert from "node:assert/strict";
+import { execFileSync, spawn } from "node:child_process";
+import { randomBytes, randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { after, before, test } from "node:test";
+import { binary, freePort, startServer } from "../../../web/test/server.mjs";
+import { until } from "../../../web/test/wait.mjs";
+import { Parley } from "../node/dist/index.js";
+import { answer, startModel } from "./model.mjs";
+import { root } from "./project.mjs";
+
+const directory = mkdtempSync(join(tmpdir(), "parley-assistant-"));
+const secret = `whsec_${randomBytes(32).toString("base64")}`;
+const [port, model] = [await freePort(), await startModel()];
+const delivered = [];
+const deliver = async (webhook) => (await fetch(`http://127.0.0.1:${port}`, { method: "POST", ...webhook }).catch(() => {}))?.status ?? 503;
+const relay = createServer(async (request, response) => {
+  const webhook = { headers: Object.entries(request.headers).filter(([name]) => name.startsWith("webhook-")), body: await buffer(request) };
+  const status = Math.max(...(await Promise.all([deliver(webhook), deliver(webhook)])));
+  if (status === 204) delivered.push(webhook);
+  response.writeHead(status).end();
+});
+let server, key, parley, assistant;
+
+async function startAssistant() {
+  const env = { PARLEY_URL: server.url, PARLEY_KEY: key, WEBHOOK_SECRET: secret, PORT: port, MODEL_URL: model.url, MODEL: "m", MODEL_KEY: "key" };
+  assistant = spawn(process.execPath, ["assistant.js"], { cwd: directory, env });
+  let output = "";
+  for (const stream of [assistant.stdout, assistant.stderr]) stream.on("data", (data) => (output += data));
+  await until("the assistant", () => (assistant.exitCode === null ? output.includes("waiting") : assert.fail(output)), Boolean);
+}
+
+const stopAssistant = () => assistant?.kill() && once(assistant, "close");
+
+before(async () => {
+  cpSync(`${root}examples/assistant`, directory, { recursive: true });
+  cpSync(`${root}clients/server/node`, join(directory, "node_modules/@parleychat/server"), { recursive: true });
+  writeFileSync(join(directory, "secret"), secret, { mode: 0o600 });
+  await once(relay.listen(0, "127.0.0.1"), "listening");
+  const webhook = ["--webhook-url", `http://127.0.0.1:${relay.address().port}/`, "--webhook-secret-file", join(directory, "secret")];
+  server = await startServer(["serve", "--dev", "--disk-reserve", "1MiB", "--stream-timeout", "1h", ...webhook]);
+  key = String(execFileSync(binary, ["key", "create", "assistant", "--scope", "users,conversations,messages,read", "--data", server.data]));
+  parley = new Parley({ url: server.url, key });
+  await until("the key works", () => parley.listUsers().catch(() => false), Boolean);
+  await startAssistant();
+});
+
+after(async () => {
+  await server?.stop();
+  await stopAssistant();
+  relay.close();
+  model.close();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+const direct = (user) => ({ kind: "direct", as: user, peer: "assistant" });
+const ticket = (user) => ({ kind: "group", title: "Help", members: [user], metadata: { queue: "support" } });
+const membersOf = async (id) => (await parley.inspectConversation(id)).members.map(({ user }) => user);
+
+/** Creates a user with a conversation. */
+async function open(describe) {
+  const user = randomUUID();
+  await parley.importUsers({ users: [{ user }] });
+  const { id } = await parley.createConversationAs(describe(user));
+  /** Returns the finished replies to a question. */
+  async function ask(text) {
+    const sent = await parley.postMessage(id, { from: user, text });
+    await until("the webhook", () => delivered.some(({ body }) => body.includes(sent.message_id)), Boolean);
+    const replies = async () => (await parley.inspectMessages(id)).messages.filter((m) => m.reply_to === sent.seq);
+    const ended = await until("the end of the reply", replies, (all) => all.every((m) => !m.streaming));
+    assert.ok(ended.every((m) => m.markdown));
+    return ended.map((m) => (m.failed ? `failed: ${m.text ?? ""}` : m.text));
+  }
+  return { id, user, ask };
+}
+
+test("it streams Markdown from split characters and events, and gives the model the conversation", async () => {
+  const { ask } = await open(direct);
+  assert.deepEqual(await ask("split"), [answer]);
+  assert.deepEqual(await ask("hello"), [answer]);
+  assert.deepEqual(model.calls.at(-1).turns, ["user: split", `assistant: ${answer}`, "user: hello"]);
+});
+
+test("each failure of the model ends the reply as failed, and the ticket still waits", async () => {
+  const { id, ask } = await open(ticket);
+  const waits = async () => (await parley.listAllConversations({ last_message_not_from: ["assistant"] })).conversations.some((c) => c.id === id);
+  assert.deepEqual(await ask("500"), ["failed: "]);
+  for (const fault of ["cut", "error", "length", "huge"]) assert.deepEqual(await ask(fault), ["failed: Half"], fault);
+  await until("the ticket waits", waits, Boolean);
+  const held = ask("hold");
+  await until("the call", () => model.calls.at(-1).turns.at(-1) === "user: hold", Boolean);
+  model.calls.at(-1).response.destroy();
+  assert.match((await held).join(), /^failed: (Half)?$/);
+  assert.deepEqual(await ask("hello"), [answer]);
+  assert.ok(!model.calls.at(-1).turns.includes("assistant: Half"));
+});
+
+test("it hands a ticket over, and then stays silent", async () => {
+  const { id, ask } = await open(ticket);
+  assert.match((await ask("refund")).join(), /^Sorry/);
+  assert.ok((await membersOf(id)).includes("maya"));
+  assert.deepEqual(await ask("hello"), []);
+});
+
+test("/human in a direct conversation opens a ticket without the model", async () => {
+  const [{ user, ask }, calls] = [await open(direct), model.calls.length];
+  for (let i = 0; i < 2; i++) assert.match((await ask("/human")).join(), /^I am passing/);
+  assert.deepEqual((await membersOf(`external:ticket-${user}`)).sort(), [user, "maya"].sort());
+  assert.equal(model.calls.length, calls);
+});
+
+test("it stays out of other conversations", async () => {
+  for (const describe of [(user) => ({ ...direct(user), peer: "maya" }), (user) => ({ ...ticket(user), metadata: {} })]) {
+    assert.deepEqual(await (await open(describe)).ask("hello"), []);
+  }
+});
+
+test("a repeated webhook costs no second call, also after a restart, and an unsigned one is refused", async () => {
+  const [{ ask }, calls, first] = [await open(direct), model.calls.length, delivered.length];
+  assert.deepEqual(await ask("hello"), [answer]);
+  await stopAssistant();
+  await startAssistant();
+  for (const webhook of delivered.slice(first)) assert.equal(await deliver(webhook), 204);
+  assert.equal(await deliver({ body: delivered.at(-1).body }), 401);
+  assert.deepEqual(await ask("hello"), [answer]);
+  assert.equal(model.calls.length, calls + 2);
+});

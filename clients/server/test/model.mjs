@@ -1,0 +1,44 @@
+// A stand-in for an OpenAI-compatible API. The last message chooses how it behaves.
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { json } from "node:stream/consumers";
+import { setTimeout } from "node:timers/promises";
+
+export const answer = "# Grüße 👍\n\n- 你好";
+
+const event = (data) => `data: ${JSON.stringify(data)}\r\n\r\n`;
+const part = (content, reason = null) => event({ choices: [{ delta: { content }, finish_reason: reason }] });
+const whole = (text) => `: comment\n\n${event({ choices: [] })}${part(null)}${part(text)}${part(undefined, "stop")}data: [DONE]\n\n`;
+
+const behaviours = {
+  500: (response) => response.writeHead(500).end("overloaded"),
+  cut: (response) => response.end(`${part("Half")}data: {"cho`),
+  error: (response) => response.end(part("Half") + event({ error: { message: "overloaded" } })),
+  length: (response) => response.end(part("Half", "length")),
+  huge: (response) => response.end(part("Half") + whole("x".repeat(100_000))),
+  hold: (response) => response.write(part("Half")),
+  refund: (response) => response.end(whole("Sorry. I am passing this on to a colleague.")),
+  hello: (response) => response.end(whole(answer)),
+  async split(response) {
+    for (const byte of Buffer.from(whole(answer))) {
+      response.write(Buffer.of(byte));
+      await setTimeout(1); // so that the reader gets it alone
+    }
+    response.end();
+  },
+};
+
+export async function startModel() {
+  const calls = [];
+  const server = createServer(async (request, response) => {
+    const body = await json(request);
+    if (request.url !== "/v1/chat/completions" || request.headers.authorization !== "Bearer key" || !body.stream) {
+      return response.writeHead(400).end();
+    }
+    calls.push({ turns: body.messages.slice(1).map(({ role, content }) => `${role}: ${content}`), response });
+    response.setHeader("Content-Type", "text/event-stream");
+    await behaviours[body.messages.at(-1).content](response);
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  return { url: `http://127.0.0.1:${server.address().port}/v1`, calls, close: () => server.close().closeAllConnections() };
+}
