@@ -311,6 +311,9 @@ func (f *filler) send(room *filledRoom, s *said) error {
 			}
 		}
 	}
+	if text, ok := strings.CutPrefix(s.text, markdownLine); ok {
+		d.Body, d.Markdown = []byte(text), true
+	}
 	d.Mentions = f.users(s.mentions)
 	if s.answers > 0 {
 		d.ReplyTo = room.last - parley.Seq(s.answers)

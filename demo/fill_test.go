@@ -222,6 +222,7 @@ func TestListHasEverything(t *testing.T) {
 			newest = m
 			text := string(m.Body)
 			found["markup"] = found["markup"] || strings.Contains(text, "<script>")
+			found["Markdown"] = found["Markdown"] || m.Markdown && strings.HasPrefix(text, "## ")
 			found["Arabic"] = found["Arabic"] || strings.Contains(text, "شكراً")
 			found["Hebrew"] = found["Hebrew"] || strings.Contains(text, "תודה")
 			found["emoji"] = found["emoji"] || strings.Contains(text, "👨‍👩‍👧‍👦")
@@ -257,7 +258,7 @@ func TestListHasEverything(t *testing.T) {
 		}
 	}
 	for _, want := range []string{
-		"markup", "Arabic", "Hebrew", "emoji", "link", "long", "muted", "marked unread", "empty",
+		"markup", "Markdown", "Arabic", "Hebrew", "emoji", "link", "long", "muted", "marked unread", "empty",
 		"a photo", "an answer", "a mention", "a reaction", "deleted", "pinned", "archived", "a channel",
 		"theirs unread", "read", "delivered", "sent", "event 1", "event 2", "event 3", "event 4", "event 5", "event 6",
 	} {
@@ -334,7 +335,7 @@ func TestNothingIsSilly(t *testing.T) {
 	for room.act < len(room.acts) {
 		said, _ := room.next()
 		text := said.text
-		text = strings.TrimPrefix(text, photoLine)
+		text = strings.TrimPrefix(strings.TrimPrefix(text, photoLine), markdownLine)
 		if text == "" || strings.ContainsAny(text, "{}") && !strings.Contains(text, "func") {
 			t.Fatalf("%d says %q", said.from, text)
 		}

@@ -41,6 +41,9 @@ type library struct {
 	replies map[string][]string
 }
 
+// markdownLine begins a line that is sent as Markdown.
+const markdownLine = "{markdown}"
+
 // rawScripts is the file whose lines are taken as they stand.
 const rawScripts = "odd"
 
