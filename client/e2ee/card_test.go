@@ -70,15 +70,15 @@ func TestCardsSurviveLinkAndBackup(t *testing.T) {
 	w := newWorld(t)
 	ann := w.device("ann")
 	id := ann.group()
-	one, two := ann.sayWith(id, "one", client.Extras{Card: offer, MentionsEveryone: true}), ann.say(id, "two")
+	one, two := ann.sayWith(id, "one", client.Extras{Card: offer, MentionsEveryone: true, Markdown: true}), ann.say(id, "two")
 	check(t, ann.EditWith(w.ctx, id, two, client.MessageChange{Card: new(sold)}))
 	shows := func(d *device) {
 		t.Helper()
 		ann.stop() // so that nothing is resent
 		d.showsCard(id, one, "one", offer)
 		d.showsCard(id, two, "two", sold)
-		if !d.awaitMessage(id, one).MentionsEveryone {
-			t.Error("the mention is lost")
+		if m := d.awaitMessage(id, one); !m.MentionsEveryone || !m.Markdown {
+			t.Error("the mention or the Markdown mark is lost")
 		}
 		d.stop()
 	}

@@ -54,7 +54,7 @@ func (o *operator) typingCommand() *cobra.Command {
 }
 
 func (o *operator) streamCommand() *cobra.Command {
-	replyTo := uint64(0)
+	replyTo, markdown := uint64(0), false
 	cmd := &cobra.Command{
 		Use: "stream CONVERSATION USER", Short: "Send standard input as a streamed reply", Args: exactly(2, "a conversation ID and a user name"),
 		Long: `Send standard input as one message from a member, which readers see grow. The message is
@@ -67,6 +67,9 @@ stored when the input ends, or when a reader stops it. Prints its sequence numbe
 				Stopped bool   `json:"stopped"`
 			}
 			path, body := adminPath("/conversations/%s/replies", args[0]), map[string]any{"from": args[1], "reply_to": replyTo}
+			if markdown { // an older server refuses the field
+				body["markdown"] = true
+			}
 			err := o.fetch(cmd.Context(), http.MethodPost, path, body, rand.Text(), &result)
 			if err != nil {
 				return err
@@ -79,6 +82,7 @@ stored when the input ends, or when a reader stops it. Prints its sequence numbe
 			return json.NewEncoder(o.out).Encode(result)
 		},
 	}
+	cmd.Flags().BoolVar(&markdown, "markdown", false, "mark the reply as Markdown")
 	cmd.Flags().Uint64Var(&replyTo, "reply-to", 0, "sequence `number` of the message that this one replies to")
 	return cmd
 }

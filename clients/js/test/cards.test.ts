@@ -96,12 +96,12 @@ test("an encrypted card is not sent in the clear, cannot be forged, and survives
   const card = JSON.stringify(offer(0));
   lost.incoming = (m) => {
     for (const w of [m.message, m.amendment?.body, ...(m.page?.items.map((i) => i.message) ?? [])]) {
-      if (w) Object.assign(w, { card, notice: true, silent: true, mentionsEveryone: true });
+      if (w) Object.assign(w, { card, notice: true, silent: true, mentionsEveryone: true, markdown: true, failed: true });
     }
     return [m];
   };
   const { id } = await eve.c.createGroup("g", ["fay"], { encrypted: true });
-  for (const price of [1, 2, 3]) await eve.c.send(id, "offer", { card: offer(price), mentionsEveryone: price === 1 });
+  for (const price of [1, 2, 3]) await eve.c.send(id, "offer", { card: offer(price), mentionsEveryone: price === 1, markdown: price === 1 });
   await eventually(() => cards(lost.c, id), [1, 2, 3].map(offer));
   const { seq } = (await messages(lost.c, id))[0]!;
   await eve.c.edit(id, seq, "kept");
@@ -109,13 +109,13 @@ test("an encrypted card is not sent in the clear, cannot be forged, and survives
   await eve.c.edit(id, seq + 2, "offer", { card: null });
   await eventually(() => cards(lost.c, id), [offer(1), offer(20), undefined]);
   assert.deepEqual(await shown(lost.c, id), ["kept", "offer", "offer"]);
-  const flags = (await messages(lost.c, id)).map((m) => !!(m.notice || m.silent || m.mentionsEveryone));
+  const flags = (await messages(lost.c, id)).map((m) => !!(m.notice || m.silent || m.mentionsEveryone || m.markdown || m.failed));
   assert.deepEqual(flags, [true, false, false]);
 
   const code = await lost.c.encryption.enableBackup();
   await lost.c.close();
   await eve.c.edit(id, seq + 2, "offer", { card: offer(30) });
-  await eve.c.send(id, "missed", { card: offer(4) });
+  await eve.c.send(id, "missed", { card: offer(4), markdown: true });
   await until("the receipt", () => eve.c.drafts(id).length === 0);
   const restored = await device("fay");
   await restored.c.encryption.restore(code);
@@ -124,5 +124,7 @@ test("an encrypted card is not sent in the clear, cannot be forged, and survives
   const linked = await link(restored, await device("fay"));
   await eventually(() => cards(linked.c, id), all);
   assert.equal((await messages(linked.c, id))[0]!.mentionsEveryone, true);
+  const markdown = (await messages(linked.c, id)).map((m) => !!m.markdown);
+  assert.deepEqual(markdown, [true, false, false, true]);
   assert.ok(!eve.requests.some((q) => q.send?.card || q.edit?.card !== undefined));
 });

@@ -13,7 +13,7 @@ func TestMarkdown(t *testing.T) {
 	c, live := ann.direct(bob), bob.connect(wire.Binary)
 	ann.call("POST "+c.path("messages"), object{"kind": "image", "data": "e30=", "markdown": true}).fails("bad_request", "Markdown")
 	old := object{"from": "ann", "at": "2019-05-01T12:00:00Z", "text": "# Old", "markdown": true}
-	b.must("POST "+c.admin("messages"), object{"messages": list{old}})
+	b.must("POST "+c.admin("messages"), object{"messages": list{old}, "after": 0})
 	ann.must("POST "+c.path("messages"), object{"text": "# Sent", "markdown": true})
 	ann.must("PATCH "+c.path("messages", 2), object{"text": "# Edited"})
 	b.must("POST /admin/messages", object{"from": "ann", "users": names(bob), "text": "# Mailed", "markdown": true})
