@@ -101,16 +101,21 @@ var (
 
 // storeEdit appends an edit of a kind, or a revise command if the message has or gets a card.
 func (s *Service) storeEdit(ctx context.Context, by parley.Identity, f *found, kind uint8, body []byte, card string) error {
-	if card == "" && f.Card == "" || f.Deleted || f.blocker { // the last two are refused
+	if kind != rules.KindEdit && card == "" || f.Deleted || f.blocker { // the last two are refused
 		return s.amendFound(ctx, by, f, kind, func(b []byte) []byte { return append(b, body...) })
 	}
 	if err := s.checkCard(card, f.Kind, body); err != nil {
 		return err
 	}
 	t := f.target(by.User)
-	r := rules.Revision{After: f.edit, Quiet: by.User.IsZero() && bytes.Equal(body, f.Body), Card: card, Body: body}
-	code, err := s.apply(ctx, s.engine.Partition(by.Tenant, t.Conversation), by.Tenant, rules.KindRevise,
-		r.AppendTo(rules.AppendTarget(nil, &t)))
+	command := rules.AppendTarget(nil, &t)
+	if card == "" && f.Card == "" {
+		command = append(command, body...)
+	} else {
+		r := rules.Revision{After: f.edit, Quiet: by.User.IsZero() && bytes.Equal(body, f.Body), Card: card, Body: body}
+		kind, command = rules.KindRevise, r.AppendTo(command)
+	}
+	code, err := s.apply(ctx, s.engine.Partition(by.Tenant, t.Conversation), by.Tenant, kind, command)
 	if code == parley.Unavailable {
 		return errEditedMeanwhile
 	}

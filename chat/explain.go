@@ -49,7 +49,7 @@ var explanations = map[refused]string{
 
 	{rules.KindBan, parley.BadRequest}:     "until is in the past",
 	{rules.KindSilence, parley.BadRequest}: "until is in the past",
-	{rules.KindSilence, parley.NotAllowed}: "only an admin can silence, and only a member of a lower role",
+	{rules.KindSilence, parley.NotAllowed}: "only an admin can silence, and only a member of a lower role whom the backend has not silenced",
 	{rules.KindSilence, parley.TooLarge}:   fmt.Sprintf("the limit of %d silenced members is reached", rules.SilencesMax),
 	{rules.KindControl, parley.BadRequest}: "a channel can only raise the default role of a permission",
 	{rules.KindFreeze, parley.NotAllowed}:  "only an admin can freeze a conversation",

@@ -41,7 +41,7 @@ type Content struct {
 	// Event is set if the change made a system message and has more to say than its type.
 	// Description, Picture and Metadata are set by a parley.EventDescribed, and Field names the
 	// one that changed. Metadata is also set by a parley.EventCreated. ExternalID is set for any change
-	// of a conversation that has one, until that is deleted.
+	// of a conversation that has one, until that is deleted, and for the deletion.
 	Event                                   *parley.Event
 	Field, Description, Picture, ExternalID string
 
@@ -111,6 +111,8 @@ func (r *Resolver) Resolve(ctx context.Context, changes []Change) ([]Content, er
 			err = r.amendment(ctx, c, &r.contents[i])
 		case rules.IsStreamed(c):
 			err = r.streamed(ctx, int32(i))
+		case c.Type == ConversationDeleted:
+			r.contents[i].ExternalID, r.contents[i].rowRead = rules.DeletedExternalID(c), true
 		case c.Type == ReportCreated:
 			err = r.report(ctx, c, &r.contents[i])
 		case c.Type == UserUpdated:

@@ -46,11 +46,6 @@ func revocationOf(c *engine.Command) (e revocation.Entry, ok bool) {
 		e.Kind, e.Value = revocation.Timer, int64(d.U32())
 	case rules.KindEncrypt:
 		e.Kind = revocation.Encryption
-	case rules.KindFreeze:
-		if !parley.UserID(b[16:]).IsZero() { // a restore acts as the backend, whose freeze no admin could lift
-			return e, false
-		}
-		e.Kind, e.Value = revocation.Freeze, int64(b[32])
 	default:
 		return e, false
 	}
@@ -88,6 +83,7 @@ func (s *Service) watchRevocations(ctx context.Context, c *engine.Command) (list
 		if e, ok := revocationOf(c); ok {
 			more = append(more, e)
 		}
+		more = append(more, controlEntries(c)...)
 		if !wasOwner {
 			return s.listRevocations(ctx, c.Partition, turn, more)
 		}

@@ -22,6 +22,7 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		of     [16]byte
 		kind   revocation.Kind
 	}
+	settings := make(map[revocation.Entry]*revocation.Entry) // the last entry, by entrySubject
 	var own []*revocation.Entry
 	last, members := make(map[subject]*revocation.Entry), make(map[subject][]*revocation.Entry)
 	returned := make(map[[2][16]byte]int64) // the time of the last Rejoin, by conversation and user
@@ -35,6 +36,7 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 			continue
 		}
 		own, last[subject{e.Tenant, e.Of, e.Kind}] = append(own, e), e
+		settings[entrySubject(*e)] = e
 		if key := (subject{tenant: e.Tenant, of: e.Of}); e.OfMembership() {
 			members[key] = append(members[key], e)
 		}
@@ -61,7 +63,7 @@ func RevokeAgain(ctx context.Context, s *Service, entries []revocation.Entry, si
 		case e.OfMembership():
 		case !e.OfSetting():
 			err = r.try(ctx, e, func() error { return s.revokeAgain(ctx, e, returned[[2][16]byte{e.Of, e.Target}] > e.At) })
-		case e == last[subject{e.Tenant, e.Of, e.Kind}]:
+		case e == settings[entrySubject(*e)]:
 			err = r.try(ctx, e, func() error { return s.tighten(ctx, e) })
 		}
 		if err != nil {
@@ -90,7 +92,7 @@ func (r *repetition) try(ctx context.Context, e *revocation.Entry, repeat func()
 	case err != nil && (!refused || code.Retry() || code == parley.DiskFull):
 		return fmt.Errorf("repeat the %s: %w", e.Describe(), err)
 	case err == nil || e.Kind == revocation.Unban || e.Kind == revocation.Unblock || e.Kind == revocation.Reinstatement:
-	case code != parley.UnknownUser && code != parley.NotMember:
+	case code != parley.UnknownUser && code != parley.NotMember, e.Kind == revocation.Silence:
 		r.lost = append(r.lost, fmt.Sprintf("%s: %v", e.Describe(), err))
 	case e.Kind == revocation.Device || e.Kind == revocation.Ban || e.Kind == revocation.Block || e.Kind == revocation.Suspension:
 		// The other kinds have nothing to undo.

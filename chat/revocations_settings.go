@@ -15,6 +15,9 @@ func (s *Service) tighten(ctx context.Context, e *revocation.Entry) error {
 	if e.Kind == revocation.Privacy {
 		return s.tightenPrivacy(ctx, e)
 	}
+	if e.OfControl() {
+		return s.tightenControl(ctx, e)
+	}
 	var policy parley.Policy
 	var timer int64
 	if err := s.lookRow(ctx, e.Tenant, e.Of, func(row rules.Conversation, _ parley.Seq) {
@@ -28,11 +31,6 @@ func (s *Service) tighten(ctx context.Context, e *revocation.Entry) error {
 		return s.Govern(ctx, backend, e.Of, policy&later|(policy|later)&parley.AdminsSend)
 	case e.Kind == revocation.Timer && e.Value != 0 && (timer == 0 || e.Value < timer):
 		return s.SetTimer(ctx, backend, e.Of, time.Duration(e.Value)*time.Second)
-	case e.Kind == revocation.Freeze && e.Value != 0:
-		if err := RaiseRules(ctx, s, rules.Version6); err != nil {
-			return err
-		}
-		return s.Control(ctx, backend, e.Of, ControlChange{Frozen: new(true)})
 	case e.Kind == revocation.Encryption: // Options.Encrypt has allowed it once
 		if err := RaiseRules(ctx, s, rules.Version4); err != nil {
 			return err

@@ -14,3 +14,6 @@ func (r *Router) ForwardFile(
 ) (media.Ticket, error) {
 	return r.leader.Files.Forward(ctx, who, target, source, id)
 }
+
+// SameFile reports whether two uploads have the same content, type, uploader and conversation.
+func (r *Router) SameFile(a, b parley.MediaID) bool { return r.leader.Files.Same(a, b) }

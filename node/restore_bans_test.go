@@ -40,6 +40,9 @@ func TestRestoreRepeatsTimedBansAndFreezes(t *testing.T) {
 	g, err := a.Service.CreateGroup(ctx, parley.Identity{User: enter("ann")}, "G", []parley.UserID{timed, lapsed, extended})
 	check(err)
 	check(a.Ban(ctx, g, shortened, true))
+	owner := parley.Identity{User: enter("ann")}
+	controlled, err := a.Service.CreateGroup(ctx, owner, "C", []parley.UserID{timed, lapsed, shortened, extended})
+	check(err)
 	check(a.Service.Close())
 	backup := disk.CrashClone(vfs.CrashCloneCfg{})
 
@@ -51,6 +54,19 @@ func TestRestoreRepeatsTimedBansAndFreezes(t *testing.T) {
 	}
 	check(a.Ban(ctx, g, extended, true))
 	check(a.Service.Control(ctx, a.Identity(), g, chat.ControlChange{Frozen: new(true)}))
+	check(a.Service.Silence(ctx, a.Identity(), controlled, timed, end))
+	check(a.Service.Silence(ctx, a.Identity(), controlled, lapsed, now.Add(2*time.Hour)))
+	check(a.Service.Silence(ctx, a.Identity(), controlled, shortened, end))
+	check(a.Service.Silence(ctx, a.Identity(), controlled, shortened, time.Time{}))
+	check(a.Service.Silence(ctx, owner, controlled, extended, end))
+	type roles = map[parley.Permission]parley.Role
+	for _, change := range []chat.ControlChange{
+		{Locked: new(true), SlowMode: new(time.Minute)},
+		{Permissions: roles{parley.MayAttach: parley.RoleAdmin, parley.MayReact: parley.RoleAdmin, parley.MayInvite: parley.RoleMember}},
+		{Permissions: roles{parley.MayReact: 0}},
+	} {
+		check(a.Service.Control(ctx, a.Identity(), controlled, change))
+	}
 	check(a.Service.Close())
 	f, err := disk.Open("data/" + revocation.File)
 	check(err)
@@ -75,5 +91,17 @@ func TestRestoreRepeatsTimedBansAndFreezes(t *testing.T) {
 	}
 	if group, err := a.Service.Inspect(ctx, 0, g); err != nil || len(group.Members) != 1 || !group.Controls.FrozenByBackend {
 		t.Errorf("the group is %+v, %v; want it frozen, and with only its owner", group, err)
+	}
+	group, err := a.Service.Inspect(ctx, 0, controlled)
+	check(err)
+	want := parley.Controls{Locked: true, SlowMode: time.Minute}
+	want.Permissions[parley.MayAttach] = parley.RoleAdmin
+	if group.Controls != want {
+		t.Errorf("the controls are %+v, want %+v", group.Controls, want)
+	}
+	for _, m := range group.Members {
+		if m.SilencedUntil.Equal(end) != (m.User == timed) {
+			t.Errorf("%v is silenced until %v; want only %v silenced", m.User, m.SilencedUntil, timed)
+		}
 	}
 }

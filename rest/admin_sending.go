@@ -132,6 +132,7 @@ func (a *API) postMessage(ctx context.Context, tenant parley.TenantID, in *postM
 		l.receipt, l.err = a.outboxes.send(ctx, l)
 	}
 	a.recognise(ctx, &l)
+	a.recogniseUploads(ctx, &l)
 	if errors.Is(l.err, parley.NotMember) && !b.Notice {
 		return nil, fmt.Errorf("%w: the conversation does not exist, or %q is not a member; a notice needs no membership", l.err, b.From)
 	}

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -25,6 +26,34 @@ func (a *API) recognise(ctx context.Context, l *letter) {
 	if one[0].known {
 		l.receipt, l.err = chat.NewScreen(a.service).FirstReceipt(ctx, l.from, &one[0].draft, l.err)
 	}
+}
+
+// fileComparer is implemented by Sessions that know the content of files; see cluster.Router.
+type fileComparer interface {
+	SameFile(a, b parley.MediaID) bool
+}
+
+// recogniseUploads is recognise for a repeat whose sender has uploaded the same files again, so that they have other IDs.
+func (a *API) recogniseUploads(ctx context.Context, l *letter) {
+	files, ok := a.sessions.(fileComparer)
+	if !ok || len(l.draft.Media) == 0 || !errors.Is(l.err, parley.NumberReused) {
+		return
+	}
+	one := []letter{*l}
+	if err := a.outboxes.keys.find(one, a.outboxes.now()); err != nil || !one[0].known {
+		l.err = cmp.Or(err, l.err)
+		return
+	}
+	d := &one[0].draft
+	first, err := a.service.Sent(ctx, l.from, d.Conversation, d.Stream, d.Number)
+	if err != nil {
+		l.err = err
+		return
+	}
+	if slices.EqualFunc(d.Media, first.Media, files.SameFile) {
+		d.Media = first.Media
+	}
+	l.receipt, l.err = a.service.Repeated(ctx, l.from, d, true, first.Seq-1)
 }
 
 // firstOutcomes answers a mailing with a key that names an unknown user. If it is a repeat, and that

@@ -18,6 +18,7 @@ type Amendment struct {
 	Counts    map[string]int           // in a channel, by emoji
 
 	hasEntries bool // its reactions are stored with their entries in the group log
+	hasCard    bool // from its newest edit
 }
 
 // amendment is that of a message, to change it.
@@ -160,6 +161,7 @@ func (b *Edit) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	if a.Edit != 0 {
 		a.Earlier++
 	}
+	a.hasCard = b.revision.leavesCard()
 	if a.Hash = b.Hash; b.encrypted {
 		conv.Encryption.end.entries++
 		a.Edit = conv.Encryption.end.entries

@@ -217,6 +217,10 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 			j.flaw("message %d has edit %d after edit %d, but it names edit %d", s, e.number, want.edit, e.revision.after)
 		}
 		want.edit, want.hash = e.number, e.hash
+		want.flags &^= flagCard
+		if e.revision.leavesCard() {
+			want.flags |= flagCard
+		}
 		if e.revision == nil || !e.revision.quiet {
 			want.at = e.time
 		} else if want.flags&flagStreamed != 0 && len(want.earlier) == 1 { // it is the time of the finish
@@ -250,7 +254,7 @@ func (j *judge) amendment(x *companion, s parley.Seq, a *rowAmendment, entries [
 			j.flaw("%v reacted to message %d but was never a member", u, s)
 		}
 	}
-	j.conv.Amendments[s] = &Amendment{Deleted: a.flags&flagDeleted != 0, Edit: a.edit, Earlier: len(a.earlier), Hash: a.hash, Reactions: a.reactions, Counts: a.counts, hasEntries: a.entries != nil}
+	j.conv.Amendments[s] = &Amendment{Deleted: a.flags&flagDeleted != 0, Edit: a.edit, Earlier: len(a.earlier), Hash: a.hash, Reactions: a.reactions, Counts: a.counts, hasEntries: a.entries != nil, hasCard: a.flags&flagCard != 0}
 }
 
 // members holds what a row says of each to what was deleted, hidden, and says whom it

@@ -86,13 +86,16 @@ func (b *silence) apply(m *Model, c *Command) (parley.Seq, parley.Code) {
 	switch who, ends := conv.member(b.user), withEnd(conv.Silenced, b.user, b.until, c.Time); {
 	case who == nil && !conv.follows(b.user) && b.until != 0:
 		return 0, parley.NotMember
-	case who != nil && who.Role >= by.Role:
+	case who != nil && who.Role >= by.Role, !b.actor.IsZero() && conv.backendSilenced[b.user] > c.Time:
 		return 0, parley.NotAllowed
 	case conv.silencedUntil(b.user, c.Time) == b.until:
 	case len(ends) > silencesMax:
 		return 0, parley.TooLarge
 	default:
 		conv.Silenced = ends
+	}
+	if b.actor.IsZero() {
+		conv.backendSilenced = withEnd(conv.backendSilenced, b.user, b.until, c.Time)
 	}
 	return 0, parley.OK
 }
@@ -152,5 +155,8 @@ func (f *folder) checkTagged(id parley.ConversationID, same func(string, any, an
 			f.report.flaw("%v: invalid reminder of %v from message %d", id, u, from)
 		}
 	}
-	conv.Controls, conv.Silenced = x.controls, x.silences
+	for u, until := range x.backendSilences {
+		same("end of the backend's silence", until, x.silences[u])
+	}
+	conv.Controls, conv.Silenced, conv.backendSilenced = x.controls, x.silences, x.backendSilences
 }

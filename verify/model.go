@@ -59,6 +59,8 @@ type Conversation struct {
 	Controls     parley.Controls
 	Silenced     map[parley.UserID]int64 // when each silence ends; some may have lapsed
 
+	backendSilenced map[parley.UserID]int64 // those of Silenced that the backend has set
+
 	banEnds    map[parley.UserID]int64 // of those in Banned whose ban has one; it may have passed
 	notices    Member                  // has only the streams, which all notices share
 	lastNotice parley.Seq

@@ -56,11 +56,14 @@ func (conv *Conversation) mentionEveryone(author parley.UserID) {
 	}
 }
 
-// outdates reports whether a revise command was made from another edit than the newest.
+// outdates reports whether a revise command was made from another edit than the newest, or an edit would drop its card.
 func (conv *Conversation) outdates(b *Edit) bool {
-	newest := parley.Seq(0)
+	newest, hasCard := parley.Seq(0), false
 	if a := conv.Amendments[b.Seq]; a != nil {
-		newest = a.Edit
+		newest, hasCard = a.Edit, a.hasCard
 	}
-	return b.revision != nil && b.revision.after != newest
+	if b.revision == nil {
+		return hasCard
+	}
+	return b.revision.after != newest
 }

@@ -140,7 +140,7 @@ func (conv *Conversation) addEdit(b *Edit) {
 		a.Earlier++
 	}
 	conv.edits[b.Seq/amendedTogether]++
-	a.Edit, a.Hash = conv.edits[b.Seq/amendedTogether], b.Hash
+	a.Edit, a.Hash, a.hasCard = conv.edits[b.Seq/amendedTogether], b.Hash, b.revision.leavesCard()
 }
 
 func (f *folder) readOpenReplies(p parley.PartitionID, id [16]byte, b []byte) error {

@@ -90,7 +90,8 @@ func hashWithoutMarkdown(send []byte) uint32 {
 }
 
 func (f *fields) changeFields(e *event) {
-	v := f.tagged(2)
+	v := f.tagged(3)
+	f.require(v[3] == nil || e.kind == 22 && len(v[3]) > 0 && len(v[3]) <= 128) // the external ID of a deleted conversation
 	e.silent, e.last = f.marker(v[1]), (&fields{b: v[2]}).num(5)
 	f.require(v[2] == nil || len(v[2]) == 5)
 }
@@ -102,10 +103,12 @@ type rowFields struct {
 	controls           parley.Controls
 	notices            rowMember // lastOwn and the streams
 	silences, reminded map[parley.UserID]int64
+	backendSilences    map[parley.UserID]int64
 }
 
 func (f *fields) rowFields(x *rowFields, kind parley.ConversationKind) {
-	v := f.tagged(5)
+	v := f.tagged(6)
+	x.backendSilences = f.userValues(v[6], silencesMax)
 	x.backendOwned, x.silences, x.reminded = f.marker(v[1]), f.userValues(v[4], silencesMax), f.userValues(v[5], remindedBelow)
 	if v[2] != nil {
 		x.controls = f.controls(v[2], kind)
@@ -185,16 +188,23 @@ func (f *fields) rules6Body(kind uint8) any {
 	return f.revise()
 }
 
-// revision is what a revise command has beyond an edit and its card.
+// revision is what a revise command has beyond an edit.
 type revision struct {
-	after parley.Seq
-	quiet bool
+	after   parley.Seq
+	quiet   bool
+	hasCard bool
 }
 
+// flagCard, in an amendment, says that the newest edit has a card.
+const flagCard uint8 = 64
+
+func (r *revision) leavesCard() bool { return r != nil && r.hasCard }
+
 func (f *fields) revise() *Edit {
-	e := &Edit{Target: f.target(), revision: &revision{parley.Seq(f.num(5)), f.flag()}}
+	e := &Edit{Target: f.target(), revision: &revision{after: parley.Seq(f.num(5)), quiet: f.flag()}}
 	hashed := f.b
 	card := f.longText()
+	e.revision.hasCard = card != ""
 	if card == "" {
 		hashed = f.b
 	}

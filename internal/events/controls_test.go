@@ -1,6 +1,7 @@
 package events
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -86,5 +87,17 @@ func TestGroupWithoutExternalIDAllocatesNothingPerEvent(t *testing.T) {
 	s.check(r.scan(&selection{Filter: Filter{Types: TypesOf(chat.MessageCreated, chat.ConversationRead)}, count: 1000, bytes: 1 << 30}))
 	if n := testing.AllocsPerRun(20, func() { must(r.render(t.Context(), complete)) }); n >= count || len(r.events) != 2*count {
 		t.Errorf("%v allocations for %d events", n, len(r.events))
+	}
+}
+
+func TestDeletionEventHasTheExternalID(t *testing.T) {
+	s := openStore(t, vfs.NewMem(), "data", true, Options{})
+	longest := strings.Repeat("x", 128)
+	n := chat.Creation{Kind: parley.Group, Title: "G", Backend: true, ExternalID: longest}
+	g := must(chat.Create(t.Context(), s.Service, s.user(0, "ann"), n))
+	s.check(chat.Admin{Service: s.Service}.Delete(t.Context(), g))
+	got, _ := s.feed(Query{Filter: Filter{Types: TypesOf(chat.ConversationDeleted)}})
+	if len(got) != 1 || got[0].Data["external_id"] != longest {
+		t.Errorf("got %v, want one event with the external ID", got)
 	}
 }

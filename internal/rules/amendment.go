@@ -99,6 +99,7 @@ const (
 	flagEncryptedEdits     // the edits are entries of the group log
 	flagEncryptedReactions // each reaction is stored with its entry
 	flagStreamed           // the first edit finished a streamed reply
+	flagCard               // the newest edit has a card
 )
 
 // The bounds of what may be changed.
@@ -387,10 +388,11 @@ func (m *Machine) edit(tx *engine.Tx, c *engine.Command, d Decoder) engine.Resul
 	if !x.fits(AmendedTogether) {
 		return refuse(parley.TooLarge)
 	}
-	if c.Kind == KindRevise && r.After != x.Edit {
+	if x.outdates(c.Kind, &r) {
 		return refuse(parley.Unavailable)
 	}
 	x.hash, x.AmendedMessage.at = hash, tx.Time()
+	x.noteCard(&r)
 	if c.Kind == KindEncryptedEdit {
 		x.Flags |= flagEncryptedEdits
 		x.addEdit(appendEntry(tx, at))

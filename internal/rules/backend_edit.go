@@ -27,10 +27,11 @@ func (m *Machine) editAny(tx *engine.Tx, c *engine.Command, t *Target, r *Revisi
 		return engine.Result{Repeat: true, Version: row.Version()}
 	case r.size() > int(m.obeyed(tx).BodyMax) || !x.fits(AmendedTogether):
 		return refuse(parley.TooLarge)
-	case c.Kind == KindRevise && r.After != x.Edit:
+	case x.outdates(c.Kind, r):
 		return refuse(parley.Unavailable)
 	}
 	x.hash = hash
+	x.noteCard(r)
 	if !r.Quiet {
 		x.AmendedMessage.at = tx.Time()
 	} else if x.edits() == 0 { // it may be the time at which a streamed reply was finished

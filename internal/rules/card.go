@@ -48,3 +48,15 @@ func (r *Revision) hash() uint32 {
 	}
 	return bodyHash(append(AppendLongText(nil, r.Card), r.Body...))
 }
+
+// outdates reports whether an edit would undo a change that its proposer has not seen. The proposer of a KindEdit saw no card.
+func (a *AmendedMessage) outdates(kind uint8, r *Revision) bool {
+	if kind == KindRevise {
+		return r.After != a.Edit
+	}
+	return a.Flags&flagCard != 0
+}
+
+func (a *AmendedMessage) noteCard(r *Revision) {
+	a.Flags = a.Flags&^flagCard | flagIf(flagCard, r.Card != "")
+}

@@ -41,8 +41,8 @@ const (
 	ConversationUnread   ChangeType = 28 // User has left messages unread
 )
 
-// Change is an entry of the Outbox. Apart from an emoji it holds no text: a Resolver reads
-// that when the change is published, so that what was deleted meanwhile stays unpublished.
+// Change is an entry of the Outbox. Apart from an emoji and the external ID of a deleted conversation it holds
+// no text: a Resolver reads that when the change is published, so that what was deleted meanwhile stays unpublished.
 type Change struct {
 	Position  Position
 	Partition parley.PartitionID
@@ -68,6 +68,8 @@ type Change struct {
 
 	silent bool       // see parley.Extras.Silent
 	last   parley.Seq // of the conversation, in a ConversationUnread
+
+	externalID string // of a ConversationDeleted, whose row no longer has it
 }
 
 // Expired returns the messages of a MessagesExpired.
@@ -89,16 +91,23 @@ const (
 
 // A change ends with fields if any bytes follow those that its flags announce.
 const (
-	changeSilent uint8 = 1 // no value
-	changeLast   uint8 = 2 // a sequence (5)
+	changeSilent     uint8 = 1 // no value
+	changeLast       uint8 = 2 // a sequence (5)
+	changeExternalID uint8 = 3
 )
 
 func validChangeField(tag uint8, value []byte) bool {
+	if tag == changeExternalID {
+		return len(value) > 0 && len(value) <= KeyMax
+	}
 	return tag == changeSilent && len(value) == 0 || tag == changeLast && len(value) == 5
 }
 
 // IsSilent reports whether a change is the creation of a message that causes no notification.
 func IsSilent(c *Change) bool { return c.silent }
+
+// DeletedExternalID returns the external ID that the conversation of a ConversationDeleted had.
+func DeletedExternalID(c *Change) string { return c.externalID }
 
 func flagIf(flag uint8, on bool) uint8 { return flag * uint8(one(on)) }
 
@@ -131,6 +140,9 @@ func (c *Change) appendTo(b []byte) []byte {
 	}
 	if c.last != 0 {
 		f = f.with(changeLast, append40(nil, uint64(c.last)))
+	}
+	if c.externalID != "" {
+		f = f.with(changeExternalID, []byte(c.externalID))
 	}
 	if f != nil {
 		b = f.appendTo(b)
@@ -174,7 +186,7 @@ func DecodeChange(c *Change, b []byte) (opens, ok bool) {
 	}
 	if len(d.Rest) > 0 {
 		f := d.fields(validChangeField)
-		c.silent = f.has(changeSilent)
+		c.silent, c.externalID = f.has(changeSilent), string(f.get(changeExternalID))
 		if last := f.get(changeLast); last != nil {
 			c.last = parley.Seq(u40(last))
 		}

@@ -98,6 +98,33 @@ func (x ControlChange) WithPermission(p parley.Permission, role parley.Role) Con
 // AppendTo completes a control command, or a create command that has CreateWithControls.
 func (x ControlChange) AppendTo(b []byte) []byte { return fields(x).appendTo(b) }
 
+// ControlChangeOf returns the parts of a control command that apply has accepted. Those that it does not set are nil.
+func ControlChangeOf(body []byte) (locked *bool, slowMode *time.Duration, permissions map[parley.Permission]parley.Role) {
+	d := Decoder{Rest: body[16+16:]}
+	f := d.fields(validControlChange)
+	if b := f.get(changeLocked); b != nil {
+		locked = new(b[0] == 1)
+	}
+	if b := f.get(changeSlowMode); b != nil {
+		slowMode = new(time.Duration(binary.LittleEndian.Uint16(b)) * time.Second)
+	}
+	for pair := range slices.Chunk(f.get(changePermissions), 2) {
+		if permissions == nil {
+			permissions = make(map[parley.Permission]parley.Role)
+		}
+		permissions[parley.Permission(pair[0])] = parley.Role(pair[1])
+	}
+	return locked, slowMode, permissions
+}
+
+// Relaxes reports whether an override, or for the role 0 the default, would give a permission to a role that lacks it.
+func (c Conversation) Relaxes(p parley.Permission, role parley.Role) bool {
+	if role == 0 {
+		role = c.withControls(parley.Controls{}).least(p)
+	}
+	return role < c.least(p)
+}
+
 func validControlChange(tag uint8, value []byte) bool {
 	switch tag {
 	case changeLocked:

@@ -84,6 +84,10 @@ func (m *Machine) deleteConversation(tx *engine.Tx, c *engine.Command, d Decoder
 		return refuse(parley.TooLarge)
 	}
 	row := old.emptied(at.Last(), tx.Time())
+	event := Change{Type: ConversationDeleted, Tenant: c.Tenant, Conversation: id, Version: row.Version()}
+	if enabled(tx, Version6) {
+		event.externalID = old.ExternalID()
+	}
 	if at.Last() > 0 { // released SDKs delete their copies of expired messages
 		all := []parley.SeqRange{{From: 1, To: at.Last()}}
 		m.tell(tx, Told{Conversation: id, Version: row.Version(), command: c, Expired: all, blockers: true, regrouped: true}, old)
@@ -106,7 +110,7 @@ func (m *Machine) deleteConversation(tx *engine.Tx, c *engine.Command, d Decoder
 	replace(tx, at, row)
 	tx.EraseRow(at)
 	if emitting(tx) {
-		emit(tx, &Change{Type: ConversationDeleted, Tenant: c.Tenant, Conversation: id, Version: row.Version()})
+		emit(tx, &event)
 	}
 	return engine.Result{Version: row.Version()}
 }

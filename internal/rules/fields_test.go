@@ -30,7 +30,7 @@ func goldenExtendedRow() Conversation {
 	engine.Streams(notices[5:]).Accept(0x0102030405060708, 9, 15, 0xdeadbeef)
 	return goldenConversation().withField(fieldReminders, goldenValues(goldenAnn, 20)).withControls(goldenControls).
 		withTimers(goldenTimers).withField(fieldSilences, goldenValues(goldenBob, goldenEnd)).
-		withField(fieldBackendOwned, present).withField(fieldNotices, notices)
+		withField(fieldBackendOwned, present).withField(fieldBackendSilences, goldenValues(goldenBob, goldenEnd)).withField(fieldNotices, notices)
 }
 
 func goldenFields() map[string][]byte {
@@ -60,6 +60,7 @@ func goldenFields() map[string][]byte {
 		"command silence":  AppendU64(append(AppendActor(nil, goldenRoom, goldenAnn), goldenBob[:]...), goldenEnd),
 		"command remind":   AppendTarget(nil, &Target{goldenRoom, goldenBob, 7, goldenAnn, goldenTarget.At, parley.KindText}),
 		"command revise":   revision.AppendTo(AppendTarget(nil, &target)),
+		"change deleted":   (&Change{Type: ConversationDeleted, Conversation: goldenRoom, externalID: "order-1"}).appendTo(nil),
 		"change silent":    silent.appendTo(nil),
 		"change unread":    unread.appendTo(nil),
 		"companion bans":   fields(nil).with(fieldBanEnds, goldenValues(goldenBob, goldenEnd)).appendTo(banned),

@@ -12,13 +12,14 @@ const extendedBit = 0x80
 
 // The fields of a conversation's row.
 const (
-	fieldBackendOwned uint8 = 1 // no value
-	fieldControls     uint8 = 2 // see controls.go
-	fieldNotices      uint8 = 3 // see notice.go
-	fieldSilences     uint8 = 4 // userValues: when each silence ends
-	fieldReminders    uint8 = 5 // userValues: the first unread sequence at each member's last reminder
+	fieldBackendOwned    uint8 = 1 // no value
+	fieldControls        uint8 = 2 // see controls.go
+	fieldNotices         uint8 = 3 // see notice.go
+	fieldSilences        uint8 = 4 // userValues: when each silence ends
+	fieldReminders       uint8 = 5 // userValues: the first unread sequence at each member's last reminder
+	fieldBackendSilences uint8 = 6 // userValues: those of fieldSilences that the backend has set
 
-	rowFieldsMax = 2 + 5*fieldHeaderSize + controlsSize + noticesSizeMax + (SilencesMax+RemindedBelow)*userValueSize
+	rowFieldsMax = 2 + 6*fieldHeaderSize + controlsSize + noticesSizeMax + (2*SilencesMax+RemindedBelow)*userValueSize
 )
 
 func validRowField(tag uint8, value []byte) bool {
@@ -29,7 +30,7 @@ func validRowField(tag uint8, value []byte) bool {
 		return validControls(value)
 	case fieldNotices:
 		return len(value) > 5 && engine.Streams(value[5:]).Check() == nil
-	case fieldSilences:
+	case fieldSilences, fieldBackendSilences:
 		return userValues(value).valid(SilencesMax)
 	case fieldReminders:
 		return userValues(value).valid(RemindedBelow)

@@ -19,7 +19,7 @@ func (c Conversation) SilencedUntil(u parley.UserID, now int64) int64 {
 }
 
 // silence stops a member or follower from writing: conversation (16) actor (16) user (16) until (8).
-// An end of 0 lifts it, also for a user who has left.
+// An end of 0 lifts it, also for a user who has left. Only the backend can change a silence that it has set.
 func (m *Machine) silence(tx *engine.Tx, c *engine.Command, d Decoder) engine.Result {
 	id, actor, user, until := d.Conversation(), d.User(), d.User(), int64(d.U64())
 	if !d.Whole() || until != 0 && until <= tx.Time() {
@@ -31,17 +31,23 @@ func (m *Machine) silence(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 	}
 	target, follows := by.Row.Member(user), id.IsChannel() && followingOf(tx, id, user).Follows()
 	list := by.Row.silences().with(user, until, endsAfter(tx.Time()))
+	ofBackend, backendUntil := userValues(by.Row.fields().get(fieldBackendSilences)), int64(0)
+	protected := ofBackend.get(user) > tx.Time()
+	if actor.IsZero() {
+		backendUntil = until
+	}
 	switch {
 	case target.None() && !follows && until != 0:
 		return refuse(parley.NotMember)
-	case !target.None() && target.Role() >= by.rank():
+	case !target.None() && target.Role() >= by.rank(), protected && !actor.IsZero():
 		return refuse(parley.NotAllowed)
-	case by.Row.SilencedUntil(user, tx.Time()) == until:
+	case by.Row.SilencedUntil(user, tx.Time()) == until && protected == (backendUntil != 0):
 		return engine.Result{Repeat: true, Version: by.Row.Version()}
 	case list.len() > SilencesMax:
 		return refuse(parley.TooLarge)
 	}
-	row := replace(tx, at, by.Row.withField(fieldSilences, list))
+	ofBackend = ofBackend.with(user, backendUntil, endsAfter(tx.Time()))
+	row := replace(tx, at, by.Row.withField(fieldSilences, list).withField(fieldBackendSilences, ofBackend))
 	m.changed(tx, id, row)
 	if follows || !target.None() {
 		m.tell(tx, Told{Conversation: id, Version: row.Version(), command: c, only: user, Follows: follows}, row)

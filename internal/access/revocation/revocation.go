@@ -46,11 +46,15 @@ const (
 	Encryption Kind = "encryption" // conversation, zero
 	Privacy    Kind = "privacy"    // user, zero; Value is a PrivacyValue
 	Freeze     Kind = "freeze"     // conversation, zero; by the backend; Value is 0 if it was lifted
+	Silence    Kind = "silence"    // conversation, user; by the backend; Value is its end, or 0 if it was lifted
+	Permission Kind = "permission" // conversation, the permission (1) and zeros; by the backend; Value is the least role, or 0
+	SlowMode   Kind = "slowmode"   // conversation, zero; by the backend; Value is in seconds
+	Lock       Kind = "lock"       // conversation, zero; Value is 0 if it was lifted
 )
 
 var kinds = []Kind{
 	Device, Logout, Block, Unblock, Ban, Unban, Removal, Invitation, Suspension, Reinstatement, Deletion,
-	Rejoin, Role, Policy, Timer, Encryption, Privacy, Freeze,
+	Rejoin, Role, Policy, Timer, Encryption, Privacy, Freeze, Silence, Permission, SlowMode, Lock,
 }
 
 // Left is the Value of a Removal by the member themselves. Release 0.3.0 repeats it like any other.
@@ -92,9 +96,14 @@ func (e *Entry) Privacy() (lastSeenTo parley.Privacy, hideReads bool) {
 // OfMembership reports whether the entry says if Target is a member, or with which role.
 func (e *Entry) OfMembership() bool { return e.Kind == Removal || e.Kind == Rejoin || e.Kind == Role }
 
-// OfSetting reports whether the entry has a setting of Of, and so replaces the earlier ones of its kind.
+// OfSetting reports whether the entry has a setting of Of, and so replaces the earlier ones of its kind and Target.
 func (e *Entry) OfSetting() bool {
-	return e.Kind == Policy || e.Kind == Timer || e.Kind == Encryption || e.Kind == Privacy || e.Kind == Freeze
+	return e.Kind == Policy || e.Kind == Timer || e.Kind == Encryption || e.Kind == Privacy || e.OfControl()
+}
+
+// OfControl reports whether the entry has a control that the backend has set in a conversation.
+func (e *Entry) OfControl() bool {
+	return slices.Contains([]Kind{Freeze, Silence, Permission, SlowMode, Lock}, e.Kind)
 }
 
 // Before reports whether the stored form of an entry starts with a time before the given one.
@@ -120,7 +129,7 @@ func (e *Entry) OfUser() bool {
 
 // TargetsUser reports whether Target is a user.
 func (e *Entry) TargetsUser() bool {
-	return e.Kind == Block || e.Kind == Unblock || e.Kind == Ban || e.Kind == Unban || e.OfMembership()
+	return e.Kind == Block || e.Kind == Unblock || e.Kind == Ban || e.Kind == Unban || e.Kind == Silence || e.OfMembership()
 }
 
 // String returns the stored form, which sorts by time.
@@ -159,7 +168,13 @@ func (e *Entry) Describe() string {
 		what = fmt.Sprintf("return of user %v to conversation %v as a member", target, conversation)
 	case Role:
 		what = fmt.Sprintf("change of user %v to %v in conversation %v", target, parley.Role(e.Value), conversation)
-	case Policy, Timer, Encryption, Freeze:
+	case Silence:
+		what = fmt.Sprintf("silence of user %v in conversation %v", target, conversation)
+	case Permission:
+		what = fmt.Sprintf("change of the permission %v of conversation %v", parley.Permission(e.Target[0]), conversation)
+	case SlowMode:
+		what = fmt.Sprintf("change of the slow mode of conversation %v", conversation)
+	case Policy, Timer, Encryption, Freeze, Lock:
 		what = fmt.Sprintf("change of the %s of conversation %v", e.Kind, conversation)
 	case Privacy:
 		what = fmt.Sprintf("change of the privacy settings of user %v", user)

@@ -97,3 +97,16 @@ func (f *Files) HandleForwardFile(ctx context.Context, j *work.Job) (*wire.Serve
 	}
 	return ticket(f.Forward(ctx, j.Who, j.Conversation, source, id))
 }
+
+// Same reports whether two files exist, and have the same content, type, uploader and conversation.
+func (f *Files) Same(a, b parley.MediaID) bool {
+	if f.store == nil {
+		return false
+	}
+	first, err := f.store.Find(a)
+	if err != nil {
+		return false
+	}
+	second, err := f.store.Find(b)
+	return err == nil && first.File == second.File
+}

@@ -172,3 +172,18 @@ func TestMentionEveryone(t *testing.T) {
 	ann.must("DELETE "+c.path("messages", seq)+"?everyone=true", nil)
 	equal(t, "after the deletion", mentions(), list{0, 0, 0})
 }
+
+func TestOnlyTheBackendChangesItsSilence(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, sharedServer(t))
+	ann, bob, _ := b.trio()
+	c := ann.group(bob)
+	asAdmin, asBackend := c.path("members", "bob", "silence"), c.admin("members", "bob", "silence")
+	ann.must("PUT "+asAdmin, object{"until": farFuture})
+	b.must("PUT "+asBackend, object{"until": farFuture})
+	ann.call("DELETE "+asAdmin, nil).fails("not_allowed", "backend")
+	ann.call("PUT "+asAdmin, object{"until": time.Now().Add(time.Hour)}).fails("not_allowed")
+	b.must("DELETE "+asBackend, nil)
+	ann.must("PUT "+asAdmin, object{"until": farFuture})
+	ann.must("DELETE "+asAdmin, nil)
+}

@@ -111,3 +111,31 @@ func TestCards(t *testing.T) {
 	b.must("PATCH "+c.admin(), object{"encrypted": true})
 	b.call("PATCH "+c.admin("messages", 1), object{"card": offer("late")}).fails("encrypted")
 }
+
+func TestRepeatWithANewUploadOfTheSameFile(t *testing.T) {
+	t.Parallel()
+	b := newBackend(t, sharedServer(t))
+	ann, bob, _ := b.trio()
+	for _, notice := range []bool{false, true} {
+		c := ann.group(bob)
+		sendFile := func(content string) *response {
+			file := describeFile(content)
+			file["from"] = "ann"
+			ticket := b.must("POST "+c.admin("media"), file)
+			fetch(t, "PUT", b.server.URL()+ticket.text("url"), []byte(content)).ok()
+			message := object{"from": "ann", "notice": notice, "text": "Invoice", "media": list{ticket.text("media")}}
+			return b.call("POST "+c.admin("send"), message, "Idempotency-Key", "invoice")
+		}
+		seq := sendFile(png).ok().number("seq")
+		equal(t, "the repeat", sendFile(png).ok().number("seq"), seq)
+		b.must("POST "+c.admin("send"), object{"from": "ann", "notice": notice, "text": "Later"})
+		sendFile(png + "other").fails("number_reused")
+		equal(t, "a later repeat", sendFile(png).ok().number("seq"), seq)
+		equal(t, "the history", bob.get(c.path("messages")).get("messages.text"), list{"Invoice", "Later"})
+
+		c = ann.group(bob)
+		seq = sendFile(png).ok().number("seq")
+		b.must("DELETE "+c.admin("messages", seq), nil)
+		equal(t, "a repeat after the deletion", sendFile(png).ok().number("seq"), seq)
+	}
+}

@@ -24,6 +24,7 @@ type controls struct {
 	frozen, frozenByBackend, locked bool
 	overrides                       map[string]wire.Role // by the permission's name
 	silences                        map[string]int64     // by user
+	silencedByBackend               map[string]bool      // of each user's latest silence
 }
 
 // permissions has their names, by number.
@@ -199,8 +200,10 @@ func (w *world) silence(by string, q *wire.Silence) reasons {
 	no.when(!w.known(q.User), parley.UnknownUser)
 	no.when(!c.has(q.User) && q.Until != 0, parley.NotMember)
 	no.when(c.has(by) && c.has(q.User) && c.members[q.User].role >= c.members[by].role, parley.NotAllowed)
+	no.when(by != backend && c.silences[q.User] != 0 && c.silencedByBackend[q.User], parley.NotAllowed)
 	if len(no) == 0 {
 		c.silences = put(c.silences, q.User, q.Until)
+		c.silencedByBackend = put(c.silencedByBackend, q.User, by == backend)
 	}
 	return no
 }

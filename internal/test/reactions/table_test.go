@@ -34,7 +34,6 @@ var (
 	newUser       = none("a new user has no conversation")
 	needsNoEvents = none("it reads the store, and not the events")
 	asBefore      = none("it ends a limit on writing, and leaves no state")
-	controlUndone = none("it limits writing and not reading; the manual says to set it again after a restore")
 	onlyAnEvent   = none("only the backend sees a reminder")
 	alreadyRead   = none("only a message that the user has read can be hidden")
 )
@@ -154,7 +153,7 @@ var table = map[string]row{
 		search:        afterChange("conversation.controls_changed"),
 		erasure:       afterChange("conversation.controls_changed"),
 		export:        afterChange("conversation.controls_changed"),
-		restore:       controlUndone,
+		restore:       test("node", "TestRestoreRepeatsTimedBansAndFreezes"),
 		succession:    none("no override can take the management of roles from an owner"),
 	},
 	"conversation.unread": {
@@ -217,7 +216,7 @@ var table = map[string]row{
 		search:        afterChange("member.silenced"),
 		erasure:       afterChange("member.silenced"),
 		export:        afterChange("member.silenced"),
-		restore:       controlUndone,
+		restore:       test("node", "TestRestoreRepeatsTimedBansAndFreezes"),
 		succession:    none("a silence changes no role, and ends by itself"),
 	},
 	"member.unsilenced": {
