@@ -80,6 +80,18 @@ func (s *Service) Profile(u parley.UserID) (p Profile, ok bool) {
 	return p, ok
 }
 
+// PictureRemoved reports whether a user of this shard had a picture and has none now. Rules before
+// version 6 do not record that, so there it reports whether they have a name without a picture.
+func PictureRemoved(s *Service, u parley.UserID) (removed bool) {
+	recorded := s.has(rules.Version6)
+	s.engine.View(s.place(u), func(v *engine.View) {
+		if a := rules.AccountOf(v, u); a != nil {
+			removed = a.PictureRemoved || !recorded && a.Name != "" && a.Picture == ""
+		}
+	})
+	return removed
+}
+
 // Person is how a user is known outside, and what he shows of himself: Subject and Profile
 // in one look.
 func (s *Service) Person(u parley.UserID) (subject string, p Profile) {

@@ -46,9 +46,10 @@ type indexedName struct {
 
 // SearchUsers finds users of the searcher's tenant whose display name contains the query,
 // ignoring case and accents. Equal names come first, then matches at the start of a word.
-// It omits users who have blocked the searcher, and needs Options.UserSearch.
+// It omits users who have blocked the searcher, and needs Options.UserSearch unless the
+// searcher is the backend, whose user ID is zero.
 func SearchUsers(ctx context.Context, s *Service, by parley.Identity, query string, limit int) ([]parley.UserID, error) {
-	if !s.opts.UserSearch {
+	if !s.opts.UserSearch && !by.User.IsZero() {
 		return nil, fmt.Errorf("%w: user search is disabled on this server", parley.Unsupported)
 	}
 	if utf8.RuneCountInString(query) > rules.NameMax || !utf8.ValidString(query) || strings.TrimSpace(query) == "" {

@@ -63,6 +63,9 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	v, privacy, name := f.num(1), f.num(1)&^0x80, f.text() // the top bit hides what he has read
 	picture := f.next(int(f.num(2)))
 	metadata, service := privacy&0x40 != 0, privacy&0x20 != 0
+	if len(picture) == 0 {
+		privacy &^= 0x10 // the picture was removed
+	}
 	if privacy &^= 0x60; metadata {
 		if n := len(f.longText()); n == 0 || n > metadataMax {
 			return accountRow{}, fmt.Errorf("invalid metadata length %d", n)

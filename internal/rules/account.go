@@ -51,6 +51,8 @@ type Account struct {
 	Revoked  []Revoked
 	Gone     int64           // when a device that is forgotten was there last, 0 if none is
 	Blocked  []parley.UserID // in ascending order
+
+	PictureRemoved bool // the account had a picture, and has none now
 }
 
 // hideReadsBit is set in the byte of the privacy.
@@ -61,6 +63,9 @@ const hasMetadataBit = 0x40
 
 // serviceBit is set in the same byte of a row and of a profile command, from Version6 on.
 const serviceBit = 0x20
+
+// pictureRemovedBit is set in the same byte of a row, from Version6 on.
+const pictureRemovedBit = 0x10
 
 func privacyBits(p parley.Privacy, hideReads bool) byte {
 	if hideReads {
@@ -94,7 +99,8 @@ func accountKey(u parley.UserID) engine.Key { return engine.Key{Table: TableAcco
 
 // AppendTo implements engine.Row.
 func (a *Account) AppendTo(b []byte) []byte {
-	b = append(b, rowVersion, privacyBits(a.Privacy, a.HideReads)|flagIf(hasMetadataBit, a.Metadata != "")|flagIf(serviceBit, a.Service))
+	flags := flagIf(hasMetadataBit, a.Metadata != "") | flagIf(serviceBit, a.Service) | flagIf(pictureRemovedBit, a.PictureRemoved)
+	b = append(b, rowVersion, privacyBits(a.Privacy, a.HideReads)|flags)
 	b = AppendText(b, a.Name)
 	b = AppendU16(b, uint16(len(a.Picture)))
 	b = append(b, a.Picture...)
@@ -123,8 +129,8 @@ func decodeAccount(b []byte) (*Account, error) {
 	d := Decoder{Rest: b}
 	v, privacy := d.U8(), d.U8()
 	a := &Account{
-		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit | serviceBit)), HideReads: privacy&hideReadsBit != 0,
-		Name: d.Text(), Picture: d.LongText(), Service: privacy&serviceBit != 0,
+		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit | serviceBit | pictureRemovedBit)), HideReads: privacy&hideReadsBit != 0,
+		Name: d.Text(), Picture: d.LongText(), Service: privacy&serviceBit != 0, PictureRemoved: privacy&pictureRemovedBit != 0,
 	}
 	if privacy&hasMetadataBit != 0 {
 		a.Metadata = d.LongText()
@@ -343,8 +349,8 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		a.Name = name
 		m.renamed.of(c.Partition).Add(1)
 	}
-	if what&ChangePicture != 0 {
-		a.Picture = picture
+	if what&ChangePicture != 0 && a.Picture != picture {
+		a.Picture, a.PictureRemoved = picture, picture == "" && enabled(tx, Version6)
 	}
 	if what&ChangeMetadata != 0 {
 		a.Metadata = metadata
