@@ -1,0 +1,1 @@
+../../Sample/Sources/Models.swift
