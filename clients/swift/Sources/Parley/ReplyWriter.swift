@@ -1,6 +1,6 @@
 /// Writes a streamed reply: a text message that readers see grow, and that is stored once.
 ///
-/// Always end it with ``finish(_:isolation:)``. Until then, readers see it as being written.
+/// Always end it with ``finish(_:isolation:)`` or ``fail(isolation:)``. Until then, readers see it as being written.
 public final class ReplyWriter: Sendable {
   private let engine: Engine
   private let reply: Wire
@@ -33,6 +33,11 @@ public final class ReplyWriter: Sendable {
   public func finish(_ text: String? = nil, isolation: isolated (any Actor)? = #isolation) async throws {
     _ = try await engine.call(
       "replyFinish", [reply, text.wire], cancellable: false, isolation: isolation, as: Wire.self)
+  }
+
+  /// Ends the reply as failed, with all that was appended. It also works in a cancelled task.
+  public func fail(isolation: isolated (any Actor)? = #isolation) async throws {
+    _ = try await engine.call("replyFail", [reply], cancellable: false, isolation: isolation, as: Wire.self)
   }
 
   /// Returns true when a reader stops the reply, or false when it is finished. It throws if the server refuses the reply.

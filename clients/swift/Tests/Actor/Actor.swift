@@ -100,6 +100,12 @@ enum ConformanceActor {
       let client = try request.client()
       return (user: client.user, device: client.device, connection: client.connection, restored: client.restored)
     }
+    actions["firstTimeline"] = { request in
+      for try await state in try request.client().timeline(of: request.args[0].read()) where !state.loading {
+        return state
+      }
+      throw ParleyError(.closed, "the timeline has ended")
+    }
     actions["replyStart"] = { request in
       writers[request.name] = try await request.client().streamReply(in: request.args[0].read())
       return try await request.writer().seq()

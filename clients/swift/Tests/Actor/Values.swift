@@ -51,6 +51,10 @@ extension Wire {
     for case (let label?, let value) in mirror.children {
       fields[label.hasSuffix("ID") ? label.dropLast() + "d" : label] = Wire(reflecting: value)
     }
+    // Swift has seconds where the protocol has milliseconds.
+    if mirror.subjectType == Attachment.self, case .number(let seconds)? = fields["duration"] {
+      fields["duration"] = .number((seconds * 1000).rounded())
+    }
     return fields
   }
 }

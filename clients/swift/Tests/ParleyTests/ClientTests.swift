@@ -132,6 +132,17 @@ final class ClientTests: ParleyTestCase {
     try await eventually { try await bob.written(1, in: id).contains { $0.text == "Once upon" && !$0.streaming } }
   }
 
+  func testAFailedReplyKeepsItsText() async throws {
+    let (ann, bob, id) = try await pair()
+    let writer = try await ann.streamReply(in: id, markdown: true)
+    try await writer.append("**half")
+    _ = try await writer.seq()
+    try await writer.fail()
+    try await eventually {
+      try await bob.written(1, in: id).contains { $0.text == "**half" && $0.failed && $0.markdown }
+    }
+  }
+
   func testBadInputGivesTypedErrors() async throws {
     struct SignedOut: Error {}
     let (ann, _, id) = try await pair()

@@ -50,6 +50,25 @@ final class HostTests: ParleyTestCase {
     #endif
   }
 
+  func testACopyMovesIntoAnotherDirectory() throws {
+    let (photo, part) = (directory.appendingPathComponent("photo"), directory.appendingPathComponent("part"))
+    let target = directory.appendingPathComponent("outbox/photo")
+    let bytes = Data(repeating: 7, count: 2_000_001)
+    try bytes.write(to: photo)
+    try Files.makeDirectory(target.deletingLastPathComponent())
+    try Data([1]).write(to: target)
+    try Files.copy(photo, to: part)
+    try Files.rename(part, to: target)
+    XCTAssertThrowsError(try Files.rename(part, to: target)) { XCTAssertEqual(HostError($0).code, "ENOENT") }
+    XCTAssertThrowsError(try Files.copy(part, to: target)) { XCTAssertEqual(HostError($0).code, "ENOENT") }
+    XCTAssertEqual(try Data(contentsOf: target), bytes)
+    #if os(Linux)
+      XCTAssertThrowsError(try Files.copy(photo, to: URL(fileURLWithPath: "/dev/full"))) {
+        XCTAssertEqual(HostError($0).code, "ENOSPC")
+      }
+    #endif
+  }
+
   func testAFailedTransactionRollsBack() throws {
     let database = try Database(path: directory.appendingPathComponent("test.db").path)
     try database.query("CREATE TABLE t (k INTEGER PRIMARY KEY, v)")

@@ -42,9 +42,41 @@ enum Files {
     }
   }
 
+  /// Replaces `target` atomically. After a power failure, it is either the whole new file or what it was before.
   static func rename(_ source: URL, to target: URL) throws {
-    try remove(target)
-    try FileManager.default.moveItem(at: source, to: target)
+    try sync(source)
+    guard Foundation.rename(source.path, target.path) == 0 else { throw HostError(errno: errno, "rename a file") }
+    try sync(target.deletingLastPathComponent())
+  }
+
+  /// Copies a file's contents, without its protection class, and returns once they are on the disk.
+  static func copy(_ source: URL, to target: URL) throws {
+    let input = try FileHandle(forReadingFrom: source)
+    defer { try? input.close() }
+    let output = try create(target)
+    defer { try? output.close() }
+    while let part = try releasingTemporaries({ try input.read(upToCount: 1 << 20) }), !part.isEmpty {
+      try releasingTemporaries { try output.write(contentsOf: part) }
+    }
+    try output.synchronize()
+  }
+
+  /// Flushes a file or a directory to the disk.
+  private static func sync(_ file: URL) throws {
+    let descriptor = open(file.path, O_RDONLY | O_CLOEXEC)
+    guard descriptor >= 0 else { throw HostError(errno: errno, "open a file") }
+    defer { close(descriptor) }
+    #if canImport(Darwin)
+      // Apple's fsync leaves the data in the drive's cache.
+      if fcntl(descriptor, F_FULLFSYNC) == 0 { return }
+    #endif
+    guard fsync(descriptor) == 0 else { throw HostError(errno: errno, "flush a file") }
+  }
+
+  static func size(_ file: URL) throws -> Int {
+    let handle = try FileHandle(forReadingFrom: file)
+    defer { try? handle.close() }
+    return try Int(handle.seekToEnd())
   }
 
   static func digest(_ file: URL) throws -> (size: Int, sha256: Data) {

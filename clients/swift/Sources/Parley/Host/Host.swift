@@ -55,6 +55,7 @@ final class Host {
     case "makeDirectory": try Files.makeDirectory(request["path"].file())
     case "remove": try Files.remove(request["path"].file())
     case "rename": try Files.rename(request["from"].file(), to: request["to"].file())
+    case "size": return try Files.size(request["path"].file()).wire
     case "read": return try Data(contentsOf: request["path"].file()).wire
     case "write": try request["data"].read(Data.self).write(to: request["path"].file())
 
@@ -66,7 +67,7 @@ final class Host {
     case "socketClose":
       try sockets.removeValue(forKey: request["socket"].read())?.close(code: request["code"].read(Int?.self) ?? 1000)
 
-    case "token", "digest", "encrypt", "decrypt", "upload", "download": try startTask(operation, request)
+    case "token", "copy", "digest", "encrypt", "decrypt", "upload", "download": try startTask(operation, request)
     case "abort": tasks[try request["task"].read()]?.cancel()
     case "result", "error", "progress", "item", "state": try calls.receive(operation, request)
     default: throw HostError(message: "unknown operation \(operation)")
@@ -129,6 +130,11 @@ final class Host {
       return try await Files.inBackground {
         let (size, sha256) = try Files.digest(request["path"].file())
         return .object(["size": size.wire, "sha256": sha256.wire])
+      }
+    case "copy":
+      return try await Files.inBackground {
+        try Files.copy(request["from"].file(), to: request["to"].file())
+        return .null
       }
     case "encrypt":
       return try await Files.inBackground {

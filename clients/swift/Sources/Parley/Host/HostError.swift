@@ -12,6 +12,12 @@ struct HostError: Error {
 }
 
 extension HostError {
+  /// Describes a failed system call.
+  init(errno number: Int32, _ action: String) {
+    let codes = [ENOSPC: "ENOSPC", EDQUOT: "ENOSPC", ENOENT: "ENOENT"]
+    self.init(message: "cannot \(action): \(String(cString: strerror(number)))", code: codes[number])
+  }
+
   init(_ error: any Error) {
     if let error = error as? HostError {
       self = error
