@@ -138,6 +138,7 @@ export class ReferenceHost {
 
       makeDirectory: ({ path }) => void fs.mkdirSync(path, { recursive: true }),
       remove: ({ path }) => fs.rmSync(path, { recursive: true, force: true }),
+      size: ({ path }) => fs.statSync(path).size,
       rename: ({ from, to }) => fs.renameSync(from, to),
       read: ({ path }) => fs.readFileSync(path),
       write: ({ path, data }) => fs.writeFileSync(path, data),

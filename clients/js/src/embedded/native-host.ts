@@ -89,6 +89,7 @@ const files: HostFiles = {
   makeDirectory: async (path) => ask({ op: "makeDirectory", path }),
   remove: async (path) => ask({ op: "remove", path }),
   rename: async (from, to) => ask({ op: "rename", from, to }),
+  size: async (path) => ask({ op: "size", path }),
   read: async (path) => ask({ op: "read", path }),
   write: async (path, bytes) => ask({ op: "write", path, data: side(bytes) }),
   copy: (from, to) => runTask({ op: "copy", from, to }),

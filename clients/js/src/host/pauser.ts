@@ -74,9 +74,9 @@ export class Pauser implements Pause {
   }
 
   #busy(): boolean {
-    const { session, marks, outbox, gate } = this.#core;
+    const { session, marks, outbox, gate, changes, files } = this.#core;
     if (session?.open) marks.send(session);
-    if (this.#working > 0) return true;
+    if (this.#working > 0 || changes.size > 0 || files.busy) return true;
     return (
       [...outbox.drafts.values()].some((d) => d.r.status === "queued") || marks.waiting || !!session?.asking || !!gate.layer?.reporting
     );

@@ -31,8 +31,9 @@ export async function readNotification(
   // After any failure, the generic wording is better than no notification.
   const message = await pauser.whileConnected(() => Promise.race([fetchMessage(client, push, late), late])).catch(() => undefined);
   clearTimeout(timer);
-  const plain = message?.markdown ? (await import("../markdown.js")).plainMarkdown : plainText;
-  const text = withoutBidiControls(plain(message?.text ?? ""));
+  const parser = message?.markdown ? await import("../markdown.js").catch(() => undefined) : undefined;
+  const plain = parser?.plainMarkdown ?? plainText;
+  const text = withoutBidiControls(plain(message?.text ?? message?.caption ?? ""));
   if (!text) return push;
   const points = [...text];
   return withText(points.length > textMax ? points.slice(0, textMax).join("") + "…" : text);
