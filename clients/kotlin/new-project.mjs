@@ -35,7 +35,6 @@ try {
 
   mkdirSync(`${home}/src/main/kotlin`, { recursive: true });
   writeFileSync(`${home}/src/main/kotlin/Main.kt`, snippet("suspend fun main").replace("127.0.0.1:8080", address));
-  writeFileSync(`${home}/src/main/kotlin/ChatModel.kt`, snippet("class ChatModel"));
   writeFileSync(
     `${home}/pom.xml`,
     `<project>
