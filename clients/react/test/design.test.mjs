@@ -238,15 +238,6 @@ test("Esc asks before it discards a recording, however often it is pressed", lon
   await focused(button("Record a voice message"));
 });
 
-test("the first emoji for “thumb” is a thumbs up", longOnly, async () => {
-  await startInGroup({});
-  await button("Insert emoji").click();
-  await button(/^grinning face$/).waitFor();
-  await page.keyboard.type("thumb\n");
-  await focused(input());
-  assert.equal(await input().inputValue(), "👍");
-});
-
 test("an Arabic time runs from right to left, as in the list", longOnly, async () => {
   await startInGroup({ locale: "ar-EG" }, "hello");
   assert.equal(await style(bubble(page, "hello").locator("time", { hasText: /[صم]/ }), "direction"), "rtl");

@@ -25,13 +25,12 @@ export interface MessageActions {
   readonly select?: Action;
 }
 
-/** A message's place in a run of messages from one sender. */
-interface InRun {
-  first: boolean;
-  last: boolean;
-}
-
-/** The parts that an app can replace. Each gets the built-in part as `children`, to render or omit. */
+/**
+ * The parts that an app can replace. Each gets the built-in part as `children`, to render or omit.
+ *
+ * `first` and `last` give a message's place in a run from one sender. They, `actions`, `title` and `selected` are always
+ * passed. Some slots declare them optional, so that components typed for 0.3.0 still fit.
+ */
 export interface Components {
   /** One file of a message. The sender chose the fields of `file`. `view` shows a photo or video at full size. */
   Attachment?: Slot<{
@@ -49,7 +48,7 @@ export interface Components {
   /** The items of a conversation's menu, in its header and in the list. */
   ConversationMenu?: Slot<{ conversation: Conversation }>;
   /** The content of a row's button in the conversation list. */
-  ConversationRow?: Slot<{ conversation: Conversation; title: string; selected: boolean }>;
+  ConversationRow?: Slot<{ conversation: Conversation; title?: string; selected?: boolean }>;
   /** What is shown when there are no conversations, no messages, no search results, or no conversation is selected. */
   Empty?: Slot<{
     kind: "conversations" | "messages" | "results" | "selection";
@@ -57,17 +56,17 @@ export interface Components {
     newConversation?: Action;
   }>;
   /** The bar above the messages. `back` is set while the list is hidden, and the header must then offer it. */
-  Header?: Slot<{ conversation: Conversation; title: string; back?: Action; openDetails?: Action; search?: Action }>;
+  Header?: Slot<{ conversation: Conversation; title?: string; back?: Action; openDetails?: Action; search?: Action }>;
   /** The bar above the conversation list. The archive keeps its own, which leads back. */
   ListHeader?: Slot<{ newConversation?: Action; newGroup?: Action; openProfile?: Action; openDevices?: Action; openBackup?: Action }>;
   /** The row of a message that the server has stored, other than a system message. */
-  Message?: Slot<InRun & { message: Message; conversation: Conversation; actions: MessageActions }>;
+  Message?: Slot<{ message: Message; conversation: Conversation; actions?: MessageActions; first?: boolean; last?: boolean }>;
   /** The text, card and files of a stored or pending message. Its sender, time, reactions and menu stay. */
   MessageContent?: Slot<{ message: Message | Draft; conversation: Conversation; actions: MessageActions }>;
   /** The items of a message's menu. */
   MessageMenu?: Slot<{ message: Message; conversation: Conversation; actions: MessageActions }>;
   /** The row of one of the user's messages that is uploading, queued or failed. */
-  PendingMessage?: Slot<InRun & { message: Draft; conversation: Conversation; actions: MessageActions }>;
+  PendingMessage?: Slot<{ message: Draft; conversation: Conversation; actions: MessageActions; first: boolean; last: boolean }>;
   /** A line such as "Ann added Bob". `text` is in the user's language. */
   SystemMessage?: Slot<{ message: Message; conversation: Conversation; text: string }>;
 }
