@@ -160,16 +160,18 @@ func sentAt(m *Message) time.Time {
 
 // take adds a message if it matches and is new.
 func (s *search) take(m *Message) bool {
+	content := parley.Message{Kind: m.Kind, Body: m.Body}
+	content.Markdown = m.Markdown
 	switch o := &s.o; {
 	case m.Deleted, m.Streaming, o.Sender != "" && m.From != o.Sender, o.Kind != 0 && m.Kind != o.Kind:
 		return false
 	case sentAt(m).Before(o.Since), !o.Until.IsZero() && !sentAt(m).Before(o.Until):
 		return false
-	case !s.matcher.Finds(m), s.seen[m.ID()]:
+	case !s.matcher.Finds(&content), s.seen[m.ID()]:
 		return false
 	}
 	s.seen[m.ID()] = true
-	hit := SearchHit{Message: *m, Text: s.matcher.Found(m)}
+	hit := SearchHit{Message: *m, Text: s.matcher.Found(&content)}
 	for _, r := range s.matcher.Ranges(hit.Text) {
 		hit.Ranges = append(hit.Ranges, TextRange(r))
 	}
