@@ -73,7 +73,7 @@ func TestGoldenCommands(t *testing.T) {
 		{18, "invite", &Invite{room, ann, Invitation{Code: code, Expires: 1767229200000000, Left: 5}}},
 		{19, "uninvite", &Uninvite{room, ann, code}},
 		{20, "join", &Join{room, bob, code}},
-		{21, "edit", &Edit{target, sum([]byte("another")), 7, false, false, ciphertext{}, nil}},
+		{21, "edit", &Edit{target, sum([]byte("another")), 7, false, false, false, ciphertext{}, nil}},
 		{22, "delete", &Delete{target}},
 		{23, "react", &React{target, "👍", false, ciphertext{}}},
 		{24, "hide", &Hide{room, ann, parley.SeqRange{From: 7, To: 9}}},

@@ -27,7 +27,9 @@ func TestGoldenFields(t *testing.T) {
 	send := Send{Conversation: room, From: ann, Stream: streamID, Number: 9, Kind: parley.KindText, Size: 4}
 	send.Hash, send.tagged = crc32.Checksum([]byte("\x41body"), castagnoli), sendFields{notice: true}
 	command(7, "notice", &send)
-	send.Hash, send.ReplyTo, send.tagged = crc32.Checksum(g["command send"][44:], castagnoli), 7, sendFields{false, true, true, 21}
+	send.Hash, send.tagged = crc32.Checksum([]byte("\x01body"), castagnoli), sendFields{markdown: true}
+	command(7, "markdown", &send)
+	send.Hash, send.ReplyTo, send.tagged = crc32.Checksum(g["command send"][44:], castagnoli), 7, sendFields{false, true, true, false, 21}
 	command(7, "send", &send)
 	command(3, "create", &Create{
 		Conversation: room, Kind: parley.Group, Title: "order", Users: []parley.UserID{bob},
@@ -39,15 +41,20 @@ func TestGoldenFields(t *testing.T) {
 	command(89, "silence", &silence{room, ann, bob, end})
 	command(90, "remind", &remind{Target{room, bob, 7, ann, sent, parley.KindText}})
 	command(91, "revise", &Edit{
-		Target: Target{room, parley.UserID{}, 7, ann, sent, parley.KindText}, revision: &revision{2, true},
+		Target: Target{room, parley.UserID{}, 7, ann, sent, parley.KindText}, revision: &revision{2, true, true},
 		Hash: crc32.Checksum([]byte("\x15\x00"+`{"type":"shop.offer"}body`), castagnoli), Size: 25,
+	})
+	command(94, "fail", &Edit{
+		Target: Target{room, parley.UserID{}, 7, ann, sent, parley.KindText},
+		Hash:   ^crc32.Checksum([]byte("half"), castagnoli), Size: 4, finishes: true, fails: true,
 	})
 
 	bans, err := decodeBans(g["companion bans"])
 	same(bans, &bansRow{[]parley.UserID{ann, bob}, map[parley.UserID]int64{bob: end}}, err)
 	account, err := decodeAccountRow(g["row account"])
 	same(account.service, true, err)
-	var silent, unread event
+	var silent, unread, deleted event
+	same(&deleted, &event{kind: 22, conversation: room}, deleted.change(g["change deleted"]))
 	same(&silent, &event{kind: 1, conversation: room, actor: ann, version: 33, seq: 15, size: 49, silent: true},
 		silent.change(g["change silent"]))
 	same(&unread, &event{kind: 28, flags: 3, conversation: room, user: ann, version: 33, seq: 18, detail: 2, last: 20},
@@ -64,5 +71,6 @@ func TestGoldenFields(t *testing.T) {
 		},
 		notices:  rowMember{lastOwn: 15, streams: []stream{{streamID, 9, 15, 0xdeadbeef}}},
 		silences: map[parley.UserID]int64{bob: end}, reminded: map[parley.UserID]int64{ann: 20},
+		backendSilences: map[parley.UserID]int64{bob: end},
 	}, nil)
 }

@@ -89,7 +89,7 @@ func TestGoldenFields(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	for _, name := range []string{"change silent", "change unread"} {
+	for _, name := range []string{"change silent", "change unread", "change deleted"} {
 		var c Change
 		if _, ok := DecodeChange(&c, samples[name]); !ok || !bytes.Equal(c.appendTo(nil), samples[name]) {
 			t.Errorf("%s reads back as %+v", name, c)
@@ -102,7 +102,7 @@ func TestRowWithoutFieldsIsAsBefore(t *testing.T) {
 	if row.Controls() != goldenControls || row.Info() != plain.Info() || row.Kind() != plain.Kind() || row.Timer() != plain.Timer() {
 		t.Errorf("the row reads back as a %v with %+v and %+v", row.Kind(), row.Controls(), row.Info())
 	}
-	for _, tag := range []uint8{fieldNotices, fieldBackendOwned, fieldReminders, fieldSilences} {
+	for _, tag := range []uint8{fieldNotices, fieldBackendOwned, fieldReminders, fieldSilences, fieldBackendSilences} {
 		row = row.withField(tag, nil)
 	}
 	if got := row.withControls(parley.Controls{}); !bytes.Equal(got, plain) {
@@ -117,7 +117,7 @@ var invalidFields = map[string]string{
 	"half a header":         "\x02\x00\x01\x00\x00",
 	"a value past the list": "\x04\x00\x03\x02\x00ab",
 	"tag 0":                 "\x03\x00\x00\x00\x00",
-	"an unknown tag":        "\x03\x00\x04\x00\x00",
+	"an unknown tag":        "\x03\x00\x05\x00\x00",
 	"a repeated tag":        "\x06\x00\x01\x00\x00\x01\x00\x00",
 	"descending tags":       "\x06\x00\x02\x00\x00\x01\x00\x00",
 	"a flag with a value":   "\x04\x00\x01\x01\x00a",

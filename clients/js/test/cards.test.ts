@@ -101,7 +101,8 @@ test("an encrypted card is not sent in the clear, cannot be forged, and survives
     return [m];
   };
   const { id } = await eve.c.createGroup("g", ["fay"], { encrypted: true });
-  for (const price of [1, 2, 3]) await eve.c.send(id, "offer", { card: offer(price), mentionsEveryone: price === 1, markdown: price === 1 });
+  for (const price of [1, 2, 3])
+    await eve.c.send(id, "offer", { card: offer(price), mentionsEveryone: price === 1, markdown: price === 1 });
   await eventually(() => cards(lost.c, id), [1, 2, 3].map(offer));
   const { seq } = (await messages(lost.c, id))[0]!;
   await eve.c.edit(id, seq, "kept");

@@ -565,14 +565,18 @@ type Message struct {
 	Deleted bool      `json:"deleted,omitzero"`
 	Edited  time.Time `json:"edited,omitzero"`
 	// The event that a system message describes.
-	Event     *SystemEvent `json:"event,omitzero"`
-	Forwarded bool         `json:"forwarded,omitzero"`
+	Event *SystemEvent `json:"event,omitzero"`
+	// The message is a streamed reply that ended incomplete or empty.
+	Failed    bool `json:"failed,omitzero"`
+	Forwarded bool `json:"forwarded,omitzero"`
 	// The author. Empty if the user was erased.
 	From string `json:"from"`
 	// For an imported message, when it was originally sent.
 	Imported time.Time `json:"imported,omitzero"`
 	// One of: text, image, video, audio, document, ciphertext, system.
-	Kind     string   `json:"kind"`
+	Kind string `json:"kind"`
+	// The text is Markdown. Edits keep this.
+	Markdown bool     `json:"markdown,omitzero"`
 	Media    []string `json:"media,omitzero"`
 	Mentions []string `json:"mentions,omitzero"`
 	// Counts as a mention of each member of a group.
@@ -688,6 +692,8 @@ type Imported struct {
 	From      string `json:"from"`
 	// One of: text, image, video, audio, document, ciphertext.
 	Kind string `json:"kind,omitzero"`
+	// The text is Markdown. Edits keep this.
+	Markdown bool `json:"markdown,omitzero"`
 	// IDs of uploaded attachments.
 	Media []string `json:"media,omitzero"`
 	// Members to mention. They are notified even if they muted the conversation.
@@ -796,6 +802,8 @@ type Sent struct {
 type StartReplyRequest struct {
 	// The author, who must be a member.
 	From string `json:"from"`
+	// The text is Markdown. Edits keep this.
+	Markdown bool `json:"markdown,omitzero"`
 	// Members to mention.
 	Mentions []string `json:"mentions,omitzero"`
 	// The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
@@ -824,6 +832,8 @@ type AppendReplyRequest struct {
 
 // FinishReplyRequest holds arguments of [Client.FinishReply].
 type FinishReplyRequest struct {
+	// The text is incomplete. Readers see that the reply has failed, and can retry.
+	Failed bool `json:"failed,omitzero"`
 	// The whole text. It may differ from what was appended.
 	Text string `json:"text"`
 }
@@ -839,6 +849,8 @@ type PostMessageRequest struct {
 	From string `json:"from"`
 	// One of: text, image, video, audio, document, ciphertext.
 	Kind string `json:"kind,omitzero"`
+	// The text is Markdown. Edits keep this.
+	Markdown bool `json:"markdown,omitzero"`
 	// IDs of uploaded attachments.
 	Media []string `json:"media,omitzero"`
 	// Members to mention. They are notified even if they muted the conversation.
@@ -931,6 +943,10 @@ type EventData struct {
 	Notice bool `json:"notice,omitzero"`
 	// The message causes no notification.
 	Silent bool `json:"silent,omitzero"`
+	// The text is Markdown. Edits keep this, but message.edited does not repeat it.
+	Markdown bool `json:"markdown,omitzero"`
+	// The message is a streamed reply that ended incomplete or empty.
+	Failed bool `json:"failed,omitzero"`
 	// The message's card, which has a type. An edit without it leaves the message no card.
 	Card Object `json:"card,omitzero"`
 	// The IDs of the attachments.
@@ -964,7 +980,7 @@ type EventData struct {
 	// The user's display name.
 	Name  string `json:"name,omitzero"`
 	Title string `json:"title,omitzero"`
-	// The backend's own ID of the conversation. Absent once the conversation is deleted.
+	// The backend's own ID of the conversation. Once the conversation is deleted, only conversation.deleted has it.
 	ExternalID string `json:"external_id,omitzero"`
 	// The name of the field that has the new value. One of: title, description, picture, metadata, policy, timer, encrypted,
 	// encryption_reset.
@@ -1074,6 +1090,8 @@ type SendAsRequest struct {
 	From string `json:"from"`
 	// One of: text, image, video, audio, document, ciphertext.
 	Kind string `json:"kind,omitzero"`
+	// The text is Markdown. Edits keep this.
+	Markdown bool `json:"markdown,omitzero"`
 	// IDs of uploaded attachments.
 	Media []string `json:"media,omitzero"`
 	// Members to mention. They are notified even if they muted the conversation.
@@ -1165,14 +1183,18 @@ type FoundMessage struct {
 	Deleted bool      `json:"deleted,omitzero"`
 	Edited  time.Time `json:"edited,omitzero"`
 	// The event that a system message describes.
-	Event     *SystemEvent `json:"event,omitzero"`
-	Forwarded bool         `json:"forwarded,omitzero"`
+	Event *SystemEvent `json:"event,omitzero"`
+	// The message is a streamed reply that ended incomplete or empty.
+	Failed    bool `json:"failed,omitzero"`
+	Forwarded bool `json:"forwarded,omitzero"`
 	// The author. Empty if the user was erased.
 	From string `json:"from"`
 	// For an imported message, when it was originally sent.
 	Imported time.Time `json:"imported,omitzero"`
 	// One of: text, image, video, audio, document, ciphertext, system.
-	Kind     string      `json:"kind"`
+	Kind string `json:"kind"`
+	// The text is Markdown. Edits keep this.
+	Markdown bool        `json:"markdown,omitzero"`
 	Match    SearchMatch `json:"match"`
 	Media    []string    `json:"media,omitzero"`
 	Mentions []string    `json:"mentions,omitzero"`
@@ -1445,14 +1467,18 @@ type ExportedMessage struct {
 	Deleted bool      `json:"deleted,omitzero"`
 	Edited  time.Time `json:"edited,omitzero"`
 	// The event that a system message describes.
-	Event     *SystemEvent `json:"event,omitzero"`
-	Forwarded bool         `json:"forwarded,omitzero"`
+	Event *SystemEvent `json:"event,omitzero"`
+	// The message is a streamed reply that ended incomplete or empty.
+	Failed    bool `json:"failed,omitzero"`
+	Forwarded bool `json:"forwarded,omitzero"`
 	// The author. Empty if the user was erased.
 	From string `json:"from"`
 	// For an imported message, when it was originally sent.
 	Imported time.Time `json:"imported,omitzero"`
 	// One of: text, image, video, audio, document, ciphertext, system.
-	Kind     string   `json:"kind"`
+	Kind string `json:"kind"`
+	// The text is Markdown. Edits keep this.
+	Markdown bool     `json:"markdown,omitzero"`
 	Media    []string `json:"media,omitzero"`
 	Mentions []string `json:"mentions,omitzero"`
 	// Counts as a mention of each member of a group.

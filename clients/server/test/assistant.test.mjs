@@ -29,7 +29,15 @@ const relay = createServer(async (request, response) => {
 let server, key, parley, assistant;
 
 async function startAssistant() {
-  const env = { PARLEY_URL: server.url, PARLEY_KEY: key, WEBHOOK_SECRET: secret, PORT: port, MODEL_URL: model.url, MODEL: "m", MODEL_KEY: "key" };
+  const env = {
+    PARLEY_URL: server.url,
+    PARLEY_KEY: key,
+    WEBHOOK_SECRET: secret,
+    PORT: port,
+    MODEL_URL: model.url,
+    MODEL: "m",
+    MODEL_KEY: "key",
+  };
   assistant = spawn(process.execPath, ["assistant.js"], { cwd: directory, env });
   let output = "";
   for (const stream of [assistant.stdout, assistant.stderr]) stream.on("data", (data) => (output += data));
@@ -89,7 +97,8 @@ test("it streams Markdown from split characters and events, and gives the model 
 
 test("each failure of the model ends the reply as failed, and the ticket still waits", async () => {
   const { id, ask } = await open(ticket);
-  const waits = async () => (await parley.listAllConversations({ last_message_not_from: ["assistant"] })).conversations.some((c) => c.id === id);
+  const waits = async () =>
+    (await parley.listAllConversations({ last_message_not_from: ["assistant"] })).conversations.some((c) => c.id === id);
   assert.deepEqual(await ask("500"), ["failed: "]);
   for (const fault of ["cut", "error", "length", "huge"]) assert.deepEqual(await ask(fault), ["failed: Half"], fault);
   await until("the ticket waits", waits, Boolean);

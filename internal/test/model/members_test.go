@@ -375,7 +375,9 @@ func (w *world) takeBack(by string, q *wire.TakeBackInvite) reasons {
 	}
 	var no reasons
 	no.when(!c.has(by) || c.isFollower(by), parley.NotMember)
-	no.when(c.has(by) && !c.seesInvites(c.members[by]), parley.NotAllowed)
+	if c.has(by) && !c.seesInvites(c.members[by]) {
+		no = append(no, c.against(by, "invite")...)
+	}
 	if len(no) == 0 {
 		c.invites = slices.DeleteFunc(c.invites, func(i *wire.InviteCode) bool { return i.Code == q.Code })
 	}

@@ -439,12 +439,16 @@ export interface Message {
   edited?: string;
   /** The event that a system message describes. */
   event?: SystemEvent;
+  /** The message is a streamed reply that ended incomplete or empty. */
+  failed?: boolean;
   forwarded?: boolean;
   /** The author. Empty if the user was erased. */
   from: string;
   /** For an imported message, when it was originally sent. */
   imported?: string;
   kind: "text" | "image" | "video" | "audio" | "document" | "ciphertext" | "system";
+  /** The text is Markdown. Edits keep this. */
+  markdown?: boolean;
   media?: Array<string>;
   mentions?: Array<string>;
   /** Counts as a mention of each member of a group. */
@@ -549,6 +553,8 @@ export interface Imported {
   forwarded?: boolean;
   from: string;
   kind?: "text" | "image" | "video" | "audio" | "document" | "ciphertext";
+  /** The text is Markdown. Edits keep this. */
+  markdown?: boolean;
   /** IDs of uploaded attachments. */
   media?: Array<string>;
   /** Members to mention. They are notified even if they muted the conversation. */
@@ -640,6 +646,8 @@ export interface Sent {
 export interface StartReplyRequest {
   /** The author, who must be a member. */
   from: string;
+  /** The text is Markdown. Edits keep this. */
+  markdown?: boolean;
   /** Members to mention. */
   mentions?: Array<string>;
   /** The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep. */
@@ -663,6 +671,8 @@ export interface AppendReplyRequest {
 }
 
 export interface FinishReplyRequest {
+  /** The text is incomplete. Readers see that the reply has failed, and can retry. */
+  failed?: boolean;
   /** The whole text. It may differ from what was appended. */
   text: string;
 }
@@ -676,6 +686,8 @@ export interface PostMessageRequest {
   /** The author: a member, or for a notice any user, who is created if they are new. */
   from: string;
   kind?: "text" | "image" | "video" | "audio" | "document" | "ciphertext";
+  /** The text is Markdown. Edits keep this. */
+  markdown?: boolean;
   /** IDs of uploaded attachments. */
   media?: Array<string>;
   /** Members to mention. They are notified even if they muted the conversation. */
@@ -759,6 +771,10 @@ export interface EventData {
   notice?: boolean;
   /** The message causes no notification. */
   silent?: boolean;
+  /** The text is Markdown. Edits keep this, but message.edited does not repeat it. */
+  markdown?: boolean;
+  /** The message is a streamed reply that ended incomplete or empty. */
+  failed?: boolean;
   /** The message's card, which has a type. An edit without it leaves the message no card. */
   card?: Record<string, unknown>;
   /** The IDs of the attachments. */
@@ -791,7 +807,7 @@ export interface EventData {
   /** The user's display name. */
   name?: string;
   title?: string;
-  /** The backend's own ID of the conversation. Absent once the conversation is deleted. */
+  /** The backend's own ID of the conversation. Once the conversation is deleted, only conversation.deleted has it. */
   external_id?: string;
   /** The name of the field that has the new value. */
   changed?: "title" | "description" | "picture" | "metadata" | "policy" | "timer" | "encrypted" | "encryption_reset";
@@ -888,6 +904,8 @@ export interface SendAsRequest {
   /** The service account. It is created on its first send. */
   from: string;
   kind?: "text" | "image" | "video" | "audio" | "document" | "ciphertext";
+  /** The text is Markdown. Edits keep this. */
+  markdown?: boolean;
   /** IDs of uploaded attachments. */
   media?: Array<string>;
   /** Members to mention. They are notified even if they muted the conversation. */
@@ -971,12 +989,16 @@ export interface FoundMessage {
   edited?: string;
   /** The event that a system message describes. */
   event?: SystemEvent;
+  /** The message is a streamed reply that ended incomplete or empty. */
+  failed?: boolean;
   forwarded?: boolean;
   /** The author. Empty if the user was erased. */
   from: string;
   /** For an imported message, when it was originally sent. */
   imported?: string;
   kind: "text" | "image" | "video" | "audio" | "document" | "ciphertext" | "system";
+  /** The text is Markdown. Edits keep this. */
+  markdown?: boolean;
   match: SearchMatch;
   media?: Array<string>;
   mentions?: Array<string>;
@@ -1229,12 +1251,16 @@ export interface ExportedMessage {
   edited?: string;
   /** The event that a system message describes. */
   event?: SystemEvent;
+  /** The message is a streamed reply that ended incomplete or empty. */
+  failed?: boolean;
   forwarded?: boolean;
   /** The author. Empty if the user was erased. */
   from: string;
   /** For an imported message, when it was originally sent. */
   imported?: string;
   kind: "text" | "image" | "video" | "audio" | "document" | "ciphertext" | "system";
+  /** The text is Markdown. Edits keep this. */
+  markdown?: boolean;
   media?: Array<string>;
   mentions?: Array<string>;
   /** Counts as a mention of each member of a group. */

@@ -297,12 +297,16 @@ Message = TypedDict(
         "edited": NotRequired[str],
         # The event that a system message describes.
         "event": NotRequired[SystemEvent],
+        # The message is a streamed reply that ended incomplete or empty.
+        "failed": NotRequired[bool],
         "forwarded": NotRequired[bool],
         # The author. Empty if the user was erased.
         "from": str,
         # For an imported message, when it was originally sent.
         "imported": NotRequired[str],
         "kind": Literal["text", "image", "video", "audio", "document", "ciphertext", "system"],
+        # The text is Markdown. Edits keep this.
+        "markdown": NotRequired[bool],
         "media": NotRequired[list[str]],
         "mentions": NotRequired[list[str]],
         # Counts as a mention of each member of a group.
@@ -404,6 +408,8 @@ Imported = TypedDict(
         "forwarded": NotRequired[bool],
         "from": str,
         "kind": NotRequired[Literal["text", "image", "video", "audio", "document", "ciphertext"]],
+        # The text is Markdown. Edits keep this.
+        "markdown": NotRequired[bool],
         # IDs of uploaded attachments.
         "media": NotRequired[list[str]],
         # Members to mention. They are notified even if they muted the conversation.
@@ -544,6 +550,10 @@ EventData = TypedDict(
         "notice": NotRequired[bool],
         # The message causes no notification.
         "silent": NotRequired[bool],
+        # The text is Markdown. Edits keep this, but message.edited does not repeat it.
+        "markdown": NotRequired[bool],
+        # The message is a streamed reply that ended incomplete or empty.
+        "failed": NotRequired[bool],
         # The message's card, which has a type. An edit without it leaves the message no card.
         "card": NotRequired[dict[str, Any]],
         # The IDs of the attachments.
@@ -576,7 +586,7 @@ EventData = TypedDict(
         # The user's display name.
         "name": NotRequired[str],
         "title": NotRequired[str],
-        # The backend's own ID of the conversation. Absent once the conversation is deleted.
+        # The backend's own ID of the conversation. Once the conversation is deleted, only conversation.deleted has it.
         "external_id": NotRequired[str],
         # The name of the field that has the new value.
         "changed": NotRequired[Literal["title", "description", "picture", "metadata", "policy", "timer", "encrypted", "encryption_reset"]],
@@ -708,12 +718,16 @@ FoundMessage = TypedDict(
         "edited": NotRequired[str],
         # The event that a system message describes.
         "event": NotRequired[SystemEvent],
+        # The message is a streamed reply that ended incomplete or empty.
+        "failed": NotRequired[bool],
         "forwarded": NotRequired[bool],
         # The author. Empty if the user was erased.
         "from": str,
         # For an imported message, when it was originally sent.
         "imported": NotRequired[str],
         "kind": Literal["text", "image", "video", "audio", "document", "ciphertext", "system"],
+        # The text is Markdown. Edits keep this.
+        "markdown": NotRequired[bool],
         "match": SearchMatch,
         "media": NotRequired[list[str]],
         "mentions": NotRequired[list[str]],
@@ -916,12 +930,16 @@ ExportedMessage = TypedDict(
         "edited": NotRequired[str],
         # The event that a system message describes.
         "event": NotRequired[SystemEvent],
+        # The message is a streamed reply that ended incomplete or empty.
+        "failed": NotRequired[bool],
         "forwarded": NotRequired[bool],
         # The author. Empty if the user was erased.
         "from": str,
         # For an imported message, when it was originally sent.
         "imported": NotRequired[str],
         "kind": Literal["text", "image", "video", "audio", "document", "ciphertext", "system"],
+        # The text is Markdown. Edits keep this.
+        "markdown": NotRequired[bool],
         "media": NotRequired[list[str]],
         "mentions": NotRequired[list[str]],
         # Counts as a mention of each member of a group.

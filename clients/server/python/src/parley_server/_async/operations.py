@@ -616,6 +616,7 @@ class AsyncOperations(AsyncTransport):
         conversation: str,
         *,
         from_: str,
+        markdown: bool | None = None,
         mentions: list[str] | None = None,
         metadata: dict[str, Any] | None = None,
         reply_to: int | None = None,
@@ -625,6 +626,7 @@ class AsyncOperations(AsyncTransport):
         grow. See docs/features/streaming.md.
 
         :param from_: The author, who must be a member.
+        :param markdown: The text is Markdown. Edits keep this.
         :param mentions: Members to mention.
         :param metadata: The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
         :param reply_to: Sequence number of the message that this one replies to.
@@ -637,7 +639,7 @@ class AsyncOperations(AsyncTransport):
                     "POST",
                     f"/v1/admin/conversations/{segment(conversation)}/replies",
                     "keyed",
-                    body={"from": from_, "mentions": mentions, "metadata": metadata, "reply_to": reply_to},
+                    body={"from": from_, "markdown": markdown, "mentions": mentions, "metadata": metadata, "reply_to": reply_to},
                     key=idempotency_key,
                 )
             ),
@@ -663,9 +665,10 @@ class AsyncOperations(AsyncTransport):
             ),
         )
 
-    async def finish_reply(self, conversation: str, seq: int, *, text: str) -> None:
+    async def finish_reply(self, conversation: str, seq: int, *, failed: bool | None = None, text: str) -> None:
         """Finish a streamed reply. Requires an API key with the scope `messages`. Stores the whole text. It is safe to retry.
 
+        :param failed: The text is incomplete. Readers see that the reply has failed, and can retry.
         :param text: The whole text. It may differ from what was appended.
         """
         await self._call(
@@ -674,7 +677,7 @@ class AsyncOperations(AsyncTransport):
                 "POST",
                 f"/v1/admin/conversations/{segment(conversation)}/replies/{segment(seq)}/finish",
                 "safe",
-                body={"text": text},
+                body={"failed": failed, "text": text},
             )
         )
 
@@ -687,6 +690,7 @@ class AsyncOperations(AsyncTransport):
         forwarded: bool | None = None,
         from_: str,
         kind: Literal["text", "image", "video", "audio", "document", "ciphertext"] | None = None,
+        markdown: bool | None = None,
         media: list[str] | None = None,
         mentions: list[str] | None = None,
         mentions_everyone: bool | None = None,
@@ -704,6 +708,7 @@ class AsyncOperations(AsyncTransport):
         `shop.offer`.
         :param data: Body of any other kind of message, in base64. The server does not interpret it.
         :param from_: The author: a member, or for a notice any user, who is created if they are new.
+        :param markdown: The text is Markdown. Edits keep this.
         :param media: IDs of uploaded attachments.
         :param mentions: Members to mention. They are notified even if they muted the conversation.
         :param mentions_everyone: Counts as a mention of each member of a group.
@@ -727,6 +732,7 @@ class AsyncOperations(AsyncTransport):
                         "forwarded": forwarded,
                         "from": from_,
                         "kind": kind,
+                        "markdown": markdown,
                         "media": media,
                         "mentions": mentions,
                         "mentions_everyone": mentions_everyone,
@@ -816,6 +822,7 @@ class AsyncOperations(AsyncTransport):
         forwarded: bool | None = None,
         from_: str,
         kind: Literal["text", "image", "video", "audio", "document", "ciphertext"] | None = None,
+        markdown: bool | None = None,
         media: list[str] | None = None,
         mentions: list[str] | None = None,
         mentions_everyone: bool | None = None,
@@ -835,6 +842,7 @@ class AsyncOperations(AsyncTransport):
         must be a member.
         :param data: Body of any other kind of message, in base64. The server does not interpret it.
         :param from_: The service account. It is created on its first send.
+        :param markdown: The text is Markdown. Edits keep this.
         :param media: IDs of uploaded attachments.
         :param mentions: Members to mention. They are notified even if they muted the conversation.
         :param mentions_everyone: Counts as a mention of each member of a group.
@@ -859,6 +867,7 @@ class AsyncOperations(AsyncTransport):
                         "forwarded": forwarded,
                         "from": from_,
                         "kind": kind,
+                        "markdown": markdown,
                         "media": media,
                         "mentions": mentions,
                         "mentions_everyone": mentions_everyone,

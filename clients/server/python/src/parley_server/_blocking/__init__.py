@@ -28,21 +28,21 @@ class Parley(Operations):
     def stream_reply(self, conversation: str, parts: Iterable[str], *, from_: str, **message: Any) -> t.Sent:
         """Send a reply that readers see grow, until `parts` ends or a reader stops it.
 
-        If `parts` raises, it stores the text so far. Other arguments are those of start_reply.
+        If `parts` raises, the reply ends as failed, with the text so far. Other arguments are those of start_reply.
         """
         sent = self.start_reply(conversation, from_=from_, **message)
         text = ""
         state: t.Appended | None = {"size": 0, "stop": False}
         try:
             for part in parts:
-                text += part
                 if state is not None:
-                    state = self._append(conversation, sent["seq"], state["size"], part, text)
+                    state = self._append(conversation, sent["seq"], state["size"], part, text + part)
+                text += part  # not a part that the server has refused
                 if state is not None and state["stop"]:
                     break
         except Exception:
             with suppress(ParleyError):  # the first error is the cause
-                self.finish_reply(conversation, sent["seq"], text=text)
+                self.finish_reply(conversation, sent["seq"], text=text, failed=True)
             raise
         self.finish_reply(conversation, sent["seq"], text=text)
         return sent

@@ -614,6 +614,7 @@ class Operations(Transport):
         conversation: str,
         *,
         from_: str,
+        markdown: bool | None = None,
         mentions: list[str] | None = None,
         metadata: dict[str, Any] | None = None,
         reply_to: int | None = None,
@@ -623,6 +624,7 @@ class Operations(Transport):
         grow. See docs/features/streaming.md.
 
         :param from_: The author, who must be a member.
+        :param markdown: The text is Markdown. Edits keep this.
         :param mentions: Members to mention.
         :param metadata: The application's own data: at most 2,048 bytes without white space, nested at most 16 levels deep.
         :param reply_to: Sequence number of the message that this one replies to.
@@ -635,7 +637,7 @@ class Operations(Transport):
                     "POST",
                     f"/v1/admin/conversations/{segment(conversation)}/replies",
                     "keyed",
-                    body={"from": from_, "mentions": mentions, "metadata": metadata, "reply_to": reply_to},
+                    body={"from": from_, "markdown": markdown, "mentions": mentions, "metadata": metadata, "reply_to": reply_to},
                     key=idempotency_key,
                 )
             ),
@@ -661,9 +663,10 @@ class Operations(Transport):
             ),
         )
 
-    def finish_reply(self, conversation: str, seq: int, *, text: str) -> None:
+    def finish_reply(self, conversation: str, seq: int, *, failed: bool | None = None, text: str) -> None:
         """Finish a streamed reply. Requires an API key with the scope `messages`. Stores the whole text. It is safe to retry.
 
+        :param failed: The text is incomplete. Readers see that the reply has failed, and can retry.
         :param text: The whole text. It may differ from what was appended.
         """
         self._call(
@@ -672,7 +675,7 @@ class Operations(Transport):
                 "POST",
                 f"/v1/admin/conversations/{segment(conversation)}/replies/{segment(seq)}/finish",
                 "safe",
-                body={"text": text},
+                body={"failed": failed, "text": text},
             )
         )
 
@@ -685,6 +688,7 @@ class Operations(Transport):
         forwarded: bool | None = None,
         from_: str,
         kind: Literal["text", "image", "video", "audio", "document", "ciphertext"] | None = None,
+        markdown: bool | None = None,
         media: list[str] | None = None,
         mentions: list[str] | None = None,
         mentions_everyone: bool | None = None,
@@ -702,6 +706,7 @@ class Operations(Transport):
         `shop.offer`.
         :param data: Body of any other kind of message, in base64. The server does not interpret it.
         :param from_: The author: a member, or for a notice any user, who is created if they are new.
+        :param markdown: The text is Markdown. Edits keep this.
         :param media: IDs of uploaded attachments.
         :param mentions: Members to mention. They are notified even if they muted the conversation.
         :param mentions_everyone: Counts as a mention of each member of a group.
@@ -725,6 +730,7 @@ class Operations(Transport):
                         "forwarded": forwarded,
                         "from": from_,
                         "kind": kind,
+                        "markdown": markdown,
                         "media": media,
                         "mentions": mentions,
                         "mentions_everyone": mentions_everyone,
@@ -814,6 +820,7 @@ class Operations(Transport):
         forwarded: bool | None = None,
         from_: str,
         kind: Literal["text", "image", "video", "audio", "document", "ciphertext"] | None = None,
+        markdown: bool | None = None,
         media: list[str] | None = None,
         mentions: list[str] | None = None,
         mentions_everyone: bool | None = None,
@@ -833,6 +840,7 @@ class Operations(Transport):
         must be a member.
         :param data: Body of any other kind of message, in base64. The server does not interpret it.
         :param from_: The service account. It is created on its first send.
+        :param markdown: The text is Markdown. Edits keep this.
         :param media: IDs of uploaded attachments.
         :param mentions: Members to mention. They are notified even if they muted the conversation.
         :param mentions_everyone: Counts as a mention of each member of a group.
@@ -857,6 +865,7 @@ class Operations(Transport):
                         "forwarded": forwarded,
                         "from": from_,
                         "kind": kind,
+                        "markdown": markdown,
                         "media": media,
                         "mentions": mentions,
                         "mentions_everyone": mentions_everyone,
