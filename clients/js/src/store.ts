@@ -106,6 +106,8 @@ export interface ConversationRecord {
   groupEntries?: number;
   /** The messages after this sequence came through the encryption layer. */
   screened?: number;
+  /** The oldest message that was then stored or changed by a client without that layer. It and all later ones are read again. */
+  unscreened?: number | undefined;
   backendOwned?: boolean;
   controls?: Controls | undefined;
   /** What the user may do, as the wire's bit set. 0 or absent if no server has said. */

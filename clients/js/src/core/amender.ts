@@ -73,6 +73,7 @@ export class Amender {
 
   #amend(v: Conv, a: AmendmentRecord): void {
     if (!v.holds(a.seq)) return;
+    this.#core.gate.stored(v, a.seq);
     v.untold.delete(a.seq); // the store will have it as it is
     if (v.r.preview?.seq === a.seq) v.r.preview = amend(v.r.preview, [a]) ?? v.r.preview;
     this.#core.change().changes.amendments.push(a);

@@ -85,6 +85,13 @@ export class Gate {
     else this.#want();
   }
 
+  /** Notes that a message is being stored or changed. Without the layer it is ciphertext, which the next layer replaces. */
+  stored(v: Conv, seq: number): void {
+    if (this.#core.o.encryption || !v.r.screened) return;
+    v.r.unscreened = Math.min(v.r.unscreened ?? seq, seq);
+    this.#core.put(v);
+  }
+
   #want(): void {
     if (this.#core.o.encryption && !this.#core.stopped) this.load().catch(() => {}); // reported by failed
   }

@@ -91,6 +91,7 @@ export class Inbox {
     if (v.holds(m.seq)) return;
     if (m.event?.type === wire.EVENT_ENCRYPTED) v.r.encryptedSince ||= m.seq;
     v.hold(m.seq, m.seq);
+    this.#core.gate.stored(v, m.seq);
     if (ranges.run(v.r.hidden, m.seq)) return; // it was taken away before it came
     const { user } = this.#core.meta;
     if (m.event?.type === wire.EVENT_ADDED ? m.event.users.includes(user) : m.event?.type === wire.EVENT_JOINED && m.from === user) v.joined(m.seq);

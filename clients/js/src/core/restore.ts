@@ -40,10 +40,10 @@ export class Restorer {
     for (const [from, to] of v.r.doubt) old = ranges.add(old, from, to); // of yet another restore
     const last = w.left ? ranges.top(old) : w.last; // unknown; the comparison will tell
     if (ranges.top(old) > last) this.lose(v, old, last + 1);
-    const { id, kind, title, tail, members, preview, amended, doubtAmended, encryptedSince, screened, confirmed } = v.r;
+    const { id, kind, title, tail, members, preview, amended, doubtAmended, encryptedSince, screened, unscreened, confirmed } = v.r;
     const next = blankRecord(id, this.#core.meta.incarnation);
     Object.assign(next, {
-      kind, title, encryptedSince, screened, confirmed, changed: w.changed, tail: Math.min(tail, last), doubt: ranges.within(old, 1, last),
+      kind, title, encryptedSince, screened, unscreened, confirmed, changed: w.changed, tail: Math.min(tail, last), doubt: ranges.within(old, 1, last),
       members: members.map((m) => ({ ...m, delivered: 0, read: 0 })),
       preview: preview !== undefined && preview.seq <= last ? preview : undefined,
       doubtAmended: doubtAmended || amended > 0,

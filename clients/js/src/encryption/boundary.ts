@@ -18,25 +18,29 @@ export function pinReported(room: Room, { encryptedSince = 0, last }: { encrypte
 
 /**
  * Makes the core show a conversation as encrypted, and drops the messages after the start that it
- * took before the start was known. The layer has not checked those, so they are read again.
+ * took before the start was known, or while it ran without the layer. The layer has not checked
+ * those, so they are read again.
  */
 export function screen(core: Core, v: Conv, since: number): void {
   const { r } = v;
-  if (!since || !v.stated || (r.screened && r.screened <= since)) return;
-  r.screened = since;
+  if (!since || !v.stated) return;
+  const from = Math.min(r.screened && r.screened <= since ? Infinity : since + 1, r.unscreened ?? Infinity);
+  if (from === Infinity) return;
+  r.screened = Math.min(r.screened || since, since);
+  r.unscreened = undefined;
   r.encryptedSince = Math.min(r.encryptedSince || since, since);
-  const [from, to] = [since + 1, Math.max(ranges.top(r.held), ranges.top(r.doubt))];
+  const to = Math.max(ranges.top(r.held), ranges.top(r.doubt));
   if (from <= to) {
     core.dropped(ranges.size(ranges.within(r.held, from, to)));
     core.change().cut(r.id, from, to);
-    r.held = ranges.within(r.held, 1, since);
-    r.doubt = ranges.within(r.doubt, 1, since);
-    r.tail = Math.min(r.tail, Math.max(v.told, since));
+    r.held = ranges.within(r.held, 1, from - 1);
+    r.doubt = ranges.within(r.doubt, 1, from - 1);
+    r.tail = Math.min(r.tail, Math.max(v.told, from - 1));
     v.tellable = Math.min(v.tellable, r.tail);
     v.untold.clear();
     v.previewDue = true;
     if (from <= v.told) core.note({ type: "amended", id: r.id, items: [], again: { from, to: v.told } });
   }
-  if (r.preview && r.preview.seq > since) r.preview = undefined;
+  if (r.preview && r.preview.seq >= from) r.preview = undefined;
   core.inbox.grown(v);
 }
