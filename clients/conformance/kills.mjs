@@ -120,4 +120,4 @@ async function killSender(lab) {
   }
 }
 
-export const tests = () => ({ sender: killSender, "offline-photo": offlinePhoto });
+export const tests = ({ all }) => ({ sender: killSender, ...((long || all) && { "offline-photo": offlinePhoto }) });
