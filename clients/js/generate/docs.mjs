@@ -302,6 +302,7 @@ const types = {
   "Attachment.duration": "The length of a video or a recording.",
   "FileDetails.duration": "The length of a video or a recording.",
   "OutgoingFile.duration": "The length of a video or a recording.",
+  "Connection.editWindow": "While online: for how long after sending an author can edit a message. Absent without a limit.",
   TroubleEvent: "The store is full or was cleared, or a queued edit or reaction was refused. The client continues.",
   TypingEvent: "A user is typing, or has stopped. It ends by itself after 6 seconds.",
   Withheld: "Sequences that have nothing to show to this user.",

@@ -58,6 +58,8 @@ export const ints = new Set([
 export const durations = {
   "CallError.retryAfter": "ms",
   "pause.timeout": "ms",
+  "Connection.editWindow": "ms",
+  "Connection.deleteWindow": "ms",
   "Attachment.duration": "ms",
   "FileDetails.duration": "ms",
   "OutgoingFile.duration": "ms",

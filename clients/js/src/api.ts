@@ -97,6 +97,10 @@ export interface Connection {
   readonly cannotSetName?: true;
   /** With `online`: only the app's backend creates conversations. */
   readonly cannotCreate?: true;
+  /** While online: for how many milliseconds after sending an author can edit a message. Absent without a limit. */
+  readonly editWindow?: number;
+  /** While online: the same for deleting a message for everyone. */
+  readonly deleteWindow?: number;
 }
 
 /**

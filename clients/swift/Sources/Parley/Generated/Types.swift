@@ -186,6 +186,10 @@ public struct Connection: Sendable, Hashable {
   public let cannotSetName: Bool
   /// With `online`: only the app's backend creates conversations.
   public let cannotCreate: Bool
+  /// While online: for how long after sending an author can edit a message. Absent without a limit.
+  public let editWindow: TimeInterval?
+  /// While online: the same for deleting a message for everyone.
+  public let deleteWindow: TimeInterval?
 }
 
 extension Connection: WireReadable {
@@ -197,6 +201,8 @@ extension Connection: WireReadable {
     self.cannotEncrypt = try wire["cannotEncrypt"].read(or: false)
     self.cannotSetName = try wire["cannotSetName"].read(or: false)
     self.cannotCreate = try wire["cannotCreate"].read(or: false)
+    self.editWindow = try wire["editWindow"].read(Double?.self).map { $0 / 1000 }
+    self.deleteWindow = try wire["deleteWindow"].read(Double?.self).map { $0 / 1000 }
   }
 }
 
