@@ -19,5 +19,6 @@ else
 	java_home=$(java -XshowSettings:properties -version 2>&1 | sed -n 's/^ *java.home = //p')
 	flags=(-I"$java_home/include" -I"$java_home/include/linux")
 fi
-library=$("$here/../../mls/build.sh" link libparley_mls.so "$here/mls.c" -shared -s -Wl,--no-undefined,-soname,libparley_mls.so "${flags[@]}")
+flags+=(-shared -s "-Wl,--no-undefined,-soname,libparley_mls.so")
+library=$("$here/../../mls/build.sh" link libparley_mls.so "$here/mls.c" "${flags[@]}")
 install -D --compare "$library" "$1/libparley_mls.so"

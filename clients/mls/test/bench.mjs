@@ -80,4 +80,5 @@ function median(name, step) {
 const steps = Object.keys(results.C[0]);
 console.log(`| CPU in ms, median of ${options.runs} | ${steps.join(" | ")} |\n|---|${"---|".repeat(steps.length)}`);
 for (const name of Object.keys(hosts)) console.log(`| ${name} | ${steps.map((step) => median(name, step).toFixed(1)).join(" | ")} |`);
-for (const name of Object.keys(native)) assert.ok(median(name, "Total") <= median("Node.js", "Total"), `${name} needs more CPU than Node.js`);
+for (const name of Object.keys(native))
+  assert.ok(median(name, "Total") <= median("Node.js", "Total"), `${name} needs more CPU than Node.js`);

@@ -15,7 +15,7 @@ export function buildPipe() {
 /** Returns undefined if the input ends first. */
 export function readExactly(descriptor, size) {
   const bytes = Buffer.alloc(size);
-  for (let done = 0; done < size; ) {
+  for (let done = 0; done < size;) {
     const read = readSync(descriptor, bytes, done, size - done);
     if (read === 0) return undefined;
     done += read;
