@@ -50,7 +50,7 @@ var layers = [][]string{
 
 	// The leader's features, and the request handlers that call them.
 	{"internal/leader/*"},
-	{"rest", "internal/leader/request", "internal/leader/send"},
+	{"rest", "internal/access/oidcrelay", "internal/leader/request", "internal/leader/send"},
 	{"internal/leader"},
 	{"cluster"},
 

@@ -25,6 +25,7 @@ type discovery struct {
 type endpoints struct {
 	keys    *url.URL
 	origins []string // of the endpoints that a browser calls, other than the issuer's
+	client  TokenEndpoints
 }
 
 // plainHost excludes the characters that would end a source in a Content-Security-Policy.
@@ -80,12 +81,19 @@ func (d *discovery) load(ctx context.Context) (*endpoints, error) {
 	if err != nil {
 		return nil, err
 	}
+	return d.parse(body)
+}
+
+// parse checks a discovery document, and makes it the current one.
+func (d *discovery) parse(body []byte) (*endpoints, error) {
 	var doc struct {
 		Issuer     string `json:"issuer"`
 		Keys       string `json:"jwks_uri"`
 		Token      string `json:"token_endpoint"`
 		UserInfo   string `json:"userinfo_endpoint"`
 		Revocation string `json:"revocation_endpoint"`
+
+		AuthMethods any `json:"token_endpoint_auth_methods_supported"`
 	}
 	if err := json.Unmarshal(body, &doc); err != nil {
 		return nil, fmt.Errorf("the response is not a discovery document: %w", err)
@@ -102,6 +110,14 @@ func (d *discovery) load(ctx context.Context) (*endpoints, error) {
 			p.origins = append(p.origins, originOf(u))
 		}
 	}
+	if d.endpoint(doc.Token) != nil {
+		p.client.Token = doc.Token
+	}
+	if d.endpoint(doc.Revocation) != nil {
+		p.client.Revocation = doc.Revocation
+	}
+	methods, _ := doc.AuthMethods.([]any)
+	p.client.SecretInBody = slices.Contains(methods, any("client_secret_post"))
 	d.current.Store(p)
 	return p, nil
 }

@@ -82,6 +82,12 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 	return nil
 }
 
+// statusError is an HTTP status other than 200.
+type statusError int
+
+// Error implements error.
+func (e statusError) Error() string { return fmt.Sprintf("HTTP status %d", int(e)) }
+
 func (c *jwksClient) get(ctx context.Context) ([]byte, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, jwksTimeout, fmt.Errorf("timed out after %v", jwksTimeout))
 	defer cancel()
@@ -97,7 +103,7 @@ func (c *jwksClient) get(ctx context.Context) ([]byte, error) {
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("HTTP status %d", response.StatusCode)
+		return nil, statusError(response.StatusCode)
 	}
 	body, err := io.ReadAll(io.LimitReader(response.Body, jwksBytesMax+1))
 	if err != nil {

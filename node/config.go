@@ -99,7 +99,10 @@ type Config struct {
 	// OIDC makes the messenger sign users in at Issuer. It excludes Login.
 	OIDC OIDCConfig
 
-	// NameClaim and PictureClaim name the token claims that fill an empty profile when its user
+	// Moderators sign in to the admin console at Issuer.
+	Moderators ModeratorConfig
+
+	// NameClaim and PictureClaim name the token claims that fill the empty fields of a profile when its user
 	// connects. With Chat.BackendNames, the name claim also replaces a name. Empty: none.
 	NameClaim, PictureClaim string
 
@@ -192,11 +195,11 @@ func (c Config) withDefaults() (Config, error) {
 	if c.logo, err = c.Brand.load(); err != nil {
 		return c, fmt.Errorf("node: %w", err)
 	}
-	if err := c.checkOIDC(); err != nil {
+	if err := errors.Join(c.checkOIDC(), c.prepareModerators()); err != nil {
 		return c, fmt.Errorf("node: %w", err)
 	}
 	if c.NameClaim+c.PictureClaim != "" {
-		c.Cluster.ProfileFromToken = profileClaims{c.NameClaim, c.PictureClaim, c.Chat.BackendNames}
+		c.Cluster.ProfileFromToken = c.profileClaims()
 	}
 	if c.JWKSURL != "" {
 		if err := auth.CheckJWKSURL(c.JWKSURL); err != nil {
@@ -315,10 +318,14 @@ func (n *Node) Stats() Stats {
 func (l *leader) verify(token string) (parley.TenantID, string, time.Time, error) {
 	c, err := l.verifier.Verify(token)
 	if err != nil {
-		now, last := time.Now().Unix(), l.tokenLogged.Load()
-		if now != last && l.tokenLogged.CompareAndSwap(last, now) {
-			l.config.Logger.Info("a token was refused", "err", err)
-		}
+		l.logRefusal(err)
 	}
 	return c.Tenant, c.Subject, c.Expires, err
+}
+
+func (l *leader) logRefusal(err error) {
+	now, last := time.Now().Unix(), l.tokenLogged.Load()
+	if now != last && l.tokenLogged.CompareAndSwap(last, now) {
+		l.config.Logger.Info("a token was refused", "err", err)
+	}
 }

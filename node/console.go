@@ -17,8 +17,10 @@ import (
 // consolePath is where the admin console is served. Its files have the same prefix in the bundle.
 const consolePath = "/console/"
 
-// consolePolicy lets the console reach only its own origin, and makes the browser refuse HTML from strings.
-const consolePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+const consoleIndex = "console/index.html"
+
+// consolePolicy lets the console load only pictures from other origins, and makes the browser refuse HTML from strings.
+const consolePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' https:; media-src 'self'; connect-src 'self'; " +
 	"frame-ancestors 'none'; base-uri 'none'; form-action 'none'; require-trusted-types-for 'script'"
 
 // withConsole serves the console's part of the bundle if it is enabled, and otherwise hides it.

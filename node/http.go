@@ -53,6 +53,7 @@ func (l *leader) mux(page http.Handler) *http.ServeMux {
 		mux.HandleFunc("GET /v1/dev/users", l.developmentUsers)
 		mux.HandleFunc("POST /v1/dev/key", l.serveDevelopmentAPIKey)
 	}
+	l.addRelay(mux)
 	mux.HandleFunc("/v1/", func(w http.ResponseWriter, r *http.Request) { l.rest.ServeHTTP(w, r) }) // is there once the store is
 	mux.Handle(media.Path, l.confirmed(paced(l.media)))
 	mux.Handle("/", withConsole(l.config.Console, page))

@@ -16,7 +16,7 @@ import (
 func TestProfileFromClaims(t *testing.T) {
 	const picture = "https://id.example/ann.png"
 	anyone, backend := profileClaims{"name", "picture", false}, profileClaims{"name", "picture", true}
-	ann, renamed := map[string]any{"name": "Ann Lee", "picture": picture}, chat.Profile{Name: "Annie"}
+	ann, renamed := map[string]any{"name": "Ann Lee", "picture": picture}, chat.Profile{Name: "Annie", Picture: "media:1"}
 	for name, c := range map[string]struct {
 		from          profileClaims
 		claims        map[string]any
@@ -26,7 +26,7 @@ func TestProfileFromClaims(t *testing.T) {
 		"a new user":                     {anyone, ann, chat.Profile{}, "Ann Lee", picture},
 		"the user's own name stays":      {anyone, ann, renamed, "", ""},
 		"the provider is the authority":  {backend, ann, renamed, "Ann Lee", ""},
-		"an equal name is not written":   {backend, ann, chat.Profile{Name: "Ann Lee"}, "", ""},
+		"an equal name is not written":   {backend, ann, chat.Profile{Name: "Ann Lee"}, "", picture},
 		"only the backend sets names":    {profileClaims{"", "picture", true}, ann, chat.Profile{}, "", picture},
 		"a missing claim clears nothing": {backend, nil, renamed, "", ""},
 		"other types and schemes":        {anyone, map[string]any{"name": 7, "picture": "media:1"}, chat.Profile{}, "", ""},
@@ -35,6 +35,13 @@ func TestProfileFromClaims(t *testing.T) {
 			anyone, map[string]any{"name": strings.Repeat("é", 101)}, chat.Profile{}, strings.Repeat("é", 100), "",
 		},
 		"a long picture URL is ignored": {anyone, map[string]any{"picture": picture + strings.Repeat("x", 512)}, chat.Profile{}, "", ""},
+
+		"a name after a picture": {anyone, ann, chat.Profile{Picture: picture}, "Ann Lee", ""},
+		"an address is no name":  {anyone, map[string]any{"name": "a@b.example", "preferred_username": "+15550100"}, chat.Profile{}, "", ""},
+		"unless it is chosen":    {profileClaims{name: "email"}, map[string]any{"email": "a@b.example"}, chat.Profile{}, "a@b.example", ""},
+		"the parts of a name":    {anyone, map[string]any{"given_name": "Ann", "preferred_username": "al"}, chat.Profile{}, "Ann", ""},
+		"the user name":          {anyone, map[string]any{"name": "\u3164", "preferred_username": "al"}, chat.Profile{}, "al", ""},
+		"which replaces no name": {backend, map[string]any{"preferred_username": "al"}, renamed, "", ""},
 	} {
 		payload, _ := json.Marshal(c.claims)
 		change := c.from.Change("h."+base64.RawURLEncoding.EncodeToString(payload)+".s", c.now)

@@ -156,7 +156,7 @@ func (p *page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h := w.Header()
-	if name == "index.html" {
+	if name == "index.html" || name == consoleIndex {
 		p.allowProvider(h)
 	}
 	h.Set("Content-Type", f.kind)

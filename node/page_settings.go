@@ -28,6 +28,27 @@ type pageOIDC struct {
 	SkipConsent  bool   `json:"skipConsent,omitempty"`
 	NameClaim    string `json:"nameClaim,omitempty"`
 	PictureClaim string `json:"pictureClaim,omitempty"`
+
+	Relay          bool   `json:"relay,omitempty"`
+	ModeratorClaim string `json:"moderatorClaim,omitempty"`
+}
+
+// pageOIDC returns the settings of a page that signs in as a client.
+func (c *Config) pageOIDC(clientID string) *pageOIDC {
+	o := &pageOIDC{
+		Issuer: c.Issuer, ClientID: clientID, Scope: strings.Join(c.OIDC.Scopes, " "), SkipConsent: c.OIDC.SkipConsent,
+		NameClaim: c.NameClaim, PictureClaim: c.PictureClaim, Relay: clientID == c.OIDC.ClientID && c.OIDC.ClientSecret != "",
+	}
+	if clientID == c.Moderators.ClientID {
+		o.ModeratorClaim = c.Moderators.Claim
+	}
+	return o
+}
+
+// tag returns the element that carries the settings.
+func (s pageSettings) tag() string {
+	settings, _ := json.Marshal(s) // strings always encode
+	return `<meta name="parley-settings" content="` + html.EscapeString(string(settings)) + `">`
 }
 
 var (
@@ -41,7 +62,12 @@ func (c *Config) messenger(providerOrigins func() []string) *page {
 	p := newPage(web.Files(), c.Login)
 	s := pageSettings{Name: c.Brand.Name, Logo: c.logo.path, Color: c.Brand.Color, SubjectClaim: c.SubjectClaim}
 	if o := &c.OIDC; o.ClientID != "" {
-		s.OIDC = &pageOIDC{c.Issuer, o.ClientID, strings.Join(o.Scopes, " "), o.SkipConsent, c.NameClaim, c.PictureClaim}
+		s.OIDC = c.pageOIDC(o.ClientID)
+		p.providerOrigins = providerOrigins
+	}
+	if c.Moderators.enabled() {
+		tag := pageSettings{OIDC: c.pageOIDC(c.Moderators.ClientID)}.tag()
+		p.put(consoleIndex, []byte(strings.Replace(string(p.files[consoleIndex].plain.body), "</head>", tag+"</head>", 1)))
 		p.providerOrigins = providerOrigins
 	}
 	if s == (pageSettings{}) {
@@ -68,11 +94,10 @@ func brandedIndex(index string, s pageSettings) []byte {
 		index = touchIconLink.ReplaceAllLiteralString(index, `<link rel="apple-touch-icon" href="./`+s.Logo+`">`)
 	}
 	name := html.EscapeString(cmp.Or(s.Name, "Parley"))
-	settings, _ := json.Marshal(s) // strings always encode
 	return []byte(strings.NewReplacer(
 		"<title>Parley<", "<title>"+name+"<",
 		"use Parley.", "use "+name+".",
-		"</head>", `<meta name="parley-settings" content="`+html.EscapeString(string(settings))+`"></head>`,
+		"</head>", s.tag()+"</head>",
 	).Replace(index))
 }
 

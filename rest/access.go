@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -23,7 +22,7 @@ type (
 	identityKey struct{} // a parley.Identity
 	tenantKey   struct{} // a parley.TenantID
 	tokenKey    struct{} // a chat.Device with only the user's token
-	apiKeyKey   struct{} // the text of the API key
+	apiKeyKey   struct{} // the text of the API key, or a moderator's token
 )
 
 // bearer is what a request comes with.
@@ -120,13 +119,13 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 			a.refuse(ctx, err)
 			return
 		}
-		key, err := a.checkKey(text)
+		key, err := a.checkOperator(ctx.Context(), text)
 		if err != nil {
 			a.refuse(ctx, err)
 			return
 		}
 		if !key.Allows(scope) {
-			a.refuse(ctx, fmt.Errorf("%w: the API key lacks the scope %q", parley.NotAllowed, scope))
+			a.refuse(ctx, key.lacks(scope))
 			return
 		}
 		caller := keyCaller(key.ID)
@@ -140,10 +139,10 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 	}
 }
 
-// keyOf returns the API key of a request that asOperator has let in.
-func (a *API) keyOf(ctx context.Context) (auth.APIKey, error) {
+// keyOf returns the API key or the moderator of a request that asOperator has let in, and checks it again.
+func (a *API) keyOf(ctx context.Context) (operator, error) {
 	text, _ := ctx.Value(apiKeyKey{}).(string)
-	return a.checkKey(text)
+	return a.checkOperator(ctx, text)
 }
 
 // admit carries a request out if its caller has not too many in flight.

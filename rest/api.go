@@ -51,7 +51,10 @@ type Options struct {
 	Push   chat.PushRegistry
 	Hook   Hook
 
-	// Audit records what API keys read and change.
+	// Moderators lets people use the admin API with their ID tokens. Nil: only API keys can.
+	Moderators Moderators
+
+	// Audit records what API keys and moderators read and change.
 	Audit AuditOptions
 
 	// BehindGateway says that all requests come from gateways, which put the client's address in X-Forwarded-For.
@@ -225,7 +228,7 @@ func newAPI() *API {
 	config.OpenAPIPath, config.DocsPath, config.SchemasPath, config.CreateHooks, config.Formats = "", "", "", nil, formats()
 	config.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"user":  {Type: "http", Scheme: "bearer", BearerFormat: "JWT", Description: "A user's JWT, the same token that the WebSocket accepts."},
-		"admin": {Type: "http", Scheme: "bearer", Description: "An API key, created with `parley key create`."},
+		"admin": {Type: "http", Scheme: "bearer", Description: "An API key, created with `parley key create`, or with `--moderators` a moderator's ID token."},
 	}
 	a.huma = humago.New(a.mux, config)
 	a.registerAll()

@@ -9,6 +9,7 @@ import (
 	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/cluster/shard"
 	"github.com/parleychat/parley/internal/leader/audit"
+	"github.com/parleychat/parley/internal/leader/usecase"
 )
 
 var callAudit = newCall("audit", false, func(a *API, ctx context.Context, q audit.Query) ([]audit.Part, error) {
@@ -24,6 +25,8 @@ func (a *API) registerAudit() {
 
 type auditInput struct {
 	Key          string    `query:"key" maxLength:"100" doc:"Return only the records of the API keys with this ID or name."`
+	Moderator    string    `query:"moderator" maxLength:"128" doc:"Return only the records of this moderator."`
+	Changes      bool      `query:"changes" doc:"Omit the requests that only read."`
 	User         string    `query:"user" maxLength:"128" doc:"Return only the records that name this user."`
 	Conversation string    `query:"conversation" maxLength:"137" doc:"Return only the records that name this conversation."`
 	Since        time.Time `query:"since" doc:"Return only the records from this time on."`
@@ -38,11 +41,12 @@ type AuditPage struct {
 	Cursor  string        `json:"cursor,omitempty" doc:"Cursor for the next page. Absent on the last one."`
 }
 
-// AuditRecord is a request with an API key, or a change of a key.
+// AuditRecord is a request of an API key or a moderator, or a change of a key.
 type AuditRecord struct {
 	At           time.Time `json:"at"`
 	KeyID        string    `json:"key_id"`
 	KeyName      string    `json:"key_name"`
+	Moderator    *string   `json:"moderator,omitempty" doc:"The user who made the request, in place of a key. Empty if they are erased."`
 	Address      string    `json:"address" doc:"The client's IP address. Empty for a change of a key."`
 	Operation    string    `json:"operation" doc:"An operation ID of this API, create-key or revoke-key." example:"ban"`
 	Conversation string    `json:"conversation,omitempty" format:"uuid"`
@@ -73,6 +77,9 @@ func (a *API) listAudit(ctx context.Context, tenant parley.TenantID, in *auditIn
 	var users []parley.UserID
 	for i := range records {
 		users = append(users, records[i].Users...)
+		if !records[i].Moderator.IsZero() {
+			users = append(users, records[i].Moderator)
+		}
 	}
 	if err := a.directory().Load(ctx, users...); err != nil {
 		return nil, err
@@ -90,6 +97,12 @@ func (a *API) auditQuery(ctx context.Context, tenant parley.TenantID, in *auditI
 	if err == nil && in.Conversation != "" {
 		q.Conversation, err = a.conversationAt(ctx, parley.Identity{Tenant: tenant}, in.Conversation)
 	}
+	if err == nil && in.Moderator != "" {
+		q.Moderator, err = usecase.User(a.service, tenant, in.Moderator)
+	}
+	if in.Changes {
+		q.Except = a.readingOperations()
+	}
 	if err != nil || in.User == "" {
 		return q, err
 	}
@@ -98,9 +111,21 @@ func (a *API) auditQuery(ctx context.Context, tenant parley.TenantID, in *auditI
 	return q, err
 }
 
+func (a *API) readingOperations() (ids []string) {
+	for _, path := range a.huma.OpenAPI().Paths {
+		if path.Get != nil {
+			ids = append(ids, path.Get.OperationID)
+		}
+	}
+	return ids
+}
+
 func (a *API) auditRecord(r *audit.Record) AuditRecord {
 	out := AuditRecord{
 		At: r.At, KeyID: r.KeyID, KeyName: r.KeyName, Address: r.Address, Operation: r.Operation, Item: r.Item, Status: int(r.Status),
+	}
+	if !r.Moderator.IsZero() {
+		out.Moderator = new(a.subject(r.Moderator))
 	}
 	if !r.Conversation.IsZero() {
 		out.Conversation = r.Conversation.String()

@@ -17,8 +17,10 @@ import (
 
 // Every admin operation is recorded unless it is listed here, so a new one is recorded by default.
 var (
-	unauditedOperations = []string{"inspect-cluster", "get-stats", "list-consumers", "list-audit"}
-	sendingOperations   = []string{
+	unauditedOperations = []string{
+		"inspect-cluster", "get-stats", "list-consumers", "list-audit", "admin-list-profiles", "admin-download-picture",
+	}
+	sendingOperations = []string{
 		"send-as", "post-message", "upload-as", "import-messages", "start-reply", "append-reply", "finish-reply", "show-typing",
 	}
 )
@@ -55,7 +57,10 @@ func audited[O any](ctx context.Context, a *API, tenant parley.TenantID, in any,
 	if last, ok := a.audit.feedRead.Load(key.ID); ok && op.OperationID == feedOperation && time.Since(last.(time.Time)) < auditFeedEvery {
 		return run()
 	}
-	r := audit.Record{KeyID: key.ID, KeyName: key.Name, Address: a.clientAddress(request), Operation: op.OperationID, Item: itemOf(request)}
+	r := audit.Record{Moderator: key.user, Address: a.clientAddress(request), Operation: op.OperationID, Item: itemOf(request)}
+	if key.user.IsZero() {
+		r.KeyID, r.KeyName = key.ID, key.Name
+	}
 	unknown, err := a.findTargets(ctx, tenant, targetsOf(request, in), &r)
 	if err != nil {
 		return nil, err

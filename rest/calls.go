@@ -62,6 +62,7 @@ func (a *API) joinShards() (err error) {
 		callSent,
 		callTraffic,
 		callAudit,
+		callModerator,
 	} {
 		c.serve(a)
 	}

@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/parleychat/parley"
@@ -39,6 +40,11 @@ func (a *API) eraseUser(ctx context.Context, tenant parley.TenantID, in *eraseIn
 	who, err := chat.FindUser(a.service, tenant, in.User)
 	if err != nil {
 		return nil, err
+	}
+	if by, err := a.keyOf(ctx); err != nil {
+		return nil, err
+	} else if by.user == who.User {
+		return nil, fmt.Errorf("%w: moderators cannot erase themselves, which would remove their name from the audit log", parley.NotAllowed)
 	}
 	at, err := progressOf(in.Cursor)
 	if err != nil {

@@ -113,7 +113,7 @@ func (f feedRoutes) await(ctx context.Context, tenant parley.TenantID, q events.
 		return events.Page{Cursor: q.Cursor}, nil
 	}
 	if err == nil { // the key may have been revoked meanwhile
-		_, err = f.api.checkKey(ctx.Value(apiKeyKey{}).(string))
+		_, err = f.api.keyOf(ctx)
 	}
 	return page, err
 }

@@ -42,6 +42,8 @@ func (a *API) registerAll() {
 	a.registerOperators()
 	a.registerReports()
 	a.registerAudit()
+	a.registerAdminProfiles()
+	a.registerModeratorSignIn()
 	a.registerOverview()
 	a.registerSearch()
 	a.registerMedia()

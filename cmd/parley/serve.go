@@ -100,7 +100,7 @@ failed. Acknowledged messages survive either way.`,
 		},
 	}
 	cmd.Flags().BoolVar(&store.check, config.CheckFlag, false,
-		"validate the settings and the files that they name, then exit; writes nothing, binds no port and contacts no other server")
+		"validate the settings and the files that they name, then exit; writes nothing, binds no port and contacts only --issuer")
 	store.add(cmd.Flags())
 	addSocketFlags(cmd.Flags(), &sockets)
 	cluster.add(cmd.Flags())

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/parleychat/parley/auth"
 	"github.com/parleychat/parley/internal/cluster/member"
 	"github.com/parleychat/parley/internal/cluster/placement"
 	"github.com/parleychat/parley/node"
@@ -26,6 +28,11 @@ func checkOnly(cmd *cobra.Command, c node.Config, cluster *clusterFlags) error {
 		}
 	}
 	if err := check(); err != nil {
+		return err
+	}
+	if err := c.CheckIssuer(cmd.Context()); errors.Is(err, auth.ErrProviderUnreachable) {
+		slog.Warn("the issuer was not checked", "err", err) // a check must also pass on a machine without network access
+	} else if err != nil {
 		return err
 	}
 	_, err := fmt.Fprintln(cmd.OutOrStdout(), "the configuration is valid")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -10,9 +11,26 @@ import (
 	"testing"
 )
 
-func TestCheckWritesBindsAndContactsNothing(t *testing.T) {
-	provider := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("--check requested %s", r.URL) }))
-	defer provider.Close()
+// startIssuer serves the discovery document of one realm, and returns its issuer.
+func startIssuer(t *testing.T) string {
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch realm, ok := strings.CutSuffix(r.URL.Path, "/.well-known/openid-configuration"); {
+		case !ok:
+			t.Errorf("--check requested %s", r.URL)
+		case realm == "/acme":
+			_, _ = fmt.Fprintf(w, `{"issuer":"http://%[1]s/acme","jwks_uri":"http://%[1]s/keys"}`, r.Host)
+		case realm == "/acme-down":
+			w.WriteHeader(http.StatusBadGateway)
+		default:
+			http.NotFound(w, r)
+		}
+	}))
+	t.Cleanup(provider.Close)
+	return provider.URL + "/acme"
+}
+
+func TestCheckWritesAndBindsNothing(t *testing.T) {
+	issuer := startIssuer(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -23,8 +41,10 @@ func TestCheckWritesBindsAndContactsNothing(t *testing.T) {
 		"dev: true",
 		"dev: true\ngateways: 2",
 		"dev: true\ncluster-listen: " + address + "\npeers: [" + address + "]",
-		"issuer: " + provider.URL,
-		"issuer: " + provider.URL + "\noidc-client-id: chat\nbrand-name: Acme\nbrand-color: '#5b3cc4'\npush-contact: ops@example.com",
+		"issuer: " + issuer,
+		"issuer: " + issuer + "-down",
+		"issuer: " + issuer + "\nmoderator-client-id: console\nmoderators: [Trust and Safety=read + audit, b=read]",
+		"issuer: " + issuer + "\noidc-client-id: chat\nbrand-name: Acme\nbrand-color: '#5b3cc4'\npush-contact: ops@example.com",
 	} {
 		dir := t.TempDir()
 		file := writeConfig(t, "data: "+dir+"/data\narchive: "+dir+"/archive\nmedia-store: file://"+dir+"/media\nlisten: "+address+"\n"+more)
@@ -43,7 +63,8 @@ func TestCheckFindsMistakes(t *testing.T) {
 	if err := os.WriteFile(junk, []byte("junk"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	const dev, oidc = "dev: true\n", "issuer: https://127.0.0.1:1\noidc-client-id: chat\n"
+	issuer := "issuer: " + startIssuer(t)
+	dev, oidc := "dev: true\n", issuer+"\noidc-client-id: chat\n"
 	for settings, want := range map[string]string{
 		"keys: " + junk: "junk",
 		dev + "tls-cert: " + junk + "\ntls-key: " + junk:        "--tls-cert",
@@ -61,6 +82,16 @@ func TestCheckFindsMistakes(t *testing.T) {
 		"issuer: 'https://127.0.0.1:1/?a'\noidc-client-id: app": "without a query",
 		oidc + "login: /token":                                  "--login",
 		oidc + "oidc-scopes: [profile]":                         "must include openid",
+		issuer + "/":                                            "set --issuer to exactly",
+		issuer + "x":                                            "check the realm",
+		dev + "moderators: staff":                               "requires --issuer",
+		oidc + "moderators: staff=tokens":                       "cannot have the scope",
+		oidc + "moderators: staff=":                             "cannot have the scope",
+		oidc + "moderators: =read":                              "each entry",
+		oidc + "moderators: staff=read,users":                   "not a comma",
+		oidc + "moderators: Ann\nmoderator-claim: name":         "users can change",
+		oidc + "moderator-claim: roles":                         "require --moderators",
+		oidc + "oidc-client-secret-file: " + dir + "/absent":    "absent",
 	} {
 		_, err := execute("serve", "--check", "--data", dir+"/data", "--config", writeConfig(t, settings))
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -26,6 +26,7 @@ type storeFlags struct {
 	events                                          eventFlags
 	backups                                         backupFlags
 	check                                           bool // serve --check: nothing may be written
+	signIn                                          signInFlags
 }
 
 // mediaSizes are the bounds of files that are numbers of bytes.
@@ -50,7 +51,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&c.SubjectClaim, "subject-claim", "",
 		"`name` of the token claim that holds the user ID, such as oid for Microsoft Entra ID (default: sub)")
 	f.StringVar(&c.Login, "login", "", "`URL` or path from which the web messenger fetches a token for the user signed in to your app (default: users paste a token)")
-	addSignInFlags(f, c)
+	s.signIn.add(f, c)
 	group(f, groupAuth)
 
 	addBrandFlags(f, &c.Brand)
@@ -68,7 +69,7 @@ func (s *storeFlags) add(f *pflag.FlagSet) {
 	f.Var(choice{&c.Chat.BackendNames, "anyone", "backend"}, "set-names", "`who` can set display names: anyone, each their own, or only your backend, with an API key")
 	f.Var((*encryptPolicy)(&c.Chat.Encrypt), "encrypt-conversations",
 		"`who` can turn on end-to-end encryption: anyone, backend (with an API key) or nobody; encrypted conversations stay encrypted")
-	f.BoolVar(&c.Console, "console", false, "serve the admin console at /console/, where moderators sign in with an API key (default: only with --dev)")
+	f.BoolVar(&c.Console, "console", false, "serve the admin console at /console/, where moderators sign in (default: only with --dev or --moderators)")
 	f.BoolVar(&c.Chat.UserSearch, "user-search", false, "let users find the other users of their tenant by display name (default: only with --dev)")
 	f.Var(choice{&c.Chat.PresenceToMembers, "participants", "members"}, "shared-presence", "`whose` presence a shared conversation shows: participants, who have taken part in it, or all members, even if a stranger added them")
 	group(f, groupMessages)
@@ -139,8 +140,10 @@ func (s *storeFlags) config(f *pflag.FlagSet) (node.Config, error) {
 	if _, err := url.Parse(c.Login); err != nil || !loginForm.MatchString(c.Login) {
 		return c, usagef("--login (%q) must be a URL such as https://app.example.com/chat-token or a path such as /chat-token", c.Login)
 	}
-	defaultClaims(f, &c)
-	c.Console = c.Console || c.Dev && !f.Changed("console")
+	if err := s.signIn.apply(f, &c); err != nil {
+		return c, err
+	}
+	c.Console = c.Console || (c.Dev || len(c.Moderators.Scopes) > 0) && !f.Changed("console")
 	c.Chat.UserSearch = c.Chat.UserSearch || c.Dev && !f.Changed("user-search")
 	c.Chat.Engine.HeadSize, c.Chat.Engine.ReserveBytes = int(s.head), uint64(s.reserve)
 	if c.Chat.Engine.ScrubRate = int(s.scrubRate); c.Chat.Engine.ScrubEvery == 0 {

@@ -15,6 +15,7 @@ type Record struct {
 	At  time.Time  // likewise
 
 	KeyID, KeyName string
+	Moderator      parley.UserID // in place of a key
 	Address        string
 	Operation      string
 	Conversation   parley.ConversationID
@@ -34,7 +35,7 @@ const (
 
 // entry is a message of an audit row:
 //
-//	type (1)  of (varint)  status (2)  key ID, key name, address, operation, item (text each)  conversation (16)  users
+//	type (1)  of (varint)  status (2)  key ID, key name, address, operation, item (text each)  conversation (16)  users  [moderator (16)]
 type entry struct {
 	Record
 	typ    uint8
@@ -52,6 +53,9 @@ func (e *entry) command(row parley.ConversationID) []byte {
 	for _, u := range e.Users {
 		b = append(b, u[:]...)
 	}
+	if !e.Moderator.IsZero() {
+		b = append(b, e.Moderator[:]...)
+	}
 	return b
 }
 
@@ -66,6 +70,9 @@ func decode(m *engine.Message) (entry, error) {
 	e.typ, e.of, e.Status = d.U8(), parley.Seq(d.Varint()), d.U16()
 	e.KeyID, e.KeyName, e.Address, e.Operation, e.Item = d.Text(), d.Text(), d.Text(), d.Text(), d.Text()
 	e.Conversation, e.Users = d.Conversation(), d.Users()
+	if len(d.Rest) >= len(e.Moderator) {
+		e.Moderator = d.User()
+	}
 	if d.Bad {
 		return e, fmt.Errorf("%w: cannot decode audit entry %d", engine.ErrCorrupt, m.Seq)
 	}

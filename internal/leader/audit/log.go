@@ -1,4 +1,4 @@
-// Package audit stores and reads the records of what API keys have done.
+// Package audit stores and reads the records of what API keys and moderators have done.
 //
 //	seq, err := log.Begin(ctx, tenant, record) // durable before the request runs
 //	err = log.End(ctx, tenant, seq, outcome)

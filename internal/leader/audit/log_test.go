@@ -178,6 +178,8 @@ func TestGolden(t *testing.T) {
 	expiry := rules.AppendU64(r.id[:], 1)
 	now := fmt.Appendf(nil, "record %x\noutcome %x\ntenant %x\nexpire-audit %x\n",
 		sample.command(r.id), outcome.command(r.id), tenant.command(s.index(1).id), expiry)
+	moderated := entry{typ: typeRecord, Record: Record{Moderator: parley.UserID{0: 0xa2}, Operation: "ban"}}
+	now = fmt.Appendf(now, "moderator %x\n", moderated.command(r.id))
 	_, added := r.apply(ctx, 7, rules.KindAudit, sample.command(r.id))
 	_, expired := r.apply(ctx, 7, rules.KindExpireAudit, expiry)
 	s.check(errors.Join(added, expired))

@@ -20,6 +20,8 @@ const (
 type Query struct {
 	Tenant       parley.TenantID
 	Key          string // an ID or a name
+	Moderator    parley.UserID
+	Except       []string // operations
 	User         parley.UserID
 	Conversation parley.ConversationID
 	Since, Until time.Time // Until is exclusive
@@ -29,6 +31,7 @@ type Query struct {
 
 func (q *Query) matches(r *Record) bool {
 	return (q.Key == "" || q.Key == r.KeyID || q.Key == r.KeyName) &&
+		(q.Moderator.IsZero() || q.Moderator == r.Moderator) && !slices.Contains(q.Except, r.Operation) &&
 		(q.User.IsZero() || slices.Contains(r.Users, q.User)) &&
 		(q.Conversation.IsZero() || q.Conversation == r.Conversation) &&
 		(q.Until.IsZero() || r.At.Before(q.Until))

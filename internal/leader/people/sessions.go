@@ -92,13 +92,22 @@ type TokenProfiles interface {
 	Change(token string, now chat.Profile) chat.ProfileChange
 }
 
+// ChangeFromToken returns what a token changes in the profile of a user of this shard. A removed picture does not come back.
+func ChangeFromToken(s *chat.Service, from TokenProfiles, u parley.UserID, token string) chat.ProfileChange {
+	now, _ := s.Profile(u)
+	change := from.Change(token, now)
+	if change.Picture != nil && chat.PictureRemoved(s, u) {
+		change.Picture = nil
+	}
+	return change
+}
+
 // adoptProfile applies the token's name and picture. A failure must not lock the user out.
 func (s *Sessions) adoptProfile(ctx context.Context, who parley.Identity, token string) {
 	if s.ProfileFromToken == nil {
 		return
 	}
-	now, _ := s.Service.Profile(who.User)
-	if change := s.ProfileFromToken.Change(token, now); change != (chat.ProfileChange{}) {
+	if change := ChangeFromToken(s.Service, s.ProfileFromToken, who.User, token); change != (chat.ProfileChange{}) {
 		_, _ = s.Profiles.Set(ctx, who, change) // the next login tries again
 	}
 }

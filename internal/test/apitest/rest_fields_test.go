@@ -98,7 +98,7 @@ func (r route) request(w *world) restRequest {
 		}
 	}
 	switch r.OperationID {
-	case "download-picture":
+	case "download-picture", "admin-download-picture":
 		q.params["media"] = w.picture
 	case "create-conversation":
 		q.body = object{"kind": "group", "title": "Group", "members": list{w.bob.name}}

@@ -49,7 +49,7 @@ func TestServerAcceptsThePods(t *testing.T) {
 	t.Parallel()
 	for name, values := range (labels{
 		"standalone": "--set=media.store=/data/media,backup.location=/shared/backup,sharedVolume.nfs.server=nfs,settings.gateways=0",
-		"provider":   "--set=mode=cluster,settings.issuer=https://id.example.com/,settings.audience=chat",
+		"provider":   "--set=mode=cluster,settings.issuer=id,settings.jwks-url=https://id.example.com/keys,settings.audience=chat",
 		"everything": everything,
 	}) {
 		t.Run(name, func(t *testing.T) {
