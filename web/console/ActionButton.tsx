@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
 import { useAction, type Action } from "./Actions.tsx";
+import { useApi } from "./api.ts";
 
 interface Props {
   action: Action;
@@ -12,6 +13,7 @@ interface Props {
 
 export function ActionButton({ action, after, primary, children }: Props) {
   const start = useAction();
+  if (!useApi().allows(action.scope)) return null;
   return (
     <button class={primary ? "primary" : action.confirm && !action.harmless ? "danger" : undefined} onClick={() => start(action, after)}>
       {action.label}

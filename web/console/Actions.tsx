@@ -2,12 +2,14 @@ import { createContext, type ComponentChildren } from "preact";
 import { useContext, useEffect, useLayoutEffect, useState } from "preact/hooks";
 import { useApi } from "./api.ts";
 import { ConfirmDialog } from "./ConfirmDialog.tsx";
+import type { Scope } from "./types.ts";
 
 /** A change through the admin API. */
 export interface Action {
   label: string;
   method: "PUT" | "PATCH" | "DELETE";
   target: string;
+  scope: Scope;
   /** Set for a destructive action, which asks first. */
   confirm?: { question: ComponentChildren; effect: string; fields?: ComponentChildren };
   /** Makes the request's body from the values of `confirm.fields`. */

@@ -1,12 +1,18 @@
+import { useState } from "preact/hooks";
 import { ApiError, query } from "./api.ts";
+import { describeItem, describeOperation } from "./audit-words.ts";
+import { ConversationLink } from "./ConversationLink.tsx";
+import { Filters } from "./Filters.tsx";
 import { Heading } from "./Heading.tsx";
 import { Pager } from "./Pager.tsx";
+import { PersonField } from "./PersonField.tsx";
 import { Result } from "./Result.tsx";
-import { go, link } from "./route.ts";
 import { Table } from "./Table.tsx";
 import type { AuditRecord } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
+
+const namedMax = 10;
 
 const times = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
 
@@ -14,16 +20,12 @@ const times = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyl
 const instant = (local?: string): string | undefined => local && (new Date(local).toJSON() ?? local);
 
 export function AuditList({ params }: { params: URLSearchParams }) {
-  const { key, user, conversation, since, until, cursor } = Object.fromEntries(params);
+  const { key, moderator, reads, user, conversation, since, until, cursor } = Object.fromEntries(params);
+  const changes = reads ? "" : "true";
   const list = useLoad<{ records: AuditRecord[]; cursor?: string }>(
-    `/audit${query({ key, user, conversation, since: instant(since), until: instant(until), cursor, limit: 50 })}`,
+    `/audit${query({ key, moderator, changes, user, conversation, since: instant(since), until: instant(until), cursor, limit: 50 })}`,
   );
-  const field = (label: string, name: string) => (
-    <label>
-      {label}
-      <input name={name} defaultValue={params.get(name) ?? ""} autocapitalize="off" />
-    </label>
-  );
+  const [titles] = useState(() => new Map<string, Promise<string>>());
   const time = (label: string, name: string) => (
     <label class="wide">
       {label}
@@ -35,28 +37,34 @@ export function AuditList({ params }: { params: URLSearchParams }) {
       <>
         <Heading title="Audit log" />
         <p class="card empty">
-          The audit log is off. Start the server with <code>--audit</code> to record what API keys do.
+          The audit log is off. Start the server with <code>--audit</code> to record what moderators and API keys do.
         </p>
       </>
     );
   return (
     <>
       <Heading title="Audit log" />
-      <form
-        class="filters"
-        role="search"
-        onSubmit={(e) => {
-          e.preventDefault();
-          go(link("audit", Object.fromEntries([...new FormData(e.currentTarget)].map(([name, value]) => [name, String(value)]))));
-        }}
-      >
-        {field("Key", "key")}
-        {field("User", "user")}
-        {field("Conversation", "conversation")}
+      <Filters screen="audit">
+        <PersonField label="Moderator" name="moderator" initial={moderator ?? ""} />
+        <PersonField label="User" name="user" initial={user ?? ""} />
+        <label>
+          API key
+          <input name="key" defaultValue={key ?? ""} autocapitalize="off" />
+        </label>
         {time("Since", "since")}
         {time("Until", "until")}
+        {conversation && (
+          <label class="check">
+            <input type="checkbox" name="conversation" value={conversation} defaultChecked />
+            Only <ConversationLink id={conversation} titles={titles} />
+          </label>
+        )}
+        <label class="check">
+          <input type="checkbox" name="reads" defaultChecked={Boolean(reads)} />
+          Include reads
+        </label>
         <button>Filter</button>
-      </form>
+      </Filters>
       <Result of={list}>
         {(page) => (
           <>
@@ -66,25 +74,32 @@ export function AuditList({ params }: { params: URLSearchParams }) {
               empty={page.cursor ? "No records match on this page. The next may have some." : "No records match."}
               columns={{
                 Time: (r) => times.format(new Date(r.at)),
-                Key: (r) => (
-                  <>
-                    <bdi>{r.key_name}</bdi> <code class="soft">{r.key_id}</code>
-                  </>
-                ),
-                Address: (r) => r.address || "–",
-                Operation: (r) => <code>{r.operation}</code>,
+                By: (r) =>
+                  r.moderator !== undefined ? (
+                    <UserLink user={r.moderator} />
+                  ) : (
+                    <span title={r.key_id}>
+                      <bdi>{r.key_name || r.key_id}</bdi> <span class="tag">API key</span>
+                    </span>
+                  ),
+                Action: (r) => <span title={r.operation}>{describeOperation(r.operation)}</span>,
                 Targets: (r) => (
                   <p class="byline">
-                    {r.conversation && (
-                      <a href={link("conversations", { id: r.conversation })}>Conversation {r.conversation.slice(0, 8)}</a>
-                    )}
-                    {r.users?.map((name, i) => (
-                      <UserLink key={i} name={name} />
+                    {r.conversation && <ConversationLink key={r.conversation} id={r.conversation} titles={titles} />}
+                    {r.users?.slice(0, namedMax).map((name, i) => (
+                      <UserLink key={i} user={name} />
                     ))}
-                    {r.item && <bdi>{r.item}</bdi>}
+                    {r.users && r.users.length > namedMax && <span>and {r.users.length - namedMax} more</span>}
+                    {r.item && <bdi title={r.item}>{describeItem(r.item)}</bdi>}
                   </p>
                 ),
-                Status: (r) => (r.status ? <span class={r.status < 400 ? "tag good" : "tag bad"}>{r.status}</span> : "–"),
+                Address: (r) => <span class="whole">{r.address || "–"}</span>,
+                Result: (r) =>
+                  r.status ? (
+                    <span class={r.status < 400 ? "tag good" : "tag bad"}>{r.status < 400 ? "Done" : `Error ${r.status}`}</span>
+                  ) : (
+                    "–"
+                  ),
               }}
             />
             <Pager screen="audit" params={params} next={page.cursor} />

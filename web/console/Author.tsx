@@ -1,6 +1,7 @@
 import { ActionButton } from "./ActionButton.tsx";
 import { path } from "./api.ts";
 import { ban, liftBan, reinstate, suspend } from "./changes.tsx";
+import { Name } from "./Name.tsx";
 import type { User } from "./types.ts";
 import { useLoad, type Loaded } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
@@ -13,19 +14,18 @@ export function Author({ name, conversation, bans }: { name: string; conversatio
   return (
     <li>
       <p class="byline">
-        <UserLink name={name} />
-        <bdi class="soft">{user.data?.name}</bdi>
+        <UserLink user={name} />
         {banned && <span class="tag bad">Banned</span>}
         {suspended && <span class="tag bad">Suspended</span>}
       </p>
       <div class="buttons">
         {conversation && (
           <ActionButton action={(banned ? liftBan : ban)(conversation, name)} after={bans.reload}>
-            {name}
+            <Name user={name} />
           </ActionButton>
         )}
         <ActionButton action={(suspended ? reinstate : suspend)(name)} after={user.reload}>
-          {name}
+          <Name user={name} />
         </ActionButton>
       </div>
     </li>

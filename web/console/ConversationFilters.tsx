@@ -1,5 +1,6 @@
+import { Filters } from "./Filters.tsx";
 import { kinds } from "./format.ts";
-import { go, link } from "./route.ts";
+import { PersonField } from "./PersonField.tsx";
 
 export function ConversationFilters({ params }: { params: URLSearchParams }) {
   const field = (label: string, name: string, placeholder?: string) => (
@@ -9,14 +10,7 @@ export function ConversationFilters({ params }: { params: URLSearchParams }) {
     </label>
   );
   return (
-    <form
-      class="filters"
-      role="search"
-      onSubmit={(e) => {
-        e.preventDefault();
-        go(link("conversations", Object.fromEntries([...new FormData(e.currentTarget)].map(([name, value]) => [name, String(value)]))));
-      }}
-    >
+    <Filters screen="conversations">
       <label>
         Kind
         <select name="kind">
@@ -28,11 +22,11 @@ export function ConversationFilters({ params }: { params: URLSearchParams }) {
           ))}
         </select>
       </label>
-      {field("Member", "member")}
+      <PersonField label="Member" name="member" initial={params.get("member") ?? ""} />
       {field("Metadata", "metadata", "status:open")}
-      {field("Last message not from", "not_from")}
+      <PersonField label="Last message not from" name="not_from" initial={params.get("not_from") ?? ""} />
       {field("External ID", "external_id")}
       <button>Filter</button>
-    </form>
+    </Filters>
   );
 }

@@ -1,5 +1,5 @@
 import { ActionButton } from "./ActionButton.tsx";
-import { path } from "./api.ts";
+import { path, useApi } from "./api.ts";
 import { deleteConversation } from "./changes.tsx";
 import { kindOf, number, titleOf } from "./format.ts";
 import { Heading } from "./Heading.tsx";
@@ -12,6 +12,7 @@ import { useLoad } from "./use-load.ts";
 import { ConversationControls } from "./ConversationControls.tsx";
 
 export function ConversationScreen({ id }: { id: string }) {
+  const api = useApi();
   const conversation = useLoad<Conversation>(path`/conversations/${id}`);
   const title = conversation.data ? titleOf(conversation.data) : "Conversation";
   return (
@@ -44,9 +45,20 @@ export function ConversationScreen({ id }: { id: string }) {
                       <dd>{number(c.followers ?? 0)}</dd>
                     </>
                   )}
+                  {api.allows("audit") && (
+                    <>
+                      <dt>Audit log</dt>
+                      <dd>
+                        <a href={link("audit", { conversation: c.id })}>Show the actions on it</a>
+                      </dd>
+                    </>
+                  )}
                   <dt>ID</dt>
                   <dd>
-                    <code>{c.id}</code>
+                    <details>
+                      <summary>Show</summary>
+                      <code>{c.id}</code>
+                    </details>
                   </dd>
                   {c.external_id && (
                     <>

@@ -2,7 +2,15 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 
 /** The title of a screen, with its buttons. It takes the focus, as after loading a page. */
-export function Heading({ title, children }: { title: string; children?: ComponentChildren }) {
+export function Heading({
+  title,
+  picture,
+  children,
+}: {
+  title: ComponentChildren;
+  picture?: ComponentChildren;
+  children?: ComponentChildren;
+}) {
   const ref = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     scrollTo(0, 0);
@@ -10,6 +18,7 @@ export function Heading({ title, children }: { title: string; children?: Compone
   }, []);
   return (
     <div class="heading">
+      {picture}
       <h1 ref={ref} tabIndex={-1}>
         <bdi>{title}</bdi>
       </h1>

@@ -7,8 +7,15 @@ import { useLoad } from "./use-load.ts";
 
 const pageSize = 15;
 
+interface Props {
+  conversation: string;
+  around?: number;
+  reported?: number[];
+  onDeleted?: () => void;
+}
+
 /** One page of a conversation: the messages around a sequence, or else the newest. */
-export function History({ conversation, around, reported = [] }: { conversation: string; around?: number; reported?: number[] }) {
+export function History({ conversation, around, reported = [], onDeleted }: Props) {
   const [place, setPlace] = useState<{ before?: number; after?: number }>(
     around ? { after: Math.max(around - Math.ceil(pageSize / 2), 0) } : {},
   );
@@ -27,7 +34,10 @@ export function History({ conversation, around, reported = [] }: { conversation:
                   conversation={conversation}
                   message={m}
                   reported={reported.includes(m.seq)}
-                  onDeleted={page.reload}
+                  onDeleted={() => {
+                    page.reload();
+                    onDeleted?.();
+                  }}
                 />
               ))}
             </ol>

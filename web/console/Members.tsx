@@ -3,6 +3,7 @@ import { ActionButton } from "./ActionButton.tsx";
 import { path } from "./api.ts";
 import { ban, liftBan, liftSilence, silence } from "./changes.tsx";
 import { count, date } from "./format.ts";
+import { Name } from "./Name.tsx";
 import type { Conversation } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 import { UserLink } from "./UserLink.tsx";
@@ -26,11 +27,10 @@ export function Members({ conversation: { id, kind, members }, onChanged }: { co
         {services > 0 && ` and ${count(services, "service account")}`}
       </h2>
       <ul class="card rows">
-        {members.slice(0, all ? undefined : shownAtFirst).map(({ user, name, role, service, silenced_until: until }, i) => (
+        {members.slice(0, all ? undefined : shownAtFirst).map(({ user, role, service, silenced_until: until }, i) => (
           <li key={user || i}>
             <p class="byline">
-              <UserLink name={user} />
-              <bdi class="soft">{name}</bdi>
+              <UserLink user={user} />
               {role !== "member" && <span class="tag">{role}</span>}
               {service && <span class="tag">Service account</span>}
               {until && <span class="soft">Silenced until {date(until)}</span>}
@@ -38,11 +38,11 @@ export function Members({ conversation: { id, kind, members }, onChanged }: { co
             {user && (
               <div class="buttons">
                 <ActionButton action={(until ? liftSilence : silence)(id, user)} after={onChanged}>
-                  {user}
+                  <Name user={user} />
                 </ActionButton>
                 {kind !== "direct" && (
                   <ActionButton action={ban(id, user)} after={changed}>
-                    {user}
+                    <Name user={user} />
                   </ActionButton>
                 )}
               </div>
@@ -62,11 +62,11 @@ export function Members({ conversation: { id, kind, members }, onChanged }: { co
             {bans.data.users.map((user) => (
               <li key={user}>
                 <p class="byline">
-                  <UserLink name={user} />
+                  <UserLink user={user} />
                   {ends.has(user) && <span class="soft">until {date(ends.get(user))}</span>}
                 </p>
                 <ActionButton action={liftBan(id, user)} after={changed}>
-                  {user}
+                  <Name user={user} />
                 </ActionButton>
               </li>
             ))}

@@ -4,7 +4,10 @@ import { date } from "./format.ts";
 import { MessageText } from "./MessageText.tsx";
 import type { Message } from "./types.ts";
 import { UserLink } from "./UserLink.tsx";
-import { Downloads } from "./Downloads.tsx";
+import { Attachments } from "./Attachments.tsx";
+import { Name } from "./Name.tsx";
+
+const namedMax = 20;
 
 /** What the author of a system message did, for the types of event that do not say it themselves. */
 const verbs: Record<string, string> = {
@@ -29,10 +32,21 @@ interface Props {
 export function MessageRow({ conversation, message, reported, onDeleted }: Props) {
   const { seq, from, event } = message;
   if (event) {
-    const object = event.title ?? (event.type === "left" || event.type === "joined" ? "" : event.users?.join(", "));
+    const users = event.type === "left" || event.type === "joined" ? [] : (event.users ?? []);
     return (
       <li class="system soft">
-        <bdi>{event.by_operator ? "The operator" : from || "An erased user"}</bdi> {verbs[event.type] ?? event.type} <bdi>{object}</bdi>
+        {event.by_operator ? "The operator" : <Name user={from} />} {verbs[event.type] ?? event.type}{" "}
+        {event.title ? (
+          <bdi>{event.title}</bdi>
+        ) : (
+          users.slice(0, namedMax).map((user, i) => (
+            <span key={i}>
+              {i > 0 && ", "}
+              <Name user={user} />
+            </span>
+          ))
+        )}
+        {!event.title && users.length > namedMax && ` and ${users.length - namedMax} more`}
       </li>
     );
   }
@@ -40,14 +54,14 @@ export function MessageRow({ conversation, message, reported, onDeleted }: Props
     <li class={reported ? "reported" : undefined}>
       <div>
         <p class="byline">
-          <UserLink name={from} />
+          <UserLink user={from} />
           <span class="soft">{date(message.imported ?? message.at)}</span>
           {message.notice && <span class="tag good">Notice</span>}
           {message.edited && <span class="tag">Edited</span>}
           {reported && <span class="tag warn">Reported</span>}
         </p>
         {message.deleted ? <p class="soft">This message was deleted.</p> : <MessageText message={message} />}
-        {!message.deleted && message.kind !== "ciphertext" && <Downloads conversation={conversation} message={message} />}
+        <Attachments conversation={conversation} message={message} />
       </div>
       {!message.deleted && (
         <ActionButton action={deleteMessage(conversation, seq, from)} after={onDeleted}>

@@ -1,9 +1,10 @@
 import { useState } from "preact/hooks";
 import { path } from "./api.ts";
 import { Author } from "./Author.tsx";
-import { date, titleOf } from "./format.ts";
+import { attachments, date, titleOf } from "./format.ts";
 import { History } from "./History.tsx";
 import { MessageText } from "./MessageText.tsx";
+import { ReportedAttachments } from "./ReportedAttachments.tsx";
 import { link } from "./route.ts";
 import type { Conversation, Report } from "./types.ts";
 import { useLoad } from "./use-load.ts";
@@ -11,9 +12,10 @@ import { UserLink } from "./UserLink.tsx";
 
 export function ReportDetails({ report }: { report: Report }) {
   const { conversation: id, messages, copies = [] } = report;
-  const conversation = useLoad<Conversation>(path`/conversations/${id}`).data; // without its scope, the link shows the ID
+  const conversation = useLoad<Conversation>(path`/conversations/${id}`).data; // without its scope, the link has no title
   const bans = useLoad<{ users: string[] }>(path`/conversations/${id}/bans`);
   const [around, setAround] = useState(messages[0]);
+  const [deletions, setDeletions] = useState(0);
   const authors = [...new Set(copies.map((copy) => copy.from).filter(Boolean))];
   return (
     <div class="columns">
@@ -26,14 +28,14 @@ export function ReportDetails({ report }: { report: Report }) {
           </dd>
           <dt>Reported by</dt>
           <dd>
-            <UserLink name={report.by} />
+            <UserLink user={report.by} />
           </dd>
           <dt>Time</dt>
           <dd>{date(report.at)}</dd>
           <dt>Conversation</dt>
           <dd>
             <a href={link("conversations", { id })}>
-              <bdi>{conversation ? titleOf(conversation) : id}</bdi>
+              <bdi>{conversation ? titleOf(conversation) : "Open it"}</bdi>
             </a>
           </dd>
         </dl>
@@ -48,10 +50,11 @@ export function ReportDetails({ report }: { report: Report }) {
                 ) : (
                   <div>
                     <p class="byline">
-                      <UserLink name={copy.from} />
+                      <UserLink user={copy.from} />
                       {copy.quoted && <span class="tag warn">Quoted by the reporter, not verified</span>}
                     </p>
                     <MessageText message={copy} />
+                    {attachments[copy.kind] && <ReportedAttachments key={deletions} conversation={id} seq={seq} />}
                   </div>
                 )}
                 {messages.length > 1 && (
@@ -76,7 +79,7 @@ export function ReportDetails({ report }: { report: Report }) {
       </div>
       <div>
         <h2>In context</h2>
-        <History key={around} conversation={id} around={around} reported={messages} />
+        <History key={around} conversation={id} around={around} reported={messages} onDeleted={() => setDeletions((n) => n + 1)} />
       </div>
     </div>
   );

@@ -16,7 +16,7 @@ function excerpt({ copies: [copy] = [] }: Report) {
   const { text, note } = contentOf(copy);
   return (
     <>
-      <UserLink name={copy.from} />
+      <UserLink user={copy.from} />
       <p class="excerpt" dir="auto">
         {text || note}
       </p>
@@ -67,7 +67,7 @@ export function ReportList({ params }: { params: URLSearchParams }) {
                     {r.reason || "–"}
                   </p>
                 ),
-                "Reported by": (r) => <UserLink name={r.by} />,
+                "Reported by": (r) => <UserLink user={r.by} />,
                 Time: (r) => <span class="whole">{date(r.at)}</span>,
               }}
             />

@@ -1,8 +1,10 @@
 import { ActionButton } from "./ActionButton.tsx";
-import { path } from "./api.ts";
+import { path, useApi } from "./api.ts";
+import { Avatar } from "./Avatar.tsx";
 import { reinstate, revokeDevice, suspend } from "./changes.tsx";
 import { date } from "./format.ts";
 import { Heading } from "./Heading.tsx";
+import { Name } from "./Name.tsx";
 import { Result } from "./Result.tsx";
 import { link } from "./route.ts";
 import { Table } from "./Table.tsx";
@@ -10,22 +12,21 @@ import type { User } from "./types.ts";
 import { useLoad } from "./use-load.ts";
 
 export function UserScreen({ name }: { name: string }) {
+  const api = useApi();
   const user = useLoad<User>(path`/users/${name}`);
   return (
     <>
-      <Heading title={name}>
+      <Heading title={<Name user={name} />} picture={<Avatar user={name} />}>
         {user.data && <ActionButton action={(user.data.suspended ? reinstate : suspend)(name)} after={user.reload} />}
       </Heading>
       <Result of={user}>
         {(u) => (
           <>
             <dl class="card">
-              <dt>Name</dt>
-              <dd>
-                <bdi>{u.name || "–"}</bdi> {u.service && <span class="tag">Service account</span>}
-              </dd>
               <dt>Status</dt>
-              <dd>{u.suspended ? <span class="tag bad">Suspended</span> : "Active"}</dd>
+              <dd>
+                {u.suspended ? <span class="tag bad">Suspended</span> : "Active"} {u.service && <span class="tag">Service account</span>}
+              </dd>
               <dt>Last seen</dt>
               <dd>{date(u.seen)}</dd>
               {u.metadata && (
@@ -36,9 +37,28 @@ export function UserScreen({ name }: { name: string }) {
                   </dd>
                 </>
               )}
-              <dt>Conversations</dt>
+              {api.allows("conversations") && (
+                <>
+                  <dt>Conversations</dt>
+                  <dd>
+                    <a href={link("conversations", { member: name })}>Show their conversations</a>
+                  </dd>
+                </>
+              )}
+              {api.allows("audit") && (
+                <>
+                  <dt>Audit log</dt>
+                  <dd>
+                    <a href={link("audit", { user: name })}>Show the actions on them</a>
+                  </dd>
+                </>
+              )}
+              <dt>User ID</dt>
               <dd>
-                <a href={link("conversations", { member: name })}>Show their conversations</a>
+                <details>
+                  <summary>Show</summary>
+                  <code>{name}</code>
+                </details>
               </dd>
             </dl>
             <h2>Devices</h2>
@@ -47,14 +67,14 @@ export function UserScreen({ name }: { name: string }) {
               rows={u.devices}
               empty="No devices."
               columns={{
-                Device: (d) => <bdi class="strong">{d.name || d.id}</bdi>,
+                Device: (d) => <bdi class="strong">{d.name || "Unnamed device"}</bdi>,
                 Platform: (d) => <bdi>{d.platform || "–"}</bdi>,
                 Added: (d) => date(d.created),
                 "Last seen": (d) => date(d.seen),
                 Push: (d) => d.push ?? "–",
                 Action: (d) => (
                   <ActionButton action={revokeDevice(name, d)} after={user.reload}>
-                    {d.name || d.id}
+                    {d.name || "unnamed device"}
                   </ActionButton>
                 ),
               }}

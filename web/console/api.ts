@@ -1,5 +1,6 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
+import type { Scope } from "./types.ts";
 
 /** The REST API, relative to the page, because a proxy may add a prefix. */
 const root = new URL("../v1/", location.href).href;
@@ -18,6 +19,8 @@ export class ApiError extends Error {
   }
 }
 
+type Credential = string | { token(): Promise<string> };
+
 interface Problem {
   name?: string;
   detail?: string;
@@ -27,11 +30,20 @@ interface Problem {
 const explanations: Record<string, string> = {
   bad_token: "The server does not accept this API key. It may have been revoked.",
   not_member: "This conversation does not exist. It may have been deleted.",
-  unknown_user: "There is no user with that name.",
+  unknown_user: "There is no such user.",
 };
 
+/** Returns why a moderator has no access at all, if that is the problem. */
+function lockoutOf({ name, detail = "" }: Problem): string | undefined {
+  if (name === "bad_token") return "Your sign-in has expired, or the server does not accept it. Sign in again.";
+  if (name === "revoked") return "Your access was revoked.";
+  if (name === "suspended") return "Your account is suspended.";
+  if (detail.endsWith("is not a moderator")) return "This account is not a moderator. Ask your administrator, or use another account.";
+  return undefined;
+}
+
 function explain(status: number, { name = "", detail = "", flaws = [] }: Problem): string {
-  const scope = /lacks the scope "(\w+)"/.exec(detail)?.[1];
+  const scope = /API key lacks the scope "(\w+)"/.exec(detail)?.[1];
   if (scope) return `This API key lacks the scope “${scope}”. Sign in with a key that has it.`;
   const known = explanations[name];
   if (known) return known;
@@ -53,14 +65,34 @@ export function query(values: Record<string, string | number | string[] | undefi
   return `?${new URLSearchParams(pairs.filter(([, value]) => value !== ""))}`;
 }
 
-/** The admin API with one key. The key is kept only here, in memory. */
+/** The admin API with one API key or moderator. The credential is kept only here, in memory. */
 export class Api {
-  readonly #key: string;
-  readonly #onRevoked: () => void;
+  readonly #credential: Credential;
+  readonly #onRefused: (error: ApiError) => void;
 
-  constructor(key: string, onRevoked: () => void) {
-    this.#key = key;
-    this.#onRevoked = onRevoked;
+  /** Set by signIn. */
+  moderator?: { user: string; scopes: Scope[] };
+
+  /** `onRefused` is called when the server does not accept the credential at all. */
+  constructor(credential: Credential, onRefused: (error: ApiError) => void) {
+    this.#credential = credential;
+    this.#onRefused = onRefused;
+  }
+
+  /** A moderator's first request. */
+  async signIn(): Promise<void> {
+    this.moderator = (await (await this.#request("POST", "/sign-in")).json()) as Api["moderator"];
+  }
+
+  /** An API key's scopes are not known, so it may try everything. */
+  allows(scope: Scope): boolean {
+    return this.moderator?.scopes.includes(scope) ?? true;
+  }
+
+  /** Returns the address of an attachment or a picture. */
+  async signedUrl(target: string): Promise<URL> {
+    const ticket = await this.get<{ url: string }>(target);
+    return new URL(`..${ticket.url}`, location.href); // a proxy may add a prefix
   }
 
   async get<T>(target: string): Promise<T> {
@@ -75,9 +107,12 @@ export class Api {
     // A browser resolves such a segment even if it is escaped, so the request would reach another route.
     if (/\/\.{1,2}(\/|\?|$)/.test(target))
       throw new ApiError("A browser cannot address a user named “.” or “..”. Use the parley admin command.");
+    const credential = this.#credential;
+    const isKey = typeof credential === "string";
+    const bearer = isKey ? credential : await credential.token();
     const response = await fetch(`${root}admin${target}`, {
       method,
-      headers: { Authorization: `Bearer ${this.#key}`, ...(body && { "Content-Type": "application/json" }) },
+      headers: { Authorization: `Bearer ${bearer}`, ...(body && { "Content-Type": "application/json" }) },
       body: body && JSON.stringify(body),
       cache: "no-store",
       redirect: "error",
@@ -87,8 +122,10 @@ export class Api {
     });
     if (response.ok) return response;
     const problem = (await response.json().catch(() => ({}))) as Problem;
-    if (response.status === 401) this.#onRevoked();
-    throw new ApiError(explain(response.status, problem), response.status, problem.name);
+    const lockout = isKey ? undefined : lockoutOf(problem);
+    const error = new ApiError(lockout ?? explain(response.status, problem), response.status, problem.name);
+    if (lockout || response.status === 401) this.#onRefused(error);
+    throw error;
   }
 }
 

@@ -4,16 +4,18 @@ import { path } from "./api.ts";
 import type { Conversation, Device } from "./types.ts";
 import { changedControls, ControlFields } from "./ControlFields.tsx";
 import { DurationField, endOf } from "./DurationField.tsx";
+import { Name } from "./Name.tsx";
 
 export const deleteMessage = (conversation: string, seq: number, from: string): Action => ({
   label: "Delete",
   method: "DELETE",
   target: path`/conversations/${conversation}/messages/${seq}`,
+  scope: "messages",
   done: "The message was deleted.",
   confirm: {
     question: (
       <>
-        Delete message {seq} from <bdi>{from || "an erased user"}</bdi>?
+        Delete message {seq} from <Name user={from} />?
       </>
     ),
     effect: "It is deleted for everyone, with its attachments. This cannot be undone.",
@@ -24,15 +26,16 @@ export const ban = (conversation: string, user: string): Action => ({
   label: "Ban",
   method: "PUT",
   target: path`/conversations/${conversation}/bans/${user}`,
+  scope: "conversations",
   done: (
     <>
-      <bdi>{user}</bdi> was banned.
+      <Name user={user} /> was banned.
     </>
   ),
   confirm: {
     question: (
       <>
-        Ban <bdi>{user}</bdi> from this conversation?
+        Ban <Name user={user} /> from this conversation?
       </>
     ),
     effect: "They are removed, and cannot come back while the ban lasts. Their invitations are revoked.",
@@ -45,6 +48,7 @@ export const liftBan = (conversation: string, user: string): Action => ({
   label: "Lift ban",
   method: "DELETE",
   target: path`/conversations/${conversation}/bans/${user}`,
+  scope: "conversations",
   done: "The ban was lifted.",
 });
 
@@ -52,15 +56,16 @@ export const silence = (conversation: string, user: string): Action => ({
   label: "Silence",
   method: "PUT",
   target: path`/conversations/${conversation}/members/${user}/silence`,
+  scope: "conversations",
   done: (
     <>
-      <bdi>{user}</bdi> was silenced.
+      <Name user={user} /> was silenced.
     </>
   ),
   confirm: {
     question: (
       <>
-        Silence <bdi>{user}</bdi> in this conversation?
+        Silence <Name user={user} /> in this conversation?
       </>
     ),
     effect: "They can read, but cannot send, edit or react.",
@@ -73,6 +78,7 @@ export const liftSilence = (conversation: string, user: string): Action => ({
   label: "Lift silence",
   method: "DELETE",
   target: path`/conversations/${conversation}/members/${user}/silence`,
+  scope: "conversations",
   done: "The silence was lifted.",
 });
 
@@ -80,6 +86,7 @@ export const freeze = (conversation: string): Action => ({
   label: "Freeze",
   method: "PATCH",
   target: path`/conversations/${conversation}/controls`,
+  scope: "conversations",
   done: "The conversation was frozen.",
   confirm: { question: "Freeze this conversation?", effect: "It becomes read-only, and no member can lift that. Notices still arrive." },
   body: () => ({ frozen: true }),
@@ -89,6 +96,7 @@ export const unfreeze = (conversation: string): Action => ({
   label: "Unfreeze",
   method: "PATCH",
   target: path`/conversations/${conversation}/controls`,
+  scope: "conversations",
   done: "The conversation was unfrozen.",
   body: () => ({ frozen: false }),
 });
@@ -97,6 +105,7 @@ export const changeControls = (c: Conversation): Action => ({
   label: "Change controls",
   method: "PATCH",
   target: path`/conversations/${c.id}/controls`,
+  scope: "conversations",
   done: "The controls were changed.",
   confirm: {
     question: "Slow mode and permissions",
@@ -111,15 +120,16 @@ export const suspend = (user: string): Action => ({
   label: "Suspend",
   method: "PUT",
   target: path`/users/${user}/suspension`,
+  scope: "users",
   done: (
     <>
-      <bdi>{user}</bdi> was suspended.
+      <Name user={user} /> was suspended.
     </>
   ),
   confirm: {
     question: (
       <>
-        Suspend <bdi>{user}</bdi>?
+        Suspend <Name user={user} />?
       </>
     ),
     effect: "They are disconnected, and cannot sign in until you reinstate them. Their messages and devices remain.",
@@ -130,9 +140,10 @@ export const reinstate = (user: string): Action => ({
   label: "Reinstate",
   method: "DELETE",
   target: path`/users/${user}/suspension`,
+  scope: "users",
   done: (
     <>
-      <bdi>{user}</bdi> was reinstated.
+      <Name user={user} /> was reinstated.
     </>
   ),
 });
@@ -141,6 +152,7 @@ export const revokeDevice = (user: string, device: Device): Action => ({
   label: "Revoke",
   method: "DELETE",
   target: path`/users/${user}/devices/${device.id}`,
+  scope: "users",
   done: "The device was revoked.",
   confirm: {
     question: (
@@ -156,6 +168,7 @@ export const deleteConversation = (id: string, title: string): Action => ({
   label: "Delete conversation",
   method: "DELETE",
   target: path`/conversations/${id}`,
+  scope: "conversations",
   done: "The conversation was deleted.",
   confirm: {
     question: (
@@ -171,6 +184,7 @@ export const closeReport = (seq: number): Action => ({
   label: "Close report",
   method: "PUT",
   target: path`/reports/${seq}/closure`,
+  scope: "messages",
   done: `Report ${seq} was closed.`,
 });
 
@@ -178,5 +192,6 @@ export const reopenReport = (seq: number): Action => ({
   label: "Reopen report",
   method: "DELETE",
   target: path`/reports/${seq}/closure`,
+  scope: "messages",
   done: `Report ${seq} was reopened.`,
 });

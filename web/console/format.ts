@@ -27,11 +27,11 @@ export const kindOf = (c: Conversation): string => (c.backend_owned ? `Backendâ€
 
 export function titleOf(c: Conversation): string {
   return c.kind === "direct"
-    ? c.members.map((m) => m.user || "erased user").join(" and ") || "Direct conversation"
+    ? c.members.map((m) => m.name || m.user || "erased user").join(" and ") || "Direct conversation"
     : c.title || `Untitled ${nounOf(c)}`;
 }
 
-const attachments: Partial<Record<Content["kind"], string>> = { image: "Image", video: "Video", audio: "Audio", document: "File" };
+export const attachments: Partial<Record<Content["kind"], string>> = { image: "Image", video: "Video", audio: "Audio", document: "File" };
 
 /** Returns what a message says, and a note on what the console cannot show. */
 export function contentOf({ kind, text = "", data = "" }: Content): { text: string; note?: string; names?: unknown[] } {

@@ -44,6 +44,14 @@ export interface Reports {
   open: number;
 }
 
+export interface Profile {
+  user: string;
+  name?: string;
+  picture?: string;
+}
+
+export type Scope = "read" | "messages" | "conversations" | "users" | "audit";
+
 export interface ListedUser {
   user: string;
   name?: string;
@@ -108,6 +116,8 @@ export interface AuditRecord {
   at: string;
   key_id?: string;
   key_name?: string;
+  /** In place of a key. Empty if the user was erased. */
+  moderator?: string;
   address?: string;
   operation: string;
   conversation?: string;

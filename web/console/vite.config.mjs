@@ -9,6 +9,7 @@ const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 export default defineConfig({
   root: here("."),
   base: "./",
+  resolve: { alias: { "@parleychat/react": here("../../clients/react") } },
   plugins: [pack()],
   oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
   build: {

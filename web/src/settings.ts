@@ -7,6 +7,10 @@ export interface OidcSettings {
   readonly skipConsent?: boolean;
   readonly nameClaim?: string;
   readonly pictureClaim?: string;
+  /** The client has a secret, so token requests go through the server. */
+  readonly relay?: boolean;
+  /** Set if this client's ID tokens can open the admin API. */
+  readonly moderatorClaim?: string;
 }
 
 interface Settings {

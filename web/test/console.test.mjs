@@ -109,7 +109,7 @@ test("a moderator handles a report from start to end", async () => {
   await shows(page.locator(".reported"), spam);
 
   await click(page, "button", `Delete message ${group.seq}`);
-  await check(page, `Delete message ${group.seq} from sam?`);
+  await check(page, `Delete message ${group.seq} from Sam Deals?`);
   await page.keyboard.press("Enter"); // Cancel has the focus
   await page.getByRole("dialog").waitFor({ state: "detached" });
   assert.equal((await stored()).text, spam);
@@ -119,14 +119,14 @@ test("a moderator handles a report from start to end", async () => {
   await shows(page.locator(".copies"), spam);
   assert.equal((await stored()).deleted, true);
 
-  await confirm(page, "Ban sam", "Ban");
-  await page.getByRole("button", { name: "Lift ban sam" }).waitFor();
+  await confirm(page, "Ban Sam Deals", "Ban");
+  await page.getByRole("button", { name: "Lift ban Sam Deals" }).waitFor();
   assert.deepEqual(await admin(`GET /conversations/${group.id}/bans`), { users: ["sam"] });
 
   const token = await tokenOf(server, "sam");
   assert.equal(await statusOf(token, "/profile"), 200);
-  await confirm(page, "Suspend sam", "Suspend");
-  await page.getByRole("button", { name: "Reinstate sam" }).waitFor();
+  await confirm(page, "Suspend Sam Deals", "Suspend");
+  await page.getByRole("button", { name: "Reinstate Sam Deals" }).waitFor();
   assert.notEqual(await statusOf(token, "/profile"), 200);
 
   await click(page, "button", "Close report");
@@ -138,8 +138,8 @@ test("a moderator handles a report from start to end", async () => {
   await shows(page, "No open reports.");
   await click(page, "link", "Closed");
   await click(page, "link", "Report 1");
-  await click(page, "button", "Reinstate sam");
-  await page.getByRole("button", { name: "Suspend sam" }).waitFor();
+  await click(page, "button", "Reinstate Sam Deals");
+  await page.getByRole("button", { name: "Suspend Sam Deals" }).waitFor();
   assert.equal(await statusOf(token, "/profile"), 200);
   await click(page, "button", "Reopen report");
   await page.getByRole("button", { name: "Close report" }).waitFor();
@@ -175,11 +175,11 @@ test("every screen is accessible, and shows hostile names and texts as text", as
     await click(page, "link", "Report 2");
     await check(page, `Reason ${markup}`, `Caption ${markup}`, "javascript:alert(1)");
     await visit(page, "Users");
-    await check(page, hostile);
-    await click(page, "link", hostile);
+    await check(page, markup);
+    await click(page, "link", markup);
     await check(page, device);
     await click(page, "button", "Suspend");
-    await check(page, `Suspend ${hostile}?`);
+    await check(page, `Suspend ${markup}?`);
     await page.keyboard.press("Escape");
     await click(page, "link", "Show their conversations");
     await page.getByRole("link", { name: markup, exact: true }).waitFor();
@@ -205,8 +205,9 @@ test("every screen is accessible, and shows hostile names and texts as text", as
 
   const { page } = await openConsole(browser, server);
   await visit(page, "Users");
-  await page.getByLabel("Exact user name").fill(hostile);
+  await page.getByLabel("Name or ID").fill(hostile);
   await page.keyboard.press("Enter");
+  await click(page.getByRole("list", { name: "Found users" }), "link", markup);
   await confirm(page, `Revoke ${device}`, "Revoke");
   await shows(page, "No devices.");
   await visit(page, "Conversations");
@@ -242,7 +243,7 @@ test("a key does what its scopes allow, is stored nowhere, and stops working whe
   await signIn(key);
   await click(page, "link", "Report 1");
   await shows(page, "spare bike pump");
-  await confirm(page, "Suspend sam", "Suspend");
+  await confirm(page, "Suspend Sam Deals", "Suspend");
   await check(page, "This API key lacks the scope “users”.");
   await click(page, "button", "Cancel");
   await click(page, "button", "Close report");
@@ -353,24 +354,22 @@ test("a moderator reads a notice, downloads its file, and sets a conversation's 
 test("the audit screen filters records, and says when the log is off", async () => {
   const { page, errors } = await openConsole(browser, server, { ...phone, timezoneId: "Europe/Berlin" });
   const record = { at: "2026-01-02T12:00:00Z", key_id: "1f", key_name: markup, operation: "ban", users: [hostile], status: 204 };
-  await page.route("**/v1/admin/audit?*", (route) =>
-    route.fulfill(
-      route.request().url().includes("cursor=next")
-        ? { status: 400, json: { name: "unsupported" } }
-        : { json: { records: [record], cursor: "next" } },
-    ),
-  );
+  // This record is a mock, for its fixed time. moderator.test.mjs reads a real log.
+  await page.route(/admin\/audit\?/, (route) => route.fulfill({ json: { records: [record], cursor: "next" } }));
   await visit(page, "Audit");
-  await check(page, hostile, "13:00:00", "204");
+  await check(page, markup, "13:00:00", "Done");
   await page.getByLabel("User", { exact: true }).fill("sam");
   await page.getByLabel("Since").fill("2026-01-02T10:00");
-  const [request] = await Promise.all([page.waitForRequest(/user=/), click(page, "button", "Filter")]);
+  const [request] = await Promise.all([page.waitForRequest(/audit.*user=/), click(page, "button", "Filter")]);
   assert.deepEqual(Object.fromEntries(new URL(request.url()).searchParams), {
+    changes: "true",
     user: "sam",
     since: "2026-01-02T09:00:00.000Z",
     limit: "50",
   });
-  await click(page, "link", "Next page");
+  assert.match(await page.getByRole("link", { name: "Next page" }).getAttribute("href"), /cursor=next/);
+  await page.unrouteAll();
+  await visit(page, "Audit");
   await shows(page, "The audit log is off.");
   assert.deepEqual(errors, []);
   await page.context().close();

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { serious } from "./axe.mjs";
 import { bubble, Device, launch, long, longOnly, mark, menu, online, open, reconnect, title, write } from "./browser.mjs";
-import { startProvider } from "./provider.mjs";
+import { expire, session, startProvider } from "./provider.mjs";
 import { startConfigured } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
 import { until } from "./wait.mjs";
@@ -58,28 +58,6 @@ async function begin(page, user, name) {
   await page.keyboard.press("Enter");
   await title(page, name);
 }
-
-/** Returns the session that the page has stored, after changing some of its fields. */
-const session = (page, change = {}) =>
-  page.evaluate(
-    (change) =>
-      new Promise((done) => {
-        indexedDB.open("parley-oidc").onsuccess = ({ target: { result: db } }) => {
-          const transaction = db.transaction("sessions", "readwrite");
-          let found;
-          transaction.objectStore("sessions").openCursor().onsuccess = ({ target: { result: at } }) =>
-            at?.update((found = { ...at.value, ...change }));
-          transaction.oncomplete = () => {
-            db.close();
-            done(found);
-          };
-        };
-      }),
-    change,
-  );
-
-/** Makes the page take its ID token for expired, without the wait. */
-const expire = (page) => session(page, { renewAt: 0, expiresAt: 0 });
 
 test("two people log in, see each other's real names, and chat on after their tokens expire", async () => {
   provider.lifetime = 8;
@@ -148,6 +126,7 @@ test("an unsent message and the open conversation survive an offline start and e
   await context.setOffline(false);
   await page.getByRole("heading", { name: "Please log in again" }).waitFor();
   provider.gone.clear();
+  await context.clearCookies(); // the provider asks again who is there
 
   provider.down = true;
   await clickLogIn(page);
@@ -179,10 +158,10 @@ test("the operator's name, logo and colour are shown, as text and readably", asy
   assert.equal(await d.page.getByRole("heading").textContent(), brand);
   assert.equal(await d.page.title(), brand);
   assert.match(await d.page.locator(".login-card img").evaluate((img) => img.decode().then(() => img.src)), /assets\/logo-/);
-  const [red, green, blue] = await d.page
+  const hue = await d.page
     .getByRole("button", { name: "Log in" })
-    .evaluate((b) => getComputedStyle(b).backgroundColor.match(/\d+/g).map(Number));
-  assert.ok(red > green && green > blue, `${red} ${green} ${blue} is no yellow`);
+    .evaluate((b) => parseFloat(getComputedStyle(b).backgroundColor.split(" ")[2]));
+  assert.ok(hue > 80 && hue < 100, `the hue ${hue} is no yellow`);
   assert.deepEqual(await serious(d.page), []);
   await d.close();
   for (const colorScheme of long ? ["dark", "light"] : ["dark"]) {

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { t } from "@parleychat/react/src/base/i18n.ts";
-import { explain } from "./failure.ts";
+import { explain } from "./explain.ts";
 
 /** LoginButton runs a login, and shows why it or an earlier one failed. */
 export function LoginButton({ logIn, failure }: { logIn: () => Promise<void>; failure?: unknown }) {

@@ -12,7 +12,10 @@ export function OidcScreen({ enter, left }: { enter: (login: OidcLogin) => void;
     finishLogin()
       .then((login) => login ?? storedLogin())
       .then(
-        (login) => (login ? enter(login) : setOutcome({})),
+        (login) => {
+          if (!login) setOutcome({});
+          else if (login !== "leaving") enter(login);
+        },
         (failure: unknown) => setOutcome({ failure }),
       );
   }, []);

@@ -2,19 +2,23 @@
 import * as oauth from "oauth4webapi";
 import { settings } from "../settings.ts";
 import { LoginFailure } from "./failure.ts";
+import { quirksOf } from "./quirks.ts";
 import type { Session } from "./session-store.ts";
+import { profileOf, type UserInfo } from "./user-info.ts";
 
-/** The secrets that tie the provider's response to the tab that started the login. */
-export interface Attempt {
+export interface LoginOptions {
+  /** Makes the provider ignore its own session. */
+  readonly askAgain?: boolean;
+  /** Requests a refresh token that outlasts the provider's session, if the provider has a way to. */
+  readonly offline?: boolean;
+  readonly consent?: boolean;
+}
+
+/** What a login has requested, and the secrets that tie the provider's response to the tab that started it. */
+export interface Attempt extends LoginOptions {
   readonly state: string;
   readonly nonce: string;
   readonly verifier: string;
-}
-
-/** The profile of a provider that puts names only into its UserInfo response. */
-export interface UserInfo {
-  readonly name?: string;
-  readonly picture?: string;
 }
 
 const config = settings.oidc!;
@@ -25,7 +29,7 @@ const redirectUri = new URL(".", location.href).href;
 const renewAheadMax = 5 * 60_000;
 
 const options = {
-  [oauth.allowInsecureRequests]: onLoopback,
+  [oauth.allowInsecureRequests]: onLoopback || (config.relay === true && location.protocol === "http:"), // as on localhost
   [oauth.customFetch]: async (url: string, init: object) => {
     const response = await fetch(url, { ...init, signal: AbortSignal.timeout(20_000) }).catch(() => undefined);
     if (!response || response.status >= 500 || response.status === 429) throw new LoginFailure("unreachable");
@@ -48,6 +52,16 @@ function fail(e: unknown): never {
   throw new LoginFailure(reason, e.error_description ? `${e.error} (${e.error_description})` : e.error);
 }
 
+/** Sends the requests that need the client's secret through the server, which adds it. */
+function withRelay(provider: oauth.AuthorizationServer): oauth.AuthorizationServer {
+  if (!config.relay) return provider;
+  return {
+    ...provider,
+    token_endpoint: `${location.origin}/v1/oidc/token`,
+    ...(provider.revocation_endpoint && { revocation_endpoint: `${location.origin}/v1/oidc/revoke` }),
+  };
+}
+
 /**
  * Runs requests with the provider's current discovery document.
  * Fetching it also shows that the provider is up before the page leaves for it.
@@ -57,6 +71,7 @@ async function withProvider<T>(use: (provider: oauth.AuthorizationServer) => Pro
   return oauth
     .discoveryRequest(issuer, options)
     .then((response) => oauth.processDiscoveryResponse(issuer, response))
+    .then(withRelay)
     .then(use)
     .catch(fail);
 }
@@ -69,38 +84,53 @@ function pageUrl(endpoint: string | undefined, parameters: Record<string, string
   return url.href;
 }
 
-/** Returns the provider's login page. `askAgain` makes the provider ignore its own session. */
-export const authorize = (askAgain: boolean): Promise<{ url: string; attempt: Attempt }> =>
+function scopesFor(provider: oauth.AuthorizationServer, offline: boolean): string[] {
+  const usual = ["openid", "profile"];
+  if (provider.scopes_supported?.includes("offline_access")) usual.push("offline_access");
+  if (config.moderatorClaim === "email") usual.push("email");
+  return (config.scope?.split(" ") ?? usual).filter((scope) => offline || scope !== "offline_access");
+}
+
+/** Returns the provider's login page. */
+export const authorize = ({
+  askAgain = false,
+  offline = false,
+  consent = false,
+}: LoginOptions): Promise<{ url: string; attempt: Attempt }> =>
   withProvider(async (provider) => {
+    const quirks = quirksOf(provider);
+    const scopes = scopesFor(provider, offline);
     const attempt = {
       state: oauth.generateRandomState(),
       nonce: oauth.generateRandomNonce(),
       verifier: oauth.generateRandomCodeVerifier(),
+      offline: offline && (scopes.includes("offline_access") || quirks.offline !== undefined),
+      askAgain,
+      consent,
     };
-    const scope =
-      config.scope ?? (provider.scopes_supported?.includes("offline_access") ? "openid profile offline_access" : "openid profile");
-    const consent = scope.split(" ").includes("offline_access") && !config.skipConsent; // OpenID Connect Core 1.0, section 11
     const url = pageUrl(provider.authorization_endpoint, {
       response_type: "code",
       client_id: config.clientId,
       redirect_uri: redirectUri,
-      scope,
+      scope: scopes.join(" "),
       state: attempt.state,
       nonce: attempt.nonce,
       code_challenge: await oauth.calculatePKCECodeChallenge(attempt.verifier),
       code_challenge_method: "S256",
-      prompt: [askAgain && "login", consent && "consent"].filter(Boolean).join(" "),
+      prompt: consent ? "consent" : askAgain ? quirks.askAgain : "", // Entra ID takes only one value
+      ...(offline && quirks.offline),
     });
     return { url, attempt };
   });
 
 function sessionOf(tokens: oauth.TokenEndpointResponse, refreshToken?: string): Session {
-  const { exp, iat } = oauth.getValidatedIdTokenClaims(tokens)!;
-  const lifetime = (exp - iat) * 1000;
+  const claims = oauth.getValidatedIdTokenClaims(tokens)!;
+  const lifetime = (claims.exp - claims.iat) * 1000;
   const expiresAt = Date.now() + lifetime - 1000; // iat is rounded down
   return {
     idToken: tokens.id_token!,
     refreshToken: tokens.refresh_token ?? refreshToken,
+    mayModerate: config.moderatorClaim !== undefined && [claims[config.moderatorClaim] ?? []].flat().length > 0,
     expiresAt,
     renewAt: expiresAt - Math.min(0.6 * lifetime, renewAheadMax),
   };
@@ -132,11 +162,7 @@ async function userInfo(provider: oauth.AuthorizationServer, tokens: oauth.Token
   if ([config.nameClaim, config.pictureClaim].every((claim) => !claim || claim in claims)) return {};
   const response = await oauth.userInfoRequest(provider, client, tokens.access_token, options);
   const info = await oauth.processUserInfoResponse(provider, client, claims.sub, response);
-  const [name, picture] = [config.nameClaim, config.pictureClaim].map((claim) => claim && info[claim]);
-  return {
-    ...(typeof name === "string" && name.trim() && { name: [...name.replace(/[\s\p{Cc}]+/gu, " ").trim()].slice(0, 100).join("") }),
-    ...(typeof picture === "string" && /^https:\/\/[!-~]{1,504}$/.test(picture) && { picture }),
-  };
+  return profileOf(info, claims, config);
 }
 
 /** Gets a new ID token. The standard lets a provider omit it (OpenID Connect Core 1.0, section 12.2), which ends the session. */
@@ -149,10 +175,16 @@ export const refresh = (refreshToken: string): Promise<Session> =>
   });
 
 /** Revokes the refresh token, and returns the provider's logout page if it has one. */
-export const revoke = ({ idToken, refreshToken }: Session): Promise<string | undefined> =>
+export const revoke = ({ idToken, refreshToken, mayModerate }: Session): Promise<string | undefined> =>
   withProvider(async (provider) => {
-    if (refreshToken && provider.revocation_endpoint)
+    const quirks = quirksOf(provider);
+    if (refreshToken && provider.revocation_endpoint && !quirks.revokesAll)
       await oauth.revocationRequest(provider, client, oauth.None(), refreshToken, options).catch(() => undefined);
-    const page = provider.end_session_endpoint;
-    return page && pageUrl(page, { id_token_hint: idToken, client_id: config.clientId, post_logout_redirect_uri: redirectUri });
+    if (!provider.end_session_endpoint || (mayModerate && quirks.logoutNeedsToken)) return undefined;
+    return pageUrl(provider.end_session_endpoint, {
+      id_token_hint: mayModerate ? "" : idToken, // a token for the admin API must not stay in the browser's history
+      client_id: config.clientId,
+      post_logout_redirect_uri: redirectUri,
+      ...(quirks.logoutParameter && { [quirks.logoutParameter]: redirectUri }),
+    });
   });

@@ -5,6 +5,8 @@ import { settings } from "../settings.ts";
 export interface Session {
   readonly idToken: string;
   readonly refreshToken: string | undefined;
+  /** The ID token has a value in the claim that makes moderators. Only the server knows which values do. */
+  readonly mayModerate?: boolean;
   /** When the ID token is due for renewal and when it expires, by this device's clock. */
   readonly renewAt: number;
   readonly expiresAt: number;

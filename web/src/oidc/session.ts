@@ -1,9 +1,11 @@
 // Logging in by OpenID Connect. The messenger connects to the server with the ID token.
 import type { Client } from "@parleychat/client";
-import { kept, tabKept } from "@parleychat/react/src/base/kept.ts";
+import { kept } from "@parleychat/react/src/base/kept.ts";
+import { settings } from "../settings.ts";
 import { LoginFailure } from "./failure.ts";
-import type { Attempt, UserInfo } from "./oidc-requests.ts";
+import { leaveForProvider, requests, takeResponse } from "./redirect.ts";
 import { exclusively, readSession, writeSession } from "./session-store.ts";
+import type { UserInfo } from "./user-info.ts";
 
 export interface OidcLogin {
   /** The first ID token. */
@@ -11,29 +13,41 @@ export interface OidcLogin {
   readonly info?: UserInfo;
 }
 
-const requests = () => import("./oidc-requests.ts");
-
 /** Leaves for the provider's login page. */
-export async function startLogin(): Promise<void> {
-  if (!isSecureContext) throw new LoginFailure("insecure"); // PKCE needs Web Crypto
-  const { url, attempt } = await (await requests()).authorize(kept.get("oidc-logged-out") !== null);
-  tabKept.set("oidc-attempt", JSON.stringify({ ...attempt, route: location.hash }));
-  location.assign(url);
-}
+export const startLogin = (): Promise<void> => leaveForProvider({ askAgain: kept.get("oidc-logged-out") !== null, offline: true });
 
-/** Finishes the login that the provider has redirected back from, if the page's address is such a response. */
-export async function finishLogin(): Promise<OidcLogin | undefined> {
+/**
+ * Finishes the login that the provider has redirected back from, if the page's address is such a response.
+ * Providers differ in what a refresh token takes, so the page may leave once more: without requesting one, or to ask for consent.
+ */
+export async function finishLogin(): Promise<OidcLogin | "leaving" | undefined> {
   requests().catch(() => undefined); // now, because a later release no longer serves this version of the file
-  const query = new URLSearchParams(location.search);
-  if (!query.has("code") && !query.has("error")) return undefined;
-  const attempt = JSON.parse(tabKept.get("oidc-attempt") ?? "null") as (Attempt & { route: string }) | null;
-  history.replaceState(null, "", location.pathname + (attempt?.route ?? ""));
-  if (attempt?.state !== query.get("state")) throw new LoginFailure("state");
-  tabKept.remove("oidc-attempt");
-  const { session, info } = await (await requests()).redeem(query, attempt);
+  const response = takeResponse();
+  if (!response) return undefined;
+  const { query, attempt } = response;
+  let redeemed;
+  try {
+    redeemed = await (await requests()).redeem(query, attempt);
+  } catch (e) {
+    if (attempt.consent) return undefined; // the login before it is stored, and lasts as long as its ID token
+    if (!attempt.offline || !mayForbidOffline(query, e)) throw e;
+    await leaveForProvider({ askAgain: attempt.askAgain === true && !query.has("code") });
+    return "leaving";
+  }
+  const { session, info } = redeemed;
   await exclusively(() => writeSession(session));
   kept.remove("oidc-logged-out");
+  if (attempt.offline && !session.refreshToken && !attempt.consent && !settings.oidc!.skipConsent) {
+    await leaveForProvider({ offline: true, consent: true }); // OpenID Connect Core 1.0, section 11
+    return "leaving";
+  }
   return { oidc: session.idToken, info };
+}
+
+/** Keycloak refuses offline access only when the code is redeemed, and without CORS headers, so the page sees a network error. */
+function mayForbidOffline(query: URLSearchParams, failure: unknown): boolean {
+  if (query.has("error")) return query.get("error") === "invalid_scope";
+  return failure instanceof LoginFailure && (failure.reason === "unreachable" || failure.reason === "refused");
 }
 
 /** Returns the login that this browser has stored. It needs no network. */
@@ -85,10 +99,10 @@ export async function endSession(): Promise<string | undefined> {
 }
 
 /** Fills a new user's profile from the UserInfo response. The server has already applied what the ID token says. */
-export async function adoptUserInfo(client: Client, { name, picture }: UserInfo): Promise<void> {
+export async function adoptUserInfo(client: Client, { name, picture, fallback }: UserInfo): Promise<void> {
   if (!name && !picture) return;
   const [own] = await client.profiles([client.user]);
-  if (!own || own.name) return;
+  if (!own || (own.name && (own.name !== fallback || own.name === name))) return;
   if (picture && !own.picture) await client.setProfile({ picture });
   if (name && !client.connection.cannotSetName) await client.setProfile({ name });
 }

@@ -1,0 +1,35 @@
+import { query } from "./api.ts";
+import { date } from "./format.ts";
+import { Pager } from "./Pager.tsx";
+import { Result } from "./Result.tsx";
+import { Table } from "./Table.tsx";
+import type { ListedUser } from "./types.ts";
+import { useLoad } from "./use-load.ts";
+import { UserLink } from "./UserLink.tsx";
+
+export function AllUsers({ params }: { params: URLSearchParams }) {
+  const list = useLoad<{ users: ListedUser[]; cursor?: string }>(`/users${query({ cursor: params.get("cursor") ?? "", limit: 50 })}`);
+  return (
+    <Result of={list}>
+      {({ users, cursor }) => (
+        <>
+          <Table
+            label="Users"
+            rows={users}
+            empty="No users yet."
+            columns={{
+              User: (u) => (
+                <>
+                  <UserLink user={u.user} /> {u.service && <span class="tag">Service account</span>}
+                </>
+              ),
+              Created: (u) => date(u.created),
+              Status: (u) => (u.suspended ? <span class="tag bad">Suspended</span> : "Active"),
+            }}
+          />
+          <Pager screen="users" params={params} next={cursor} />
+        </>
+      )}
+    </Result>
+  );
+}
