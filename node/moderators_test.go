@@ -69,7 +69,7 @@ func (m *moderated) configure(c *Config) {
 	c.Audit.Enabled = true
 }
 
-func startModerated(t *testing.T, change func(*Config)) *moderated {
+func startWithModerators(t *testing.T, change func(*Config)) *moderated {
 	m, dir := newModerated(t), t.TempDir()
 	var err error
 	m.key, err = auth.CreateAPIKey(dir, "backend", 0, auth.Scopes...)
@@ -236,7 +236,7 @@ func (m *moderated) checkModeration() {
 func TestOnlyModeratorsReachTheAdminAPI(t *testing.T) {
 	for name, change := range map[string]func(*Config){"standalone": func(*Config) {}, "gateway": split} {
 		t.Run(name, func(t *testing.T) {
-			m := startModerated(t, change)
+			m := startWithModerators(t, change)
 			m.checkRefusals()
 			m.checkModeration()
 		})
@@ -261,7 +261,7 @@ func TestOnlyModeratorsReachTheAdminAPIOfShards(t *testing.T) {
 }
 
 func TestModeratorsWithTheirOwnClientAndByEmail(t *testing.T) {
-	m := startModerated(t, func(c *Config) {
+	m := startWithModerators(t, func(c *Config) {
 		c.Moderators = ModeratorConfig{ClientID: "console", Claim: "email", Scopes: map[string][]auth.Scope{"a@b.example": moderatorScopes}}
 	})
 	token := func(client string, verified any) string {
@@ -275,7 +275,7 @@ func TestModeratorsWithTheirOwnClientAndByEmail(t *testing.T) {
 }
 
 func TestClaimsFillEachFieldButRestoreNoRemovedPicture(t *testing.T) {
-	m := startModerated(t, func(*Config) {})
+	m := startWithModerators(t, func(*Config) {})
 	name, picture := jwt.MapClaims{"name": "Ann Lee"}, jwt.MapClaims{"picture": "https://id.example/a"}
 	for user, order := range map[string][]jwt.MapClaims{"ann": {name, picture}, "bob": {picture, name}} {
 		for _, claims := range order {
