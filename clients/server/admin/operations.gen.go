@@ -297,6 +297,18 @@ func (c *Client) SendAs(ctx context.Context, body SendAsRequest) (Outcomes, erro
 	return fetch[Outcomes](ctx, c, call{method: "POST", path: "/v1/admin/messages", repeat: repeatKeyed, key: body.IdempotencyKey, body: body})
 }
 
+// AdminDownloadPicture calls GET /v1/admin/pictures/{media}.
+// Download a user's profile picture. Requires an API key with the scope `read`.
+func (c *Client) AdminDownloadPicture(ctx context.Context, media string) (Ticket, error) {
+	return fetch[Ticket](ctx, c, call{method: "GET", path: "/v1/admin/pictures/%s", repeat: repeatSafe, segments: []any{media}})
+}
+
+// AdminListProfiles calls GET /v1/admin/profiles.
+// Get the names and pictures of users. Requires an API key with the scope `read`.
+func (c *Client) AdminListProfiles(ctx context.Context, query AdminListProfilesQuery) (Profiles, error) {
+	return fetch[Profiles](ctx, c, call{method: "GET", path: "/v1/admin/profiles", repeat: repeatSafe, query: query})
+}
+
 // ListReports calls GET /v1/admin/reports.
 // List user reports, oldest first. Requires an API key with the scope `read`.
 func (c *Client) ListReports(ctx context.Context, query ListReportsQuery) (Reports, error) {
@@ -343,6 +355,13 @@ func (c *Client) AdminSearchMessagesPages(ctx context.Context, query AdminSearch
 		at.Cursor = page.Cursor
 		return page.Cursor != ""
 	})
+}
+
+// AdminSearchUsers calls GET /v1/admin/search/users.
+// Search users by display name. Requires an API key with the scope `read`. Ignores case and accents, returns the best
+// matches first, and omits service accounts. It needs no `--user-search`.
+func (c *Client) AdminSearchUsers(ctx context.Context, query AdminSearchUsersQuery) (Profiles, error) {
+	return fetch[Profiles](ctx, c, call{method: "GET", path: "/v1/admin/search/users", repeat: repeatSafe, query: query})
 }
 
 // GetStats calls GET /v1/admin/stats.

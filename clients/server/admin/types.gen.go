@@ -92,6 +92,8 @@ type AuditRecord struct {
 	Item    string `json:"item,omitzero"`
 	KeyID   string `json:"key_id"`
 	KeyName string `json:"key_name"`
+	// The user who made the request, in place of a key. Empty if they are erased.
+	Moderator string `json:"moderator,omitzero"`
 	// An operation ID of this API, create-key or revoke-key.
 	Operation string `json:"operation"`
 	// The HTTP status. Absent if it is unknown; the request may then have taken effect.
@@ -111,6 +113,10 @@ type AuditPage struct {
 type ListAuditQuery struct {
 	// Return only the records of the API keys with this ID or name.
 	Key string `json:"key,omitzero"`
+	// Return only the records of this moderator.
+	Moderator string `json:"moderator,omitzero"`
+	// Omit the requests that only read.
+	Changes bool `json:"changes,omitzero"`
 	// Return only the records that name this user.
 	User string `json:"user,omitzero"`
 	// Return only the records that name this conversation.
@@ -1112,6 +1118,31 @@ type SendAsRequest struct {
 	IdempotencyKey string `json:"-"`
 }
 
+// Profile is an object of the REST API or of its events.
+type Profile struct {
+	// Turns off read receipts in direct conversations, in both directions. Only in the user's own profile.
+	HideReads bool `json:"hide_reads,omitzero"`
+	// Who can see the user's last-seen time. Only in the user's own profile. One of: shared, everybody, nobody.
+	LastSeenTo string `json:"last_seen_to,omitzero"`
+	// Set by the application's backend. Only in the user's own profile.
+	Metadata Object `json:"metadata,omitzero"`
+	Name     string `json:"name,omitzero"`
+	Picture  string `json:"picture,omitzero"`
+	// The user is a service account.
+	Service bool   `json:"service,omitzero"`
+	User    string `json:"user"`
+}
+
+// Profiles is an object of the REST API or of its events.
+type Profiles struct {
+	Profiles []Profile `json:"profiles"`
+}
+
+// AdminListProfilesQuery holds arguments of [Client.AdminListProfiles].
+type AdminListProfilesQuery struct {
+	User []string `json:"user"`
+}
+
 // Copy is an object of the REST API or of its events.
 type Copy struct {
 	// An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`.
@@ -1257,6 +1288,13 @@ type AdminSearchMessagesQuery struct {
 	Limit  int64  `json:"limit,omitzero"`
 	// Search only what this user can read.
 	User *string `json:"user,omitzero"`
+}
+
+// AdminSearchUsersQuery holds arguments of [Client.AdminSearchUsers].
+type AdminSearchUsersQuery struct {
+	// Part of a display name.
+	Q     string `json:"q"`
+	Limit int64  `json:"limit,omitzero"`
 }
 
 // ShardStats is an object of the REST API or of its events.

@@ -210,6 +210,16 @@ export class Operations extends Transport {
     return this.call({ id: "send-as", method: "POST", path: `/v1/admin/messages`, repeat: "keyed", body }, options);
   }
 
+  /** Download a user's profile picture. Requires an API key with the scope `read`. */
+  async adminDownloadPicture(media: string, options?: CallOptions): Promise<t.Ticket> {
+    return this.call({ id: "admin-download-picture", method: "GET", path: `/v1/admin/pictures/${segment(media)}`, repeat: "safe" }, options);
+  }
+
+  /** Get the names and pictures of users. Requires an API key with the scope `read`. */
+  async adminListProfiles(query: t.AdminListProfilesQuery, options?: CallOptions): Promise<t.Profiles> {
+    return this.call({ id: "admin-list-profiles", method: "GET", path: `/v1/admin/profiles`, repeat: "safe", query }, options);
+  }
+
   /** List user reports, oldest first. Requires an API key with the scope `read`. */
   async listReports(query: t.ListReportsQuery = {}, options?: CallOptions): Promise<t.Reports> {
     return this.call({ id: "list-reports", method: "GET", path: `/v1/admin/reports`, repeat: "safe", query }, options);
@@ -238,6 +248,11 @@ export class Operations extends Transport {
   /** Yields every page of adminSearchMessages. */
   adminSearchMessagesPages(query: t.AdminSearchMessagesQuery, options?: CallOptions): AsyncGenerator<t.SearchPage, void> {
     return pages.iterate<t.AdminSearchMessagesQuery, t.SearchPage>(query, (at) => this.adminSearchMessages(at, options), pages.byCursor);
+  }
+
+  /** Search users by display name. Requires an API key with the scope `read`. Ignores case and accents, returns the best matches first, and omits service accounts. It needs no `--user-search`. */
+  async adminSearchUsers(query: t.AdminSearchUsersQuery, options?: CallOptions): Promise<t.Profiles> {
+    return this.call({ id: "admin-search-users", method: "GET", path: `/v1/admin/search/users`, repeat: "safe", query }, options);
   }
 
   /** Get the number of connections, and counters of requests and writes. Requires an API key with the scope `read`. It covers all tenants, so the key must belong to the default tenant. */

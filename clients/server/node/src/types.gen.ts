@@ -46,6 +46,8 @@ export interface AuditRecord {
   item?: string;
   key_id: string;
   key_name: string;
+  /** The user who made the request, in place of a key. Empty if they are erased. */
+  moderator?: string;
   /** An operation ID of this API, create-key or revoke-key. */
   operation: string;
   /** The HTTP status. Absent if it is unknown; the request may then have taken effect. */
@@ -63,6 +65,10 @@ export interface AuditPage {
 export interface ListAuditQuery {
   /** Return only the records of the API keys with this ID or name. */
   key?: string;
+  /** Return only the records of this moderator. */
+  moderator?: string;
+  /** Omit the requests that only read. */
+  changes?: boolean;
   /** Return only the records that name this user. */
   user?: string;
   /** Return only the records that name this conversation. */
@@ -924,6 +930,28 @@ export interface SendAsRequest {
   users?: Array<string>;
 }
 
+export interface Profile {
+  /** Turns off read receipts in direct conversations, in both directions. Only in the user's own profile. */
+  hide_reads?: boolean;
+  /** Who can see the user's last-seen time. Only in the user's own profile. */
+  last_seen_to?: "shared" | "everybody" | "nobody";
+  /** Set by the application's backend. Only in the user's own profile. */
+  metadata?: Record<string, unknown>;
+  name?: string;
+  picture?: string;
+  /** The user is a service account. */
+  service?: boolean;
+  user: string;
+}
+
+export interface Profiles {
+  profiles: Array<Profile>;
+}
+
+export interface AdminListProfilesQuery {
+  user: Array<string>;
+}
+
 export interface Copy {
   /** An object of at most 12 KiB whose `type` is `location`, or the application's own with a dot, such as `shop.offer`. */
   card?: Record<string, unknown>;
@@ -1058,6 +1086,12 @@ export interface AdminSearchMessagesQuery {
   limit?: number;
   /** Search only what this user can read. */
   user?: string;
+}
+
+export interface AdminSearchUsersQuery {
+  /** Part of a display name. */
+  q: string;
+  limit?: number;
 }
 
 export interface ShardStats {

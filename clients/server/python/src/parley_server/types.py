@@ -13,6 +13,8 @@ class AuditRecord(TypedDict):
     item: NotRequired[str]
     key_id: str
     key_name: str
+    # The user who made the request, in place of a key. Empty if they are erased.
+    moderator: NotRequired[str]
     # An operation ID of this API, create-key or revoke-key.
     operation: str
     # The HTTP status. Absent if it is unknown; the request may then have taken effect.
@@ -655,6 +657,24 @@ class EventConsumer(TypedDict):
 
 class ConsumerList(TypedDict):
     consumers: list[EventConsumer]
+
+
+class Profile(TypedDict):
+    # Turns off read receipts in direct conversations, in both directions. Only in the user's own profile.
+    hide_reads: NotRequired[bool]
+    # Who can see the user's last-seen time. Only in the user's own profile.
+    last_seen_to: NotRequired[Literal["shared", "everybody", "nobody"]]
+    # Set by the application's backend. Only in the user's own profile.
+    metadata: NotRequired[dict[str, Any]]
+    name: NotRequired[str]
+    picture: NotRequired[str]
+    # The user is a service account.
+    service: NotRequired[bool]
+    user: str
+
+
+class Profiles(TypedDict):
+    profiles: list[Profile]
 
 
 Copy = TypedDict(

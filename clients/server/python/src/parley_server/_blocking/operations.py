@@ -16,6 +16,8 @@ class Operations(Transport):
         self,
         *,
         key: str | None = None,
+        moderator: str | None = None,
+        changes: bool | None = None,
         user: str | None = None,
         conversation: str | None = None,
         since: datetime | str | None = None,
@@ -27,6 +29,8 @@ class Operations(Transport):
         end. Fails with `unsupported` if the log is off and the tenant has no records. See docs/reference/audit.md.
 
         :param key: Return only the records of the API keys with this ID or name.
+        :param moderator: Return only the records of this moderator.
+        :param changes: Omit the requests that only read.
         :param user: Return only the records that name this user.
         :param conversation: Return only the records that name this conversation.
         :param since: Return only the records from this time on.
@@ -43,6 +47,8 @@ class Operations(Transport):
                     "safe",
                     query={
                         "key": key,
+                        "moderator": moderator,
+                        "changes": changes,
                         "user": user,
                         "conversation": conversation,
                         "since": since,
@@ -58,6 +64,8 @@ class Operations(Transport):
         self,
         *,
         key: str | None = None,
+        moderator: str | None = None,
+        changes: bool | None = None,
         user: str | None = None,
         conversation: str | None = None,
         since: datetime | str | None = None,
@@ -74,6 +82,8 @@ class Operations(Transport):
                 "safe",
                 query={
                     "key": key,
+                    "moderator": moderator,
+                    "changes": changes,
                     "user": user,
                     "conversation": conversation,
                     "since": since,
@@ -880,6 +890,14 @@ class Operations(Transport):
             ),
         )
 
+    def admin_download_picture(self, media: str) -> t.Ticket:
+        """Download a user's profile picture. Requires an API key with the scope `read`."""
+        return cast(t.Ticket, self._call(Call("admin-download-picture", "GET", f"/v1/admin/pictures/{segment(media)}", "safe")))
+
+    def admin_list_profiles(self, *, user: list[str]) -> t.Profiles:
+        """Get the names and pictures of users. Requires an API key with the scope `read`."""
+        return cast(t.Profiles, self._call(Call("admin-list-profiles", "GET", "/v1/admin/profiles", "safe", query={"user": user})))
+
     def list_reports(
         self,
         *,
@@ -1020,6 +1038,16 @@ class Operations(Transport):
                 },
             ),
             _pages.by_cursor,
+        )
+
+    def admin_search_users(self, *, q: str, limit: int | None = None) -> t.Profiles:
+        """Search users by display name. Requires an API key with the scope `read`. Ignores case and accents, returns the best
+        matches first, and omits service accounts. It needs no `--user-search`.
+
+        :param q: Part of a display name.
+        """
+        return cast(
+            t.Profiles, self._call(Call("admin-search-users", "GET", "/v1/admin/search/users", "safe", query={"q": q, "limit": limit}))
         )
 
     def get_stats(self) -> t.ServerStats:
