@@ -202,6 +202,8 @@ test("a reply streams, stops, fails and is retried", async () => {
   await shown("Stove").waitFor();
   await button("Stop").click();
   await holds(() => reply.signal.aborted);
+  await run(() => reply.finish());
+  await button("Stop").waitFor({ state: "detached" });
   await stream("Also bring");
   await shown("Also bring").waitFor();
   await run(() => reply.fail());
@@ -215,8 +217,8 @@ test("cards and files are shown, and a refused message can be resent or discarde
   await start();
   await button(/Lake trip/).click();
   await run(async () => {
-    await bob.send(id, "The tent ships today", { card: { type: "order", number: "a-17" } });
-    await bob.send(id, "Its renderer throws", { card: { type: "order" } });
+    await bob.send(id, "The tent ships today", { card: { type: "shop.order", number: "a-17" } });
+    await bob.send(id, "Its renderer throws", { card: { type: "shop.order" } });
     const { text, card } = locationMessage({ latitude: 47.6, longitude: 11.3, name: "North shore" });
     await bob.send(id, text, { card });
     await bob.sendFile(id, new TextEncoder().encode("tent"), { name: "list.txt", type: "text/plain" });
@@ -281,7 +283,10 @@ test("an encrypted chat has a lock and photos, and queues while the server is do
   await button(/end-to-end encrypted.*Only for you/).click();
   await sendPhoto("");
   await site.parley.kill();
-  await page.getByText(/No connection to the server/).waitFor();
+  await page
+    .getByText(/No connection to the server/)
+    .last()
+    .waitFor();
   await button("Attach files").click();
   await button("Remove photo.jpeg").waitFor();
   await screenshot("picked");

@@ -17,7 +17,7 @@ export { useArrivals } from "./messages/use-arrivals.ts";
 export { typingText } from "./presence/typing-text.ts";
 export { quickReactions, reactionLabel, shownReactions } from "./reactions/labels.ts";
 export type { Act } from "./state/actions.ts";
-export { useFeatures } from "./state/features.ts";
+export { useFeatures, type Offers } from "./state/features.ts";
 export { useLive, useProvided, type Person } from "./state/live.ts";
 export type { Timeline } from "./state/timeline.ts";
 export { useConversationId } from "./state/use-conversation-id.ts";

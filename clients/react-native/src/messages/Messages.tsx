@@ -6,13 +6,13 @@ import {
   noteText,
   t,
   timelineRows,
-  useFeatures,
   useLive,
   type Act,
+  type Offers,
   type Row,
   type Timeline,
 } from "@parleychat/react/internal";
-import { useContext, useEffect, useState } from "react";
+import { useContext, useEffect, useMemo, useState } from "react";
 import { FlatList, StyleSheet, View } from "react-native";
 import { IconButton, TextButton } from "../ui/buttons.tsx";
 import { Empty, Waiting } from "../ui/Frame.tsx";
@@ -31,19 +31,23 @@ interface Props {
   firstUnread: number | undefined;
   /** Whether the user can see the screen. */
   watched: boolean;
+  offers: Offers;
 }
 
 /** A loaded timeline. It starts at the first unread message, and marks what the user sees as read. */
-export function Messages({ conversation, timeline, encryption, firstUnread, watched }: Props) {
+export function Messages(given: Props) {
+  const { conversation, timeline, encryption, firstUnread, watched, offers } = given;
   const { id, read, firstUnseen = Infinity } = conversation;
   const live = useLive();
   const colors = useColors();
-  const offers = useFeatures();
   const { onVerify } = useContext(OptionsContext);
   const [unread, setUnread] = useState(firstUnread);
   const [menu, setMenu] = useState(0);
-  const drafts = timeline.after ? [] : live.client.drafts(id);
-  const rows = timelineRows(conversation, timeline, timeline.items, drafts, unread, encryption?.notices ?? []).reverse();
+  // The parent renders whenever the conversation changes. Scrolling renders only this component, and must not render the rows.
+  const rows = useMemo(() => {
+    const drafts = timeline.after ? [] : live.client.drafts(id);
+    return timelineRows(conversation, timeline, timeline.items, drafts, unread, encryption?.notices ?? []).reverse();
+  }, [given, unread]);
   const { list, props, away, seen, show, showNewest } = useScrolling(timeline, rows, firstUnread);
 
   useEffect(() => {
@@ -72,7 +76,7 @@ export function Messages({ conversation, timeline, encryption, firstUnread, watc
   const find = (seq: number | undefined) => (seq ? timeline.message(seq) : undefined);
   const chosen = find(menu);
 
-  function renderRow({ item: row }: { item: Row }) {
+  function renderRow(row: Row) {
     if (row.type === "draft")
       return <DraftRow conversation={conversation} draft={row.draft} first={row.first} repliedTo={find(row.draft.replyTo)} />;
     if (row.type === "message")
@@ -96,6 +100,7 @@ export function Messages({ conversation, timeline, encryption, firstUnread, watc
     return <Note text={noteText(row, conversation, live)} tone={row.type === "unread" ? "accent" : "plain"} />;
   }
 
+  const elements = useMemo(() => rows.map(renderRow), [rows, colors, onVerify]);
   const older = timeline.partial ? <Note text={t("Older messages will load when you reconnect.")} /> : <Waiting />;
   const count = conversation.unread;
   if (rows.length === 0 && !timeline.before) return <Empty text={t("No messages yet")} />;
@@ -108,7 +113,7 @@ export function Messages({ conversation, timeline, encryption, firstUnread, watc
         role="region"
         aria-label={t("Messages")}
         data={rows}
-        renderItem={renderRow}
+        renderItem={({ index }) => elements[index]!}
         initialNumToRender={16}
         windowSize={7}
         keyboardShouldPersistTaps="handled"

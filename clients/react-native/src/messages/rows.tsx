@@ -94,7 +94,7 @@ function Status({ text, color, children }: { text: string; color: string; childr
       <Label size={13} color={color}>
         {text}
       </Label>
-      {children}
+      <View style={layout.row}>{children}</View>
     </View>
   );
 }
@@ -118,6 +118,6 @@ export function Note({ text, tone = "plain", children }: { text: string; tone?: 
 
 const styles = StyleSheet.create({
   quote: { marginTop: 4, marginBottom: 2 },
-  status: { maxWidth: "100%", gap: 2, paddingStart: 8 },
+  status: { flexWrap: "wrap", justifyContent: "flex-end", maxWidth: "100%", gap: 0, paddingStart: 8, paddingTop: 2 },
   note: { alignSelf: "center", maxWidth: "86%", marginTop: 10, paddingVertical: 4, paddingHorizontal: 12, borderRadius: 13 },
 });

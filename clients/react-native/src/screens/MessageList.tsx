@@ -1,5 +1,14 @@
 import type { Conversation } from "@parleychat/client";
-import { t, useArrivals, useChatTimeline, useConversationId, useEncryptionStatus, useKnown, useLive } from "@parleychat/react/internal";
+import {
+  t,
+  useArrivals,
+  useChatTimeline,
+  useConversationId,
+  useEncryptionStatus,
+  useFeatures,
+  useKnown,
+  useLive,
+} from "@parleychat/react/internal";
 import { useSyncExternalStore, type ReactElement } from "react";
 import { AccessibilityInfo, AppState, type ViewProps } from "react-native";
 import { Messages } from "../messages/Messages.tsx";
@@ -45,13 +54,21 @@ function Opened({ conversation, watched }: { conversation: Conversation; watched
   const { client } = useLive("people", "outbox", "minute");
   const { timeline, unread } = useChatTimeline(conversation);
   const encryption = useEncryptionStatus(conversation);
+  const offers = useFeatures();
   useArrivals((id, _, text) => {
     if (id === conversation.id && watched && client.connection.status === "online") AccessibilityInfo.announceForAccessibility(text);
   });
   if (!timeline?.loaded) return <Waiting />;
   return (
     <>
-      <Messages conversation={conversation} timeline={timeline} encryption={encryption} firstUnread={unread} watched={watched} />
+      <Messages
+        conversation={conversation}
+        timeline={timeline}
+        encryption={encryption}
+        firstUnread={unread}
+        watched={watched}
+        offers={offers}
+      />
       {conversation.encrypted && <EncryptionBanners conversation={conversation} status={encryption} />}
     </>
   );

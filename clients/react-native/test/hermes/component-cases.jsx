@@ -21,14 +21,13 @@ function screenOf({ renderer }) {
 
 export const componentCases = {
   async "the components read and send, and show names and photos after a restart without a network"(setup) {
-    const options = { encryption: false };
-    const { ann, bob } = await pair(setup, options);
+    const { ann, bob } = await pair(setup);
     await bob.setProfile({ name: "Bob Marsh" });
     const { id } = await bob.createGroup("Lake trip", [ann.user]);
     const path = `${phone.home}/cache/lake.png`;
     await files.write(path, png);
     const children = <Chat pickFiles={async () => [{ file: { path: fileUrl(path) } }]} />;
-    const app = mount(setup, { options, children });
+    const app = mount(setup, { children });
     const screen = screenOf(app);
     const client = await app.online();
     await screen.press("Lake trip");
@@ -54,7 +53,7 @@ export const componentCases = {
     app.renderer.unmount();
     await Promise.all([client.close(), bob.close()]);
     setNetwork("NONE");
-    const offline = screenOf(mount(setup, { options, children }));
+    const offline = screenOf(mount(setup, { children }));
     await offline.press("Lake trip");
     await offline.shows("Bob Marsh");
     const photo = await offline.find("Image", ({ props }) => props.source.uri.startsWith("file:"));

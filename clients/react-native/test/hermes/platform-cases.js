@@ -15,7 +15,7 @@ async function sentPhoto({ ann, bob, id }, options) {
 
 export const platformCases = {
   async "a download is whole, whether Expo's writes are synchronous or not"(setup) {
-    const chat = await pair(setup, { encryption: false });
+    const chat = await pair(setup);
     for (const expo of [57, 59]) {
       phone.expo = expo;
       const { path, size } = await chat.bob.download(chat.id, await sentPhoto(chat));
@@ -24,7 +24,7 @@ export const platformCases = {
   },
 
   async "a download that is written short fails, and the next attempt succeeds"(setup) {
-    const chat = await pair(setup, { encryption: false });
+    const chat = await pair(setup);
     const media = await sentPhoto(chat);
     phone.shortWrites = true;
     equal(await codeOf(chat.bob.download(chat.id, media)), "network");
@@ -35,12 +35,12 @@ export const platformCases = {
   async "upload progress is in numbers, also where iOS reports bigints"(setup) {
     phone.os = "ios";
     const types = new Set();
-    await sentPhoto(await pair(setup, { encryption: false }), { progress: (sent, size) => types.add(typeof sent).add(typeof size) });
+    await sentPhoto(await pair(setup), { progress: (sent, size) => types.add(typeof sent).add(typeof size) });
     equal([...types], ["number"]);
   },
 
   async "a queued photo is outside backups, and outlives a cleared cache"(setup) {
-    const { ann, bob, id } = await pair(setup, { encryption: false });
+    const { ann, bob, id } = await pair(setup);
     await ann.pause();
     const path = `${phone.home}/cache/lake #1.png`;
     await files.write(path, png);
@@ -48,7 +48,7 @@ export const platformCases = {
     equal((await ann.download(id, attachments[0].media)).path.includes("/no_backup/"), true);
     await ann.close();
     await files.remove(`${phone.home}/cache`);
-    const restarted = await open(setup, "ann", { encryption: false });
+    const restarted = await open(setup, "ann");
     const [{ media }] = await until(async () => (await bob.messages(id)).items.at(-1)?.attachments);
     for (let cleared = 0; cleared < 2; cleared++) {
       await files.remove(`${phone.home}/cache`);
@@ -62,7 +62,7 @@ export const platformCases = {
   },
 
   async "a file opens in the viewer that the platform has"(setup) {
-    const chat = await pair(setup, { encryption: false });
+    const chat = await pair(setup);
     const media = await sentPhoto(chat);
     for (const platform of [{ expo: 59 }, { expo: 57 }, { os: "ios" }]) {
       Object.assign(phone, platform);
@@ -75,7 +75,7 @@ export const platformCases = {
   },
 
   async "on Android, a pause during the handshake closes the socket once it opens"(setup) {
-    const ann = await online(await open(setup, "ann", { encryption: false }));
+    const ann = await online(await open(setup, "ann"));
     await ann.pause();
     const socket = await new Promise((resolve) => {
       phone.onSocket = resolve;

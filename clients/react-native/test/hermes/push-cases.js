@@ -58,7 +58,7 @@ export const pushCases = {
   },
 
   async "with the app's client, Android shows the text of an encrypted message"(setup) {
-    const { ann, bob, id } = await pair(setup, { encrypted: true });
+    const { ann, bob, id } = await pair(setup, { encryption: true });
     await bob.send(id, "Secret");
     const { seq } = await until(async () => (await ann.messages(id)).items.find(({ text }) => text === "Secret"));
     const parley = JSON.stringify(content({ conversation: toUuid(id), seq, user: ann.user, body: "New message", kind: "ciphertext" }));

@@ -29,7 +29,7 @@ Object.assign(globalThis, {
   show: ({ chat, ...provider }) =>
     root.render(
       <StrictMode>
-        <ParleyProvider url={url} token={token} cards={{ order: Order }} {...provider}>
+        <ParleyProvider url={url} token={token} cards={{ "shop.order": Order }} {...provider}>
           <Chat
             pickFiles={pickPhotos}
             menuItems={({ text }) => [{ label: "Report", onPress: () => (globalThis.reported = text) }]}

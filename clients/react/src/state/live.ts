@@ -108,7 +108,8 @@ export class Live {
       on("encryption", () => this.putAway("unavailable")), // it works again
       on("trouble", (e) =>
         this.tell(
-          troubles()[e.error.code] ?? {
+          // Those texts speak of a browser.
+          (globalThis.document && troubles()[e.error.code]) ?? {
             id: e.error.code,
             tone: "danger",
             text: t("Something went wrong: {reason}", { reason: e.error.message }),
