@@ -62,7 +62,7 @@ const {
 });
 
 // Expands Unicode properties, such as \p{L}, in regular expressions, and in strings, where each backslash is doubled.
-const expanded = text.replace(/(\\{1,2})([pP]\{[\w=]+\})/g, (_, backslash, property, at) => {
+const expanded = text.replace(/((?<!\\)\\\\|\\)([pP]\{[\w=]+\})/g, (_, backslash, property, at) => {
   const set = rewritePattern(`\\${property}`, "u", { unicodePropertyEscapes: "transform" }).replaceAll("\\", backslash);
   const insideClass = /\[[^\]]*$/.test(text.slice(text.lastIndexOf("\n", at), at));
   return insideClass ? set.slice(1, -1) : set;
