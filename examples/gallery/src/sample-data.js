@@ -1,7 +1,7 @@
 // Fills an empty server with the conversations that the gallery shows.
 import { Client, MemoryStore } from "@parleychat/client";
 
-const names = { maya: "Maya Chen", okafor: "Daniel Okafor", nair: "Priya Nair", shop: "Harbour Goods" };
+const names = { maya: "Maya Chen", okafor: "Daniel Okafor", "priya.n": "Priya Nair", shop: "Harbour Goods" };
 
 /** Resolves once a condition holds, which is checked at each of the client's events of one type. */
 function when(client, type, holds) {
@@ -31,10 +31,10 @@ async function write([maya, daniel, priya, shop]) {
   await say(maya, order, "Lovely, thank you.");
 
   await say(priya, await priya.createGroup("design", ["maya", "okafor"]), "The new icons are ready for review.");
-  await say(daniel, await daniel.createGroup("general", ["maya", "nair"]), "The office is closed on Monday.");
+  await say(daniel, await daniel.createGroup("general", ["maya", "priya.n"]), "The office is closed on Monday.");
   await say(daniel, await daniel.createDirect("maya"), "Lunch at noon?");
 
-  const launch = await daniel.createGroup("launch", ["maya", "nair"]);
+  const launch = await daniel.createGroup("launch", ["maya", "priya.n"]);
   await say(daniel, launch, "The release candidate is on staging. We ship on *Thursday* if nothing turns up.");
   await say(daniel, launch, "The notes are at https://example.com/releases");
   await say(priya, launch, "Checkout works on both phones. One label is cut off in German.");

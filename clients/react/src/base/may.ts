@@ -1,4 +1,4 @@
-import type { Conversation, Message, Permission, Role } from "@parleychat/client";
+import type { Connection, Conversation, Message, Permission, Role } from "@parleychat/client";
 
 /** rank orders the roles. */
 export const rank: Record<Role, number> = { none: 0, member: 1, admin: 2, owner: 3 };
@@ -17,6 +17,9 @@ export function onlyAdminsSend(c: Conversation): boolean {
 const can = (c: Conversation, p: Permission, otherwise = false): boolean => !c.left && (c.may?.includes(p) ?? otherwise);
 
 const adminOr = (c: Conversation, policy: boolean): boolean => c.kind !== "direct" && (isAdmin(c) || (c.kind === "group" && policy));
+
+/** Reports whether a message is younger than `window` milliseconds, by this device's clock. Without a window, every message is. */
+const inTime = (m: Message, window: number | undefined): boolean => !window || Date.now() - m.at.getTime() < window;
 
 /** may is what the page offers in a conversation. The server decides, by the same rules. */
 export const may = {
@@ -38,8 +41,9 @@ export const may = {
   govern: (c: Conversation): boolean => can(c, "set_policy", c.kind === "group" && isAdmin(c)),
   encrypt: (c: Conversation): boolean => (c.kind === "direct" ? may.write(c) : may.govern(c)),
   react: (c: Conversation, m: Message): boolean => can(c, "react", true) && !c.blocked && !m.deleted && !m.unreadable,
-  edit: (c: Conversation, m: Message): boolean =>
+  edit: (c: Conversation, m: Message, server?: Connection): boolean =>
     m.own &&
+    inTime(m, server?.editWindow) &&
     can(c, "edit", true) &&
     !m.notice &&
     !m.card &&
@@ -48,6 +52,7 @@ export const may = {
     !m.streaming &&
     (m.kind === "text" || m.media.length > 0),
   forward: (m: Message): boolean => !m.deleted && !m.unreadable && !m.streaming && (m.kind === "text" || m.media.length > 0),
-  deleteForEveryone: (c: Conversation, m: Message): boolean =>
-    !m.deleted && ((m.own && !m.notice && can(c, "delete", true)) || can(c, "delete_any", adminOr(c, false))),
+  deleteForEveryone: (c: Conversation, m: Message, server?: Connection): boolean =>
+    !m.deleted &&
+    ((m.own && !m.notice && can(c, "delete", true) && inTime(m, server?.deleteWindow)) || can(c, "delete_any", adminOr(c, false))),
 };

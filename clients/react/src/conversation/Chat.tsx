@@ -117,7 +117,7 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
   const write = may.write(conversation);
   const slowMode = write && !isAdmin(conversation) ? (conversation.controls?.slowMode ?? 0) : 0;
   const editLast = () => {
-    const m = timeline?.items.findLast((i): i is Message => i.type === "message" && i.own && may.edit(conversation, i));
+    const m = timeline?.items.findLast((i): i is Message => i.type === "message" && i.own && may.edit(conversation, i, live.lastOnline));
     if (m && offers("editing") && !timeline!.after) edit(m);
   };
   // Who begins to write while the messages have the focus writes in the field.

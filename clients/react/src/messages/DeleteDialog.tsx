@@ -16,7 +16,7 @@ interface Props {
 /** DeleteDialog deletes messages: for everyone, where that is the user's to do, or for
  * himself. */
 export function DeleteDialog({ messages, conversation: c, live, close, done }: Props) {
-  const all = messages.every((m) => may.deleteForEveryone(c, m));
+  const all = messages.every((m) => may.deleteForEveryone(c, m, live.lastOnline));
   const seqs = messages.map((m) => m.seq);
   const count = seqs.length;
   const go = (work: () => Promise<unknown>) => {

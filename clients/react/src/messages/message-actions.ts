@@ -17,12 +17,12 @@ interface Context {
 
 /** Returns what the user can do with a message. The menu, the hover tools, gestures and slots all offer just these. */
 export function actionsOf(m: Message, context: Context): MessageActions {
-  const { conversation: c, offers, act } = context;
+  const { conversation: c, live, offers, act } = context;
   const action = (what: Action, allowed: boolean) => (allowed ? () => act(what, m) : undefined);
   return {
     copy: action("copy", !m.deleted && !!(m.text || attachedOf(m).caption)),
     delete: action("delete", offers("deleting")),
-    edit: action("edit", offers("editing") && may.edit(c, m) && may.write(c)),
+    edit: action("edit", offers("editing") && may.edit(c, m, live.lastOnline) && may.write(c)),
     forward: action("forward", offers("forwarding") && may.forward(m)),
     react: offers("reactions") && may.react(c, m) ? (emoji) => act("react", m, emoji) : undefined,
     reply: action("reply", offers("replies") && !m.deleted && may.write(c)),

@@ -149,8 +149,9 @@ export function Panes({
     putAway();
     go(id);
   };
+  const App = wholePage ? "main" : "div";
   return (
-    <div className="app" ref={box} role={wholePage ? "main" : undefined}>
+    <App className="app" ref={box}>
       {wholePage && narrow && open && <h1 className="hidden-text">{t("Conversations")}</h1>}
       <Banner />
       <div className={listOnly ? "panes single" : `panes ${open ? "reading" : ""} ${open && details ? "with-details" : ""}`}>
@@ -202,7 +203,7 @@ export function Panes({
       {dialog === "profile" && <ProfileDialog close={() => setDialog(null)} />}
       {dialog === "devices" && <DevicesDialog close={() => setDialog(null)} />}
       {dialog === "backup" && <BackupDialog close={() => setDialog(null)} />}
-    </div>
+    </App>
   );
 }
 
