@@ -122,7 +122,7 @@ for (const marks of ["old", "recent", "refused", "unsent"]) {
     const started = t.mock.method(Core.prototype, "start");
     const { fake, c, s, pass } = await reader(t);
     const core = started.mock.calls[0]!.this as Core;
-    const pauser = new Pauser();
+    const pauser = new Pauser(false);
     pauser.attach(core);
     pass(marks === "recent" ? 9_999 : 10_000);
     if (marks === "refused") {
