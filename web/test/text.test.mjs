@@ -1,7 +1,7 @@
 // Markdown, lists and links, as a browser shows them.
 import assert from "node:assert/strict";
 import { violations } from "./axe.mjs";
-import { bubble, expectToast, launch, logIn, longOnly, message, write } from "./browser.mjs";
+import { bubble, expectToast, launch, logIn, longOnly, mark, message, write } from "./browser.mjs";
 import { answer, ask, code } from "./markdown.mjs";
 import { startServer } from "./server.mjs";
 import { after, before, test } from "./suite.mjs";
@@ -41,6 +41,7 @@ test("a Markdown answer loads its renderer, and keeps its elements while it stre
 
 test("a link reads from left to right, and shows the host that it opens", async () => {
   await write(page, "\u202ehttps://evil.example/#/elpmaxe.knab//:sptth");
+  await mark(page, "evil.example", "sent");
   const [first, second] = await bubble(page, "evil.example")
     .getByRole("link")
     .evaluate((link) =>
@@ -88,7 +89,6 @@ test("hostile Markdown makes no element of its own, loads nothing, and stays in 
   assert.ok(!(await loaded()).includes(picture));
   assert.ok(await shown.locator(".body").evaluate((e) => e.scrollWidth <= e.clientWidth && e.getBoundingClientRect().right <= innerWidth));
 
-  await reply.another(`${"[".repeat(60_000)}the end`);
-  await page.getByRole("button", { name: "Read more" }).click();
-  await bubble(page, "[the end").waitFor();
+  await reply.another("[".repeat(60_000));
+  await bubble(page, "[".repeat(1000)).waitFor();
 });

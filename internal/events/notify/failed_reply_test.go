@@ -24,3 +24,13 @@ func TestFailedReplyNotifiesNobody(t *testing.T) {
 	w.settle()
 	w.want("ann <- bot | an answer")
 }
+
+func TestFailedReplyWithTextNotifiesNobody(t *testing.T) {
+	w := open(t, Options{})
+	bot, ann := w.login("bot"), w.user("ann")
+	c := w.direct(bot, ann)
+	seq := w.send(bot, c, parley.KindText, "", parley.Extras{Streaming: true})
+	w.check(chat.Streamed{Service: w.Service}.End(t.Context(), bot.Identity, c, seq, chat.Ending{Text: []byte("half an"), Failed: true}))
+	w.quiet()
+	w.want("ann <- badge 1")
+}

@@ -97,6 +97,8 @@ function link(href: string, label: Inline[]): Inline | Inline[] {
   if (!match) return label;
   const host = (match[1] ?? match[2]!).toLowerCase();
   // An address with a path shows its host. Any other label could seem to continue in the text around it.
-  const evident = textOf(label) === href && match[0].endsWith("/");
-  return { type: "link", href, children: label, ...(!evident && { host }) };
+  if (textOf(label) === href && match[0].endsWith("/")) return { type: "link", href, children: label };
+  // A long label could push the host out of sight, so it stays text, and the host itself is the link.
+  if (!/^.{0,120}$/.test(textOf(label))) return [...label, { type: "link", href, children: [], host }];
+  return { type: "link", href, children: label, host };
 }
