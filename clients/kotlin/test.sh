@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")"
 . ./cache.sh
-linted=$cache/ktlint-$(hash_of lint.sh .editorconfig ./*/src)
+linted=$cache/ktlint-$(hash_of lint.sh .editorconfig ./*/src sample/desktop/src)
 [ -f "$linted" ] || ./lint.sh
 touch "$linted"
 ../mls/test.sh
@@ -15,6 +15,7 @@ if [ -n "${LONG-}" ]; then
 	for option in -Xint -Djava.library.path=/nonexistent; do
 		(cd ../.. && PARLEY_JAVA_OPTIONS=$option node clients/conformance/run.mjs scenarios --only encrypted -- clients/kotlin/actor.sh)
 	done
+	(cd ../.. && node clients/conformance/run.mjs background -- clients/kotlin/actor.sh)
 	android/check.sh
 	sample/desktop/render.sh
 	node new-project.mjs

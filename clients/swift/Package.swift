@@ -30,7 +30,10 @@ let package = Package(
     .target(name: "ParleyNotifications"),
     // Tests
     .executableTarget(name: "ConformanceActor", dependencies: ["Parley", "ParleyNotifications"], path: "Tests/Actor"),
-    .testTarget(name: "ParleyTests", dependencies: ["Parley", "ParleyNotifications"]),
+    .testTarget(
+      name: "ParleyTests", dependencies: ["Parley", "ParleyNotifications"],
+      // The sample uses Observation, whose Linux library in Swift 6.0 has an undefined symbol.
+      linkerSettings: [.unsafeFlags(["-Xlinker", "--allow-shlib-undefined"], .when(platforms: [.linux]))]),
     // End of tests
   ]
 )
