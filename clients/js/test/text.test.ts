@@ -122,3 +122,7 @@ test("the server and the device find what is shown", async (t) => {
     }
   }
 });
+
+test("the phones' core has no lookbehind, which iOS cannot compile before 16.4", () => {
+  assert.ok(!/\(\?<[=!]/.test(readFileSync(process.env.PARLEY_JS + "dist/parley-core.js", "utf8")));
+});

@@ -1,13 +1,13 @@
 // The markers that people type: *bold*, _italic_, ~strike~, `code` and ```blocks```. The time is linear in the text's length.
 // internal/text/plain has the same rules, and wire/testdata/text-vectors.json the expected results.
-import { lengthAt, withoutBidiControls } from "./characters.js";
+import { lengthAt, preceding, withoutBidiControls } from "./characters.js";
 import type { MentionFinder } from "./mentions.js";
 import { joined, textOf, type Inline } from "./tree.js";
 
 const styles: Record<string, "strong" | "em" | "s"> = { "*": "strong", _: "em", "~": "s" };
 
 const code = /```([^]+?)```|`([^`\n]+)`/g;
-const afterWord = /(?<=[\p{L}\p{N}\p{Mc}\\@]|\p{L}\p{M}{1,4})/uy;
+const afterWord = /(?:[\p{L}\p{N}\p{Mc}\\@]|\p{L}\p{M}{1,4})$/u;
 const beforeWord = /[\p{L}\p{N}]/uy;
 /** The rest of an address from its `://` or its top-level domain, without the punctuation and the markers at its end. */
 const addressRest = /(?::\/\/|\.[a-z]{2,12}[/?#])(?:[!#-;=?-_a-~\p{L}\p{N}\p{M}]*[/=\p{L}\p{N}\p{M}])?/uy;
@@ -39,7 +39,7 @@ export function styled(text: string, mentionAt?: MentionFinder): Inline[] {
       open.length = same;
       return;
     }
-    if (filled(at + 1) && lengthAt(afterWord, text, at) < 0) {
+    if (filled(at + 1) && !afterWord.test(preceding(text, at))) {
       if (same >= 0) open.length = same;
       open.push({ marker, piece: pieces.length });
     }

@@ -1,7 +1,7 @@
 // Finds web addresses. linkify-it's patterns decide where a host and a path end. The rules here decide where an address
 // can start, tell file names from domains, and add the scripts that have no spaces.
 import { REBuilder } from "linkify-it";
-import { lengthAt, unspaced } from "./characters.js";
+import { lengthAt, preceding, unspaced } from "./characters.js";
 import type { Link } from "./tree.js";
 
 /** A longer word has no link, which limits the work for each character. */
@@ -24,13 +24,12 @@ const address = new Patterns().get_http_validator();
 
 /** An invisible character ends an address. The exceptions are the joiners, which Persian and Indic words contain. */
 const words = /(?:[^\s<>`\p{Cf}\u115f\u1160\u3164\uffa0]|\u200c|\u200d)+/gu;
-/** A scheme, or the place before a host that is not part of a word, a path or an e-mail address. */
-const start = new RegExp(
-  `(?<![a-z\\d])(https?://)|(?<!(?![${unspaced}])[\\p{L}\\p{N}\\p{M}@./\\\\-]|[\\p{L}\\p{N}]_)[a-z\\d][a-z\\d-]{0,62}\\.`,
-  "giu",
-);
+/** A scheme, or the first label of a host. */
+const start = /(https?:\/\/)|[a-z\d][a-z\d-]{0,62}\./gi;
 /** A host in ASCII that a sentence, an emoji or a marker follows without a space. */
-const touchedHost = new RegExp(`^[\\w.-]{1,253}\\.[a-z]{2,12}(?::\\d+)?(?=[${unspaced}\\p{So}]|[_~](?![_~]?[a-z\\d]))`, "u");
+const touchedHost = new RegExp(
+  `^[\\w.-]{1,253}\\.[a-z]{2,12}(?::\\d+)?(?=${unspaced.source}|[\\u2600-\\u27bf\\ud83c-\\ud83e]|[_~](?![_~]?[a-z\\d]))`,
+);
 /** Symbols could imitate the slash that ends a host. */
 const readableHost = /^[\p{L}\p{M}\p{N}_.:[\]-]+(?:[/?#]|$)/u;
 const passwordAndAt = /(?::[^/@]{0,100})?@/y;
@@ -53,6 +52,7 @@ export function withLinks(text: string): (string | Link)[] {
     start.lastIndex = 0;
     for (let match = start.exec(word); match; match = start.exec(word)) {
       const scheme = match[1] ?? "";
+      if (!canStart(preceding(word, match.index), scheme)) continue;
       const from = match.index + scheme.length;
       const rest = hostAndPath(word.slice(from), word[match.index - 1]);
       const isUserName = lengthAt(passwordAndAt, word, from + rest.length) > 0;
@@ -64,6 +64,12 @@ export function withLinks(text: string): (string | Link)[] {
     }
   }
   return [...pieces, text.slice(done)];
+}
+
+/** A scheme is not the end of a longer one, and a host without a scheme is not part of a word, a path or an e-mail address. */
+function canStart(before: string, scheme: string): boolean {
+  if (scheme) return !/[a-z\d]$/i.test(before);
+  return unspaced.test(before.slice(-1)) || !/(?:[\p{L}\p{N}\p{M}@./\\-]|[\p{L}\p{N}]_)$/u.test(before);
 }
 
 /** Returns the address that a text starts with. Punctuation and stars at its end are left out, as is the marker that preceded it. */

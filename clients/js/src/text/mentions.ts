@@ -1,14 +1,15 @@
 // A mention is an @ and a name in the text. The message carries the user IDs separately, so the server does not look for names.
-import { lengthAt, unspaced } from "./characters.js";
+import { lengthAt, preceding, unspaced } from "./characters.js";
 import type { Inline, Mentionable } from "./tree.js";
 
 /** Returns the mention that starts with the @ at an index, if there is one. */
 export type MentionFinder = (text: string, at: number) => Extract<Inline, { type: "mention" }> | undefined;
 
-const letter = `(?![${unspaced}])[\\p{L}\\p{N}]`;
-const afterWord = new RegExp(`(?<=${letter})`, "uy");
-/** The name is only the start of a longer word, or of a domain. */
-const continues = new RegExp(`${letter}|\\.[a-z]{2}`, "uy");
+const wordOrDomain = /[\p{L}\p{N}]|\.[a-z]{2}/uy;
+
+const afterWord = (text: string, at: number) => /[\p{L}\p{N}]$/u.test(preceding(text, at)) && !unspaced.test(text[at - 1]!);
+/** Reports whether a name that ends here is only the start of a longer word, or of a domain. */
+const continues = (text: string, at: number) => lengthAt(wordOrDomain, text, at) > 0 && !unspaced.test(text[at]!);
 
 /** Of two names that start alike the longer one counts, and of two equal ones the user ID. */
 export function mentionFinder(people: readonly Mentionable[] = []): MentionFinder {
@@ -17,12 +18,12 @@ export function mentionFinder(people: readonly Mentionable[] = []): MentionFinde
     .map(({ user, name }) => ({ user, length: name.length, lower: name.toLowerCase(), first: name[0]!.toLowerCase() }))
     .sort((a, b) => b.length - a.length);
   return (text, at) => {
-    if (lengthAt(afterWord, text, at) >= 0) return undefined;
+    if (afterWord(text, at)) return undefined;
     const from = at + 1;
     const next = text[from]?.toLowerCase();
     const found = names.find(
       ({ first, length, lower }) =>
-        first === next && text.slice(from, from + length).toLowerCase() === lower && lengthAt(continues, text, from + length) < 0,
+        first === next && text.slice(from, from + length).toLowerCase() === lower && !continues(text, from + length),
     );
     return found && { type: "mention", user: found.user, text: text.slice(at, from + found.length) };
   };
