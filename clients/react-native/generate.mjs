@@ -1,5 +1,4 @@
 // Writes src/ui/tokens.json and icons.json from the web components' colours and icons. Drawing the icons needs Chromium.
-/* global Path2D */
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 

@@ -26,7 +26,9 @@ try {
   // The package's source is checked too, here against the real declarations of React Native and Expo.
   cpSync(at("../src"), join(app, "package-source"), { recursive: true });
   writeFileSync(join(app, "FirstApp.tsx"), firstApp);
-  tool("tsc");
+  const paths = { "@parleychat/react/internal": ["./node_modules/@parleychat/react/dist/types/internal.d.ts"] };
+  writeFileSync(join(app, "with-source.json"), JSON.stringify({ extends: "./tsconfig.json", compilerOptions: { paths } }));
+  tool("tsc", "-p", "with-source.json");
   rmSync(join(app, "package-source"), { recursive: true });
   console.log("ok: types");
 

@@ -197,7 +197,7 @@ test("a reply streams, stops, fails and is retried", async () => {
       reply.append(text);
     }, text);
   await stream(
-    "## Packing\n\n1. A **tent**, with all of its poles and pegs\n2. Water\n\n| Item | kg |\n|---|--:|\n| Stove | 2 |\n\n```\npack --all\n```\n",
+    "## Packing\n\n1. A **tent**, with its poles\n2. Water\n\n| Item | kg |\n|---|--:|\n| Stove | 2 |\n\n```\npack --all\n```\n",
   );
   await shown("Stove").waitFor();
   await button("Stop").click();
