@@ -17,7 +17,7 @@ import { nativeMls } from "./mls.ts";
 import { deleteDatabase, openDatabase } from "./sqlite.ts";
 
 /** Options of `openClient`. `url` and `token` must be set. */
-export interface ClientOptions extends Omit<HostOptions, "directory" | "cacheDirectory" | "markerDirectory"> {
+export interface ClientOptions extends Omit<HostOptions, "directory" | "markerDirectory"> {
   /** Names the stores on this phone, such as the user's ID. Each user needs their own, unless the previous one has logged out. */
   account?: string | undefined;
   /** Returns a new instance of the MLS module. Default: the package's Turbo Module. */
@@ -26,7 +26,7 @@ export interface ClientOptions extends Omit<HostOptions, "directory" | "cacheDir
   pauseInBackground?: boolean;
 }
 
-type Place = Pick<HostOptions, "directory" | "cacheDirectory">;
+type Place = Parameters<typeof eraseOnHost>[1];
 
 /** The latest open, erase or repair of each account. */
 const latest = new Map<string, Promise<unknown>>();

@@ -84,8 +84,6 @@ export interface HostOptions
   fileBytesMax?: number;
   /** Opens the client as after `pause`, without a connection until `resume`. For a process that starts in the background. */
   paused?: boolean;
-  /** Where one user's downloads and temporary files go, on the same volume. The system may clear it. Default: `directory`. */
-  cacheDirectory?: string;
 }
 
 /** A file to upload: its bytes, or its absolute path or `file:` URL. The file must not change during the upload. */

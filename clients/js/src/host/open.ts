@@ -21,10 +21,14 @@ import { readNotification } from "./read-notification.js";
 const fileBytesMax = 256 * 1024 * 1024;
 const randomMax = 65_536;
 
-type Place = Pick<HostOptions, "directory" | "cacheDirectory" | "markerDirectory" | "installation">;
+// `cacheDirectory` is not in HostOptions, which the phone SDKs offer to apps: the host chooses it.
+interface Place extends Pick<HostOptions, "directory" | "markerDirectory" | "installation"> {
+  /** Where one user's downloads and temporary files go, on the same volume. The system may clear it. Default: `directory`. */
+  cacheDirectory?: string;
+}
 
 /** Opens the stores in `options.directory`, and starts. It does not wait for a connection. */
-export async function openClient(host: Host, options: HostOptions): Promise<HostClient> {
+export async function openClient(host: Host, options: HostOptions & Place): Promise<HostClient> {
   const address = new ServerAddress(options.url);
   const { directories, store } = storeAt(host, options);
   const bytesMax = options.fileBytesMax ?? fileBytesMax;
