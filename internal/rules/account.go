@@ -129,8 +129,9 @@ func decodeAccount(b []byte) (*Account, error) {
 	d := Decoder{Rest: b}
 	v, privacy := d.U8(), d.U8()
 	a := &Account{
-		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit | serviceBit | pictureRemovedBit)), HideReads: privacy&hideReadsBit != 0,
-		Name: d.Text(), Picture: d.LongText(), Service: privacy&serviceBit != 0, PictureRemoved: privacy&pictureRemovedBit != 0,
+		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit | serviceBit | pictureRemovedBit)), Name: d.Text(),
+		Picture: d.LongText(), HideReads: privacy&hideReadsBit != 0, Service: privacy&serviceBit != 0,
+		PictureRemoved: privacy&pictureRemovedBit != 0,
 	}
 	if privacy&hasMetadataBit != 0 {
 		a.Metadata = d.LongText()
