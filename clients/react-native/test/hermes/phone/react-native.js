@@ -28,6 +28,6 @@ export const [ActivityIndicator, KeyboardAvoidingView, ScrollView] = [View, View
 /** Every row is in view. */
 export function FlatList({ data, renderItem, keyExtractor = ({ key }) => key, ListEmptyComponent, onViewableItemsChanged }) {
   useEffect(() => onViewableItemsChanged?.({ viewableItems: data.map((item) => ({ item })) }), [data.map(keyExtractor).join()]);
-  const rows = data.map((item) => createElement(Fragment, { key: keyExtractor(item) }, renderItem({ item })));
+  const rows = data.map((item, index) => createElement(Fragment, { key: keyExtractor(item) }, renderItem({ item, index })));
   return createElement(View, null, data.length === 0 ? ListEmptyComponent : rows);
 }
