@@ -60,26 +60,34 @@ export class IndexedDBStore implements Store {
   readonly sideRecords: SideRecords = {
     keys: (prefix) => this.#readSide("getAllKeys", prefix),
     values: (prefix) => this.#readSide("getAll", prefix),
-    write: (changes) => this.#side("readwrite", (meta) => changes.forEach((value, key) => (value ? meta.put(value, key) : meta.delete(key)))),
+    write: (changes) => this.#persist(() => this.#writeSide(changes)),
   };
 
-  async #readSide<T>(method: "getAll" | "getAllKeys", prefix: string): Promise<T[]> {
-    return (await this.#side("readonly", (meta) => meta[method](IDBKeyRange.bound(prefix, prefix + "\x7f")))).result as T[];
+  #readSide<T>(method: "getAll" | "getAllKeys", prefix: string): Promise<T[]> {
+    return this.#persist(async () => {
+      const tx = await this.#begin("readonly");
+      const found = tx.objectStore("meta")[method](IDBKeyRange.bound(prefix, prefix + "\x7f"));
+      await committed(tx);
+      return found.result as T[];
+    });
   }
 
-  #side<T>(mode: IDBTransactionMode, run: (meta: IDBObjectStore) => T): Promise<T> {
-    return this.#persist(async () => {
-      const tx = await this.#begin(mode);
-      let result: T;
+  /** It accepts a database that was cleared, which the next `apply` reports. */
+  async #writeSide(changes: ReadonlyMap<string, Uint8Array | undefined>): Promise<void> {
+    const tx = await this.#begin("readwrite");
+    const meta = tx.objectStore("meta");
+    const epoch = meta.get("epoch") as IDBRequest<number | undefined>;
+    let refused: StoreError | undefined;
+    epoch.onsuccess = () => {
       try {
-        result = run(tx.objectStore("meta"));
+        if ((epoch.result ?? this.#epoch) !== this.#epoch) refused = new StoreError("replaced", "another tab is the leader");
+        else changes.forEach((value, key) => (value ? meta.put(value, key) : meta.delete(key)));
       } catch (e) {
-        tx.abort();
-        throw failed(e);
+        refused = failed(e);
       }
-      await committed(tx);
-      return result;
-    });
+      if (refused) tx.abort();
+    };
+    await committed(tx).catch((e: unknown) => Promise.reject(refused ?? e));
   }
 
   async #apply(c: Changes): Promise<MessageRecord[]> {

@@ -493,3 +493,16 @@ test("of two that believe to lead, the store hears the later one alone", inTabs(
   assert.deepEqual(codes, ["taken", "replaced", "taken"]);
   void fake;
 }));
+
+test("a former leader cannot delete its successor's queued files", inTabs(1, async (_fake, page) => {
+  const outcome = await page.evaluate(async () => {
+    const { IndexedDBStore } = (window as unknown as Window).parley;
+    const [former, leader] = [new IndexedDBStore("side records"), new IndexedDBStore("side records")];
+    await former.load();
+    await leader.load();
+    await leader.sideRecords.write(new Map([["file/1", new Uint8Array(1)]]));
+    const code = await former.sideRecords.write(new Map([["file/1", undefined]])).catch((e: { code: string }) => e.code);
+    return [code, await leader.sideRecords.keys("file/")];
+  });
+  assert.deepEqual(outcome, ["replaced", ["file/1"]]);
+}));
