@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import type { Client, Item, Timeline, TimelineState } from "../src/index.js";
 import { endOf, folded, replaced, startOf } from "../src/timeline/items.js";
+import { MessageWindow } from "../src/timeline/window.js";
 import { Parley } from "./parley.js";
 import { eventually, until } from "./wait.js";
 
@@ -127,6 +128,31 @@ test("a draft becomes its message in one row, with its quote, sender and tick", 
   await eventually(() => timeline.state.rows, []);
   timeline.close();
   assert.throws(() => bob.timeline(id, { rowsMax: Infinity }), { code: "bad_request" });
+});
+
+test("a load that failed while online is repeated with the next message", async (t) => {
+  const id = await group(20);
+  const timeline = await loaded(bob.timeline(id, { pageSize: 5 }));
+  t.mock.method(bob, "history", () => Promise.reject(new Error("overloaded")), { times: 1 });
+  await timeline.loadOlder();
+  assert.ok(timeline.state.partial);
+  await ann.send(id, "new");
+  await eventually(() => [timeline.state.partial, timeline.state.from], [false, 6]);
+  timeline.close();
+});
+
+test("outdated messages that cannot be read again now are read later", async (t) => {
+  const id = await group(5);
+  const window = new MessageWindow(ann, id, { pageSize: 5, rowsMax: 20 }, () => {});
+  await window.jump();
+  await ann.deleteForEveryone(id, [3]);
+  const isDeleted = (items: readonly Item[]) => items.some((item) => item.type === "message" && item.deleted);
+  await until("the device has the deletion", async () => isDeleted((await ann.history(id)).items));
+  t.mock.method(ann, "history", () => Promise.reject(new Error("not connected")), { times: 1 });
+  window.apply({ type: "amended", id, items: [], again: { from: 1, to: 5 } });
+  await until("a retry is due", () => window.retries.size > 0);
+  for (const retry of window.retries.values()) await retry();
+  assert.ok(isDeleted(window.items));
 });
 
 test("a message that becomes readable splits its run", () => {

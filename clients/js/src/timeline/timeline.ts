@@ -126,7 +126,10 @@ export class LiveTimeline implements Timeline {
   #heard(event: ConversationEvent): void {
     switch (event.type) {
       case "messages":
-        return this.#window.apply(event);
+        this.#window.apply(event);
+        // A load can also fail while the connection stays up.
+        if (this.#window.retries.size > 0) this.#retry();
+        return;
       case "amended":
         for (const seq of this.#quoted.keys()) {
           const [item] = within(event.items, seq, seq);

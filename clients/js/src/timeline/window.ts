@@ -17,7 +17,7 @@ export class MessageWindow {
   loaded = false;
   hasNewer = false;
   /** The loads that could not reach the server, each with the call that repeats it. */
-  readonly retries = new Map<Load, () => Promise<void>>();
+  readonly retries = new Map<Load | "reread", () => Promise<void>>();
 
   /** Rises with each jump, which voids the reads in flight. */
   #epoch = 0;
@@ -165,7 +165,10 @@ export class MessageWindow {
   async #reread(range: Range): Promise<void> {
     for (let from = Math.max(range.from, this.from); from <= Math.min(range.to, this.to) && !this.#closed; from += readMax) {
       const limit = Math.min(range.to, this.to, from + readMax - 1) - from + 1;
-      await this.#read({ after: from - 1, limit }, (items) => this.#set(replaced(this.items, items), "newest"));
+      await this.#read({ after: from - 1, limit }, (items, partial) => {
+        if (partial) this.retries.set("reread", () => this.#reread({ from: 1, to: Infinity }));
+        this.#set(replaced(this.items, items), "newest");
+      });
       this.changed();
     }
   }
