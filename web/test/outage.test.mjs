@@ -78,19 +78,24 @@ test("photos attached offline are sent in order with the texts, also after a rel
   await bob.page.waitForFunction(() => document.querySelector(".picture img:not(.blurred)")?.naturalWidth === 60);
 });
 
-test("the upload queue of version 0.3.0 is sent", longOnly, async () => {
+test("the upload queue of version 0.3.0 is sent, except for what had failed", longOnly, async () => {
   await ann.page.evaluate(async () => {
     const opening = indexedDB.open("parley-uploads login.ann", 1);
     await new Promise((done) => (opening.onsuccess = done));
     const tx = opening.result.transaction("uploads", "readwrite");
     const common = { conversation: location.hash.slice(1), extras: {}, error: null };
     const file = { blob: new Blob(["notes"]), about: { kind: "document", name: "notes.txt", type: "text/plain", size: 5 } };
+    const error = { code: "over_quota", message: "quota exceeded" };
+    tx.objectStore("uploads").put({ ...common, id: "c", at: 0, files: [file], caption: "failed file", error });
     tx.objectStore("uploads").put({ ...common, id: "b", at: 1, files: [file], caption: "old file" });
     tx.objectStore("uploads").put({ ...common, id: "a", at: 2, files: [], caption: "old text" });
     await new Promise((done) => (tx.oncomplete = done));
   });
   await ann.page.reload();
   await both("after the upgrade", ["old file", "old text"]);
+  assert.ok(!(await texts(bob.page)).includes("failed file"));
+  await ann.page.getByRole("button", { name: "Resend" }).click();
+  await both("after the retry", ["old text", "failed file"]);
 });
 
 test("tabs share the upload queue: each photo is sent once, and a cancelled one never", longOnly, async () => {

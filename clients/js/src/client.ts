@@ -1,7 +1,7 @@
 import type {
   AnyEvent, Audience, Badge, Body, ClientApi, Connection, Conversation, ConversationEvent, ConversationId, CreateOptions, Device, DeviceId, Draft, Edit, EventName, Events, Extras, StreamedReply,
   Held, HistoryQuery, Invitation, Invited, ListPage, ListQuery, MediaId, Member, Metadata, Options, Page, Policy, Presence, Profile, PushApi, Range, Role, SendOptions, UploadOptions, UserId,
-  ControlChange, EditOptions,
+  ControlChange, EditOptions, Failure,
 } from "./api.js";
 import type { FileContent, FileDetails, OutgoingFile, SendFileOptions } from "./attachment-api.js";
 import { attachmentKinds, withCaption } from "./attachment.js";
@@ -185,9 +185,10 @@ export class Client implements ClientApi {
     const { replyTo = 0, forwarded = false, mentions = [], mentionsEveryone = false, caption = "", key } = options;
     const [card, metadata] = [encodeCard(options.card), encodeMetadata(options.metadata)];
     const extras = { replyTo, forwarded, mentions: [...mentions], mentionsEveryone, card, metadata };
+    const { parleyFailure: failure } = options as { parleyFailure?: Failure };
     files = files.map((given) => ({ ...given, file: ArrayBuffer.isView(given.file) ? copyOf(given.file) : given.file }));
     return this.#ids.use(id, (conversation) =>
-      this.#link.call("sendFiles", { id: key ? conversation + key : randomHex(16), conversation, files, caption, extras }));
+      this.#link.call("sendFiles", { id: key ? conversation + key : randomHex(16), conversation, files, caption, extras, failure }));
   }
 
   /** Opens the rows of a chat screen. Close it with the screen. With `external:`, call `findConversation` first. */

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
+import type WebSocket from "ws";
 import { withCaption } from "../src/attachment.js";
 import * as hostSdk from "../src/host/index.js";
 import type { Host, HostFiles } from "../src/host/index.js";
@@ -165,6 +166,90 @@ describe("files in the outbox", { concurrency: true }, () => {
     await Promise.all([ann.sendFile(id, file), ann.send(id, "last")]);
     await shows(bob, id, ["photo", "after", "last"]);
     assert.equal(ann.drafts(id)[0]!.error!.code, "store_full");
+  });
+
+  test("a plain upload stops when encryption begins, and an upload that the server lacks is repeated", async () => {
+    const on = { ...plain(), mls: host.mls };
+    const { ann, bob, id } = await pair(on);
+    await eventually(async () => (await bob.encryption.account()).state !== "none", true);
+    const file = photo();
+    on.files.upload = async () => {
+      on.files.upload = host.files.upload;
+      return 204;
+    };
+    await Promise.all([ann.sendFile(id, file, { caption: "repeated" }), ann.send(id, "between")]);
+    await shows(bob, id, ["repeated", "between"]);
+    on.files.upload = async (_url, _path, _type, { signal }) => {
+      on.files.upload = host.files.upload;
+      await Promise.all([new Promise((resolve) => signal.addEventListener("abort", resolve)), ann.describe(id, { encrypted: true })]);
+      throw new Error("aborted");
+    };
+    await Promise.all([ann.sendFile(id, file, { caption: "stopped" }), ann.send(id, "after")]);
+    const messages = await shows(bob, id, ["repeated", "between", "stopped", "after"]);
+    assert.ok(readFileSync((await bob.download(id, messages[2]!.media[0]!)).path).equals(file.bytes));
+  });
+
+  test("messages that had failed in an older queue are sent only by resend", async () => {
+    const { ann, bob, id } = await pair();
+    const failed = (caption: string) => ({ caption, key: caption, parleyFailure: { code: "over_quota", message: "quota exceeded" } });
+    await ann.sendFiles(id, [{ file: photo() }], failed("photo"));
+    await ann.sendFiles(id, [], failed("text"));
+    const next = await restarted(ann);
+    const drafts = next.drafts(id);
+    assert.equal(drafts.map((d) => d.error?.code).join(), "over_quota,over_quota");
+    next.resume();
+    await Promise.all([next.send(id, "later"), ...drafts.map((d) => next.resend(d))]);
+    await shows(bob, id, ["later", "photo", "text"]);
+  });
+
+  test("a resend and a streamed reply do not overtake a file that is being copied", async () => {
+    const on = plain({ upload: async () => 413 });
+    const { ann, bob, id } = await pair(on);
+    const draft = await ann.sendFile(id, photo(), { caption: "resent" });
+    await until("it has failed", () => ann.drafts(id)[0]?.error);
+    on.files.upload = host.files.upload;
+    await Promise.all([ann.sendFile(id, photo(), { caption: "first" }), ann.resend(draft)]);
+    await shows(bob, id, ["first", "resent"]);
+    await until("the outbox is empty", () => ann.drafts(id).length === 0);
+    await Promise.all([ann.sendFile(id, photo(), { caption: "chart" }), ann.streamReply(id).finish("reply")]);
+    await shows(bob, id, ["first", "resent", "chart", "reply"]);
+  });
+
+  test("a copy that a kill has left is deleted, although another draft has files", async () => {
+    const on = plain();
+    const { ann, id } = await pair(on);
+    await ann.pause(0);
+    const kept = await ann.sendFile(id, photo());
+    on.files.remove = () => Promise.reject(new Error("the process has ended"));
+    await ann.discard(await ann.sendFile(id, photo()));
+    const next = await restarted(ann);
+    await eventually(() => filesOf(next, "outbox"), [`parley-outbox/${kept.attachments![0]!.media}.png`]);
+  });
+
+  test("a file is not cached if its message was deleted before the receipt arrived", async () => {
+    // The socket loses pushed messages, and holds back receipts.
+    const receipts: (() => void)[] = [];
+    class Slow extends (host.webSocket as unknown as typeof WebSocket) {
+      override emit(name: string, ...args: unknown[]): boolean {
+        if (name !== "message") return super.emit(name, ...args);
+        for (const line of String(args[0]).trim().split("\n")) {
+          const { sent, message } = JSON.parse(line) as { sent?: object; message?: object };
+          const deliver = () => super.emit(name, Buffer.from(line), false);
+          if (sent) receipts.push(deliver);
+          else if (!message) deliver();
+        }
+        return true;
+      }
+    }
+    const { ann: laptop, id } = await pair();
+    const phone = await phones.online(laptop.user, { subprotocol: "json" }, { ...plain(), webSocket: Slow as never });
+    await phone.sendFile(id, photo(), { caption: "photo" });
+    const { seq } = (await shows(laptop, id, ["photo"]))[0]!;
+    await laptop.markRead(id);
+    await laptop.deleteForMe(id, [seq]);
+    await eventually(async () => [(await phone.history(id)).items.at(-1)?.type, receipts.length], ["withheld", 1]);
+    receipts[0]!();
+    await eventually(() => [phone.drafts(id), filesOf(phone)], [[], []]);
   });
 
   test("a process that ends at any file operation loses no queued photo, and caches no short file", async () => {

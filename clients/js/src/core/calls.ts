@@ -61,7 +61,8 @@ export class Calls extends ReplyCalls {
   }
 
   async resend(old: string, id: string): Promise<Draft> {
-    return this.#entered(this.core.outbox.again(old, id));
+    const { files, outbox } = this.core;
+    return files.inOrder(outbox.drafts.get(old)?.r.conversation ?? "", () => this.#entered(outbox.again(old, id)));
   }
 
   async #entered(d: Entry): Promise<Draft> {

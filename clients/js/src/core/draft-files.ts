@@ -1,3 +1,4 @@
+import type { Failure } from "../api.js";
 import type { OutgoingFile } from "../attachment-api.js";
 import { attachmentBody, attachmentKindOf, attachmentsMax } from "../attachment.js";
 import { ParleyError } from "../errors.js";
@@ -5,6 +6,7 @@ import { typeOfPath } from "../file-types.js";
 import type { ExtrasRecord, FileRecord } from "../store.js";
 import { kindNumber } from "../views.js";
 import { randomHex } from "../wire/bytes.js";
+import { KIND_TEXT } from "../wire/schema.js";
 import type { Core } from "./core.js";
 import { StoredCopies, type FileCopies } from "./file-copies.js";
 import type { Entry, Pending } from "./pending.js";
@@ -34,6 +36,11 @@ export class DraftFiles {
     return this.#calls > 0;
   }
 
+  /** Whether files of a conversation are being copied. */
+  holds(conversation: string): boolean {
+    return this.#copying.has(conversation);
+  }
+
   start(): void {
     this.#swept = this.copies.sweep(this.all()).catch(() => {}); // the next start tries again
   }
@@ -49,7 +56,10 @@ export class DraftFiles {
 
   /** Copies files, and enters their draft. `entered` is called before the store can have refused the draft. */
   async enter(message: FileMessage, entered: (d: Entry) => void): Promise<void> {
-    const { conversation, files } = message;
+    const { id, conversation, files, caption, extras, failure } = message;
+    if (failure && files.length === 0) {
+      return entered(this.#core.outbox.enter(id, conversation, KIND_TEXT, caption, undefined, extras, undefined, failure));
+    }
     if (files.length === 0 || files.length > attachmentsMax) {
       throw new ParleyError("bad_request", `a message has 1 to ${attachmentsMax} files, not ${files.length}`);
     }
@@ -64,7 +74,7 @@ export class DraftFiles {
     return copied;
   }
 
-  async #copy({ id, conversation, files, caption, extras }: FileMessage, entered: (d: Entry) => void): Promise<void> {
+  async #copy({ id, conversation, files, caption, extras, failure }: FileMessage, entered: (d: Entry) => void): Promise<void> {
     const { outbox } = this.#core;
     await this.#swept;
     this.#core.usable();
@@ -78,9 +88,8 @@ export class DraftFiles {
         description.size = await this.copies.add(copy, description.file, (size) => this.#admit(size, records));
         records.push({ ...copy, size: description.size });
       }
-      entered(
-        outbox.enter(id, conversation, kindNumber(described[0]!.kind), undefined, attachmentBody(caption, described), extras, records),
-      );
+      const body = attachmentBody(caption, described);
+      entered(outbox.enter(id, conversation, kindNumber(described[0]!.kind), undefined, body, extras, records, failure));
     } catch (e) {
       await Promise.allSettled(records.map((record) => this.copies.release(record)));
       throw e;
@@ -116,6 +125,11 @@ export interface FileMessage {
   readonly files: readonly OutgoingFile[];
   readonly caption: string;
   readonly extras: ExtrasRecord;
+  /**
+   * The private option `parleyFailure`, with which the React package takes over its queue of version 0.3.0. The draft is stored as
+   * failed. Without files, it is a text.
+   */
+  readonly failure?: Failure | undefined;
 }
 
 /** Fills in a file's name, type and kind. */

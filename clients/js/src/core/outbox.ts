@@ -1,3 +1,4 @@
+import type { Failure } from "../api.js";
 import { ParleyError } from "../errors.js";
 import type { DraftRecord, ExtrasRecord, FileRecord, LaneRecord, MessageRecord } from "../store.js";
 import { isRetry, isUnsure, NUMBER_REUSED, OVERLOADED, refusal, RESEND_UNKNOWN, RETRY_IN_ORDER, SLOW_MODE } from "../views.js";
@@ -137,17 +138,17 @@ export class Outbox {
   }
 
   /** Gives a draft the next number of its lane. A draft whose id is known is that one. */
-  enter(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord, files?: readonly FileRecord[]): Entry {
+  enter(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord, files?: readonly FileRecord[], failure?: Failure): Entry {
     this.#core.usable();
     const known = this.drafts.get(id);
     if (known) return known;
     const size = sizeOf({ text, data, card: extras.card });
     if (this.#waiting >= draftsMax || this.#waitingBytes + size > bytesMax) throw new ParleyError("outbox_full", `outbox is full (${this.#waiting} drafts)`);
-    this.#fits(size, conversation, files ? { ...extras, media: files.map((file) => file.id) } : extras);
-    return this.#add(id, conversation, kind, text, data, extras, files);
+    if (!failure) this.#fits(size, conversation, files ? { ...extras, media: files.map((file) => file.id) } : extras);
+    return this.#add(id, conversation, kind, text, data, extras, files, failure);
   }
 
-  #add(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord, files?: readonly FileRecord[]): Entry {
+  #add(id: string, conversation: string, kind: number, text: string | undefined, data: Uint8Array | undefined, extras: ExtrasRecord, files?: readonly FileRecord[], failure?: Failure): Entry {
     const r: DraftRecord = {
       id, conversation, stream: 0n, number: 0, order: this.#core.meta.nextOrder++, kind, text, data,
       status: "queued", seq: 0, code: 0, name: "", reason: "", createdAt: Date.now(),
@@ -158,7 +159,10 @@ export class Outbox {
     this.drafts.set(id, d);
     this.#waiting++;
     this.#waitingBytes += sizeOf(r);
-    if (files || this.#core.uploads.holds(conversation)) {
+    if (failure) {
+      Object.assign(r, { status: "failed", code: -1, name: failure.code, reason: failure.message });
+      this.#core.change().drafts.add(d);
+    } else if (files || this.#core.uploads.holds(conversation)) {
       r.waiting = true;
       this.#core.uploads.add(d);
       this.#core.change().drafts.add(d);

@@ -15,7 +15,7 @@ export class ReplyCalls extends GovernCalls {
     // A placeholder that waited in the outbox could outlive its writer.
     if (
       !outbox.drafts.has(draft) &&
-      (core.gate.pins.has(id) || core.uploads.holds(id) || !(await core.online(onlineWait).catch(() => undefined)))
+      (core.gate.pins.has(id) || core.files.holds(id) || core.uploads.holds(id) || !(await core.online(onlineWait).catch(() => undefined)))
     )
       return 0;
     const d = outbox.enter(draft, id, wire.KIND_TEXT, "", undefined, { ...extras, streaming: true });

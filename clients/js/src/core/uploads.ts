@@ -23,6 +23,8 @@ interface Queue {
 interface Attempts {
   /** The files that are uploaded. */
   readonly media: string[];
+  /** Whether the conversation was known to be encrypted when they began. */
+  readonly encrypted: boolean;
   readonly session: Session;
   failures: number;
   retryAt: number;
@@ -117,11 +119,16 @@ export class Uploads {
   }
 
   #start(d: Entry): void {
-    const { session, meta } = this.#core;
+    const { session, meta, gate } = this.#core;
+    const encrypted = gate.pins.has(d.r.conversation);
+    if (encrypted && this.#attempts.get(d)?.encrypted === false) {
+      this.#attempts.delete(d);
+      this.#running.get(d)?.abort(); // no more plaintext leaves the device
+    }
     if (!session?.open || meta.restoring || !d.stored || this.#running.has(d) || this.#running.size >= runningMax) return;
     let attempts = this.#attempts.get(d);
     if (attempts?.session !== session) {
-      attempts = { media: attempts?.media ?? [], session, failures: 0, retryAt: 0 };
+      attempts = { media: attempts?.media ?? [], encrypted, session, failures: 0, retryAt: 0 };
       this.#attempts.set(d, attempts);
     }
     if (now() < attempts.retryAt) this.#core.attend(attempts.retryAt);
@@ -133,7 +140,7 @@ export class Uploads {
     this.#running.set(d, controller);
     try {
       await this.#upload(d, attempts, controller.signal);
-      Object.assign(d.r, { media: attempts.media });
+      if (!controller.signal.aborted) Object.assign(d.r, { media: attempts.media });
     } catch (e) {
       if (!controller.signal.aborted) this.#failed(d, attempts, e instanceof ParleyError ? e : new ParleyError("unavailable", reasonOf(e)));
     }

@@ -28,6 +28,10 @@ export class CacheReview {
       if (ranges.length === 0) return;
       void this.#review(({ conversation, seq }) => conversation === id && (!seq || ranges.some((r) => r.from <= seq && seq <= r.to)));
     });
+    client.on("draft", ({ id, draft }) => {
+      // Its files now enter the cache, but a receipt can arrive after the message was deleted.
+      if (draft.seq && draft.media) void this.#review(({ conversation, seq }) => conversation === id && seq === draft.seq);
+    });
     client.on("gone", ({ id }) => void this.#review(({ conversation }) => conversation === id));
     client.on("restored", ({ id }) => void this.#review(({ conversation }) => conversation === id));
     client.on("connection", () => void this.#askServer());

@@ -42,7 +42,7 @@ export async function openClient(host: Host, options: HostOptions & Place): Prom
   let attachments!: Attachments;
   const pauser = new Pauser(!!options.paused);
   const cache = new FileCache(disk, store.sideRecords, bytesMax);
-  const outboxFiles = new OutboxFiles(disk, () => attachments);
+  const outboxFiles = new OutboxFiles(disk, store.sideRecords, () => attachments);
   const hooks: Hooks = {
     pause: pauser,
     fileCopies: outboxFiles,

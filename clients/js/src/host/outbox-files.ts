@@ -4,10 +4,14 @@ import type { FileContent } from "../attachment-api.js";
 import type { FileCopies, SentFile } from "../core/file-copies.js";
 import { safeType } from "../file-types.js";
 import { ParleyError } from "../index.js";
-import type { FileRecord } from "../store.js";
+import type { FileRecord, SideRecords } from "../store.js";
 import type { Attachments } from "./attachments.js";
 import type { Disk } from "./disk.js";
 import type { LocalFile } from "./host.js";
+
+const PREFIX = "outbox/";
+
+const nameOf = ({ id, type }: Omit<FileRecord, "size">): string => `${id}.${safeType(type).extension}`;
 
 /** Rethrows an error, with the code `no_media` if a file is missing. */
 function vanished(e: ParleyError): never {
@@ -15,23 +19,35 @@ function vanished(e: ParleyError): never {
   throw code === "ENOENT" ? new ParleyError("no_media", e.message, { cause: e.cause }) : e;
 }
 
+/** A host cannot list a directory. So each copy has a side record, which is written before it appears and deleted after it is gone. */
 export class OutboxFiles implements FileCopies {
   readonly #disk: Disk;
+  readonly #records: SideRecords;
   readonly #attachments: () => Attachments;
 
-  constructor(disk: Disk, attachments: () => Attachments) {
+  constructor(disk: Disk, records: SideRecords, attachments: () => Attachments) {
     this.#disk = disk;
+    this.#records = records;
     this.#attachments = attachments;
   }
 
-  fileOf({ id, type: claimed, size }: FileRecord): LocalFile {
-    const { type, extension } = safeType(claimed);
-    return { path: `${this.#disk.outboxDirectory}/${id}.${extension}`, type, size };
+  fileOf(file: FileRecord): LocalFile {
+    return { path: `${this.#disk.outboxDirectory}/${nameOf(file)}`, type: safeType(file.type).type, size: file.size };
   }
 
-  /** A host cannot list a directory, so a copy without a draft stays until a start at which no draft has files. */
   async sweep(needed: readonly FileRecord[]): Promise<void> {
+    // A repair of the store loses the records.
     if (needed.length === 0) await this.#disk.call("deleting files", (files) => files.remove(this.#disk.outboxDirectory));
+    const names = new Set(needed.map(nameOf));
+    for (const key of await this.#records.keys(PREFIX)) {
+      const name = key.slice(PREFIX.length);
+      if (!names.has(name)) await this.#delete(name);
+    }
+  }
+
+  async #delete(name: string): Promise<void> {
+    await this.#disk.call("deleting a file", (files) => files.remove(`${this.#disk.outboxDirectory}/${name}`));
+    await this.#records.write(new Map([[PREFIX + name, undefined]]));
   }
 
   add(file: Omit<FileRecord, "size">, content: FileContent, admit: (size: number) => void): Promise<number> {
@@ -47,6 +63,7 @@ export class OutboxFiles implements FileCopies {
         );
         await this.#checkSize(copy, size);
       }
+      await this.#records.write(new Map([[PREFIX + nameOf(file), new Uint8Array()]]));
       await disk.call("creating a directory", (files) => files.makeDirectory(disk.outboxDirectory));
       await disk.call("renaming a file", (files) => files.rename(copy, this.fileOf({ ...file, size }).path));
       return size;
@@ -70,7 +87,7 @@ export class OutboxFiles implements FileCopies {
     try {
       if (sent) await this.#attachments().downloads.get(sent, {}, async () => local, true);
     } finally {
-      await this.#disk.remove(local.path);
+      await this.#delete(nameOf(file));
     }
   }
 }

@@ -1,4 +1,4 @@
-import type { ConversationId, SendOptions } from "@parleychat/client";
+import type { ConversationId, Failure, SendOptions } from "@parleychat/client";
 import type { Prepared } from "./prepare.ts";
 
 /** A message that was waiting for its files, or for those of an earlier message. */
@@ -12,6 +12,8 @@ export interface UploadRecord {
   /** The whole text, if there are no files. */
   readonly caption: string;
   readonly extras: SendOptions;
+  /** Set if it has failed, and waits for the user to resend or discard it. */
+  readonly error: Failure | null;
 }
 
 /** UploadStore reads the queue in which versions up to 0.3.0 kept one user's uploads. */

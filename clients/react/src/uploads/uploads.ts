@@ -1,6 +1,8 @@
-import type { Client, ConversationId, SendOptions } from "@parleychat/client";
+import type { Client, ConversationId, Failure, SendOptions } from "@parleychat/client";
 import type { Prepared } from "./prepare.ts";
-import type { UploadStore } from "./upload-store.ts";
+import type { UploadRecord, UploadStore } from "./upload-store.ts";
+
+const outgoing = (files: readonly Prepared[]) => files.map(({ blob, about }) => ({ ...about, file: blob }));
 
 /** Uploads puts the composer's texts and prepared files into the SDK's outbox, after those that an older version has left. */
 export class Uploads {
@@ -33,19 +35,26 @@ export class Uploads {
 
   private enter(id: ConversationId, files: readonly Prepared[], caption: string, extras: SendOptions): Promise<unknown> {
     if (files.length === 0) return this.client.send(id, caption, extras);
-    const outgoing = files.map(({ blob, about }) => ({ ...about, file: blob }));
-    return this.client.sendFiles(id, outgoing, { ...extras, caption });
+    return this.client.sendFiles(id, outgoing(files), { ...extras, caption });
+  }
+
+  private enterFailed({ id, conversation, files, caption, extras }: UploadRecord, { code, message }: Failure): Promise<unknown> {
+    const options = { ...extras, caption, key: id, parleyFailure: { code: String(code), message } };
+    return this.client.sendFiles(conversation, outgoing(files), options);
   }
 
   /** The key prevents a duplicate if two tabs do this, or the page closes before a record is removed. */
   private async migrate(store: UploadStore): Promise<void> {
     const records = await store.all().catch(() => []);
-    for (const { id, conversation, files, caption, extras } of records.sort((a, b) => a.at - b.at)) {
+    for (const record of records.sort((a, b) => a.at - b.at)) {
+      const { id, conversation, files, caption, extras, error } = record;
       try {
-        await this.enter(conversation, files, caption, { ...extras, key: id });
+        if (error) await this.enterFailed(record, error);
+        else await this.enter(conversation, files, caption, { ...extras, key: id }).catch((e: Failure) => this.enterFailed(record, e));
         await store.remove(id);
-      } catch {
-        // The record stays for the next page.
+      } catch (e) {
+        // The record stays for the next page. A leading tab of version 0.3.0 lacks `sendFiles`, and sends this queue itself, in order.
+        if ((e as Failure).code === "protocol") return;
       }
     }
   }
