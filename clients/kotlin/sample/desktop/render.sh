@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")"
 root=$(realpath ../../../..)
 export PARLEY_TEST_BINARY=${PARLEY_TEST_BINARY:-$root/bin/parley}
-packages=(libgl1 libfontconfig1 libx11-6 fonts-noto-core)
+packages=(libgl1 libfontconfig1 libx11-6 fonts-dejavu-core)
 dpkg --status "${packages[@]}" >/dev/null 2>&1 || "$root/scripts/apt.sh" "${packages[@]}"
 ../../maven.sh --file "$PWD/pom.xml" dependency:build-classpath -Dmdep.outputFile="$PWD/target/classpath"
 

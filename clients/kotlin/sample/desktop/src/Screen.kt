@@ -20,7 +20,7 @@ class Screen(client: ParleyClient, context: CoroutineContext) : AutoCloseable {
         ChatApp(client, openId) { openId = it }
     }
 
-    private val nodes get() = scene.roots.flatMap { it.semanticsOwner.getAllSemanticsNodes(mergingEnabled = true) }.map { it.config }
+    private val nodes get() = scene.roots.flatMap { it.semanticsOwner.getAllSemanticsNodes(mergingEnabled = true) }
 
     private val SemanticsConfiguration.labels
         get() = getOrNull(SemanticsProperties.Text).orEmpty().map { it.text } + getOrNull(SemanticsProperties.ContentDescription).orEmpty()
@@ -33,21 +33,22 @@ class Screen(client: ParleyClient, context: CoroutineContext) : AutoCloseable {
     }
 
     /** Waits until an element has a text or a description that ends with [label]. */
-    suspend fun find(label: String, meanwhile: () -> Unit = {}): SemanticsConfiguration = withTimeoutOrNull(2.minutes) {
-        var found: SemanticsConfiguration? = null
+    suspend fun find(label: String, meanwhile: () -> Unit = {}): SemanticsNode = withTimeoutOrNull(2.minutes) {
+        var found: SemanticsNode? = null
         while (found == null) {
             meanwhile()
-            frame().close()
-            found = nodes.find { node -> SemanticsProperties.Disabled !in node && node.labels.any { it.endsWith(label) } }
+            repeat(3) { frame().close() } // a scroll is an animation, which the next one would cancel
+            found = nodes.find { node -> SemanticsProperties.Disabled !in node.config && node.config.labels.any { it.endsWith(label) } }
         }
         found
-    } ?: error("the screen lacks \"$label\"; it shows ${nodes.flatMap { it.labels }}")
+    } ?: error("the screen lacks \"$label\"; it shows ${nodes.flatMap { it.config.labels }}")
 
-    suspend fun click(label: String) = find(label)[SemanticsActions.OnClick].action?.invoke()
+    suspend fun click(label: String) =
+        generateSequence(find(label)) { it.parent }.firstNotNullOf { it.config.getOrNull(SemanticsActions.OnClick)?.action }()
 
-    fun type(text: String) = nodes.firstNotNullOf { it.getOrNull(SemanticsActions.SetText)?.action }(AnnotatedString(text))
+    fun type(text: String) = nodes.firstNotNullOf { it.config.getOrNull(SemanticsActions.SetText)?.action }(AnnotatedString(text))
 
-    fun scrollBack() = nodes.firstNotNullOf { it.getOrNull(SemanticsActions.ScrollBy)?.action }(0f, 3000f)
+    fun scrollBack() = nodes.firstNotNullOf { it.config.getOrNull(SemanticsActions.ScrollBy)?.action }(0f, 3000f)
 
     suspend fun save(file: File) {
         repeat(3) { frame().close() }
