@@ -15,5 +15,5 @@ java_home=$(java -XshowSettings:properties -version 2>&1 | sed -n 's/^ *java.hom
 
 ../maven.sh --projects android --also-make -Pchecks verify
 ./aar.sh target/parley-android-*.jar target/jni target/parley.aar
-node metadata.mjs target/parley.aar
+node metadata.mjs target/parley.aar target/tools/{okhttp,quickjs}-*.aar
 ./size.sh "$java_home"

@@ -1,9 +1,12 @@
 package io.github.parleychat
 
+import android.app.Application
 import android.content.Context
 import io.github.parleychat.internal.describePush
 import io.github.parleychat.internal.eraseDirectory
+import io.github.parleychat.internal.isInBackground
 import io.github.parleychat.internal.repairDirectory
+import io.github.parleychat.internal.resumeWithFirstActivity
 import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.withContext
 import okhttp3.OkHttpClient
@@ -14,6 +17,9 @@ import java.io.File
 public object Parley {
     /**
      * Opens a client, and starts to connect. It does not wait for a connection, and does not keep [context].
+     *
+     * In the background, as when a push starts the process, the client opens paused, and resumes with the first activity or at
+     * [ParleyClient.resume]. Set [ClientOptions.paused] to decide that yourself.
      *
      * @param url The server, such as `wss://chat.example.com/ws`.
      * @param store Names the stores, which belong to one user. An app with several accounts passes a name for each, such as the user's ID.
@@ -27,7 +33,13 @@ public object Parley {
         options: ClientOptions = ClientOptions(),
         httpClient: OkHttpClient? = null,
         token: suspend () -> String,
-    ): ParleyClient = ParleyClient.open(url, directoryOf(context, store), options, httpClient, token)
+    ): ParleyClient {
+        val paused = options.paused ?: isInBackground()
+        val client = ParleyClient.open(url, directoryOf(context, store), options.copy(paused = paused), httpClient, token)
+        val application = context.applicationContext as? Application
+        if (paused && options.paused == null && application != null) resumeWithFirstActivity(application, client)
+        return client
+    }
 
     /** Deletes stores that no client has open: for logging out when [open] fails. Pass the values that [open] gets. */
     public suspend fun erase(

@@ -1,6 +1,10 @@
 package io.github.parleychat
 
+import android.app.Activity
+import android.app.ActivityManager
+import android.app.ActivityManager.RunningAppProcessInfo
 import android.os.Build
+import android.os.Process
 import kotlinx.coroutines.flow.first
 import org.junit.Assert.assertEquals
 import org.junit.Assert.assertNotEquals
@@ -8,8 +12,10 @@ import org.junit.Assert.assertTrue
 import org.junit.Before
 import org.junit.Test
 import org.junit.runner.RunWith
+import org.robolectric.Robolectric
 import org.robolectric.RobolectricTestRunner
 import org.robolectric.RuntimeEnvironment
+import org.robolectric.Shadows.shadowOf
 import org.robolectric.annotation.Config
 import org.robolectric.shadows.ShadowSystemClock
 import org.robolectric.util.ReflectionHelpers
@@ -52,6 +58,28 @@ class AndroidClientTest : ClientContract() {
                 ann.conversationLists().first { it.singleOrNull()?.preview?.text == "hello" }
             } finally {
                 ReflectionHelpers.setStaticField(Build.VERSION::class.java, "SDK_INT", Build.VERSION_CODES.VANILLA_ICE_CREAM)
+            }
+        }
+
+    @Test fun opensPausedUntilAnActivityStarts() =
+        test {
+            val process = RunningAppProcessInfo(context.packageName, Process.myPid(), null)
+            process.importance = RunningAppProcessInfo.IMPORTANCE_SERVICE
+            shadowOf(context.getSystemService(ActivityManager::class.java)).setProcesses(listOf(process))
+            val worker = open("bob", server.url, ClientOptions(encryption = false, paused = false)) { server.token("bob") }
+            val ann = open("ann", server.url, ClientOptions(encryption = false)) { server.token("ann") }
+            try {
+                worker.connection.first { it.status == ConnectionStatus.ONLINE }
+                assertTrue(ann.connection.value.paused)
+                Robolectric
+                    .buildActivity(Activity::class.java)
+                    .create()
+                    .start()
+                    .resume()
+                ann.connection.first { it.status == ConnectionStatus.ONLINE }
+            } finally {
+                worker.close()
+                ann.close()
             }
         }
 
