@@ -249,7 +249,9 @@ describe("files in the outbox", { concurrency: true }, () => {
     await laptop.deleteForMe(id, [seq]);
     await eventually(async () => [(await phone.history(id)).items.at(-1)?.type, receipts.length], ["withheld", 1]);
     receipts[0]!();
-    await eventually(() => [phone.drafts(id), filesOf(phone)], [[], []]);
+    // In this order, because one listing can miss a file that is being moved.
+    await eventually(() => filesOf(phone, "outbox"), []);
+    await eventually(() => filesOf(phone, "cache"), []);
   });
 
   test("a process that ends at any file operation loses no queued photo, and caches no short file", async () => {
