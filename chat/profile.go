@@ -80,13 +80,12 @@ func (s *Service) Profile(u parley.UserID) (p Profile, ok bool) {
 	return p, ok
 }
 
-// PictureRemoved reports whether a user of this shard had a picture and has none now. Rules before
-// version 6 do not record that, so there it reports whether they have a name without a picture.
+// PictureRemoved reports whether a user of this shard had a picture and has none now.
+// It assumes so if they had a name without a picture before rules version 6.
 func PictureRemoved(s *Service, u parley.UserID) (removed bool) {
-	recorded := s.has(rules.Version6)
 	s.engine.View(s.place(u), func(v *engine.View) {
 		if a := rules.AccountOf(v, u); a != nil {
-			removed = a.PictureRemoved || !recorded && a.Name != "" && a.Picture == ""
+			removed = a.PictureRemoved()
 		}
 	})
 	return removed

@@ -64,7 +64,7 @@ func decodeAccountRow(b []byte) (accountRow, error) {
 	picture := f.next(int(f.num(2)))
 	metadata, service := privacy&0x40 != 0, privacy&0x20 != 0
 	if len(picture) == 0 {
-		privacy &^= 0x10 // the picture was removed
+		privacy &^= 0x10 // with the name, it says whether a picture was removed
 	}
 	if privacy &^= 0x60; metadata {
 		if n := len(f.longText()); n == 0 || n > metadataMax {

@@ -52,7 +52,13 @@ type Account struct {
 	Gone     int64           // when a device that is forgotten was there last, 0 if none is
 	Blocked  []parley.UserID // in ascending order
 
-	PictureRemoved bool // the account had a picture, and has none now
+	pictureException bool // see PictureRemoved
+}
+
+// PictureRemoved reports whether the account had a picture, and has none now. Rules before Version6 did
+// not record that, so it is assumed of an account with a name, and the row marks only the exceptions.
+func (a *Account) PictureRemoved() bool {
+	return a.Picture == "" && (a.Name != "") != a.pictureException
 }
 
 // hideReadsBit is set in the byte of the privacy.
@@ -64,8 +70,8 @@ const hasMetadataBit = 0x40
 // serviceBit is set in the same byte of a row and of a profile command, from Version6 on.
 const serviceBit = 0x20
 
-// pictureRemovedBit is set in the same byte of a row, from Version6 on.
-const pictureRemovedBit = 0x10
+// pictureExceptionBit is set in the same byte of a row, from Version6 on.
+const pictureExceptionBit = 0x10
 
 func privacyBits(p parley.Privacy, hideReads bool) byte {
 	if hideReads {
@@ -99,7 +105,7 @@ func accountKey(u parley.UserID) engine.Key { return engine.Key{Table: TableAcco
 
 // AppendTo implements engine.Row.
 func (a *Account) AppendTo(b []byte) []byte {
-	flags := flagIf(hasMetadataBit, a.Metadata != "") | flagIf(serviceBit, a.Service) | flagIf(pictureRemovedBit, a.PictureRemoved)
+	flags := flagIf(hasMetadataBit, a.Metadata != "") | flagIf(serviceBit, a.Service) | flagIf(pictureExceptionBit, a.pictureException)
 	b = append(b, rowVersion, privacyBits(a.Privacy, a.HideReads)|flags)
 	b = AppendText(b, a.Name)
 	b = AppendU16(b, uint16(len(a.Picture)))
@@ -129,9 +135,9 @@ func decodeAccount(b []byte) (*Account, error) {
 	d := Decoder{Rest: b}
 	v, privacy := d.U8(), d.U8()
 	a := &Account{
-		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit | serviceBit | pictureRemovedBit)), Name: d.Text(),
-		Picture: d.LongText(), HideReads: privacy&hideReadsBit != 0, Service: privacy&serviceBit != 0,
-		PictureRemoved: privacy&pictureRemovedBit != 0,
+		Privacy: parley.Privacy(privacy &^ (hideReadsBit | hasMetadataBit | serviceBit | pictureExceptionBit)),
+		Name:    d.Text(), Picture: d.LongText(), HideReads: privacy&hideReadsBit != 0, Service: privacy&serviceBit != 0,
+		pictureException: privacy&pictureExceptionBit != 0,
 	}
 	if privacy&hasMetadataBit != 0 {
 		a.Metadata = d.LongText()
@@ -346,13 +352,15 @@ func (m *Machine) profile(tx *engine.Tx, c *engine.Command, d Decoder) engine.Re
 		what&ChangeMetadata != 0 && a.Metadata != metadata || what&ChangeService != 0 && a.Service != (bits&serviceBit != 0) {
 		emitUser(tx, UserUpdated, c.Tenant, u)
 	}
+	hadPicture := a.Picture != "" || a.PictureRemoved()
 	if what&ChangeName != 0 {
 		a.Name = name
 		m.renamed.of(c.Partition).Add(1)
 	}
-	if what&ChangePicture != 0 && a.Picture != picture {
-		a.Picture, a.PictureRemoved = picture, picture == "" && enabled(tx, Version6)
+	if what&ChangePicture != 0 {
+		a.Picture = picture
 	}
+	a.pictureException = a.Picture == "" && (a.Name != "") != hadPicture && enabled(tx, Version6)
 	if what&ChangeMetadata != 0 {
 		a.Metadata = metadata
 	}
