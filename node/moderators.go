@@ -26,7 +26,10 @@ type ModeratorConfig struct {
 var moderatorScopes = []auth.Scope{auth.ScopeRead, auth.ScopeMessages, auth.ScopeConversations, auth.ScopeUsers, auth.ScopeAudit}
 
 // editableClaims are standard claims that users can usually change at the provider.
-var editableClaims = []string{"name", "given_name", "family_name", "nickname", "preferred_username"}
+var editableClaims = []string{
+	"name", "given_name", "middle_name", "family_name", "nickname", "preferred_username",
+	"profile", "picture", "website", "gender", "birthdate", "zoneinfo", "locale", "phone_number",
+}
 
 func (m *ModeratorConfig) enabled() bool { return len(m.Scopes) > 0 }
 

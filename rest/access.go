@@ -23,6 +23,8 @@ type (
 	tenantKey   struct{} // a parley.TenantID
 	tokenKey    struct{} // a chat.Device with only the user's token
 	apiKeyKey   struct{} // the text of the API key, or a moderator's token
+
+	moderatorKey struct{} // true if it is a moderator's token
 )
 
 // bearer is what a request comes with.
@@ -135,6 +137,7 @@ func (a *API) asOperator(scope auth.Scope) func(huma.Context, func(huma.Context)
 			return
 		}
 		ctx = huma.WithValue(ctx, apiKeyKey{}, text)
+		ctx = huma.WithValue(ctx, moderatorKey{}, key.subject != "")
 		a.admit(huma.WithValue(ctx, tenantKey{}, key.Tenant), a.admins, caller, next)
 	}
 }

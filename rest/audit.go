@@ -24,7 +24,7 @@ type AuditOptions struct {
 	// Enabled records the requests of API keys. Without it, stored records stay readable and do not expire.
 	Enabled bool
 
-	// Sends also records sends and imports of messages.
+	// Sends also records sends and imports of messages by API keys. Those of moderators are always recorded.
 	Sends bool
 
 	// Retention is how long a record is kept. Default DefaultAuditRetention; at least AuditRetentionMin applies.
