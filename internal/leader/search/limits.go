@@ -118,7 +118,8 @@ func (p *pace) worked(ctx context.Context, work int) {
 func (p *pace) rest(ctx context.Context) {
 	now := time.Now()
 	busy := now.Sub(time.UnixMicro(p.service.Engine().Floor())) < busyFor
-	worked := min(now.Sub(p.began)+p.late, sliceMax)
+	count := max(p.work/sliceWork, 1) // one long message can be the work of many slices
+	worked := min(now.Sub(p.began)+p.late, sliceMax*time.Duration(count))
 	d := p.limiter.charge(worked, now, busy)
 	if d > 0 {
 		select {

@@ -1,7 +1,6 @@
 package search
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -33,8 +32,8 @@ type scanner struct {
 	result
 
 	deadline                time.Time
-	messages, conversations int              // read so far
-	found                   []parley.Message // in the current chunk
+	messages, conversations int        // read so far
+	found                   candidates // in the current chunk
 }
 
 // scan reads this shard's conversations from a position to the end of its pass, or of the budget.
@@ -160,45 +159,50 @@ func (x *scanner) chunk(ctx context.Context, history *chat.Scan, want parley.Seq
 			return false, err
 		}
 	}
-	x.found = x.found[:0]
+	x.found = candidates{list: x.found.list[:0]}
 	err = history.Read(ctx, parley.SeqRange{From: from, To: want.To}, func(m *parley.Message) {
 		x.pace.worked(ctx, messageWork+len(m.Body))
-		if m.Markdown {
-			x.pace.worked(ctx, markdownWork*len(m.Body))
-		}
 		if m.At.Before(q.Since) {
 			last = true // an older message has a later time only if the clock was wrong
 		} else if x.wants(m) {
-			if len(x.found) == q.Limit-len(x.Page.Hits) {
-				x.found = x.found[1:]
-			}
-			x.found = append(x.found, *m)
-			x.found[len(x.found)-1].Body = bytes.Clone(m.Body)
+			x.found.add(m)
 		}
 	})
-	if err != nil {
+	if err != nil || !x.addFound(ctx) {
 		return false, err
-	}
-	for _, m := range slices.Backward(x.found) {
-		x.At.Seq = m.Seq
-		if x.add(ctx, &m) {
-			x.At.Seq--
-		}
-		if x.full() {
-			return false, nil
-		}
 	}
 	x.At.Seq, x.Page.Archived = want.From-1, x.Page.Archived || from > want.From && !last
 	return last || from > want.From, nil
 }
 
+// addFound adds the hits among the candidates to the page, and reports whether the chunk is done.
+// Markdown is parsed here, newest first, because a chunk of it can take far longer than a request may.
+func (x *scanner) addFound(ctx context.Context) bool {
+	for _, m := range slices.Backward(x.found.list) {
+		x.At.Seq = m.Seq
+		matches := true
+		if m.Markdown {
+			matches = x.matcher.Finds(&m)
+			x.pace.worked(ctx, markdownWork*len(m.Body))
+		}
+		if !matches || x.add(ctx, &m) {
+			x.At.Seq--
+		}
+		if x.full() || m.Markdown && !time.Now().Before(x.deadline) {
+			return false
+		}
+	}
+	return !x.found.dropped
+}
+
+// wants reports whether a message is a candidate.
 func (x *scanner) wants(m *parley.Message) bool {
 	q, sent := &x.query, m.At
 	if !m.Imported.IsZero() {
 		sent = m.Imported
 	}
 	return (q.Kind == 0 || m.Kind == q.Kind) && (q.Sender.IsZero() || m.From == q.Sender) &&
-		!sent.Before(q.Since) && (q.Until.IsZero() || sent.Before(q.Until)) && x.matcher.Finds(m)
+		!sent.Before(q.Since) && (q.Until.IsZero() || sent.Before(q.Until)) && (m.Markdown || x.matcher.Finds(m))
 }
 
 // add puts a hit on the page, or marks the page as full.
