@@ -62,6 +62,9 @@ type Turn struct {
 	start        func() // must not wait
 	running      bool
 	flagged      bool // its message has a blocked word, and must be reported
+
+	// matching is shared by the turns of a user, and held while the word list checks a text.
+	matching *sync.Mutex
 }
 
 // NewGate returns a gate in front of an endpoint. Call Start before it is used.
@@ -118,6 +121,11 @@ func (g *Gate) enter(t *Turn) error {
 	case g.queued >= queueMax/4*quarters || len(own) >= userQueueMax || t.blocking && g.blocking >= blockingMax/4*quarters:
 		g.overloaded.Add(1)
 		return fmt.Errorf("%w: too many messages are waiting for the moderation hook; retry later", parley.Overloaded)
+	}
+	if len(own) > 0 {
+		t.matching = own[0].matching
+	} else {
+		t.matching = new(sync.Mutex)
 	}
 	g.turns.Add(1)
 	g.queued++

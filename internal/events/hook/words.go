@@ -23,7 +23,7 @@ func (t *Turn) checkWords(m *message) error {
 	if e.opts.Words == nil || m.Kind == parley.KindCiphertext.String() {
 		return nil
 	}
-	if list := e.opts.Words.List(); !list.Matches(Value(m.Text)) && !slices.ContainsFunc(stringValues(m.Card), list.Matches) {
+	if !t.hasBlockedWord(m) {
 		return nil
 	}
 	if e.opts.ReportWords {
@@ -32,6 +32,15 @@ func (t *Turn) checkWords(m *message) error {
 	}
 	e.rejected.Add(1)
 	return errBlockedWord
+}
+
+// hasBlockedWord checks one text of a user at a time. Hostile Markdown is slow to parse, and
+// a user who sends it to several conversations would otherwise occupy a CPU for each.
+func (t *Turn) hasBlockedWord(m *message) bool {
+	t.matching.Lock()
+	defer t.matching.Unlock()
+	list := t.gate.endpoint.opts.Words.List()
+	return list.Matches(Value(m.Text)) || slices.ContainsFunc(stringValues(m.Card), list.Matches)
 }
 
 // Store calls a function that stores the allowed message, and then reports the message if it has a blocked word.

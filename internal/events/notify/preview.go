@@ -1,7 +1,9 @@
 package notify
 
 import (
+	"bytes"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/parleychat/parley"
@@ -29,11 +31,20 @@ var attachmentBodies = map[parley.Kind]string{
 	parley.KindImage: "Photo", parley.KindVideo: "Video", parley.KindAudio: "Audio", parley.KindDocument: "File",
 }
 
+// examinedMax is how many bytes of a text its preview is made from.
+const examinedMax = 16 * textMax
+
+// lazyPreview defers the parsing of a text, because few messages of a burst are shown.
+func lazyPreview(kind parley.Kind, body []byte, markdown bool) func() string {
+	body = bytes.Clone(body[:min(len(body), examinedMax)])
+	return sync.OnceValue(func() string { return preview(kind, body, markdown) })
+}
+
 // preview describes a message in one short line.
 func preview(kind parley.Kind, body []byte, markdown bool) string {
 	line := attachmentBodies[kind]
 	if kind == parley.KindText {
-		line = shorten(plain.Text(string(body[:min(len(body), 16*textMax)]), markdown), textMax)
+		line = shorten(plain.Text(string(body[:min(len(body), examinedMax)]), markdown), textMax)
 	}
 	if plain.Blank(line) {
 		return push.GenericBody

@@ -21,8 +21,8 @@ type message struct {
 	at       time.Time
 	author   *chat.UserInfo
 	mentions []parley.UserID
-	everyone bool // is mentioned
-	preview  string
+	everyone bool          // is mentioned
+	preview  func() string // nil with encrypts
 
 	encrypts  bool // it is the system message that turns encryption on, and is only for users without keys
 	byBackend bool // the backend turned it on, so there is no author
@@ -136,7 +136,11 @@ func (g *page) alert(ctx context.Context, r *recipient, to *chat.Recipient) (err
 	subject, profile := m.author.Subject, m.author.Profile
 	content := push.Content{Type: push.TypeMessage, Seq: uint64(m.seq), From: subject, Unread: to.Unread, Mention: mentioned}
 	content.FromName = shorten(cmp.Or(profile.Name, subject), authorMax)
-	content.Title, content.Body = titleAndBody(c, to.Title, cmp.Or(profile.Name, subject), m.preview)
+	line := ""
+	if !m.encrypts {
+		line = m.preview()
+	}
+	content.Title, content.Body = titleAndBody(c, to.Title, cmp.Or(profile.Name, subject), line)
 	if m.encrypts {
 		content.Title, content.Body = cmp.Or(content.Title, encryptedTitle), encryptedBody
 	}
@@ -199,7 +203,7 @@ func (g *page) readMessages(ctx context.Context) (list []message, err error) {
 			case m.Kind.Counts() && !m.Quiet && !m.Silent && !m.Streaming && (m.Imported.IsZero() || m.Imported.After(oldest)):
 				list = append(list, message{
 					seq: m.Seq, at: m.At, author: &authors[i], mentions: m.Mentions, everyone: m.MentionsEveryone,
-					preview: preview(m.Kind, m.Body, m.Markdown),
+					preview: lazyPreview(m.Kind, m.Body, m.Markdown),
 				})
 			}
 		}

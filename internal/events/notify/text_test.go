@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/parleychat/parley"
@@ -18,6 +19,13 @@ func TestNotificationsHaveNoMarkers(t *testing.T) {
 	w.send(bot, c, parley.KindText, "## Menu\n**Soup** at [Luigi](https://example.com)", parley.Extras{Markdown: true})
 	w.settle()
 	w.want("ann <- bot | Menu Soup at Luigi")
+}
+
+func TestPreviewIsParsedOnlyWhenShown(t *testing.T) {
+	body := bytes.Repeat([]byte("**a** "), 1000)
+	if allocs := testing.AllocsPerRun(5, func() { lazyPreview(parley.KindText, body, true) }); allocs > 50 {
+		t.Errorf("%v allocations for a preview that is not shown", allocs)
+	}
 }
 
 func TestBlankNameIsNoName(t *testing.T) {
