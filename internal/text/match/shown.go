@@ -25,8 +25,12 @@ func (m *Matcher) Finds(message *parley.Message) bool {
 	return false
 }
 
-// Found returns the form of a message that Finds has matched, as valid UTF-8. If both match, it is the one without markers.
+// Found returns the form of a message that Finds has matched, as valid UTF-8. If both match, it is the plain
+// form of Markdown, and any other text as it was written: released programs apply the ranges to the message's text.
 func (m *Matcher) Found(message *parley.Message) string {
+	if !message.Markdown && m.Message(message.Kind, message.Body) {
+		return Text(message.Kind, message.Body)
+	}
 	if text := shown(message); m.Match(text) {
 		return Text(parley.KindText, text)
 	}

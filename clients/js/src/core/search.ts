@@ -181,9 +181,11 @@ async function scan(
     if (m.unreadable === "history") out.unreadable.push(m.seq);
     out.newest = sentAt(m) / 1000;
     const shown = searchedText(m, f, m.markdown ? parser?.plainMarkdown : plainText);
-    let found = rangesOf(parts, shown);
-    const text = found.length > 0 ? shown : searchedText(m, f);
-    if (text !== shown) found = rangesOf(parts, text);
+    const written = searchedText(m, f);
+    const [preferred, other] = m.markdown ? [shown, written] : [written, shown]; // as on the server
+    let found = rangesOf(parts, preferred);
+    const text = found.length > 0 ? preferred : other;
+    if (text !== preferred) found = rangesOf(parts, text);
     if (found.length > 0 && out.hits.push(hitOf(core, m, text, found)) === f.limit) return { ...out, to: m.seq - 1 };
   }
   return out;

@@ -1,5 +1,6 @@
-import { useState, type ReactNode } from "react";
-import type { ConversationId, SearchHit, SearchResult } from "@parleychat/client";
+import { useMemo, useState, type ReactNode } from "react";
+import { matchRanges, type ConversationId, type SearchHit, type SearchResult } from "@parleychat/client";
+import { plainText } from "@parleychat/client/text";
 import { Avatar } from "../ui/Avatar.tsx";
 import { listTime, sentAt } from "../base/format.ts";
 import { rich, t } from "../base/i18n.ts";
@@ -61,7 +62,7 @@ export function SearchResults({ query, conversation, filter, foundChats, go, jum
       {hits.length > 0 && <h2>{t("Messages")}</h2>}
       <ul aria-busy={busy}>
         {hits.map((hit) => (
-          <Hit key={`${hit.conversation} ${hit.message.seq}`} hit={hit} live={live} jump={jump} />
+          <Hit key={`${hit.conversation} ${hit.message.seq}`} found={hit} query={query} live={live} jump={jump} />
         ))}
       </ul>
       <div className="empty" role="status">
@@ -108,7 +109,8 @@ function gaps({ offline, unavailable, encrypted }: SearchResult["skipped"]): str
   ].filter(Boolean);
 }
 
-function Hit({ hit, live, jump }: { hit: SearchHit; live: Live; jump: Props["jump"] }) {
+function Hit({ found, query, live, jump }: { found: SearchHit; query: string; live: Live; jump: Props["jump"] }) {
+  const hit = useMemo(() => withoutMarkers(found, query), [found, query]);
   const c = live.client.conversation(hit.conversation);
   if (!c) return null;
   const face = live.face(c);
@@ -135,6 +137,15 @@ function Hit({ hit, live, jump }: { hit: SearchHit; live: Live; jump: Props["jum
       </button>
     </li>
   );
+}
+
+/** A hit has a person's text as it was written. This returns it as it is shown, unless the query needs the markers. */
+function withoutMarkers(hit: SearchHit, query: string): SearchHit {
+  const written = hit.message.text ?? hit.message.caption;
+  if (hit.message.markdown || !written || !hit.text.startsWith(written)) return hit;
+  const text = plainText(written) + hit.text.slice(written.length);
+  const ranges = text === hit.text ? [] : matchRanges(query, text);
+  return ranges.length > 0 ? { ...hit, text, ranges } : hit;
 }
 
 /** excerpt is the text from shortly before the first match, with the matches marked. */
