@@ -48,6 +48,18 @@ test("with everything that the service worker stores, the first load stays withi
   console.log(`first load with the offline copy: ${bytes} bytes`);
 });
 
+test("the page's scripts and styles stay within their budget", async () => {
+  const limit = 137_876; // bytes, packed: a tenth more than before Markdown and the slots
+  const html = await (await fetch(server.url)).text();
+  let bytes = 0;
+  for (const name of html.match(/assets\/[\w-]+\.(?:js|css)/g)) {
+    const { headers } = await fetch(`${server.url}/${name}`, { method: "HEAD", headers: { "Accept-Encoding": "gzip" } });
+    bytes += Number(headers.get("content-length"));
+  }
+  assert.ok(bytes > 100_000 && bytes <= limit, `${bytes} bytes, ${bytes - limit} over the budget`);
+  console.log(`scripts and styles: ${bytes} bytes`);
+});
+
 test("the policy allows no script but the page's own", async () => {
   const policy = (await fetch(server.url)).headers.get("content-security-policy");
   for (const rule of ["default-src 'none'", "script-src 'self'", "style-src 'self'", "frame-ancestors 'none'"]) assert.ok(policy.includes(rule), policy);

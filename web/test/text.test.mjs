@@ -57,6 +57,23 @@ test("a link reads from left to right, and shows the host that it opens", async 
   await page.getByRole("link", { name: "(xn--pple-43d.example)" }).waitFor();
 });
 
+test("a search result has no markers, and a phrase is marked across styles", async () => {
+  await write(page, "the *big* day, a big one");
+  await mark(page, "a big one", "sent");
+  const size = page.viewportSize();
+  await page.setViewportSize({ width: 1200, height: 800 });
+  const search = page.getByLabel("Search conversations");
+  await search.fill("big");
+  await page.locator(".hit", { hasText: "the big day" }).waitFor();
+  await search.fill('"big day"');
+  await page.locator(".hit mark", { hasText: "big day" }).click();
+  const marks = bubble(page, "a big one").locator("mark");
+  await marks.first().waitFor();
+  assert.deepEqual(await marks.allTextContents(), ["big", " day"]);
+  await page.getByRole("button", { name: "Clear search" }).click();
+  await page.setViewportSize(size);
+});
+
 test("code is copied by keyboard, and axe finds nothing in either theme", longOnly, async () => {
   await page.locator(".markdown a").focus();
   await page.keyboard.press("Tab"); // the table

@@ -12,7 +12,7 @@ import { useLive, type Live } from "../state/live.ts";
 import { isAdmin, may } from "../base/may.ts";
 import { MessageDialog } from "../messages/MessageDialog.tsx";
 import { MessageList } from "../messages/MessageList.tsx";
-import { VerifyDialog, VoiceDialog } from "../ui/on-demand.tsx";
+import { usePrefetchDetails, VerifyDialog, VoiceDialog } from "../ui/on-demand.tsx";
 import { Part } from "../ui/parts.tsx";
 import { ResendNotice } from "../encryption/ResendNotice.tsx";
 import { copyMessages, SelectionBar } from "../messages/SelectionBar.tsx";
@@ -55,6 +55,7 @@ export function Chat({ id, back, details, setDetails, search, hit, only, header,
   const selecting = selected.length > 0;
   const pane = useRef<HTMLDivElement>(null);
   const list = useRef<MessageList>(null);
+  usePrefetchDetails();
 
   const { timeline, unread, setUnread } = useChatTimeline(conversation, !hit);
   useEffect(() => {

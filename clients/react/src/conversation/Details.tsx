@@ -2,7 +2,6 @@ import { useEffect, useRef, useState } from "react";
 import type { Conversation, ConversationId, Member } from "@parleychat/client";
 import { AboutPerson } from "../people/AboutPerson.tsx";
 import { AboutGroup } from "../groups/AboutGroup.tsx";
-import { AddMembersDialog } from "../groups/AddMembersDialog.tsx";
 import { ClearDialog } from "./ClearDialog.tsx";
 import { detailsTitle } from "./ConversationMenu.tsx";
 import { Confirm } from "../ui/Dialog.tsx";
@@ -13,7 +12,7 @@ import { useLive } from "../state/live.ts";
 import { isAdmin, may, peerErased } from "../base/may.ts";
 import { MemberRow } from "../groups/MemberRow.tsx";
 import { MuteChoice } from "./MuteChoice.tsx";
-import { GalleryDialog, InvitationsDialog, PolicyDialog, ReportDialog } from "../ui/on-demand.tsx";
+import { AddMembersDialog, GalleryDialog, InvitationsDialog, PolicyDialog, ReportDialog } from "../ui/on-demand.tsx";
 import { TimerChoice } from "./TimerChoice.tsx";
 import { attempt, refusals } from "../ui/Toasts.tsx";
 import { nounOf } from "../base/noun.ts";
@@ -21,7 +20,7 @@ import { peopleIn } from "../people/people.ts";
 import { ControlChoices } from "./ControlChoices.tsx";
 import { useFeatures } from "../state/features.ts";
 
-interface Props {
+export interface DetailsProps {
   id: ConversationId;
   close: () => void;
   go: (id: ConversationId) => void;
@@ -31,7 +30,7 @@ interface Props {
 type Asking = "add" | "invite" | "policy" | "leave" | "block" | "report" | "gallery" | "clear";
 
 /** Details is the third pane: who it is, who belongs, and what one may do. */
-export function Details({ id, close, go, left }: Props) {
+export function Details({ id, close, go, left }: DetailsProps) {
   const live = useLive(id, "list", "people", "presence", "connection");
   const c = live.client.conversation(id)!;
   const [asking, ask] = useState<Asking | null>(null);

@@ -4,8 +4,9 @@ import { charactersOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";
-import { titleMax } from "./NewGroupDialog.tsx";
 import { attempt, toast } from "../ui/Toasts.tsx";
+
+export const titleMax = 200; // characters, as docs/reference/protocol.md says
 
 /** GroupTitle shows the name of a group or channel; who may, changes it here. */
 export function GroupTitle({ conversation: c, may }: { conversation: Conversation; may: boolean }) {

@@ -7,8 +7,7 @@ import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";
 import { PeoplePicker } from "../people/PeoplePicker.tsx";
 import { explain, refusals } from "../ui/Toasts.tsx";
-
-export const titleMax = 200; // characters, as docs/reference/protocol.md says
+import { titleMax } from "./GroupTitle.tsx";
 
 interface Props {
   kind: "group" | "channel";

@@ -4,6 +4,7 @@ import "../styles/keys.css";
 import "../styles/picker.css";
 import "../styles/search.css";
 
+export { AddMembersDialog } from "../groups/AddMembersDialog.tsx";
 export { BackupDialog } from "../devices/BackupDialog.tsx";
 export { DescribeDialog } from "../groups/DescribeDialog.tsx";
 export { DevicesDialog } from "../devices/DevicesDialog.tsx";
@@ -12,6 +13,8 @@ export { EmojiPicker } from "../reactions/EmojiPicker.tsx";
 export { ForwardDialog } from "../messages/ForwardDialog.tsx";
 export { GalleryDialog } from "../attachments/GalleryDialog.tsx";
 export { InvitationsDialog } from "../groups/InvitationsDialog.tsx";
+export { JoinDialog } from "../groups/JoinDialog.tsx";
+export { NewGroupDialog } from "../groups/NewGroupDialog.tsx";
 export { PolicyDialog } from "../people/PolicyDialog.tsx";
 export { ProfileDialog } from "../people/ProfileDialog.tsx";
 export { ReactedDialog } from "../reactions/ReactedDialog.tsx";

@@ -1,11 +1,14 @@
-import { useContext, useEffect, useMemo, useState, type ReactNode } from "react";
-import { parseText } from "@parleychat/client/text";
+import { useContext, useMemo, useState, type ReactNode } from "react";
+import { parseText, plainText } from "@parleychat/client/text";
 import { Matches } from "./highlight.tsx";
 import { t } from "../base/i18n.ts";
 import type { Person } from "../state/live.ts";
 import { renderBlocks, renderInlines } from "./blocks.tsx";
 import { folded } from "./fold.ts";
-import type * as Markdown from "./markdown.tsx";
+import { chunk } from "../ui/chunk.ts";
+
+/** Until the renderer has arrived, or if it cannot be loaded, Markdown is shown as a person's text. */
+const useMarkdown = chunk(() => import("./markdown.tsx"));
 
 interface Props {
   text: string;
@@ -22,11 +25,16 @@ export function Text({ text, mentions = [], markdown = false, streaming = false,
   const [whole, setWhole] = useState(unfolded);
   const matches = useContext(Matches);
   const renderer = useMarkdown(markdown);
-  const matched = matches.some((match) => match.split(/\s+/).every((word) => text.includes(word))); // markers can separate its words
+  const parse = renderer?.parseMarkdown ?? parseText;
+  const matched = useMemo(() => {
+    if (matches.length === 0) return false;
+    const shown = (renderer?.plainMarkdown ?? plainText)(text);
+    return matches.some((match) => shown.includes(match) || text.includes(match));
+  }, [text, matches, renderer]);
   const head = whole || matched ? undefined : folded(text, markdown);
   const unfinished = streaming || head !== undefined;
   const blocks = useMemo(
-    () => (renderer?.parseMarkdown ?? parseText)(head ?? text, { people: mentions, streaming: unfinished }),
+    () => parse(head ?? text, { people: mentions, streaming: unfinished }),
     [head ?? text, renderer, unfinished, mentions.map((p) => p.user + p.name).join()],
   );
   const end = (
@@ -58,22 +66,4 @@ export function Text({ text, mentions = [], markdown = false, streaming = false,
       {renderBlocks(lastLine ? blocks : [...blocks, { type: "paragraph", children: [] }], { matches, special: renderer?.renderBlock }, end)}
     </div>
   );
-}
-
-let loaded: typeof Markdown | undefined;
-
-/** Loads the Markdown renderer. Until it has arrived, or if it cannot be loaded, the text is shown as a person's. */
-function useMarkdown(wanted: boolean): typeof Markdown | undefined {
-  const [renderer, setRenderer] = useState(loaded);
-  useEffect(() => {
-    if (!wanted || renderer) return;
-    import("./markdown.tsx").then(
-      (module) => {
-        loaded = module;
-        setRenderer(module);
-      },
-      () => undefined,
-    );
-  }, [wanted]);
-  return wanted ? renderer : undefined;
 }

@@ -1,7 +1,7 @@
 // Renders a parsed text. markdown.tsx adds the blocks that only Markdown has.
 import { Fragment, type ReactNode } from "react";
 import type { Block, Inline, Link } from "@parleychat/client/text";
-import { highlighted } from "./highlight.tsx";
+import { highlighted, highlighter, type Highlighter } from "./highlight.tsx";
 
 interface Options {
   matches: readonly string[];
@@ -43,30 +43,39 @@ function renderBlock(block: Block, options: Options, end: ReactNode): ReactNode 
 }
 
 export function renderInlines(inlines: readonly Inline[], matches: readonly string[]): ReactNode {
-  return inlines.map((inline, i) => <Fragment key={i}>{renderInline(inline, matches)}</Fragment>);
+  return renderPieces(inlines, highlighter(inlines.map(textOf).join(""), matches));
 }
 
-function renderInline(inline: Inline, matches: readonly string[]): ReactNode {
-  if (typeof inline === "string") return highlighted(inline, matches);
+function textOf(inline: Inline): string {
+  if (typeof inline === "string") return inline;
+  return "text" in inline ? inline.text : inline.children.map(textOf).join("");
+}
+
+function renderPieces(inlines: readonly Inline[], mark: Highlighter): ReactNode {
+  return inlines.map((inline, i) => <Fragment key={i}>{renderInline(inline, mark)}</Fragment>);
+}
+
+function renderInline(inline: Inline, mark: Highlighter): ReactNode {
+  if (typeof inline === "string") return mark(inline);
   switch (inline.type) {
     case "link":
-      return renderLink(inline, matches);
+      return renderLink(inline, mark);
     case "mention":
-      return <b className="mention">{inline.text}</b>;
+      return <b className="mention">{mark(inline.text)}</b>;
     case "code":
       return (
         <code className="code-inline" dir="auto">
-          {highlighted(inline.text, matches)}
+          {mark(inline.text)}
         </code>
       );
     default:
-      return <inline.type>{renderInlines(inline.children, matches)}</inline.type>;
+      return <inline.type>{renderPieces(inline.children, mark)}</inline.type>;
   }
 }
 
 /** The browser decides which host an address has. It is shown also if the address spells it otherwise, as with look-alike letters. */
-function renderLink({ href, host, children }: Link, matches: readonly string[]): ReactNode {
-  const label = renderInlines(children, matches);
+function renderLink({ href, host, children }: Link, mark: Highlighter): ReactNode {
+  const label = renderPieces(children, mark);
   let url: URL;
   try {
     url = new URL(href);

@@ -6,7 +6,7 @@ import { CodeBlock } from "./CodeBlock.tsx";
 import { Table } from "./Table.tsx";
 import "../styles/markdown.css";
 
-export { parseMarkdown } from "@parleychat/client/markdown";
+export { parseMarkdown, plainMarkdown } from "@parleychat/client/markdown";
 
 /** Renders the blocks that only Markdown has, and returns undefined for the others. */
 export function renderBlock(block: Block, matches: readonly string[]): ReactNode {

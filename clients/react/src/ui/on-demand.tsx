@@ -1,10 +1,28 @@
 // The dialogs that few visits need, which are fetched when the first one opens.
-import { useEffect, useState, type ComponentProps, type FunctionComponent, ReactNode } from "react";
+import type { ComponentProps, FunctionComponent, ReactNode } from "react";
 import { t } from "../base/i18n.ts";
 import type * as Dialogs from "../shell/lazy-dialogs.ts";
+import type { DetailsProps } from "../conversation/Details.tsx";
+import { chunk } from "./chunk.ts";
 import { toast } from "./Toasts.tsx";
 
-let loaded: typeof Dialogs | undefined;
+const useDialogs = chunk(() => import("../shell/lazy-dialogs.ts"));
+const useDetails = chunk(() => import("../conversation/Details.tsx"));
+
+function giveUp(close: () => void): void {
+  toast(t("This screen couldn’t be loaded. Check your connection and reload the page."));
+  close();
+}
+
+/** Fetches the details pane before it is opened, so that it also opens after the connection is lost. */
+export function usePrefetchDetails(): void {
+  useDetails(true);
+}
+
+export function Details(props: DetailsProps): ReactNode {
+  const pane = useDetails(true, () => giveUp(props.close));
+  return pane ? <pane.Details {...props} /> : null;
+}
 
 /** This is an interface so that the declarations need not name each dialog's props. */
 interface LazyDialog<Name extends keyof typeof Dialogs> {
@@ -13,24 +31,13 @@ interface LazyDialog<Name extends keyof typeof Dialogs> {
 
 function onDemand<Name extends keyof typeof Dialogs>(name: Name): LazyDialog<Name> {
   return function OnDemand(props) {
-    const [dialogs, setDialogs] = useState(loaded);
-    useEffect(() => {
-      import("../shell/lazy-dialogs.ts").then(
-        (module) => {
-          loaded = module;
-          setDialogs(module);
-        },
-        () => {
-          toast(t("This screen couldn’t be loaded. Check your connection and reload the page."));
-          props.close();
-        },
-      );
-    }, []);
+    const dialogs = useDialogs(true, () => giveUp(props.close));
     const Loaded = dialogs?.[name] as FunctionComponent<{ close: () => void }> | undefined;
     return Loaded ? <Loaded {...(props as { close: () => void })} /> : null;
   };
 }
 
+export const AddMembersDialog = onDemand("AddMembersDialog");
 export const BackupDialog = onDemand("BackupDialog");
 export const DescribeDialog = onDemand("DescribeDialog");
 export const DevicesDialog = onDemand("DevicesDialog");
@@ -39,6 +46,8 @@ export const EmojiPicker = onDemand("EmojiPicker");
 export const ForwardDialog = onDemand("ForwardDialog");
 export const GalleryDialog = onDemand("GalleryDialog");
 export const InvitationsDialog = onDemand("InvitationsDialog");
+export const JoinDialog = onDemand("JoinDialog");
+export const NewGroupDialog = onDemand("NewGroupDialog");
 export const PolicyDialog = onDemand("PolicyDialog");
 export const ProfileDialog = onDemand("ProfileDialog");
 export const ReactedDialog = onDemand("ReactedDialog");
