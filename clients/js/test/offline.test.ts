@@ -227,7 +227,9 @@ describe("files in the outbox", { concurrency: true }, () => {
   });
 
   test("a file is not cached if its message was deleted before the receipt arrived", async () => {
-    // The socket loses pushed messages, and holds back receipts.
+    // The socket loses pushed messages, and holds back receipts. It delays the rest too, or the phone would fetch the message.
+    let delay: Promise<void> = Promise.resolve();
+    let proceed = () => {};
     const receipts: (() => void)[] = [];
     class Slow extends (host.webSocket as unknown as typeof WebSocket) {
       override emit(name: string, ...args: unknown[]): boolean {
@@ -236,17 +238,24 @@ describe("files in the outbox", { concurrency: true }, () => {
           const { sent, message } = JSON.parse(line) as { sent?: object; message?: object };
           const deliver = () => super.emit(name, Buffer.from(line), false);
           if (sent) receipts.push(deliver);
-          else if (!message) deliver();
+          else if (!message) void delay.then(deliver);
         }
         return true;
       }
     }
+    const on = plain({
+      upload(...args) {
+        delay = new Promise((resolve) => (proceed = resolve));
+        return host.files.upload(...args);
+      },
+    });
     const { ann: laptop, id } = await pair();
-    const phone = await phones.online(laptop.user, { subprotocol: "json" }, { ...plain(), webSocket: Slow as never });
+    const phone = await phones.online(laptop.user, { subprotocol: "json" }, { ...on, webSocket: Slow as never });
     await phone.sendFile(id, photo(), { caption: "photo" });
     const { seq } = (await shows(laptop, id, ["photo"]))[0]!;
     await laptop.markRead(id);
     await laptop.deleteForMe(id, [seq]);
+    proceed();
     await eventually(async () => [(await phone.history(id)).items.at(-1)?.type, receipts.length], ["withheld", 1]);
     receipts[0]!();
     // In this order, because one listing can miss a file that is being moved.
