@@ -19,7 +19,7 @@ export function highlighter(text: string, matches: readonly string[]): Highlight
   let i = 0;
   return (piece) => {
     const nodes: ReactNode[] = [];
-    for (let left = piece.length; left > 0 && i < parts.length; ) {
+    for (let left = piece.length; left > 0 && i < parts.length;) {
       const taken = parts[i]!.slice(0, left);
       if (taken) nodes.push(i % 2 === 1 ? <mark key={i}>{taken}</mark> : taken);
       left -= taken.length;
