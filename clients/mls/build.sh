@@ -7,8 +7,9 @@
 #   build.sh link NAME FILE FLAG...    links the C file with that library, and prints the path of the result
 #
 # $MLS_CC is the compiler, by default cc. $MLS_OPTIMIZE is its level, by default -Og, which GCC compiles in half the time of -O1.
+# `sources` is part of `make npm-packages`, so it must work with what macOS has: Bash 3.2, and no flock or sha256sum.
 set -euo pipefail
-shopt -s inherit_errexit
+set -o posix # a failure also ends a command substitution
 here=$(cd "$(dirname "$0")" && pwd -P)
 root=$here/../..
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/parley/mls
@@ -17,7 +18,9 @@ flags=(-std=gnu11 "${MLS_OPTIMIZE:--Og}" -fPIC -fvisibility=hidden)
 
 # hash_of TEXT FILE... prints a hash of the text and the files' contents.
 hash_of() {
-	{ echo "$1" && cat "${@:2}"; } | sha256sum | cut -c1-32
+	local sum=(sha256sum)
+	command -v sha256sum >/dev/null || sum=(shasum -a 256)
+	{ echo "$1" && cat "${@:2}"; } | "${sum[@]}" | cut -c1-32
 }
 
 # cached STEP HASH ARGUMENT... prints the directory that the function STEP has filled, now or earlier.
@@ -25,13 +28,15 @@ cached() {
 	local result=$cache/$1-$2
 	mkdir -p "$cache"
 	[ -d "$result" ] || (
-		flock 9
+		! command -v flock >/dev/null || flock 9
 		[ ! -d "$result" ] || exit 0
 		rm -rf "$result.new"
 		mkdir "$result.new"
-		(cd "$result.new" && "$1" "${@:3}")
+		cd "$result.new"
+		"$1" "${@:3}"
 		mv "$result.new" "$result"
 	) 9>"$result.lock" >&2
+	[ -d "$result" ] || exit 1 # Bash 3.2 ignores the failure of a subshell
 	touch "$result"
 	echo "$result"
 }
