@@ -1,6 +1,6 @@
 import type { Row, Timeline } from "@parleychat/react/internal";
 import { useCallback, useEffect, useRef, useState } from "react";
-import type { FlatList, FlatListProps } from "react-native";
+import { Platform, type FlatList, type FlatListProps } from "react-native";
 
 const followWithin = 40; // points from the end, within which the list follows new messages
 const awayBeyond = 300; // points
@@ -38,9 +38,20 @@ export function useScrolling(timeline: Timeline, rows: readonly Row[], start: nu
     else if (nearOldest) void timeline.older();
   }, [target, nearOldest, nearNewest, timeline.from, timeline.to, timeline.after, timeline.busy, timeline.partial]);
 
+  // A list that keeps its position reports no visible rows from a new row until the next scroll event. Android sends none if all rows fit.
+  const [fits, setFits] = useState(true);
+  const heights = useRef({ view: 0, content: 0 });
+  function measure(part: "view" | "content", height: number) {
+    heights.current[part] = height;
+    setFits(heights.current.content <= heights.current.view);
+  }
+  const position = { minIndexForVisible: 0, autoscrollToTopThreshold: timeline.after ? undefined : followWithin };
+
   const props = {
     viewabilityConfig,
-    maintainVisibleContentPosition: { minIndexForVisible: 0, autoscrollToTopThreshold: timeline.after ? undefined : followWithin },
+    maintainVisibleContentPosition: fits && !timeline.after && Platform.OS === "android" ? undefined : position,
+    onLayout: ({ nativeEvent }) => measure("view", nativeEvent.layout.height),
+    onContentSizeChange: (_, height) => measure("content", height),
     onViewableItemsChanged: useCallback(
       ({ viewableItems }: { viewableItems: { item: Row }[] }) => setVisible(viewableItems.map(({ item }) => item)),
       [],

@@ -8,7 +8,10 @@ const textOf = (node) => (typeof node === "string" ? node : node.children.map(te
 
 function screenOf({ renderer }) {
   const all = (matches) => (renderer.toJSON() ? renderer.root.findAll((node) => typeof node.type === "string" && matches(node)) : []);
-  const find = (type, matches) => until(() => all((node) => node.type === type && matches(node))[0]);
+  const find = (type, matches) =>
+    until(() => all((node) => node.type === type && matches(node))[0]).catch(() => {
+      throw new Error(`no ${type} matches; the screen shows ${JSON.stringify(all((node) => node.type === "Text").map(textOf))}`);
+    });
   const named = (name) => (node) => !node.props.disabled && (node.props["aria-label"] ?? textOf(node)).includes(name);
   return {
     find,
@@ -41,12 +44,17 @@ export const componentCases = {
     await until(() => client.conversation(id).unread === 0);
     await bob.send(id, "Ready?");
     await until(() => phone.announced.includes("Bob Marsh: Ready?"));
+    await until(() => client.conversation(id).unread === 0);
 
     await screen.press("Attach files");
     await screen.press("Send");
     await until(() => bob.conversation(id).preview?.kind === "image" && client.drafts(id).length === 0);
     await client.download(id, bob.conversation(id).preview.media[0]);
     equal(screen.strayTexts(), []);
+    const list = await screen.find("FlatList", ({ props }) => props.inverted);
+    list.props.onLayout({ nativeEvent: { layout: { height: 600 } } });
+    list.props.onContentSizeChange(400, 900);
+    await until(() => list.props.maintainVisibleContentPosition);
     phone.backButton.emit();
     await until(() => phone.backButton.listeners.size === 0);
 
