@@ -94,7 +94,7 @@ stage_edits() {
 	edit deploy/helm/Chart.yaml -E "s/^(version|appVersion): .*/\1: $next-dev/"
 	for dir in "${packages[@]}"; do
 		for file in "$dir"/package{,-lock}.json; do
-			edit "$file" -E -e "1,9s/(\"version\": \")$current\"/\1$next-dev\"/" -e "s#(\"@parleychat/[a-z-]+\": \"\^)$current\"#\1$next-dev\"#"
+			edit "$file" -E -e "1,9s/(\"version\": \")$current\"/\1$next-dev\"/" -e "s#(\"@parleychat/[a-z-]+\": \"\^?)$current\"#\1$next-dev\"#"
 		done
 	done
 	if ! grep -qxF "## $next (unreleased)" CHANGELOG.md; then

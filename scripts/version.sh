@@ -16,7 +16,7 @@ places=(
 )
 for file in clients/{js,react,react-native}/package{,-lock}.json; do
 	places+=("$file|1,9|\"version\": \"")
-	! grep -q '"@parleychat/[a-z-]*": "^' "$file" || places+=("$file||\"@parleychat/[a-z-]+\": \"\\^")
+	! grep -q '"@parleychat/[a-z-]*": "^' "$file" || places+=("$file||\"@parleychat/[a-z-]+\": \"\\^?")
 done
 
 version=${2-}
@@ -30,8 +30,8 @@ fi
 status=0
 for place in "${places[@]}"; do
 	IFS='|' read -r file lines before <<<"$place"
-	[ "$1" = check ] || sed -Ei "${lines}s#($before)[^\"]+#\1$version#" "$file"
-	found=$(sed -En "${lines}s#.*$before([^\"]+).*#\1#p" "$file" | sort -u | paste -sd' ')
+	[ "$1" = check ] || sed -Ei "${lines}s#($before)[^\"^]+#\1$version#" "$file"
+	found=$(sed -En "${lines}s#.*$before([^\"^]+).*#\1#p" "$file" | sort -u | paste -sd' ')
 	if [ "$found" != "$version" ]; then
 		echo "$file has the version ${found:-(none)}, not $version; run: scripts/version.sh set $version" >&2
 		status=1

@@ -1,4 +1,8 @@
 // "@parleychat/react-native/components": ready-made screens. Metro bundles them only for apps that import them.
+import { checkVersions } from "./versions.ts";
+
+checkVersions();
+
 export type { CardProps, Cards } from "@parleychat/react/hooks";
 export type { MenuItem } from "./messages/options.ts";
 export type { PickedFile } from "./picked-file.ts";

@@ -8,6 +8,9 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { runInNewContext } from "node:vm";
+import { build } from "esbuild";
 import { binary, startServer } from "../../../web/test/server.mjs";
 import { tokens } from "../generate.mjs";
 import { startHermes } from "./hermes/vm.mjs";
@@ -91,4 +94,20 @@ for (const [i, name] of names.entries()) {
 test("the colours are those of the web components", () => {
   const stored = JSON.parse(readFileSync(new URL("../src/ui/tokens.json", import.meta.url), "utf8"));
   assert.deepEqual(stored, tokens(), "run node clients/react-native/generate.mjs");
+});
+
+test("the components refuse another version of @parleychat/react", async () => {
+  const { version, peerDependencies } = JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8"));
+  assert.equal(peerDependencies["@parleychat/react"], version);
+  const { outputFiles } = await build({
+    entryPoints: [fileURLToPath(new URL("../src/components.ts", import.meta.url))],
+    bundle: true,
+    write: false,
+    format: "cjs",
+    tsconfigRaw: {},
+    external: ["@parleychat/*", "*.tsx", "*/theme.ts"],
+  });
+  const load = (version) => runInNewContext(outputFiles[0].text, { module: {}, require: () => ({ name: "@parleychat/react", version }) });
+  load(version);
+  assert.throws(() => load("99.0.1"), /need @parleychat\/react .*, but the app has 99\.0\.1/);
 });

@@ -24,7 +24,7 @@ try {
   run("npm", "install", "--no-audit", "--no-fund", "--loglevel=error", ...tarballs);
 
   // The package's source is checked too, here against the real declarations of React Native and Expo.
-  cpSync(at("../src"), join(app, "package-source"), { recursive: true });
+  for (const name of ["src", "package.json"]) cpSync(at(`../${name}`), join(app, "package-source", name), { recursive: true });
   writeFileSync(join(app, "FirstApp.tsx"), firstApp);
   const paths = { "@parleychat/react/internal": ["./node_modules/@parleychat/react/dist/types/internal.d.ts"] };
   writeFileSync(join(app, "with-source.json"), JSON.stringify({ extends: "./tsconfig.json", compilerOptions: { paths } }));

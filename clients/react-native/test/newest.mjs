@@ -32,6 +32,7 @@ try {
     if (reexported[name]) unpack(reexported[name], dependencies[reexported[name]]);
   }
   cpSync(join(root, "src"), join(app, "src"), { recursive: true });
+  cpSync(join(root, "package.json"), join(app, "package.json"));
   cpSync(join(root, "example/src"), join(app, "example"), { recursive: true });
   writeFileSync(join(app, "FirstApp.tsx"), firstApp);
   writeFileSync(join(app, "env.d.ts"), "declare const process: { env: Record<string, string | undefined> };");

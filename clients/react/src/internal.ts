@@ -1,5 +1,5 @@
 // What the components of @parleychat/react-native share with those of this package. Nothing here may need a DOM.
-// It is not for apps: the package declares no types for it, and it can change in any minor release.
+// It is not for apps: the package declares no types for it, and it can change in any release. So that package pins this one's version.
 export { deviceLabel } from "./base/device-label.ts";
 export { clockTime, durationOf, fewEmoji, hueOf, initials, intervalText, listTime, sentAt, sizeOf } from "./base/format.ts";
 export { formatBadge, formatNumber, t, useLanguage } from "./base/i18n.ts";

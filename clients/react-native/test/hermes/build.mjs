@@ -20,6 +20,7 @@ const modules = {
   "@parleychat/client/markdown": "../js/src/markdown.ts",
   "@parleychat/client/text": "../js/src/text.ts",
   "@parleychat/react/internal": "../react/src/internal.ts",
+  "@parleychat/react/package.json": "../react/package.json",
   "@parleychat/react-native/components": "src/components.ts",
   "@parleychat/react/hooks": "../react/src/hooks.ts",
   "@parleychat/react-native": "src/index.ts",

@@ -32,6 +32,7 @@ export async function bundle() {
       "react-native": "react-native-web",
       "@parleychat/client": "../js/src",
       "@parleychat/react": "../react/src",
+      "@parleychat/react/package.json": "../react/package.json",
       "@parleychat/react-native": "./src",
     },
   });
