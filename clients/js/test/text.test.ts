@@ -89,6 +89,13 @@ test("while Markdown streams, no marker shows and no block changes its type", ()
   assert.deepEqual(parseMarkdown(answer, { streaming: true }), parseMarkdown(answer));
 });
 
+test("while Markdown streams, addresses and formulas stay as typed, and reference links stay links", () => {
+  for (const text of ["https://example.com/_a b", "\\(a^*b\\) c", "\\[a=b\\]"]) {
+    assert.deepEqual(parseMarkdown(text, { streaming: true }), parseMarkdown(text));
+  }
+  assert.match(print(parseMarkdown("[a] [b].\n\n[a]: https://example.com\n[b]: htt", { streaming: true })), /^link/);
+});
+
 test("60 KB of brackets and a host of 20,000 characters stay text", () => {
   for (const text of ["[".repeat(30_000) + "]".repeat(30_000), `https://${"中".repeat(20_000)}.com`]) {
     for (const parse of [parseText, parseMarkdown]) assert.ok(print(parse(text)) === text);

@@ -15,12 +15,17 @@ func fromMarkdown(text string) (string, bool) {
 	if tooDense(text) {
 		return "", false
 	}
-	source, pc := []byte(strings.ReplaceAll(text, "\x00", "\ufffd")), parser.NewContext()
+	source, pc := []byte(hideExtraPipes(strings.ReplaceAll(text, "\x00", "\ufffd"))), newReferences()
 	document := markdownParser.Parse(source, parser.WithContext(pc))
+	if pc.hideText() {
+		pc = newReferences()
+		document = parserWithoutReferences.Parse(source, parser.WithContext(pc))
+	}
 	if pc.Get(tooDeep) != nil {
 		return "", false
 	}
-	return withoutBidiControls(blockText(document, source)), true // an entity can stand for one
+	shown := strings.ReplaceAll(blockText(document, source), hiddenPipe, "|")
+	return withoutBidiControls(shown), true // an entity can stand for one
 }
 
 func blockText(block ast.Node, source []byte) string {

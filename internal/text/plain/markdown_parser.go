@@ -18,30 +18,41 @@ const (
 	markersMax = 4000 // lines, and characters that start or end inline elements, between two empty lines
 )
 
-// markdownParser has goldmark's CommonMark parsers with their usual priorities, except the two for HTML.
-var markdownParser = parser.New(
-	parser.WithDefaultParsers(false),
-	parser.WithBlockParsers(
-		util.Prioritized(parser.NewSetextHeadingParser(), 100),
-		util.Prioritized(parser.NewThematicBreakParser(), 200),
-		util.Prioritized[parser.BlockParser](depthLimit{parser.NewListParser(), 2}, 300),
-		util.Prioritized(parser.NewListItemParser(), 400),
-		util.Prioritized(parser.NewCodeBlockParser(), 500),
-		util.Prioritized(parser.NewATXHeadingParser(), 600),
-		util.Prioritized(parser.NewFencedCodeBlockParser(), 700),
-		util.Prioritized[parser.BlockParser](depthLimit{parser.NewBlockquoteParser(), 1}, 800),
-		util.Prioritized(parser.NewParagraphParser(), 1000),
-	),
-	parser.WithInlineParsers(
-		util.Prioritized(parser.NewCodeSpanParser(), 100),
-		util.Prioritized[parser.InlineParser](bracketLimit{parser.NewLinkParser()}, 200),
-		util.Prioritized(parser.NewAutoLinkParser(), 300),
-		util.Prioritized(parser.NewEmphasisParser(), 500),
-		util.Prioritized[parser.InlineParser](strikethrough{}, 500),
-	),
-	parser.WithParagraphTransformers(util.Prioritized(parser.LinkReferenceParagraphTransformer, 100)),
-	parser.WithExtensions(extension.TableParser),
+var (
+	markdownParser          = newParser(util.Prioritized(parser.LinkReferenceParagraphTransformer, 100))
+	parserWithoutReferences = newParser()
 )
+
+// newParser combines the rules of this package and
+// goldmark's CommonMark parsers with their usual priorities, except the two for HTML.
+func newParser(transformers ...util.PrioritizedValue[parser.ParagraphTransformer]) parser.Parser {
+	return parser.New(
+		parser.WithDefaultParsers(false),
+		parser.WithBlockParsers(
+			util.Prioritized(parser.NewSetextHeadingParser(), 100),
+			util.Prioritized(parser.NewThematicBreakParser(), 200),
+			util.Prioritized[parser.BlockParser](depthLimit{parser.NewListParser(), 2}, 300),
+			util.Prioritized(parser.NewListItemParser(), 400),
+			util.Prioritized(parser.NewCodeBlockParser(), 500),
+			util.Prioritized(parser.NewATXHeadingParser(), 600),
+			util.Prioritized(parser.NewFencedCodeBlockParser(), 700),
+			util.Prioritized[parser.BlockParser](depthLimit{parser.NewBlockquoteParser(), 1}, 800),
+			util.Prioritized(parser.NewParagraphParser(), 1000),
+		),
+		parser.WithInlineParsers(
+			util.Prioritized(parser.NewCodeSpanParser(), 100),
+			util.Prioritized[parser.InlineParser](bracketLimit{parser.NewLinkParser()}, 200),
+			util.Prioritized(parser.NewAutoLinkParser(), 300),
+			util.Prioritized[parser.InlineParser](bareAddress{}, 400),
+			util.Prioritized[parser.InlineParser](formula{}, 400),
+			util.Prioritized[parser.InlineParser](cellBreak{}, 400),
+			util.Prioritized(parser.NewEmphasisParser(parser.WithParseDelimiterFunc(parseDelimiter)), 500),
+			util.Prioritized[parser.InlineParser](strikethrough{}, 500),
+		),
+		parser.WithParagraphTransformers(transformers...),
+		parser.WithExtensions(extension.TableParser),
+	)
+}
 
 // tooDeep is set in the context of a text that exceeds depthMax.
 var tooDeep = parser.NewContextKey()
@@ -109,7 +120,7 @@ func (strikethrough) CanOpenCloser(a, b *parser.Delimiter) bool {
 func (strikethrough) OnMatch(int) ast.Node { return extast.NewStrikethrough() }
 
 func (s strikethrough) Parse(_ ast.Node, block text.Reader, pc parser.Context) ast.Node {
-	return parser.ParseDelimiter(block, 2, s, pc)
+	return parseDelimiter(block, 2, s, pc)
 }
 
 // tooDense reports whether a text has too many markers, or tables with more cells than it has

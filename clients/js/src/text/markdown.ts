@@ -3,6 +3,8 @@
 import MarkdownIt, { type Token } from "markdown-it/browser";
 import { withoutBidiControls } from "./characters.js";
 import { plainText } from "./formatting.js";
+import { inlineRules } from "./markdown-inline.js";
+import { tableRules } from "./markdown-table.js";
 import { blocksOf } from "./markdown-tree.js";
 import { mentionFinder } from "./mentions.js";
 import { annotated, parseText } from "./parse.js";
@@ -20,10 +22,16 @@ const depthMax = 20;
 /** The lines, and the characters that start or end inline elements, between two empty lines. */
 const markersMax = 4000;
 
-const parser = new MarkdownIt({ html: false, maxNesting: depthMax + 4 });
-parser.validateLink = () => true; // markdown-tree.ts decides, and keeps the label
-parser.normalizeLinkText = (address) => address; // decoding could make a host look like another
-parser.core.ruler.before("inline", "unfinished", completeLastBlock);
+function newParser() {
+  const parser = new MarkdownIt({ html: false, maxNesting: depthMax + 4 });
+  parser.validateLink = () => true; // markdown-tree.ts decides, and keeps the label
+  parser.normalizeLinkText = (address) => address; // decoding could make a host look like another
+  parser.core.ruler.before("inline", "unfinished", completeLastBlock);
+  return parser.use(inlineRules).use(tableRules);
+}
+
+const markdownParser = newParser().disable("strip_references");
+const parserWithoutReferences = newParser().disable("reference");
 
 /** Parses the text of a message that has `markdown` set. A text beyond the limits is parsed as by `parseText`. */
 export function parseMarkdown(text: string, options: MarkdownOptions = {}): Block[] {
@@ -42,9 +50,23 @@ export function plainMarkdown(text: string): string {
 function tokensOf(text: string, streaming: boolean): Token[] | undefined {
   const source = withoutBidiControls(text).replace(/\r\n?/g, "\n");
   if (tooDense(source)) return undefined;
-  const tokens = parser.parse(source, { streaming });
+  let tokens = markdownParser.parse(source, { streaming });
+  if (referencesHideText(tokens)) tokens = parserWithoutReferences.parse(source, { streaming });
   const tooDeep = tokens.some(({ type, level }) => level >= depthMax && (type === "blockquote_open" || type === "list_item_open"));
-  return tooDeep ? undefined : tokens;
+  return tooDeep ? undefined : tokens.filter((token) => !isDefinition(token));
+}
+
+const isDefinition = (token: Token): boolean => token.type === "reference_definition";
+
+/** Reports whether a definition, such as `[1]: https://example.com`, is unused, a footnote or not an address, so that no link shows it. */
+function referencesHideText(tokens: readonly Token[]): boolean {
+  const linked = new Set<string>();
+  for (const token of tokens.flatMap(({ children }) => children ?? [])) {
+    const label = token.meta?.label;
+    if (typeof label !== "string" || label.startsWith("^")) continue;
+    if (/^(?:https?|mailto):/i.test(String(token.attrGet("href") ?? token.attrGet("src")))) linked.add(label);
+  }
+  return tokens.filter(isDefinition).length > linked.size;
 }
 
 /** Reports whether a text has too many markers, or tables with more cells than it has characters: short rows are filled up. */
