@@ -63,6 +63,8 @@ export function readAttachments(data: Uint8Array | undefined, media: readonly st
   return { ...(caption && { caption }), attachments: media.map((id, i) => ({ media: id, ...descriptionOf(files[i]) })) };
 }
 
+export const describesFiles = (data: Uint8Array | undefined): boolean => Array.isArray(parse(data).files);
+
 function checkedCaption(caption: string): string {
   if (typeof caption !== "string") throw new ParleyError("bad_request", "a caption must be a string");
   if (caption.length > captionMax) throw new ParleyError("too_large", `a caption has at most ${captionMax} characters`);

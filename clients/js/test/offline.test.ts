@@ -406,3 +406,135 @@ test("a socket that ignores a close during its handshake is closed once it opens
   const opening = phones.open("paused", {}, { ...plain(), webSocket: Stubborn });
   await eventually(() => sockets.map((socket) => socket.readyState), [3]);
 });
+
+/** A host whose sockets stay open, but lose what they send while `dropping` is set. */
+function lossy() {
+  const network = { dropping: false };
+  class Lossy extends host.webSocket {
+    override send(data: never): void {
+      if (!network.dropping) super.send(data);
+    }
+  }
+  return { network, on: { ...plain(), webSocket: Lossy } };
+}
+
+describe("unanswered changes", { concurrency: true }, () => {
+  test("close stores them", async () => {
+    const { network, on } = lossy();
+    const { ann, id } = await pair(on);
+    await ann.send(id, "first");
+    const { seq } = (await shows(ann, id, ["first"]))[0]!;
+    network.dropping = true;
+    const [, next] = await Promise.all([ann.edit(id, seq, "second"), restarted(ann)]);
+    next.resume();
+    await eventually(async () => (await written(next, id)).map((m) => [m.text, !!m.pending]), [["second", false]]);
+  });
+
+  test("they survive a kill, while the call still waits for the server", async () => {
+    const { network, on } = lossy();
+    const { ann, bob, id } = await pair(on);
+    await ann.send(id, "first");
+    const { seq } = (await shows(ann, id, ["first"]))[0]!;
+    network.dropping = true;
+    const edit = ann.edit(id, seq, "before the kill");
+    await until("it is stored", () => readFileSync(ann.directory + "/messages.db-wal").includes("before the kill"));
+    const directory = mkdtempSync(parley.dir + "/killed-");
+    cpSync(ann.directory, directory, { recursive: true });
+    assert.equal(ann.connection.status, "online");
+    await Promise.all([edit, ann.pause(0)]);
+    await phones.open(ann.user, { directory }, plain());
+    await shows(bob, id, ["before the kill"]);
+  });
+
+  test("they do not reach the message that has their sequence after a restore", async (t) => {
+    const server = await Parley.start();
+    const devices = new Phones(phones.sdk, server);
+    t.after(() => devices.close().then(() => server.stop()));
+    const { network, on } = lossy();
+    const phone = await devices.online("ann", {}, on);
+    const { id } = await phone.createGroup("Alone", []);
+    await server.end();
+    cpSync(server.dir + "/data", server.dir + "/backup", { recursive: true, filter: (path) => !path.endsWith(".sock") });
+    await server.run();
+    phone.reconnect();
+    await phone.send(id, "lost");
+    const { seq } = (await shows(phone, id, ["lost"]))[0]!;
+    const troubles: string[] = [];
+    phone.on("trouble", ({ error }) => troubles.push(error.code));
+    network.dropping = true;
+    const deletion = phone.deleteForEveryone(id, [seq]).catch((e: ParleyError) => e.code);
+    await Promise.all([phone.edit(id, seq, "edited"), server.end()]);
+    await phone.pause(0);
+    rmSync(server.dir + "/data", { recursive: true });
+    cpSync(server.dir + "/backup", server.dir + "/data", { recursive: true });
+    await server.run();
+    const laptop = await server.online("ann");
+    await laptop.send(id, "other");
+    assert.equal((await shows(laptop, id, ["other"]))[0]!.seq, seq);
+    network.dropping = false;
+    phone.resume();
+    assert.match(String(await deletion), /restored|network/); // on a slow machine, the call stops waiting first
+    await eventually(() => troubles, ["restored"]);
+    await shows(phone, id, ["other"]);
+  });
+});
+
+test("a mistaken edit fails in its call", async () => {
+  const { ann, bob, id } = await pair();
+  await Promise.all([ann.send(id, "first"), ann.sendFile(id, photo(), { caption: "photo" })]);
+  const [text, file] = await shows(ann, id, ["first", "photo"]);
+  const laptop = await parley.online(ann.user);
+  for (const c of [bob, laptop]) await shows(c, id, ["first", "photo"]);
+  await Promise.all([ann.pause(0), bob.pause(0)]);
+  for (const c of [ann, laptop]) await assert.rejects(c.edit(id, file!.seq, "text"), { code: "bad_request", message: /editCaption/ });
+  await assert.rejects(ann.edit(id, text!.seq, "x".repeat(ann.bodyMax + 1)), { code: "too_large" });
+  await assert.rejects(bob.edit(id, text!.seq, "not Bob's"), { code: "not_allowed" });
+  await shows(ann, id, ["first", "photo"]);
+  await laptop.edit(id, file!.seq, Buffer.from(withCaption(file!.data, "whole body")).toString());
+  await shows(laptop, id, ["first", "whole body"]);
+});
+
+test("an open timeline gets a new name after a reconnect, and from the members", async () => {
+  const { ann, bob, id } = await pair();
+  await bob.setProfile({ name: "Bob" });
+  await bob.send(id, "hello");
+  const timeline = ann.timeline(id);
+  const sender = () => timeline.state.rows.find((row) => row.text === "hello")?.senderName;
+  await eventually(sender, "Bob");
+  await ann.pause();
+  await bob.setProfile({ name: "Rob" });
+  ann.resume();
+  await eventually(sender, "Rob");
+  await bob.setProfile({ name: "Robert" });
+  await ann.members(id);
+  await eventually(sender, "Robert");
+});
+
+test("a draft's media ID still works once it is sent", async () => {
+  const { ann, id } = await pair();
+  const file = photo();
+  const { media } = (await ann.sendFile(id, file)).attachments![0]!;
+  await eventually(() => filesOf(ann, "outbox"), []);
+  assert.ok(readFileSync((await ann.download(id, media)).path).equals(file.bytes));
+  assert.ok(readFileSync(new URL(await ann.url(id, media))).equals(file.bytes));
+});
+
+test("a damaged copy of the same size is not sent", async () => {
+  const { ann, id } = await pair();
+  await ann.pause(0);
+  const file = photo();
+  const { media } = (await ann.sendFile(id, file)).attachments![0]!;
+  writeFileSync((await ann.download(id, media)).path, file.bytes.fill(0, 500));
+  const next = await restarted(ann);
+  next.resume();
+  await eventually(() => next.drafts(id)[0]?.error?.code, "no_media");
+});
+
+test("the error names an empty or refused file", async () => {
+  const { ann, id } = await pair();
+  await assert.rejects(ann.sendFile(id, new Uint8Array(), { name: "a.txt" }), { code: "bad_request", message: 'file "a.txt" is empty' });
+  assert.deepEqual(filesOf(ann), []);
+  await ann.sendFiles(id, [{ file: photo() }, { file: utf8("no image"), name: "b.png" }]);
+  const error = await until("it has failed", () => ann.drafts(id)[0]?.error);
+  assert.match(error.message, /file "b.png", type image\/png/);
+});

@@ -56,9 +56,12 @@ export class Asker {
     this.#running++;
     try {
       const deadline = now() + callWait;
+      // A restored server gives the sequences that it has lost to other messages.
+      const incarnation = (request.edit ?? request.react ?? request.delete ?? request.report) && this.core.meta.incarnation;
       for (let attempt = 0; ; attempt++) {
         const s = await this.core.online(Math.min(onlineWait, deadline - now()));
         if (!s.open) continue; // just now: it was not asked
+        if (incarnation && incarnation !== this.core.meta.incarnation) throw new ParleyError("restored", "the server was restored");
         const m = await new Promise<wire.ServerMessage | undefined>((resolve) => s.ask(request, resolve));
         this.core.usable();
         if (!m) {

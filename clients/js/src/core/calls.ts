@@ -357,10 +357,10 @@ export class Calls extends ReplyCalls {
     return users.flatMap((u) => found.get(u) ?? []);
   }
 
-  /** Answers from the device. Profiles that are missing or old are fetched, and follow as events. */
-  knownProfiles(users: readonly string[]): Promise<Profile[]> {
+  /** Answers from the device. Profiles that are missing or old, or all with `refresh`, are fetched and follow as events. */
+  knownProfiles(users: readonly string[], refresh = false): Promise<Profile[]> {
     const { live, names } = this.core;
-    for (const user of users) if (!live.profile(user)) names.want(user, true);
+    for (const user of users) if (refresh || !live.profile(user)) names.want(user, true);
     return names.known(users);
   }
 

@@ -537,6 +537,7 @@ export class Core {
       while (this.session && now() < deadline && !this.meta.restoring && this.#busy(this.session)) {
         await new Promise((resolve) => setTimeout(resolve, 5));
       }
+      this.changes.defer();
       await atMost(closeWait, this.committed());
     }
     this.giveUp(closedError());

@@ -87,6 +87,10 @@ export class DraftFiles {
         const copy = { id: randomHex(16), type: description.type };
         description.size = await this.copies.add(copy, description.file, (size) => this.#admit(size, records));
         records.push({ ...copy, size: description.size });
+        // The server takes no empty upload. Ciphertext is never empty.
+        if (description.size === 0 && !failure && !this.#core.gate.pins.has(conversation)) {
+          throw new ParleyError("bad_request", `file "${description.name}" is empty`);
+        }
       }
       const body = attachmentBody(caption, described);
       entered(outbox.enter(id, conversation, kindNumber(described[0]!.kind), undefined, body, extras, records, failure));

@@ -160,6 +160,7 @@ export class Inbox {
     for (const m of v.r.members) {
       if (m.role && !staying.has(m.user) && this.#core.store.sideRecords) this.#core.names.want(m.user, true); // to notice an erasure
     }
+    if (this.#core.store.sideRecords) void this.#core.names.compare(w.members);
     v.membersStale = false;
     v.r.membersKnown = true;
     v.memberViews = undefined;

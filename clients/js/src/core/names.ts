@@ -59,6 +59,15 @@ export class Names extends Asker {
     if (changes.size > 0 && !this.core.stopped) await this.core.store.sideRecords?.write(changes).catch(() => {});
   }
 
+  /** Has the stored profiles fetched again that differ from a list of members. */
+  async compare(members: readonly Pick<Profile, "user" | "name" | "picture">[]): Promise<void> {
+    const stored = await this.#stored();
+    for (const { user, name, picture } of members) {
+      const old = stored.get(user);
+      if (old && (old.name !== name || old.picture !== picture)) this.want(user, true);
+    }
+  }
+
   /** Has a profile fetched once the client is online: if it is not stored, or in any case with `refresh`. A `profile` event follows. */
   want(user: string, refresh: boolean): void {
     if (!user || this.#wanted.get(user) || this.#wanted.size >= profilesMax) return;

@@ -1,9 +1,9 @@
 import type { Item, Message, Reaction } from "../api.js";
-import { readAttachments } from "../attachment.js";
+import { describesFiles, readAttachments } from "../attachment.js";
 import { cardView } from "../card.js";
 import { ParleyError } from "../errors.js";
 import type { ChangeRecord } from "../store.js";
-import { fromHex } from "../wire/bytes.js";
+import { fromHex, utf8 } from "../wire/bytes.js";
 import * as wire from "../wire/schema.js";
 import { Asker } from "./ask.js";
 import { backoff, now } from "./clock.js";
@@ -11,6 +11,8 @@ import { backoff, now } from "./clock.js";
 /** How many changes can wait, and the characters of those that are stored. */
 const changesMax = 1_000;
 const charactersMax = 1024 * 1024;
+/** After so many milliseconds without an answer, a change is stored: the network may be dropping packets. */
+const answerWait = 500;
 const temporary = ["network", "overloaded", "stopping", "unavailable", "disk_full", "stale_epoch"];
 
 type Change = Omit<ChangeRecord, "origin">;
@@ -19,8 +21,11 @@ interface Queued {
   readonly r: ChangeRecord;
   /** Set while the call waits for the server. Without it, the change is deferred: stored, and shown as if it was made. */
   caller?: { resolve(stored?: Promise<void>): void; reject(e: unknown): void };
+  /** Set while it is being checked or sent. */
   running?: boolean;
   retryAt?: number;
+  /** Set if it is stored although its call still waits. */
+  overdue?: boolean;
 }
 
 const keyOf = ({ conversation, seq }: Pick<Change, "conversation" | "seq">): string => conversation + seq;
@@ -52,17 +57,50 @@ export class QueuedChanges extends Asker {
     const last = core.conversations.get(change.conversation)?.r.last ?? 0;
     const exists = Number.isInteger(change.seq) && change.seq >= 1 && change.seq <= last;
     // Only a store with side records is known to outlive the process.
-    if (!core.store.sideRecords || !exists) return this.#send(change, false);
+    if (!core.store.sideRecords || !exists) {
+      if (exists) await this.#check(change);
+      return this.#send(change, false);
+    }
     if (JSON.stringify(change).length > charactersMax) throw new ParleyError("too_large", "request too large");
     if (this.size >= changesMax || JSON.stringify([core.meta.changes, change]).length > charactersMax) {
       throw new ParleyError("outbox_full", `outbox is full (${this.size} edits and reactions)`);
     }
-    return new Promise((resolve, reject) => {
-      this.#queue.push({ r: { ...change, origin: this.#origin }, caller: { resolve, reject } });
-      const same = this.#queue.filter(({ r }) => keyOf(r) === keyOf(change));
-      if (core.offline || !same[0]!.caller) this.defer(same);
-      this.pump();
-    });
+    const queued: Queued = { r: { ...change, origin: this.#origin } };
+    const timer = setTimeout(() => {
+      queued.overdue = true;
+      this.#save();
+    }, answerWait);
+    await new Promise<void>((resolve, reject) => {
+      queued.caller = { resolve, reject };
+      void this.#enter(queued);
+    }).finally(() => clearTimeout(timer));
+  }
+
+  /** A change takes its place before it is checked, so that later ones cannot overtake it. */
+  async #enter(queued: Queued): Promise<void> {
+    this.#queue.push(queued);
+    queued.running = true;
+    const error = await this.#check(queued.r).catch((e: ParleyError) => e);
+    queued.running = false;
+    if (error) this.#end(queued, error);
+    else if (this.core.offline || this.#queue.some(({ r, caller }) => !caller && keyOf(r) === keyOf(queued.r))) this.defer([queued]);
+    this.pump();
+  }
+
+  /** Rejects an edit that would destroy the description of files. Offline, it also rejects one that the server is sure to refuse. */
+  async #check({ conversation, seq, emoji, text, data = "", card }: Change): Promise<undefined> {
+    if (emoji !== undefined) return;
+    const { core } = this;
+    const [message] = await core.store.messages(conversation, seq, seq, 1);
+    const body = text === undefined ? fromHex(data) : utf8(text);
+    const setsText = text || (text === "" && card === undefined);
+    if (setsText && message?.media?.length && describesFiles(message.data) && !describesFiles(body)) {
+      throw new ParleyError("bad_request", `message ${seq} has files; use editCaption`);
+    }
+    if (!core.offline) return;
+    const { user, bodyMax } = core.meta;
+    if (message && message.from !== user) throw new ParleyError("not_allowed", `message ${seq} is another user's`);
+    if (bodyMax > 0 && body.length > bodyMax) throw new ParleyError("too_large", `message too large (${body.length} bytes)`);
   }
 
   /** Stores changes, and lets their calls return. */
@@ -76,12 +114,15 @@ export class QueuedChanges extends Asker {
     }
   }
 
+  #save(): void {
+    this.core.meta.changes = this.#queue.filter(({ caller, overdue }) => !caller || overdue).map(({ r }) => r);
+    this.core.putMeta();
+  }
+
   /** Stores the deferred changes, and has the app read a message again. */
   #store({ conversation, seq }: Change): void {
-    const { core } = this;
-    core.meta.changes = this.#queue.filter(({ caller }) => !caller).map(({ r }) => r);
-    core.putMeta();
-    core.note({ type: "amended", id: conversation, items: [], again: { from: seq, to: seq } });
+    this.#save();
+    this.core.note({ type: "amended", id: conversation, items: [], again: { from: seq, to: seq } });
   }
 
   /** Sends the first change of each message, if it is due. */
@@ -110,10 +151,7 @@ export class QueuedChanges extends Asker {
       queued.retryAt = now() + Math.max(backoff(1), error.retryAfter);
       this.defer(this.#queue.filter((other) => keyOf(other.r) === keyOf(r)));
     } else {
-      this.#queue = this.#queue.filter((other) => other !== queued);
-      if (!caller) this.#ended(r, error);
-      else if (error) caller.reject(error);
-      else caller.resolve();
+      this.#end(queued, error);
     }
     this.pump();
   }
@@ -124,7 +162,11 @@ export class QueuedChanges extends Asker {
     return undefined;
   }
 
-  #ended(r: Change, error: ParleyError | undefined): void {
+  #end(queued: Queued, error: ParleyError | undefined): void {
+    const { r, caller } = queued;
+    this.#queue = this.#queue.filter((other) => other !== queued);
+    if (queued.overdue) this.#save();
+    if (caller) return error ? caller.reject(error) : caller.resolve();
     this.#store(r);
     if (!error) return;
     const what = r.emoji === undefined ? "edit of" : "reaction to";
@@ -148,8 +190,9 @@ export class QueuedChanges extends Asker {
 
   /** Returns items as they will be after the deferred changes. */
   overlay(items: readonly Item[]): readonly Item[] {
-    const { changes, user } = this.core.meta;
-    if (!changes?.length) return items;
+    const { user } = this.core.meta;
+    const changes = this.#queue.filter(({ caller }) => !caller).map(({ r }) => r);
+    if (changes.length === 0) return items;
     return items.map((item) => {
       if (item.type !== "message" || item.deleted) return item;
       const own = changes.filter((r) => r.seq === item.seq && r.conversation === item.conversation);

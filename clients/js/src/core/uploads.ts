@@ -170,7 +170,9 @@ export class Uploads {
       return;
     }
     this.remove(d);
-    Object.assign(d.r, { status: "failed", code: -1, name: error.code, reason: error.message });
+    const file = draftView(d.r).attachments?.[attempts.media.length];
+    const reason = file ? `${error.message} (file "${file.name}", type ${file.type})` : error.message;
+    Object.assign(d.r, { status: "failed", code: -1, name: error.code, reason });
     this.#core.change().drafts.add(d);
   }
 

@@ -81,12 +81,13 @@ export async function openClient(host: Host, options: HostOptions & Place): Prom
     download: async (id, media, o = {}) =>
       ids.use(id, async (from) => {
         const copy = await attachments.draftFile(mediaId(media));
-        return copy ? outboxFiles.fileOf(copy) : attachments.download(from, mediaId(media), o);
+        return copy ? outboxFiles.fileOf(copy) : attachments.download(from, outboxFiles.sentAs(mediaId(media)), o);
       }),
     async url(id, media, name) {
       const [from, file] = [await ids.resolve(id), mediaId(media)];
       const local =
         (await attachments.draftFile(file)) ||
+        outboxFiles.sentAs(file) !== file ||
         (await attachments.keys(from, file)) ||
         (client.connection.status !== "online" && (await cache.get(from, file)));
       return local ? fileUrlOf((await methods.download(id, media)).path) : base.url.call(client, id, media, name);

@@ -5,11 +5,14 @@ import type { FileCopies, SentFile } from "../core/file-copies.js";
 import { safeType } from "../file-types.js";
 import { ParleyError } from "../index.js";
 import type { FileRecord, SideRecords } from "../store.js";
+import { sameBytes } from "../wire/bytes.js";
 import type { Attachments } from "./attachments.js";
 import type { Disk } from "./disk.js";
 import type { LocalFile } from "./host.js";
 
 const PREFIX = "outbox/";
+/** For how many sent copies the media ID is remembered. */
+const sentMax = 1_000;
 
 const nameOf = ({ id, type }: Omit<FileRecord, "size">): string => `${id}.${safeType(type).extension}`;
 
@@ -24,6 +27,7 @@ export class OutboxFiles implements FileCopies {
   readonly #disk: Disk;
   readonly #records: SideRecords;
   readonly #attachments: () => Attachments;
+  readonly #sent = new Map<string, MediaId>();
 
   constructor(disk: Disk, records: SideRecords, attachments: () => Attachments) {
     this.#disk = disk;
@@ -33,6 +37,11 @@ export class OutboxFiles implements FileCopies {
 
   fileOf(file: FileRecord): LocalFile {
     return { path: `${this.#disk.outboxDirectory}/${nameOf(file)}`, type: safeType(file.type).type, size: file.size };
+  }
+
+  /** Returns the server's ID for a copy that was sent, because a screen can still hold the draft's. Any other ID stays as it is. */
+  sentAs(media: MediaId): MediaId {
+    return this.#sent.get(media) ?? media;
   }
 
   async sweep(needed: readonly FileRecord[]): Promise<void> {
@@ -63,7 +72,8 @@ export class OutboxFiles implements FileCopies {
         );
         await this.#checkSize(copy, size);
       }
-      await this.#records.write(new Map([[PREFIX + nameOf(file), new Uint8Array()]]));
+      const { sha256 } = await disk.digest(copy);
+      await this.#records.write(new Map([[PREFIX + nameOf(file), sha256]]));
       await disk.call("creating a directory", (files) => files.makeDirectory(disk.outboxDirectory));
       await disk.call("renaming a file", (files) => files.rename(copy, this.fileOf({ ...file, size }).path));
       return size;
@@ -76,14 +86,25 @@ export class OutboxFiles implements FileCopies {
     if (size !== expected) throw new ParleyError("no_media", `the outbox's copy of the file has ${size} bytes instead of ${expected}`);
   }
 
+  /** A host that cannot sync a file may leave zeros in it after a power cut. After a repair of the store, the hash is unknown. */
+  async #checkHash(file: FileRecord): Promise<void> {
+    const [expected] = await this.#records.values(PREFIX + nameOf(file));
+    if (!expected?.length) return;
+    const { sha256 } = await this.#disk.digest(this.fileOf(file).path);
+    if (!sameBytes(sha256, expected)) throw new ParleyError("no_media", "the outbox's copy of the file is damaged");
+  }
+
   async upload(conversation: string, file: FileRecord, options: UploadOptions): Promise<MediaId> {
     const { path } = this.fileOf(file);
     await this.#checkSize(path, file.size).catch(vanished);
+    await this.#checkHash(file).catch(vanished);
     return this.#attachments().upload(conversation, { path }, options).catch(vanished);
   }
 
   async release(file: FileRecord, sent?: SentFile): Promise<void> {
     const local = this.fileOf(file);
+    if (sent) this.#sent.set(file.id, sent.media);
+    if (this.#sent.size > sentMax) this.#sent.delete(this.#sent.keys().next().value!);
     try {
       if (sent) await this.#attachments().downloads.get(sent, {}, async () => local, true);
     } finally {

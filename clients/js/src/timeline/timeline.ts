@@ -59,7 +59,11 @@ export class LiveTimeline implements Timeline {
     this.#window = new MessageWindow(client, id, limits, () => this.#changed());
     this.#stops = [
       client.subscribe(id, (event) => this.#heard(event)),
-      client.on("connection", ({ connection }) => connection.status === "online" && this.#retry()),
+      client.on("connection", ({ connection }) => {
+        if (connection.status !== "online") return;
+        this.#retry();
+        this.#refreshNames([...this.#senders.keys()], true);
+      }),
       client.on("profile", ({ profile }) => {
         if (!this.#senders.has(profile.user)) return;
         this.#senders.set(profile.user, profile);
@@ -113,6 +117,11 @@ export class LiveTimeline implements Timeline {
     this.link.call("show", this.#name, this.id, spans).catch(() => {});
   }
 
+  /** The server pushes a new name only to devices that are connected and watching. Without `all`, recent profiles are kept. */
+  #refreshNames(users: readonly string[], all = false): void {
+    this.link.call("knownProfiles", users, all).catch(() => {});
+  }
+
   #retry(): void {
     for (const [seq, message] of this.#quoted) {
       if (message === undefined) this.#quoted.delete(seq);
@@ -127,6 +136,7 @@ export class LiveTimeline implements Timeline {
     switch (event.type) {
       case "messages":
         this.#window.apply(event);
+        this.#refreshNames(event.items.map((item) => (item.type === "message" ? item.from : "")));
         // A load can also fail while the connection stays up.
         if (this.#window.retries.size > 0) this.#retry();
         return;
