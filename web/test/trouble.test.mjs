@@ -109,6 +109,16 @@ test("a browser that is full says so, keeps the text, and goes on when there is 
   await open(bob.page, "cem");
   await bubble(bob.page, "second").waitFor();
   assert.deepEqual(await texts(bob.page), ["first", "second"]);
+
+  await cem.page.locator("input[type=file]").setInputFiles({ name: "notes.txt", mimeType: "text/plain", buffer: Buffer.from("notes") });
+  const dialog = cem.page.getByRole("dialog");
+  await dialog.getByLabel("Caption").fill("my notes");
+  await cem.page.evaluate(() => { globalThis.full = true; });
+  await dialog.getByRole("button", { name: "Send" }).click();
+  await dialog.getByText("Browser storage is full").waitFor();
+  await cem.page.evaluate(() => { globalThis.full = false; });
+  await dialog.getByRole("button", { name: "Send" }).click();
+  await bubble(bob.page, "my notes").waitFor();
   await cem.close();
 });
 

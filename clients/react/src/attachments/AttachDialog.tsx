@@ -1,5 +1,5 @@
-import { useEffect, useState, type SyntheticEvent } from "react";
-import type { Conversation } from "@parleychat/client";
+import { useEffect, useLayoutEffect, useRef, useState, type SyntheticEvent } from "react";
+import type { Conversation, Failure } from "@parleychat/client";
 import { Dialog } from "../ui/Dialog.tsx";
 import { sizeOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
@@ -7,7 +7,7 @@ import { Icon } from "../ui/Icon.tsx";
 import type { Live } from "../state/live.ts";
 import { mentionsFor } from "../text/everyone.ts";
 import { prepare, type Prepared } from "../uploads/prepare.ts";
-import { attempt } from "../ui/Toasts.tsx";
+import { explain, toast } from "../ui/Toasts.tsx";
 
 export const filesMost = 10; // sent at once
 
@@ -23,6 +23,19 @@ interface Props {
 export function AttachDialog({ live, conversation: c, files, close, sent }: Props) {
   const [ready, setReady] = useState<readonly (Prepared & { url: string })[] | null>(null);
   const [caption, setCaption] = useState("");
+  const [error, setError] = useState("");
+  // The dialog is hidden while its files are being stored, and returns if that fails. Meanwhile the user can pick other files.
+  const [storing, setStoring] = useState(false);
+  const current = useRef<readonly File[] | null>(null);
+
+  useLayoutEffect(() => {
+    current.current = files;
+    if (storing) setCaption("");
+    setStoring(false);
+    setReady(null);
+    setError("");
+    return () => { current.current = null; };
+  }, [files]);
 
   useEffect(() => {
     let over = false;
@@ -40,17 +53,28 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
 
   function send(e: SyntheticEvent) {
     e.preventDefault();
-    if (!ready) return;
+    if (!ready || storing) return;
     const answers = live.answers(c.id);
     const text = caption.trim();
     const mentions = mentionsFor(text, c, live);
     live.answer(c.id, undefined);
     const prepared = ready.map(({ blob, about }) => ({ blob, about }));
-    void attempt(live.uploads.send(c.id, prepared, text, { ...mentions, ...(answers && { replyTo: answers.seq }) }));
-    close();
+    setStoring(true);
+    live.uploads.send(c.id, prepared, text, { ...mentions, ...(answers && { replyTo: answers.seq }) }).then(
+      () => {
+        if (current.current === files) close();
+      },
+      (failure: Failure) => {
+        if (current.current !== files) return toast(explain(failure));
+        live.answer(c.id, answers);
+        setError(explain(failure));
+        setStoring(false);
+      },
+    );
     sent();
   }
 
+  if (storing) return null;
   const count = ready?.length ?? files.length;
   return (
     <Dialog title={t("Send file|Send {count} files", { count })} close={close} footer={
@@ -70,6 +94,7 @@ export function AttachDialog({ live, conversation: c, files, close, sent }: Prop
         </ul>
         <input className="input" data-first placeholder={t("Caption")} aria-label={t("Caption")} dir="auto" autoComplete="off" maxLength={1000} value={caption} onChange={(e) => setCaption(e.currentTarget.value)} />
         {files.length > filesMost && <p className="lead">{t("Only the first {count} files will be sent.", { count: filesMost })}</p>}
+        {error && <p className="error-text" role="alert">{error}</p>}
       </form>
     </Dialog>
   );
