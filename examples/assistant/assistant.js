@@ -2,6 +2,7 @@
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { Parley, verifyWebhook } from "@parleychat/server";
+import { quoteQuestions, textOf, turnsOf } from "./history.js";
 import { complete } from "./model.js";
 
 for (const name of ["PARLEY_KEY", "WEBHOOK_SECRET", "MODEL_URL", "MODEL"]) {
@@ -11,7 +12,7 @@ const { PARLEY_URL = "http://127.0.0.1:8080", PARLEY_KEY, WEBHOOK_SECRET, AGENT 
 const parley = new Parley({ url: PARLEY_URL, key: PARLEY_KEY });
 const me = "assistant";
 const handOverSentence = "I am passing this on to a colleague.";
-const instructions = `You are a support assistant. Answer briefly, in Markdown.
+const instructions = `You are a support assistant. Answer briefly, in Markdown. You cannot see attached files.
 If you cannot help, or the user asks for a person, end with exactly this sentence: ${handOverSentence}`;
 const bodyMax = 16 << 20;
 
@@ -25,7 +26,7 @@ async function answer(id) {
   const isTicket = chat.backend_owned && chat.metadata?.queue === "support";
   if (people.length !== 1 || !(isTicket || chat.kind === "direct")) return; // a second person has taken over
 
-  const { messages } = await parley.inspectMessages(id, { limit: 30 });
+  const messages = (await parley.inspectMessages(id, { limit: 30 })).messages.map((m) => ({ ...m, text: textOf(m) }));
   const question = messages.findLast((m) => m.from === people[0].user && m.text && !m.notice);
   if (!question) return;
   const { seq, message_id: key } = question;
@@ -33,9 +34,9 @@ async function answer(id) {
   if (chat.members.length === 1) await parley.adminAddMembers(id, { users: [me], share_history: true });
   if (answering.has(key)) return;
   answering.add(key);
+  const history = messages.filter((m) => m.text && !m.failed && !m.notice && m.seq <= seq);
   await new Promise((started, failed) => {
-    parley
-      .streamReply(id, write(chat, messages, question, started), { from: me, reply_to: seq, markdown: true }, { idempotencyKey: key })
+    reply(chat, history, question, started)
       .catch((error) => {
         console.error(`cannot answer message ${key}:`, error);
         failed(error);
@@ -44,27 +45,31 @@ async function answer(id) {
   });
 }
 
-/** Yields the parts of a reply. If it throws, readers see that the reply has failed, and can retry. */
-async function* write(chat, messages, question, started) {
-  started();
-  const turns = messages
-    .filter((m) => m.text && !m.failed && !m.notice && m.seq <= question.seq)
-    .map((m) => ({ role: m.from === question.from ? "user" : "assistant", content: m.text }));
-  const parts = question.text.trim() === "/human" ? [handOverSentence] : complete([{ role: "system", content: instructions }, ...turns]);
+/** Streams a reply. If `write` throws, readers see that the reply has failed, and can retry. */
+async function reply(chat, history, question, started) {
+  const turns = [{ role: "system", content: instructions }, ...turnsOf(history, question.from)];
   let text = "";
-  for await (const part of parts) {
-    text += part;
-    yield part;
+  async function* write() {
+    started();
+    for await (const part of question.text.trim() === "/human" ? [handOverSentence] : complete(turns)) {
+      text += part;
+      yield text.trim() ? part : "";
+    }
+    if (!text.trim()) throw new Error("the model's answer is blank");
+    if (text.includes(handOverSentence)) await handOver(chat, history, question.from);
   }
-  if (text.includes(handOverSentence)) await handOver(chat, question.from);
+  const message = { from: me, reply_to: question.seq, markdown: true };
+  const { seq } = await parley.streamReply(chat.id, write(), message, { idempotencyKey: question.message_id });
+  if (!text.trim()) await parley.editAnyMessage(chat.id, seq, { text: "Stopped." }); // an empty reply counts as failed
 }
 
 /** Adds the agent to the ticket. A direct conversation cannot get a third member, so its user gets a ticket. */
-async function handOver(chat, user) {
+async function handOver(chat, history, user) {
   const ticket = { kind: "group", title: "Support", members: [user], external_id: `ticket-${user}`, metadata: { queue: "support" } };
   const { id } = chat.kind === "direct" ? await parley.createConversationAs(ticket) : chat;
   await parley.adminAddMembers(id, { users: [user, AGENT], share_history: true });
-  await parley.postMessage(id, { from: me, notice: true, text: "A colleague will answer here.", mentions: [AGENT] });
+  const text = ["A colleague will answer here.", ...(chat.kind === "direct" ? quoteQuestions(history, user) : [])].join("\n\n");
+  await parley.postMessage(id, { from: me, notice: true, text, mentions: [AGENT] });
 }
 
 await parley.importUsers({ users: [{ user: me, name: "Assistant" }, { user: AGENT }] });
@@ -72,7 +77,7 @@ createServer(async (request, response) => {
   if (!(Number(request.headers["content-length"]) <= bodyMax)) return response.writeHead(413).end();
   try {
     for (const { type, subject, data } of await verifyWebhook(WEBHOOK_SECRET, await buffer(request), request.headers)) {
-      if (type !== "parley.message.created.v1" || data.actor?.user === me || !data.text || data.imported) continue;
+      if (type !== "parley.message.created.v1" || data.actor?.user === me || !textOf(data) || data.imported) continue;
       await answer(subject).catch((error) => {
         if (error.temporary) throw error; // Parley then repeats the request
         console.error(`skipping conversation ${subject}: ${error.message}`);

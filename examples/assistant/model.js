@@ -1,16 +1,36 @@
 // A client of any OpenAI-compatible chat completions API.
+import { setTimeout } from "node:timers/promises";
 
 const { MODEL_URL, MODEL, MODEL_KEY } = process.env;
 const timeoutMs = 5 * 60_000;
 const lineMax = 1 << 20;
 
-/** Yields the model's answer in parts. It throws unless the model says that the answer is complete. */
+/** Yields the answer's parts, and an empty one for each second of silence, which keeps the reply open and lets a reader stop it. */
 export async function* complete(messages) {
+  const controller = new AbortController();
+  const parts = request(messages, controller.signal);
+  const deadline = Date.now() + timeoutMs;
+  try {
+    let next = parts.next();
+    while (Date.now() < deadline) {
+      const result = await Promise.race([next, setTimeout(1000)]);
+      if (result?.done) return;
+      yield result?.value ?? "";
+      if (result) next = parts.next();
+    }
+    throw new Error(`the model did not finish within ${timeoutMs / 1000} seconds`);
+  } finally {
+    controller.abort();
+  }
+}
+
+/** Yields the model's answer in parts. It throws unless the model says that the answer is complete. */
+async function* request(messages, signal) {
   const response = await fetch(`${MODEL_URL.replace(/\/$/, "")}/chat/completions`, {
     method: "POST",
     headers: { "Content-Type": "application/json", ...(MODEL_KEY && { Authorization: `Bearer ${MODEL_KEY}` }) },
     body: JSON.stringify({ model: MODEL, messages, stream: true }),
-    signal: AbortSignal.timeout(timeoutMs),
+    signal,
   });
   if (!response.ok) throw new Error(`the model returned HTTP ${response.status}: ${(await response.text()).slice(0, 500)}`);
 
@@ -26,7 +46,7 @@ export async function* complete(messages) {
       const { choices, error } = JSON.parse(data);
       if (error) throw new Error(`the model failed: ${JSON.stringify(error)}`);
       const { delta, finish_reason: reason } = choices?.[0] ?? {};
-      yield delta?.content ?? ""; // an empty part keeps the reply open while the model reasons
+      if (delta?.content) yield delta.content;
       if (["length", "content_filter", "error"].includes(reason)) throw new Error(`the model stopped early: ${reason}`);
       if (reason) return;
     }

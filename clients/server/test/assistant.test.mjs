@@ -14,6 +14,7 @@ import { until } from "../../../web/test/wait.mjs";
 import { Parley } from "../node/dist/index.js";
 import { answer, startModel } from "./model.mjs";
 import { root } from "./project.mjs";
+import { stopReply } from "./stop-reply.mjs";
 
 const directory = mkdtempSync(join(tmpdir(), "parley-assistant-"));
 const secret = `whsec_${randomBytes(32).toString("base64")}`;
@@ -77,8 +78,8 @@ async function open(describe) {
   await parley.importUsers({ users: [{ user }] });
   const { id } = await parley.createConversationAs(describe(user));
   /** Returns the finished replies to a question. */
-  async function ask(text) {
-    const sent = await parley.postMessage(id, { from: user, text });
+  async function ask(text, file) {
+    const sent = await (file ? parley.sendFile(id, file, { from: user, text }) : parley.postMessage(id, { from: user, text }));
     await until("the webhook", () => delivered.some(({ body }) => body.includes(sent.message_id)), Boolean);
     const replies = async () => (await parley.inspectMessages(id)).messages.filter((m) => m.reply_to === sent.seq);
     const ended = await until("the end of the reply", replies, (all) => all.every((m) => !m.streaming));
@@ -103,7 +104,7 @@ test("each failure of the model ends the reply as failed, and the ticket still w
   for (const fault of ["cut", "error", "length", "huge"]) assert.deepEqual(await ask(fault), ["failed: Half"], fault);
   await until("the ticket waits", waits, Boolean);
   const held = ask("hold");
-  await until("the call", () => model.calls.at(-1).turns.at(-1) === "user: hold", Boolean);
+  await until("the call", () => model.calls.at(-1).turns.at(-1).endsWith("hold"), Boolean);
   model.calls.at(-1).response.destroy();
   assert.match((await held).join(), /^failed: (Half)?$/);
   assert.deepEqual(await ask("hello"), [answer]);
@@ -122,6 +123,50 @@ test("/human in a direct conversation opens a ticket without the model", async (
   for (let i = 0; i < 2; i++) assert.match((await ask("/human")).join(), /^I am passing/);
   assert.deepEqual((await membersOf(`external:ticket-${user}`)).sort(), [user, "maya"].sort());
   assert.equal(model.calls.length, calls);
+});
+
+test("a ticket from a direct conversation quotes the question", async () => {
+  const { user, ask } = await open(direct);
+  await ask("my order 17 is lost\nhello");
+  await ask("/human");
+  const { messages } = await parley.inspectMessages(`external:ticket-${user}`);
+  assert.equal(messages.at(-1).text, "A colleague will answer here.\n\n> my order 17 is lost\n> hello");
+});
+
+test("it answers a file's caption", async () => {
+  const { ask } = await open(direct);
+  const file = { name: "log.txt", type: "text/plain", content: Buffer.from("error") };
+  assert.deepEqual(await ask("", file), []);
+  assert.deepEqual(await ask("hello", file), [answer]);
+});
+
+test("unanswered questions are one turn, and a retried one appears once", async () => {
+  const { ask } = await open(direct);
+  for (const text of ["500", "500", "hello"]) await ask(text);
+  assert.deepEqual(model.calls.at(-1).turns, ["user: 500\n\nhello"]);
+});
+
+test("a blank answer has failed", async () => {
+  assert.deepEqual(await (await open(direct)).ask("blank"), ["failed: "]);
+});
+
+// The assistant learns of a stop only from an append, so this also shows that it keeps the reply open.
+test("a reader stops a reply while the model is silent, which ends the model's request", async () => {
+  for (const [text, expected] of Object.entries({ silent: "Stopped.", comments: "Stopped.", hold: "Half" })) {
+    const { id, user } = await open(direct);
+    const { seq } = await parley.postMessage(id, { from: user, text });
+    await until("the call", () => model.calls.at(-1)?.turns.at(-1) === `user: ${text}`, Boolean);
+    await stopReply(server, user, id, seq + 1);
+    const last = async () => (await parley.inspectMessages(id)).messages.at(-1);
+    const reply = await until("the stopped reply", last, (m) => !m.streaming && !m.failed);
+    assert.ok([expected, "Stopped."].includes(reply.text), reply.text); // the stop can overtake the first word
+    await until("the end of the model's request", () => model.calls.at(-1).response.closed, Boolean);
+  }
+});
+
+test("an error of the SDK names its code once", async () => {
+  const { id, user } = await open(direct);
+  await assert.rejects(parley.streamReply(id, ["x".repeat(100_000)], { from: user }), { message: /^too_large: (?!too_large)/ });
 });
 
 test("it stays out of other conversations", async () => {

@@ -1,4 +1,4 @@
-// A stand-in for an OpenAI-compatible API. The last message chooses how it behaves.
+// A stand-in for an OpenAI-compatible API. The last line of the last message chooses how it behaves.
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
@@ -17,6 +17,12 @@ const behaviours = {
   length: (response) => response.end(part("Half", "length")),
   huge: (response) => response.end(part("Half") + whole("x".repeat(100_000))),
   hold: (response) => response.write(part("Half")),
+  blank: (response) => response.end(whole("\n\n")),
+  silent() {},
+  comments(response) {
+    const timer = setInterval(() => response.write(": processing\n\n"), 100);
+    response.on("close", () => clearInterval(timer));
+  },
   refund: (response) => response.end(whole("Sorry. I am passing this on to a colleague.")),
   hello: (response) => response.end(whole(answer)),
   async split(response) {
@@ -37,7 +43,7 @@ export async function startModel() {
     }
     calls.push({ turns: body.messages.slice(1).map(({ role, content }) => `${role}: ${content}`), response });
     response.setHeader("Content-Type", "text/event-stream");
-    await behaviours[body.messages.at(-1).content](response);
+    await behaviours[body.messages.at(-1).content.split("\n").at(-1)](response);
   }).listen(0, "127.0.0.1");
   await once(server, "listening");
   return { url: `http://127.0.0.1:${server.address().port}/v1`, calls, close: () => server.close().closeAllConnections() };

@@ -19,7 +19,7 @@ export class ParleyError extends Error {
     detail: string,
     cause?: unknown,
   ) {
-    super(`${code}: ${detail}`, cause === undefined ? {} : { cause });
+    super(detail.startsWith(`${code}: `) ? detail : `${code}: ${detail}`, cause === undefined ? {} : { cause });
   }
 
   /** Whether the same request can succeed later. It may also have taken effect. */
