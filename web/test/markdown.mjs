@@ -53,6 +53,6 @@ export async function ask(server, { page }) {
       offset = end;
     },
     finish: () => post(`${reply}/finish`, { text: answer }),
-    another: async (text) => post(`${await start()}/finish`, { text }),
+    another: async (text, failed = false) => post(`${await start()}/finish`, { text, failed }),
   };
 }

@@ -109,3 +109,29 @@ test("hostile Markdown makes no element of its own, loads nothing, and stays in 
   await reply.another("[".repeat(60_000));
   await bubble(page, "[".repeat(1000)).waitFor();
 });
+
+test("a list fits its numbers and has its own direction, and a failed reply shows no open marker", longOnly, async () => {
+  await reply.another("# Lists\n\n2024. A year\n\n- مرحبا\n\nHalf an **answer", true);
+  const shown = bubble(page, "A year");
+  await shown.locator("strong", { hasText: "answer" }).waitFor();
+  assert.equal(await shown.locator(".body ul").evaluate((list) => getComputedStyle(list).direction), "rtl");
+  const [indent, number] = await shown.locator(".body ol li").evaluate((item) => {
+    const { fontSize, fontFamily } = getComputedStyle(item);
+    const canvas = document.createElement("canvas").getContext("2d");
+    canvas.font = `${fontSize} ${fontFamily}`;
+    return [item.getBoundingClientRect().x - item.closest(".body").getBoundingClientRect().x, canvas.measureText("2024.").width];
+  });
+  assert.ok(indent >= number, `${indent}, ${number}`);
+});
+
+test("a brand that is not a colour leaves the default colours", longOnly, async () => {
+  const [usual, withBadBrand] = await page.evaluate(() => {
+    const root = document.documentElement;
+    const own = () => getComputedStyle(root).getPropertyValue("--parley-own");
+    const first = own();
+    root.style.setProperty("--parley-brand", "5b3fd6");
+    return [first, own()];
+  });
+  assert.match(usual, /^oklch/);
+  assert.equal(withBadBrand, usual);
+});

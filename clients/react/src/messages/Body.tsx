@@ -68,7 +68,7 @@ function Content({ message: m, live, view, time }: Props) {
       </Card>
     );
   return (
-    <Text text={m.text ?? ""} mentions={mentions} markdown={m.markdown} streaming={streaming}>
+    <Text text={m.text ?? ""} mentions={mentions} markdown={m.markdown} streaming={streaming || stored?.failed} unfolded={streaming}>
       {time}
     </Text>
   );

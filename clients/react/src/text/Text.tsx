@@ -14,6 +14,7 @@ interface Props {
   text: string;
   mentions?: readonly Person[];
   markdown?: boolean | undefined;
+  /** The text is incomplete, so its open styles are closed. */
   streaming?: boolean | undefined;
   unfolded?: boolean; // also after it is no longer set
   children?: ReactNode;

@@ -29,7 +29,13 @@ function renderBlock(block: Block, options: Options, end: ReactNode): ReactNode 
       return <blockquote>{renderBlocks(block.blocks, options)}</blockquote>;
     case "list": {
       const items = block.items.map((item, i) => <li key={i}>{renderBlocks(item, options)}</li>);
-      return block.start === undefined ? <ul>{items}</ul> : <ol start={block.start}>{items}</ol>;
+      if (block.start === undefined) return <ul dir="auto">{items}</ul>;
+      const extraDigits = String(block.start + items.length - 1).length - 2; // the padding fits two
+      return (
+        <ol dir="auto" start={block.start} style={extraDigits > 0 ? { marginInlineStart: `${extraDigits}ch` } : undefined}>
+          {items}
+        </ol>
+      );
     }
     case "pre":
       return (
