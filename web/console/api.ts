@@ -1,5 +1,6 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
+import { explainNotModerator } from "./not-moderator.ts";
 import type { Scope } from "./types.ts";
 
 /** The REST API, relative to the page, because a proxy may add a prefix. */
@@ -34,11 +35,11 @@ const explanations: Record<string, string> = {
 };
 
 /** Returns why a moderator has no access at all, if that is the problem. */
-function lockoutOf({ name, detail = "" }: Problem): string | undefined {
+function lockoutOf({ name, detail = "" }: Problem, idToken: string): string | undefined {
   if (name === "bad_token") return "Your sign-in has expired, or the server does not accept it. Sign in again.";
   if (name === "revoked") return "Your access was revoked.";
   if (name === "suspended") return "Your account is suspended.";
-  if (detail.endsWith("is not a moderator")) return "This account is not a moderator. Ask your administrator, or use another account.";
+  if (detail.endsWith("is not a moderator")) return explainNotModerator(idToken);
   return undefined;
 }
 
@@ -122,7 +123,7 @@ export class Api {
     });
     if (response.ok) return response;
     const problem = (await response.json().catch(() => ({}))) as Problem;
-    const lockout = isKey ? undefined : lockoutOf(problem);
+    const lockout = isKey ? undefined : lockoutOf(problem, bearer);
     const error = new ApiError(lockout ?? explain(response.status, problem), response.status, problem.name);
     if (lockout || response.status === 401) this.#onRefused(error);
     throw error;

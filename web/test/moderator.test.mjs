@@ -187,3 +187,27 @@ test("a user without the claim is refused, and a moderator has only their scopes
   await shows(page, "This account is not a moderator.");
   await page.context().close();
 });
+
+test("a refusal names the token's claims, and says whether the moderator claim is missing or differs", longOnly, async () => {
+  const { page } = await openConsole(browser, server, { viewport: { width: 390, height: 844 } });
+  await signIn(page, "bob");
+  await check(page, "has no claim “groups”", "--oidc-scopes", /Claims in the token: .*oid, .*sub/);
+  provider.people.cem.groups = ["Staff"];
+  await signIn(page, "cem");
+  await check(page, "No value of the claim “groups” matches", /Claims in the token: .*groups/);
+  await page.context().close();
+});
+
+test("the console and the messenger name an ID token above 8 KiB", longOnly, async () => {
+  provider.people.cem.groups = ["staff", ...Array.from({ length: 200 }, () => randomUUID())];
+  const cause = /the ID token has \d+ bytes, and the server accepts at most 8 KiB/;
+  const { page } = await openConsole(browser, server);
+  await signIn(page, "cem");
+  await check(page, cause);
+  await page.context().clearCookies();
+  await page.goto(server.url);
+  await click(page, "button", "Log in");
+  await click(page, "link", "cem");
+  await shows(page, cause);
+  await page.context().close();
+});

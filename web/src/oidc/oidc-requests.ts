@@ -27,6 +27,7 @@ const client: oauth.Client = { client_id: config.clientId, [oauth.clockTolerance
 const onLoopback = new URL(config.issuer).protocol === "http:"; // the server allows HTTP nowhere else
 const redirectUri = new URL(".", location.href).href;
 const renewAheadMax = 5 * 60_000;
+const tokenMax = 8 << 10; // as in auth/token.go
 
 const options = {
   [oauth.allowInsecureRequests]: onLoopback || (config.relay === true && location.protocol === "http:"), // as on localhost
@@ -124,11 +125,16 @@ export const authorize = ({
   });
 
 function sessionOf(tokens: oauth.TokenEndpointResponse, refreshToken?: string): Session {
+  const idToken = tokens.id_token!;
+  if (idToken.length > tokenMax) {
+    const advice = "Ask your administrator to put fewer groups or other claims into it.";
+    throw new LoginFailure("invalid", `the ID token has ${idToken.length} bytes, and the server accepts at most 8 KiB. ${advice}`);
+  }
   const claims = oauth.getValidatedIdTokenClaims(tokens)!;
   const lifetime = (claims.exp - claims.iat) * 1000;
   const expiresAt = Date.now() + lifetime - 1000; // iat is rounded down
   return {
-    idToken: tokens.id_token!,
+    idToken,
     refreshToken: tokens.refresh_token ?? refreshToken,
     mayModerate: config.moderatorClaim !== undefined && [claims[config.moderatorClaim] ?? []].flat().length > 0,
     expiresAt,
