@@ -72,6 +72,7 @@ const count = (page: Page, type: string): Promise<number> => page.evaluate((type
 async function welcome(fake: Fake, w: Parameters<FakeConnection["welcome"]>[0] = {}, states = [state()]): Promise<FakeConnection> {
   const s = await fake.accept();
   s.states = states;
+  s.auto.profiles = true; // a client with a durable store fetches the names of senders
   s.welcome(w);
   return s;
 }

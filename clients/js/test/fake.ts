@@ -51,8 +51,8 @@ export class FakeConnection {
   readonly protocols: string[];
   readonly device: string;
   /** Answered without the test's doing, and still to be seen in `seen`. */
-  readonly auto: { sync: boolean; acknowledge: boolean; state: boolean; members: boolean; previews: boolean; watch: boolean } = {
-    sync: true, acknowledge: true, state: true, members: true, previews: true, watch: true,
+  readonly auto: { sync: boolean; acknowledge: boolean; state: boolean; members: boolean; previews: boolean; watch: boolean; profiles: boolean } = {
+    sync: true, acknowledge: true, state: true, members: true, previews: true, watch: true, profiles: false,
   };
   readonly seen: wire.Request[] = [];
   readonly frames: number[] = [];
@@ -87,6 +87,7 @@ export class FakeConnection {
       if (r.id) this.reply(r, { done: {} });
     } else if (r.watch && this.auto.watch) this.reply(r, { presences: {} });
     else if (r.history?.limit === 1 && this.auto.previews) this.reply(r, { page: { conversation: r.history.conversation, from: 1, to: 0 } });
+    else if (r.profiles && this.auto.profiles) this.reply(r, { profiles: {} });
     else if (r.state && this.auto.state) this.reply(r, { error: { code: 2001, name: "not_member" } });
     else if (r.members && this.auto.members) this.reply(r, { error: { code: 2001, name: "not_member" } });
     else {

@@ -1,4 +1,5 @@
 import type { Profile } from "../api.js";
+import { profileView } from "../views.js";
 import { sameBytes, textOf, toHex, utf8 } from "../wire/bytes.js";
 import { Asker } from "./ask.js";
 
@@ -68,7 +69,7 @@ export class Names extends Asker {
     }
   }
 
-  /** Has a profile fetched once the client is online: if it is not stored, or in any case with `refresh`. A `profile` event follows. */
+  /** Has a profile fetched once the client is online: if it is not stored, or with `refresh` in any case and with a `profile` event. */
   want(user: string, refresh: boolean): void {
     if (!user || this.#wanted.get(user) || this.#wanted.size >= profilesMax) return;
     this.#wanted.set(user, refresh);
@@ -95,11 +96,15 @@ export class Names extends Asker {
     }
     const users = [...this.#wanted.keys()].slice(0, requestMax);
     if (users.length === 0) return;
-    const { profiles = { profiles: [] } } = await this.ask({ profiles: { users } }, true);
-    const found = live.profiled(profiles).map(({ user }) => user);
+    const refreshed = new Set(users.filter((user) => this.#wanted.get(user)));
+    const found = (await this.ask({ profiles: { users } }, true)).profiles?.profiles ?? [];
+    live.profiled({ profiles: found.filter(({ user }) => refreshed.has(user)) });
+    // The others are only stored. If they counted as recent, the app's first request could get an outdated name.
+    const ahead = found.filter(({ user }) => !refreshed.has(user));
+    void this.update(ahead.map((profile) => profileView(profile, profile.user === this.core.meta.user)));
     for (const user of users) {
-      this.#wanted.delete(user);
-      if (!found.includes(user) && stored.has(user)) live.erased(user);
+      if (refreshed.has(user) || !this.#wanted.get(user)) this.#wanted.delete(user);
+      if (!found.some((profile) => profile.user === user) && stored.has(user)) live.erased(user);
     }
   }
 }
