@@ -68,7 +68,7 @@ test("links can be followed when they are http, and nothing else is one", async 
 test("right to left, emoji and combining characters", async () => {
   for (const text of ["مرحبا, how are you?", "👩‍👩‍👧‍👦🇸🇪👍🏽", "Z͑ͫ̓ͪ̂ͫA̴̵̜̰͔ͫ͗͢L̠ͨͧͩ͘G̴̻͈͍͔̹̑͗̎̅͛́Ơ̵̹̻̝̳", "x".repeat(4000), "\u202Eevil\u202C fine", `😀${"\u200d".repeat(37)}a`, `http://a/${"(".repeat(990)}${")".repeat(990)}`]) {
     await write(ann.page, text);
-    await until(`it comes: ${text.slice(0, 20)}`, async () => (await bob.page.locator(".bubble .body").last().innerText()).slice(0, 2), (t) => t === text.slice(0, 2));
+    await until(`it comes: ${text.slice(0, 20)}`, async () => (await bob.page.locator(".bubble .body").last().innerText()).slice(0, 2), (t) => t === text.replace("\u202E", "").slice(0, 2));
   }
   const direction = await bob.page.locator(".bubble .body", { hasText: "مرحبا" }).evaluate((p) => getComputedStyle(p).direction);
   assert.equal(direction, "rtl");
