@@ -161,7 +161,7 @@ export class MessageList extends Component<Props, State> {
     const inList = row.parentElement === this.list.current;
     if (e.key === "Tab") {
       skipOtherRows(e, this.box.current!, this.list.current!, this.exit.current!);
-    } else if (e.key === "End" && this.props.timeline.after) {
+    } else if (e.key === "End" && (this.props.timeline.after || row === this.box.current || inList)) {
       e.preventDefault();
       this.toNewest();
     } else if (step && !e.altKey && (row === this.box.current || inList)) {
