@@ -62,7 +62,7 @@ func TestQueryVectors(t *testing.T) {
 				t.Errorf("New(%q): %v, want bad_request", v.Query, err)
 			}
 		} else if err != nil || !slices.EqualFunc(m.parts, v.Parts, func(a []byte, b string) bool { return string(a) == b }) {
-			t.Errorf("New(%q) = %q, %v, want %q", v.Query, m, err, v.Parts)
+			t.Errorf("New(%q) = %+v, %v, want %q", v.Query, m, err, v.Parts)
 		}
 	}
 }
