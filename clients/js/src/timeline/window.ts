@@ -115,13 +115,14 @@ export class MessageWindow {
   #append(): Promise<void> {
     const { pageSize } = this.limits;
     const after = this.to;
+    const announced = this.#announced;
     const limit = this.#limitBeside(this.items.at(-1));
     return this.#load("newer", () =>
       this.#read({ after, limit }, (items, partial, more) => {
         if (partial) this.retries.set("newer", () => this.newer());
         else this.retries.delete("newer");
         if (after !== this.to) return;
-        if (items.length === 0) this.#announced = 0;
+        if (items.length === 0 && announced === this.#announced) this.#announced = 0;
         this.#set([...this.items, ...items.slice(0, pageSize)], "newest");
         // A short page has reached what was the end. Events announce the rest.
         const atEnd = items.length <= pageSize && (!more || this.to < after + limit);

@@ -14,6 +14,7 @@ export class Timeline {
   busy: "older" | "newer" | null = null;
   partial = false; // what lies next to it could not be read
   private source: Source | undefined;
+  private latestLoad: Promise<void> | undefined;
   private closed = false;
 
   constructor(
@@ -59,7 +60,10 @@ export class Timeline {
 
   private async load(way: "older" | "newer", loading: Promise<void>): Promise<void> {
     this.busy = way;
+    this.latestLoad = loading;
     await loading;
+    // A jump has replaced this load. If the list seemed idle now, it would jump again and cancel that one, without end.
+    if (this.latestLoad !== loading) return;
     this.busy = null;
     this.update();
   }
