@@ -132,7 +132,11 @@ func TestChatLinksBacksUpAndRevokes(t *testing.T) {
 	bob.lacks("key store")
 
 	phone, _ := s.device("bob")
-	phone.enters("/restore "+old, "/restore "+recovery[:20]+"1"+recovery[21:], "/restore", recovery, "/to ann", "/history")
+	wrong := "A"
+	if recovery[20] == 'A' {
+		wrong = "B"
+	}
+	phone.enters("/restore "+old, "/restore "+recovery[:20]+wrong+recovery[21:], "/restore", recovery, "/to ann", "/history")
 	phone.matches(`\* error: no backup for this code.*`)
 	phone.matches(`\* error: the code is mistyped or incomplete.*`)
 	phone.sees("* this device is linked, and can link others")
