@@ -255,4 +255,4 @@ func (n *Creation) create(ctx context.Context, s *Service, by parley.Identity, i
 }
 
 // UsersCanCreate reports whether Options.BackendCreates lets users create conversations.
-func UsersCanCreate(s *Service) bool { return !s.opts.BackendCreates }
+func (s *Service) UsersCanCreate() bool { return !s.opts.BackendCreates }

@@ -82,7 +82,7 @@ func (s *Service) Profile(u parley.UserID) (p Profile, ok bool) {
 
 // PictureRemoved reports whether a user of this shard had a picture and has none now.
 // It assumes so if they had a name without a picture before rules version 6.
-func PictureRemoved(s *Service, u parley.UserID) (removed bool) {
+func (s *Service) PictureRemoved(u parley.UserID) (removed bool) {
 	s.engine.View(s.place(u), func(v *engine.View) {
 		if a := rules.AccountOf(v, u); a != nil {
 			removed = a.PictureRemoved()

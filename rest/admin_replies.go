@@ -125,7 +125,7 @@ func (r replyRoutes) finish(ctx context.Context, tenant parley.TenantID, in *fin
 		return nil, err
 	}
 	end := chat.Ending{Text: []byte(in.Body.Text), Failed: in.Body.Failed}
-	return done(live.Streaming().Finish(ctx, parley.Identity{Tenant: tenant}, in.id(), parley.Seq(in.Seq), end))
+	return done(live.Streaming().End(ctx, parley.Identity{Tenant: tenant}, in.id(), parley.Seq(in.Seq), end))
 }
 
 func (r replyRoutes) edit(ctx context.Context, tenant parley.TenantID, in *editInput) (*nothing, error) {

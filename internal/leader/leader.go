@@ -162,7 +162,7 @@ func Start(o Options) *Leader {
 	})
 	l.Sends = send.NewPath(send.Options{
 		Service: s, Pool: l.Pool, Replies: l.Replies, Hook: o.Hook, Claim: l.Files.Claim,
-		Finish: l.Streaming.FinishInTurn, Other: l.Requests.Submit,
+		Finish: l.Streaming.EndInTurn, Other: l.Requests.Submit,
 		SubmissionsMax: o.SubmissionsMax, QueueMax: o.Pool.QueueMax, ConversationRate: o.ConversationRate,
 	})
 

@@ -82,7 +82,7 @@ func (s *Sessions) Authenticate(
 	return login.Identity, &wire.Welcome{
 		User: subject, Stream: uint64(login.Stream), Incarnation: uint64(login.Incarnation), BodyMax: uint32(s.BodyMax),
 		CannotEncrypt: !chat.Groups{Service: s.Service}.UsersCanEncrypt(), CannotSetName: !chat.UsersCanSetNames(s.Service),
-		Features: s.Service.Features(), CannotCreate: !chat.UsersCanCreate(s.Service),
+		Features: s.Service.Features(), CannotCreate: !s.Service.UsersCanCreate(),
 		EditWindowMs: uint64(settings.EditWindow.Milliseconds()), DeleteWindowMs: uint64(settings.DeleteWindow.Milliseconds()),
 	}, expires, nil
 }
@@ -96,7 +96,7 @@ type TokenProfiles interface {
 func ChangeFromToken(s *chat.Service, from TokenProfiles, u parley.UserID, token string) chat.ProfileChange {
 	now, _ := s.Profile(u)
 	change := from.Change(token, now)
-	if change.Picture != nil && chat.PictureRemoved(s, u) {
+	if change.Picture != nil && s.PictureRemoved(u) {
 		change.Picture = nil
 	}
 	return change

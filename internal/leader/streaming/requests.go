@@ -19,7 +19,7 @@ func (x *Replies) HandleAppendText(ctx context.Context, j *work.Job) (*wire.Serv
 // HandleFinishText answers wire.FinishText on a server without a moderation hook.
 func (x *Replies) HandleFinishText(ctx context.Context, j *work.Job) (*wire.ServerMessage, error) {
 	q := j.Request.FinishText
-	return work.Done(x.Finish(ctx, j.Who, j.Conversation, parley.Seq(q.Seq), chat.Ending{Text: []byte(q.Text), Failed: q.Failed}))
+	return work.Done(x.End(ctx, j.Who, j.Conversation, parley.Seq(q.Seq), chat.Ending{Text: []byte(q.Text), Failed: q.Failed}))
 }
 
 // HandleStopText answers wire.StopText.
