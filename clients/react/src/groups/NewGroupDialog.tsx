@@ -1,7 +1,7 @@
 import { useState, type SyntheticEvent } from "react";
 import type { ConversationId, Failure } from "@parleychat/client";
 import { Dialog } from "../ui/Dialog.tsx";
-import { EncryptionSwitch } from "../encryption/EncryptionChoice.tsx";
+import { EncryptionSwitch } from "../encryption/EncryptionSwitch.tsx";
 import { charactersOf } from "../base/format.ts";
 import { t } from "../base/i18n.ts";
 import { useLive } from "../state/live.ts";

@@ -2,7 +2,7 @@ import { useState } from "react";
 import type { ConversationId, Failure } from "@parleychat/client";
 import { Avatar } from "../ui/Avatar.tsx";
 import { Dialog } from "../ui/Dialog.tsx";
-import { EncryptionSwitch } from "../encryption/EncryptionChoice.tsx";
+import { EncryptionSwitch } from "../encryption/EncryptionSwitch.tsx";
 import { rich, t } from "../base/i18n.ts";
 import { Icon } from "../ui/Icon.tsx";
 import { useLive } from "../state/live.ts";

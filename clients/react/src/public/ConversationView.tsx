@@ -4,7 +4,7 @@ import { Announcer } from "../messages/Announcer.tsx";
 import { Banner } from "../ui/Banner.tsx";
 import { Chat } from "../conversation/Chat.tsx";
 import { useConversationId } from "../state/use-conversation-id.ts";
-import { Details } from "../ui/on-demand.tsx";
+import { Details } from "../conversation/lazy-details.tsx";
 import { t } from "../base/i18n.ts";
 import { Toasts } from "../ui/Toasts.tsx";
 import { Notice, Root, Waiting, WhenOpen, type StyleProps } from "./Root.tsx";

@@ -2,26 +2,15 @@
 import type { ComponentProps, FunctionComponent, ReactNode } from "react";
 import { t } from "../base/i18n.ts";
 import type * as Dialogs from "../shell/lazy-dialogs.ts";
-import type { DetailsProps } from "../conversation/Details.tsx";
 import { chunk } from "./chunk.ts";
 import { toast } from "./Toasts.tsx";
 
 const useDialogs = chunk(() => import("../shell/lazy-dialogs.ts"));
-const useDetails = chunk(() => import("../conversation/Details.tsx"));
 
-function giveUp(close: () => void): void {
+/** Closes a screen whose code could not be fetched. */
+export function giveUp(close: () => void): void {
   toast(t("This screen couldn’t be loaded. Check your connection and reload the page."));
   close();
-}
-
-/** Fetches the details pane before it is opened, so that it also opens after the connection is lost. */
-export function usePrefetchDetails(): void {
-  useDetails(true);
-}
-
-export function Details(props: DetailsProps): ReactNode {
-  const pane = useDetails(true, () => giveUp(props.close));
-  return pane ? <pane.Details {...props} /> : null;
 }
 
 /** This is an interface so that the declarations need not name each dialog's props. */
