@@ -17,8 +17,17 @@ export function Reactions({ message: m, live, react }: Props) {
       {shown.map((r) => {
         const who = whoReacted(r, live);
         return (
-          <button key={r.emoji} className="reaction" aria-pressed={r.mine} title={who} aria-label={reactionLabel(r, live)} disabled={!react} onClick={() => react?.(r.mine ? "" : r.emoji)}>
-            <span>{r.emoji}</span>{r.count > 1 && <span className="count">{formatNumber(r.count)}</span>}
+          <button
+            key={r.emoji}
+            className="reaction"
+            aria-pressed={r.mine}
+            title={who}
+            aria-label={reactionLabel(r, live)}
+            disabled={!react}
+            onClick={() => react?.(r.mine ? "" : r.emoji)}
+          >
+            <span>{r.emoji}</span>
+            {r.count > 1 && <span className="count">{formatNumber(r.count)}</span>}
           </button>
         );
       })}
