@@ -50,7 +50,7 @@ func newParser(transformers ...util.PrioritizedValue[parser.ParagraphTransformer
 			util.Prioritized[parser.InlineParser](strikethrough{}, 500),
 		),
 		parser.WithParagraphTransformers(transformers...),
-		parser.WithExtensions(extension.TableParser),
+		parser.WithExtensions(extension.NewTableParser()),
 	)
 }
 
