@@ -23,7 +23,7 @@ after(() => parley.stop());
 async function group(last: number): Promise<string> {
   const { id } = await ann.createGroup("Long", ["bob"]);
   await Promise.all(Array.from({ length: last - 1 }, (_, i) => ann.send(id, String(i + 2))));
-  await until("Bob has the messages", () => bob.conversation(id)?.preview?.seq === last);
+  await until("both have the messages", () => [ann, bob].every((client) => client.conversation(id)?.preview?.seq === last));
   return id;
 }
 
