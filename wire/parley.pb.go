@@ -284,6 +284,8 @@ const (
 	EventType_EVENT_ENCRYPTION_RESET EventType = 12 // from replaced the MLS group with a new one
 	EventType_EVENT_FROZEN           EventType = 13 // from made the conversation read-only
 	EventType_EVENT_UNFROZEN         EventType = 14
+	EventType_EVENT_PINNED           EventType = 15 // from pinned the message seq
+	EventType_EVENT_UNPINNED         EventType = 16
 )
 
 // Enum value maps for EventType.
@@ -304,6 +306,8 @@ var (
 		12: "EVENT_ENCRYPTION_RESET",
 		13: "EVENT_FROZEN",
 		14: "EVENT_UNFROZEN",
+		15: "EVENT_PINNED",
+		16: "EVENT_UNPINNED",
 	}
 	EventType_value = map[string]int32{
 		"EVENT_UNSPECIFIED":      0,
@@ -321,6 +325,8 @@ var (
 		"EVENT_ENCRYPTION_RESET": 12,
 		"EVENT_FROZEN":           13,
 		"EVENT_UNFROZEN":         14,
+		"EVENT_PINNED":           15,
+		"EVENT_UNPINNED":         16,
 	}
 )
 
@@ -458,10 +464,12 @@ func (HandshakeType) EnumDescriptor() ([]byte, []int) {
 type ContentType int32
 
 const (
-	ContentType_CONTENT_MESSAGE  ContentType = 0
-	ContentType_CONTENT_EDIT     ContentType = 1
-	ContentType_CONTENT_REACTION ContentType = 2
-	ContentType_CONTENT_NOTE     ContentType = 3
+	ContentType_CONTENT_MESSAGE    ContentType = 0
+	ContentType_CONTENT_EDIT       ContentType = 1
+	ContentType_CONTENT_REACTION   ContentType = 2
+	ContentType_CONTENT_NOTE       ContentType = 3
+	ContentType_CONTENT_VOTE       ContentType = 4 // data: the chosen options as 2 little-endian bytes, in which bit n is option n
+	ContentType_CONTENT_POLL_CLOSE ContentType = 5 // data: the number of voters and each option's count, as 4 little-endian bytes each
 )
 
 // Enum value maps for ContentType.
@@ -471,12 +479,16 @@ var (
 		1: "CONTENT_EDIT",
 		2: "CONTENT_REACTION",
 		3: "CONTENT_NOTE",
+		4: "CONTENT_VOTE",
+		5: "CONTENT_POLL_CLOSE",
 	}
 	ContentType_value = map[string]int32{
-		"CONTENT_MESSAGE":  0,
-		"CONTENT_EDIT":     1,
-		"CONTENT_REACTION": 2,
-		"CONTENT_NOTE":     3,
+		"CONTENT_MESSAGE":    0,
+		"CONTENT_EDIT":       1,
+		"CONTENT_REACTION":   2,
+		"CONTENT_NOTE":       3,
+		"CONTENT_VOTE":       4,
+		"CONTENT_POLL_CLOSE": 5,
 	}
 )
 
@@ -523,7 +535,7 @@ const (
 	Permission_PERMISSION_DESCRIBE         Permission = 9 // change the title, description and picture
 	Permission_PERMISSION_SET_METADATA     Permission = 10
 	Permission_PERMISSION_SET_TIMER        Permission = 11
-	Permission_PERMISSION_LEAVE            Permission = 12 // the last one that a conversation can override
+	Permission_PERMISSION_LEAVE            Permission = 12 // a conversation can override those up to this one
 	Permission_PERMISSION_DELETE_ANY       Permission = 13 // other members' messages
 	Permission_PERMISSION_REMOVE_MEMBERS   Permission = 14 // of a lower role
 	Permission_PERMISSION_SET_ROLES        Permission = 15
@@ -532,6 +544,7 @@ const (
 	Permission_PERMISSION_SILENCE          Permission = 18 // members of a lower role
 	Permission_PERMISSION_SET_SLOW_MODE    Permission = 19
 	Permission_PERMISSION_SET_PERMISSIONS  Permission = 20
+	Permission_PERMISSION_PIN              Permission = 21 // pin and unpin messages; a conversation can override it
 )
 
 // Enum value maps for Permission.
@@ -558,6 +571,7 @@ var (
 		18: "PERMISSION_SILENCE",
 		19: "PERMISSION_SET_SLOW_MODE",
 		20: "PERMISSION_SET_PERMISSIONS",
+		21: "PERMISSION_PIN",
 	}
 	Permission_value = map[string]int32{
 		"PERMISSION_READ":             0,
@@ -581,6 +595,7 @@ var (
 		"PERMISSION_SILENCE":          18,
 		"PERMISSION_SET_SLOW_MODE":    19,
 		"PERMISSION_SET_PERMISSIONS":  20,
+		"PERMISSION_PIN":              21,
 	}
 )
 
@@ -609,6 +624,62 @@ func (x Permission) Number() protoreflect.EnumNumber {
 // Deprecated: Use Permission.Descriptor instead.
 func (Permission) EnumDescriptor() ([]byte, []int) {
 	return file_wire_parley_proto_rawDescGZIP(), []int{8}
+}
+
+// AnnotationType says what an annotation means. A shared type has one value for a message, and the others one for each user.
+type AnnotationType int32
+
+const (
+	AnnotationType_ANNOTATION_UNSPECIFIED AnnotationType = 0
+	AnnotationType_ANNOTATION_PIN         AnnotationType = 1 // shared; the byte 1
+	AnnotationType_ANNOTATION_VOTE        AnnotationType = 2 // for each user; 2 little-endian bytes, in which bit n is option n
+	AnnotationType_ANNOTATION_CLOSED      AnnotationType = 3 // shared and permanent; the byte 1. The poll takes no more votes. Passing its closes time does not set it
+	AnnotationType_ANNOTATION_THREAD      AnnotationType = 4 // shared; the server sets it on a message that has had a reply, and it outlasts a deletion
+)
+
+// Enum value maps for AnnotationType.
+var (
+	AnnotationType_name = map[int32]string{
+		0: "ANNOTATION_UNSPECIFIED",
+		1: "ANNOTATION_PIN",
+		2: "ANNOTATION_VOTE",
+		3: "ANNOTATION_CLOSED",
+		4: "ANNOTATION_THREAD",
+	}
+	AnnotationType_value = map[string]int32{
+		"ANNOTATION_UNSPECIFIED": 0,
+		"ANNOTATION_PIN":         1,
+		"ANNOTATION_VOTE":        2,
+		"ANNOTATION_CLOSED":      3,
+		"ANNOTATION_THREAD":      4,
+	}
+)
+
+func (x AnnotationType) Enum() *AnnotationType {
+	p := new(AnnotationType)
+	*p = x
+	return p
+}
+
+func (x AnnotationType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (AnnotationType) Descriptor() protoreflect.EnumDescriptor {
+	return file_wire_parley_proto_enumTypes[9].Descriptor()
+}
+
+func (AnnotationType) Type() protoreflect.EnumType {
+	return &file_wire_parley_proto_enumTypes[9]
+}
+
+func (x AnnotationType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use AnnotationType.Descriptor instead.
+func (AnnotationType) EnumDescriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{9}
 }
 
 type Withheld_Reason int32
@@ -647,11 +718,11 @@ func (x Withheld_Reason) String() string {
 }
 
 func (Withheld_Reason) Descriptor() protoreflect.EnumDescriptor {
-	return file_wire_parley_proto_enumTypes[9].Descriptor()
+	return file_wire_parley_proto_enumTypes[10].Descriptor()
 }
 
 func (Withheld_Reason) Type() protoreflect.EnumType {
-	return &file_wire_parley_proto_enumTypes[9]
+	return &file_wire_parley_proto_enumTypes[10]
 }
 
 func (x Withheld_Reason) Number() protoreflect.EnumNumber {
@@ -730,6 +801,12 @@ type Request struct {
 	DirectNotes     *GetDirectNotes        `protobuf:"bytes,61,opt,name=direct_notes,json=directNotes,proto3" json:"direct_notes,omitempty"`
 	Control         *Control               `protobuf:"bytes,62,opt,name=control,proto3" json:"control,omitempty"`
 	Silence         *Silence               `protobuf:"bytes,63,opt,name=silence,proto3" json:"silence,omitempty"`
+	Annotate        *Annotate              `protobuf:"bytes,64,opt,name=annotate,proto3" json:"annotate,omitempty"`
+	PinnedMessages  *GetPinnedMessages     `protobuf:"bytes,65,opt,name=pinned_messages,json=pinnedMessages,proto3" json:"pinned_messages,omitempty"`
+	Voters          *GetVoters             `protobuf:"bytes,66,opt,name=voters,proto3" json:"voters,omitempty"`
+	Thread          *GetThread             `protobuf:"bytes,67,opt,name=thread,proto3" json:"thread,omitempty"`
+	Threads         *GetThreads            `protobuf:"bytes,68,opt,name=threads,proto3" json:"threads,omitempty"`
+	FollowThread    *FollowThread          `protobuf:"bytes,69,opt,name=follow_thread,json=followThread,proto3" json:"follow_thread,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1205,6 +1282,48 @@ func (x *Request) GetSilence() *Silence {
 	return nil
 }
 
+func (x *Request) GetAnnotate() *Annotate {
+	if x != nil {
+		return x.Annotate
+	}
+	return nil
+}
+
+func (x *Request) GetPinnedMessages() *GetPinnedMessages {
+	if x != nil {
+		return x.PinnedMessages
+	}
+	return nil
+}
+
+func (x *Request) GetVoters() *GetVoters {
+	if x != nil {
+		return x.Voters
+	}
+	return nil
+}
+
+func (x *Request) GetThread() *GetThread {
+	if x != nil {
+		return x.Thread
+	}
+	return nil
+}
+
+func (x *Request) GetThreads() *GetThreads {
+	if x != nil {
+		return x.Threads
+	}
+	return nil
+}
+
+func (x *Request) GetFollowThread() *FollowThread {
+	if x != nil {
+		return x.FollowThread
+	}
+	return nil
+}
+
 // Send sends a message. The reply is Sent.
 //
 // stream is the client's outbox, number its position there and in the
@@ -1227,6 +1346,8 @@ type Send struct {
 	Card             string                 `protobuf:"bytes,13,opt,name=card,proto3" json:"card,omitempty"`                                                  // a JSON object with a type, up to 12 KiB; see docs/features/messages.md
 	MentionsEveryone bool                   `protobuf:"varint,14,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"` // in a group: counts as a mention of each member
 	Markdown         bool                   `protobuf:"varint,15,opt,name=markdown,proto3" json:"markdown,omitempty"`                                         // text is Markdown; a server below rules version 6 stores it as plain text
+	Thread           uint64                 `protobuf:"varint,16,opt,name=thread,proto3" json:"thread,omitempty"`                                             // the root of the thread that it replies in: a user's message that is no reply; not in a channel
+	ThreadOnly       bool                   `protobuf:"varint,17,opt,name=thread_only,json=threadOnly,proto3" json:"thread_only,omitempty"`                   // it is shown and unread only in its thread, and not in the timeline
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1362,6 +1483,20 @@ func (x *Send) GetMentionsEveryone() bool {
 func (x *Send) GetMarkdown() bool {
 	if x != nil {
 		return x.Markdown
+	}
+	return false
+}
+
+func (x *Send) GetThread() uint64 {
+	if x != nil {
+		return x.Thread
+	}
+	return 0
+}
+
+func (x *Send) GetThreadOnly() bool {
+	if x != nil {
+		return x.ThreadOnly
 	}
 	return false
 }
@@ -1800,10 +1935,15 @@ func (x *Acknowledge) GetMarks() []*Mark {
 // Mark says: this device holds every message up to delivered, and the user has
 // seen every message up to read. Lower marks than before change nothing.
 type Mark struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	Delivered     uint64                 `protobuf:"varint,2,opt,name=delivered,proto3" json:"delivered,omitempty"`
-	Read          uint64                 `protobuf:"varint,3,opt,name=read,proto3" json:"read,omitempty"`
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	Conversation []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Delivered    uint64                 `protobuf:"varint,2,opt,name=delivered,proto3" json:"delivered,omitempty"`
+	Read         uint64                 `protobuf:"varint,3,opt,name=read,proto3" json:"read,omitempty"`
+	// A mark has at most one of these. Without any, a mark that raises the read watermark also reads each
+	// thread whose newest unread reply is at or below it.
+	Thread        uint64 `protobuf:"varint,4,opt,name=thread,proto3" json:"thread,omitempty"`                                 // read applies only to the thread with this root, and not to the watermark
+	TimelineOnly  bool   `protobuf:"varint,5,opt,name=timeline_only,json=timelineOnly,proto3" json:"timeline_only,omitempty"` // threads stay unread
+	AllThreads    bool   `protobuf:"varint,6,opt,name=all_threads,json=allThreads,proto3" json:"all_threads,omitempty"`       // reads those threads even if the watermark does not rise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1857,6 +1997,27 @@ func (x *Mark) GetRead() uint64 {
 		return x.Read
 	}
 	return 0
+}
+
+func (x *Mark) GetThread() uint64 {
+	if x != nil {
+		return x.Thread
+	}
+	return 0
+}
+
+func (x *Mark) GetTimelineOnly() bool {
+	if x != nil {
+		return x.TimelineOnly
+	}
+	return false
+}
+
+func (x *Mark) GetAllThreads() bool {
+	if x != nil {
+		return x.AllThreads
+	}
+	return false
 }
 
 // History asks for messages from..to, or with backward for the last of them.
@@ -4173,6 +4334,9 @@ type ServerMessage struct {
 	Appended     *Appended     `protobuf:"bytes,36,opt,name=appended,proto3" json:"appended,omitempty"`
 	TextPart     *TextPart     `protobuf:"bytes,37,opt,name=text_part,json=textPart,proto3" json:"text_part,omitempty"`          // also a hint
 	DirectNotes  *DirectNotes  `protobuf:"bytes,38,opt,name=direct_notes,json=directNotes,proto3" json:"direct_notes,omitempty"` // also a hint, with only more: a note has arrived
+	MessageList  *MessageList  `protobuf:"bytes,39,opt,name=message_list,json=messageList,proto3" json:"message_list,omitempty"`
+	Voters       *Voters       `protobuf:"bytes,40,opt,name=voters,proto3" json:"voters,omitempty"`
+	ThreadPage   *ThreadPage   `protobuf:"bytes,41,opt,name=thread_page,json=threadPage,proto3" json:"thread_page,omitempty"`
 	// Pushes.
 	Message   *Message      `protobuf:"bytes,10,opt,name=message,proto3" json:"message,omitempty"`
 	Marks     *MarksChanged `protobuf:"bytes,11,opt,name=marks,proto3" json:"marks,omitempty"`
@@ -4418,6 +4582,27 @@ func (x *ServerMessage) GetTextPart() *TextPart {
 func (x *ServerMessage) GetDirectNotes() *DirectNotes {
 	if x != nil {
 		return x.DirectNotes
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetMessageList() *MessageList {
+	if x != nil {
+		return x.MessageList
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetVoters() *Voters {
+	if x != nil {
+		return x.Voters
+	}
+	return nil
+}
+
+func (x *ServerMessage) GetThreadPage() *ThreadPage {
+	if x != nil {
+		return x.ThreadPage
 	}
 	return nil
 }
@@ -4688,13 +4873,16 @@ type Message struct {
 	Notice           bool                   `protobuf:"varint,25,opt,name=notice,proto3" json:"notice,omitempty"`       // from the application's backend; its author need not be a member
 	Silent           bool                   `protobuf:"varint,26,opt,name=silent,proto3" json:"silent,omitempty"`       // it causes no notification
 	MentionsEveryone bool                   `protobuf:"varint,27,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
-	Markdown         bool                   `protobuf:"varint,28,opt,name=markdown,proto3" json:"markdown,omitempty"` // text is Markdown, also while it streams and after an edit
+	Markdown         bool                   `protobuf:"varint,28,opt,name=markdown,proto3" json:"markdown,omitempty"`                       // text is Markdown, also while it streams and after an edit
+	Thread           uint64                 `protobuf:"varint,30,opt,name=thread,proto3" json:"thread,omitempty"`                           // the root of its thread, if it is a reply; also after its deletion
+	ThreadOnly       bool                   `protobuf:"varint,31,opt,name=thread_only,json=threadOnly,proto3" json:"thread_only,omitempty"` // it does not count in State.unread, and has the ordinal of the previous message
 	// What was changed since it was sent.
-	Amended       uint64      `protobuf:"varint,18,opt,name=amended,proto3" json:"amended,omitempty"` // version with the newest change, 0 for none
-	EditedAt      int64       `protobuf:"varint,19,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
-	Deleted       bool        `protobuf:"varint,20,opt,name=deleted,proto3" json:"deleted,omitempty"` // for everyone: text and data are empty
-	Reactions     []*Reaction `protobuf:"bytes,21,rep,name=reactions,proto3" json:"reactions,omitempty"`
-	Failed        bool        `protobuf:"varint,29,opt,name=failed,proto3" json:"failed,omitempty"` // a streamed reply that ended incomplete or empty, and was not edited since
+	Amended       uint64        `protobuf:"varint,18,opt,name=amended,proto3" json:"amended,omitempty"` // version with the newest change, 0 for none
+	EditedAt      int64         `protobuf:"varint,19,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
+	Deleted       bool          `protobuf:"varint,20,opt,name=deleted,proto3" json:"deleted,omitempty"` // for everyone: text and data are empty
+	Reactions     []*Reaction   `protobuf:"bytes,21,rep,name=reactions,proto3" json:"reactions,omitempty"`
+	Failed        bool          `protobuf:"varint,29,opt,name=failed,proto3" json:"failed,omitempty"`          // a streamed reply that ended incomplete or empty, and was not edited since
+	Annotations   []*Annotation `protobuf:"bytes,32,rep,name=annotations,proto3" json:"annotations,omitempty"` // at most one of each type; not in previews
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4897,6 +5085,20 @@ func (x *Message) GetMarkdown() bool {
 	return false
 }
 
+func (x *Message) GetThread() uint64 {
+	if x != nil {
+		return x.Thread
+	}
+	return 0
+}
+
+func (x *Message) GetThreadOnly() bool {
+	if x != nil {
+		return x.ThreadOnly
+	}
+	return false
+}
+
 func (x *Message) GetAmended() uint64 {
 	if x != nil {
 		return x.Amended
@@ -4930,6 +5132,13 @@ func (x *Message) GetFailed() bool {
 		return x.Failed
 	}
 	return false
+}
+
+func (x *Message) GetAnnotations() []*Annotation {
+	if x != nil {
+		return x.Annotations
+	}
+	return nil
 }
 
 // Reaction is one emoji, and who answered a message with it.
@@ -5012,8 +5221,11 @@ type Amendment struct {
 	EditedAt      int64                  `protobuf:"varint,5,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"`
 	Body          *Body                  `protobuf:"bytes,6,opt,name=body,proto3" json:"body,omitempty"` // where it was edited: the newest; in pushes only with the edit itself. Without edited_at, it ends a streamed reply or replaces a card
 	Reactions     []*Reaction            `protobuf:"bytes,7,rep,name=reactions,proto3" json:"reactions,omitempty"`
-	By            string                 `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`       // in pushes: who changed it
-	Emoji         string                 `protobuf:"bytes,9,opt,name=emoji,proto3" json:"emoji,omitempty"` // in pushes of a reaction: what he answers with now, empty for nothing
+	By            string                 `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`                                   // in pushes: who changed it
+	Emoji         string                 `protobuf:"bytes,9,opt,name=emoji,proto3" json:"emoji,omitempty"`                             // in pushes of a reaction: what he answers with now, empty for nothing
+	Annotations   []*Annotation          `protobuf:"bytes,10,rep,name=annotations,proto3" json:"annotations,omitempty"`                // all that the message has now; the push of a changed one has no by
+	Own           AnnotationType         `protobuf:"varint,11,opt,name=own,proto3,enum=parley.v1.AnnotationType" json:"own,omitempty"` // in a push to the user who changed their annotation of this type: its mine is set
+	Thread        uint64                 `protobuf:"varint,12,opt,name=thread,proto3" json:"thread,omitempty"`                         // in the push of a reply's deletion: the root, whose summary must be read again
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5109,6 +5321,27 @@ func (x *Amendment) GetEmoji() string {
 		return x.Emoji
 	}
 	return ""
+}
+
+func (x *Amendment) GetAnnotations() []*Annotation {
+	if x != nil {
+		return x.Annotations
+	}
+	return nil
+}
+
+func (x *Amendment) GetOwn() AnnotationType {
+	if x != nil {
+		return x.Own
+	}
+	return AnnotationType_ANNOTATION_UNSPECIFIED
+}
+
+func (x *Amendment) GetThread() uint64 {
+	if x != nil {
+		return x.Thread
+	}
+	return 0
 }
 
 type Body struct {
@@ -5644,6 +5877,7 @@ type Badge struct {
 	Unread        uint64                 `protobuf:"varint,1,opt,name=unread,proto3" json:"unread,omitempty"`
 	Conversations uint32                 `protobuf:"varint,2,opt,name=conversations,proto3" json:"conversations,omitempty"` // with unread messages, or marked as unread
 	Mentions      uint32                 `protobuf:"varint,3,opt,name=mentions,proto3" json:"mentions,omitempty"`
+	Threads       uint32                 `protobuf:"varint,4,opt,name=threads,proto3" json:"threads,omitempty"` // followed threads with unread replies; the other fields do not count thread-only replies as unread
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5695,6 +5929,13 @@ func (x *Badge) GetConversations() uint32 {
 func (x *Badge) GetMentions() uint32 {
 	if x != nil {
 		return x.Mentions
+	}
+	return 0
+}
+
+func (x *Badge) GetThreads() uint32 {
+	if x != nil {
+		return x.Threads
 	}
 	return 0
 }
@@ -5907,6 +6148,7 @@ type Event struct {
 	Policy        *Policy                `protobuf:"bytes,5,opt,name=policy,proto3" json:"policy,omitempty"`
 	Timer         uint32                 `protobuf:"varint,6,opt,name=timer,proto3" json:"timer,omitempty"`                             // seconds
 	ByOperator    bool                   `protobuf:"varint,7,opt,name=by_operator,json=byOperator,proto3" json:"by_operator,omitempty"` // the application's backend did it; from is empty
+	Seq           uint64                 `protobuf:"varint,8,opt,name=seq,proto3" json:"seq,omitempty"`                                 // of the message that was pinned or unpinned
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5988,6 +6230,13 @@ func (x *Event) GetByOperator() bool {
 		return x.ByOperator
 	}
 	return false
+}
+
+func (x *Event) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
 }
 
 // MarksChanged says that another member's watermarks rose.
@@ -6310,6 +6559,8 @@ type State struct {
 	May             uint32                 `protobuf:"varint,39,opt,name=may,proto3" json:"may,omitempty"`                                                  // what the user may do now: bit n is Permission n; 0 from a server that does not say
 	SilencedUntil   int64                  `protobuf:"varint,40,opt,name=silenced_until,json=silencedUntil,proto3" json:"silenced_until,omitempty"`         // when the user's silence ends; 0 without one
 	MayAfterSilence uint32                 `protobuf:"varint,41,opt,name=may_after_silence,json=mayAfterSilence,proto3" json:"may_after_silence,omitempty"` // replaces may at that time
+	Pins            []uint64               `protobuf:"varint,42,rep,packed,name=pins,proto3" json:"pins,omitempty"`                                         // up to 50 pinned messages within the user's membership, the latest pin first
+	Threads         []*UnreadThread        `protobuf:"bytes,43,rep,name=threads,proto3" json:"threads,omitempty"`                                           // up to 100
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -6629,6 +6880,20 @@ func (x *State) GetMayAfterSilence() uint32 {
 		return x.MayAfterSilence
 	}
 	return 0
+}
+
+func (x *State) GetPins() []uint64 {
+	if x != nil {
+		return x.Pins
+	}
+	return nil
+}
+
+func (x *State) GetThreads() []*UnreadThread {
+	if x != nil {
+		return x.Threads
+	}
+	return nil
 }
 
 // Member is what members see of each other.
@@ -7289,7 +7554,7 @@ type Welcome struct {
 	TokenExpiresInMs int64                  `protobuf:"varint,9,opt,name=token_expires_in_ms,json=tokenExpiresInMs,proto3" json:"token_expires_in_ms,omitempty"` // 0 is never
 	CannotEncrypt    bool                   `protobuf:"varint,10,opt,name=cannot_encrypt,json=cannotEncrypt,proto3" json:"cannot_encrypt,omitempty"`             // the operator does not let users turn on end-to-end encryption
 	CannotSetName    bool                   `protobuf:"varint,11,opt,name=cannot_set_name,json=cannotSetName,proto3" json:"cannot_set_name,omitempty"`           // only the application's backend sets display names
-	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the enabled rules version offers: "cards" and "controls"
+	Features         []string               `protobuf:"bytes,12,rep,name=features,proto3" json:"features,omitempty"`                                             // what the server offers: "cards", "controls", "pins", "polls", "threads" and "link_previews"
 	CannotCreate     bool                   `protobuf:"varint,13,opt,name=cannot_create,json=cannotCreate,proto3" json:"cannot_create,omitempty"`                // only the application's backend creates conversations
 	EditWindowMs     uint64                 `protobuf:"varint,14,opt,name=edit_window_ms,json=editWindowMs,proto3" json:"edit_window_ms,omitempty"`              // how long after sending an author can edit a message; 0 is no limit
 	DeleteWindowMs   uint64                 `protobuf:"varint,15,opt,name=delete_window_ms,json=deleteWindowMs,proto3" json:"delete_window_ms,omitempty"`        // the same for deleting it for everyone
@@ -8948,9 +9213,10 @@ func (x *Commit) GetMore() bool {
 type GetGroupLog struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
-	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`       // the number of the first entry
-	Welcome       bool                   `protobuf:"varint,3,opt,name=welcome,proto3" json:"welcome,omitempty"` // skip to the first handshake that adds this session's device
-	Notes         bool                   `protobuf:"varint,4,opt,name=notes,proto3" json:"notes,omitempty"`     // include notes
+	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`               // the number of the first entry
+	Welcome       bool                   `protobuf:"varint,3,opt,name=welcome,proto3" json:"welcome,omitempty"`         // skip to the first handshake that adds this session's device
+	Notes         bool                   `protobuf:"varint,4,opt,name=notes,proto3" json:"notes,omitempty"`             // include notes
+	Annotations   bool                   `protobuf:"varint,5,opt,name=annotations,proto3" json:"annotations,omitempty"` // include encrypted annotations, whose entries look like those of reactions
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9009,6 +9275,13 @@ func (x *GetGroupLog) GetWelcome() bool {
 func (x *GetGroupLog) GetNotes() bool {
 	if x != nil {
 		return x.Notes
+	}
+	return false
+}
+
+func (x *GetGroupLog) GetAnnotations() bool {
+	if x != nil {
+		return x.Annotations
 	}
 	return false
 }
@@ -9767,7 +10040,10 @@ type Content struct {
 	Note             *Note                  `protobuf:"bytes,13,opt,name=note,proto3" json:"note,omitempty"`
 	Card             string                 `protobuf:"bytes,14,opt,name=card,proto3" json:"card,omitempty"` // of a message or an edit; an edit without one removes it
 	MentionsEveryone bool                   `protobuf:"varint,15,opt,name=mentions_everyone,json=mentionsEveryone,proto3" json:"mentions_everyone,omitempty"`
-	Markdown         bool                   `protobuf:"varint,16,opt,name=markdown,proto3" json:"markdown,omitempty"` // of a message of KIND_TEXT; edits keep it
+	Markdown         bool                   `protobuf:"varint,16,opt,name=markdown,proto3" json:"markdown,omitempty"`                            // of a message of KIND_TEXT; edits keep it
+	Thread           uint64                 `protobuf:"varint,17,opt,name=thread,proto3" json:"thread,omitempty"`                                // the sequence of the thread's root
+	ThreadDigest     []byte                 `protobuf:"bytes,18,opt,name=thread_digest,json=threadDigest,proto3" json:"thread_digest,omitempty"` // the digest of the root's ciphertext; empty if it was sent before encryption
+	ThreadOnly       bool                   `protobuf:"varint,19,opt,name=thread_only,json=threadOnly,proto3" json:"thread_only,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -9910,6 +10186,27 @@ func (x *Content) GetMentionsEveryone() bool {
 func (x *Content) GetMarkdown() bool {
 	if x != nil {
 		return x.Markdown
+	}
+	return false
+}
+
+func (x *Content) GetThread() uint64 {
+	if x != nil {
+		return x.Thread
+	}
+	return 0
+}
+
+func (x *Content) GetThreadDigest() []byte {
+	if x != nil {
+		return x.ThreadDigest
+	}
+	return nil
+}
+
+func (x *Content) GetThreadOnly() bool {
+	if x != nil {
+		return x.ThreadOnly
 	}
 	return false
 }
@@ -10573,12 +10870,13 @@ type ArchiveMessage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
 	At            int64                  `protobuf:"varint,2,opt,name=at,proto3" json:"at,omitempty"`
-	Sender        []byte                 `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`         // the user hash
-	Digest        []byte                 `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"`         // of its ciphertext; empty if it was sent before encryption
-	Content       *Content               `protobuf:"bytes,5,opt,name=content,proto3" json:"content,omitempty"`       // absent if it was sent before encryption
-	Audience      []byte                 `protobuf:"bytes,6,opt,name=audience,proto3" json:"audience,omitempty"`     // of the user's own message: the ID of its audience in the ledger
-	Amendments    []*ArchiveAmendment    `protobuf:"bytes,7,rep,name=amendments,proto3" json:"amendments,omitempty"` // edits, the oldest first, and reactions
-	Confirmed     bool                   `protobuf:"varint,8,opt,name=confirmed,proto3" json:"confirmed,omitempty"`  // in a resend: the author did not count it as lacking for the recipient's user
+	Sender        []byte                 `protobuf:"bytes,3,opt,name=sender,proto3" json:"sender,omitempty"`           // the user hash
+	Digest        []byte                 `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"`           // of its ciphertext; empty if it was sent before encryption
+	Content       *Content               `protobuf:"bytes,5,opt,name=content,proto3" json:"content,omitempty"`         // absent if it was sent before encryption
+	Audience      []byte                 `protobuf:"bytes,6,opt,name=audience,proto3" json:"audience,omitempty"`       // of the user's own message: the ID of its audience in the ledger
+	Amendments    []*ArchiveAmendment    `protobuf:"bytes,7,rep,name=amendments,proto3" json:"amendments,omitempty"`   // edits, the oldest first, and reactions
+	Confirmed     bool                   `protobuf:"varint,8,opt,name=confirmed,proto3" json:"confirmed,omitempty"`    // in a resend: the author did not count it as lacking for the recipient's user
+	Annotations   []*ArchiveAmendment    `protobuf:"bytes,9,rep,name=annotations,proto3" json:"annotations,omitempty"` // votes and a poll's closing; version 0.3 would reject them among amendments
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10669,12 +10967,20 @@ func (x *ArchiveMessage) GetConfirmed() bool {
 	return false
 }
 
+func (x *ArchiveMessage) GetAnnotations() []*ArchiveAmendment {
+	if x != nil {
+		return x.Annotations
+	}
+	return nil
+}
+
 // ArchiveAmendment is a decrypted edit or reaction.
 type ArchiveAmendment struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sender        []byte                 `protobuf:"bytes,1,opt,name=sender,proto3" json:"sender,omitempty"`
 	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"`
 	Content       *Content               `protobuf:"bytes,3,opt,name=content,proto3" json:"content,omitempty"`
+	Entry         uint64                 `protobuf:"varint,4,opt,name=entry,proto3" json:"entry,omitempty"` // of a vote or a poll's closing: its number in the group log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10728,6 +11034,13 @@ func (x *ArchiveAmendment) GetContent() *Content {
 		return x.Content
 	}
 	return nil
+}
+
+func (x *ArchiveAmendment) GetEntry() uint64 {
+	if x != nil {
+		return x.Entry
+	}
+	return 0
 }
 
 // Control changes a conversation's controls. Absent fields stay as they are. The reply is Done.
@@ -10998,11 +11311,988 @@ func (x *Override) GetNobody() bool {
 	return false
 }
 
+// Annotate sets a message's annotation of a type: the shared one, or the user's own. Without value and data, it
+// removes it. Setting the same again changes nothing. The reply is Done.
+type Annotate struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Type          AnnotationType         `protobuf:"varint,3,opt,name=type,proto3,enum=parley.v1.AnnotationType" json:"type,omitempty"`
+	Value         []byte                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	Data          []byte                 `protobuf:"bytes,5,opt,name=data,proto3" json:"data,omitempty"` // instead of value, to vote in or close an encrypted poll: an MLS private message of at most 4 KiB
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Annotate) Reset() {
+	*x = Annotate{}
+	mi := &file_wire_parley_proto_msgTypes[135]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Annotate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Annotate) ProtoMessage() {}
+
+func (x *Annotate) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[135]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Annotate.ProtoReflect.Descriptor instead.
+func (*Annotate) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{135}
+}
+
+func (x *Annotate) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *Annotate) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Annotate) GetType() AnnotationType {
+	if x != nil {
+		return x.Type
+	}
+	return AnnotationType_ANNOTATION_UNSPECIFIED
+}
+
+func (x *Annotate) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Annotate) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
+// Annotation is the sum of a message's annotations of one type. A type without any is absent.
+type Annotation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Type          AnnotationType         `protobuf:"varint,1,opt,name=type,proto3,enum=parley.v1.AnnotationType" json:"type,omitempty"`
+	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`            // of a shared type
+	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`           // users who have a value: a poll's voters
+	Tallies       []*Tally               `protobuf:"bytes,4,rep,name=tallies,proto3" json:"tallies,omitempty"`        // by option number; options after the last one have no votes
+	Mine          []byte                 `protobuf:"bytes,5,opt,name=mine,proto3" json:"mine,omitempty"`              // the user's own value; in a push only if Amendment.own is this type, so keep the known one otherwise
+	Encrypted     []*EncryptedValue      `protobuf:"bytes,6,rep,name=encrypted,proto3" json:"encrypted,omitempty"`    // all values that were set with Annotate.data; the server cannot tally them
+	Incomplete    bool                   `protobuf:"varint,7,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // set by a client's encryption layer, never by the server: this device lacks some votes
+	Thread        *ThreadSummary         `protobuf:"bytes,8,opt,name=thread,proto3" json:"thread,omitempty"`          // of ANNOTATION_THREAD; not in pushes, so keep the known one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Annotation) Reset() {
+	*x = Annotation{}
+	mi := &file_wire_parley_proto_msgTypes[136]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Annotation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Annotation) ProtoMessage() {}
+
+func (x *Annotation) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[136]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Annotation.ProtoReflect.Descriptor instead.
+func (*Annotation) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{136}
+}
+
+func (x *Annotation) GetType() AnnotationType {
+	if x != nil {
+		return x.Type
+	}
+	return AnnotationType_ANNOTATION_UNSPECIFIED
+}
+
+func (x *Annotation) GetValue() []byte {
+	if x != nil {
+		return x.Value
+	}
+	return nil
+}
+
+func (x *Annotation) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Annotation) GetTallies() []*Tally {
+	if x != nil {
+		return x.Tallies
+	}
+	return nil
+}
+
+func (x *Annotation) GetMine() []byte {
+	if x != nil {
+		return x.Mine
+	}
+	return nil
+}
+
+func (x *Annotation) GetEncrypted() []*EncryptedValue {
+	if x != nil {
+		return x.Encrypted
+	}
+	return nil
+}
+
+func (x *Annotation) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+func (x *Annotation) GetThread() *ThreadSummary {
+	if x != nil {
+		return x.Thread
+	}
+	return nil
+}
+
+// Tally is the votes for one option.
+type Tally struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	Users         []string               `protobuf:"bytes,2,rep,name=users,proto3" json:"users,omitempty"` // the first 20; none in an anonymous poll or a channel
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Tally) Reset() {
+	*x = Tally{}
+	mi := &file_wire_parley_proto_msgTypes[137]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tally) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tally) ProtoMessage() {}
+
+func (x *Tally) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[137]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tally.ProtoReflect.Descriptor instead.
+func (*Tally) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{137}
+}
+
+func (x *Tally) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Tally) GetUsers() []string {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+// EncryptedValue identifies the entry of the group log that holds a user's annotation.
+type EncryptedValue struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	User          string                 `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`     // empty for a shared type
+	Digest        []byte                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"` // the first 16 bytes of the SHA-256 of Entry.data
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EncryptedValue) Reset() {
+	*x = EncryptedValue{}
+	mi := &file_wire_parley_proto_msgTypes[138]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EncryptedValue) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EncryptedValue) ProtoMessage() {}
+
+func (x *EncryptedValue) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[138]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EncryptedValue.ProtoReflect.Descriptor instead.
+func (*EncryptedValue) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{138}
+}
+
+func (x *EncryptedValue) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *EncryptedValue) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
+}
+
+// GetPinnedMessages asks for the pinned messages that the user can read, the latest pin first. The reply is MessageList.
+type GetPinnedMessages struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Cursor        uint64                 `protobuf:"varint,2,opt,name=cursor,proto3" json:"cursor,omitempty"` // of the previous page; there are several only if the messages are large
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetPinnedMessages) Reset() {
+	*x = GetPinnedMessages{}
+	mi := &file_wire_parley_proto_msgTypes[139]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetPinnedMessages) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetPinnedMessages) ProtoMessage() {}
+
+func (x *GetPinnedMessages) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[139]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetPinnedMessages.ProtoReflect.Descriptor instead.
+func (*GetPinnedMessages) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{139}
+}
+
+func (x *GetPinnedMessages) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *GetPinnedMessages) GetCursor() uint64 {
+	if x != nil {
+		return x.Cursor
+	}
+	return 0
+}
+
+// MessageList is a page of messages of one conversation in their current form, as in a Page.
+type MessageList struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // of the conversation, when the page was read
+	Messages      []*Message             `protobuf:"bytes,3,rep,name=messages,proto3" json:"messages,omitempty"`
+	Cursor        uint64                 `protobuf:"varint,4,opt,name=cursor,proto3" json:"cursor,omitempty"` // of the next page; 0 after the last
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MessageList) Reset() {
+	*x = MessageList{}
+	mi := &file_wire_parley_proto_msgTypes[140]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MessageList) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MessageList) ProtoMessage() {}
+
+func (x *MessageList) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[140]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MessageList.ProtoReflect.Descriptor instead.
+func (*MessageList) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{140}
+}
+
+func (x *MessageList) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *MessageList) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *MessageList) GetMessages() []*Message {
+	if x != nil {
+		return x.Messages
+	}
+	return nil
+}
+
+func (x *MessageList) GetCursor() uint64 {
+	if x != nil {
+		return x.Cursor
+	}
+	return 0
+}
+
+// GetVoters asks who chose an option of a poll. The reply is Voters, or not_allowed for an anonymous poll and in a channel.
+type GetVoters struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`
+	Option        uint32                 `protobuf:"varint,3,opt,name=option,proto3" json:"option,omitempty"` // from 0
+	Cursor        []byte                 `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`  // of the previous page
+	Limit         uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`   // 0 and more than 200 mean 200
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetVoters) Reset() {
+	*x = GetVoters{}
+	mi := &file_wire_parley_proto_msgTypes[141]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetVoters) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetVoters) ProtoMessage() {}
+
+func (x *GetVoters) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[141]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetVoters.ProtoReflect.Descriptor instead.
+func (*GetVoters) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{141}
+}
+
+func (x *GetVoters) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *GetVoters) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *GetVoters) GetOption() uint32 {
+	if x != nil {
+		return x.Option
+	}
+	return 0
+}
+
+func (x *GetVoters) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
+func (x *GetVoters) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// Voters is a page of all who chose an option, including those in Tally.users.
+type Voters struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Users         []string               `protobuf:"bytes,1,rep,name=users,proto3" json:"users,omitempty"`
+	Cursor        []byte                 `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"` // of the next page; empty after the last
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Voters) Reset() {
+	*x = Voters{}
+	mi := &file_wire_parley_proto_msgTypes[142]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Voters) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Voters) ProtoMessage() {}
+
+func (x *Voters) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[142]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Voters.ProtoReflect.Descriptor instead.
+func (*Voters) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{142}
+}
+
+func (x *Voters) GetUsers() []string {
+	if x != nil {
+		return x.Users
+	}
+	return nil
+}
+
+func (x *Voters) GetCursor() []byte {
+	if x != nil {
+		return x.Cursor
+	}
+	return nil
+}
+
+// ThreadSummary describes the replies that the user can read: none that is deleted, expired, hidden or outside their
+// membership. No Amendment is pushed for a new reply. A client adds a reply above last to the summary itself.
+type ThreadSummary struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Replies       uint32                 `protobuf:"varint,1,opt,name=replies,proto3" json:"replies,omitempty"`
+	Last          uint64                 `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"` // the newest of them; 0 if there is none
+	LastAt        int64                  `protobuf:"varint,3,opt,name=last_at,json=lastAt,proto3" json:"last_at,omitempty"`
+	Authors       []string               `protobuf:"bytes,4,rep,name=authors,proto3" json:"authors,omitempty"` // the last three different ones, the newest first
+	Following     bool                   `protobuf:"varint,5,opt,name=following,proto3" json:"following,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ThreadSummary) Reset() {
+	*x = ThreadSummary{}
+	mi := &file_wire_parley_proto_msgTypes[143]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ThreadSummary) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ThreadSummary) ProtoMessage() {}
+
+func (x *ThreadSummary) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[143]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ThreadSummary.ProtoReflect.Descriptor instead.
+func (*ThreadSummary) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{143}
+}
+
+func (x *ThreadSummary) GetReplies() uint32 {
+	if x != nil {
+		return x.Replies
+	}
+	return 0
+}
+
+func (x *ThreadSummary) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *ThreadSummary) GetLastAt() int64 {
+	if x != nil {
+		return x.LastAt
+	}
+	return 0
+}
+
+func (x *ThreadSummary) GetAuthors() []string {
+	if x != nil {
+		return x.Authors
+	}
+	return nil
+}
+
+func (x *ThreadSummary) GetFollowing() bool {
+	if x != nil {
+		return x.Following
+	}
+	return false
+}
+
+// UnreadThread is a followed thread with unread thread-only replies. A Mark with thread = root and read = last removes it.
+type UnreadThread struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Root          uint64                 `protobuf:"varint,1,opt,name=root,proto3" json:"root,omitempty"`
+	First         uint64                 `protobuf:"varint,2,opt,name=first,proto3" json:"first,omitempty"` // no unread reply is before first or after last
+	Last          uint64                 `protobuf:"varint,3,opt,name=last,proto3" json:"last,omitempty"`
+	Unread        uint32                 `protobuf:"varint,4,opt,name=unread,proto3" json:"unread,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnreadThread) Reset() {
+	*x = UnreadThread{}
+	mi := &file_wire_parley_proto_msgTypes[144]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnreadThread) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnreadThread) ProtoMessage() {}
+
+func (x *UnreadThread) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[144]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnreadThread.ProtoReflect.Descriptor instead.
+func (*UnreadThread) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{144}
+}
+
+func (x *UnreadThread) GetRoot() uint64 {
+	if x != nil {
+		return x.Root
+	}
+	return 0
+}
+
+func (x *UnreadThread) GetFirst() uint64 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *UnreadThread) GetLast() uint64 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+func (x *UnreadThread) GetUnread() uint32 {
+	if x != nil {
+		return x.Unread
+	}
+	return 0
+}
+
+// GetThread asks for the first replies within from..to, or with backward for the last. The reply is ThreadPage.
+type GetThread struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Root          uint64                 `protobuf:"varint,2,opt,name=root,proto3" json:"root,omitempty"`
+	From          uint64                 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
+	To            uint64                 `protobuf:"varint,4,opt,name=to,proto3" json:"to,omitempty"` // 0 is the newest
+	Backward      bool                   `protobuf:"varint,5,opt,name=backward,proto3" json:"backward,omitempty"`
+	Limit         uint32                 `protobuf:"varint,6,opt,name=limit,proto3" json:"limit,omitempty"` // 0 means 50, more than 200 means 200
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetThread) Reset() {
+	*x = GetThread{}
+	mi := &file_wire_parley_proto_msgTypes[145]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetThread) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetThread) ProtoMessage() {}
+
+func (x *GetThread) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[145]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetThread.ProtoReflect.Descriptor instead.
+func (*GetThread) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{145}
+}
+
+func (x *GetThread) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *GetThread) GetRoot() uint64 {
+	if x != nil {
+		return x.Root
+	}
+	return 0
+}
+
+func (x *GetThread) GetFrom() uint64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *GetThread) GetTo() uint64 {
+	if x != nil {
+		return x.To
+	}
+	return 0
+}
+
+func (x *GetThread) GetBackward() bool {
+	if x != nil {
+		return x.Backward
+	}
+	return false
+}
+
+func (x *GetThread) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// ThreadPage is a page of the replies that ThreadSummary counts. A message without replies has an empty one.
+type ThreadPage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"` // of the conversation, when the page was read
+	Root          *Message               `protobuf:"bytes,3,opt,name=root,proto3" json:"root,omitempty"`        // absent if it has expired, is hidden or is outside the user's membership
+	Summary       *ThreadSummary         `protobuf:"bytes,4,opt,name=summary,proto3" json:"summary,omitempty"`
+	Replies       []*Message             `protobuf:"bytes,5,rep,name=replies,proto3" json:"replies,omitempty"` // the oldest first
+	More          bool                   `protobuf:"varint,6,opt,name=more,proto3" json:"more,omitempty"`      // the range has further replies in the direction of the request
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ThreadPage) Reset() {
+	*x = ThreadPage{}
+	mi := &file_wire_parley_proto_msgTypes[146]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ThreadPage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ThreadPage) ProtoMessage() {}
+
+func (x *ThreadPage) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[146]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ThreadPage.ProtoReflect.Descriptor instead.
+func (*ThreadPage) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{146}
+}
+
+func (x *ThreadPage) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *ThreadPage) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *ThreadPage) GetRoot() *Message {
+	if x != nil {
+		return x.Root
+	}
+	return nil
+}
+
+func (x *ThreadPage) GetSummary() *ThreadSummary {
+	if x != nil {
+		return x.Summary
+	}
+	return nil
+}
+
+func (x *ThreadPage) GetReplies() []*Message {
+	if x != nil {
+		return x.Replies
+	}
+	return nil
+}
+
+func (x *ThreadPage) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+// GetThreads asks for the roots that the user can read and that have replies, the newest root first. The reply is
+// MessageList. One request searches 16,384 sequences, so a page can be empty and have a cursor.
+type GetThreads struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Cursor        uint64                 `protobuf:"varint,2,opt,name=cursor,proto3" json:"cursor,omitempty"` // of the previous page
+	Limit         uint32                 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`   // 0 means 50, more than 200 means 200
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetThreads) Reset() {
+	*x = GetThreads{}
+	mi := &file_wire_parley_proto_msgTypes[147]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetThreads) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetThreads) ProtoMessage() {}
+
+func (x *GetThreads) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[147]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetThreads.ProtoReflect.Descriptor instead.
+func (*GetThreads) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{147}
+}
+
+func (x *GetThreads) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *GetThreads) GetCursor() uint64 {
+	if x != nil {
+		return x.Cursor
+	}
+	return 0
+}
+
+func (x *GetThreads) GetLimit() uint32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+// FollowThread makes a thread's later replies unread and notified for the user. The reply is Done.
+type FollowThread struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Conversation  []byte                 `protobuf:"bytes,1,opt,name=conversation,proto3" json:"conversation,omitempty"`
+	Root          uint64                 `protobuf:"varint,2,opt,name=root,proto3" json:"root,omitempty"`
+	Off           bool                   `protobuf:"varint,3,opt,name=off,proto3" json:"off,omitempty"` // stop, until the user replies or is mentioned there; it also reads the thread
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FollowThread) Reset() {
+	*x = FollowThread{}
+	mi := &file_wire_parley_proto_msgTypes[148]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FollowThread) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FollowThread) ProtoMessage() {}
+
+func (x *FollowThread) ProtoReflect() protoreflect.Message {
+	mi := &file_wire_parley_proto_msgTypes[148]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FollowThread.ProtoReflect.Descriptor instead.
+func (*FollowThread) Descriptor() ([]byte, []int) {
+	return file_wire_parley_proto_rawDescGZIP(), []int{148}
+}
+
+func (x *FollowThread) GetConversation() []byte {
+	if x != nil {
+		return x.Conversation
+	}
+	return nil
+}
+
+func (x *FollowThread) GetRoot() uint64 {
+	if x != nil {
+		return x.Root
+	}
+	return 0
+}
+
+func (x *FollowThread) GetOff() bool {
+	if x != nil {
+		return x.Off
+	}
+	return false
+}
+
 var File_wire_parley_proto protoreflect.FileDescriptor
 
 const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
-	"\x11wire/parley.proto\x12\tparley.v1\"\xff\x18\n" +
+	"\x11wire/parley.proto\x12\tparley.v1\"\xc2\x1b\n" +
 	"\aRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12#\n" +
 	"\x04send\x18\x02 \x01(\v2\x0f.parley.v1.SendR\x04send\x128\n" +
@@ -11073,7 +12363,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x10send_direct_note\x18< \x01(\v2\x19.parley.v1.SendDirectNoteR\x0esendDirectNote\x12<\n" +
 	"\fdirect_notes\x18= \x01(\v2\x19.parley.v1.GetDirectNotesR\vdirectNotes\x12,\n" +
 	"\acontrol\x18> \x01(\v2\x12.parley.v1.ControlR\acontrol\x12,\n" +
-	"\asilence\x18? \x01(\v2\x12.parley.v1.SilenceR\asilence\"\xa9\x03\n" +
+	"\asilence\x18? \x01(\v2\x12.parley.v1.SilenceR\asilence\x12/\n" +
+	"\bannotate\x18@ \x01(\v2\x13.parley.v1.AnnotateR\bannotate\x12E\n" +
+	"\x0fpinned_messages\x18A \x01(\v2\x1c.parley.v1.GetPinnedMessagesR\x0epinnedMessages\x12,\n" +
+	"\x06voters\x18B \x01(\v2\x14.parley.v1.GetVotersR\x06voters\x12,\n" +
+	"\x06thread\x18C \x01(\v2\x14.parley.v1.GetThreadR\x06thread\x12/\n" +
+	"\athreads\x18D \x01(\v2\x15.parley.v1.GetThreadsR\athreads\x12<\n" +
+	"\rfollow_thread\x18E \x01(\v2\x17.parley.v1.FollowThreadR\ffollowThread\"\xe2\x03\n" +
 	"\x04Send\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
 	"\x06stream\x18\x02 \x01(\x06R\x06stream\x12\x16\n" +
@@ -11090,7 +12386,10 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tstreaming\x18\f \x01(\bR\tstreaming\x12\x12\n" +
 	"\x04card\x18\r \x01(\tR\x04card\x12+\n" +
 	"\x11mentions_everyone\x18\x0e \x01(\bR\x10mentionsEveryone\x12\x1a\n" +
-	"\bmarkdown\x18\x0f \x01(\bR\bmarkdown\"\x86\x01\n" +
+	"\bmarkdown\x18\x0f \x01(\bR\bmarkdown\x12\x16\n" +
+	"\x06thread\x18\x10 \x01(\x04R\x06thread\x12\x1f\n" +
+	"\vthread_only\x18\x11 \x01(\bR\n" +
+	"threadOnly\"\x86\x01\n" +
 	"\x04Edit\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -11119,11 +12418,15 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\"4\n" +
 	"\vAcknowledge\x12%\n" +
-	"\x05marks\x18\x01 \x03(\v2\x0f.parley.v1.MarkR\x05marks\"\\\n" +
+	"\x05marks\x18\x01 \x03(\v2\x0f.parley.v1.MarkR\x05marks\"\xba\x01\n" +
 	"\x04Mark\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x1c\n" +
 	"\tdelivered\x18\x02 \x01(\x04R\tdelivered\x12\x12\n" +
-	"\x04read\x18\x03 \x01(\x04R\x04read\"\x83\x01\n" +
+	"\x04read\x18\x03 \x01(\x04R\x04read\x12\x16\n" +
+	"\x06thread\x18\x04 \x01(\x04R\x06thread\x12#\n" +
+	"\rtimeline_only\x18\x05 \x01(\bR\ftimelineOnly\x12\x1f\n" +
+	"\vall_threads\x18\x06 \x01(\bR\n" +
+	"allThreads\"\x83\x01\n" +
 	"\aHistory\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x0e\n" +
@@ -11288,7 +12591,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
 	"\b_pictureB\x0f\n" +
 	"\r_last_seen_toB\r\n" +
-	"\v_hide_reads\"\xa0\x0e\n" +
+	"\v_hide_reads\"\xbe\x0f\n" +
 	"\rServerMessage\x12\x19\n" +
 	"\breply_to\x18\x01 \x01(\rR\areplyTo\x12&\n" +
 	"\x05error\x18\x02 \x01(\v2\x10.parley.v1.ErrorR\x05error\x12#\n" +
@@ -11323,7 +12626,11 @@ const file_wire_parley_proto_rawDesc = "" +
 	"searchPage\x12/\n" +
 	"\bappended\x18$ \x01(\v2\x13.parley.v1.AppendedR\bappended\x120\n" +
 	"\ttext_part\x18% \x01(\v2\x13.parley.v1.TextPartR\btextPart\x129\n" +
-	"\fdirect_notes\x18& \x01(\v2\x16.parley.v1.DirectNotesR\vdirectNotes\x12,\n" +
+	"\fdirect_notes\x18& \x01(\v2\x16.parley.v1.DirectNotesR\vdirectNotes\x129\n" +
+	"\fmessage_list\x18' \x01(\v2\x16.parley.v1.MessageListR\vmessageList\x12)\n" +
+	"\x06voters\x18( \x01(\v2\x11.parley.v1.VotersR\x06voters\x126\n" +
+	"\vthread_page\x18) \x01(\v2\x15.parley.v1.ThreadPageR\n" +
+	"threadPage\x12,\n" +
 	"\amessage\x18\n" +
 	" \x01(\v2\x12.parley.v1.MessageR\amessage\x12-\n" +
 	"\x05marks\x18\v \x01(\v2\x17.parley.v1.MarksChangedR\x05marks\x122\n" +
@@ -11345,7 +12652,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x0e\n" +
 	"\x02at\x18\x03 \x01(\x03R\x02at\"\x06\n" +
-	"\x04Done\"\xa6\x06\n" +
+	"\x04Done\"\x98\a\n" +
 	"\aMessage\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -11371,17 +12678,21 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06notice\x18\x19 \x01(\bR\x06notice\x12\x16\n" +
 	"\x06silent\x18\x1a \x01(\bR\x06silent\x12+\n" +
 	"\x11mentions_everyone\x18\x1b \x01(\bR\x10mentionsEveryone\x12\x1a\n" +
-	"\bmarkdown\x18\x1c \x01(\bR\bmarkdown\x12\x18\n" +
+	"\bmarkdown\x18\x1c \x01(\bR\bmarkdown\x12\x16\n" +
+	"\x06thread\x18\x1e \x01(\x04R\x06thread\x12\x1f\n" +
+	"\vthread_only\x18\x1f \x01(\bR\n" +
+	"threadOnly\x12\x18\n" +
 	"\aamended\x18\x12 \x01(\x04R\aamended\x12\x1b\n" +
 	"\tedited_at\x18\x13 \x01(\x03R\beditedAt\x12\x18\n" +
 	"\adeleted\x18\x14 \x01(\bR\adeleted\x121\n" +
 	"\treactions\x18\x15 \x03(\v2\x13.parley.v1.ReactionR\treactions\x12\x16\n" +
-	"\x06failed\x18\x1d \x01(\bR\x06failed\"`\n" +
+	"\x06failed\x18\x1d \x01(\bR\x06failed\x127\n" +
+	"\vannotations\x18  \x03(\v2\x15.parley.v1.AnnotationR\vannotations\"`\n" +
 	"\bReaction\x12\x14\n" +
 	"\x05emoji\x18\x01 \x01(\tR\x05emoji\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\rR\x05count\x12\x12\n" +
 	"\x04mine\x18\x03 \x01(\bR\x04mine\x12\x14\n" +
-	"\x05users\x18\x04 \x03(\tR\x05users\"\x90\x02\n" +
+	"\x05users\x18\x04 \x03(\tR\x05users\"\x8e\x03\n" +
 	"\tAmendment\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x18\n" +
@@ -11391,7 +12702,11 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04body\x18\x06 \x01(\v2\x0f.parley.v1.BodyR\x04body\x121\n" +
 	"\treactions\x18\a \x03(\v2\x13.parley.v1.ReactionR\treactions\x12\x0e\n" +
 	"\x02by\x18\b \x01(\tR\x02by\x12\x14\n" +
-	"\x05emoji\x18\t \x01(\tR\x05emoji\"j\n" +
+	"\x05emoji\x18\t \x01(\tR\x05emoji\x127\n" +
+	"\vannotations\x18\n" +
+	" \x03(\v2\x15.parley.v1.AnnotationR\vannotations\x12+\n" +
+	"\x03own\x18\v \x01(\x0e2\x19.parley.v1.AnnotationTypeR\x03own\x12\x16\n" +
+	"\x06thread\x18\f \x01(\x04R\x06thread\"j\n" +
 	"\x04Body\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
 	"\x04data\x18\x02 \x01(\fR\x04data\x12\x0e\n" +
@@ -11432,11 +12747,12 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bListPage\x12(\n" +
 	"\x06pinned\x18\x01 \x03(\v2\x10.parley.v1.StateR\x06pinned\x12(\n" +
 	"\x06states\x18\x02 \x03(\v2\x10.parley.v1.StateR\x06states\x12\x16\n" +
-	"\x06cursor\x18\x03 \x01(\fR\x06cursor\"a\n" +
+	"\x06cursor\x18\x03 \x01(\fR\x06cursor\"{\n" +
 	"\x05Badge\x12\x16\n" +
 	"\x06unread\x18\x01 \x01(\x04R\x06unread\x12$\n" +
 	"\rconversations\x18\x02 \x01(\rR\rconversations\x12\x1a\n" +
-	"\bmentions\x18\x03 \x01(\rR\bmentions\"J\n" +
+	"\bmentions\x18\x03 \x01(\rR\bmentions\x12\x18\n" +
+	"\athreads\x18\x04 \x01(\rR\athreads\"J\n" +
 	"\x06Ticket\x12\x14\n" +
 	"\x05media\x18\x01 \x01(\fR\x05media\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x18\n" +
@@ -11450,7 +12766,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04size\x18\x02 \x01(\x04R\x04size\x12\x16\n" +
 	"\x06sha256\x18\x03 \x01(\fR\x06sha256\x12\x0e\n" +
-	"\x02at\x18\x04 \x01(\x03R\x02at\"\xe4\x01\n" +
+	"\x02at\x18\x04 \x01(\x03R\x02at\"\xf6\x01\n" +
 	"\x05Event\x12(\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x14.parley.v1.EventTypeR\x04type\x12\x14\n" +
 	"\x05users\x18\x02 \x03(\tR\x05users\x12#\n" +
@@ -11459,7 +12775,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x06policy\x18\x05 \x01(\v2\x11.parley.v1.PolicyR\x06policy\x12\x14\n" +
 	"\x05timer\x18\x06 \x01(\rR\x05timer\x12\x1f\n" +
 	"\vby_operator\x18\a \x01(\bR\n" +
-	"byOperator\"\x92\x01\n" +
+	"byOperator\x12\x10\n" +
+	"\x03seq\x18\b \x01(\x04R\x03seq\"\x92\x01\n" +
 	"\fMarksChanged\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x12\n" +
@@ -11485,7 +12802,8 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\tNOT_YOURS\x10\x01\x12\n" +
 	"\n" +
 	"\x06HIDDEN\x10\x02\x12\v\n" +
-	"\aEXPIRED\x10\x03\"\xee\t\n" +
+	"\aEXPIRED\x10\x03\"\xb5\n" +
+	"\n" +
 	"\x05State\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12/\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1b.parley.v1.ConversationKindR\x04kind\x12\x14\n" +
@@ -11530,7 +12848,9 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bcontrols\x18& \x01(\v2\x13.parley.v1.ControlsR\bcontrols\x12\x10\n" +
 	"\x03may\x18' \x01(\rR\x03may\x12%\n" +
 	"\x0esilenced_until\x18( \x01(\x03R\rsilencedUntil\x12*\n" +
-	"\x11may_after_silence\x18) \x01(\rR\x0fmayAfterSilence\"\xe2\x01\n" +
+	"\x11may_after_silence\x18) \x01(\rR\x0fmayAfterSilence\x12\x12\n" +
+	"\x04pins\x18* \x03(\x04R\x04pins\x121\n" +
+	"\athreads\x18+ \x03(\v2\x17.parley.v1.UnreadThreadR\athreads\"\xe2\x01\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12#\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x1c\n" +
@@ -11707,12 +13027,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\thandshake\x18\x02 \x01(\v2\x14.parley.v1.HandshakeR\thandshake\x12\x10\n" +
 	"\x03add\x18\x03 \x03(\fR\x03add\x12\x16\n" +
 	"\x06remove\x18\x04 \x03(\fR\x06remove\x12\x12\n" +
-	"\x04more\x18\x05 \x01(\bR\x04more\"u\n" +
+	"\x04more\x18\x05 \x01(\bR\x04more\"\x97\x01\n" +
 	"\vGetGroupLog\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x18\n" +
 	"\awelcome\x18\x03 \x01(\bR\awelcome\x12\x14\n" +
-	"\x05notes\x18\x04 \x01(\bR\x05notes\"\x92\x01\n" +
+	"\x05notes\x18\x04 \x01(\bR\x05notes\x12 \n" +
+	"\vannotations\x18\x05 \x01(\bR\vannotations\"\x92\x01\n" +
 	"\bGroupLog\x12*\n" +
 	"\aentries\x18\x01 \x03(\v2\x10.parley.v1.EntryR\aentries\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\x04R\x04next\x12\x12\n" +
@@ -11768,7 +13089,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"DeviceList\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x12\n" +
 	"\x04list\x18\x02 \x01(\fR\x04list\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\x04R\aversion\"\xf0\x03\n" +
+	"\aversion\x18\x03 \x01(\x04R\aversion\"\xce\x04\n" +
 	"\aContent\x12*\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x16.parley.v1.ContentTypeR\x04type\x12#\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x0f.parley.v1.KindR\x04kind\x12\x12\n" +
@@ -11786,7 +13107,11 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x04note\x18\r \x01(\v2\x0f.parley.v1.NoteR\x04note\x12\x12\n" +
 	"\x04card\x18\x0e \x01(\tR\x04card\x12+\n" +
 	"\x11mentions_everyone\x18\x0f \x01(\bR\x10mentionsEveryone\x12\x1a\n" +
-	"\bmarkdown\x18\x10 \x01(\bR\bmarkdown\"]\n" +
+	"\bmarkdown\x18\x10 \x01(\bR\bmarkdown\x12\x16\n" +
+	"\x06thread\x18\x11 \x01(\x04R\x06thread\x12#\n" +
+	"\rthread_digest\x18\x12 \x01(\fR\fthreadDigest\x12\x1f\n" +
+	"\vthread_only\x18\x13 \x01(\bR\n" +
+	"threadOnly\"]\n" +
 	"\aFileKey\x12\x14\n" +
 	"\x05media\x18\x01 \x01(\fR\x05media\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x16\n" +
@@ -11835,7 +13160,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12'\n" +
 	"\x0fencrypted_since\x18\x02 \x01(\x04R\x0eencryptedSince\x12\x12\n" +
 	"\x04peer\x18\x03 \x01(\fR\x04peer\x12\x16\n" +
-	"\x06ledger\x18\x04 \x01(\fR\x06ledger\"\x87\x02\n" +
+	"\x06ledger\x18\x04 \x01(\fR\x06ledger\"\xc6\x02\n" +
 	"\x0eArchiveMessage\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x0e\n" +
 	"\x02at\x18\x02 \x01(\x03R\x02at\x12\x16\n" +
@@ -11846,11 +13171,13 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\n" +
 	"amendments\x18\a \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\n" +
 	"amendments\x12\x1c\n" +
-	"\tconfirmed\x18\b \x01(\bR\tconfirmed\"p\n" +
+	"\tconfirmed\x18\b \x01(\bR\tconfirmed\x12=\n" +
+	"\vannotations\x18\t \x03(\v2\x1b.parley.v1.ArchiveAmendmentR\vannotations\"\x86\x01\n" +
 	"\x10ArchiveAmendment\x12\x16\n" +
 	"\x06sender\x18\x01 \x01(\fR\x06sender\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12,\n" +
-	"\acontent\x18\x03 \x01(\v2\x12.parley.v1.ContentR\acontent\"\xbc\x01\n" +
+	"\acontent\x18\x03 \x01(\v2\x12.parley.v1.ContentR\acontent\x12\x14\n" +
+	"\x05entry\x18\x04 \x01(\x04R\x05entry\"\xbc\x01\n" +
 	"\aControl\x12\"\n" +
 	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x1b\n" +
 	"\x06frozen\x18\x02 \x01(\bH\x00R\x06frozen\x88\x01\x01\x12 \n" +
@@ -11874,7 +13201,83 @@ const file_wire_parley_proto_rawDesc = "" +
 	"permission\x18\x01 \x01(\x0e2\x15.parley.v1.PermissionR\n" +
 	"permission\x12#\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x0f.parley.v1.RoleR\x04role\x12\x16\n" +
-	"\x06nobody\x18\x03 \x01(\bR\x06nobody*\x94\x01\n" +
+	"\x06nobody\x18\x03 \x01(\bR\x06nobody\"\x99\x01\n" +
+	"\bAnnotate\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12-\n" +
+	"\x04type\x18\x03 \x01(\x0e2\x19.parley.v1.AnnotationTypeR\x04type\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\fR\x05value\x12\x12\n" +
+	"\x04data\x18\x05 \x01(\fR\x04data\"\xb2\x02\n" +
+	"\n" +
+	"Annotation\x12-\n" +
+	"\x04type\x18\x01 \x01(\x0e2\x19.parley.v1.AnnotationTypeR\x04type\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\x12*\n" +
+	"\atallies\x18\x04 \x03(\v2\x10.parley.v1.TallyR\atallies\x12\x12\n" +
+	"\x04mine\x18\x05 \x01(\fR\x04mine\x127\n" +
+	"\tencrypted\x18\x06 \x03(\v2\x19.parley.v1.EncryptedValueR\tencrypted\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\a \x01(\bR\n" +
+	"incomplete\x120\n" +
+	"\x06thread\x18\b \x01(\v2\x18.parley.v1.ThreadSummaryR\x06thread\"3\n" +
+	"\x05Tally\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12\x14\n" +
+	"\x05users\x18\x02 \x03(\tR\x05users\"<\n" +
+	"\x0eEncryptedValue\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\fR\x06digest\"O\n" +
+	"\x11GetPinnedMessages\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\x04R\x06cursor\"\x93\x01\n" +
+	"\vMessageList\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12.\n" +
+	"\bmessages\x18\x03 \x03(\v2\x12.parley.v1.MessageR\bmessages\x12\x16\n" +
+	"\x06cursor\x18\x04 \x01(\x04R\x06cursor\"\x87\x01\n" +
+	"\tGetVoters\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
+	"\x06option\x18\x03 \x01(\rR\x06option\x12\x16\n" +
+	"\x06cursor\x18\x04 \x01(\fR\x06cursor\x12\x14\n" +
+	"\x05limit\x18\x05 \x01(\rR\x05limit\"6\n" +
+	"\x06Voters\x12\x14\n" +
+	"\x05users\x18\x01 \x03(\tR\x05users\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\fR\x06cursor\"\x8e\x01\n" +
+	"\rThreadSummary\x12\x18\n" +
+	"\areplies\x18\x01 \x01(\rR\areplies\x12\x12\n" +
+	"\x04last\x18\x02 \x01(\x04R\x04last\x12\x17\n" +
+	"\alast_at\x18\x03 \x01(\x03R\x06lastAt\x12\x18\n" +
+	"\aauthors\x18\x04 \x03(\tR\aauthors\x12\x1c\n" +
+	"\tfollowing\x18\x05 \x01(\bR\tfollowing\"d\n" +
+	"\fUnreadThread\x12\x12\n" +
+	"\x04root\x18\x01 \x01(\x04R\x04root\x12\x14\n" +
+	"\x05first\x18\x02 \x01(\x04R\x05first\x12\x12\n" +
+	"\x04last\x18\x03 \x01(\x04R\x04last\x12\x16\n" +
+	"\x06unread\x18\x04 \x01(\rR\x06unread\"\x99\x01\n" +
+	"\tGetThread\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
+	"\x04root\x18\x02 \x01(\x04R\x04root\x12\x12\n" +
+	"\x04from\x18\x03 \x01(\x04R\x04from\x12\x0e\n" +
+	"\x02to\x18\x04 \x01(\x04R\x02to\x12\x1a\n" +
+	"\bbackward\x18\x05 \x01(\bR\bbackward\x12\x14\n" +
+	"\x05limit\x18\x06 \x01(\rR\x05limit\"\xe8\x01\n" +
+	"\n" +
+	"ThreadPage\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12&\n" +
+	"\x04root\x18\x03 \x01(\v2\x12.parley.v1.MessageR\x04root\x122\n" +
+	"\asummary\x18\x04 \x01(\v2\x18.parley.v1.ThreadSummaryR\asummary\x12,\n" +
+	"\areplies\x18\x05 \x03(\v2\x12.parley.v1.MessageR\areplies\x12\x12\n" +
+	"\x04more\x18\x06 \x01(\bR\x04more\"^\n" +
+	"\n" +
+	"GetThreads\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x16\n" +
+	"\x06cursor\x18\x02 \x01(\x04R\x06cursor\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\"X\n" +
+	"\fFollowThread\x12\"\n" +
+	"\fconversation\x18\x01 \x01(\fR\fconversation\x12\x12\n" +
+	"\x04root\x18\x02 \x01(\x04R\x04root\x12\x10\n" +
+	"\x03off\x18\x03 \x01(\bR\x03off*\x94\x01\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tKIND_TEXT\x10\x01\x12\x0e\n" +
@@ -11904,7 +13307,7 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\bAudience\x12\x13\n" +
 	"\x0fAUDIENCE_SHARED\x10\x00\x12\x16\n" +
 	"\x12AUDIENCE_EVERYBODY\x10\x01\x12\x13\n" +
-	"\x0fAUDIENCE_NOBODY\x10\x02*\xad\x02\n" +
+	"\x0fAUDIENCE_NOBODY\x10\x02*\xd3\x02\n" +
 	"\tEventType\x12\x15\n" +
 	"\x11EVENT_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rEVENT_CREATED\x10\x01\x12\x0f\n" +
@@ -11923,7 +13326,9 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x0fEVENT_ENCRYPTED\x10\v\x12\x1a\n" +
 	"\x16EVENT_ENCRYPTION_RESET\x10\f\x12\x10\n" +
 	"\fEVENT_FROZEN\x10\r\x12\x12\n" +
-	"\x0eEVENT_UNFROZEN\x10\x0e*{\n" +
+	"\x0eEVENT_UNFROZEN\x10\x0e\x12\x10\n" +
+	"\fEVENT_PINNED\x10\x0f\x12\x12\n" +
+	"\x0eEVENT_UNPINNED\x10\x10*{\n" +
 	"\x10ConversationKind\x12\x1c\n" +
 	"\x18CONVERSATION_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13CONVERSATION_DIRECT\x10\x01\x12\x16\n" +
@@ -11933,12 +13338,14 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x15HANDSHAKE_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10HANDSHAKE_CREATE\x10\x01\x12\x14\n" +
 	"\x10HANDSHAKE_COMMIT\x10\x02\x12\x12\n" +
-	"\x0eHANDSHAKE_JOIN\x10\x03*\\\n" +
+	"\x0eHANDSHAKE_JOIN\x10\x03*\x86\x01\n" +
 	"\vContentType\x12\x13\n" +
 	"\x0fCONTENT_MESSAGE\x10\x00\x12\x10\n" +
 	"\fCONTENT_EDIT\x10\x01\x12\x14\n" +
 	"\x10CONTENT_REACTION\x10\x02\x12\x10\n" +
-	"\fCONTENT_NOTE\x10\x03*\xa5\x04\n" +
+	"\fCONTENT_NOTE\x10\x03\x12\x10\n" +
+	"\fCONTENT_VOTE\x10\x04\x12\x16\n" +
+	"\x12CONTENT_POLL_CLOSE\x10\x05*\xb9\x04\n" +
 	"\n" +
 	"Permission\x12\x13\n" +
 	"\x0fPERMISSION_READ\x10\x00\x12\x13\n" +
@@ -11962,7 +13369,14 @@ const file_wire_parley_proto_rawDesc = "" +
 	"\x11PERMISSION_FREEZE\x10\x11\x12\x16\n" +
 	"\x12PERMISSION_SILENCE\x10\x12\x12\x1c\n" +
 	"\x18PERMISSION_SET_SLOW_MODE\x10\x13\x12\x1e\n" +
-	"\x1aPERMISSION_SET_PERMISSIONS\x10\x14B#Z!github.com/parleychat/parley/wireb\x06proto3"
+	"\x1aPERMISSION_SET_PERMISSIONS\x10\x14\x12\x12\n" +
+	"\x0ePERMISSION_PIN\x10\x15*\x83\x01\n" +
+	"\x0eAnnotationType\x12\x1a\n" +
+	"\x16ANNOTATION_UNSPECIFIED\x10\x00\x12\x12\n" +
+	"\x0eANNOTATION_PIN\x10\x01\x12\x13\n" +
+	"\x0fANNOTATION_VOTE\x10\x02\x12\x15\n" +
+	"\x11ANNOTATION_CLOSED\x10\x03\x12\x15\n" +
+	"\x11ANNOTATION_THREAD\x10\x04B#Z!github.com/parleychat/parley/wireb\x06proto3"
 
 var (
 	file_wire_parley_proto_rawDescOnce sync.Once
@@ -11976,8 +13390,8 @@ func file_wire_parley_proto_rawDescGZIP() []byte {
 	return file_wire_parley_proto_rawDescData
 }
 
-var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 10)
-var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 135)
+var file_wire_parley_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
+var file_wire_parley_proto_msgTypes = make([]protoimpl.MessageInfo, 149)
 var file_wire_parley_proto_goTypes = []any{
 	(Kind)(0),                   // 0: parley.v1.Kind
 	(Role)(0),                   // 1: parley.v1.Role
@@ -11988,327 +13402,365 @@ var file_wire_parley_proto_goTypes = []any{
 	(HandshakeType)(0),          // 6: parley.v1.HandshakeType
 	(ContentType)(0),            // 7: parley.v1.ContentType
 	(Permission)(0),             // 8: parley.v1.Permission
-	(Withheld_Reason)(0),        // 9: parley.v1.Withheld.Reason
-	(*Request)(nil),             // 10: parley.v1.Request
-	(*Send)(nil),                // 11: parley.v1.Send
-	(*Edit)(nil),                // 12: parley.v1.Edit
-	(*Delete)(nil),              // 13: parley.v1.Delete
-	(*SeqRange)(nil),            // 14: parley.v1.SeqRange
-	(*React)(nil),               // 15: parley.v1.React
-	(*GetAmendments)(nil),       // 16: parley.v1.GetAmendments
-	(*GetEdits)(nil),            // 17: parley.v1.GetEdits
-	(*Acknowledge)(nil),         // 18: parley.v1.Acknowledge
-	(*Mark)(nil),                // 19: parley.v1.Mark
-	(*History)(nil),             // 20: parley.v1.History
-	(*Sync)(nil),                // 21: parley.v1.Sync
-	(*Create)(nil),              // 22: parley.v1.Create
-	(*ListMembers)(nil),         // 23: parley.v1.ListMembers
-	(*ChangeMembers)(nil),       // 24: parley.v1.ChangeMembers
-	(*SetRole)(nil),             // 25: parley.v1.SetRole
-	(*Prefer)(nil),              // 26: parley.v1.Prefer
-	(*Describe)(nil),            // 27: parley.v1.Describe
-	(*Policy)(nil),              // 28: parley.v1.Policy
-	(*Invite)(nil),              // 29: parley.v1.Invite
-	(*TakeBackInvite)(nil),      // 30: parley.v1.TakeBackInvite
-	(*ListInvites)(nil),         // 31: parley.v1.ListInvites
-	(*LookAtInvite)(nil),        // 32: parley.v1.LookAtInvite
-	(*Join)(nil),                // 33: parley.v1.Join
-	(*GetList)(nil),             // 34: parley.v1.GetList
-	(*GetBadge)(nil),            // 35: parley.v1.GetBadge
-	(*Block)(nil),               // 36: parley.v1.Block
-	(*Report)(nil),              // 37: parley.v1.Report
-	(*Upload)(nil),              // 38: parley.v1.Upload
-	(*PutUserFile)(nil),         // 39: parley.v1.PutUserFile
-	(*GetUserFile)(nil),         // 40: parley.v1.GetUserFile
-	(*ListUserFiles)(nil),       // 41: parley.v1.ListUserFiles
-	(*DeleteUserFiles)(nil),     // 42: parley.v1.DeleteUserFiles
-	(*Download)(nil),            // 43: parley.v1.Download
-	(*GetState)(nil),            // 44: parley.v1.GetState
-	(*FindSent)(nil),            // 45: parley.v1.FindSent
-	(*Rename)(nil),              // 46: parley.v1.Rename
-	(*GetPresence)(nil),         // 47: parley.v1.GetPresence
-	(*Watch)(nil),               // 48: parley.v1.Watch
-	(*Typing)(nil),              // 49: parley.v1.Typing
-	(*ListDevices)(nil),         // 50: parley.v1.ListDevices
-	(*RevokeDevice)(nil),        // 51: parley.v1.RevokeDevice
-	(*WithdrawDevice)(nil),      // 52: parley.v1.WithdrawDevice
-	(*SetPush)(nil),             // 53: parley.v1.SetPush
-	(*GetPush)(nil),             // 54: parley.v1.GetPush
-	(*PushSettings)(nil),        // 55: parley.v1.PushSettings
-	(*GetProfiles)(nil),         // 56: parley.v1.GetProfiles
-	(*SearchUsers)(nil),         // 57: parley.v1.SearchUsers
-	(*SetProfile)(nil),          // 58: parley.v1.SetProfile
-	(*ServerMessage)(nil),       // 59: parley.v1.ServerMessage
-	(*Error)(nil),               // 60: parley.v1.Error
-	(*Sent)(nil),                // 61: parley.v1.Sent
-	(*Done)(nil),                // 62: parley.v1.Done
-	(*Message)(nil),             // 63: parley.v1.Message
-	(*Reaction)(nil),            // 64: parley.v1.Reaction
-	(*Amendment)(nil),           // 65: parley.v1.Amendment
-	(*Body)(nil),                // 66: parley.v1.Body
-	(*Amendments)(nil),          // 67: parley.v1.Amendments
-	(*Expired)(nil),             // 68: parley.v1.Expired
-	(*Edits)(nil),               // 69: parley.v1.Edits
-	(*InviteCode)(nil),          // 70: parley.v1.InviteCode
-	(*Invites)(nil),             // 71: parley.v1.Invites
-	(*Invited)(nil),             // 72: parley.v1.Invited
-	(*ListPage)(nil),            // 73: parley.v1.ListPage
-	(*Badge)(nil),               // 74: parley.v1.Badge
-	(*Ticket)(nil),              // 75: parley.v1.Ticket
-	(*UserFiles)(nil),           // 76: parley.v1.UserFiles
-	(*UserFile)(nil),            // 77: parley.v1.UserFile
-	(*Event)(nil),               // 78: parley.v1.Event
-	(*MarksChanged)(nil),        // 79: parley.v1.MarksChanged
-	(*Page)(nil),                // 80: parley.v1.Page
-	(*Item)(nil),                // 81: parley.v1.Item
-	(*Withheld)(nil),            // 82: parley.v1.Withheld
-	(*State)(nil),               // 83: parley.v1.State
-	(*Member)(nil),              // 84: parley.v1.Member
-	(*Members)(nil),             // 85: parley.v1.Members
-	(*Presence)(nil),            // 86: parley.v1.Presence
-	(*Presences)(nil),           // 87: parley.v1.Presences
-	(*Device)(nil),              // 88: parley.v1.Device
-	(*Devices)(nil),             // 89: parley.v1.Devices
-	(*Profile)(nil),             // 90: parley.v1.Profile
-	(*Profiles)(nil),            // 91: parley.v1.Profiles
-	(*SyncPage)(nil),            // 92: parley.v1.SyncPage
-	(*Welcome)(nil),             // 93: parley.v1.Welcome
-	(*Check)(nil),               // 94: parley.v1.Check
-	(*GoingAway)(nil),           // 95: parley.v1.GoingAway
-	(*TokenExpiring)(nil),       // 96: parley.v1.TokenExpiring
-	(*SearchMessages)(nil),      // 97: parley.v1.SearchMessages
-	(*SearchPage)(nil),          // 98: parley.v1.SearchPage
-	(*Hit)(nil),                 // 99: parley.v1.Hit
-	(*ForwardFile)(nil),         // 100: parley.v1.ForwardFile
-	(*AppendText)(nil),          // 101: parley.v1.AppendText
-	(*Appended)(nil),            // 102: parley.v1.Appended
-	(*FinishText)(nil),          // 103: parley.v1.FinishText
-	(*StopText)(nil),            // 104: parley.v1.StopText
-	(*GetText)(nil),             // 105: parley.v1.GetText
-	(*TextPart)(nil),            // 106: parley.v1.TextPart
-	(*PublishKeys)(nil),         // 107: parley.v1.PublishKeys
-	(*KeyStatus)(nil),           // 108: parley.v1.KeyStatus
-	(*DeviceKey)(nil),           // 109: parley.v1.DeviceKey
-	(*ClaimKeys)(nil),           // 110: parley.v1.ClaimKeys
-	(*KeyPackages)(nil),         // 111: parley.v1.KeyPackages
-	(*GetGroup)(nil),            // 112: parley.v1.GetGroup
-	(*Group)(nil),               // 113: parley.v1.Group
-	(*Part)(nil),                // 114: parley.v1.Part
-	(*Handshake)(nil),           // 115: parley.v1.Handshake
-	(*Commit)(nil),              // 116: parley.v1.Commit
-	(*GetGroupLog)(nil),         // 117: parley.v1.GetGroupLog
-	(*GroupLog)(nil),            // 118: parley.v1.GroupLog
-	(*Entry)(nil),               // 119: parley.v1.Entry
-	(*SendNote)(nil),            // 120: parley.v1.SendNote
-	(*SendDirectNote)(nil),      // 121: parley.v1.SendDirectNote
-	(*GetDirectNotes)(nil),      // 122: parley.v1.GetDirectNotes
-	(*DirectNotes)(nil),         // 123: parley.v1.DirectNotes
-	(*DirectNote)(nil),          // 124: parley.v1.DirectNote
-	(*SetDeviceList)(nil),       // 125: parley.v1.SetDeviceList
-	(*GetDeviceLists)(nil),      // 126: parley.v1.GetDeviceLists
-	(*DeviceLists)(nil),         // 127: parley.v1.DeviceLists
-	(*DeviceList)(nil),          // 128: parley.v1.DeviceList
-	(*Content)(nil),             // 129: parley.v1.Content
-	(*FileKey)(nil),             // 130: parley.v1.FileKey
-	(*Span)(nil),                // 131: parley.v1.Span
-	(*Note)(nil),                // 132: parley.v1.Note
-	(*Resend)(nil),              // 133: parley.v1.Resend
-	(*ArchiveRecord)(nil),       // 134: parley.v1.ArchiveRecord
-	(*ArchiveHeader)(nil),       // 135: parley.v1.ArchiveHeader
-	(*ArchiveBackup)(nil),       // 136: parley.v1.ArchiveBackup
-	(*ArchivePart)(nil),         // 137: parley.v1.ArchivePart
-	(*ArchiveConversation)(nil), // 138: parley.v1.ArchiveConversation
-	(*ArchiveMessage)(nil),      // 139: parley.v1.ArchiveMessage
-	(*ArchiveAmendment)(nil),    // 140: parley.v1.ArchiveAmendment
-	(*Control)(nil),             // 141: parley.v1.Control
-	(*Silence)(nil),             // 142: parley.v1.Silence
-	(*Controls)(nil),            // 143: parley.v1.Controls
-	(*Override)(nil),            // 144: parley.v1.Override
+	(AnnotationType)(0),         // 9: parley.v1.AnnotationType
+	(Withheld_Reason)(0),        // 10: parley.v1.Withheld.Reason
+	(*Request)(nil),             // 11: parley.v1.Request
+	(*Send)(nil),                // 12: parley.v1.Send
+	(*Edit)(nil),                // 13: parley.v1.Edit
+	(*Delete)(nil),              // 14: parley.v1.Delete
+	(*SeqRange)(nil),            // 15: parley.v1.SeqRange
+	(*React)(nil),               // 16: parley.v1.React
+	(*GetAmendments)(nil),       // 17: parley.v1.GetAmendments
+	(*GetEdits)(nil),            // 18: parley.v1.GetEdits
+	(*Acknowledge)(nil),         // 19: parley.v1.Acknowledge
+	(*Mark)(nil),                // 20: parley.v1.Mark
+	(*History)(nil),             // 21: parley.v1.History
+	(*Sync)(nil),                // 22: parley.v1.Sync
+	(*Create)(nil),              // 23: parley.v1.Create
+	(*ListMembers)(nil),         // 24: parley.v1.ListMembers
+	(*ChangeMembers)(nil),       // 25: parley.v1.ChangeMembers
+	(*SetRole)(nil),             // 26: parley.v1.SetRole
+	(*Prefer)(nil),              // 27: parley.v1.Prefer
+	(*Describe)(nil),            // 28: parley.v1.Describe
+	(*Policy)(nil),              // 29: parley.v1.Policy
+	(*Invite)(nil),              // 30: parley.v1.Invite
+	(*TakeBackInvite)(nil),      // 31: parley.v1.TakeBackInvite
+	(*ListInvites)(nil),         // 32: parley.v1.ListInvites
+	(*LookAtInvite)(nil),        // 33: parley.v1.LookAtInvite
+	(*Join)(nil),                // 34: parley.v1.Join
+	(*GetList)(nil),             // 35: parley.v1.GetList
+	(*GetBadge)(nil),            // 36: parley.v1.GetBadge
+	(*Block)(nil),               // 37: parley.v1.Block
+	(*Report)(nil),              // 38: parley.v1.Report
+	(*Upload)(nil),              // 39: parley.v1.Upload
+	(*PutUserFile)(nil),         // 40: parley.v1.PutUserFile
+	(*GetUserFile)(nil),         // 41: parley.v1.GetUserFile
+	(*ListUserFiles)(nil),       // 42: parley.v1.ListUserFiles
+	(*DeleteUserFiles)(nil),     // 43: parley.v1.DeleteUserFiles
+	(*Download)(nil),            // 44: parley.v1.Download
+	(*GetState)(nil),            // 45: parley.v1.GetState
+	(*FindSent)(nil),            // 46: parley.v1.FindSent
+	(*Rename)(nil),              // 47: parley.v1.Rename
+	(*GetPresence)(nil),         // 48: parley.v1.GetPresence
+	(*Watch)(nil),               // 49: parley.v1.Watch
+	(*Typing)(nil),              // 50: parley.v1.Typing
+	(*ListDevices)(nil),         // 51: parley.v1.ListDevices
+	(*RevokeDevice)(nil),        // 52: parley.v1.RevokeDevice
+	(*WithdrawDevice)(nil),      // 53: parley.v1.WithdrawDevice
+	(*SetPush)(nil),             // 54: parley.v1.SetPush
+	(*GetPush)(nil),             // 55: parley.v1.GetPush
+	(*PushSettings)(nil),        // 56: parley.v1.PushSettings
+	(*GetProfiles)(nil),         // 57: parley.v1.GetProfiles
+	(*SearchUsers)(nil),         // 58: parley.v1.SearchUsers
+	(*SetProfile)(nil),          // 59: parley.v1.SetProfile
+	(*ServerMessage)(nil),       // 60: parley.v1.ServerMessage
+	(*Error)(nil),               // 61: parley.v1.Error
+	(*Sent)(nil),                // 62: parley.v1.Sent
+	(*Done)(nil),                // 63: parley.v1.Done
+	(*Message)(nil),             // 64: parley.v1.Message
+	(*Reaction)(nil),            // 65: parley.v1.Reaction
+	(*Amendment)(nil),           // 66: parley.v1.Amendment
+	(*Body)(nil),                // 67: parley.v1.Body
+	(*Amendments)(nil),          // 68: parley.v1.Amendments
+	(*Expired)(nil),             // 69: parley.v1.Expired
+	(*Edits)(nil),               // 70: parley.v1.Edits
+	(*InviteCode)(nil),          // 71: parley.v1.InviteCode
+	(*Invites)(nil),             // 72: parley.v1.Invites
+	(*Invited)(nil),             // 73: parley.v1.Invited
+	(*ListPage)(nil),            // 74: parley.v1.ListPage
+	(*Badge)(nil),               // 75: parley.v1.Badge
+	(*Ticket)(nil),              // 76: parley.v1.Ticket
+	(*UserFiles)(nil),           // 77: parley.v1.UserFiles
+	(*UserFile)(nil),            // 78: parley.v1.UserFile
+	(*Event)(nil),               // 79: parley.v1.Event
+	(*MarksChanged)(nil),        // 80: parley.v1.MarksChanged
+	(*Page)(nil),                // 81: parley.v1.Page
+	(*Item)(nil),                // 82: parley.v1.Item
+	(*Withheld)(nil),            // 83: parley.v1.Withheld
+	(*State)(nil),               // 84: parley.v1.State
+	(*Member)(nil),              // 85: parley.v1.Member
+	(*Members)(nil),             // 86: parley.v1.Members
+	(*Presence)(nil),            // 87: parley.v1.Presence
+	(*Presences)(nil),           // 88: parley.v1.Presences
+	(*Device)(nil),              // 89: parley.v1.Device
+	(*Devices)(nil),             // 90: parley.v1.Devices
+	(*Profile)(nil),             // 91: parley.v1.Profile
+	(*Profiles)(nil),            // 92: parley.v1.Profiles
+	(*SyncPage)(nil),            // 93: parley.v1.SyncPage
+	(*Welcome)(nil),             // 94: parley.v1.Welcome
+	(*Check)(nil),               // 95: parley.v1.Check
+	(*GoingAway)(nil),           // 96: parley.v1.GoingAway
+	(*TokenExpiring)(nil),       // 97: parley.v1.TokenExpiring
+	(*SearchMessages)(nil),      // 98: parley.v1.SearchMessages
+	(*SearchPage)(nil),          // 99: parley.v1.SearchPage
+	(*Hit)(nil),                 // 100: parley.v1.Hit
+	(*ForwardFile)(nil),         // 101: parley.v1.ForwardFile
+	(*AppendText)(nil),          // 102: parley.v1.AppendText
+	(*Appended)(nil),            // 103: parley.v1.Appended
+	(*FinishText)(nil),          // 104: parley.v1.FinishText
+	(*StopText)(nil),            // 105: parley.v1.StopText
+	(*GetText)(nil),             // 106: parley.v1.GetText
+	(*TextPart)(nil),            // 107: parley.v1.TextPart
+	(*PublishKeys)(nil),         // 108: parley.v1.PublishKeys
+	(*KeyStatus)(nil),           // 109: parley.v1.KeyStatus
+	(*DeviceKey)(nil),           // 110: parley.v1.DeviceKey
+	(*ClaimKeys)(nil),           // 111: parley.v1.ClaimKeys
+	(*KeyPackages)(nil),         // 112: parley.v1.KeyPackages
+	(*GetGroup)(nil),            // 113: parley.v1.GetGroup
+	(*Group)(nil),               // 114: parley.v1.Group
+	(*Part)(nil),                // 115: parley.v1.Part
+	(*Handshake)(nil),           // 116: parley.v1.Handshake
+	(*Commit)(nil),              // 117: parley.v1.Commit
+	(*GetGroupLog)(nil),         // 118: parley.v1.GetGroupLog
+	(*GroupLog)(nil),            // 119: parley.v1.GroupLog
+	(*Entry)(nil),               // 120: parley.v1.Entry
+	(*SendNote)(nil),            // 121: parley.v1.SendNote
+	(*SendDirectNote)(nil),      // 122: parley.v1.SendDirectNote
+	(*GetDirectNotes)(nil),      // 123: parley.v1.GetDirectNotes
+	(*DirectNotes)(nil),         // 124: parley.v1.DirectNotes
+	(*DirectNote)(nil),          // 125: parley.v1.DirectNote
+	(*SetDeviceList)(nil),       // 126: parley.v1.SetDeviceList
+	(*GetDeviceLists)(nil),      // 127: parley.v1.GetDeviceLists
+	(*DeviceLists)(nil),         // 128: parley.v1.DeviceLists
+	(*DeviceList)(nil),          // 129: parley.v1.DeviceList
+	(*Content)(nil),             // 130: parley.v1.Content
+	(*FileKey)(nil),             // 131: parley.v1.FileKey
+	(*Span)(nil),                // 132: parley.v1.Span
+	(*Note)(nil),                // 133: parley.v1.Note
+	(*Resend)(nil),              // 134: parley.v1.Resend
+	(*ArchiveRecord)(nil),       // 135: parley.v1.ArchiveRecord
+	(*ArchiveHeader)(nil),       // 136: parley.v1.ArchiveHeader
+	(*ArchiveBackup)(nil),       // 137: parley.v1.ArchiveBackup
+	(*ArchivePart)(nil),         // 138: parley.v1.ArchivePart
+	(*ArchiveConversation)(nil), // 139: parley.v1.ArchiveConversation
+	(*ArchiveMessage)(nil),      // 140: parley.v1.ArchiveMessage
+	(*ArchiveAmendment)(nil),    // 141: parley.v1.ArchiveAmendment
+	(*Control)(nil),             // 142: parley.v1.Control
+	(*Silence)(nil),             // 143: parley.v1.Silence
+	(*Controls)(nil),            // 144: parley.v1.Controls
+	(*Override)(nil),            // 145: parley.v1.Override
+	(*Annotate)(nil),            // 146: parley.v1.Annotate
+	(*Annotation)(nil),          // 147: parley.v1.Annotation
+	(*Tally)(nil),               // 148: parley.v1.Tally
+	(*EncryptedValue)(nil),      // 149: parley.v1.EncryptedValue
+	(*GetPinnedMessages)(nil),   // 150: parley.v1.GetPinnedMessages
+	(*MessageList)(nil),         // 151: parley.v1.MessageList
+	(*GetVoters)(nil),           // 152: parley.v1.GetVoters
+	(*Voters)(nil),              // 153: parley.v1.Voters
+	(*ThreadSummary)(nil),       // 154: parley.v1.ThreadSummary
+	(*UnreadThread)(nil),        // 155: parley.v1.UnreadThread
+	(*GetThread)(nil),           // 156: parley.v1.GetThread
+	(*ThreadPage)(nil),          // 157: parley.v1.ThreadPage
+	(*GetThreads)(nil),          // 158: parley.v1.GetThreads
+	(*FollowThread)(nil),        // 159: parley.v1.FollowThread
 }
 var file_wire_parley_proto_depIdxs = []int32{
-	11,  // 0: parley.v1.Request.send:type_name -> parley.v1.Send
-	18,  // 1: parley.v1.Request.acknowledge:type_name -> parley.v1.Acknowledge
-	20,  // 2: parley.v1.Request.history:type_name -> parley.v1.History
-	21,  // 3: parley.v1.Request.sync:type_name -> parley.v1.Sync
-	22,  // 4: parley.v1.Request.create:type_name -> parley.v1.Create
-	23,  // 5: parley.v1.Request.members:type_name -> parley.v1.ListMembers
-	24,  // 6: parley.v1.Request.change_members:type_name -> parley.v1.ChangeMembers
-	25,  // 7: parley.v1.Request.set_role:type_name -> parley.v1.SetRole
-	26,  // 8: parley.v1.Request.prefer:type_name -> parley.v1.Prefer
-	44,  // 9: parley.v1.Request.state:type_name -> parley.v1.GetState
-	45,  // 10: parley.v1.Request.find_sent:type_name -> parley.v1.FindSent
-	46,  // 11: parley.v1.Request.rename:type_name -> parley.v1.Rename
-	47,  // 12: parley.v1.Request.presence:type_name -> parley.v1.GetPresence
-	48,  // 13: parley.v1.Request.watch:type_name -> parley.v1.Watch
-	49,  // 14: parley.v1.Request.typing:type_name -> parley.v1.Typing
-	50,  // 15: parley.v1.Request.devices:type_name -> parley.v1.ListDevices
-	51,  // 16: parley.v1.Request.revoke_device:type_name -> parley.v1.RevokeDevice
-	56,  // 17: parley.v1.Request.profiles:type_name -> parley.v1.GetProfiles
-	58,  // 18: parley.v1.Request.set_profile:type_name -> parley.v1.SetProfile
-	12,  // 19: parley.v1.Request.edit:type_name -> parley.v1.Edit
-	13,  // 20: parley.v1.Request.delete:type_name -> parley.v1.Delete
-	15,  // 21: parley.v1.Request.react:type_name -> parley.v1.React
-	16,  // 22: parley.v1.Request.amendments:type_name -> parley.v1.GetAmendments
-	17,  // 23: parley.v1.Request.edits:type_name -> parley.v1.GetEdits
-	27,  // 24: parley.v1.Request.describe:type_name -> parley.v1.Describe
-	29,  // 25: parley.v1.Request.invite:type_name -> parley.v1.Invite
-	30,  // 26: parley.v1.Request.take_back_invite:type_name -> parley.v1.TakeBackInvite
-	31,  // 27: parley.v1.Request.invites:type_name -> parley.v1.ListInvites
-	32,  // 28: parley.v1.Request.look_at_invite:type_name -> parley.v1.LookAtInvite
-	33,  // 29: parley.v1.Request.join:type_name -> parley.v1.Join
-	34,  // 30: parley.v1.Request.list:type_name -> parley.v1.GetList
-	35,  // 31: parley.v1.Request.badge:type_name -> parley.v1.GetBadge
-	36,  // 32: parley.v1.Request.block:type_name -> parley.v1.Block
-	37,  // 33: parley.v1.Request.report:type_name -> parley.v1.Report
-	38,  // 34: parley.v1.Request.upload:type_name -> parley.v1.Upload
-	43,  // 35: parley.v1.Request.download:type_name -> parley.v1.Download
-	57,  // 36: parley.v1.Request.search_users:type_name -> parley.v1.SearchUsers
-	53,  // 37: parley.v1.Request.set_push:type_name -> parley.v1.SetPush
-	54,  // 38: parley.v1.Request.push:type_name -> parley.v1.GetPush
-	107, // 39: parley.v1.Request.publish_keys:type_name -> parley.v1.PublishKeys
-	110, // 40: parley.v1.Request.claim_keys:type_name -> parley.v1.ClaimKeys
-	112, // 41: parley.v1.Request.group:type_name -> parley.v1.GetGroup
-	116, // 42: parley.v1.Request.commit:type_name -> parley.v1.Commit
-	117, // 43: parley.v1.Request.group_log:type_name -> parley.v1.GetGroupLog
-	39,  // 44: parley.v1.Request.put_user_file:type_name -> parley.v1.PutUserFile
-	40,  // 45: parley.v1.Request.get_user_file:type_name -> parley.v1.GetUserFile
-	41,  // 46: parley.v1.Request.list_user_files:type_name -> parley.v1.ListUserFiles
-	42,  // 47: parley.v1.Request.delete_user_files:type_name -> parley.v1.DeleteUserFiles
-	52,  // 48: parley.v1.Request.withdraw_device:type_name -> parley.v1.WithdrawDevice
-	125, // 49: parley.v1.Request.set_device_list:type_name -> parley.v1.SetDeviceList
-	126, // 50: parley.v1.Request.get_device_lists:type_name -> parley.v1.GetDeviceLists
-	120, // 51: parley.v1.Request.send_note:type_name -> parley.v1.SendNote
-	97,  // 52: parley.v1.Request.search_messages:type_name -> parley.v1.SearchMessages
-	100, // 53: parley.v1.Request.forward_file:type_name -> parley.v1.ForwardFile
-	101, // 54: parley.v1.Request.append_text:type_name -> parley.v1.AppendText
-	103, // 55: parley.v1.Request.finish_text:type_name -> parley.v1.FinishText
-	104, // 56: parley.v1.Request.stop_text:type_name -> parley.v1.StopText
-	105, // 57: parley.v1.Request.get_text:type_name -> parley.v1.GetText
-	121, // 58: parley.v1.Request.send_direct_note:type_name -> parley.v1.SendDirectNote
-	122, // 59: parley.v1.Request.direct_notes:type_name -> parley.v1.GetDirectNotes
-	141, // 60: parley.v1.Request.control:type_name -> parley.v1.Control
-	142, // 61: parley.v1.Request.silence:type_name -> parley.v1.Silence
-	0,   // 62: parley.v1.Send.kind:type_name -> parley.v1.Kind
-	14,  // 63: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
-	19,  // 64: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
-	1,   // 65: parley.v1.SetRole.role:type_name -> parley.v1.Role
-	28,  // 66: parley.v1.Describe.policy:type_name -> parley.v1.Policy
-	2,   // 67: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
-	2,   // 68: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
-	3,   // 69: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
-	60,  // 70: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
-	61,  // 71: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
-	62,  // 72: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
-	80,  // 73: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
-	92,  // 74: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
-	83,  // 75: parley.v1.ServerMessage.state:type_name -> parley.v1.State
-	85,  // 76: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
-	87,  // 77: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
-	89,  // 78: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
-	91,  // 79: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
-	67,  // 80: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
-	69,  // 81: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
-	71,  // 82: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
-	72,  // 83: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
-	73,  // 84: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
-	74,  // 85: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
-	75,  // 86: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
-	55,  // 87: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
-	108, // 88: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
-	111, // 89: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
-	113, // 90: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
-	118, // 91: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
-	76,  // 92: parley.v1.ServerMessage.user_files:type_name -> parley.v1.UserFiles
-	127, // 93: parley.v1.ServerMessage.device_lists:type_name -> parley.v1.DeviceLists
-	98,  // 94: parley.v1.ServerMessage.search_page:type_name -> parley.v1.SearchPage
-	102, // 95: parley.v1.ServerMessage.appended:type_name -> parley.v1.Appended
-	106, // 96: parley.v1.ServerMessage.text_part:type_name -> parley.v1.TextPart
-	123, // 97: parley.v1.ServerMessage.direct_notes:type_name -> parley.v1.DirectNotes
-	63,  // 98: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
-	79,  // 99: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
-	65,  // 100: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
-	68,  // 101: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
-	49,  // 102: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
-	93,  // 103: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
-	94,  // 104: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
-	95,  // 105: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
-	96,  // 106: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
-	0,   // 107: parley.v1.Message.kind:type_name -> parley.v1.Kind
-	78,  // 108: parley.v1.Message.event:type_name -> parley.v1.Event
-	64,  // 109: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
-	66,  // 110: parley.v1.Amendment.body:type_name -> parley.v1.Body
-	64,  // 111: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
-	65,  // 112: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
-	14,  // 113: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
-	14,  // 114: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
-	66,  // 115: parley.v1.Edits.bodies:type_name -> parley.v1.Body
-	70,  // 116: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
-	5,   // 117: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
-	83,  // 118: parley.v1.ListPage.pinned:type_name -> parley.v1.State
-	83,  // 119: parley.v1.ListPage.states:type_name -> parley.v1.State
-	77,  // 120: parley.v1.UserFiles.files:type_name -> parley.v1.UserFile
-	4,   // 121: parley.v1.Event.type:type_name -> parley.v1.EventType
-	1,   // 122: parley.v1.Event.role:type_name -> parley.v1.Role
-	28,  // 123: parley.v1.Event.policy:type_name -> parley.v1.Policy
-	81,  // 124: parley.v1.Page.items:type_name -> parley.v1.Item
-	63,  // 125: parley.v1.Item.message:type_name -> parley.v1.Message
-	82,  // 126: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
-	9,   // 127: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
-	5,   // 128: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
-	1,   // 129: parley.v1.State.role:type_name -> parley.v1.Role
-	84,  // 130: parley.v1.State.peer:type_name -> parley.v1.Member
-	28,  // 131: parley.v1.State.policy:type_name -> parley.v1.Policy
-	63,  // 132: parley.v1.State.preview:type_name -> parley.v1.Message
-	143, // 133: parley.v1.State.controls:type_name -> parley.v1.Controls
-	1,   // 134: parley.v1.Member.role:type_name -> parley.v1.Role
-	84,  // 135: parley.v1.Members.members:type_name -> parley.v1.Member
-	86,  // 136: parley.v1.Presences.presences:type_name -> parley.v1.Presence
-	2,   // 137: parley.v1.Device.push:type_name -> parley.v1.PushProvider
-	88,  // 138: parley.v1.Devices.devices:type_name -> parley.v1.Device
-	3,   // 139: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
-	90,  // 140: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
-	83,  // 141: parley.v1.SyncPage.states:type_name -> parley.v1.State
-	0,   // 142: parley.v1.SearchMessages.kind:type_name -> parley.v1.Kind
-	99,  // 143: parley.v1.SearchPage.hits:type_name -> parley.v1.Hit
-	63,  // 144: parley.v1.Hit.message:type_name -> parley.v1.Message
-	109, // 145: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
-	119, // 146: parley.v1.Group.latest:type_name -> parley.v1.Entry
-	109, // 147: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
-	6,   // 148: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
-	114, // 149: parley.v1.Handshake.commit:type_name -> parley.v1.Part
-	114, // 150: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
-	114, // 151: parley.v1.Handshake.tree:type_name -> parley.v1.Part
-	115, // 152: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
-	119, // 153: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
-	115, // 154: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
-	124, // 155: parley.v1.DirectNotes.notes:type_name -> parley.v1.DirectNote
-	128, // 156: parley.v1.DeviceLists.lists:type_name -> parley.v1.DeviceList
-	7,   // 157: parley.v1.Content.type:type_name -> parley.v1.ContentType
-	0,   // 158: parley.v1.Content.kind:type_name -> parley.v1.Kind
-	130, // 159: parley.v1.Content.files:type_name -> parley.v1.FileKey
-	132, // 160: parley.v1.Content.note:type_name -> parley.v1.Note
-	131, // 161: parley.v1.Note.have:type_name -> parley.v1.Span
-	131, // 162: parley.v1.Note.want:type_name -> parley.v1.Span
-	133, // 163: parley.v1.Note.resend:type_name -> parley.v1.Resend
-	131, // 164: parley.v1.Note.unseen:type_name -> parley.v1.Span
-	131, // 165: parley.v1.Resend.declined:type_name -> parley.v1.Span
-	135, // 166: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
-	136, // 167: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
-	137, // 168: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
-	138, // 169: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
-	139, // 170: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
-	129, // 171: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
-	140, // 172: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
-	129, // 173: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
-	144, // 174: parley.v1.Control.permissions:type_name -> parley.v1.Override
-	144, // 175: parley.v1.Controls.permissions:type_name -> parley.v1.Override
-	8,   // 176: parley.v1.Override.permission:type_name -> parley.v1.Permission
-	1,   // 177: parley.v1.Override.role:type_name -> parley.v1.Role
-	178, // [178:178] is the sub-list for method output_type
-	178, // [178:178] is the sub-list for method input_type
-	178, // [178:178] is the sub-list for extension type_name
-	178, // [178:178] is the sub-list for extension extendee
-	0,   // [0:178] is the sub-list for field type_name
+	12,  // 0: parley.v1.Request.send:type_name -> parley.v1.Send
+	19,  // 1: parley.v1.Request.acknowledge:type_name -> parley.v1.Acknowledge
+	21,  // 2: parley.v1.Request.history:type_name -> parley.v1.History
+	22,  // 3: parley.v1.Request.sync:type_name -> parley.v1.Sync
+	23,  // 4: parley.v1.Request.create:type_name -> parley.v1.Create
+	24,  // 5: parley.v1.Request.members:type_name -> parley.v1.ListMembers
+	25,  // 6: parley.v1.Request.change_members:type_name -> parley.v1.ChangeMembers
+	26,  // 7: parley.v1.Request.set_role:type_name -> parley.v1.SetRole
+	27,  // 8: parley.v1.Request.prefer:type_name -> parley.v1.Prefer
+	45,  // 9: parley.v1.Request.state:type_name -> parley.v1.GetState
+	46,  // 10: parley.v1.Request.find_sent:type_name -> parley.v1.FindSent
+	47,  // 11: parley.v1.Request.rename:type_name -> parley.v1.Rename
+	48,  // 12: parley.v1.Request.presence:type_name -> parley.v1.GetPresence
+	49,  // 13: parley.v1.Request.watch:type_name -> parley.v1.Watch
+	50,  // 14: parley.v1.Request.typing:type_name -> parley.v1.Typing
+	51,  // 15: parley.v1.Request.devices:type_name -> parley.v1.ListDevices
+	52,  // 16: parley.v1.Request.revoke_device:type_name -> parley.v1.RevokeDevice
+	57,  // 17: parley.v1.Request.profiles:type_name -> parley.v1.GetProfiles
+	59,  // 18: parley.v1.Request.set_profile:type_name -> parley.v1.SetProfile
+	13,  // 19: parley.v1.Request.edit:type_name -> parley.v1.Edit
+	14,  // 20: parley.v1.Request.delete:type_name -> parley.v1.Delete
+	16,  // 21: parley.v1.Request.react:type_name -> parley.v1.React
+	17,  // 22: parley.v1.Request.amendments:type_name -> parley.v1.GetAmendments
+	18,  // 23: parley.v1.Request.edits:type_name -> parley.v1.GetEdits
+	28,  // 24: parley.v1.Request.describe:type_name -> parley.v1.Describe
+	30,  // 25: parley.v1.Request.invite:type_name -> parley.v1.Invite
+	31,  // 26: parley.v1.Request.take_back_invite:type_name -> parley.v1.TakeBackInvite
+	32,  // 27: parley.v1.Request.invites:type_name -> parley.v1.ListInvites
+	33,  // 28: parley.v1.Request.look_at_invite:type_name -> parley.v1.LookAtInvite
+	34,  // 29: parley.v1.Request.join:type_name -> parley.v1.Join
+	35,  // 30: parley.v1.Request.list:type_name -> parley.v1.GetList
+	36,  // 31: parley.v1.Request.badge:type_name -> parley.v1.GetBadge
+	37,  // 32: parley.v1.Request.block:type_name -> parley.v1.Block
+	38,  // 33: parley.v1.Request.report:type_name -> parley.v1.Report
+	39,  // 34: parley.v1.Request.upload:type_name -> parley.v1.Upload
+	44,  // 35: parley.v1.Request.download:type_name -> parley.v1.Download
+	58,  // 36: parley.v1.Request.search_users:type_name -> parley.v1.SearchUsers
+	54,  // 37: parley.v1.Request.set_push:type_name -> parley.v1.SetPush
+	55,  // 38: parley.v1.Request.push:type_name -> parley.v1.GetPush
+	108, // 39: parley.v1.Request.publish_keys:type_name -> parley.v1.PublishKeys
+	111, // 40: parley.v1.Request.claim_keys:type_name -> parley.v1.ClaimKeys
+	113, // 41: parley.v1.Request.group:type_name -> parley.v1.GetGroup
+	117, // 42: parley.v1.Request.commit:type_name -> parley.v1.Commit
+	118, // 43: parley.v1.Request.group_log:type_name -> parley.v1.GetGroupLog
+	40,  // 44: parley.v1.Request.put_user_file:type_name -> parley.v1.PutUserFile
+	41,  // 45: parley.v1.Request.get_user_file:type_name -> parley.v1.GetUserFile
+	42,  // 46: parley.v1.Request.list_user_files:type_name -> parley.v1.ListUserFiles
+	43,  // 47: parley.v1.Request.delete_user_files:type_name -> parley.v1.DeleteUserFiles
+	53,  // 48: parley.v1.Request.withdraw_device:type_name -> parley.v1.WithdrawDevice
+	126, // 49: parley.v1.Request.set_device_list:type_name -> parley.v1.SetDeviceList
+	127, // 50: parley.v1.Request.get_device_lists:type_name -> parley.v1.GetDeviceLists
+	121, // 51: parley.v1.Request.send_note:type_name -> parley.v1.SendNote
+	98,  // 52: parley.v1.Request.search_messages:type_name -> parley.v1.SearchMessages
+	101, // 53: parley.v1.Request.forward_file:type_name -> parley.v1.ForwardFile
+	102, // 54: parley.v1.Request.append_text:type_name -> parley.v1.AppendText
+	104, // 55: parley.v1.Request.finish_text:type_name -> parley.v1.FinishText
+	105, // 56: parley.v1.Request.stop_text:type_name -> parley.v1.StopText
+	106, // 57: parley.v1.Request.get_text:type_name -> parley.v1.GetText
+	122, // 58: parley.v1.Request.send_direct_note:type_name -> parley.v1.SendDirectNote
+	123, // 59: parley.v1.Request.direct_notes:type_name -> parley.v1.GetDirectNotes
+	142, // 60: parley.v1.Request.control:type_name -> parley.v1.Control
+	143, // 61: parley.v1.Request.silence:type_name -> parley.v1.Silence
+	146, // 62: parley.v1.Request.annotate:type_name -> parley.v1.Annotate
+	150, // 63: parley.v1.Request.pinned_messages:type_name -> parley.v1.GetPinnedMessages
+	152, // 64: parley.v1.Request.voters:type_name -> parley.v1.GetVoters
+	156, // 65: parley.v1.Request.thread:type_name -> parley.v1.GetThread
+	158, // 66: parley.v1.Request.threads:type_name -> parley.v1.GetThreads
+	159, // 67: parley.v1.Request.follow_thread:type_name -> parley.v1.FollowThread
+	0,   // 68: parley.v1.Send.kind:type_name -> parley.v1.Kind
+	15,  // 69: parley.v1.Delete.ranges:type_name -> parley.v1.SeqRange
+	20,  // 70: parley.v1.Acknowledge.marks:type_name -> parley.v1.Mark
+	1,   // 71: parley.v1.SetRole.role:type_name -> parley.v1.Role
+	29,  // 72: parley.v1.Describe.policy:type_name -> parley.v1.Policy
+	2,   // 73: parley.v1.SetPush.provider:type_name -> parley.v1.PushProvider
+	2,   // 74: parley.v1.PushSettings.provider:type_name -> parley.v1.PushProvider
+	3,   // 75: parley.v1.SetProfile.last_seen_to:type_name -> parley.v1.Audience
+	61,  // 76: parley.v1.ServerMessage.error:type_name -> parley.v1.Error
+	62,  // 77: parley.v1.ServerMessage.sent:type_name -> parley.v1.Sent
+	63,  // 78: parley.v1.ServerMessage.done:type_name -> parley.v1.Done
+	81,  // 79: parley.v1.ServerMessage.page:type_name -> parley.v1.Page
+	93,  // 80: parley.v1.ServerMessage.sync_page:type_name -> parley.v1.SyncPage
+	84,  // 81: parley.v1.ServerMessage.state:type_name -> parley.v1.State
+	86,  // 82: parley.v1.ServerMessage.members:type_name -> parley.v1.Members
+	88,  // 83: parley.v1.ServerMessage.presences:type_name -> parley.v1.Presences
+	90,  // 84: parley.v1.ServerMessage.devices:type_name -> parley.v1.Devices
+	92,  // 85: parley.v1.ServerMessage.profiles:type_name -> parley.v1.Profiles
+	68,  // 86: parley.v1.ServerMessage.amendments:type_name -> parley.v1.Amendments
+	70,  // 87: parley.v1.ServerMessage.edits:type_name -> parley.v1.Edits
+	72,  // 88: parley.v1.ServerMessage.invites:type_name -> parley.v1.Invites
+	73,  // 89: parley.v1.ServerMessage.invited:type_name -> parley.v1.Invited
+	74,  // 90: parley.v1.ServerMessage.list_page:type_name -> parley.v1.ListPage
+	75,  // 91: parley.v1.ServerMessage.badge:type_name -> parley.v1.Badge
+	76,  // 92: parley.v1.ServerMessage.ticket:type_name -> parley.v1.Ticket
+	56,  // 93: parley.v1.ServerMessage.push_settings:type_name -> parley.v1.PushSettings
+	109, // 94: parley.v1.ServerMessage.key_status:type_name -> parley.v1.KeyStatus
+	112, // 95: parley.v1.ServerMessage.key_packages:type_name -> parley.v1.KeyPackages
+	114, // 96: parley.v1.ServerMessage.group:type_name -> parley.v1.Group
+	119, // 97: parley.v1.ServerMessage.group_log:type_name -> parley.v1.GroupLog
+	77,  // 98: parley.v1.ServerMessage.user_files:type_name -> parley.v1.UserFiles
+	128, // 99: parley.v1.ServerMessage.device_lists:type_name -> parley.v1.DeviceLists
+	99,  // 100: parley.v1.ServerMessage.search_page:type_name -> parley.v1.SearchPage
+	103, // 101: parley.v1.ServerMessage.appended:type_name -> parley.v1.Appended
+	107, // 102: parley.v1.ServerMessage.text_part:type_name -> parley.v1.TextPart
+	124, // 103: parley.v1.ServerMessage.direct_notes:type_name -> parley.v1.DirectNotes
+	151, // 104: parley.v1.ServerMessage.message_list:type_name -> parley.v1.MessageList
+	153, // 105: parley.v1.ServerMessage.voters:type_name -> parley.v1.Voters
+	157, // 106: parley.v1.ServerMessage.thread_page:type_name -> parley.v1.ThreadPage
+	64,  // 107: parley.v1.ServerMessage.message:type_name -> parley.v1.Message
+	80,  // 108: parley.v1.ServerMessage.marks:type_name -> parley.v1.MarksChanged
+	66,  // 109: parley.v1.ServerMessage.amendment:type_name -> parley.v1.Amendment
+	69,  // 110: parley.v1.ServerMessage.expired:type_name -> parley.v1.Expired
+	50,  // 111: parley.v1.ServerMessage.typing:type_name -> parley.v1.Typing
+	94,  // 112: parley.v1.ServerMessage.welcome:type_name -> parley.v1.Welcome
+	95,  // 113: parley.v1.ServerMessage.check:type_name -> parley.v1.Check
+	96,  // 114: parley.v1.ServerMessage.going_away:type_name -> parley.v1.GoingAway
+	97,  // 115: parley.v1.ServerMessage.token_expiring:type_name -> parley.v1.TokenExpiring
+	0,   // 116: parley.v1.Message.kind:type_name -> parley.v1.Kind
+	79,  // 117: parley.v1.Message.event:type_name -> parley.v1.Event
+	65,  // 118: parley.v1.Message.reactions:type_name -> parley.v1.Reaction
+	147, // 119: parley.v1.Message.annotations:type_name -> parley.v1.Annotation
+	67,  // 120: parley.v1.Amendment.body:type_name -> parley.v1.Body
+	65,  // 121: parley.v1.Amendment.reactions:type_name -> parley.v1.Reaction
+	147, // 122: parley.v1.Amendment.annotations:type_name -> parley.v1.Annotation
+	9,   // 123: parley.v1.Amendment.own:type_name -> parley.v1.AnnotationType
+	66,  // 124: parley.v1.Amendments.amendments:type_name -> parley.v1.Amendment
+	15,  // 125: parley.v1.Amendments.hidden:type_name -> parley.v1.SeqRange
+	15,  // 126: parley.v1.Expired.ranges:type_name -> parley.v1.SeqRange
+	67,  // 127: parley.v1.Edits.bodies:type_name -> parley.v1.Body
+	71,  // 128: parley.v1.Invites.invites:type_name -> parley.v1.InviteCode
+	5,   // 129: parley.v1.Invited.kind:type_name -> parley.v1.ConversationKind
+	84,  // 130: parley.v1.ListPage.pinned:type_name -> parley.v1.State
+	84,  // 131: parley.v1.ListPage.states:type_name -> parley.v1.State
+	78,  // 132: parley.v1.UserFiles.files:type_name -> parley.v1.UserFile
+	4,   // 133: parley.v1.Event.type:type_name -> parley.v1.EventType
+	1,   // 134: parley.v1.Event.role:type_name -> parley.v1.Role
+	29,  // 135: parley.v1.Event.policy:type_name -> parley.v1.Policy
+	82,  // 136: parley.v1.Page.items:type_name -> parley.v1.Item
+	64,  // 137: parley.v1.Item.message:type_name -> parley.v1.Message
+	83,  // 138: parley.v1.Item.withheld:type_name -> parley.v1.Withheld
+	10,  // 139: parley.v1.Withheld.reason:type_name -> parley.v1.Withheld.Reason
+	5,   // 140: parley.v1.State.kind:type_name -> parley.v1.ConversationKind
+	1,   // 141: parley.v1.State.role:type_name -> parley.v1.Role
+	85,  // 142: parley.v1.State.peer:type_name -> parley.v1.Member
+	29,  // 143: parley.v1.State.policy:type_name -> parley.v1.Policy
+	64,  // 144: parley.v1.State.preview:type_name -> parley.v1.Message
+	144, // 145: parley.v1.State.controls:type_name -> parley.v1.Controls
+	155, // 146: parley.v1.State.threads:type_name -> parley.v1.UnreadThread
+	1,   // 147: parley.v1.Member.role:type_name -> parley.v1.Role
+	85,  // 148: parley.v1.Members.members:type_name -> parley.v1.Member
+	87,  // 149: parley.v1.Presences.presences:type_name -> parley.v1.Presence
+	2,   // 150: parley.v1.Device.push:type_name -> parley.v1.PushProvider
+	89,  // 151: parley.v1.Devices.devices:type_name -> parley.v1.Device
+	3,   // 152: parley.v1.Profile.last_seen_to:type_name -> parley.v1.Audience
+	91,  // 153: parley.v1.Profiles.profiles:type_name -> parley.v1.Profile
+	84,  // 154: parley.v1.SyncPage.states:type_name -> parley.v1.State
+	0,   // 155: parley.v1.SearchMessages.kind:type_name -> parley.v1.Kind
+	100, // 156: parley.v1.SearchPage.hits:type_name -> parley.v1.Hit
+	64,  // 157: parley.v1.Hit.message:type_name -> parley.v1.Message
+	110, // 158: parley.v1.ClaimKeys.devices:type_name -> parley.v1.DeviceKey
+	120, // 159: parley.v1.Group.latest:type_name -> parley.v1.Entry
+	110, // 160: parley.v1.Group.devices:type_name -> parley.v1.DeviceKey
+	6,   // 161: parley.v1.Handshake.type:type_name -> parley.v1.HandshakeType
+	115, // 162: parley.v1.Handshake.commit:type_name -> parley.v1.Part
+	115, // 163: parley.v1.Handshake.welcome:type_name -> parley.v1.Part
+	115, // 164: parley.v1.Handshake.tree:type_name -> parley.v1.Part
+	116, // 165: parley.v1.Commit.handshake:type_name -> parley.v1.Handshake
+	120, // 166: parley.v1.GroupLog.entries:type_name -> parley.v1.Entry
+	116, // 167: parley.v1.Entry.handshake:type_name -> parley.v1.Handshake
+	125, // 168: parley.v1.DirectNotes.notes:type_name -> parley.v1.DirectNote
+	129, // 169: parley.v1.DeviceLists.lists:type_name -> parley.v1.DeviceList
+	7,   // 170: parley.v1.Content.type:type_name -> parley.v1.ContentType
+	0,   // 171: parley.v1.Content.kind:type_name -> parley.v1.Kind
+	131, // 172: parley.v1.Content.files:type_name -> parley.v1.FileKey
+	133, // 173: parley.v1.Content.note:type_name -> parley.v1.Note
+	132, // 174: parley.v1.Note.have:type_name -> parley.v1.Span
+	132, // 175: parley.v1.Note.want:type_name -> parley.v1.Span
+	134, // 176: parley.v1.Note.resend:type_name -> parley.v1.Resend
+	132, // 177: parley.v1.Note.unseen:type_name -> parley.v1.Span
+	132, // 178: parley.v1.Resend.declined:type_name -> parley.v1.Span
+	136, // 179: parley.v1.ArchiveRecord.header:type_name -> parley.v1.ArchiveHeader
+	137, // 180: parley.v1.ArchiveRecord.backup:type_name -> parley.v1.ArchiveBackup
+	138, // 181: parley.v1.ArchiveRecord.part:type_name -> parley.v1.ArchivePart
+	139, // 182: parley.v1.ArchiveRecord.conversation:type_name -> parley.v1.ArchiveConversation
+	140, // 183: parley.v1.ArchiveRecord.message:type_name -> parley.v1.ArchiveMessage
+	130, // 184: parley.v1.ArchiveMessage.content:type_name -> parley.v1.Content
+	141, // 185: parley.v1.ArchiveMessage.amendments:type_name -> parley.v1.ArchiveAmendment
+	141, // 186: parley.v1.ArchiveMessage.annotations:type_name -> parley.v1.ArchiveAmendment
+	130, // 187: parley.v1.ArchiveAmendment.content:type_name -> parley.v1.Content
+	145, // 188: parley.v1.Control.permissions:type_name -> parley.v1.Override
+	145, // 189: parley.v1.Controls.permissions:type_name -> parley.v1.Override
+	8,   // 190: parley.v1.Override.permission:type_name -> parley.v1.Permission
+	1,   // 191: parley.v1.Override.role:type_name -> parley.v1.Role
+	9,   // 192: parley.v1.Annotate.type:type_name -> parley.v1.AnnotationType
+	9,   // 193: parley.v1.Annotation.type:type_name -> parley.v1.AnnotationType
+	148, // 194: parley.v1.Annotation.tallies:type_name -> parley.v1.Tally
+	149, // 195: parley.v1.Annotation.encrypted:type_name -> parley.v1.EncryptedValue
+	154, // 196: parley.v1.Annotation.thread:type_name -> parley.v1.ThreadSummary
+	64,  // 197: parley.v1.MessageList.messages:type_name -> parley.v1.Message
+	64,  // 198: parley.v1.ThreadPage.root:type_name -> parley.v1.Message
+	154, // 199: parley.v1.ThreadPage.summary:type_name -> parley.v1.ThreadSummary
+	64,  // 200: parley.v1.ThreadPage.replies:type_name -> parley.v1.Message
+	201, // [201:201] is the sub-list for method output_type
+	201, // [201:201] is the sub-list for method input_type
+	201, // [201:201] is the sub-list for extension type_name
+	201, // [201:201] is the sub-list for extension extendee
+	0,   // [0:201] is the sub-list for field type_name
 }
 
 func init() { file_wire_parley_proto_init() }
@@ -12326,8 +13778,8 @@ func file_wire_parley_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_wire_parley_proto_rawDesc), len(file_wire_parley_proto_rawDesc)),
-			NumEnums:      10,
-			NumMessages:   135,
+			NumEnums:      11,
+			NumMessages:   149,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

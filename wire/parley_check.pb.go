@@ -667,6 +667,48 @@ func (m *Silence) check() error {
 	return nil
 }
 
+func (m *Annotate) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (m *GetPinnedMessages) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (m *GetVoters) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (m *GetThread) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (m *GetThreads) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (m *FollowThread) check() error {
+	if err := checkConversation(m.Conversation); err != nil {
+		return err
+	}
+	return nil
+}
+
 // checkBodies counts the bodies of a request, and checks the shape of the last one.
 func (r *Request) checkBodies() (bodies int, err error) {
 	if r.Send != nil {
@@ -909,6 +951,30 @@ func (r *Request) checkBodies() (bodies int, err error) {
 	if r.Silence != nil {
 		bodies++
 		err = r.Silence.check()
+	}
+	if r.Annotate != nil {
+		bodies++
+		err = r.Annotate.check()
+	}
+	if r.PinnedMessages != nil {
+		bodies++
+		err = r.PinnedMessages.check()
+	}
+	if r.Voters != nil {
+		bodies++
+		err = r.Voters.check()
+	}
+	if r.Thread != nil {
+		bodies++
+		err = r.Thread.check()
+	}
+	if r.Threads != nil {
+		bodies++
+		err = r.Threads.check()
+	}
+	if r.FollowThread != nil {
+		bodies++
+		err = r.FollowThread.check()
 	}
 	return bodies, err
 }

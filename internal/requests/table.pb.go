@@ -131,6 +131,18 @@ func Target(q *wire.Request) (to Shard, conversation []byte) {
 		return Conversation, q.Control.Conversation
 	case q.Silence != nil:
 		return Conversation, q.Silence.Conversation
+	case q.Annotate != nil:
+		return Conversation, q.Annotate.Conversation
+	case q.PinnedMessages != nil:
+		return Conversation, q.PinnedMessages.Conversation
+	case q.Voters != nil:
+		return Conversation, q.Voters.Conversation
+	case q.Thread != nil:
+		return Conversation, q.Thread.Conversation
+	case q.Threads != nil:
+		return Conversation, q.Threads.Conversation
+	case q.FollowThread != nil:
+		return Conversation, q.FollowThread.Conversation
 	}
 	return Unknown, nil
 }
@@ -169,5 +181,9 @@ func Repeatable(q *wire.Request) bool {
 		q.FinishText != nil ||
 		q.StopText != nil ||
 		q.GetText != nil ||
-		q.DirectNotes != nil
+		q.DirectNotes != nil ||
+		q.PinnedMessages != nil ||
+		q.Voters != nil ||
+		q.Thread != nil ||
+		q.Threads != nil
 }

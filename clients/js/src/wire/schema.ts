@@ -48,6 +48,8 @@ export const EVENT_ENCRYPTED = 11;
 export const EVENT_ENCRYPTION_RESET = 12;
 export const EVENT_FROZEN = 13;
 export const EVENT_UNFROZEN = 14;
+export const EVENT_PINNED = 15;
+export const EVENT_UNPINNED = 16;
 
 export type ConversationKind = number;
 export const CONVERSATION_UNSPECIFIED = 0;
@@ -66,6 +68,8 @@ export const CONTENT_MESSAGE = 0;
 export const CONTENT_EDIT = 1;
 export const CONTENT_REACTION = 2;
 export const CONTENT_NOTE = 3;
+export const CONTENT_VOTE = 4;
+export const CONTENT_POLL_CLOSE = 5;
 
 /** Permission is something that a member may be allowed to do. */
 export type Permission = number;
@@ -90,6 +94,15 @@ export const PERMISSION_FREEZE = 17;
 export const PERMISSION_SILENCE = 18;
 export const PERMISSION_SET_SLOW_MODE = 19;
 export const PERMISSION_SET_PERMISSIONS = 20;
+export const PERMISSION_PIN = 21;
+
+/** AnnotationType says what an annotation means. A shared type has one value for a message, and the others one for each user. */
+export type AnnotationType = number;
+export const ANNOTATION_UNSPECIFIED = 0;
+export const ANNOTATION_PIN = 1;
+export const ANNOTATION_VOTE = 2;
+export const ANNOTATION_CLOSED = 3;
+export const ANNOTATION_THREAD = 4;
 
 export type WithheldReason = number;
 export const REASON_UNSPECIFIED = 0;
@@ -165,6 +178,12 @@ export interface Request {
   directNotes?: GetDirectNotes | undefined;
   control?: Control | undefined;
   silence?: Silence | undefined;
+  annotate?: Annotate | undefined;
+  pinnedMessages?: GetPinnedMessages | undefined;
+  voters?: GetVoters | undefined;
+  thread?: GetThread | undefined;
+  threads?: GetThreads | undefined;
+  followThread?: FollowThread | undefined;
 }
 
 /**
@@ -200,6 +219,10 @@ export interface Send {
   mentionsEveryone: boolean;
   /** text is Markdown; a server below rules version 6 stores it as plain text */
   markdown: boolean;
+  /** the root of the thread that it replies in: a user's message that is no reply; not in a channel */
+  thread: number;
+  /** it is shown and unread only in its thread, and not in the timeline */
+  threadOnly: boolean;
 }
 
 /** Edit gives one of the user's own messages another body. The reply is Done. */
@@ -275,6 +298,12 @@ export interface Mark {
   conversation: Uint8Array;
   delivered: number;
   read: number;
+  /** read applies only to the thread with this root, and not to the watermark */
+  thread: number;
+  /** threads stay unread */
+  timelineOnly: boolean;
+  /** reads those threads even if the watermark does not rise */
+  allThreads: boolean;
 }
 
 /**
@@ -688,6 +717,9 @@ export interface ServerMessage {
   textPart?: TextPart | undefined;
   /** also a hint, with only more: a note has arrived */
   directNotes?: DirectNotes | undefined;
+  messageList?: MessageList | undefined;
+  voters?: Voters | undefined;
+  threadPage?: ThreadPage | undefined;
   message?: Message | undefined;
   marks?: MarksChanged | undefined;
   amendment?: Amendment | undefined;
@@ -766,6 +798,10 @@ export interface Message {
   mentionsEveryone: boolean;
   /** text is Markdown, also while it streams and after an edit */
   markdown: boolean;
+  /** the root of its thread, if it is a reply; also after its deletion */
+  thread: number;
+  /** it does not count in State.unread, and has the ordinal of the previous message */
+  threadOnly: boolean;
   /** version with the newest change, 0 for none */
   amended: number;
   editedAt: number;
@@ -774,6 +810,8 @@ export interface Message {
   reactions: Reaction[];
   /** a streamed reply that ended incomplete or empty, and was not edited since */
   failed: boolean;
+  /** at most one of each type; not in previews */
+  annotations: Annotation[];
 }
 
 /** Reaction is one emoji, and who answered a message with it. */
@@ -804,6 +842,12 @@ export interface Amendment {
   by: string;
   /** in pushes of a reaction: what he answers with now, empty for nothing */
   emoji: string;
+  /** all that the message has now; the push of a changed one has no by */
+  annotations: Annotation[];
+  /** in a push to the user who changed their annotation of this type: its mine is set */
+  own: AnnotationType;
+  /** in the push of a reply's deletion: the root, whose summary must be read again */
+  thread: number;
 }
 
 export interface Body {
@@ -884,6 +928,8 @@ export interface Badge {
   /** with unread messages, or marked as unread */
   conversations: number;
   mentions: number;
+  /** followed threads with unread replies; the other fields do not count thread-only replies as unread */
+  threads: number;
 }
 
 /** Ticket says where a file is put, or found, and until when. */
@@ -923,6 +969,8 @@ export interface Event {
   timer: number;
   /** the application's backend did it; from is empty */
   byOperator: boolean;
+  /** of the message that was pinned or unpinned */
+  seq: number;
 }
 
 /** MarksChanged says that another member's watermarks rose. */
@@ -1027,6 +1075,10 @@ export interface State {
   silencedUntil: number;
   /** replaces may at that time */
   mayAfterSilence: number;
+  /** up to 50 pinned messages within the user's membership, the latest pin first */
+  pins: number[];
+  /** up to 100 */
+  threads: UnreadThread[];
 }
 
 /** Member is what members see of each other. */
@@ -1146,7 +1198,7 @@ export interface Welcome {
   cannotEncrypt: boolean;
   /** only the application's backend sets display names */
   cannotSetName: boolean;
-  /** what the enabled rules version offers: "cards" and "controls" */
+  /** what the server offers: "cards", "controls", "pins", "polls", "threads" and "link_previews" */
   features: string[];
   /** only the application's backend creates conversations */
   cannotCreate: boolean;
@@ -1420,6 +1472,8 @@ export interface GetGroupLog {
   welcome: boolean;
   /** include notes */
   notes: boolean;
+  /** include encrypted annotations, whose entries look like those of reactions */
+  annotations: boolean;
 }
 
 /** GroupLog is a page of a group log. It omits what is erased or not for this user. */
@@ -1563,6 +1617,11 @@ export interface Content {
   mentionsEveryone: boolean;
   /** of a message of KIND_TEXT; edits keep it */
   markdown: boolean;
+  /** the sequence of the thread's root */
+  thread: number;
+  /** the digest of the root's ciphertext; empty if it was sent before encryption */
+  threadDigest: Uint8Array;
+  threadOnly: boolean;
 }
 
 /** FileKey decrypts an attachment: AES-256-GCM with a zero nonce and a key that is used once. */
@@ -1683,6 +1742,8 @@ export interface ArchiveMessage {
   amendments: ArchiveAmendment[];
   /** in a resend: the author did not count it as lacking for the recipient's user */
   confirmed: boolean;
+  /** votes and a poll's closing; version 0.3 would reject them among amendments */
+  annotations: ArchiveAmendment[];
 }
 
 /** ArchiveAmendment is a decrypted edit or reaction. */
@@ -1690,6 +1751,8 @@ export interface ArchiveAmendment {
   sender: Uint8Array;
   digest: Uint8Array;
   content?: Content | undefined;
+  /** of a vote or a poll's closing: its number in the group log */
+  entry: number;
 }
 
 /** Control changes a conversation's controls. Absent fields stay as they are. The reply is Done. */
@@ -1730,18 +1793,171 @@ export interface Override {
   nobody: boolean;
 }
 
+/**
+ * Annotate sets a message's annotation of a type: the shared one, or the user's own. Without value and data, it
+ * removes it. Setting the same again changes nothing. The reply is Done.
+ */
+export interface Annotate {
+  conversation: Uint8Array;
+  seq: number;
+  type: AnnotationType;
+  value: Uint8Array;
+  /** instead of value, to vote in or close an encrypted poll: an MLS private message of at most 4 KiB */
+  data: Uint8Array;
+}
+
+/** Annotation is the sum of a message's annotations of one type. A type without any is absent. */
+export interface Annotation {
+  type: AnnotationType;
+  /** of a shared type */
+  value: Uint8Array;
+  /** users who have a value: a poll's voters */
+  count: number;
+  /** by option number; options after the last one have no votes */
+  tallies: Tally[];
+  /** the user's own value; in a push only if Amendment.own is this type, so keep the known one otherwise */
+  mine: Uint8Array;
+  /** all values that were set with Annotate.data; the server cannot tally them */
+  encrypted: EncryptedValue[];
+  /** set by a client's encryption layer, never by the server: this device lacks some votes */
+  incomplete: boolean;
+  /** of ANNOTATION_THREAD; not in pushes, so keep the known one */
+  thread?: ThreadSummary | undefined;
+}
+
+/** Tally is the votes for one option. */
+export interface Tally {
+  count: number;
+  /** the first 20; none in an anonymous poll or a channel */
+  users: string[];
+}
+
+/** EncryptedValue identifies the entry of the group log that holds a user's annotation. */
+export interface EncryptedValue {
+  /** empty for a shared type */
+  user: string;
+  /** the first 16 bytes of the SHA-256 of Entry.data */
+  digest: Uint8Array;
+}
+
+/** GetPinnedMessages asks for the pinned messages that the user can read, the latest pin first. The reply is MessageList. */
+export interface GetPinnedMessages {
+  conversation: Uint8Array;
+  /** of the previous page; there are several only if the messages are large */
+  cursor: number;
+}
+
+/** MessageList is a page of messages of one conversation in their current form, as in a Page. */
+export interface MessageList {
+  conversation: Uint8Array;
+  /** of the conversation, when the page was read */
+  version: number;
+  messages: Message[];
+  /** of the next page; 0 after the last */
+  cursor: number;
+}
+
+/** GetVoters asks who chose an option of a poll. The reply is Voters, or not_allowed for an anonymous poll and in a channel. */
+export interface GetVoters {
+  conversation: Uint8Array;
+  seq: number;
+  /** from 0 */
+  option: number;
+  /** of the previous page */
+  cursor: Uint8Array;
+  /** 0 and more than 200 mean 200 */
+  limit: number;
+}
+
+/** Voters is a page of all who chose an option, including those in Tally.users. */
+export interface Voters {
+  users: string[];
+  /** of the next page; empty after the last */
+  cursor: Uint8Array;
+}
+
+/**
+ * ThreadSummary describes the replies that the user can read: none that is deleted, expired, hidden or outside their
+ * membership. No Amendment is pushed for a new reply. A client adds a reply above last to the summary itself.
+ */
+export interface ThreadSummary {
+  replies: number;
+  /** the newest of them; 0 if there is none */
+  last: number;
+  lastAt: number;
+  /** the last three different ones, the newest first */
+  authors: string[];
+  following: boolean;
+}
+
+/** UnreadThread is a followed thread with unread thread-only replies. A Mark with thread = root and read = last removes it. */
+export interface UnreadThread {
+  root: number;
+  /** no unread reply is before first or after last */
+  first: number;
+  last: number;
+  unread: number;
+}
+
+/** GetThread asks for the first replies within from..to, or with backward for the last. The reply is ThreadPage. */
+export interface GetThread {
+  conversation: Uint8Array;
+  root: number;
+  from: number;
+  /** 0 is the newest */
+  to: number;
+  backward: boolean;
+  /** 0 means 50, more than 200 means 200 */
+  limit: number;
+}
+
+/** ThreadPage is a page of the replies that ThreadSummary counts. A message without replies has an empty one. */
+export interface ThreadPage {
+  conversation: Uint8Array;
+  /** of the conversation, when the page was read */
+  version: number;
+  /** absent if it has expired, is hidden or is outside the user's membership */
+  root?: Message | undefined;
+  summary?: ThreadSummary | undefined;
+  /** the oldest first */
+  replies: Message[];
+  /** the range has further replies in the direction of the request */
+  more: boolean;
+}
+
+/**
+ * GetThreads asks for the roots that the user can read and that have replies, the newest root first. The reply is
+ * MessageList. One request searches 16,384 sequences, so a page can be empty and have a cursor.
+ */
+export interface GetThreads {
+  conversation: Uint8Array;
+  /** of the previous page */
+  cursor: number;
+  /** 0 means 50, more than 200 means 200 */
+  limit: number;
+}
+
+/** FollowThread makes a thread's later replies unread and notified for the user. The reply is Done. */
+export interface FollowThread {
+  conversation: Uint8Array;
+  root: number;
+  /** stop, until the user replies or is mentioned there; it also reads the thread */
+  off: boolean;
+}
+
 /** The values of each enum by number, as JSON names them. */
 export const enums: readonly string[] = [
   "KIND_UNSPECIFIED,KIND_TEXT,KIND_IMAGE,KIND_VIDEO,KIND_AUDIO,KIND_DOCUMENT,KIND_CIPHERTEXT,KIND_SYSTEM", // 0 Kind
   "ROLE_NONE,ROLE_MEMBER,ROLE_ADMIN,ROLE_OWNER", // 1 Role
   "PUSH_PROVIDER_NONE,PUSH_PROVIDER_WEB,PUSH_PROVIDER_APNS,PUSH_PROVIDER_APNS_SANDBOX,PUSH_PROVIDER_FCM,PUSH_PROVIDER_FCM_INSTALLATION", // 2 PushProvider
   "AUDIENCE_SHARED,AUDIENCE_EVERYBODY,AUDIENCE_NOBODY", // 3 Audience
-  "EVENT_UNSPECIFIED,EVENT_CREATED,EVENT_ADDED,EVENT_REMOVED,EVENT_LEFT,EVENT_ROLE,EVENT_RENAMED,EVENT_DESCRIBED,EVENT_POLICY,EVENT_JOINED,EVENT_TIMER,EVENT_ENCRYPTED,EVENT_ENCRYPTION_RESET,EVENT_FROZEN,EVENT_UNFROZEN", // 4 EventType
+  "EVENT_UNSPECIFIED,EVENT_CREATED,EVENT_ADDED,EVENT_REMOVED,EVENT_LEFT,EVENT_ROLE,EVENT_RENAMED,EVENT_DESCRIBED,EVENT_POLICY,EVENT_JOINED,EVENT_TIMER,EVENT_ENCRYPTED,EVENT_ENCRYPTION_RESET,EVENT_FROZEN,EVENT_UNFROZEN,EVENT_PINNED,EVENT_UNPINNED", // 4 EventType
   "CONVERSATION_UNSPECIFIED,CONVERSATION_DIRECT,CONVERSATION_GROUP,CONVERSATION_CHANNEL", // 5 ConversationKind
   "HANDSHAKE_UNSPECIFIED,HANDSHAKE_CREATE,HANDSHAKE_COMMIT,HANDSHAKE_JOIN", // 6 HandshakeType
-  "CONTENT_MESSAGE,CONTENT_EDIT,CONTENT_REACTION,CONTENT_NOTE", // 7 ContentType
-  "PERMISSION_READ,PERMISSION_SEND,PERMISSION_ATTACH,PERMISSION_REACT,PERMISSION_EDIT,PERMISSION_DELETE,PERMISSION_MENTION_EVERYONE,PERMISSION_ADD_MEMBERS,PERMISSION_INVITE,PERMISSION_DESCRIBE,PERMISSION_SET_METADATA,PERMISSION_SET_TIMER,PERMISSION_LEAVE,PERMISSION_DELETE_ANY,PERMISSION_REMOVE_MEMBERS,PERMISSION_SET_ROLES,PERMISSION_SET_POLICY,PERMISSION_FREEZE,PERMISSION_SILENCE,PERMISSION_SET_SLOW_MODE,PERMISSION_SET_PERMISSIONS", // 8 Permission
-  "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED", // 9 WithheldReason
+  "CONTENT_MESSAGE,CONTENT_EDIT,CONTENT_REACTION,CONTENT_NOTE,CONTENT_VOTE,CONTENT_POLL_CLOSE", // 7 ContentType
+  "PERMISSION_READ,PERMISSION_SEND,PERMISSION_ATTACH,PERMISSION_REACT,PERMISSION_EDIT,PERMISSION_DELETE,PERMISSION_MENTION_EVERYONE,PERMISSION_ADD_MEMBERS,PERMISSION_INVITE,PERMISSION_DESCRIBE,PERMISSION_SET_METADATA,PERMISSION_SET_TIMER,PERMISSION_LEAVE,PERMISSION_DELETE_ANY,PERMISSION_REMOVE_MEMBERS,PERMISSION_SET_ROLES,PERMISSION_SET_POLICY,PERMISSION_FREEZE,PERMISSION_SILENCE,PERMISSION_SET_SLOW_MODE,PERMISSION_SET_PERMISSIONS,PERMISSION_PIN", // 8 Permission
+  "ANNOTATION_UNSPECIFIED,ANNOTATION_PIN,ANNOTATION_VOTE,ANNOTATION_CLOSED,ANNOTATION_THREAD", // 9 AnnotationType
+  "REASON_UNSPECIFIED,NOT_YOURS,HIDDEN,EXPIRED", // 10 WithheldReason
 ];
 export const KIND = 0;
 export const ROLE = 1;
@@ -1752,12 +1968,13 @@ export const CONVERSATIONKIND = 5;
 export const HANDSHAKETYPE = 6;
 export const CONTENTTYPE = 7;
 export const PERMISSION = 8;
-export const WITHHELDREASON = 9;
+export const ANNOTATIONTYPE = 9;
+export const WITHHELDREASON = 10;
 
 /** The fields of each message; see codec.ts. */
 export const messages: readonly string[] = [
-  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112,control ?m131,silence ?m132", // 0 Request
-  "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s,streaming b,card s,mentionsEveryone b,markdown b", // 1 Send
+  "id u,send ?m1,acknowledge ?m8,history ?m10,sync ?m11,create ?m12,members ?m13,changeMembers ?m14,setRole ?m15,prefer ?m16,state ?m34,findSent ?m35,rename ?m36,presence ?m37,watch ?m38,typing ?m39,devices ?m40,revokeDevice ?m41,profiles ?m46,setProfile ?m48,edit ?m2,delete ?m3,react ?m5,amendments ?m6,edits ?m7,describe ?m17,invite ?m19,takeBackInvite ?m20,invites ?m21,lookAtInvite ?m22,join ?m23,list ?m24,badge ?m25,block ?m26,report ?m27,upload ?m28,download ?m33,searchUsers ?m47,setPush ?m43,push ?m44,publishKeys ?m97,claimKeys ?m100,group ?m102,commit ?m106,groupLog ?m107,putUserFile ?m29,getUserFile ?m30,listUserFiles ?m31,deleteUserFiles ?m32,withdrawDevice ?m42,setDeviceList ?m115,getDeviceLists ?m116,sendNote ?m110,searchMessages ?m87,forwardFile ?m90,appendText ?m91,finishText ?m93,stopText ?m94,getText ?m95,sendDirectNote ?m111,directNotes ?m112,control ?m131,silence ?m132,annotate ?m135,pinnedMessages ?m139,voters ?m141,thread ?m145,threads ?m147,followThread ?m148", // 0 Request
+  "conversation y,stream f,number u,kind e0,text s,data y,replyTo l,forwarded b,mentions *s,media *y,metadata s,streaming b,card s,mentionsEveryone b,markdown b,thread l,threadOnly b", // 1 Send
   "conversation y,seq l,text s,data y,card ?s", // 2 Edit
   "conversation y,ranges *m4,forEveryone b", // 3 Delete
   "from l,to l", // 4 SeqRange
@@ -1765,7 +1982,7 @@ export const messages: readonly string[] = [
   "conversation y,from l,to l,since l", // 6 GetAmendments
   "conversation y,seq l", // 7 GetEdits
   "marks *m9", // 8 Acknowledge
-  "conversation y,delivered l,read l", // 9 Mark
+  "conversation y,delivered l,read l,thread l,timelineOnly b,allThreads b", // 9 Mark
   "conversation y,from l,to l,backward b,limit u", // 10 History
   "cursor y,limit u", // 11 Sync
   "peer s,title s,members *s,channel b,key s,metadata s,openHistory b", // 12 Create
@@ -1805,13 +2022,13 @@ export const messages: readonly string[] = [
   "users *s", // 46 GetProfiles
   "query s,limit u", // 47 SearchUsers
   "name ?s,picture ?s,lastSeenTo ?e3,hideReads ?b", // 48 SetProfile
-  "replyTo u,error ?m50,sent ?m51,done ?m52,page ?m70,syncPage ?m82,state ?m73,members ?m75,presences ?m77,15 devices ?m79,profiles ?m81,20 amendments ?m57,edits ?m59,invites ?m61,invited ?m62,listPage ?m63,badge ?m64,ticket ?m65,28 pushSettings ?m45,keyStatus ?m98,keyPackages ?m101,group ?m103,groupLog ?m108,userFiles ?m66,deviceLists ?m117,searchPage ?m88,appended ?m92,textPart ?m96,directNotes ?m113,10 message ?m53,marks ?m69,19 amendment ?m55,27 expired ?m58,17 typing ?m39,12 welcome ?m83,check ?m84,goingAway ?m85,18 tokenExpiring ?m86", // 49 ServerMessage
+  "replyTo u,error ?m50,sent ?m51,done ?m52,page ?m70,syncPage ?m82,state ?m73,members ?m75,presences ?m77,15 devices ?m79,profiles ?m81,20 amendments ?m57,edits ?m59,invites ?m61,invited ?m62,listPage ?m63,badge ?m64,ticket ?m65,28 pushSettings ?m45,keyStatus ?m98,keyPackages ?m101,group ?m103,groupLog ?m108,userFiles ?m66,deviceLists ?m117,searchPage ?m88,appended ?m92,textPart ?m96,directNotes ?m113,messageList ?m140,voters ?m142,threadPage ?m146,10 message ?m53,marks ?m69,19 amendment ?m55,27 expired ?m58,17 typing ?m39,12 welcome ?m83,check ?m84,goingAway ?m85,18 tokenExpiring ?m86", // 49 ServerMessage
   "code u,name s,message s,expected u,retryAfterMs u", // 50 Error
   "seq l,version l,at l", // 51 Sent
   "", // 52 Done
-  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,card s,notice b,silent b,mentionsEveryone b,markdown b,18 amended l,editedAt l,deleted b,reactions *m54,29 failed b", // 53 Message
+  "conversation y,seq l,ordinal l,version l,from s,stream f,number u,kind e0,at l,text s,data y,event ?m68,replyTo l,forwarded b,mentions *s,media *y,imported l,22 metadata s,streaming b,card s,notice b,silent b,mentionsEveryone b,markdown b,30 thread l,threadOnly b,18 amended l,editedAt l,deleted b,reactions *m54,29 failed b,32 annotations *m136", // 53 Message
   "emoji s,count u,mine b,users *s", // 54 Reaction
-  "conversation y,seq l,version l,deleted b,editedAt l,body ?m56,reactions *m54,by s,emoji s", // 55 Amendment
+  "conversation y,seq l,version l,deleted b,editedAt l,body ?m56,reactions *m54,by s,emoji s,annotations *m136,own e9,thread l", // 55 Amendment
   "text s,data y,at l,card s,failed b", // 56 Body
   "conversation y,version l,from l,to l,amendments *m55,hidden *m4", // 57 Amendments
   "conversation y,version l,ranges *m4", // 58 Expired
@@ -1820,16 +2037,16 @@ export const messages: readonly string[] = [
   "invites *m60", // 61 Invites
   "conversation y,kind e5,title s,description s,picture s,members u", // 62 Invited
   "pinned *m73,states *m73,cursor y", // 63 ListPage
-  "unread l,conversations u,mentions u", // 64 Badge
+  "unread l,conversations u,mentions u,threads u", // 64 Badge
   "media y,url s,expires l", // 65 Ticket
   "files *m67,more b,used l,quota l", // 66 UserFiles
   "name s,size l,sha256 y,at l", // 67 UserFile
-  "type e4,users *s,role e1,title s,policy ?m18,timer u,byOperator b", // 68 Event
+  "type e4,users *s,role e1,title s,policy ?m18,timer u,byOperator b,seq l", // 68 Event
   "conversation y,version l,user s,delivered l,read l", // 69 MarksChanged
   "conversation y,last l,version l,from l,to l,items *m71", // 70 Page
   "message ?m53,withheld ?m72", // 71 Item
-  "from l,to l,reason e9", // 72 Withheld
-  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u", // 73 State
+  "from l,to l,reason e10", // 72 Withheld
+  "conversation y,kind e5,title s,last l,version l,changed l,role e1,delivered l,read l,unread l,ordinal l,readOrdinal l,own l,ownAtRead l,markedUnread b,mutedUntil l,peer ?m74,left b,gone l,amended l,active l,mentions u,archived b,pinned b,blocked b,picture s,policy ?m18,members u,description s,preview ?m53,timer u,metadata s,externalId s,encryptedSince l,groupEntries l,deleted b,backendOwned b,controls ?m133,may u,silencedUntil l,mayAfterSilence u,pins *l,threads *m144", // 73 State
   "user s,role e1,delivered l,read l,name s,picture s,service b,silencedUntil l", // 74 Member
   "members *m74", // 75 Members
   "user s,online b,lastSeen l,hidden b", // 76 Presence
@@ -1863,7 +2080,7 @@ export const messages: readonly string[] = [
   "data y,media y", // 104 Part
   "type e6,version l,group y,epoch l,commit ?m104,welcome ?m104,tree ?m104,groupInfo y,signatureKey y,roster y,count l,incarnation f", // 105 Handshake
   "conversation y,handshake ?m105,add *y,remove *y,more b", // 106 Commit
-  "conversation y,from l,welcome b,notes b", // 107 GetGroupLog
+  "conversation y,from l,welcome b,notes b,annotations b", // 107 GetGroupLog
   "entries *m109,next l,more b,last l,handshakes l", // 108 GroupLog
   "number l,after l,at l,from s,handshake ?m105,seq l,data y,note b,delivered l", // 109 Entry
   "conversation y,data y", // 110 SendNote
@@ -1875,7 +2092,7 @@ export const messages: readonly string[] = [
   "conversation y,users *s", // 116 GetDeviceLists
   "lists *m118", // 117 DeviceLists
   "user s,list y,version l", // 118 DeviceList
-  "type e7,kind e0,text s,data y,metadata s,replyTo l,forwarded b,mentions *s,files *m120,target y,replyDigest y,timer u,note ?m122,card s,mentionsEveryone b,markdown b", // 119 Content
+  "type e7,kind e0,text s,data y,metadata s,replyTo l,forwarded b,mentions *s,files *m120,target y,replyDigest y,timer u,note ?m122,card s,mentionsEveryone b,markdown b,thread l,threadDigest y,threadOnly b", // 119 Content
   "media y,key y,sha256 y,type s", // 120 FileKey
   "from l,to l", // 121 Span
   "have *m121,want *m121,recipient s,resend ?m123,unseen *m121,handovers y,read l", // 122 Note
@@ -1885,12 +2102,26 @@ export const messages: readonly string[] = [
   "recipient s,secret y", // 126 ArchiveBackup
   "name s,sha256 y,size l,messages l", // 127 ArchivePart
   "conversation y,encryptedSince l,peer y,ledger y", // 128 ArchiveConversation
-  "seq l,at l,sender y,digest y,content ?m119,audience y,amendments *m130,confirmed b", // 129 ArchiveMessage
-  "sender y,digest y,content ?m119", // 130 ArchiveAmendment
+  "seq l,at l,sender y,digest y,content ?m119,audience y,amendments *m130,confirmed b,annotations *m130", // 129 ArchiveMessage
+  "sender y,digest y,content ?m119,entry l", // 130 ArchiveAmendment
   "conversation y,frozen ?b,slowMode ?u,permissions *m134", // 131 Control
   "conversation y,user s,until l", // 132 Silence
   "frozen b,frozenByBackend b,slowMode u,permissions *m134,locked b", // 133 Controls
   "permission e8,role e1,nobody b", // 134 Override
+  "conversation y,seq l,type e9,value y,data y", // 135 Annotate
+  "type e9,value y,count u,tallies *m137,mine y,encrypted *m138,incomplete b,thread ?m143", // 136 Annotation
+  "count u,users *s", // 137 Tally
+  "user s,digest y", // 138 EncryptedValue
+  "conversation y,cursor l", // 139 GetPinnedMessages
+  "conversation y,version l,messages *m53,cursor l", // 140 MessageList
+  "conversation y,seq l,option u,cursor y,limit u", // 141 GetVoters
+  "users *s,cursor y", // 142 Voters
+  "replies u,last l,lastAt l,authors *s,following b", // 143 ThreadSummary
+  "root l,first l,last l,unread u", // 144 UnreadThread
+  "conversation y,root l,from l,to l,backward b,limit u", // 145 GetThread
+  "conversation y,version l,root ?m53,summary ?m143,replies *m53,more b", // 146 ThreadPage
+  "conversation y,cursor l,limit u", // 147 GetThreads
+  "conversation y,root l,off b", // 148 FollowThread
 ];
 
 /** The messages that stand in no other, by their place above. */
