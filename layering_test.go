@@ -353,7 +353,7 @@ func TestRulesArePure(t *testing.T) {
 		"fmt":  {"Errorf", "Sprintf"},
 		"time": {"Time", "Duration", "Date", "UnixMicro", "UTC", "Second", "Minute", "Hour"},
 		"engine": strings.Fields(`Command CompanionsMax Conversation ErrCorrupt ErrNewerRules EventMax Key Message Result
-			Rewinds Row RowMax Slot StreamSize Streams StreamsMax StreamsSize Tx View`),
+			Rewinds Row RowMax Slot StreamSize Streams StreamsMax StreamsSize Tx View WideCompanionsMax`),
 	}
 	files := sources(t)["internal/rules"]
 	if len(files) == 0 {

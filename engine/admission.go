@@ -182,7 +182,7 @@ func (e *Engine) mustLoad(p *partition, b *Batch, c *Command, id *parley.Convers
 	if e.companions == nil {
 		return false
 	}
-	for i := range e.companions.Companions(c, &b.ids) {
+	for i := range e.companions(c, &b.ids) {
 		if away(&b.ids[i]) {
 			return true
 		}

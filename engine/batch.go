@@ -57,13 +57,13 @@ type Batch struct {
 	// Options.RowsMax is reached.
 	Grows bool
 
-	ids     [CompanionsMax]parley.ConversationID // for Append
-	asked   time.Duration                        // Asked, or when Append was called
-	term    uint64                               // if not 0, the batch is taken only in this term of a replica
-	foreign bool                                 // its commands were proposed by another leader
-	urgent  bool                                 // it is taken even if memory or the disk is full
-	full    bool                                 // the log has refused one: those behind it must not pass. The intake guards it
-	left    atomic.Int32                         // commands without a result, and one while Append is at it
+	ids     [WideCompanionsMax]parley.ConversationID // for Append
+	asked   time.Duration                            // Asked, or when Append was called
+	term    uint64                                   // if not 0, the batch is taken only in this term of a replica
+	foreign bool                                     // its commands were proposed by another leader
+	urgent  bool                                     // it is taken even if memory or the disk is full
+	full    bool                                     // the log has refused one: those behind it must not pass. The intake guards it
+	left    atomic.Int32                             // commands without a result, and one while Append is at it
 }
 
 // standing is how far a command has come.

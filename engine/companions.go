@@ -21,9 +21,35 @@ type Companions interface {
 // CompanionsMax is how many companions a command may look at.
 const CompanionsMax = 2
 
+// WideCompanions is Companions for a Machine with commands that need more than CompanionsMax.
+// The engine prefers it if a machine implements both.
+type WideCompanions interface {
+	Machine
+	WideCompanions(c *Command, ids *[WideCompanionsMax]parley.ConversationID) int
+}
+
+// WideCompanionsMax is how many companions a command of a WideCompanions may look at.
+const WideCompanionsMax = 4
+
+// companionsFunc is the method of either interface.
+type companionsFunc func(c *Command, ids *[WideCompanionsMax]parley.ConversationID) int
+
+// companionsOf returns nil for a machine without companions.
+func companionsOf(m Machine) companionsFunc {
+	switch m := m.(type) {
+	case WideCompanions:
+		return m.WideCompanions
+	case Companions:
+		return func(c *Command, ids *[WideCompanionsMax]parley.ConversationID) int {
+			return m.Companions(c, (*[CompanionsMax]parley.ConversationID)(ids[:]))
+		}
+	}
+	return nil
+}
+
 // companions are the places of those that a command looks at, pinned.
 type companions struct {
-	places [CompanionsMax]*Conversation
+	places [WideCompanionsMax]*Conversation
 	n      int
 }
 
@@ -49,7 +75,7 @@ func (e *Engine) accompany(p *partition, b *Batch, c *Command) bool {
 	if e.companions == nil {
 		return true
 	}
-	n := e.companions.Companions(c, &b.ids)
+	n := e.companions(c, &b.ids)
 	if n == 0 {
 		return true
 	}

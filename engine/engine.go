@@ -23,7 +23,7 @@ type Engine struct {
 	dir         string
 	opts        Options
 	machine     Machine
-	companions  Companions // the machine, if it has some
+	companions  companionsFunc // nil if the machine has none
 	lock        io.Closer
 	catalogue   *catalogue
 	log         Log

@@ -40,7 +40,7 @@ func Open(fs vfs.FS, dir string, m Machine, opts Options) (*Engine, error) {
 		timings: newTimings(), landed: landed{some: make(chan struct{}, 1)}, commits: make(chan commit, commitQueue), ended: make(chan struct{}),
 	}
 	e.rowLimit.Store(int64(e.opts.RowMemory))
-	e.companions, _ = m.(Companions)
+	e.companions = companionsOf(m)
 	e.interval = newInterval(&e.opts, m)
 	e.flushes = make(chan *head, e.opts.headsQueue())
 	e.loads.some.L = &e.loads.mu

@@ -189,7 +189,7 @@ func (e *Engine) replayPiece(groups []wal.Group, records int) error {
 	}
 	if len(e.replay.replayers) > 1 {
 		h.entries.beShared(records)
-		h.changes.beShared(records * (1 + CompanionsMax))
+		h.changes.beShared(records * (1 + WideCompanionsMax))
 	}
 	err := e.replay.each(func(x *replayer) { x.apply(h, last) })
 	h.entries.shared, h.changes.shared = false, false
@@ -214,7 +214,7 @@ type replayer struct {
 	err      error // ended it
 	failedAt wal.LSN
 
-	companions [CompanionsMax]parley.ConversationID
+	companions [WideCompanionsMax]parley.ConversationID
 
 	n   int // of turns, those whose places are not looked up yet
 	ids [prefetchTogether]parley.ConversationID
@@ -289,7 +289,7 @@ func (x *replayer) add(lsn wal.LSN, off int, record []byte) bool {
 
 // accompany pins the companions of the record at hand.
 func (x *replayer) accompany(p *partition) uint32 {
-	n := x.e.companions.Companions(&x.tx.cmd, &x.companions)
+	n := x.e.companions(&x.tx.cmd, &x.companions)
 	if n == 0 {
 		return 0
 	}
